@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "replicator/base/check.h"
+#include "replicator/log/record_time.h"
 #include "replicator/schema/limits.h"
 
 namespace kembar {
@@ -147,7 +148,7 @@ void EncodeItemVersion(const RecordView& record, std::string* out) {
   writer.U8(kVersion);
   writer.U8(static_cast<uint8_t>(record.kind));
   writer.U8(record.documents.empty() ? 0 : 1);
-  writer.I64(record.time_us);
+  writer.I64(RecordTime(record));
   writer.Varint(record.payload.size());
   writer.Raw(AsBytes(Sha256({record.payload})));
   writer.Str(record.title);

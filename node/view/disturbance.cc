@@ -12,6 +12,7 @@
 #include "replicator/health/verdict.h"
 #include "replicator/log/control.h"
 #include "replicator/log/items.h"
+#include "replicator/log/record_time.h"
 #include "replicator/schema/incident.h"
 #include "replicator/schema/items.h"
 
@@ -106,13 +107,13 @@ class OutageFinder {
       if (now.config.HasMember(old.primary) && !epoch.lossy && !epoch.unproven) continue;
       ASSIGN_OR_RETURN(const Record last, ReadRecord(store_, log_, epoch.first_index - 1));
       found_.push_back({.cause = OutageCause::kFailover,
-                        .start_us = last.time_us,
-                        .end_us = first.time_us,
+                        .start_us = RecordTime(last),
+                        .end_us = RecordTime(first),
                         .as_of = last.index,
                         .safe_until_us = MomentInAccount(now.known),
                         .site = old.primary,
                         .successor = now.primary,
-                        .taken_over_us = first.time_us});
+                        .taken_over_us = RecordTime(first)});
     }
     return {};
   }
@@ -147,7 +148,7 @@ class OutageFinder {
         .package = kNoPackage, .item_prefix = kIncidentItems, .as_of = facts_.commit_index};
     RETURN_IF_ERROR(ForEachRecord(store_, log_, query, [&book](const Record& record) {
       if (record.kind == RecordKind::kPut)
-        book.Take(record.item, record.payload, record.index, record.time_us);
+        book.Take(record.item, record.payload, record.index, RecordTime(record));
       return true;
     }));
     for (const Incident& incident : book.All()) {
@@ -176,7 +177,7 @@ class OutageFinder {
     }
     if (outage.site.empty() || facts_.commit_index == 0) return {};
     ASSIGN_OR_RETURN(const Record last, ReadRecord(store_, log_, facts_.commit_index));
-    outage.start_us = silent_ms < 0 ? last.time_us : node_.wall_us - silent_ms * 1'000;
+    outage.start_us = silent_ms < 0 ? RecordTime(last) : node_.wall_us - silent_ms * 1'000;
     found_.push_back(std::move(outage));
     return {};
   }
@@ -235,9 +236,9 @@ Result<std::vector<PastCheck>> ReadPastChecks(const Store& store, const std::str
     ASSIGN_OR_RETURN(const Record record, ReadRecord(store, log, index));
     const bool passed =
         prefix == kDrillPrefix
-            ? DecodeDrill(record.payload, record.time_us).result == DrillResult::kPassed
+            ? DecodeDrill(record.payload, RecordTime(record)).result == DrillResult::kPassed
             : HasAuditPassed(record.payload);
-    checks.push_back({record.time_us, passed});
+    checks.push_back({RecordTime(record), passed});
   }
   return checks;
 }

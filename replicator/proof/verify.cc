@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "replicator/log/item_index.h"
+#include "replicator/log/record_time.h"
 #include "replicator/proof/links.h"
 
 namespace kembar::proof {
@@ -112,7 +113,18 @@ int64_t Verified::HeldUs(uint64_t index) const {
 
 int64_t Verified::AppendedUs(uint64_t index) const {
   const auto found = std::ranges::lower_bound(entries, index, {}, &RecordView::index);
-  return found == entries.end() || found->index != index ? 0 : found->time_us;
+  return found == entries.end() || found->index != index ? 0 : RecordTime(*found);
+}
+
+std::vector<uint64_t> Verified::ClockJumps() const {
+  constexpr int64_t kSetBackUs = 2'000'000, kAheadUs = 60'000'000;
+  std::vector<uint64_t> indices;
+  for (const RecordView& record : entries) {
+    const int64_t time_us = RecordTime(record);
+    const bool set_back = record.time_us > kSetBackUs && time_us < record.time_us - kSetBackUs;
+    if (set_back || time_us > HeldUs(record.index) + kAheadUs) indices.push_back(record.index);
+  }
+  return indices;
 }
 
 Result<Verified> VerifyContent(ProofFile file, std::span<const NoteKey> keys) {

@@ -43,6 +43,9 @@ struct Verified {
   int64_t HeldUs(uint64_t index) const;
   // When the primary appended this record; 0: it is withheld, or not in the proof.
   int64_t AppendedUs(uint64_t index) const;
+  // The records whose time the primary's clock leaves in doubt: it was set back before them, or it
+  // was more than a minute ahead of the two institutions that signed them.
+  std::vector<uint64_t> ClockJumps() const;
 };
 
 // Takes any bytes. An error says why they prove nothing.

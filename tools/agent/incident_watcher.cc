@@ -10,6 +10,7 @@
 #include "node/service/log.h"
 #include "replicator/health/incident_alarms.h"
 #include "replicator/log/record.h"
+#include "replicator/log/record_time.h"
 #include "replicator/schema/percent.h"
 #include "tools/client/follower.h"
 #include "tools/client/incident_book.h"
@@ -105,11 +106,11 @@ class IncidentWatcher {
     if (judge_) {
       ASSIGN_OR_RETURN(const v1::Record last,
                        inquiry_.RecordAt(std::min(newest_, judge_->moment().index)));
-      if (judge_->moment() == LogMoment{last.index(), last.time_us()}) return {};
+      if (judge_->moment() == LogMoment{last.index(), RecordTime(last)}) return {};
       judge_.reset();
     }
     ASSIGN_OR_RETURN(const v1::Record last, inquiry_.RecordAt(newest_));
-    const LogMoment newest{newest_, last.time_us()};
+    const LogMoment newest{newest_, RecordTime(last)};
     ASSIGN_OR_RETURN(const IncidentBook book,
                      client::ReadIncidentBook(inquiry_.node.get(), log, restore::AtIndex(newest_)));
     const auto known = book.watched().find(source_);

@@ -12,6 +12,7 @@
 #include "node/service/random.h"
 #include "replicator/base/bytes.h"
 #include "replicator/log/record.h"
+#include "replicator/log/record_time.h"
 #include "replicator/schema/document.h"
 #include "replicator/schema/items.h"
 #include "tools/archive/in_order.h"
@@ -148,7 +149,7 @@ class StepWriter {
     ByteWriter(&frames_).Str(frame);
     if (frames_.size() >= kRecordBlockBytes) EndRecordBlock();
     AddToTree(frame, &head_.after);
-    head_.last_record_us = record->time_us;
+    head_.last_record_us = RecordTime(*record);
     if (record->package != kNoPackage || !record->item.starts_with(kArchivePrefix)) {
       has_news_ = true;
     }

@@ -15,6 +15,7 @@
 #include <utility>
 
 #include "node/service/clock.h"
+#include "replicator/log/record_time.h"
 #include "replicator/schema/percent.h"
 #include "tools/client/incident_book.h"
 #include "tools/client/reader.h"
@@ -418,7 +419,7 @@ class DirectorySink::Session {
     seen_ = record.index();
     if (record.kind() == v1::RECORD_KIND_PUT && record.package() == kNoPackage &&
         record.item().starts_with(kIncidentItems)) {
-      book_.Take(record.item(), record.payload(), record.index(), record.time_us());
+      book_.Take(record.item(), record.payload(), record.index(), RecordTime(record));
       if (LastGoodIndex(book_.Open()) != last_good_) list_again_ = true;
       const Acceptance acceptance = book_.AcceptanceOf(found_.source);
       if (acceptance.index == seen_ && acceptance.everywhere) {

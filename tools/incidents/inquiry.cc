@@ -6,6 +6,7 @@
 #include "replicator/base/decimal.h"
 #include "replicator/base/time.h"
 #include "replicator/log/record.h"
+#include "replicator/log/record_time.h"
 #include "tools/client/incident_book.h"
 #include "tools/client/needs.h"
 #include "tools/read/log_reader.h"
@@ -86,7 +87,7 @@ Result<std::unique_ptr<Judge>> Inquiry::Prepare(const std::string& source, const
   }
   const v1::AsOf as_of = restore::AtIndex(from);
   ASSIGN_OR_RETURN(const v1::Record first, RecordAt(from));
-  start.moment = {from, first.time_us()};
+  start.moment = {from, RecordTime(first)};
   ASSIGN_OR_RETURN(start.book, client::ReadIncidentBook(node.get(), log, as_of));
   ASSIGN_OR_RETURN(const LogMoment boundary,
                    LastVersion(*this, TransactionItem(source, true), as_of));
@@ -117,7 +118,7 @@ Result<std::vector<Incident>> Inquiry::FindUnwritten(const IncidentBook& book,
     if (!book.Open(source).empty()) continue;
     ASSIGN_OR_RETURN(const v1::Record last, RecordAt(newest));
     ASSIGN_OR_RETURN(const std::unique_ptr<Judge> judge,
-                     Prepare(source, note, book, {newest, last.time_us()}, {}));
+                     Prepare(source, note, book, {newest, RecordTime(last)}, {}));
     auto request = client::RequestFor<v1::ReadRequest>(log);
     request.set_from(judge->moment().index);
     request.set_to(newest);

@@ -7,6 +7,7 @@
 
 #include "replicator/base/digest.h"
 #include "replicator/log/record.h"
+#include "replicator/log/record_time.h"
 #include "replicator/schema/document.h"
 #include "replicator/schema/items.h"
 #include "tools/capture/facts.h"
@@ -84,16 +85,16 @@ void Judge::Know(const v1::ItemVersion& version) {
 }
 
 void Judge::Take(const v1::Record& record) {
-  log_time_us_ = std::max(log_time_us_, record.time_us());
+  log_time_us_ = std::max(log_time_us_, RecordTime(record));
   const bool is_item =
       record.kind() == v1::RECORD_KIND_PUT || record.kind() == v1::RECORD_KIND_DELETE;
   if (is_item && record.item().starts_with(kIncidentItems)) {
     TakeOwnItem(record);
   } else if (is_item && record.source() == source_) {
-    if (step_began_us_ == 0) step_began_us_ = record.time_us();
+    if (step_began_us_ == 0) step_began_us_ = RecordTime(record);
     files_ ? TakeOfDirectory(record) : TakeOfDatabase(record);
   }
-  moment_ = {record.index(), record.time_us()};
+  moment_ = {record.index(), RecordTime(record)};
   if (record.batch_end()) LookIfDue(Now());
 }
 
@@ -107,7 +108,7 @@ void Judge::Forgive() {
 
 void Judge::TakeOwnItem(const v1::Record& record) {
   if (record.kind() != v1::RECORD_KIND_PUT || record.package() != kNoPackage) return;
-  book_.Take(record.item(), record.payload(), record.index(), record.time_us());
+  book_.Take(record.item(), record.payload(), record.index(), RecordTime(record));
   if (const Acceptance acceptance = book_.AcceptanceOf(source_);
       acceptance.index == record.index()) {
     accepts_step_ = true;
@@ -158,8 +159,8 @@ void Judge::TakeOfDatabase(const v1::Record& record) {
   if (!item.starts_with(kTransactionPrefix)) return;
   const Result<capture::Marker> marker = capture::DecodeMarker(record.payload());
   const bool timed = marker.ok() && marker->committed_us != 0;
-  EndStep(timed ? std::min(marker->committed_us, record.time_us()) : record.time_us(),
-          record.time_us(), std::exchange(accepts_step_, false));
+  EndStep(timed ? std::min(marker->committed_us, RecordTime(record)) : RecordTime(record),
+          RecordTime(record), std::exchange(accepts_step_, false));
 }
 
 void Judge::TakeOfDirectory(const v1::Record& record) {
@@ -178,7 +179,7 @@ void Judge::TakeOfDirectory(const v1::Record& record) {
   const uint64_t deletions = std::exchange(step_deletions_, 0);
   const bool accepted = deletions > 0 && deletions <= accepted_deletions_;
   accepted_deletions_ = accepted ? accepted_deletions_ - deletions : 0;
-  EndStep(record.time_us(), record.time_us(), accepted);
+  EndStep(RecordTime(record), RecordTime(record), accepted);
 }
 
 // The clocks of the source and of the log may differ, so an announcement counts by either.

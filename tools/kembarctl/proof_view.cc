@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "replicator/log/record_time.h"
 #include "replicator/proof/story.h"
 #include "replicator/schema/items.h"
 #include "tools/terminal/format.h"
@@ -71,7 +72,7 @@ void AddProvenItems(const proof::Verified& verified, Json* json) {
     if (!record.title.empty()) (*json)["title"] = std::string(record.title);
     if (IsDocument(record.item)) continue;
     Json one = {{"index", record.index},
-                {"time", JsonTime(record.time_us)},
+                {"time", JsonTime(RecordTime(record))},
                 {"held", JsonTime(verified.HeldUs(record.index))},
                 {"deleted", record.kind == RecordKind::kDelete},
                 {"source", std::string(record.source)},
@@ -242,6 +243,11 @@ std::string ProofLimitsText(const Json& proof) {
               "package."),
         {FormatCount(proof["unreadable"])});
   }
+  if (!proof["clock_jumps"].empty()) {
+    add(Words("The exact time of {} {record|records}, because the clock of the primary has jumped. "
+              "Rely on the times when both institutions held them."),
+        {FormatCount(proof["clock_jumps"].size())});
+  }
   if (proof["after_loss"] == true)
     add(Words("The records that an operator has once given up as lost."));
   return text;
@@ -275,6 +281,7 @@ Json ProofJson(const proof::Verified& verified) {
                {"unsigned", file.unsigned_records},
                {"unreadable", file.unreadable_records},
                {"withheld", file.withheld.size()},
+               {"clock_jumps", verified.ClockJumps()},
                {"after_loss", verified.origin.loss_epoch != 0},
                {"checkpoints", ListOf(verified.checkpoints, ProvenCheckpointJson)},
                {"documents", ListOf(proof::TellFiles(file.package, verified.entries), document)}};

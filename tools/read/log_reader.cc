@@ -5,6 +5,7 @@
 #include <iterator>
 
 #include "replicator/log/record.h"
+#include "replicator/log/record_time.h"
 #include "tools/capture/row.h"
 #include "tools/client/losses.h"
 #include "tools/client/reader.h"
@@ -14,17 +15,17 @@ namespace {
 
 // `Message` is a Record or an ItemVersion.
 template <class Message>
-Version VersionOf(const Message& in) {
+Version VersionOf(const Message& in, int64_t time_us) {
   return {.package = in.package(),
           .item = in.item(),
           .index = in.index(),
-          .time_us = in.time_us(),
+          .time_us = time_us,
           .deleted = in.kind() == v1::RECORD_KIND_DELETE,
           .payload = in.payload()};
 }
 
 Result<Version> FromProto(const v1::ItemVersion& in) {
-  Version out = VersionOf(in);
+  Version out = VersionOf(in, in.time_us());
   out.documents.assign(in.documents().begin(), in.documents().end());
   if (in.payload_sha256().size() == Digest{}.size()) {
     out.sha256 = DigestFromBytes(in.payload_sha256());
@@ -39,7 +40,7 @@ Result<Version> FromFrame(std::string_view frame) {
   return Version{.package = std::string(record.package),
                  .item = std::string(record.item),
                  .index = record.index,
-                 .time_us = record.time_us,
+                 .time_us = RecordTime(record),
                  .deleted = record.kind == RecordKind::kDelete,
                  .payload = std::string(record.payload),
                  .source = std::string(record.source)};
@@ -117,7 +118,7 @@ Status LogReader::Watch(uint64_t from, const client::Deadline& deadline,
   request.set_from(from);
   Result<bool> more = true;
   const auto take = [&](const v1::Record& record) {
-    Version version = VersionOf(record);
+    Version version = VersionOf(record, RecordTime(record));
     version.source = record.source();
     version.epoch = record.epoch();
     const Status whole = MakeWhole(&version);

@@ -250,6 +250,30 @@ TEST_F(InventoryTest, FindsATimeWhileTheClockIsBehindTheLog) {
   EXPECT_EQ(*IndexAtTime(store_, kLog, 7, 2 * kSecond), 2u);
 }
 
+TEST_F(InventoryTest, FindsATimeAfterTheClockHasCaughtUp) {
+  const auto put_at = [this](int64_t second, int64_t clock_second) {
+    time_us_ = (second - 1) * kSecond;
+    Record record;
+    record.package = "a";
+    record.item = "row/1";
+    record.clock_us = clock_second * kSecond;
+    AppendRecord(std::move(record));
+  };
+  put_at(10, 0);
+  for (const int64_t ahead : {1'011, 1'012, 1'013}) put_at(ahead, 0);
+  for (const int64_t clock : {15, 16}) put_at(1'013, clock);
+  put_at(1'020, 0);  // it jumps again
+  for (const int64_t clock : {21, 500}) put_at(1'020, clock);
+  const auto version = FindItem(store_, kLog, 9, "a", "row/1");
+  ASSERT_TRUE(version.ok());
+  EXPECT_EQ(version->time_us, 500 * kSecond);
+  for (int64_t second = 1'021; second <= 1'100; ++second) put_at(second, 0);
+  for (const auto& [second, index] : std::map<int64_t, uint64_t>{
+           {9, 0}, {14, 1}, {15, 5}, {20, 6}, {21, 8}, {499, 8}, {500, 9}, {1'021, 10}}) {
+    EXPECT_EQ(*IndexAtTime(store_, kLog, 89, second * kSecond), index) << second;
+  }
+}
+
 TEST_F(InventoryTest, IsAtRiskBeyondWhatAnotherSiteHolds) {
   Put("a", "1");
   Put("b", "1");
