@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "replicator/log/items.h"
+#include "replicator/log/record_time.h"
 #include "replicator/schema/items.h"
 
 namespace kembar {
@@ -23,10 +24,6 @@ constexpr int64_t kMomentStartMs = 60'000;  // a node may need this long to read
 constexpr uint64_t kMomentRecordsReadMax = 4'096;  // by any one search
 constexpr uint64_t kUncheckedRecordsMax = 64;
 constexpr size_t kReadingsKept = 32;
-
-int64_t ClockOfRecord(const Record& record) {
-  return record.clock_us != 0 ? record.clock_us : record.time_us;
-}
 
 // Returns nothing for a record that is damaged, or was just cut off. Such a record proves nothing,
 // and the alarm about it is not raised here.
@@ -116,7 +113,7 @@ Result<int64_t> InferMoment(const Store& store, const std::string& log, const st
     }
     if (!proves) continue;
     ASSIGN_OR_RETURN(const Record record, ReadRecord(store, log, report.index));
-    return ClockOfRecord(record) - kOldAgentBehindUs;
+    return RecordTime(record) - kOldAgentBehindUs;
   }
   return int64_t{0};
 }
@@ -132,12 +129,12 @@ Result<Moments::Reading> ReadCaptureReport(const Store& store, const std::string
   if (!read || read->item != kProgressPrefix + source) return Moments::Reading{};
   const Record& record = *read;
   if (std::optional<CaptureReport> report = DecodeCaptureReport(record.payload)) {
-    const int64_t by_primary_us = ClockOfRecord(record) - report->behind_ms * 1'000;
+    const int64_t by_primary_us = RecordTime(record) - report->behind_ms * 1'000;
     report->until_us = std::max<int64_t>(std::min(report->until_us, by_primary_us), 0);
     return Moments::Reading{.report = *report};
   }
   ASSIGN_OR_RETURN(const int64_t until_us, InferMoment(store, log, source, index));
-  const int64_t behind_ms = std::max<int64_t>(ClockOfRecord(record) - until_us, 0) / 1'000;
+  const int64_t behind_ms = std::max<int64_t>(RecordTime(record) - until_us, 0) / 1'000;
   return Moments::Reading{.report = {.until_us = until_us, .behind_ms = behind_ms},
                           .inferred = true};
 }
@@ -163,13 +160,12 @@ Result<Moments::DataRecord> FindLastData(const Store& store, const std::string& 
     ASSIGN_OR_RETURN(const std::optional<Record> read, ReadIfWhole(store, log, index));
     if (!read) continue;
     const Record& record = *read;
-    if (IsDataRecord(record))
-      return Moments::DataRecord{index, ClockOfRecord(record), record.source};
+    if (IsDataRecord(record)) return Moments::DataRecord{index, RecordTime(record), record.source};
     if (as_of - index < kMomentRecordsReadMax) continue;
     const ItemRange all{.as_of = index, .brief = true};
     RETURN_IF_ERROR(store.VisitItems(log, all, [&](const ItemVersion& version) {
       if (version.package == kNoPackage) return Visit::kNextPackage;
-      found = {index, ClockOfRecord(record)};
+      found = {index, RecordTime(record)};
       return Visit::kStop;
     }));
     break;
@@ -327,7 +323,7 @@ class Moments::Prover {
     if (index == 0) return int64_t{0};
     if (proof_.captures.empty()) {
       ASSIGN_OR_RETURN(const std::optional<Record> record, ReadIfWhole(store_, log_, index));
-      return record ? std::min(until_us_, ClockOfRecord(*record)) : int64_t{0};
+      return record ? std::min(until_us_, RecordTime(*record)) : int64_t{0};
     }
     int64_t until_us = until_us_;
     for (const PartProof& capture : proof_.captures) {
@@ -349,7 +345,7 @@ class Moments::Prover {
     if (whole < needed_) {
       ASSIGN_OR_RETURN(site.until_us, UntilAt(whole));
       ASSIGN_OR_RETURN(const std::optional<Record> lacked, ReadIfWhole(store_, log_, whole + 1));
-      site.fresh = lacked && node_.now_us - ClockOfRecord(*lacked) < kSiteStaleUs;
+      site.fresh = lacked && node_.now_us - RecordTime(*lacked) < kSiteStaleUs;
     }
     if (clock_ahead_ && in_sync_ms_ago > 0) {
       site.until_us = std::min(site.until_us, node_.now_us - in_sync_ms_ago * 1'000);

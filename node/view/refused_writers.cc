@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "replicator/log/items.h"
+#include "replicator/log/record_time.h"
 #include "replicator/schema/writer.h"
 
 namespace kembar {
@@ -26,8 +27,7 @@ void RefusedWriters::Take(const Record& record, Log* state) {
     const auto last_heard = [](const auto& agent) { return agent.second.time_us; };
     state->agents.erase(std::ranges::min_element(state->agents, {}, last_heard));
   }
-  state->agents[record.item] = {std::move(alarms.front()),
-                                record.clock_us != 0 ? record.clock_us : record.time_us};
+  state->agents[record.item] = {std::move(alarms.front()), RecordTime(record)};
 }
 
 std::vector<Alarm> RefusedWriters::Of(const std::string& log, int64_t now_us) const {

@@ -10,6 +10,7 @@
 #include "replicator/health/reports.h"
 #include "replicator/log/control.h"
 #include "replicator/log/items.h"
+#include "replicator/log/record_time.h"
 #include "replicator/schema/identity.h"
 #include "replicator/schema/items.h"
 
@@ -64,8 +65,8 @@ void TakeArchive(const Record& record, std::map<std::string, ArchiveReport>* arc
       DecodeArchiveReport(std::string_view(record.payload).substr(0, kReportBytesMax));
   report.name = ReadableText(record.item.substr(sizeof kArchivePrefix - 1));
   // A clock that is ahead must not put the alarm off.
-  report.begun_us = std::min(report.begun_us, record.time_us);
-  report.written_us = std::min(report.written_us, record.time_us);
+  report.begun_us = std::min(report.begun_us, RecordTime(record));
+  report.written_us = std::min(report.written_us, RecordTime(record));
   archives->erase(report.name);
   if (record.kind != RecordKind::kPut || report.given_up || archives->size() >= kArchivesMax)
     return;
@@ -101,7 +102,7 @@ void Sources::TakeStandby(const Record& record, Log* state) {
   StandbyHeartbeat said =
       DecodeStandbyHeartbeat(record.payload.substr(0, kTroubleBytesMax), record.item);
   const PartProof seen{.name = record.item,
-                       .time_us = record.clock_us != 0 ? record.clock_us : record.time_us,
+                       .time_us = RecordTime(record),
                        .alarms = WorstFew(std::move(said.alarms))};
   state->standbys[record.item] = {seen, record.index, said.every_s, MonoMs()};
 }
@@ -156,7 +157,7 @@ void Sources::TakeAcknowledgement(const Record& record, Log* state) const {
 void Sources::Take(const Record& record, Log* state) const {
   if (record.item.starts_with(kIncidentItems)) {
     if (record.kind != RecordKind::kPut) return;
-    return state->incidents.Take(record.item, record.payload, record.index, record.time_us);
+    return state->incidents.Take(record.item, record.payload, record.index, RecordTime(record));
   }
   if (record.item.starts_with(kAcknowledgedPrefix)) return TakeAcknowledgement(record, state);
   if (record.item.starts_with(kReadinessPrefix)) return TakeReadiness(record, &state->drills);
@@ -171,7 +172,7 @@ void Sources::Take(const Record& record, Log* state) const {
     name.key = record.source;
   }
   if (name.kind == ItemKind::kDrill) {
-    state->drills.last = DecodeDrill(record.payload, record.time_us);
+    state->drills.last = DecodeDrill(record.payload, RecordTime(record));
     return;
   }
   if (state->sources.size() >= kCapturesMax && !state->sources.contains(name.key)) {
@@ -193,7 +194,7 @@ void Sources::Take(const Record& record, Log* state) const {
   source.progressed = is_progress;
   source.read_ms = MonoMs();
   seen.index = record.index;
-  seen.time_us = record.clock_us != 0 ? record.clock_us : record.time_us;
+  seen.time_us = RecordTime(record);
   // For a capture that never made progress, the silence counts from its first alarm.
   for (const Alarm& alarm : seen.alarms) {
     if (!is_progress && alarm.since_us != 0) seen.time_us = std::min(seen.time_us, alarm.since_us);
@@ -288,7 +289,7 @@ Status Sources::Apply(const std::string& log, std::span<const RecordView> record
   Log& state = logs_[log];
   for (const RecordView& view : records) {
     if (view.index == 0) continue;  // damaged; the next sign of life comes soon
-    if (view.index == 1) state.drills.log_begun_us = view.time_us;
+    if (view.index == 1) state.drills.log_begun_us = RecordTime(view);
     const auto begins = [&view](const char* prefix) { return view.item.starts_with(prefix); };
     if (view.package == kNoPackage && std::ranges::any_of(kPrefixes, begins)) {
       Take(ToRecord(view), &state);
@@ -335,7 +336,7 @@ Result<Sources::Log> Sources::Read(const std::string& log, uint64_t as_of) const
   }
   // If the first record is damaged, no alarm reports a missing first drill. `verify` finds it.
   const Result<Record> first = ReadRecord(*store_, log, 1);
-  if (as_of > 0 && first.ok()) state.drills.log_begun_us = first->time_us;
+  if (as_of > 0 && first.ok()) state.drills.log_begun_us = RecordTime(*first);
   return state;
 }
 
