@@ -72,7 +72,7 @@ NodeFacts Parts::Facts(Engine::Statuses logs) const {
   for (auto& [log, status] : logs) {
     LogFacts& known = facts.logs[log] = FactsOf(log, std::move(status), &facts.unreadable);
     if (counts.contains(log)) known.packages = counts.at(log);
-    known.uncounted = !known.packages && uncounted.contains(log);
+    known.uncounted = uncounted.contains(log);
     if (space.logs.contains(log)) known.space = space.logs.at(log);
   }
   const std::shared_ptr<const NodeConfig> at = Current();

@@ -20,7 +20,7 @@ namespace {
 // of an hour after that, so the pauses of a round grow beyond this only by the smaller factor.
 constexpr int64_t kRestLongUs = 30'000'000;
 constexpr int64_t kLongRestFactor = 4;
-constexpr int64_t kAwaitedPauseMs = 20;  // until the follower has looked at a log
+constexpr int64_t kAwaitedPauseMs = 50;  // until the follower has looked at a log
 constexpr int64_t kLoosePauseFactor = 200;
 // Alarms report rows and documents that belong to no package. Counting them stops at this multiple
 // of the others, because the exact number no longer matters.
@@ -140,7 +140,9 @@ void PackageCounter::Run() {
   }
   if (round_.empty()) {
     const auto is_unread = [this](const std::string& name) {
-      return logs_.contains(name) && logs_.at(name).told.empty();
+      const auto log = logs_.find(name);
+      return log != logs_.end() && log->second.told.empty() && log->second.judged.as_of == 0 &&
+             engine_->CommitIndex(name) > 0;
     };
     const bool soon = std::ranges::any_of(Uncounted(), is_unread);
     rest_us += std::min(options_.pause_ms, soon ? kAwaitedPauseMs : INT64_MAX) * 1'000;
@@ -149,11 +151,14 @@ void PackageCounter::Run() {
 }
 
 Result<bool> PackageCounter::Count(const std::string& name, ReplicaStatus status, Log* log) {
+  log->first_end = std::min(log->first_end, status.durable_index);
   Changes changes;
   {
     const MutexLock lock(&mutex_);
     const auto known = changes_.find(name);
     if (known == changes_.end()) return false;  // the follower has not looked at it yet
+    const uint64_t due = std::min(log->first_end, status.commit_index);
+    if (uncounted_.contains(name) && known->second.applied.index < due) return false;
     changes = std::exchange(known->second, {.applied = known->second.applied, .all = false});
   }
   // An older status would not say yet that other sites hold what has changed.
@@ -175,7 +180,7 @@ Result<bool> PackageCounter::Count(const std::string& name, ReplicaStatus status
   log->judged = std::move(scope);
   const MutexLock lock(&mutex_);
   if (changes_.contains(name)) counts_[name] = counts;  // otherwise the log was removed meanwhile
-  uncounted_.erase(name);
+  if (counts.as_of >= log->first_end) uncounted_.erase(name);
   return true;
 }
 

@@ -53,8 +53,8 @@ class PackageCounter final : public Fold {
 
   // Logs that have not been counted yet are left out.
   std::map<std::string, PackageCounts> Counts() const;
-  // The logs that were there at the start and have not been counted, and those whose count has
-  // failed. A log that is created later begins empty, so it is not among these.
+  // The logs that were there at the start and have not been counted up to their end, and those
+  // whose count has failed. A log that is created later begins empty, so it is not among these.
   std::set<std::string> Uncounted() const;
 
   Applied applied(const std::string& log) const override;
@@ -83,7 +83,8 @@ class PackageCounter final : public Fold {
     std::map<std::string, Package> packages;
     InventoryScope judged;
     Assignment assignment = Assignment::kNotNeeded;
-    PackageNames arriving;       // time alone can make these incomplete
+    uint64_t first_end = UINT64_MAX;  // its end at the start; a count of less is not enough
+    PackageNames arriving;            // time alone can make these incomplete
     uint64_t numbered_rows = 0;  // rows of tables of files, which belong to packages by numbers
     uint64_t loose_rows = 0, loose_documents = 0;  // rows and documents without a package
     int64_t loose_next_us = 0;                     // when to count the loose ones again; monotonic

@@ -143,7 +143,7 @@ void Sources::TakeAcknowledgement(const Record& record, Log* state) const {
   if (!ours || record.item != AcknowledgedItem(node_, key)) return;
   if (!key.starts_with(kAcceptanceKeys)) return KeepNewest(&state->acknowledged, key, record.index);
   // One that cannot be read accepts nothing, so its alarm stays.
-  std::optional<Acceptance> acceptance = DecodeAcceptance(record.payload);
+  std::optional<GapConsent> acceptance = DecodeGapConsent(record.payload);
   if (!acceptance) return;
   // The certificate says who it was, and not the payload.
   if (!institution.empty()) {

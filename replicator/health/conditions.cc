@@ -99,8 +99,8 @@ std::string LostSiteCommand(const std::string& lost, const std::string& heir, bo
 bool Explains(Condition cause, Condition symptom) {
   using enum Condition;
   if (cause == symptom) return false;
-  const bool of_line = IsAmong(symptom, {kStalled, kFarBehind, kBehind, kLagUnknown, kCatchingUp,
-                                         kNotHeld, kNotCosigned, kStandbySilent});
+  const bool of_line = IsAmong(symptom, {kStalled, kSolo, kFarBehind, kBehind, kLagUnknown,
+                                         kCatchingUp, kNotHeld, kNotCosigned, kStandbySilent});
   const bool of_capture = IsAmong(symptom, {kSourceStale, kSourceLate, kCaptureBehind,
                                             kCaptureFarBehind, kCanaryOld, kWalKept});
   // While the log takes no records, no agent can report.

@@ -99,18 +99,18 @@ std::string AcceptanceKey(std::string_view id) {
   return std::string(kAcceptanceKeys) + std::string(id);
 }
 
-std::string EncodeAcceptance(const Acceptance& acceptance) {
+std::string EncodeGapConsent(const GapConsent& acceptance) {
   const nlohmann::ordered_json json = {
       {"by", acceptance.by}, {"reason", acceptance.reason}, {"gaps", acceptance.gaps}};
   return json.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace);
 }
 
-std::optional<Acceptance> DecodeAcceptance(std::string_view payload) try {
+std::optional<GapConsent> DecodeGapConsent(std::string_view payload) try {
   const nlohmann::json json = nlohmann::json::parse(payload.begin(), payload.end());
   const auto text = [&json](const char* key) {
     return ReadableText(json.at(key).get<std::string>().substr(0, kReasonBytesMax));
   };
-  return Acceptance{text("by"), text("reason"), json.at("gaps").get<std::vector<std::string>>()};
+  return GapConsent{text("by"), text("reason"), json.at("gaps").get<std::vector<std::string>>()};
 } catch (const nlohmann::json::exception&) {
   return std::nullopt;
 }
@@ -124,7 +124,7 @@ std::vector<std::string> GapsOf(const Alarm& alarm) {
   return gaps;
 }
 
-void AcceptedGaps::Add(const Acceptance& acceptance) {
+void AcceptedGaps::Add(const GapConsent& acceptance) {
   const std::string by = acceptance.by.empty() ? "?" : acceptance.by;
   const auto word = std::make_shared<const Word>(Word{++added_, by, acceptance.reason});
   for (const std::string& gap : acceptance.gaps) gaps_[gap] = word;

@@ -37,15 +37,15 @@ std::vector<std::string> FewSubjects(const std::vector<std::string>& subjects, s
 Msg NoteMsg(const Alarm& note);
 
 // The payload of the item AcknowledgedItem(node, AcceptanceKey(id)). All its versions count.
-struct Acceptance {
+struct GapConsent {
   std::string by;
   std::string reason;
   std::vector<std::string> gaps;  // from GapsOf
 };
 inline constexpr std::string_view kAcceptanceKeys = "accepted/";
 std::string AcceptanceKey(std::string_view id);
-std::string EncodeAcceptance(const Acceptance& acceptance);
-std::optional<Acceptance> DecodeAcceptance(std::string_view payload);  // nothing: it is unreadable
+std::string EncodeGapConsent(const GapConsent& acceptance);
+std::optional<GapConsent> DecodeGapConsent(std::string_view payload);  // nothing: it is unreadable
 // What a person accepts with this alarm. Empty: nothing of it can be accepted.
 std::vector<std::string> GapsOf(const Alarm& alarm);
 
@@ -55,7 +55,7 @@ class AcceptedGaps {
   // Beyond this number, the oldest gaps are forgotten, and their alarms return.
   static constexpr size_t kGapsMax = 200'000;
 
-  void Add(const Acceptance& acceptance);
+  void Add(const GapConsent& acceptance);
   // Returns one note for each person and reason that cover subjects of the alarm, and the alarm
   // with the other subjects, if there are any.
   std::vector<Alarm> Split(const Alarm& alarm) const;

@@ -324,7 +324,7 @@ Result<Answer> RunAcknowledge(Context* context, const AcknowledgeOptions& option
   Json alarms = Json::array();
   std::set<std::string> ended;
   std::vector<std::string> items;
-  Acceptance acceptance{.by = client::Actor(), .reason = context->selected.reason};
+  GapConsent acceptance{.by = client::Actor(), .reason = context->selected.reason};
   for (const v1::Alarm& alarm : view.status.alarms()) {
     if (alarm.log() != context->handle.log() || (!id.empty() && alarm.id() != id)) continue;
     const auto gaps = id.empty() ? std::vector<std::string>() : AcceptableGaps(alarm);
@@ -349,7 +349,7 @@ Result<Answer> RunAcknowledge(Context* context, const AcknowledgeOptions& option
                     Msg("add --reason \"TEXT\""));
     }
     const std::string item = AcknowledgedItem(node, AcceptanceKey(id));
-    RETURN_IF_ERROR(context->handle.Put(kNoPackage, item, EncodeAcceptance(acceptance)).status());
+    RETURN_IF_ERROR(context->handle.Put(kNoPackage, item, EncodeGapConsent(acceptance)).status());
     ended.insert(acceptance.gaps.begin(), acceptance.gaps.end());
   }
   // These come last, because a log that is stopped takes no records.

@@ -3,12 +3,12 @@
 
 #include <algorithm>
 #include <chrono>
-#include <thread>
 
 #include "proto/wire/credentials.h"
 #include "replicator/base/utf8.h"
 #include "replicator/schema/items.h"
 #include "tools/client/cluster.h"
+#include "tools/client/reader.h"
 #include "tools/status/log_view.h"
 
 namespace kembar::notify {
@@ -187,7 +187,7 @@ Seen WatchLogs(const Config& config, const Memory& memory) {
     Seen seen = LookAtLogs(config, certified);
     const bool again = certified.ok() && memory.WantsAnotherLook(seen);
     if (!again || std::chrono::steady_clock::now() >= give_up) return seen;
-    std::this_thread::sleep_for(std::chrono::seconds(1));
+    client::WaitUnlessStopped({}, std::chrono::steady_clock::now() + std::chrono::seconds(1));
   }
 }
 

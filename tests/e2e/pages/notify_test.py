@@ -28,6 +28,8 @@ class NotifyTest(NotifyCase):
 
         cluster["jambi"].kill9()
         cluster.wait_state("stalled")
+        self.notify()
+        self.assertEqual(len(mail.received), 1, "it could be a restart")
         for _ in range(3):
             self.notify(minutes=1)
         self.assertEqual((len(mail.received), len(chat.received)), (2, 2))
@@ -140,7 +142,8 @@ class NotifyTest(NotifyCase):
         cluster["tebo"].pause()  # as a line that drops all packets
         wait_for_all("no-primary")
         self.configure(cluster, f"logs = {json.dumps(logs)}\n" + webhook_to(chat), "jambi", cluster["jambi"].address)
-        self.notify()
+        for minutes in (0, 1, 1):  # at first, it could be a restart
+            self.notify(minutes=minutes)
         told = "\n".join(chat.received)
         self.assertIn(f"There are {LOGS} alarms of this kind", told)
         self.assertEqual([log for log in logs if log not in told], [])

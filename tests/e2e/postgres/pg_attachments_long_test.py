@@ -32,8 +32,8 @@ class ManyAttachmentsTest(AttachmentsCase):
         began = time.monotonic()
         self.assertEqual(sum(package["documents"] for package in self.cluster.packages()), len(stored))
         say(f"package list took {time.monotonic() - began:.2f} s for {FILES_IN_ALL} files")
-        wait_for("no alarm to say that rows or files belong to no package", lambda: not any(
-            alarm["id"].startswith("loose-") for alarm in self.cluster.status()["alarms"]), 180, 1)
+        wait_for("no note to say that rows or files belong to no package", lambda: not any(
+            note["id"].startswith("loose-") for note in self.cluster.status()["notes"]), 180, 1)
         target, report = self.restore_documents(self.cluster, "--package", "7", "--package", "9")
         self.assertEqual(set(snapshot(target)), {f"{n % 50}/{n}".encode() for n in stored if n % PACKAGES in (6, 8)})
         self.assertEqual([one["path"] for one in report["dangling"] + report["differing"]], ["8/8", "6/6"])

@@ -16,8 +16,8 @@ CREATE INDEX ON paket (kunci(nama));
 """
 
 
-# What `check` says at last: these agents have no mapping, and nothing else is wrong.
-NO_MAPPING = "none of it belongs to a tender package"
+# What `check` says at last. That these agents have no mapping is only a note.
+ALL_WELL = "KEMBAR OK"
 
 
 class RefusedTest(CaptureTest):
@@ -57,7 +57,7 @@ class RefusedTest(CaptureTest):
         server.sql(DATABASE, "ALTER TABLE aneh DROP COLUMN b, ADD PRIMARY KEY (a); INSERT INTO aneh VALUES (7)")
         agent.start()
         wait_for("the mended table to be captured", lambda: self.rows(cluster, "public.aneh") == ["7"], 60)
-        self.wait_said(cluster, NO_MAPPING, absent=["not captured"])
+        self.wait_said(cluster, ALL_WELL, absent=["not captured"])
         say("a table without a usable key, a function without its schema: the rest goes on")
 
     def test_another_owner(self):
@@ -77,7 +77,7 @@ class RefusedTest(CaptureTest):
             record["item"] == "sequence/spse.nomor" and b"90000" in payload_of(record) for record in cluster.records()), 60)
         server.admin.sql(DATABASE, "ALTER TABLE spse.baru OWNER TO epns; ALTER LARGE OBJECT 700002 OWNER TO epns")
         wait_for("the table to be captured", lambda: self.rows(cluster, "spse.baru") == ["1"], 60)
-        self.wait_said(cluster, NO_MAPPING, absent=["spse.baru"])
+        self.wait_said(cluster, ALL_WELL, absent=["spse.baru"])
         say("somebody else's table: named with its reason, captured as soon as it can be; the rest goes on")
 
     def check_audits(self, cluster, server, agent):
@@ -102,7 +102,7 @@ class RefusedTest(CaptureTest):
         self.wait_said(cluster, "public.baru (it is not copied yet)", "prepared transaction 'lupa'")
         wait_for("the other table to go on", lambda: self.rows(cluster, "public.paket") == ["1"])
         server.sql(DATABASE, "ROLLBACK PREPARED 'lupa'")
-        self.wait_said(cluster, NO_MAPPING, absent=["public.baru"])
+        self.wait_said(cluster, ALL_WELL, absent=["public.baru"])
         self.assertEqual(self.rows(cluster, "public.baru"), ["1"])
         say("an open transaction holds up the copy of a new table: both are named at both sites")
 

@@ -54,7 +54,10 @@ class Server(Daemon):
         def whole():
             done = self.ctl("--log", log, "status")
             status = done.json() if done.out.strip() else {"state": None}
-            if status["state"] != "protected" or status["left_out"] or status["alarms"]:
+            if status["state"] != "protected" or status["left_out"]:
+                return False
+            # Nobody has entered receivers at these servers, and each of them says so.
+            if {alarm["id"] for alarm in status["alarms"]} != {"no-notifier"}:
                 return False
             return {node["name"] for node in status["nodes"] if node["reachable"]} == set(sites)
 

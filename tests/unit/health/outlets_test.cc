@@ -16,6 +16,7 @@
 #include "replicator/health/conditions.h"
 #include "replicator/health/incident_alarms.h"
 #include "replicator/schema/protocols.h"
+#include "tests/unit/health/as_note.h"
 #include "tests/unit/health/well_node.h"
 #include "tests/unit/tools/node_views.h"
 #include "tools/agent/component.h"
@@ -141,6 +142,7 @@ const std::map<Condition, NodeCause>& NodeCauses() {
       {Condition::kConfigMistaken, [](auto* node, auto*) { node->config_mistake = "log.id"; }},
       {Condition::kPageFault, [](auto* node, auto*) { node->page_fault = "page.pem"; }},
       {Condition::kHookFailed, [](auto* node, auto*) { node->failed_hooks["/move"] = "late"; }},
+      {Condition::kNoNotifier, [](auto* node, auto*) { node->no_notifier = true; }},
       {Condition::kUndelivered, [](auto* node, auto*) { node->undelivered = "e-mail to lpse"; }},
   };
   return *causes;
@@ -224,7 +226,7 @@ void ExpectOnPage(const ConditionInfo& info, Alarm alarm,
     if (english) {
       EXPECT_THAT(body, HasSubstr(EscapeHtml(AlarmText(alarm))));
     }
-    EXPECT_THAT(body, HasSubstr(EscapeHtml(SiteName(PatternIn(language, info.advice)))));
+    EXPECT_THAT(body, HasSubstr(EscapeHtml(SiteName(TextIn(language, AdviceOf(alarm))))));
   }
 }
 
@@ -254,6 +256,7 @@ void ExpectFromNode(const ConditionInfo& info, const NodeCause& cause) {
   NodeSnapshot node = WellNode();
   ASSERT_THAT(NodeAlarms(node), SizeIs(0));
   cause(&node, &node.logs[kLogId]);
+  if (info.demand == Demand::kNothing) return ExpectAsNote(info, node);
   const std::vector<Alarm> alarms = NodeAlarms(node);
   ASSERT_THAT(alarms, SizeIs(1));
   ASSERT_EQ(alarms[0].condition, info.condition);
@@ -308,6 +311,8 @@ void ExpectGap(const ConditionInfo& info) {
   const uint64_t to_copy = info.condition == Condition::kNotProtectedYet ? 9 : 0;
   if (info.condition == Condition::kNoSource) {
     proof.last_record_us = 0;
+  } else if (info.condition == Condition::kNotCounted) {
+    node.logs[kLogId].uncounted = true;
   } else if (info.condition == Condition::kNotHeld) {
     proof.sites[1].fresh = false;
   } else {
@@ -319,6 +324,7 @@ void ExpectGap(const ConditionInfo& info) {
   EXPECT_THAT(RenderMetrics(node), HasSubstr("kembar_log_safe{log=\"lpse\"} 0\n"));
   std::vector<client::NodeView> nodes = Both();
   for (client::NodeView& view : nodes) {
+    LogOf(&view)->set_uncounted(node.logs[kLogId].uncounted);
     LogOf(&view)->clear_proof();
     ToProto(proof, LogOf(&view)->mutable_proof());
   }
@@ -509,13 +515,15 @@ std::map<Condition, std::vector<Alarm>> AgentAlarms() {
 void ExpectFromAgent(const ConditionInfo& info, const std::vector<Alarm>& alarms) {
   ASSERT_THAT(alarms, SizeIs(1));
   ASSERT_EQ(alarms[0].condition, info.condition);
-  const std::string severity(SeverityName(info.severity));
+  const bool note = IsNote(alarms[0]);
+  const std::string severity(note ? "note" : SeverityName(info.severity));
   const HttpAnswer health = agent::HealthOf({{"source x", "streaming", alarms}});
   EXPECT_EQ(health.status, info.severity == Severity::kCritical ? 503 : 200);
   EXPECT_THAT(health.body, HasSubstr(severity + ": " + AlarmText(alarms[0]) + "\n"));
   MetricsPage metrics;
   agent::SourceMetrics{"", "x", kNow, &metrics}.Health({.alarms = alarms}, {});
-  EXPECT_THAT(metrics.Text(), HasSubstr("severity=\"" + severity + "\"} 1\n"));
+  EXPECT_THAT(metrics.Text(),
+              HasSubstr(note ? "severity=\"warning\"} 0\n" : "severity=\"" + severity + "\"} 1\n"));
 }
 
 // ------------------------------------------------------------------------------------------------

@@ -39,7 +39,8 @@ std::string LetterAt(int64_t minute, const Seen& seen, std::string* state) {
   memory.Remember(seen, now);
   const News news = memory.NewsFor("r", seen, now);
   std::string text;
-  for (const std::string& line : WriteLetter("tebo", memory, news, Language::kEnglish)) {
+  for (const std::string& line :
+       WriteLetter("tebo", memory, news, Language::kEnglish, {}, seen.notes)) {
     text += line + "\n";
   }
   memory.Told("r", news, now);
@@ -141,6 +142,95 @@ TEST(NotifyMemoryTest, ReadsTheStateOfVersion01AndSurvivesADamagedOne) {
   for (const char* damaged : {"", "[]", "{\"alarms\": {\"a\": 1}}", "{\"alarms\""}) {
     EXPECT_THAT(DecodeMemory(damaged).alarms, IsEmpty());
   }
+}
+
+Seen SeenIncomplete(const std::vector<std::string>& subjects) {
+  Seen seen = SeenAlarm("warning", "packages-incomplete", "some are incomplete");
+  for (const std::string& subject : subjects) seen.alarms.begin()->second.subjects[subject] = {};
+  return seen;
+}
+
+Seen SeenAway(int64_t away_s) {
+  Seen seen = SeenAlarm("critical", "no-primary", "no answer");
+  seen.alarms.begin()->second.away_s = away_s;
+  return seen;
+}
+
+Seen SeenBoth(Seen one, Seen other) {
+  one.alarms.merge(other.alarms);
+  return one;
+}
+
+// The state after the first weekly report.
+std::string QuietState() {
+  std::string state;
+  LetterAt(0, {}, &state);
+  return state;
+}
+
+TEST(NotifyMemoryTest, ANewSubjectIsNewsWithItsName) {
+  std::string state = QuietState();
+  LetterAt(1, SeenIncomplete({"paket/1\ta"}), &state);
+  EXPECT_THAT(LetterAt(16, SeenIncomplete({"paket/1\ta"}), &state), HasSubstr("New: paket/1. "));
+  const Seen more = SeenIncomplete({"paket/1\ta", "paket/2\ta", "paket/2\tb"});
+  EXPECT_EQ(LetterAt(20, more, &state), "");
+  EXPECT_THAT(LetterAt(35, more, &state), HasSubstr("New: paket/2. "));
+  EXPECT_EQ(LetterAt(60, more, &state), "");
+  EXPECT_EQ(LetterAt(80, SeenIncomplete({"paket/1\ta"}), &state), "");
+  LetterAt(81, more, &state);
+  EXPECT_THAT(LetterAt(96, more, &state), HasSubstr("New: paket/2. "));
+}
+
+TEST(NotifyMemoryTest, AnAcceptedGapIsNotOverAndStandsInTheWeeklyReport) {
+  std::string state = QuietState();
+  LetterAt(1, SeenIncomplete({"paket/1"}), &state);
+  ASSERT_NE(LetterAt(16, SeenIncomplete({"paket/1"}), &state), "");
+  const Seen accepted{.notes = {{"tebo", "packages-incomplete", {"an old gap", ""}, {"paket/1"}}}};
+  EXPECT_EQ(LetterAt(30, accepted, &state), "");
+  EXPECT_EQ(LetterAt(kWeekS / 60, accepted, &state),
+            "Kembar at tebo: Weekly report: all is well.\nNote: tebo: an old gap.\n");
+}
+
+TEST(NotifyMemoryTest, ARestartIsNotToldButASiteThatIsAwayIs) {
+  std::string state = QuietState();
+  for (const int minute : {1, 3, 5, 7}) {
+    EXPECT_EQ(LetterAt(minute, SeenAway(3), &state), "");
+    EXPECT_EQ(LetterAt(minute + 1, {}, &state), "");
+  }
+  EXPECT_FALSE(DecodeMemory(state).WantsAnotherLook(SeenAway(3)));
+  EXPECT_TRUE(DecodeMemory(state).WantsAnotherLook(SeenAway(-1)));
+  std::string again = state;
+  EXPECT_THAT(LetterAt(9, SeenAway(30), &state), HasSubstr("CRITICAL"));
+  EXPECT_EQ(LetterAt(9, SeenAway(3), &again), "");
+  EXPECT_EQ(LetterAt(10, SeenAway(3), &again), "");
+  EXPECT_THAT(LetterAt(11, SeenAway(3), &again), HasSubstr("CRITICAL")) << "it never stays up";
+}
+
+TEST(NotifyMemoryTest, WhatAsksForTheSameActSendsNoSecondMessage) {
+  std::string state = QuietState();
+  ASSERT_NE(LetterAt(1, SeenAway(60), &state), "");
+  const Seen silent = SeenAlarm("critical", "source-silent", "it has sent nothing");
+  EXPECT_EQ(LetterAt(31, SeenBoth(SeenAway(1'860), silent), &state), "");
+  const Seen other = SeenAlarm("critical", "disk-full", "the disk is full");
+  EXPECT_THAT(LetterAt(32, SeenBoth(SeenAway(1'920), other), &state), HasSubstr("disk is full"));
+  EXPECT_EQ(LetterAt(33, silent, &state), "");
+  EXPECT_THAT(LetterAt(35, silent, &state), HasSubstr("sent nothing")) << "its cause has ended";
+
+  state = QuietState();
+  const Seen loss = SeenBoth(SeenAlarm("critical", "files-lost", "lost"), SeenIncomplete({"p/1"}));
+  EXPECT_THAT(LetterAt(1, loss, &state), HasSubstr("New: p/1"));
+  EXPECT_EQ(LetterAt(20, loss, &state), "");
+}
+
+TEST(NotifyMemoryTest, AnAlarmOfAnOlderStateFileKeepsItsPlace) {
+  std::string state = QuietState();
+  const Seen before = SeenAlarm("critical", "files-lost", "incident 7");
+  ASSERT_NE(LetterAt(1, before, &state), "");
+  Seen now;
+  now.alarms["new key"] = before.alarms.begin()->second;
+  now.alarms["new key"].former_key = before.alarms.begin()->first;
+  EXPECT_EQ(LetterAt(2, now, &state), "");
+  EXPECT_EQ(LetterAt(20, now, &state), "");
 }
 
 TEST(NotifyLetterTest, ManyAlarmsAreSummedUpAndNameEveryLog) {

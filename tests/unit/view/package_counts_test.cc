@@ -102,6 +102,21 @@ TEST_F(PackageCountsTest, FollowDocumentsOfOtherPackagesAndDeletions) {
   EXPECT_TRUE(Become(0, 0));
 }
 
+TEST(PackageCounter, NamesTheLogsThatItHasNotLookedAt) {
+  TestNode node("tebo", nullptr);
+  ASSERT_TRUE(node.engine->Start().ok());
+  CreateLog create{.state = MakeControl({"tebo"}, Mode::kMaxPerformance)};
+  create.state.config.sync_mirrors = 0;
+  ASSERT_TRUE(node.Order("a", create).status.ok());
+  PackageCounter counter(node.engine.get(), {});
+  counter.Start();
+  EXPECT_EQ(counter.Uncounted(), std::set<std::string>{"a"});
+  Follower follower(node.engine.get(), {&counter});
+  follower.Start();
+  EXPECT_TRUE(WaitUntil([&counter] { return counter.Uncounted().empty(); }));
+  follower.Stop();
+}
+
 // Whichever logs they are of: many logs take no more of the time than one.
 TEST(PackageCounter, RestsAfterEveryCount) {
   using Clock = std::chrono::steady_clock;
@@ -117,7 +132,7 @@ TEST(PackageCounter, RestsAfterEveryCount) {
   std::vector<std::pair<Clock::time_point, Clock::time_point>> counts;  // begin and end
   PackageCounterOptions options;
   options.pause_ms = 60'000;
-  options.pause_factor = kFactor;
+  options.first_pause_factor = kFactor;
   options.documents = [&](const std::string&) {
     const Clock::time_point begin = Clock::now();
     while (Clock::now() - begin < std::chrono::milliseconds(2))
@@ -134,6 +149,7 @@ TEST(PackageCounter, RestsAfterEveryCount) {
   }
   counter.Start();
   ASSERT_TRUE(WaitUntil([&counter] { return counter.Counts().size() == 3; }));
+  EXPECT_TRUE(counter.Uncounted().empty());
   counter.Stop();
   follower.Stop();
   ASSERT_EQ(counts.size(), 3u);

@@ -1,0 +1,133 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""An upload, a file of nobody and a restart disturb nobody. A person can accept an old gap, and each new loss is told
+with its name all the same. Audits come also if the agent never runs for a whole period.
+"""
+import os
+import time
+
+from attachments_case import FILES, AttachmentsCase
+from cluster import main, wait_for
+from notify_case import NotifyCase, Webhook, webhook_to
+from pg_case import DATABASE
+
+
+class QuietTest(AttachmentsCase, NotifyCase):
+    def wait_safe(self):
+        wait_for("the log to be safe", lambda: self.cluster.status()["safe"], 90)
+
+    def said(self, kind, name):
+        return [one for one in self.cluster.status()[kind] if one["id"] == name]
+
+    def accept(self, name, reason):
+        for node in self.cluster:
+            self.cluster.ctl("acknowledge", node.name, "--id", name, "--reason", reason)
+
+    def start_chat(self, cluster):
+        chat = self.serve(Webhook)
+        self.configure(cluster, webhook_to(chat))
+        self.notify()
+        self.assertEqual(len(chat.received), 1)
+        return chat
+
+    def test_uploads_gaps_and_losses(self):
+        self.open_office(3)
+        self.write("rekanan/npwp.pdf", b"of a vendor")
+        for number in (1, 2):
+            self.upload(number, f"{number}.pdf")
+            self.attach(number, number)
+        self.use_mapping(self.shipped + FILES)
+        self.wait_safe()
+        wait_for("the note about the vendor's file", lambda: self.said("notes", "loose-documents"), 60)
+        chat = self.start_chat(self.cluster)
+        self.assertRegex(chat.received[0], "all is well.\nNote: .* of the documents belong to no tender package")
+
+        # The file is still being written when its row is there.
+        with open(os.path.join(self.uploads, "3.pdf"), "wb", buffering=0) as file:
+            file.write(b"the beginning")
+            content = self.announce(3, "3.pdf")
+            self.attach(3, 3)
+            self.wait_states(["complete", "complete", "arriving"])
+            self.assertEqual(self.cluster.try_ctl("check").code, 0)
+            self.assertIn("1 file is on its way", self.text(3))
+            self.assertNotIn("ask the committee", self.text(3))
+            index = str(self.cluster.status()["commit_index"])
+            then = self.cluster.ctl_json("package", "show", "paket/3", "--as-of", index)
+            self.assertEqual(then["state"], "incomplete")
+            file.seek(0)
+            file.write(content)
+        self.wait_states(["complete"] * 3)
+
+        os.unlink(os.path.join(self.uploads, "1.pdf"))
+        self.wait_states(["incomplete", "complete", "complete"])
+        self.assertEqual(self.cluster.ctl_json("acknowledge", "tebo", "--reason", "seen")["acknowledged"], [])
+        self.assertEqual(self.cluster.try_ctl("acknowledge", "tebo", "--id", "no-such", "--reason", "x").code, 1)
+        self.accept("packages-incomplete", "lost in 2019")
+        self.wait_safe()
+        self.assertRegex(self.said("notes", "packages-incomplete")[0]["text"], "paket/1; accepted by .+: lost in 2019")
+        self.assertEqual(self.show(1)["state"], "incomplete")
+        for node in self.cluster:
+            node.terminate()
+            node.start()
+        self.wait_safe()
+        self.notify(minutes=20)
+
+        for number, states in ((2, ["incomplete"] * 2 + ["complete"]), (3, ["incomplete"] * 3)):
+            os.unlink(os.path.join(self.uploads, f"{number}.pdf"))
+            self.wait_states(states)
+            for minutes in (1, 16, 16):
+                self.notify(minutes=minutes)
+            self.assertEqual(len(chat.received), number, chat.received)
+            self.assertIn(f"New: paket/{number}. ", chat.received[-1])
+
+    def test_an_accepted_table_does_not_hold_the_moment_back(self):
+        self.open_office(1)
+        self.use_mapping(self.shipped + FILES)
+        self.wait_safe()
+        self.server.admin.sql(DATABASE, "CREATE TABLE orang_lain (id int PRIMARY KEY)")
+        wait_for("the alarm at both sites", lambda: any(
+            len(alarm["nodes"]) == 2 for alarm in self.said("alarms", "tables-not-captured")), 60)
+        self.accept("tables-not-captured", "a cache")
+        self.wait_safe()
+        stood = self.cluster.status()["safe_until"]
+        accepted = time.strftime("%Y-%m-%dT%H:%M:%S", time.gmtime())
+        wait_for("the moment to go on", lambda: self.cluster.status()["safe_until"] > max(stood, accepted), 90)
+
+    def test_a_restart_is_not_told_but_a_lost_site_is(self):
+        cluster = self.start_cluster("tebo", "jambi")
+        cluster.append("item", "data")
+        chat = self.start_chat(cluster)
+        for node in cluster:
+            wait_for("the log to be safe", lambda: cluster.status()["safe"])
+            node.terminate()
+            self.notify(minutes=1)
+            node.start()
+            cluster.wait_level()
+            self.notify(minutes=1)
+        self.assertEqual(len(chat.received), 1, chat.received)
+        cluster["tebo"].kill9()
+        wait_for("30 s without the site", lambda: any(
+            (node["lag_seconds"] or 0) >= 30 for node in cluster.status()["nodes"]), 60, 1)
+        self.notify()
+        self.assertIn("kembarctl failover --to jambi --without tebo", chat.received[1])
+
+    def test_audits_come_although_the_agent_restarts(self):
+        server = self.start_server()
+        server.create_database(DATABASE)
+        server.sql(DATABASE, "CREATE TABLE t (id int PRIMARY KEY)")
+        cluster = self.start_cluster("tebo", "jambi")
+        agent = self.start_agent(cluster, server, mapping="", audit_every_s="12")
+        self.wait_captured(agent)
+
+        def audited():
+            if any(item.startswith("audit/") for item in agent.tail.update().latest):
+                return True
+            agent.terminate()
+            agent.start()
+            return False
+
+        wait_for("an audit", audited, 60, 5)
+
+
+if __name__ == "__main__":
+    main()
