@@ -38,11 +38,13 @@ constexpr ConditionInfo kAgentRows[] = {
                    Words("give the agent the right to write its canary"))),
     Row(kFilesNotRecorded, "files-not-recorded", kCritical, 0,
         Words("{} {file or directory|files or directories} of {} cannot be recorded"),
-        Words("they cannot be read (the agent needs CAP_DAC_READ_SEARCH), are links, are too "
-              "large, or have too long a path: see the agent's log file")),
+        Words("they cannot be read (the agent needs CAP_DAC_READ_SEARCH), are links, keep "
+              "changing, are too large, or their path is too long or taken by another directory: "
+              "see the agent's log file. Mend them, or name them in exclude")),
     Row(kUploadDamaged, "upload-damaged", kCritical, 0,
         Words("the disk has damaged {} {file|files} among the uploads, such as {}"),
-        Words("the log has the good version: kembarctl restore documents --overwrite")),
+        Words("the log has the good version. For each file: kembarctl restore documents --to DIR "
+              "--overwrite --path FILE")),
     Acceptable(Row(kTablesNotCaptured, "tables-not-captured", kCritical, 0,
                    Words("tables are not captured: {}"),
                    Words("remove the cause, or exclude the table; it is tried again"))),
