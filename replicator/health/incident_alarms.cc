@@ -9,21 +9,27 @@ Alarm IncidentAlarm(const Incident& incident) {
   constexpr Condition kOfKind[] = {Condition::kFilesLost, Condition::kRowsLost,
                                    Condition::kDirectoryHidden, Condition::kDatabaseSetBack,
                                    Condition::kDatabaseMadeAnew};
+  // The id makes a second incident news, also when it is about the same things.
+  std::vector<std::string> subjects = incident.subjects;
+  subjects.push_back("incident/" + incident.id);
   return {
       .condition = kOfKind[static_cast<size_t>(incident.kind)],
       .values = {incident.id, std::to_string(incident.lost), std::to_string(incident.packages),
                  RupiahText(incident.value, Language::kEnglish),
                  FormatTime(incident.last_good_time_us), std::to_string(incident.last_good_index)},
       .source = incident.source,
-      .since_us = incident.time_us};
+      .since_us = incident.time_us,
+      .subjects = std::move(subjects)};
 }
 
 std::vector<Alarm> IncidentAlarms(const IncidentBook& book) {
   constexpr size_t kShownMax = 16;  // every status of a node lists them
   std::vector<Alarm> alarms;
-  for (const Incident& incident : book.Open()) {
-    if (alarms.size() < kShownMax) alarms.push_back(IncidentAlarm(incident));
-  }
+  std::vector<Incident> open = book.Open();
+  // The oldest has the last good moment, and the newest ones are news.
+  if (open.size() > kShownMax) open.erase(open.begin() + 1, open.end() - (kShownMax - 1));
+  alarms.reserve(open.size());
+  for (const Incident& incident : open) alarms.push_back(IncidentAlarm(incident));
   return alarms;
 }
 

@@ -30,6 +30,15 @@ std::string IncidentText(const IncidentJson& json, const char* key) {
   const auto found = json.find(key);
   return found != json.end() && found->is_string() ? found->get<std::string>() : std::string();
 }
+std::vector<std::string> IncidentTexts(const IncidentJson& json, const char* key) {
+  std::vector<std::string> texts;
+  if (const auto found = json.find(key); found != json.end()) {
+    for (const IncidentJson& text : *found) {
+      if (text.is_string()) texts.push_back(text.get<std::string>());
+    }
+  }
+  return texts;
+}
 uint64_t IncidentNumber(const IncidentJson& json, const char* key) {
   const auto found = json.find(key);
   return found != json.end() && found->is_number_unsigned() ? found->get<uint64_t>() : 0;
@@ -66,11 +75,9 @@ Incident DecodeIncident(const std::string& name, const IncidentJson& json, int64
   if (const std::string value = IncidentText(json, "value"); IsDecimal(value)) {
     incident.value = value;
   }
-  if (const auto examples = json.find("examples"); examples != json.end()) {
-    for (const IncidentJson& example : *examples) {
-      if (example.is_string()) incident.examples.push_back(example.get<std::string>());
-    }
-  }
+  incident.examples = IncidentTexts(json, "examples");
+  incident.tables = IncidentTexts(json, "tables");
+  incident.subjects = IncidentTexts(json, "subjects");
   return incident;
 }
 
@@ -93,7 +100,9 @@ std::string EncodeIncident(const Incident& incident) {
                           {"packages", incident.packages},
                           {"value", incident.value},
                           {"examples", incident.examples},
-                          {"held", incident.held}});
+                          {"held", incident.held},
+                          {"tables", incident.tables},
+                          {"subjects", incident.subjects}});
 }
 
 std::string IncidentEndItem(const Incident& incident) {
@@ -143,6 +152,12 @@ void IncidentBook::Take(std::string_view item, std::string_view payload, uint64_
                       IncidentNumber(json, "since")};
   }
   KeepFew();
+}
+
+void IncidentBook::SetBack(int64_t time_us) {
+  for (auto& [source, span] : expected_) {
+    if (span.from_us > time_us) span = {time_us, time_us + (span.until_us - span.from_us)};
+  }
 }
 
 void IncidentBook::KeepFew() {

@@ -32,7 +32,7 @@ struct IncidentEnd {
 };
 
 struct Incident {
-  std::string id = {};  // the number of the first record after the last good moment
+  std::string id = {};  // the first free number after that of the last good record
   std::string source = {};
   IncidentKind kind = IncidentKind::kRowsLost;
   int64_t time_us = 0;  // when it was noticed
@@ -43,6 +43,9 @@ struct Incident {
   std::string value = "0";                 // the sum of these packages' values, in rupiah
   std::vector<std::string> examples = {};  // the most valuable of these packages
   uint64_t held = 0;                       // how many deletions the agent has held back, at most
+  std::vector<std::string> tables = {};    // the tables that have lost much
+  // The tables or packages by which it was first told. They stay the same while the loss grows.
+  std::vector<std::string> subjects = {};
   // These two are not in the payload.
   uint64_t index = 0;  // of its newest record; 0: the log does not have it yet
   std::optional<IncidentEnd> end = {};
@@ -78,6 +81,9 @@ std::string EncodeWatchNote(const WatchNote& note);
 class IncidentBook {
  public:
   void Take(std::string_view item, std::string_view payload, uint64_t index, int64_t time_us);
+
+  // The clock was set back to this time. An announcement from the future begins now.
+  void SetBack(int64_t time_us);
 
   // These two return the oldest first. An empty `source` means every source.
   std::vector<Incident> All(const std::string& source = {}) const;

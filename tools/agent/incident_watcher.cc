@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <deque>
+#include <map>
 #include <mutex>
 #include <thread>
 
@@ -24,6 +25,7 @@ constexpr client::Millis kWatcherTick{250};
 constexpr client::Millis kWatcherRetry{1'000};
 constexpr client::Millis kWatcherTimeout{3'000};  // short, so that a stop is noticed
 constexpr int64_t kIncidentRewriteNs = 2 * kSecondNs;
+constexpr size_t kIncidentTablesMax = 20;
 constexpr size_t kPassedMomentsMax = 14'400;  // those of an hour
 
 class IncidentWatcher {
@@ -77,8 +79,8 @@ class IncidentWatcher {
     while (client::WaitUnlessStopped(stop, std::chrono::steady_clock::now() + kWatcherTick)) {
       const int64_t passed_ns = MonoNs() - ticked_ns;
       ticked_ns += passed_ns;
-      ASSIGN_OR_RETURN(const std::optional<incidents::Finding> finding, Tick(passed_ns));
-      if (!noted_ || finding) {
+      ASSIGN_OR_RETURN(const std::vector<incidents::Finding> findings, Tick(passed_ns));
+      if (!noted_ || !findings.empty()) {
         const Report report = look();
         if (report.source.empty()) continue;
         // An agent that is about to refuse its start leaves nothing in the log.
@@ -86,7 +88,7 @@ class IncidentWatcher {
           RETURN_IF_ERROR(Append(kIncidentWatchPrefix + source_, EncodeWatchNote(note_)));
           noted_ = true;
         }
-        if (finding) RETURN_IF_ERROR(Write(*finding));
+        for (const incidents::Finding& finding : findings) RETURN_IF_ERROR(Write(finding));
       }
       NoteTrouble("");
     }
@@ -118,7 +120,7 @@ class IncidentWatcher {
     note_ = noted_ ? known->second : WatchNote{rules_, newest_};
     passed_ = {{MonoNs(), newest}};
     news_ = 0;
-    written_ = {};
+    written_.clear();
     GiveLeave(book, newest.time_us);
     ASSIGN_OR_RETURN(judge_, inquiry_.Prepare(source_, note_, book, newest, stop));
     return {};
@@ -141,11 +143,11 @@ class IncidentWatcher {
     return FromGrpc(stream->Finish(), context);
   }
 
-  // Returns the finding, once the judge has reached the end of the log.
-  Result<std::optional<incidents::Finding>> Tick(int64_t passed_ns) {
+  // Returns the findings, once the judge has reached the end of the log.
+  Result<std::vector<incidents::Finding>> Tick(int64_t passed_ns) {
     const std::lock_guard lock(mutex_);
     if (ended_) return *ended_;
-    if (judge_->moment().index < newest_) return std::optional<incidents::Finding>();
+    if (judge_->moment().index < newest_) return std::vector<incidents::Finding>();
     if (passed_.back().second == judge_->moment()) {
       judge_->Wait(passed_ns / 1'000);
     } else {
@@ -154,20 +156,23 @@ class IncidentWatcher {
     }
     GiveLeave(judge_->book(), judge_->log_time_us());
     if (const auto held = desk_ ? desk_->News(&news_) : std::nullopt) TakeHeld(*held);
-    return judge_->finding();
+    return judge_->findings();
   }
 
   void GiveLeave(const IncidentBook& book, int64_t now_us) const {
     if (!desk_) return;
     documents::DeletionDesk::Leave leave{.expected = book.Expects(source_, now_us)};
+    bool holds = false;  // an open incident is about held deletions
     for (const Incident& incident : book.All(source_)) {
       const std::optional<IncidentEnd>& end = incident.end;
       if (!end && incident.kind == IncidentKind::kHidden) leave.hidden = true;
       if (!end) leave.expected = false;  // an announcement does not excuse an earlier loss
       // The capture writes an acceptance when it has used the release.
       const bool closed = end && !end->by.empty() && end->index > book.AcceptanceOf(source_).index;
-      leave.released = closed ? incident.held : 0;
+      if (closed) leave.released = std::max(leave.released, incident.held);
+      holds = holds || (!end && incident.held > 0);
     }
+    if (holds) leave.released = 0;
     desk_->Give(leave);
   }
 
@@ -191,14 +196,15 @@ class IncidentWatcher {
 
   // Writes a new incident, a loss that has grown, or the end.
   Status Write(const incidents::Finding& finding) {
-    Incident incident = written_.id == finding.incident.id ? written_ : finding.incident;
-    const bool is_new = finding.incident.index == 0 && written_.id != incident.id;
+    const auto written = written_.find(finding.incident.id);
+    Incident incident = written != written_.end() ? written->second : finding.incident;
+    const bool is_new = finding.incident.index == 0 && written == written_.end();
     if (incident.end) return {};
     if (finding.restored) {
       incident.end = IncidentEnd{.reason = "nothing is missing any more"};
       RETURN_IF_ERROR(Append(IncidentEndItem(incident), EncodeIncidentEnd(*incident.end)));
       LogInfo("source={} incident {} has ended: {}", source_, incident.id, incident.end->reason);
-      written_ = std::move(incident);
+      written_[finding.incident.id] = std::move(incident);
       return {};
     }
     // A disk that comes back brings files, and may hide others.
@@ -208,6 +214,8 @@ class IncidentWatcher {
         finding.incident.held > incident.held;
     if (!is_new && (!differs || MonoNs() < written_ns_ + kIncidentRewriteNs)) return {};
     incident.lost = finding.loss.lost;
+    incident.tables = finding.loss.tables;
+    incident.tables.resize(std::min(incident.tables.size(), kIncidentTablesMax));
     incident.held = std::max(incident.held, finding.incident.held);
     Status described =
         appraiser_.Describe(inquiry_, finding.loss.packages, finding.loss.files, &incident);
@@ -216,9 +224,10 @@ class IncidentWatcher {
       LogError("source={} the value of a loss is not known: {}", source_, described.ToString());
       incident.packages = finding.loss.packages.size();
     }
+    if (is_new) incident.subjects = incident.tables.empty() ? incident.examples : incident.tables;
     RETURN_IF_ERROR(Append(IncidentItem(incident), EncodeIncident(incident)));
     if (is_new) LogError("{}", AlarmText(IncidentAlarm(incident)));
-    written_ = std::move(incident);
+    written_[finding.incident.id] = std::move(incident);
     written_ns_ = MonoNs();
     return {};
   }
@@ -242,7 +251,7 @@ class IncidentWatcher {
   bool noted_ = false;                                // the log has note_
   std::deque<std::pair<int64_t, LogMoment>> passed_;  // each with the steady clock's time
   uint64_t news_ = 0;
-  Incident written_;  // the last one that this watcher appended
+  std::map<std::string, Incident> written_;  // what this watcher appended last, by id
   int64_t written_ns_ = 0;
 
   std::mutex mutex_;  // guards these two while the reading thread runs

@@ -329,6 +329,7 @@ class DirectorySink::Session {
     const uint64_t all = documents_.size() + held_.size() + lost_;
     uint64_t lost = lost_ + held_.size();
     if (limit.IsExceeded(lost, all)) lost = lost_ + CountLost(held_, documents_);
+    if (!confirmed && limit.IsExceeded(lost, all)) lost = lost_ + CountLostContents(tree);
     if (!confirmed && limit.IsExceeded(lost, all)) {
       if (news) {
         sink_->on_note(false, std::to_string(held_.size()) +
@@ -341,7 +342,28 @@ class DirectorySink::Session {
     lost_ = confirmed ? 0 : lost;
     facts_.deleted += held_.size();
     held_.clear();
+    contents_.clear();
     return {};
+  }
+
+  // A folder that was copied and then deleted has new times, so only the contents show the move.
+  uint64_t CountLostContents(const Tree& tree) {
+    std::set<uint64_t> sizes;
+    std::multiset<Digest> living;
+    for (const auto& [path, placed] : documents_) {
+      sizes.insert(placed.document.size);
+      living.insert(placed.document.sha256);
+    }
+    uint64_t lost = 0;
+    for (const auto& [path, facts] : held_) {
+      auto& [read, content] = contents_[path];
+      if (read != facts && sizes.contains(facts.size) && !stop_.stop_requested()) {
+        Document there;  // a file that cannot be read counts as lost
+        if (ReadContent(tree, path, nullptr, &there).ok()) contents_[path] = {facts, there.sha256};
+      }
+      if (read != facts || living.extract(content).empty()) ++lost;
+    }
+    return lost;
   }
 
   // Writes the oldest records first, so that the claim can record the progress.
@@ -481,7 +503,8 @@ class DirectorySink::Session {
   std::map<std::string, std::string> refused_;
   int64_t try_again_ns_ = 0;               // the next retry, by the steady clock
   std::map<std::string, FileFacts> held_;  // files whose deletion an operator must confirm
-  uint64_t lost_ = 0;                      // files deleted in this session, without moved ones
+  std::map<std::string, std::pair<FileFacts, Digest>> contents_;  // of those that were read
+  uint64_t lost_ = 0;  // files deleted in this session, without moved ones
 };
 
 Status DirectorySink::Run(const std::stop_token& stop) {

@@ -40,13 +40,20 @@ Result<uint64_t> IndexOfDayBefore(const Inquiry& inquiry, const std::string& sou
 }
 
 // Counts the last records of each source that may have lost something: deletions and files.
-Result<std::map<std::string, uint64_t>> CountLastChanges(const Inquiry& inquiry, uint64_t newest) {
+// Those that came before an open incident was written are its own.
+Result<std::map<std::string, uint64_t>> CountLastChanges(const Inquiry& inquiry,
+                                                         const IncidentBook& book,
+                                                         uint64_t newest) {
   constexpr uint64_t kLastRecords = 3'000;
   auto request = client::RequestFor<v1::ReadRequest>(inquiry.log);
   request.set_from(newest > kLastRecords ? newest - kLastRecords : 1);
   request.set_to(newest);
-  std::map<std::string, uint64_t> counts;
-  const auto count = [&counts](const v1::Record& record) {
+  std::map<std::string, uint64_t> counts, written;
+  for (const Incident& incident : book.Open()) {
+    written[incident.source] = std::max(written[incident.source], incident.index);
+  }
+  const auto count = [&](const v1::Record& record) {
+    if (record.index() <= written[record.source()]) return true;
     const bool deletes = record.kind() == v1::RECORD_KIND_DELETE;
     if (deletes || IsDocument(record.item())) ++counts[record.source()];
     return true;
@@ -79,11 +86,13 @@ Result<std::unique_ptr<Judge>> Inquiry::Prepare(const std::string& source, const
   ASSIGN_OR_RETURN(uint64_t from, IndexOfDayBefore(*this, source, newest.time_us));
   from = std::clamp<uint64_t>(std::max(from, note.since), 1, newest.index);
   Judge::Start start;
-  for (const Incident& incident : book.All(source)) {
-    if (StopsCapture(incident.kind)) continue;
-    const uint64_t last = std::max(incident.index, incident.end ? incident.end->index : 0);
+  // No incident may be cut in two. The newest comes first, because it may reach into an older one.
+  std::vector<Incident> all = book.All(source);
+  for (auto incident = all.rbegin(); incident != all.rend(); ++incident) {
+    if (StopsCapture(incident->kind)) continue;
+    const uint64_t last = std::max(incident->index, incident->end ? incident->end->index : 0);
     start.quiet_until = std::max(start.quiet_until, last);
-    if (!incident.end || last > from) from = std::min(from, incident.last_good_index);
+    if (!incident->end || last > from) from = std::min(from, incident->last_good_index);
   }
   const v1::AsOf as_of = restore::AtIndex(from);
   ASSIGN_OR_RETURN(const v1::Record first, RecordAt(from));
@@ -112,10 +121,9 @@ Result<std::vector<Incident>> Inquiry::FindUnwritten(const IncidentBook& book,
   constexpr uint64_t kAlwaysMuch = 1'000;
   std::vector<Incident> found;
   if (book.watched().empty()) return found;
-  ASSIGN_OR_RETURN(auto counts, CountLastChanges(*this, newest));
+  ASSIGN_OR_RETURN(auto counts, CountLastChanges(*this, book, newest));
   for (const auto& [source, note] : book.watched()) {
     if (counts[source] < std::min(note.rules.min, kAlwaysMuch)) continue;
-    if (!book.Open(source).empty()) continue;
     ASSIGN_OR_RETURN(const v1::Record last, RecordAt(newest));
     ASSIGN_OR_RETURN(const std::unique_ptr<Judge> judge,
                      Prepare(source, note, book, {newest, RecordTime(last)}, {}));
@@ -128,12 +136,14 @@ Result<std::vector<Incident>> Inquiry::FindUnwritten(const IncidentBook& book,
     };
     RETURN_IF_ERROR(client::ReadRecords(node.get(), request, client::Deadline::Never(), take));
     judge->Conclude();
-    const std::optional<Finding>& finding = judge->finding();
-    if (!finding) continue;
-    Incident& incident = found.emplace_back(finding->incident);
-    incident.lost = finding->loss.lost;
-    RETURN_IF_ERROR(
-        Appraiser().Describe(*this, finding->loss.packages, finding->loss.files, &incident));
+    for (const Finding& finding : judge->findings()) {
+      if (finding.incident.index != 0) continue;
+      Incident& incident = found.emplace_back(finding.incident);
+      incident.lost = finding.loss.lost;
+      incident.tables = finding.loss.tables;
+      RETURN_IF_ERROR(
+          Appraiser().Describe(*this, finding.loss.packages, finding.loss.files, &incident));
+    }
   }
   return found;
 }

@@ -16,8 +16,10 @@ namespace kembar::incidents {
 namespace {
 
 constexpr int64_t kJudgeSecondUs = 1'000'000;
-// A migration may empty a table in one transaction and fill it in the next.
-constexpr int64_t kRefillUs = 2 * kJudgeSecondUs;
+// A job may empty a table in one transaction, and fill it ten seconds later.
+constexpr int64_t kRefillUs = 11 * kJudgeSecondUs;
+// What the capture says of held deletions may come this much before or after its records.
+constexpr int64_t kFilesSettleUs = 2 * kJudgeSecondUs;
 // The missing rows may be in a table that the agent has not read yet.
 constexpr int64_t kUnreadUs = 60 * kJudgeSecondUs;
 // A table that loses rows was last good before the agent saw it change, unless that is long ago.
@@ -85,6 +87,7 @@ void Judge::Know(const v1::ItemVersion& version) {
 }
 
 void Judge::Take(const v1::Record& record) {
+  if (RecordTime(record) < moment_.time_us) SetBack(RecordTime(record));
   log_time_us_ = std::max(log_time_us_, RecordTime(record));
   const bool is_item =
       record.kind() == v1::RECORD_KIND_PUT || record.kind() == v1::RECORD_KIND_DELETE;
@@ -95,15 +98,20 @@ void Judge::Take(const v1::Record& record) {
     files_ ? TakeOfDirectory(record) : TakeOfDatabase(record);
   }
   moment_ = {record.index(), RecordTime(record)};
-  if (record.batch_end()) LookIfDue(Now());
+  if (record.batch_end() && !IsRefilling()) LookIfDue(Now());
 }
 
-void Judge::Forgive() {
-  ledger_.Forgive();
-  finding_.reset();
-  hidden_.reset();
-  much_since_us_.reset();
-  lost_most_ = deleted_most_ = 0;
+// Nothing may keep the time of a clock that was ahead, because it would wait for that time.
+void Judge::SetBack(int64_t time_us) {
+  for (int64_t* us : {&log_time_us_, &step_us_, &step_logged_us_, &step_began_us_}) {
+    *us = std::min(*us, time_us);
+  }
+  lost_us_ = std::min(lost_us_, Now());
+  if (much_since_us_) much_since_us_ = std::min(*much_since_us_, Now());
+  for (auto& [table, since] : unread_) since.time_us = std::min(since.time_us, time_us);
+  for (Finding& finding : findings_) finding.back_since_us.reset();
+  ledger_.SetBack(time_us);
+  book_.SetBack(time_us);
 }
 
 void Judge::TakeOwnItem(const v1::Record& record) {
@@ -116,16 +124,26 @@ void Judge::TakeOwnItem(const v1::Record& record) {
     if (!files_ || acceptance.deletions == 0) return;
     ledger_.ForgiveDeletions();
     hidden_.reset();
-    deleted_most_ = 0;
     changed_ = true;
   }
   for (const Incident& incident : book_.All(source_)) {
     if (StopsCapture(incident.kind)) continue;
-    if (incident.end && incident.end->index == record.index()) {
-      Forgive();
+    const auto found = std::ranges::find(findings_, incident.id,
+                                         [](const Finding& one) { return one.incident.id; });
+    if (incident.end && incident.end->index == record.index() && found != findings_.end()) {
+      ledger_.Close(found->claim);
+      findings_.erase(found);
     } else if (!incident.end && incident.index == record.index()) {
-      finding_ = Finding{.incident = incident, .loss = {}};
-      much_since_us_.reset();
+      if (found != findings_.end()) {
+        found->incident = incident;
+      } else {
+        const uint32_t claim = ledger_.Open({incident.last_good_index, incident.last_good_time_us},
+                                            {.logged = true,
+                                             .hidden = incident.kind == IncidentKind::kHidden,
+                                             .awaits_held = incident.held > 0 && !held_});
+        findings_.push_back({.incident = incident, .loss = {}, .claim = claim});
+        much_since_us_.reset();
+      }
       Update();
     }
   }
@@ -196,21 +214,29 @@ void Judge::EndStep(int64_t source_us, int64_t logged_us, bool accepted) {
   const uint64_t lost = ledger_.EndStep(step_us_, intended);
   unjudged_ += lost;
   if (lost > 0) lost_us_ = Now();
-  changed_ = changed_ || lost > 0 || finding_.has_value();
+  changed_ = changed_ || lost > 0 || !findings_.empty();
 }
 
 void Judge::Wait(int64_t us) {
   log_time_us_ += us;
-  LookIfDue(Now());
+  if (!IsRefilling()) LookIfDue(Now());
+}
+
+// A large transaction needs some time to arrive. Its end says whether it was committed in time.
+bool Judge::IsRefilling() const {
+  return ledger_.is_gaining() && log_time_us_ - step_began_us_ < kUnreadUs;
 }
 
 void Judge::Hold(const std::vector<std::string>& items, const LogMoment& before, bool hidden) {
   held_ = items.size();
   changed_ = true;
   lost_us_ = Now();
-  ledger_.Hold(items, before, lost_us_);
+  // The log still has all held files, so the present is a good moment for a second loss.
+  const bool second =
+      std::ranges::any_of(findings_, [](const Finding& one) { return one.loss.held > 0; });
+  ledger_.Hold(items, second ? moment_ : before, lost_us_, hidden);
   hidden_.reset();
-  if (hidden && std::ranges::any_of(items, IsOfficeFile)) hidden_ = before;
+  if (hidden && ledger_.HoldsUnclaimed()) hidden_ = second ? moment_ : before;
 }
 
 void Judge::Conclude() { Look(INT64_MAX); }
@@ -220,7 +246,7 @@ void Judge::LookIfDue(int64_t now_us) {
   const int64_t pause_us =
       std::clamp<int64_t>(static_cast<int64_t>(ledger_.steps()) / 1'000, 1, 60) * kJudgeSecondUs;
   const bool paused = std::abs(now_us - looked_us_) >= (much_since_us_ ? kJudgeSecondUs : pause_us);
-  const bool urgent = unjudged_ >= rules_.min && !much_since_us_ && !finding_;
+  const bool urgent = unjudged_ >= rules_.min && !much_since_us_;
   if (urgent || (paused && (changed_ || much_since_us_))) Look(now_us);
 }
 
@@ -229,46 +255,57 @@ void Judge::Look(int64_t now_us) {
   if (!concludes) looked_us_ = now_us;
   changed_ = false;
   unjudged_ = 0;
-  if (finding_) return Update();
+  Update();
   const std::optional<Loss> loss = ledger_.Judge();
   if (!loss && !hidden_) return much_since_us_.reset();
   if (!much_since_us_) much_since_us_ = lost_us_;
+  // A job may empty one table after the other, and each has its own time to be filled.
+  if (loss && !files_) much_since_us_ = std::max(*much_since_us_, loss->began_us);
   const bool unread = std::ranges::any_of(unread_, [this](const auto& table) {
     return log_time_us_ - table.second.time_us < kUnreadUs;
   });
-  if (now_us < *much_since_us_ + (unread ? kUnreadUs : kRefillUs)) return;
+  if (now_us < *much_since_us_ + (files_ ? kFilesSettleUs : unread ? kUnreadUs : kRefillUs)) return;
   if (moment_.index < quiet_until_) return;
-  much_since_us_.reset();
-  const LogMoment last_good = loss ? loss->last_good : hidden_.value_or(moment_);
+  Open(loss ? *loss : Loss{.last_good = hidden_.value_or(moment_)});
+  changed_ = true;  // an earlier loss may be much by itself
+}
+
+void Judge::Open(const Loss& loss) {
+  std::set<std::string> ids;
+  for (const Incident& incident : book_.All(source_)) ids.insert(incident.id);
+  for (const Finding& finding : findings_) ids.insert(finding.incident.id);
+  uint64_t id = loss.last_good.index + 1;
+  while (ids.contains(std::to_string(id))) ++id;
   const IncidentKind of_files = hidden_ ? IncidentKind::kHidden : IncidentKind::kFilesLost;
-  finding_ = Finding{.incident = {.id = std::to_string(last_good.index + 1),
-                                  .source = source_,
-                                  .kind = files_ ? of_files : IncidentKind::kRowsLost,
-                                  .time_us = log_time_us_,
-                                  .last_good_index = last_good.index,
-                                  .last_good_time_us = last_good.time_us},
-                     .loss = {}};
+  findings_.push_back({.incident = {.id = std::to_string(id),
+                                    .source = source_,
+                                    .kind = files_ ? of_files : IncidentKind::kRowsLost,
+                                    .time_us = log_time_us_,
+                                    .last_good_index = loss.last_good.index,
+                                    .last_good_time_us = loss.last_good.time_us},
+                       .loss = {},
+                       .claim = ledger_.Open(loss.last_good, {.hidden = hidden_.has_value()})});
+  hidden_.reset();
+  much_since_us_.reset();
   Update();
 }
 
-// New rows may fill a table again, so most of the lost rows themselves must be back. If a directory
-// has only had deletions held back, its ordinary changes since then do not keep the incident open.
 void Judge::Update() {
-  if (!finding_) return;
-  Incident& incident = finding_->incident;
-  finding_->loss = ledger_.Since({incident.last_good_index, incident.last_good_time_us});
-  const Loss& loss = finding_->loss;
-  if (loss.held > 0) incident.held = std::max(incident.held, held_.value_or(0));
-  lost_most_ = std::max(lost_most_, loss.lost);
-  deleted_most_ = std::max(deleted_most_, loss.lost - loss.held);
-  if (files_) {
-    const bool only_held = incident.held > 0 && deleted_most_ < rules_.min;
-    finding_->restored = held_ && loss.held == 0 && (loss.lost == 0 || only_held);
-  } else {
-    finding_->restored =
-        loss.lost == 0 && 2 * ledger_.CountBack(incident.last_good_index) >= lost_most_;
+  for (Finding& finding : findings_) {
+    Incident& incident = finding.incident;
+    finding.loss = ledger_.Missing(finding.claim);
+    if (finding.loss.held > 0) incident.held = std::max(incident.held, held_.value_or(0));
+    const bool back = finding.loss.back && (!files_ || held_);
+    finding.back_since_us =
+        back ? std::optional(finding.back_since_us.value_or(log_time_us_)) : std::nullopt;
+    finding.restored = back && (!files_ || log_time_us_ - *finding.back_since_us >= kFilesSettleUs);
+    if (back && !finding.restored) changed_ = true;
   }
-  if (finding_->restored && incident.index == 0) Forgive();  // the log never had it
+  std::erase_if(findings_, [this](const Finding& finding) {
+    const bool never_logged = finding.loss.back && finding.incident.index == 0;
+    if (never_logged) ledger_.Close(finding.claim);
+    return never_logged;
+  });
 }
 
 }  // namespace kembar::incidents

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-// judge.h — reads the records of a log in their order, and says whether one source has an incident
+// judge.h — reads the records of a log in their order, and says which incidents one source has
 // (docs/incidents.md). It gives the changes to a LossLedger, and chooses when to ask it.
 //
-// The log is its whole memory: the same records lead to the same incident after a restart.
+// The log is its whole memory: the same records lead to the same incidents after a restart.
 //
 // Pure. Thread-safety: none.
 #pragma once
@@ -23,6 +23,8 @@ struct Finding {
   Incident incident;  // as the log has it, or a new one
   Loss loss;
   bool restored = false;  // nothing is missing any more
+  uint32_t claim = 0;     // its number in the ledger
+  std::optional<int64_t> back_since_us = {};
 };
 
 class Judge {
@@ -49,7 +51,8 @@ class Judge {
   // Judges now, without waiting for further records.
   void Conclude();
 
-  const std::optional<Finding>& finding() const { return finding_; }
+  // The incidents that have not ended, in the order in which they were found.
+  const std::vector<Finding>& findings() const { return findings_; }
   const IncidentBook& book() const { return book_; }
   const LogMoment& moment() const { return moment_; }
   // The present time by the clock of the log.
@@ -63,10 +66,12 @@ class Judge {
   void TakeOfDirectory(const v1::Record& record);
   void TakeTable(const v1::Record& record, const std::string& table);
   void EndStep(int64_t source_us, int64_t logged_us, bool accepted);
+  bool IsRefilling() const;
   void LookIfDue(int64_t now_us);
   void Look(int64_t now_us);
+  void Open(const Loss& loss);
   void Update();
-  void Forgive();
+  void SetBack(int64_t time_us);
 
   const std::string source_;
   const IncidentRules rules_;
@@ -74,9 +79,7 @@ class Judge {
   const uint64_t quiet_until_;
   LossLedger ledger_;
   IncidentBook book_;
-  std::optional<Finding> finding_;
-  uint64_t lost_most_ = 0;     // the largest loss of this finding
-  uint64_t deleted_most_ = 0;  // the same, without the deletions that are held back
+  std::vector<Finding> findings_;
 
   LogMoment moment_;  // the last record that was taken
   int64_t log_time_us_;

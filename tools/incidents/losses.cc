@@ -33,23 +33,33 @@ class LossLedger::Tally {
   void Add(const Step& step) {
     for (const Gain& gain : step.gains) Shift(gain.group, -int64_t{gain.count});
     for (const Gone& gone : step.gone) {
-      if (gone.kept || Shift(gone.group, 1) <= 0 || gone.was.package == 0) continue;
-      Harm(gone, /*held=*/&step == &ledger_.held_);
+      if (gone.kept) continue;
+      if (gone.claim != 0) {
+        AddClaimed(gone.group);
+      } else if (Shift(gone.group, 1) > 0 && gone.was.package != 0) {
+        Harm(gone, /*held=*/&step == &ledger_.held_);
+      }
     }
   }
 
   uint64_t lost() const { return static_cast<uint64_t>(lost_); }
-  // The configured share of all items.
-  uint64_t share() const {
-    return (static_cast<uint64_t>(std::max(all_, lost_)) * ledger_.rules_.percent + 99) / 100;
-  }
-  bool IsMuch() const {
+  // If much is missing: the configured share of all items, or of the table that has lost much.
+  std::optional<uint64_t> Much() const {
+    if (lost() < ledger_.rules_.min) return std::nullopt;
+    const uint64_t share = ShareOf(std::max(all_, lost_));
     const uint64_t ruined = std::min(ruined_, lost());
     const bool of_packages = ruined > 0 && ruined * 100 >= packages_ * ledger_.rules_.percent;
-    return lost() >= ledger_.rules_.min && (lost() >= share() || of_packages);
+    if (lost() >= share || of_packages) return share;
+    for (const uint32_t table : large_) {
+      const Count& count = counts_.at(table);
+      const uint64_t of_table = ShareOf(static_cast<int64_t>(ledger_.tables_.all[table].items) +
+                                        count.missing + count.claimed);
+      if (std::cmp_greater_equal(count.missing, std::max(of_table, ledger_.rules_.min))) {
+        return of_table;
+      }
+    }
+    return std::nullopt;
   }
-  // Takes one missing item of this group out of the count. False: none is left.
-  bool TakeOne(uint32_t group) { return missing_[group]-- > 0; }
 
  private:
   struct Harmed {
@@ -57,15 +67,37 @@ class LossLedger::Tally {
     bool ruined = false;
   };
 
+  struct Count {
+    int64_t missing = 0;  // negative: the group has grown
+    int64_t claimed = 0;  // missing too, but an incident is about them
+  };
+
+  uint64_t ShareOf(int64_t items) const {
+    return (static_cast<uint64_t>(std::max<int64_t>(items, 0)) * ledger_.rules_.percent + 99) / 100;
+  }
+
   int64_t Shift(uint32_t group, int64_t by) {
-    int64_t& missing = missing_[group];
+    int64_t& missing = counts_[group].missing;
     lost_ += std::max<int64_t>(missing + by, 0) - std::max<int64_t>(missing, 0);
     all_ += by;
-    return missing += by;
+    missing += by;
+    if (ledger_.of_ == Of::kRows && std::cmp_equal(missing, ledger_.rules_.min)) {
+      large_.insert(group);
+    }
+    return missing;
+  }
+
+  // An item that was restored is no gain.
+  void AddClaimed(uint32_t group) {
+    if (counts_[group].missing < 0) return void(Shift(group, 1));
+    ++counts_[group].claimed;
+    ++all_;
+    before_claim_ = true;
   }
 
   // A package is ruined when half of its items are gone, or its rows in a table that is empty now.
   void Harm(const Gone& gone, bool held) {
+    if (before_claim_) return;  // what a package has left is the work of that incident
     const uint64_t living = ledger_.packages_.all[gone.was.package].items;
     const auto [entry, is_new] = harmed_.try_emplace(gone.was.package);
     Harmed& harmed = entry->second;
@@ -77,8 +109,10 @@ class LossLedger::Tally {
   }
 
   const LossLedger& ledger_;
-  std::unordered_map<uint32_t, int64_t> missing_;  // by group; negative: it has grown
-  std::unordered_map<uint32_t, Harmed> harmed_;    // by package
+  std::unordered_map<uint32_t, Count> counts_;  // by group
+  std::set<uint32_t> large_;                    // the tables that may lack the minimum of rows
+  bool before_claim_ = false;
+  std::unordered_map<uint32_t, Harmed> harmed_;  // by package
   int64_t lost_ = 0;
   int64_t all_;
   uint64_t ruined_ = 0;
@@ -142,8 +176,10 @@ void LossLedger::Put(const Item& item, const LogMoment& before) {
   }
   Insert(entry, table);
   if (was && (of_ == Of::kRows || was->content == entry.content)) return;
-  if (was && former_.erase(entry.name ^ entry.content) > 0) return;
-  if (was) NoteGone({.was = *was, .group = was->content, .overwritten = true}, before);
+  if (was) {
+    const bool restores = former_.erase(entry.name ^ entry.content) > 0;
+    NoteGone({.was = *was, .group = was->content, .overwritten = true, .kept = restores}, before);
+  }
   if (current_.gone.empty() && current_.gains.empty()) current_.before = before;
   AddGain({of_ == Of::kRows ? table : entry.content, 1, first}, &current_);
 }
@@ -160,13 +196,24 @@ void LossLedger::Delete(const Item& item, const LogMoment& before) {
 uint64_t LossLedger::EndStep(int64_t time_us, bool intended) {
   Step step = std::exchange(current_, {});
   step.time_us = time_us;
+  const auto is_claimed = [this](const auto& claim) {
+    return claim.second.last_good.index <= steps_.front().before.index;
+  };
   while (!steps_.empty() && steps_.front().time_us < time_us - kDayUs &&
-         steps_.front().before.index < keep_from_) {
+         std::ranges::none_of(claims_, is_claimed)) {
     steps_.pop_front();
   }
+  if (!step.gone.empty()) {  // a file that has another content now is not held any more
+    std::erase_if(held_.gone, [this](const Gone& gone) {
+      const LivingItems::Entry* const now = living_.Find(gone.was.name);
+      return now == nullptr || now->content != gone.was.content;
+    });
+  }
   if (intended) step.gone.clear();
-  if (intended && keep_from_ == UINT64_MAX) return 0;  // otherwise its gains may be a restore
+  if (intended && claims_.empty()) return 0;  // otherwise its gains may be a restore
   if (step.gone.empty() && step.gains.empty()) return 0;
+  if (step.gone.empty()) worked_us_ = time_us;
+  ClaimSequels(&step);
   // No last good moment lies between steps without losses, so they are joined to save memory.
   const bool joins = step.gone.empty() && !steps_.empty() && steps_.back().gone.empty() &&
                      time_us - steps_.back().time_us < kLossMinuteUs;
@@ -180,12 +227,16 @@ uint64_t LossLedger::EndStep(int64_t time_us, bool intended) {
   return steps_.back().gone.size();
 }
 
-void LossLedger::Hold(const std::vector<std::string>& items, const LogMoment& before,
-                      int64_t time_us) {
-  held_ = {.before = before, .time_us = time_us};
-  for (const std::string& item : items) {
-    const LivingItems::Entry* const found = living_.Find(LossId(item));
-    if (found != nullptr) held_.gone.push_back({.was = *found, .group = found->content});
+void LossLedger::SetBack(int64_t time_us) {
+  const auto limit = [time_us](int64_t* us) { *us = std::min(*us, time_us); };
+  for (Step& step : steps_) {
+    limit(&step.time_us);
+    limit(&step.before.time_us);
+  }
+  limit(&held_.time_us);
+  limit(&worked_us_);
+  for (auto& [number, claim] : claims_) {
+    for (auto& [table, lost_us] : claim.lost_us) limit(&lost_us);
   }
 }
 
@@ -199,7 +250,7 @@ std::vector<const LossLedger::Step*> LossLedger::NewestFirst() const {
 // So earlier losses are added while they came faster than an ordinary pace. That pace follows from
 // the shortest of the three windows in which much was lost. The first few losses may be recorded a
 // moment before the others, so those of the last seconds before the onset count too.
-std::optional<LogMoment> LossLedger::FindOnset() const {
+std::optional<Loss> LossLedger::FindOnset() const {
   Tally tally(*this);
   const Step* newest = nullptr;
   const Step* core = nullptr;
@@ -211,16 +262,16 @@ std::optional<LogMoment> LossLedger::FindOnset() const {
   for (const Step* step : NewestFirst()) {
     if (newest != nullptr && step->time_us < newest->time_us - kDayUs) break;
     tally.Add(*step);
-    if (step->gone.empty()) continue;
+    if (std::ranges::count(step->gone, 0U, &Gone::claim) == 0) continue;
     if (newest == nullptr) newest = step;
     if (core == nullptr) {
-      if (!tally.IsMuch()) continue;
+      const std::optional<uint64_t> share = tally.Much();
+      if (!share) continue;
       core = step;
       const int64_t window_us =
           *std::ranges::lower_bound(kLossWindowsUs, newest->time_us - core->time_us);
-      pace =
-          std::max(static_cast<double>(rules_.min) / 2, static_cast<double>(tally.share()) / 20) /
-          static_cast<double>(window_us);
+      pace = std::max(static_cast<double>(rules_.min) / 2, static_cast<double>(*share) / 20) /
+             static_cast<double>(window_us);
     }
     const double score = static_cast<double>(tally.lost()) -
                          pace * static_cast<double>(core->time_us - step->time_us);
@@ -234,26 +285,38 @@ std::optional<LogMoment> LossLedger::FindOnset() const {
     lost = tally.lost();
   }
   if (onset == nullptr) return std::nullopt;
-  const bool held_first = !held_.gone.empty() && held_.before.index < onset->before.index;
-  return held_first ? held_.before : onset->before;
+  const bool held_first = HoldsUnclaimed() && held_.before.index < onset->before.index;
+  return Loss{.last_good = held_first ? held_.before : onset->before,
+              .lost = lost,
+              .began_us = onset->time_us};
 }
 
 // A deleted item is kept if its content lives on. Each living item stands in for one deleted item.
+// A file that is moved again passes that on to its new name.
 void LossLedger::KeepMoved() {
-  std::unordered_map<uint32_t, int64_t> spare;  // by content
+  struct Copies {
+    int64_t living = 0, used = 0;
+  };
+  std::unordered_map<uint32_t, Copies> copies;  // by content
   for (const Step& step : steps_) {
-    for (const Gone& gone : step.gone) spare[gone.was.content] -= gone.kept && gone.heir == 0;
+    for (const Gone& gone : step.gone) copies.try_emplace(gone.was.content);
   }
   for (const LivingItems::Entry& entry : living_.slots()) {
-    const auto found = entry.name == 0 ? spare.end() : spare.find(entry.content);
-    if (found != spare.end()) ++found->second;
+    const auto found = entry.name == 0 ? copies.end() : copies.find(entry.content);
+    if (found != copies.end()) ++found->second.living;
   }
-  for (const Gone& gone : held_.gone) --spare[gone.was.content];
+  for (const Gone& gone : held_.gone) --copies[gone.was.content].living;
   for (Step& step : steps_) {
+    for (const Gain& gain : step.gains) {
+      const auto found = of_ == Of::kFiles ? copies.find(gain.group) : copies.end();
+      if (found != copies.end() && found->second.used > 0) --found->second.used;
+    }
     for (Gone& gone : step.gone) {
+      Copies& same = copies[gone.was.content];
       // An item that is back under its own name has counted as a gain already.
-      if (gone.kept || gone.overwritten || living_.Find(gone.was.name) != nullptr) continue;
-      gone.kept = spare[gone.was.content]-- > 0;
+      const bool may_be_moved = !gone.overwritten && living_.Find(gone.was.name) == nullptr;
+      if (may_be_moved && gone.claim == 0 && same.used < same.living) gone.kept = true;
+      if (gone.kept && gone.heir == 0) ++same.used;
     }
   }
 }
@@ -273,20 +336,29 @@ bool LossLedger::MayInherit(uint32_t heir, uint32_t table, const Step& step) con
 }
 
 // An application may fill a table and empty it again. Rows outside the packages are such scratch if
-// their table has gained them lately. But as many gains as older rows have gone may be those rows
-// in a new place. Without any packages, nobody knows which rows matter.
+// their table has gained them lately. But gains may be older rows that came from another table, or
+// that were restored or filled in again. Without any packages, nobody knows which rows matter.
 void LossLedger::KeepScratch() {
   if (living_packages_ == 0) return;
-  std::map<uint32_t, int64_t> gained;  // by table
-  int64_t older_gone = 0;
+  struct Balance {
+    int64_t gained = 0, older_gone = 0;
+  };
+  std::map<uint32_t, Balance> balances;  // by table
+  int64_t moved = 0;
   for (Step& step : steps_) {
-    for (const Gain& gain : step.gains) gained[gain.group] += gain.count;
+    for (const Gain& gain : step.gains) {
+      Balance& table = balances[gain.group];
+      table.gained += gain.count - (gain.first ? std::exchange(table.older_gone, 0) : 0);
+    }
     for (Gone& gone : step.gone) {
-      int64_t& rows = gained[gone.group];
+      Balance& table = balances[gone.group];
       const bool loose = gone.was.package == 0;
-      if (loose && rows > older_gone) gone.kept = true;
-      if (loose && rows == 0) ++older_gone;
-      rows = std::max<int64_t>(rows - 1, 0);
+      if (loose && gone.claim == 0 && table.gained > moved) gone.kept = gone.scratch = true;
+      if (table.gained > 0 || gone.claim != 0) {
+        --table.gained;
+      } else if (loose && !gone.scratch) {
+        ++(gone.kept ? moved : table.older_gone);
+      }
     }
   }
 }
@@ -315,7 +387,7 @@ void LossLedger::KeepInherited() {
   for (Step& step : steps_) {
     std::map<uint32_t, std::vector<Gone*>> by_table;
     for (Gone& gone : step.gone) {
-      if (!gone.kept) by_table[gone.group].push_back(&gone);
+      if (!gone.kept && gone.claim == 0) by_table[gone.group].push_back(&gone);
     }
     for (auto& [table, rows] : by_table) {
       for (auto& [heir, count] : spare) {
@@ -329,69 +401,17 @@ void LossLedger::KeepInherited() {
   }
 }
 
+void LossLedger::KeepWhatLivesOn() {
+  KeepMoved();
+  if (of_ == Of::kFiles) return;
+  KeepScratch();
+  KeepInherited();
+}
+
 std::optional<Loss> LossLedger::Judge() {
   if (!FindOnset()) return std::nullopt;
-  KeepMoved();  // only now, because it reads all items
-  if (of_ == Of::kRows) {
-    KeepScratch();
-    KeepInherited();
-  }
-  const std::optional<LogMoment> onset = FindOnset();
-  if (!onset) return std::nullopt;
-  const uint64_t kept_from = keep_from_;
-  Loss loss = Since(*onset);
-  keep_from_ = kept_from;
-  return loss;
-}
-
-Loss LossLedger::Since(const LogMoment& last_good) {
-  keep_from_ = last_good.index;
-  std::vector<const Step*> steps = NewestFirst();
-  std::erase_if(steps, [&](const Step* step) {
-    return step != &held_ && step->before.index < last_good.index;
-  });
-  Tally tally(*this);
-  for (const Step* step : steps) tally.Add(*step);
-  Loss loss{.last_good = last_good, .lost = tally.lost()};
-  for (const Step* step : steps) {
-    for (const Gone& gone : step->gone) {
-      if (gone.kept || !tally.TakeOne(gone.group)) continue;
-      if (step == &held_) ++loss.held;
-      if (gone.was.package != 0) loss.packages.insert(packages_.all[gone.was.package].name);
-      if (of_ == Of::kFiles) loss.files.push_back(gone.was.name);
-    }
-  }
-  return loss;
-}
-
-uint64_t LossLedger::CountBack(uint64_t last_good_index) const {
-  uint64_t back = 0;
-  for (const Step& step : steps_) {
-    if (step.before.index < last_good_index) continue;
-    for (const Gone& gone : step.gone) {
-      const LivingItems::Entry* const now = living_.Find(gone.was.name);
-      if (now != nullptr && now->content == gone.was.content) ++back;
-    }
-  }
-  return back;
-}
-
-void LossLedger::Forgive() {
-  for (const Step& step : steps_) {
-    for (const Gone& gone : step.gone) {
-      if (gone.overwritten) former_.insert(gone.was.name ^ gone.was.content);
-    }
-  }
-  steps_.clear();
-  held_ = {};
-  keep_from_ = UINT64_MAX;
-}
-
-void LossLedger::ForgiveDeletions() {
-  for (Step& step : steps_) {
-    std::erase_if(step.gone, [](const Gone& gone) { return !gone.overwritten; });
-  }
-  held_ = {};
+  KeepWhatLivesOn();  // only now, because it reads all items
+  return FindOnset();
 }
 
 }  // namespace kembar

@@ -6,6 +6,9 @@
 // counted for each table, so rows that replace others are no loss. Files are counted for each
 // content, so an overwritten file is a loss, and a temporary file is none.
 //
+// An incident claims the losses that it is about. They do not count again, so the next large loss
+// is found by itself, with its own last good moment.
+//
 // Pure. Thread-safety: none.
 #pragma once
 
@@ -16,7 +19,9 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <unordered_map>
 #include <unordered_set>
+#include <utility>
 #include <vector>
 
 #include "replicator/schema/incident_rules.h"
@@ -36,10 +41,13 @@ uint64_t LossId(std::string_view item);
 // What is missing now, compared with the last good moment.
 struct Loss {
   LogMoment last_good = {};
-  uint64_t lost = 0;                    // rows or files
-  uint64_t held = 0;                    // how many of them the log has not deleted
-  std::set<std::string> packages = {};  // the packages that they were in
-  std::vector<uint64_t> files = {};     // the LossId of each file
+  uint64_t lost = 0;                     // rows or files
+  uint64_t held = 0;                     // how many of them the log has not deleted
+  std::set<std::string> packages = {};   // the packages that they were in
+  std::vector<uint64_t> files = {};      // the LossId of each file
+  std::vector<std::string> tables = {};  // those that have lost much
+  int64_t began_us = 0;                  // the time of its first step; only Judge sets it
+  bool back = false;                     // nothing that matters is missing any more
 };
 
 class LossLedger {
@@ -65,19 +73,34 @@ class LossLedger {
   // never decreases.
   uint64_t EndStep(int64_t time_us, bool intended);
 
+  // The clock was set back to this time.
+  void SetBack(int64_t time_us);
+  // Whether the current step has added something.
+  bool is_gaining() const { return !current_.gains.empty(); }
+
   // Replaces the files that have vanished, and that the log keeps. They count as the newest step.
-  void Hold(const std::vector<std::string>& items, const LogMoment& before, int64_t time_us);
+  // `hidden`: a mount is the cause.
+  void Hold(const std::vector<std::string>& items, const LogMoment& before, int64_t time_us,
+            bool hidden);
+  // Whether no incident has claimed one of these files.
+  bool HoldsUnclaimed() const;
 
-  // Returns the loss if it is much within a minute, an hour or a day.
+  // Says when a loss began that is much within a minute, an hour or a day, and that is not claimed.
   std::optional<Loss> Judge();
-  // Returns the loss since this moment, however small. Its steps are kept until Forgive is called.
-  Loss Since(const LogMoment& last_good);
-  // How many of the items that were lost since this record are back, with the same content.
-  uint64_t CountBack(uint64_t last_good_index) const;
 
-  // No earlier loss counts any more. A file may also get its earlier content back.
-  void Forgive();
-  // No earlier deletion counts any more. Overwritten files still do.
+  struct Opening {
+    bool logged = false;       // the log has the incident, so earlier ones give way to it
+    bool hidden = false;       // it is about all files that a mount hides
+    bool awaits_held = false;  // it is about held deletions, and Hold has not been called yet
+  };
+  // Claims the losses since this moment, and those that continue them. Returns the claim's number.
+  uint32_t Open(const LogMoment& last_good, const Opening& opening);
+  // What is still missing of a claim.
+  Loss Missing(uint32_t number) const;
+  // Ends a claim. Its losses never count again, and its files may get their earlier contents back.
+  void Close(uint32_t number);
+  // No earlier deletion counts any more, unless an incident without held deletions has claimed it.
+  // Overwritten files still count.
   void ForgiveDeletions();
 
   size_t steps() const { return steps_.size(); }
@@ -90,6 +113,8 @@ class LossLedger {
     uint32_t heir = 0;  // the table that has taken the row over in another form; 0: none
     bool overwritten = false;
     bool kept = false;  // it lives on in another table or under another name, or it was scratch
+    bool scratch = false;
+    uint32_t claim = 0;  // 0: none has ever had it
   };
   struct Gain {
     uint32_t group = 0;
@@ -113,6 +138,14 @@ class LossLedger {
     std::map<std::string, uint32_t, std::less<>> numbers;
     std::vector<Group> all = std::vector<Group>(1);
   };
+  struct Claim {
+    LogMoment last_good = {};
+    // When each table that has lost much last lost a row. Files have the one key 0.
+    std::map<uint32_t, int64_t> lost_us = {};
+    std::unordered_map<uint64_t, uint32_t> files = {};  // the good content of each name
+    std::unordered_set<uint64_t> held = {};             // the names whose deletion was held back
+    bool hidden = false, awaits_held = false;           // as in Opening
+  };
   class Tally;
 
   void Insert(const LivingItems::Entry& entry, uint32_t table);
@@ -120,12 +153,17 @@ class LossLedger {
   void NoteGone(const Gone& gone, const LogMoment& before);
   void AddGain(const Gain& gain, Step* step) const;
   std::vector<const Step*> NewestFirst() const;
-  std::optional<LogMoment> FindOnset() const;
+  std::optional<Loss> FindOnset() const;
+  void KeepWhatLivesOn();
   void KeepMoved();
   void KeepScratch();
   std::map<uint32_t, int64_t> SpareRows() const;
   void KeepInherited();
   bool MayInherit(uint32_t heir, uint32_t table, const Step& step) const;
+  void Add(uint32_t number, int64_t time_us, Gone* gone);
+  bool GoesOn(const Claim& claim, const Gone& gone, int64_t time_us) const;
+  void ClaimSequels(Step* step);
+  bool IsTableBack(uint32_t number, uint32_t table, const std::vector<const Step*>& steps) const;
 
   const Of of_;
   const IncidentRules rules_;
@@ -134,7 +172,9 @@ class LossLedger {
   uint64_t living_packages_ = 0;
   std::deque<Step> steps_;  // the oldest first
   Step current_, held_;
-  uint64_t keep_from_ = UINT64_MAX;      // steps after this record are kept beyond a day
+  std::map<uint32_t, Claim> claims_;  // the open ones; their steps are kept beyond a day
+  uint32_t last_claim_ = 0;
+  int64_t worked_us_ = 0;                // the time of the last step that only added something
   std::unordered_set<uint64_t> former_;  // name and content of forgiven losses of files
 };
 

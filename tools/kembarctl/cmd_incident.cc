@@ -27,6 +27,7 @@ Json JsonOfIncident(const Incident& incident) {
           {"open", !incident.end},
           {"lost", incident.lost},
           {"examples", incident.examples},
+          {"tables", incident.tables},
           {"closed_time", TimeOrNull(end.time_us)},
           {"closed_by", OrNull(!end.by.empty(), end.by)},
           {"reason", OrNull(incident.end.has_value(), end.reason)}};
@@ -34,10 +35,17 @@ Json JsonOfIncident(const Incident& incident) {
 
 std::string TextOfIncident(const Incident& incident) {
   std::string text = Printable(AlarmText(IncidentAlarm(incident), ReaderLanguage())) + "\n";
-  if (!incident.examples.empty()) {
+  const auto joined = [](const std::vector<std::string>& all) {
     std::string names;
-    for (const std::string& name : incident.examples) names += (names.empty() ? "" : ", ") + name;
-    text += "  " + Say("The packages with the highest values: {}", {names}) + "\n";
+    for (const std::string& name : all) names += (names.empty() ? "" : ", ") + name;
+    return names;
+  };
+  if (!incident.tables.empty()) {
+    text += "  " + Say("The tables: {}", {joined(incident.tables)}) + "\n";
+  }
+  if (!incident.examples.empty()) {
+    text +=
+        "  " + Say("The packages with the highest values: {}", {joined(incident.examples)}) + "\n";
   }
   if (!incident.end) return text + "  " + Say("It is open.") + "\n";
   const IncidentEnd& end = *incident.end;
