@@ -13,7 +13,7 @@ Result<TableOutline> ReadTableOutline(postgres::Connection* connection) {
                         " coalesce(sum(relnatts), 0),"
                         " coalesce(sum(greatest(reltuples, 0)::bigint), 0),"
                         " EXISTS (SELECT FROM pg_catalog.pg_largeobject_metadata)"
-                        " FROM pg_catalog.pg_class WHERE relkind = 'r' AND relpersistence = 'p'"
+                        " FROM pg_catalog.pg_class WHERE relkind = 'r' AND relpersistence <> 't'"
                         " AND oid >= 16384"));  // lower numbers belong to the system
   const std::vector<postgres::Value>& row = rows.at(0);
   return TableOutline{postgres::Text(row[0]), postgres::Number<uint64_t>(row[1]), row[2] == "t"};

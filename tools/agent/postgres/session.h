@@ -110,6 +110,8 @@ class Session : private CaptureHost {
   // session_incident.cc
   void Suspect(IncidentKind kind);
   Status AwaitPerson();
+  Result<bool> MayContinueLog();
+  Status EndSetBack();
   Status NoticeNewServer(const postgres::SystemIdentity& server, const std::string& recorded);
 
   // session.cc
@@ -196,6 +198,7 @@ class Session : private CaptureHost {
   Lsn covered_ = 0;                // everything that was committed before this LSN has been handled
   Lsn confirmed_ = 0;              // the LSN that was last reported to the server
   bool reply_wanted_ = false;
+  bool ends_set_back_ = false;  // an incident ends when the stream has shown the log's last commit
   Clock::time_point feedback_at_;
   Clock::time_point advanced_at_;
 

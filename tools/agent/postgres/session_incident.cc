@@ -3,6 +3,7 @@
 // person, so that it does not replace the newer rows of the log (docs/incidents.md).
 
 #include <algorithm>
+#include <array>
 
 #include "node/service/clock.h"
 #include "node/service/log.h"
@@ -111,6 +112,32 @@ void Session::Suspect(IncidentKind kind) {
   if (!context_->suspicion) context_->suspicion = kind;
 }
 
+// An old copy of the server that ran for a moment opens an incident, too. The real server is not
+// older than the log, and its slot has every change since the log's last marker.
+Result<bool> Session::MayContinueLog() {
+  ASSIGN_OR_RETURN(const LogStanding standing, log_.Standing());
+  const Marker& marker = standing.marker;
+  ASSIGN_OR_RETURN(const std::optional<SlotState> slot, database_.ReadSlot());
+  if (!slot || !slot->why_lost.empty() || slot->confirmed > marker.lsn) return false;
+  if (marker.xid != 0) return true;  // the stream shows whether the server has this transaction
+  if (!marker.last) return false;
+  if (slot->confirmed == marker.lsn) return true;
+  // A restart of the server may have set the slot back. CheckHistory has compared the canary.
+  const std::array<std::string_view, 1> key = {postgres_.name};
+  ASSIGN_OR_RETURN(const auto canary, log_.Get(kNoPackage, RowItem(kCanaryTable, key)));
+  return canary.has_value() && postgres_.canary_every_s > 0;
+}
+
+Status Session::EndSetBack() {
+  if (!ends_set_back_ || !capturer_.VerifyResent().ok()) return {};
+  IncidentRecords records(context_->config, source_);
+  RETURN_IF_ERROR(records.Read(log_.log(), source_));
+  RETURN_IF_ERROR(records.Append(records.End({.reason = "the server continues the log"})));
+  ends_set_back_ = false;
+  LogInfo("source={} the server continues the log: an old copy has opened the incident", source_);
+  return {};
+}
+
 // A person's word holds until the next transaction is in the log. That is the copy of everything.
 Status Session::AwaitPerson() {
   std::optional<IncidentKind>& suspicion = context_->suspicion;
@@ -132,6 +159,10 @@ Status Session::AwaitPerson() {
     return records.Append(std::move(drafts));
   }
   if (!suspicion && !records.open) return {};
+  if (!suspicion && records.open->kind == IncidentKind::kSetBack) {
+    ASSIGN_OR_RETURN(ends_set_back_, MayContinueLog());
+    if (ends_set_back_) return {};
+  }
   // A comparison reads the whole database, so it may take a tenth of the time at most.
   if (records.open && MonoNs() < context_->compare_at_ns) return WaitsForPerson(*records.open);
   const int64_t began_ns = MonoNs();

@@ -22,6 +22,7 @@ Status Session::Periodic() {
     period->done = Clock::now();
     return {};
   };
+  RETURN_IF_ERROR(EndSetBack());
   RETURN_IF_ERROR(when_due(&poll_, &Session::PollServer));
   RETURN_IF_ERROR(when_due(&canary_, &Session::Canary));
   // Do not wait for an idle moment: under load, none comes. Wait only for room in the writer.
@@ -113,6 +114,9 @@ void Session::ListNotCaptured() {
   for (const TableName& table : state_.pending)
     add(table.Display(), Msg("it is not copied yet").English(), true);
   for (const auto& [table, why] : inventory_.refused) add(table.Display(), why, false);
+  for (const TableName& table : inventory_.unlogged) {
+    add(table.Display(), Msg("it is unlogged").English(), false);
+  }
   for (const auto& [sequence, table] : refused_sequences_) {
     add(table.Display(), Msg("no right to read sequence {}", {sequence.Display()}).English(),
         false);

@@ -274,11 +274,16 @@ Status Session::WriteSnapshot(postgres::Connection* connection, const std::set<T
 }
 
 // An audit is a reconciliation that also records its result. If it has corrected the log, a second
-// audit follows, so that the newest record shows the corrected state.
+// audit follows, so that the newest record shows the corrected state. A damaged row of the server
+// may have replaced a good one in that way. So the second audit does not end the alarm about it.
 Status Session::PutAudit(const std::vector<TableDifference>& differences, uint64_t found,
                          uint64_t repaired) {
+  if (!audit_follows_up_) stats_.audit_replaced.clear();
   for (const TableDifference& difference : differences) {
     if (difference.differences() == 0) continue;
+    if (const uint64_t rows = difference.extra + difference.differing; rows > 0) {
+      stats_.audit_replaced[difference.table.Display()] = rows;
+    }
     LogError("source={} audit: {} missing={} extra={} differing={} of {}", source_,
              difference.table.Display(), difference.missing, difference.extra, difference.differing,
              difference.rows);

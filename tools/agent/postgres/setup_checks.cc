@@ -154,6 +154,9 @@ Check CheckStatements(const ServerFacts& facts, const PostgresConfig& config, Da
     if (std::ranges::count(inventory->without_identity, table) > 0) continue;
     left_out.push_back(table.Display() + " (" + why + ")");
   }
+  for (const TableName& table : inventory->unlogged) {
+    left_out.push_back(table.Display() + " (" + Msg("it is unlogged").English() + ")");
+  }
   if (left_out.empty()) return check;
   check.warning = {
       Code::kPrecondition,

@@ -32,12 +32,17 @@ std::vector<Alarm> PostgresAlarms(const SourceStats& s, const PostgresConfig& co
     add(s.wrong_setup ? Condition::kCaptureBlocked : Condition::kCaptureFails, {s.trouble});
   }
   if (s.slots_lost > s.slots_lost_accepted) add(Condition::kHistoryGap);
-  std::vector<std::string> tables;
+  std::vector<std::string> tables, names;
   for (const auto& [name, table] : s.not_captured) {
     const bool early = table.passes && AgeSeconds(table.since_us, now_us) < critical_lag;
-    if (!early) tables.push_back(name + " (" + table.why + ")");
+    if (early) continue;
+    tables.push_back(name + " (" + table.why + ")");
+    names.push_back(name);
   }
-  if (!tables.empty()) add(Condition::kTablesNotCaptured, {restore::NamesText(tables)});
+  if (!tables.empty()) {
+    add(Condition::kTablesNotCaptured, {restore::NamesText(tables)});
+    alarms.back().subjects = std::move(names);
+  }
   if (!s.schema_trouble.empty()) add(Condition::kSchemaNotCaptured, {s.schema_trouble});
   if (!s.mapping_mistake.empty()) add(Condition::kMappingMistaken, {s.mapping_mistake});
   if (!s.waits_for.empty()) add(Condition::kCopyWaits, {s.waits_for});
@@ -46,7 +51,14 @@ std::vector<Alarm> PostgresAlarms(const SourceStats& s, const PostgresConfig& co
     add(Condition::kCanaryOld, {WholeSeconds(canary)});
   }
   if (!s.canary_on && !s.canary_why_off.empty()) add(Condition::kCanaryOff, {s.canary_why_off});
-  AddAuditAlarms(s.audit_differences, s.audit_us, config.audit_every_s, now_us, &alarms);
+  uint64_t replaced = 0;
+  for (const auto& [table, rows] : s.audit_replaced) replaced += rows;
+  AddAuditAlarms(std::max(s.audit_differences, replaced), s.audit_us, config.audit_every_s, now_us,
+                 &alarms);
+  if (const auto audit = std::ranges::find(alarms, Condition::kAuditDifferences, &Alarm::condition);
+      audit != alarms.end()) {
+    for (const auto& [table, rows] : s.audit_replaced) audit->subjects.push_back(table);
+  }
   return WorstFirst(std::move(alarms));
 }
 

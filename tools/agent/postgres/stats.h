@@ -59,6 +59,9 @@ struct SourceStats {
   int64_t audit_us = 0;
   uint64_t audit_differences = 0;  // differences that the last audit found
   uint64_t audit_repaired = 0;     // rows that all audits have repaired
+  // By table: the rows of the log that the last audit, or the one that it has followed up, did not
+  // find at the server as they were.
+  std::map<std::string, uint64_t> audit_replaced;
 
   std::map<std::string, LeftOutTable> not_captured;  // by table
   std::string schema_trouble;   // why the schema is not captured; empty: it is captured
