@@ -14,6 +14,34 @@ namespace {
 
 constexpr size_t kTroublesRecorded = 100;
 constexpr size_t kTroublesNoted = 10;
+// After a restart, the next audit finds any further damage again.
+constexpr size_t kDamagedBytesMax = size_t{256} << 10;
+// The kernel takes a ctime from a coarse clock.
+constexpr int64_t kCoarseClockUs = 2'000'000;
+
+// Reads what an audit must remember. Accepts any bytes.
+AuditReport DecodeAuditMemory(const std::string& payload) {
+  const auto json = nlohmann::json::parse(payload, nullptr, /*allow_exceptions=*/false);
+  const auto time_of = [&json](const char* key) -> int64_t {
+    if (!json.contains(key) || !json[key].is_string()) return 0;
+    const Result<int64_t> time_us = ParseTime(json[key].get<std::string>());
+    return time_us.ok() ? *time_us : 0;
+  };
+  AuditReport report{
+      .time_us = time_of("time"), .troubles = {}, .verified_us = time_of("verified")};
+  if (json.contains("files") && json["files"].contains("files") &&
+      json["files"]["files"].is_number_unsigned()) {
+    report.files = json["files"]["files"].get<uint64_t>();
+  }
+  if (!json.contains("damaged") || !json["damaged"].is_object()) return report;
+  for (const auto& entry : json["damaged"].items()) {
+    const std::optional<std::string> path = DecodePath(entry.key());
+    if (path && entry.value().is_number_integer()) {
+      report.damaged[*path] = entry.value().get<int64_t>();
+    }
+  }
+  return report;
+}
 
 }  // namespace
 
@@ -27,15 +55,22 @@ std::string EncodeAudit(const AuditReport& report, size_t troubles_max) {
     troubles.push_back(
         {{"package", trouble.package}, {"path", EncodePath(trouble.path)}, {"what", trouble.why}});
   }
-  const Json audit = {{"time", JsonTime(report.time_us)},
-                      {"files",
-                       {{"files", report.files},
-                        {"equal", report.equal()},
-                        {"missing", missing},
-                        {"extra", extra},
-                        {"differing", std::ssize(report.troubles) - missing - extra},
-                        {"unsettled", report.unsettled},
-                        {"troubles", std::move(troubles)}}}};
+  Json audit = {{"time", JsonTime(report.time_us)},
+                {"files",
+                 {{"files", report.files},
+                  {"equal", report.equal()},
+                  {"missing", missing},
+                  {"extra", extra},
+                  {"differing", std::ssize(report.troubles) - missing - extra},
+                  {"unsettled", report.unsettled},
+                  {"troubles", std::move(troubles)}}}};
+  if (report.verified_us != 0) audit["verified"] = JsonTime(report.verified_us);
+  size_t bytes = 0;
+  for (const auto& [path, ctime_ns] : report.damaged) {
+    const std::string name = EncodePath(path);
+    bytes += name.size() + 32;
+    if (bytes <= kDamagedBytesMax) audit["damaged"][name] = ctime_ns;
+  }
   return audit.dump();
 }
 
@@ -47,6 +82,49 @@ Auditor::Auditor(const SourceOptions& options, const NoteFn& note, Recorder* rec
 
 void Auditor::PlanNext() {
   due_ns_ = options_.audit_every_s > 0 ? MonoNs() + options_.audit_every_s * kSecondNs : INT64_MAX;
+}
+
+// A restore and `chown -R` give files a ctime that is newer than their record. Without the time of
+// the last audit, their damage would look like a new version after each restart.
+Status Auditor::Load() {
+  if (loaded_) return {};
+  const std::string item = kAuditPrefix + options_.Source();
+  ASSIGN_OR_RETURN(auto found, recorder_->ReadFacts(item));
+  const AuditReport logged = DecodeAuditMemory(found[item]);
+  last_ = {.time_us = logged.time_us, .files = logged.files, .troubles = {}};
+  verified_us_ = logged.verified_us <= WallUs() ? std::max<int64_t>(logged.verified_us, 0) : 0;
+  for (const auto& [path, file] : recorder_->known()) {
+    if (file.until_ns < verified_us_ * 1'000) recorder_->SetUntil(path, verified_us_ * 1'000);
+  }
+  damaged_ = logged.damaged;
+  for (const auto& [path, ctime_ns] : damaged_) recorder_->SetUntil(path, ctime_ns);
+  for (const auto& [path, ctime_ns] : damaged_) facts_->damaged.push_back(EncodePath(path));
+  loaded_ = true;
+  return {};
+}
+
+void Auditor::NoteDamaged(const Tree& tree, const std::string& path) {
+  candidates_->Erase(path);
+  if (const Result<FileFacts> facts = tree.Stat(path); facts.ok())
+    AddDamaged(path, facts->ctime_ns);
+}
+
+// The log is told at once, because an audit may run for hours.
+void Auditor::AddDamaged(const std::string& path, int64_t ctime_ns) {
+  if (!damaged_.insert_or_assign(path, ctime_ns).second) return;
+  unwritten_ = true;
+  note_(false, EncodePath(path) + " is damaged: its content has changed, but not its times");
+}
+
+// A file that is only hidden, as by a mount, is still damaged.
+void Auditor::ForgetMended(const Tree& tree) {
+  const auto is_mended = [&](const auto& file) {
+    const auto known = recorder_->known().find(file.first);
+    if (known == recorder_->known().end()) return true;
+    const Result<FileFacts> facts = tree.Stat(file.first);
+    return facts.ok() && (facts->ctime_ns != file.second || !IsAsKnown(known->second, *facts));
+  };
+  if (std::erase_if(damaged_, is_mended) > 0) unwritten_ = true;
 }
 
 Status Auditor::Begin(const Tree& tree) {
@@ -81,12 +159,25 @@ Status Auditor::Continue(const Tree& tree, const IsHeldFn& is_held) {
     return trouble.why != kCannotBeRead && !differing.contains(trouble.path);
   });
   if (repaired > 0 && differing.empty()) unwritten_ = true;
-  if (!unwritten_) return {};
+  ForgetMended(tree);
+  return unwritten_ ? Write() : Status::Ok();
+}
+
+Status Auditor::Write() {
+  AuditReport report = last_;
+  if (report.time_us == 0) report.time_us = WallUs();  // damage was found before the first audit
+  report.damaged = damaged_;
+  report.verified_us = verified_us_;
+  facts_->damaged.clear();
+  for (const auto& [path, ctime_ns] : damaged_) {
+    report.troubles.push_back({recorder_->known().at(path).package, path, "content"});
+    facts_->damaged.push_back(EncodePath(path));
+  }
   RETURN_IF_ERROR(recorder_->RecordFact(kAuditPrefix + options_.Source(),
-                                        EncodeAudit(last_, kTroublesRecorded)));
+                                        EncodeAudit(report, kTroublesRecorded)));
   unwritten_ = false;
-  note_(last_.equal(), "audit: " + std::to_string(last_.files) + " files compared, " +
-                           std::to_string(last_.troubles.size()) + " differ");
+  note_(report.equal(), "audit: " + std::to_string(report.files) + " files compared, " +
+                            std::to_string(report.troubles.size()) + " differ");
   facts_->audit_us = last_.time_us;
   facts_->audit_differences = last_.troubles.size();
   facts_->audit_unsettled = last_.unsettled;
@@ -96,6 +187,7 @@ Status Auditor::Continue(const Tree& tree, const IsHeldFn& is_held) {
 void Auditor::AddTrouble(Difference trouble) {
   if (trouble.why != kCannotBeRead) {
     differing.insert(trouble.path);
+    recorder_->SetUntil(trouble.path, 0);  // what the directory has is no damage
     if (trouble.why != kExtraInLog) candidates_->Add(trouble.path);
   }
   running_->troubles.push_back(std::move(trouble));
@@ -128,7 +220,14 @@ void Auditor::Compare(const Tree& tree, const Status& read, const Known& known, 
   if (IsOwnFile(next_) || differing.contains(next_)) return;
   ++running_->files;
   if (read.ok() && IsAsKnown(known, reader_->facts())) {
-    if (reader_->Finish() != known.sha256) AddTrouble({known.package, next_, "content"});
+    if (reader_->Finish() == known.sha256) {
+      recorder_->SetUntil(next_, reader_->facts().ctime_ns);
+      if (damaged_.erase(next_) > 0) unwritten_ = true;
+    } else if (IsUntouched(known, reader_->facts())) {
+      AddDamaged(next_, reader_->facts().ctime_ns);
+    } else {
+      AddTrouble({known.package, next_, "content"});
+    }
   } else if (read.code() == Code::kIo || is_held || !tree.LinkOnTheWayTo(next_).empty()) {
     AddTrouble({known.package, next_, is_held ? kExtraInLog : kCannotBeRead});
   } else {
@@ -140,6 +239,7 @@ void Auditor::Finish() {
   last_ = *std::exchange(running_, std::nullopt);
   reader_.reset();
   unwritten_ = true;
+  if (last_.equal()) verified_us_ = last_.time_us - kCoarseClockUs;
   PlanNext();
   for (size_t i = 0; i < std::min(last_.troubles.size(), kTroublesNoted); ++i) {
     const Difference& trouble = last_.troubles[i];

@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -34,6 +35,10 @@ struct AuditReport {
   uint64_t files = 0;      // files that were compared
   uint64_t unsettled = 0;  // files that were changing, so that they could not be compared
   std::vector<Difference> troubles;
+  // The troubles that are damage (IsUntouched), each path with its ctime.
+  std::map<std::string, int64_t> damaged = {};
+  // Each other file with a ctime up to this time has had the log's content. 0: that is not known.
+  int64_t verified_us = 0;
 
   bool equal() const { return troubles.empty(); }
 };
@@ -42,13 +47,19 @@ struct AuditReport {
 std::string EncodeAudit(const AuditReport& report, size_t troubles_max);
 
 // Regularly reads every byte of a source's files, a little in each turn of the source, and writes
-// the result to the log. Files that differ become candidates, so they are recorded again. Only this
-// thread records these files. So the log cannot change while a file is compared.
+// the result to the log. Files that differ become candidates, so they are recorded again. Damaged
+// files are not: they are reported until a person has changed or deleted them. Only this thread
+// records these files. So the log cannot change while a file is compared.
 class Auditor {
  public:
   // All arguments outlive the auditor. It sets the fields of `facts` that concern audits.
   Auditor(const SourceOptions& options, const NoteFn& note, Recorder* recorder,
           Candidates* candidates, SourceStatus* facts);
+
+  // Reads what the last audit of the log has found, once. The recorder is loaded.
+  Status Load();
+  // Takes a file whose content is not that of the log, although it is untouched.
+  void NoteDamaged(const Tree& tree, const std::string& path);
 
   // When the next audit, or the next slice of the running one, is due; by the steady clock.
   int64_t due_ns() const { return due_ns_; }
@@ -68,6 +79,9 @@ class Auditor {
   void AddTrouble(Difference trouble);
   void ReadSlice(const Tree& tree, const IsHeldFn& is_held);
   void Compare(const Tree& tree, const Status& read, const Known& known, bool is_held);
+  void AddDamaged(const std::string& path, int64_t ctime_ns);
+  void ForgetMended(const Tree& tree);
+  Status Write();
   void Finish();
   void PlanNext();
 
@@ -78,10 +92,13 @@ class Auditor {
   SourceStatus* const facts_;
   int64_t due_ns_ = 0;
   std::optional<AuditReport> running_;
-  std::string next_;                     // the first file that was not read to its end
-  std::optional<ContentReader> reader_;  // reads the file next_; unset: reading has not begun
-  AuditReport last_;                     // the last result, without repaired troubles
-  bool unwritten_ = false;               // last_ is not in the log yet
+  std::string next_;                        // the first file that was not read to its end
+  std::optional<ContentReader> reader_;     // reads the file next_; unset: reading has not begun
+  AuditReport last_;                        // the last result, without repaired troubles and damage
+  std::map<std::string, int64_t> damaged_;  // as in AuditReport
+  int64_t verified_us_ = 0;                 // as in AuditReport
+  bool loaded_ = false;
+  bool unwritten_ = false;  // last_ is not in the log yet
 };
 
 }  // namespace kembar::documents

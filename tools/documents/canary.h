@@ -27,4 +27,8 @@ inline Canary LookAtCanary(const Tree& tree, const KnownFiles& known) {
   return same ? Canary::kSame : Canary::kOther;
 }
 
+// Writes a new canary. False: the directory belongs to the application, which need not let the
+// agent write there.
+Result<bool> PutCanary(const Tree& tree, const std::string& source);
+
 }  // namespace kembar::documents

@@ -67,7 +67,22 @@ std::string DeletionGate::WhyTooMany(const std::vector<std::string>& paths, bool
   return why;
 }
 
+bool DeletionGate::LooksMoved(const Tree& tree, const std::vector<std::string>& waiting) const {
+  std::set<std::pair<uint64_t, int64_t>> looks;
+  for (const std::string& path : waiting) {
+    const Result<FileFacts> facts = tree.Stat(path);
+    if (facts.ok()) looks.emplace(facts->size, facts->mtime_ns);
+  }
+  return std::ranges::any_of(missing_, [&](const auto& entry) {
+    const auto known = recorder_.known().find(entry.first);
+    return known != recorder_.known().end() &&
+           looks.contains({known->second.size, known->second.mtime_ns});
+  });
+}
+
 void DeletionGate::Hold(const std::vector<std::string>& paths, bool hidden) {
+  back_among_.reset();
+  told_none_ = false;
   if (desk_ == nullptr) return;
   int64_t noticed_ns = INT64_MAX;
   for (const std::string& path : paths) noticed_ns = std::min(noticed_ns, missing_.at(path));
@@ -93,12 +108,14 @@ Status DeletionGate::Delete(const std::vector<std::string>& paths, bool confirme
   return {};
 }
 
-Status DeletionGate::NoteNoneMissing() {
+Status DeletionGate::NoteNoneMissing(const Candidates& candidates, bool rereading) {
   too_many_.clear();
   covered_.clear();
   at_start_.clear();
   if (desk_ == nullptr) return {};
-  desk_->Tell({});
+  if (!back_among_) back_among_ = candidates.added();
+  told_none_ = told_none_ || (!rereading && !candidates.HasOneOfFirst(*back_among_));
+  if (told_none_) desk_->Tell({});
   return Leave().released > 0 && !release_used_ ? Accept(0, false) : Status::Ok();
 }
 

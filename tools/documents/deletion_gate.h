@@ -41,11 +41,17 @@ class DeletionGate {
   std::string WhyCovered(const std::vector<std::string>& paths) const;
   std::string WhyTooMany(const std::vector<std::string>& paths, bool settled);
 
+  // Whether one of these files, which wait to be recorded, looks like a missing one. A large folder
+  // that was moved takes long to be recorded again.
+  bool LooksMoved(const Tree& tree, const std::vector<std::string>& waiting) const;
+
   void Hold(const std::vector<std::string>& paths, bool hidden);
   // Records the deletions. If a person wants them, it first says so in the log.
   Status Delete(const std::vector<std::string>& paths, bool confirmed);
   // Call it when no file is missing. A release that was not needed must not confirm the next loss.
-  Status NoteNoneMissing();
+  // The paths may be back with other contents, so the desk hears of it only when `candidates` has
+  // none of them, and no file is `rereading`.
+  Status NoteNoneMissing(const Candidates& candidates, bool rereading);
 
  private:
   DeletionDesk::Leave Leave() const;
@@ -55,14 +61,16 @@ class DeletionGate {
   Recorder& recorder_;
   const Missing& missing_;
   DeletionDesk* const desk_;
-  std::optional<Tree::Id> root_;    // the directory of the last scan
-  std::set<std::string> covered_;   // files that vanished when another file system came
-  std::set<std::string> at_start_;  // files that were missing at the first scan
-  uint64_t lost_lately_ = 0;        // files deleted since CountAnew, without moved ones
-  uint64_t lost_ = 0;               // the same, with the files that WhyTooMany has seen last
-  std::string too_many_;            // why deletions need an operator; empty: they do not
-  bool released_ = false;           // the last answer of IsReleased
-  bool release_used_ = false;       // the desk still shows a release that is used
+  std::optional<Tree::Id> root_;        // the directory of the last scan
+  std::set<std::string> covered_;       // files that vanished when another file system came
+  std::set<std::string> at_start_;      // files that were missing at the first scan
+  uint64_t lost_lately_ = 0;            // files deleted since CountAnew, without moved ones
+  uint64_t lost_ = 0;                   // the same, with the files that WhyTooMany has seen last
+  std::string too_many_;                // why deletions need an operator; empty: they do not
+  std::optional<uint64_t> back_among_;  // Candidates::added when the last path came back
+  bool told_none_ = false;              // the desk knows that nothing is held
+  bool released_ = false;               // the last answer of IsReleased
+  bool release_used_ = false;           // the desk still shows a release that is used
 };
 
 }  // namespace kembar::documents

@@ -6,6 +6,7 @@
 
 #include "node/service/clock.h"
 #include "replicator/schema/items.h"
+#include "replicator/schema/percent.h"
 
 namespace kembar::documents {
 
@@ -30,6 +31,11 @@ bool MayBeRewritten(const Known& known, const FileFacts& facts) {
   return known.until_ns != 0 && facts.ctime_ns > known.until_ns && IsAsKnown(known, facts);
 }
 
+bool IsUntouched(const Known& known, const FileFacts& facts) {
+  return known.until_ns != 0 && facts.ctime_ns <= known.until_ns && !known.open &&
+         IsAsKnown(known, facts);
+}
+
 int64_t PauseNs(uint64_t bytes, uint64_t bytes_per_s) {
   return bytes_per_s > 0 ? static_cast<int64_t>(bytes * uint64_t{kSecondNs} / bytes_per_s) : 0;
 }
@@ -51,6 +57,17 @@ std::vector<std::string> Vanished(const KnownFiles& known, const std::string& di
   return vanished;
 }
 
+std::set<std::string> Unmounted(std::set<std::string> mounts, const KnownFiles& known,
+                                const TreeScan& scan) {
+  std::erase_if(mounts, [&](const std::string& mount) {
+    return scan.mounts.contains(mount) ||
+           std::none_of(known.lower_bound(mount), known.end(), [&](const auto& file) {
+             return IsBelow(file.first, mount) && !scan.files.contains(file.first);
+           });
+  });
+  return mounts;
+}
+
 uint64_t CountMoved(const KnownFiles& known, const std::vector<std::string>& vanished) {
   const std::set<std::string> gone(vanished.begin(), vanished.end());
   std::multiset<Digest> contents;
@@ -62,10 +79,22 @@ uint64_t CountMoved(const KnownFiles& known, const std::vector<std::string>& van
   return gone.size() - contents.size();
 }
 
+std::vector<std::string> FirstPaths(const std::vector<const std::set<std::string>*>& sets) {
+  std::vector<std::string> paths;
+  for (const std::set<std::string>* set : sets) {
+    const size_t most = paths.size() + 50;
+    for (auto path = set->begin(); path != set->end() && paths.size() < most; ++path) {
+      paths.push_back(path->empty() ? "." : EncodePath(*path));
+    }
+  }
+  return paths;
+}
+
 bool Settling::IsStable(const FileFacts& facts, int64_t now_ns, int64_t wall_ns) {
   if (since_ns_ == 0 || !(facts == seen_)) {
     seen_ = facts;
     since_ns_ = now_ns;
+    if (changes_++ == 0) first_ns_ = now_ns;
   }
   // The kernel sets ctime at every change. If it is old, the file is stable.
   const bool old = facts.ctime_ns <= wall_ns && wall_ns - facts.ctime_ns >= settle_ns_;
@@ -75,6 +104,11 @@ bool Settling::IsStable(const FileFacts& facts, int64_t now_ns, int64_t wall_ns)
 bool Settling::IsLongStable(int64_t now_ns, int64_t wall_ns) const {
   const int64_t long_ns = std::max(10 * settle_ns_, 30 * kSecondNs);
   return now_ns - since_ns_ >= long_ns || wall_ns - long_ns >= seen_.ctime_ns;
+}
+
+// A file that was changed once while it waited behind a backlog is not restless.
+bool Settling::IsRestless(int64_t now_ns) const {
+  return changes_ > 3 && now_ns - first_ns_ >= std::max(30 * settle_ns_, 90 * kSecondNs);
 }
 
 void Candidates::Add(const std::string& path) {
@@ -103,6 +137,7 @@ void Candidates::PutBack(const std::string& path) {
 
 void Candidates::Erase(const std::string& path) {
   settling_.erase(path);
+  restless_.erase(path);
   if (const auto ready = ready_.extract(path)) order_.erase(ready.mapped().place);
 }
 
@@ -112,7 +147,8 @@ void Candidates::Judge(const JudgeFn& judge) {
   for (auto at = settling_.begin(); at != settling_.end();) {
     const auto entry = at++;
     const Verdict verdict = judge(entry->first, &entry->second.settling);
-    if (verdict == Verdict::kDrop) settling_.erase(entry);
+    if (entry->second.settling.IsRestless(MonoNs())) restless_.insert(entry->first);
+    if (verdict == Verdict::kDrop) Erase(std::string(entry->first));
     if (verdict == Verdict::kDrop || verdict == Verdict::kWait) continue;
     auto& by_size = verdict == Verdict::kLarge ? large : small;
     auto& queue = entry->second.last ? order_ : by_size;

@@ -8,6 +8,7 @@
 #include <functional>
 #include <list>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -41,6 +42,9 @@ using KnownFiles = std::map<std::string, Known>;
 bool IsAsKnown(const Known& known, const FileFacts& facts);
 // Whether the file looks as in the log, although something has changed it since it was recorded.
 bool MayBeRewritten(const Known& known, const FileFacts& facts);
+// Whether no program has changed the file since it had the log's content. Another content is then
+// damage. A file that was open may have been changed through a mapping of memory.
+bool IsUntouched(const Known& known, const FileFacts& facts);
 
 // Audits and the Rereader read files in the background, and at most this much in one turn.
 inline constexpr uint64_t kSliceBytes = uint64_t{4} << 20;
@@ -55,9 +59,16 @@ bool HasVanished(const std::string& path, const TreeScan& scan);
 std::vector<std::string> Vanished(const KnownFiles& known, const std::string& directory,
                                   const TreeScan& scan);
 
+// Those of `mounts` that `scan` did not find mounted, and that lack known files.
+std::set<std::string> Unmounted(std::set<std::string> mounts, const KnownFiles& known,
+                                const TreeScan& scan);
+
 // Counts the vanished files that were only moved: the log also knows their contents under another
 // name. This is slow if there are many files.
 uint64_t CountMoved(const KnownFiles& known, const std::vector<std::string>& vanished);
+
+// The first fifty paths of each set, percent-encoded. An alarm names them.
+std::vector<std::string> FirstPaths(const std::vector<const std::set<std::string>*>& sets);
 
 // An operator creates this file in the directory to confirm deletions. It is valid once.
 inline constexpr char kConfirmFile[] = ".kembar-confirm-deletions";
@@ -83,11 +94,16 @@ class Settling {
   bool IsStable(const FileFacts& facts, int64_t now_ns, int64_t wall_ns);
   // Whether the file was stable so long that it is recorded even if a process still has it open.
   bool IsLongStable(int64_t now_ns, int64_t wall_ns = 0) const;
+  // Whether the file has changed again and again, for so long that the moment of the capture is
+  // old.
+  bool IsRestless(int64_t now_ns) const;
 
  private:
   const int64_t settle_ns_;
   FileFacts seen_;
   int64_t since_ns_ = 0;  // when seen_ last changed, by the steady clock; 0: never seen
+  int64_t first_ns_ = 0;  // when it was first seen
+  uint64_t changes_ = 0;
 };
 
 // The files that may have changed. A file first settles (it must not change for some time); then it
@@ -118,6 +134,9 @@ class Candidates {
   uint64_t added() const { return added_; }
   bool HasOneOfFirst(uint64_t count) const;
 
+  // The candidates that do not settle (Settling::IsRestless).
+  const std::set<std::string>& restless() const { return restless_; }
+
   bool has_ready() const { return !ready_.empty(); }
   size_t size() const { return settling_.size() + ready_.size(); }
   bool empty() const { return size() == 0; }
@@ -135,6 +154,7 @@ class Candidates {
   std::map<std::string, Entry> settling_;
   std::map<std::string, Entry> ready_;
   std::list<std::string> order_;  // the paths of ready_; the first is recorded next
+  std::set<std::string> restless_;
 };
 
 }  // namespace kembar::documents

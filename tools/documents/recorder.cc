@@ -32,14 +32,30 @@ v1::Draft DeletionOf(const std::string& path, const Known& known) {
 }
 
 // Reads a file, and checks that its name does not belong to a different file by now. Returns the
-// ctime that it had before.
-Result<int64_t> ReadDocument(const Tree& tree, const std::string& path, const ChunkFn& each,
-                             Document* document) {
+// ctime that it had before. `known` may be null.
+Result<int64_t> ReadDocument(const Tree& tree, const std::string& path, const Known* known,
+                             const ChunkFn& each, Document* document) {
   ASSIGN_OR_RETURN(const FileFacts before, tree.Stat(path));
   RETURN_IF_ERROR(ReadContent(tree, path, each, document));
   ASSIGN_OR_RETURN(const FileFacts now, tree.Stat(path));
-  if (IsAsKnown(KnownFrom(kNoPackage, *document), now)) return before.ctime_ns;
-  return Status(Code::kUnavailable, Msg("it changed while it was read"));
+  if (!IsAsKnown(KnownFrom(kNoPackage, *document), now)) {
+    return Status(Code::kUnavailable, Msg("it changed while it was read"));
+  }
+  if (known != nullptr && known->sha256 != document->sha256 && IsUntouched(*known, now)) {
+    return Status(Code::kCorrupt, Msg("the disk has damaged it"));
+  }
+  return before.ctime_ns;
+}
+
+// A restore has one file for each path, so the directory that came first keeps it. An equal content
+// does no harm.
+Status CheckSameAs(const Document& other, const Tree& tree) {
+  Document own;
+  RETURN_IF_ERROR(ReadContent(tree, other.path, nullptr, &own));
+  if (own.sha256 == other.sha256) return {};
+  return {Code::kExists,
+          Msg("{} has another file under this path; mount both folders below one directory",
+              {other.source})};
 }
 
 // A file that cannot be read is skipped here, and is reported when its batch comes.
@@ -98,9 +114,14 @@ Status Recorder::Load() {
   if (!status.ok()) follower_.Failed();
   RETURN_IF_ERROR(status.Prepend(Msg("read what the log holds")));
 
-  known_.clear();
+  const KnownFiles before = std::exchange(known_, {});
+  const int64_t now_us = WallUs();
   for (const PlacedDocument& placed : listed) {
-    Known file = KnownFrom(placed.package, placed.document, placed.time_us * 1'000);
+    Known file =
+        KnownFrom(placed.package, placed.document, std::min(placed.time_us, now_us) * 1'000);
+    const auto old = before.find(placed.document.path);
+    if (old != before.end() && old->second.IsSameVersion(file))
+      file.until_ns = old->second.until_ns;
     file.received_us = placed.document.ReceivedUs(placed.time_us);
     known_.emplace(placed.document.path, std::move(file));
   }
@@ -109,6 +130,7 @@ Status Recorder::Load() {
   for (std::string line; std::getline(lines, line);) {
     if (const std::optional<std::string> path = DecodePath(line)) mounts_.insert(*path);
   }
+  others_.clear();
   unreadable_ = unreadable.size();
   position_ = last.position();
   loaded_as_of_ = as_of;
@@ -119,6 +141,72 @@ Status Recorder::Load() {
 std::string Recorder::PackageOf(const std::string& path) const {
   if (IsOwnFile(path)) return kNoPackage;
   return mapping_->PackageOfDocument(path).value_or(kNoPackage);
+}
+
+void Recorder::SetUntil(const std::string& path, int64_t ctime_ns) {
+  if (const auto known = known_.find(path); known != known_.end())
+    known->second.until_ns = ctime_ns;
+}
+
+// Most logs have one directory. Then this one question is all that a batch pays.
+Status Recorder::FindOtherDirectories() {
+  const auto find = [&](client::NodeStubs* node) -> Status {
+    std::map<std::string, std::pair<uint64_t, ItemKind>> newest;  // by source
+    const auto take = [&newest](const v1::ItemVersion& version) {
+      const ItemName name = ParseItem(version.item());
+      newest[name.key] = std::max(newest[name.key], {version.index(), name.kind});
+      return Status();
+    };
+    for (const std::string prefix : {kProgressPrefix, kRetiredPrefix}) {
+      RETURN_IF_ERROR(client::ForEachLiving(node, follower_.log(), {}, kNoPackage,
+                                            prefix + std::string(kDocumentsSources), take));
+      newest.erase(source_);
+      if (newest.empty()) break;
+    }
+    std::set<std::string> others;
+    for (const auto& [source, last] : newest) {
+      if (last.second != ItemKind::kRetired) others.insert(source);
+    }
+    if (others == others_) return {};
+    packages_of_others_.clear();
+    for (const std::string& other : others) {
+      ASSIGN_OR_RETURN(const std::vector<PlacedDocument> listed,
+                       ListDocuments(node, follower_.log(), {}, {.source = other, .stop = stop_}));
+      for (const PlacedDocument& one : listed) packages_of_others_[one.document.path] = one.package;
+    }
+    others_ = std::move(others);
+    return {};
+  };
+  const Status found = client::ReadCommitted(&follower_, client::Deadline::After(kPatience), find);
+  if (!found.ok()) follower_.Failed();
+  return found.Prepend(Msg("read what the log holds"));
+}
+
+// The document that another directory has under this path now.
+Result<std::optional<Document>> Recorder::OfOtherDirectory(const std::string& path) {
+  std::optional<Document> found;
+  if (others_.empty() || IsOwnFile(path)) return found;
+  std::set<std::string> packages = {PackageOf(path)};
+  if (const auto listed = packages_of_others_.find(path); listed != packages_of_others_.end()) {
+    packages.insert(listed->second);
+  }
+  const std::string item = DocumentItem(EncodePath(path));
+  const auto take = [&](const v1::ItemVersion& version) {
+    Result<Document> document = DecodeDocument(version.payload());
+    if (version.item() == item && document.ok() && others_.contains(document->source)) {
+      found = *std::move(document);
+    }
+    return Status();
+  };
+  for (const std::string& package : packages) {
+    const Status asked = client::ReadCommitted(
+        &follower_, client::Deadline::After(kPatience), [&](client::NodeStubs* node) {
+          return client::ForEachLiving(node, follower_.log(), {}, package, item, take);
+        });
+    if (!asked.ok()) follower_.Failed();
+    RETURN_IF_ERROR(asked.Prepend(Msg("read what the log holds")));
+  }
+  return found;
 }
 
 bool Recorder::IsOutdated(const std::string& path, const Known& known) const {
@@ -167,6 +255,7 @@ Result<Recorder::Outcomes> Recorder::Record(const Tree& tree, const std::vector<
   size_t payload = 0;
   Outcomes outcomes;
   const int64_t until = MonoNs() + kBatchNs;
+  RETURN_IF_ERROR(FindOtherDirectories());
   uploader_.Clear();  // a failure may have left chunks there
   Status uploaded;    // an error of the upload must not be taken for an error of the file
   const capture::AttachmentRules& rules = mapping_->attachments();
@@ -181,9 +270,16 @@ Result<Recorder::Outcomes> Recorder::Record(const Tree& tree, const std::vector<
         payload >= kBatchPayload || MonoNs() >= until) {
       break;
     }
+    ASSIGN_OR_RETURN(const std::optional<Document> other, OfOtherDirectory(path));
+    if (Status same = other ? CheckSameAs(*other, tree) : Status(); !same.ok()) {
+      outcomes.emplace_back(path, std::move(same));
+      continue;
+    }
+    const auto known = known_.find(path);
     Document document;
     hashes.emplace(rules.Uses(HashKind::kMd5), rules.Uses(HashKind::kSha1));
-    const Result<int64_t> ctime_ns = ReadDocument(tree, path, upload, &document);
+    const Result<int64_t> ctime_ns = ReadDocument(
+        tree, path, known == known_.end() ? nullptr : &known->second, upload, &document);
     outcomes.emplace_back(path, ctime_ns.status());
     RETURN_IF_ERROR(uploaded.Prepend(Msg("upload")));
     if (!outcomes.back().second.ok()) continue;

@@ -40,13 +40,17 @@ class Recorder {
   // The package that a path belongs to now.
   std::string PackageOf(const std::string& path) const;
 
+  // Sets Known::until_ns of a file. It is kept for as long as the log has this version.
+  void SetUntil(const std::string& path, int64_t ctime_ns);
+
   // Whether a file must be recorded again although it has not changed: the mapping puts it into
   // another package, or compares it by a hash that its record lacks.
   bool IsOutdated(const std::string& path, const Known& known) const;
 
   // The result for each file. kOk: it is recorded. kNotFound: it does not exist any more.
   // kUnavailable: it changed while it was read; try again. kIo, kInvalid: it cannot be read, for
-  // example because of permissions or a bad disk, or because it is too large.
+  // example because of permissions or a bad disk, or because it is too large. kCorrupt: it is
+  // damaged (IsUntouched). kExists: another directory has another file under this path.
   using Outcomes = std::vector<std::pair<std::string, Status>>;
   // Records the first of `paths`, as many as fit into one batch. The result contains only these.
   // After an error, treat them all as not recorded. `is_open` says which files get Document::open.
@@ -75,6 +79,8 @@ class Recorder {
     std::vector<std::pair<std::string, std::optional<Known>>> changes;  // nullopt: deleted
   };
 
+  Status FindOtherDirectories();
+  Result<std::optional<Document>> OfOtherDirectory(const std::string& path);
   Result<int64_t> ReceivedBefore(const Document& document);
   void Put(const Document& document, int64_t ctime_ns, Batch* batch) const;
   Status Append(Batch batch);
@@ -91,6 +97,9 @@ class Recorder {
   KnownFiles known_;
   std::set<std::string> mounts_;
   uint64_t unreadable_ = 0;
+  std::set<std::string> others_;  // the other directories of the log that are not retired
+  // The package of each of their paths, at the time when they were listed.
+  std::map<std::string, std::string> packages_of_others_;
 };
 
 }  // namespace kembar::documents

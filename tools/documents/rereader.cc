@@ -59,6 +59,7 @@ std::vector<std::string> Rereader::Continue(const Tree& tree) {
       const bool differs = chunk.ok() ? reader_->Finish() != known_.at(path_).sha256
                                       : chunk.status().code() == Code::kIo;
       if (differs) rewritten.push_back(path_);
+      if (!differs && chunk.ok() && on_equal) on_equal(path_, reader_->facts().ctime_ns);
     }
     reader_.reset();
   }

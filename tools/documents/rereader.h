@@ -10,6 +10,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -33,6 +34,9 @@ class Rereader {
   int64_t due_ns() const;
   // Reads the next slice if it is due. Returns the files whose content is not that of the log.
   std::vector<std::string> Continue(const Tree& tree);
+
+  // Is told of a file that has the log's content with this ctime. May be null.
+  std::function<void(const std::string& path, int64_t ctime_ns)> on_equal;
 
  private:
   bool IsSuspect(const std::string& path, const FileFacts& facts) const;

@@ -5,8 +5,7 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <cerrno>
-#include <cstdio>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -37,7 +36,6 @@ constexpr int64_t kRemoteScanNs = 10 * kSecondNs;
 constexpr int64_t kRestsPerScan = 4;
 constexpr uint64_t kLargeBytes = uint64_t{8} << 20;
 constexpr size_t kOfferedFiles = 1'024;  // more than fit into one batch
-constexpr char kCanaryTemporary[] = ".kembar-canary.tmp";
 
 }  // namespace
 
@@ -52,6 +50,7 @@ class DocumentsSource::Capture {
       exclude_.push_back(*capture::PathPattern::Parse(text));
     }
     recorder_.on_waiting = [this](const Status& why) { Report(why); };
+    rereader_.on_equal = std::bind_front(&Recorder::SetUntil, &recorder_);
   }
 
   void Run(const std::stop_token& stop) {
@@ -73,6 +72,7 @@ class DocumentsSource::Capture {
       last_root_.reset();
       places_.Forget();
     }
+    RETURN_IF_ERROR(auditor_.Load());
     RETURN_IF_ERROR(places_.Load(source_->description));
     const int64_t began_us = WallUs();
     watcher_.Wait(0, &hints_);  // so that this turn knows of every change before `began_us`
@@ -182,16 +182,8 @@ class DocumentsSource::Capture {
     if (!writer_.SpendNewCanary() && LookAtCanary(tree, known_) == Canary::kGone && !confirmed_) {
       return {Code::kPrecondition, Msg("not written, because the last one was deleted")};
     }
-    unlinkat(tree.root(), kCanaryTemporary, 0);
-    const Fd fd(openat(tree.root(), kCanaryTemporary,
-                       O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0644));
-    // The directory belongs to the application, which need not let the agent write there.
-    facts_.may_write = fd.ok() || (errno != EACCES && errno != EPERM && errno != EROFS);
+    ASSIGN_OR_RETURN(facts_.may_write, PutCanary(tree, options_.Source()));
     if (!facts_.may_write) return {};
-    const std::string text = options_.Source() + " " + std::to_string(WallNs() / kSecondNs) + "\n";
-    const bool written = fd.ok() && write(fd.get(), text.data(), text.size()) == std::ssize(text) &&
-                         renameat(tree.root(), kCanaryTemporary, tree.root(), kCanaryFile) == 0;
-    if (!written) return SystemError(Msg("write"));
     candidates_.Touch(kCanaryFile);
     return {};
   }
@@ -228,6 +220,7 @@ class DocumentsSource::Capture {
     for (const std::string& path : hints.files) {
       if (Skips(path)) continue;
       places_.Consider(path);
+      Reconsider(tree, path);
       // The log must keep the owner of a deleted folder for as long as it has its files.
       if (known_.contains(path) && tree.Stat(path).status().code() == Code::kNotFound) {
         vanished_.try_emplace(path, MonoNs());
@@ -240,7 +233,19 @@ class DocumentsSource::Capture {
     }
     if (reconcile_at_ns_ == 0) return;  // everything is scanned anyway
     for (const std::string& path : hints.directories) {
-      if (!Skips(path)) Scan(tree, path);
+      if (Skips(path)) continue;
+      Reconsider(tree, path);
+      Scan(tree, path);
+    }
+  }
+
+  // A path that is a link is reported at once, and what is gone is not reported any more.
+  void Reconsider(const Tree& tree, const std::string& path) {
+    if (tree.LinkOnTheWayTo(path) == path) return NoteLink(path);
+    for (auto at = unreadable_.lower_bound(path);
+         at != unreadable_.end() && at->starts_with(path);) {
+      const bool gone = IsPlainPath(*at) && tree.Stat(*at).status().code() == Code::kNotFound;
+      at = gone && IsBelow(*at, path) ? unreadable_.erase(at) : std::next(at);
     }
   }
 
@@ -265,6 +270,7 @@ class DocumentsSource::Capture {
       if (!Skips(path)) vanished_.try_emplace(path, MonoNs());
     }
     unreadable_.insert(scan.unreadable.begin(), scan.unreadable.end());
+    for (const std::string& path : scan.linked) NoteLink(path);
     places_.Consider(directory, scan);
     return scan;
   }
@@ -283,9 +289,12 @@ class DocumentsSource::Capture {
     std::erase_if(vanished_, [&](const auto& entry) {
       return !known_.contains(entry.first) || !HasVanished(entry.first, scan);
     });
-    std::erase_if(unreadable_, [&](const auto& path) { return !scan.linked.contains(path); });
+    // A file that waits for another attempt stays reported, so that the alarm has no gap.
+    std::erase_if(unreadable_, [&](const auto& path) {
+      const auto file = scan.files.find(path);
+      return file == scan.files.end() ? !scan.linked.contains(path) : !Differs(path, file->second);
+    });
     unreadable_.insert(scan.unreadable.begin(), scan.unreadable.end());
-    for (const std::string& path : scan.linked) NoteLink(path);
     PlanReconciliation(scan.remote, MonoNs() - began_ns);
     ++facts_.reconciliations;
     facts_.reconciled_us = WallUs();
@@ -309,13 +318,7 @@ class DocumentsSource::Capture {
   // remembers what was mounted, because a disk can be missing after a restart. A directory that has
   // all its files without a mount needs none any more, for example at the other site.
   Status NoteMounts(const TreeScan& scan) {
-    unmounted_ = recorder_.mounts();
-    std::erase_if(unmounted_, [&](const std::string& mount) {
-      return scan.mounts.contains(mount) ||
-             std::none_of(known_.lower_bound(mount), known_.end(), [&](const auto& file) {
-               return IsBelow(file.first, mount) && !scan.files.contains(file.first);
-             });
-    });
+    unmounted_ = Unmounted(recorder_.mounts(), known_, scan);
     std::set<std::string> mounts = scan.mounts;
     mounts.insert(unmounted_.begin(), unmounted_.end());
     return mounts == recorder_.mounts() ? Status() : recorder_.RecordMounts(std::move(mounts));
@@ -343,6 +346,7 @@ class DocumentsSource::Capture {
     if (other_root_ && path == kCanaryFile) return Verdict::kDrop;
     const bool closed_since = WasRecordedOpen(path) && WriterOf(tree, path) == Writer::kNone;
     if (!Differs(path, *facts) && !closed_since) {
+      unreadable_.erase(path);
       rereader_.Consider(path, *facts, Rereader::FoundBy::kEvent);
       return Verdict::kDrop;
     }
@@ -367,6 +371,7 @@ class DocumentsSource::Capture {
     for (const auto& [path, status] : outcomes) {
       switch (status.code()) {
         case Code::kOk: NoteRecorded(path); break;
+        case Code::kCorrupt: auditor_.NoteDamaged(tree, path); break;
         case Code::kUnavailable: candidates_.PutBack(path); break;
         case Code::kNotFound: candidates_.Touch(path); break;  // the next turn finds it deleted
         default:
@@ -382,6 +387,7 @@ class DocumentsSource::Capture {
   void NoteRecorded(const std::string& path) {
     candidates_.Erase(path);
     vanished_.erase(path);
+    unreadable_.erase(path);
     rewritten_.erase(path);
     facts_.audit_repaired += auditor_.differing.erase(path);
     ++facts_.recorded;
@@ -399,7 +405,7 @@ class DocumentsSource::Capture {
     const std::vector<std::string> paths = SurelyVanished(tree);
     if (vanished_.empty()) {
       NoteHeld(other_root_ ? WhyOtherTree(tree) : "", 0);
-      return deletions_.NoteNoneMissing();
+      return deletions_.NoteNoneMissing(candidates_, rereader_.due_ns() != INT64_MAX);
     }
     // Record renamed files under their new names first, so that they do not count as lost. But do
     // not wait for ever: some files never settle.
@@ -407,6 +413,7 @@ class DocumentsSource::Capture {
       return MonoNs() - vanished_.at(path) >= std::max(10 * options_.settle_ms * kMsNs, kLateNs);
     });
     if (paths.empty() || (!candidates_.empty() && !late) || !deletions_.IsReady()) return {};
+    if (deletions_.LooksMoved(tree, candidates_.Next(kOfferedFiles))) return {};
     return DeleteOrHold(tree, paths);
   }
 
@@ -523,6 +530,8 @@ class DocumentsSource::Capture {
     facts_.pending = candidates_.size();
     facts_.upload = recorder_.totals();
     facts_.unreadable = unreadable_.size();
+    facts_.restless = candidates_.restless().size();
+    facts_.unrecorded = FirstPaths({&unreadable_, &candidates_.restless()});
     facts_.unreadable_records = recorder_.unreadable();
     facts_.watches = watcher_.watches();
     facts_.unwatched = watcher_.unwatched();

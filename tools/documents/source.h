@@ -64,9 +64,12 @@ struct SourceStatus {
   uint64_t recorded = 0;  // versions that this process recorded
   uint64_t deleted = 0;
   UploadTotals upload;
-  uint64_t symlinks = 0;            // links that the last reconciliation skipped
-  uint64_t special = 0;             // pipes, sockets and devices that it skipped
-  uint64_t unreadable = 0;          // files and directories that could not be read
+  uint64_t symlinks = 0;    // links that the last reconciliation skipped
+  uint64_t special = 0;     // pipes, sockets and devices that it skipped
+  uint64_t unreadable = 0;  // files and directories that could not be read
+  uint64_t restless = 0;    // files that do not settle
+  // The first paths of these two, and all damaged files. They are percent-encoded.
+  std::vector<std::string> unrecorded = {}, damaged = {};
   uint64_t unreadable_records = 0;  // records of any source that cannot be decoded
   uint64_t watches = 0;
   uint64_t unwatched = 0;  // directories without inotify events

@@ -87,8 +87,7 @@ void Walk(const std::string& directory, int at, const Tree::Visitor& visitor, Mo
       scan->files.insert_or_assign(path, FactsOf(facts));
     } else if (S_ISLNK(facts.st_mode)) {
       ++scan->symlinks;
-      const bool has_target = fstatat(at, name.c_str(), &facts, 0) == 0;
-      if (has_target && S_ISDIR(facts.st_mode)) scan->linked.insert(path);
+      scan->linked.insert(path);
     } else if (S_ISDIR(facts.st_mode)) {
       const Fd fd(openat(at, name.c_str(), kDirectoryFlags));
       if (!fd.ok() && Failed(Msg::Plain(name)).code() != Code::kNotFound)

@@ -63,7 +63,7 @@ struct FileFacts {
 struct TreeScan {
   std::unordered_map<std::string, FileFacts> files;  // by path
   uint64_t symlinks = 0;
-  std::set<std::string> linked;  // symbolic links to directories
+  std::set<std::string> linked;  // the symbolic links
   uint64_t special = 0;
   std::vector<std::string> unreadable;  // files and directories that cannot be read
   std::set<std::string> mounts;         // directories where a file system is mounted

@@ -40,7 +40,7 @@ class DocumentsTest(DocumentsCase):
         self.identical(cluster)
         wait_for("the agent to count the files", lambda: agent.documents("files") == 5)
         self.assertEqual(agent.documents("symlinks"), 2)
-        self.assertEqual(agent.documents("unreadable"), 1, "a link to a directory raises an alarm")
+        self.assertEqual(agent.documents("unreadable"), 2, "each link raises an alarm")
         sent = agent.documents("bytes_sent_total")
 
         # A moved directory and a second upload of the same file send no contents.

@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/documents/canary.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstdio>
+
+#include "node/service/clock.h"
+
+namespace kembar::documents {
+
+Result<bool> PutCanary(const Tree& tree, const std::string& source) {
+  constexpr char kTemporary[] = ".kembar-canary.tmp";
+  unlinkat(tree.root(), kTemporary, 0);
+  const Fd fd(
+      openat(tree.root(), kTemporary, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0644));
+  if (!fd.ok() && (errno == EACCES || errno == EPERM || errno == EROFS)) return false;
+  const std::string text = source + " " + std::to_string(WallNs() / kSecondNs) + "\n";
+  const bool written = fd.ok() && write(fd.get(), text.data(), text.size()) == std::ssize(text) &&
+                       renameat(tree.root(), kTemporary, tree.root(), kCanaryFile) == 0;
+  if (!written) return SystemError(Msg("write"));
+  return true;
+}
+
+}  // namespace kembar::documents
