@@ -39,7 +39,8 @@ def contents(folder):
 
 
 class IncidentCase(CaptureTest):
-    def open_office(self, database=True, files=True):
+    def open_office(self, database=True, files=True, more=""):
+        """`more`: statements that add to the database before its first copy."""
         self.cluster = self.start_cluster("tebo", "jambi")
         self.uploads, self.warm = self.path("uploads"), self.path("warm")
         os.makedirs(self.uploads, exist_ok=True)
@@ -51,7 +52,7 @@ class IncidentCase(CaptureTest):
         if database:
             self.server, self.there = self.start_server(), self.start_server("there")
             self.server.create_database(DATABASE)
-            self.sql(TABLES)
+            self.sql(TABLES + more)
             self.agent.server, self.agent.database, self.agent.cluster = self.server, DATABASE, self.cluster
             self.agent.tail = LogTail(self.cluster)
             source += (f'[postgres]\nname = "epns"\ndsn = "{self.server.dsn(DATABASE, user="kembar")}"\n'

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""An audit that only reports, and the metrics that count what the agent has written."""
+"""An audit that only reports, one that repairs, an unlogged table, and the metrics of what the agent has written."""
 import signal
 
 from cluster import main, payload_of, say, wait_for
@@ -57,6 +57,31 @@ class Audit(CaptureTest):
         self.wait_metric(agent, "reconciled_rows_total", lambda rows: rows == 5)
         self.assertEqual(self.audit(agent), (0, 0, 0))
         say("an audit without repair leaves the log as it is, until the table is captured again")
+
+    def test_a_repair_and_an_unlogged_table_are_told(self):
+        server = self.start_server()
+        server.create_database(DATABASE)
+        server.sql(DATABASE, SCHEMA)
+        cluster = self.start_cluster("tebo", "jambi")
+        agent = self.start_agent(cluster, server, mapping="")
+        self.wait_captured(agent)
+        cluster.ctl("append", "--package", "-", "--item", "row/public.t/1", "--file",
+                    self.path("lain.json", '{"id":"1","v":"99"}'))
+        agent.process.send_signal(signal.SIGUSR1)
+        wait_for("the audit and the one that follows it up", lambda: len(
+            [record for record in cluster.records() if record["item"] == "audit/postgres/epns"]) == 2, 60)
+        self.wait_metric(agent, "audit_differences", lambda rows: rows == 0)
+        self.assertIn("found 1 difference", agent.get("/healthz")[1], "the repair has ended its own alarm")
+        self.assertEqual(self.audit(agent), (0, 0, 0))
+        wait_for("the alarm to end", lambda: "difference" not in agent.get("/healthz")[1])
+
+        def told():
+            return [one for one in cluster.status("jambi")["alarms"] if one["id"] == "tables-not-captured"]
+
+        server.sql(DATABASE, "CREATE UNLOGGED TABLE cepat (id int PRIMARY KEY)")
+        self.assertIn("public.cepat (it is unlogged)", wait_for("the alarm", told, 60)[0]["text"])
+        server.sql(DATABASE, "ALTER TABLE cepat SET LOGGED")
+        wait_for("the table to be captured", lambda: not told(), 60)
 
 
 if __name__ == "__main__":

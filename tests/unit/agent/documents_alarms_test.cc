@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "tools/agent/component.h"
+#include "tools/agent/file_alarms.h"
 
 namespace kembar::agent {
 namespace {
@@ -25,6 +26,19 @@ std::string Metrics(const documents::SourceStatus& status) {
   MetricsPage page;
   ReportOf(status, {}, kAuditNow, &page);
   return page.Text();
+}
+
+TEST(DocumentsAlarmsTest, FilesAreNamed) {
+  documents::SourceStatus status;
+  status.unreadable = status.restless = 1;
+  status.unrecorded = {"link.pdf", "growing.log"};
+  status.damaged = {"paket/7/a.pdf"};
+  const std::vector<Alarm> alarms = FileAlarms(status, "/srv");
+  ASSERT_THAT(alarms, SizeIs(2));
+  EXPECT_THAT(AlarmText(alarms[0]), HasSubstr("/srv (link.pdf, growing.log)"));
+  EXPECT_EQ(alarms[0].subjects, status.unrecorded);
+  EXPECT_THAT(AlarmText(alarms[1]), HasSubstr("paket/7/a.pdf"));
+  EXPECT_EQ(alarms[1].subjects, status.damaged);
 }
 
 TEST(DocumentsAlarmsTest, DifferencesAreCriticalAndLateAuditsAWarning) {

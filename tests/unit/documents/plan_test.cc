@@ -55,6 +55,27 @@ TEST(Settling, AnOldFileIsStableAtOnce) {
   EXPECT_FALSE(Settling(kSettle).IsStable({.ctime_ns = 1'001}, 1, 1'000 + kSettle));
 }
 
+TEST(Settling, AFileThatChangesForMinutesIsRestless) {
+  constexpr int64_t kOneSecondNs = 1'000'000'000;
+  Settling growing(2 * kOneSecondNs), waiting(2 * kOneSecondNs);
+  for (int64_t second = 1; second <= 100; ++second) {
+    const int64_t now_ns = second * kOneSecondNs;
+    EXPECT_FALSE(growing.IsStable({.ctime_ns = now_ns}, now_ns, now_ns));
+    EXPECT_EQ(growing.IsRestless(now_ns), second > 90) << second;
+    waiting.IsStable({.ctime_ns = second / 99}, now_ns, now_ns);
+    EXPECT_FALSE(waiting.IsRestless(now_ns));
+  }
+}
+
+TEST(Plan, OnlyAFileWithItsOldCtimeIsUntouched) {
+  Known known{.package = "-", .size = 3, .until_ns = 50};
+  EXPECT_TRUE(IsUntouched(known, {.size = 3, .ctime_ns = 50}));
+  EXPECT_FALSE(IsUntouched(known, {.size = 3, .ctime_ns = 51}));
+  EXPECT_FALSE(IsUntouched(known, {.size = 4, .ctime_ns = 50}));
+  known.open = true;
+  EXPECT_FALSE(IsUntouched(known, {.size = 3, .ctime_ns = 50}));
+}
+
 TEST(Settling, AGrowingFileIsNot) {
   Settling settling(kSettle);
   FileFacts facts{.size = 1, .ctime_ns = INT64_MAX};  // of a clock that was set back since

@@ -72,7 +72,7 @@ TEST_F(TreeTest, FindsFilesAndLeavesOutTheRest) {
   TreeScan scan = OpenTree().Scan("", {});
   EXPECT_THAT(PathsOf(scan), UnorderedElementsAre("a", "d/e/b", "d/\xff\xfe", "d/a2"));
   EXPECT_EQ(scan.symlinks, 2U);
-  EXPECT_THAT(scan.linked, ElementsAre("out"));
+  EXPECT_THAT(scan.linked, ElementsAre("link", "out"));
   EXPECT_EQ(scan.special, 1U);
   EXPECT_THAT(scan.unreadable, IsEmpty());
   EXPECT_EQ(scan.files["a"].inode, scan.files["d/a2"].inode);

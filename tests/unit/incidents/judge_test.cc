@@ -25,7 +25,9 @@ class JudgeTest : public testing::Test {
               bool ends = true) {
     v1::Record record;
     record.set_index(++index_);
-    record.set_time_us(time_us_);
+    log_us_ = std::max(log_us_, time_us_);
+    record.set_time_us(log_us_);
+    if (log_us_ != time_us_) record.set_clock_us(time_us_);
     record.set_kind(put ? v1::RECORD_KIND_PUT : v1::RECORD_KIND_DELETE);
     record.set_source(kJudgedSource);
     record.set_package(item.starts_with(kRowPrefix) ? "paket/1" : "-");
@@ -56,14 +58,18 @@ class JudgeTest : public testing::Test {
   Incident Damage() {
     Rows(0, 600, "");
     Commit();
-    Pass(3);
-    const Incident incident = judge_.finding().value_or(Finding()).incident;
+    Pass(12);
+    const Incident incident = Newest().incident;
     Append(IncidentItem(incident), EncodeIncident(incident));
     return incident;
   }
-  bool Restored() const { return judge_.finding().value_or(Finding()).restored; }
+  Finding Newest() const {
+    return judge_.findings().empty() ? Finding() : judge_.findings().back();
+  }
+  bool Restored() const { return Newest().restored; }
 
   uint64_t index_ = 1;
+  int64_t log_us_ = 0;  // the time_us of the last record
   int64_t time_us_ = 1'800'000'000 * kJudgedSecond;
   Judge judge_{kJudgedSource, {}, {.moment = {index_, time_us_}}};
 };
@@ -74,17 +80,53 @@ TEST_F(JudgeTest, ALossThatLastsIsAnIncident) {
   EXPECT_EQ(incident.last_good_index, good);
   EXPECT_EQ(incident.id, std::to_string(good + 1));
   EXPECT_EQ(incident.kind, IncidentKind::kRowsLost);
-  EXPECT_EQ(judge_.finding().value_or(Finding()).loss.lost, 600U);
+  EXPECT_EQ(Newest().loss.lost, 600U);
 }
 
-TEST_F(JudgeTest, ATableThatIsFilledAgainAtOnceIsNone) {
+TEST_F(JudgeTest, ATableThatIsFilledAgainWithinTenSecondsIsNone) {
   Rows(0, 600, "");
   Commit();
-  Pass(1);
-  Rows(0, 600, "with a new column");
-  Commit();
+  for (int second = 0; second < 10; ++second) {
+    Pass(1);
+    ASSERT_TRUE(judge_.findings().empty());
+  }
+  Rows(0, 300, "with a new column");
+  Pass(5);  // the transaction is slow to arrive
+  ASSERT_TRUE(judge_.findings().empty());
+  Rows(300, 300, "with a new column");
+  Commit(5);
   Pass(100);
-  EXPECT_FALSE(judge_.finding());
+  EXPECT_TRUE(judge_.findings().empty());
+}
+
+TEST_F(JudgeTest, ALossInsideAnOpenIncidentHasItsOwn) {
+  const Incident first = Damage();
+  Rows(1'000, 300, "new");
+  Commit();
+  Pass(5);
+  const uint64_t good = index_;
+  Rows(1'000, 300, "");
+  Commit();
+  Pass(12);
+  ASSERT_EQ(judge_.findings().size(), 2U);
+  EXPECT_EQ(Newest().incident.last_good_index, good);
+  EXPECT_EQ(Newest().loss.lost, 300U);
+  Append(IncidentEndItem(first), EncodeIncidentEnd({.by = "siti", .reason = "intended"}));
+  Pass(100);
+  ASSERT_EQ(judge_.findings().size(), 1U);
+  EXPECT_EQ(Newest().incident.last_good_index, good);
+}
+
+TEST_F(JudgeTest, AClockThatWasAheadProlongsNoAnnouncement) {
+  for (const int64_t jump_s : {7 * 3'600, -7 * 3'600}) {
+    time_us_ += jump_s * kJudgedSecond;
+    Commit();
+    Append(ExpectationItem(jump_s > 0 ? kJudgedSource : ""), EncodeExpectation(3, "siti", ""));
+  }
+  Pass(15);
+  const Incident incident = Damage();
+  EXPECT_EQ(Newest().loss.lost, 600U);
+  EXPECT_LE(incident.time_us, time_us_);
 }
 
 TEST_F(JudgeTest, NewRowsDoNotHideALossWhileTheAgentWasAway) {
@@ -93,9 +135,8 @@ TEST_F(JudgeTest, NewRowsDoNotHideALossWhileTheAgentWasAway) {
   Commit(80'000);
   Rows(1'000, 700, "new");
   Commit(60'000);
-  ASSERT_TRUE(judge_.finding());
-  EXPECT_LT(judge_.finding().value_or(Finding()).incident.last_good_time_us,
-            time_us_ - 80'000 * kJudgedSecond);
+  ASSERT_FALSE(judge_.findings().empty());
+  EXPECT_LT(Newest().incident.last_good_time_us, time_us_ - 80'000 * kJudgedSecond);
 }
 
 TEST_F(JudgeTest, TheLastGoodMomentIsBeforeTheSchemaLostTheTable) {
@@ -109,8 +150,8 @@ TEST_F(JudgeTest, TheLastGoodMomentIsBeforeTheSchemaLostTheTable) {
   Rows(0, 600, "");
   Append(TableItem(table), "", false);
   Commit();
-  Pass(3);
-  EXPECT_EQ(judge_.finding().value_or(Finding()).incident.last_good_index, good);
+  Pass(12);
+  EXPECT_EQ(Newest().incident.last_good_index, good);
 }
 
 TEST_F(JudgeTest, AnAnnouncementCoversItsTimeOnly) {
@@ -118,22 +159,22 @@ TEST_F(JudgeTest, AnAnnouncementCoversItsTimeOnly) {
   Rows(0, 300, "");
   Commit();
   Pass(61);
-  EXPECT_FALSE(judge_.finding());
+  EXPECT_TRUE(judge_.findings().empty());
   Rows(300, 300, "");
   Commit();
-  Pass(3);
-  EXPECT_EQ(judge_.finding().value_or(Finding()).loss.lost, 300U);
+  Pass(12);
+  EXPECT_EQ(Newest().loss.lost, 300U);
 }
 
-TEST_F(JudgeTest, OnlyTheLostRowsThemselvesEndIt) {
+TEST_F(JudgeTest, OnlyTheLostKeysEndIt) {
   Damage();
-  Rows(0, 600, "other bids with the same keys");
+  Rows(1'000, 600, "other bids");
   Commit();
-  Pass(3);
+  Pass(12);
   EXPECT_FALSE(Restored());
-  Rows(0, 600, "old");
+  Rows(0, 600, "with a new timestamp");
   Commit();
-  Pass(3);
+  Pass(12);
   EXPECT_TRUE(Restored());
 }
 
@@ -142,7 +183,7 @@ TEST_F(JudgeTest, ARestoredDatabaseThatWasAcceptedEndsIt) {
   Append(std::string(kIncidentAcceptPrefix) + kJudgedSource, EncodeAcceptance({}));
   Rows(0, 600, "old");
   Commit();
-  Pass(3);
+  Pass(12);
   EXPECT_TRUE(Restored());
 }
 
@@ -151,7 +192,7 @@ TEST_F(JudgeTest, AClosedIncidentStaysClosedAfterALateUpdate) {
   Append(IncidentEndItem(incident), EncodeIncidentEnd({.by = "siti", .reason = "intended"}));
   Append(IncidentItem(incident), EncodeIncident(incident));
   Pass(100);
-  EXPECT_FALSE(judge_.finding());
+  EXPECT_TRUE(judge_.findings().empty());
   EXPECT_TRUE(judge_.book().Open().empty());
 }
 

@@ -50,6 +50,24 @@ constexpr auto kOfFiles = LossLedger::Of::kFiles;
 // Returns how many items are reported as lost; 0: it is not much.
 uint64_t LostOf(LedgerSource* source) { return source->ledger.Judge().value_or(Loss()).lost; }
 
+// Opens an incident about the loss that is much.
+uint32_t ClaimOf(LedgerSource* source) {
+  const std::optional<Loss> loss = source->ledger.Judge();
+  EXPECT_TRUE(loss);
+  return source->ledger.Open(loss.value_or(Loss()).last_good, {});
+}
+
+// Puts or deletes rows outside the packages, as one step.
+void ChangeLoose(LedgerSource* source, const std::string& table, uint32_t from, uint32_t count,
+                 bool put, int64_t pause_us = kLedgerSecond) {
+  for (uint32_t n = from; n < from + count; ++n) {
+    const std::string name = table + "/" + std::to_string(n);
+    const LossLedger::Item item{name, "-", table, static_cast<uint32_t>(source->index) + 1'000'000};
+    put ? source->ledger.Put(item, source->Next()) : source->ledger.Delete(item, source->Next());
+  }
+  source->End(pause_us);
+}
+
 TEST(Losses, MuchIsAShareAndAMinimum) {
   struct Case {
     uint32_t items, deleted;
@@ -80,22 +98,147 @@ TEST(Losses, PackagesCountBesideALargeTableWithoutThem) {
     const std::optional<Loss> loss = source.ledger.Judge();
     ASSERT_EQ(loss.has_value(), packages == 2);
     if (loss) {
-      EXPECT_EQ(loss->packages, (std::set<std::string>{"paket/0", "paket/1"}));
+      EXPECT_EQ(source.ledger.Missing(ClaimOf(&source)).packages,
+                (std::set<std::string>{"paket/0", "paket/1"}));
     }
   }
 }
 
-TEST(Losses, AnEmptiedTableRuinsItsPackages) {
-  LedgerSource source(kOfRows, 5'000);
-  source.table = "prices";
-  source.Put(0, 150, 1'000'000);
-  source.End();
-  source.Delete(0, 149);
-  source.End();
+TEST(Losses, EachTableIsMeasuredByItself) {
+  LedgerSource source(kOfRows, 50'000);
+  ChangeLoose(&source, "vendors", 0, 1'500, true, 25 * kLedgerHour);
+  ChangeLoose(&source, "vendors", 0, 299, false);
   EXPECT_EQ(LostOf(&source), 0U);
-  source.Delete(149, 1);
+  ChangeLoose(&source, "vendors", 299, 1, false);
+  EXPECT_EQ(LostOf(&source), 300U);
+  EXPECT_EQ(source.ledger.Missing(ClaimOf(&source)).tables, std::vector<std::string>{"vendors"});
+}
+
+TEST(Losses, AQueueIsScratchBesideAnAccessLogThatIsTrimmed) {
+  LedgerSource source(kOfRows, 600);
+  ChangeLoose(&source, "log", 0, 10'000, true, 25 * kLedgerHour);
+  ChangeLoose(&source, "log", 0, 500, false);
+  for (int hour = 0; hour < 60; hour += 2) {
+    ChangeLoose(&source, "queue", 0, 150, true, kLedgerHour);
+    ChangeLoose(&source, "queue", 0, 150, false, kLedgerHour);
+    ASSERT_EQ(LostOf(&source), 0U) << hour;
+  }
+}
+
+TEST(Losses, ARefilledTableIsNoScratch) {
+  LedgerSource source(kOfRows, 600);
+  ChangeLoose(&source, "list", 0, 400, true, 25 * kLedgerHour);
+  ChangeLoose(&source, "list", 0, 400, false);
+  ChangeLoose(&source, "list", 0, 400, true, kLedgerHour);
+  EXPECT_EQ(LostOf(&source), 0U);
+  ChangeLoose(&source, "list", 0, 400, false);
+  EXPECT_EQ(LostOf(&source), 400U);
+}
+
+TEST(Losses, AJobMayGiveNewKeysAndAFewRowsLessButOrdinaryWorkEndsNothing) {
+  for (const int64_t pause_us : {60 * kLedgerSecond, 2 * kLedgerHour}) {
+    LedgerSource source(kOfRows, 600);
+    ChangeLoose(&source, "list", 0, 4'000, true, 25 * kLedgerHour);
+    ChangeLoose(&source, "list", 0, 4'000, false, pause_us);
+    const uint32_t claim = ClaimOf(&source);
+    ChangeLoose(&source, "list", 4'000, 2'000, true);
+    EXPECT_FALSE(source.ledger.Missing(claim).back);
+    ChangeLoose(&source, "list", 6'000, 1'850, true);
+    EXPECT_EQ(source.ledger.Missing(claim).back, pause_us < kLedgerHour);
+  }
+}
+
+TEST(Losses, AnIncidentDoesNotMakeAnEarlierSmallLossMuch) {
+  LedgerSource source(kOfRows, 1'000);
+  source.Delete(0, 150);
+  source.End(5 * kLedgerHour);
+  source.Delete(150, 800);
   source.End();
-  EXPECT_EQ(LostOf(&source), 150U);
+  const uint32_t claim = ClaimOf(&source);
+  EXPECT_EQ(source.ledger.Missing(claim).lost, 800U);
+  EXPECT_EQ(LostOf(&source), 0U);
+  source.ledger.Close(claim);
+  EXPECT_EQ(LostOf(&source), 0U);
+}
+
+TEST(Losses, ALossThatGoesOnIsOneAndALaterOneIsAnother) {
+  for (const auto of : {kOfRows, kOfFiles}) {
+    LedgerSource source(of, 1'000);
+    source.Delete(0, 300);
+    source.End();
+    const uint32_t first = ClaimOf(&source);
+    source.Delete(300, 300);
+    source.End();
+    EXPECT_EQ(LostOf(&source), 0U);
+    source.Put(2'000, 30);
+    source.End(4 * kLedgerSecond);
+    const uint64_t good = source.index;
+    source.Delete(600, 400);
+    source.End();
+    const uint32_t second = ClaimOf(&source);
+    EXPECT_EQ(source.ledger.Missing(second).last_good.index, good);
+    source.Put(600, 400);
+    source.End();
+    EXPECT_TRUE(source.ledger.Missing(second).back);
+    EXPECT_FALSE(source.ledger.Missing(first).back);
+    source.Put(0, 600);
+    source.End();
+    EXPECT_TRUE(source.ledger.Missing(first).back);
+  }
+}
+
+TEST(Losses, AFolderMayBeMovedAgainAndBack) {
+  for (const bool judged_between : {true, false}) {
+    LossLedger ledger(kOfFiles, {});
+    uint64_t index = 1;
+    const auto change = [&](const std::string& folder, bool put) {
+      for (uint32_t n = 0; n < 300; ++n) {
+        const std::string name = folder + std::to_string(n);
+        put ? ledger.Put({name, "-", "", n}, {++index, 0})
+            : ledger.Delete({name, "-", ""}, {++index, 0});
+      }
+      ledger.EndStep(static_cast<int64_t>(index) * kLedgerSecond, false);
+    };
+    std::string from = "a/";
+    change(from, true);
+    for (const char* to : {"b/", "c/", "b/", "a/", "d/"}) {
+      change(to, true);
+      change(std::exchange(from, to), false);
+      EXPECT_FALSE((judged_between || from == "d/") && ledger.Judge()) << to;
+    }
+    change(from, false);
+    EXPECT_EQ(ledger.Judge().value_or(Loss()).lost, 300U);
+  }
+}
+
+TEST(Losses, HeldFilesAreBackWithTheirContentsAndNotWithTheirPaths) {
+  LedgerSource source(kOfFiles, 300);
+  std::vector<std::string> names;
+  for (uint32_t n = 0; n < 200; ++n) names.push_back(source.Name(n));
+  source.ledger.Hold(names, source.Next(), source.time_us, false);
+  const uint32_t claim = ClaimOf(&source);
+  source.End(kLedgerHour);
+  source.Put(0, 3, 1'000);
+  source.End();
+  EXPECT_EQ(source.ledger.Missing(claim).lost, 200U);
+  source.ledger.Hold({}, source.Next(), source.time_us, false);
+  EXPECT_EQ(source.ledger.Missing(claim).lost, 3U);
+  EXPECT_FALSE(source.ledger.Missing(claim).back);
+  source.Put(0, 3);
+  source.End();
+  EXPECT_TRUE(source.ledger.Missing(claim).back);
+}
+
+TEST(Losses, MoreHeldFilesAreAnotherLoss) {
+  LedgerSource source(kOfFiles, 500);
+  std::vector<std::string> names;
+  for (const uint32_t held : {150U, 400U}) {
+    const size_t before = names.size();
+    while (names.size() < held) names.push_back(source.Name(static_cast<uint32_t>(names.size())));
+    source.ledger.Hold(names, source.Next(), source.time_us, false);
+    EXPECT_EQ(source.ledger.Missing(ClaimOf(&source)).held, held - before);
+    source.End(kLedgerHour);
+  }
 }
 
 TEST(Losses, SlowDamageCountsForADayAndBeginsAtItsFirstStep) {
@@ -253,7 +396,7 @@ TEST(Losses, ForgivenFilesMayGetTheirContentsBack) {
   LedgerSource source(kOfFiles, 300);
   source.Put(0, 300, 1'000);
   source.End();
-  source.ledger.Forgive();
+  source.ledger.Close(ClaimOf(&source));
   source.Put(0, 300);
   source.End();
   EXPECT_EQ(LostOf(&source), 0U);
