@@ -306,8 +306,13 @@ Status IndexWriter::StoreWaiting() {
   MutexLock lock(&mutex_);
   if (!failed_.ok() || (waiting_.ends.empty() && waiting_.bytes == 0)) return failed_;
   const IndexEntries entries = std::exchange(waiting_, {});
+  being_stored_ = &entries;
   lock.Unlock();
   const Status stored = StoreEntries(entries, db_.get());
+  {
+    const MutexLock stored_now(&mutex_);
+    being_stored_ = nullptr;
+  }
   if (stored.code() != Code::kCorrupt) return Remember(stored);
   // A damaged file was in the way. The log goes on, and the index is made again. Without its format
   // number, that happens after a crash too.
@@ -319,6 +324,26 @@ Status IndexWriter::StoreWaiting() {
 
 Status IndexWriter::Read(const std::function<Status()>& reader) {
   RETURN_IF_ERROR(Store());
+  return ReadStored(reader);
+}
+
+Result<uint64_t> IndexWriter::NewestUnstored(const std::string& item_key, uint64_t as_of) {
+  const MutexLock lock(&mutex_);
+  RETURN_IF_ERROR(failed_);
+  uint64_t newest = 0;
+  for (const IndexEntries* entries : {being_stored_, &std::as_const(waiting_)}) {
+    if (entries == nullptr) continue;
+    const auto list = entries->versions.find(keys::VersionKey(item_key, 0).size());
+    if (list == entries->versions.end()) continue;
+    for (const auto& [key, value] : EntriesOf(list->second)) {
+      if (key.starts_with(item_key) && VersionIndex(key) <= as_of)
+        newest = std::max(newest, VersionIndex(key));
+    }
+  }
+  return newest;
+}
+
+Status IndexWriter::ReadStored(const std::function<Status()>& reader) const {
   const uint64_t before = losses();
   if (whole()) {
     RETURN_IF_ERROR(reader());
@@ -496,6 +521,20 @@ Result<SourcePosition> RocksStore::LastPosition(const std::string& log, const st
 Status RocksStore::VisitItems(const std::string& log, const ItemRange& range,
                               const ItemVisitor& each) const {
   return index_->Read([&] { return VisitStoredItems(log, range, each); });
+}
+
+Result<uint64_t> RocksStore::NewestIndexOf(const std::string& log, const std::string& package,
+                                           const std::string& item, uint64_t as_of) const {
+  const std::string key = keys::WithText(keys::WithText(keys::ItemsPrefix(log), package), item);
+  ASSIGN_OR_RETURN(uint64_t index, index_->NewestUnstored(key, as_of));
+  const auto take = [&](const ItemVersion& version) {
+    if (version.item == item) index = std::max(index, version.index);
+    return Visit::kStop;
+  };
+  RETURN_IF_ERROR(index_->ReadStored([&] {
+    return VisitStoredItems(log, {package, item, as_of}, take);
+  }));
+  return index;
 }
 
 Status RocksStore::VisitStoredItems(const std::string& log, const ItemRange& range,

@@ -59,6 +59,11 @@ class IndexWriter {
   Status Store() EXCLUDES(mutex_);
   // Every reader of the index must run inside this. kUnavailable: the index has lost entries.
   Status Read(const std::function<Status()>& reader) EXCLUDES(mutex_);
+  // The same without the waiting entries, for a reader that has asked NewestUnstored before.
+  Status ReadStored(const std::function<Status()>& reader) const;
+  // The newest version up to `as_of` of the item with this key, among the entries that are not
+  // stored yet; 0: there is none.
+  Result<uint64_t> NewestUnstored(const std::string& item_key, uint64_t as_of) EXCLUDES(mutex_);
   // The index lacks entries from Lose until Regain. Regain does not count if Lose was called
   // again since `losses()` returned this number.
   void Lose() { ++losses_; }
@@ -85,6 +90,7 @@ class IndexWriter {
   Mutex storing_;  // keeps the order of writes to the index; taken before mutex_
   Mutex mutex_;
   IndexEntries waiting_ GUARDED_BY(mutex_);
+  const IndexEntries* being_stored_ GUARDED_BY(mutex_) = nullptr;
   Status failed_ GUARDED_BY(mutex_);
   std::atomic<uint64_t> losses_ = 0, regained_ = 0;
   Workers worker_{"kembar-index", 1};

@@ -88,6 +88,8 @@ class RocksStore final : public Store {
 
   Status VisitItems(const std::string& log, const ItemRange& range,
                     const ItemVisitor& each) const override;
+  Result<uint64_t> NewestIndexOf(const std::string& log, const std::string& package,
+                                 const std::string& item, uint64_t as_of) const override;
   Status VisitPositions(const std::string& log, const PositionVisitor& each) const override;
   Result<uint64_t> FindPosition(const std::string& log, const std::string& source,
                                 uint64_t position) const override;

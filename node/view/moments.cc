@@ -40,10 +40,7 @@ Result<std::optional<Record>> ReadIfWhole(const Store& store, const std::string&
 Result<uint64_t> NewestVersionOf(const Store& store, const std::string& log,
                                  const std::string& item, uint64_t as_of) {
   if (as_of == 0) return uint64_t{0};
-  const Result<ItemVersion> version = FindItem(store, log, as_of, kNoPackage, item);
-  if (version.status().code() == Code::kNotFound) return uint64_t{0};
-  RETURN_IF_ERROR(version.status());
-  return version->index;
+  return store.NewestIndexOf(log, kNoPackage, item, as_of);
 }
 
 // ---- An agent of version 0.1.0 -----------------------------------------------------------------

@@ -11,6 +11,7 @@
 
 #include "replicator/content/file_finder.h"
 #include "replicator/log/items.h"
+#include "replicator/log/record_time.h"
 #include "replicator/schema/items.h"
 
 namespace kembar {
@@ -253,9 +254,9 @@ class InventoryReader {
     }
     if (end.flaw == Flaw::kSizeDiffers) out.stated_size = last.stated.size.value_or(0);
     ASSIGN_OR_RETURN(const Record record, RecordOrEmpty(end.index));
-    out.received_us = record.time_us;
+    out.received_us = RecordTime(record);
     if (const Result<Document> document = DecodeDocument(record.payload); document.ok()) {
-      out.received_us = document->ReceivedUs(record.time_us);
+      out.received_us = document->ReceivedUs(RecordTime(record));
       out.size = document->size;
       out.sha256 = document->sha256;
     }

@@ -90,6 +90,18 @@ class ItemIndex {
   virtual Status VisitItems(const std::string& log, const ItemRange& range,
                             const ItemVisitor& each) const = 0;
 
+  // The index of an item's newest version up to `as_of`; 0: it has none. Unlike the other readers,
+  // this one never waits for a write to the disk.
+  virtual Result<uint64_t> NewestIndexOf(const std::string& log, const std::string& package,
+                                         const std::string& item, uint64_t as_of) const {
+    uint64_t index = 0;
+    RETURN_IF_ERROR(VisitItems(log, {package, item, as_of}, [&](const ItemVersion& version) {
+      if (version.item == item) index = version.index;  // the shortest name comes first
+      return Visit::kStop;
+    }));
+    return index;
+  }
+
   // The last index of the batch that `source` appended at exactly `position`; 0 if there is none.
   virtual Result<uint64_t> FindPosition(const std::string& log, const std::string& source,
                                         uint64_t position) const = 0;

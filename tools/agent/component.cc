@@ -19,6 +19,7 @@
 #include "node/service/log.h"
 #include "replicator/base/escape.h"
 #include "tools/agent/carried.h"
+#include "tools/agent/file_alarms.h"
 #include "tools/agent/incident_watcher.h"
 #include "tools/agent/postgres/log_client.h"
 #include "tools/agent/writer_watch.h"
@@ -175,10 +176,7 @@ std::vector<Alarm> DocumentsAlarms(const documents::SourceStatus& status,
   if (HasCanary(status, options) && canary > stale_s) {
     alarms.push_back({Condition::kCanaryOld, {WholeSeconds(canary)}});
   }
-  if (status.unreadable > 0) {
-    alarms.push_back(
-        {Condition::kFilesNotRecorded, {std::to_string(status.unreadable), options.dir}});
-  }
+  for (Alarm& alarm : FileAlarms(status, options.dir)) alarms.push_back(std::move(alarm));
   if (status.unreadable_records > 0) {
     alarms.push_back(
         {Condition::kDocumentRecordsUnreadable, {std::to_string(status.unreadable_records)}});

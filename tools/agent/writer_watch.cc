@@ -1,21 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/agent/writer_watch.h"
 
-#include <sys/stat.h>
 #include <unistd.h>
 
-#include <cerrno>
-#include <csignal>
 #include <thread>
 #include <utility>
 
 #include "node/service/clock.h"
-#include "node/service/files.h"
 #include "node/service/log.h"
 #include "node/service/random.h"
-#include "replicator/base/digest.h"
 #include "replicator/base/escape.h"
 #include "replicator/log/record.h"
+#include "tools/settings/seat.h"
 
 namespace kembar::agent {
 namespace {
@@ -25,33 +21,6 @@ constexpr client::Millis kWriterCallWait{3'000};
 // A writer that lives answers within two seconds. The rest is for a slow line.
 constexpr client::Millis kClaimantWait{10'000};
 constexpr int64_t kFlushReplyEveryMs = 2'000;
-
-// The identity of a machine must not be shown to others, so only its hash gets into the log.
-std::string Fingerprint(const std::string& a, const std::string& b) {
-  return ToHex(Sha256({"kembar writer\n", a, "\n", b})).substr(0, 24);
-}
-
-Seat SeatOfThisProcess() {
-  Seat seat;
-  char host[256] = "";
-  if (::gethostname(host, sizeof host - 1) == 0) seat.host = host;
-  seat.machine = Fingerprint(FirstLineOf("/etc/machine-id"), seat.host);
-  // Containers share the boot of their host, but not its numbers of processes.
-  const std::string boot = FirstLineOf("/proc/sys/kernel/random/boot_id");
-  struct stat processes {};
-  if (!boot.empty() && ::stat("/proc/self/ns/pid", &processes) == 0) {
-    seat.system = Fingerprint(boot, std::to_string(processes.st_ino));
-  }
-  seat.run = RandomUuid();
-  seat.pid = ::getpid();
-  return seat;
-}
-
-// True only if that is certain. A reload ends a capture before it starts the next one.
-bool HasEnded(const Seat& other, const Seat& self) {
-  if (self.system.empty() || other.system != self.system || other.pid <= 0) return false;
-  return other.pid == self.pid || (::kill(static_cast<pid_t>(other.pid), 0) != 0 && errno == ESRCH);
-}
 
 v1::Draft WriterDraft(const std::string& item, std::string payload) {
   return client::MakeDraft(v1::RECORD_KIND_PUT, kNoPackage, item, std::move(payload));
@@ -182,7 +151,7 @@ Status WriterWatch::Refuse(Ruling ruling) {
   const MutexLock lock(&mutex_);
   shared_.holds = shared_.speaks = false;
   shared_.refusal = Alarm{condition, {seat.host, seat.place}};
-  shared_.refused_item = kRefusedPrefix + source_ + "/" + Fingerprint(seat.machine, seat.place);
+  shared_.refused_item = kRefusedPrefix + source_ + "/" + SeatFingerprint(seat.machine, seat.place);
   return {Code::kPrecondition, Msg("nothing is recorded: {}", {why}), hint};
 }
 

@@ -78,6 +78,8 @@ class Cluster {
   Result<const NodeView*> WaitForPrimary(const std::string& log, const Deadline& deadline);
 
   std::shared_ptr<NodeStubs> Stubs(const std::string& address) { return channels_->Get(address); }
+  // The next question waits for a silent node as long as the first one did.
+  void RenewPatience(const std::string& address) { channels_->EndWaitFor(address); }
   // Returns `first`, and then all other reachable nodes that hold the log. Any may have a chunk.
   std::vector<std::shared_ptr<NodeStubs>> Holders(const std::string& log,
                                                   const std::shared_ptr<NodeStubs>& first);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/copies/import_plan.h"
 
+#include "replicator/log/record_time.h"
 #include "replicator/schema/items.h"
 
 namespace kembar::admin {
@@ -17,7 +18,7 @@ Digest IdentityOf(const RecordView& record) {
 Status CopyPlan::AddNewest(std::string_view frame) {
   ASSIGN_OR_RETURN(const RecordView record, ViewRecord(frame));
   items_[{std::string(record.package), std::string(record.item)}] = {.identity = IdentityOf(record),
-                                                                     .time_us = record.time_us};
+                                                                     .time_us = RecordTime(record)};
   return {};
 }
 
@@ -29,7 +30,7 @@ Status CopyPlan::AddCopied(std::string_view frame) {
   if (newest.identity == IdentityOf(record)) {
     newest.copied = true;
     newest.known_to = record.index;
-  } else if (!newest.copied && record.time_us <= newest.time_us) {
+  } else if (!newest.copied && RecordTime(record) <= newest.time_us) {
     newest.known_to = record.index;
   }
   return {};

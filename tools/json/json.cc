@@ -6,6 +6,7 @@
 #include "replicator/base/check.h"
 #include "replicator/base/utf8.h"
 #include "replicator/log/epoch_history.h"
+#include "replicator/log/record_time.h"
 #include "replicator/schema/percent.h"
 
 namespace kembar::admin {
@@ -41,7 +42,7 @@ Json RecordJson(const v1::Record& record) {
   Json json{{"index", record.index()},
             {"epoch", EpochNumber(record.epoch())},
             {"restarts", EpochCount(record.epoch())},
-            {"time", JsonTime(record.time_us())},
+            {"time", JsonTime(RecordTime(record))},
             {"time_us", record.time_us()},
             {"kind", KindText(record.kind())},
             {"source", record.source()},

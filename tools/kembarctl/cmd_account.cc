@@ -11,6 +11,7 @@
 #include "node/service/random.h"
 #include "replicator/base/config_text.h"
 #include "replicator/base/utf8.h"
+#include "replicator/log/record_time.h"
 #include "replicator/schema/accounts.h"
 #include "tools/capture/facts.h"
 #include "tools/kembarctl/page.h"
@@ -181,7 +182,7 @@ Result<Answer> RunAccountList(Context* context) {
     list.push_back({{"name", account->name},
                     {"all", account->all},
                     {"units", account->units},
-                    {"time", JsonTime(record.time_us)},
+                    {"time", JsonTime(RecordTime(record))},
                     {"by", record.source.substr(sizeof kPersonSource - 1)}});
   }
   const Layout table = [](Json accounts) {

@@ -86,8 +86,7 @@ Answer WithVerdict(Context* context, Answer answer) {
   std::string next;
   if (faultless) head = DoctorHeadline(asked, answer.json["passed"].get<size_t>());
   if (faultless && !verdict.reasons.empty()) {
-    const Words& advice = InfoOf(verdict.reasons.front().condition).advice;
-    next = "\n" + NextText(Say(advice));
+    next = "\n" + NextText(Say(AdviceOf(verdict.reasons.front())));
   }
   answer.layout = [=, faults = answer.layout](const Json& json) {
     const std::string text = faults(json);

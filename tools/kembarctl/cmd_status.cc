@@ -102,6 +102,10 @@ Json HubJson(const std::vector<HubLog>& logs) {
 }
 
 std::string HubText(const std::vector<HubLog>& logs) {
+  if (logs.empty()) {
+    return SeverityWord(Severity::kUnknown, ReaderLanguage()) + ": " +
+           Say("this node holds no log yet") + ".\n" + NextText("kembarctl invite NAME");
+  }
   std::vector<Cells> table = {{Say("LOG"), Say("STATE"), Say("SINCE"), Say("SAFE UNTIL")}};
   for (const HubLog& log : logs) {
     if (!log.alarm) continue;
@@ -112,7 +116,7 @@ std::string HubText(const std::vector<HubLog>& logs) {
     table.push_back({log.name(), alarm ? AlarmText(*alarm, ReaderLanguage()) : log.alarm->text(),
                      since, until_us == 0 ? "" : FormatMoment(until_us)});
   }
-  const Severity worst = logs.empty() ? Severity::kUnknown : logs.front().severity();
+  const Severity worst = logs.front().severity();
   std::string verdict = SeverityWord(worst, ReaderLanguage()) + ": " +
                         Say("of {} logs, {} are critical and {} need a look",
                             {CountMsg(logs.size()), CountMsg(Count(logs, Severity::kCritical)),

@@ -141,7 +141,8 @@ void AddNoteLines(const std::vector<Remark>& notes, Language language, Letter* l
     letter->push_back(TextIn(language, Msg("Note: {}.", {text})));
   }
   if (notes.size() <= kNoteLinesMax) return;
-  const Msg more("{} more: {}", {notes.size() - kNoteLinesMax, "kembarctl --log NAME status"});
+  const Msg more =
+      Msg("{} more: {}", {notes.size() - kNoteLinesMax, "kembarctl --log NAME status"});
   letter->push_back(TextIn(language, more));
 }
 

@@ -225,8 +225,10 @@ class FailoverRun {
       const failover::Completeness& outlook = proposer_.plan().outlook;
       const failover::DocumentsHeld& held = failover::FindNode(facts_, request_.to)->documents;
       const bool damaged = held.damaged_records > 0 || !held.damaged_files.empty();
-      answer.yes = decide({known.lines, outlook.checking ? std::vector<Msg>() : outlook.doubts,
-                           damaged, damaged || held.missing > 0});
+      std::vector<Msg> doubts = outlook.doubts;
+      if (outlook.checking) doubts.pop_back();  // it names the progress, which always changes
+      answer.yes = decide({known.lines, std::move(doubts), damaged, damaged || held.missing > 0});
+      if (answer.yes) RenewPatience();
       return answer;
     }
     Audience* const audience = handle_.audience();
@@ -236,8 +238,16 @@ class FailoverRun {
     answer.yes = audience->Agrees(
         Msg("type the name of the site that becomes primary to continue:"), request_.to);
     if (answer.yes && request_.switchover) AwaitAgents();
+    RenewPatience();
     confirmed_ns_ = MonoNs();
     return answer;
+  }
+
+  // A site that came back during the question needs time to answer on a slow line.
+  void RenewPatience() {
+    for (const NodeFact& fact : facts_) {
+      if (request_.without.contains(fact.name)) cluster_->RenewPatience(fact.address);
+    }
   }
 
   // The agents follow the new primary, so the switchover goes on even if one has not caught up.

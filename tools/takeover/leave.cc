@@ -16,6 +16,7 @@
 #include "node/service/files.h"
 #include "node/service/host.h"
 #include "tools/recover/handover.h"
+#include "tools/settings/seat.h"
 #include "tools/site/local_postgres.h"
 #include "tools/site/site_files.h"
 #include "tools/site/this_server.h"
@@ -36,6 +37,19 @@ bool IsOwnSeat(const Seat& seat, const OwnSourceFacts& own) {
   return std::ranges::all_of(std::array{"host", "port", "dbname"}, [&](const char* key) {
     return ours[key].empty() || ours[key] == theirs[key];
   });
+}
+
+// Whether the other agent may read the very database that this DSN names.
+bool ReadsSameServer(const Seat& other, const Seat& self, const std::string& dsn) {
+  const auto is_local = [](const std::string& place) {
+    const std::string host = postgres::KeywordsOf(place)["host"];
+    return host.empty() || host.starts_with('/') || host.starts_with("127.") ||
+           host == "localhost" || host == "::1";
+  };
+  if (other.system == self.system)
+    return IsOwnSeat(other, {.host = other.host, .place = dsn, .is_database = true});
+  // A server on the network has many names.
+  return !is_local(dsn) || !is_local(other.place);
 }
 
 // Returns the connection of a role that may drop the agent's slot.
@@ -113,14 +127,15 @@ Result<Departure> FindDeparture(const client::LogHandle& given, const std::strin
                                     : file.config.documents_sink ? "[documents_sink]"
                                                                  : ""};
   const LogView view = MakeLogView(handle.cluster()->nodes(), handle.log());
+  const Seat self = SeatOfThisProcess();
   for (const auto& [source, place] : places) {
     const auto status = std::ranges::find(view.sources, source, &v1::SourceStatus::source);
     const WriterItems items = writers.contains(source) ? writers.at(source) : WriterItems();
     const Seat seat = items.claim.value_or(Claim()).seat;
-    const bool near = seat.host == client::HostName() && seat.pid > 0;
-    const bool gone = near && ::kill(static_cast<pid_t>(seat.pid), 0) != 0 && errno == ESRCH;
+    const bool gone = HasEnded(seat, self);
+    const bool near = seat.system == self.system && seat.pid > 0;
     const OwnSourceFacts own{
-        .host = client::HostName(),
+        .host = self.host,
         .place = place,
         .is_database = source.starts_with(kDatabaseSources),
         .writer_lives =
@@ -128,6 +143,7 @@ Result<Departure> FindDeparture(const client::LogHandle& given, const std::strin
         .writer_is_ours = near && seat.pid == DaemonProcess("kembar-agent", path)};
     if (IsRecordedElsewhere(items, own, WallUs())) {
       departure.elsewhere.push_back({source, seat.host});
+      if (own.is_database) departure.shares_slot = ReadsSameServer(seat, self, place);
     } else {
       departure.still_here = source;
     }
@@ -151,16 +167,23 @@ Result<Left> LeaveSources(const client::LogHandle& handle, const std::string& co
   }
   ASSIGN_OR_RETURN(const AgentFile file, ReadAgentFile(path));
   std::unique_ptr<postgres::Connection> connection;
-  if (file.config.postgres) {
+  if (file.config.postgres && !departure.shares_slot) {
     ASSIGN_OR_RETURN(connection, ConnectForSlot(file.dsn));
     RETURN_IF_ERROR(CheckNoCommitWaits(connection.get(), *file.config.postgres));
   }
   Audience* const audience = handle.audience();
   for (const SourceElsewhere& one : departure.elsewhere)
     audience->Note(Msg("The agent on {} records {} now.", {one.host, one.source}));
-  audience->Note(
-      Msg("The agent of this server is switched off, and loses its replication slot. The database "
-          "and the files stay."));
+  if (departure.shares_slot) {
+    audience->Note(
+        Msg("The agent of this server is switched off. The slot {} stays, because that agent may "
+            "use it. If it does not, drop it yourself.",
+            {file.config.postgres->slot}));
+  } else {
+    audience->Note(Msg(
+        "The agent of this server is switched off, and loses its replication slot. The database "
+        "and the files stay."));
+  }
   RETURN_IF_ERROR(audience->Confirm(Msg("Type {} to continue:", {"leave"}), "leave"));
   RETURN_IF_ERROR(StopOwnAgent(config_dir, handle.deadline()));
   Left left{.sources = departure.elsewhere};

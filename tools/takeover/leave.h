@@ -31,7 +31,8 @@ struct SourceElsewhere {
 };
 struct Departure {
   std::vector<SourceElsewhere> elsewhere;
-  std::string still_here;  // a source or warm copy that this agent must go on with; empty: none
+  std::string still_here;    // a source or warm copy that this agent must go on with; empty: none
+  bool shares_slot = false;  // the other agent may read the same database, with the same slot
   bool IsComplete() const { return !elsewhere.empty() && still_here.empty(); }
 };
 // Without an agent.toml, nothing is elsewhere.

@@ -71,12 +71,12 @@ void JudgeExtensions(const TakeoverFacts& facts, TakeoverPlan* plan) {
   if (!extensions.missing.empty()) {
     AddLack(plan, !facts.accept_loss,
             Msg("PostgreSQL lacks these extensions: {}", {FirstNames(extensions.missing)}),
-            Msg("install the packages that have them"));
+            Msg("install the packages that have them, or go on without them: add --accept-loss"));
   }
   for (const auto& [name, reason] : extensions.refused) {
     AddLack(plan, !facts.accept_loss,
             Msg("PostgreSQL refuses the extension {}: {}", {name, reason}),
-            Msg("do what PostgreSQL says, or install that extension again"));
+            Msg("do what PostgreSQL says, or go on without it: add --accept-loss"));
   }
   plan->may_lose_rows = plan->may_lose_rows || plan->lacks.size() > before;
   if (extensions.not_agreed.empty()) return;
@@ -176,6 +176,11 @@ void JudgeDatabase(const TakeoverFacts& facts, TakeoverPlan* plan) {
             Msg("PostgreSQL has {} of room, and the database needs about {}",
                 {BytesMsg(*database.free_bytes), BytesMsg(database.bytes)}),
             Msg("enlarge that disk"));
+  } else if (database.free_bytes && *database.free_bytes < database.bytes) {
+    plan->warnings.push_back(
+        Msg("If the warm standby cannot be used, the database needs about {}. PostgreSQL has only "
+            "{} of room.",
+            {BytesMsg(database.bytes), BytesMsg(*database.free_bytes)}));
   }
   JudgeOccupant(facts, plan);
   JudgeExtensions(facts, plan);

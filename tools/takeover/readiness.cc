@@ -39,13 +39,18 @@ Status Remember(const TakeoverSetting& setting, const TakeoverOptions& typed) {
 
 // While the site that is left out still answers, the dry run is a rehearsal, and its failover
 // cannot be judged.
-void PreviewWithout(const TakeoverSetting& setting, const Survey& survey, TakeoverPlan* plan) {
+void PreviewSwitch(const TakeoverSetting& setting, const Survey& survey, TakeoverPlan* plan) {
   const auto answers = [&setting](const std::string& site) {
     return setting.handle.Site(site).ok();
   };
   if (std::ranges::any_of(setting.options.without, answers)) return;
   const Result<PlannedSwitch> planned = PlanSwitch(setting, survey.facts);
-  if (!planned.ok()) plan->lacks.push_back({kFailoverStep, planned.status()});
+  if (planned.ok()) return;
+  if (!setting.options.without.empty())
+    return plan->lacks.push_back({kFailoverStep, planned.status()});
+  // This does not hinder a takeover after the loss of the other site.
+  plan->warnings.push_back(Msg("While the other site lives, the takeover would be refused: {}",
+                               {planned.status().Told()}));
 }
 
 Json DryRunJson(const Survey& survey, const TakeoverPlan& plan, int64_t safe_until_us) {
@@ -86,10 +91,10 @@ Result<Readiness> CheckReadiness(const client::LogHandle& given, const TakeoverO
   ASSIGN_OR_RETURN(const TakeoverSetting setting, CompleteOptions(given, options));
   const client::LogHandle& handle = setting.handle;
   const std::string& site = setting.options.to;
-  if (options.remember) RETURN_IF_ERROR(Remember(setting, options));
   ASSIGN_OR_RETURN(const uint64_t index, ChosenMoment(handle, options.as_of));
   ASSIGN_OR_RETURN(const uint64_t newest, NewestIndexAt(handle, site));
   ASSIGN_OR_RETURN(const Survey survey, MakeSurvey(setting, index == 0 ? newest : index, false));
+  if (options.remember) RETURN_IF_ERROR(Remember(setting, options));
   const LogView view = MakeLogView(handle.cluster()->nodes(), handle.log());
   TakeoverPlan plan = survey.runs_here ? TakeoverPlan() : PlanTakeover(survey.facts);
   ASSIGN_OR_RETURN(const std::vector<Incident> open, OpenIncidents(handle));
@@ -112,12 +117,13 @@ Result<Readiness> CheckReadiness(const client::LogHandle& given, const TakeoverO
       handle.audience()->Note(
           Msg("Note: {}", {Msg("the other site was not told: {}", {told.what()})}));
   }
-  if (!options.without.empty()) PreviewWithout(setting, survey, &plan);
+  if (!options.without.empty() || (!options.due && view.primary_reachable))
+    PreviewSwitch(setting, survey, &plan);
   Json json = DryRunJson(survey, plan, view.verdict.UntilAt(site));
   json["seconds"] = SecondsSince(start_ns);
   const std::string name = SiteName(site);
   Msg text = TakeoverPlanText(plan, {});
-  if (survey.runs_here) {
+  if (survey.runs_here && plan.lacks.empty()) {
     text = Msg("SPSE is recorded on this server already.") + "\n";
   } else if (plan.lacks.empty()) {
     text += (options.remember ? Msg("{} could take over. Your choice is in {}.",

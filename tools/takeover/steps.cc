@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/takeover/steps.h"
 
+#include <absl/strings/str_join.h>
+
 #include <algorithm>
 #include <filesystem>
 
@@ -202,9 +204,16 @@ Result<Msg> TakeoverSteps::CompareRows() {
     Remark(Msg("Rows may be missing in {}: the agent had not read these tables completely.",
                {table.Display()}));
   }
+  std::vector<std::string> differing;
   for (const restore::TableFinding& table : report->tables) {
-    if (table.Equal() || incomplete.contains(table.name)) continue;
-    const Msg what = Msg("the table {} is not as in the log", {table.name.Display()});
+    if (!table.Equal() && !incomplete.contains(table.name))
+      differing.push_back(table.name.Display());
+  }
+  if (!differing.empty()) {
+    const Msg what =
+        differing.size() == 1
+            ? Msg("the table {} is not as in the log", {differing[0]})
+            : Msg("these tables are not as in the log: {}", {absl::StrJoin(differing, ", ")});
     return journal_->left_out.empty() ? what : what + "; " + Msg::Plain(journal_->left_out);
   }
   const Status tried = builder->TryAsApplication(journal_->built);
@@ -261,7 +270,10 @@ Status TakeoverSteps::Compare() {
   if (!journal_->dir.empty()) {
     ASSIGN_OR_RETURN(files, CompareFiles());
   }
-  const Status of_rows = Doubt(rows, &journal_->may_lose_rows);
+  // What the plan says of versions and extensions explains only parts that were refused.
+  bool foreseen = journal_->may_lose_rows ||
+                  (!journal_->left_out.empty() && PlanTakeover(survey_->facts).may_lose_rows);
+  const Status of_rows = Doubt(rows, &foreseen);
   // The next run makes it anew, because the cause may be gone by then.
   if (!of_rows.ok()) {
     journal_->results.erase(kDatabaseStep);

@@ -93,9 +93,8 @@ class TakeoverRun {
     if (!resumed) {
       ASSIGN_OR_RETURN(switch_, PlanSwitch(setting_, survey_.facts));
       journal_.may_lose_files = switch_.foreseen.lacks_documents;
+      journal_.may_lose_rows = switch_.foreseen.lacks_records;
     }
-    journal_.may_lose_rows =
-        journal_.may_lose_rows || plan_.may_lose_rows || switch_.foreseen.lacks_records;
     RETURN_IF_ERROR(Agree(resumed));
     const Status done = RunSteps();
     if (done.ok()) return End();

@@ -278,6 +278,7 @@ class Hub(ClusterTest):
     def test_each_log_has_its_own_nodes(self):
         cluster = self.make_cluster("hub", "tebo", "bungo")
         cluster.start()
+        self.assertIn("this node holds no log yet", cluster.try_ctl("hub", "status", node="hub").out)
         for log in ("bungo", "tebo"):
             cluster.log = log
             cluster.ctl("log", "create", log, "--primary", f"{log}={cluster[log].address}",

@@ -35,6 +35,8 @@ struct SessionContext {
   std::optional<IncidentKind> suspicion = {};  // the database may be older than the log
   int64_t compare_at_ns = 0;  // when such a database is compared with the log again
   SourceStats stats;
+  // When the last whole audit began, or else this process. The period goes on in the next session.
+  std::chrono::steady_clock::time_point audit_began = std::chrono::steady_clock::now();
 
   Wakeup wakeup;
   std::atomic<bool> audit_wanted = false;
@@ -42,6 +44,8 @@ struct SessionContext {
   ServerWatch watch;
   Mutex mutex;
   SourceStats published GUARDED_BY(mutex);
+  // A person has accepted that these tables are not captured.
+  std::set<std::string> accepted_tables GUARDED_BY(mutex);
 
   // Lets other threads see `stats`.
   void Publish() {
@@ -225,7 +229,7 @@ class Session : private CaptureHost {
   Period sequences_{postgres_.sequences_every_s};
   Period large_objects_{postgres_.large_objects_every_s};
   Period schema_{postgres_.schema_check_every_s, Clock::now()};
-  Period audit_{postgres_.audit_every_s, Clock::now()};
+  Period audit_{postgres_.audit_every_s, context_->audit_began};
   int64_t flush_us_ = 0;  // the flush for which the periodic tasks were made due
   TableFiles files_;      // what NoticeTruncate has last read, and when
   Clock::time_point files_at_;

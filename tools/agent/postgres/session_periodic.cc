@@ -87,7 +87,11 @@ Status Session::AdvanceMoment(CaptureMoment::Look look) {
   ASSIGN_OR_RETURN(look.outline, ReadTableOutline(database_.connection()));
   if (postgres_.large_objects_every_s == 0) look.outline.has_large_objects = false;
   stats_.has_large_objects = look.outline.has_large_objects;
-  look.tables_whole = complete_ && stats_.not_captured.empty() && stats_.schema_trouble.empty();
+  look.tables_whole = complete_ && stats_.schema_trouble.empty();
+  for (const auto& table : stats_.not_captured) {
+    const MutexLock lock(&context_->mutex);
+    if (!context_->accepted_tables.contains(table.first)) look.tables_whole = false;
+  }
   const LogWriter::Progress log = writer_->progress();
   look.batches_acknowledged = log.batches;
   look.batches_sent = log.batches + log.waiting;

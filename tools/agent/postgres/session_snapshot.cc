@@ -292,6 +292,7 @@ Status Session::PutAudit(const std::vector<TableDifference>& differences, uint64
   audit_follows_up_ = repaired > 0 && !audit_follows_up_;
   if (audit_follows_up_) context_->audit_wanted = true;
   stats_.audit_us = WallUs();
+  context_->audit_began = audit_.done.value_or(Clock::now());
   stats_.audit_differences = found;
   stats_.audit_repaired += repaired;
   ListNotCaptured();

@@ -71,7 +71,12 @@ Component MakePostgres(const AgentConfig& config, FirstStart first) {
     const MutexLock lock(&context->mutex);
     SourceStats stats = context->published;
     stats.NoteServer(std::move(seen.facts), seen.time_us);
-    return ReportOf(stats, *context->config.postgres, WallUs(), page);
+    Report said = ReportOf(stats, *context->config.postgres, WallUs(), page);
+    said.on_accepted = [context](std::set<std::string> tables) {
+      const MutexLock accepting(&context->mutex);
+      context->accepted_tables = std::move(tables);
+    };
+    return said;
   };
   const auto ask_audit = [context] {
     context->audit_wanted = true;
@@ -82,6 +87,8 @@ Component MakePostgres(const AgentConfig& config, FirstStart first) {
   };
   Component writing = WriterWatch::Around(context->writer, {run, report, ask_audit},
                                           [context] { context->wakeup.Wake(); });
+  writing = WithAuditsOwed(std::move(writing), config, config.postgres->Source(),
+                           config.postgres->audit_every_s);
   return WithIncidents(std::move(writing), config, config.postgres->Source(),
                        config.postgres->incidents, nullptr);
 }

@@ -46,7 +46,7 @@ TEST(Msg, ComesBackFromItsBytes) {
 
 TEST(Msg, FewBytesCannotStandForAHugeText) {
   EXPECT_FALSE(Msg::Decode(Msg("{1}{1}", {"x"}).Encode()));
-  Msg deep("x");
+  Msg deep = Msg("x");
   for (int depth = 0; depth < 100; ++depth) deep = Msg("{}", {deep});
   EXPECT_FALSE(Msg::Decode(deep.Encode()));
 }

@@ -13,7 +13,7 @@ constexpr Language kId = Language::kIndonesian;
 constexpr Language kEn = Language::kEnglish;
 
 TEST(Texts, PatternsAreTranslatedAndValuesAreNot) {
-  const Msg message("no site is called {}", {"no answer"});
+  const Msg message = Msg("no site is called {}", {"no answer"});
   EXPECT_EQ(TextIn(kId, message), "tidak ada situs bernama no answer");
   EXPECT_EQ(TextIn(kEn, message), "no site is called no answer");
   EXPECT_EQ(TextIn(kId, Msg::Plain("a: ") + Msg("no answer")), "a: tidak ada jawaban");

@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/settings/seat.h"
+
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <csignal>
+
+#include "node/service/files.h"
+#include "node/service/random.h"
+#include "replicator/base/bytes.h"
+#include "replicator/base/digest.h"
+
+namespace kembar {
+
+std::string SeatFingerprint(const std::string& a, const std::string& b) {
+  return ToHex(Sha256({"kembar writer\n", a, "\n", b})).substr(0, 24);
+}
+
+Seat SeatOfThisProcess() {
+  Seat seat;
+  char host[256] = "";
+  if (::gethostname(host, sizeof host - 1) == 0) seat.host = host;
+  seat.machine = SeatFingerprint(FirstLineOf("/etc/machine-id"), seat.host);
+  // Containers share the boot of their host, but not its numbers of processes.
+  const std::string boot = FirstLineOf("/proc/sys/kernel/random/boot_id");
+  struct stat processes {};
+  if (!boot.empty() && ::stat("/proc/self/ns/pid", &processes) == 0) {
+    seat.system = SeatFingerprint(boot, std::to_string(processes.st_ino));
+  }
+  seat.run = RandomUuid();
+  seat.pid = ::getpid();
+  return seat;
+}
+
+bool HasEnded(const Seat& other, const Seat& self) {
+  if (self.system.empty() || other.system != self.system || other.pid <= 0) return false;
+  return other.pid == self.pid || (::kill(static_cast<pid_t>(other.pid), 0) != 0 && errno == ESRCH);
+}
+
+}  // namespace kembar
