@@ -40,7 +40,11 @@ class AlarmJudge {
       JudgeLog(log);
       JudgeMembers(log);
       JudgeContents(log);
-      if (facts_.no_notifier) RaiseAll({{Condition::kNoNotifier, {facts_.node}}});
+      if (!facts_.no_notifier) continue;
+      // A new server of the same name does not inherit the acceptance.
+      RaiseAll({{.condition = Condition::kNoNotifier,
+                 .values = {facts_.node},
+                 .subjects = {MarkedSubject("", facts_.node_uuid)}}});
     }
     return WorstFirst(std::move(alarms_));
   }

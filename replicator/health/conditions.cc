@@ -108,9 +108,13 @@ bool Explains(Condition cause, Condition symptom) {
     return of_line || of_capture || IsAmong(symptom, {kSourceSilent, kCaptureFails});
   }
   if (IsAmong(cause, {kSolo, kNodeSilent})) return of_line;
-  if (IsAmong(cause, {kSourceSilent, kSourceLate, kCaptureBlocked, kCaptureFails, kWriterStopped,
-                      kFilesNotRecorded, kTablesNotCaptured, kSchemaNotCaptured})) {
+  if (IsAmong(cause,
+              {kSourceSilent, kSourceLate, kCaptureBlocked, kCaptureFails, kWriterStopped})) {
     return of_capture;
+  }
+  // These can last for weeks, and hold only the moment back.
+  if (IsAmong(cause, {kFilesNotRecorded, kTablesNotCaptured, kSchemaNotCaptured})) {
+    return symptom == kSourceStale;
   }
   const bool incident = IsAmong(
       cause, {kFilesLost, kRowsLost, kDirectoryHidden, kDatabaseSetBack, kDatabaseMadeAnew});

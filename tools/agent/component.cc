@@ -267,8 +267,10 @@ HttpAnswer HealthOf(const std::vector<Report>& reports) {
   bool critical = false;
   for (const Report& report : reports) {
     text += PlainLine(report.component + ": " + report.state) + "\n";
-    for (const Alarm& alarm : report.alarms) text += AlarmLines(alarm);
-    critical = critical || WorstOf(report.alarms) == Severity::kCritical;
+    for (const Alarm& alarm : report.alarms) {
+      text += AlarmLines(alarm);
+      critical = critical || (SeverityOf(alarm) == Severity::kCritical && !IsNote(alarm));
+    }
   }
   return {.body = (critical ? "" : "ok\n") + text, .status = critical ? 503 : 200};
 }

@@ -8,7 +8,6 @@
 
 #include <functional>
 #include <initializer_list>
-#include <set>
 #include <stop_token>
 #include <string>
 #include <vector>
@@ -17,6 +16,7 @@
 #include "node/service/http_server.h"
 #include "node/service/metrics_page.h"
 #include "replicator/health/conditions.h"
+#include "replicator/health/gaps.h"
 #include "tools/restore/sink.h"
 #include "tools/settings/agent_config.h"
 
@@ -41,7 +41,7 @@ struct Report {
   bool undecided = false;  // a capture that does not know yet whether it is its source's writer
   // A capture of a database sets this. While tables are not captured, it is told which of them a
   // person has accepted, so that they do not hold its moment back.
-  std::function<void(std::set<std::string> tables)> on_accepted = {};
+  std::function<void(AcceptedGaps)> on_accepted = {};
 };
 
 struct Component {

@@ -143,14 +143,13 @@ class LogReporter {
     if (!asked.ok()) return LogDebug("cannot ask for accepted gaps: {}", asked.ToString());
     const client::NodeView* const node = cluster.BestReader(log_->log());
     if (node == nullptr) return;
-    std::set<std::string> tables;
+    AcceptedGaps tables;
     for (const v1::Alarm& note : node->status.notes()) {
       if (note.id() != InfoOf(Condition::kTablesNotCaptured).id) continue;
       if (note.log() != log_->log() || note.source() != report.source) continue;
-      for (const std::string& name :
-           SubjectNames({note.subjects().begin(), note.subjects().end()})) {
-        tables.insert(name);
-      }
+      const Alarm own{.condition = Condition::kTablesNotCaptured,
+                      .subjects = {note.subjects().begin(), note.subjects().end()}};
+      tables.Add({note.accepted_by(), note.reason(), GapsOf(own)});
     }
     report.on_accepted(std::move(tables));
   }

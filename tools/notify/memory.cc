@@ -36,13 +36,19 @@ Notice DecodeNotice(const nlohmann::json& json) {
   return notice;
 }
 
-void RenameAlarm(const std::string& from, const std::string& to, Memory* memory) {
+// An older release has kept no subjects. If its text still holds, they are no news.
+void RenameAlarm(const Notice& alarm, const std::string& to, Memory* memory) {
+  const std::string& from = alarm.former_key;
   auto entry = memory->alarms.extract(from);
   if (entry.empty()) return;
+  const bool same = entry.mapped().text.english == alarm.text.english;
   entry.key() = to;
   memory->alarms.insert(std::move(entry));
   for (auto& [name, receiver] : memory->receivers) {
-    if (receiver.known.erase(from) > 0) receiver.known.insert(to);
+    if (receiver.known.erase(from) == 0) continue;
+    receiver.known.insert(to);
+    if (!same) continue;
+    for (const auto& subject : alarm.subjects) receiver.subjects[to].insert(subject.first);
   }
 }
 
@@ -217,7 +223,7 @@ bool Memory::WantsAnotherLook(const Seen& seen) const {
 
 void Memory::Remember(const Seen& seen, int64_t now) {
   for (const auto& [key, alarm] : seen.alarms) {
-    if (!alarms.contains(key)) RenameAlarm(alarm.former_key, key, this);
+    if (!alarms.contains(key)) RenameAlarm(alarm, key, this);
     const auto before = alarms.find(key);
     Notice kept = alarm;
     kept.first = kept.last = now;
@@ -241,8 +247,9 @@ void Memory::Remember(const Seen& seen, int64_t now) {
     const std::string& key = entry.first;
     if (seen.alarms.contains(key)) return false;
     const auto knows = [&key](const auto& one) { return one.second.known.contains(key); };
+    const bool brief = entry.second.last - entry.second.first < kRestartsAgainS;
     return HasBecomeNote(entry.second, seen) ||
-           (entry.second.away_s && std::ranges::none_of(receivers, knows));
+           (entry.second.away_s && brief && std::ranges::none_of(receivers, knows));
   });
   for (auto& entry : receivers) ForgetWhatIsGone(alarms, &entry.second);
 }

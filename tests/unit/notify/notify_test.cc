@@ -206,6 +206,23 @@ TEST(NotifyMemoryTest, ARestartIsNotToldButASiteThatIsAwayIs) {
   EXPECT_THAT(LetterAt(11, SeenAway(3), &again), HasSubstr("CRITICAL")) << "it never stays up";
 }
 
+TEST(NotifyMemoryTest, AWarningThatOneRunMissesKeepsItsAge) {
+  std::string state = QuietState();
+  Seen seen = SeenAlarm("warning", "not-held", "not held");
+  seen.alarms.begin()->second.away_s = 60;
+  for (const int minute : {1, 13}) EXPECT_EQ(LetterAt(minute, seen, &state), "");
+  EXPECT_EQ(LetterAt(14, {}, &state), "");
+  EXPECT_THAT(LetterAt(16, seen, &state), HasSubstr("not held"));
+}
+
+TEST(NotifyMemoryTest, AStandingGapDoesNotHideACaptureThatFallsBehind) {
+  std::string state = QuietState();
+  const Seen gap = SeenAlarm("critical", "tables-not-captured", "not captured");
+  ASSERT_NE(LetterAt(1, gap, &state), "");
+  const Seen old = SeenAlarm("critical", "canary-old", "the canary is old");
+  EXPECT_THAT(LetterAt(2, SeenBoth(gap, old), &state), HasSubstr("the canary is old"));
+}
+
 TEST(NotifyMemoryTest, WhatAsksForTheSameActSendsNoSecondMessage) {
   std::string state = QuietState();
   ASSERT_NE(LetterAt(1, SeenAway(60), &state), "");
@@ -229,6 +246,7 @@ TEST(NotifyMemoryTest, AnAlarmOfAnOlderStateFileKeepsItsPlace) {
   Seen now;
   now.alarms["new key"] = before.alarms.begin()->second;
   now.alarms["new key"].former_key = before.alarms.begin()->first;
+  now.alarms["new key"].subjects["paket/1"] = {};
   EXPECT_EQ(LetterAt(2, now, &state), "");
   EXPECT_EQ(LetterAt(20, now, &state), "");
 }

@@ -45,7 +45,7 @@ struct SessionContext {
   Mutex mutex;
   SourceStats published GUARDED_BY(mutex);
   // A person has accepted that these tables are not captured.
-  std::set<std::string> accepted_tables GUARDED_BY(mutex);
+  AcceptedGaps accepted_tables GUARDED_BY(mutex);
 
   // Lets other threads see `stats`.
   void Publish() {

@@ -88,9 +88,11 @@ Status Session::AdvanceMoment(CaptureMoment::Look look) {
   if (postgres_.large_objects_every_s == 0) look.outline.has_large_objects = false;
   stats_.has_large_objects = look.outline.has_large_objects;
   look.tables_whole = complete_ && stats_.schema_trouble.empty();
-  for (const auto& table : stats_.not_captured) {
+  for (const auto& [name, table] : stats_.not_captured) {
+    const Alarm one{.condition = Condition::kTablesNotCaptured,
+                    .subjects = {SubjectOf(name, table)}};
     const MutexLock lock(&context_->mutex);
-    if (!context_->accepted_tables.contains(table.first)) look.tables_whole = false;
+    if (!IsNote(context_->accepted_tables.Split(one).front())) look.tables_whole = false;
   }
   const LogWriter::Progress log = writer_->progress();
   look.batches_acknowledged = log.batches;

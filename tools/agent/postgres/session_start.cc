@@ -71,8 +71,9 @@ Component MakePostgres(const AgentConfig& config, FirstStart first) {
     const MutexLock lock(&context->mutex);
     SourceStats stats = context->published;
     stats.NoteServer(std::move(seen.facts), seen.time_us);
+    stats.accepted = context->accepted_tables;
     Report said = ReportOf(stats, *context->config.postgres, WallUs(), page);
-    said.on_accepted = [context](std::set<std::string> tables) {
+    said.on_accepted = [context](AcceptedGaps tables) {
       const MutexLock accepting(&context->mutex);
       context->accepted_tables = std::move(tables);
     };

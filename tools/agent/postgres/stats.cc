@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "replicator/schema/attachment.h"
 #include "tools/restore/sql.h"
 
 namespace kembar::agent {
@@ -37,11 +38,18 @@ std::vector<Alarm> PostgresAlarms(const SourceStats& s, const PostgresConfig& co
     const bool early = table.passes && AgeSeconds(table.since_us, now_us) < critical_lag;
     if (early) continue;
     tables.push_back(name + " (" + table.why + ")");
-    names.push_back(name);
+    names.push_back(SubjectOf(name, table));
   }
   if (!tables.empty()) {
     add(Condition::kTablesNotCaptured, {restore::NamesText(tables)});
-    alarms.back().subjects = std::move(names);
+    Alarm& alarm = alarms.back();
+    alarm.subjects = std::move(names);
+    // This is for the agent's own pages. Each node decides for itself what is a note.
+    if (const std::vector<Alarm> parts = s.accepted.Split(alarm);
+        std::ranges::all_of(parts, IsNote)) {
+      alarm.accepted_by = parts.front().accepted_by;
+      alarm.reason = parts.front().reason;
+    }
   }
   if (!s.schema_trouble.empty()) add(Condition::kSchemaNotCaptured, {s.schema_trouble});
   if (!s.mapping_mistake.empty()) add(Condition::kMappingMistaken, {s.mapping_mistake});
@@ -63,6 +71,11 @@ std::vector<Alarm> PostgresAlarms(const SourceStats& s, const PostgresConfig& co
 }
 
 }  // namespace
+
+std::string SubjectOf(const std::string& name, const LeftOutTable& table) {
+  return MarkedSubject(
+      name, table.passes ? std::string(kLackedHere) : std::to_string(IdOfName(table.why)));
+}
 
 Report ReportOf(const SourceStats& s, const PostgresConfig& config, int64_t now_us,
                 MetricsPage* page) {

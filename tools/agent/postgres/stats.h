@@ -22,6 +22,9 @@ struct LeftOutTable {
   int64_t since_us = 0;
   bool passes = false;  // the cause is temporary, such as a lock: no alarm at first
 };
+// A person accepts a table with its reason, so another reason is an alarm again. Nobody can accept
+// a cause that passes.
+std::string SubjectOf(const std::string& name, const LeftOutTable& table);
 
 struct SourceStats {
   std::string state = "starting";  // "starting", "copying", "streaming", "waiting"
@@ -64,6 +67,7 @@ struct SourceStats {
   std::map<std::string, uint64_t> audit_replaced;
 
   std::map<std::string, LeftOutTable> not_captured;  // by table
+  AcceptedGaps accepted;                             // of these tables
   std::string schema_trouble;   // why the schema is not captured; empty: it is captured
   std::string mapping_mistake;  // what the mapping names and the tables lack; empty: nothing
   std::string waits_for;        // open transactions that delay a copy
