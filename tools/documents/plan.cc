@@ -92,6 +92,7 @@ std::vector<std::string> FirstPaths(const std::vector<const std::set<std::string
 
 bool Settling::IsStable(const FileFacts& facts, int64_t now_ns, int64_t wall_ns) {
   if (since_ns_ == 0 || !(facts == seen_)) {
+    rewritten_ = rewritten_ || (since_ns_ != 0 && facts.size <= seen_.size);
     seen_ = facts;
     since_ns_ = now_ns;
     if (changes_++ == 0) first_ns_ = now_ns;
@@ -106,9 +107,11 @@ bool Settling::IsLongStable(int64_t now_ns, int64_t wall_ns) const {
   return now_ns - since_ns_ >= long_ns || wall_ns - long_ns >= seen_.ctime_ns;
 }
 
-// A file that was changed once while it waited behind a backlog is not restless.
+// A file that was changed once while it waited behind a backlog is not restless. One that only
+// grows may be an upload on a thin line.
 bool Settling::IsRestless(int64_t now_ns) const {
-  return changes_ > 3 && now_ns - first_ns_ >= std::max(30 * settle_ns_, 90 * kSecondNs);
+  return changes_ > 3 &&
+         now_ns - first_ns_ >= std::max(30 * settle_ns_, (rewritten_ ? 90 : 1'800) * kSecondNs);
 }
 
 void Candidates::Add(const std::string& path) {
@@ -147,7 +150,8 @@ void Candidates::Judge(const JudgeFn& judge) {
   for (auto at = settling_.begin(); at != settling_.end();) {
     const auto entry = at++;
     const Verdict verdict = judge(entry->first, &entry->second.settling);
-    if (entry->second.settling.IsRestless(MonoNs())) restless_.insert(entry->first);
+    if (verdict == Verdict::kWait && entry->second.settling.IsRestless(MonoNs()))
+      restless_.insert(entry->first);
     if (verdict == Verdict::kDrop) Erase(std::string(entry->first));
     if (verdict == Verdict::kDrop || verdict == Verdict::kWait) continue;
     auto& by_size = verdict == Verdict::kLarge ? large : small;

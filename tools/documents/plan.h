@@ -104,6 +104,7 @@ class Settling {
   int64_t since_ns_ = 0;  // when seen_ last changed, by the steady clock; 0: never seen
   int64_t first_ns_ = 0;  // when it was first seen
   uint64_t changes_ = 0;
+  bool rewritten_ = false;  // a change has not made it longer
 };
 
 // The files that may have changed. A file first settles (it must not change for some time); then it

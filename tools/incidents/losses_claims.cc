@@ -79,7 +79,10 @@ void LossLedger::ClaimSequels(Step* step) {
       gone.kept = file->second != gone.was.content;
     }
     for (auto claim = claims_.rbegin(); gone.claim == 0 && claim != claims_.rend(); ++claim) {
-      if (GoesOn(claim->second, gone, step->time_us)) Add(claim->first, step->time_us, &gone);
+      if (!GoesOn(claim->second, gone, step->time_us)) continue;
+      Add(claim->first, step->time_us, &gone);
+      // It may have been held before the restart, so it is no ordinary change.
+      if (claim->second.awaits_held) claim->second.held.insert(gone.was.name);
     }
   }
 }

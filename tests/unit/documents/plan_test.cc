@@ -55,6 +55,16 @@ TEST(Settling, AnOldFileIsStableAtOnce) {
   EXPECT_FALSE(Settling(kSettle).IsStable({.ctime_ns = 1'001}, 1, 1'000 + kSettle));
 }
 
+TEST(Settling, ASlowUploadHasHalfAnHour) {
+  constexpr int64_t kOneSecondNs = 1'000'000'000;
+  Settling upload(2 * kOneSecondNs);
+  for (uint64_t second = 1; second < 2'000; ++second) {
+    const int64_t now_ns = static_cast<int64_t>(second) * kOneSecondNs;
+    EXPECT_FALSE(upload.IsStable({.size = second, .ctime_ns = now_ns}, now_ns, now_ns));
+    EXPECT_EQ(upload.IsRestless(now_ns), second > 1'800) << second;
+  }
+}
+
 TEST(Settling, AFileThatChangesForMinutesIsRestless) {
   constexpr int64_t kOneSecondNs = 1'000'000'000;
   Settling growing(2 * kOneSecondNs), waiting(2 * kOneSecondNs);

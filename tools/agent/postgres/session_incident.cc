@@ -115,6 +115,7 @@ void Session::Suspect(IncidentKind kind) {
 // An old copy of the server that ran for a moment opens an incident, too. The real server is not
 // older than the log, and its slot has every change since the log's last marker.
 Result<bool> Session::MayContinueLog() {
+  if (context_->discontinued) return false;  // such as a recovery to a new timeline
   ASSIGN_OR_RETURN(const LogStanding standing, log_.Standing());
   const Marker& marker = standing.marker;
   ASSIGN_OR_RETURN(const std::optional<SlotState> slot, database_.ReadSlot());
@@ -129,7 +130,7 @@ Result<bool> Session::MayContinueLog() {
 }
 
 Status Session::EndSetBack() {
-  if (!ends_set_back_ || !capturer_.VerifyResent().ok()) return {};
+  if (!ends_set_back_ || !complete_ || !capturer_.VerifyResent().ok()) return {};
   IncidentRecords records(context_->config, source_);
   RETURN_IF_ERROR(records.Read(log_.log(), source_));
   RETURN_IF_ERROR(records.Append(records.End({.reason = "the server continues the log"})));

@@ -25,6 +25,7 @@ Status Session::Periodic() {
   RETURN_IF_ERROR(EndSetBack());
   RETURN_IF_ERROR(when_due(&poll_, &Session::PollServer));
   RETURN_IF_ERROR(when_due(&canary_, &Session::Canary));
+  if (ends_set_back_) return {};  // this server may still turn out to be an old copy
   // Do not wait for an idle moment: under load, none comes. Wait only for room in the writer.
   if (!writer_->progress().HasRoom()) return {};
   RETURN_IF_ERROR(when_due(&sequences_, &Session::Sequences));

@@ -338,7 +338,7 @@ Status Session::StartStream(const LogStanding& standing) {
   stats_.state = complete_ ? "streaming" : "copying";
   if (!complete_) stats_.canary_us = 0;  // no canary is written during the copy
   context_->Publish();
-  return CheckSchema();
+  return ends_set_back_ ? Status() : CheckSchema();
 }
 
 }  // namespace kembar::agent
