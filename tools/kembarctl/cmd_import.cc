@@ -7,7 +7,6 @@
 #include <set>
 
 #include "replicator/base/bytes.h"
-#include "replicator/log/record_time.h"
 #include "replicator/schema/items.h"
 #include "replicator/schema/percent.h"
 #include "tools/copies/attachments.h"
@@ -355,7 +354,7 @@ Json ContractJson(const Contract& contract) {
   Json json = {{"package", record.package()}};
   json.update(Json::parse(record.payload(), nullptr, false));
   json["index"] = record.index();
-  json["recorded"] = JsonTime(RecordTime(record));
+  json["recorded"] = JsonTime(record.time_us());
   json["entered"] = contract.is_entered();
   const Json entered = Json::parse(contract.entered.payload(), nullptr, false);
   for (const char* key : {"entered_by", "entered_at", "spse_code"}) {

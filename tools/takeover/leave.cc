@@ -122,7 +122,7 @@ Result<Departure> FindDeparture(const client::LogHandle& given, const std::strin
   std::map<std::string, std::string> places;
   if (file.config.postgres) places[file.config.postgres->Source()] = file.dsn;
   if (file.config.documents)
-    places[kDocumentsSources + file.config.documents->options.name] = file.documents;
+    places[std::string(kDocumentsSources) + file.config.documents->options.name] = file.documents;
   Departure departure{.still_here = file.config.sink             ? "[sink]"
                                     : file.config.documents_sink ? "[documents_sink]"
                                                                  : ""};
