@@ -241,7 +241,7 @@ class DocumentsSource::Capture {
 
   // A path that is a link is reported at once, and what is gone is not reported any more.
   void Reconsider(const Tree& tree, const std::string& path) {
-    if (tree.LinkOnTheWayTo(path) == path) return NoteLink(path);
+    if (!path.empty() && tree.LinkOnTheWayTo(path) == path) return NoteLink(path);
     for (auto at = unreadable_.lower_bound(path);
          at != unreadable_.end() && at->starts_with(path);) {
       const bool gone = IsPlainPath(*at) && tree.Stat(*at).status().code() == Code::kNotFound;

@@ -81,6 +81,8 @@ class Unrecorded(DocumentsCase):
         os.remove(link)
         self.wait_ended("files-not-recorded")
 
+        wait_for("the first directory to report", lambda: any(
+            one["item"] == "progress/documents/uji" for one in self.cluster.records()))
         self.uploads = self.path("kedua")
         self.write(BID, b"kedua")
         self.write("paket/7/lain.pdf", b"lain")
