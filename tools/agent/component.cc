@@ -205,8 +205,11 @@ Result<int64_t> AuditOwedSince(const AgentConfig& config, const std::string& sou
         return Status::Ok();
       }));
   if (since_us == 0) {
-    ASSIGN_OR_RETURN(const FoundLog found, LogFinder(config, {}, "audit").Find());
-    since_us = found.status.begun_us();
+    client::Cluster cluster(config.nodes);
+    cluster.LookOnlyFor(log.log());
+    RETURN_IF_ERROR(cluster.Refresh());
+    const client::NodeView* const node = cluster.BestReader(log.log());
+    if (node != nullptr) since_us = node->Log(log.log())->begun_us();
   }
   if (since_us == 0) return Status(Code::kUnavailable, Msg("the state of the log is not known"));
   return std::min(since_us, WallUs());

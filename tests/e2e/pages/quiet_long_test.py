@@ -40,7 +40,7 @@ class QuietTest(AttachmentsCase, NotifyCase):
         self.wait_safe()
         wait_for("the note about the vendor's file", lambda: self.said("notes", "loose-documents"), 60)
         chat = self.start_chat(self.cluster)
-        self.assertRegex(chat.received[0], "all is well.\nNote: .* of the documents belong to no tender package")
+        self.assertRegex(chat.received[0], "(?s)all is well.*Note: tebo: at least 33 % of the documents belong to no")
 
         # The file is still being written when its row is there.
         with open(os.path.join(self.uploads, "3.pdf"), "wb", buffering=0) as file:
