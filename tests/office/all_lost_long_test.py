@@ -1,7 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Both servers are lost. From the bucket and the key on paper, the office comes back by the runbook as printed."""
-import json
 import re
 import socket
 
@@ -67,7 +66,7 @@ class AllLostTest(OfficeTest):
         join.answer(r"\(HOST:PORT\).*\]: ", "\n")
         join.answer(r"Code.*: ", code + "\n")
         print(join.finish(), invite.finish(), flush=True)
-        wait_for("Jambi to catch up", lambda: self.status()["state"] == "protected", 90, poll_s=1)
+        wait_for("Jambi to catch up", lambda: self.status(self.tebo)["state"] == "protected", 90, poll_s=1)
         self.tebo.shell(f"psql -c \"ALTER ROLE {ROLE} PASSWORD '{PASSWORD}'\"", "postgres")
         application = Application(self.tebo, DebianPostgres.programs)
         application.sql(TENDER)
@@ -78,9 +77,6 @@ class AllLostTest(OfficeTest):
 
     def sums(self):
         return row_sums(self.tebo, "psql", DATABASE) + file_sums(self.tebo, UPLOADS)
-
-    def status(self):
-        return json.loads(self.tebo.try_shell("kembarctl --output json status").out)
 
     def type(self, server, line):
         return Terminal(server, re.sub("^sudo ", "", line))  # the servers have no sudo, and root types
@@ -108,7 +104,7 @@ class AllLostTest(OfficeTest):
         old.power_off()
         self.network.cut(old)
         new = self.servers[name] = self.ended_later(
-            Server(f"{name}2", ADDRESSES[name], self.root, self.network, old.shared))
+            Server(f"{name}2", ADDRESSES[name], old.root, self.network, old.shared))
         new.power_on()
         new.shell(f"cp /mnt/*.deb /root; useradd --create-home {USER}")
         DebianPostgres().install(new)

@@ -72,6 +72,7 @@ def file_sums(server, folder):
 
 class Application:
     """`programs` is the folder with psql and pg_dump."""
+    typed_folder = ""  # `init` finds the uploads by itself
 
     def __init__(self, server, programs):
         self.server, self.psql, self.pg_dump = server, f"{programs}/psql", f"{programs}/pg_dump"

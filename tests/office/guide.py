@@ -53,7 +53,7 @@ class Reader:
             terminal.finish()
 
     def set_up(self):
-        """Accepts each proposal of `init`, and reads the code to the other site."""
+        """Accepts each proposal of `init` that is right, and reads the code to the other site."""
         first, second = commands(2)
         tebo = self._type(*first)
         accept_site(tebo)
@@ -63,16 +63,18 @@ class Reader:
         jambi.answer("Code that the other site shows: ", code + "\n")
         self.shown[second] = jambi.finish()
         tebo.answer(r"SPSE's database.*\]: ", "\n")
-        tebo.answer(r"SPSE's uploads.*\]: ", "\n")
+        tebo.answer(r"SPSE's uploads.*: ", self.application.typed_folder + "\n")
         tebo.expect("SPSE has no database during this restart")
         with self.application.paused():
             tebo.answer("Type yes or no: ", "yes\n")
             tebo.expect("PostgreSQL runs again")
         self.shown[first] = tebo.finish()
 
-    def follow(self, number):
+    def follow(self, number, only_at=None):
         """Types the commands of a section. Each must succeed."""
         for site, line in commands(number):
+            if only_at not in (None, site):
+                continue
             if edited := re.match(r"vi (\S+)", line):
                 self.typed[site].append(line)
                 self._enter_address(self.servers[site], edited.group(1))

@@ -15,6 +15,7 @@ import contextlib
 import glob
 import json
 import os
+import re
 import signal
 import subprocess
 import sys
@@ -24,10 +25,11 @@ import unittest
 
 from application import DATABASE, SELDOM, UPLOADS, Application, file_sums, row_sums
 from cluster import BIN, SOURCE, Awaited, die_with_parent, run, wait_for
-from guide import Reader
+from guide import Reader, install_command
 from printed import INSTALL, printed
 from roots import debian_root
-from servers import Network, Server, require_servers
+from runbook import WAY_HOME, commands
+from servers import Network, Server, Terminal, require_servers
 
 ADDRESSES = {"tebo": "10.1.0.5", "jambi": "10.2.0.5"}
 # The rows of the guide's table that the test bed can follow, and what deploy/package.sh calls their packages.
@@ -88,22 +90,54 @@ class OfficeTest(unittest.TestCase):
         self.assertEqual(made.code, 0, str(made))
         return folder
 
+    def root_of(self, site, packages):
+        return debian_root(packages)
+
+    def add_server(self, site, server):
+        self.servers[site] = self.ended_later(server)
+        server.power_on()
+        server.shell("cp /mnt/*.deb /root")
+        self.mailboxes[site] = self.ended_later(Mailbox(server))
+        return server
+
+    def replace_tebo(self, postgres):
+        """The new server has the address of the old one, and nothing of its disk."""
+        old = self.tebo
+        self.network.cut(old)
+        self.tebo = self.add_server("tebo", Server("tebo2", old.address, old.root, self.network, old.shared))
+        postgres.install(self.tebo)
+        Terminal(self.tebo, install_command(self.systems["tebo"])).finish()
+        self.jambi.shell("ip neighbour flush all")
+
+    def type_in(self, language, site, line):
+        return Terminal(self.servers[site], f"stty cols 80; KEMBAR_LANG={language} {line}")
+
+    def join_tebo(self, language):
+        """The first step of the runbook's way home, for a new server."""
+        invite, join = [(site, line) for step, site, line in commands(language, WAY_HOME) if step == 1]
+        jambi = self.type_in(language, *invite)
+        jambi.expect(re.escape(join[1]))
+        code = jambi.expect(r"\b\w{4}-\w{4}-\w{4}\b").group(0)
+        tebo = self.type_in(language, *join)
+        tebo.answer(r"\(HOST:PORT\).*\]: ", "\n")
+        tebo.answer(r"(Code|Kode).*: ", code + "\n")
+        print(tebo.finish(), jambi.finish(), flush=True)
+        wait_for("Tebo to catch up", lambda: self.status(self.jambi)["state"] == "protected", 90, poll_s=1)
+        self.step("a new server has joined in Tebo")
+
     def open_office(self, postgres, systems):
         """`systems` names the system of each site, as the guide's table does."""
         with concurrent.futures.ThreadPoolExecutor() as meanwhile:
             downloading = meanwhile.submit(debian_root, ["postgresql"])
             packages = self.make_packages(systems)
             downloading.result()
-        root = self.root = debian_root(glob.glob(os.path.join(packages, "*.deb")))
+        roots = {name: self.root_of(name, glob.glob(os.path.join(packages, "*.deb"))) for name in ADDRESSES}
         self.step("the packages and the root are made")
         self.systems, self.network = systems, self.ended_later(Network())
         self.servers, self.mailboxes = {}, {}
-        for name, address in ADDRESSES.items():
+        for name, root in roots.items():
             shared = {"/mnt": packages, **self.shared, **(postgres.shared if name == "tebo" else {})}
-            server = self.servers[name] = self.ended_later(Server(name, address, root, self.network, shared))
-            server.power_on()
-            server.shell("cp /mnt/*.deb /root")
-            self.mailboxes[name] = self.ended_later(Mailbox(server))
+            self.add_server(name, Server(name, ADDRESSES[name], root, self.network, shared))
         self.tebo, self.jambi = self.servers["tebo"], self.servers["jambi"]
         postgres.install(self.tebo)
         self.application = self.application_class(self.tebo, postgres.programs)
@@ -154,10 +188,22 @@ class OfficeTest(unittest.TestCase):
             self.application.rounds > rounds and self.application.uploads > uploads), 120, poll_s=0.5)
         self.assert_unharmed()
 
+    def status(self, server):
+        return json.loads(server.try_shell("kembarctl --output json status").out)
+
     def alarms(self, server):
         """The severity of each alarm, by its id."""
-        status = json.loads(server.try_shell("kembarctl --output json status").out)
-        return {alarm["id"]: alarm["severity"] for alarm in status["alarms"]}
+        return {alarm["id"]: alarm["severity"] for alarm in self.status(server)["alarms"]}
+
+    def run_notifier(self, server, minutes):
+        """Runs the notifier as if so many minutes had passed since its last run."""
+        path = "/var/lib/kembar/notify.json"
+        state = json.loads(server.try_shell(f"cat {path}").out or "{}")
+        for alarm in state.get("alarms", {}).values():
+            alarm.update(first=alarm["first"] - minutes * 60, last=alarm["last"] - minutes * 60)
+        if state:
+            server.write(path, json.dumps(state))
+        server.try_shell("systemctl reset-failed kembar-notify; systemctl start kembar-notify")
 
     def assert_mirror_has_everything(self, seconds=90):
         """Stops the application. Then a restore from Jambi's node must give its rows and files, by our own sums."""

@@ -3,8 +3,9 @@
 
 The servers have no way out. So the root also holds apt's lists and the packages that a server will ask for. They are
 downloaded, but not installed: `apt install` on a server does that, as it would with a mirror.
-The root is kept in KEMBAR_OFFICE_ROOTS for later runs.
+A second root has Redmine installed. Both are kept in KEMBAR_OFFICE_ROOTS for later runs.
 """
+import contextlib
 import fcntl
 import os
 import shutil
@@ -12,10 +13,13 @@ import tempfile
 import unittest
 
 from cluster import run
+from servers import Network, Server, must
 
 CACHE = os.environ.get("KEMBAR_OFFICE_ROOTS", "/var/tmp/kembar-office")
 RELEASE = "bookworm"
 INSTALLED = ["systemd", "systemd-sysv", "dbus", "sudo", "iproute2", "procps"]
+REDMINE = ["redmine", "redmine-pgsql", "puma"]
+FRESH_REDMINE = "/var/backups/fresh-redmine.sql"
 
 
 def mirror():
@@ -44,26 +48,25 @@ def apt_for(root, *words):
 
 def bootstrap(root):
     """It is made in memory, because dpkg waits for the disk at each file."""
-    shutil.rmtree(root, ignore_errors=True)
     with tempfile.TemporaryDirectory(prefix="kembar-root-") as memory:
         fetch("Debian", "unshare", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc", "sh", "-ec",
               'mount -t tmpfs -o mode=755 none "$1"; debootstrap --variant=minbase --include="$3" "$4" "$1/root" "$5";'
               'rm "$1"/root/var/cache/apt/archives/*.deb; cp -ax "$1/root" "$2"',
               "-", memory, root, ",".join(INSTALLED), RELEASE, mirror())
-    with open(os.path.join(root, "etc/machine-id"), "w", encoding="ascii"):
-        pass  # each server gets its own
 
 
-def debian_root(wanted):
-    """Returns the root. A server can install each of `wanted`: names of packages, and paths of .deb files."""
-    root = os.path.join(CACHE, "-".join([RELEASE, *INSTALLED]))
+def kept_root(name, make, wanted):
+    """Returns the root of this name, which `make` makes if it is not there."""
+    root = os.path.join(CACHE, "-".join([RELEASE, *name]))
     os.makedirs(CACHE, exist_ok=True)
     with open(root + ".lock", "w", encoding="ascii") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not os.path.exists(root + ".whole"):  # a root that was cut short is made again
-            bootstrap(root)
-            with open(root + ".whole", "w", encoding="ascii"):
-                pass
+            shutil.rmtree(root, ignore_errors=True)
+            make(root)
+            for empty in (os.path.join(root, "etc/machine-id"), root + ".whole"):  # each server gets its own id
+                with open(empty, "w", encoding="ascii"):
+                    pass
         download = ["--download-only", "install", *wanted]
         if apt_for(root, *download).code != 0:  # the lists are missing, or name versions that the mirror has dropped
             updated = apt_for(root, "update", "--error-on=any")
@@ -72,3 +75,32 @@ def debian_root(wanted):
             done = apt_for(root, *download)
             assert done.code == 0, f"the packages cannot be installed on Debian {RELEASE}: {done}"
     return root
+
+
+def debian_root(wanted):
+    """Returns the root. A server can install each of `wanted`: names of packages, and paths of .deb files."""
+    return kept_root(INSTALLED, bootstrap, wanted)
+
+
+def install_redmine(root):
+    """A server installs Redmine with Debian's answers, and its disk becomes the root."""
+    plain = debian_root(["--no-install-recommends", "postgresql", *REDMINE])
+    with contextlib.ExitStack() as stack:
+        network = Network()
+        stack.callback(network.end)
+        server = Server("redmine", "10.9.0.5", plain, network)
+        stack.callback(server.end)
+        server.power_on()
+        install = "apt-get install --yes --no-install-recommends"
+        must(*server.command(
+            f"{install} postgresql; echo redmine redmine/instances/default/database-type select pgsql |"
+            f" debconf-set-selections; {install} {' '.join(REDMINE)};"
+            f"runuser -u postgres -- pg_dumpall >{FRESH_REDMINE}; pg_dropcluster --stop 15 main"), seconds=1200)
+        server.power_off()
+        must(*server.place.enter, "cp", "-ax", os.path.join(server.folder.name, "root"), root, seconds=600)
+
+
+def redmine_root(wanted):
+    """The same with the packages of PostgreSQL and Redmine installed. It has no cluster, because two servers with
+    copies of one cluster would be clones. FRESH_REDMINE is a dump of what Redmine's installer has made."""
+    return kept_root([*INSTALLED, *REDMINE], install_redmine, wanted)

@@ -14,12 +14,14 @@ import pty
 import re
 import select
 import shutil
+import socket
 import subprocess
 import tempfile
 import time
 import unittest
 
-from cluster import PATIENCE, die_with_parent, run, wait_for
+from cluster import PATIENCE, RUN_S, die_with_parent, run, wait_for
+from line import in_network_of
 
 GROUP_PREFIX = "kembar-office-"
 LOGIN = ["env", "-i", "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "HOME=/root", "TERM=dumb",
@@ -35,8 +37,8 @@ ip link set lo up
 """
 
 
-def must(*command):
-    done = run(*command)
+def must(*command, seconds=RUN_S):
+    done = run(*command, seconds=seconds)
     assert done.code == 0, str(done)
 
 
@@ -105,6 +107,12 @@ class Network(Namespaces):
              "peer", "name", "line", "netns", server.place.holder.pid)
         must(*server.place.enter, "sh", "-ec", f"ip address add {server.address}/8 dev line; ip link set line up")
 
+    def make_thin(self, server, rate):
+        """Its line carries only so much in each direction, such as "1mbit"."""
+        for place, device in ((self, server.name), (server.place, "line")):
+            must(*place.enter, "tc", "qdisc", "replace", "dev", device, "root", "tbf", "rate", rate, "burst", "16kb",
+                 "latency", "400ms")
+
     def cut(self, server):
         """Its packets are lost. It sees no error, as with a line that is broken far away."""
         must(*self.enter, "ip", "link", "set", "dev", server.name, "nomaster")
@@ -122,7 +130,7 @@ class Server:
     """`shared` maps folders of the server to folders of this machine, which it may read."""
 
     def __init__(self, name, address, root, network, shared=None):
-        self.name, self.address, self.shared = name, address, shared or {}
+        self.name, self.address, self.root, self.shared = name, address, root, shared or {}
         self.folder = tempfile.TemporaryDirectory(prefix=f"kembar-{name}-")
         self.groups = [os.path.join(parent, f"{GROUP_PREFIX}{name}-{os.getpid()}") for parent in own_groups()]
         self.console = tempfile.TemporaryFile("w+", errors="replace")
@@ -183,6 +191,11 @@ class Server:
         done = self.try_shell(script, user)
         assert done.code == 0, f"{self.name}: {done}"
         return done.out
+
+    def connect(self, port):
+        """A connection to a port of this server's 127.0.0.1."""
+        with in_network_of(self.place.holder.pid):
+            return socket.create_connection(("127.0.0.1", port), timeout=RUN_S * PATIENCE)
 
     def write(self, path, text):
         """A file that exists keeps its owner and mode."""

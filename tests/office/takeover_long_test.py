@@ -5,16 +5,13 @@
 The power is cut in Tebo. After the runbook's commands, the application stores a bid in Jambi. Then a new, empty server
 joins in Tebo, and the office goes home. Once in English without warm copies, and once in Bahasa Indonesia with them.
 """
-import json
 import re
 import shlex
 
 from application import DATABASE, PASSWORD, ROLE, TENDER, UPLOADS, USER, Application, file_sums, row_sums
 from cluster import main, wait_for
-from guide import install_command
-from office import ADDRESSES, DebianPostgres, OfficeTest
+from office import DebianPostgres, OfficeTest
 from runbook import DISASTER, TYPED_STEPS, WAY_HOME, commands
-from servers import Server, Terminal
 
 WARM_DIR = "/home/file/file_siaga"
 WARM_AGENT = f"""[agent]
@@ -80,8 +77,9 @@ class TakeoverTest(OfficeTest):
         self.wait_captured(self.jambi, folder)
         self.step("a bid of Jambi is captured")
 
-        self.replace_tebo()
-        self.join_tebo()
+        self.replace_tebo(DebianPostgres())
+        self.tebo.shell(f"useradd --create-home {USER}")
+        self.join_tebo(language)
         self.follow(WAY_HOME, 3)
         self.store_bid(self.jambi, folder, "terakhir")  # the takeover must wait for it
         sums = self.sums(self.jambi, folder)
@@ -99,9 +97,6 @@ class TakeoverTest(OfficeTest):
         self.assertIn(f"./kosong/dalam {USER} {USER} 750", modes)
         return row_sums(server, "psql", DATABASE) + owners + file_sums(server, folder) + modes
 
-    def status(self, server):
-        return json.loads(server.try_shell("kembarctl --output json status").out)
-
     def wait_captured(self, server, folder):
         """Until Jambi's node has all rows and files of this server."""
         comparisons = (f"kembarctl compare documents --at jambi --dir {folder}; kembarctl compare postgres --at jambi"
@@ -117,14 +112,11 @@ class TakeoverTest(OfficeTest):
         self.jambi.write("/etc/kembar/agent.toml", WARM_AGENT)
         self.jambi.shell(f"install -d -o kembar {WARM_DIR}; systemctl restart postgresql; systemctl start kembar-agent")
 
-    def type(self, site, line):
-        return Terminal(self.servers[site], f"stty cols 80; KEMBAR_LANG={self.language} {line}")
-
     def follow(self, number, *steps):
         for step, site, line in commands(self.language, number):
             if step not in steps:
                 continue
-            terminal = self.type(site, line)
+            terminal = self.type_in(self.language, site, line)
             if "takeover --to" in line:
                 terminal.answer(rf"(Type|Ketik) {site} .*: ", site + "\n")
             if "password" in line:
@@ -149,30 +141,6 @@ class TakeoverTest(OfficeTest):
         server.shell(f"umask 077; cd {folder}; cat 1/* >/dev/null; mkdir '{name}';"
                      f" head -c 90000 /dev/urandom | tee 'baru/{name}.pdf' >'{name}/penawaran.pdf'", USER)
         self.assertNotEqual(server.try_shell(f"ls {folder}", "postgres").code, 0, "another user can see the bids")
-
-    def replace_tebo(self):
-        """The new server has the address of the old one, and nothing of its disk."""
-        old = self.tebo
-        self.network.cut(old)
-        self.tebo = self.servers["tebo"] = self.ended_later(
-            Server("tebo2", ADDRESSES["tebo"], self.root, self.network, old.shared))
-        self.tebo.power_on()
-        self.tebo.shell(f"cp /mnt/*.deb /root; useradd --create-home {USER}")
-        DebianPostgres().install(self.tebo)
-        Terminal(self.tebo, install_command("Debian 12")).finish()
-        self.jambi.shell("ip neighbour flush all")
-
-    def join_tebo(self):
-        invite, join = [(site, line) for step, site, line in commands(self.language, WAY_HOME) if step == 1]
-        jambi = self.type(*invite)
-        jambi.expect(re.escape(join[1]))
-        code = jambi.expect(r"\b\w{4}-\w{4}-\w{4}\b").group(0)
-        tebo = self.type(*join)
-        tebo.answer(r"\(HOST:PORT\).*\]: ", "\n")
-        tebo.answer(r"(Code|Kode).*: ", code + "\n")
-        print(tebo.finish(), jambi.finish(), flush=True)
-        wait_for("Tebo to catch up", lambda: self.status(self.jambi)["state"] == "protected", 90, poll_s=1)
-        self.step("a new server has joined in Tebo")
 
 
 if __name__ == "__main__":

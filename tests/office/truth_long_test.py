@@ -14,7 +14,6 @@ an hour pass for which a warning waits.
 import contextlib
 import datetime
 import itertools
-import json
 import os
 import random
 import re
@@ -281,15 +280,8 @@ class TruthTest(OfficeTest):
         self.jambi.shell("install -d -o kembar /srv/siaga; systemctl start kembar-agent")
 
     def notify(self, minutes):
-        """Runs the notifiers as if so many minutes had passed since their last run."""
-        path = "/var/lib/kembar/notify.json"
         for server in self.notifiers:
-            state = json.loads(server.try_shell(f"cat {path}").out or "{}")
-            for alarm in state.get("alarms", {}).values():
-                alarm.update(first=alarm["first"] - minutes * 60, last=alarm["last"] - minutes * 60)
-            if state:
-                server.write(path, json.dumps(state))
-            server.try_shell("systemctl reset-failed kembar-notify; systemctl start kembar-notify")
+            self.run_notifier(server, minutes)
 
     def let_bids_come(self, count):
         wanted = self.application.bids + count

@@ -1,0 +1,147 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""The disaster and the way home with a real application, by the runbook as it is printed.
+
+Redmine is installed at both sites, each time with its fresh database and its empty folder. In Tebo, a second disk is
+mounted in the uploads, on the old server and on the new one. Nobody edits Redmine's configuration. In the end `doctor`
+passes at both sites, and a cut line sends a mail from each.
+"""
+import contextlib
+import datetime
+import re
+import time
+
+from cluster import Awaited, main, run, say, wait_for
+from guide import Reader
+from printed import RUNBOOK, printed
+from redmine import ARCHIVE, DATABASE, UPLOADS, USER, Redmine, RedminePostgres, RedmineTest
+from runbook import DISASTER, WAY_HOME, commands
+
+# What Redmine's installer has written, and the links by which Redmine finds its uploads.
+CONFIGURATION = ("find etc/redmine etc/default/redmine -type f | sort | xargs sha256sum;"
+                 "find var/lib/redmine -maxdepth 2 -type l -printf '%p %l\\n' | sort")
+
+
+class RedmineTakeoverTest(RedmineTest):
+    redmine_at = ("tebo", "jambi")
+
+    def test_there_and_back(self):
+        self.open_redmine()
+        self.mount_second_disk()
+        old = [self.application.add_issue([30_000, 5000]) for _ in range(10)]
+        self.application.move_to_archive()
+        self.follow_the_guide()
+        self.give_mapping()
+        self.get_ready("jambi")
+        self.application.stop()
+        self.wait_safe(self.tebo)
+        self.tebo.power_off()
+        self.step("the power is cut in Tebo")
+
+        self.take_over(DISASTER, 2)
+        self.start_redmine(self.jambi)
+        self.application.delete_document(old[0])  # the new Tebo will have it on its second disk no more
+        self.step("Redmine works in Jambi")
+
+        self.replace_tebo(RedminePostgres())
+        self.mount_second_disk()
+        self.join_tebo("en")
+        self.get_ready("tebo")
+        self.application.add_issue([200_000])  # the takeover must wait for it
+        self.application.shut_down()
+        shown = self.take_over(WAY_HOME, 4)
+        self.start_redmine(self.tebo)
+        self.assertEqual(self.tebo.shell("find /srv/disk2 -type f -name '*.pdf' | wc -l"), "19\n")
+        self.follow(WAY_HOME, 6)
+        self.assertIn("notif", shown)
+        Reader(self.servers, self.application).follow(3, only_at="tebo")
+        self.step("the office is at home")
+
+        self.check_both_are_healthy()
+        self.check_a_cut_line_is_told()
+
+    def mount_second_disk(self):
+        """As docs/documents.md says: the disk has a place of its own, and its folder is mounted in the uploads."""
+        self.tebo.shell(f"mkdir /srv/disk2; mount -t tmpfs -o mode=755 none /srv/disk2;"
+                        f"install -d -o {USER} -g {USER} /srv/disk2/{ARCHIVE} {UPLOADS}/{ARCHIVE};"
+                        f"mount --bind /srv/disk2/{ARCHIVE} {UPLOADS}/{ARCHIVE}")
+
+    def type(self, site, line, code=0):
+        terminal = self.type_in("en", site, line)
+        if "takeover --to" in line:
+            terminal.answer(rf"Type {site} .*: ", site + "\n")
+        shown = terminal.finish(code)
+        say(f"{site}# {line}\n{shown}")
+        return shown
+
+    def follow(self, section, step):
+        lines = [(site, line) for number, site, line in commands("en", section) if number == step]
+        self.assertTrue(lines, f"step {step} has no command")
+        return "".join(self.type(site, line) for site, line in lines)
+
+    def get_ready(self, site):
+        """The dry run refuses Redmine's fresh database. Its hint is a command, and that command is enough."""
+        dry_run = printed(RUNBOOK, "kembarctl takeover --dry-run")
+        self.assertIn(DATABASE, self.type(site, dry_run, code=1))
+        lacks = self.servers[site].try_shell(dry_run + " --output json").json()["lacks"]
+        self.assertEqual(len(lacks), 1, lacks)
+        self.type(site, lacks[0]["hint"])
+        self.assertIn(UPLOADS, self.type(site, dry_run))
+        self.step(f"{site} could take over")
+
+    def wait_safe(self, server):
+        """Until the other site has all that was written before."""
+        now = time.time()
+
+        def is_safe():
+            status = self.status(server)
+            return status["safe"] and datetime.datetime.fromisoformat(status["safe_until"]).timestamp() > now
+
+        with contextlib.suppress(Awaited):  # the next line shows why
+            wait_for("the office to be safe", is_safe, 150, poll_s=2)
+        self.assertTrue(is_safe(), server.try_shell("kembarctl status").out)
+
+    def take_over(self, section, step):
+        """The next step of the runbook is the command for the password, as the takeover has printed it."""
+        shown = self.follow(section, step)
+        site = next(site for number, site, _ in commands("en", section) if number == step)
+        password = Redmine(self.servers[site], RedminePostgres.programs).setting("password")
+        for line in re.findall(r"sudo -u postgres psql .*password.*", shown):
+            terminal = self.type_in("en", site, line)
+            for question in ("Enter new password.*: ", "Enter it again: "):
+                terminal.answer(question, password + "\n")
+            terminal.finish()
+        return shown
+
+    def start_redmine(self, server):
+        """People log in, get each document that they have uploaded, and add a tender."""
+        redmine = self.application
+        redmine.server = server
+        redmine.serve()
+        redmine.log_in()
+        self.assertEqual(redmine.downloads(), redmine.bids)
+        redmine.add_issue([90_000])
+        self.assertEqual(redmine.downloads(), redmine.bids)
+
+    def check_both_are_healthy(self):
+        self.wait_safe(self.tebo)
+        for site, server in self.servers.items():
+            self.assertRegex(self.type(site, printed(RUNBOOK, "kembarctl doctor")), "Safe: ")
+            self.assertEqual(server.shell("cd /; " + CONFIGURATION),
+                             run("env", "-C", server.root, "LC_ALL=C", "sh", "-ec", CONFIGURATION).out)
+        self.assertEqual(self.jambi.try_shell("systemctl is-active kembar-agent").out, "inactive\n")
+        self.assertEqual(self.jambi.shell("psql -XAtc 'SELECT slot_name FROM pg_replication_slots'", "postgres"), "")
+
+    def check_a_cut_line_is_told(self):
+        """The notifiers run by their timers."""
+        counts = self.mail_counts()
+        self.network.cut(self.jambi)
+        for site in self.servers:
+            told = wait_for(f"a mail in {site}", lambda: [
+                text for text in self.mail_since(counts)[site] if "CRITICAL since" in text], 180, poll_s=1)
+            say(f"{site}: {told[0]}")
+        self.step("each site has told of the cut line")
+
+
+if __name__ == "__main__":
+    main()
