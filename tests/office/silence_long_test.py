@@ -121,8 +121,8 @@ class SilenceTest(RedmineTest):
             server.shell("kembarctl check")
 
     def an_ordinary_day(self):
-        events = (self.the_nightly_refill, self.a_purge_is_announced, self.the_agent_restarts, self.a_folder_is_moved,
-                  self.the_mirror_restarts, self.the_purge_is_over, self.the_primary_restarts,
+        events = (self.the_nightly_refill, self.a_purge_is_announced, self.the_mirror_restarts, self.the_purge_is_over,
+                  self.a_folder_is_moved, self.the_agent_restarts, self.the_primary_restarts,
                   self.postgresql_restarts, self.jambi_is_upgraded, self.tebo_is_upgraded, self.the_nightly_refill)
         counts, uploads, begun = self.mail_counts(), self.application.uploads, time.monotonic()
         with Monitoring(self.servers.values()) as self.monitoring:
@@ -198,11 +198,13 @@ class SilenceTest(RedmineTest):
             node["packages"]["incomplete"] >= count for node in self.status(self.tebo)["nodes"]), NOTICED_S, poll_s=2)
 
     def accept_a_gap(self):
-        """An old row has no file, and nobody has a copy."""
+        """An old row has no file, and the office gives it up. Each site accepts that for itself."""
         self.tebo.shell(f"rm '{self.application.path_of(self.old[0])}'")
         name = rf"paket/{self.old[0]}\b"
-        alarm = wait_for("an alarm with the package", lambda: self.alarms_about(self.tebo, name), NOTICED_S, 2)[0]
-        self.tebo.shell(f"kembarctl --yes acknowledge tebo --reason '{REASON}' --id {alarm['id']}")
+        self.wait_incomplete(1)
+        for site, server in self.servers.items():
+            alarm = wait_for(f"an alarm with {name}", lambda: self.alarms_about(server, name), NOTICED_S, poll_s=2)[0]
+            server.shell(f"kembarctl --yes acknowledge {site} --reason '{REASON}' --id {alarm['id']}")
         self.wait_ok()
         for server in self.servers.values():
             self.assertRegex(json.dumps(self.status(server)["notes"]), REASON)
