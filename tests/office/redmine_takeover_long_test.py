@@ -40,21 +40,20 @@ class RedmineTakeoverTest(RedmineTest):
 
         self.take_over(DISASTER, 2)
         self.start_redmine(self.jambi)
-        self.application.delete_document(old[0])  # the new Tebo will have it on its second disk no more
+        self.application.delete_document(old[0])  # so 19 of the old files go home
         self.step("Redmine works in Jambi")
 
         self.replace_tebo(RedminePostgres())
         self.mount_second_disk()
         self.join_tebo("en")
+        Reader(self.servers, self.application).follow(3, only_at="tebo")  # the notifier, as the runbook says
         self.get_ready("tebo")
         self.application.add_issue([200_000])  # the takeover must wait for it
         self.application.shut_down()
-        shown = self.take_over(WAY_HOME, 4)
+        self.take_over(WAY_HOME, 4)
         self.start_redmine(self.tebo)
         self.assertEqual(self.tebo.shell("find /srv/disk2 -type f -name '*.pdf' | wc -l"), "19\n")
         self.follow(WAY_HOME, 6)
-        self.assertIn("notif", shown)
-        Reader(self.servers, self.application).follow(3, only_at="tebo")
         self.step("the office is at home")
 
         self.check_both_are_healthy()
@@ -68,8 +67,8 @@ class RedmineTakeoverTest(RedmineTest):
 
     def type(self, site, line, code=0):
         terminal = self.type_in("en", site, line)
-        if "takeover --to" in line:
-            terminal.answer(rf"Type {site} .*: ", site + "\n")
+        if asked := re.search(r"takeover --to (\w+)|source (leave)", line):
+            terminal.answer(rf"Type {asked[asked.lastindex]} .*: ", asked[asked.lastindex] + "\n")
         shown = terminal.finish(code)
         say(f"{site}# {line}\n{shown}")
         return shown
@@ -85,7 +84,7 @@ class RedmineTakeoverTest(RedmineTest):
         self.assertIn(DATABASE, self.type(site, dry_run, code=1))
         lacks = self.servers[site].try_shell(dry_run + " --output json").json()["lacks"]
         self.assertEqual(len(lacks), 1, lacks)
-        self.type(site, lacks[0]["hint"])
+        self.type(site, re.search("kembarctl [^;]*", lacks[0]["hint"])[0])
         self.assertIn(UPLOADS, self.type(site, dry_run))
         self.step(f"{site} could take over")
 
@@ -111,7 +110,6 @@ class RedmineTakeoverTest(RedmineTest):
             for question in ("Enter new password.*: ", "Enter it again: "):
                 terminal.answer(question, password + "\n")
             terminal.finish()
-        return shown
 
     def start_redmine(self, server):
         """People log in, get each document that they have uploaded, and add a tender."""

@@ -2,15 +2,18 @@
 # SPDX-License-Identifier: Apache-2.0
 """The day of the disaster and the way home, by the runbook as it is printed.
 
-The power is cut in Tebo. After the runbook's commands, the application stores a bid in Jambi. Then a new, empty server
-joins in Tebo, and the office goes home. Once in English without warm copies, and once in Bahasa Indonesia with them.
+Tebo is lost. After the runbook's commands, the application stores a bid in Jambi. Then a new, empty server joins in
+Tebo, and the office goes home. Once in Bahasa Indonesia with warm copies, after a power cut. Once in English without
+them, while the old server lives and must be cut off.
 """
+import contextlib
 import re
 import shlex
 
 from application import DATABASE, PASSWORD, ROLE, TENDER, UPLOADS, USER, Application, file_sums, row_sums
 from cluster import main, wait_for
 from office import DebianPostgres, OfficeTest
+from printed import RUNBOOK, printed
 from runbook import DISASTER, TYPED_STEPS, WAY_HOME, commands
 
 WARM_DIR = "/home/file/file_siaga"
@@ -64,10 +67,8 @@ class TakeoverTest(OfficeTest):
             wait_for("the standby to have the last tender", lambda: self.tebo.shell(count + DATABASE, "postgres") ==
                      self.jambi.try_shell(count + "epns_siaga", "postgres").out, 150, poll_s=1)
         sums = self.sums(self.tebo, UPLOADS)
-        self.tebo.power_off()
-        self.step("the power is cut in Tebo")
-
-        self.follow(DISASTER, 2, 3)
+        with self.power_cut() if warm else self.tebo_in_other_hands():
+            self.follow(DISASTER, 2, 3)
         folder = WARM_DIR if warm else UPLOADS
         self.assertIn(folder, self.shown[DISASTER, 2])
         self.assertFalse("tidak berada pada saat itu" in self.shown[DISASTER, 2],
@@ -90,6 +91,25 @@ class TakeoverTest(OfficeTest):
         wait_for("no alarm of the takeover", lambda: set(self.alarms(self.jambi)) <= {"loose-documents"}, 60, poll_s=1)
         self.assertEqual({*self.shown, (WAY_HOME, 1)}, TYPED_STEPS)
         self.step("the office is at home")
+
+    @contextlib.contextmanager
+    def power_cut(self):
+        self.tebo.power_off()
+        self.step("the power is cut in Tebo")
+        yield
+
+    @contextlib.contextmanager
+    def tebo_in_other_hands(self):
+        """It lives, so the takeover is refused until Jambi has cut it off."""
+        cut_off = printed(RUNBOOK, "ip route add blackhole *")
+        refused = self.jambi.try_shell(printed(RUNBOOK, "kembarctl takeover --to jambi --without tebo") + " --yes")
+        self.assertEqual((refused.code, self.status(self.jambi)["primary"]), (1, "tebo"), str(refused))
+        self.assertIn("ip route add blackhole", refused.err)
+        self.jambi.shell(cut_off)
+        self.step("Tebo lives, and is cut off")
+        yield
+        self.tebo.power_off()
+        self.jambi.shell(printed(RUNBOOK, "ip route del blackhole *"))
 
     def sums(self, server, folder):
         owners = server.shell(f"psql -XAt -d {DATABASE} -c {shlex.quote(OWNERS)}", "postgres")
