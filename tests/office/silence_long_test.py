@@ -84,11 +84,12 @@ class SilenceTest(RedmineTest):
     def test_silent_on_an_ordinary_day_and_loud_for_each_loss(self):
         self.open_redmine()
         self.enter_the_past()
-        self.network.make_thin(self.jambi, "1mbit")
         self.follow_the_guide()
         self.give_mapping(MAPPING + REPORT_RULE)
-        for site in self.servers:
-            wait_for(f"the first weekly report in {site}", lambda: len(self.mail(site)) > 1, 90, poll_s=1)
+        self.network.make_thin(self.jambi, "1mbit")
+        for site, server in self.servers.items():
+            server.shell("systemctl start kembar-notify")
+            self.assertEqual(len(self.mail(site)), 2, f"the test, and the first weekly report: {self.mail(site)}")
         with self.subTest("the office is safe after the guide"):
             self.wait_ok()
         with self.subTest("an ordinary day"):
