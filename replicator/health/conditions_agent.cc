@@ -11,11 +11,11 @@ constexpr ConditionInfo kAgentRows[] = {
         Words("the capture needs an operator: {}"), Words("do what the message says")),
     Row(kWriterRefused, "writer-refused", kCritical, 0,
         Words("the agent on {} is refused, because {} is not what the log has recorded so far"),
-        Words("on a copy of the server, stop that agent: systemctl disable --now kembar-agent. If "
-              "SPSE really works there now: kembarctl source move")),
+        Words("on a copy of the server, type there: kembarctl source leave. If SPSE really works "
+              "there now: kembarctl source move")),
     Row(kWriterReplaced, "writer-replaced", kWarning, 0,
         Words("the old agent on {} still runs, and {} is not recorded any more"),
-        Words("make sure that SPSE is stopped there, then: systemctl disable --now kembar-agent")),
+        Words("make sure that SPSE is stopped there, then type there: kembarctl source leave")),
     Row(kWriterStopped, "writer-stopped", kCritical, 0,
         Words("the agent on {} was told to stop for a takeover, and {} is not recorded"),
         Words("finish the takeover; to give it up instead: kembarctl source resume")),
@@ -34,18 +34,20 @@ constexpr ConditionInfo kAgentRows[] = {
         Words("find out why the capture fails")),
     Row(kCanaryOld, "canary-old", kCritical, 0, Words("no canary has come into the log for {} s"),
         Words("check the agent and the source")),
-    Row(kCanaryOff, "canary-off", kWarning, 0, Words("no canary is written: {}"),
-        Words("give the agent the right to write its canary")),
+    Acceptable(Row(kCanaryOff, "canary-off", kWarning, 0, Words("no canary is written: {}"),
+                   Words("give the agent the right to write its canary"))),
     Row(kFilesNotRecorded, "files-not-recorded", kCritical, 0,
         Words("{} {file or directory|files or directories} of {} cannot be recorded"),
-        Words("they cannot be read (the agent needs CAP_DAC_READ_SEARCH), are links, are too "
-              "large, or have too long a path: see the agent's log file")),
+        Words("they cannot be read (the agent needs CAP_DAC_READ_SEARCH), are links, keep "
+              "changing, are too large, or their path is too long or taken by another directory: "
+              "see the agent's log file. Mend them, or name them in exclude")),
     Row(kUploadDamaged, "upload-damaged", kCritical, 0,
         Words("the disk has damaged {} {file|files} among the uploads, such as {}"),
-        Words("the log has the good version: kembarctl restore documents --overwrite")),
-    Row(kTablesNotCaptured, "tables-not-captured", kCritical, 0,
-        Words("tables are not captured: {}"),
-        Words("remove the cause, or exclude the table; it is tried again")),
+        Words("the log has the good version. For each file: kembarctl restore documents --to DIR "
+              "--overwrite --path FILE")),
+    Acceptable(Row(kTablesNotCaptured, "tables-not-captured", kCritical, 0,
+                   Words("tables are not captured: {}"),
+                   Words("remove the cause, or exclude the table; it is tried again"))),
     Row(kSchemaNotCaptured, "schema-not-captured", kCritical, 0,
         Words("the schema is not captured: {}"),
         Words("remove the cause: without the schema, new tables cannot be restored")),
@@ -58,9 +60,10 @@ constexpr ConditionInfo kAgentRows[] = {
     Row(kDocumentRecordsUnreadable, "document-records-unreadable", kWarning, 0,
         Words("{} {record|records} of documents could not be read when the log was last read"),
         Words("kembarctl package list --state incomplete lists their packages")),
-    Row(kUnwatched, "unwatched", kWarning, 0,
+    Acceptable(Row(
+        kUnwatched, "unwatched", kWarning, 0,
         Words("{} {directory is|directories are} not watched: changes there are found every {} s"),
-        Words("raise fs.inotify.max_user_watches")),
+        Words("raise fs.inotify.max_user_watches"))),
     Row(kWalFillsDisk, "wal-fills-disk", kCritical, 0,
         Words("the database server keeps {} MiB of WAL for the capture: its disk may fill"),
         Words("find out why the capture does not advance, or drop its slot")),
@@ -118,8 +121,9 @@ constexpr ConditionInfo kAgentRows[] = {
     Row(kStandbyLeftOut, "standby-left-out", kWarning, 0,
         Words("the standby lacks {} {part|parts} that its server refused, such as {}"),
         Words("remove the cause there; then let the sink fill a new, empty database")),
-    Row(kSourceQuiet, "source-quiet", kWarning, 0,
-        Words("the log's newest transaction is {} s old"), Words("is the source still captured?")),
+    AsNote(Row(kSourceQuiet, "source-quiet", kWarning, 0,
+               Words("the log's newest transaction is {} s old"),
+               Words("is the source still captured?"))),
 };
 
 }  // namespace

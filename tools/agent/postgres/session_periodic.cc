@@ -22,6 +22,7 @@ Status Session::Periodic() {
     period->done = Clock::now();
     return {};
   };
+  RETURN_IF_ERROR(EndSetBack());
   RETURN_IF_ERROR(when_due(&poll_, &Session::PollServer));
   RETURN_IF_ERROR(when_due(&canary_, &Session::Canary));
   // Do not wait for an idle moment: under load, none comes. Wait only for room in the writer.
@@ -86,7 +87,11 @@ Status Session::AdvanceMoment(CaptureMoment::Look look) {
   ASSIGN_OR_RETURN(look.outline, ReadTableOutline(database_.connection()));
   if (postgres_.large_objects_every_s == 0) look.outline.has_large_objects = false;
   stats_.has_large_objects = look.outline.has_large_objects;
-  look.tables_whole = complete_ && stats_.not_captured.empty() && stats_.schema_trouble.empty();
+  look.tables_whole = complete_ && stats_.schema_trouble.empty();
+  for (const auto& table : stats_.not_captured) {
+    const MutexLock lock(&context_->mutex);
+    if (!context_->accepted_tables.contains(table.first)) look.tables_whole = false;
+  }
   const LogWriter::Progress log = writer_->progress();
   look.batches_acknowledged = log.batches;
   look.batches_sent = log.batches + log.waiting;
@@ -113,6 +118,9 @@ void Session::ListNotCaptured() {
   for (const TableName& table : state_.pending)
     add(table.Display(), Msg("it is not copied yet").English(), true);
   for (const auto& [table, why] : inventory_.refused) add(table.Display(), why, false);
+  for (const TableName& table : inventory_.unlogged) {
+    add(table.Display(), Msg("it is unlogged").English(), false);
+  }
   for (const auto& [sequence, table] : refused_sequences_) {
     add(table.Display(), Msg("no right to read sequence {}", {sequence.Display()}).English(),
         false);
