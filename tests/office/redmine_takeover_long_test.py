@@ -84,7 +84,9 @@ class RedmineTakeoverTest(RedmineTest):
         self.assertIn(DATABASE, self.type(site, dry_run, code=1))
         lacks = self.servers[site].try_shell(dry_run + " --output json").json()["lacks"]
         self.assertEqual(len(lacks), 1, lacks)
-        self.type(site, re.search("kembarctl [^;]*", lacks[0]["hint"])[0])
+        command = re.search("kembarctl [^;]*", lacks[0]["hint"])
+        self.assertTrue(command, f"the hint has no command: {lacks}")
+        self.type(site, command[0])
         self.assertIn(UPLOADS, self.type(site, dry_run))
         self.step(f"{site} could take over")
 
