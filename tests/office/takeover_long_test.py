@@ -2,19 +2,19 @@
 # SPDX-License-Identifier: Apache-2.0
 """The day of the disaster and the way home, by the runbook as it is printed.
 
-The power is cut in Tebo. After the runbook's commands, the application stores a bid in Jambi. Then a new, empty server
-joins in Tebo, and the office goes home. Once in English without warm copies, and once in Bahasa Indonesia with them.
+Tebo is lost. After the runbook's commands, the application stores a bid in Jambi. Then a new, empty server joins in
+Tebo, and the office goes home. Once in Bahasa Indonesia with warm copies, after a power cut. Once in English without
+them, while the old server lives and must be cut off.
 """
-import json
+import contextlib
 import re
 import shlex
 
 from application import DATABASE, PASSWORD, ROLE, TENDER, UPLOADS, USER, Application, file_sums, row_sums
 from cluster import main, wait_for
-from guide import install_command
-from office import ADDRESSES, DebianPostgres, OfficeTest
+from office import DebianPostgres, OfficeTest
+from printed import RUNBOOK, printed
 from runbook import DISASTER, TYPED_STEPS, WAY_HOME, commands
-from servers import Server, Terminal
 
 WARM_DIR = "/home/file/file_siaga"
 WARM_AGENT = f"""[agent]
@@ -67,10 +67,8 @@ class TakeoverTest(OfficeTest):
             wait_for("the standby to have the last tender", lambda: self.tebo.shell(count + DATABASE, "postgres") ==
                      self.jambi.try_shell(count + "epns_siaga", "postgres").out, 150, poll_s=1)
         sums = self.sums(self.tebo, UPLOADS)
-        self.tebo.power_off()
-        self.step("the power is cut in Tebo")
-
-        self.follow(DISASTER, 2, 3)
+        with self.power_cut() if warm else self.tebo_in_other_hands():
+            self.follow(DISASTER, 2, 3)
         folder = WARM_DIR if warm else UPLOADS
         self.assertIn(folder, self.shown[DISASTER, 2])
         self.assertFalse("tidak berada pada saat itu" in self.shown[DISASTER, 2],
@@ -80,8 +78,9 @@ class TakeoverTest(OfficeTest):
         self.wait_captured(self.jambi, folder)
         self.step("a bid of Jambi is captured")
 
-        self.replace_tebo()
-        self.join_tebo()
+        self.replace_tebo(DebianPostgres())
+        self.tebo.shell(f"useradd --create-home {USER}")
+        self.join_tebo(language)
         self.follow(WAY_HOME, 3)
         self.store_bid(self.jambi, folder, "terakhir")  # the takeover must wait for it
         sums = self.sums(self.jambi, folder)
@@ -93,14 +92,30 @@ class TakeoverTest(OfficeTest):
         self.assertEqual({*self.shown, (WAY_HOME, 1)}, TYPED_STEPS)
         self.step("the office is at home")
 
+    @contextlib.contextmanager
+    def power_cut(self):
+        self.tebo.power_off()
+        self.step("the power is cut in Tebo")
+        yield
+
+    @contextlib.contextmanager
+    def tebo_in_other_hands(self):
+        """It lives, so the takeover is refused until Jambi has cut it off."""
+        cut_off = printed(RUNBOOK, "ip route add blackhole *")
+        refused = self.jambi.try_shell(printed(RUNBOOK, "kembarctl takeover --to jambi --without tebo") + " --yes")
+        self.assertEqual((refused.code, self.status(self.jambi)["primary"]), (1, "tebo"), str(refused))
+        self.assertIn("ip route add blackhole", refused.err)
+        self.jambi.shell(cut_off)
+        self.step("Tebo lives, and is cut off")
+        yield
+        self.tebo.power_off()
+        self.jambi.shell(printed(RUNBOOK, "ip route del blackhole *"))
+
     def sums(self, server, folder):
         owners = server.shell(f"psql -XAt -d {DATABASE} -c {shlex.quote(OWNERS)}", "postgres")
         modes = server.shell(f"cd {folder}; find . ! -name '.kembar-*' -printf '%p %u %g %m\\n' | sort")
         self.assertIn(f"./kosong/dalam {USER} {USER} 750", modes)
         return row_sums(server, "psql", DATABASE) + owners + file_sums(server, folder) + modes
-
-    def status(self, server):
-        return json.loads(server.try_shell("kembarctl --output json status").out)
 
     def wait_captured(self, server, folder):
         """Until Jambi's node has all rows and files of this server."""
@@ -117,14 +132,11 @@ class TakeoverTest(OfficeTest):
         self.jambi.write("/etc/kembar/agent.toml", WARM_AGENT)
         self.jambi.shell(f"install -d -o kembar {WARM_DIR}; systemctl restart postgresql; systemctl start kembar-agent")
 
-    def type(self, site, line):
-        return Terminal(self.servers[site], f"stty cols 80; KEMBAR_LANG={self.language} {line}")
-
     def follow(self, number, *steps):
         for step, site, line in commands(self.language, number):
             if step not in steps:
                 continue
-            terminal = self.type(site, line)
+            terminal = self.type_in(self.language, site, line)
             if "takeover --to" in line:
                 terminal.answer(rf"(Type|Ketik) {site} .*: ", site + "\n")
             if "source leave" in line:
@@ -151,30 +163,6 @@ class TakeoverTest(OfficeTest):
         server.shell(f"umask 077; cd {folder}; cat 1/* >/dev/null; mkdir '{name}';"
                      f" head -c 90000 /dev/urandom | tee 'baru/{name}.pdf' >'{name}/penawaran.pdf'", USER)
         self.assertNotEqual(server.try_shell(f"ls {folder}", "postgres").code, 0, "another user can see the bids")
-
-    def replace_tebo(self):
-        """The new server has the address of the old one, and nothing of its disk."""
-        old = self.tebo
-        self.network.cut(old)
-        self.tebo = self.servers["tebo"] = self.ended_later(
-            Server("tebo2", ADDRESSES["tebo"], self.root, self.network, old.shared))
-        self.tebo.power_on()
-        self.tebo.shell(f"cp /mnt/*.deb /root; useradd --create-home {USER}")
-        DebianPostgres().install(self.tebo)
-        Terminal(self.tebo, install_command("Debian 12")).finish()
-        self.jambi.shell("ip neighbour flush all")
-
-    def join_tebo(self):
-        invite, join = [(site, line) for step, site, line in commands(self.language, WAY_HOME) if step == 1]
-        jambi = self.type(*invite)
-        jambi.expect(re.escape(join[1]))
-        code = jambi.expect(r"\b\w{4}-\w{4}-\w{4}\b").group(0)
-        tebo = self.type(*join)
-        tebo.answer(r"\(HOST:PORT\).*\]: ", "\n")
-        tebo.answer(r"(Code|Kode).*: ", code + "\n")
-        print(tebo.finish(), jambi.finish(), flush=True)
-        wait_for("Tebo to catch up", lambda: self.status(self.jambi)["state"] == "protected", 90, poll_s=1)
-        self.step("a new server has joined in Tebo")
 
 
 if __name__ == "__main__":
