@@ -461,6 +461,7 @@ std::map<Condition, std::vector<Alarm>> AgentAlarms() {
          s->canary_why_off = "no right to write";
        })},
       {Condition::kFilesNotRecorded, OfDocuments([](auto* s) { s->unreadable = 1; })},
+      {Condition::kUploadDamaged, OfDocuments([](auto* s) { s->damaged = {"a/<1>.pdf"}; })},
       {Condition::kTablesNotCaptured,
        OfPostgres([](auto* s) { s->not_captured["public.a"] = {.why = "it has no key"}; })},
       {Condition::kSchemaNotCaptured,
