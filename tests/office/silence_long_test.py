@@ -205,7 +205,10 @@ class SilenceTest(RedmineTest):
         self.wait_incomplete(1)
         for site, server in self.servers.items():
             alarm = wait_for(f"an alarm with {name}", lambda: self.alarms_about(server, name), NOTICED_S, poll_s=2)[0]
-            server.shell(f"kembarctl --yes acknowledge {site} --reason '{REASON}' --id {alarm['id']}")
+            terminal = Terminal(server, f"kembarctl acknowledge {site} --reason '{REASON}' --id {alarm['id']}")
+            terminal.expect(name)
+            terminal.answer("Type accept .*: ", "accept\n")
+            terminal.finish()
         self.wait_ok()
         for server in self.servers.values():
             self.assertRegex(json.dumps(self.status(server)["notes"]), REASON)

@@ -12,6 +12,7 @@ import shlex
 
 from application import DATABASE, PASSWORD, ROLE, TENDER, UPLOADS, USER, Application, file_sums, row_sums
 from cluster import main, wait_for
+from guide import Reader
 from office import DebianPostgres, OfficeTest
 from printed import RUNBOOK, printed
 from runbook import DISASTER, TYPED_STEPS, WAY_HOME, commands
@@ -81,6 +82,7 @@ class TakeoverTest(OfficeTest):
         self.replace_tebo(DebianPostgres())
         self.tebo.shell(f"useradd --create-home {USER}")
         self.join_tebo(language)
+        Reader(self.servers, self.application).follow(3, only_at="tebo")  # the notifier, as the runbook says
         self.follow(WAY_HOME, 3)
         self.store_bid(self.jambi, folder, "terakhir")  # the takeover must wait for it
         sums = self.sums(self.jambi, folder)
@@ -88,7 +90,7 @@ class TakeoverTest(OfficeTest):
         self.assertEqual(self.sums(self.tebo, UPLOADS), sums)
         self.store_bid(self.tebo, UPLOADS, "di rumah")
         self.wait_captured(self.tebo, UPLOADS)
-        wait_for("no alarm of the takeover", lambda: set(self.alarms(self.jambi)) <= {"loose-documents"}, 60, poll_s=1)
+        wait_for("no alarm of the takeover", lambda: not self.alarms(self.jambi), 60, poll_s=1)
         self.assertEqual({*self.shown, (WAY_HOME, 1)}, TYPED_STEPS)
         self.step("the office is at home")
 

@@ -138,11 +138,15 @@ class LossLedger {
     std::map<std::string, uint32_t, std::less<>> numbers;
     std::vector<Group> all = std::vector<Group>(1);
   };
+  struct LostFile {
+    uint32_t good = 0;             // its content before the loss
+    std::optional<uint32_t> left;  // the content that the loss has left in the log
+  };
   struct Claim {
     LogMoment last_good = {};
     // When each table that has lost much last lost a row. Files have the one key 0.
     std::map<uint32_t, int64_t> lost_us = {};
-    std::unordered_map<uint64_t, uint32_t> files = {};  // the good content of each name
+    std::unordered_map<uint64_t, LostFile> files = {};  // by name
     std::unordered_set<uint64_t> held = {};             // the names whose deletion was held back
     bool hidden = false, awaits_held = false;           // as in Opening
   };
@@ -160,6 +164,7 @@ class LossLedger {
   std::map<uint32_t, int64_t> SpareRows() const;
   void KeepInherited();
   bool MayInherit(uint32_t heir, uint32_t table, const Step& step) const;
+  std::optional<uint32_t> ContentOf(uint64_t name) const;
   void Add(uint32_t number, int64_t time_us, Gone* gone);
   bool GoesOn(const Claim& claim, const Gone& gone, int64_t time_us) const;
   void ClaimSequels(Step* step);

@@ -54,12 +54,19 @@ uint32_t LossLedger::Open(const LogMoment& last_good, const Opening& opening) {
   return number;
 }
 
+std::optional<uint32_t> LossLedger::ContentOf(uint64_t name) const {
+  const LivingItems::Entry* const now = living_.Find(name);
+  return now == nullptr ? std::nullopt : std::optional(now->content);
+}
+
 void LossLedger::Add(uint32_t number, int64_t time_us, Gone* gone) {
   Claim& claim = claims_.at(number);
   gone->claim = number;
   int64_t& lost_us = claim.lost_us[of_ == Of::kRows ? gone->group : 0];
   lost_us = std::max(lost_us, time_us);
-  if (of_ == Of::kFiles) claim.files.try_emplace(gone->was.name, gone->was.content);
+  if (of_ == Of::kRows) return;
+  const auto file = claim.files.try_emplace(gone->was.name, LostFile{gone->was.content, {}}).first;
+  file->second.left = ContentOf(gone->was.name);
 }
 
 bool LossLedger::GoesOn(const Claim& claim, const Gone& gone, int64_t time_us) const {
@@ -69,14 +76,19 @@ bool LossLedger::GoesOn(const Claim& claim, const Gone& gone, int64_t time_us) c
   return time_us - last->second <= (worked_us_ > last->second ? kLossGoesOnUs : kLossPausesUs);
 }
 
-// What happens to a lost file until it is back, such as its restore, is no new loss.
+// To restore a lost file, or to replace what the loss has left of it, is no new loss. To destroy
+// what has come under its name since then is one.
 void LossLedger::ClaimSequels(Step* step) {
   for (Gone& gone : step->gone) {
-    for (const auto& [number, claim] : claims_) {
-      const auto file = claim.files.find(gone.was.name);
-      if (file == claim.files.end()) continue;
+    for (auto& [number, claim] : claims_) {
+      const auto found = claim.files.find(gone.was.name);
+      if (found == claim.files.end()) continue;
+      LostFile& file = found->second;
+      const std::optional<uint32_t> now = ContentOf(gone.was.name);
+      if (gone.was.content != file.left && now != file.good) continue;
       gone.claim = number;
-      gone.kept = file->second != gone.was.content;
+      gone.kept = file.good != gone.was.content;
+      if (!gone.kept || GoesOn(claim, gone, step->time_us)) file.left = now;
     }
     for (auto claim = claims_.rbegin(); gone.claim == 0 && claim != claims_.rend(); ++claim) {
       if (!GoesOn(claim->second, gone, step->time_us)) continue;
@@ -190,9 +202,8 @@ bool LossLedger::IsTableBack(uint32_t number, uint32_t table,
 }
 
 void LossLedger::Close(uint32_t number) {
-  for (const auto& [name, content] : claims_.at(number).files) {
-    const LivingItems::Entry* const now = living_.Find(name);
-    if (now != nullptr && now->content != content) former_.insert(name ^ content);
+  for (const auto& [name, file] : claims_.at(number).files) {
+    if (ContentOf(name).value_or(file.good) != file.good) former_.insert(name ^ file.good);
   }
   claims_.erase(number);
 }

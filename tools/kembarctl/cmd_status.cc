@@ -313,6 +313,15 @@ void NameOtherSites(Context* context, const std::string& node, const std::string
   }
 }
 
+// More may have been lost since the person has read the alarm, and nothing takes an acceptance
+// back.
+Status ConfirmGaps(Context* context, const std::vector<Msg>& gaps) {
+  if (context->globals.yes || !context->terminal.CanAsk()) return {};
+  for (const Msg& gap : gaps) Note(gap);
+  return context->terminal.Confirm(Msg("Type {} to accept all of this for good:", {"accept"}),
+                                   "accept");
+}
+
 Result<Answer> RunAcknowledge(Context* context, const AcknowledgeOptions& options) {
   ASSIGN_OR_RETURN(const client::NodeView* found, context->handle.Site(options.node));
   const client::NodeView view = *found;
@@ -328,6 +337,7 @@ Result<Answer> RunAcknowledge(Context* context, const AcknowledgeOptions& option
   Json alarms = Json::array();
   std::set<std::string> ended;
   std::vector<std::string> items;
+  std::vector<Msg> shown;
   GapConsent acceptance{.by = client::Actor(), .reason = context->selected.reason};
   for (const v1::Alarm& alarm : view.status.alarms()) {
     if (alarm.log() != context->handle.log() || (!id.empty() && alarm.id() != id)) continue;
@@ -335,6 +345,7 @@ Result<Answer> RunAcknowledge(Context* context, const AcknowledgeOptions& option
     if (gaps.empty() && alarm.key().empty()) continue;
     if (!gaps.empty()) {
       acceptance.gaps.insert(acceptance.gaps.end(), gaps.begin(), gaps.end());
+      shown.push_back(NoteMsg(*FromProto(alarm)));
     } else if (alarm.key().starts_with(kSignedAlarmKeys)) {
       RETURN_IF_ERROR(AcknowledgeAtNode(context, view.address, alarm.key()));
     } else {
@@ -352,6 +363,7 @@ Result<Answer> RunAcknowledge(Context* context, const AcknowledgeOptions& option
       return Status(Code::kInvalid, Msg("whoever accepts a gap must say why"),
                     Msg("add --reason \"TEXT\""));
     }
+    RETURN_IF_ERROR(ConfirmGaps(context, shown));
     const std::string item = AcknowledgedItem(node, AcceptanceKey(id));
     RETURN_IF_ERROR(context->handle.Put(kNoPackage, item, EncodeGapConsent(acceptance)).status());
     ended.insert(acceptance.gaps.begin(), acceptance.gaps.end());

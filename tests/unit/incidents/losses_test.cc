@@ -187,6 +187,29 @@ TEST(Losses, ALossThatGoesOnIsOneAndALaterOneIsAnother) {
   }
 }
 
+TEST(Losses, NewFilesUnderLostNamesCanBeLostAgain) {
+  LedgerSource source(kOfFiles, 1'000);
+  const auto overwrite = [&source](uint32_t changed_by) {
+    source.Put(0, 300, changed_by);
+    source.End(kLedgerHour);
+  };
+  overwrite(10'000);
+  const uint32_t first = ClaimOf(&source);
+  overwrite(20'000);  // the vendors upload new versions
+  EXPECT_EQ(LostOf(&source), 0U);
+  const uint64_t good = source.index;
+  overwrite(30'000);
+  const uint32_t second = ClaimOf(&source);
+  EXPECT_EQ(source.ledger.Missing(second).last_good.index, good);
+  overwrite(20'000);
+  EXPECT_TRUE(source.ledger.Missing(second).back);
+  EXPECT_FALSE(source.ledger.Missing(first).back);
+  source.ledger.Close(second);
+  overwrite(0);
+  EXPECT_TRUE(source.ledger.Missing(first).back);
+  EXPECT_EQ(LostOf(&source), 0U);
+}
+
 TEST(Losses, AFolderMayBeMovedAgainAndBack) {
   for (const bool judged_between : {true, false}) {
     LossLedger ledger(kOfFiles, {});
