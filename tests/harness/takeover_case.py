@@ -47,9 +47,10 @@ UNION ALL SELECT current_setting('timezone') ORDER BY 1
 
 
 def tree(root):
-    """Owner, group, mode and content of a directory and of everything in it, by path."""
+    """Owner, group, mode and content of a directory and of everything in it, by path; not what was set aside."""
     found = {}
-    for at, _, files in os.walk(root):
+    for at, folders, files in os.walk(root):
+        folders[:] = [name for name in folders if not name.startswith(".kembar-aside")]
         for path in [at] + [os.path.join(at, name) for name in files if not name.startswith(".kembar-")]:
             facts = os.lstat(path)
             found[os.path.relpath(path, root)] = (

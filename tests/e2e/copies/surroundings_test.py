@@ -111,6 +111,9 @@ class SurroundingsTest(TakeoverCase):
             self.lose(old)
         self.take_over(new, *(["--without", old.name, "--accept-loss"] if "lost" in drawn else []))
         self.assert_has(new, sums)
+        if "installed" not in drawn:
+            kept = run("sh", "-c", 'find "$0" "$0".before-* -name lama.pdf', new.dir).out.split()
+            self.assertEqual(len(kept), 3, f"the files that were never recorded: {kept}")
         self.counts["taken over with equal data"] += 1
         if "lost" in drawn:
             self.cluster[old.name].start()

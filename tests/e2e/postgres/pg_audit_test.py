@@ -67,6 +67,8 @@ class Audit(CaptureTest):
         self.wait_captured(agent)
         cluster.ctl("append", "--package", "-", "--item", "row/public.t/1", "--file",
                     self.path("lain.json", '{"id":"1","v":"99"}'))
+        server.sql(DATABASE, "INSERT INTO paket VALUES (2)")  # an audit reads the log up to the capture's last batch
+        self.wait_captured(agent)
         agent.process.send_signal(signal.SIGUSR1)
         wait_for("the audit and the one that follows it up", lambda: len(
             [record for record in cluster.records() if record["item"] == "audit/postgres/epns"]) == 2, 60)

@@ -153,7 +153,7 @@ class CommitteeInBrowser(AttachmentsCase):
         wait_for("jambi to notice", lambda: "tidak menjawab" in self.cluster["jambi"].get("/")[1])
         self.log_in(self.cluster["jambi"])
         self.assertIn("2 tender sedang berjalan, senilai Rp 24.125.400.000", self.look("critical"))
-        self.browser.follow("Berita acara gangguan")
+        self.browser.follow("Berita Acara Gangguan")
         self.look("disturbance")
         self.assertIn("Seluruhnya 2 paket, senilai Rp 24.125.400.000.", self.print_page("disturbance"))
         during = self.cluster.ctl_json("report")

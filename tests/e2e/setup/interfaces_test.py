@@ -446,6 +446,8 @@ class Capture(Finder, PgTest):
         self.server.sql(DATABASE, "INSERT INTO dokumen VALUES (4, 3, '/srv/paket/3/never.pdf', 1), (5, 4, NULL, 1)")
         self.server.sql(DATABASE, "DELETE FROM dokumen WHERE id = 5")
         self.wait_captured(agent)
+        wait_for("the file to be missing, and no longer arriving",
+                 lambda: self.cluster.try_ctl("--output", "json", "package", "show", "paket/3").json()["flaws"], 90)
         self.ask("package show", "paket/3", "--payload")
         self.ask("audit", "--dsn", self.dsn, "--dir", self.uploads)
         agent.stop()
