@@ -13,7 +13,7 @@ from cluster import SOURCE
 
 README, INSTALL, RUNBOOK, RUNBOOK_ID = "README.md", "docs/install.md", "docs/runbook.md", "docs/runbook.id.md"
 PROGRAMS = ("kembar[a-z-]*|sudo|runuser|systemctl|journalctl|timedatectl|smartctl|apt|apt-get|dpkg|yum|dnf|rpm|tar|curl"
-            "|export|install|touch|rm|cp|mv|mount|umount|chown|chmod|kill|vi|psql|createdb|dropdb|python3|git|cmake")
+            "|export|install|touch|rm|cp|mv|mount|umount|chown|chmod|kill|vi|psql|createdb|dropdb|python3|git|cmake|ip")
 # In running text, a command is a program with arguments, a script of the source tree, or a statement of SQL.
 INLINE = re.compile(rf"([A-Z_]+=\S+ )*(\S*/)?({PROGRAMS}) .+|(deploy|tests)/\S+\.sh( .*)?"
                     r"|(SELECT|ALTER|CREATE|DROP|GRANT) .+")

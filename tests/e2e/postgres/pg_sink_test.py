@@ -272,17 +272,19 @@ class SinkTest(CaptureTest):
         wait_for(f"the sink to be {state}", lambda: self.sink.state() == state, 60)
 
     def wait_applied(self, seconds=90):
-        """Waits until everything that is committed now is in the log and in the standby."""
+        """Waits until everything that is committed now is in the log and in the standby. It fails if the standby
+        stands still for so long.
+        """
         self.source.sql(DATABASE, "SELECT pg_logical_emit_message(true, 'uji', '')")
         self.source.wait_confirmed(SLOT)
         end = self.cluster.status()["last_index"]
 
         def applied():
-            index = self.sink.sink_metric("applied_index")
-            return (index or 0) >= end or None
+            return self.sink.sink_metric("applied_index") or 0
 
         try:
-            wait_for(f"index {end} in the standby", applied, seconds)
+            while (index := applied()) < end:
+                wait_for(f"the standby to go on from {index} to {end}", lambda: applied() > index, seconds, poll_s=0.3)
         except Awaited as late:
             self.fail(f"{late} (seed {self.seed})\n{self.sink.get('/healthz')[1]}")
 
