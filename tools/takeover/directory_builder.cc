@@ -21,6 +21,7 @@ namespace {
 using documents::Arrangement, documents::FileFacts, documents::ParentOf, documents::Tree;
 
 constexpr char kTrialFile[] = ".kembar-trial";
+constexpr uint64_t kBlockBytes = 4'096;  // each file may waste so much
 // For a log that does not know the modes. Bids are not for every user of the machine.
 constexpr uint32_t kPrivateDirectory = 0750;
 
@@ -103,14 +104,15 @@ Status MoveAside(const Tree& from, const std::string& path, const Tree& to,
                  const std::string& place) {
   ASSIGN_OR_RETURN(const Fd source, from.OpenParent(path));
   ASSIGN_OR_RETURN(const Fd target, to.OpenParent(place, /*create=*/true));
-  const std::string name = documents::FileName(path);
+  const std::string name = documents::FileName(place);
   std::string free_name = name;
   struct stat there {};
   for (int n = 2; ::fstatat(target.get(), free_name.c_str(), &there, AT_SYMLINK_NOFOLLOW) == 0;
        ++n) {
     free_name = name + "." + std::to_string(n);
   }
-  if (::renameat(source.get(), name.c_str(), target.get(), free_name.c_str()) == 0) return {};
+  const std::string old_name = documents::FileName(path);
+  if (::renameat(source.get(), old_name.c_str(), target.get(), free_name.c_str()) == 0) return {};
   return SystemError(Msg("set {} aside", {JsonPath(path)}));
 }
 
@@ -122,6 +124,54 @@ bool MovesBeside(const Tree& tree, const std::string& path, const std::filesyste
   std::filesystem::path made = beside / ParentOf(path);
   while (made != beside.parent_path() && ::rmdir(made.c_str()) == 0) made = made.parent_path();
   return false;
+}
+
+Status CopyAside(const Tree& from, const std::string& path, const Tree& to, const char* temporary) {
+  const Fd copy(
+      ::openat(to.root(), temporary, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600));
+  if (!copy.ok()) return SystemError(Msg("create {}", {temporary}));
+  documents::ContentReader reader(from, path);
+  for (uint64_t at = 0;;) {
+    ASSIGN_OR_RETURN(const std::string chunk, reader.Next());
+    if (chunk.empty()) break;
+    RETURN_IF_ERROR(WriteAt(copy.get(), temporary, at, chunk));
+    at += chunk.size();
+  }
+  const int64_t mtime_ns = std::max<int64_t>(reader.facts().mtime_ns, 0);
+  const timespec times[] = {{0, UTIME_OMIT}, {mtime_ns / 1'000'000'000, mtime_ns % 1'000'000'000}};
+  if (::futimens(copy.get(), times) != 0 || ::fsync(copy.get()) != 0)
+    return SystemError(Msg("set {} aside", {JsonPath(path)}));
+  return MoveAside(to, temporary, to, path);
+}
+
+// Files of other mounts can only be copied there. They may take a tenth of the room that the
+// restore leaves. Returns the files that stay.
+Result<std::vector<std::string>> CopyBeside(const Tree& tree, std::vector<std::string> paths,
+                                            const std::string& beside, uint64_t restore_bytes) {
+  constexpr char kTemporary[] = ".kembar-copy";
+  if (paths.empty() || (::mkdir(beside.c_str(), 0700) != 0 && errno != EEXIST)) return paths;
+  const Result<Tree> to = Tree::Open(beside);
+  struct statvfs room {};
+  if (!to.ok() || ::fstatvfs(to->root(), &room) != 0) return paths;
+  const uint64_t free_bytes = room.f_bavail * room.f_frsize;
+  uint64_t spare = (free_bytes - std::min(free_bytes, restore_bytes)) / 10;
+  std::vector<std::string> copied, left;
+  for (std::string& path : paths) {
+    const Result<FileFacts> facts = tree.Stat(path);
+    const bool done = facts.ok() && facts->size + kBlockBytes <= spare &&
+                      CopyAside(tree, path, *to, kTemporary).ok();
+    if (done) spare -= facts->size + kBlockBytes;
+    (done ? copied : left).push_back(std::move(path));
+  }
+  ::unlinkat(to->root(), kTemporary, 0);
+  if (::syncfs(to->root()) != 0) return SystemError(Msg("set {} aside", {beside}));
+  for (const std::string& path : copied) {
+    ASSIGN_OR_RETURN(const Fd parent, tree.OpenParent(path));
+    if (::unlinkat(parent.get(), documents::FileName(path).c_str(), 0) != 0)
+      return SystemError(Msg("set {} aside", {JsonPath(path)}));
+  }
+  if (copied.empty()) ::rmdir(beside.c_str());  // it stays if it holds something
+  return left;
 }
 
 Status MoveInside(const Tree& tree, const std::string& path, const std::string& mount,
@@ -201,7 +251,6 @@ Result<DirectoryState> LookAtDirectory(const FilesCopy& copy, const Arrangement&
 }
 
 Result<std::vector<DiskFacts>> TryMounts(const DirectoryState& state, const std::string& dir) {
-  constexpr uint64_t kBlockBytes = 4'096;  // each file may waste so much
   std::filesystem::path top = dir;
   for (std::error_code error; top.has_relative_path() && !std::filesystem::exists(top, error);)
     top = top.parent_path();
@@ -237,10 +286,16 @@ Result<std::vector<std::string>> SetFilesAside(const DirectoryState& state, cons
   ASSIGN_OR_RETURN(const Tree tree, Tree::Open(real));
   const std::string beside = real.string() + suffix, inside = ".kembar-aside" + suffix;
   bool beside_works = true;
+  std::vector<std::string> unmoved;
   for (const std::string& path : state.other) {
-    const std::string mount = MountOfPath(state, path);
-    if (mount.empty() && beside_works && (beside_works = MovesBeside(tree, path, beside))) continue;
-    RETURN_IF_ERROR(MoveInside(tree, path, mount, inside));
+    const bool same_mount = MountOfPath(state, path).empty();
+    if (same_mount && beside_works && (beside_works = MovesBeside(tree, path, beside))) continue;
+    unmoved.push_back(path);
+  }
+  const uint64_t restore_bytes = state.lacking_bytes + state.lacking_files * kBlockBytes;
+  ASSIGN_OR_RETURN(unmoved, CopyBeside(tree, std::move(unmoved), beside, restore_bytes));
+  for (const std::string& path : unmoved) {
+    RETURN_IF_ERROR(MoveInside(tree, path, MountOfPath(state, path), inside));
   }
   // A directory that still holds something, such as a symbolic link, stays.
   for (const std::string& path : state.surplus) {

@@ -45,8 +45,8 @@ Result<DirectoryState> LookAtDirectory(const FilesCopy& copy,
 Result<std::vector<DiskFacts>> TryMounts(const DirectoryState& state, const std::string& dir);
 
 // Moves the files that the log does not have into a directory whose name ends with `suffix`. It is
-// beside `dir`. A file can be moved only within its mount, so each mount has its own such directory
-// inside it. Returns these directories.
+// beside `dir`. A file of another mount is copied there. If room is short, it moves into a
+// directory inside its own mount. Returns these directories.
 Result<std::vector<std::string>> SetFilesAside(const DirectoryState& state, const std::string& dir,
                                                const std::string& suffix);
 

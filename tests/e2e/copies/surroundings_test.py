@@ -58,6 +58,7 @@ class SurroundingsTest(TakeoverCase):
             for folder in ("", "paket/1", "paket/2"):
                 os.makedirs(f"{new.dir}/{folder}", exist_ok=True)
                 self.path(f"{new.dir}/{folder}/lama.pdf", "never recorded")
+            os.truncate(f"{new.dir}/paket/2/lama.pdf", shutil.disk_usage(self.folder).free)  # too large for a copy
         if "link" in drawn:
             os.makedirs(f"{new.dir}/paket/1", exist_ok=True)
             os.symlink(self.folder, f"{new.dir}/paket/1/baru")
@@ -114,6 +115,8 @@ class SurroundingsTest(TakeoverCase):
         if "installed" not in drawn:
             kept = run("sh", "-c", 'find "$0" "$0".before-* -name lama.pdf', new.dir).out.split()
             self.assertEqual(len(kept), 3, f"the files that were never recorded: {kept}")
+            inside = [os.path.relpath(path, new.dir)[:7] for path in kept if ".kembar-aside" in path]
+            self.assertEqual(inside, ["paket/2"] if "bind mount" in drawn else [], kept)
         self.counts["taken over with equal data"] += 1
         if "lost" in drawn:
             self.cluster[old.name].start()
