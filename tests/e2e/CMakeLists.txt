@@ -3,8 +3,11 @@
 # formats is one ctest test of label e2e. The label `long` puts a test into the second tier (tests/run.sh --long).
 
 # These belong to the second tier, and so does every *_long_test.py.
-set(long_tests bench_test haproxy_test install_test main_job_test package_test packs_test pg_bad_input_test
-  pg_schemas_test pg_versions_test reload_test s3_test)
+set(long_tests bench_test committee_test documents_pair_test drill_test haproxy_test install_test main_job_test
+  package_test packs_test pg_attachments_test pg_audit_test pg_bad_input_test pg_committee_test pg_compare_test
+  pg_harm_test pg_hostile_names_test pg_incident_test pg_lost_test pg_reader_test pg_refused_test
+  pg_restore_package_test pg_roundtrip_test pg_schema_test pg_schemas_test pg_sink_test pg_snapshot_test pg_sync_test
+  pg_versions_test pg_wide_test reload_test restart_test s3_test surroundings_test)
 
 # These guard against the loss of data, so they run in both tiers: in the first with this setting, and in the second
 # at their full length, as NAME_full.
@@ -14,19 +17,15 @@ set(short_documents_test KEMBAR_DOCUMENTS_KILLS=4)
 set(short_kill_primary_test KEMBAR_ROUNDS=5)
 set(short_migrate_test KEMBAR_KILL_EVERY=4)
 set(short_pg_chaos_test KEMBAR_ROUNDS=6)  # each kind of fault once
-set(short_pg_compare_test KEMBAR_PACKAGES=400)
-set(short_pg_roundtrip_test KEMBAR_PACKAGES=120)
-set(short_pg_snapshot_test KEMBAR_ROUNDS=2)
 set(short_rot_random_test KEMBAR_DAMAGES=8)
-set(short_surroundings_test KEMBAR_ROUNDS=2)  # each surrounding once
 
-# The tests wait more than they compute, so two run at a time: one of the lane "postgres", and one of the others.
+# The tests wait more than they compute, so two run at a time: one of the lane "sources", and one of the others.
 # The lanes have their own ports. Further arguments are more environment.
 function(kembar_e2e name script)
   set(lane nodes)
   set(first_port 15000)
-  if(name MATCHES "^(e2e_pg|office)_")
-    set(lane postgres)
+  if(name MATCHES "^(e2e_pg|e2e_documents|e2e_takeover|e2e_archive|e2e_quickstart|office|formats)_")
+    set(lane sources)
     set(first_port 23000)
   endif()
   set(environment KEMBAR_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY} KEMBAR_FIRST_PORT=${first_port}
