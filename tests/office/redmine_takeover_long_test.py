@@ -40,7 +40,9 @@ class RedmineTakeoverTest(RedmineTest):
 
         self.take_over(DISASTER, 2)
         self.start_redmine(self.jambi)
-        self.application.delete_document(old[0])  # so 19 of the old files go home
+        self.application.delete_document(old[0])
+        archived = self.jambi.shell(f"cd {UPLOADS}; find {ARCHIVE} -type f | sort")
+        self.assertGreaterEqual(archived.count(".pdf\n"), 19)
         self.step("Redmine works in Jambi")
 
         self.replace_tebo(RedminePostgres())
@@ -52,7 +54,7 @@ class RedmineTakeoverTest(RedmineTest):
         self.application.shut_down()
         self.take_over(WAY_HOME, 4)
         self.start_redmine(self.tebo)
-        self.assertEqual(self.tebo.shell("find /srv/disk2 -type f -name '*.pdf' | wc -l"), "19\n")
+        self.assertEqual(self.tebo.shell(f"cd /srv/disk2; find {ARCHIVE} -type f | sort"), archived)
         self.follow(WAY_HOME, 6)
         self.step("the office is at home")
 

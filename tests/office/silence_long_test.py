@@ -66,6 +66,7 @@ class Monitoring:
                 self.excused += 1
             else:
                 self.bad.append((self.event, server.name, (done.out + done.err).split("|")[0].strip()))
+                say(f"not OK: {self.bad[-1]}")
             if self._stop.wait(CHECK_EVERY_S):
                 return
 

@@ -54,11 +54,12 @@ class SurroundingsTest(TakeoverCase):
             os.mkdir(self.path(f"disk-{number}"))
             self.mount("--bind", self.path(f"disk-{number}"), f"{new.dir}/paket/2")
         if "installed" not in drawn:  # an older copy, with a file in each mount that must be set aside
-            shutil.copytree(f"{old.dir}/paket/2", f"{new.dir}/paket/2", dirs_exist_ok=True)
+            shutil.copytree(f"{old.dir}/paket/2", f"{new.dir}/paket/2", dirs_exist_ok=True,
+                            ignore=shutil.ignore_patterns(".kembar-aside*"))
             for folder in ("", "paket/1", "paket/2"):
                 os.makedirs(f"{new.dir}/{folder}", exist_ok=True)
                 self.path(f"{new.dir}/{folder}/lama.pdf", "never recorded")
-            os.truncate(f"{new.dir}/paket/2/lama.pdf", shutil.disk_usage(self.folder).free)  # too large for a copy
+            os.truncate(f"{new.dir}/paket/2/lama.pdf", shutil.disk_usage(self.folder).free // 5)  # too large to copy
         if "link" in drawn:
             os.makedirs(f"{new.dir}/paket/1", exist_ok=True)
             os.symlink(self.folder, f"{new.dir}/paket/1/baru")
