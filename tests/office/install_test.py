@@ -59,6 +59,7 @@ class InstallTest(OfficeTest):
         self.assign_documents()
         for server in self.servers.values():
             self.wait_safe(server)
+        self.assertNotIn("source leave", self.tebo.shell("kembarctl doctor"))
         self.tebo.shell("systemctl stop kembar-agent")
         told = self.tebo.try_shell(printed(INSTALL, "kembarctl doctor"))
         self.assertEqual(told.code, 1, str(told))

@@ -109,6 +109,7 @@ client::LogHandle HandleOfAgent(const client::LogHandle& handle, const AgentFile
 
 bool IsRecordedElsewhere(const WriterItems& items, const OwnSourceFacts& own, int64_t now_us) {
   if (!items.claim || own.writer_is_ours || items.IsMoving(now_us)) return false;
+  if (own.writer_is_hidden && IsOwnSeat(items.claim->seat, own)) return false;
   return own.writer_lives ||
          (IsOwnSeat(items.claim->former, own) && !IsOwnSeat(items.claim->seat, own));
 }
@@ -140,7 +141,8 @@ Result<Departure> FindDeparture(const client::LogHandle& given, const std::strin
         .is_database = source.starts_with(kDatabaseSources),
         .writer_lives =
             status != view.sources.end() && status->silent_ms() < kWriterLivesMs && !gone,
-        .writer_is_ours = near && seat.pid == DaemonProcess("kembar-agent", path)};
+        .writer_is_ours = near && seat.pid == DaemonProcess("kembar-agent", path),
+        .writer_is_hidden = !near && seat.machine == self.machine};
     if (IsRecordedElsewhere(items, own, WallUs())) {
       departure.elsewhere.push_back({source, seat.host});
       if (own.is_database) departure.shares_slot = ReadsSameServer(seat, self, place);

@@ -21,6 +21,9 @@ struct OwnSourceFacts {
   bool is_database = false;
   bool writer_lives = false;    // it has reported lately, and its process is not known to be gone
   bool writer_is_ours = false;  // its process is the one that runs with this agent.toml
+  // It is on this machine, but its process cannot be looked up: it had an earlier boot, or a
+  // sandbox.
+  bool writer_is_hidden = false;
 };
 // Whether the source has moved away from this server, or another agent is at work on it. False
 // while a person has offered it to the next agent.

@@ -111,6 +111,10 @@ TEST(Departure, ASourceIsElsewhereIfItHasMovedAwayOrAnotherAgentLives) {
   EXPECT_FALSE(is_elsewhere(there, {}));  // this may be the new server of a lost one
   own.writer_lives = true;
   EXPECT_TRUE(is_elsewhere(there, {}));
+  own.writer_is_hidden = true;
+  EXPECT_FALSE(is_elsewhere(here, {}));
+  EXPECT_TRUE(is_elsewhere(there, {}));
+  own.writer_is_hidden = false;
   own.writer_is_ours = true;
   EXPECT_FALSE(is_elsewhere(here, {}));
 }
