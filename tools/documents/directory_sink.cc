@@ -265,6 +265,7 @@ class DirectorySink::Session {
     const Acceptance acceptance = book_.AcceptanceOf(found_.source);
     if (acceptance.everywhere && acceptance.index + acceptance.deletions > applied) {
       wanted_deletions_ = UINT64_MAX;
+      if (acceptance.index + acceptance.deletions > seen_) coming_deletions_ = acceptance.deletions;
     }
     if (trusted == applied) return {};
     ASSIGN_OR_RETURN(Claim claim, LockDirectory(tree));
@@ -320,8 +321,8 @@ class DirectorySink::Session {
     const bool wanted = !gone.empty() && gone.size() <= wanted_deletions_;
     const bool confirmed = unlinkat(tree.root(), kConfirmFile, 0) == 0 || wanted;
     wanted_deletions_ -= std::min<uint64_t>(wanted_deletions_, gone.size());
-    // What was wanted at the start of the session is done now.
-    if (wanted_deletions_ > UINT32_MAX) wanted_deletions_ = 0;
+    // What was wanted at the start of the session is done now, as far as the log had it.
+    if (wanted_deletions_ > UINT32_MAX) wanted_deletions_ = coming_deletions_;
     if (gone.empty() && !confirmed) return {};
     const bool news = held_.empty();
     held_.merge(gone);
@@ -498,6 +499,7 @@ class DirectorySink::Session {
   bool goes_back_ = false;         // the directory may have versions after last_good_
   std::set<std::string> damaged_;  // the files that may have such a version
   uint64_t wanted_deletions_ = 0;  // so many deletions need no confirmation here
+  uint64_t coming_deletions_ = 0;  // were accepted, and not all recorded when the session began
   std::set<std::string> changed_;  // paths that Apply must check
   // Files that cannot be written or deleted, with the reasons. They are retried regularly.
   std::map<std::string, std::string> refused_;
