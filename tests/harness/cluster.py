@@ -474,13 +474,14 @@ class ClusterTest(unittest.TestCase):
         self.assertEqual(done.code, 0, str(done))
         return path
 
-    def assert_one_line_error(self, done, *words, code=None):
-        """The program failed, printed no data, and ended with one line of error. A node may log before it."""
+    def assert_one_line_error(self, done, *words, code=None, notes=""):
+        """The program failed, printed no data, and ended with one line of error. A node may log before it.
+        Lines that begin with `notes` may come before it too."""
         self.assertNotEqual(done.code, 0, str(done))
         if code is not None:
             self.assertEqual(done.code, code, str(done))
         self.assertEqual(done.out, "", str(done))
-        lines = [line for line in done.err.split("\n") if line.strip()]
+        lines = [line for line in done.err.split("\n") if line.strip() and not (notes and line.startswith(notes))]
         self.assertEqual([line for line in lines if line.startswith("error:")], lines[-1:], str(done))
         if not done.args[0].endswith(("kembard", "kembar-agent")):
             self.assertEqual(len(lines), 1, str(done))

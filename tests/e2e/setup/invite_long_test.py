@@ -16,6 +16,7 @@ from cluster import PATIENCE, ClusterTest, Daemon, die_with_parent, free_port, m
 from page_case import Visitor
 
 CODE = "7KQP-2MXD-9RTE"
+KEPT = "A file was in the way"  # the keys of an attempt under another name
 
 
 class Server(Daemon):
@@ -144,7 +145,7 @@ class InviteTest(ClusterTest):
         for right, wrong, error in ((words[-1], CODE, "not the code"), ("tebo", "bungo", "invitation is for tebo"),
                                     ("tebo.go.id", "jambi.go.id", "belongs to the institution tebo.go.id")):
             typed = [wrong if word == right else word for word in words]
-            self.assert_one_line_error(run(program("kembarctl"), *typed, *tebo.own), error)
+            self.assert_one_line_error(run(program("kembarctl"), *typed, *tebo.own), error, notes=KEPT)
         self.assertEqual(jambi.read("authorities.pem"), before)
         self.finish(self.begin(tebo, *words, *tebo.own))
         tebo.boot()
@@ -178,7 +179,7 @@ class InviteTest(ClusterTest):
         thief = self.server("sarolangun")
         waiting, words = self.invite(hub, thief.name)
         for more, error in ((["--id", "bungo"], "another office"), (["--institution", "bungo.go.id"], "authority")):
-            self.assert_one_line_error(run(program("kembarctl"), *words, *thief.own, *more), error)
+            self.assert_one_line_error(run(program("kembarctl"), *words, *thief.own, *more), error, notes=KEPT)
         waiting.kill()
 
         tebo, _ = self.pair()
