@@ -12,6 +12,7 @@ of an hour pass for which a warning waits.
 """
 import collections
 import contextlib
+import datetime
 import itertools
 import json
 import os
@@ -92,6 +93,7 @@ class SilenceTest(RedmineTest):
             server.shell("systemctl start kembar-notify")
             self.assertEqual(len(self.mail(site)), 2, f"the test, and the first weekly report: {self.mail(site)}")
         with self.subTest("the office is safe after the guide"):
+            self.wait_for_the_mapping()
             self.wait_ok()
         with self.subTest("an ordinary day"):
             self.an_ordinary_day()
@@ -115,6 +117,16 @@ class SilenceTest(RedmineTest):
             redmine.upload(1000)
         redmine.sql(REPORT + FILL_REPORT)
         self.step("Redmine has its old tenders")
+
+    def wait_for_the_mapping(self):
+        """The agent copies the database again for it, which belongs to the set-up."""
+        def is_done():
+            status = self.status(self.tebo)
+            counted = all(node["packages"]["complete"] >= len(self.old) for node in status["nodes"])
+            return counted and status["safe"] and datetime.datetime.fromisoformat(status["safe_until"]) > reloaded
+
+        reloaded = datetime.datetime.now(datetime.timezone.utc)
+        wait_for("the packages of the mapping", is_done, NOTICED_S, poll_s=2)
 
     def wait_ok(self):
         for server in self.servers.values():
