@@ -86,9 +86,9 @@ class SilenceTest(RedmineTest):
     def test_silent_on_an_ordinary_day_and_loud_for_each_loss(self):
         self.open_redmine()
         self.enter_the_past()
+        self.network.make_thin(self.jambi, "1mbit")
         self.follow_the_guide()
         self.give_mapping(MAPPING + REPORT_RULE)
-        self.network.make_thin(self.jambi, "1mbit")
         for site, server in self.servers.items():
             server.shell("systemctl start kembar-notify")
             self.assertEqual(len(self.mail(site)), 2, f"the test, and the first weekly report: {self.mail(site)}")
