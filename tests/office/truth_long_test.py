@@ -317,9 +317,14 @@ class TruthTest(OfficeTest):
         for incident in incidents.json() if incidents.code == 0 else []:
             if incident["open"]:
                 self.tebo.try_shell(f"kembarctl --yes incident close {incident['id']} --reason 'it is mended'")
-        if "history-gap" in self.tebo.try_shell("kembarctl --output json status").out:  # as its advice says
+        if self.has_history_gap():  # as its advice says
             self.tebo.shell("systemctl reset-failed; systemctl restart kembar-agent")
         self.notify(0)
+
+    def has_history_gap(self):
+        """The agent knows it some seconds before the nodes do."""
+        return "history has a gap" in self.tebo.try_shell(
+            r"exec 3<>/dev/tcp/127.0.0.1/7490; printf 'GET /healthz HTTP/1.0\r\n\r\n' >&3; cat <&3").out
 
     def suffer(self, name, accident):
         self.accidents += 1
@@ -339,6 +344,8 @@ class TruthTest(OfficeTest):
                 self.untold.append(name)
         self.witness.listen(f"after {name}", OUTLETS)
         self.wait_safe(self.end_alarms)
+        if self.has_history_gap():
+            self.wait_safe(self.end_alarms)
         self.notify(11)  # so the same alarm is news again
         self.witness.listen(f"after {name}", OUTLETS if self.accidents > 1 else {**OUTLETS, **SLOW_OUTLETS})
         before = len(self.witness.false)
