@@ -73,6 +73,12 @@ Status AddBeginningOf(const Tree& tree, std::span<const std::string> paths, Uplo
   return {};
 }
 
+bool AreMirrorsInSync(client::Cluster* cluster, const std::string& log) {
+  const client::NodeView* const primary =
+      cluster->Refresh(kPatience).ok() ? cluster->Primary(log) : nullptr;
+  return primary != nullptr && primary->Log(log)->state() == v1::LOG_STATE_PROTECTED;
+}
+
 }  // namespace
 
 Recorder::Recorder(std::vector<std::string> nodes, std::string log, std::string source,
@@ -293,9 +299,17 @@ Result<Recorder::Outcomes> Recorder::Record(const Tree& tree, const std::vector<
   }
   if (batch.changes.empty()) return outcomes;
   const std::span<const std::string> next = std::span(paths).subspan(outcomes.size());
-  std::function<Status()> add_next;
-  if (!next.empty()) add_next = [&] { return AddBeginningOf(tree, next, &uploader_); };
-  RETURN_IF_ERROR(uploader_.Ensure(add_next));
+  bool waited_for_mirrors = false;
+  const Status ensured = uploader_.Ensure([&] {
+    waited_for_mirrors = true;
+    return AddBeginningOf(tree, next, &uploader_);
+  });
+  // A thin line is no failure. The mirrors go on fetching, and the files are offered again.
+  if (ensured.code() == Code::kTimeout && waited_for_mirrors &&
+      AreMirrorsInSync(&cluster_, follower_.log())) {
+    return Outcomes();
+  }
+  RETURN_IF_ERROR(ensured);
   RETURN_IF_ERROR(Append(std::move(batch)));
   return outcomes;
 }
