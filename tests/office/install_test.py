@@ -88,7 +88,7 @@ class InstallTest(OfficeTest):
         for fact in ("Debian GNU/Linux 12", "kembar-agent.service", f"dbname={DATABASE}", '"severity": "critical"',
                      "kembar_agent_retained_wal_bytes", "reconciled tables=", "kembard, running: ok"):
             self.assertIn(fact, text)
-        self.assertIn("File exists", self.tebo.try_shell("kembarctl support --to bantuan.txt").err)
+        self.assertIn("exists already", self.tebo.try_shell("kembarctl support --to bantuan.txt").err)
         self.assertIn("support.txt", self.tebo.shell(printed(INSTALL, "kembarctl support *")))
         broken = self.tebo.shell("kembarctl --tls-cert /nowhere --output json support --to rusak.txt")
         self.assertEqual(json.loads(broken)["unread"], ["status"])
