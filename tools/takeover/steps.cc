@@ -279,7 +279,7 @@ Status TakeoverSteps::Compare() {
     journal_->results.erase(kDatabaseStep);
     journal_->left_out.clear();
   }
-  const Status of_files = of_rows.ok() ? Doubt(files, &journal_->may_lose_files) : of_rows;
+  Status of_files = of_rows.ok() ? Doubt(files, &journal_->may_lose_files) : of_rows;
   if (!of_files.ok() && !files.empty()) journal_->results.erase(kFilesStep);
   RETURN_IF_ERROR(Save());
   return of_files;
