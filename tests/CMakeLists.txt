@@ -33,11 +33,13 @@ if(KEMBAR_SANITIZE MATCHES "address")
   target_compile_options(kembar_memory_store PRIVATE -O1)  # as for replicator/log
 endif()
 
-# unit_FOLDER: all tests below unit/FOLDER, linked with these libraries.
+# unit_FOLDER: all tests below unit/FOLDER, linked with these libraries. The target `units` builds them all.
+add_custom_target(units)
 function(kembar_unit folder)
   set(name unit_${folder})
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS unit/${folder}/*_test.cc)
   add_executable(${name} ${sources})
+  add_dependencies(units ${name})
   target_link_libraries(${name} PRIVATE ${ARGN} kembar_memory_store GTest::gmock GTest::gtest_main
     kembar_warnings)
   target_compile_definitions(${name} PRIVATE KEMBAR_SOURCE_DIR="${PROJECT_SOURCE_DIR}")

@@ -12,20 +12,20 @@ The first tier uses the unoptimised programs of the quickstart, and the second o
 Without -L, all labels of the tier run.
 
 Labels of the first tier:
-  unit       one file's contract each, under AddressSanitizer and UBSan, and the structure of the tree
+  unit       one file's contract each, and the structure of the tree
   sim        the protocol under faults, from seeds
   e2e        real processes: killed, paused, cut off, out of disk space
-  sanitizer  a short sim and e2e under AddressSanitizer and UBSan
-  fuzz       decoders and importers fed with any bytes, for a bounded time
   lint       clang-format, clang-tidy and the warnings of g++; flake8, mypy and shellcheck
 
 Labels of the second tier:
   sim        fresh seeds; planted bugs must be found; all states of a small model are checked
   e2e        packages on servers with systemd, other versions of Kembar and PostgreSQL, S3, the benchmarks, and the
              tests with faults at full length
-  sanitizer  unit under ThreadSanitizer
-  alone      each file compiled by itself, because a build of several at once hides a missing #include;
-             -L alone also works without --long
+  sanitizer  unit, a short sim and a short e2e under AddressSanitizer and UBSan; unit under ThreadSanitizer
+  fuzz       decoders and importers fed with any bytes, for a bounded time
+  alone      each file compiled by itself, because a build of several at once hides a missing #include
+
+The last three labels also work without --long. ThreadSanitizer is then left out.
 
 The last line is "N passed, N failed, N skipped"; the exit code is 0 only if none failed and some passed.
 Environment: KEMBAR_BUILD_ROOT (default: the repository), KEMBAR_JOBS (default: all processors).
@@ -36,8 +36,9 @@ repository=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 cd "$repository"
 root=${KEMBAR_BUILD_ROOT:-$repository}
 jobs=${KEMBAR_JOBS:-$(nproc)}
-first_labels=(unit sim e2e sanitizer fuzz lint)
-long_labels=(sim e2e sanitizer alone)
+first_labels=(unit sim e2e lint)
+long_labels=(sim e2e sanitizer fuzz alone)
+quickstart=$root/build-quickstart
 long=false
 results=()  # the arguments of tests/tally.py
 
@@ -65,7 +66,7 @@ parse_options() {
     known=("${long_labels[@]}")
     [ ${#labels[@]} -gt 0 ] || labels=("${long_labels[@]}")
   else
-    known=("${first_labels[@]}" alone)
+    known=("${first_labels[@]}" sanitizer fuzz alone)
     [ ${#labels[@]} -gt 0 ] || labels=("${first_labels[@]}")
   fi
   for label in "${labels[@]}"; do
@@ -117,15 +118,14 @@ work_ahead() {
     in_turn "$root/build-$1" "${idle[@]}" cmake --preset "$1" -B "$root/build-$1" &&
       in_turn "$root/build-$1" "${idle[@]}" cmake --build "$root/build-$1" -j "$jobs" --target "$2"
   }
-  ahead_lint() { in_turn "$root/build-asan" "${idle[@]}" tests/lint.py "$1" "$root/build-asan" "$jobs"; }
+  ahead_lint() { in_turn "$quickstart/lint" "${idle[@]}" tests/lint.py "$1" "$quickstart" "$jobs"; }
   {
     set +e
-    if $long; then
-      wants sanitizer && ahead_build tsan all
-      wants alone && ahead_build asan kembar_grpc_pch && ahead_lint alone
-    elif wants unit; then
-      ahead_build asan all && wants lint && ahead_lint tidy && ahead_lint gcc
-    fi
+    wants unit && ahead_build quickstart units
+    wants lint && ahead_lint tidy && ahead_lint gcc
+    { wants sanitizer || wants fuzz; } && ahead_build asan all
+    $long && wants sanitizer && ahead_build tsan all
+    wants alone && ahead_build quickstart kembar_grpc_pch && ahead_lint alone
   } >/dev/null 2>&1 &
   ahead=$!
   set +m
@@ -157,9 +157,8 @@ run_ctest() {  # directory, ctest arguments...
   results+=(--report "$report")
 }
 
-# Whole programs are tested here; their parts are tested under the sanitizers.
 run_programs() {
-  local wanted=() targets=() tier=(-LE '^long$') preset=quickstart dir=$root/build-quickstart
+  local wanted=() targets=() tier=(-LE '^long$') preset=quickstart dir=$quickstart
   if wants sim; then wanted+=(sim); targets+=(kembar-sim); fi
   if wants e2e; then wanted+=(e2e); targets+=(kembard kembarctl kembar-agent kembar-notify kembar-load); fi
   if $long; then
@@ -175,15 +174,23 @@ run_programs() {
   sed -n 's/.*\(fresh seeds from [^<]*\).*/\1/p' "$reports"/*.xml
 }
 
+# Unit tests wait for the disk more than they compute.
+run_units_in() { run_ctest "$1" -L '^unit$' -j $((jobs * 3)) "${@:2}"; }
+
+run_units() {
+  title "unit"
+  build quickstart "$quickstart" units || return 0
+  run_units_in "$quickstart"
+}
+
 # e2e under sanitizers is for what the nodes do, not for volume: fewer rounds, more patience.
 run_address_sanitizer() {
-  title "unit, fuzz: address and undefined behaviour; clang checks which locks are held"
+  title "sanitizer, fuzz: address and undefined behaviour"
   build asan "$root/build-asan" all || return 0
   export ASAN_OPTIONS=detect_leaks=1:halt_on_error=1 UBSAN_OPTIONS=print_stacktrace=1
-  # Unit tests wait for the disk more than they compute.
-  if wants unit; then run_ctest "$root/build-asan" -L '^unit$' -j $((jobs * 3)); fi
   if wants fuzz; then run_ctest "$root/build-asan" -L '^fuzz$'; fi
   if wants sanitizer; then
+    run_units_in "$root/build-asan" -R '^unit_'
     run_ctest "$root/build-asan" -R '^sim_(scenarios|determinism)$'
     KEMBAR_ROUNDS=3 KEMBAR_PATIENCE=4 \
       run_ctest "$root/build-asan" -R '^e2e_(kill_primary|mirror_stopped|restart)_test$'
@@ -194,7 +201,7 @@ run_thread_sanitizer() {
   title "sanitizer: threads"
   build tsan "$root/build-tsan" all || return 0
   # These cases are slow and start no thread that the other cases do not start.
-  GTEST_FILTER='-Damaged*:ExchangeTest.*:*UnderRandomOperations' run_ctest "$root/build-tsan" -L '^unit$' -j $((jobs * 3))
+  GTEST_FILTER='-Damaged*:ExchangeTest.*:*UnderRandomOperations' run_units_in "$root/build-tsan"
 }
 
 run_format() {
@@ -202,10 +209,10 @@ run_format() {
 }
 
 # A check as tests/lint.py has it.
-run_lint() {  # check, the target that it needs
+run_lint() {  # check
   title "lint: $1"
-  build asan "$root/build-asan" "$2" || return 0
-  count_check "$1" in_turn "$root/build-asan" tests/lint.py "$1" "$root/build-asan" "$jobs"
+  build quickstart "$quickstart" kembar_grpc_pch || return 0
+  count_check "$1" in_turn "$quickstart/lint" tests/lint.py "$1" "$quickstart" "$jobs"
 }
 
 run_scripts_lint() {
@@ -220,13 +227,11 @@ main() {
   trap 'stop_ahead; rm -rf "$reports"' EXIT
   local step steps=()
   if wants sim || wants e2e; then steps+=(run_programs); fi
-  if $long; then
-    if wants sanitizer; then steps+=(run_thread_sanitizer); fi
-  elif wants unit || wants fuzz || wants sanitizer; then
-    steps+=(run_address_sanitizer)
-  fi
-  if wants lint; then steps+=(run_scripts_lint "run_lint tidy all" "run_lint gcc kembar_grpc_pch"); fi
-  if wants alone; then steps+=("run_lint alone kembar_grpc_pch"); fi
+  if wants unit; then steps+=(run_units); fi
+  if wants sanitizer || wants fuzz; then steps+=(run_address_sanitizer); fi
+  if $long && wants sanitizer; then steps+=(run_thread_sanitizer); fi
+  if wants lint; then steps+=(run_scripts_lint "run_lint tidy" "run_lint gcc"); fi
+  if wants alone; then steps+=("run_lint alone"); fi
   stages=$((${#steps[@]} + 1))
   title "installing what is missing"
   deploy/install-deps.sh test

@@ -103,14 +103,14 @@ class Run(unittest.TestCase):
         self.check("-L sim --long", 1, "0 passed, 2 failed, 0 skipped", "FAILED: missing", "the sum is wrong")
 
     def test_a_failed_build_is_counted(self):
-        self.check("--long -L alone", 1, "0 passed, 1 failed, 0 skipped", "FAILED: build of preset asan")
+        self.check("--long -L alone", 1, "0 passed, 1 failed, 0 skipped", "FAILED: build of preset quickstart")
 
     def test_a_label_without_tests_has_failed(self):
         self.check("-L fuzz", 1, "0 passed, 1 failed, 0 skipped", "FAILED: ctest")
 
     def test_wrong_labels_are_refused(self):
         self.check("--long -L unit", 2,
-                   "error: unknown label 'unit' in this tier (hint: one of sim e2e sanitizer alone)")
+                   "error: unknown label 'unit' in this tier (hint: one of sim e2e sanitizer fuzz alone)")
         self.check("-L --long", 2, "error: -L needs a label (hint: see tests/run.sh --help)")
 
 
