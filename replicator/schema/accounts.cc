@@ -5,7 +5,6 @@
 #include <openssl/evp.h>
 
 #include <algorithm>
-#include <bit>
 #include <nlohmann/json.hpp>
 #include <utility>
 
@@ -22,15 +21,13 @@ constexpr size_t kAccountNameBytesMax = 64;
 constexpr size_t kPagePayloadBytesMax = size_t{256} << 10;
 constexpr size_t kSettingsListMax = 16;
 constexpr size_t kSettingBytesMax = 300;
-// Another institution may have written the costs. These limits allow 128 MiB, and about 2 seconds.
-constexpr uint64_t kScryptBlocksMax = uint64_t{1} << 20;  // n * r
-constexpr uint64_t kScryptWorkMax = uint64_t{1} << 22;    // n * r * p
+constexpr uint64_t kScryptBytesMax = uint64_t{64} << 20;
 
 Result<std::string> Scrypt(std::string_view password, const PasswordHash& costs) {
   std::string hash(kHashBytes, '\0');
   if (EVP_PBE_scrypt(password.data(), password.size(),
                      reinterpret_cast<const unsigned char*>(costs.salt.data()), costs.salt.size(),
-                     costs.n, costs.r, costs.p, 2 * 128 * kScryptBlocksMax,
+                     costs.n, costs.r, costs.p, kScryptBytesMax,
                      reinterpret_cast<unsigned char*>(hash.data()), hash.size()) == 1) {
     return hash;
   }
@@ -38,10 +35,10 @@ Result<std::string> Scrypt(std::string_view password, const PasswordHash& costs)
                 Msg("is memory short?"));
 }
 
-bool IsBearable(const PasswordHash& costs) {
-  return costs.n > 1 && std::has_single_bit(costs.n) && costs.r > 0 && costs.p > 0 &&
-         costs.n <= kScryptBlocksMax && costs.r <= kScryptBlocksMax / costs.n &&
-         costs.p <= kScryptWorkMax / (costs.n * costs.r) && costs.hash.size() == kHashBytes;
+bool HasOwnCosts(const PasswordHash& stored) {
+  const PasswordHash own;
+  return stored.n == own.n && stored.r == own.r && stored.p == own.p &&
+         stored.salt.size() <= kSaltBytes && stored.hash.size() == kHashBytes;
 }
 
 // Small letters, with one blank between words.
@@ -125,7 +122,7 @@ Result<Account> DecodeAccount(const std::string& name, std::string_view payload)
                         .salt = FromHex(scrypt.at("salt").get<std::string>()).value_or(""),
                         .hash = FromHex(scrypt.at("hash").get<std::string>()).value_or("")};
   }));
-  if (IsBearable(account.password)) return account;
+  if (HasOwnCosts(account.password)) return account;
   return Status(Code::kCorrupt, Msg("{} has a password that cannot be checked", {what}));
 }
 
@@ -188,7 +185,8 @@ std::string EncodePageSettings(const PageSettings& settings) {
                       {"tenders", settings.tenders},
                       {"schedules", settings.schedules},
                       {"stages", settings.stages},
-                      {"zone", settings.zone}});
+                      {"zone", settings.zone},
+                      {"hide_names", settings.hide_names}});
 }
 
 Result<PageSettings> DecodePageSettings(std::string_view payload) {
@@ -200,6 +198,7 @@ Result<PageSettings> DecodePageSettings(std::string_view payload) {
     settings.schedules = json.value("schedules", settings.schedules);
     settings.stages = json.value("stages", settings.stages);
     settings.zone = json.value("zone", settings.zone);
+    settings.hide_names = json.value("hide_names", settings.hide_names);
   };
   RETURN_IF_ERROR(ReadPagePayload(payload, Msg::Plain(kPageSettingsItem), read));
   RETURN_IF_ERROR(ValidatePageSettings(settings).Prepend(Msg::Plain(kPageSettingsItem)));

@@ -18,7 +18,8 @@
 
 namespace kembar {
 
-// A password as scrypt (RFC 7914) has hashed it. The usual costs need 32 MiB.
+// A password as scrypt (RFC 7914) has hashed it. These costs need 32 MiB. An account with others is
+// refused, because a hub checks the passwords of all its offices, one at a time.
 struct PasswordHash {
   uint64_t n = uint64_t{1} << 15, r = 8, p = 3;
   std::string salt = {};
@@ -45,7 +46,7 @@ struct Account {
 // The name in small letters. kInvalid: no account can have it.
 Result<std::string> AccountName(std::string_view typed);
 std::string EncodeAccount(const Account& account);
-// kCorrupt also for a hash that would take too much time or memory to check.
+// kCorrupt also for a hash with other costs, or with a longer salt.
 Result<Account> DecodeAccount(const std::string& name, std::string_view payload);
 
 // Whether a record with this source is from a person. Only such records change accounts and
@@ -72,6 +73,7 @@ struct PageSettings {
   // "SCHEMA.TABLE:COLUMN": the names of the stages, by their keys. May be empty.
   std::string stages = "public.tahapan:thp_name";
   std::string zone = {};  // of times that name none: "WIB", "WITA", "WIT", "UTC"; empty: the node's
+  bool hide_names = false;  // of files, because they give bidders away
   bool operator==(const PageSettings&) const = default;
 };
 // kInvalid names the value that is wrong.

@@ -22,8 +22,9 @@ TEST(Accounts, CheckPasswordsWithScrypt) {
 }
 
 TEST(Accounts, AreReadAsTheyWereWritten) {
+  const PasswordHash password{.salt = std::string(kSaltBytes, 's'), .hash = HashOfTheRfc().hash};
   const std::string payload =
-      EncodeAccount({.name = "siti", .units = {"Dinas \"PU\""}, .password = HashOfTheRfc()});
+      EncodeAccount({.name = "siti", .units = {"Dinas \"PU\""}, .password = password});
   EXPECT_EQ(EncodeAccount(*DecodeAccount("siti", payload)), payload);
   EXPECT_TRUE(DecodeAccount("siti", "{\"later\":[1]," + payload.substr(1)).ok());
   for (const char* odd : {"", "[]", "{}", "\xff", R"({"all":"yes"})"}) {
@@ -31,14 +32,18 @@ TEST(Accounts, AreReadAsTheyWereWritten) {
   }
 }
 
-TEST(Accounts, RefuseCostsThatWouldStopANode) {
+TEST(Accounts, CannotChooseWhatAHashCosts) {
   const std::string hash = HashOfTheRfc().hash;
   for (const PasswordHash& costs : {PasswordHash{uint64_t{1} << 30, 8, 1, "", hash},
                                     {1'024, uint64_t{1} << 60, 1, "", hash},
                                     {1'024, 8, 1'000'000, "", hash},
                                     {1'000, 8, 1, "", hash},
                                     {1'024, 0, 1, "", hash},
-                                    {1'024, 8, 1, "", ""}}) {
+                                    {1 << 15, 8, 4, "", hash},
+                                    {1 << 16, 8, 3, "", hash},
+                                    {1 << 15, 8, 2, "", hash},
+                                    {1 << 15, 8, 3, std::string(100'000, 's'), hash},
+                                    {1 << 15, 8, 3, "", ""}}) {
     EXPECT_FALSE(DecodeAccount("a", EncodeAccount({.password = costs})).ok()) << costs.n;
   }
 }
@@ -63,7 +68,8 @@ TEST(Accounts, ComeFromPeopleOnly) {
 TEST(PageSettings, KeepTheUsualValuesAndRefuseWrongOnes) {
   EXPECT_EQ(*DecodePageSettings(R"({"office":"LPSE Tebo","later":1})"),
             PageSettings{.office = "LPSE Tebo"});
-  const PageSettings own{.calls = {"Budi 0744"}, .tenders = {}, .stages = "", .zone = "WIT"};
+  const PageSettings own{
+      .calls = {"Budi 0744"}, .tenders = {}, .stages = "", .zone = "WIT", .hide_names = true};
   EXPECT_EQ(*DecodePageSettings(EncodePageSettings(own)), own);
   for (const char* odd : {"7", R"({"zone":"+07"})", R"({"schedules":["a.b:c"]})",
                           R"({"stages":"a.b"})", R"({"tenders":["a"]})", R"({"office":"a\nb"})"}) {
