@@ -28,12 +28,12 @@ constexpr std::pair<std::string_view, Words> kStateTabs[] = {{"", Words("All")},
 constexpr const char* kValueSteps[] = {"200000000", "1000000000", "10000000000", "50000000000"};
 
 std::string_view StateNameOf(const PackageInfo& package) {
-  if (package.gone) return "deleted";
   switch (package.state) {
     case PackageState::kComplete: return "complete";
     case PackageState::kIncomplete: return "incomplete";
     case PackageState::kUnproven: return "unproven";
     case PackageState::kArriving: return "arriving";
+    case PackageState::kDeleted: return "deleted";
     case PackageState::kAtRisk: break;
   }
   return "at-risk";

@@ -138,12 +138,12 @@ std::string Wording::StaffSentence(Alarm alarm, bool* cut) const {
 }
 
 std::string Wording::StateWord(const PackageInfo& package) const {
-  if (package.gone) return Say(Words("Deleted"));
   switch (package.state) {
     case PackageState::kComplete: return Say(Words("Complete"));
     case PackageState::kIncomplete: return Say(Words("Incomplete"));
     case PackageState::kUnproven: return Say(Words("Unproven"));
     case PackageState::kArriving: return Say(Words("Arriving"));
+    case PackageState::kDeleted: return Say(Words("Deleted"));
     case PackageState::kAtRisk: break;
   }
   return Say(Words("At risk"));
@@ -151,11 +151,10 @@ std::string Wording::StateWord(const PackageInfo& package) const {
 
 std::string Wording::PackageSentence(const PackageInfo& package,
                                      const std::vector<std::string>& sites) const {
-  if (package.gone) {
-    return Say(Words("This package was deleted in SPSE at {}."),
-               {DatedMoment(package.last_time_us)});
-  }
   switch (package.state) {
+    case PackageState::kDeleted:
+      return Say(Words("This package was deleted in SPSE at {}."),
+                 {DatedMoment(package.last_time_us)});
     case PackageState::kComplete:
       return Say(Words("This package is whole in {}."), {TextIn(language, InSites(sites))});
     case PackageState::kIncomplete:
@@ -200,8 +199,8 @@ std::string Wording::WhereText(const NeededDocument& document,
 }
 
 Severity SeverityOfPackage(const PackageInfo& package) {
-  const bool fine = !package.gone && (package.state == PackageState::kComplete ||
-                                      package.state == PackageState::kArriving);
+  const bool fine =
+      package.state == PackageState::kComplete || package.state == PackageState::kArriving;
   return fine ? Severity::kOk : Severity::kWarning;
 }
 

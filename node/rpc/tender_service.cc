@@ -22,7 +22,7 @@ namespace {
 
 constexpr size_t kAnswerBytes = size_t{512} << 10;  // approximate; one entry may be larger
 
-static_assert(ToProtoEnum<v1::PackageState>(PackageState::kArriving) == v1::PACKAGE_STATE_ARRIVING);
+static_assert(ToProtoEnum<v1::PackageState>(PackageState::kDeleted) == v1::PACKAGE_STATE_DELETED);
 static_assert(ToProtoEnum<v1::Assignment>(Assignment::kByRows) == v1::ASSIGNMENT_BY_ROWS);
 static_assert(ToProtoEnum<v1::Flaw>(Flaw::kHashDiffers) == v1::FLAW_HASH_DIFFERS);
 
@@ -56,6 +56,7 @@ void ToProto(const NeededDocument& in, v1::NeededDocument* out) {
   out->set_stated_size(in.stated_size);
   out->set_algorithm(in.algorithm);
   out->set_arriving(in.arriving);
+  out->set_name(in.name);
 }
 
 void ToProto(const ItemVersion& in, v1::ItemVersion* out) {

@@ -217,6 +217,7 @@ PackageCounts PackageCounter::CountStates(const InventoryScope& scope, const Log
       case PackageState::kAtRisk: ++counts.at_risk; break;
       case PackageState::kUnproven: ++counts.unproven; break;
       case PackageState::kArriving: ++counts.arriving; break;
+      case PackageState::kDeleted: break;
     }
     if (state != PackageState::kIncomplete) continue;
     for (const NameId lack : known.lacks) {

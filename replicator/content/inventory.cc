@@ -62,7 +62,9 @@ class InventoryReader {
         package = {.package = version.package};
         needs_.clear();
         places_.clear();
-        captured_ = false;
+        captured_ = had_rows_ = false;
+        titled_by_ = 0;
+        deleted_namesakes_.clear();
       }
       return going ? Add(version, &package) : Visit::kStop;
     };
@@ -98,11 +100,14 @@ class InventoryReader {
     if (too_brief) return Visit::kWhole;
     if (version.item == kTitleItem) {
       package->title = version.title;
+      titled_by_ = version.index;
     } else if (version.item == kValueItem) {
       package->value = version.value;
     } else if (version.item == kUnitItem) {
       package->unit = version.unit;
-    } else if (version.kind != RecordKind::kDelete) {
+    } else if (version.kind == RecordKind::kDelete) {
+      NoteDeleted(version);
+    } else {
       package->gone = false;
       captured_ = captured_ || version.item.starts_with(kRowPrefix);
       if (IsDocument(version.item)) {
@@ -121,6 +126,21 @@ class InventoryReader {
     return Visit::kNextItem;
   }
 
+  void NoteDeleted(const ItemVersion& version) {
+    if (!version.item.starts_with(kRowPrefix)) return;
+    had_rows_ = true;
+    const std::string_view key = std::string_view(version.item).substr(version.item.rfind('/') + 1);
+    if (version.package.ends_with(key)) deleted_namesakes_.push_back(version.item);
+  }
+
+  // The package's own row has the package's code as its key, and has given it its title.
+  Result<bool> IsDeleted(const PackageInfo& package) const {
+    if (package.gone || (had_rows_ && !captured_ && package.items == 0)) return true;
+    if (deleted_namesakes_.empty()) return false;
+    ASSIGN_OR_RETURN(const Record titled, RecordOrEmpty(titled_by_));
+    return std::ranges::count(deleted_namesakes_, titled.item) > 0;
+  }
+
   // A document counts once, with its worst flaw. The package's own come before the rows.
   void Need(PackageNeed need) {
     if (need.end.document != 0) {
@@ -137,6 +157,8 @@ class InventoryReader {
   // Finds the documents outside of the package, and judges it.
   Status Finish(PackageInfo* package) {
     NeededDocuments& needed = package->needed;
+    ASSIGN_OR_RETURN(package->deleted, IsDeleted(*package));
+    needed.deleted = package->deleted;
     for (PackageNeed& need : needs_) {
       if (need.end.index != 0) continue;
       ASSIGN_OR_RETURN(need.end.index, finder_.FindDocument(need.item));
@@ -247,7 +269,8 @@ class InventoryReader {
                        .row = need.item.empty() ? first.row : need.row,
                        .index = end.index,
                        .algorithm = std::string(HashName(last.stated.algorithm)),
-                       .arriving = need.arriving};
+                       .arriving = need.arriving,
+                       .name = last.name};
     if (end.number.nth < holding.numbers.size()) {
       out.table = holding.numbers[end.number.nth].table;
       out.number = holding.numbers[end.number.nth].number;
@@ -272,8 +295,11 @@ class InventoryReader {
   std::unique_ptr<InventoryReader> earlier_;
   // About the current package:
   std::vector<PackageNeed> needs_;
-  std::unordered_map<NameId, size_t> places_;  // where each document is in needs_
-  bool captured_ = false;                      // it has rows of a database
+  std::unordered_map<NameId, size_t> places_;   // where each document is in needs_
+  bool captured_ = false;                       // it has rows of a database
+  bool had_rows_ = false;                       // some of its rows are deleted
+  uint64_t titled_by_ = 0;                      // the record that has stated its title
+  std::vector<std::string> deleted_namesakes_;  // its deleted rows whose key ends its name
 };
 
 }  // namespace
@@ -299,6 +325,7 @@ OtherSites OtherSitesOf(const ReplicaStatus& status, const Told& told) {
 
 PackageState Judge(const InventoryScope& scope, uint64_t last_index,
                    const NeededDocuments& needed) {
+  if (needed.deleted) return PackageState::kDeleted;
   if (needed.flawed) return PackageState::kIncomplete;
   bool checked = true;
   for (const uint64_t record : needed.records) {
@@ -318,7 +345,7 @@ PackageState WithDamage(const InventoryScope& scope, const std::string& package,
   const auto& damaged = scope.documents.damaged;
   if (damaged == nullptr || state == PackageState::kIncomplete) return state;
   if (damaged->contains(package)) return PackageState::kIncomplete;
-  return damaged->contains("") ? PackageState::kAtRisk : state;
+  return damaged->contains("") && state != PackageState::kDeleted ? PackageState::kAtRisk : state;
 }
 
 Status ForEachPackage(const Store& store, const InventoryScope& scope, const PackageVisitor& each) {

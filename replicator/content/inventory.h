@@ -40,6 +40,7 @@ enum class PackageState : uint8_t {
   kAtRisk,      // not known to be whole at other sites, or not yet checked here
   kUnproven,    // it would be complete, but nothing shows that its files are all there
   kArriving,    // it lacks nothing but files that are on their way; see InventoryScope
+  kDeleted,     // see PackageInfo::deleted
 };
 
 // The documents that a package needs, its own and those of other packages that its rows refer to.
@@ -52,6 +53,7 @@ struct NeededDocuments {
   bool flawed = false;          // one of them has a flaw that makes the package incomplete
   bool unproven = false;        // see PackageState::kUnproven
   bool arriving = false;        // some files are on their way; they are not among `records`
+  bool deleted = false;         // see PackageInfo::deleted
 };
 
 struct PackageInfo {
@@ -66,6 +68,9 @@ struct PackageInfo {
   int64_t last_time_us = 0;
   PackageState state = PackageState::kAtRisk;
   bool gone = true;  // all its items are deleted
+  // It is gone, or all its rows are deleted, or its own row is. An application may leave files and
+  // other rows behind.
+  bool deleted = false;
   NeededDocuments needed;
   Assignment assignment = Assignment::kNotNeeded;
   uint64_t unchecked_documents = 0;  // needed documents with Flaw::kUnchecked

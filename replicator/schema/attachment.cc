@@ -8,6 +8,7 @@
 
 #include "replicator/base/bytes.h"
 #include "replicator/base/decimal.h"
+#include "replicator/base/utf8.h"
 #include "replicator/schema/items.h"
 #include "replicator/schema/json_text.h"
 
@@ -17,6 +18,7 @@ namespace {
 constexpr std::string_view kHashNames[] = {"", "md5", "sha1", "sha256"};
 constexpr size_t kIdDigits = 16;
 constexpr int kAttachmentDepthMax = 8;
+constexpr size_t kOwnFileNameBytesMax = 255;
 
 std::string IdText(NameId id) {
   char text[kIdDigits + 1];
@@ -37,6 +39,7 @@ Attachment AttachmentFrom(const nlohmann::json& json) {
     }
   }
   if (json.contains("document")) out.document = json["document"].get<std::string>();
+  out.name = OwnFileName(json.value("name", ""));
   if (json.contains("size")) out.stated.size = json["size"].get<uint64_t>();
   for (const HashKind kind : {HashKind::kMd5, HashKind::kSha1, HashKind::kSha256}) {
     const auto hash = json.find(std::string(HashName(kind)));
@@ -63,6 +66,21 @@ HashKind HashKindOf(std::string_view name) {
                                        : static_cast<HashKind>(found - std::begin(kHashNames));
 }
 
+std::string OwnFileName(std::string_view bytes) {
+  std::string name;
+  while (!bytes.empty()) {
+    const Utf8Character one = FirstCharacter(bytes);
+    const bool blank = one.code == ' ' || IsControlCharacter(one.code) ||
+                       (one.code >= 0x2028 && one.code <= 0x202e) ||
+                       (one.code >= 0x2066 && one.code <= 0x2069);
+    const std::string text = blank ? " " : ReadableText(bytes.substr(0, one.bytes));
+    if (name.size() + text.size() > kOwnFileNameBytesMax) break;
+    if (!blank || !name.empty()) name += text;
+    bytes.remove_prefix(one.bytes);
+  }
+  return name.substr(0, name.find_last_not_of(' ') + 1);
+}
+
 std::string EncodeAttachment(const Attachment& attachment) {
   std::string out;
   const auto text = [&out](std::string_view before, std::string_view value) {
@@ -79,6 +97,7 @@ std::string EncodeAttachment(const Attachment& attachment) {
   }
   if (!attachment.numbers.empty()) out += ']';
   if (attachment.document) text(",\"document\":", *attachment.document);
+  if (!attachment.name.empty()) text(",\"name\":", attachment.name);
   const StatedFile& stated = attachment.stated;
   if (stated.size) out += ",\"size\":" + std::to_string(*stated.size);
   if (stated.algorithm != HashKind::kNone) {

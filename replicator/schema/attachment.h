@@ -49,8 +49,12 @@ struct Attachment {
   // Set for a row of a table of files: the item of its document, or "" if the row has no path.
   std::optional<std::string> document = {};
   StatedFile stated = {};
+  std::string name = {};  // what the application calls the file; empty: not known
   bool operator==(const Attachment&) const = default;
 };
+// Makes the name of a file from any bytes: one line of UTF-8 with at most 255 bytes. It has no
+// character that turns the direction of the text, so "exe.pdf" is what it seems to be.
+std::string OwnFileName(std::string_view bytes);
 // Equal values have equal bytes.
 std::string EncodeAttachment(const Attachment& attachment);
 // Accepts any bytes, and skips unknown fields. kCorrupt: it is no such payload.

@@ -46,6 +46,7 @@ struct NeededDocument {
   std::string algorithm = {};  // of the hash that the application states; empty: it states none
   // Its row is newer than the moment of the documents, so the flaw is no lack yet.
   bool arriving = false;
+  std::string name = {};  // what the application calls the file; empty: the mapping does not say
 
   bool lacks() const { return IsLack(flaw) && !arriving; }
 };

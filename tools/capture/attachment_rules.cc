@@ -140,11 +140,12 @@ Result<AttachmentRules> AttachmentRules::Read(const ConfigFile& file,
 
 Status AttachmentRules::ReadTable(const ConfigSection& section, bool has_files) {
   NumberedTable read{.has_files = has_files};
-  std::string table, number, path, size, hash, algorithm, zone;
+  std::string table, number, path, name, size, hash, algorithm, zone;
   std::vector<ConfigKey> keys = {{"table", &table, kRuleTable, {}, "public.content"},
                                  {"number", &number, kRowValue, {}, "ctn_id_content"}};
   if (has_files) {
     keys.insert(keys.end(), {{"path", &path, kRowValue, {}, "blb_path"},
+                             {"name", &name, kRowValue},
                              {"base", &read.base, kAnyText},
                              {"size", &size, kRowValue},
                              {"hash", &hash, kRowValue},
@@ -160,6 +161,7 @@ Status AttachmentRules::ReadTable(const ConfigSection& section, bool has_files) 
   }
   read.number = *RowTemplate::Parse(number);
   read.path = *RowTemplate::Parse(path);
+  read.name = *RowTemplate::Parse(name);
   read.size = *RowTemplate::Parse(size);
   read.hash = *RowTemplate::Parse(hash);
   read.algorithm = HashKindOf(algorithm);
@@ -226,6 +228,7 @@ RowAttachments AttachmentRules::Of(const TableName& root, const Row& row) const 
   const std::optional<std::string> path = table->PathOf(row);
   found.attachment.document = path ? DocumentItem(EncodePath(*path)) : "";
   found.attachment.stated = table->StatedBy(row);
+  found.attachment.name = OwnFileName(table->name.Of(row).value_or(""));
   return found;
 }
 

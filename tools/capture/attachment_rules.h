@@ -24,6 +24,7 @@ struct NumberedTable {
   RowTemplate number;
   bool has_files = false;  // it is a [[files]] table, and the following fields count
   RowTemplate path, size, hash;
+  RowTemplate name;  // what the application calls the file
   std::string base;  // a prefix that is removed from the paths
   HashKind algorithm = HashKind::kNone;
   int64_t zone_s = 0;  // in which zone the paths name days

@@ -173,7 +173,8 @@ NeededDocument NeededFrom(const v1::NeededDocument& in) {
           .size = in.size(),
           .sha256 = in.sha256().size() == Digest().size() ? DigestFromBytes(in.sha256()) : Digest(),
           .stated_size = in.stated_size(),
-          .algorithm = in.algorithm()};
+          .algorithm = in.algorithm(),
+          .name = OwnFileName(in.name())};
 }
 
 Assignment AssignmentOf(const v1::Package& package) {

@@ -96,6 +96,22 @@ TEST(AttachmentRules, SayWhatARowHolds) {
   }
 }
 
+TEST(AttachmentRules, GiveAFileItsOwnName) {
+  const Result<Mapping> mapping =
+      Mapping::Parse(std::string(kOnePackage) + kFilesRule + "name = \"m->name\"\n", "m");
+  ASSERT_TRUE(mapping.ok()) << mapping.status().ToString();
+  const auto of = [&mapping](const char* json) {
+    return mapping->attachments().Of({"s", "blob"}, {{"no", "m"}, {"7", json}}).attachment;
+  };
+  const Attachment named = of(R"({"path":"1.bin","name":" Dokumen\nPemilihan.pdf "})");
+  EXPECT_EQ(named.name, "Dokumen Pemilihan.pdf");
+  EXPECT_EQ(*DecodeAttachment(EncodeAttachment(named)), named);
+  EXPECT_EQ(EncodeAttachment(of(R"({"path":"1.bin"})")),
+            R"({"row":"","package":"","document":"document/1.bin"})");
+  EXPECT_EQ(OwnFileName(std::string("a\xe2\x80") + "\xae" + "fdp.exe\xff"), "a fdp.exe\uFFFD");
+  EXPECT_EQ(OwnFileName(std::string(254, 'a') + "é"), std::string(254, 'a'));
+}
+
 TEST(AttachmentRules, MistakesAreNamed) {
   const std::string files = kFilesRule, attachment = kAttachmentRule;
   const std::pair<std::string, const char*> cases[] = {

@@ -103,6 +103,26 @@ TEST_F(InventoryTest, FoldsItemsIntoPackages) {
   EXPECT_EQ(FindPackage(store_, Now(), "-").status().code(), Code::kNotFound);
 }
 
+TEST_F(InventoryTest, CallsAPackageDeletedWhateverItLeavesBehind) {
+  const auto state = [this](const char* name) { return FindPackage(store_, Now(), name)->state; };
+  Put("paket/4", "row/s.paket/4", "Jalan");
+  Put("paket/4", "row/s.bid/4");
+  Put("paket/4", "row/s.bid/5");
+  Delete("paket/4", "row/s.bid/4");
+  EXPECT_EQ(state("paket/4"), PackageState::kComplete) << "a bid has the same key by chance";
+  Delete("paket/4", "row/s.paket/4");
+  EXPECT_EQ(state("paket/4"), PackageState::kDeleted) << "a bid is left";
+  Put("paket/4", "row/s.paket/4", "Jalan");
+  EXPECT_EQ(state("paket/4"), PackageState::kComplete);
+
+  Put("paket/5", "row/s.paket/5");
+  Put("paket/5", "document/a.pdf");
+  Delete("paket/5", "row/s.paket/5");
+  EXPECT_EQ(state("paket/5"), PackageState::kDeleted) << "a file is left, and it had no title";
+  Delete("paket/5", "document/a.pdf");
+  EXPECT_EQ(state("paket/5"), PackageState::kDeleted) << "nothing is left";
+}
+
 TEST_F(InventoryTest, TakesTheLatestTitleByIndexWhateverTheItem) {
   Put("p", "z", "old");
   Put("p", "a", "new");

@@ -47,6 +47,7 @@ std::vector<v1::Draft> AttachmentItems::Change(const std::string& row,
       &drafts);
   attachment.document = says.attachment.document;
   attachment.stated = says.attachment.stated;
+  attachment.name = says.attachment.name;
   Set(IdOfRow(row, true), says.holder, attachment, &drafts);
   return drafts;
 }
