@@ -83,6 +83,13 @@ Status CheckAccess(const NodeConfig& config) {
   return {};
 }
 
+// An error of the file is told by CheckAccess.
+Status FindExcessRights(const NodeConfig& config) {
+  if (config.access.empty()) return {};
+  const Result<AccessRules> rules = AccessRules::Load(config.access);
+  return rules.ok() ? rules->FindExcess(WallUs()) : Status();
+}
+
 // The port must be free, or be used by a running kembard that is this node.
 Status CheckPort(const NodeConfig& config) {
   const Status free = ListeningSocket::Open(config.listen).status();
@@ -182,7 +189,8 @@ std::vector<Check> CheckNode(const NodeConfig& config) {
   if (!checks.front().result.ok()) return checks;  // the other checks need the certificate
   if (!config.mistake.ok())
     checks.push_back({Msg("names in the configuration").English(), config.mistake});
-  if (OwnIdentity() != nullptr) checks.push_back({"access", CheckAccess(config)});
+  if (OwnIdentity() != nullptr)
+    checks.push_back({"access", CheckAccess(config), FindExcessRights(config)});
   checks.push_back({"port", CheckPort(config)});
   if (!config.page.listen.empty()) {
     checks.push_back({Msg("certificate of the page").English(), CheckPageCertificate(config.page)});

@@ -87,8 +87,8 @@ void MemoryStore::LogData::Append(const std::shared_ptr<Entry>& entry) {
 void MemoryStore::LogData::AddToIndex(const Entry& entry) {
   const Record& record = entry.record;
   if (entry.version) {
-    ForIndexedNames(*ViewRecord(entry.frame), [&](std::string_view name) {
-      items[{record.package, std::string(name)}].push_back(record.index);
+    ForIndexedNames(*ViewRecord(entry.frame), [&](std::string_view package, std::string_view name) {
+      items[{std::string(package), std::string(name)}].push_back(record.index);
     });
   }
   if (!record.source.empty()) sources[record.source].push_back(record.index);
@@ -111,9 +111,10 @@ void MemoryStore::LogData::RemoveLast() {
     if (stack->second.empty()) stacks->erase(stack);
   };
   if (entry->version) {
-    ForIndexedNames(*ViewRecord(entry->frame), [&](std::string_view name) {
-      pop(&items, ItemKey{record.package, std::string(name)});
-    });
+    ForIndexedNames(*ViewRecord(entry->frame),
+                    [&](std::string_view package, std::string_view name) {
+                      pop(&items, ItemKey{std::string(package), std::string(name)});
+                    });
   }
   if (!record.source.empty()) pop(&sources, record.source);
   if (IsControl(record.kind)) controls.pop_back();

@@ -8,7 +8,6 @@
 #include "node/service/refusals.h"
 #include "replicator/base/check.h"
 #include "replicator/base/utf8.h"
-#include "replicator/schema/items.h"
 #include "replicator/schema/limits.h"
 
 namespace kembar {
@@ -43,11 +42,6 @@ Status CheckAppendForm(const AppendRequest& request) {
   if (request.position == 0) return {Code::kInvalid, Msg("position: must be above 0")};
   for (size_t i = 0; i < request.drafts.size(); ++i) {
     Status status = ValidateDraft(request.drafts[i]);
-    if (status.ok() && request.drafts[i].item.starts_with(kSchemaPrefix) &&
-        !request.source.starts_with(kDatabaseSources)) {
-      status = {Code::kDenied,
-                Msg("only the capture of a database may append the SQL of its schema")};
-    }
     if (!status.ok()) return status.Prepend(Msg("drafts[{}]", {i}));
   }
   if (const size_t bytes = FrameBytesOf(request); bytes > kAppendBytesMax) {

@@ -129,7 +129,8 @@ class Verifier {
     }
     if (IsItem(record.kind)) {
       ItemVersion version = MakeItemVersion(record);
-      ForIndexedNames(record, [&](std::string_view name) {
+      ForIndexedNames(record, [&](std::string_view package, std::string_view name) {
+        version.package = package;
         version.item = name;
         sums_.Add(version);
       });

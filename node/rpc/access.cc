@@ -24,8 +24,8 @@ namespace {
 
 constexpr int64_t kLookEveryUs = 1'000'000;
 constexpr size_t kVerdictsMax = 10'000;
-constexpr std::array<std::string_view, 5> kRights = {"status", "read", "append", "replicate",
-                                                     "administer"};
+constexpr std::array<std::string_view, 6> kRights = {"status",    "read",       "append",
+                                                     "replicate", "administer", "report"};
 
 // The right that each method needs. A new method must be named here before anybody can call it.
 struct Methods {
@@ -63,7 +63,8 @@ Verdict JudgeKind(const Identity& caller, Right right, const std::string& instit
   if (right == Right::kStatus) return {.allowed = true, .if_shared = !own};
   switch (caller.kind) {
     case Identity::Kind::kNode: return {right == Right::kReplicate};
-    case Identity::Kind::kAgent: return {own && right <= Right::kAppend};
+    case Identity::Kind::kAgent:
+      return {own && (right <= Right::kAppend || right == Right::kReport)};
     case Identity::Kind::kPerson: return {own && right != Right::kReplicate};
   }
   return {};
@@ -77,6 +78,7 @@ bool Fits(std::string_view pattern, std::string_view name) {
 
 // `granted` is a right as in the file: "read", "append", "append:postgres/*".
 bool Grants(std::string_view granted, const Wish& wish) {
+  if (wish.right == Right::kReport && granted == RightName(Right::kAppend)) return true;
   const size_t colon = granted.find(':');
   if (granted.substr(0, colon) != RightName(wish.right)) return false;
   return colon == granted.npos || wish.source.empty() ||
@@ -217,6 +219,40 @@ Status AccessRules::FindMistakes(const std::vector<ConfigSection>& sections) con
   return mistakes.status();
 }
 
+Status AccessRules::FindExcess(int64_t now_us) const {
+  for (const Entry& entry : entries_) {
+    const auto has = [&entry](Right right) {
+      return std::ranges::count(entry.may, RightName(right)) > 0;
+    };
+    if (!has(Right::kAppend) || has(Right::kAdminister) || now_us >= entry.until_us) continue;
+    // Somebody who is named by himself may have got this right for imports.
+    if (entry.who.ends_with("/person/*")) {
+      return {
+          Code::kPrecondition,
+          Msg("access.toml lets {} append data, and acknowledging alarms needs less", {entry.who}),
+          Msg("unless they import files, write \"report\" for \"append\" in that entry")};
+    }
+    const std::string_view name =
+        std::string_view(entry.who).substr(std::min(entry.who.size(), kIdentityScheme.size()));
+    const Identity drill{std::string(name.substr(0, name.find('/'))), Identity::Kind::kAgent,
+                         "drill"};
+    const auto may_write_rows = [&](const std::string& log) {
+      const Wish wish{.right = Right::kAppend, .log = log, .source = "postgres/"};
+      return Judge(drill, wish, "", now_us).allowed;
+    };
+    if (!Fits(entry.who, drill.ToString()) || std::ranges::none_of(entry.logs, may_write_rows)) {
+      continue;
+    }
+    return {Code::kPrecondition,
+            Msg("access.toml lets {} write rows and documents, and a drill only reports",
+                {drill.ToString()}),
+            Msg("above the entry for {}, add one for {} with the same logs, and may = "
+                "[\"status\", \"read\", \"report\"]",
+                {entry.who, drill.ToString()})};
+  }
+  return {};
+}
+
 Result<AccessRules> AccessRules::Load(const std::string& file) {
   ASSIGN_OR_RETURN(const std::string text, ReadConfigFile(file));
   return Parse(text, file);
@@ -297,7 +333,10 @@ grpc::Status Access::Process(const InputMetadata& metadata, grpc::AuthContext* c
     return {grpc::StatusCode::UNAUTHENTICATED, caller.status().message()};
   }
   const Result<Right> right = RightFor(method);
-  const Verdict verdict = right.ok() ? Judge(*caller, {.right = *right}) : Verdict();
+  Verdict verdict = right.ok() ? Judge(*caller, {.right = *right}) : Verdict();
+  if (!verdict.allowed && method.starts_with("/kembar.v1.Log/Append") && right.ok()) {
+    verdict = Judge(*caller, {.right = Right::kReport});
+  }
   if (verdict.allowed && *right == Right::kAdminister) {
     LogInfo("order caller={} method={} letter=\"{}\"", caller->ToString(), method, verdict.letter);
   }

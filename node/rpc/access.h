@@ -14,6 +14,9 @@
 //   until = "2027-03-01"                          # the rights end on this day
 //   letter = "094/ST/2026"                        # the authorising letter; it is logged
 //
+// "report" is the part of "append" that a drill, an archive or an acknowledgement needs. What else
+// a caller may append is in replicator/schema/authors.h.
+//
 // Thread-safety: Access is used from any thread.
 #pragma once
 
@@ -33,7 +36,7 @@
 
 namespace kembar {
 
-enum class Right : uint8_t { kStatus, kRead, kAppend, kReplicate, kAdminister };
+enum class Right : uint8_t { kStatus, kRead, kAppend, kReplicate, kAdminister, kReport };
 // "status", "read" and so on.
 std::string_view RightName(Right right);
 // The right that a method needs, such as "/kembar.v1.Log/Append". kNotFound: nobody may call it.
@@ -65,6 +68,9 @@ class AccessRules {
                 int64_t now_us) const;
   // The entries that have no effect; see ConfigMistakes.
   const Status& mistake() const { return mistake_; }
+  // The first entry that lets a drill, or a person who may not administer, append more than they
+  // need. Earlier releases wrote such entries.
+  Status FindExcess(int64_t now_us) const;
 
  private:
   struct Entry {

@@ -25,6 +25,7 @@
 #include "proto/wire/signed_order.h"
 #include "replicator/base/utf8.h"
 #include "replicator/log/items.h"
+#include "replicator/schema/items.h"
 
 namespace kembar {
 namespace {
@@ -192,6 +193,8 @@ class AdminService final : public v1::Admin::Service {
                            v1::OrderResponse* /*response*/) override {
     return gate_.Serve(call, Right::kAppend, request->log(), [&](const std::string& log) {
       RETURN_IF_ERROR(gate_.LogToAppend(*call, log, request->reporter()).status());
+      const Draft trouble{.item = kTroublePrefix + request->source()};
+      RETURN_IF_ERROR(gate_.CheckAuthors(*call, log, request->reporter(), {&trouble, 1}));
       parts_.raise(log, request->source(), request->alarms(), request->for_ms());
       return kembar::Status();
     });

@@ -4,11 +4,13 @@
 #include <grpcpp/grpcpp.h>
 
 #include <mutex>
+#include <optional>
 #include <vector>
 
 #include "node/service/refusals.h"
 #include "proto/wire/credentials.h"
 #include "replicator/base/join.h"
+#include "replicator/schema/authors.h"
 #include "replicator/schema/items.h"
 
 namespace kembar {
@@ -121,13 +123,42 @@ Result<std::string> Gate::LogToAppend(const grpc::ServerContextBase& call, const
                                       const std::string& source) const {
   std::string log = asked;
   if (log.empty()) {
-    ASSIGN_OR_RETURN(log, Log(call, Right::kAppend, asked));
+    const bool appends = Allows(call, {.right = Right::kAppend});
+    ASSIGN_OR_RETURN(log, Log(call, appends ? Right::kAppend : Right::kReport, asked));
   }
-  RETURN_IF_ERROR(Check(call, {.right = Right::kAppend, .log = log, .source = source}));
+  if (!source.starts_with(kPersonSource) || !Allows(call, {.right = Right::kReport, .log = log})) {
+    RETURN_IF_ERROR(Check(call, {.right = Right::kAppend, .log = log, .source = source}));
+  }
   if (access_ == nullptr || !source.starts_with(kPersonSource)) return log;
   if (source.substr(std::string_view(kPersonSource).size()) == CallerOf(call)) return log;
   ReportRefusal(Refused::kCall, CallerOf(call), "no right to append as " + source);
   return Status(Code::kDenied, Msg("{} may not append as {}", {CallerOf(call), source}));
+}
+
+Status Gate::CheckAuthors(const grpc::ServerContextBase& call, const std::string& log,
+                          const std::string& source, std::span<const Draft> drafts) const {
+  std::optional<KnownCaller> caller;
+  const auto may = [&](Right right, const std::string& as) {
+    return access_->Judge(caller->who, {.right = right, .log = log, .source = as}).allowed;
+  };
+  if (access_ != nullptr) {
+    const Result<Identity> who = CertifiedPeer(*call.auth_context());
+    if (!who.ok()) return {Code::kUnavailable, who.status().what()};
+    caller = KnownCaller{.who = *who, .node = OwnIdentity() ? *OwnIdentity() : Identity()};
+    caller->administers = who->kind == Identity::Kind::kPerson && may(Right::kAdminister, "");
+    caller->only_reports = source.starts_with(kPersonSource) && !may(Right::kAppend, source);
+    caller->may_append_as = [&may](const std::string& as) { return may(Right::kAppend, as); };
+  }
+  // A note is judged like a put, because older readers may take it for one.
+  for (const Draft& draft : drafts) {
+    const std::string_view package =
+        draft.package.empty() ? kNoPackage : std::string_view(draft.package);
+    Status status = CheckAuthor(caller ? &*caller : nullptr, source, package, draft.item);
+    if (status.ok()) continue;
+    ReportRefusal(Refused::kCall, CallerOf(call), status.message());
+    return status;
+  }
+  return {};
 }
 
 std::string Gate::Actor(const grpc::ServerContextBase& call, const std::string& said) const {

@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <map>
 #include <memory>
+#include <span>
 #include <string>
 
 #include "node/engine/engine.h"
@@ -54,6 +55,10 @@ class Gate {
   // Like Log, for an append. It does not check that the log `asked` exists; the engine does that.
   Result<std::string> LogToAppend(const grpc::ServerContextBase& call, const std::string& asked,
                                   const std::string& source) const;
+  // Whether the caller may write these items as `source` (replicator/schema/authors.h). `log` is
+  // the result of LogToAppend.
+  Status CheckAuthors(const grpc::ServerContextBase& call, const std::string& log,
+                      const std::string& source, std::span<const Draft> drafts) const;
   // These check only the right, so the log need not exist. Check also logs a refusal.
   Status Check(const grpc::ServerContextBase& call, const Wish& wish) const;
   Verdict Judge(const grpc::AuthContext& connection, const Wish& wish) const;

@@ -42,6 +42,7 @@ struct LogService final : v1::Log::AsyncService {
                      parts.gate->LogToAppend(call->context, request.log(), request.source()));
     AppendRequest append;
     RETURN_IF_ERROR(FromProto(&request, &append));
+    RETURN_IF_ERROR(parts.gate->CheckAuthors(call->context, log, append.source, append.drafts));
     const Ticket ticket = Submit(log, std::move(append), [call](const Reply& reply) {
       FillResponse(reply, call->request.position(), &call->response);
       call->End(reply.status);
@@ -157,6 +158,8 @@ class AppendStream final : public Call {
     }
     AppendRequest append;
     RETURN_IF_ERROR(FromProto(request, &append));
+    RETURN_IF_ERROR(
+        service_->parts.gate->CheckAuthors(context, pending->log, append.source, append.drafts));
     // Each request continues the one before it. If that one is refused, this one is refused too, so
     // that the client can send both again in order.
     if (pending->log == last_log_ && append.source == last_source_ && !append.after_position) {

@@ -75,6 +75,12 @@ ItemVersion VersionOfStandIn(const Record& record) {
   return MakeItemVersion(*ViewRecord(frame));
 }
 
+// Tells the client that it need not look for versions that do not count.
+template <class Response>
+void MarkAsJudged(Response* response) {
+  if constexpr (requires { response->set_judged(true); }) response->set_judged(true);
+}
+
 // Collects entries into answers and writes each answer when it is full, while the next one is
 // filled. The methods that return a bool say whether the listing should go on.
 template <class Response>
@@ -89,6 +95,7 @@ class Answers {
     bytes_ += bytes;
     if (++entries_ < entries_max_ && bytes_ < kAnswerBytes) return true;
     if (!Written()) return false;
+    MarkAsJudged(&response_);
     response_.Swap(&full_);
     response_.Clear();  // it keeps the memory of its entries
     writing_ = std::async(std::launch::async, [this] { return writer_->Write(full_); });
@@ -106,7 +113,9 @@ class Answers {
   Status Finish(const Status& listed) {
     if (!Written()) return failure_;
     RETURN_IF_ERROR(listed);
-    return response_.ByteSizeLong() == 0 || writer_->Write(response_) ? Status() : CallerGone();
+    if (response_.ByteSizeLong() == 0) return {};
+    MarkAsJudged(&response_);
+    return writer_->Write(response_) ? Status() : CallerGone();
   }
 
  private:
@@ -198,6 +207,7 @@ class TenderService final : public v1::Tender::Service {
   grpc::Status ListItems(grpc::ServerContext* call, const v1::ListItemsRequest* request,
                          grpc::ServerWriter<v1::ListItemsResponse>* writer) override {
     return Stream(call, *request, writer, [&](const InventoryScope& scope, auto& answers) {
+      if (request->ignored()) return ListIgnored(scope, &answers);
       const ItemQuery query{.package = request->package(),
                             .package_prefix = request->package_prefix(),
                             .item_prefix = request->item_prefix(),
@@ -227,6 +237,7 @@ class TenderService final : public v1::Tender::Service {
                        v1::GetItemResponse* response) override {
     return parts_.gate->Serve(call, Right::kRead, request->log(), [&](const std::string& log) {
       ASSIGN_OR_RETURN(const InventoryScope scope, Scope(log, request->as_of()));
+      MarkAsJudged(response);
       ASSIGN_OR_RETURN(const ItemVersion version,
                        FindItem(store_, log, scope.as_of, request->package(), request->item()));
       Result<Record> record = ReadRecord(store_, log, version.index);
@@ -262,6 +273,29 @@ class TenderService final : public v1::Tender::Service {
   }
 
  private:
+  Status ListIgnored(const InventoryScope& scope, Answers<v1::ListItemsResponse>* answers) const {
+    const ItemRange range{.package = kNoPackage,
+                          .item_prefix = std::string(kIgnoredItem),
+                          .as_of = scope.as_of,
+                          .statements = true};
+    std::vector<uint64_t> indices;
+    RETURN_IF_ERROR(store_.VisitItems(scope.log, range, [&indices](const ItemVersion& version) {
+      indices.push_back(version.index);
+      return Visit::kNext;
+    }));
+    for (const uint64_t index : indices) {
+      Result<Record> record = ReadRecord(store_, scope.log, index);
+      // Of a damaged record only the index is known.
+      if (record.status().code() == Code::kCorrupt) record = Record{.index = index};
+      RETURN_IF_ERROR(record.status());
+      record->payload.clear();
+      v1::Record* const out = answers->current()->add_ignored();
+      ToProto(*record, out);
+      if (!answers->Added(out->ByteSizeLong())) break;
+    }
+    return {};
+  }
+
   Status ListRecords(const std::string& log, const ItemQuery& query,
                      const v1::ListItemsRequest& request,
                      Answers<v1::ListItemsResponse>* answers) const {

@@ -173,8 +173,8 @@ Status RemoveEntries(const RocksDatabase& db, const std::string& log, const Reco
                     keys::PositionKey(log, record.source, record.position));
   }
   if (!IsItem(record.kind)) return {};
-  ForIndexedNames(record, [&](std::string_view name) {
-    const std::string item = keys::ItemKey(log, record.package, name);
+  ForIndexedNames(record, [&](std::string_view package, std::string_view name) {
+    const std::string item = keys::ItemKey(log, package, name);
     RemoveVersion(db, item, record.index, after, versions, changes);
   });
   return versions->status();
@@ -252,9 +252,9 @@ void IndexEntries::Add(const std::string& log, std::span<const RecordView> recor
   for (const RecordView& record : records) {
     if (IsItem(record.kind)) {
       EncodeItemVersion(record, &value);
-      ForIndexedNames(record, [&](std::string_view name) {
+      ForIndexedNames(record, [&](std::string_view package, std::string_view name) {
         key.resize(names_at);
-        key = keys::WithText(std::move(key), record.package);
+        key = keys::WithText(std::move(key), package);
         key = keys::VersionKey(keys::WithText(std::move(key), name), record.index);
         bytes += AddEntry(key, value, &versions[key.size()]);
       });

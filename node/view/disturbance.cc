@@ -148,7 +148,7 @@ class OutageFinder {
         .package = kNoPackage, .item_prefix = kIncidentItems, .as_of = facts_.commit_index};
     RETURN_IF_ERROR(ForEachRecord(store_, log_, query, [&book](const Record& record) {
       if (record.kind == RecordKind::kPut)
-        book.Take(record.item, record.payload, record.index, RecordTime(record));
+        book.Take(record.item, record.payload, record.index, RecordTime(record), record.source);
       return true;
     }));
     for (const Incident& incident : book.All()) {

@@ -138,7 +138,7 @@ Result<Moments::Reading> ReadCaptureReport(const Store& store, const std::string
 
 // What Kembar's own programs say about the log is no data.
 bool IsDataRecord(const Record& record) {
-  if (record.kind != RecordKind::kPut && record.kind != RecordKind::kDelete) return false;
+  if (!IsItem(record.kind) || IsIgnored(record)) return false;
   if (record.package != kNoPackage) return true;
   const ItemKind kind = ParseItem(record.item).kind;
   if (kind == ItemKind::kRow || kind == ItemKind::kDocument || kind == ItemKind::kManual)

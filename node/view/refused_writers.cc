@@ -52,7 +52,8 @@ Status RefusedWriters::Apply(const std::string& log, std::span<const RecordView>
   const MutexLock lock(&mutex_);
   Log& state = logs_[log];
   for (const RecordView& view : records) {
-    if (view.index != 0 && view.package == kNoPackage && view.item.starts_with(kRefusedPrefix)) {
+    if (view.index != 0 && view.package == kNoPackage && view.item.starts_with(kRefusedPrefix) &&
+        IsItem(view.kind) && !IsIgnored(view)) {
       Take(ToRecord(view), &state);
     }
   }

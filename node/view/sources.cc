@@ -6,6 +6,7 @@
 
 #include "node/service/clock.h"
 #include "replicator/base/utf8.h"
+#include "replicator/health/gaps.h"
 #include "replicator/health/incident_alarms.h"
 #include "replicator/health/reports.h"
 #include "replicator/log/control.h"
@@ -23,6 +24,8 @@ constexpr size_t kCapturesMax = 64;
 constexpr size_t kAcknowledgementsMax = 1'000;
 constexpr size_t kTroubleBytesMax = size_t{64} << 10;
 constexpr size_t kTroubleAlarmsMax = 32;
+// For the alarms of all captures of a log together, and again for those of its standbys.
+constexpr size_t kAlarmBytesOfLogMax = size_t{128} << 10;
 constexpr int64_t kRaisedForMaxMs = 600'000;
 
 // The canary shows a capture of documents that has not reported any progress.
@@ -51,12 +54,52 @@ void KeepNewest(std::map<Key, uint64_t>* records, Key key, uint64_t index) {
   records->erase(std::ranges::min_element(*records, {}, [](auto& entry) { return entry.second; }));
 }
 
+std::string Shortened(std::string_view text, size_t bytes_max = kNameBytesMax) {
+  if (text.size() <= bytes_max) return std::string(text);
+  return ReadableText(text.substr(0, bytes_max)) + "…";
+}
+
+Drill DrillOf(const Record& record) {
+  constexpr size_t kDrillBytesMax = size_t{1} << 20, kDrillTroublesMax = 20;
+  Drill drill =
+      DecodeDrill(std::string_view(record.payload).substr(0, kDrillBytesMax), RecordTime(record));
+  drill.site = Shortened(drill.site);
+  if (drill.troubles.size() > kDrillTroublesMax) drill.troubles.resize(kDrillTroublesMax);
+  for (std::string& trouble : drill.troubles) trouble = Shortened(trouble);
+  return drill;
+}
+
+// Takes the size of the alarms from `room`. If they do not fit, only the worst one stays, and that
+// without its details.
+void FitAlarms(std::vector<Alarm>* alarms, size_t* room) {
+  constexpr size_t kEntryBytes = 16, kAlarmBytes = 256, kShortValueBytes = 100;
+  size_t bytes = 0;
+  for (const Alarm& alarm : *alarms) {
+    bytes += kAlarmBytes + alarm.source.size();
+    for (const std::string& value : alarm.values) bytes += kEntryBytes + value.size();
+    for (const std::string& subject : alarm.subjects) bytes += kEntryBytes + subject.size();
+  }
+  if (bytes <= *room) {
+    *room -= bytes;
+    return;
+  }
+  Alarm worst = WorstFirst(std::move(*alarms)).front();
+  for (std::string& value : worst.values) value = Shortened(value, kShortValueBytes);
+  worst.subjects = FewSubjects(worst.subjects, 0);
+  *alarms = {std::move(worst)};
+}
+
+void FitSources(std::vector<SourceSeen>* sources) {
+  size_t room = kAlarmBytesOfLogMax;
+  for (SourceSeen& source : *sources) FitAlarms(&source.alarms, &room);
+}
+
 void TakeReadiness(const Record& record, DrillsSeen* drills) {
   const std::string site = record.item.substr(sizeof kReadinessPrefix - 1);
   drills->unready.erase(site);
   if (record.kind != RecordKind::kPut || drills->unready.size() >= kCapturesMax) return;
   const auto lacks = DecodeReadiness(std::string_view(record.payload).substr(0, kTroubleBytesMax));
-  if (!lacks.empty()) drills->unready[site] = lacks.front();
+  if (!lacks.empty()) drills->unready[site] = Shortened(lacks.front());
 }
 
 void TakeArchive(const Record& record, std::map<std::string, ArchiveReport>* archives) {
@@ -111,11 +154,13 @@ void Sources::TakeStandby(const Record& record, Log* state) {
 std::vector<PartProof> Sources::StandbysOf(const Log& state) {
   constexpr int64_t kGraceS = 15;
   std::vector<PartProof> standbys;
+  size_t room = kAlarmBytesOfLogMax;
   for (const auto& [name, standby] : state.standbys) {
     const int64_t silent_ms =
         std::max((WallUs() - standby.seen.time_us) / 1'000, MonoMs() - standby.read_ms);
     standbys.emplace_back(standby.seen).fresh =
         silent_ms <= (2 * standby.every_s + kGraceS) * 1'000;
+    FitAlarms(&standbys.back().alarms, &room);
   }
   return standbys;
 }
@@ -157,7 +202,8 @@ void Sources::TakeAcknowledgement(const Record& record, Log* state) const {
 void Sources::Take(const Record& record, Log* state) const {
   if (record.item.starts_with(kIncidentItems)) {
     if (record.kind != RecordKind::kPut) return;
-    return state->incidents.Take(record.item, record.payload, record.index, RecordTime(record));
+    return state->incidents.Take(record.item, record.payload, record.index, RecordTime(record),
+                                 record.source);
   }
   if (record.item.starts_with(kAcknowledgedPrefix)) return TakeAcknowledgement(record, state);
   if (record.item.starts_with(kReadinessPrefix)) return TakeReadiness(record, &state->drills);
@@ -172,7 +218,7 @@ void Sources::Take(const Record& record, Log* state) const {
     name.key = record.source;
   }
   if (name.kind == ItemKind::kDrill) {
-    state->drills.last = DecodeDrill(record.payload, RecordTime(record));
+    state->drills.last = DrillOf(record);
     return;
   }
   if (state->sources.size() >= kCapturesMax && !state->sources.contains(name.key)) {
@@ -222,6 +268,7 @@ std::vector<SourceSeen> Sources::Of(const std::string& log) const {
       seen.alarms.push_back(alarm);
     }
   }
+  FitSources(&sources);
   return sources;
 }
 
@@ -247,6 +294,7 @@ Status Sources::Describe(const std::string& log, LogFacts* facts) const {
       facts->sources.emplace_back(source.seen).silent_ms =
           std::max<int64_t>(WallUs() - source.seen.time_us, 0) / 1'000;
     }
+    FitSources(&facts->sources);
   }
   facts->proof.standbys = StandbysOf(state);
   facts->archives = ListArchives(state.archives);
@@ -291,7 +339,8 @@ Status Sources::Apply(const std::string& log, std::span<const RecordView> record
     if (view.index == 0) continue;  // damaged; the next sign of life comes soon
     if (view.index == 1) state.drills.log_begun_us = RecordTime(view);
     const auto begins = [&view](const char* prefix) { return view.item.starts_with(prefix); };
-    if (view.package == kNoPackage && std::ranges::any_of(kPrefixes, begins)) {
+    if (view.package == kNoPackage && IsItem(view.kind) && std::ranges::any_of(kPrefixes, begins) &&
+        !IsIgnored(view)) {
       Take(ToRecord(view), &state);
     }
   }

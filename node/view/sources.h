@@ -8,7 +8,8 @@
 // not prove progress, because a session that fails at once also appends some. Imports run only when
 // somebody starts them, so they are not listed.
 //
-// Each record is read once. Acknowledgements that are not from a person cannot hide a real one.
+// Each record is read once, and only if it counts (replicator/schema/authors.h). Every report has
+// a limit of size, because one status tells of all logs of a hub.
 //
 // Thread-safety: Of, Describe and RaiseFor may be called from any thread. The follower calls the
 // rest.

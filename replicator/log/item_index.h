@@ -17,6 +17,7 @@
 #include "replicator/base/digest.h"
 #include "replicator/base/status.h"
 #include "replicator/log/record.h"
+#include "replicator/schema/authors.h"
 
 namespace kembar {
 
@@ -49,15 +50,23 @@ inline constexpr char kStatement = '\1';  // the first character of these names
 inline constexpr std::string_view kTitleItem = "\1title";
 inline constexpr std::string_view kValueItem = "\1value";
 inline constexpr std::string_view kUnitItem = "\1unit";
+// A record whose source may not write its item is no version of that item, so no reader of the
+// index meets it. All such records are versions of this item in kNoPackage instead.
+inline constexpr std::string_view kIgnoredItem = "\1ignored";
+template <class Text>
+bool IsIgnored(const BasicRecord<Text>& record) {
+  return IsItem(record.kind) && !CountsFrom(record.source, record.package, record.item);
+}
 
-// Calls `each` with every name under which a record is indexed: its item, and the names above for
-// what it says. `record.kind` satisfies IsItem.
+// Calls `each` with every package and name under which a record is indexed: its item, and the names
+// above for what it says. `record.kind` satisfies IsItem.
 template <class Each>
 void ForIndexedNames(const RecordView& record, const Each& each) {
-  each(record.item);
-  if (!record.title.empty()) each(kTitleItem);
-  if (!record.value.empty()) each(kValueItem);
-  if (!record.unit.empty()) each(kUnitItem);
+  if (IsIgnored(record)) return each(kNoPackage, kIgnoredItem);
+  each(record.package, record.item);
+  if (!record.title.empty()) each(record.package, kTitleItem);
+  if (!record.value.empty()) each(record.package, kValueItem);
+  if (!record.unit.empty()) each(record.package, kUnitItem);
 }
 
 // Which versions of items are visited. An empty field sets no condition.
@@ -68,7 +77,7 @@ struct ItemRange {
   // The visitor gets only `package`, `item`, `index`, `time_us`, `kind` and `refers`, which is much
   // faster. The rest may be left out.
   bool brief = false;
-  bool statements = false;  // also visit kTitleItem, kValueItem and kUnitItem
+  bool statements = false;  // also visit the names that begin with kStatement
 };
 // What a visitor wants to see next. kWhole: the same version again, with all fields.
 enum class Visit : uint8_t { kNext, kNextItem, kNextPackage, kStop, kWhole };

@@ -75,6 +75,8 @@ Status VerifyRecords(Verified* out) {
         (!entries.empty() && record.index <= entries.back().index)) {
       return {Code::kInvalid, Msg("its lines are not as Kembar writes them")};
     }
+    // A node of an earlier release puts such records into a proof, too.
+    if (IsIgnored(record)) continue;
     own = own || record.package == file.package;
     entries.push_back(std::move(record));
   }

@@ -7,6 +7,7 @@
 
 #include "replicator/base/decimal.h"
 #include "replicator/base/time.h"
+#include "replicator/schema/authors.h"
 #include "replicator/schema/items.h"
 
 namespace kembar {
@@ -132,14 +133,15 @@ std::string EncodeWatchNote(const WatchNote& note) {
 }
 
 void IncidentBook::Take(std::string_view item, std::string_view payload, uint64_t index,
-                        int64_t time_us) {
+                        int64_t time_us, std::string_view source) {
   const std::string name(item.substr(item.find('/') + 1));
   payload = payload.substr(0, kIncidentBytesMax);
   const IncidentJson json = IncidentJson::parse(payload.begin(), payload.end(), nullptr, false);
   if (item.starts_with(kIncidentPrefix)) {
     (incidents_[name] = DecodeIncident(name, json, time_us)).index = index;
   } else if (item.starts_with(kIncidentEndPrefix)) {
-    ends_[name] = {IncidentText(json, "by"), IncidentText(json, "reason"), index, time_us};
+    const bool closed = !IncidentText(json, "by").empty();
+    ends_[name] = {closed ? AuthorName(source) : "", IncidentText(json, "reason"), index, time_us};
   } else if (item.starts_with(kIncidentExpectPrefix)) {
     const auto for_s = static_cast<int64_t>(
         std::min(IncidentNumber(json, "for_s"), static_cast<uint64_t>(kExpectedSecondsMax)));

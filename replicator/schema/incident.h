@@ -80,7 +80,9 @@ std::string EncodeWatchNote(const WatchNote& note);
 // The newest versions of all items that begin with kIncidentItems. They may come in any order.
 class IncidentBook {
  public:
-  void Take(std::string_view item, std::string_view payload, uint64_t index, int64_t time_us);
+  // `source` is that of the record, which must count. It says who has ended an incident.
+  void Take(std::string_view item, std::string_view payload, uint64_t index, int64_t time_us,
+            std::string_view source);
 
   // The clock was set back to this time. An announcement from the future begins now.
   void SetBack(int64_t time_us);

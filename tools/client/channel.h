@@ -23,6 +23,7 @@
 
 namespace kembar::client {
 
+class IgnoredRecords;
 class Losses;
 
 struct NodeStubs {
@@ -35,6 +36,8 @@ struct NodeStubs {
   std::shared_ptr<Losses> losses = nullptr;
   std::unique_ptr<v1::Checkpoints::Stub> checkpoints = nullptr;
   std::shared_ptr<grpc::Channel> channel = nullptr;
+  // If this is set, records that an older node has listed, but that do not count, are noted here.
+  std::shared_ptr<IgnoredRecords> ignored = nullptr;
 };
 
 // Returns an empty request for this log.

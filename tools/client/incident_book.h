@@ -8,6 +8,7 @@
 #include <string>
 
 #include "replicator/log/record.h"
+#include "replicator/log/record_time.h"
 #include "replicator/schema/incident.h"
 #include "replicator/schema/items.h"
 #include "tools/client/reader.h"
@@ -17,12 +18,22 @@ namespace kembar::client {
 inline Result<IncidentBook> ReadIncidentBook(NodeStubs* node, const std::string& log,
                                              const v1::AsOf& as_of) {
   IncidentBook book;
-  const auto take = [&book](const v1::ItemVersion& version) {
-    book.Take(version.item(), version.payload(), version.index(), version.time_us());
-    return Status::Ok();
+  v1::ListItemsRequest request = ItemsRequest(log, as_of, kNoPackage, kIncidentItems);
+  request.set_as_records(true);
+  Status unreadable;
+  const auto take = [&](const v1::ListItemsResponse& answer) {
+    for (const std::string& frame : answer.records()) {
+      const Result<RecordView> one = ViewRecord(frame);
+      unreadable = one.status();
+      if (!one.ok()) return false;
+      if (one->kind != RecordKind::kPut) continue;
+      book.Take(one->item, one->payload, one->index, RecordTime(*one), one->source);
+    }
+    return true;
   };
-  RETURN_IF_ERROR(ForEachLiving(node, log, as_of, kNoPackage, kIncidentItems, take)
-                      .Prepend(Msg("read the incidents of log {}", {log})));
+  const Status listed = ListAnswers(node, request, take);
+  RETURN_IF_ERROR(
+      (listed.ok() ? unreadable : listed).Prepend(Msg("read the incidents of log {}", {log})));
   return book;
 }
 

@@ -49,8 +49,17 @@ LogHandle LogHandle::PastDamage(std::shared_ptr<Losses> losses) const {
   return copy;
 }
 
+LogHandle LogHandle::NotingIgnored(std::shared_ptr<IgnoredRecords> ignored) const {
+  LogHandle copy = *this;
+  copy.ignored_ = std::move(ignored);
+  return copy;
+}
+
 LogHandle LogHandle::Anew(Options options) const {
-  return LogHandle(std::move(options), audience_).At(at_).PastDamage(losses_);
+  return LogHandle(std::move(options), audience_)
+      .At(at_)
+      .PastDamage(losses_)
+      .NotingIgnored(ignored_);
 }
 
 LogHandle LogHandle::OfLog(std::string log) const {
@@ -110,6 +119,7 @@ Result<const NodeView*> LogHandle::BestNode() const {
 Result<std::shared_ptr<NodeStubs>> LogHandle::Reader() const {
   ASSIGN_OR_RETURN(const NodeView* node, at_.empty() ? BestNode() : Site(at_));
   std::shared_ptr<NodeStubs> stubs = cluster()->Stubs(node->address);
+  if (ignored_ && !stubs->ignored) stubs->ignored = ignored_;
   const v1::LogStatus* const status = node->Log(connection_->log);
   if (status == nullptr) return stubs;
   const auto holds = [this](const NodeView& view) { return view.Log(connection_->log) != nullptr; };

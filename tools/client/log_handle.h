@@ -42,6 +42,8 @@ class LogHandle {
   // A copy that gets all it can out of a damaged last copy, and notes there what is lost. Null:
   // damage is an error.
   LogHandle PastDamage(std::shared_ptr<Losses> losses) const;
+  // A copy that notes there which records of an older node it has ignored.
+  LogHandle NotingIgnored(std::shared_ptr<IgnoredRecords> ignored) const;
   // Copies with a connection of their own.
   LogHandle OfLog(std::string log) const;
   LogHandle OfNodes(std::string nodes) const;
@@ -89,6 +91,7 @@ class LogHandle {
   Audience* audience_ = nullptr;
   std::string at_;
   std::shared_ptr<Losses> losses_;
+  std::shared_ptr<IgnoredRecords> ignored_;
   std::shared_ptr<Connection> connection_;
 };
 

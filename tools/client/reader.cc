@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "tools/client/ignored.h"
 #include "tools/client/losses.h"
 
 namespace kembar::client {
@@ -37,15 +38,20 @@ v1::ListItemsRequest ItemsRequest(const std::string& log, const v1::AsOf& as_of,
 }
 
 Status ListAnswers(NodeStubs* node, v1::ListItemsRequest request,
-                   const Each<v1::ListItemsResponse>& each) {
+                   const Each<v1::ListItemsResponse>& each, const Deadline& deadline) {
   request.set_past_damage(node->losses != nullptr);
-  const auto take = [&](const v1::ListItemsResponse& response) {
+  OlderListing older(node, request, deadline);
+  Status corrected;
+  const auto take = [&](v1::ListItemsResponse& response) {
+    if (!response.judged()) corrected = older.Correct(&response);
+    if (!corrected.ok()) return false;
     if (!node->losses) return each(response);
     for (const v1::LostItem& item : response.lost_items()) node->losses->Add(item);
     for (const v1::LostRecords& records : response.lost()) node->losses->Add(records);
     return each(response);
   };
-  return ReadStream(node->tender, &v1::Tender::Stub::ListItems, request, take);
+  RETURN_IF_ERROR(ReadStream(node->tender, &v1::Tender::Stub::ListItems, request, take, deadline));
+  return corrected;
 }
 
 Result<v1::ItemVersion> GetItem(NodeStubs* node, v1::GetItemRequest request) {
@@ -57,6 +63,9 @@ Result<v1::ItemVersion> GetItem(NodeStubs* node, v1::GetItemRequest request) {
     for (const v1::LostItem& item : answer.lost_items()) node->losses->Add(item);
   }
   if (!answer.has_item()) return Status(Code::kNotFound, Msg("{}: no version can be read", {what}));
+  if (!answer.judged()) {
+    RETURN_IF_ERROR(CorrectOlderItem(node, request.log(), answer.mutable_item()).Prepend(what));
+  }
   return std::move(*answer.mutable_item());
 }
 

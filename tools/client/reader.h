@@ -88,9 +88,11 @@ Status WatchRecords(NodeStubs* node, const v1::ReadRequest& request, const Deadl
 // Returns a request for the items of a package ("": of all) whose names begin with `item_prefix`.
 v1::ListItemsRequest ItemsRequest(const std::string& log, const v1::AsOf& as_of,
                                   const std::string& package, std::string_view item_prefix = {});
-// These two follow NodeStubs::losses. kNotFound: the item is unknown, or no version can be read.
+// These two follow NodeStubs::losses, and give only versions that count (ignored.h). kNotFound: the
+// item is unknown, or no version can be read.
 Status ListAnswers(NodeStubs* node, v1::ListItemsRequest request,
-                   const Each<v1::ListItemsResponse>& each);
+                   const Each<v1::ListItemsResponse>& each,
+                   const Deadline& deadline = Deadline::Never());
 Result<v1::ItemVersion> GetItem(NodeStubs* node, v1::GetItemRequest request);
 Status ListItems(NodeStubs* node, const v1::ListItemsRequest& request,
                  const Each<v1::ItemVersion>& each);

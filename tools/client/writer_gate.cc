@@ -25,7 +25,7 @@ Result<WriterItems> WriterItemsReader::Read(const Deadline& deadline) {
   const auto list = [&](NodeStubs* node) {
     versions.clear();
     items = {};
-    return ReadStream(node->tender, &v1::Tender::Stub::ListItems, request, take, deadline);
+    return ListAnswers(node, request, take, deadline);
   };
   Status read = ReadCommitted(follower_, deadline, list);
   if (read.ok() && versions == versions_) return items_;

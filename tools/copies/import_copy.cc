@@ -5,6 +5,7 @@
 
 #include "node/copy/log_copy.h"
 #include "proto/wire/convert.h"
+#include "replicator/schema/authors.h"
 #include "replicator/schema/document.h"
 #include "tools/copies/import_plan.h"
 #include "tools/documents/upload.h"
@@ -26,7 +27,7 @@ Result<CopyPlan> PlanCopy(const client::LogHandle& handle, LogCopy* copy) {
   const auto take = [&](const auto& answer) {
     return std::all_of(answer.records().begin(), answer.records().end(), add);
   };
-  RETURN_IF_ERROR(client::ReadStream(node->tender, &v1::Tender::Stub::ListItems, request, take)
+  RETURN_IF_ERROR(client::ListAnswers(node.get(), request, take)
                       .Prepend(Msg("read what the log already holds")));
   RETURN_IF_ERROR(added);
   RETURN_IF_ERROR(
@@ -51,7 +52,7 @@ Status UploadDocument(const LogCopy& copy, std::string_view payload,
 // Appends what the log lacks, and counts the records. Each record keeps its source and position, so
 // that an interrupted import can continue.
 Status AppendCopy(const client::LogHandle& handle, const CopyPlan& plan, LogCopy* copy,
-                  uint64_t* read, uint64_t* appended) {
+                  ImportedCopy* done) {
   ASSIGN_OR_RETURN(client::PrimaryFollower * follower, handle.Follower());
   documents::Uploader uploader(follower, {.timeout = handle.timeout()}, /*stop=*/{});
   std::unique_ptr<client::Appender> appender;
@@ -69,19 +70,21 @@ Status AppendCopy(const client::LogHandle& handle, const CopyPlan& plan, LogCopy
     std::vector<v1::Draft> drafts = std::exchange(batch, {});
     if (position <= appender->last_position()) return {};
     RETURN_IF_ERROR(uploader.Ensure());
-    *appended += drafts.size();
+    done->appended += drafts.size();
     return appender->Append(position, std::move(drafts));
   };
   const auto take = [&](std::string_view frame) -> Status {
     ASSIGN_OR_RETURN(const RecordView view, ViewRecord(frame));
     const bool is_put = view.kind == RecordKind::kPut;
     if (!is_put && view.kind != RecordKind::kDelete) return {};  // it concerned the old log
-    ++*read;
+    ++done->read;
     // The end of the batch before may be in a gap.
     if (view.source != batch_source || view.position != position) RETURN_IF_ERROR(end_batch());
     batch_source = view.source;
     position = view.position;
-    if (plan.Lacks(view)) {
+    if (!MayRepeat(view.source, SourceOfImported(batch_source), view.package, view.item)) {
+      ++done->left_out;
+    } else if (plan.Lacks(view)) {
       v1::Record record;
       RETURN_IF_ERROR(FrameToProto(std::string(frame), /*with_frame=*/false, &record));
       if (is_put && IsDocument(view.item)) {
@@ -115,11 +118,12 @@ Result<ImportedCopy> ImportCopy(const client::LogHandle& handle, const std::stri
                   Msg("to import what is left: --incomplete"));
   }
   ASSIGN_OR_RETURN(const CopyPlan plan, PlanCopy(handle, &copy));
-  uint64_t read = 0, appended = 0;
-  RETURN_IF_ERROR(AppendCopy(handle, plan, &copy, &read, &appended)
+  ImportedCopy done;
+  RETURN_IF_ERROR(AppendCopy(handle, plan, &copy, &done)
                       .Prepend(Msg("import {}", {dir}))
                       .WithHint(Msg("run the same import again: it continues where it stopped")));
-  return ImportedCopy{read, appended, copy.Missing().size()};
+  done.missing_chunks = copy.Missing().size();
+  return done;
 }
 
 }  // namespace kembar::admin

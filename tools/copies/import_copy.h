@@ -13,6 +13,8 @@ namespace kembar::admin {
 struct ImportedCopy {
   uint64_t read = 0, appended = 0;  // records
   uint64_t missing_chunks = 0;      // that the copy lacks
+  // Records that did not count, or would count for more than they did.
+  uint64_t left_out = 0;
 };
 // `name` is that of the log in the copy; empty: the same. A damaged copy needs `incomplete`. After
 // an error, the same call continues.

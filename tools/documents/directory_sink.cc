@@ -17,6 +17,7 @@
 #include "node/service/clock.h"
 #include "replicator/log/record_time.h"
 #include "replicator/schema/percent.h"
+#include "tools/client/ignored.h"
 #include "tools/client/incident_book.h"
 #include "tools/client/reader.h"
 
@@ -278,7 +279,7 @@ class DirectorySink::Session {
     request.set_from(last_good_);
     request.set_to(seen_);
     const auto take = [this](const v1::Record& record) {
-      if (record.index() > last_good_) TakeDocument(record);
+      if (record.index() > last_good_ && client::IsCountedItem(record)) TakeDocument(record);
       return !stop_.stop_requested();
     };
     return client::ReadRecords(found_.node.get(), request, client::Deadline::Never(), take);
@@ -440,9 +441,11 @@ class DirectorySink::Session {
     const uint64_t before = std::exchange(epoch_, record.epoch());
     if (before != 0 && before != record.epoch()) list_again_ = true;
     seen_ = record.index();
+    if (!client::IsCountedItem(record)) return;
     if (record.kind() == v1::RECORD_KIND_PUT && record.package() == kNoPackage &&
         record.item().starts_with(kIncidentItems)) {
-      book_.Take(record.item(), record.payload(), record.index(), RecordTime(record));
+      book_.Take(record.item(), record.payload(), record.index(), RecordTime(record),
+                 record.source());
       if (LastGoodIndex(book_.Open()) != last_good_) list_again_ = true;
       const Acceptance acceptance = book_.AcceptanceOf(found_.source);
       if (acceptance.index == seen_ && acceptance.everywhere) {
@@ -461,6 +464,8 @@ class DirectorySink::Session {
       Result<Document> document = DecodeDocument(record.payload());
       if (!document.ok() || (!document->source.empty() && document->source != found_.source))
         return;
+      // The right to write is that of the item, so the payload may not name another file.
+      if (record.item() != DocumentItem(EncodePath(document->path))) return;
       const auto kept = last_good_ == 0 ? documents_.end() : documents_.find(document->path);
       if (kept == documents_.end() ||
           (kept->second.document.open && kept->second.index > last_good_)) {

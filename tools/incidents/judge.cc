@@ -11,6 +11,7 @@
 #include "replicator/schema/document.h"
 #include "replicator/schema/items.h"
 #include "tools/capture/facts.h"
+#include "tools/client/ignored.h"
 
 namespace kembar::incidents {
 namespace {
@@ -89,8 +90,7 @@ void Judge::Know(const v1::ItemVersion& version) {
 void Judge::Take(const v1::Record& record) {
   if (RecordTime(record) < moment_.time_us) SetBack(RecordTime(record));
   log_time_us_ = std::max(log_time_us_, RecordTime(record));
-  const bool is_item =
-      record.kind() == v1::RECORD_KIND_PUT || record.kind() == v1::RECORD_KIND_DELETE;
+  const bool is_item = client::IsCountedItem(record);
   if (is_item && record.item().starts_with(kIncidentItems)) {
     TakeOwnItem(record);
   } else if (is_item && record.source() == source_) {
@@ -116,7 +116,7 @@ void Judge::SetBack(int64_t time_us) {
 
 void Judge::TakeOwnItem(const v1::Record& record) {
   if (record.kind() != v1::RECORD_KIND_PUT || record.package() != kNoPackage) return;
-  book_.Take(record.item(), record.payload(), record.index(), RecordTime(record));
+  book_.Take(record.item(), record.payload(), record.index(), RecordTime(record), record.source());
   if (const Acceptance acceptance = book_.AcceptanceOf(source_);
       acceptance.index == record.index()) {
     accepts_step_ = true;

@@ -118,10 +118,12 @@ int Show(const Traits& traits, const Context& context, const Result<Answer>& ans
 }
 
 Result<Answer> RunCommand(const CommandLine::Run& run, const Traits& traits, Context* context) {
-  if (!traits.past_damage) return run(context);
   const auto losses = std::make_shared<client::Losses>();
-  context->handle = context->handle.PastDamage(losses);
+  const auto ignored = std::make_shared<client::IgnoredRecords>();
+  if (traits.past_damage) context->handle = context->handle.PastDamage(losses);
+  if (traits.restores) context->handle = context->handle.NotingIgnored(ignored);
   Result<Answer> answer = run(context);
+  if (traits.restores && answer.ok()) NameIgnored(context->handle, ignored.get(), &*answer);
   return WithLosses(std::move(answer), losses->list());
 }
 

@@ -33,13 +33,16 @@ Answer AnswerOf(const Exported& exported) {
        {"gaps", exported.gaps.size()},
        {"missing_chunks", exported.missing_chunks},
        {"missing_in_quarantine", ListOf(exported.lost_in_quarantine, JsonPath)}},
-      Stack({done,
-             If("mended", Line("warning: its records were damaged, and were copied again. Do not "
-                               "trust this disk.")),
-             If("missing_chunks", Line("{missing_chunks} {part|parts} of documents {was|were} "
-                                       "missing at the node too.")),
-             If("missing_in_quarantine", Line("No site has the contents of these documents in "
-                                              "quarantine: {missing_in_quarantine}"))})};
+      Stack(
+          {done,
+           If("mended", Line("warning: its records were damaged, and were copied again. Do not "
+                             "trust this disk.")),
+           If("left_out", Line("{left_out} {record is|records are} left out: accounts, orders with "
+                               "a time limit, and what did not count in the old log.")),
+           If("missing_chunks", Line("{missing_chunks} {part|parts} of documents {was|were} "
+                                     "missing at the node too.")),
+           If("missing_in_quarantine", Line("No site has the contents of these documents in "
+                                            "quarantine: {missing_in_quarantine}"))})};
 }
 
 Result<Answer> RunExport(Context* context, const CopyOptions& options) {
@@ -59,11 +62,12 @@ Result<Answer> RunRemoveLog(Context* context, const CopyOptions& options) {
 Result<Answer> RunImportCopy(Context* context, const CopyOptions& options) {
   ASSIGN_OR_RETURN(const ImportedCopy done,
                    ImportCopy(context->handle, options.dir, options.from, options.incomplete));
-  const auto [read, appended, missing] = done;
+  const auto [read, appended, missing, left_out] = done;
   return Answer{
       {{"read", read},
        {"appended", appended},
-       {"unchanged", read - appended},
+       {"unchanged", read - appended - left_out},
+       {"left_out", left_out},
        {"missing_chunks", missing}},
       Stack({Line("read {read}, appended {appended}, unchanged {unchanged}"),
              If("missing_chunks",

@@ -12,6 +12,7 @@
 #include "replicator/schema/items.h"
 #include "tools/documents/tree.h"
 #include "tools/kembarctl/commands.h"
+#include "tools/kembarctl/losses.h"
 #include "tools/recover/quarantine.h"
 
 namespace kembar::admin {
@@ -76,9 +77,16 @@ Result<Answer> RunResubmit(Context* context, const QuarantineOptions& options) {
       {{"resubmitted", done.appended},
        {"already_present", done.present},
        {"superseded", done.superseded},
-       {"control_records", done.control}},
-      Line("{resubmitted} {record|records} resubmitted, {already_present} were in the log already, "
-           "{superseded} stay in quarantine because the log has newer data")};
+       {"control_records", done.control},
+       {"left_out", RecordNames(done.left_out)}},
+      Stack({Line("{resubmitted} {record|records} resubmitted, {already_present} were in the log "
+                  "already, "
+                  "{superseded} stay in quarantine because the log has newer data"),
+             If("left_out",
+                Line("These stay too, because they would gain an authority that they did not "
+                     "have. If one is still wanted, type its command again.")),
+             Rows("left_out",
+                  "LEFT OUT {index:plain} | SOURCE {source} | PACKAGE {package} | ITEM {item}")})};
 }
 
 }  // namespace

@@ -527,7 +527,7 @@ void AddRestoreCommands(CommandLine* line) {
   line->Add("restore postgres",
             Msg("Restore into an empty PostgreSQL database, or packages into one in use"),
             WithCheckedAsOf<RunRestorePostgres>, o)
-      .Is({.past_damage = true})
+      .Is({.past_damage = true, .restores = true})
       .Option("--dsn", &o->dsn, Msg("The database to write to (libpq DSN)"), kRequired)
       .Option("--overwrite", &o->overwrite,
               Msg("With --package or --table: also replace rows in a state that the log does not "
@@ -546,7 +546,7 @@ void AddRestoreCommands(CommandLine* line) {
   line->Add("restore documents",
             Msg("Restore files into a directory; skips equal ones, so you can repeat it"),
             WithCheckedAsOf<RunRestoreDocuments>, o)
-      .Is({.past_damage = true})
+      .Is({.past_damage = true, .restores = true})
       .Option("--to", &o->dir, Msg("The directory to write to"), kRequired)
       .Option("--overwrite", &o->overwrite, Msg("Replace files that differ"))
       .Option("--owner", &o->owner,
@@ -561,6 +561,7 @@ void AddRestoreCommands(CommandLine* line) {
             Msg("Promote a standby database and directory: stop the sinks, set sequences, roles "
                 "and rights"),
             RunPromote, o)
+      .Is({.restores = true})
       .Option("--dsn", &o->dsn, Msg("The standby database (libpq DSN)"))
       .Option("--dir", &o->dir, Msg("The standby directory; it must be on this machine"))
       .Option("--accept-behind", &o->accept_behind,

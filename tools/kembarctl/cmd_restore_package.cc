@@ -266,7 +266,7 @@ void AddRestorePackageCommand(CommandLine* line) {
   const auto o = std::make_shared<PackageRestoreOptions>();
   line->Add("restore package", Msg("Bring a package's rows and files back into the running SPSE"),
             RunRestorePackage, o)
-      .Is({.past_damage = true})
+      .Is({.past_damage = true, .restores = true})
       .Option("package", &o->package, Msg("Its code, such as 10074391000"), kRequired)
       .Option("--dsn", &o->dsn, Msg("SPSE's database (default: that of this server's agent)"))
       .Option("--dir", &o->dir, Msg("The folder with SPSE's uploads (default: that of the agent)"))

@@ -31,7 +31,8 @@ void AddTakeoverCommand(CommandLine* line) {
             RunTakeover, o)
       .Is({.group = Group::kBadDay,
            .brief = Words("Run the office at this site"),
-           .past_damage = true})
+           .past_damage = true,
+           .restores = true})
       .Option("--to", &o->to, Msg("This site"))
       .Option("--without", &o->without, Msg("A site that is lost; may be repeated"),
               {.one_value = true})

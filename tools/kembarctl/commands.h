@@ -43,6 +43,7 @@ struct Traits {
   Group group = Group::kRest;
   Words brief = {};          // its line in that group
   bool past_damage = false;  // it takes all that a damaged last copy still has, and names the rest
+  bool restores = false;     // it names the records that do not count
   bool unattended = false;   // it records its result without a person, with the drill's certificate
   bool offline = false;      // it reads no settings of this server: an auditor may have no right to
   bool despite_settings = false;  // it also runs if they, or the certificate, are broken

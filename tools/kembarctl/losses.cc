@@ -63,6 +63,34 @@ Layout ShowLosses() {
 
 }  // namespace
 
+Json RecordNames(const std::vector<v1::Record>& records) {
+  return ListOf(records, [](const v1::Record& record) -> Json {
+    return {{"index", record.index()},
+            {"source", record.source()},
+            {"package", record.package()},
+            {"item", record.item()}};
+  });
+}
+
+void NameIgnored(const client::LogHandle& handle, client::IgnoredRecords* ignored, Answer* answer) {
+  // A command may have answered without a log, such as a takeover that is not due.
+  if (handle.log().empty() || !answer->json.is_object()) return;
+  const auto node = handle.Reader();
+  const Status asked =
+      node.ok() ? client::AskForIgnored(node->get(), handle.log(), ignored) : node.status();
+  // All is restored already, so the command must not fail.
+  if (!asked.ok()) Note(Msg("warning: the ignored records cannot be listed: {}", {asked.what()}));
+  const std::vector<v1::Record> records = ignored->list();
+  if (records.empty()) return;
+  answer->json["ignored"] = RecordNames(records);
+  answer->layout = Stack(
+      {answer->layout,
+       Line("warning: {ignored:size} {record was|records were} ignored, because the source may not "
+            "write that item:"),
+       Rows("ignored",
+            "IGNORED {index:plain} | SOURCE {source} | PACKAGE {package} | ITEM {item}")});
+}
+
 Result<Answer> WithLosses(Result<Answer> answer, const client::Losses::List& lost) {
   if (lost.empty()) return answer;
   const Json json = LossesJson(lost);

@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-// losses.h — tells the operator what a restore or an export could not read from the last copy.
+// losses.h — tells the operator what a restore or an export could not read from the last copy,
+// and which records it has ignored.
 #pragma once
 
 #include "replicator/base/status.h"
+#include "tools/client/ignored.h"
+#include "tools/client/log_handle.h"
 #include "tools/client/losses.h"
 #include "tools/terminal/layout.h"
 
@@ -11,5 +14,12 @@ namespace kembar::admin {
 // Adds the key "damaged", tables for people, and an error, so that the exit code is 1. Without a
 // loss, it returns the answer as it is.
 Result<Answer> WithLosses(Result<Answer> answer, const client::Losses::List& lost);
+
+// Adds the key "ignored", and a table for people, if the log has records that do not count.
+// `ignored` has those that were met at an older node.
+void NameIgnored(const client::LogHandle& handle, client::IgnoredRecords* ignored, Answer* answer);
+
+// Lists records without their payloads.
+Json RecordNames(const std::vector<v1::Record>& records);
 
 }  // namespace kembar::admin

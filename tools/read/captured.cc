@@ -75,9 +75,9 @@ Result<Boundary> FindBoundary(LogReader* log, const v1::AsOf& as_of, const std::
 
 Result<std::optional<Boundary>> FindLastGoodBoundary(LogReader* log, const std::string& source) {
   IncidentBook book;
-  const ListQuery query{.package = kNoPackage, .item_prefix = kIncidentItems, .with_payload = true};
+  const ListQuery query{.package = kNoPackage, .item_prefix = kIncidentItems, .in_log_order = true};
   RETURN_IF_ERROR(log->List(query, [&book](const Version& version) {
-    book.Take(version.item, version.payload, version.index, version.time_us);
+    book.Take(version.item, version.payload, version.index, version.time_us, version.source);
     return Status::Ok();
   }));
   const uint64_t last_good = LastGoodIndex(book.Open());

@@ -7,6 +7,7 @@
 #include "replicator/log/record.h"
 #include "replicator/log/record_time.h"
 #include "tools/capture/row.h"
+#include "tools/client/ignored.h"
 #include "tools/client/losses.h"
 #include "tools/client/reader.h"
 
@@ -119,6 +120,9 @@ Status LogReader::Watch(uint64_t from, const client::Deadline& deadline,
   Result<bool> more = true;
   const auto take = [&](const v1::Record& record) {
     Version version = VersionOf(record, RecordTime(record));
+    if (!client::IsCountedItem(record)) {
+      version = {.index = version.index, .time_us = version.time_us};
+    }
     version.source = record.source();
     version.epoch = record.epoch();
     const Status whole = MakeWhole(&version);

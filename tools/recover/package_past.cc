@@ -13,6 +13,7 @@
 #include "replicator/schema/percent.h"
 #include "tools/capture/mapping.h"
 #include "tools/capture/path_pattern.h"
+#include "tools/client/ignored.h"
 #include "tools/client/needs.h"
 #include "tools/recover/incidents.h"
 #include "tools/restore/deletion.h"
@@ -177,7 +178,7 @@ class PastReader {
     const auto take = [&](const v1::Record& record) {
       const auto before = deleted.find(record.index() - 1);
       if (before != deleted.end() && before->second == record.item() &&
-          record.kind() == v1::RECORD_KIND_PUT) {
+          record.kind() == v1::RECORD_KIND_PUT && client::IsCountedItem(record)) {
         moves[before->first] = record;
       }
       return true;

@@ -2,8 +2,11 @@
 #include "tools/recover/quarantine.h"
 
 #include <algorithm>
+#include <tuple>
 
 #include "replicator/base/digest.h"
+#include "replicator/schema/authors.h"
+#include "tools/client/ignored.h"
 
 namespace kembar::admin {
 namespace {
@@ -73,7 +76,9 @@ std::map<ItemKey, Newest> NewestOfItems(const std::vector<SetAside>& asides) {
     for (const v1::Record& record : aside.records) {
       Newest& newest = items[{record.package(), record.item()}];
       // The record with the higher epoch is newer, even if its index is lower.
-      const auto written = [](const v1::Record& r) { return std::pair(r.epoch(), r.index()); };
+      const auto written = [](const v1::Record& r) {
+        return std::tuple(client::IsCountedItem(r), r.epoch(), r.index());
+      };
       if (newest.record == nullptr || written(*newest.record) < written(record)) {
         newest = {&record, aside.entry.first_index()};
       }
@@ -103,8 +108,12 @@ Result<NewestItems> JudgeQuarantine(const client::LogHandle& handle,
     auto request = client::RequestFor<v1::GetItemRequest>(handle.log());
     request.set_package(name.first);
     request.set_item(name.second);
-    const auto latest = client::Call(node->tender.get(), &v1::Tender::Stub::GetItem, request,
-                                     handle.timeout(), Msg("read item {}", {name.second}));
+    auto latest = client::Call(node->tender.get(), &v1::Tender::Stub::GetItem, request,
+                               handle.timeout(), Msg("read item {}", {name.second}));
+    if (latest.ok() && !latest->judged()) {
+      Status corrected = client::CorrectOlderItem(node, handle.log(), latest->mutable_item());
+      if (!corrected.ok()) latest = std::move(corrected);
+    }
     if (latest.status().code() != Code::kNotFound) RETURN_IF_ERROR(latest.status());
     const std::string& source = newest.record->source();
     if (!sources.contains(source)) {
@@ -170,13 +179,20 @@ Result<Resubmitted> Resubmit(const client::LogHandle& handle, const QuarantineOp
   std::ranges::sort(absent, {}, [](const v1::Record* record) {
     return std::pair(record->epoch(), record->index());
   });
+  Resubmitted done{.present = present, .superseded = superseded, .control = control};
+  const std::string self = client::OwnSource();
   for (const v1::Record* record : absent) {
+    if (!MayRepeat(record->source(), self, record->package(), record->item())) {
+      done.left_out.push_back(*record);
+      continue;
+    }
+    ++done.appended;
     RETURN_IF_ERROR(handle.Append(client::MakeDraft(*record))
                         .status()
                         .Prepend(Msg("resubmit record {}", {record->index()}))
                         .WithHint(Msg("run it again: nothing is appended twice")));
   }
-  return Resubmitted{absent.size(), present, superseded, control};
+  return done;
 }
 
 }  // namespace kembar::admin

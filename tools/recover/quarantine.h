@@ -52,7 +52,8 @@ struct Newest {
   uint64_t diverged_at = 0;  // the first index at which the histories differ
   Standing standing = Standing::kAbsent;
 };
-// Finds the newest record of each item, but not yet its standing. `asides` must outlive the result.
+// Finds the newest record of each item, but not yet its standing. A record that does not count
+// hides none that does. `asides` must outlive the result.
 std::map<ItemKey, Newest> NewestOfItems(const std::vector<SetAside>& asides);
 
 // Judges an item's newest record in quarantine. `latest` is the item's latest version in the log
@@ -70,6 +71,8 @@ Json RecordsInQuarantine(const std::vector<SetAside>& asides);
 // How many records were appended, were in the log already, stay, and concern only the log itself.
 struct Resubmitted {
   uint64_t appended = 0, present = 0, superseded = 0, control = 0;
+  // Those that did not count, or would count for more than they did (replicator/schema/authors.h).
+  std::vector<v1::Record> left_out = {};
 };
 Result<Resubmitted> Resubmit(const client::LogHandle& handle, const QuarantineOptions& options);
 

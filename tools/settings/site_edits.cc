@@ -6,6 +6,7 @@
 #include <absl/strings/str_split.h>
 
 #include <algorithm>
+#include <set>
 
 #include "node/service/config_file.h"
 #include "proto/wire/identity.h"
@@ -50,6 +51,31 @@ std::vector<TomlBlock> BlocksOf(const TomlLines& lines, const std::string& name)
 std::string WithLastLineEnded(std::string text) {
   if (!text.empty() && !text.ends_with('\n')) text += '\n';
   return text;
+}
+
+// `decided` has the callers that the file names already for this log.
+std::string EntriesBeside(const std::set<std::string>& decided, const std::string& institution,
+                          const std::string& log, bool administer) {
+  const auto entry = [&](const std::string& about, const std::string& who, const std::string& may) {
+    const std::string kind = "spiffe://" + institution + "/" + who.substr(0, who.find('/'));
+    const std::string name = "spiffe://" + institution + "/" + who;
+    if (decided.contains(kind + "/*") || decided.contains(name)) return std::string();
+    return "\n# " + about + "\n[[caller]]\nwho = " + Quoted(name) + "\nmay = [\"status\", " + may +
+           "]\nlogs = [" + Quoted(log) + "]\n";
+  };
+  const char* const about_people =
+      administer
+          ? "Your institution decides what the people of the other one may do here. The runbook\n"
+            "# needs these rights: \"administer\" to make the other site the primary one, to "
+            "repair\n"
+            "# and to verify, \"append\" to add records again, and \"read\" to find a package."
+          : "The people of the hub acknowledge its alarms here, and may find a package.";
+  return entry(about_people, "person/*",
+               administer ? R"("read", "append", "administer")" : R"("read", "report")") +
+         entry("Its drills and its archive report here.", "agent/drill", R"("read", "report")") +
+         entry("Its agents record here when this site is the primary one.", "agent/*",
+               R"("read", "report", "append:postgres/*", "append:documents/*", "append:agent/*")") +
+         entry("Its node brings and copies this log, and no other.", "node/*", R"("replicate")");
 }
 
 }  // namespace
@@ -98,37 +124,29 @@ std::string WithAddress(std::string text, const std::string& from, const std::st
 }
 
 std::string AccessEntries(const std::string& institution, const std::string& log, bool administer) {
-  const auto entry = [&](const std::string& kind, const std::string& may) {
-    return "[[caller]]\nwho = " + Quoted("spiffe://" + institution + "/" + kind + "/*") +
-           "\nmay = [\"status\", " + may + "]\nlogs = [" + Quoted(log) + "]\n";
-  };
-  const char* const about_people =
-      administer
-          ? "\n# Your institution decides what the people of the other one may do here. The "
-            "runbook\n# needs these rights: \"administer\" to make the other site the primary one, "
-            "to repair\n# and to verify, \"append\" to add records again, and \"read\" to find a "
-            "package.\n"
-          : "\n# The people of the hub acknowledge its alarms here, and may find a package.\n";
-  return about_people +
-         entry("person", administer ? R"("read", "append", "administer")" : R"("read", "append")") +
-         "\n# Its agents record here when this site is the primary one, and so do its drills.\n" +
-         entry("agent", R"("read", "append")") +
-         "\n# Its node brings and copies this log, and no other.\n" +
-         entry("node", R"("replicate")");
+  return EntriesBeside({}, institution, log, administer);
+}
+
+std::string OwnDrillEntry(const std::string& institution) {
+  return "\n# The drills and the archive of this site only report.\n[[caller]]\nwho = " +
+         Quoted("spiffe://" + institution + "/agent/drill") +
+         "\nmay = [\"status\", \"read\", \"report\"]\n";
 }
 
 std::string WithAccess(const std::string& text, const std::string& institution,
                        const std::string& log, bool administer) {
   TomlLines lines = absl::StrSplit(text, '\n');
   size_t everybody = lines.size();
+  std::set<std::string> decided;
   for (const TomlBlock& caller : BlocksOf(lines, "caller")) {
     const std::string who = caller.values.Texts()["who"];
     const std::string logs = caller.values.Json("logs");
     const bool has_log = logs.empty() || logs.find(Quoted(log)) != logs.npos;
     if (has_log && who == "spiffe://" + institution + "/node/*") return text;
+    if (has_log) decided.insert(who);
     if (who == "*" || who == "spiffe://*") everybody = std::min(everybody, caller.begin);
   }
-  const std::string entries = AccessEntries(institution, log, administer);
+  const std::string entries = EntriesBeside(decided, institution, log, administer);
   if (everybody == lines.size()) return WithLastLineEnded(text) + entries;
   while (everybody > 0 && LineBegins(lines[everybody - 1], '#')) --everybody;
   lines.insert(lines.begin() + static_cast<ptrdiff_t>(everybody), entries.substr(1));

@@ -24,6 +24,8 @@ std::string WithAddress(std::string text, const std::string& from, const std::st
 // The entries of access.toml that let another institution share a log. Without `administer`, its
 // people cannot change the primary or the sites of the log here.
 std::string AccessEntries(const std::string& institution, const std::string& log, bool administer);
+// The entry for the certificate of this site that runs without a person.
+std::string OwnDrillEntry(const std::string& institution);
 // access.toml with these entries above the one for everybody. If it names the institution's node
 // for this log already, its rights were decided by a person, and stay.
 std::string WithAccess(const std::string& text, const std::string& institution,

@@ -68,6 +68,7 @@ Status WriteAccess(const NewSite& site, const std::string& institution) {
       "# Has somebody left, or is a laptop lost? Write that person above all others:\n"
       "#   [[caller]]\n#   who = \"spiffe://{}/person/agus\"\n#   may = []\n",
       {site.institution});
+  text += OwnDrillEntry(site.institution);
   if (institution != site.institution)
     text += AccessEntries(institution, site.log, !site.joins_hub);
   return WriteSiteFile(site.dir, "access.toml", text);

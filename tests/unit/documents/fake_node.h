@@ -169,6 +169,7 @@ class FakeNode : public v1::Admin::Service,
                          grpc::ServerWriter<v1::ListItemsResponse>* writer) override {
     const std::lock_guard lock(mutex_);
     v1::ListItemsResponse response;
+    response.set_judged(true);
     const uint64_t as_of = request->as_of().index() > 0 ? request->as_of().index() : index_;
     for (const auto& [key, versions] : items_) {
       if (!request->package().empty() && key.first != request->package()) continue;

@@ -29,7 +29,7 @@ class JudgeTest : public testing::Test {
     record.set_time_us(log_us_);
     if (log_us_ != time_us_) record.set_clock_us(time_us_);
     record.set_kind(put ? v1::RECORD_KIND_PUT : v1::RECORD_KIND_DELETE);
-    record.set_source(kJudgedSource);
+    record.set_source(item.starts_with(kIncidentItems) ? "kembarctl/siti@tebo" : kJudgedSource);
     record.set_package(item.starts_with(kRowPrefix) ? "paket/1" : "-");
     record.set_item(item);
     record.set_payload(payload);
@@ -200,7 +200,7 @@ TEST(IncidentBook, AnIncidentThatCannotBeReadStillRaisesItsAlarm) {
   for (const char* payload :
        {"", "[1]", "{\"kind\":7,\"value\":\"x\",\"examples\":3,\"lost\":-1}"}) {
     IncidentBook book;
-    book.Take("incident/42/documents/berkas", payload, 50, 7);
+    book.Take("incident/42/documents/berkas", payload, 50, 7, "");
     EXPECT_EQ(LastGoodIndex(book.Open()), 41U);
     ASSERT_EQ(IncidentAlarms(book).size(), 1U);
     EXPECT_EQ(IncidentAlarms(book)[0].condition, Condition::kFilesLost);
@@ -211,7 +211,7 @@ TEST(IncidentBook, TheAlarmNamesPackagesAndRupiahInBothLanguages) {
   const Incident incident{
       .id = "9", .source = kJudgedSource, .packages = 12, .value = "1500000.50"};
   IncidentBook book;
-  book.Take(IncidentItem(incident), EncodeIncident(incident), 50, 7);
+  book.Take(IncidentItem(incident), EncodeIncident(incident), 50, 7, "");
   const Alarm alarm = IncidentAlarms(book).at(0);
   EXPECT_EQ(SeverityOf(alarm), Severity::kCritical);
   EXPECT_NE(AlarmText(alarm).find("12 packages worth Rp 1,500,000.50."), std::string::npos);

@@ -152,7 +152,7 @@ class NodeBlobTest : public ::testing::Test {
     Context context;
     v1::AppendRequest request;
     request.set_log("tebo");
-    request.set_source("uji");
+    request.set_source("documents/uji");
     request.set_position(++position_);
     v1::Draft* draft = request.add_drafts();
     draft->set_kind(v1::RECORD_KIND_PUT);

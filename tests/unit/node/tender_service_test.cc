@@ -46,7 +46,7 @@ class TenderServiceTest : public ::testing::Test {
   void Append(const std::string& package, const std::string& item, const std::string& payload,
               RecordKind kind = RecordKind::kPut) {
     AppendRequest request;
-    request.source = "uji";
+    request.source = "kembarctl/uji";
     request.position = ++position_;
     request.drafts.push_back({.kind = kind, .package = package, .item = item, .payload = payload});
     const Reply reply = node_.Append("tebo", request).get();

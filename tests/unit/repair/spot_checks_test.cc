@@ -90,7 +90,7 @@ class SpotChecksTest : public ::testing::Test {
                     .status.ok());
     const std::string_view chunk = kChunk;
     const std::vector<Digest> digests = *tebo_.blobs->Put(kCheckedLog, {&chunk, 1});
-    AppendRequest request{.source = "uji", .position = 1};
+    AppendRequest request{.source = "documents/uji", .position = 1};
     request.drafts.push_back({.package = "paket/1",
                               .item = "document/a",
                               .payload = DocumentPayload("a", chunk.size(), digests)});

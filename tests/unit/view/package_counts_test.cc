@@ -43,7 +43,7 @@ class PackageCountsTest : public ::testing::Test {
   uint64_t Append(const std::string& package, const std::string& item,
                   RecordKind kind = RecordKind::kPut) {
     AppendRequest request;
-    request.source = "uji";
+    request.source = "kembarctl/uji";
     request.position = ++position_;
     request.drafts.push_back({.kind = kind, .package = package, .item = item, .payload = "isi"});
     if (item == "row/a.pdf") request.drafts.back().documents = {"document/a.pdf"};

@@ -127,7 +127,7 @@ TEST_F(SourcesTest, OneThatNeverMadeProgressIsAsOldAsItsTrouble) {
 
 TEST_F(SourcesTest, OfDrillsTheNewestCounts) {
   for (const char* site : {"tebo", "jambi", "bungo"}) {
-    Put("agent/drill", "drill/" + std::string(site), "-",
+    Put("kembarctl/spiffe://jambi.go.id/agent/drill", "drill/" + std::string(site), "-",
         EncodeDrill({.site = site, .time_us = kSecond}));
   }
   EXPECT_EQ(Text(last_), "drill of bungo");
