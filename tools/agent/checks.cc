@@ -45,8 +45,9 @@ Status CheckTableRights(const PostgresConfig& config, postgres::Connection* conn
                         "JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace "
                         "JOIN pg_catalog.pg_roles r ON r.oid = c.relowner "
                         "WHERE c.relkind IN ('r', 'p') AND n.nspname !~ '^pg_' "
-                        "AND n.nspname NOT IN ('information_schema', 'kembar') "
-                        "ORDER BY r.rolsuper, count(*) OVER (PARTITION BY r.oid) DESC, 1, 2"));
+                        "AND n.nspname NOT IN ('information_schema', 'kembar') AND " +
+                        postgres::OutsideRepack("n.oid") +
+                        " ORDER BY r.rolsuper, count(*) OVER (PARTITION BY r.oid) DESC, 1, 2"));
   if (!rows.empty() && Text(rows[0][7]) != "t") {
     return Status(
         Code::kPrecondition,

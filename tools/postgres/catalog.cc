@@ -12,21 +12,28 @@ namespace {
 
 // Selects the users' relations `c` with their namespaces `n`. It leaves out those of the system,
 // and those of extensions, which CREATE EXTENSION creates again.
-constexpr char kFromOurRelations[] =
-    " FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace"
-    " WHERE c.relpersistence <> 't' AND n.nspname !~ '^pg_' AND n.nspname <> 'information_schema'"
-    " AND NOT EXISTS (SELECT FROM pg_depend e"
-    " WHERE e.classid = 'pg_class'::regclass AND e.objid = c.oid AND e.deptype = 'e')";
+std::string FromOurRelations() {
+  return " FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace"
+         " WHERE c.relpersistence <> 't' AND n.nspname !~ '^pg_' AND n.nspname <> "
+         "'information_schema'"
+         " AND NOT EXISTS (SELECT FROM pg_depend e"
+         " WHERE e.classid = 'pg_class'::regclass AND e.objid = c.oid AND e.deptype = 'e') AND " +
+         OutsideRepack("n.oid");
+}
 
 // The text of a row can change without an update when a name changes. These queries list such
 // names: enum labels, columns of composite types, and what a regclass or similar value can show.
 constexpr char kEnumLabels[] = "SELECT oid, enumlabel FROM pg_enum ORDER BY oid";
-constexpr char kCompositeColumns[] =
-    "SELECT a.attrelid, a.attnum, a.attname, a.atttypid, a.atttypmod"
-    " FROM pg_attribute a JOIN pg_class c ON c.oid = a.attrelid"
-    " WHERE a.attnum > 0 AND NOT a.attisdropped AND c.oid >= 16384 AND c.reltype <> 0"
-    " AND (c.relkind = 'c' OR c.reltype IN (SELECT pg_catalog.unnest(ARRAY[t.oid, t.typelem])"
-    " FROM pg_attribute u JOIN pg_type t ON t.oid = u.atttypid)) ORDER BY a.attrelid, a.attnum";
+std::string CompositeColumns() {
+  return "SELECT a.attrelid, a.attnum, a.attname, a.atttypid, a.atttypmod"
+         " FROM pg_attribute a JOIN pg_class c ON c.oid = a.attrelid"
+         " WHERE a.attnum > 0 AND NOT a.attisdropped AND c.oid >= 16384 AND c.reltype <> 0"
+         " AND (c.relkind = 'c' OR c.reltype IN (SELECT pg_catalog.unnest(ARRAY[t.oid, t.typelem])"
+         " FROM pg_attribute u JOIN pg_type t ON t.oid = u.atttypid JOIN pg_class h ON h.oid = "
+         "u.attrelid WHERE " +
+         OutsideRepack("h.relnamespace") + ")) AND " + OutsideRepack("c.relnamespace") +
+         " ORDER BY a.attrelid, a.attnum";
+}
 constexpr char kNamedObjects[] =
     "SELECT 'c', oid, relname, relnamespace FROM pg_class"
     " WHERE oid >= 16384 AND relpersistence <> 't' AND relkind <> 't'"
@@ -56,7 +63,7 @@ Status ReadTables(Connection* connection, ListedTables* tables) {
       "SELECT c.oid, nspname, relname, relkind, relpersistence, relreplident, relfilenode,"
       " (SELECT inhparent FROM pg_inherits WHERE inhrelid = c.oid AND relispartition)";
   ASSIGN_OR_RETURN(const Rows rows,
-                   connection->Query(select + kFromOurRelations + " AND relkind IN ('r', 'p')"));
+                   connection->Query(select + FromOurRelations() + " AND relkind IN ('r', 'p')"));
   for (const auto& row : rows) {
     ListedTable& table = (*tables)[Text(row[0])];
     table.info.oid = Number<uint32_t>(row[0]);
@@ -115,9 +122,9 @@ Status ReadKeys(Connection* connection, ListedTables* tables) {
 }
 
 // Returns a digest of the answers to these queries. It becomes a part of TableShape::storage.
-Result<std::string> Fingerprint(Connection* connection, const std::vector<const char*>& queries) {
+Result<std::string> Fingerprint(Connection* connection, const std::vector<std::string>& queries) {
   std::string text;
-  for (const char* const sql : queries) {
+  for (const std::string& sql : queries) {
     ASSIGN_OR_RETURN(const Rows rows, connection->Query(sql).Prepend(Msg("list names")));
     for (const auto& row : rows) {
       for (const Value& value : row) text += Text(value) + "=";
@@ -129,13 +136,19 @@ Result<std::string> Fingerprint(Connection* connection, const std::vector<const 
 
 }  // namespace
 
+std::string OutsideRepack(const std::string& schema) {
+  return schema +
+         " IS DISTINCT FROM (SELECT s.oid FROM pg_catalog.pg_namespace s, pg_catalog.pg_extension "
+         "x WHERE s.nspname = 'repack' AND x.extname = 'pg_repack')";
+}
+
 Result<std::vector<TableInfo>> ListTables(Connection* connection) {
   ListedTables found;
   RETURN_IF_ERROR(ReadTables(connection, &found).Prepend(Msg("list tables")));
   RETURN_IF_ERROR(ReadColumns(connection, &found).Prepend(Msg("list columns")));
   RETURN_IF_ERROR(ReadKeys(connection, &found).Prepend(Msg("list keys")));
   // We do not check which names a table really uses, for example inside domains, arrays or ranges.
-  ASSIGN_OR_RETURN(const auto types, Fingerprint(connection, {kEnumLabels, kCompositeColumns}));
+  ASSIGN_OR_RETURN(const auto types, Fingerprint(connection, {kEnumLabels, CompositeColumns()}));
   std::string objects;  // read only if a table needs them
   std::vector<TableInfo> tables;
   for (const auto& [oid, table] : found) {
@@ -163,7 +176,7 @@ Result<Sequences> ListSequences(Connection* connection,
       " AND d.objid = c.oid AND d.refclassid = d.classid AND d.deptype IN ('a', 'i') LIMIT 1),"
       " c.relname)";
   ASSIGN_OR_RETURN(const Rows rows,
-                   connection->Query(select + kFromOurRelations + " AND c.relkind = 'S'"));
+                   connection->Query(select + FromOurRelations() + " AND c.relkind = 'S'"));
   Sequences sequences;
   std::vector<std::string> queries;
   size_t readable = 0;

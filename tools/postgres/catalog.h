@@ -28,8 +28,12 @@ struct TableInfo {
   bool unlogged = false;  // such a table cannot be captured
 };
 
+// Returns an SQL condition: the schema with this OID is not that of pg_repack. Its tables and types
+// exist only while it works, and hold copies of the application's rows.
+std::string OutsideRepack(const std::string& schema);
+
 // Lists tables, partitions and partitioned parents (has_rows is false), sorted by name. Leaves out
-// system schemas and the tables of extensions.
+// system schemas, the tables of extensions, and those with which pg_repack works.
 Result<std::vector<TableInfo>> ListTables(Connection* connection);
 
 struct Sequences {

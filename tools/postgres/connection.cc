@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <array>
 #include <cstring>
+#include <filesystem>
 #include <utility>
 
 #include "replicator/base/bytes.h"
@@ -19,8 +20,10 @@ namespace {
 // out, as in pg_dump. With row_security off, a policy that would hide rows gives an error. The text
 // form of money depends on lc_monetary. It is a single statement, because a replication connection
 // to an early release of PostgreSQL 10 or 11 accepts only one.
-constexpr char kSettings[] =
-    "SELECT pg_catalog.set_config(name, value, false) FROM (VALUES "
+constexpr char kSetForSession[] = "SELECT pg_catalog.set_config(name, value, false)";
+constexpr char kSetForTransaction[] = "BEGIN; SELECT pg_catalog.set_config(name, value, true)";
+constexpr char kFromSettings[] =
+    " FROM (VALUES "
     "('client_encoding', 'UTF8'), ('datestyle', 'ISO, YMD'), ('intervalstyle', 'postgres'), "
     "('timezone', 'UTC'), ('extra_float_digits', '3'), ('bytea_output', 'hex'), "
     "('xmlbinary', 'base64'), ('lc_monetary', 'C'), ('standard_conforming_strings', 'on'), "
@@ -55,12 +58,37 @@ Status CheckDsn(const std::string& dsn) {
           Msg("write e.g. host=db.local port=5432 dbname=epns_prod user=kembar")};
 }
 
+// Calls PQconnectdbParams or PQpingParams.
+template <class Answer>
+Answer CallServer(Answer (*call)(const char* const*, const char* const*, int),
+                  const ConnectOptions& options, bool replication) {
+  // The DSN overrides the keywords before it, and the keywords after it override the DSN.
+  // libpq ignores an empty value.
+  const std::array<const char*, 7> keywords = {
+      "connect_timeout", "dbname",           "dbname",
+      "client_encoding", "application_name", replication ? "replication" : nullptr};
+  const std::array<const char*, 7> values = {"10",
+                                             options.dsn.c_str(),
+                                             options.database.c_str(),
+                                             "UTF8",
+                                             options.application_name.c_str(),
+                                             "database"};
+  return call(keywords.data(), values.data(), /*expand_dbname=*/1);
+}
+
 std::string WhereOf(PGconn* conn) {
   const auto known = [](const char* text) -> std::string {
     return text == nullptr || *text == '\0' ? "?" : text;
   };
   return "host=" + known(PQhost(conn)) + " port=" + known(PQport(conn)) +
          " dbname=" + known(PQdb(conn));
+}
+
+// A PostgreSQL that was built from its source has its socket only there.
+bool HasSocketInTmp(PGconn* conn) {
+  const char* const port = PQport(conn);
+  std::error_code error;
+  return port != nullptr && std::filesystem::is_socket(std::string("/tmp/.s.PGSQL.") + port, error);
 }
 
 // Explains why libpq could not connect. kInvalid: a retry cannot help, because somebody must
@@ -77,6 +105,8 @@ Status ConnectFailure(PGconn* conn) {
     const std::string name = why.substr(why.find("role \"") + 6);
     hint = Msg("sudo -u postgres createuser --replication {}",
                {ShellWord(name.substr(0, name.find('"')))});
+  } else if (says("No such file or directory") && HasSocketInTmp(conn)) {
+    hint = Msg("its socket is in /tmp; write host=/tmp into the DSN");
   } else if (says("Connection refused") || says("No such file or directory")) {
     hint = Msg("is the server running, and does it listen there (listen_addresses, port)?");
   } else if (says("number of requested standby connections exceeds max_wal_senders")) {
@@ -234,18 +264,7 @@ Result<std::unique_ptr<Connection>> Connection::Open(const ConnectOptions& optio
 
 Status Connection::Connect(const ConnectOptions& options, bool replication) {
   RETURN_IF_ERROR(CheckDsn(options.dsn));
-  // The DSN overrides the keywords before it, and the keywords after it override the DSN.
-  // libpq ignores an empty value.
-  const std::array<const char*, 7> keywords = {
-      "connect_timeout", "dbname",           "dbname",
-      "client_encoding", "application_name", replication ? "replication" : nullptr};
-  const std::array<const char*, 7> values = {"10",
-                                             options.dsn.c_str(),
-                                             options.database.c_str(),
-                                             "UTF8",
-                                             options.application_name.c_str(),
-                                             "database"};
-  conn_ = PQconnectdbParams(keywords.data(), values.data(), /*expand_dbname=*/1);
+  conn_ = CallServer(PQconnectdbParams, options, replication);
   CHECK_MSG(conn_ != nullptr, "libpq is out of memory");
   where_ = WhereOf(conn_);
   if (PQstatus(conn_) != CONNECTION_OK) return ConnectFailure(conn_);
@@ -255,8 +274,29 @@ Status Connection::Connect(const ConnectOptions& options, bool replication) {
     return {Code::kInvalid, Msg("{}: the server's version is {}; at least 10 is needed",
                                 {where_, version / 10000})};
   }
-  RETURN_IF_ERROR(Execute(kSettings));
+  // A pooler greets its client with a number of its own, in the place of the server's process.
+  ASSIGN_OR_RETURN(const Rows server,
+                   Query("SELECT pg_catalog.pg_backend_pid(), pg_catalog.current_setting('port')"));
+  if (Number<int>(server.at(0).at(0)) != PQbackendPID(conn_)) {
+    return BeginBehindPooler(options, Text(server[0].at(1)));
+  }
+  RETURN_IF_ERROR(Execute(std::string(kSetForSession) + kFromSettings));
   return ChooseEncoding(options, replication);
+}
+
+// A client cannot tell whether the pooler keeps its session, so every mode counts as shared.
+Status Connection::BeginBehindPooler(const ConnectOptions& options, const std::string& port) {
+  if (options.one_transaction_will_do)
+    return Execute(std::string(kSetForTransaction) + kFromSettings);
+  return {Code::kInvalid,
+          Msg("{} is a pooler, such as PgBouncer; Kembar's settings would stay on its connections, "
+              "and break the application",
+              {where_}),
+          Msg("name PostgreSQL itself in the DSN; it has the port {}", {port})};
+}
+
+bool RejectsEverybody(const ConnectOptions& options) {
+  return CallServer(PQpingParams, options, /*replication=*/false) == PQPING_REJECT;
 }
 
 // The server converts to UTF-8, unless it could refuse a text that it holds.

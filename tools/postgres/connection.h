@@ -8,6 +8,9 @@
 // client uses that too, because such a database may hold any bytes. For an encoding with bytes
 // that have no UTF-8 form, the client converts (charset.h); callers see only UTF-8.
 //
+// Behind a pooler, such as PgBouncer, these settings would stay on a connection that the
+// application gets next, and Kembar would lose them. So a pooler is refused before anything is set.
+//
 // Thread-safety: a Connection belongs to one thread.
 #pragma once
 
@@ -55,11 +58,18 @@ struct ConnectOptions {
   std::string dsn;                          // as libpq takes it: "host=… dbname=…" or a URI
   std::string application_name = "kembar";  // what synchronous_standby_names matches
   std::string database = {};                // replaces the database of the DSN
+  // A pooler is accepted. Behind it, the connection begins a transaction, and its settings end with
+  // that. The caller must commit, and may then do nothing more.
+  bool one_transaction_will_do = false;
 };
+
+// Whether the server runs but lets nobody in, as it does while it shuts down or starts.
+bool RejectsEverybody(const ConnectOptions& options);
 
 class Connection {
  public:
-  // kUnavailable: cannot connect now. kInvalid: the DSN is wrong, or the server refuses this role.
+  // kUnavailable: cannot connect now. kInvalid: the DSN is wrong, or the server refuses this role,
+  // or it is a pooler.
   static Result<std::unique_ptr<Connection>> Open(const ConnectOptions& options);
   ~Connection();
   Connection(const Connection&) = delete;
@@ -113,6 +123,7 @@ class Connection {
   std::optional<Charset> charset_;  // unset: the server converts
 
  private:
+  Status BeginBehindPooler(const ConnectOptions& options, const std::string& port);
   Status ChooseEncoding(const ConnectOptions& options, bool replication);
   Status LearnCharset();
 

@@ -39,6 +39,15 @@ Status AddDsn(const std::string& dsn, Program* program) {
   return {};
 }
 
+// pg_repack puts this trigger on a table while it works.
+bool IsRepackTrigger(const Statement& statement) {
+  const std::string_view sql = statement.sql;
+  if (sql.starts_with("ALTER TABLE "))
+    return sql.ends_with(" ENABLE ALWAYS TRIGGER repack_trigger;");
+  return sql.starts_with("CREATE TRIGGER repack_trigger ") &&
+         sql.find(" repack.repack_trigger(") != sql.npos;
+}
+
 // Removes the text before the first and after the last statement, which differs from run to run.
 // Also removes statements that must not be in a log.
 std::string Tidy(std::string dump) {
@@ -51,7 +60,7 @@ std::string Tidy(std::string dump) {
     const auto& words = statement.words;
     const bool has_password = words.size() > 2 && words[1] == "USER" && words[2] == "MAPPING";
     // Newer versions write another command for psql after the last statement.
-    if (has_password || !statement.sql.ends_with(';')) continue;
+    if (has_password || IsRepackTrigger(statement) || !statement.sql.ends_with(';')) continue;
     if (!schema.empty()) schema.append(statement.comments);
     schema.append(statement.sql);
   }
@@ -126,6 +135,7 @@ Result<std::string> FindPgDump(int server_version) {
   if (const std::string newest = host.PostgresFolder("pg_dump"); !newest.empty()) {
     programs.push_back(newest + "/pg_dump");
   }
+  programs.emplace_back("/usr/local/pgsql/bin/pg_dump");  // of a server that was built from source
   for (const std::string& program : programs) {
     const Result<ProgramEnd> end = RunProgram({.words = {program, "--version"}});
     if (end.status().code() == Code::kNotFound) continue;
@@ -167,6 +177,10 @@ Result<SchemaTexts> DumpSchema(const std::string& dsn, std::string snapshot) {
   for (const auto& row : closed) {
     dump.words.push_back("--exclude-table=" + QuoteTable({Text(row[0]), Text(row[1])}));
   }
+  ASSIGN_OR_RETURN(
+      const Value repacks,
+      connection->QueryValue("SELECT 1 FROM pg_namespace n WHERE NOT " + OutsideRepack("n.oid")));
+  if (repacks) dump.words.emplace_back("--exclude-schema=repack");
   ASSIGN_OR_RETURN(const std::string roles, DumpRolesAndSettings(connection.get()));
   ASSIGN_OR_RETURN(const std::string pre_data, DumpSection(dump, "pre-data"));
   ASSIGN_OR_RETURN(const std::string post_data, DumpSection(dump, "post-data"));

@@ -12,6 +12,7 @@
 #include "replicator/base/msg.h"
 #include "tools/agent/postgres/harm.h"
 #include "tools/agent/postgres/publish.h"
+#include "tools/postgres/publication_note.h"
 #include "tools/restore/sql.h"
 
 namespace kembar::agent {
@@ -243,13 +244,27 @@ Result<Inventory> ReadInventory(postgres::Connection* connection, const Postgres
 }
 
 // While this statement waits for its lock, it blocks all readers of the table. If a table is busy
-// or belongs to another role, the next schema check tries again.
+// or belongs to another role, the next schema check tries again. The note that `unprotect` needs is
+// written in the same transaction.
 Status Database::SetReplicaIdentityFull(const std::vector<TableName>& tables) {
   LogInfo("source={} setting REPLICA IDENTITY FULL on {}", config_.Source(), NamesText(tables));
   for (const TableName& table : tables) {
-    const Status status =
-        connection_->Execute("SET lock_timeout = '200ms'; ALTER TABLE ONLY " + QuoteTable(table) +
-                             " REPLICA IDENTITY FULL; SET lock_timeout = '5s'");
+    ASSIGN_OR_RETURN(postgres::PublicationNote note,
+                     postgres::ReadPublicationNote(connection(), config_.publication));
+    ASSIGN_OR_RETURN(
+        const Rows before,
+        connection_->Query(
+            "SELECT c.oid, relreplident::text || coalesce((SELECT min(indexrelid::bigint)::text "
+            "FROM pg_index"
+            " WHERE indrelid = c.oid AND indisreplident), '') FROM pg_class c JOIN pg_namespace n"
+            " ON n.oid = relnamespace WHERE nspname = $1 AND relname = $2 AND relreplident <> 'f'",
+            {table.schema, table.table}));
+    if (before.empty()) continue;
+    note.identities[postgres::Number<uint32_t>(before[0][0])] = Text(before[0][1]);
+    const Status status = connection_->Execute(
+        "SET lock_timeout = '200ms'; ALTER TABLE ONLY " + QuoteTable(table) +
+        " REPLICA IDENTITY FULL; " + postgres::CommentStatement(config_.publication, note) +
+        "; SET lock_timeout = '5s'");
     if (connection_->sqlstate().empty()) RETURN_IF_ERROR(status);  // the connection is gone
   }
   return {};

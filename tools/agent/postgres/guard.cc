@@ -20,6 +20,7 @@
 #include "tools/agent/postgres/log_client.h"
 #include "tools/agent/postgres/publish.h"
 #include "tools/agent/reporter.h"
+#include "tools/postgres/publication_note.h"
 
 namespace kembar::agent {
 namespace {
@@ -29,10 +30,8 @@ using postgres::Rows;
 using postgres::Text;
 
 constexpr std::chrono::seconds kWatchEvery{2};
+constexpr int kLooksBetweenPings = 3;
 constexpr int64_t kStalledAfterNs = 10'000'000'000;
-// The comment of the publication remembers that the slot was given up. It outlives the agent and
-// the guard, and needs no line to the other site.
-constexpr std::string_view kGivenUpComment = "kembar-agent gave up its slot: ";
 
 std::optional<WalDisk> MeasureDirectory(const std::string& directory) {
   struct statvfs disk {};
@@ -137,9 +136,10 @@ Status DropKembarSlot(Connection* connection, const KembarSlot& slot) {
 
 // An empty `why` removes the note.
 Status NoteGivenUp(Connection* connection, const PostgresConfig& config, const std::string& why) {
-  return connection->Execute(
-      "COMMENT ON PUBLICATION " + postgres::QuoteIdent(config.publication) + " IS " +
-      (why.empty() ? "NULL" : postgres::QuoteLiteral(std::string(kGivenUpComment) + why)));
+  ASSIGN_OR_RETURN(postgres::PublicationNote note,
+                   postgres::ReadPublicationNote(connection, config.publication));
+  note.given_up = why;
+  return connection->Execute(postgres::CommentStatement(config.publication, note));
 }
 
 Status GiveUpSlot(Connection* connection, const PostgresConfig& config, const KembarSlot& slot,
@@ -176,8 +176,25 @@ Status RemoveHarm(Connection* connection, const PostgresConfig& config, ServerFa
 
 Result<std::unique_ptr<Connection>> OpenForGuard(const postgres::ConnectOptions& options) {
   ASSIGN_OR_RETURN(auto connection, Connection::Open(options));
-  RETURN_IF_ERROR(connection->Execute("SET synchronous_commit = 'local'; SET lock_timeout = 200"));
+  const std::string set = connection->in_transaction() ? "SET LOCAL " : "SET ";
+  RETURN_IF_ERROR(
+      connection->Execute(set + "synchronous_commit = 'local'; " + set + "lock_timeout = 200"));
   return connection;
+}
+
+// A "smart" shutdown lets nobody in, and waits until all clients have gone. The capture goes on
+// while the application works, because its commits may wait for the agent. Every role may see these
+// columns of each session.
+Result<bool> ShutdownWaitsForAgent(Connection* connection, const PostgresConfig& config) {
+  ASSIGN_OR_RETURN(
+      const postgres::Value other,
+      connection->QueryValue(
+          "SELECT 1 FROM pg_stat_activity WHERE datid IS NOT NULL AND usesysid IS NOT NULL"
+          " AND pid NOT IN (SELECT pid FROM pg_stat_replication) AND (usename <> session_user"
+          " OR application_name !~ '^kembar-' AND strpos(application_name, left($1, 63)) <> 1) "
+          "LIMIT 1",
+          {config.application_name + "-"}));
+  return !other && postgres::RejectsEverybody(Database(config).Options("watch"));
 }
 
 // Replaces the alarms about harm among those that the log has of this capture.
@@ -202,6 +219,21 @@ Status ReportHarm(const AgentConfig& config, std::vector<Alarm> alarms) {
 }
 
 }  // namespace
+
+// The agent refuses a pooler. But an earlier release may have made a slot through one.
+Result<std::unique_ptr<Connection>> ConnectGuard(const PostgresConfig& config,
+                                                 Status* database_trouble) {
+  postgres::ConnectOptions options = Database(config).Options("guard");
+  options.one_transaction_will_do = true;
+  Result<std::unique_ptr<Connection>> connection = OpenForGuard(options);
+  *database_trouble = connection.status();
+  if (connection.ok()) return connection;
+  // A database that was renamed still has its slot, and every database shows it.
+  options.database = "postgres";
+  connection = OpenForGuard(options);
+  if (!connection.ok()) return *database_trouble;
+  return connection;
+}
 
 Result<ServerFacts> ReadServerFacts(Connection* connection, const PostgresConfig& config) {
   const Database names(config);
@@ -228,9 +260,7 @@ Result<ServerFacts> ReadServerFacts(Connection* connection, const PostgresConfig
   } else if (row[3] && row[4] == "t") {
     facts.disk = MeasureWalDisk(Text(row[3]) + "/pg_wal");
   }
-  if (Text(row[5]).starts_with(kGivenUpComment)) {
-    facts.given_up = Text(row[5]).substr(kGivenUpComment.size());
-  }
+  facts.given_up = postgres::ParsePublicationNote(Text(row[5])).given_up;
   facts.agent_runs = row[6] == "t";
   facts.commit_waits = row[7] == "t";
   RETURN_IF_ERROR(ReadKembarSlots(connection, config, &facts));
@@ -243,6 +273,10 @@ void ServerWatch::Run(const std::stop_token& stop, const PostgresConfig& config,
   std::string said;
   do {
     const Status ended = WatchUntilFailure(stop, config, hooks);
+    if (ended.code() == Code::kUnavailable && !stop.stop_requested() &&
+        postgres::RejectsEverybody(Database(config).Options("watch"))) {
+      hooks.on_shutdown();
+    }
     if (!ended.ok() && std::exchange(said, ended.message()) != ended.message()) {
       LogWarning("source={} the server is not watched: {}", config.Source(), ended.ToString());
     }
@@ -255,7 +289,12 @@ Status ServerWatch::WatchUntilFailure(const std::stop_token& stop, const Postgre
   std::optional<Lsn> awaited;  // what was confirmed at the last look, if the server was ahead
   int64_t moved_ns = MonoNs();
   int64_t uncopied_ns = MonoNs();
+  uint64_t looks = 0;
   do {
+    if (++looks % kLooksBetweenPings == 0) {
+      ASSIGN_OR_RETURN(const bool awaited_to_go, ShutdownWaitsForAgent(connection.get(), config));
+      if (awaited_to_go) return {Code::kUnavailable, kServerShutsDown};
+    }
     ASSIGN_OR_RETURN(ServerFacts facts, ReadServerFacts(connection.get(), config));
     if (awaited != facts.confirmed) moved_ns = MonoNs();
     awaited = facts.confirmed < facts.written ? std::optional(facts.confirmed) : std::nullopt;
@@ -279,20 +318,14 @@ Status ServerWatch::WatchUntilFailure(const std::stop_token& stop, const Postgre
 Status GuardOnce(const AgentConfig& config) {
   if (!config.postgres) return {};
   const PostgresConfig& source = *config.postgres;
-  postgres::ConnectOptions options = Database(source).Options("guard");
-  Result<std::unique_ptr<Connection>> connection = OpenForGuard(options);
-  Status failure = connection.status();
-  if (!failure.ok()) {
-    // A database that was renamed still has its slot, and every database shows it.
-    options.database = "postgres";
-    connection = OpenForGuard(options);
-    if (!connection.ok()) return failure;
-  }
-  ASSIGN_OR_RETURN(ServerFacts facts, ReadServerFacts(connection->get(), source));
+  Status failure;
+  ASSIGN_OR_RETURN(const auto connection, ConnectGuard(source, &failure));
+  ASSIGN_OR_RETURN(ServerFacts facts, ReadServerFacts(connection.get(), source));
   facts.stalled = !facts.streams && !facts.agent_runs;
-  if (Status removed = RemoveHarm(connection->get(), source, &facts); !removed.ok()) {
+  if (Status removed = RemoveHarm(connection.get(), source, &facts); !removed.ok()) {
     failure = removed;
   }
+  if (connection->in_transaction()) RETURN_IF_ERROR(connection->Execute("COMMIT"));
   const std::vector<Alarm> alarms = HarmAlarms(facts, source);
   for (const Alarm& alarm : alarms) LogWarning("source={} {}", source.Source(), AlarmText(alarm));
   if (const Status told = facts.agent_runs ? Status::Ok() : ReportHarm(config, alarms);

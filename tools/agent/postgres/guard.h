@@ -16,6 +16,15 @@
 
 namespace kembar::agent {
 
+inline constexpr Words kServerShutsDown(
+    "PostgreSQL shuts down, so the agent leaves it; the slot keeps what was not recorded");
+
+// Connects for one look at the server. If the captured database cannot be entered,
+// `database_trouble` says why, and another database is used. If the connection is in a transaction,
+// the caller must commit it.
+Result<std::unique_ptr<postgres::Connection>> ConnectGuard(const PostgresConfig& config,
+                                                           Status* database_trouble);
+
 // Changes nothing. It leaves `stalled` false, because one look cannot tell.
 Result<ServerFacts> ReadServerFacts(postgres::Connection* connection, const PostgresConfig& config);
 
@@ -31,6 +40,8 @@ class ServerWatch {
   struct Hooks {
     std::function<bool()> is_copied;       // whether the log is complete, and the agent streams
     std::function<void()> on_unpublished;  // a table was taken out of the publication
+    // The server shuts down. It waits until the stream has ended, and lets nobody in meanwhile.
+    std::function<void()> on_shutdown;
   };
 
   // Works until `stop`. After a failure it connects again.

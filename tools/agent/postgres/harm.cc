@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/agent/postgres/harm.h"
 
-#include <absl/strings/match.h>
-
 #include <algorithm>
-#include <cctype>
 #include <sstream>
 
 #include "replicator/base/msg.h"
@@ -17,27 +14,6 @@ namespace {
 constexpr uint64_t kWorthDroppingBytes = uint64_t{32} << 20;
 constexpr uint64_t kFreeRoomUsualBytes = uint64_t{5} << 30;
 constexpr uint64_t kKeptBlindlyBytes = uint64_t{32} << 30;
-
-// Returns the names in "a, b" or in "FIRST 2 (a, "b c")".
-std::vector<std::string> StandbyNames(std::string_view text) {
-  std::vector<std::string> names(1);
-  bool quoted = false;
-  for (size_t i = 0; i < text.size(); ++i) {
-    const char c = text[i];
-    if (c == '"' && quoted && text.substr(i + 1).starts_with('"')) {
-      names.back() += text[++i];
-    } else if (c == '"') {
-      quoted = !quoted;
-    } else if (!quoted && c == '(') {
-      names.assign(1, "");  // the method and the number come before it
-    } else if (!quoted && c == ',') {
-      names.emplace_back();
-    } else if (quoted || (c != ')' && std::isspace(static_cast<unsigned char>(c)) == 0)) {
-      names.back() += c;
-    }
-  }
-  return names;
-}
 
 std::string WholeMiB(uint64_t bytes) { return std::to_string(bytes >> 20); }
 
@@ -59,13 +35,6 @@ uint64_t ServerFacts::RetainedBytes() const {
     if (slot.own) most = std::max(most, slot.retained_bytes);
   }
   return most;
-}
-
-bool NamesStandby(std::string_view standby_names, std::string_view application_name) {
-  return std::ranges::any_of(StandbyNames(standby_names), [&](const std::string& name) {
-    return name == "*" ||
-           (!name.empty() && absl::EqualsIgnoreCase(name, std::string(application_name)));
-  });
 }
 
 uint64_t FreeRoomLimit(const WalDisk& disk, const PostgresConfig& config) {
@@ -119,7 +88,7 @@ std::vector<Alarm> HarmAlarms(const ServerFacts& facts, const PostgresConfig& co
   if (!left.empty()) alarms.push_back({Condition::kSlotLeftBehind, {restore::NamesText(left)}});
   if (!facts.given_up.empty()) alarms.push_back({Condition::kSlotGivenUp, {facts.given_up}});
   // If the setting names others, too, one of them may be confirming the commits.
-  const std::vector<std::string> names = StandbyNames(facts.standby_names);
+  const std::vector<std::string> names = postgres::StandbyNames(facts.standby_names);
   const bool waits = facts.commit_waits || (names.size() == 1 && names.front() != "*");
   if (facts.stalled && waits && NamesStandby(facts.standby_names, config.application_name)) {
     alarms.push_back({Condition::kCommitsWait, {WhyCommitsWait(facts)}});

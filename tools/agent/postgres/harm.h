@@ -13,6 +13,7 @@
 
 #include "replicator/health/conditions.h"
 #include "tools/capture/facts.h"
+#include "tools/postgres/standby_names.h"
 #include "tools/settings/agent_config.h"
 
 namespace kembar::agent {
@@ -59,8 +60,7 @@ struct ServerFacts {
   uint64_t RetainedBytes() const;
 };
 
-// Whether a value of synchronous_standby_names makes commits wait for a standby of this name.
-bool NamesStandby(std::string_view standby_names, std::string_view application_name);
+using postgres::NamesStandby;
 
 // The free room below which a slot is given up.
 uint64_t FreeRoomLimit(const WalDisk& disk, const PostgresConfig& config);

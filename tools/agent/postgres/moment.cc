@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "tools/postgres/catalog.h"
+
 namespace kembar::agent {
 
 Result<TableOutline> ReadTableOutline(postgres::Connection* connection) {
@@ -14,7 +16,8 @@ Result<TableOutline> ReadTableOutline(postgres::Connection* connection) {
                         " coalesce(sum(greatest(reltuples, 0)::bigint), 0),"
                         " EXISTS (SELECT FROM pg_catalog.pg_largeobject_metadata)"
                         " FROM pg_catalog.pg_class WHERE relkind = 'r' AND relpersistence <> 't'"
-                        " AND oid >= 16384"));  // lower numbers belong to the system
+                        " AND oid >= 16384 AND " +  // lower numbers belong to the system
+                        postgres::OutsideRepack("relnamespace")));
   const std::vector<postgres::Value>& row = rows.at(0);
   return TableOutline{postgres::Text(row[0]), postgres::Number<uint64_t>(row[1]), row[2] == "t"};
 }

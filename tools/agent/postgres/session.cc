@@ -18,10 +18,17 @@ constexpr seconds kShutdownWait{10};
 
 }  // namespace
 
+// A server that shuts down waits until all that it has sent is confirmed. On a thin line that can
+// take hours, so the session ends, also in the middle of a transaction.
+Status Session::CheckMayGoOn() const {
+  if (context_->shutdowns != earlier_shutdowns_) return {Code::kUnavailable, kServerShutsDown};
+  RETURN_IF_ERROR(CheckStillWriter());
+  return writer_->progress().status;
+}
+
 Status Session::Loop() {
   while (!stop_.stop_requested()) {
-    RETURN_IF_ERROR(CheckStillWriter());
-    RETURN_IF_ERROR(writer_->progress().status);
+    RETURN_IF_ERROR(CheckMayGoOn());
     RETURN_IF_ERROR(Feedback(false));
     if (!batches_.in_transaction) RETURN_IF_ERROR(Boundary());
     RETURN_IF_ERROR(Next());
@@ -131,8 +138,7 @@ Status Session::Handle(const postgres::PgMessage& message) {
 }
 
 Status Session::Tick() {
-  RETURN_IF_ERROR(CheckStillWriter());
-  RETURN_IF_ERROR(writer_->progress().status);
+  RETURN_IF_ERROR(CheckMayGoOn());
   if (stop_.stop_requested()) return Status(Code::kCancelled, Msg("stopping"));
   return Feedback(false);
 }

@@ -41,6 +41,7 @@ struct SessionContext {
   Wakeup wakeup;
   std::atomic<bool> audit_wanted = false;
   std::atomic<bool> schema_wanted = false;  // the schema must be checked now
+  std::atomic<uint64_t> shutdowns = 0;      // how often the watch has seen the server shut down
   ServerWatch watch;
   Mutex mutex;
   SourceStats published GUARDED_BY(mutex);
@@ -120,6 +121,7 @@ class Session : private CaptureHost {
 
   // session.cc
   Status Loop();
+  Status CheckMayGoOn() const;
   Status Feedback(bool now);
   Status Boundary();
   Status AdvanceIdle();
@@ -184,6 +186,7 @@ class Session : private CaptureHost {
   const std::string source_ = postgres_.Source();
   SourceStats& stats_ = context_->stats;
   const uint64_t earlier_batches_ = stats_.batches;  // those of earlier sessions
+  const uint64_t earlier_shutdowns_ = context_->shutdowns;
 
   Database database_{postgres_};
   std::unique_ptr<postgres::ReplicationStream> stream_;

@@ -29,6 +29,11 @@ Status RunSessions(SessionContext* context, const std::stop_token& stop) {
                                      [context] {
                                        context->schema_wanted = true;
                                        context->wakeup.Wake();
+                                     },
+                                 .on_shutdown =
+                                     [context] {
+                                       ++context->shutdowns;
+                                       context->wakeup.Wake();
                                      }};
   const std::jthread watch([context, &hooks](const std::stop_token& ends) {
     context->watch.Run(ends, *context->config.postgres, hooks);
@@ -125,6 +130,7 @@ Status Session::Run() {
   RETURN_IF_ERROR(LoadLog());
   RETURN_IF_ERROR(StartStream(standing));
   Status ended = Loop();
+  stream_.reset();  // the server must not wait until the other parts have ended
   CountAcknowledged();
   return ended;
 }

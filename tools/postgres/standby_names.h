@@ -1,0 +1,18 @@
+// SPDX-License-Identifier: Apache-2.0
+// standby_names.h — reads the setting synchronous_standby_names.
+//
+// Pure.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace kembar::postgres {
+
+// Returns the names in "a, b" or in "FIRST 2 (a, "b c")".
+std::vector<std::string> StandbyNames(std::string_view text);
+// Whether this value makes commits wait for a standby of this name.
+bool NamesStandby(std::string_view standby_names, std::string_view application_name);
+
+}  // namespace kembar::postgres
