@@ -12,7 +12,8 @@ Usage: kembar-setup [--remove]
 Creates the user kembar and its folders, puts the commands on the PATH, and installs the services.
 Run it as root after you have unpacked the tar file, also at each upgrade. The .rpm and the .deb run it by themselves.
 
-  --remove    stop the services, and take them and the commands away; the configuration and the data stay
+  --remove    stop the services, and take them and the commands away; the configuration and the data stay.
+              The agent's replication slot is dropped, because it would lose its guard
 TEXT
 }
 
@@ -22,6 +23,7 @@ hardening_from=247 # the version of systemd; see sandbox.conf
 
 fail() { echo "error: $*" >&2; exit 1; }
 has() { command -v "$1" >/dev/null; }
+is_debians() { [ -f "/usr/bin/$1" ] && [ ! -L "/usr/bin/$1" ]; }
 systemd_runs() { [ -d /run/systemd/system ]; }
 
 # The files of the tree that get a link at the same place below /usr.
@@ -30,8 +32,9 @@ linked() {
   [ ! -d "$prefix/share/man" ] || (cd "$prefix" && ls share/man/man?/kembar*)
 }
 
-# The units that start by themselves. Each service waits until it has a configuration file.
-wanted() { (cd "$prefix/lib/systemd/system" && grep -l '^WantedBy=' kembar*); }
+# The units that start by themselves, of those whose names begin with $1. Each service waits until it has a
+# configuration file.
+wanted() { (cd "$prefix/lib/systemd/system" && grep -l '^WantedBy=' "$1"*); }
 
 make_user() {
   if ! id kembar >/dev/null 2>&1; then
@@ -52,13 +55,14 @@ make_links() {
   done
 }
 
+# Installs the units whose names begin with $1.
 install_units() {
   version=$(systemctl --version | sed -n '1s/^systemd \([0-9]*\).*/\1/p')
   new=
-  for unit in $(wanted); do [ -e "$units/$unit" ] || new="$new $unit"; done
+  for unit in $(wanted "$1"); do [ -e "$units/$unit" ] || new="$new $unit"; done
   mkdir -p "$units"
-  cp "$prefix"/lib/systemd/system/kembar* "$units"
-  for folder in "$prefix"/share/kembar/hardening/*; do
+  cp "$prefix/lib/systemd/system/$1"* "$units"
+  for folder in "$prefix/share/kembar/hardening/$1"*; do
     rm -rf "${units:?}/${folder##*/}"
     [ "${version:-0}" -lt "$hardening_from" ] || cp -r "$folder" "$units"
   done
@@ -66,14 +70,31 @@ install_units() {
   for unit in $new; do systemctl --quiet enable "$unit"; done
   systemd_runs || return 0
   systemctl daemon-reload
-  for unit in $(wanted); do
+  for unit in $(wanted "$1"); do
     case "$new " in *" $unit "*) action=restart ;; *) action=try-restart ;; esac
     systemctl "$action" "$unit" || echo "warning: $unit did not start (hint: journalctl -u $unit)" >&2
   done
 }
 
-remove() {
-  for path in "$prefix"/lib/systemd/system/kembar*; do
+ask_agent() { HOME=/var/lib/kembar "$prefix/bin/kembar-agent" --config /etc/kembar/agent.toml --removal "$1"; }
+
+# A replication slot without its guard fills PostgreSQL's disk. If the slot must stay, everything stays.
+release_slot() {
+  [ -e /etc/kembar/agent.toml ] || return 0
+  ask_agent check
+  ran=
+  if systemd_runs && [ -e "$units/kembar-agent.service" ]; then
+    ! systemctl --quiet is-active kembar-agent || ran=yes
+    systemctl stop kembar-agent
+  fi
+  ask_agent release && return 0
+  [ -z "$ran" ] || systemctl start kembar-agent
+  exit 1
+}
+
+# Removes the units whose names begin with $1.
+remove_units() {
+  for path in "$prefix/lib/systemd/system/$1"*; do
     unit=${path##*/}
     [ -e "$units/$unit" ] || continue
     ! systemd_runs || systemctl stop "$unit"
@@ -81,13 +102,16 @@ remove() {
     rm -rf "${units:?}/$unit" "${units:?}/$unit.d"
   done
   ! systemd_runs || systemctl daemon-reload
+}
+
+remove() {
+  release_slot
+  remove_units kembar
   for file in $(linked); do [ "$(readlink "/usr/$file")" != "$prefix/$file" ] || rm "/usr/$file"; done
   echo "The configuration stays in /etc/kembar, and the tender data in /var/lib/kembar."
   [ -e /etc/kembar/agent.toml ] || return 0
-  echo "If this agent recorded a database and will not come back, free its disk there, with psql:"
-  echo "  SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_name LIKE 'kembar%';"
-  echo "Then, in the database itself, or some of its migrations may fail:"
-  echo "  DROP PUBLICATION kembar;"
+  echo "PostgreSQL keeps Kembar's role, schema and settings. To take them back, install Kembar again,"
+  echo "and type: kembarctl unprotect"
 }
 
 case "$*" in
@@ -99,7 +123,17 @@ esac
 [ "$prefix" != /usr ] || fail "this tree is the system's own (hint: install into /usr/local or /opt/kembar)"
 # The commands and units of Debian's three packages have the same names. They are never touched.
 for program in kembard kembar-agent kembarctl; do
-  if [ -f "/usr/bin/$program" ] && [ ! -L "/usr/bin/$program" ]; then
+  if is_debians "$program"; then
+    # Without Debian's agent, only this tree can guard a slot.
+    if ! is_debians kembar-agent && [ -e /etc/kembar/agent.toml ] && has systemctl; then
+      if [ $# -gt 0 ]; then
+        release_slot
+        remove_units kembar-agent
+        remove_units kembar-guard
+      else
+        install_units kembar-guard
+      fi
+    fi
     echo "$prefix is not in use, because /usr/bin/$program belongs to another package of Kembar."
     [ $# -gt 0 ] || echo "To use it: apt remove kembar-node kembar-agent kembar-tools && $prefix/bin/kembar-setup"
     exit 0
@@ -111,5 +145,5 @@ if [ $# -gt 0 ]; then
 fi
 make_user
 make_links
-if has systemctl; then install_units; else echo "This system has no systemd, so no service was installed."; fi
+if has systemctl; then install_units kembar; else echo "This system has no systemd, so no service was installed."; fi
 [ -e /etc/kembar/kembard.toml ] || [ -e /etc/kembar/agent.toml ] || echo "Kembar is installed. Next: kembarctl init"

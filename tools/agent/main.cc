@@ -16,6 +16,7 @@
 #include "replicator/health/alarms.h"
 #include "tools/agent/component.h"
 #include "tools/agent/postgres/guard.h"
+#include "tools/agent/postgres/removal.h"
 #include "tools/agent/reporter.h"
 
 namespace kembar::agent {
@@ -23,6 +24,7 @@ namespace {
 
 constexpr char kAcceptNewDatabase[] = "--accept-new-database";
 constexpr char kGuardOption[] = "--guard";
+constexpr char kRemovalOption[] = "--removal";
 
 Result<AgentConfig> LoadWithoutMappings(const std::string& file) {
   ASSIGN_OR_RETURN(const std::string text, ReadConfigFile(file));
@@ -40,6 +42,9 @@ class AgentDaemon final : public Daemon {
     return {};
   }
   Status Guard() const { return GuardOnce(config_); }
+  Status Removal(const std::string& file, const std::string& step) const {
+    return PrepareRemoval(config_, file, step);
+  }
   std::vector<ConfigTable> Tables() override { return AgentTables(&config_); }
   std::vector<Check> Checks() override { return CheckAgent(config_); }
   std::string LogLevel() const override { return config_.log_level; }
@@ -177,8 +182,9 @@ class AgentDaemon final : public Daemon {
 }  // namespace kembar::agent
 
 int main(int argc, char** argv) {
-  const std::string_view guard = kembar::agent::kGuardOption;
-  kembar::agent::AgentDaemon daemon(std::find(argv, argv + argc, guard) != argv + argc);
+  kembar::agent::AgentDaemon daemon(std::any_of(argv, argv + argc, [](std::string_view word) {
+    return word == kembar::agent::kGuardOption || word.starts_with(kembar::agent::kRemovalOption);
+  }));
   return kembar::RunDaemon(
       argc, argv,
       {.name = "kembar-agent",
@@ -192,6 +198,13 @@ int main(int argc, char** argv) {
        .jobs =
            {{kembar::agent::kGuardOption,
              "Give up the replication slot if its WAL is about to fill the server's disk, and exit",
-             [&daemon](const std::string&, const std::string&) { return daemon.Guard(); }}}},
+             [&daemon](const std::string&, const std::string&) { return daemon.Guard(); }},
+            {kembar::agent::kRemovalOption,
+             "The packages run this before they remove the guard. check: fail if commits wait for "
+             "the agent. release: drop the replication slot",
+             [&daemon](const std::string& file, const std::string& step) {
+               return daemon.Removal(file, step);
+             },
+             "STEP"}}},
       &daemon);
 }

@@ -37,7 +37,9 @@ std::optional<std::string> ConfigOfDaemon(const std::vector<std::string>& words,
   constexpr std::string_view kJoined = "--config=";
   std::optional<std::string> config;
   for (size_t i = 1; i < words.size(); ++i) {
-    if (words[i] == "--check" || words[i] == "--print-config" || words[i] == "--guard") return {};
+    if (words[i] == "--check" || words[i] == "--print-config" || words[i] == "--guard" ||
+        words[i].starts_with("--removal"))
+      return {};
     if (words[i - 1] == "--config") config = words[i];
     if (words[i].starts_with(kJoined)) config = words[i].substr(kJoined.size());
   }

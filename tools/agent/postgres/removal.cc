@@ -1,0 +1,107 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/agent/postgres/removal.h"
+
+#include <optional>
+
+#include "node/service/log.h"
+#include "node/service/users.h"
+#include "replicator/base/escape.h"
+#include "tools/agent/postgres/database.h"
+#include "tools/agent/postgres/guard.h"
+#include "tools/client/deadline.h"
+#include "tools/postgres/publication_note.h"
+
+namespace kembar::agent {
+namespace {
+
+// The server needs a moment to notice that the agent has ended.
+constexpr client::Millis kAgentGoesWithin{10'000};
+
+// Without the guard, a table that loses its key would refuse each update. An agent that comes back
+// corrects the options. The note is stored first, because this change takes a proof away.
+Status DisarmPublication(postgres::Connection* connection, const std::string& publication) {
+  ASSIGN_OR_RETURN(
+      const postgres::Value there,
+      connection->QueryValue("SELECT 1 FROM pg_publication WHERE pubname = $1", {publication}));
+  if (!there) return {};
+  ASSIGN_OR_RETURN(const postgres::PublicationNote note,
+                   postgres::ReadPublicationNote(connection, publication));
+  return connection->Execute(postgres::CommentStatement(publication, note) +
+                             "; ALTER PUBLICATION " + postgres::QuoteIdent(publication) +
+                             " SET (publish = 'insert')");
+}
+
+// `renamed`: the database of the DSN cannot be entered, so its slot may be that of another name.
+Status ReleaseServer(postgres::Connection* connection, const PostgresConfig& source,
+                     const ServerFacts& facts, bool renamed) {
+  ASSIGN_OR_RETURN(const postgres::Value here, connection->QueryValue("SELECT current_database()"));
+  bool shared = false;  // another agent may read the publication
+  for (const KembarSlot& slot : facts.slots) {
+    const bool near = renamed ? slot.name == source.slot : slot.database == here;
+    if (!slot.own && slot.active) {
+      shared = shared || near;
+    } else if (slot.own || (near && facts.standby_names.empty())) {
+      RETURN_IF_ERROR(
+          connection->Execute("SELECT pg_drop_replication_slot(slot_name) FROM "
+                              "pg_replication_slots WHERE slot_name = $1",
+                              {slot.name}));
+      LogWarning("slot {} is dropped, because its guard is removed", slot.name);
+    } else {
+      shared = shared || near;
+      LogWarning("slot {} of database {} stays; if no other agent uses it: {}", slot.name,
+                 slot.database, DropSlotCommand(slot.name));
+    }
+  }
+  if (!shared) RETURN_IF_ERROR(DisarmPublication(connection, source.publication));
+  return connection->in_transaction() ? connection->Execute("COMMIT") : Status();
+}
+
+Status RemovalStep(const PostgresConfig& source, const std::string& file, bool releases) {
+  const Msg way_out = Msg("if this server has no slot there any more: mv {} {}",
+                          {ShellWord(file), ShellWord(file + ".retired")});
+  Status database_trouble;
+  const auto connection = ConnectGuard(source, &database_trouble);
+  if (!connection.ok() && !releases) return {};
+  if (connection.status().code() == Code::kInvalid) {
+    // That is so until `protect` has made the role. The guard could do nothing either.
+    LogWarning("{}; if the agent has ever run there: {}", connection.status().message(),
+               DropSlotCommand(source.slot));
+    return {};
+  }
+  RETURN_IF_ERROR(
+      connection.status()
+          .Prepend(Msg("the package stays, because slot {} needs its guard", {source.slot}))
+          .WithHint(Msg("start PostgreSQL, and remove the package again; {}", {way_out})));
+  const client::Deadline deadline = client::Deadline::After(kAgentGoesWithin);
+  for (client::Backoff backoff;;) {
+    RETURN_IF_ERROR((*connection)->Execute("SELECT pg_stat_clear_snapshot()"));
+    ASSIGN_OR_RETURN(const ServerFacts facts, ReadServerFacts(connection->get(), source));
+    if (NamesStandby(facts.standby_names, source.application_name)) {
+      return {Code::kPrecondition, Msg("the package stays, because commits wait for the agent"),
+              Msg("to end this: {}", {kReleaseCommits})};
+    }
+    if (!releases) return {};
+    if (!facts.streams && !facts.agent_runs)
+      return ReleaseServer(connection->get(), source, facts, !database_trouble.ok());
+    if (!backoff.Wait(deadline)) {
+      return {Code::kPrecondition,
+              Msg("the package stays, because an agent still uses slot {}", {source.slot}),
+              Msg("stop that agent, and remove the package again; {}", {way_out})};
+    }
+  }
+}
+
+}  // namespace
+
+Status PrepareRemoval(const AgentConfig& config, const std::string& file, const std::string& step) {
+  if (step != "check" && step != "release") {
+    return {Code::kInvalid, Msg("--removal takes check or release, not {}", {step})};
+  }
+  if (!config.postgres) return {};
+  const auto work = [&] { return RemovalStep(*config.postgres, file, step == "release"); };
+  // PostgreSQL knows the agent by the name of its user.
+  const std::optional<SystemUser> user = ServiceUser();
+  return user ? AsUser(*user, work) : work();
+}
+
+}  // namespace kembar::agent
