@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // cmd_protect.cc — `protect`: prepares PostgreSQL, starts the agent, and waits for the first copy.
 // It changes nothing before a person has agreed, and it can be typed again at any point.
+// `unprotect` is the way back.
 #include <absl/strings/ascii.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -15,6 +16,7 @@
 #include "tools/site/first_copy.h"
 #include "tools/site/local_postgres.h"
 #include "tools/site/mappings.h"
+#include "tools/takeover/unprotect.h"
 
 namespace kembar::admin {
 namespace {
@@ -60,6 +62,7 @@ Result<Recorded> AskWhatToRecord(const Questions& questions, const Recorded& giv
     ASSIGN_OR_RETURN(const FoundDatabase chosen, ChooseDatabase(found, name));
     recorded.database = chosen.name;
     recorded.port = chosen.port;
+    recorded.socket_dir = SocketDirOf(chosen.port);
     return {};
   };
   for (const FoundDatabase& one : found) {
@@ -124,6 +127,30 @@ Result<Answer> RunProtect(Context* context, const Recorded& given) {
   return ProtectAndCheck(context, agreed);
 }
 
+Result<Answer> RunUnprotect(Context* context, const std::string& config_dir) {
+  ASSIGN_OR_RETURN(const Unprotected done, Unprotect(context->handle, config_dir));
+  const auto kept = [](const UnprotectPlan::Kept& one) -> Json {
+    return {{"what", one.what},
+            {"why", one.why},
+            {"statement", OrNull(!one.statement.empty(), one.statement)}};
+  };
+  std::string next;
+  for (const std::string& source : done.sources)
+    next += "  kembarctl source retire " + Printable(source) + "\n";
+  return Answer{
+      {{"database", OrNull(!done.database.empty(), done.database)},
+       {"sources", done.sources},
+       {"undone", ListOf(ChangesOf(done.plan), [](const Msg& change) { return Json(change); })},
+       {"left", ListOf(done.plan.kept, kept)},
+       {"after_restart", done.plan.after_restart}},
+      Stack({Line("This server records nothing any more."), If("left", Line("This stays:")),
+             Each("left", Stack({Line("  {what}: {why}"),
+                                 If("statement", Line("    If nobody needs it: {statement};"))})),
+             If("after_restart", Line("The old settings count from the next restart of PostgreSQL "
+                                      "on. Make no logical slot before that.")),
+             Line("Both sites raise alarms until you have typed:"), Fixed(next)})};
+}
+
 }  // namespace
 
 Result<Protection> AgreeOnProtection(Context* context, const client::LogHandle& handle,
@@ -182,6 +209,15 @@ void AddProtectCommand(CommandLine* line) {
       .Option("--documents", &o->documents, Msg("The folder with SPSE's documents; - for none"))
       .Footer(
           Msg("It asks before it changes anything. With --yes it may restart PostgreSQL at once."));
+  const auto config_dir = std::make_shared<std::string>(kConfigDir);
+  line->Add("unprotect", Msg("End the agent, and take back what Kembar has changed in PostgreSQL"),
+            RunUnprotect, config_dir)
+      .Is({.group = Group::kSetUp,
+           .brief = Words("Stop recording, and leave PostgreSQL as it was"),
+           .despite_settings = true})
+      .Option("--config-dir", config_dir.get(), Msg("Where the configuration is stored"))
+      .Footer(Msg("It shows each change, and asks. It leaves and names what others use, and what "
+                  "it cannot prove to be Kembar's. It does not restart PostgreSQL."));
 }
 
 }  // namespace kembar::admin

@@ -85,6 +85,7 @@ constexpr std::string_view kExamples[] = {
     "switchover --to jambi",
     "takeover --dry-run",
     "takeover --to jambi --without tebo",
+    "unprotect",
     "verify",
     "verify-proof paket.proof --keys keys.txt --file penawaran.rhs",
 };

@@ -2,6 +2,7 @@
 #include "tools/site/local_postgres.h"
 
 #include <absl/strings/str_join.h>
+#include <absl/strings/str_split.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -10,12 +11,14 @@
 #include <functional>
 #include <iterator>
 #include <memory>
+#include <set>
 
 #include "node/service/config_file.h"
 #include "node/service/files.h"
 #include "replicator/base/check.h"
 #include "tools/client/deadline.h"
 #include "tools/client/log_handle.h"
+#include "tools/postgres/catalog.h"
 #include "tools/postgres/connection.h"
 #include "tools/site/site_files.h"
 
@@ -23,6 +26,9 @@ namespace kembar::admin {
 namespace {
 
 using AdminConnection = std::unique_ptr<postgres::Connection>;
+
+constexpr std::string_view kSocketName = ".s.PGSQL.";
+constexpr std::string_view kHbaMark = "  # added by Kembar";
 
 // The tables, sequences and views of the application. `c` is one of them, `n` its schema and `o`
 // its owner.
@@ -86,6 +92,14 @@ Status ReadServerFacts(postgres::Connection* connection, PostgresFacts* facts) {
   facts->senders_of_others = postgres::Number(row[7]);
   facts->hba_file = postgres::Text(row[8]);
   facts->broken_file = postgres::Text(row[9]);
+  ASSIGN_OR_RETURN(const postgres::Rows next,
+                   connection->Query(
+                       "SELECT s.name, lower(coalesce((SELECT f.setting FROM pg_file_settings f "
+                       "WHERE lower(f.name) = s.name ORDER BY seqno DESC LIMIT 1), boot_val))"
+                       " FROM pg_settings s WHERE s.name IN ('wal_level', 'max_replication_slots', "
+                       "'max_wal_senders') AND source <> 'command line'"));
+  for (const auto& one : next)
+    facts->at_next_start[postgres::Text(one[0])] = postgres::Text(one[1]);
   const std::string& data_dir = postgres::Text(row[3]);
   facts->service = ServiceOfServer(data_dir);
   std::error_code error;
@@ -95,8 +109,9 @@ Status ReadServerFacts(postgres::Connection* connection, PostgresFacts* facts) {
 }
 
 Status ReadTableFacts(postgres::Connection* connection, PostgresFacts* facts) {
-  const std::string tables =
-      std::string(kOfficeRelations) + " AND c.relkind = 'r' AND c.relpersistence = 'p'";
+  const std::string tables = std::string(kOfficeRelations) +
+                             " AND c.relkind = 'r' AND c.relpersistence = 'p' AND " +
+                             postgres::OutsideRepack("n.oid");
   ASSIGN_OR_RETURN(
       facts->superuser_tables,
       FirstColumn(connection, "SELECT c.oid::regclass::text" + tables +
@@ -115,6 +130,73 @@ Status ReadTableFacts(postgres::Connection* connection, PostgresFacts* facts) {
   facts->rows = postgres::Number(sums.at(0)[1]);
   facts->bytes = postgres::Number(sums.at(0)[2]);
   return {};
+}
+
+// The file keeps its mode. It is written as its user, who may have made it a link to any file.
+Status ChangeHbaFile(const std::string& file,
+                     const std::function<std::string(const std::string&)>& change) {
+  return AsPostgresUser([&]() -> Status {
+    std::error_code error;
+    const std::string path = std::filesystem::canonical(file, error);
+    if (error) return {Code::kIo, Msg("cannot find {}", {file})};
+    ASSIGN_OR_RETURN(const NewFile before, LikeFile(path));
+    ASSIGN_OR_RETURN(const std::string text, ReadConfigFile(path));
+    const std::string changed = change(text);
+    return changed == text ? Status() : WriteFile(path, changed, {.mode = before.mode});
+  });
+}
+
+// A pooler has such a socket too, but only PostgreSQL has a lock file beside it. Everybody can make
+// files in /tmp, so there it must belong to postgres.
+bool HasPostgresSocket(const std::string& dir, const std::string& port) {
+  const std::string socket = dir + "/" + std::string(kSocketName) + port;
+  struct stat found {};
+  if (::stat((socket + ".lock").c_str(), &found) != 0) return false;
+  if (::stat(socket.c_str(), &found) != 0 || !S_ISSOCK(found.st_mode)) return false;
+  const std::optional<SystemUser> user = FindUser("postgres");
+  return dir != kTmpSocketDir || (user && found.st_uid == user->user);
+}
+
+// Returns the statement that adds what the plan changes to the note. Empty: there is nothing new.
+Result<std::string> NoteOfPlan(postgres::Connection* connection, const PostgresFacts& facts,
+                               const PostgresPlan& plan) {
+  ASSIGN_OR_RETURN(const ProtectNote before, ReadProtectNote(connection));
+  ProtectNote note = before;
+  ASSIGN_OR_RETURN(const postgres::Rows role,
+                   connection->Query("SELECT rolcanlogin, rolreplication, EXISTS (SELECT FROM "
+                                     "pg_replication_slots WHERE slot_name ~ '^kembar_')"
+                                     " OR to_regnamespace('kembar') IS NOT NULL OR EXISTS (SELECT "
+                                     "FROM pg_publication WHERE pubname = 'kembar')"
+                                     " FROM pg_roles WHERE rolname = 'kembar'"));
+  if (role.empty()) {
+    note.role = ProtectNote::Role::kMade;
+  } else if (role[0][2] == "f" && note == ProtectNote{.own_comment = note.own_comment}) {
+    note.role = ProtectNote::Role::kFound;
+  }
+  if (!role.empty() && !facts.role_replicates) {
+    if (role[0][0] == "f") note.attributes.insert("LOGIN");
+    if (role[0][1] == "f") note.attributes.insert("REPLICATION");
+  }
+  note.memberships.insert(facts.roles_lacking.begin(), facts.roles_lacking.end());
+  if (!facts.role_creates) {
+    ASSIGN_OR_RETURN(
+        const std::vector<std::string> lacking,
+        FirstColumn(connection,
+                    "VALUES ('CONNECT'), ('CREATE') EXCEPT SELECT privilege_type FROM pg_database, "
+                    "aclexplode(datacl)"
+                    " WHERE datname = current_database() AND grantee = to_regrole('kembar')"));
+    note.privileges[facts.database].insert(lacking.begin(), lacking.end());
+  }
+  ASSIGN_OR_RETURN(const auto altered, ReadAlteredSettings(connection));
+  for (const auto& [name, value] : plan.values) {
+    const std::optional<std::string> now =
+        altered.contains(name) ? std::optional(altered.at(name)) : std::nullopt;
+    const auto [noted, is_new] = note.settings.try_emplace(name);
+    if (is_new || noted->second.value != now) noted->second.before = now;
+    noted->second.value = value;
+  }
+  if (note == before) return std::string();
+  return "COMMENT ON ROLE kembar IS " + postgres::QuoteLiteral(ProtectNoteText(note));
 }
 
 Status RestartPostgres(const FoundDatabase& database, const std::string& service,
@@ -141,7 +223,7 @@ Status RestartPostgres(const FoundDatabase& database, const std::string& service
 }  // namespace
 
 Result<AdminConnection> ConnectToLocal(const FoundDatabase& database) {
-  std::string dsn = std::string("user=postgres host=") + kSocketDir;
+  std::string dsn = "user=postgres " + SocketKeywords(SocketDirOf(database.port));
   postgres::AppendOption("port", database.port, &dsn);
   postgres::AppendOption("dbname", database.name, &dsn);
   AdminConnection connection;
@@ -194,30 +276,67 @@ Status ReadAgentRights(postgres::Connection* connection, PostgresFacts* facts) {
   return {};
 }
 
-// The file keeps its mode. It is written as its user, who may have made it a link to any file.
 Status AddHbaLine(const std::string& file, const std::string& line) {
-  return AsPostgresUser([&]() -> Status {
-    std::error_code error;
-    const std::string path = std::filesystem::canonical(file, error);
-    if (error) return {Code::kIo, Msg("cannot find {}", {file})};
-    ASSIGN_OR_RETURN(const NewFile before, LikeFile(path));
-    ASSIGN_OR_RETURN(const std::string text, ReadConfigFile(path));
-    return WriteFile(path, line + "  # added by Kembar\n" + text, {.mode = before.mode});
+  return ChangeHbaFile(file, [&line](const std::string& text) {
+    return line + std::string(kHbaMark) + "\n" + text;
   });
 }
 
+Result<std::vector<std::string>> AddedHbaLines(const std::string& file) {
+  std::vector<std::string> added;
+  RETURN_IF_ERROR(ChangeHbaFile(file, [&added](const std::string& text) {
+    const std::vector<std::string> lines = absl::StrSplit(text, '\n');
+    for (const std::string& line : lines) {
+      if (line.ends_with(kHbaMark) && !line.starts_with('#'))
+        added.push_back(line.substr(0, line.size() - kHbaMark.size()));
+    }
+    return text;
+  }));
+  return added;
+}
+
+Status RemoveHbaLine(const std::string& file, const std::string& line) {
+  return ChangeHbaFile(file, [&line](const std::string& text) {
+    std::vector<std::string> lines = absl::StrSplit(text, '\n');
+    std::erase(lines, line + std::string(kHbaMark));
+    return absl::StrJoin(lines, "\n");
+  });
+}
+
+Result<ProtectNote> ReadProtectNote(postgres::Connection* connection) {
+  ASSIGN_OR_RETURN(
+      const postgres::Value comment,
+      connection->QueryValue("SELECT shobj_description(to_regrole('kembar'), 'pg_authid')"));
+  return ParseProtectNote(postgres::Text(comment));
+}
+
+Result<std::map<std::string, std::string>> ReadAlteredSettings(postgres::Connection* connection) {
+  ASSIGN_OR_RETURN(const postgres::Rows rows,
+                   connection->Query("SELECT lower(name), setting FROM pg_file_settings WHERE "
+                                     "sourcefile ~ '/postgresql[.]auto[.]conf$' ORDER BY seqno"));
+  std::map<std::string, std::string> settings;
+  for (const auto& row : rows) settings[postgres::Text(row[0])] = postgres::Text(row[1]);
+  return settings;
+}
+
+std::string SocketDirOf(const std::string& port) {
+  return !HasPostgresSocket(kSocketDir, port) && HasPostgresSocket(kTmpSocketDir, port)
+             ? kTmpSocketDir
+             : kSocketDir;
+}
+
 std::vector<std::string> LocalPostgresPorts() {
-  constexpr std::string_view kSocket = ".s.PGSQL.";
-  std::vector<std::string> ports;
-  std::error_code error;
-  for (const auto& entry : std::filesystem::directory_iterator(kSocketDir, error)) {
-    const std::string name = entry.path().filename();
-    if (name.starts_with(kSocket) && entry.is_socket(error)) {
-      ports.push_back(name.substr(kSocket.size()));
+  std::set<std::string> ports;
+  for (const char* dir : {kSocketDir, kTmpSocketDir}) {
+    std::error_code error;
+    for (const auto& entry : std::filesystem::directory_iterator(dir, error)) {
+      const std::string name = entry.path().filename();
+      if (!name.starts_with(kSocketName)) continue;
+      const std::string port = name.substr(kSocketName.size());
+      if (HasPostgresSocket(dir, port)) ports.insert(port);
     }
   }
-  std::ranges::sort(ports);
-  return ports;
+  return {ports.begin(), ports.end()};
 }
 
 Result<std::vector<FoundDatabase>> ListDatabases(const std::vector<std::string>& ports) {
@@ -245,10 +364,11 @@ Result<PostgresFacts> ReadPostgresFacts(const FoundDatabase& database) {
 
 Status FollowPlan(const FoundDatabase& database, const PostgresFacts& facts,
                   const PostgresPlan& plan, Audience* audience) {
-  if (plan.empty()) return {};
   ASSIGN_OR_RETURN(const AdminConnection connection, ConnectToLocal(database));
-  // The statements of one text are one transaction.
-  if (!plan.rights.empty()) RETURN_IF_ERROR(connection->Execute(absl::StrJoin(plan.rights, "; ")));
+  ASSIGN_OR_RETURN(const std::string note, NoteOfPlan(connection.get(), facts, plan));
+  // The statements of one text are one transaction. So the note is there before any change.
+  RETURN_IF_ERROR(connection->Execute(absl::StrJoin(plan.rights, "; ") + "; " + note));
+  if (plan.empty()) return {};
   if (!plan.hba_line.empty()) RETURN_IF_ERROR(AddHbaLine(facts.hba_file, plan.hba_line));
   for (const std::string& setting : plan.settings) RETURN_IF_ERROR(connection->Execute(setting));
   RETURN_IF_ERROR(connection->Execute("SELECT pg_reload_conf()"));

@@ -7,6 +7,7 @@
 // Thread-safety: none. The whole process is that user for a moment.
 #pragma once
 
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -15,11 +16,14 @@
 #include "tools/client/audience.h"
 #include "tools/postgres/connection.h"
 #include "tools/site/postgres_plan.h"
+#include "tools/site/protect_note.h"
 
 namespace kembar::admin {
 
-// The ports of the servers that have a socket in the usual folder.
+// The ports of the servers that have a socket in the usual folder or in /tmp. A pooler is none.
 std::vector<std::string> LocalPostgresPorts();
+// The usual folder, unless this server has its socket only in /tmp.
+std::string SocketDirOf(const std::string& port);
 // The databases of these servers, without those that every server has.
 Result<std::vector<FoundDatabase>> ListDatabases(const std::vector<std::string>& ports);
 Result<PostgresFacts> ReadPostgresFacts(const FoundDatabase& database);
@@ -28,8 +32,14 @@ Result<std::unique_ptr<postgres::Connection>> ConnectToLocal(const FoundDatabase
 Status ReadAgentRights(postgres::Connection* connection, PostgresFacts* facts);
 // Makes `line` the first one of this pg_hba.conf.
 Status AddHbaLine(const std::string& file, const std::string& line);
-// Makes the changes, and returns when the server runs with them. If it is interrupted, a new plan
-// has the rest.
+// The lines that AddHbaLine has put into this file.
+Result<std::vector<std::string>> AddedHbaLines(const std::string& file);
+Status RemoveHbaLine(const std::string& file, const std::string& line);
+Result<ProtectNote> ReadProtectNote(postgres::Connection* connection);
+// What ALTER SYSTEM has set. Only a superuser may read it.
+Result<std::map<std::string, std::string>> ReadAlteredSettings(postgres::Connection* connection);
+// Notes and makes the changes, and returns when the server runs with them. If it is interrupted, a
+// new plan has the rest.
 Status FollowPlan(const FoundDatabase& database, const PostgresFacts& facts,
                   const PostgresPlan& plan, Audience* audience);
 

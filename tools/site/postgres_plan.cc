@@ -65,6 +65,10 @@ Msg PlanRemarks(const PostgresFacts& facts) {
 
 }  // namespace
 
+std::string AgentHbaLine(const std::string& database) {
+  return "local " + postgres::QuoteIdent(database) + " " + kServiceUserName + " peer";
+}
+
 Result<PostgresPlan> PlanPostgres(const PostgresFacts& facts) {
   if (facts.standby) {
     return Status(Code::kPrecondition, Msg("the PostgreSQL of this server is a standby"),
@@ -74,22 +78,33 @@ Result<PostgresPlan> PlanPostgres(const PostgresFacts& facts) {
   plan.rights = MissingRights(facts);
   const auto set = [&plan](const std::string& name, const std::string& value) {
     plan.settings.push_back("ALTER SYSTEM SET " + name + " = " + postgres::QuoteLiteral(value));
+    plan.values[name] = value;
   };
-  if (facts.wal_level != "logical") set("wal_level", "logical");
-  if (facts.slots_max < facts.slots_of_others + kAgentSlots) {
-    set("max_replication_slots", std::to_string(facts.slots_of_others + 2 * kAgentSlots));
-  }
-  if (facts.senders_max < facts.senders_of_others + kAgentSlots) {
-    set("max_wal_senders", std::to_string(facts.senders_of_others + 2 * kAgentSlots));
-  }
-  plan.restart = !plan.settings.empty();
+  // A server with a slot would not start again with less than the slot needs.
+  const auto require = [&](const std::string& name, const std::string& now, const auto& enough,
+                           const std::string& value) {
+    const auto next = facts.at_next_start.find(name);
+    if (!enough(next == facts.at_next_start.end() ? now : next->second) || !enough(now))
+      set(name, value);
+    plan.restart = plan.restart || !enough(now);
+  };
+  const auto require_room = [&](const std::string& name, uint64_t now, uint64_t used) {
+    const auto enough = [used](const std::string& value) {
+      return postgres::Number(value) >= used + kAgentSlots;
+    };
+    require(name, std::to_string(now), enough, std::to_string(used + 2 * kAgentSlots));
+  };
+  require(
+      "wal_level", facts.wal_level, [](const std::string& value) { return value == "logical"; },
+      "logical");
+  require_room("max_replication_slots", facts.slots_max, facts.slots_of_others);
+  require_room("max_wal_senders", facts.senders_max, facts.senders_of_others);
   if (facts.wal_unlimited) set("max_slot_wal_keep_size", WalLimitFor(facts.free_bytes));
   if (!facts.hba_admits) {
     if (facts.database.find_first_of("\r\n") != std::string::npos) {
       return Status(Code::kInvalid, Msg("pg_hba.conf cannot name a database with a line break"));
     }
-    plan.hba_line =
-        "local " + postgres::QuoteIdent(facts.database) + " " + kServiceUserName + " peer";
+    plan.hba_line = AgentHbaLine(facts.database);
   }
   if (!facts.broken_file.empty() && (!plan.settings.empty() || !plan.hba_line.empty())) {
     return Status(Code::kPrecondition,

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -25,6 +26,8 @@ struct PostgresFacts {
   uint64_t free_bytes = 0;     // on the disk of the WAL
   uint64_t slots_max = 0, slots_of_others = 0;
   uint64_t senders_max = 0, senders_of_others = 0;
+  // The settings that get another value at the next start, as they do after `unprotect`.
+  std::map<std::string, std::string> at_next_start = {};
 
   bool role_exists = false;
   bool role_replicates = false;  // it may log in and replicate
@@ -44,9 +47,13 @@ struct PostgresPlan {
   std::vector<std::string> settings;  // ALTER SYSTEM, which cannot run in a transaction
   std::string hba_line;               // becomes the first line of pg_hba.conf; empty: none
   bool restart = false;
+  std::map<std::string, std::string> values = {};  // what `settings` sets
 
   bool empty() const { return rights.empty() && settings.empty() && hba_line.empty(); }
 };
+
+// The line of pg_hba.conf that lets the agent into this database.
+std::string AgentHbaLine(const std::string& database);
 
 // kPrecondition: the server cannot be prepared, or a restart would leave it down.
 Result<PostgresPlan> PlanPostgres(const PostgresFacts& facts);

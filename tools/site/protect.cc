@@ -73,7 +73,7 @@ Result<Recorded> KeepAgentFile(const AgentFile& file, const Recorded& given) {
   dsn.emplace("port", kUsualPostgresPort);
   dsn.emplace("user", kServiceUserName);
   std::error_code error;
-  const bool usual = std::filesystem::equivalent(dsn["host"], kSocketDir, error) &&
+  const bool usual = std::filesystem::equivalent(dsn["host"], SocketDirOf(dsn["port"]), error) &&
                      dsn["user"] == kServiceUserName;
   return Recorded{usual ? dsn["dbname"] : "", file.documents, dsn["port"]};
 }

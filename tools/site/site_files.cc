@@ -197,11 +197,16 @@ Status WriteConfiguration(const NewSite& site, const v1::Site& self, const v1::S
   return WriteNode(site, other, institution);  // last: with this file the server counts as set up
 }
 
+// While PostgreSQL is down, any user could put a socket of his own into /tmp.
+std::string SocketKeywords(const std::string& socket_dir) {
+  return "host=" + socket_dir + (socket_dir == kTmpSocketDir ? " requirepeer=postgres" : "");
+}
+
 std::string SourceSections(const Recorded& recorded, bool with_mapping) {
   std::vector<AgentSource> sources;
   if (!recorded.database.empty()) {
     const std::string name = SourceNameOf(recorded.database);
-    std::string dsn = std::string("host=") + kSocketDir;
+    std::string dsn = SocketKeywords(recorded.socket_dir);
     if (recorded.port != kUsualPostgresPort) dsn += " port=" + recorded.port;
     if (name == recorded.database) {
       dsn += " dbname=" + name;
@@ -226,7 +231,8 @@ std::string SourceSections(const Recorded& recorded, bool with_mapping) {
 std::optional<Recorded> RecordedIfUnedited(const AgentFile& file) {
   std::map<std::string, std::string> dsn = postgres::KeywordsOf(file.dsn);
   dsn.emplace("port", kUsualPostgresPort);
-  const Recorded recorded{dsn["dbname"], file.documents, dsn["port"]};
+  const Recorded recorded{dsn["dbname"], file.documents, dsn["port"],
+                          dsn["host"] == kTmpSocketDir ? kTmpSocketDir : kSocketDir};
   const std::string sections = file.text.substr(WhereSourcesBegin(file.text));
   const bool unedited =
       sections == SourceSections(recorded, true) || sections == SourceSections(recorded, false);

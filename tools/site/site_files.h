@@ -15,6 +15,7 @@
 namespace kembar::admin {
 
 inline constexpr char kSocketDir[] = "/var/run/postgresql";
+inline constexpr char kTmpSocketDir[] = "/tmp";  // that of a server that was built from source
 inline constexpr char kUsualPostgresPort[] = "5432";
 inline constexpr char kUsualDatabase[] = "epns_prod";
 inline constexpr char kUsualUploads[] = "/home/file/file_prod";
@@ -24,6 +25,7 @@ struct Recorded {
   std::string database;
   std::string documents;
   std::string port = kUsualPostgresPort;
+  std::string socket_dir = kSocketDir;
 
   bool empty() const { return database.empty() && documents.empty(); }
   bool operator==(const Recorded&) const = default;
@@ -47,6 +49,8 @@ Status MakeCertificates(const NewSite& site, Audience* audience);
 Status WriteConfiguration(const NewSite& site, const v1::Site& self, const v1::Site& other,
                           Audience* audience);
 
+// The part of a DSN that names this folder of sockets. Pure.
+std::string SocketKeywords(const std::string& socket_dir);
 // The sections of agent.toml that say what is recorded. Pure.
 std::string SourceSections(const Recorded& recorded, bool with_mapping);
 // What this file records, if its sections are as SourceSections has written them. Pure.

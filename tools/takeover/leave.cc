@@ -15,6 +15,8 @@
 #include "node/service/clock.h"
 #include "node/service/files.h"
 #include "node/service/host.h"
+#include "tools/postgres/local_login.h"
+#include "tools/postgres/standby_names.h"
 #include "tools/recover/handover.h"
 #include "tools/settings/seat.h"
 #include "tools/site/local_postgres.h"
@@ -52,22 +54,40 @@ bool ReadsSameServer(const Seat& other, const Seat& self, const std::string& dsn
   return !is_local(dsn) || !is_local(other.place);
 }
 
-// Returns the connection of a role that may drop the agent's slot.
-Result<std::unique_ptr<postgres::Connection>> ConnectForSlot(const std::string& dsn) {
-  std::map<std::string, std::string> keywords = postgres::KeywordsOf(dsn);
-  keywords.emplace("port", kUsualPostgresPort);
-  std::error_code error;
-  const bool local =
-      keywords["host"].empty() || std::filesystem::equivalent(keywords["host"], kSocketDir, error);
-  if (local && ::geteuid() == 0) return ConnectToLocal({"postgres", keywords["port"]});
-  return postgres::Connection::Open({dsn, "kembarctl"});
+client::LogHandle HandleOfAgent(const client::LogHandle& handle, const AgentFile& file) {
+  return file.config.log.empty() || file.config.log == handle.options().log
+             ? handle
+             : handle.OfLog(file.config.log);
 }
 
-// SPSE would stand still here if it were started again.
+}  // namespace
+
+std::optional<std::string> LocalPortOf(const std::string& dsn) {
+  std::map<std::string, std::string> keywords = postgres::KeywordsOf(dsn);
+  keywords.emplace("port", kUsualPostgresPort);
+  const std::string& host = keywords["host"];
+  const std::string& port = keywords["port"];
+  std::error_code error;
+  if (::geteuid() != 0 || keywords.contains("hostaddr") || keywords.contains("service") ||
+      std::ranges::count(LocalPostgresPorts(), port) == 0) {
+    return std::nullopt;
+  }
+  if (host.empty() || std::filesystem::equivalent(host, SocketDirOf(port), error)) return port;
+  // An office that has chosen TCP may have closed the socket for postgres.
+  const bool loopback = host == "localhost" || host == "127.0.0.1";
+  return loopback && ConnectToLocal({"postgres", port}).ok() ? std::optional(port) : std::nullopt;
+}
+
+Result<std::unique_ptr<postgres::Connection>> ConnectToAgentsServer(const std::string& dsn,
+                                                                    const std::string& database) {
+  const std::optional<std::string> port = LocalPortOf(dsn);
+  return port ? ConnectToLocal({database, *port}) : postgres::OpenForOperator(dsn);
+}
+
 Status CheckNoCommitWaits(postgres::Connection* connection, const agent::PostgresConfig& config) {
   ASSIGN_OR_RETURN(const postgres::Value names,
                    connection->QueryValue("SHOW synchronous_standby_names"));
-  if (postgres::Text(names).find(config.application_name) == std::string::npos) return {};
+  if (!postgres::NamesStandby(postgres::Text(names), config.application_name)) return {};
   return {Code::kPrecondition, Msg("commits of this PostgreSQL wait for the agent"),
           Msg("as its superuser: ALTER SYSTEM RESET synchronous_standby_names; SELECT "
               "pg_reload_conf()")};
@@ -99,13 +119,12 @@ Status StopOwnAgent(const std::string& config_dir, const client::Deadline& deadl
   return {};
 }
 
-client::LogHandle HandleOfAgent(const client::LogHandle& handle, const AgentFile& file) {
-  return file.config.log.empty() || file.config.log == handle.options().log
-             ? handle
-             : handle.OfLog(file.config.log);
+Status RetireAgentFile(const std::string& config_dir) {
+  const std::string path = config_dir + "/agent.toml";
+  const std::string retired = config_dir + "/" + kRetiredAgentFile;
+  if (std::rename(path.c_str(), retired.c_str()) != 0) return SystemError(Msg("rename {}", {path}));
+  return SyncDirectory(config_dir);
 }
-
-}  // namespace
 
 bool IsRecordedElsewhere(const WriterItems& items, const OwnSourceFacts& own, int64_t now_us) {
   if (!items.claim || own.writer_is_ours || items.IsMoving(now_us)) return false;
@@ -170,7 +189,7 @@ Result<Left> LeaveSources(const client::LogHandle& handle, const std::string& co
   ASSIGN_OR_RETURN(const AgentFile file, ReadAgentFile(path));
   std::unique_ptr<postgres::Connection> connection;
   if (file.config.postgres && !departure.shares_slot) {
-    ASSIGN_OR_RETURN(connection, ConnectForSlot(file.dsn));
+    ASSIGN_OR_RETURN(connection, ConnectToAgentsServer(file.dsn, "postgres"));
     RETURN_IF_ERROR(CheckNoCommitWaits(connection.get(), *file.config.postgres));
   }
   Audience* const audience = handle.audience();
@@ -194,10 +213,7 @@ Result<Left> LeaveSources(const client::LogHandle& handle, const std::string& co
     ASSIGN_OR_RETURN(const bool dropped, DropOwnSlot(connection.get(), slot, handle.deadline()));
     if (dropped) left.slot = slot;
   }
-  // Until here, the guard has needed this file.
-  const std::string retired = config_dir + "/" + kRetiredAgentFile;
-  if (std::rename(path.c_str(), retired.c_str()) != 0) return SystemError(Msg("rename {}", {path}));
-  RETURN_IF_ERROR(SyncDirectory(config_dir));
+  RETURN_IF_ERROR(RetireAgentFile(config_dir));
   if (const Status told = ForgetRefusals(HandleOfAgent(handle, file)); !told.ok())
     audience->Warn(told);
   return left;

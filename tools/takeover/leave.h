@@ -5,12 +5,15 @@
 // Thread-safety: none. IsRecordedElsewhere is pure.
 #pragma once
 
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "replicator/schema/writer.h"
 #include "tools/client/log_handle.h"
+#include "tools/postgres/connection.h"
+#include "tools/settings/agent_config.h"
 
 namespace kembar::admin {
 
@@ -48,5 +51,21 @@ struct Left {
 // Asks, stops the agent, drops its replication slot, and puts agent.toml aside. The database and
 // the files stay. It may be repeated after an interruption.
 Result<Left> LeaveSources(const client::LogHandle& handle, const std::string& config_dir);
+
+// ---- The steps that `unprotect` takes, too
+
+// The port of the agent's PostgreSQL, if this process can enter it as the user postgres.
+std::optional<std::string> LocalPortOf(const std::string& dsn);
+// Enters `database` in that way. Any other server is entered as the DSN says.
+Result<std::unique_ptr<postgres::Connection>> ConnectToAgentsServer(const std::string& dsn,
+                                                                    const std::string& database);
+// kPrecondition: SPSE would stand still without the agent.
+Status CheckNoCommitWaits(postgres::Connection* connection, const agent::PostgresConfig& config);
+Status StopOwnAgent(const std::string& config_dir, const client::Deadline& deadline);
+// False: there was no such slot.
+Result<bool> DropOwnSlot(postgres::Connection* connection, const std::string& slot,
+                         const client::Deadline& deadline);
+// Renames agent.toml. The guard needs that file, so the slot must be gone.
+Status RetireAgentFile(const std::string& config_dir);
 
 }  // namespace kembar::admin

@@ -93,7 +93,8 @@ Result<std::unique_ptr<postgres::Connection>> TargetServer::Connect(
 std::string TargetServer::DsnWith(const std::string& role, const std::string& password,
                                   const std::string& database) const {
   std::map<std::string, std::string> keywords = postgres::KeywordsOf(dsn_);
-  if (local()) keywords = {{"host", kSocketDir}, {"port", port_}};
+  if (local())
+    keywords = postgres::KeywordsOf(SocketKeywords(SocketDirOf(port_)) + " port=" + port_);
   if (!role.empty()) {
     keywords["user"] = role;
     keywords["password"] = password;
