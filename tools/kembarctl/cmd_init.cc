@@ -32,7 +32,6 @@ constexpr uint16_t kPort = 7401;
 constexpr client::Millis kAnswerWait = std::chrono::minutes(2);
 
 struct InitOptions : SetUp {
-  std::string allowed;
   bool answered = false;  // somebody has answered a question
 };
 
@@ -149,13 +148,13 @@ Result<Answer> RunInit(Context* context, const InitOptions& given) {
                          Line("Move {dir}/authority.key to a disk that you keep offline."),
                          Fixed(NextText("sudo kembarctl archive restore --help"))})};
   }
-  const Json json = {{"site", site.site},
-                     {"other", other.name()},
-                     {"log", site.log},
-                     {"dir", site.dir},
-                     {"page", PageAddressIn(site.dir)}};
+  ASSIGN_OR_RETURN(const std::string institution, InstitutionOf(other.authority()));
+  const Json json = {
+      {"site", site.site}, {"other", other.name()}, {"other_institution", institution},
+      {"log", site.log},   {"dir", site.dir},       {"page", PageAddressIn(site.dir)}};
   const Layout joined =
       Stack({Line("{site} and {other} are joined. Both hold the log {log}."),
+             Line("{other} belongs to the institution {other_institution}."),
              Line("The committee's page: {page}"),
              Line("A person gets an account with: sudo kembarctl account add NAME --all"),
              Line("Move {dir}/authority.key to a disk that you keep offline.")});
@@ -166,6 +165,7 @@ Result<Answer> RunInit(Context* context, const InitOptions& given) {
     return Answer{json, Stack({joined, Fixed(NextText(std::string("sudo kembarctl ") + next))})};
   }
   Note(Msg("{} and {} are joined.", {site.site, other.name()}));
+  Note(Msg("{} belongs to the institution {}.", {other.name(), institution}));
   Answer answer = ProtectAfterJoin(context, given, site.address, json);
   answer.layout = Stack({joined, answer.layout});
   return answer;
@@ -192,7 +192,7 @@ void AddInitCommands(CommandLine* line) {
       .Option("--database", &o->recorded.database, Msg("SPSE's database on this server"))
       .Option("--documents", &o->recorded.documents, Msg("The folder with SPSE's documents"))
       .Option("--allow-institution", &o->allowed,
-              Msg("On a server that is set up: as for `invite`"))
+              Msg("The other site may bring a second authority of this institution"))
       .Option("--data", &o->data, Msg("Where the data is stored"))
       .Option("--dir", &o->dir, Msg("Where the configuration is stored"));
   AddInviteCommand(line);

@@ -137,8 +137,14 @@ Result<Answer> JoinFromRunningSite(Context* context, const std::string& dir,
     RETURN_IF_ERROR(PutMember(own, joined.log, joined.site));
     TellOtherSitesToInvite(OtherSitesOf(here, joined.log, other), other);
   }
-  return Answer{{{"site", site.name}, {"other", other}, {"log", joined.log}, {"dir", dir}},
+  ASSIGN_OR_RETURN(const std::string institution, InstitutionOf(joined.site.authority()));
+  return Answer{{{"site", site.name},
+                 {"other", other},
+                 {"other_institution", institution},
+                 {"log", joined.log},
+                 {"dir", dir}},
                 Stack({Line("{site} and {other} are joined. Both hold the log {log}."),
+                       Line("{other} belongs to the institution {other_institution}."),
                        Fixed(NextText("kembarctl --log " + joined.log + " status"))})};
 }
 

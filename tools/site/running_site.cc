@@ -125,6 +125,15 @@ Status SiteFiles::CheckNewcomer(const v1::Site& other, const std::string& allowe
               {other.name(), name, its})};
 }
 
+Status CheckWouldTrust(const v1::Site& newcomer, const v1::Candidacy& candidacy,
+                       const v1::Site& known) {
+  if (!candidacy.only_own_authority()) return {};
+  SiteFiles its;
+  its.name = newcomer.name();
+  its.authorities = newcomer.authority();
+  return its.CheckNewcomer(known, "");
+}
+
 Result<SiteFiles> ReadSiteFiles(const std::string& dir) {
   const std::string file = dir + "/" + kNodeFile;
   ASSIGN_OR_RETURN(const std::string text, ReadConfigFile(file));
@@ -246,6 +255,13 @@ Result<Invitation> TakeIn(const client::LogHandle& own, const std::string& dir,
   ASSIGN_OR_RETURN(const SiteFiles site, ReadSiteFiles(dir));
   ASSIGN_OR_RETURN(const Invitation settled, SettleInvitation(here, plan, other.name(), candidacy));
   RETURN_IF_ERROR(site.CheckNewcomer(other, allowed));
+  RETURN_IF_ERROR(CheckWouldTrust(other, candidacy, site.Describe(site.name)));
+  for (const std::string& name : OtherSitesOf(here, settled.logs.front(), other.name())) {
+    const v1::Site third = site.Describe(name);
+    if (third.authority().empty() || third.address().empty()) continue;
+    RETURN_IF_ERROR(CheckWouldTrust(other, candidacy, third));
+    *welcome->add_others() = third;
+  }
   const bool hub = settled.kind == v1::Welcome::KIND_OFFICE || here.logs_size() > 1;
   for (const std::string& log : settled.logs) {
     RETURN_IF_ERROR(TrustSite(dir, other, {.log = log, .ask_it = !hub}));
@@ -253,10 +269,6 @@ Result<Invitation> TakeIn(const client::LogHandle& own, const std::string& dir,
   RETURN_IF_ERROR(ReloadNode(dir));
   welcome->set_kind(settled.kind);
   welcome->set_hub(hub);
-  for (const std::string& name : OtherSitesOf(here, settled.logs.front(), other.name())) {
-    const v1::Site third = site.Describe(name);
-    if (!third.authority().empty() && !third.address().empty()) *welcome->add_others() = third;
-  }
   return settled;
 }
 

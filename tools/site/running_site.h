@@ -34,6 +34,10 @@ struct SiteFiles {
   Status CheckNewcomer(const v1::Site& other, const std::string& allowed) const;
 };
 Result<SiteFiles> ReadSiteFiles(const std::string& dir);
+// Whether a new server will trust the site `known`. The site that takes it in asks this before it
+// changes a file, so that no site is left half joined.
+Status CheckWouldTrust(const v1::Site& newcomer, const v1::Candidacy& candidacy,
+                       const v1::Site& known);
 
 struct Sharing {
   std::string log;

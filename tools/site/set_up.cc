@@ -23,14 +23,42 @@ void FindUsualSources(Recorded* recorded) {
   }
 }
 
+// What this site trusts before it has met any other.
+SiteFiles TrustingItself(const SetUp& site, const v1::Site& self) {
+  SiteFiles files;
+  files.name = site.site;
+  files.institution = site.institution;
+  files.authorities = self.authority();
+  return files;
+}
+
+// A site of an earlier release takes this one in without asking what it would refuse.
+Result<Joined> JoinAndCheck(const SetUp& site, const v1::Site& self) {
+  v1::Candidacy candidacy;
+  candidacy.set_new_log(site.log);
+  candidacy.set_only_own_authority(site.allowed != site.institution);
+  ASSIGN_OR_RETURN(Joined joined, JoinSite(site.join, site.code, self, candidacy));
+  const SiteFiles own = TrustingItself(site, self);
+  RETURN_IF_ERROR(own.CheckNewcomer(joined.site, site.allowed));
+  for (const v1::Site& third : joined.welcome.others())
+    RETURN_IF_ERROR(own.CheckNewcomer(third, site.allowed));
+  return joined;
+}
+
+Status AdmitSecondSite(const SetUp& site, const v1::Site& self, const v1::Site& other,
+                       const v1::Candidacy& candidacy) {
+  if (candidacy.set_up()) {
+    return {Code::kPrecondition, Msg("a server that is set up cannot join a new one"),
+            Msg("at that server: sudo kembarctl invite NAME")};
+  }
+  RETURN_IF_ERROR(TrustingItself(site, self).CheckNewcomer(other, site.allowed));
+  return CheckWouldTrust(other, candidacy, self);
+}
+
 Result<Joined> MeetOtherSite(const SetUp& site, const v1::Site& self, Audience* audience) {
   if (site.hub) return Joined();
   if (site.alone) return Joined{{}, site.log.empty() ? site.site : site.log, {}};
-  if (!site.join.empty()) {
-    v1::Candidacy candidacy;
-    candidacy.set_new_log(site.log);
-    return JoinSite(site.join, site.code, self, candidacy);
-  }
+  if (!site.join.empty()) return JoinAndCheck(site, self);
   const std::string log = site.log.empty() ? site.site : site.log;
   JoinHost host{.self = self, .code = site.code};
   host.on_listening = [&site, audience] {
@@ -38,11 +66,13 @@ Result<Joined> MeetOtherSite(const SetUp& site, const v1::Site& self, Audience* 
         Msg("At the other site, within an hour:  sudo kembarctl init --join {}", {site.address}));
     audience->Note(Msg("It asks for this code:  {}", {site.code}));
   };
-  host.admit = [&log](const v1::Site& /*other*/, const v1::Candidacy& candidacy,
-                      v1::Welcome* /*welcome*/) -> Result<std::string> {
-    if (!candidacy.set_up()) return log;
-    return Status(Code::kPrecondition, Msg("a server that is set up cannot join a new one"),
-                  Msg("at that server: sudo kembarctl invite NAME"));
+  host.admit = [&](const v1::Site& other, const v1::Candidacy& candidacy,
+                   v1::Welcome* /*welcome*/) -> Result<std::string> {
+    Status admitted = AdmitSecondSite(site, self, other, candidacy);
+    if (admitted.ok()) return log;
+    audience->Note(Msg("{} has come, but cannot join. The invitation stays.", {other.name()}));
+    audience->Warn(admitted);
+    return admitted;
   };
   ASSIGN_OR_RETURN(const v1::Site other, WaitForSite(site.address, host, std::chrono::hours(1)));
   return Joined{other, log, {}};
@@ -85,6 +115,9 @@ Result<bool> SetUpSite(const client::LogHandle& handle, SetUp* site, v1::Site* o
   RETURN_IF_ERROR(WriteConfiguration(*site, self, *other, handle.audience()));
   for (const v1::Site& third : joined.welcome.others()) {
     RETURN_IF_ERROR(TrustSite(site->dir, third, {.log = site->log}));
+    ASSIGN_OR_RETURN(const std::string institution, InstitutionOf(third.authority()));
+    handle.audience()->Note(
+        Msg("This site also trusts {}, of the institution {}.", {third.name(), institution}));
   }
   if (HasSystemd()) {
     RETURN_IF_ERROR(RunToEnd({"systemctl", "restart", "kembard"}));

@@ -14,6 +14,7 @@ namespace kembar::admin {
 struct SetUp : NewSite {
   std::string join;  // where the other site waits; empty: this one waits
   std::string code;
+  std::string allowed;  // another site may bring a second authority of this institution
   bool hub = false;
   bool alone = false;  // no other site and no log: both were lost, and the log comes from a copy
 };
