@@ -88,11 +88,13 @@ NodeFacts Parts::Facts(Engine::Statuses logs) const {
   facts.certificate_s = OwnSecondsValid();
   if (access) facts.access_unreadable = access->trouble().message();
   if (access) facts.access_mistake = access->mistake().message();
+  facts.revocation_mistake = RevocationMistake().message();
   facts.page_fault = web->fault();
   facts.config_mistake = at->mistake.message();
   facts.not_mounted = directory.not_mounted();
   facts.disk_free_bytes = space.free_bytes;
   facts.disk_reserve_bytes = at->disk_reserve_bytes;
+  facts.room_needed_bytes = kBlobReserves * at->disk_reserve_bytes;
   facts.documents_refused = blobs->Stats().disk_full;
   facts.bucket = bucket.Facts();
   facts.disk_full = space.full;

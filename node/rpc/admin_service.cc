@@ -169,6 +169,7 @@ class AdminService final : public v1::Admin::Service {
     response->set_wall_us(facts.wall_us);
     response->set_scrubbed_us(facts.disk_health.scrubbed_us);
     response->set_disk_full_us(facts.disk_full_us);
+    response->set_room_needed_bytes(facts.room_needed_bytes);
     AddAlarmsAndNotes(facts, response);
     for (const auto& [log, known] : facts.logs) {
       v1::LogStatus* to = response->add_logs();

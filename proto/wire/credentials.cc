@@ -182,6 +182,11 @@ class Tls {
   // The key and the certificate.
   Result<std::string> Pair() const { return ReadPem(pair_.path()); }
 
+  Status revocation_mistake() {
+    const std::lock_guard lock(mutex_);
+    return revocation_mistake_;
+  }
+
   Identity self;  // it never changes after Open
   std::atomic<int64_t> valid_until_s = 0;
   const std::shared_ptr<Trust> trust = std::make_shared<Trust>();
@@ -197,6 +202,7 @@ class Tls {
     ASSIGN_OR_RETURN(const std::string certificate, ReadPem(files_.certificate));
     ASSIGN_OR_RETURN(const std::string key, ReadPem(key_file));
     ASSIGN_OR_RETURN(const std::string authorities, ReadPem(files_.authorities));
+    NoteRevocations(authorities);
     const Msg which = Msg("certificate {}", {files_.certificate});
     ASSIGN_OR_RETURN(const Identity who, Identify(certificate, authorities).Prepend(which));
     ASSIGN_OR_RETURN(const int64_t valid_s, SecondsValid(certificate).Prepend(which));
@@ -211,6 +217,12 @@ class Tls {
     RETURN_IF_ERROR(pair_.Put(key + "\n" + certificate));
     valid_until_s = std::time(nullptr) + valid_s;
     return {};
+  }
+
+  void NoteRevocations(const std::string& authorities) {
+    Status mistake = CheckRevocations(authorities).Prepend(Msg::Plain(files_.authorities));
+    const std::lock_guard lock(mutex_);
+    revocation_mistake_ = std::move(mistake);
   }
 
   void Watch(const std::stop_token& stop) {
@@ -232,6 +244,7 @@ class Tls {
   MemoryFile pair_, authorities_;
   std::mutex mutex_;
   Provider of_server_;
+  Status revocation_mistake_;
   std::jthread thread_;
 };
 
@@ -257,6 +270,8 @@ int64_t OwnSecondsValid() {
   if (!Current()) return INT64_MAX;
   return std::max<int64_t>(Current()->valid_until_s - std::time(nullptr), 0);
 }
+
+Status RevocationMistake() { return Current() ? Current()->revocation_mistake() : Status(); }
 
 Result<Identity> CertifiedPeer(const grpc::AuthContext& connection) {
   const std::vector<grpc::string_ref> shown =

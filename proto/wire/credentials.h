@@ -43,6 +43,8 @@ Status UseTls(const TlsFiles& files);
 const Identity* OwnIdentity();
 // Seconds until this program's certificate expires; 0: it has expired. INT64_MAX without TLS.
 int64_t OwnSecondsValid();
+// Says which revocation in this program's file of authorities cannot be read. OK without TLS.
+Status RevocationMistake();
 // Returns the identity at the other end. kInvalid: there is no TLS, or the certificate has expired
 // or is no longer trusted. Only a new connection shows a renewed one.
 Result<Identity> CertifiedPeer(const grpc::AuthContext& connection);

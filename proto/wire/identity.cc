@@ -9,12 +9,13 @@
 #include <openssl/x509v3.h>
 
 #include <algorithm>
-#include <cctype>
 #include <map>
 #include <memory>
 #include <mutex>
+#include <set>
 #include <vector>
 
+#include "proto/wire/revocations.h"
 #include "replicator/base/utf8.h"
 
 namespace kembar {
@@ -68,42 +69,51 @@ std::vector<std::string> UrisOf(X509* certificate) {
 
 // A hub trusts hundreds of authorities, and reading them would cost each handshake a tenth of a
 // second. So the last text stays in memory, parsed.
-bool IsSignedBy(X509* leaf, const std::string& institution, std::string_view authorities) {
-  struct Parsed {
+struct ParsedAuthorities {
+  std::string text;
+  std::multimap<std::vector<std::string>, Certificate> by_uris;
+  Revocations revocations;
+};
+
+std::shared_ptr<const ParsedAuthorities> ParseAuthorities(std::string_view authorities) {
+  struct Last {
     std::mutex mutex;
-    std::string text;
-    std::multimap<std::vector<std::string>, Certificate> by_uris;
+    std::shared_ptr<const ParsedAuthorities> parsed;
   };
-  static Parsed* const kLast = new Parsed;  // threads may use it while the program ends
+  static Last* const kLast = new Last;  // threads may use it while the program ends
   const std::lock_guard lock(kLast->mutex);
-  if (kLast->text != authorities) {
-    kLast->text = authorities;
-    kLast->by_uris.clear();
-    for (Certificate& one : ReadCertificates(authorities))
-      kLast->by_uris.emplace(UrisOf(one.get()), std::move(one));
+  if (kLast->parsed && kLast->parsed->text == authorities) return kLast->parsed;
+  const auto parsed = std::make_shared<ParsedAuthorities>();
+  parsed->text = authorities;
+  std::set<std::string> institutions;
+  for (Certificate& one : ReadCertificates(authorities)) {
+    std::vector<std::string> uris = UrisOf(one.get());
+    if (uris.size() == 1 && uris.front().starts_with(kIdentityScheme))
+      institutions.insert(uris.front().substr(kIdentityScheme.size()));
+    parsed->by_uris.emplace(std::move(uris), std::move(one));
   }
+  parsed->revocations = Revocations(authorities, institutions);
+  return kLast->parsed = parsed;
+}
+
+bool IsSignedBy(X509* leaf, const std::string& institution, const ParsedAuthorities& authorities) {
   const auto [first, end] =
-      kLast->by_uris.equal_range({std::string(kIdentityScheme) + institution});
+      authorities.by_uris.equal_range({std::string(kIdentityScheme) + institution});
   return std::any_of(first, end, [leaf](const auto& authority) {
     return X509_verify(leaf, X509_get0_pubkey(authority.second.get())) == 1;
   });
 }
 
-// The serial number is written as `openssl x509 -serial` prints it. A fingerprint is not enough:
-// the owner of a certificate can change the bytes of its signature, and it stays valid.
-bool IsRevoked(X509* leaf, const std::string& uri, std::string_view authorities) {
+// A fingerprint would not do in the place of the serial number: the owner of a certificate can
+// change the bytes of its signature, and it stays valid.
+bool IsRevoked(X509* leaf, const Identity& who, const Revocations& revocations) {
   const std::unique_ptr<BIGNUM, Free<BN_free>> serial(
       ASN1_INTEGER_to_BN(X509_get0_serialNumber(leaf), nullptr));
   char* const digits = serial ? BN_bn2hex(serial.get()) : nullptr;
   if (digits == nullptr) return true;
-  const std::string line = "revoked " + uri + " " + digits;
+  const bool revoked = revocations.Has(who, digits);
   OPENSSL_free(digits);
-  for (size_t at = 0; (at = authorities.find(line, at)) != std::string_view::npos;) {
-    at += line.size();
-    if (at == authorities.size()) return true;
-    if (std::isxdigit(static_cast<unsigned char>(authorities[at])) == 0) return true;
-  }
-  return false;
+  return revoked;
 }
 
 }  // namespace
@@ -115,13 +125,18 @@ Result<Identity> Identify(std::string_view certificate, std::string_view authori
     return Status(Code::kInvalid, Msg("it has {} URIs and must have exactly one", {uris.size()}));
   }
   ASSIGN_OR_RETURN(Identity identity, ParseIdentity(uris.front()));
-  if (IsRevoked(leaf.get(), uris.front(), authorities)) {
+  const auto parsed = ParseAuthorities(authorities);
+  if (IsRevoked(leaf.get(), identity, parsed->revocations)) {
     return Status(Code::kInvalid, Msg("it is revoked"), Msg("make a new one: kembar-certificates"));
   }
-  if (IsSignedBy(leaf.get(), identity.institution, authorities)) return identity;
+  if (IsSignedBy(leaf.get(), identity.institution, *parsed)) return identity;
   return Status(Code::kInvalid,
                 Msg("no authority of {} that is known here has signed it", {identity.institution}),
                 Msg("add that institution's authority to the file of authorities"));
+}
+
+Status CheckRevocations(std::string_view authorities) {
+  return ParseAuthorities(authorities)->revocations.mistake();
 }
 
 Result<std::string> InstitutionOf(std::string_view authority) {

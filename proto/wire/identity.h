@@ -22,6 +22,8 @@ namespace kembar {
 // signed it. Both are PEM. A line "revoked URI SERIAL" in `authorities` refuses one certificate.
 // This function does not check whether it is valid today. kInvalid says what is wrong.
 Result<Identity> Identify(std::string_view certificate, std::string_view authorities);
+// kInvalid: a revocation among the authorities cannot be read (revocations.h).
+Status CheckRevocations(std::string_view authorities);
 
 // The institution of an authority (PEM), such as "tebo.go.id". kInvalid: it is not an authority.
 Result<std::string> InstitutionOf(std::string_view authority);

@@ -91,6 +91,9 @@ class AlarmJudge {
       Raise(Condition::kAccessUnreadable, {facts_.access_unreadable});
     }
     if (!facts_.access_mistake.empty()) Raise(Condition::kAccessMistaken, {facts_.access_mistake});
+    if (!facts_.revocation_mistake.empty()) {
+      Raise(Condition::kRevocationUnreadable, {facts_.revocation_mistake});
+    }
     if (!facts_.config_mistake.empty()) Raise(Condition::kConfigMistaken, {facts_.config_mistake});
     const int64_t days = (facts_.disk_full_us - facts_.wall_us) / kDayUs;
     if (facts_.disk_full_us != 0 && !facts_.disk_full && days < kOrderDiskDays) {

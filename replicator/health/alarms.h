@@ -118,11 +118,13 @@ struct NodeFacts {
   int64_t certificate_s = INT64_MAX;  // seconds until this node's certificate expires
   std::string access_unreadable;      // why access.toml cannot be used; empty: it can
   std::string access_mistake;         // its entries that have no effect; empty: none
+  std::string revocation_mistake;     // in the file of authorities; empty: none
   std::string config_mistake;         // the same for the configuration
   std::string page_fault;             // why the committee cannot use its page; empty: it can
   std::string not_mounted;            // the mount point of the data directory, if it is bare
   uint64_t disk_free_bytes = 0;
   uint64_t disk_reserve_bytes = 0;  // with less free space than this, records are refused
+  uint64_t room_needed_bytes = 0;   // with less, documents are refused
   bool disk_full = false;           // records are refused
   DiskHealth disk_health = {};
   std::optional<BucketFacts> bucket = {};  // nothing: the node has no bucket

@@ -48,6 +48,7 @@ enum class Condition : uint8_t {
   kCertificateEndsSoon,
   kAccessUnreadable,
   kAccessMistaken,
+  kRevocationUnreadable,
   kConfigMistaken,
   kPageFault,
   kHookFailed,

@@ -142,6 +142,8 @@ std::vector<Check> CheckAgent(const AgentConfig& config) {
     }
   }
   const bool log_answers = checks.back().what == "log" && checks.back().result.ok();
+  if (Status mistake = RevocationMistake(); !mistake.ok())
+    checks.push_back({"authorities", std::move(mistake)});
   if (config.postgres) CheckPostgres(config, log_answers, &checks);
   if (config.documents) {
     checks.push_back({"documents", CheckReadable(config.documents->options.dir)});

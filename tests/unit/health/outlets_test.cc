@@ -139,6 +139,8 @@ const std::map<Condition, NodeCause>& NodeCauses() {
        [](auto* node, auto*) { node->certificate_s = 29 * 86'400; }},
       {Condition::kAccessUnreadable, [](auto* node, auto*) { node->access_unreadable = "no ]"; }},
       {Condition::kAccessMistaken, [](auto* node, auto*) { node->access_mistake = "persons"; }},
+      {Condition::kRevocationUnreadable,
+       [](auto* node, auto*) { node->revocation_mistake = "line 31"; }},
       {Condition::kConfigMistaken, [](auto* node, auto*) { node->config_mistake = "log.id"; }},
       {Condition::kPageFault, [](auto* node, auto*) { node->page_fault = "page.pem"; }},
       {Condition::kHookFailed, [](auto* node, auto*) { node->failed_hooks["/move"] = "late"; }},
