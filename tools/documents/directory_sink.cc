@@ -220,7 +220,7 @@ class DirectorySink::Session {
     sink_->incurable_ = found.status().code() == Code::kInvalid;
     RETURN_IF_ERROR(found.status());
     found_ = *std::move(found);
-    ASSIGN_OR_RETURN(const Tree tree, Tree::Open(sink_->options_.dir));
+    ASSIGN_OR_RETURN(const Tree tree, sink_->directory_.Open());
     asked_us_ = WallUs();
     ASSIGN_OR_RETURN(seen_, found_.newest());
     uint64_t applied = 0;
@@ -287,7 +287,7 @@ class DirectorySink::Session {
 
   // Updates all changed files to match the log.
   Status Apply() {
-    ASSIGN_OR_RETURN(const Tree tree, Tree::Open(sink_->options_.dir));
+    ASSIGN_OR_RETURN(const Tree tree, sink_->directory_.Open());
     ASSIGN_OR_RETURN(Claim claim, LockDirectory(tree));
     if (MonoNs() >= try_again_ns_) {
       for (const auto& [path, why] : refused_) changed_.insert(path);

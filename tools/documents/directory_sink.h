@@ -114,6 +114,7 @@ class DirectorySink : public client::StandbyKeeper<DirectorySinkStatus> {
 
   const DirectorySinkOptions options_;
   const FindFn find_;
+  ConfiguredTree directory_{options_.dir};
   bool owned_ = false;  // this process has worked in the directory
 };
 

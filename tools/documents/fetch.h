@@ -150,6 +150,7 @@ struct FileFinding {
 // only if `with_extra` is true.
 Result<std::vector<FileFinding>> CompareDocuments(const std::vector<PlacedDocument>& documents,
                                                   const std::string& dir, bool with_extra,
-                                                  const OnBytes& progress);
+                                                  const OnBytes& progress,
+                                                  const std::stop_token& stop = {});
 
 }  // namespace kembar::documents

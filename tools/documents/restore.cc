@@ -9,7 +9,6 @@
 #include <cerrno>
 #include <chrono>
 #include <cstdio>
-#include <filesystem>
 #include <future>
 #include <map>
 #include <mutex>
@@ -326,9 +325,7 @@ Result<RestoreReport> RestoreDocuments(Fetcher* fetcher,
                                        const std::vector<PlacedDocument>& documents,
                                        const std::string& dir, const RestoreRules& given,
                                        const OnBytes& progress) {
-  std::error_code error;
-  std::filesystem::create_directories(dir, error);
-  ASSIGN_OR_RETURN(const Tree tree, Tree::Open(dir));
+  ASSIGN_OR_RETURN(const Tree tree, Tree::Open(dir, /*create=*/true));
   RestoreRules rules = given;
   const bool is_ours = HoldsOnly(tree, documents, rules.arrangement);
   if (rules.arrangement != nullptr) {
@@ -371,7 +368,8 @@ Result<RestoreReport> RestoreDocuments(Fetcher* fetcher,
 
 Result<std::vector<FileFinding>> CompareDocuments(const std::vector<PlacedDocument>& documents,
                                                   const std::string& dir, bool with_extra,
-                                                  const OnBytes& progress) {
+                                                  const OnBytes& progress,
+                                                  const std::stop_token& stop) {
   ASSIGN_OR_RETURN(const Tree tree, Tree::Open(dir));
   TreeScan scan = tree.Scan("", {.skip = IsOwnFile});
   if (!scan.unreadable.empty()) {
@@ -381,6 +379,7 @@ Result<std::vector<FileFinding>> CompareDocuments(const std::vector<PlacedDocume
   uint64_t done = 0;
   const uint64_t total = BytesOf(documents);
   for (const PlacedDocument& placed : documents) {
+    if (stop.stop_requested()) return Status(Code::kCancelled, Msg("stopping"));
     const Document& document = placed.document;
     done += document.size;
     progress(done, total);

@@ -76,7 +76,9 @@ class DocumentsSource::Capture {
     RETURN_IF_ERROR(places_.Load(source_->description));
     const int64_t began_us = WallUs();
     watcher_.Wait(0, &hints_);  // so that this turn knows of every change before `began_us`
-    ASSIGN_OR_RETURN(const Tree tree, Tree::Open(options_.dir));
+    Result<Tree> opened = source_->directory_.Open();
+    facts_.needs_operator = opened.status().code() == Code::kDenied;
+    ASSIGN_OR_RETURN(const Tree tree, std::move(opened));
     Recognize(tree);
     TakeHints(tree, std::exchange(hints_, {}));
     RETURN_IF_ERROR(CheckWriter(tree));
@@ -162,8 +164,6 @@ class DocumentsSource::Capture {
     facts_.needs_operator = may_record.code() == Code::kPrecondition;
     return may_record;
   }
-
-  std::string HowToConfirm() const { return "touch " + options_.dir + "/" + kConfirmFile; }
 
   void SpendConfirmation(const Tree& tree) {
     confirmed_ = false;
@@ -505,7 +505,7 @@ class DocumentsSource::Capture {
   void NoteHeld(std::string why, uint64_t held) {
     if (!why.empty()) {
       why = Msg("{}; {} {deletion is|deletions are} held; to confirm {it|them}: {}",
-                {why, held, HowToConfirm()})
+                {why, held, "touch " + options_.dir + "/" + kConfirmFile})
                 .English();
     }
     NoteChange(&facts_.held, why, "deletions are recorded again");

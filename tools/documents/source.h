@@ -125,6 +125,7 @@ class DocumentsSource {
   const std::vector<std::string> nodes_;
   const std::string log_;
   const capture::Mapping mapping_;
+  ConfiguredTree directory_{options_.dir};
   Watcher watcher_;
   std::atomic<bool> audit_asked_ = false;
   mutable std::mutex mutex_;

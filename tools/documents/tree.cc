@@ -17,6 +17,7 @@
 #include "replicator/schema/limits.h"
 #include "replicator/schema/percent.h"
 #include "tools/documents/file_system.h"
+#include "tools/documents/root_path.h"
 
 namespace kembar::documents {
 namespace {
@@ -138,12 +139,30 @@ bool ListNames(int directory, std::vector<std::string>* names) {
   }
 }
 
-Result<Tree> Tree::Open(const std::string& root) {
-  // The root itself may be a symbolic link, because the operator chose it.
-  Fd fd(open(root.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+Result<Tree> Tree::Of(Fd root, std::string real_path) {
   struct stat facts;
-  if (!fd.ok() || fstat(fd.get(), &facts) != 0) return Failed(Msg("directory {}", {root}));
-  return Tree(std::move(fd), {facts.st_dev, facts.st_ino});
+  if (fstat(root.get(), &facts) != 0) return Failed(Msg("directory {}", {real_path}));
+  return Tree(std::move(root), {facts.st_dev, facts.st_ino}, std::move(real_path));
+}
+
+Result<Tree> Tree::Open(const std::string& root, bool create) {
+  ASSIGN_OR_RETURN(OpenedRoot opened, OpenRootPath(root, create));
+  return Of(std::move(opened.fd), std::move(opened.path));
+}
+
+Result<Tree> Tree::Subtree(const std::string& path) const {
+  ASSIGN_OR_RETURN(Fd directory, OpenDirectory(path));
+  return Of(std::move(directory), (real_path_ == "/" ? "" : real_path_) + "/" + path);
+}
+
+Result<Tree> ConfiguredTree::Open() {
+  ASSIGN_OR_RETURN(Tree tree, Tree::Open(dir_));
+  if (first_path_.empty()) first_path_ = tree.real_path();
+  if (tree.real_path() == first_path_) return tree;
+  return Status(Code::kDenied,
+                Msg("a symbolic link has changed: {} now leads to {}, and no longer to {}",
+                    {dir_, Shown(tree.real_path()), Shown(first_path_)}),
+                Msg("put it back; or, if the change is right: systemctl restart kembar-agent"));
 }
 
 Result<Fd> Tree::OpenParent(const std::string& path, bool create,

@@ -81,9 +81,14 @@ class Tree {
     std::function<void(const std::string& path, int fd)> entered = {};
   };
 
-  // kNotFound, kIo: the root does not exist or is not a directory.
-  static Result<Tree> Open(const std::string& root);
+  // kNotFound, kIo: the root does not exist or is not a directory. kDenied: the way to it has a
+  // symbolic link that may not be followed (root_path.h). `create`: a missing root is created.
+  static Result<Tree> Open(const std::string& root, bool create = false);
+  // The tree of a directory in this one. No symbolic link is followed.
+  Result<Tree> Subtree(const std::string& path) const;
 
+  // Where the root was when it was opened: an absolute path without links.
+  const std::string& real_path() const { return real_path_; }
   // The open root directory, and its device and inode.
   int root() const { return root_.get(); }
   using Id = std::pair<uint64_t, uint64_t>;
@@ -109,10 +114,26 @@ class Tree {
   Writer WriterOf(const std::string& path) const;
 
  private:
-  Tree(Fd root, Id id) : root_(std::move(root)), id_(std::move(id)) {}
+  static Result<Tree> Of(Fd root, std::string real_path);
+  Tree(Fd root, Id id, std::string real_path)
+      : root_(std::move(root)), id_(std::move(id)), real_path_(std::move(real_path)) {}
 
   Fd root_;
   Id id_;
+  std::string real_path_;
+};
+
+// The directory of an agent's configuration, which is opened again and again. It is used by one
+// thread.
+class ConfiguredTree {
+ public:
+  explicit ConfiguredTree(std::string dir) : dir_(std::move(dir)) {}
+  // As Tree::Open. kDenied also: a symbolic link now leads elsewhere than at the first time.
+  Result<Tree> Open();
+
+ private:
+  const std::string dir_;
+  std::string first_path_;
 };
 
 // Reads a file from beginning to end, one chunk at a time, and notices if it changes meanwhile.

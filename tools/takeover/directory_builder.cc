@@ -116,19 +116,51 @@ Status MoveAside(const Tree& from, const std::string& path, const Tree& to,
   return SystemError(Msg("set {} aside", {JsonPath(path)}));
 }
 
+// The directory beside a tree, for the files that are set aside. The application's user may own the
+// directory above, so whatever else has its name is left alone.
+class BesideTree {
+ public:
+  BesideTree(const Tree& tree, const std::string& suffix)
+      : path_(tree.real_path() + suffix), above_(Tree::Open(ParentOf(path_) + "/")) {}
+
+  const std::string& path() const { return path_; }
+  bool exists() const { return above_.ok() && above_->OpenDirectory(Name()).ok(); }
+
+  Result<Tree> Make() const {
+    RETURN_IF_ERROR(above_.status());
+    if (::mkdirat(above_->root(), Name().c_str(), 0700) != 0 && errno != EEXIST)
+      return SystemError(Msg("create {}", {path_}));
+    return above_->Subtree(Name());
+  }
+
+  // Removes `directory` in it and those above, as far as they are empty.
+  void RemoveEmpty(const std::string& directory) const {
+    std::string path = directory.empty() ? Name() : Name() + "/" + directory;
+    for (; above_.ok() && !path.empty(); path = ParentOf(path)) {
+      const Result<Fd> parent = above_->OpenParent(path);
+      if (parent.ok()) ::unlinkat(parent->get(), documents::FileName(path).c_str(), AT_REMOVEDIR);
+    }
+  }
+
+ private:
+  std::string Name() const { return documents::FileName(path_); }
+
+  const std::string path_;
+  const Result<Tree> above_;
+};
+
 // Only an attempt shows whether the directory beside the tree is in the same mount.
-bool MovesBeside(const Tree& tree, const std::string& path, const std::filesystem::path& beside) {
-  if (::mkdir(beside.c_str(), 0700) != 0 && errno != EEXIST) return false;
-  const Result<Tree> to = Tree::Open(beside);
+bool MovesBeside(const Tree& tree, const std::string& path, const BesideTree& beside) {
+  const Result<Tree> to = beside.Make();
   if (to.ok() && MoveAside(tree, path, *to, path).ok()) return true;
-  std::filesystem::path made = beside / ParentOf(path);
-  while (made != beside.parent_path() && ::rmdir(made.c_str()) == 0) made = made.parent_path();
+  beside.RemoveEmpty(ParentOf(path));
   return false;
 }
 
 Status CopyAside(const Tree& from, const std::string& path, const Tree& to, const char* temporary) {
+  ::unlinkat(to.root(), temporary, 0);
   const Fd copy(
-      ::openat(to.root(), temporary, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600));
+      ::openat(to.root(), temporary, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600));
   if (!copy.ok()) return SystemError(Msg("create {}", {temporary}));
   documents::ContentReader reader(from, path);
   for (uint64_t at = 0;;) {
@@ -147,10 +179,10 @@ Status CopyAside(const Tree& from, const std::string& path, const Tree& to, cons
 // Files of other mounts can only be copied there. They may take a tenth of the room that the
 // restore leaves. Returns the files that stay.
 Result<std::vector<std::string>> CopyBeside(const Tree& tree, std::vector<std::string> paths,
-                                            const std::string& beside, uint64_t restore_bytes) {
+                                            const BesideTree& beside, uint64_t restore_bytes) {
   constexpr char kTemporary[] = ".kembar-copy";
-  if (paths.empty() || (::mkdir(beside.c_str(), 0700) != 0 && errno != EEXIST)) return paths;
-  const Result<Tree> to = Tree::Open(beside);
+  if (paths.empty()) return paths;
+  const Result<Tree> to = beside.Make();
   struct statvfs room {};
   if (!to.ok() || ::fstatvfs(to->root(), &room) != 0) return paths;
   const uint64_t free_bytes = room.f_bavail * room.f_frsize;
@@ -164,13 +196,13 @@ Result<std::vector<std::string>> CopyBeside(const Tree& tree, std::vector<std::s
     (done ? copied : left).push_back(std::move(path));
   }
   ::unlinkat(to->root(), kTemporary, 0);
-  if (::syncfs(to->root()) != 0) return SystemError(Msg("set {} aside", {beside}));
+  if (::syncfs(to->root()) != 0) return SystemError(Msg("set {} aside", {beside.path()}));
   for (const std::string& path : copied) {
     ASSIGN_OR_RETURN(const Fd parent, tree.OpenParent(path));
     if (::unlinkat(parent.get(), documents::FileName(path).c_str(), 0) != 0)
       return SystemError(Msg("set {} aside", {JsonPath(path)}));
   }
-  if (copied.empty()) ::rmdir(beside.c_str());  // it stays if it holds something
+  if (copied.empty()) beside.RemoveEmpty("");
   return left;
 }
 
@@ -280,11 +312,12 @@ Result<std::vector<DiskFacts>> TryMounts(const DirectoryState& state, const std:
 
 Result<std::vector<std::string>> SetFilesAside(const DirectoryState& state, const std::string& dir,
                                                const std::string& suffix) {
-  std::error_code error;
-  const std::filesystem::path real = std::filesystem::canonical(dir, error);
-  if (error) return std::vector<std::string>();
-  ASSIGN_OR_RETURN(const Tree tree, Tree::Open(real));
-  const std::string beside = real.string() + suffix, inside = ".kembar-aside" + suffix;
+  const Result<Tree> opened = Tree::Open(dir);
+  if (opened.status().code() == Code::kNotFound) return std::vector<std::string>();
+  RETURN_IF_ERROR(opened.status());
+  const Tree& tree = *opened;
+  const BesideTree beside(tree, suffix);
+  const std::string inside = ".kembar-aside" + suffix;
   bool beside_works = true;
   std::vector<std::string> unmoved;
   for (const std::string& path : state.other) {
@@ -302,11 +335,12 @@ Result<std::vector<std::string>> SetFilesAside(const DirectoryState& state, cons
     const Result<Fd> parent = tree.OpenParent(path);
     if (parent.ok()) ::unlinkat(parent->get(), documents::FileName(path).c_str(), AT_REMOVEDIR);
   }
-  std::vector<std::string> asides = {beside};
-  for (const auto& [mount, lacking] : state.mounts) asides.push_back(real / mount / inside);
-  std::erase_if(asides, [&error](const std::string& aside) {
-    return !std::filesystem::exists(aside, error);
-  });
+  std::vector<std::string> asides;
+  if (beside.exists()) asides.push_back(beside.path());
+  for (const auto& [mount, lacking] : state.mounts) {
+    const Result<Tree> aside = tree.Subtree(std::filesystem::path(mount) / inside);
+    if (aside.ok()) asides.push_back(aside->real_path());
+  }
   return asides;
 }
 

@@ -189,6 +189,8 @@ void JudgeDatabase(const TakeoverFacts& facts, TakeoverPlan* plan) {
 
 void JudgeDirectory(const TakeoverFacts& facts, TakeoverPlan* plan) {
   const DirectoryFacts& directory = *facts.directory;
+  if (directory.trouble.code() == Code::kDenied && !directory.trouble.advice().empty())
+    return AddLack(plan, true, directory.trouble.what(), directory.trouble.advice());
   if (!directory.trouble.ok())
     return AddLack(plan, true, directory.trouble.what(), AnotherDirectory(facts));
   if (directory.occupant == Occupant::kForeign) {
