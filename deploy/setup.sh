@@ -36,11 +36,18 @@ linked() {
 # configuration file.
 wanted() { (cd "$prefix/lib/systemd/system" && grep -l '^WantedBy=' "$1"*); }
 
+add_user() {  # name, home
+  ! id "$1" >/dev/null 2>&1 || return 0
+  has useradd || fail "useradd is not installed (hint: create the system user $1, then run $0 again)"
+  useradd --system --user-group --home-dir "$2" --shell "$(command -v nologin || echo /bin/false)" --comment Kembar "$1"
+}
+
 make_user() {
-  if ! id kembar >/dev/null 2>&1; then
-    has useradd || fail "useradd is not installed (hint: create the system user kembar, then run $0 again)"
-    useradd --system --user-group --home-dir /var/lib/kembar --shell "$(command -v nologin || echo /bin/false)" \
-      --comment Kembar kembar
+  add_user kembar /var/lib/kembar
+  add_user kembar-drill /nonexistent
+  if [ -f /etc/kembar/agent-drill.pem ]; then
+    chown kembar:kembar-drill /etc/kembar/agent-drill.pem
+    chmod 640 /etc/kembar/agent-drill.pem
   fi
   mkdir -p /etc/kembar /var/lib/kembar
   chown kembar:kembar /var/lib/kembar

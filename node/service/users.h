@@ -16,6 +16,8 @@ namespace kembar {
 
 // The user under whom the services run.
 inline constexpr char kServiceUserName[] = "kembar";
+// A drill runs the SQL of another institution, so it has a user who can read no key but its own.
+inline constexpr char kDrillUserName[] = "kembar-drill";
 
 struct SystemUser {
   uid_t user = 0;

@@ -3,6 +3,7 @@
 // log. `recovery`: what could be restored of each log if its primary site were lost now.
 #include <algorithm>
 #include <cstdlib>
+#include <random>
 
 #include "tools/kembarctl/commands.h"
 #include "tools/read/log_reader.h"
@@ -39,19 +40,25 @@ Result<Answer> RunDueDrills(Context* context, const DrillOptions& options) {
   if (node == nullptr || !node->reachable) {
     return Status(Code::kUnavailable, Msg("{} does not answer", {here}));
   }
-  Answer answer{Json::array(), ShowDrills()};
+  std::vector<std::pair<bool, std::string>>
+      due;  // each log, after whether its last drill went wrong
   for (const v1::LogStatus& log : node->status.logs()) {
     const bool chosen = context->globals.log.empty() || context->globals.log == log.log();
-    if (!chosen || log.role() != v1::ROLE_MIRROR ||
-        !IsDrillDue(DrillsOf(log), every_days, WallUs())) {
-      continue;
-    }
-    const Result<Drill> drill = DrillAndRecord(context->handle.OfLog(log.log()).At(here), options);
+    const DrillsSeen seen = DrillsOf(log);
+    if (chosen && log.role() == v1::ROLE_MIRROR && IsDrillDue(seen, every_days, WallUs()))
+      due.emplace_back(seen.last.result != DrillResult::kPassed, log.log());
+  }
+  // No office is in the way of the others each night, even if its drill ends this program.
+  std::ranges::shuffle(due, std::mt19937(std::random_device()()));
+  std::stable_partition(due.begin(), due.end(), [](const auto& one) { return !one.first; });
+  Answer answer{Json::array(), ShowDrills()};
+  for (const auto& [again, log] : due) {
+    const Result<Drill> drill = DrillAndRecord(context->handle.OfLog(log).At(here), options);
     if (drill.ok()) {
       answer.code = std::max(answer.code, CodeOf(*drill));
       answer.json.push_back(DrillJson(*drill));
     } else {
-      answer.trouble = drill.status().Prepend(Msg("log {}", {log.log()}));
+      answer.trouble = drill.status().Prepend(Msg("log {}", {log}));
     }
   }
   return answer;
@@ -192,7 +199,8 @@ void AddDrillCommands(CommandLine* line) {
                 "delete them"),
             RunDrillRun, o)
       .Is({.unattended = true})
-      .Option("--dir", &o->directory, Msg("Where to restore to; it needs room for twice the log"))
+      .Option("--dir", &o->directory,
+              Msg("Where to restore to; it needs room for the database and all files"))
       .Option("--programs", &o->programs,
               Msg("The directory with initdb and pg_ctl (default: of the newest server here)"))
       .Option("--config", &o->config,

@@ -5,7 +5,7 @@
 // A shell starts the server and waits for the end of this program. So the server and the directory
 // are removed even if this program is killed.
 //
-// Thread-safety: one thread.
+// Thread-safety: one thread. Any thread may call StopServer.
 #pragma once
 
 #include <memory>
@@ -23,11 +23,14 @@ Result<std::string> FindServerPrograms();
 class Scratch {
  public:
   // Creates the directory below `parent`. `programs` is where initdb and pg_ctl are; empty: no
-  // server is started. If this program runs as root, the server runs as the system user postgres.
+  // server is started. If this program runs as root, the server runs as the user of the drills, or
+  // as postgres where that user does not exist.
   static Result<std::unique_ptr<Scratch>> Make(const std::string& parent,
                                                const std::string& programs);
   // Waits until the server has stopped and the directory is deleted.
   ~Scratch();
+  // Begins to stop the server, whatever it is doing. All its connections are lost.
+  void StopServer() const;
 
   const std::string& directory() const { return directory_; }
   // `role` must exist on the server. kSuperuser always exists.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/site/certificates.h"
 
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <cstdio>
@@ -74,6 +75,16 @@ Status Certificates::Make(const std::string& kind, const std::string& name) {
 Status Certificates::MakeForService(const std::string& kind, const std::string& name) {
   RETURN_IF_ERROR(Make(kind, name));
   return GiveToService(dir_ + "/" + kind + "-" + name + ".pem");
+}
+
+Status Certificates::MakeForDrill() {
+  RETURN_IF_ERROR(MakeForService("agent", "drill"));
+  const std::optional<SystemUser> service = ServiceUser(), drill = FindUser(kDrillUserName);
+  const std::string path = dir_ + "/agent-drill.pem";
+  if (!service || !drill ||
+      (::chown(path.c_str(), service->user, drill->group) == 0 && ::chmod(path.c_str(), 0640) == 0))
+    return {};
+  return SystemError(Msg("set the owner of {}", {path}));
 }
 
 Status Certificates::MakeForPerson(const std::string& name) { return Make("person", name); }

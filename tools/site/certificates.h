@@ -23,6 +23,8 @@ class Certificates {
   Status MakeAuthority();
   // `kind` is "node" or "agent". Only the services, and root, may read the file KIND-NAME.pem.
   Status MakeForService(const std::string& kind, const std::string& name);
+  // The user of the drills may read this one, too.
+  Status MakeForDrill();
   Status MakeForPerson(const std::string& name);
   // Returns the SHA-256 fingerprint. The certificate signs itself, so people need that to trust it.
   Result<std::string> MakeForPage(const std::string& host);

@@ -170,7 +170,7 @@ Status MakeCertificates(const NewSite& site, Audience* audience) {
   // Only a second person can approve of a loss.
   if (made.ok())
     made = certificates.MakeForPerson(PersonName() == "colleague" ? "admin" : "colleague");
-  if (made.ok()) made = certificates.MakeForService("agent", "drill");
+  if (made.ok()) made = certificates.MakeForDrill();
   // A takeover needs this one, and authority.key will be offline on that day.
   if (made.ok()) made = certificates.MakeForService("agent", "spse");
   TellOfKept(certificates, audience);

@@ -14,6 +14,7 @@
 #include "node/service/clock.h"
 #include "node/service/config_file.h"
 #include "node/service/language.h"
+#include "replicator/base/utf8.h"
 #include "replicator/log/record.h"
 #include "tools/postgres/scratch.h"
 #include "tools/recover/cut.h"
@@ -23,6 +24,7 @@
 #include "tools/status/log_view.h"
 #include "tools/takeover/database_builder.h"
 #include "tools/takeover/directory_builder.h"
+#include "tools/takeover/drill_limits.h"
 
 namespace kembar::admin {
 namespace {
@@ -30,13 +32,18 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr size_t kTroublesMax = 20;
-constexpr uint64_t kServerBytes = uint64_t{256} << 20;
+constexpr size_t kTroubleBytesMax = 2'000;  // a function of the log can raise any text
 
 // Whether the error leaves it unknown if the log can be restored.
 bool IsInconclusive(const Status& status) {
   const Code code = status.code();
   return code == Code::kUnavailable || code == Code::kTimeout || code == Code::kFull ||
          code == Code::kIo || code == Code::kCancelled;
+}
+
+std::string ShortTrouble(const std::string& text) {
+  return text.size() <= kTroubleBytesMax ? text
+                                         : ReadableText(text.substr(0, kTroubleBytesMax)) + "…";
 }
 
 // Formats the rows as psql -At prints them.
@@ -57,19 +64,21 @@ class Driller {
 
   // Never fails: an error becomes a part of the result.
   Drill Run() {
-    const int64_t start_ns = MonoNs();
     Status status = Prepare();
     const bool prepared = status.ok();
     if (prepared && copy_.database)
       status = RestoreRows().Prepend(Msg::Plain(copy_.database->source()));
     if (status.ok()) status = RestoreFiles().Prepend(Msg("documents"));
-    drill_.seconds = SecondsSince(start_ns);
-    if (prepared) CheckLimits();
+    drill_.seconds = SecondsSince(start_ns_);
+    const Status stopped = watch_ ? watch_->reason() : Status();
+    watch_.reset();
+    if (!stopped.ok()) status = stopped;
+    if (prepared) CheckLimits(/*with_time=*/stopped.ok());
     if (status.ok()) return drill_;
-    const bool failed =
-        drill_.result == DrillResult::kFailed || (prepared && !IsInconclusive(status));
+    const bool failed = drill_.result == DrillResult::kFailed || stopped.code() == Code::kTimeout ||
+                        (prepared && !IsInconclusive(status));
     drill_.result = failed ? DrillResult::kFailed : DrillResult::kImpossible;
-    drill_.troubles.insert(drill_.troubles.begin(), status.ToString());
+    drill_.troubles.insert(drill_.troubles.begin(), ShortTrouble(status.ToString()));
     return drill_;
   }
 
@@ -89,7 +98,7 @@ class Driller {
       return {Code::kUnavailable,
               Msg("{} does not answer, or does not hold {}", {drill_.site, name})};
     }
-    RETURN_IF_ERROR(CheckRoom(status->stored_bytes()));
+    const DrillRoom reserve = DrillReserve(config_.reserve_bytes, node->status.room_needed_bytes());
     const LogView view = MakeLogView(handle_.cluster()->nodes(), name);
     ASSIGN_OR_RETURN(log_, restore::OpenLog(handle_));
     // Restore rows and documents as of the same index, even if new records arrive meanwhile.
@@ -97,21 +106,34 @@ class Driller {
     for (const NodeRow& row : view.nodes) {
       if (row.name == drill_.site) moment_us_ = row.data_to_us.value_or(drill_.time_us);
     }
+    const DrillRoom needed = RoomOfRestored(copy_);
+    ASSIGN_OR_RETURN(const DrillRoom free, MeasureRoom(options_.directory));
+    RETURN_IF_ERROR(CheckDrillRoom(options_.directory, free, needed, reserve));
     std::string programs = copy_.database ? options_.programs : "";
     if (copy_.database && programs.empty()) {
       ASSIGN_OR_RETURN(programs, postgres::FindServerPrograms());
     }
     ASSIGN_OR_RETURN(scratch_, postgres::Scratch::Make(options_.directory, programs));
+    Watch(reserve, DrillSeconds(config_.seconds_max, needed));
     return {};
   }
 
-  void CheckLimits() {
+  // No setting of the server could end what a function of the log does, so the server is stopped.
+  void Watch(const DrillRoom& reserve, int64_t seconds) {
+    const client::Millis allowed = std::chrono::seconds(std::min<int64_t>(seconds, INT32_MAX));
+    const client::Millis spent((MonoNs() - start_ns_) / kMsNs);
+    watch_.emplace(DrillWatch::Limits{options_.directory, reserve, seconds,
+                                      client::Deadline::After(allowed - spent)},
+                   [this] { scratch_->StopServer(); });
+  }
+
+  void CheckLimits(bool with_time) {
     const int64_t age_ms = (drill_.time_us - moment_us_) / 1'000;
     drill_.age_seconds = static_cast<double>(std::max<int64_t>(age_ms, 0)) / 1000;
     const auto beyond = [](double value, int64_t allowed) {
       return allowed != 0 && value > static_cast<double>(allowed);
     };
-    if (beyond(drill_.seconds, config_.seconds_max))
+    if (with_time && beyond(drill_.seconds, config_.seconds_max))
       AddTrouble(Msg("restoring took {} s, and {} are allowed",
                      {static_cast<int64_t>(drill_.seconds), config_.seconds_max}));
     if (beyond(drill_.age_seconds, config_.age_seconds_max))
@@ -138,23 +160,11 @@ class Driller {
     return {};
   }
 
-  // The log keeps it in English.
+  // The log keeps it in English. What fails after the drill was stopped says nothing about the log.
   void AddTrouble(const Msg& text) {
+    if (watch_ && !watch_->reason().ok()) return;
     drill_.result = DrillResult::kFailed;
-    if (++troubles_ <= kTroublesMax) drill_.troubles.push_back(text.English());
-  }
-
-  // A full disk would also stop the node, if its data is on that disk.
-  Status CheckRoom(uint64_t stored_bytes) const {
-    std::error_code error;
-    const fs::space_info space = fs::space(options_.directory, error);
-    if (error) return {Code::kIo, Msg("{}: {}", {options_.directory, ErrnoMsg(error.value())})};
-    const uint64_t needed = 2 * stored_bytes + kServerBytes;
-    if (space.available >= needed) return {};
-    return {Code::kFull,
-            Msg("{} has {} free, and {} are needed",
-                {options_.directory, BytesMsg(space.available), BytesMsg(needed)}),
-            Msg("--dir names another directory")};
+    if (++troubles_ <= kTroublesMax) drill_.troubles.push_back(ShortTrouble(text.English()));
   }
 
   // ---- Rows ----
@@ -223,7 +233,8 @@ class Driller {
   // Restores only from this site, because the other one may be lost.
   Status RestoreFiles() {
     const DocumentsOfMoment& found = copy_.files.found;
-    documents::Fetcher fetcher(handle_.log(), {found.node});
+    documents::Fetcher fetcher(handle_.log(), {found.node}, documents::Fetcher::kSilence,
+                               watch_->token());
     const std::string directory = scratch_->directory() + "/documents";
     // The readiness says whether this server has the application's user. Any user will do here.
     const documents::Arrangement arrangement =
@@ -240,10 +251,10 @@ class Driller {
         !tried.ok()) {
       AddTrouble(Msg("the application's user cannot use the documents: {}", {tried.what()}));
     }
-    ASSIGN_OR_RETURN(
-        const auto findings,
-        documents::CompareDocuments(found.documents, directory, true,
-                                    handle_.audience()->Progress(Msg("compare documents"))));
+    ASSIGN_OR_RETURN(const auto findings,
+                     documents::CompareDocuments(
+                         found.documents, directory, true,
+                         handle_.audience()->Progress(Msg("compare documents")), watch_->token()));
     for (const documents::FileFinding& file : findings) {
       if (file.state == documents::FileState::kIdentical) {
         ++drill_.files;
@@ -262,6 +273,8 @@ class Driller {
   std::unique_ptr<restore::LogReader> log_;
   OfficeCopy copy_;
   std::unique_ptr<postgres::Scratch> scratch_;
+  std::optional<DrillWatch> watch_;  // it uses scratch_
+  const int64_t start_ns_ = MonoNs();
   int64_t moment_us_ = 0;  // everything was restored up to this time
   uint64_t troubles_ = 0;  // counts all troubles, also those beyond kTroublesMax
 };

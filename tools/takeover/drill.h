@@ -13,7 +13,7 @@ namespace kembar::admin {
 
 struct DrillOptions {
   std::string config;
-  std::string directory;  // where it restores to; it needs room for twice the log
+  std::string directory;  // where it restores to
   std::string programs;   // the directory with initdb and pg_ctl; empty: the newest installed
   bool due = false;       // run only the drills that are due; the timer sets this
 };

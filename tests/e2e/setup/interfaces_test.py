@@ -58,6 +58,7 @@ DRILL = """
 every_days = 30
 seconds_max = 3600
 age_seconds_max = 3600
+reserve = "64MiB"
 [[drill_check]]
 sql = "SELECT 1"
 expect = "2"
