@@ -54,7 +54,8 @@ Layout ShowLeftOut() { return Rows("left_out", "LEFT OUT {type} | NAME {name} | 
 class LeftOut {
  public:
   explicit LeftOut(const TargetOptions& options)
-      : file_(options.left_out, /*continues=*/false, /*is_named=*/true), strict_(options.strict) {}
+      : file_(options.left_out, {.plain_role = OwnIdentity() != nullptr && !options.trust_schema}),
+        strict_(options.strict) {}
 
   Status operator()(const restore::RefusedPart& refused) {
     const std::string what = refused.object.type + " " + refused.object.name;
@@ -421,6 +422,7 @@ Result<Answer> RunRestoreDocuments(Context* context, const TargetOptions& option
   documents::Fetcher fetcher(context->handle.log(), NodesOf(context->handle, found));
   Result<documents::RestoreReport> report = documents::RestoreDocuments(
       &fetcher, found.documents, options.dir, rules, ShowProgress(Msg("restore documents")));
+  if (report.status().code() == Code::kDenied) return report.status();
   RETURN_IF_ERROR(report.status()
                       .Prepend(Msg("restore documents"))
                       .WithHint(Msg("run the same command again: it continues where it stopped")));

@@ -93,6 +93,7 @@ std::vector<Statement> SplitStatements(std::string_view sql) {
       if (blocks > 0 || words.back() == "ATOMIC") blocks += Deeper(words);
       continue;
     }
+    if (sql[at] == '\\') all.back().has_psql_command = true;
     if (sql[at] == '(') ++brackets;
     if (sql[at] == ')') --brackets;
     if (sql[at++] != ';' || brackets > 0 || blocks > 0 || words.empty()) continue;

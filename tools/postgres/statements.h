@@ -19,6 +19,7 @@ struct Statement {
   // The words outside comments, in upper case. A string or a quoted name becomes "'".
   std::vector<std::string> words;
   std::vector<std::string> outer_words;  // the words that are not inside brackets
+  bool has_psql_command = false;         // a backslash stands outside of quotes and comments
 };
 
 // The views in the result point into `sql`.

@@ -142,20 +142,22 @@ Status CheckSchemaSql(const std::string& sql) {
   return {};
 }
 
+// A function can take every role of which the user who logged in is a member. Before PostgreSQL 16,
+// a role with CREATEROLE can grant itself the server's own roles.
+const char kSessionHasSpecialRights[] =
+    "EXISTS (SELECT FROM pg_catalog.pg_roles WHERE (rolsuper OR rolreplication OR rolname ~ '^pg_'"
+    " AND rolname !~ '^pg_(database_owner|monitor|read_all_s.*|stat_scan_tables)$'"
+    " OR rolcreaterole AND pg_catalog.current_setting('server_version_num')::int < 160000)"
+    " AND pg_catalog.pg_has_role(session_user, oid, 'member'))";
+
 Status CheckRole(postgres::Connection* connection) {
   if (OwnIdentity() == nullptr) return {};
-  // A function can take every role of which the user who logged in is a member. Before PostgreSQL
-  // 16, a role with CREATEROLE can grant itself the server's own roles.
-  constexpr char kPowerful[] =
-      "SELECT EXISTS (SELECT FROM pg_catalog.pg_roles WHERE (rolsuper OR rolname IN"
-      " ('pg_execute_server_program', 'pg_read_server_files', 'pg_write_server_files')"
-      " OR (rolcreaterole AND current_setting('server_version_num')::int < 160000))"
-      " AND pg_catalog.pg_has_role(session_user, oid, 'member'))";
-  ASSIGN_OR_RETURN(const postgres::Value may, connection->QueryValue(kPowerful));
+  ASSIGN_OR_RETURN(const postgres::Value may,
+                   connection->QueryValue(std::string("SELECT ") + kSessionHasSpecialRights));
   if (may == "f") return {};
   return {Code::kDenied,
-          Msg("{}: the role is a superuser, or can reach the server's programs or files; functions "
-              "in the log could do the same",
+          Msg("{}: the role is a superuser, has REPLICATION, or can reach the server's programs, "
+              "files or other data; functions in the log could do the same",
               {connection->where()}),
           Msg("use a plain role that owns the database; kembarctl also has --trust-schema")};
 }

@@ -27,8 +27,10 @@ namespace kembar::restore {
 // Checks that this SQL is allowed in a schema. The error says why it must not run.
 Status CheckSchemaSql(const std::string& sql);
 
-// If connections use certificates, refuses (kDenied) a role that is a superuser, or that can reach
-// the server's programs or files.
+// A condition in SQL: the role of this session is one that CheckRole refuses.
+extern const char kSessionHasSpecialRights[];
+// If connections use certificates, refuses (kDenied) a role that is a superuser, that can
+// replicate, or that can reach the server's programs, files or other data.
 Status CheckRole(postgres::Connection* connection);
 
 struct SchemaObject {

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <set>
 
+#include "proto/wire/credentials.h"
 #include "replicator/log/record.h"
 #include "tools/restore/sequences.h"
 #include "tools/restore/unlinker.h"
@@ -67,10 +68,31 @@ Status WaitUntilInSync(postgres::Connection* connection, const Boundary& newest,
                 Msg("is the sink running? --accept-behind promotes it without the missing data"));
 }
 
+// Nobody watches a sink. So its role may have even less than that of a restore: above all, not the
+// rights of an application that runs on the same server.
+Status CheckUnattendedRole(postgres::Connection* connection) {
+  RETURN_IF_ERROR(CheckRole(connection));
+  if (OwnIdentity() == nullptr) return {};
+  ASSIGN_OR_RETURN(
+      const postgres::Value role,
+      connection->QueryValue(
+          "SELECT rolname FROM pg_roles r WHERE pg_has_role(session_user, oid, 'member') AND"
+          " (rolcreaterole OR rolbypassrls OR rolname <> session_user AND EXISTS (SELECT FROM"
+          " pg_database WHERE datdba = r.oid AND datname <> current_database())) ORDER BY 1"));
+  if (!role) return {};
+  return {Code::kDenied,
+          Msg("{}: functions in the log could act as the role {}, which has special rights or owns "
+              "another database",
+              {connection->where(), *role})};
+}
+
 }  // namespace
 
 Status TakeSinkRole(postgres::Connection* connection) {
-  RETURN_IF_ERROR(CheckRole(connection));
+  const Status plain = CheckUnattendedRole(connection);
+  if (plain.code() == Code::kDenied)
+    return plain.WithHint(Msg("give the sink a role of its own, as docs/standby.md says"));
+  RETURN_IF_ERROR(plain);
   const Status role = connection->Execute("SET session_replication_role = replica");
   if (role.ok()) return {};
   return {Code::kUnavailable, role.what(),

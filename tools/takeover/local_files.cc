@@ -33,6 +33,7 @@ void TakeAgentFile(const std::filesystem::path& path, const std::string& log, Lo
     local->name = config.name;
     local->http = config.http;
     local->tls = config.tls;
+    if (!file->dsn.empty()) local->dsn = file->dsn;
     local->other_log = other_log;
     if (config.postgres) local->sources.push_back(config.postgres->Source());
     if (config.documents)
@@ -78,6 +79,7 @@ LocalAgent ReadLocalAgent(const std::string& config_dir, const std::string& log)
     local = {.name = former->config.name,
              .http = former->config.http,
              .tls = former->config.tls,
+             .dsn = former->dsn,
              .former_dir = former->documents};
   }
   std::error_code error;

@@ -24,6 +24,7 @@ inline constexpr char kRetiredAgentFile[] = "agent.toml.retired";
 struct LocalAgent {
   std::string name, http;  // of agent.toml
   TlsFiles tls;
+  std::string dsn = {};               // with which it records, or has recorded
   std::vector<std::string> sources;   // that agent.toml records
   std::string dir;                    // that it records
   std::string former_dir;             // that it recorded before the office left this server

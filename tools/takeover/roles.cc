@@ -16,8 +16,8 @@ constexpr size_t kLogRolesMax = 1'000;
 // Kembar makes its own roles, and PostgreSQL has reserved the other names.
 bool IsReservedRole(const std::string& name) {
   return !capture::IsPlainSqlName(name) || name.starts_with("pg_") || name == "kembar" ||
-         name.starts_with("kembar_takeover") || name == "postgres" || name == "public" ||
-         name == "none";
+         name.starts_with("kembar_takeover") || name.starts_with("kembar_standby") ||
+         name == "postgres" || name == "public" || name == "none";
 }
 
 // If `sql` begins with `words`, this role's name and `then`, returns what follows.

@@ -7,6 +7,8 @@
 #include <algorithm>
 
 #include "node/service/host.h"
+#include "node/service/random.h"
+#include "replicator/base/bytes.h"
 #include "tools/postgres/connection.h"
 #include "tools/site/local_postgres.h"
 #include "tools/site/site_files.h"
@@ -99,6 +101,10 @@ std::string TargetServer::DsnWith(const std::string& role, const std::string& pa
     keywords["user"] = role;
     keywords["password"] = password;
   }
+  if (role == kServiceUserName) {  // agent.toml must not get the superuser's other secrets
+    for (const char* secret : {"passfile", "sslcert", "sslkey", "sslpassword"})
+      keywords.erase(secret);
+  }
   keywords["dbname"] = database;
   std::string dsn;
   for (const auto& [keyword, value] : keywords) {
@@ -130,9 +136,59 @@ Result<std::string> TargetServer::WayIn(const std::string& role, const std::stri
   return direct;
 }
 
-std::string TargetServer::AgentDsn(const std::string& database) const {
-  std::string own = DsnWith(kServiceUserName, "", database);
-  return local() || postgres::Connection::Open({own}).ok() ? own : DsnWith("", "", database);
+Status TargetServer::CheckAgentRole() const {
+  ASSIGN_OR_RETURN(const postgres::Value super,
+                   admin_->QueryValue("SELECT s.rolname FROM pg_roles k, pg_roles s WHERE k.rolname"
+                                      " = $1 AND s.rolsuper AND pg_has_role(k.oid, s.oid, 'member')"
+                                      " ORDER BY s.oid <> k.oid, 1",
+                                      {kServiceUserName}));
+  if (!super) return {};
+  const std::string role = kServiceUserName;
+  return {Code::kPrecondition,
+          Msg("the agent's role {} has the rights of a superuser here, and functions in the log "
+              "could get them",
+              {role}),
+          Msg("in psql: {}", {*super == role ? "ALTER ROLE " + role + " NOSUPERUSER REPLICATION"
+                                             : "REVOKE " + QuoteIdent(*super) + " FROM " + role})};
+}
+
+// The agent of another database may be stopped, so its slot counts, too.
+Result<bool> TargetServer::OthersNeedAgentPassword(const std::string& database) const {
+  ASSIGN_OR_RETURN(
+      const postgres::Value needed,
+      admin_->QueryValue(
+          "SELECT 1 FROM pg_authid WHERE rolname = $1 AND rolpassword IS NOT NULL AND (EXISTS"
+          " (SELECT FROM pg_stat_activity WHERE usename = $1 AND datname <> $2) OR EXISTS (SELECT"
+          " FROM pg_replication_slots WHERE slot_name ~ '^kembar' AND database <> $2))",
+          {kServiceUserName, database}));
+  return needed.has_value();
+}
+
+Result<TargetServer::AgentLogin> TargetServer::LogInAgent(const std::string& database,
+                                                          const std::string& earlier_dsn) const {
+  const std::string role = kServiceUserName;
+  const std::string plain = DsnWith(role, "", database);
+  if (local() || postgres::Connection::Open({plain}).ok()) return AgentLogin{plain};
+  // That of another role may be the superuser's.
+  if (auto earlier = postgres::KeywordsOf(earlier_dsn); earlier["user"] == role) {
+    if (const auto dsn = WayIn(role, earlier["password"], database); dsn.ok())
+      return AgentLogin{*dsn};
+  }
+  ASSIGN_OR_RETURN(const bool taken, OthersNeedAgentPassword(database));
+  if (taken) {
+    return AgentLogin{plain, Msg("Another agent uses the role {}, so its password was not changed. "
+                                 "Add that password to the DSN in agent.toml.",
+                                 {role})};
+  }
+  const std::string password = ToHex(RandomBytes(24));
+  RETURN_IF_ERROR(
+      admin_->Execute("ALTER ROLE " + role + " PASSWORD " + postgres::QuoteLiteral(password)));
+  const Result<std::string> dsn = WayIn(role, password, database);
+  if (dsn.ok())
+    return AgentLogin{*dsn, Msg("The role {} has a new password, which is in agent.toml.", {role})};
+  return AgentLogin{DsnWith(role, password, database),
+                    Msg("Let the role {} in by pg_hba.conf, or the agent cannot record: {}",
+                        {role, dsn.status().what()})};
 }
 
 Result<LocalRoles> TargetServer::Roles() const {

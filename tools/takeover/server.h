@@ -35,8 +35,15 @@ class TargetServer {
   // line to pg_hba.conf if nothing else works.
   Result<std::string> WayIn(const std::string& role, const std::string& password,
                             const std::string& database) const;
-  // The DSN for agent.toml.
-  std::string AgentDsn(const std::string& database) const;
+  // The DSN for agent.toml. It is always that of the agent's own role. If the server wants a
+  // password, it has that of `earlier_dsn`, or else the role gets a new one.
+  struct AgentLogin {
+    std::string dsn;
+    Msg remark = {};
+  };
+  Result<AgentLogin> LogInAgent(const std::string& database, const std::string& earlier_dsn) const;
+  // kPrecondition: the agent's role exists here, and is a superuser or can become one.
+  Status CheckAgentRole() const;
 
   Result<LocalRoles> Roles() const;
   Result<bool> Has(const std::string& database) const;
@@ -68,6 +75,8 @@ class TargetServer {
   Status Reconnect();
   std::string DsnWith(const std::string& role, const std::string& password,
                       const std::string& database) const;
+
+  Result<bool> OthersNeedAgentPassword(const std::string& database) const;
 
   std::string dsn_, port_;
   std::unique_ptr<postgres::Connection> admin_;

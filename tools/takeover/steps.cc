@@ -83,7 +83,7 @@ Result<DatabaseBuilder*> TakeoverSteps::Builder() {
 
 Status TakeoverSteps::KeepRefused() {
   restore::LeftOutFile file(setting_.options.config_dir + "/" + restore::kLeftOutFile,
-                            /*continues=*/true, /*is_named=*/false);
+                            {.plain_role = !setting_.options.trust_schema, .continues = true});
   for (const restore::RefusedPart& part : std::exchange(refused_, {})) {
     if (part.not_valid) {
       Remark(Msg("Rows violate {}, so it is NOT VALID.", {part.object.name}));
@@ -327,7 +327,10 @@ Status TakeoverSteps::WriteAgent() {
   if (const std::optional<DatabaseCopy>& database = survey_->copy.database) {
     capture::CarriedKeys keys = database->office.keys;
     if (database->office.version == 0) keys["set_replica_identity"] = "true";
-    agent.sources.push_back({database->source(), survey_->server->AgentDsn(journal_->database),
+    ASSIGN_OR_RETURN(const TargetServer::AgentLogin login,
+                     survey_->server->LogInAgent(journal_->database, before.dsn));
+    if (!login.remark.empty()) Remark(login.remark);
+    agent.sources.push_back({database->source(), login.dsn,
                              capture::Mapping::FromStored(database->captured.mapping),
                              std::move(keys)});
   }

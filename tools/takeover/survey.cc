@@ -114,6 +114,7 @@ Status LookAtServer(restore::LogReader* log, const TakeoverSetting& setting, boo
     if (survey->runs_here && setting.options.database.empty()) facts.name = copy.place.second;
     survey->runs_here = survey->runs_here && facts.name == copy.place.second;
   }
+  RETURN_IF_ERROR(server.CheckAgentRole());
   RETURN_IF_ERROR(LookAtContents(server, copy, setting.options, &facts));
   ASSIGN_OR_RETURN(const auto standby, server.FindStandby(log, copy.source()));
   bool is_usable = standby && standby->index <= copy.captured.boundary.index;

@@ -348,7 +348,7 @@ class TakeoverRun {
     answer.trouble = {Code::kDiverged,
                       Msg("all else is done, but parts of the database were refused, such as {}",
                           {journal_.left_out}),
-                      Msg("read {}, and run with psql what you trust",
+                      Msg("fix the causes, then run {} with psql, as the owner of the database",
                           {Msg("{}/kembar-left-out.sql", {options().config_dir})})};
     return answer;
   }
