@@ -212,6 +212,20 @@ Notice UndeliveredNotice(const std::string& receiver, const std::string& reason)
           .advice = {"see /etc/kembar/notify.toml", "periksa /etc/kembar/notify.toml"}};
 }
 
+const Memory::RefusedLogin* Memory::LoginWaits(const std::string& login, int64_t now) const {
+  const auto found = refused_logins.find(login);
+  if (found == refused_logins.end()) return nullptr;
+  // If the clock was set back, no message must wait for it.
+  const RefusedLogin& refused = found->second;
+  return refused.last <= now && now - refused.pause_s < refused.last ? &refused : nullptr;
+}
+
+void Memory::RefuseLogin(const std::string& login, const std::string& reason, int64_t now) {
+  RefusedLogin& refused = refused_logins[login];
+  if (refused.last == now) return;  // another message of the same run
+  refused = {now, std::clamp(2 * refused.pause_s, kLoginPauseS, kLoginPauseMaxS), reason};
+}
+
 bool Memory::WantsAnotherLook(const Seen& seen) const {
   // The first run sends its weekly report in any case.
   return !receivers.empty() && std::ranges::any_of(seen.alarms, [this](const auto& entry) {
@@ -311,7 +325,11 @@ std::string EncodeMemory(const Memory& memory) {
     const Notice alarm = UndeliveredNotice(name, reason);
     undelivered[name] = json::array({alarm.severity, alarm.text.english, alarm.advice.english});
   }
-  const json all = {{"alarms", alarms}, {"receivers", receivers}, {"undelivered", undelivered}};
+  json all = {{"alarms", alarms}, {"receivers", receivers}, {"undelivered", undelivered}};
+  for (const auto& [login, refused] : memory.refused_logins) {
+    all["refused_logins"][login] = {
+        {"last", refused.last}, {"pause_s", refused.pause_s}, {"reason", refused.reason}};
+  }
   return all.dump(-1, ' ', false, json::error_handler_t::replace);
 }
 
@@ -333,6 +351,12 @@ Memory DecodeMemory(std::string_view text) {
       const std::string said = entry.value().at(1);
       const size_t before = entry.key().size() + kNotDelivered.size();
       memory.undelivered[entry.key()] = said.substr(std::min(before, said.size()));
+    }
+    for (const auto& entry : all["refused_logins"].items()) {
+      memory.refused_logins[entry.key()] = {
+          entry.value().at("last").get<int64_t>(),
+          std::clamp<int64_t>(entry.value().at("pause_s").get<int64_t>(), 0, kLoginPauseMaxS),
+          entry.value().at("reason").get<std::string>()};
     }
     return memory;
   } catch (const json::exception&) {

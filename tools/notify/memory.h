@@ -28,6 +28,11 @@ inline constexpr int64_t kRestartsAgainS = 110;
 inline constexpr int64_t kSymptomEndsS = 150;
 inline constexpr int64_t kWeekS = int64_t{7} * 24 * 3600;
 
+// A mail server locks an account whose password it has refused often. So a refused login waits,
+// each time twice as long.
+inline constexpr int64_t kLoginPauseS = int64_t{15} * 60;
+inline constexpr int64_t kLoginPauseMaxS = int64_t{60} * 60;
+
 // The name of a receiver of mail is this, followed by its address.
 inline constexpr std::string_view kMailPrefix = "e-mail to ";
 
@@ -114,6 +119,17 @@ struct Memory {
   std::map<std::string, Receiver> receivers;
   // The receivers that the last run could not reach, each with the reason.
   std::map<std::string, std::string> undelivered;
+  struct RefusedLogin {
+    int64_t last = 0;  // when it was refused
+    int64_t pause_s = 0;
+    std::string reason;
+  };
+  // By a name that changes with the server, the user and the password.
+  std::map<std::string, RefusedLogin> refused_logins;
+
+  // Null: this login may be tried now.
+  const RefusedLogin* LoginWaits(const std::string& login, int64_t now) const;
+  void RefuseLogin(const std::string& login, const std::string& reason, int64_t now);
 
   // Whether a site is away for the first time, and nobody knows since when. Then only another look
   // tells a restart from a loss.

@@ -9,6 +9,8 @@
 #include <cstdlib>
 #include <memory>
 #include <nlohmann/json.hpp>
+#include <optional>
+#include <sstream>
 
 #include "node/transfer/transfer.h"
 #include "replicator/base/config_text.h"
@@ -33,6 +35,8 @@ struct MailTalk {
   std::vector<std::string> refusals = {};  // one for each recipient so far; empty: it was taken
   bool asks_recipient = false;
   std::string last_refusal = {};
+  bool logs_in = false;           // it has begun a login
+  bool refused_for_good = false;  // the last refusal does not say "try again later"
 
   static size_t Read(char* buffer, size_t size, size_t count, void* self) {
     MailTalk& talk = *static_cast<MailTalk*>(self);
@@ -47,10 +51,12 @@ struct MailTalk {
     if (type == CURLINFO_HEADER_OUT) {
       talk.asks_recipient = line.starts_with("RCPT TO:");
       if (talk.asks_recipient) talk.refusals.emplace_back();
+      talk.logs_in = talk.logs_in || line.starts_with("AUTH ");
     } else if (type == CURLINFO_HEADER_IN && (line.starts_with('4') || line.starts_with('5'))) {
       const size_t end = std::min(line.find_first_of("\r\n"), kReasonBytesMax);
       talk.last_refusal =
           Msg("the mail server says: {}", {PlainLine(line.substr(0, end))}).English();
+      talk.refused_for_good = line.starts_with('5');
       if (talk.asks_recipient) talk.refusals.back() = talk.last_refusal;
     }
     return 0;
@@ -82,33 +88,39 @@ std::string MailFailure(CURLcode code, const Transfer& transfer, const MailTalk&
   if (code == CURLE_USE_SSL_FAILED) {
     return Msg("the mail server offers no encryption, which verify = true asks for").English();
   }
+  if (code == CURLE_LOGIN_DENIED && !talk.logs_in) {
+    return Msg("the mail server offers none of the logins PLAIN, LOGIN and CRAM-MD5").English();
+  }
   return talk.last_refusal.empty() ? transfer.Failure()
                                    : transfer.Failure() + "; " + talk.last_refusal;
 }
 
-}  // namespace
+struct MailWay {
+  HostPort server;
+  bool needs_tls = false;
+  const char* logins = "";  // libcurl takes the first that it likes, and never tries a second one
+};
 
-std::map<std::string, std::string> PostMail(const Mail& mail, const std::vector<std::string>& to,
-                                            const std::string& message) {
-  constexpr uint16_t kPlainPort = 25, kEncryptedPort = 465;
-  const Result<HostPort> parsed = ParseHostPort(mail.server);
-  const HostPort server = parsed.ok() ? *parsed : HostPort{mail.server, kPlainPort};
+// Returns nothing if `may_decline` is set, and the server cannot go this way. It has then got
+// neither the password nor the message.
+std::optional<Posted> PostMailBy(const MailWay& way, bool may_decline, const Mail& mail,
+                                 const std::vector<std::string>& to, const std::string& message) {
+  constexpr uint16_t kEncryptedPort = 465;
+  const HostPort& server = way.server;
   MailTalk talk{.unsent = message};  // it outlives the transfer, which still talks when it ends
   Transfer transfer((server.port == kEncryptedPort ? "smtps://" : "smtp://") +
                         JoinHostPort(server.host, server.port) + "/" + GreetingName(),
                     "smtp,smtps");
   SetPatience(&transfer);
   transfer.Set(CURLOPT_PROXY, "");
-  // Without a password, a server on this machine needs no encryption.
-  const bool needs_tls = mail.verify && (!mail.user.empty() || !IsLoopback(server.host));
-  transfer.Set(CURLOPT_USE_SSL, static_cast<long>(needs_tls ? CURLUSESSL_ALL : CURLUSESSL_TRY));
+  transfer.Set(CURLOPT_USE_SSL, static_cast<long>(way.needs_tls ? CURLUSESSL_ALL : CURLUSESSL_TRY));
   transfer.Set(CURLOPT_SSL_VERIFYPEER, mail.verify ? 1L : 0L);
   transfer.Set(CURLOPT_SSL_VERIFYHOST, mail.verify ? 2L : 0L);
   if (mail.verify) transfer.Trust(mail.authorities);
   if (!mail.user.empty()) {
     transfer.Set(CURLOPT_USERNAME, mail.user.c_str());
     transfer.Set(CURLOPT_PASSWORD, mail.password.c_str());
-    transfer.Set(CURLOPT_LOGIN_OPTIONS, "AUTH=CRAM-MD5;AUTH=PLAIN;AUTH=LOGIN");
+    transfer.Set(CURLOPT_LOGIN_OPTIONS, way.logins);
     transfer.Set(CURLOPT_SASL_IR, 1L);
   }
   transfer.Set(CURLOPT_MAIL_FROM, mail.from.c_str());
@@ -121,15 +133,88 @@ std::map<std::string, std::string> PostMail(const Mail& mail, const std::vector<
   transfer.Set(CURLOPT_DEBUGDATA, &talk);
   transfer.Set(CURLOPT_VERBOSE, 1L);
   const CURLcode code = transfer.Run();
-  std::map<std::string, std::string> failed;
+  const bool denied = code == CURLE_LOGIN_DENIED;
+  if (may_decline && !talk.logs_in && (denied || code == CURLE_USE_SSL_FAILED)) return std::nullopt;
+  Posted posted{.failed = {}, .login_refused = denied && talk.logs_in && talk.refused_for_good};
   for (size_t i = 0; i < to.size(); ++i) {
     if (i < talk.refusals.size() && !talk.refusals[i].empty()) {
-      failed[to[i]] = talk.refusals[i];
+      posted.failed[to[i]] = talk.refusals[i];
     } else if (code != CURLE_OK) {
-      failed[to[i]] = MailFailure(code, transfer, talk);
+      posted.failed[to[i]] = MailFailure(code, transfer, talk);
     }
   }
-  return failed;
+  return posted;
+}
+
+// Telegram says "description"; Mattermost, Discord and most others "message" or "error".
+std::string ReasonInJson(const nlohmann::json& json) {
+  const auto error = json.find("error");
+  for (const nlohmann::json* object : {&json, error == json.end() ? &json : &*error}) {
+    for (const char* name : {"description", "message", "error"}) {
+      const auto found = object->find(name);
+      if (found != object->end() && found->is_string() && *found != "")
+        return found->get<std::string>();
+    }
+  }
+  return {};
+}
+
+// A server may repeat the address. Its short parts, such as "api", are no secret.
+std::string WithoutSecretsOf(const std::string& url, std::string text) {
+  constexpr size_t kSecretBytesMin = 6;
+  const size_t path = url.find_first_of("/?", url.find("//") + 2);
+  std::vector<std::string> secrets;
+  if (path != std::string::npos && path + 1 < url.size()) secrets.push_back(url.substr(path));
+  for (size_t at = 0; at < url.size();) {
+    const size_t end = std::min(url.find_first_of("/?&=:@#", at), url.size());
+    if (end - at >= kSecretBytesMin) secrets.push_back(url.substr(at, end - at));
+    at = end + 1;
+  }
+  for (const std::string& secret : secrets) {
+    for (size_t at = 0; (at = text.find(secret, at)) != std::string::npos; at += 3) {
+      text.replace(at, secret.size(), "...");
+    }
+  }
+  return text;
+}
+
+}  // namespace
+
+// Many servers offer CRAM-MD5 although they cannot check it. So it is used only where the password
+// would cross a network in clear, or where the server offers nothing else.
+Posted PostMail(const Mail& mail, const std::vector<std::string>& to, const std::string& message) {
+  constexpr uint16_t kPlainPort = 25;
+  const Result<HostPort> parsed = ParseHostPort(mail.server);
+  const HostPort server = parsed.ok() ? *parsed : HostPort{mail.server, kPlainPort};
+  const bool here = IsLoopback(server.host);
+  // Without a password, a server on this machine needs no encryption.
+  const bool needs_tls = mail.verify && (!mail.user.empty() || !here);
+  std::optional<Posted> posted;
+  if (!mail.user.empty()) {
+    posted =
+        PostMailBy({server, needs_tls || !here, "AUTH=PLAIN;AUTH=LOGIN"}, true, mail, to, message);
+  }
+  if (!posted) {
+    posted = PostMailBy({server, needs_tls, "AUTH=CRAM-MD5;AUTH=PLAIN;AUTH=LOGIN"}, false, mail, to,
+                        message);
+  }
+  return posted.value_or(Posted());
+}
+
+std::string WebhookReason(const std::string& body, const std::string& url) {
+  std::string reason = ReasonInJson(nlohmann::json::parse(body, nullptr, false));
+  const size_t first = body.find_first_not_of(" \t\r\n");
+  if (reason.empty() && first != std::string::npos && body[first] != '<') reason = body;
+  // Of a page, only the title is worth a line.
+  constexpr std::string_view kTitle = "<title>";
+  if (const size_t title = body.find(kTitle); reason.empty() && title != std::string::npos) {
+    reason = body.substr(title + kTitle.size());
+    reason.resize(std::min(reason.size(), reason.find('<')));
+  }
+  std::istringstream words(WithoutSecretsOf(url, reason));
+  std::string line;
+  for (std::string word; words >> word;) line += (line.empty() ? "" : " ") + word;
+  return PlainLine(line.substr(0, kReasonBytesMax));
 }
 
 Status PostWebhook(const Webhook& hook, const std::string& text) {
@@ -137,18 +222,24 @@ Status PostWebhook(const Webhook& hook, const std::string& text) {
   if (!json.is_object()) return {Code::kInvalid, Msg("its fields cannot be written as JSON")};
   json["text"] = text;
   const std::string body = json.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+  std::string said;
   Transfer transfer(hook.url, "http,https");
   SetPatience(&transfer);
   transfer.Trust("");
   transfer.Set(CURLOPT_USERAGENT, "kembar-notify/" KEMBAR_VERSION);
   transfer.SetList(CURLOPT_HTTPHEADER, {"Content-Type: application/json", "Expect:"});
   transfer.Set(CURLOPT_POSTFIELDS, body.c_str());
-  if (transfer.Run() != CURLE_OK) return {Code::kUnavailable, Msg::Plain(transfer.Failure())};
+  constexpr size_t kAnswerBytesMax = size_t{64} << 10;
+  transfer.KeepAnswer(&said, kAnswerBytesMax);
+  if (transfer.Run() != CURLE_OK && !transfer.answer_too_long()) {
+    return {Code::kUnavailable, Msg::Plain(transfer.Failure())};
+  }
   const long answer = transfer.StatusCode();
   if (answer / 100 == 2) return {};
-  return {Code::kUnavailable,
-          Msg("it answers with HTTP status {}{}",
-              {answer, answer / 100 == 3 ? Msg(", which leads to another address") : Msg()})};
+  const std::string reason = WebhookReason(said, hook.url);
+  Msg more = reason.empty() ? Msg() : Msg::Plain(": " + reason);
+  if (answer / 100 == 3) more = Msg(", which leads to another address");
+  return {Code::kUnavailable, Msg("it answers with HTTP status {}{}", {answer, more})};
 }
 
 }  // namespace kembar::notify

@@ -14,11 +14,18 @@
 
 namespace kembar::notify {
 
-// Returns those of `to` that the message did not reach, each with the reason.
-std::map<std::string, std::string> PostMail(const Mail& mail, const std::vector<std::string>& to,
-                                            const std::string& message);
+struct Posted {
+  std::map<std::string, std::string>
+      failed;                  // the addresses that were not reached, with the reason
+  bool login_refused = false;  // the server has got the login, and has said no
+};
+// Sends the password at most once.
+Posted PostMail(const Mail& mail, const std::vector<std::string>& to, const std::string& message);
 
 // Posts {"text": text} and the webhook's fields. A redirect is not followed, and is an error.
 Status PostWebhook(const Webhook& hook, const std::string& text);
+// The reason in the body of a webhook's refusal, without the secret parts of `url`. Empty: it has
+// none. Pure.
+std::string WebhookReason(const std::string& body, const std::string& url);
 
 }  // namespace kembar::notify

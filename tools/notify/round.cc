@@ -5,6 +5,7 @@
 #include <future>
 
 #include "node/service/random.h"
+#include "replicator/base/digest.h"
 #include "tools/notify/letter.h"
 #include "tools/notify/post.h"
 
@@ -19,6 +20,17 @@ struct Errand {
   std::vector<std::string> receivers = {};  // their names in the memory
   std::vector<std::string> addresses = {};  // of a mail: one for each receiver
 };
+
+struct ErrandEnd {
+  std::vector<std::string> reasons;  // for each receiver, why it was not reached; empty: it was
+  bool login_refused = false;
+};
+
+// Four digits notice a corrected password, and are too few to give it away.
+std::string LoginName(const Mail& mail) {
+  const std::string name = mail.user + " at " + mail.server + " ";
+  return name + ToHex(Sha256({name, mail.password})).substr(0, 4);
+}
 
 // Names each receiver. Two of the same name must not share what they know.
 std::string NewReceiverName(const std::string& name, std::set<std::string>* names) {
@@ -50,19 +62,22 @@ void AddMailErrands(const Mail& mail, const Seen& seen, int64_t now, Memory* mem
   }
 }
 
-// Returns, for each receiver of the errand, why it was not reached. Empty: it was reached.
-std::vector<std::string> RunErrand(const Config& config, const Memory& memory, const Seen& seen,
-                                   const Errand& errand, int64_t now) {
+ErrandEnd RunErrand(const Config& config, const Memory& memory, const Seen& seen,
+                    const Errand& errand, int64_t now) {
   const Language language = errand.mail != nullptr ? errand.mail->language : errand.hook->language;
   const Letter letter =
       WriteLetter(config.site, memory, errand.news, language, seen.logs, seen.notes);
   if (errand.mail != nullptr) {
-    std::map<std::string, std::string> failed = PostMail(
-        *errand.mail, errand.addresses, MailMessage(*errand.mail, letter, now, RandomUuid()));
-    std::vector<std::string> reasons;
-    reasons.reserve(errand.addresses.size());
-    for (const std::string& address : errand.addresses) reasons.push_back(failed[address]);
-    return reasons;
+    if (const auto* const refused = memory.LoginWaits(LoginName(*errand.mail), now)) {
+      return {std::vector(errand.addresses.size(), refused->reason)};
+    }
+    Posted posted = PostMail(*errand.mail, errand.addresses,
+                             MailMessage(*errand.mail, letter, now, RandomUuid()));
+    ErrandEnd end{.reasons = {}, .login_refused = posted.login_refused};
+    for (const std::string& address : errand.addresses) {
+      end.reasons.push_back(posted.failed[address]);
+    }
+    return end;
   }
   std::vector<std::string> addresses;
   for (const Mail& mail : config.mails) {
@@ -70,14 +85,19 @@ std::vector<std::string> RunErrand(const Config& config, const Memory& memory, c
   }
   for (const std::string& text : ChatMessages(letter, language, addresses)) {
     const Status posted = PostWebhook(*errand.hook, text);
-    if (!posted.ok()) return {posted.message()};
+    if (!posted.ok()) return {.reasons = {posted.message()}};
   }
-  return {std::string()};
+  return {.reasons = {std::string()}};
 }
 
 // Addresses that failed for the same reason make one alarm.
-void NoteErrand(const Errand& errand, const std::vector<std::string>& reasons, int64_t now,
-                Memory* memory) {
+void NoteErrand(const Errand& errand, const ErrandEnd& end, int64_t now, Memory* memory) {
+  const std::vector<std::string>& reasons = end.reasons;
+  if (end.login_refused) {
+    memory->RefuseLogin(LoginName(*errand.mail), reasons.front(), now);
+  } else if (errand.mail != nullptr && std::ranges::count(reasons, "") != 0) {
+    memory->refused_logins.erase(LoginName(*errand.mail));
+  }
   std::map<std::string, std::string> names;  // by reason
   for (size_t i = 0; i < reasons.size(); ++i) {
     const std::string& receiver = errand.receivers[i];
@@ -117,7 +137,7 @@ void RunRound(const Config& config, Seen seen, int64_t now, Memory* memory) {
     if (news.empty()) continue;
     errands.push_back({.hook = &hook, .news = std::move(news), .receivers = {name}});
   }
-  std::vector<std::future<std::vector<std::string>>> running;
+  std::vector<std::future<ErrandEnd>> running;
   running.reserve(errands.size());
   for (const Errand& errand : errands) {
     running.push_back(std::async(std::launch::async, RunErrand, std::cref(config),
@@ -126,6 +146,9 @@ void RunRound(const Config& config, Seen seen, int64_t now, Memory* memory) {
   for (const auto& one : running) one.wait();  // they read the memory
   for (size_t i = 0; i < errands.size(); ++i) NoteErrand(errands[i], running[i].get(), now, memory);
   memory->Tidy(names, now);
+  std::erase_if(memory->refused_logins, [&config](const auto& one) {
+    return std::ranges::count(config.mails, one.first, LoginName) == 0;
+  });
 }
 
 }  // namespace kembar::notify
