@@ -2,8 +2,9 @@
 // bucket.h — the S3 client: a bucket as a store of objects (objects.h).
 //
 // It speaks only to the configured endpoint, and only with the configured key. It uses no proxy,
-// follows no redirection, and addresses the bucket by path. Each body is sent with its MD5, which
-// the server checks. A request that fails for a passing reason is repeated after growing pauses.
+// and follows no redirection. It addresses the bucket by path, unless the configuration or the
+// server asks for the host name. Each body is sent with its MD5, which the server checks. A request
+// that fails for a passing reason is repeated after growing pauses.
 //
 // Thread-safety: see objects.h. Each call under way has a connection, which later calls use again.
 #pragma once

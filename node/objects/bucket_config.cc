@@ -68,6 +68,14 @@ Status CheckEndpoint(const std::string& endpoint) {
               "authorities")};
 }
 
+bool FitsIntoHost(const BucketConfig& config) {
+  const std::string server = config.endpoint.substr(config.endpoint.find("//") + 2);
+  const bool is_address =
+      server.starts_with('[') || server.find_first_not_of("0123456789.:/") == std::string::npos;
+  return !is_address && config.bucket.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-.") ==
+                            std::string::npos;
+}
+
 std::vector<ConfigKey> BucketKeys(BucketConfig* config) {
   return {
       {"endpoint",
@@ -94,6 +102,8 @@ std::vector<ConfigKey> BucketKeys(BucketConfig* config) {
        &config->authorities,
        {.text = "a file"},
        "the certificate authorities that vouch for the S3 server; empty: those of the system"},
+      {"bucket_in_host", &config->bucket_in_host, kAnyText,
+       "address the bucket as `BUCKET.HOST`, even if the server does not ask for that"},
   };
 }
 
@@ -111,6 +121,11 @@ Status FinishBucketConfig(const ConfigSection& section, const std::string& file,
   if (given != nullptr && missing != nullptr) {
     return section.Error(missing, Msg("is missing"),
                          Msg("a bucket needs endpoint, bucket, access_key and secret_key_file"));
+  }
+  if (config->bucket_in_host && given != nullptr && !FitsIntoHost(*config)) {
+    return section.Error("bucket_in_host", Msg("the bucket and the endpoint make no host name"),
+                         Msg("the endpoint needs a name in the place of an IP address, and the "
+                             "bucket may have no capital letter and no '_'"));
   }
   if (config->endpoint.ends_with('/')) config->endpoint.pop_back();
   config->secret_key_file = BesideFile(config->secret_key_file, file);

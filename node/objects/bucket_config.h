@@ -23,7 +23,8 @@ struct BucketConfig {
   std::string access_key;
   std::string secret_key_file;
   std::string region = "us-east-1";
-  std::string authorities;  // a file with certificate authorities; empty: those of the system
+  std::string authorities;      // a file with certificate authorities; empty: those of the system
+  bool bucket_in_host = false;  // requests go to BUCKET.HOST, and not to HOST/BUCKET
 };
 
 // Each of them may be left out, so that a section can do without a bucket.
@@ -33,6 +34,9 @@ std::vector<ConfigKey> BucketKeys(BucketConfig* config);
 // directory of `file`.
 Status FinishBucketConfig(const ConfigSection& section, const std::string& file,
                           BucketConfig* config);
+
+// Whether BUCKET.HOST is the name of a host.
+bool FitsIntoHost(const BucketConfig& config);
 
 // kInvalid: this is not "https://HOST[:PORT]", or "http://HOST[:PORT]" with a host on loopback.
 Status CheckEndpoint(const std::string& endpoint);

@@ -19,6 +19,7 @@
 //                 or the server's certificate is not trusted
 //   kFull         the store has no room
 //   kInvalid      the request is wrong
+//   kUnimplemented the server does not know the request, such as a listing of versions
 //   kCancelled    Stop was called
 //   kIo           the disk has failed
 // Only kNotFound says anything about an object.

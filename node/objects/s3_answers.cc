@@ -173,6 +173,13 @@ std::string ErrorCode(std::string_view xml) {
   return code.empty() ? "Error" : code;
 }
 
+// These are the words of Alibaba OSS, Tencent COS and Huawei OBS.
+bool WantsBucketInHost(const Answer& answer) {
+  return answer.status / 100 == 4 &&
+         IsOneOf(ErrorCode(answer.body), {"SecondLevelDomainForbidden", "PathStyleDomainForbidden",
+                                          "VirtualHostDomainRequired"});
+}
+
 Status NoObjectLock() {
   return {Code::kPrecondition, Msg("the bucket has no object lock"),
           Msg("create a new bucket with object lock; most servers cannot add it later")};
@@ -194,6 +201,11 @@ Status Refusal(const Answer& answer, bool sets_lock) {
   if (code == "NoSuchBucket") {
     return means(Code::kPrecondition, Msg("the bucket does not exist"),
                  Msg("create it on the server, or correct its name"));
+  }
+  if (WantsBucketInHost(answer)) {
+    return means(Code::kPrecondition, Msg("the server wants the bucket in the host name"),
+                 Msg("the endpoint needs a name in the place of an IP address, and the "
+                     "bucket may have no capital letter and no '_'"));
   }
   if (code == "RequestTimeTooSkewed" || (refused && std::abs(answer.clock_ahead_s) > kSkewMaxS)) {
     return means(Code::kPrecondition,
@@ -225,6 +237,9 @@ Status Refusal(const Answer& answer, bool sets_lock) {
   if (sets_lock && IsOneOf(code, {"InvalidRequest", "InvalidBucketState", "NotImplemented",
                                   "ObjectLockConfigurationNotFoundError"})) {
     return means(Code::kPrecondition, NoObjectLock().what(), NoObjectLock().advice());
+  }
+  if (code == "NotImplemented" || answer.status == 501) {
+    return means(Code::kUnimplemented, Msg("the server does not know this request"));
   }
   // Without a code it is not S3 that answers, so even a 404 says nothing about the object.
   if (code.empty()) {

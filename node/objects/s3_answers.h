@@ -43,6 +43,9 @@ Result<ObjectLock> ReadLock(std::string_view xml);
 // The code of an error document, such as "NoSuchKey". Empty: this is no error document.
 std::string ErrorCode(std::string_view xml);
 
+// Whether the server refuses the request because the bucket stands in its path.
+bool WantsBucketInHost(const Answer& answer);
+
 // What an answer means that is not the expected one, with the codes of objects.h. `sets_lock`: the
 // request reads or sets a lock. Only kUnavailable is worth another attempt.
 Status Refusal(const Answer& answer, bool sets_lock);

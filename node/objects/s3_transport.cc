@@ -40,9 +40,14 @@ std::string Encoded(std::string_view text, bool keep_slashes) {
 
 // libcurl signs the address as it stands. So the query must be as the server will write it to check
 // the signature: sorted, encoded, and with '=' after each name.
-std::string AddressOf(const BucketConfig& config, const Request& request) {
-  std::string url = config.endpoint + "/" + config.bucket;
-  if (!request.key.empty()) url += "/" + Encoded(request.key, true);
+std::string AddressOf(const BucketConfig& config, const Request& request, bool in_host) {
+  std::string url = config.endpoint;
+  if (in_host) {
+    url.insert(url.find("//") + 2, config.bucket + ".");
+  } else {
+    url += "/" + config.bucket;
+  }
+  if (in_host || !request.key.empty()) url += "/" + Encoded(request.key, true);
   char separator = '?';
   for (const auto& [name, value] : request.query) {
     url.append(1, std::exchange(separator, '&')).append(name).append("=");
@@ -181,11 +186,21 @@ void Transport::SetServer(Exchange* transfer) const {
 }
 
 Result<Answer> Transport::Send(const Request& request) {
+  const bool in_host = in_host_;
+  Result<Answer> answer = SendOnce(request, in_host);
+  if (in_host || !answer.ok() || !WantsBucketInHost(*answer) || !FitsIntoHost(config_)) {
+    return answer;
+  }
+  in_host_ = true;
+  return SendOnce(request, true);
+}
+
+Result<Answer> Transport::SendOnce(const Request& request, bool in_host) {
   if (stopped_) return Status(Code::kCancelled, Msg("the request was stopped"));
   Handle handle = TakeHandle();
   Result<Answer> answer = [&] {
-    Exchange exchange(AddressOf(config_, request), handle.get(), request, options_.stall_ms,
-                      &stopped_);
+    Exchange exchange(AddressOf(config_, request, in_host), handle.get(), request,
+                      options_.stall_ms, &stopped_);
     SetServer(&exchange);
     return exchange.Ask();
   }();

@@ -41,6 +41,7 @@ class Transport {
   class Exchange;
   using Handle = std::unique_ptr<void, void (*)(void*)>;  // of libcurl; it keeps its connection
 
+  Result<Answer> SendOnce(const Request& request, bool in_host);
   Handle TakeHandle();
   void SetServer(Exchange* transfer) const;
 
@@ -48,6 +49,7 @@ class Transport {
   const std::string secret_;
   const BucketOptions options_;
 
+  std::atomic<bool> in_host_ = config_.bucket_in_host;
   std::atomic<bool> stopped_ = false;
   Mutex mutex_;
   CondVar wake_;

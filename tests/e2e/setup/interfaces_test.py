@@ -78,6 +78,7 @@ region = "us-east-1"
 access_key = "kunci"
 secret_key_file = "secret"
 authorities = ""
+bucket_in_host = false
 key_file = "archive.key"
 lock_days = 30
 """
