@@ -131,7 +131,8 @@ Status CheckChunkBucket(const NodeConfig& config) {
   if (config.blobs.store == "disk") return CheckNoBucket(config.data);
   ASSIGN_OR_RETURN(const auto bucket, OpenBucket(config.blobs.bucket, kNodeRequests));
   ASSIGN_OR_RETURN(const auto claim, BucketClaim::Open(config.data, config.name, bucket.get()));
-  return claim->Check();
+  RETURN_IF_ERROR(claim->Check());
+  return TryBucket(bucket.get());
 }
 
 }  // namespace kembar

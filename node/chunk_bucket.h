@@ -51,7 +51,7 @@ class ChunkBucket {
   std::optional<EventLoop> mover_;
 };
 
-// What `kembard --check` says about [blobs]. It changes nothing.
+// What `kembard --check` says about [blobs]. It leaves the bucket as it was.
 Status CheckChunkBucket(const NodeConfig& config);
 
 }  // namespace kembar

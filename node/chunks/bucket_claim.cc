@@ -14,7 +14,6 @@
 namespace kembar {
 namespace {
 
-constexpr char kOwners[] = "owners/";
 constexpr char kBucketFileFormat[] = "kembar-bucket-1";
 constexpr char kNoToken[] = "-";
 constexpr ObjectRange kTokenRange{.size = 256};
@@ -190,10 +189,11 @@ Status BucketClaim::Condemn(const std::string& key) {
   return next.token.empty() || !next.condemned.insert(key).second ? Status() : Save(next);
 }
 
-Status BucketClaim::Erased(const std::string& key) {
+Status BucketClaim::Narrow(const std::string& key, const std::set<std::string>& rest) {
   const MutexLock lock(&mutex_);
   State next = state_;
   next.condemned.erase(key);
+  next.condemned.insert(rest.begin(), rest.end());
   return Save(std::move(next));
 }
 

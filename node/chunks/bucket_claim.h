@@ -22,6 +22,7 @@
 
 namespace kembar {
 
+inline constexpr char kOwners[] = "owners/";
 inline constexpr char kBucketFile[] = "/bucket";  // in the data directory
 
 // The key of a pack inside the folder: "LOG/NUMBER.pack". LOG has "_XX" for each byte that is
@@ -49,6 +50,9 @@ class BucketClaim {
   // What the keys of its packs begin with: "packs/FOLDER/".
   std::string prefix() const { return "packs/" + folder_ + "/"; }
 
+  // Whether the bucket gave a version to the last token. Only for the thread of Renew.
+  bool keeps_versions() const { return !version_.empty(); }
+
   // OK: the bucket answers, and the folder belongs to this data directory.
   Status Check() const;
   // The same, and it replaces the token. The first call creates the folder.
@@ -57,7 +61,9 @@ class BucketClaim {
   // Notes durably that all keys in the folder which begin with `key` must be erased.
   Status Condemn(const std::string& key);
   // Notes that they are erased.
-  Status Erased(const std::string& key);
+  Status Erased(const std::string& key) { return Narrow(key, {}); }
+  // Notes that of all these keys only `rest` must still be erased.
+  Status Narrow(const std::string& key, const std::set<std::string>& rest);
   std::set<std::string> Condemned() const;
   bool IsCondemned(const PackId& pack) const;
 

@@ -7,7 +7,10 @@
 
 #include "node/service/clock.h"
 #include "node/service/log.h"
+#include "node/service/random.h"
+#include "replicator/base/bytes.h"
 #include "replicator/base/config_text.h"
+#include "replicator/base/escape.h"
 #include "replicator/base/msg.h"
 
 namespace kembar {
@@ -24,7 +27,81 @@ Status BucketNotNow(const Status& fault) {
   return {Code::kUnavailable, Msg("the bucket cannot be used: {}", {fault.what()}), fault.advice()};
 }
 
+// Lists each version, so that a removed log is gone from a bucket with versions too. A bucket
+// without versions needs no such listing, and many servers or keys refuse it there.
+Result<std::vector<ObjectInfo>> ListToErase(ObjectStore* bucket, const std::string& prefix,
+                                            bool keeps_versions) {
+  std::vector<ObjectInfo> found;
+  const auto take = [&](const ObjectInfo& one) {
+    if (one.name.key.starts_with(prefix)) found.push_back(one);
+    return Status();
+  };
+  const Status listed = bucket->ListVersions(prefix, take);
+  if (listed.ok()) return found;
+  if (keeps_versions) return listed.Prepend(Msg("the bucket keeps versions"));
+  found.clear();
+  RETURN_IF_ERROR(bucket->List(prefix, take));
+  return found;
+}
+
+// True: the version stays, and is only hidden. That is all that can be done with a locked one.
+Result<bool> EraseOrHide(ObjectStore* bucket, const ObjectName& name) {
+  const Status deleted = bucket->Delete(name);
+  if (deleted.ok()) return false;
+  if (deleted.code() != Code::kDenied || name.version.empty()) return deleted;
+  RETURN_IF_ERROR(bucket->Delete({name.key}));
+  return name.version != "null";  // this is the id in a bucket without versions
+}
+
+// `version` is set when the object is in the bucket.
+Status TryToStore(ObjectStore* bucket, const std::string& prefix, const std::string& key,
+                  std::optional<std::string>* version) {
+  const std::string bytes = RandomBytes(64);
+  ASSIGN_OR_RETURN(*version, bucket->Put(key, bytes, 0));
+  ASSIGN_OR_RETURN(const std::string part, bucket->Get({key}, {.offset = 8, .size = 16}));
+  if (part != bytes.substr(8, 16)) {
+    return {Code::kCorrupt, Msg("{} gives other bytes than it has got", {bucket->where()})};
+  }
+  bool listed = false;
+  RETURN_IF_ERROR(bucket->List(prefix, [&](const ObjectInfo& one) {
+    listed = listed || one.name.key == key;
+    return Status();
+  }));
+  if (listed) return {};
+  return {Code::kCorrupt, Msg("{} does not list the object {}", {bucket->where(), Quoted(key)})};
+}
+
+Status TryToRemove(ObjectStore* bucket, const std::string& key, bool keeps_versions) {
+  ASSIGN_OR_RETURN(const auto versions, ListToErase(bucket, key, keeps_versions));
+  bool stays = false;
+  for (const ObjectInfo& version : versions) {
+    ASSIGN_OR_RETURN(const bool hidden, EraseOrHide(bucket, version.name));
+    stays = stays || hidden;
+  }
+  const Status read = bucket->Get({key}, {}).status();
+  if (read.code() != Code::kNotFound) RETURN_IF_ERROR(read);
+  if (!stays && !read.ok()) return {};
+  return {Code::kPrecondition, Msg("{} keeps what is erased", {bucket->where()}),
+          Msg("use a bucket without versions and without object lock")};
+}
+
 }  // namespace
+
+// A key may have its rights for only one of the two folders.
+Status TryBucket(ObjectStore* bucket) {
+  const std::string name = "check" + ToHex(RandomBytes(8));
+  const std::string log = "packs/" + name + "/" + KeyOfLog(name);
+  for (const auto& [prefix, key] : {std::pair(log, "packs/" + name + "/" + KeyOfPack({name, 1})),
+                                    std::pair(std::string(kOwners), kOwners + name)}) {
+    std::optional<std::string> version;
+    Status tried = TryToStore(bucket, prefix, key, &version);
+    if (tried.ok()) tried = TryToRemove(bucket, key, !version->empty());
+    if (tried.ok()) continue;
+    if (version) bucket->Delete({key, *version}).IgnoreError();  // the first error is told
+    return tried;
+  }
+  return {};
+}
 
 Result<std::vector<PackInfo>> ListBucketPacks(ObjectStore* bucket, const BucketClaim& claim) {
   std::vector<PackInfo> packs;
@@ -270,21 +347,28 @@ Status BucketPacks::CheckClaim() {
   return may_erase ? Status() : renewed;
 }
 
-// Erasing comes first. So the packs of a log that was removed and created again never meet.
+// Erasing comes first, unless it has just failed. A pack whose key is condemned waits, so the packs
+// of a log that was removed and created again never meet.
 Result<bool> BucketPacks::Step() {
   std::optional<PackId> pack;
   std::set<std::string> condemned;
   {
     const MutexLock changing(&changing_);
     condemned = claim_->Condemned();
+    const auto waits = [&](const PackId& one) {
+      return unreadable_.contains(one) || condemned.contains(KeyOfLog(one.log));
+    };
     const MutexLock lock(&mutex_);
-    pack = room_.SealedAfter(tried_);
-    for (size_t i = 0; pack && unreadable_.contains(*pack); ++i) {
-      pack = i < unreadable_.size() ? room_.SealedAfter(*pack) : std::nullopt;
+    const std::optional<PackId> first = pack = room_.SealedAfter(tried_);
+    while (pack && waits(*pack)) {
+      pack = room_.SealedAfter(*pack);
+      if (pack == first) pack.reset();
     }
   }
-  if (!condemned.empty()) {
-    RETURN_IF_ERROR(Erase(*condemned.begin()));
+  if (!condemned.empty() && MonoMs() >= erase_at_ms_) {
+    RETURN_IF_ERROR(claim_->Check());
+    const auto next = condemned.upper_bound(erasing_);
+    TryToErase(erasing_ = next == condemned.end() ? *condemned.begin() : *next);
   } else if (pack) {
     RETURN_IF_ERROR(Upload(tried_ = *pack));
   } else if (MonoMs() >= count_at_ms_) {
@@ -296,22 +380,39 @@ Result<bool> BucketPacks::Step() {
   return true;
 }
 
-// Each version goes, so that a removed log is gone from a bucket with versions too.
-Status BucketPacks::Erase(const std::string& key) {
-  RETURN_IF_ERROR(claim_->Check());
-  const std::string prefix = claim_->prefix() + key;
-  std::vector<ObjectInfo> versions;
-  RETURN_IF_ERROR(bucket_->ListVersions(prefix, [&](const ObjectInfo& version) {
-    if (version.name.key.starts_with(prefix)) versions.push_back(version);
-    return Status();
-  }));
-  for (const ObjectInfo& version : versions) {
-    Status deleted = bucket_->Delete(version.name);
-    if (deleted.code() == Code::kDenied) {
-      LogWarning("pack_not_erased error=\"{}\"", deleted.message());
-      deleted = bucket_->Delete({version.name.key});  // a locked version can only be hidden
+void BucketPacks::TryToErase(const std::string& key) {
+  const Status erased = Erase(key);
+  if (erased.code() == Code::kCancelled) return;
+  if (erased.ok()) {
+    erase_pause_ms_ = 0;
+    if (not_erased_.erase(key) != 0) LogInfo("packs_erased key={}", key);
+  } else {
+    ++failed_erasures_;
+    if (not_erased_.insert_or_assign(key, erased).second) {
+      LogWarning("pack_not_erased error=\"{}\"", erased.ToString());
     }
-    RETURN_IF_ERROR(deleted);
+    if (const Status made = MakeWayForSuccessor(key); !made.ok()) not_erased_[key] = made;
+    erase_pause_ms_ =
+        std::min(std::max(2 * erase_pause_ms_, options_.retry_ms), 3 * options_.check_ms);
+    erase_at_ms_ = MonoMs() + erase_pause_ms_;
+  }
+  const std::set<std::string> condemned = claim_->Condemned();
+  std::erase_if(not_erased_, [&](const auto& one) { return !condemned.contains(one.first); });
+  const MutexLock lock(&mutex_);
+  counts_.not_erased = not_erased_.empty() ? "" : not_erased_.begin()->second.ToString();
+  if (erased.ok()) return;
+  ++counts_.failures;
+  check_at_ms_ = std::min(check_at_ms_, erase_at_ms_);
+}
+
+Status BucketPacks::Erase(const std::string& key) {
+  ASSIGN_OR_RETURN(const std::vector<ObjectInfo> versions,
+                   ListToErase(bucket_.get(), claim_->prefix() + key, claim_->keeps_versions()));
+  for (size_t i = 0; i < versions.size(); ++i) {
+    // Each attempt begins at another object, so that a bad one does not protect the others.
+    const ObjectInfo& version = versions[(i + failed_erasures_) % versions.size()];
+    ASSIGN_OR_RETURN(const bool hidden, EraseOrHide(bucket_.get(), version.name));
+    if (hidden) LogWarning("pack_only_hidden key={}", PlainLine(version.name.key));
     const MutexLock lock(&mutex_);
     ++counts_.deletions;
     if (!version.newest) continue;
@@ -319,6 +420,24 @@ Status BucketPacks::Erase(const std::string& key) {
     counts_.bytes -= std::min(counts_.bytes, version.size);
   }
   return claim_->Erased(key);
+}
+
+// If a log that cannot be erased has come back, its old packs are condemned one by one. None of its
+// new packs was sent yet, and no number of a pack is used twice.
+Status BucketPacks::MakeWayForSuccessor(const std::string& key) {
+  const auto is_successor = [&key](const PackInfo& pack) { return KeyOfLog(pack.id.log) == key; };
+  if (std::ranges::none_of(local_->ListLocal(), is_successor)) return {};
+  const std::string prefix = claim_->prefix();
+  std::set<std::string> old;
+  RETURN_IF_ERROR(bucket_->List(prefix + key, [&](const ObjectInfo& one) {
+    if (!one.name.key.starts_with(prefix + key)) return Status();
+    const std::string name = one.name.key.substr(prefix.size());
+    if (PackOfKey(name).ok()) old.insert(name);
+    return Status();
+  }));
+  RETURN_IF_ERROR(claim_->Narrow(key, old));
+  if (!old.empty()) not_erased_[*old.begin()] = not_erased_[key];
+  return {};
 }
 
 // If the pack is deleted meanwhile, it is condemned, and the next step erases it.

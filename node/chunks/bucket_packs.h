@@ -7,12 +7,14 @@
 //
 // A bucket that is away is no damage. Reads of its packs are kUnavailable then, appends go on until
 // the room is full, and deletions are noted for later. A pack counts as lost only if the bucket
-// says so, and also proves to be the right one (bucket_claim.h).
+// says so, and also proves to be the right one (bucket_claim.h). An erasure that fails is tried
+// again later, and holds up no upload.
 //
 // Thread-safety: see pack_store.h. The other methods from any thread; Start and Stop by one.
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -41,6 +43,10 @@ struct BucketPacksOptions {
 
 // Lists the packs in the folder of this claim. Other objects there are left out.
 Result<std::vector<PackInfo>> ListBucketPacks(ObjectStore* bucket, const BucketClaim& claim);
+
+// Does all that a node will do in its bucket, with small objects in a folder of their own, and
+// erases them again.
+Status TryBucket(ObjectStore* bucket);
 
 class BucketPacks final : public PackStore {
  public:
@@ -84,7 +90,9 @@ class BucketPacks final : public PackStore {
   void Work();
   Status CheckClaim();
   Result<bool> Step();  // false: there was nothing to do
+  void TryToErase(const std::string& key);
   Status Erase(const std::string& key);
+  Status MakeWayForSuccessor(const std::string& key);
   Status Upload(const PackId& pack);
   Status Count();
 
@@ -97,7 +105,11 @@ class BucketPacks final : public PackStore {
   int64_t renew_at_ms_ = 0, count_at_ms_ = 0;
   PackId tried_;                 // the pack whose upload began last
   std::set<PackId> unreadable_;  // the local disk could not read these; each day they are tried
-  bool told_fault_ = false;      // the log says that the bucket is away
+  std::string erasing_;          // the key whose erasure began last
+  int64_t erase_at_ms_ = 0, erase_pause_ms_ = 0;
+  size_t failed_erasures_ = 0;
+  std::map<std::string, Status> not_erased_;  // by key
+  bool told_fault_ = false;                   // the log says that the bucket is away
 
   Mutex changing_;  // held while local packs are sealed or deleted; it comes before `mutex_`
   mutable Mutex mutex_;

@@ -84,6 +84,8 @@ class AlarmJudge {
       Raise(Condition::kDocumentsWait, {Mebibytes(bucket->room_bytes), bucket->fault});
     } else if (bucket && !bucket->fault.empty()) {
       Raise(Condition::kBucketAway, {bucket->fault});
+    } else if (bucket && !bucket->not_erased.empty()) {
+      Raise(Condition::kNotErased, {bucket->not_erased});
     }
     RaiseAll(CertificateAlarms(facts_.certificate_s));
     RaiseAll(DiskHealthAlarms(facts_));

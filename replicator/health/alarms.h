@@ -92,6 +92,7 @@ struct BucketFacts {
   uint64_t bytes = 0;        // their size
   uint64_t old_bytes = 0;    // the size of the blob files whose chunks are not in packs yet
   uint64_t writes = 0, reads = 0, deletions = 0, failures = 0;  // requests since the start
+  std::string not_erased = {};  // why packs that are not needed any more stay; empty: none do
 };
 
 struct NodeFacts {

@@ -35,6 +35,7 @@ enum class Condition : uint8_t {
   kDiskFillsSoon,
   kBucketAway,
   kDocumentsWait,
+  kNotErased,
   kStopping,
   kNoConnections,
   kNoThreads,

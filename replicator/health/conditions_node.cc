@@ -37,6 +37,10 @@ constexpr ConditionInfo kNodeRows[] = {
         Words("new documents wait, because the local room of {} MiB is full and the bucket takes "
               "nothing: {}"),
         Words("bring the S3 server back, or raise blobs.local_room; records are stored as usual")),
+    Row(kNotErased, "not-erased", kWarning, 0,
+        Words("documents that were removed are still in the bucket: {}"),
+        Words("let the access key erase them; kembard keeps trying, and stores new documents as "
+              "usual")),
     Row(kStopping, "stopping", kWarning, 0, Words("kembard is stopping"),
         Words("start it again when its work is done"), kUnhealthy),
     Row(kNoConnections, "no-connections", kCritical, 0,

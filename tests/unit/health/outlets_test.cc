@@ -114,6 +114,8 @@ const std::map<Condition, NodeCause>& NodeCauses() {
        [](auto* node, auto*) {
          node->bucket = BucketFacts{"no", true};
        }},
+      {Condition::kNotErased,
+       [](auto* node, auto*) { node->bucket.emplace().not_erased = "refused"; }},
       {Condition::kDiskFillsSoon,
        [](auto* node, auto*) { node->disk_full_us = node->wall_us + int64_t{86'400'000'000} * 7; }},
       {Condition::kStopping, [](auto* node, auto*) { node->stopping = true; }},
