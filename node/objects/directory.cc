@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "node/service/clock.h"
+#include "node/service/data_mount.h"
 #include "node/service/fd.h"
 #include "node/service/files.h"
 #include "node/service/random.h"
@@ -30,14 +31,18 @@ int64_t ModifiedUsOf(const struct stat& facts) {
 
 class ObjectDirectory final : public ObjectStore {
  public:
-  explicit ObjectDirectory(std::string dir) : dir_(std::move(dir)) {}
+  explicit ObjectDirectory(std::string dir) : dir_(std::move(dir)), opened_(IdOfDirectory(dir_)) {}
 
   Status Usable() const {
     if (stopped_) return {Code::kCancelled, Msg("the work in {} was stopped", {dir_})};
     struct stat facts {};
     const bool found = ::stat(dir_.c_str(), &facts) == 0;
     if (!found && errno != ENOENT) return SystemError(Msg("look for {}", {dir_}));
-    if (found && S_ISDIR(facts.st_mode)) return {};
+    if (found && S_ISDIR(facts.st_mode)) {
+      if (opened_ && opened_->first == facts.st_dev) return {};
+      return {Code::kPrecondition, Msg("the disk of {} was taken away or changed", {dir_}),
+              Msg("mount it, and try again")};
+    }
     return {Code::kPrecondition, Msg("the directory {} does not exist", {dir_}),
             Msg("mount its disk, or create the directory")};
   }
@@ -149,6 +154,7 @@ class ObjectDirectory final : public ObjectStore {
          it.increment(error)) {
       std::string key = folder + it->path().filename().string();
       if (!CheckObjectKey(key).ok()) continue;  // such as "lost+found"
+      if (!key.starts_with(prefix) && !prefix.starts_with(key)) continue;
       struct stat facts {};
       if (::lstat(it->path().c_str(), &facts) != 0 && errno != ENOENT) {
         return SystemError(Msg("look at {}", {it->path().string()}));
@@ -169,6 +175,7 @@ class ObjectDirectory final : public ObjectStore {
   }
 
   const std::string dir_;
+  const DirectoryId opened_;
   std::atomic<bool> stopped_ = false;
   std::once_flag tidied_;
 };
@@ -176,6 +183,10 @@ class ObjectDirectory final : public ObjectStore {
 }  // namespace
 
 Result<std::unique_ptr<ObjectStore>> OpenObjectDirectory(const std::string& dir) {
+  if (const std::string point = MissingMount(dir); !point.empty()) {
+    return Status(Code::kPrecondition, Msg("no disk is mounted at {}", {point}),
+                  Msg("mount it, and try again"));
+  }
   auto directory = std::make_unique<ObjectDirectory>(dir);
   RETURN_IF_ERROR(directory->Usable());
   return std::unique_ptr<ObjectStore>(std::move(directory));

@@ -13,7 +13,8 @@
 namespace kembar {
 
 // The directory is never created, because a missing one may mean a disk that is not mounted: that
-// is kPrecondition, here and in every later call.
+// is kPrecondition, here and in every later call. So is a mount point of /etc/fstab without its
+// disk, and a disk that goes away later.
 Result<std::unique_ptr<ObjectStore>> OpenObjectDirectory(const std::string& dir);
 
 }  // namespace kembar

@@ -4,10 +4,13 @@
 #include <mntent.h>
 #include <sys/stat.h>
 
+#include <algorithm>
 #include <array>
 #include <filesystem>
+#include <map>
 #include <memory>
 #include <set>
+#include <sstream>
 
 #include "node/service/random.h"
 
@@ -16,14 +19,6 @@ namespace {
 
 constexpr size_t kUuidBytes = 36;
 constexpr size_t kUuidVersionAt = 14;
-
-// An absolute path without links, and with a slash at its end.
-std::string FolderPath(const std::string& dir) {
-  std::error_code error;
-  const std::filesystem::path absolute = std::filesystem::absolute(dir, error);
-  const std::filesystem::path resolved = std::filesystem::weakly_canonical(absolute, error);
-  return ((error ? absolute : resolved) / "").string();
-}
 
 // Returns nothing if the file cannot be read.
 std::optional<std::set<std::string>> MountPointsIn(const char* file) {
@@ -40,6 +35,13 @@ std::optional<std::set<std::string>> MountPointsIn(const char* file) {
 }
 
 }  // namespace
+
+std::string FolderPath(const std::string& dir) {
+  std::error_code error;
+  const std::filesystem::path absolute = std::filesystem::absolute(dir, error);
+  const std::filesystem::path resolved = std::filesystem::weakly_canonical(absolute, error);
+  return ((error ? absolute : resolved) / "").string();
+}
 
 bool IsOnEmptyMountPoint(const std::string& dir) {
   std::error_code error;
@@ -60,6 +62,37 @@ std::string MissingMount(const std::string& dir, const char* fstab, const char* 
     return point.substr(0, point.size() - 1);
   }
   return {};
+}
+
+std::string MountPointOf(const std::string& dir, const std::string& mountinfo) {
+  struct Mount {
+    std::string parent, device, root, point;
+  };
+  std::map<std::string, Mount> mounts;  // by id
+  std::istringstream lines(mountinfo);
+  for (std::string line; std::getline(lines, line);) {
+    std::string id;
+    Mount mount;
+    std::istringstream(line) >> id >> mount.parent >> mount.device >> mount.root >> mount.point;
+    mounts[id] = std::move(mount);
+  }
+  // The kernel writes these characters of a path in octal.
+  std::string path;
+  for (const char c : FolderPath(dir)) {
+    path += c == ' ' ? "\\040" : c == '\t' ? "\\011" : c == '\\' ? "\\134" : std::string(1, c);
+  }
+  auto slashes = std::ptrdiff_t{1};
+  for (const auto& [id, mount] : mounts) {
+    const auto parent = mounts.find(mount.parent);
+    const bool on_itself = parent != mounts.end() && parent->second.device == mount.device &&
+                           mount.point.ends_with(mount.root);
+    if (on_itself || !path.starts_with(mount.point + "/")) continue;
+    slashes = std::max(slashes, std::ranges::count(mount.point, '/') + 1);
+  }
+  path = FolderPath(dir);
+  size_t end = 0;
+  for (; slashes > 0; --slashes) end = path.find('/', end) + 1;
+  return path.substr(0, end);
 }
 
 std::string NewStandInUuid() {

@@ -22,6 +22,13 @@ bool IsOnEmptyMountPoint(const std::string& dir);
 std::string MissingMount(const std::string& dir, const char* fstab = "/etc/fstab",
                          const char* mounts = "/proc/self/mounts");
 
+// The mount point of the disk that holds `dir`, with a slash at its end. `mountinfo` is the text of
+// /proc/self/mountinfo. A folder that is mounted on itself, as systemd does it for a service, is no
+// disk.
+std::string MountPointOf(const std::string& dir, const std::string& mountinfo);
+// An absolute path without links, and with a slash at its end.
+std::string FolderPath(const std::string& dir);
+
 // A random UUID of version 8. That of any other directory has version 4.
 std::string NewStandInUuid();
 bool IsStandIn(std::string_view uuid);

@@ -37,7 +37,10 @@ std::string EncodeArchiveReport(const ArchiveReport& report) {
                                        {"failure", report.failure},
                                        {"damage", report.damage},
                                        {"damaged_step", report.damaged_step},
-                                       {"given_up", report.given_up}};
+                                       {"given_up", report.given_up},
+                                       {"renewal", report.renewal},
+                                       {"disk", report.disk},
+                                       {"mount_point", report.mount_point}};
   return json.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace);
 }
 
@@ -55,7 +58,10 @@ ArchiveReport DecodeArchiveReport(std::string_view payload) try {
       .failure = json.at("failure").get<std::string>(),
       .damage = json.at("damage").get<std::string>(),
       .damaged_step = json.at("damaged_step").get<uint64_t>(),
-      .given_up = json.at("given_up").get<bool>()};
+      .given_up = json.at("given_up").get<bool>(),
+      .renewal = json.value("renewal", ""),
+      .disk = json.value("disk", ""),
+      .mount_point = json.value("mount_point", "")};
 } catch (const nlohmann::ordered_json::exception&) {
   return {.damage = Msg("its report cannot be read").English()};
 }

@@ -27,6 +27,9 @@ struct ArchiveReport {
   std::string damage = {};      // why the archive cannot be trusted; empty: nothing is known
   uint64_t damaged_step = 0;    // the first step that could not be read; 0: none
   bool given_up = false;        // a person has said that it is not written any more
+  std::string renewal = {};     // the progress of a renewal of locks; empty: none is under way
+  std::string disk = {};        // the label of its disk; empty: it is a bucket, or has no label yet
+  std::string mount_point = {};  // where that disk was mounted; "/" for a plain folder
 };
 
 // Returns JSON.

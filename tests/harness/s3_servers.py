@@ -5,8 +5,8 @@
     server.make_bucket("arsip", lock=True)
     section = "[archive]\\n" + server.toml("arsip")
 
-SeaweedFS comes from conda-forge by micromamba. Debian's radosgw is only unpacked, so that no service starts. Both are
-kept in KEMBAR_S3_SERVERS.
+SeaweedFS and MinIO come from conda-forge by micromamba. Debian's radosgw is only unpacked, so that no service starts.
+All are kept in KEMBAR_S3_SERVERS.
 """
 import base64
 import datetime
@@ -51,12 +51,18 @@ def _fetched(name, fetch):
     return home
 
 
+def _from_conda_forge(name, package):
+    return _fetched(name, lambda prefix: run(
+        "timeout", "120", "micromamba", "create", "--yes", "--quiet", "--prefix", prefix, "--override-channels",
+        "--channel", "conda-forge", package, seconds=150))
+
+
 def _quoted(text, safe=""):
     return urllib.parse.quote(text, safe=safe)
 
 
 class S3Server:
-    """What both servers have in common. Requests are signed here, so they do not depend on Kembar's client."""
+    """What all servers have in common. Requests are signed here, so they do not depend on Kembar's client."""
 
     BUCKET_MAKER = ACCESS_KEY
 
@@ -185,9 +191,7 @@ class SeaweedFS(S3Server):
                 os.unlink(path)
 
     def start(self):
-        home = _fetched("seaweedfs", lambda prefix: run(
-            "timeout", "120", "micromamba", "create", "--yes", "--quiet", "--prefix", prefix, "--override-channels",
-            "--channel", "conda-forge", "seaweedfs>=4.18", seconds=150))
+        home = _from_conda_forge("seaweedfs", "seaweedfs>=4.18")
         identities = os.path.join(self.folder, "s3.json")
         with open(identities, "w", encoding="utf-8") as out:
             json.dump({"identities": [
@@ -197,6 +201,18 @@ class SeaweedFS(S3Server):
                     f"-s3.config={identities}", "-ip=127.0.0.1", "-ip.bind=127.0.0.1", "-master.telemetry=false",
                     "-s3.port.iceberg=0", "-s3.iam=false", "-master.volumeSizeLimitMB=1024", "-volume.max=200",
                     "-volume.minFreeSpace=0", *(f"-{name}={port}" for name, port in self.ports.items()))
+        return self._wait_until_it_stores()
+
+
+class Minio(S3Server):
+    """Kembar's key is that of its root user. It also answers for BUCKET.localhost."""
+
+    def start(self):
+        home = _from_conda_forge("minio", "minio-server>=2025")
+        self._spawn(os.path.join(home, "bin", "minio"), "server", "--address", self.address,
+                    os.path.join(self.folder, "objects"),
+                    env={"MINIO_ROOT_USER": ACCESS_KEY, "MINIO_ROOT_PASSWORD": SECRET_KEY, "MINIO_UPDATE": "off",
+                         "MINIO_BROWSER": "off", "MINIO_DOMAIN": "localhost"})
         return self._wait_until_it_stores()
 
 

@@ -46,11 +46,10 @@ Result<Config> ParseConfig(std::string_view text, const std::string& file) {
   return config;
 }
 
-int64_t Setup::lock_us() const { return config.directory.empty() ? config.lock_days * kDayUs : 0; }
+int64_t Setup::lock_us() const { return on_disk() ? 0 : config.lock_days * kDayUs; }
 
 Result<std::unique_ptr<ObjectStore>> Setup::OpenStore() const {
-  if (config.directory.empty()) return OpenBucket(config.bucket);
-  return OpenObjectDirectory(config.directory);
+  return on_disk() ? OpenObjectDirectory(config.directory) : OpenBucket(config.bucket);
 }
 
 Result<Setup> ReadSetup(const std::string& file) {

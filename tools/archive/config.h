@@ -35,6 +35,7 @@ struct Setup {
 
   // The name in reports and alarms. An archive with another key is another archive.
   std::string name() const { return config.name + "-" + key.Fingerprint(); }
+  bool on_disk() const { return !config.directory.empty(); }
   // 0: the store has no locks.
   int64_t lock_us() const;
   Result<std::unique_ptr<ObjectStore>> OpenStore() const;

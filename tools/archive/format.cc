@@ -18,9 +18,9 @@ constexpr std::string_view kObjectMagic = "KEMBARA";
 constexpr size_t kObjectHeaderBytes = kObjectMagic.size() + 1 + kSaltBytes;
 constexpr size_t kTag = ObjectCipher::kTagBytes;
 
-std::string ObjectHeader(std::string_view salt) {
+std::string ObjectHeader(const StepName& step, std::string_view salt) {
   CHECK(salt.size() == kSaltBytes);
-  return std::string(kObjectMagic).append(1, static_cast<char>(kArchiveFormat)).append(salt);
+  return std::string(kObjectMagic).append(1, static_cast<char>(step.format())).append(salt);
 }
 
 void WriteTree(const merkle::Frontier& tree, ByteWriter* out) {
@@ -149,7 +149,7 @@ Result<Head> DecodeHead(std::string_view bytes) {
 
 std::string SealHead(const Key& key, const StepName& step, std::string_view salt,
                      std::string_view head) {
-  std::string object = ObjectHeader(salt);
+  std::string object = ObjectHeader(step, salt);
   ObjectCipher(key, object, HeadObject(step)).Seal(0, head, &object);
   return object;
 }
@@ -164,14 +164,14 @@ Result<Head> OpenHead(const Key& key, const StepName& step, std::string_view obj
     return damaged;
   }
   // Every format seals its heads in this way. So nobody without the key can state a format.
-  if (format != kArchiveFormat) {
+  if (format > kArchiveFormat) {
     return Status(Code::kUnimplemented,
                   Msg("the archive has format {}, and this program knows formats up to {}",
                       {uint64_t{format}, uint64_t{kArchiveFormat}}),
                   Msg("use a newer kembarctl"));
   }
   ASSIGN_OR_RETURN(Head head, DecodeHead(bytes));
-  if (LogFolder(key, head.log) != step.folder) return damaged;
+  if (format != step.format() || LogFolder(key, head.log, format) != step.folder) return damaged;
   return head;
 }
 
@@ -184,7 +184,7 @@ std::string SealPack(const Key& key, const StepName& step, std::string_view salt
     ByteWriter(&sizes).U32(static_cast<uint32_t>(block.size()));
     bytes += sizeof(uint32_t) + block.size() + kTag;
   }
-  std::string object = ObjectHeader(salt);
+  std::string object = ObjectHeader(step, salt);
   const ObjectCipher cipher(key, object, PackObject(key, step));
   object.reserve(bytes);
   uint64_t part = 0;

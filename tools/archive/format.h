@@ -19,7 +19,6 @@
 
 namespace kembar::archive {
 
-inline constexpr uint8_t kArchiveFormat = 1;
 inline constexpr size_t kSaltBytes = 32;
 // A reader refuses larger ones.
 inline constexpr uint64_t kHeadBytesMax = uint64_t{64} << 20;

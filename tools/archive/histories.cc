@@ -2,6 +2,7 @@
 #include "tools/archive/histories.h"
 
 #include <algorithm>
+#include <map>
 
 namespace kembar::archive {
 namespace {
@@ -26,22 +27,32 @@ Result<End> ReadEnd(const Shelf& shelf, const StepName& name) {
   return End{name, std::move(head), shelf.FirstIncomplete(shelf.tree().ChainTo(name))};
 }
 
-Result<Ends> ReadEnds(const Shelf& shelf) {
+Result<Ends> ReadEnds(const Shelf& shelf, bool past_left) {
   Ends ends;
+  std::map<std::string, Status> refused;  // by the id of the end
   for (const StepName& last : shelf.tree().Ends()) {
     for (const StepName* step = &last; step != nullptr; step = shelf.tree().ParentOf(*step)) {
       Result<End> end = ReadEnd(shelf, *step);
+      if (end.ok()) {
+        ends.readable.push_back(*std::move(end));
+        break;
+      }
       if (end.status().code() != Code::kCorrupt) {
-        ASSIGN_OR_RETURN(ends.readable.emplace_back(), std::move(end));
+        refused[last.id] = AtStep(step->number, end.status());
         break;
       }
       if (step == &last) ends.unreadable.push_back(last);
     }
   }
   for (const End& end : ends.readable) {
-    std::erase_if(ends.unreadable, [&end](const StepName& step) {
-      return std::ranges::count(end.head.left, step.id) != 0;
-    });
+    for (const std::string& id : end.head.left) {
+      std::erase_if(ends.unreadable, [&id](const StepName& step) { return step.id == id; });
+      if (past_left) refused.erase(id);
+    }
+  }
+  if (!refused.empty()) {
+    return WithNextHint(refused.begin()->second,
+                        Msg("if the server has lost this object, add --past-damage"));
   }
   SortBestFirst(&ends.readable);
   return ends;

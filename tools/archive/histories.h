@@ -24,7 +24,9 @@ struct Ends {
   std::vector<End> readable;
   std::vector<StepName> unreadable;  // without those that a later run has left
 };
-Result<Ends> ReadEnds(const Shelf& shelf);
+// `past_left`: it is no error if the server cannot give an end that another one has left. Only a
+// run may say so, because it asks the log whether that other end is true.
+Result<Ends> ReadEnds(const Shelf& shelf, bool past_left = false);
 
 struct Histories {
   std::vector<End> ends;  // all that can be read

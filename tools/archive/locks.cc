@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/archive/locks.h"
 
+#include <algorithm>
 #include <functional>
+#include <map>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "node/service/random.h"
@@ -16,7 +19,7 @@ namespace {
 constexpr int64_t kProofLockUs = kDayUs / 24;
 constexpr size_t kLockRequestsAtOnce = 8;
 
-std::string ProofFolder() { return std::string(kTopFolder) + "lock_proofs/"; }
+std::string ProofFolder() { return TopFolder() + "proof_"; }
 
 // An access key may lack the right to delete. The objects then stay, and do no harm.
 void DeleteOldProofs(ObjectStore* store, int64_t now_us) {
@@ -59,6 +62,26 @@ Status RenewVersion(ObjectStore* store, const ObjectName& version, int64_t until
   return HoldsUntil(lock, until_us) ? Status() : extended;
 }
 
+// Tries all its objects, and returns the first error.
+Status RenewStep(const Shelf& shelf, const StepName& step, int64_t until_us) {
+  ASSIGN_OR_RETURN(const auto objects, shelf.OwnVersions(step));
+  Status first;
+  for (const std::vector<ObjectName>& versions : objects) {
+    for (const ObjectName& version : versions) {
+      const Status renewed = RenewVersion(shelf.store(), version, until_us);
+      if (first.ok()) first = renewed;
+    }
+  }
+  return first;
+}
+
+// Tells a bad object from a server that is away.
+Status AnswersAtAll(ObjectStore* store) {
+  const Status listed = store->ListVersions(
+      ProofFolder(), [](const ObjectInfo&) { return Status(Code::kExists, Msg("found")); });
+  return listed.code() == Code::kExists ? Status() : listed;
+}
+
 }  // namespace
 
 Status ProveLock(ObjectStore* store, int64_t now_us) {
@@ -88,6 +111,25 @@ Status ProveLock(ObjectStore* store, int64_t now_us) {
   return {};
 }
 
+Result<bool> HidesFolders(ObjectStore* store) {
+  const ObjectName over{ProofFolder() + ToHex(RandomBytes(16))};
+  ObjectName under{over.key + "/proof"};
+  ASSIGN_OR_RETURN(under.version, store->Put(under.key, "1", 0));
+  const Result<std::string> added = store->Put(over.key, "1", 0);
+  bool hidden = true;
+  const Status listed = store->ListVersions(over.key + "/", [&](const ObjectInfo& one) {
+    hidden = hidden && one.name.key != under.key;
+    return Status();
+  });
+  // What stays is deleted with the old proofs.
+  if (added.ok()) store->Delete({over.key, *added}).IgnoreError();
+  store->Delete(under).IgnoreError();
+  RETURN_IF_ERROR(listed);
+  // A server that refuses the object is safe from it.
+  if (added.status().code() == Code::kUnavailable) return added.status();
+  return hidden;
+}
+
 Status CheckLocks(const Shelf& shelf, std::span<const StepName> steps, int64_t until_us,
                   uint64_t* failed) {
   return ForEachStepAtOnce(steps, failed, [&](const StepName& step) -> Status {
@@ -106,21 +148,56 @@ Status CheckLocks(const Shelf& shelf, std::span<const StepName> steps, int64_t u
   });
 }
 
-Status RenewLocks(const Shelf& shelf, int64_t until_us) {
-  std::vector<StepName> steps;
-  steps.reserve(shelf.tree().by_id().size());
-  for (const auto& entry : shelf.tree().by_id()) steps.push_back(entry.second);
-  const auto renew = [&](const StepName& step) -> Status {
-    ASSIGN_OR_RETURN(const auto objects, shelf.OwnVersions(step));
-    for (const std::vector<ObjectName>& versions : objects) {
-      for (const ObjectName& version : versions) {
-        RETURN_IF_ERROR(RenewVersion(shelf.store(), version, until_us));
-      }
-    }
-    return {};
+Renewed RenewLocks(const Shelf& shelf, const Chain* needed, Renewal* renewal,
+                   const std::function<bool(const Renewed&)>& go_on) {
+  std::map<uint64_t, std::vector<const StepName*>> by_number;
+  for (const auto& entry : shelf.tree().by_id()) {
+    by_number[entry.second.number].push_back(&entry.second);
+  }
+  const auto is_needed = [needed](const StepName& step) {
+    return needed == nullptr || std::ranges::count(needed->steps, step.id, &StepName::id) != 0;
   };
-  uint64_t failed = 0;
-  return ForEachStepAtOnce(steps, &failed, renew).Prepend(Msg("renew the locks"));
+  const int64_t until_us = renewal->until_us();
+  Renewed result;
+  for (uint64_t untried = renewal->waiting(); untried > 0;) {
+    const std::vector<uint64_t> numbers =
+        renewal->Take(std::min<uint64_t>(untried, kLockRequestsAtOnce));
+    untried -= numbers.size();
+    std::vector<const StepName*> steps;
+    for (const uint64_t number : numbers) {
+      steps.insert(steps.end(), by_number[number].begin(), by_number[number].end());
+    }
+    std::vector<std::pair<const StepName*, Status>> failed;
+    InOrder<Status> jobs;
+    size_t started = 0;
+    for (const StepName* const step : steps) {
+      for (; started < steps.size() && jobs.size() < kLockRequestsAtOnce; ++started) {
+        jobs.Start([&, next = steps[started]] { return RenewStep(shelf, *next, until_us); });
+      }
+      if (const Status done = jobs.Next(); !done.ok()) failed.emplace_back(step, done);
+    }
+    const Status answers = failed.empty() ? Status() : AnswersAtAll(shelf.store());
+    for (const auto& [step, error] : failed) {
+      if (answers.ok() && !is_needed(*step)) {
+        ++result.failed_left;
+        continue;
+      }
+      renewal->PutBack(step->number);
+      if (result.failed_steps++ != 0) continue;
+      result.failure = AtStep(step->number, error);
+      if (!answers.ok() || error.code() == Code::kDenied) continue;
+      result.failure = WithNextHint(result.failure,
+                                    Msg("if the server has lost this object: kembarctl archive run "
+                                        "--from-step {} --past-damage",
+                                        {step->number}));
+    }
+    if (!answers.ok() || (untried > 0 && !go_on(result))) break;
+  }
+  if (result.failed_steps > 0) {
+    result.failure =
+        result.failure.Prepend(Msg("renew the locks of {} {step|steps}", {result.failed_steps}));
+  }
+  return result;
 }
 
 }  // namespace kembar::archive

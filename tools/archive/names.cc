@@ -11,7 +11,6 @@ namespace {
 
 constexpr size_t kStepNumberDigits = 10;
 constexpr size_t kFolderDigits = 16;
-constexpr std::string_view kHeadsFolder = "heads/";
 
 std::string ShortMac(const Key& key, std::string_view purpose, std::string_view data) {
   return ToHex(key.Mac(purpose, data)).substr(0, kIdDigits);
@@ -24,15 +23,21 @@ std::string StepNumberText(uint64_t number) {
 
 // Names have no dash: a listing of SeaweedFS drops "x-1" if a thief puts a folder "x/" beside it.
 std::string HeadObjectWithoutId(const StepName& step) {
-  return step.folder + std::string(kHeadsFolder) + StepNumberText(step.number) + "_" + step.parent +
-         "_" + step.content + "_";
+  return HeadsFolder(step.folder) + StepNumberText(step.number) + "_" + step.parent + "_" +
+         step.content + "_";
 }
 
 }  // namespace
 
-std::string LogFolder(const Key& key, const std::string& log) {
-  return kTopFolder + ShortMac(key, "log", log).substr(0, kFolderDigits) + "/";
+std::string TopFolder(uint8_t format) { return format == 1 ? "kembar/" : "kembar_"; }
+
+std::string LogFolder(const Key& key, const std::string& log, uint8_t format) {
+  const std::string top = TopFolder(format);
+  return top + ShortMac(key, "log", log).substr(0, kFolderDigits) + top.back();
 }
+
+std::string HeadsFolder(const std::string& folder) { return folder + "heads" + folder.back(); }
+std::string PacksFolder(const std::string& folder) { return folder + "packs" + folder.back(); }
 
 StepName NameStep(const Key& key, const std::string& folder, const StepName* parent,
                   std::string_view head) {
@@ -52,13 +57,13 @@ bool IsHeadOf(const Key& key, const StepName& step, std::string_view head) {
 std::string HeadObject(const StepName& step) { return HeadObjectWithoutId(step) + step.id; }
 
 std::string PackObject(const Key& key, const StepName& step) {
-  return step.folder + "packs/" + StepNumberText(step.number) + "_" +
+  return PacksFolder(step.folder) + StepNumberText(step.number) + "_" +
          ShortMac(key, "pack", step.id);
 }
 
 std::optional<StepName> ParseHeadObject(const Key& key, std::string_view object) {
-  constexpr size_t kFolderBytes = std::string_view(kTopFolder).size() + kFolderDigits + 1;
-  constexpr size_t kNumberAt = kFolderBytes + kHeadsFolder.size();
+  constexpr size_t kFolderBytes = std::string_view("kembar_").size() + kFolderDigits + 1;
+  constexpr size_t kNumberAt = kFolderBytes + std::string_view("heads_").size();
   constexpr size_t kIdsAt = kNumberAt + kStepNumberDigits + 1;
   if (object.size() != kIdsAt + 3 * kIdDigits + 2) return std::nullopt;
   const auto digits = [object](size_t place) {

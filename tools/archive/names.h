@@ -6,9 +6,14 @@
 // archive's key can make such a name. So a listing is enough to drop what others have added, and to
 // put the steps in order.
 //
+// The names of format 2 have no slash, because MinIO lists nothing in a folder once somebody has
+// added an object with the folder's name. A step has the format of its parent, so the programs that
+// began an archive of format 1 still read all of it.
+//
 // Pure.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -20,8 +25,9 @@
 
 namespace kembar::archive {
 
-// The names of all objects begin with this.
-inline constexpr char kTopFolder[] = "kembar/";
+// The format of each first step that is written now.
+inline constexpr uint8_t kArchiveFormat = 2;
+inline constexpr std::array<uint8_t, 2> kArchiveFormats = {2, 1};
 // `parent`, `content` and `id` are 32 hexadecimal digits each.
 inline constexpr size_t kIdDigits = 32;
 
@@ -32,11 +38,17 @@ struct StepName {
   std::string content;  // stands for the bytes of the head
   std::string id;       // stands for all of the above
 
+  uint8_t format() const { return folder.ends_with('/') ? 1 : 2; }
   bool operator==(const StepName&) const = default;
 };
 
-// The folder with the objects of this log. It does not reveal the log's name.
-std::string LogFolder(const Key& key, const std::string& log);
+// The names of all objects of this format begin with this.
+std::string TopFolder(uint8_t format = kArchiveFormat);
+// Those of this log begin with this. It does not reveal the log's name.
+std::string LogFolder(const Key& key, const std::string& log, uint8_t format = kArchiveFormat);
+// Both take the result of LogFolder.
+std::string HeadsFolder(const std::string& folder);
+std::string PacksFolder(const std::string& folder);
 // Names the step with this encoded head. `parent` is null for the first step.
 StepName NameStep(const Key& key, const std::string& folder, const StepName* parent,
                   std::string_view head);

@@ -2,6 +2,7 @@
 #include "tools/archive/plan.h"
 
 #include <algorithm>
+#include <bit>
 #include <functional>
 #include <iterator>
 #include <random>
@@ -50,6 +51,15 @@ Result<Start> PlanStart(const std::vector<FittedEnd>& ends) {
 
 bool IsRenewalDue(int64_t locked_until_us, int64_t lock_us, int64_t now_us) {
   return lock_us != 0 && locked_until_us < now_us + lock_us - lock_us / 4;
+}
+
+bool IsRenewalUrgent(int64_t locked_until_us, int64_t lock_us, int64_t now_us) {
+  return locked_until_us < now_us + lock_us / 2;
+}
+
+bool IsProgressKept(uint64_t turn) {
+  constexpr uint64_t kTurnsMax = 128;
+  return std::has_single_bit(turn) || turn % kTurnsMax == 0;
 }
 
 bool IsSampleDue(int64_t sampled_us, int64_t now_us) {

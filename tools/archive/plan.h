@@ -55,6 +55,10 @@ Result<Start> PlanStart(const std::vector<FittedEnd>& ends);
 // Locks are renewed when a quarter of their time has passed. So the archive outlasts its writer by
 // at least the rest.
 bool IsRenewalDue(int64_t locked_until_us, int64_t lock_us, int64_t now_us);
+// When half of their time has passed, a renewal comes before new records.
+bool IsRenewalUrgent(int64_t locked_until_us, int64_t lock_us, int64_t now_us);
+// After which turns of a renewal its progress is stored. Each time costs a record in the log.
+bool IsProgressKept(uint64_t turn);
 bool IsSampleDue(int64_t sampled_us, int64_t now_us);
 // The steps that are read back, in this order: the one with the number `suspect` if there is one,
 // the newest, and some that `random` chooses. There must be at least one step.

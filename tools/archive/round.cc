@@ -23,14 +23,19 @@ class RoundRunner {
       *report_ = {.name = report_->name,
                   .place = store_->where(),
                   .begun_us = report_->place.empty() ? report_->begun_us : began_us_,
-                  .overdue_s = report_->overdue_s};
+                  .overdue_s = report_->overdue_s,
+                  .disk = report_->disk,
+                  .mount_point = report_->mount_point};
     }
+    renewal_ = Renewal::Decode(key_, AboutRenewal(), report_->renewal);
     // Damage is looked at again in each round, so its alarm lasts as long as its cause.
     const bool checks = IsSampleDue(report_->sampled_us, began_us_) || !report_->damage.empty();
     Note(Write());
     if (checks && round_.written.end) Note(Check());
     if (round_.failure.ok() || !round_.damage.ok()) report_->damage = round_.damage.message();
     report_->failure = round_.failure.message();
+    report_->renewal = renewal_.Encode(key_, AboutRenewal());
+    round_.steps_to_renew = renewal_.waiting();
     if (round_.failure.ok() && round_.written.end) report_->written_us = began_us_;
     return std::move(round_);
   }
@@ -53,7 +58,15 @@ class RoundRunner {
 
   Status Write() {
     ASSIGN_OR_RETURN(Shelf shelf, Shelf::Open(store_, &key_, log_));
-    ASSIGN_OR_RETURN(const FoundStart found, FindStart(shelf, source_, options_.orders));
+    if (options_.past_errors) shelf.GoPastErrors();
+    const Result<FoundStart> start = FindStart(shelf, source_, options_.orders);
+    if (!start.ok()) {
+      // An archive that cannot go on must still keep what it has.
+      Note(start.status());
+      report_->locked_until_us = RenewIfDue(&shelf, nullptr, report_->locked_until_us);
+      return {};
+    }
+    const FoundStart& found = *start;
     const std::optional<End>& last = found.start.end;
     if (found.most_records < report_->records && HasLocks()) {
       NoteDamaged({Code::kCorrupt,
@@ -64,15 +77,13 @@ class RoundRunner {
     WriteOptions write = options_.write;
     write.locked_until_us = shelf.tree().by_id().empty() ? INT64_MAX : 0;
     if (last) write.locked_until_us = last->head.locked_until_us;
-    if (IsRenewalDue(write.locked_until_us, write.lock_us, began_us_)) {
-      // New records must not wait for a renewal that fails.
-      Note(Renew(&shelf));
-      if (round_.renewed) write.locked_until_us = began_us_ + write.lock_us;
-    }
+    const Chain kept = last ? shelf.tree().ChainTo(last->name) : Chain();
+    write.locked_until_us = RenewIfDue(&shelf, &kept, write.locked_until_us);
     write.must_write = found.leaves || round_.renewed || !last;
     if (!found.leaves) write.left_why.clear();
     ASSIGN_OR_RETURN(round_.written, WriteSteps(shelf, source_, found.start, write));
     if (!round_.written.end) return {};
+    if (renewal_.waiting() == 0) renewal_ = {};  // the newest head tells of it now
     const End& end = *round_.written.end;
     round_.new_records = end.records() - (last ? last->records() : 0);
     report_->records = end.records();
@@ -80,11 +91,46 @@ class RoundRunner {
     return {};
   }
 
-  Status Renew(Shelf* shelf) {
-    RETURN_IF_ERROR(shelf->ListPacks());
-    RETURN_IF_ERROR(RenewLocks(*shelf, began_us_ + options_.write.lock_us));
-    round_.renewed = true;
-    return {};
+  // Begins or continues a renewal. Takes and returns the time before which no lock ends. New
+  // records must not wait for a renewal that fails, so its error is only noted.
+  int64_t RenewIfDue(Shelf* shelf, const Chain* needed, int64_t locked_until_us) {
+    const int64_t lock_us = options_.write.lock_us;
+    if (LastStep(*shelf) == 0) {
+      renewal_ = {};
+    } else if (IsRenewalDue(std::max(locked_until_us, renewal_.until_us()), lock_us, began_us_)) {
+      renewal_ = Renewal(began_us_ + lock_us, LastStep(*shelf));
+    }
+    if (renewal_.waiting() > 0) {
+      const Status listed = shelf->ListPacks();
+      Note(listed.ok() ? Renew(*shelf, needed, locked_until_us) : listed);
+    }
+    round_.renewed = renewal_.waiting() == 0 && renewal_.until_us() > locked_until_us;
+    return round_.renewed ? renewal_.until_us() : locked_until_us;
+  }
+
+  Status Renew(const Shelf& shelf, const Chain* needed, int64_t locked_until_us) {
+    const bool urgent = IsRenewalUrgent(locked_until_us, options_.write.lock_us, began_us_);
+    const int64_t start_us = options_.write.now_us();
+    uint64_t turns = 0;
+    const Renewed renewed = RenewLocks(shelf, needed, &renewal_, [&](const Renewed& so_far) {
+      // A server that fails slowly could take days.
+      const bool pauses = options_.write.now_us() - start_us >= options_.renew_for_us &&
+                          (!urgent || so_far.failed_steps > 0);
+      if (!IsProgressKept(++turns) && !pauses) return true;
+      report_->renewal = renewal_.Encode(key_, AboutRenewal());
+      // If nothing is kept, the next run would begin again.
+      return !(options_.keep && options_.keep(*report_) && pauses);
+    });
+    round_.left_not_renewed = renewed.failed_left;
+    return renewed.failure;
+  }
+
+  static uint64_t LastStep(const Shelf& shelf) {
+    const std::vector<StepName> ends = shelf.tree().Ends();
+    return ends.empty() ? 0 : ends.front().number;
+  }
+  std::string AboutRenewal() const {
+    return log_ + "\n" + store_->where() + "\n" + std::to_string(options_.write.lock_us);
   }
 
   // It lists the store again, because the steps of this round must be there too.
@@ -107,8 +153,9 @@ class RoundRunner {
           std::min(end.head.locked_until_us, began_us_ + options_.write.lock_us);
       uint64_t failed = 0;
       Status locked = CheckLocks(shelf, sample, until_us, &failed);
-      if (locked.code() == Code::kCorrupt) {
-        RETURN_IF_ERROR(RenewLocks(shelf, end.head.locked_until_us));
+      if (locked.code() == Code::kCorrupt && !renewal_.Waits(failed)) {
+        renewal_ = Renewal(std::max(until_us, renewal_.until_us()), LastStep(shelf));
+        RETURN_IF_ERROR(Renew(shelf, &chain, end.head.locked_until_us));
         locked = CheckLocks(shelf, sample, until_us, &failed);
       }
       if (locked.code() == Code::kCorrupt && read.damage.ok()) report_->damaged_step = failed;
@@ -127,6 +174,7 @@ class RoundRunner {
   const RoundOptions& options_;
   ArchiveReport* const report_;
   const int64_t began_us_ = options_.write.now_us();
+  Renewal renewal_;
   Round round_;
 };
 

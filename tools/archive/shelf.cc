@@ -22,25 +22,32 @@ bool IsAboutTheObject(const Status& status) {
 
 Result<Shelf> Shelf::Open(ObjectStore* store, const Key* key, const std::string& log) {
   Shelf shelf(store, key, log);
-  RETURN_IF_ERROR(shelf.ListFolder("heads/", [&](const std::string& object) {
+  const auto take = [&](const std::string& object) {
     const std::optional<StepName> step = ParseHeadObject(*key, object);
     if (step) shelf.tree_.Add(*step);
     return step.has_value();
-  }));
+  };
+  for (const uint8_t format : kArchiveFormats) {
+    RETURN_IF_ERROR(shelf.ListFolder(HeadsFolder(LogFolder(*key, log, format)), take));
+  }
   return shelf;
 }
 
 Status Shelf::ListPacks() {
-  std::set<std::string> packs;
-  for (const auto& entry : tree_.by_id()) packs.insert(PackObject(*key_, entry.second));
+  std::set<std::string> packs, folders;
+  for (const auto& entry : tree_.by_id()) {
+    packs.insert(PackObject(*key_, entry.second));
+    folders.insert(PacksFolder(entry.second.folder));
+  }
   for (const std::string& pack : packs) versions_.erase(pack);
   packs_listed_ = true;
-  return ListFolder("packs/", [&](const std::string& object) { return packs.contains(object); });
+  const auto take = [&packs](const std::string& object) { return packs.contains(object); };
+  for (const std::string& folder : folders) RETURN_IF_ERROR(ListFolder(folder, take));
+  return {};
 }
 
-Status Shelf::ListFolder(const std::string& folder,
+Status Shelf::ListFolder(const std::string& prefix,
                          const std::function<bool(const std::string&)>& take) {
-  const std::string prefix = LogFolder(*key_, log_) + folder;
   RETURN_IF_ERROR(store_->ListVersions(prefix, [&](const ObjectInfo& one) {
     if (take(one.name.key)) versions_[one.name.key].push_back(one);
     return Status::Ok();
@@ -200,31 +207,49 @@ Result<Digest> Shelf::RootAt(const Chain& chain, uint64_t records) const {
   return Status(Code::kCorrupt, Msg("record {} cannot be read", {records}));
 }
 
+Status ListHeads(ObjectStore* store, const Key& key,
+                 const std::function<Status(const StepName&, const ObjectInfo&)>& each) {
+  for (const uint8_t format : kArchiveFormats) {
+    RETURN_IF_ERROR(store->ListVersions(TopFolder(format), [&](const ObjectInfo& one) {
+      const std::optional<StepName> step = ParseHeadObject(key, one.name.key);
+      return step ? each(*step, one) : Status();
+    }));
+  }
+  return {};
+}
+
 Result<std::vector<std::string>> FindLogs(ObjectStore* store, const Key& key) {
-  std::map<std::string, std::string> logs;  // by folder
+  std::set<std::string> logs;
+  std::set<std::string> named;           // the folders whose log is known
+  std::map<std::string, Status> unread;  // by folder
   Status newer;
-  RETURN_IF_ERROR(store->ListVersions(kTopFolder, [&](const ObjectInfo& one) -> Status {
-    const std::optional<StepName> step = ParseHeadObject(key, one.name.key);
-    if (!step || logs.contains(step->folder) || one.size > kHeadBytesMax) return {};
+  RETURN_IF_ERROR(ListHeads(store, key, [&](const StepName& step, const ObjectInfo& one) {
+    if (named.contains(step.folder) || one.size > kHeadBytesMax) return Status();
     const Result<std::string> object = store->Get(one.name, {.size = kHeadBytesMax});
-    // Any other head of the log has its name too.
-    if (!object.ok())
-      return object.status().code() == Code::kUnavailable ? object.status() : Status();
-    const Result<Head> head = OpenHead(key, *step, *object);
-    if (head.ok()) logs[step->folder] = head->log;
+    // Any other head of the log has its name too. If that one fails as well, the server does.
+    if (object.status().code() == Code::kUnavailable) {
+      return unread.emplace(step.folder, object.status()).second ? Status() : object.status();
+    }
+    if (!object.ok()) return Status();
+    const Result<Head> head = OpenHead(key, step, *object);
     if (head.status().code() == Code::kUnimplemented) newer = head.status();
-    return {};
+    if (!head.ok()) return Status();
+    logs.insert(head->log);
+    named.insert(step.folder);
+    unread.erase(step.folder);
+    return Status();
   }));
+  if (!unread.empty()) return unread.begin()->second;
   if (logs.empty()) RETURN_IF_ERROR(newer);
-  std::vector<std::string> names;
-  names.reserve(logs.size());
-  for (const auto& entry : logs) names.push_back(entry.second);
-  std::ranges::sort(names);
-  return names;
+  return std::vector(logs.begin(), logs.end());
 }
 
 Status AtStep(uint64_t number, const Status& status) {
   return status.Prepend(Msg("step {}", {number}));
+}
+
+Status WithNextHint(const Status& error, const Msg& hint) {
+  return error.WithHint(error.advice().empty() ? hint : error.advice() + "; " + hint);
 }
 
 }  // namespace kembar::archive

@@ -70,7 +70,7 @@ class Shelf {
  private:
   Shelf(ObjectStore* store, const Key* key, std::string log)
       : store_(store), key_(key), log_(std::move(log)) {}
-  Status ListFolder(const std::string& folder, const std::function<bool(const std::string&)>& take);
+  Status ListFolder(const std::string& prefix, const std::function<bool(const std::string&)>& take);
   // The oldest comes first, because a thief can only add newer ones.
   std::span<const ObjectInfo> VersionsOf(const std::string& object) const;
   // Passes the versions of an object to `use`, until it returns true. False: it never did.
@@ -86,10 +86,15 @@ class Shelf {
   bool past_errors_ = false;
 };
 
+// Gives each version of each head that was named with this key, of all logs.
+Status ListHeads(ObjectStore* store, const Key& key,
+                 const std::function<Status(const StepName&, const ObjectInfo&)>& each);
 // The names of all logs that were archived in this store with this key.
 Result<std::vector<std::string>> FindLogs(ObjectStore* store, const Key& key);
 
 // Puts the number of the step before the message.
 Status AtStep(uint64_t number, const Status& status);
+// Adds a hint behind the one that the error has.
+Status WithNextHint(const Status& error, const Msg& hint);
 
 }  // namespace kembar::archive

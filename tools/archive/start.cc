@@ -50,7 +50,7 @@ Status OtherHistory(const End& other) {
 }  // namespace
 
 Result<FoundStart> FindStart(const Shelf& shelf, Source* source, const StartOrders& orders) {
-  ASSIGN_OR_RETURN(const Ends ends, ReadEnds(shelf));
+  ASSIGN_OR_RETURN(const Ends ends, ReadEnds(shelf, /*past_left=*/true));
   ASSIGN_OR_RETURN(const Source::Reach reach, source->Now());
   FoundStart found;
   std::vector<FittedEnd> fitted;

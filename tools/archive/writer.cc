@@ -282,7 +282,7 @@ class StepWriter {
       return {Code::kUnavailable, Msg("the node lacks too many documents, or has sent wrong ones"),
               Msg("wait until the site is in sync, or name another one with --at")};
     }
-    const std::string folder = LogFolder(shelf_.key(), head_.log);
+    const std::string folder = parent_ ? parent_->folder : LogFolder(shelf_.key(), head_.log);
     parent_ = step.end.name =
         NameStep(shelf_.key(), folder, parent_ ? &*parent_ : nullptr, step.head);
     sending_.Start(

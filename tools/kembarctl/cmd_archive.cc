@@ -5,15 +5,17 @@
 
 #include <algorithm>
 #include <filesystem>
-#include <set>
+#include <map>
 
 #include "node/service/fd.h"
 #include "node/service/files.h"
 #include "tools/archive/config.h"
+#include "tools/archive/disks.h"
 #include "tools/archive/histories.h"
 #include "tools/archive/locks.h"
 #include "tools/archive/reader.h"
 #include "tools/archive/round.h"
+#include "tools/copies/archive_reports.h"
 #include "tools/copies/archive_source.h"
 #include "tools/site/this_server.h"
 
@@ -30,28 +32,6 @@ struct ArchiveOptions {
   archive::StartOrders orders;
   bool past_damage = false;
 };
-
-// ---- The report in the log ---------------------------------------------------------------------
-
-// Returns a report whose `begun_us` is 0 if the log has none, or the archive was given up.
-Result<ArchiveReport> ReadArchiveReport(const client::LogHandle& handle, const std::string& name) {
-  ASSIGN_OR_RETURN(const client::NodeView* const node, handle.BestNode());
-  auto request = client::RequestFor<v1::GetItemRequest>(handle.log());
-  request.set_package(kNoPackage);
-  request.set_item(kArchivePrefix + name);
-  const auto item = client::GetItem(handle.cluster()->Stubs(node->address).get(), request);
-  if (item.status().code() != Code::kNotFound) RETURN_IF_ERROR(item.status());
-  ArchiveReport report = item.ok() ? DecodeArchiveReport(item->payload()) : ArchiveReport();
-  if (report.given_up) report = {};
-  report.name = name;
-  return report;
-}
-
-Status RecordArchiveReport(const client::LogHandle& handle, const ArchiveReport& report) {
-  return handle.Put(kNoPackage, kArchivePrefix + report.name, EncodeArchiveReport(report))
-      .status()
-      .Prepend(Msg("the log cannot record the state of its archive"));
-}
 
 // ---- archive key -------------------------------------------------------------------------------
 
@@ -91,42 +71,70 @@ Result<std::vector<std::string>> LogsToArchive(Context* context, const archive::
   return std::vector{context->handle.log()};
 }
 
+// What all rounds of one run share.
+struct ArchiveRunning {
+  const ArchiveOptions& options;
+  const archive::Setup& setup;
+  Result<ArchivePlace> place;
+  int64_t renew_for_us;  // for each log
+};
+
 archive::Round TryRound(const Context& context, const client::LogHandle& handle,
-                        const ArchiveOptions& options, const archive::Setup& setup,
-                        ArchiveReport* report) {
-  const auto store = setup.OpenStore();
-  const auto source = OpenArchiveSource(handle, context.globals.here, options.past_damage);
-  if (!store.ok() || !source.ok()) {
+                        const ArchiveRunning& run, bool keeps, ArchiveReport* report) {
+  const auto source = OpenArchiveSource(handle, context.globals.here, run.options.past_damage);
+  if (!run.place.ok() || !source.ok()) {
     archive::Round round;
-    round.failure = store.ok() ? source.status() : store.status();
+    round.failure = run.place.ok() ? source.status() : run.place.status();
     report->failure = round.failure.message();
     return round;
   }
   const archive::RoundOptions round{
-      .orders = options.orders,
+      .orders = run.options.orders,
       .write = {.now_us = WallUs,
-                .lock_us = setup.lock_us(),
+                .lock_us = run.setup.lock_us(),
                 .left_why = context.ReasonOr("no reason was given") + " (" + client::Actor() + ")",
-                .progress = ShowProgress(Msg("Archive, in records"))}};
-  return archive::RunRound(store->get(), setup.key, handle.log(), source->get(), round, report);
+                .progress = ShowProgress(Msg("Archive, in records"))},
+      .past_errors = run.options.past_damage,
+      // Each attempt may wait long, so none follows a failure. The last report tells the error.
+      .keep =
+          [&](const ArchiveReport& so_far) {
+            return keeps = keeps && RecordArchiveReport(handle, so_far).ok();
+          },
+      .renew_for_us = run.renew_for_us};
+  return archive::RunRound(run.place->store.get(), run.setup.key, handle.log(), source->get(),
+                           round, report);
 }
 
 // Adds an entry to `logs` if the records were written.
 Status ArchiveOneLog(const Context& context, const client::LogHandle& handle,
-                     const ArchiveOptions& options, const archive::Setup& setup, Json* logs) {
+                     const ArchiveRunning& run, Json* logs) {
   RETURN_IF_ERROR(handle.Open());
   // A log that cannot give or take a report needs its archive most, so the round runs anyway.
-  const Result<ArchiveReport> known = ReadArchiveReport(handle, setup.name());
-  ArchiveReport report = known.ok() ? *known : ArchiveReport{.name = setup.name()};
-  report.overdue_s = setup.config.overdue_s;
-  Status recorded = known.status();
+  const Result<std::vector<ArchiveReport>> read = ReadArchiveReports(handle, run.setup);
+  const std::vector<ArchiveReport> known = read.ok() ? *read : std::vector<ArchiveReport>();
+  const std::string label = run.place.ok() ? run.place->label : "";
+  ArchiveReport report = archive::ReportOfDisk(known, run.setup.name(), label);
+  report.overdue_s = run.setup.config.overdue_s;
+  if (!label.empty()) {
+    // A disk that is known keeps its report, wherever it is mounted.
+    if (std::ranges::count(known, label, &ArchiveReport::disk) != 0) {
+      report.place = run.place->store->where();
+    }
+    report.mount_point = run.place->mount_point;
+  } else if (!run.setup.on_disk()) {
+    report.disk = report.mount_point = "";
+  }
+  Status recorded = read.status();
   if (report.begun_us == 0 && recorded.ok()) {
     // The first round may take days, or may never end.
     report.begun_us = WallUs();
     recorded = RecordArchiveReport(handle, report);
   }
-  const archive::Round round = TryRound(context, handle, options, setup, &report);
+  const archive::Round round = TryRound(context, handle, run, recorded.ok(), &report);
   if (recorded.ok()) recorded = RecordArchiveReport(handle, report);
+  for (const ArchiveReport& other : archive::WaitingTheirTurn(known, report)) {
+    if (recorded.ok() && round.failure.ok()) recorded = RecordArchiveReport(handle, other);
+  }
   if (const std::optional<archive::End>& end = round.written.end) {
     logs->push_back({{"log", handle.log()},
                      {"history", end->ShortId()},
@@ -140,6 +148,9 @@ Status ArchiveOneLog(const Context& context, const client::LogHandle& handle,
                      {"bytes", round.written.bytes},
                      {"locked_until", TimeOrNull(end->head.locked_until_us)},
                      {"renewed", round.renewed},
+                     {"steps_to_renew", round.steps_to_renew},
+                     {"left_steps_not_renewed", round.left_not_renewed},
+                     {"disk", label.empty() ? Json() : Json(report.name)},
                      {"sampled_steps", round.sampled_steps}});
   }
   RETURN_IF_ERROR(round.damage);
@@ -165,17 +176,27 @@ Result<Answer> RunArchiveRun(Context* context, const ArchiveOptions& options) {
       Stack({Line("The archive has {records} {record|records} of log {log}. This run has sent "
                   "{bytes:bytes}."),
              If("locked_until", Line("No lock ends before {locked_until:time}.")),
+             If("disk", Line("Alarms call this disk {disk}.")),
+             If("steps_to_renew",
+                Line("The next run renews the locks of {steps_to_renew} more {step|steps}.")),
+             If("left_steps_not_renewed",
+                Line("warning: the server did not renew the locks of {left_steps_not_renewed} "
+                     "{step|steps} of a history that was left.")),
              If("sampled_steps", Line("A sample was read back: {sampled_steps} of its steps.")),
              If("unsigned_records",
                 Line("warning: no checkpoint signs the last {unsigned_records} {record|records}.")),
              If("missing_chunks",
                 Line("warning: no site could give {missing_chunks} {part|parts} of documents."))});
   Answer answer{{{"archive", setup.name()}, {"logs", Json::array()}}, Each("logs", one)};
+  // The timer comes every hour, and starts no run while one lasts.
+  constexpr int64_t kRenewingUs = kDayUs / 24 / 3;
+  const ArchiveRunning run{options, setup,
+                           OpenArchivePlace(context->handle, setup, options.config, logs),
+                           kRenewingUs / std::ssize(logs)};
   for (const std::string& log : logs) {
-    AddTroubleOfLog(
-        log,
-        ArchiveOneLog(*context, context->handle.OfLog(log), options, setup, &answer.json["logs"]),
-        &answer);
+    AddTroubleOfLog(log,
+                    ArchiveOneLog(*context, context->handle.OfLog(log), run, &answer.json["logs"]),
+                    &answer);
   }
   return answer;
 }
@@ -256,17 +277,15 @@ Json ReadingJson(const std::string& log, const archive::End& end, const archive:
           {"damaged_step", OrNull(read.damaged_step != 0, read.damaged_step)}};
 }
 
-// The verdict must learn of damage, if this server knows a node.
-void ReportArchiveDamage(const Context& context, const archive::Setup& setup,
-                         const std::string& log, const Status& damage, uint64_t step) {
-  if (context.globals.node.empty()) return;
-  const client::LogHandle each = context.handle.OfLog(log);
-  Result<ArchiveReport> report = ReadArchiveReport(each, setup.name());
-  if (!report.ok()) return PrintError(report.status());
-  if (report->begun_us == 0) return;
-  report->damage = damage.message();
-  report->damaged_step = step;
-  if (const Status told = RecordArchiveReport(each, *report); !told.ok()) PrintError(told);
+// Why the steps that were read are not the whole log, although none is damaged; OK: they are.
+Status LackOfReading(const archive::End& end, const archive::Reading& read) {
+  if (read.gaps != 0 || read.records != end.records()) {
+    return {Code::kCorrupt, Msg("the archive lacks records that the site had lost")};
+  }
+  if (read.missing_chunks == 0) return {};
+  return {Code::kNotFound,
+          Msg("the last run had not sent {} {part|parts} of documents", {read.missing_chunks}),
+          Msg("sudo kembarctl archive run")};
 }
 
 // Reads each history that no other one has left.
@@ -274,7 +293,7 @@ Status VerifyArchivedLog(const Context& context, const archive::Setup& setup,
                          const archive::Shelf& shelf, Json* logs) {
   ASSIGN_OR_RETURN(const archive::Histories found, archive::FindHistories(shelf));
   const Json histories = found.best.size() > 1 ? HistoriesJson(shelf, found.best) : Json::array();
-  Status damage = found.doubt;
+  Status damage = found.doubt, lack;
   uint64_t step = 0;
   size_t current = 0;
   for (const archive::End& end : found.best) {
@@ -291,6 +310,8 @@ Status VerifyArchivedLog(const Context& context, const archive::Setup& setup,
     }
     Json& entry = logs->emplace_back(ReadingJson(shelf.log(), end, read));
     entry["intact"] = checked.ok() && found.doubt.ok();
+    if (lack.ok()) lack = LackOfReading(end, read);
+    entry["complete"] = checked.ok() && found.doubt.ok() && lack.ok();
     entry["locked_until"] = TimeOrNull(checked.ok() ? end.head.locked_until_us : 0);
     entry["histories"] = current++ == 0 ? histories : Json::array();
     if (!checked.ok()) damage = checked;
@@ -301,7 +322,12 @@ Status VerifyArchivedLog(const Context& context, const archive::Setup& setup,
         Code::kDiverged, Msg("the archive holds histories that contradict each other"),
         Msg("somebody else has the archive's key, or two logs have this name; see archive.md")};
   }
-  if (!damage.ok()) ReportArchiveDamage(context, setup, shelf.log(), damage, step);
+  if (damage.ok()) return lack;
+  // The verdict must learn of damage, if this server knows a node.
+  if (context.globals.node.empty()) return damage;
+  const Status told =
+      ReportArchiveDamage(context.handle.OfLog(shelf.log()), setup, shelf.store(), damage, step);
+  if (!told.ok()) PrintError(told);
   return damage;
 }
 
@@ -309,15 +335,15 @@ Result<Answer> RunArchiveVerify(Context* context, const ArchiveOptions& options)
   ASSIGN_OR_RETURN(const archive::Setup setup, archive::ReadSetup(options.config));
   ASSIGN_OR_RETURN(const auto store, setup.OpenStore());
   ASSIGN_OR_RETURN(const auto logs, ArchivedLogs(*context, store.get(), setup.key));
-  const Layout one =
-      Stack({ShowHistories(),
-             If("intact", Line("All {records} records of log {log} and their documents were read, "
-                               "{bytes:bytes}. They are intact.")),
-             If("signed_records", Line("A checkpoint signs {signed_records} {record|records}.")),
-             If("locked_until", Line("No lock ends before {locked_until:time}.")),
-             If("gaps", Line("warning: it has {gaps} {gap|gaps}, where records are lost.")),
-             If("missing_chunks",
-                Line("warning: {missing_chunks} {part|parts} of documents {is|are} missing."))});
+  const Layout one = Stack(
+      {ShowHistories(),
+       If("complete", Line("All {records} records of log {log} and their documents were read, "
+                           "{bytes:bytes}. They are intact.")),
+       If("signed_records", Line("A checkpoint signs {signed_records} {record|records}.")),
+       If("locked_until", Line("No lock ends before {locked_until:time}.")),
+       If("gaps", Line("warning: it has {gaps} {gap|gaps}, where records are lost.")),
+       If("missing_chunks",
+          Line("warning: {missing_chunks} {part|parts} of documents {is|are} missing."))});
   Answer answer{{{"archive", setup.name()}, {"logs", Json::array()}}, Each("logs", one)};
   for (const std::string& log : logs) {
     const auto shelf = OpenWholeShelf(store.get(), setup.key, log, options.past_damage);
@@ -341,10 +367,8 @@ Status LackOfRestore(const archive::End& end, const archive::Reading& read) {
     return {Code::kCorrupt, Msg("the copy lacks records"),
             Msg("to import what is left: kembarctl import export DIR --incomplete")};
   }
-  if (read.missing_chunks == 0) return {};
-  return {Code::kNotFound,
-          Msg("the last run had not sent {} {part|parts} of documents", {read.missing_chunks}),
-          Msg("everything else is restored, and kembard --restore takes it")};
+  return LackOfReading(end, read).WithHint(
+      Msg("everything else is restored, and kembard --restore takes it"));
 }
 
 Result<Answer> RunArchiveRestore(Context* context, const ArchiveOptions& options) {
@@ -380,9 +404,8 @@ Result<Answer> RunArchiveRestore(Context* context, const ArchiveOptions& options
   if (lack.ok()) lack = found.doubt;
   const bool has_choice = !lack.ok() && found.ends.size() > 1;
   if (has_choice) {
-    lack = lack.WithHint(
-        Msg("{}try the other histories, each with --history ID and an empty directory",
-            {lack.advice().empty() ? Msg() : lack.advice() + "; "}));
+    lack = archive::WithNextHint(
+        lack, Msg("try the other histories, each with --history ID and an empty directory"));
   }
   Json json = ReadingJson(shelf.log(), end, read);
   json["dir"] = options.to;
@@ -427,15 +450,31 @@ Result<Answer> RunArchiveGiveUp(Context* context, const ArchiveOptions& options)
 
 // ---- doctor ------------------------------------------------------------------------------------
 
-Status CheckArchiveWritten(ObjectStore* store, const archive::Key& key) {
-  const Status listed = store->ListVersions(archive::kTopFolder, [&key](const ObjectInfo& one) {
-    return archive::ParseHeadObject(key, one.name.key) ? Status(Code::kExists, Msg("found"))
-                                                       : Status();
-  });
-  if (listed.code() == Code::kExists) return {};
-  RETURN_IF_ERROR(listed);
-  return {Code::kNotFound, Msg("the archive has not been written yet"),
-          Msg("sudo kembarctl archive run")};
+// Sets `warning` if a person should know something about the archive in this store.
+Status CheckArchiveStore(ObjectStore* store, const archive::Setup& setup, Status* warning) {
+  std::map<std::string, uint8_t> formats;  // the newest one, by the digits of the log
+  RETURN_IF_ERROR(archive::ListHeads(store, setup.key,
+                                     [&formats](const archive::StepName& step, const ObjectInfo&) {
+                                       std::string digits = step.folder;
+                                       std::ranges::replace(digits, '/', '_');
+                                       formats[digits] = std::max(formats[digits], step.format());
+                                       return Status();
+                                     }));
+  if (formats.empty()) {
+    *warning = {Code::kNotFound, Msg("the archive has not been written yet"),
+                Msg("sudo kembarctl archive run")};
+  }
+  const bool old = std::ranges::any_of(formats, [](const auto& one) { return one.second == 1; });
+  if (!old || setup.on_disk()) return {};
+  ASSIGN_OR_RETURN(const bool hides, archive::HidesFolders(store));
+  if (hides) {
+    *warning = {Code::kPrecondition,
+                Msg("the archive has format 1, which a thief of the access key can hide on this "
+                    "server"),
+                Msg("write each log once more, which doubles its size: sudo kembarctl --log NAME "
+                    "archive run --from-step 1")};
+  }
+  return {};
 }
 
 }  // namespace
@@ -452,11 +491,11 @@ std::vector<Check> ArchiveChecks(const std::string& dir) {
   const Result<archive::Setup> setup = archive::ReadSetup(dir + kArchiveFile);
   if (!add(Msg("configuration and key").English(), setup.status())) return checks;
   const auto store = setup->OpenStore();
-  const Status written =
-      store.ok() ? CheckArchiveWritten(store->get(), setup->key) : store.status();
-  const bool empty = written.code() == Code::kNotFound;
-  if (!add("store", empty ? Status() : written)) return checks;
-  if (empty) checks.back().warning = written;
+  Status warning;
+  if (!add("store",
+           store.ok() ? CheckArchiveStore(store->get(), *setup, &warning) : store.status()))
+    return checks;
+  checks.back().warning = warning;
   if (setup->lock_us() != 0)
     add(Msg("object lock").English(), archive::ProveLock(store->get(), WallUs()));
   return checks;
@@ -483,8 +522,9 @@ void AddArchiveCommands(CommandLine* line) {
           {.needs = "--reason"})
       .Option("--from-step", &o->orders.from_step,
               Msg("Write everything again from this damaged step on"))
-      .Option("--past-damage", &o->past_damage,
-              Msg("Leave a gap for records that the site has lost"))
+      .Option(
+          "--past-damage", &o->past_damage,
+          Msg("Go on past records that the site has lost, and objects that the server has lost"))
       .Footer(Msg("A timer runs this every hour. An interrupted run loses little, and the next "
                   "one\ncontinues. Once a day it proves the lock, and reads a sample back."));
   line->Add("archive verify",

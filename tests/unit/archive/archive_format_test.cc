@@ -99,9 +99,9 @@ TEST(ArchiveFormat, NoChangedByteOfANameOrAnObjectPasses) {
 TEST(ArchiveFormat, ANewerFormatIsRefusedByName) {
   const Key key = CountingKey();
   const StepName step = NameStep(key, LogFolder(key, "tebo"), nullptr, "new");
-  std::string object = "KEMBARA\2" + RandomBytes(kSaltBytes);
+  std::string object = "KEMBARA\3" + RandomBytes(kSaltBytes);
   ObjectCipher(key, object, HeadObject(step)).Seal(0, "new", &object);
-  EXPECT_THAT(OpenHead(key, step, object).status().message(), HasSubstr("has format 2"));
+  EXPECT_THAT(OpenHead(key, step, object).status().message(), HasSubstr("has format 3"));
 }
 
 TEST(ArchiveConfig, NeedsEitherABucketOrADirectory) {

@@ -194,7 +194,7 @@ TEST_F(ArchiveRound, TheDailyCheckBelievesNoServer) {
   }
   Succeed();
   EXPECT_EQ(report_.damage, "");
-  EXPECT_EQ(bucket_.objects[bucket_.Named("packs/")[0]][0].until_us, report_.locked_until_us);
+  EXPECT_EQ(bucket_.objects[bucket_.Named("packs_")[0]][0].until_us, report_.locked_until_us);
 }
 
 TEST_F(ArchiveRound, DamageIsToldRestoredAroundAndWrittenAgain) {
@@ -203,7 +203,7 @@ TEST_F(ArchiveRound, DamageIsToldRestoredAroundAndWrittenAgain) {
     Grow(&log_, 2);
     Succeed();
   }
-  bucket_.objects.erase(bucket_.Named("packs/0000000002_").at(0));
+  bucket_.objects.erase(bucket_.Named("packs_0000000002_").at(0));
   const Reading read = Restore(Found().best[0]);
   EXPECT_EQ(read.damage.message(), "step 2: its pack is missing");
   EXPECT_TRUE(read.gaps == 1 && read.records == log_.frames.size());
@@ -214,7 +214,7 @@ TEST_F(ArchiveRound, DamageIsToldRestoredAroundAndWrittenAgain) {
   Succeed({.from_step = 2});
   ExpectWhole();
   // One wrong byte costs one block.
-  for (const std::string& name : bucket_.Named("packs/"))
+  for (const std::string& name : bucket_.Named("packs_"))
     bucket_.objects[name][0].bytes.back() ^= 1;
   const Reading rotten = Restore(Found().best[0]);
   EXPECT_TRUE(rotten.damaged_step == 1 && rotten.bytes > 5'000);
@@ -222,7 +222,7 @@ TEST_F(ArchiveRound, DamageIsToldRestoredAroundAndWrittenAgain) {
 
 TEST_F(ArchiveRound, ALostHeadOrALostEndIsToldAndSentAgain) {
   Succeed();
-  bucket_.objects.erase(bucket_.Named("heads/0000000002_").at(0));
+  bucket_.objects.erase(bucket_.Named("heads_0000000002_").at(0));
   const Histories found = Found();
   ASSERT_EQ(found.best.size(), 1U);
   EXPECT_THAT(found.doubt.message(), HasSubstr("something before them is missing"));
@@ -283,11 +283,11 @@ TEST_F(ArchiveRound, NoHeadOfAnOwnerOfTheKeyHidesTheRealEnd) {
   gap.log = "tebo";
   gap.after = longer.TreeAt(longer.frames.size());
   gap.gaps = {{1, longer.frames.size()}};
-  plant(nullptr, gap, 1);
-  plant(&real.name, real.head, 2);
+  plant(nullptr, gap, 2);
+  plant(&real.name, real.head, 3);
   const Histories found = Found();
   ASSERT_EQ(found.best.size(), 2U) << "the gap cannot be compared, so a person chooses";
-  EXPECT_THAT(found.doubt.message(), HasSubstr("has format 2"));
+  EXPECT_THAT(found.doubt.message(), HasSubstr("has format 3"));
   ExpectCopyOf(log_, Restore(found.best[0]));
   EXPECT_EQ(*FindLogs(&bucket_, key_), std::vector<std::string>{"tebo"});
 }
