@@ -11,6 +11,7 @@
 #include "tests/unit/archive/archive_world.h"
 #include "tools/archive/histories.h"
 #include "tools/archive/reader.h"
+#include "tools/archive/renewal.h"
 #include "tools/archive/round.h"
 
 namespace kembar::archive {
@@ -67,6 +68,25 @@ class ArchiveRound : public ::testing::Test {
     ExpectCopyOf(log_, Restore(found.best[0]));
     const Reading verified = *VerifyHistory(OpenShelf(), found.best[0], {});
     EXPECT_TRUE(verified.damage.ok() && verified.missing_chunks == 0);
+  }
+
+  // The objects of steps whose lock ends within so many days.
+  std::vector<std::string> LockedForLessThan(int64_t days) {
+    std::vector<std::string> names = bucket_.Named(LogFolder(key_, "tebo"));
+    std::erase_if(names, [&](const std::string& name) {
+      return bucket_.objects[name][0].until_us >= bucket_.now_us + days * kDayUs;
+    });
+    return names;
+  }
+  // Writes an archive of some dozens of steps, and waits until its locks are due. Returns how many
+  // objects it has.
+  int MakeRenewalDue() {
+    Grow(&log_, 120);
+    Succeed();
+    bucket_.now_us += 26 * kDayUs;
+    bucket_.extensions = 0;
+    report_.sampled_us = bucket_.now_us;
+    return static_cast<int>(LockedForLessThan(90).size());
   }
 
   const Key key_{RandomBytes(Key::kBytes)};
@@ -178,6 +198,109 @@ TEST_F(ArchiveRound, NoLockEndsInThreeYears) {
     }
   }
   EXPECT_EQ(renewals, 155 / 4);
+}
+
+// A lock is renewed by one request for each version, and each request can fail by itself.
+TEST_F(ArchiveRound, BadObjectsDoNotStopTheRenewalOfTheOthers) {
+  MakeRenewalDue();
+  const std::vector<std::string> bad = {bucket_.Named("heads_0000000002_").at(0),
+                                        bucket_.Named("packs_0000000020_").at(0)};
+  bucket_.broken = {bad.begin(), bad.end()};
+  Grow(&log_, 1);
+  const Round first = Run();
+  EXPECT_THAT(first.failure.ToString(), HasSubstr("renew the locks of 2 steps: step 2"));
+  EXPECT_THAT(first.failure.hint(), HasSubstr("--from-step 2"));
+  EXPECT_TRUE(first.new_records == 2 && !first.renewed);
+  EXPECT_EQ(LockedForLessThan(90), bad);
+  EXPECT_LT(report_.locked_until_us, bucket_.now_us + 90 * kDayUs);
+  bucket_.extensions = 0;
+  EXPECT_FALSE(Run().failure.ok());
+  EXPECT_EQ(bucket_.extensions, 2) << "only the good objects of these two steps";
+
+  const Round repaired = Succeed({.from_step = 2});
+  EXPECT_TRUE(repaired.renewed && repaired.left_not_renewed == 2);
+  bucket_.now_us += 26 * kDayUs;
+  EXPECT_TRUE(Succeed().renewed);
+  EXPECT_EQ(LockedForLessThan(90), bad);
+}
+
+TEST_F(ArchiveRound, ABadNewestHeadStopsNoRenewalAndCanBeLeft) {
+  MakeRenewalDue();
+  const std::string head = bucket_.Named("heads_").back();
+  bucket_.broken = {head};
+  EXPECT_THAT(Run().failure.hint(), HasSubstr("--past-damage"));
+  EXPECT_EQ(LockedForLessThan(90), std::vector{head});
+  options_.past_errors = true;
+  EXPECT_EQ(Run().failure.ToString(), "ok");
+  options_.past_errors = false;
+  Grow(&log_, 1);
+  EXPECT_EQ(Succeed().new_records, 2U);
+  EXPECT_EQ(report_.locked_until_us, bucket_.now_us + 100 * kDayUs);
+}
+
+TEST_F(ArchiveRound, ARenewalGoesOnAfterACutAndAfterAKill) {
+  const int objects = MakeRenewalDue();
+  ArchiveReport kept;
+  options_.keep = [&kept](const ArchiveReport& so_far) {
+    kept = so_far;
+    return true;
+  };
+  bucket_.extensions_max = 40;
+  EXPECT_THAT(Run().failure.message(), HasSubstr("the line is cut"));
+  bucket_.extensions_max = INT32_MAX;
+  const BucketInMemory::Objects cut = bucket_.objects;
+  for (const ArchiveReport& known : {ArchiveReport(report_), ArchiveReport(kept)}) {
+    bucket_.objects = cut;
+    bucket_.extensions = 0;
+    report_ = known;
+    EXPECT_TRUE(Succeed().renewed);
+    EXPECT_LE(bucket_.extensions, objects - 32);
+    EXPECT_THAT(LockedForLessThan(90), ::testing::IsEmpty());
+    EXPECT_EQ(report_.renewal, "");
+  }
+}
+
+TEST_F(ArchiveRound, NewRecordsDoNotWaitForALongRenewal) {
+  const int objects = MakeRenewalDue();
+  options_.keep = [](const ArchiveReport&) { return true; };
+  options_.renew_for_us = 20;
+  bucket_.extension_us = 1;
+  int runs = 0;
+  for (bool renewed = false; !renewed && runs < objects; ++runs) {
+    Grow(&log_, 1);
+    const Round round = Succeed();
+    EXPECT_EQ(round.new_records, 2U);
+    renewed = round.renewed;
+    EXPECT_EQ(round.steps_to_renew == 0, renewed);
+    EXPECT_EQ(report_.locked_until_us > bucket_.now_us + 90 * kDayUs, renewed);
+  }
+  EXPECT_GT(runs, 2);
+  EXPECT_EQ(bucket_.extensions, objects);
+  // A log that takes no report would never get to the end in this way.
+  bucket_.now_us += 26 * kDayUs;
+  options_.keep = [](const ArchiveReport&) { return false; };
+  EXPECT_TRUE(Succeed().renewed);
+}
+
+TEST_F(ArchiveRound, AForgedReportSparesNoStepItsRenewal) {
+  MakeRenewalDue();
+  const std::string about = "tebo\nmemory\n" + std::to_string(100 * kDayUs);
+  const Renewal done(bucket_.now_us + 100 * kDayUs, 0);
+  report_.renewal = done.Encode(Key(RandomBytes(Key::kBytes)), about);
+  EXPECT_TRUE(Succeed().renewed);
+  EXPECT_THAT(LockedForLessThan(90), ::testing::IsEmpty());
+}
+
+TEST_F(ArchiveRound, ManyFailuresFitIntoAReport) {
+  Renewal renewal(1, 10'000);
+  for (const uint64_t step : renewal.Take(10'000)) {
+    if (step % 2 == 0) renewal.PutBack(step);
+  }
+  const std::string text = renewal.Encode(key_, "a");
+  EXPECT_LT(text.size(), 2'000U);
+  const Renewal read = Renewal::Decode(key_, "a", text);
+  for (uint64_t step = 2; step <= 10'000; step += 2) ASSERT_TRUE(read.Waits(step)) << step;
+  EXPECT_EQ(Renewal::Decode(key_, "b", text).until_us(), 0);
 }
 
 TEST_F(ArchiveRound, TheDailyCheckBelievesNoServer) {

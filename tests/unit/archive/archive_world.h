@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <map>
 #include <mutex>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -26,11 +27,16 @@ class BucketInMemory final : public ObjectStore {
     std::string id, bytes;
     int64_t until_us = 0;
   };
-  std::map<std::string, std::vector<Stored>> objects;  // the oldest version first
+  using Objects = std::map<std::string, std::vector<Stored>>;  // the oldest version first
+  Objects objects;
   int64_t now_us = 1'800'000'000'000'000;
   int puts_left = INT32_MAX;  // later ones fail
   bool enforces = true;
   uint64_t gets = 0;
+  std::set<std::string> broken;  // each request about these objects fails
+  int extensions = 0;
+  int extensions_max = INT32_MAX;  // after so many, the server is away
+  int64_t extension_us = 0;        // how long each takes
 
   Result<std::string> Put(const std::string& key, std::string_view bytes, int64_t until) override {
     const std::lock_guard lock(mutex_);
@@ -55,6 +61,7 @@ class BucketInMemory final : public ObjectStore {
     return ListVersions(prefix, visit);
   }
   Status ListVersions(const std::string& prefix, const Visit& visit) override {
+    if (extensions >= extensions_max) return {Code::kUnavailable, Msg("the line is cut")};
     for (const auto& [key, versions] : objects) {
       for (auto one = versions.rbegin(); key.starts_with(prefix) && one != versions.rend(); ++one) {
         RETURN_IF_ERROR(visit({{key, one->id}, one->bytes.size(), now_us}));
@@ -70,6 +77,9 @@ class BucketInMemory final : public ObjectStore {
   Status ExtendLock(const ObjectName& name, int64_t until_us) override {
     const std::lock_guard lock(mutex_);
     ASSIGN_OR_RETURN(Stored* const stored, Find(name));
+    if (extensions >= extensions_max) return {Code::kUnavailable, Msg("the line is cut")};
+    ++extensions;
+    now_us += extension_us;
     if (stored->until_us > until_us) return {Code::kDenied, Msg("locked for longer")};
     stored->until_us = until_us;
     return {};
@@ -88,6 +98,7 @@ class BucketInMemory final : public ObjectStore {
 
  private:
   Result<Stored*> Find(const ObjectName& name) {
+    if (broken.contains(name.key)) return Status(Code::kUnavailable, Msg("the server has failed"));
     const auto found = objects.find(name.key);
     if (found != objects.end()) {
       const auto version = std::ranges::find(found->second, name.version, &Stored::id);

@@ -32,6 +32,7 @@ struct TestBucket {
   TempDir dir;
   const std::string top = RandomUuid() + "/";
   std::atomic<bool> away = false;
+  std::atomic<bool> lists_versions = true, deletes = true;
 };
 
 class SwitchedBucket final : public ObjectStore {
@@ -49,12 +50,14 @@ class SwitchedBucket final : public ObjectStore {
     return place_->away ? Away() : real_->Get({place_->top + name.key, name.version}, range);
   }
   Status Delete(const ObjectName& name) override {
+    if (!place_->deletes) return {Code::kDenied, Msg("this key may not delete")};
     return place_->away ? Away() : real_->Delete({place_->top + name.key, name.version});
   }
   Status List(const std::string& prefix, const Visit& visit) override {
     return place_->away ? Away() : real_->List(place_->top + prefix, Inside(visit));
   }
   Status ListVersions(const std::string& prefix, const Visit& visit) override {
+    if (!place_->lists_versions) return {Code::kUnimplemented, Msg("no such request")};
     return place_->away ? Away() : real_->ListVersions(place_->top + prefix, Inside(visit));
   }
   Result<ObjectLock> LockOf(const ObjectName&) override { return Away(); }
@@ -272,6 +275,41 @@ TEST_F(BucketHubTest, ALogThatIsRemovedWhileTheBucketIsAwayIsErasedLaterButNotIt
               ::testing::AllOf(::testing::SizeIs(2), ::testing::Not(::testing::Contains(removed))));
   EXPECT_EQ(hub_.Get("tebo", second_), Code::kOk);
   EXPECT_EQ(hub_.Get("tebo-2", first_), Code::kOk);
+}
+
+// Garage has no ListObjectVersions; github.com/lusingander/stu/issues/18 quotes its table. Huawei
+// OBS answers it with NotImplemented (github.com/oneprolabs/hyperfilelens/pull/662).
+TEST_F(BucketHubTest, AServerWithoutVersionsPassesTheCheckAndErases) {
+  bucket_.lists_versions = false;
+  EXPECT_EQ(TryBucket(&objects_).ToString(), "ok");
+  EXPECT_THAT(Keys(), IsEmpty());
+  hub_.Send("tebo", first_);
+  ASSERT_TRUE(hub_.blobs->Remove("tebo").ok());
+  EXPECT_TRUE(WaitUntil([&] { return Keys().empty(); }));
+}
+
+TEST_F(BucketHubTest, AFailedErasureHoldsUpNoUploadNotEvenOfTheSameLog) {
+  hub_.Send("tebo", first_);
+  const std::string removed = Keys().at(0);
+  bucket_.deletes = false;
+  ASSERT_TRUE(hub_.blobs->Remove("tebo").ok());
+  hub_.Send("bungo", first_);
+  hub_.Send("tebo", second_);
+  hub_.Restart();
+  EXPECT_TRUE(WaitUntil([&] { return !hub_.packs->Facts().not_erased.empty(); }));
+  EXPECT_THAT(hub_.packs->Facts().not_erased, HasSubstr("may not delete"));
+  EXPECT_EQ(hub_.packs->Facts().fault, "");
+  EXPECT_EQ(Keys().size(), 3u);
+  bucket_.deletes = true;
+  EXPECT_TRUE(WaitUntil([&] { return hub_.packs->Facts().not_erased.empty(); }));
+  EXPECT_THAT(Keys(),
+              ::testing::AllOf(::testing::SizeIs(2), ::testing::Not(::testing::Contains(removed))));
+  EXPECT_EQ(hub_.Get("tebo", second_), Code::kOk);
+}
+
+TEST_F(BucketHubTest, TheCheckFindsAKeyThatMayNotDelete) {
+  bucket_.deletes = false;
+  EXPECT_THAT(TryBucket(&objects_).message(), HasSubstr("may not delete"));
 }
 
 TEST_F(BucketHubTest, TwoNodesOfTheSameNameShareABucketWithoutHarm) {

@@ -9,6 +9,7 @@
 #include "tools/notify/config.h"
 #include "tools/notify/letter.h"
 #include "tools/notify/memory.h"
+#include "tools/notify/post.h"
 
 namespace kembar::notify {
 namespace {
@@ -277,6 +278,38 @@ TEST(NotifyLetterTest, ALetterBeyondAllLimitsEndsWithWhereToReadTheRest) {
   ASSERT_EQ(messages.size(), kChatMessagesMax);
   for (const std::string& message : messages) EXPECT_TRUE(IsUtf8(message));
   EXPECT_THAT(messages.back(), HasSubstr("kembarctl hub status"));
+}
+
+TEST(NotifyMemoryTest, ARefusedLoginIsTriedOnceAnHourInTheEnd) {
+  std::string state;
+  std::vector<int64_t> tried;
+  for (int64_t minute = 0; minute < 180; ++minute) {
+    Memory memory = DecodeMemory(state);
+    if (memory.LoginWaits("a", kFirstRun + minute * 60) != nullptr) continue;
+    memory.RefuseLogin("a", "535", kFirstRun + minute * 60);
+    tried.push_back(minute);
+    state = EncodeMemory(memory);
+  }
+  EXPECT_THAT(tried, ElementsAre(0, 15, 45, 105, 165));
+  EXPECT_EQ(DecodeMemory(state).LoginWaits("a", kFirstRun), nullptr) << "the clock was set back";
+}
+
+// The first body is that of Telegram, as github.com/monicahq/chandler/issues/391 quotes it.
+TEST(NotifyPostTest, AWebhookGivesItsReasonButNotItsAddress) {
+  const std::string url = "https://chat.example/bot123456:AAHrahasia/send?key=rahasia2";
+  for (const auto& [body, reason] : std::vector<std::pair<std::string, std::string>>{
+           {R"({"ok":false,"error_code":400,"description":"Bad Request: chat not found"})",
+            "Bad Request: chat not found"},
+           {R"({"error":{"code":400,"message":"no space"}})", "no space"},
+           {R"({"message":7})", R"({"message":7})"},
+           {"channel_not_found\r\n", "channel_not_found"},
+           {"<html><title>502 Bad\n Gateway</title>nginx</html>", "502 Bad Gateway"},
+           {" <html>nothing</html>", ""},
+           {"Cannot POST /bot123456:AAHrahasia/send?key=rahasia2", "Cannot POST ..."},
+           {"no bot123456%3AAAHrahasia, no rahasia2", "no ...%3A..., no ..."},
+           {std::string(999, 'x'), std::string(200, 'x')}}) {
+    EXPECT_EQ(WebhookReason(body, url), reason);
+  }
 }
 
 TEST(NotifyLetterTest, TextStaysText) {

@@ -87,5 +87,17 @@ TEST(BucketConfigTest, NeedsAWholeBucketOrNone) {
   EXPECT_THAT(OpenBucket(*whole).status().message(), HasSubstr("/etc/kembar/no-such-secret"));
 }
 
+TEST(BucketConfigTest, NotEachBucketFitsIntoAHostName) {
+  const auto fits = [](const std::string& endpoint, const std::string& bucket) {
+    return BucketOfSection("endpoint = '" + endpoint + "'\nbucket = '" + bucket +
+                           "'\naccess_key = 'K'\nsecret_key_file = 's'\nbucket_in_host = true")
+        .ok();
+  };
+  EXPECT_TRUE(fits("https://s3.example:9000/", "arsip-1"));
+  EXPECT_FALSE(fits("https://s3.example", "Arsip_1"));
+  EXPECT_FALSE(fits("https://192.0.2.1:9000", "arsip"));
+  EXPECT_FALSE(fits("https://[::1]", "arsip"));
+}
+
 }  // namespace
 }  // namespace kembar::s3_test
