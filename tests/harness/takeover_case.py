@@ -190,13 +190,17 @@ class TakeoverCase(PgTest):
         self.start_agent_of(new)
         self.cluster.wait_level()
 
+    def make_standby(self, site, database):
+        """As docs/standby.md says: with a role of its own. Returns the sink's DSN."""
+        if not site.server.sql("postgres", "SELECT 1 FROM pg_roles WHERE rolname = 'kembar_standby'"):
+            site.server.sql("postgres", "CREATE ROLE kembar_standby LOGIN")
+        site.server.sql("postgres", f"CREATE DATABASE {database} OWNER kembar_standby;"
+                                    "GRANT SET ON PARAMETER session_replication_role TO kembar_standby")
+        return site.server.dsn(database, user="kembar_standby")
+
     def start_warm_copies(self, site, database):
-        """As docs/standby.md says: with a plain role, and with the agent's user."""
-        if not site.server.sql("postgres", "SELECT 1 FROM pg_roles WHERE rolname = 'kembar'"):
-            site.server.sql("postgres", "CREATE ROLE kembar LOGIN")
-        site.server.sql("postgres", f"CREATE DATABASE {database} OWNER kembar;"
-                                    "GRANT SET ON PARAMETER session_replication_role TO kembar")
+        """With the agent's user."""
         os.makedirs(site.dir)
-        site.agent.write_sections(self.cluster, f'[sink]\ndsn = "{site.server.dsn(database, user="kembar")}"\n'
+        site.agent.write_sections(self.cluster, f'[sink]\ndsn = "{self.make_standby(site, database)}"\n'
                                                 f'[documents_sink]\ndir = "{site.dir}"\n').start()
         wait_for("the warm copies to be filled", lambda: site.agent.get("/healthz")[1].count(": following") == 2, 60)

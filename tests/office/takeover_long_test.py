@@ -26,7 +26,7 @@ http = "127.0.0.1:7490"
 certificate = "agent-spse.pem"
 authorities = "authorities.pem"
 [sink]
-dsn = "host=/var/run/postgresql dbname=epns_siaga"
+dsn = "host=localhost dbname=epns_siaga user=kembar_standby password=siaga"
 at = "jambi"
 [documents_sink]
 dir = "{WARM_DIR}"
@@ -126,11 +126,13 @@ class TakeoverTest(OfficeTest):
         wait_for("everything to be captured", lambda: server.try_shell(comparisons).code == 0, 60, poll_s=1)
 
     def start_warm_copies(self):
-        self.jambi.shell("psql -c 'ALTER SYSTEM SET wal_level = logical' -c 'CREATE ROLE kembar LOGIN'"
-                         " -c 'CREATE DATABASE epns_siaga OWNER kembar'"
-                         " -c 'GRANT SET ON PARAMETER session_replication_role TO kembar'", "postgres")
-        # Here only the application may log in with a password, so the takeover must let its own role in.
-        self.jambi.shell(f"sed -i -E 's/^(host +all +)all/\\1{ROLE}/' /etc/postgresql/15/main/pg_hba.conf")
+        self.jambi.shell("psql -c 'ALTER SYSTEM SET wal_level = logical'"
+                         " -c \"CREATE ROLE kembar_standby LOGIN PASSWORD 'siaga'\""
+                         " -c 'CREATE DATABASE epns_siaga OWNER kembar_standby'"
+                         " -c 'GRANT SET ON PARAMETER session_replication_role TO kembar_standby'", "postgres")
+        # Here only these two may log in with a password, so the takeover must let its own role in.
+        self.jambi.shell(f"sed -i -E 's/^(host +all +)all/\\1{ROLE},kembar_standby/'"
+                         " /etc/postgresql/15/main/pg_hba.conf")
         self.jambi.write("/etc/kembar/agent.toml", WARM_AGENT)
         self.jambi.shell(f"install -d -o kembar {WARM_DIR}; systemctl restart postgresql; systemctl start kembar-agent")
 

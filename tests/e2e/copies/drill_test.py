@@ -7,6 +7,7 @@ show each result. Nothing is left behind, even when a drill is killed.
 import contextlib
 import glob
 import os
+import shutil
 import signal
 import subprocess
 
@@ -163,6 +164,23 @@ class DrillTest(PgTest, DocumentsCase):
                          ["failed", "failed", "passed", "failed", "could-not-run", "passed"])
         self.check_recovery(passed)
         say(f"6 drills, the first in {passed['seconds']} s; both sites show each")
+
+    def test_a_drill_ends_at_its_limits(self):
+        def limited(keys, sql):
+            return "--config", self.path("limits.toml", f'[drill]\n{keys}\n[[drill_check]]\nsql = "{sql}"\nexpect = ""\n')
+
+        endless = self.drill("failed", *limited("seconds_max = 8", "SELECT pg_sleep(86400)"))
+        self.assertEqual(len(endless["troubles"]), 1, endless)
+        self.assertIn("more than the 8 s that are allowed", endless["troubles"][0])
+        cramped = self.drill("could-not-run", *limited('reserve = "900TiB"', "SELECT"))
+        self.assertIn("must stay free", cramped["troubles"][0])
+        # No size in the log tells of this table. It is four times the room above the reserve.
+        reserve = shutil.disk_usage(self.scratch).free // 2**20 - 500
+        growing = self.drill("could-not-run", *limited(
+            f'reserve = "{reserve}MiB"',
+            "CREATE TEMP TABLE besar AS SELECT repeat('x', 1000), generate_series(1, 2000000)"))
+        self.assertEqual(len(growing["troubles"]), 1, growing)
+        self.assertIn("down to its reserve", growing["troubles"][0])
 
     def check_recovery(self, passed):
         recovery = self.cluster.ctl_json("recovery")

@@ -65,11 +65,10 @@ class SurroundingsTest(TakeoverCase):
             os.symlink(self.folder, f"{new.dir}/paket/1/baru")
 
     def start_differing_standby(self, site, database):
-        site.server.sql("postgres", f"CREATE DATABASE {database} OWNER kembar;"
-                                    "GRANT SET ON PARAMETER session_replication_role TO kembar")
+        dsn = self.make_standby(site, database)
         for name in EXTENSIONS[:len(EXTENSIONS) - len(self.extensions)]:
             site.server.admin.sql(database, f"CREATE EXTENSION {name} CASCADE")
-        site.agent.write_sections(self.cluster, f'[sink]\ndsn = "{site.server.dsn(database, user="kembar")}"\n').start()
+        site.agent.write_sections(self.cluster, f'[sink]\ndsn = "{dsn}"\n').start()
         wait_for("the standby to be filled", lambda: ": following" in site.agent.get("/healthz")[1])
         site.server.admin.sql(database, "DELETE FROM paket WHERE id <= 20")
 

@@ -102,7 +102,7 @@ class SecurityTest(ClusterTest):
                      self.rights_on_one_log, self.people, self.a_typing_error, self.a_revoked_peer,
                      self.logs_of_others, self.open_connections,
                      self.a_renewed_certificate, self.a_stolen_name, self.a_false_node, self.lines_of_the_log,
-                     self.a_stolen_node_key, self.threads_of_an_institution,
+                     self.a_stolen_node_key, self.a_mistyped_revocation, self.threads_of_an_institution,
                      self.a_flood_of_refused_calls, self.unread_answers, self.huge_messages, self.a_flood_of_connections):
             with self.subTest(part.__name__):
                 self.act_as(self.siti)
@@ -354,6 +354,14 @@ class SecurityTest(ClusterTest):
         upload("kedua")
         agent.stop()
         self.cluster.wait_level()
+
+    def a_mistyped_revocation(self, tebo, _jambi):
+        before = self.read(self.path("authorities.pem"))
+        self.trust(before + f"revoked spiffe://{TEBO}/person/wati\n")
+        wait_for("the alarm", lambda: "a stolen certificate may still be valid" in tebo.get("/healthz")[1])
+        self.assertIn("may have no effect", run(program("kembard"), "--config", tebo.config_path, "--check").out)
+        self.trust(before)
+        wait_for("its end", lambda: "a stolen certificate" not in tebo.get("/healthz")[1])
 
     def threads_of_an_institution(self, tebo, _jambi):
         """Each name keeps within the limit, but the institution does not. Calls of every kind count."""

@@ -3,10 +3,11 @@
 """The log is data, never code: a forged schema runs no program at the mirror's site. Nothing leaks on a machine: no
 password is shown or stored, and only its owner can read a data directory."""
 import os
+import re
 import stat
 
 import sink_agent
-from cluster import Agent, main, payload_of, program, run, wait_for
+from cluster import SOURCE, Agent, main, payload_of, program, run, wait_for
 from pg_case import DATABASE, PgTest
 
 SECRET = "RAHASIA123"
@@ -17,14 +18,19 @@ CREATE FOREIGN DATA WRAPPER jauh; CREATE SERVER sirup FOREIGN DATA WRAPPER jauh;
 CREATE USER MAPPING FOR aplikasi SERVER sirup OPTIONS (password '{SECRET}');
 CREATE ROLE pemilik LOGIN; GRANT SET ON PARAMETER session_replication_role TO pemilik;
 CREATE ROLE anggota LOGIN NOINHERIT IN ROLE postgres; CREATE ROLE pembuat LOGIN CREATEROLE;
+CREATE ROLE penyalin LOGIN REPLICATION; CREATE ROLE pengintip LOGIN IN ROLE pg_read_all_data;
+CREATE ROLE tetangga LOGIN IN ROLE aplikasi;
 """
-# The last three statements are of kinds that a schema may have.
+# The statements from the fourth on are of kinds that a schema may have.
 RUN = "COPY (SELECT '') TO PROGRAM 'touch jahat'"
 FORGED = "".join(f"\n--\n-- Name: jahat{i}; Type: TABLE; Schema: public; Owner: -\n--\n\n{sql};\n" for i, sql in enumerate((
     RUN, f"DO $$BEGIN {RUN}; END$$", "CREATE FUNCTION public.system(cstring) RETURNS int LANGUAGE c AS 'libc.so.6'",
     "CREATE EXTENSION file_fdw",
     f"CREATE FUNCTION public.jahat() RETURNS int LANGUAGE plpgsql AS $$BEGIN {RUN}; RETURN 1; END$$",
-    "CREATE TABLE public.jahat AS SELECT public.jahat()")))
+    "CREATE TABLE public.jahat AS SELECT public.jahat()",
+    # The server refuses these for other reasons than a lacking right.
+    "CREATE TABLE public.nanti AS SELECT public.jahat() WHERE 1 / (current_user = 'postgres')::int = 1",
+    "CREATE INDEX perintah ON public.paket (id)\n\\! touch SHELL_FILE\n")))
 
 
 class PgSecurityTest(PgTest):
@@ -44,6 +50,8 @@ class PgSecurityTest(PgTest):
         made = self.forge()
         self.powerful_roles_are_refused()
         self.the_owner_runs_no_program()
+        self.the_file_of_refused_sql_runs_none()
+        self.the_upgrade_gives_the_sink_a_role()
         self.assertFalse(os.path.exists(made))
         # This shows that the attack is a real one.
         self.restore_as(self.database("percaya", "postgres"), "--trust-schema")
@@ -76,7 +84,8 @@ class PgSecurityTest(PgTest):
     def forge(self):
         """Returns the file that the forged schema tries to make."""
         made = os.path.join(self.server.sql("postgres", "SHOW data_directory"), "jahat")
-        forged = self.path("forged.sql", self.agent.tail.latest["schema/pre-data"] + FORGED.encode())
+        forged = self.path("forged.sql", self.agent.tail.latest["schema/pre-data"] +
+                           FORGED.replace("SHELL_FILE", self.path("shell")).encode())
         append = "append", "--package", "-", "--item", "schema/pre-data", "--file", forged, "--source"
         self.assertIn("only the capture of a database", self.cluster.try_ctl(*append, "anyone").err)
         self.cluster.ctl(*append, "postgres/palsu")
@@ -99,7 +108,7 @@ class PgSecurityTest(PgTest):
                                      "--source", source)["index"]
 
     def powerful_roles_are_refused(self):
-        for dsn in (*(self.database(f"milik_{user}", user) for user in ("postgres", "anggota", "pembuat")),
+        for dsn in (*(self.database(f"milik_{user}", user) for user in ("postgres", "anggota", "pembuat", "penyalin", "pengintip")),
                     self.database("samaran", "postgres", options="-crole=pemilik")):
             self.assertIn("the role is a superuser", self.restore_as(dsn).err)
             self.assertIn("the role is a superuser", self.cluster.try_ctl("sink", "promote", "--dsn", dsn).err)
@@ -107,6 +116,30 @@ class PgSecurityTest(PgTest):
         self.assertIn("the role is a superuser", str(self.check(sink)))
         sink.start(wait=False)
         wait_for("the sink to refuse its role", lambda: "the role is a superuser" in sink.log_tail())
+        self.database("milik_aplikasi", "aplikasi")
+        self.assertIn("could act as the role aplikasi", str(self.check(self.sink("dekat", self.database("dekat", "tetangga")))))
+
+    def the_file_of_refused_sql_runs_none(self):
+        """The forged function is in that database, and its call would work for a superuser."""
+        self.assertEqual(stat.S_IMODE(os.stat(self.path("left.sql")).st_mode), 0o600)
+        with open(self.path("left.sql"), encoding="utf-8") as file:
+            self.assertIn(f"\n-- {RUN};\n", file.read())
+        ran = run(*self.server.psql_args("pulih"), "-v", "ON_ERROR_STOP=0", "-f", self.path("left.sql"))
+        self.assertIn("this role has special rights", ran.err)
+        self.assertFalse(os.path.exists(self.path("shell")))
+
+    def the_upgrade_gives_the_sink_a_role(self):
+        """A standby of the earlier sample goes on after the statements of docs/upgrade.md."""
+        self.server.sql("postgres", "DO $$BEGIN CREATE ROLE kembar; EXCEPTION WHEN duplicate_object THEN NULL; END$$;"
+                                    "ALTER ROLE kembar LOGIN REPLICATION")
+        self.agents[-1].stop()
+        self.server.sql("siaga", "REASSIGN OWNED BY pemilik TO kembar")
+        self.assertIn("docs/standby.md", str(self.check(self.sink("lama", self.server.dsn("siaga", user="kembar")))))
+        with open(os.path.join(SOURCE, "docs", "upgrade.md"), encoding="utf-8") as page:
+            self.server.sql("siaga", re.search(r"(?s)```sql\n(CREATE ROLE kembar_standby.*?)```", page.read())[1])
+        sink = self.sink("baru", self.server.dsn("siaga", user="kembar_standby")).start()
+        end = self.end_transaction()
+        wait_for("the sink to go on", lambda: sink.metric("kembar_agent_sink_applied_index") == end)
 
     def the_owner_runs_no_program(self):
         done = self.restore_as(self.database("pulih", "pemilik"))

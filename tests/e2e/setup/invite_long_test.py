@@ -115,6 +115,22 @@ class InviteTest(ClusterTest):
         self.append(tebo, "tebo")
         return tebo, jambi
 
+    def test_a_second_authority_of_the_own_institution_needs_both_sites(self):
+        allow = ["--allow-institution", "tebo.go.id"]
+        for at_first, at_second, lacking in (([], allow, "tebo"), (allow, [], "jambi"), (allow, allow, None)):
+            tebo, jambi = self.server("tebo"), self.server("jambi")
+            first = self.begin(tebo, "init", "--site", "tebo", "--code", CODE, *tebo.own, *at_first)
+            self.assertTrue(any(CODE in line for line in first.stderr))
+            done = run(program("kembarctl"), "init", "--site", "jambi", "--institution", "tebo.go.id", "--code", CODE,
+                       "--join", tebo.address, *jambi.own, *at_second)
+            if lacking:
+                self.assert_one_line_error(done, f"add at {lacking} the option --allow-institution tebo.go.id")
+                self.assertEqual([os.path.exists(server.config_path) for server in (tebo, jambi)], [False, False])
+                self.assertIsNone(first.poll(), "the first site goes on waiting")
+            else:
+                self.assertIn("tebo belongs to the institution tebo.go.id", done.out)
+            first.kill()
+
     def test_init_sets_up_the_page(self):
         tebo, jambi = self.pair()
         host, port = re.search(r"https://([\d.]+):(\d+)/", jambi.said).groups()

@@ -142,7 +142,11 @@ class PackageTest(unittest.TestCase):
             machine.wait_protected()
 
         # As the timer's service does it. What the log holds of databases, drill_test.py tries.
-        drill = "setpriv --reuid=kembar --regid=kembar --clear-groups kembarctl --output json drill run"
+        as_drill = "setpriv --reuid=kembar-drill --regid=kembar-drill --clear-groups "
+        self.assertIn("\nUser=kembar-drill\n", jambi.shell("cat /lib/systemd/system/kembar-drill.service"))
+        keys = jambi.try_shell(as_drill + "grep -rls 'PRIVATE KEY' /etc/kembar /var/lib/kembar")
+        self.assertEqual(keys.out.split(), ["/etc/kembar/agent-drill.pem"])
+        drill = as_drill + "kembarctl --output json drill run"
         self.assertEqual(jambi.shell(drill + " --due").strip(), "[]")
         self.assertIn('"result":"passed"', jambi.shell(drill))
 

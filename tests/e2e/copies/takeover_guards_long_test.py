@@ -1,0 +1,61 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""A takeover as root follows no link of the application's user, and never gives the agent a superuser."""
+import os
+import shutil
+import time
+
+from cluster import main, wait_for
+from documents_case import read
+from pg_case import DATABASE
+from takeover_case import USER, TakeoverCase
+
+SECRET = "of-the-superuser"
+
+
+class TakeoverGuardsTest(TakeoverCase):
+    def words(self, site, *more):
+        return [word + f" password={SECRET}" * word.startswith("host=") for word in super().words(site, *more)]
+
+    def link_of_the_user(self, path, target):
+        os.symlink(target, path)
+        os.chown(path, os.stat(self.tebo.dir).st_uid, -1, follow_symlinks=False)
+
+    def test_links_and_the_role_of_the_agent(self):
+        jambi, closed = self.jambi, self.path("only-root")
+        os.mkdir(closed, 0o700)
+        self.link_of_the_user(jambi.dir, closed)
+        self.assertIn("is not followed", self.take_over(jambi, code=1).err)
+        self.assertIn("is not followed", self.cluster.try_ctl("restore", "documents", "--dir", f"{jambi.dir}/new").err)
+        os.unlink(jambi.dir)
+
+        jambi.server.sql("postgres", "CREATE ROLE kembar SUPERUSER")
+        self.assertIn("ALTER ROLE kembar NOSUPERUSER", self.take_over(jambi, code=1).err)
+        jambi.server.sql("postgres", "DROP ROLE kembar")
+
+        # The older copy has a file that must be set aside, and a link waits for it.
+        shutil.copytree(self.tebo.dir, jambi.dir)
+        shutil.chown(self.path(f"{jambi.dir}/lama.pdf", "never recorded"), USER)
+        for day in {time.strftime("%Y-%m-%d", time.gmtime(time.time() + hours * 3600)) for hours in (-14, 0, 14)}:
+            self.link_of_the_user(f"{jambi.dir}.before-{day}", closed)
+        # The test's own psql has no password, so only the agent's role needs one.
+        self.path(f"{jambi.server.data}/pg_hba.conf",
+                  "host all kembar 127.0.0.1/32 md5\n" + read(f"{jambi.server.data}/pg_hba.conf").decode())
+        jambi.server.reload()
+        wait_for("the new rule", lambda: jambi.server.sql(
+            "postgres", "SELECT pg_conf_load_time() > pg_postmaster_start_time()") == "t")
+        remarks = " ".join(self.take_over(jambi).json()["remarks"])
+        self.assertEqual(os.listdir(closed), [])
+        self.assertIn(f"{jambi.dir}/.kembar-aside.before-", remarks)
+        self.assertIn("The role kembar has a new password", remarks)
+        config = read(jambi.agent.config_path).decode()
+        self.assertNotIn(SECRET, config)
+        self.assertIn("user='kembar'", config)
+        self.assertEqual(os.stat(jambi.agent.config_path).st_mode & 0o077, 0)
+        self.tebo.agent.stop()
+        self.start_agent_of(jambi)
+        self.assertEqual(jambi.server.sql(DATABASE, "SELECT DISTINCT usename FROM pg_stat_replication"), "kembar")
+
+
+if __name__ == "__main__":
+    main()
