@@ -108,6 +108,26 @@ std::string HashInHex(std::string_view value, HashKind kind) {
   return std::string(digits - hex.size(), '0') + hex;
 }
 
+std::vector<ConfigKey> RowCondition::Keys() {
+  return {{"where", &where, kRowValue}, {"is", &is, kAnyText}};
+}
+
+Status RowCondition::Finish(const ConfigSection& section) {
+  if (where.empty() != is.empty()) {
+    return section.Error(where.empty() ? "is" : "where", Msg("where and is go together"),
+                         Msg("write e.g. {}", {R"(where = "jenis" and is = "paket")"}));
+  }
+  ASSIGN_OR_RETURN(value, RowTemplate::Parse(where));
+  return {};
+}
+
+std::vector<std::string> AttachmentColumn::NumbersOf(const Row& row) const {
+  if (!only.Holds(row)) return {};
+  std::vector<std::string> numbers = NumbersIn(column.Of(row).value_or(""));
+  for (const std::string& nothing : NumbersIn(none)) std::erase(numbers, nothing);
+  return numbers;
+}
+
 std::optional<std::string> NumberedTable::PathOf(const Row& row) const {
   const Value text = path.Of(row, zone_s);
   return text ? CleanPath(*text, base) : std::nullopt;
@@ -174,11 +194,16 @@ Status AttachmentRules::ReadColumn(const ConfigSection& section,
                                    const std::vector<TableName>& in_packages) {
   AttachmentColumn read;
   std::string table, column, to;
-  RETURN_IF_ERROR(section.Read({{"table", &table, kRuleTable, {}, "public.dok_penawaran"},
-                                {"column", &column, kRowValue, {}, "dok_id_attachment"},
-                                {"to", &to, kRuleTable},
-                                {"none", &read.none, kAnyText},
-                                {"optional", &read.optional, {}}}));
+  std::vector<ConfigKey> keys = read.only.Keys();
+  keys.insert(keys.begin(), {{"table", &table, kRuleTable, {}, "public.dok_penawaran"},
+                             {"column", &column, kRowValue, {}, "dok_id_attachment"},
+                             {"to", &to, kRuleTable},
+                             {"none", &read.none, kAnyText},
+                             {"optional", &read.optional, {}},
+                             {"confirmed", &read.confirmed, {}}});
+  RETURN_IF_ERROR(section.Read(keys));
+  RETURN_IF_ERROR(read.only.Finish(section));
+  read.written = column;
   read.table = *ParseTableName(table);
   read.column = *RowTemplate::Parse(column);
   if (std::ranges::count(in_packages, read.table) == 0 && Find(read.table) == nullptr) {
@@ -207,9 +232,7 @@ RowAttachments AttachmentRules::Of(const TableName& root, const Row& row) const 
   std::vector<AttachmentNumber>& numbers = found.attachment.numbers;
   for (const AttachmentColumn& rule : columns_) {
     if (rule.table != root) continue;
-    const std::vector<std::string> none = NumbersIn(rule.none);
-    for (std::string& number : NumbersIn(rule.column.Of(row).value_or(""))) {
-      if (std::ranges::count(none, number) > 0) continue;
+    for (std::string& number : rule.NumbersOf(row)) {
       numbers.push_back({rule.to.Display(), std::move(number), rule.optional});
     }
   }

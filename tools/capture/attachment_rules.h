@@ -18,6 +18,20 @@
 
 namespace kembar::capture {
 
+// The keys `where` and `is` of a rule: it holds only for rows in which a value has this text.
+struct RowCondition {
+  std::string where, is;  // empty: it holds for all rows
+  RowTemplate value = {};
+
+  // The keys to read. Call Finish afterwards.
+  std::vector<ConfigKey> Keys();
+  Status Finish(const ConfigSection& section);
+  bool Holds(const Row& row) const { return where.empty() || value.Of(row) == is; }
+  bool operator==(const RowCondition& other) const {
+    return where == other.where && is == other.is;
+  }
+};
+
 // A table whose rows are needed by whoever holds their number.
 struct NumberedTable {
   TableName table;
@@ -41,6 +55,11 @@ struct AttachmentColumn {
   TableName to;
   std::string none;  // the value that stands for no attachment
   bool optional = false;
+  RowCondition only = {};
+  std::string written = {};  // `column`, as the file has it
+  bool confirmed = false;    // a person vouches for the rule
+
+  std::vector<std::string> NumbersOf(const Row& row) const;
 };
 
 // What one row says about attachments. Its item and package are not filled in.

@@ -78,6 +78,7 @@ std::string EncodeTable(const TableShape& table) {
   }
   json["key"] = table.key;
   if (!table.storage.empty()) json["storage"] = table.storage;
+  for (const TableName& above : table.inherits) json["inherits"].push_back(NameJson(above));
   return Dump(json);
 }
 
@@ -93,6 +94,10 @@ Result<TableShape> DecodeTable(std::string_view payload) {
       table.key.push_back(column);
     }
     if (json.contains("storage")) table.storage = json["storage"];
+    if (!json.contains("inherits")) return table;
+    for (const Json& above : json["inherits"].get_ref<const Json::array_t&>()) {
+      table.inherits.push_back(NameOf(above));
+    }
     return table;
   });
 }

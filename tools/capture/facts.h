@@ -41,9 +41,11 @@ struct TableShape {
   // changes after TRUNCATE and VACUUM FULL. The log keeps the value from the time when it had all
   // rows. Empty: the log may lack rows until the agent reads the table again.
   std::string storage = {};
+  // The tables from which it inherits with INHERITS, the nearest first.
+  std::vector<TableName> inherits = {};
 
   bool operator==(const TableShape&) const = default;
-  // Compares everything except `storage`.
+  // Compares everything except `storage` and `inherits`.
   bool HasFormOf(const TableShape& other) const {
     return name == other.name && root == other.root && columns == other.columns && key == other.key;
   }

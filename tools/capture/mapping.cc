@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <sstream>
+#include <tuple>
 #include <utility>
 
 #include "replicator/base/config_text.h"
@@ -20,6 +21,8 @@ constexpr size_t kTextTomlBytesMax = size_t{1} << 20;
 constexpr const char* kRuleKinds[] = {"package",         "member", "unit",   "document",
                                       "document_column", "files",  "linked", "attachment"};
 constexpr size_t kFirstRuleKinds = 5;
+// Earlier releases read the lines behind kHiddenRule, and refuse keys that they do not know.
+constexpr std::string_view kLaterRule = "#* ";
 constexpr std::string_view kStoredHeading =
     "# The lines that begin with #+ are rules, too. Kembar 0.1 does not know them.\n";
 
@@ -89,6 +92,7 @@ Result<Mapping> Mapping::Parse(std::string_view text, const std::string& name) {
   for (const ConfigSection& s : file.All("package")) RETURN_IF_ERROR(mapping.ReadPackage(s));
   const std::vector<ConfigSection>& members = file.All("member");
   for (const ConfigSection& s : members) RETURN_IF_ERROR(mapping.ReadMember(s));
+  mapping.RankMembers();
   for (size_t i = 0; i < members.size(); ++i) {
     RETURN_IF_ERROR(mapping.CheckParent(mapping.members_[i], members[i]));
   }
@@ -112,7 +116,8 @@ std::string Mapping::FromStored(std::string_view stored) {
   std::istringstream lines(text.substr(kStoredHeading.size()));
   text = "\n";  // errors name the same lines as in `stored`
   for (std::string line; std::getline(lines, line);) {
-    text += line.substr(line.starts_with(kHiddenRule) ? kHiddenRule.size() : 0) + "\n";
+    const bool hidden = line.starts_with(kHiddenRule) || line.starts_with(kLaterRule);
+    text += line.substr(hidden ? kHiddenRule.size() : 0) + "\n";
   }
   return text;
 }
@@ -123,10 +128,13 @@ void Mapping::NameColumns(const ConfigFile& file) {
       const std::map<std::string, std::string> texts = section.Texts();
       if (!texts.contains("table")) continue;
       for (const char* key : {"title", "value", "category", "column", "unit", "name", "number",
-                              "path", "size", "hash"}) {
+                              "path", "size", "hash", "where"}) {
         if (!texts.contains(key) || texts.at(key).empty()) continue;
         std::vector<std::string> columns = {texts.at(key)};
-        if (kind >= kFirstRuleKinds) columns = RowTemplate::Parse(texts.at(key))->Columns();
+        const bool conditional = texts.contains("where") && !texts.at("where").empty() &&
+                                 key != std::string_view("unit");
+        if (kind >= kFirstRuleKinds || conditional)
+          columns = RowTemplate::Parse(texts.at(key))->Columns();
         for (std::string& column : columns) {
           named_.push_back({*ParseTableName(texts.at("table")), std::move(column),
                             section.Error(key, Msg()).message()});
@@ -139,14 +147,28 @@ void Mapping::NameColumns(const ConfigFile& file) {
 // The rules are written anew, because a line of the text alone does not show to which it belongs.
 void Mapping::Store(const ConfigFile& file) {
   stored_ = FromStored(text_);
-  if (!attachments_.tables().empty()) {
+  // Earlier releases would misread a rule without its condition, and other rules may hang on it.
+  const auto has_key = [&file](const char* kind, const char* key) {
+    return std::ranges::any_of(file.All(kind),
+                               [key](const ConfigSection& one) { return !one.Json(key).empty(); });
+  };
+  const bool later_ways = members_.size() > member_ranks_.size() || has_key("member", "where") ||
+                          has_key("attachment", "where");
+  if (!attachments_.tables().empty() || later_ways || has_key("member", "confirmed")) {
     stored_ = kStoredHeading;
     for (size_t kind = 0; kind < std::size(kRuleKinds); ++kind) {
-      const std::string mark(kind < kFirstRuleKinds ? "" : kHiddenRule);
-      for (const ConfigSection& section : file.All(kRuleKinds[kind])) {
+      const std::string_view name = kRuleKinds[kind];
+      const bool later = later_ways && (name == "member" || name == "attachment");
+      const std::string mark(later ? kLaterRule : kind < kFirstRuleKinds ? "" : kHiddenRule);
+      for (const ConfigSection& section : file.All(name)) {
         stored_ += "\n" + mark + "[[" + kRuleKinds[kind] + "]]\n";
         for (const auto& [key, text] : section.Texts()) {
-          stored_.append(mark).append(key).append(" = ").append(section.Json(key)).append("\n");
+          const bool later_key = key == "confirmed" || (key == "name" && name == "files");
+          stored_.append(later_key ? kLaterRule : std::string_view(mark))
+              .append(key)
+              .append(" = ")
+              .append(section.Json(key))
+              .append("\n");
         }
       }
     }
@@ -157,7 +179,10 @@ void Mapping::Store(const ConfigFile& file) {
   const bool has_rules = !document_columns_.empty() || file.Has("files");
   const bool leads =
       attachments_.LeadToFiles() || std::ranges::any_of(document_columns_, in_package);
-  if (has_rules && !leads) stored_ += kNoRowLeadsToFiles;
+  // A text that was stored before has lost its comments, but has kept this ending.
+  const bool doubts =
+      text_.find(kDoubtsAboutFiles) != std::string::npos || text_.ends_with(kNoRowLeadsToFiles);
+  if ((has_rules && !leads) || doubts) stored_ += kNoRowLeadsToFiles;
 }
 
 Status Mapping::CheckAgainst(const std::vector<const TableShape*>& tables) const {
@@ -220,14 +245,47 @@ Status Mapping::ReadPackage(const ConfigSection& section) {
 Status Mapping::ReadMember(const ConfigSection& section) {
   MemberTable member;
   std::string parent;
-  RETURN_IF_ERROR(ReadTable(section, "public.peserta", &member.table,
-                            {{"column", &member.column, kNameText, {}, "lls_id"},
+  std::vector<ConfigKey> keys = member.only.Keys();
+  keys.insert(keys.begin(), {{"column", &member.column, kNameText, {}, "lls_id"},
                              {"parent", &parent, kTableName, {}, "public.lelang_seleksi"},
-                             {"unit", &member.unit, kNameText}}));
-  RETURN_IF_ERROR(CheckFirst(member.table, section));
+                             {"unit", &member.unit, kNameText},
+                             {"confirmed", &member.confirmed, {}}});
+  RETURN_IF_ERROR(ReadTable(section, "public.peserta", &member.table, std::move(keys)));
+  RETURN_IF_ERROR(member.only.Finish(section));
+  if (!member.only.where.empty()) {
+    Result<RowTemplate> value = RowTemplate::Parse(member.column);
+    if (!value.ok()) return section.Error("column", value.status().what(), value.status().advice());
+    member.value = *std::move(value);
+  }
+  const auto hides_it = [&member](const MemberTable& earlier) {
+    return earlier.table == member.table && earlier.column == member.column &&
+           (earlier.only.where.empty() || earlier.only == member.only);
+  };
+  if (FindPackage(member.table) != nullptr || std::ranges::any_of(members_, hides_it)) {
+    RETURN_IF_ERROR(CheckFirst(member.table, section));
+  }
   member.parent = *ParseTableName(parent);
   members_.push_back(std::move(member));
   return {};
+}
+
+// A table gets its rank when all its parents have theirs. An unknown parent is CheckParent's
+// matter.
+void Mapping::RankMembers() {
+  for (bool more = true; more;) {
+    std::map<TableName, size_t> next;
+    std::set<TableName> waiting;
+    for (const MemberTable& member : members_) {
+      if (member_ranks_.contains(member.table)) continue;
+      const auto parent = member_ranks_.find(member.parent);
+      const bool ranked = parent != member_ranks_.end();
+      if (!ranked && FindMember(member.parent) != nullptr) waiting.insert(member.table);
+      next[member.table] = std::max(next[member.table], ranked ? parent->second + 1 : 2);
+    }
+    std::erase_if(next, [&waiting](const auto& one) { return waiting.contains(one.first); });
+    more = !next.empty();
+    member_ranks_.merge(next);
+  }
 }
 
 Status Mapping::CheckParent(const MemberTable& member, const ConfigSection& section) const {
@@ -241,11 +299,7 @@ Status Mapping::CheckParent(const MemberTable& member, const ConfigSection& sect
     return section.Error("parent", Msg("{} is neither a package nor a member", {parent}),
                          DidYouMean(parent, {names.begin(), names.end()}));
   }
-  const MemberTable* at = &member;
-  for (size_t steps = 0; at != nullptr && steps <= members_.size(); ++steps) {
-    at = FindMember(at->parent);
-  }
-  if (at == nullptr) return {};
+  if (FindPackage(member.parent) != nullptr || member_ranks_.contains(member.parent)) return {};
   return section.Error("parent",
                        Msg("{} is part of a cycle and never reaches a package", {parent}));
 }
@@ -264,6 +318,7 @@ Status Mapping::ReadDocument(const ConfigSection& section) {
   RETURN_IF_ERROR(section.Read({{"path", &path, kPathPattern, {}, "paket/{key}/**"},
                                 {"package", &rule.package, kPackageText, {}, "paket/{key}"}}));
   rule.path = *PathPattern::Parse(path);
+  rule.written = path;
   if (rule.path.has_key() || rule.package.find(kKey) == std::string::npos) return {};
   return section.Error("package", Msg("names {key}, which the path does not have"));
 }
@@ -284,6 +339,26 @@ const PackageTable* Mapping::FindPackage(const TableName& table) const {
 
 const MemberTable* Mapping::FindMember(const TableName& table) const {
   return FindTable(members_, table);
+}
+
+Value MemberTable::KeyIn(const Row& row) const {
+  if (!only.where.empty()) return only.Holds(row) ? value.Of(row) : std::nullopt;
+  const ValueView key = row.Text(column);
+  return key ? Value(*key) : std::nullopt;
+}
+
+const MemberTable* Mapping::MemberFor(const TableName& table, const Row& row) const {
+  const auto at = std::ranges::find_if(members_, [&](const MemberTable& member) {
+    return member.table == table && member.KeyIn(row).has_value();
+  });
+  return at == members_.end() ? nullptr : &*at;
+}
+
+const TableName& Mapping::RuleTable(const TableShape& table) const {
+  if (table.inherits.empty() || Rank(table.root) != kUnmapped) return table.root;
+  const auto above = std::ranges::find_if(
+      table.inherits, [this](const TableName& one) { return Rank(one) != kUnmapped; });
+  return above == table.inherits.end() ? table.root : *above;
 }
 
 std::optional<std::string> Mapping::PackageOfDocument(std::string_view path) const {
@@ -313,27 +388,27 @@ std::vector<std::string> Mapping::DocumentsOf(const TableName& root, const Row& 
 
 size_t Mapping::Rank(const TableName& root) const {
   if (IsUnitTable(root)) return 0;
-  size_t rank = 1;
-  const TableName* table = &root;
-  while (const MemberTable* member = FindMember(*table)) {
-    ++rank;
-    table = &member->parent;  // Parse has made sure that this ends, at a package
-  }
-  if (FindPackage(*table) != nullptr) return rank;
+  if (FindPackage(root) != nullptr) return 1;
+  if (const auto member = member_ranks_.find(root); member != member_ranks_.end())
+    return member->second;
   const bool refers =
       FindTable(document_columns_, root) != nullptr || attachments_.Find(root) != nullptr;
   return refers ? kUnmapped - 1 : kUnmapped;
 }
 
 bool Mapping::IsParent(const TableShape& table) const {
-  return std::ranges::any_of(members_, [&table](const MemberTable& member) {
-    return member.parent == table.root || member.parent == table.name;
+  const TableName& known = RuleTable(table);
+  return std::ranges::any_of(members_, [&](const MemberTable& member) {
+    return member.parent == known || member.parent == table.name ||
+           std::ranges::count(table.inherits, member.parent) > 0;
   });
 }
 
 bool Mapping::States(const TableName& root) const {
-  const MemberTable* member = FindMember(root);
-  return FindPackage(root) != nullptr || (member != nullptr && !member->unit.empty());
+  const auto names_unit = [&root](const MemberTable& one) {
+    return one.table == root && !one.unit.empty();
+  };
+  return FindPackage(root) != nullptr || std::ranges::any_of(members_, names_unit);
 }
 
 void Mapping::TakeAttachmentsOf(const Mapping& database) {
@@ -343,20 +418,32 @@ void Mapping::TakeAttachmentsOf(const Mapping& database) {
 }
 
 bool Mapping::LeadsAlike(const Mapping& other, const TableName& root) const {
-  const TableName* table = &root;
-  while (const MemberTable* member = FindMember(*table)) {
-    const MemberTable* same = other.FindMember(*table);
-    if (same == nullptr || same->column != member->column || same->parent != member->parent) {
-      return false;
+  const auto rules_of = [](const Mapping& mapping, const TableName& table) {
+    std::vector<std::tuple<std::string, TableName, RowCondition>> rules;
+    for (const MemberTable& one : mapping.members_) {
+      if (one.table == table) rules.emplace_back(one.column, one.parent, one.only);
     }
-    table = &member->parent;
+    return rules;
+  };
+  if (FindMember(root) == nullptr) return false;
+  std::vector<TableName> way = {root};
+  for (size_t i = 0; i < way.size(); ++i) {
+    if (const PackageTable* package = FindPackage(way[i])) {
+      const PackageTable* same = other.FindPackage(way[i]);
+      if (same == nullptr || same->prefix != package->prefix) return false;
+    }
+    const auto rules = rules_of(*this, way[i]);
+    if (rules != rules_of(other, way[i])) return false;
+    for (const auto& [column, parent, only] : rules) {
+      if (std::ranges::count(way, parent) == 0) way.push_back(parent);
+    }
   }
-  const PackageTable* same = other.FindPackage(*table);
-  return table != &root && same != nullptr && same->prefix == FindPackage(*table)->prefix;
+  return true;
 }
 
 void PackageIndex::Learn(const TableShape& table) {
   if (table.root != table.name) partitions_[table.root].insert(table.name);
+  for (const TableName& above : table.inherits) partitions_[above].insert(table.name);
 }
 
 std::string PackageIndex::OfParent(const MemberTable& member, std::string_view value) const {
@@ -388,10 +475,11 @@ std::string PackageIndex::UnitOf(ValueView value) const {
 
 Placement PackageIndex::Place(const TableShape& table, const std::string& item, const Row& row) {
   Learn(table);
+  const TableName& known = mapping_->RuleTable(table);
   if (mapping_->IsUnitTable(table.root)) NoteUnit(item, row);
-  Placement placement{.documents = mapping_->DocumentsOf(table.root, row),
-                      .attachments = mapping_->attachments().Of(table.root, row)};
-  if (const PackageTable* package = mapping_->FindPackage(table.root)) {
+  Placement placement{.documents = mapping_->DocumentsOf(known, row),
+                      .attachments = mapping_->attachments().Of(known, row)};
+  if (const PackageTable* package = mapping_->FindPackage(known)) {
     // Without a key, rows cannot be distinguished, and neither can their packages.
     if (table.key.empty()) return placement;
     placement.package = FittingName(package->prefix, ParseItem(item).key);
@@ -399,11 +487,10 @@ Placement PackageIndex::Place(const TableShape& table, const std::string& item, 
     const std::string_view value = row.Text(package->value).value_or("");
     if (value.size() <= kNameBytesMax && IsDecimal(value)) placement.value = value;
     placement.unit = UnitOf(row.Text(package->unit));
-  } else if (const MemberTable* member = mapping_->FindMember(table.root)) {
-    if (const ValueView value = row.Text(member->column)) {
-      placement.package = OfParent(*member, *value);
-      if (placement.package == kNoPackage) placement.awaits = ItemOf(member->parent, *value);
-    }
+  } else if (const MemberTable* member = mapping_->MemberFor(known, row)) {
+    const std::string key = member->KeyIn(row).value_or("");
+    placement.package = OfParent(*member, key);
+    if (placement.package == kNoPackage) placement.awaits = ItemOf(member->parent, key);
     if (placement.package != kNoPackage) placement.unit = UnitOf(row.Text(member->unit));
   }
   return placement;
@@ -412,7 +499,7 @@ Placement PackageIndex::Place(const TableShape& table, const std::string& item, 
 Placement PackageIndex::Place(const TableShape& table, const std::string& item,
                               const std::vector<std::string>& columns,
                               std::span<const ValueView> values) {
-  if (mapping_->Rank(table.root) == Mapping::kUnmapped) return {};
+  if (mapping_->Rank(mapping_->RuleTable(table)) == Mapping::kUnmapped) return {};
   return Place(table, item, {columns, std::vector<Value>(values.begin(), values.end())});
 }
 

@@ -40,6 +40,12 @@ struct MemberTable {
   std::string column;
   TableName parent;
   std::string unit;  // the column that names the work unit (see UnitTable); may be empty
+  RowCondition only = {};
+  RowTemplate value = {};  // `column` as a value; only a rule with a condition has it
+  bool confirmed = false;  // a person vouches for the rule
+
+  // The key of the parent that this row names. Nothing: the rule does not hold for the row.
+  Value KeyIn(const Row& row) const;
 };
 // The table with the names of work units. A `unit` column holds the key of a row here, and that
 // row's `name` is shown. Without this table or that row, the column's own value is shown.
@@ -51,7 +57,8 @@ struct UnitTable {
 // Assigns documents to packages by their path (docs/mapping.md, "Documents by path").
 struct DocumentRule {
   PathPattern path;
-  std::string package;  // "{key}" is replaced by the part of the path that it matched
+  std::string package;       // "{key}" is replaced by the part of the path that it matched
+  std::string written = {};  // `path`, as the file has it
 };
 // A column whose rows refer to documents.
 struct DocumentColumn {
@@ -59,6 +66,12 @@ struct DocumentColumn {
   std::string column;
   std::string base;  // a prefix that is removed from the column's paths
 };
+
+// A mapping with this line has rules for files that nobody has confirmed, as comments. So a package
+// to which no rule in force gives a file is unproven.
+inline constexpr std::string_view kDoubtsAboutFiles =
+    "# While this line is here, a package without files is unproven: doubtful rules lead to "
+    "files.\n";
 
 class Mapping {
  public:
@@ -70,7 +83,13 @@ class Mapping {
   static std::string FromStored(std::string_view stored);
 
   const PackageTable* FindPackage(const TableName& table) const;
+  // A table may have several rules. This returns its first one.
   const MemberTable* FindMember(const TableName& table) const;
+  // Returns the first rule of the table by which this row names a parent; null: there is none.
+  const MemberTable* MemberFor(const TableName& table, const Row& row) const;
+  // The name under which the rules know a table: the root of a partition, its own name, or else the
+  // nearest table with a rule from which it inherits. Pass it wherever a `root` is wanted.
+  const TableName& RuleTable(const TableShape& table) const;
   const std::vector<PackageTable>& packages() const { return packages_; }
   const std::vector<MemberTable>& members() const { return members_; }
   const std::vector<DocumentRule>& documents() const { return documents_; }
@@ -85,7 +104,7 @@ class Mapping {
   // Whether this table is a member, and both mappings lead from it to a package in the same way.
   bool LeadsAlike(const Mapping& other, const TableName& root) const;
   // The order in which tables are processed, so that a row comes after the rows that it refers to.
-  // Work units have rank 0, packages 1, and members 2, 3, … by their distance from the package.
+  // Work units have rank 0, packages 1, and members 2, 3, … by their longest way to a package.
   // kUnmapped: the table is not in the mapping. For a partition, pass TableShape::root.
   static constexpr size_t kUnmapped = SIZE_MAX;
   size_t Rank(const TableName& root) const;
@@ -111,6 +130,7 @@ class Mapping {
   Status ReadPackage(const ConfigSection& section);
   Status ReadMember(const ConfigSection& section);
   Status CheckParent(const MemberTable& member, const ConfigSection& section) const;
+  void RankMembers();
   Status ReadUnit(const ConfigSection& section);
   Status ReadDocument(const ConfigSection& section);
   Status ReadColumn(const ConfigSection& section);
@@ -128,6 +148,7 @@ class Mapping {
   std::vector<NamedColumn> named_;
   std::vector<PackageTable> packages_;
   std::vector<MemberTable> members_;
+  std::map<TableName, size_t> member_ranks_;  // without those that a cycle keeps from a package
   std::optional<UnitTable> unit_;
   std::vector<DocumentRule> documents_;
   std::vector<DocumentColumn> document_columns_;
@@ -150,8 +171,9 @@ class PackageIndex {
  public:
   explicit PackageIndex(const Mapping* mapping) : mapping_(mapping) {}
 
-  // Registers a partition: its rows are remembered under its own name, but children refer to its
-  // root. Call it for every table before the index is filled from a log. Place calls it itself.
+  // Registers a partition or an heir: its rows are remembered under its own name, but children
+  // refer to the table of the rule. Call it for every table before the index is filled from a log.
+  // Place calls it itself.
   void Learn(const TableShape& table);
 
   // Remembers the name of a work unit from a row of the unit table. Place calls it itself.

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/capture/row_template.h"
 
+#include <openssl/evp.h>
+
 #include <algorithm>
 #include <ctime>
 #include <nlohmann/json.hpp>
@@ -72,9 +74,32 @@ Value CalendarText(const std::tm& time, std::string_view format) {
   return out;
 }
 
+// Returns nothing if `name` is no kind of hash.
+Value HashOfText(const std::string& text, std::string_view name) {
+  const EVP_MD* const kind = name == "md5"      ? EVP_md5()
+                             : name == "sha1"   ? EVP_sha1()
+                             : name == "sha256" ? EVP_sha256()
+                                                : nullptr;
+  unsigned char bytes[EVP_MAX_MD_SIZE];
+  unsigned int size = 0;
+  if (kind == nullptr || EVP_Digest(text.data(), text.size(), bytes, &size, kind, nullptr) != 1) {
+    return std::nullopt;
+  }
+  constexpr std::string_view kDigits = "0123456789abcdef";
+  std::string hex;
+  for (unsigned int i = 0; i < size; ++i) hex += {kDigits[bytes[i] / 16U], kDigits[bytes[i] % 16U]};
+  return hex;
+}
+
 // Returns nothing if the value does not fit the format, or if there is no such format.
 Value Formatted(const std::string& value, std::string_view format, int64_t zone_s) {
   if (format.empty()) return value;
+  const std::string_view first = format.substr(0, format.find(':'));
+  if (const Value hash = HashOfText(value, first)) {
+    const std::string_view rest = format.substr(std::min(first.size() + 1, format.size()));
+    // Only a stretch may follow, so that a format cannot nest without end.
+    return rest.find(':') == std::string_view::npos ? Formatted(*hash, rest, zone_s) : std::nullopt;
+  }
   if ((format[0] == '/' || format[0] == '%') && IsDigits(format.substr(1))) {
     uint64_t number = 0, by = 0;
     if (!ReadNumber(value, &number) || !ReadNumber(format.substr(1), &by) || by == 0) {

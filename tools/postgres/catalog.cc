@@ -51,9 +51,10 @@ constexpr size_t kSequencesPerQuery = 100;
 
 struct ListedTable {
   TableInfo info;
-  std::string parent;            // if the table is a partition: the OID of its parent table
-  bool own_types = false;        // some column's type is not the system's
-  bool points_to_names = false;  // regclass, regprocedure and the like
+  std::string parent;              // if the table is a partition: the OID of its parent table
+  std::vector<std::string> above;  // the OIDs of the tables that it names in INHERITS
+  bool own_types = false;          // some column's type is not the system's
+  bool points_to_names = false;    // regclass, regprocedure and the like
   bool has_primary_key = false;
 };
 using ListedTables = std::map<std::string, ListedTable>;  // by OID
@@ -73,6 +74,14 @@ Status ReadTables(Connection* connection, ListedTables* tables) {
     table.info.replica_identity = Text(row[5])[0];
     table.info.shape.storage = Text(row[0]) + "/" + Text(row[6]) + "/";
     table.parent = Text(row[7]);
+  }
+  ASSIGN_OR_RETURN(
+      const Rows heirs,
+      connection->Query("SELECT inhrelid, inhparent FROM pg_inherits ORDER BY inhseqno"));
+  for (const auto& row : heirs) {
+    const auto heir = tables->find(Text(row[0]));
+    if (heir == tables->end() || !heir->second.parent.empty()) continue;
+    if (tables->contains(Text(row[1]))) heir->second.above.push_back(Text(row[1]));
   }
   return {};
 }
@@ -161,6 +170,12 @@ Result<std::vector<TableInfo>> ListTables(Connection* connection) {
     const ListedTable* root = &table;
     while (found.contains(root->parent)) root = &found.at(root->parent);
     shape.root = root->info.shape.name;
+    std::vector<std::string> above = table.above;
+    for (size_t i = 0; i < above.size(); ++i) {
+      const ListedTable& one = found.at(above[i]);
+      shape.inherits.push_back(one.info.shape.name);
+      above.insert(above.end(), one.above.begin(), one.above.end());
+    }
   }
   std::sort(tables.begin(), tables.end(),
             [](const TableInfo& a, const TableInfo& b) { return a.shape.name < b.shape.name; });

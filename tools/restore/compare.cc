@@ -267,7 +267,7 @@ class Comparer {
   Result<std::vector<std::string>> OwnersOf(const Version& version, const ItemName& name) {
     std::vector<std::string> owners;
     const capture::TableShape* shape = tables_[name.table].shape;
-    if (shape != nullptr && mapping_.attachments().Find(shape->root) != nullptr) {
+    if (shape != nullptr && mapping_.attachments().Find(mapping_.RuleTable(*shape)) != nullptr) {
       if (!needs_) {
         ASSIGN_OR_RETURN(
             needs_, log_->NeedsOf(AtIndex(captured_.boundary.index), {only_.begin(), only_.end()}));
@@ -508,11 +508,12 @@ std::vector<std::string> DifferingColumns(const capture::Row& a, const capture::
 Result<std::string> ExtraPlacer::Place(const capture::TableShape& table, const std::string& item,
                                        const capture::Row& row) {
   index_.Learn(table);
-  const capture::MemberTable* const member = mapping_->FindMember(table.root);
-  if (const capture::ValueView key = member ? row.Text(member->column) : std::nullopt) {
+  const capture::MemberTable* const member = mapping_->MemberFor(mapping_->RuleTable(table), row);
+  if (const capture::Value owner = member ? member->KeyIn(row) : std::nullopt) {
+    const capture::ValueView key = *owner;
     // The index must know the parent first. It may be in any partition of its table.
     for (const auto& [name, shape] : captured_->tables) {
-      const bool is_parent = name == member->parent || shape.root == member->parent;
+      const bool is_parent = name == member->parent || mapping_->RuleTable(shape) == member->parent;
       if (!is_parent || shape.key.size() != 1) continue;
       const std::string parent_item = RowItem(name, std::span(&*key, 1));
       if (!placed_.insert(parent_item).second) continue;

@@ -31,7 +31,10 @@ bool SameKey(const std::vector<std::string>& key, const RelationMessage& relatio
 // stay unknown until the table is reconciled.
 TableShape ShapeFrom(const RelationMessage& relation, const TableShape* base) {
   TableShape shape{.name = relation.name, .root = relation.name};
-  if (base != nullptr) shape.root = base->root;
+  if (base != nullptr) {
+    shape.root = base->root;
+    shape.inherits = base->inherits;
+  }
   const bool same_key = base != nullptr && SameKey(base->key, relation);
   if (same_key) shape.key = base->key;
   for (const RelationColumn& column : relation.columns) {
@@ -370,9 +373,9 @@ Status Capturer::PutRow(const Relation& relation, const std::string& was, const 
 // Moves the rows that came before this parent into its package, and then their own children.
 Status Capturer::AdoptChildren(const TableShape& table, const std::string& item) {
   if (!config_.mapping.IsParent(table)) return {};
-  // Children name the root of a partition.
+  // Children name the table of the rule, not its partition or heir.
   for (const std::string& child :
-       state_->orphans.Take(RowPrefix(table.root) + ParseItem(item).key)) {
+       state_->orphans.Take(RowPrefix(config_.mapping.RuleTable(table)) + ParseItem(item).key)) {
     const auto shape = state_->tables.find(ParseItem(child).table);
     if (shape == state_->tables.end() || state_->packages.Of(child) != kNoPackage) continue;
     const Result<capture::Row> row = RowBefore(child);
@@ -407,7 +410,7 @@ Status Capturer::MoveDescendants(const std::string& from) {
   for (const auto& [item, payload] : payloads) {
     const auto table = state_->tables.find(ParseItem(item).table);
     if (table != state_->tables.end()) {
-      by_rank.emplace(config_.mapping.Rank(table->second.root), item);
+      by_rank.emplace(config_.mapping.Rank(config_.mapping.RuleTable(table->second)), item);
     }
   }
   for (const auto& [rank, item] : by_rank) {

@@ -127,7 +127,7 @@ class TableReconciler {
     std::string& item = row.item;
     if (IsNewerInLog(item)) {
       // The stream has placed it beside its parent, which the new mapping may have moved since.
-      const bool member = job_.mapping->FindMember(table.root) != nullptr;
+      const bool member = job_.mapping->FindMember(job_.mapping->RuleTable(table)) != nullptr;
       if (job_.rewrite_packages && member) job_.state->pending.insert(table.name);
       return {};
     }
@@ -137,7 +137,7 @@ class TableReconciler {
     const auto known = known_.extract(item);
     const bool same = known && known.mapped().payload == row.sha256;
     // A row whose parent was deleted stays in its package.
-    if (same && !place.awaits.empty() && KeepsRules(table.root)) {
+    if (same && !place.awaits.empty() && KeepsRules(job_.mapping->RuleTable(table))) {
       place.package = known.mapped().package;
     }
     const bool moved = known && known.mapped().package != place.package;
@@ -149,7 +149,7 @@ class TableReconciler {
     job_.state->packages.Set(item, place.package);
     if (place.package == kNoPackage) job_.state->orphans.Add(place.awaits, item);
     if (!same || moved || known.mapped().documents != HashOfDocuments(place.documents) ||
-        (job_.rewrite_packages && job_.mapping->States(table.root))) {
+        (job_.rewrite_packages && job_.mapping->States(job_.mapping->RuleTable(table)))) {
       job_.state->wide.Forget(item);
       v1::Draft put = PutDraft(item, std::move(row.payload), place);
       RETURN_IF_ERROR(moved ? job_.batches->AddMove(known.mapped().package, std::move(put))
@@ -205,7 +205,9 @@ Result<std::vector<TableDifference>> Reconcile(const Reconciliation& job,
     if (captured) job.state->packages.Learn(table->second.shape);
     if (job.touches->IsPending(name, job.lsn)) continue;
     job.state->pending.erase(name);
-    if (captured) by_rank.emplace(job.mapping->Rank(table->second.shape.root), &table->second);
+    if (captured)
+      by_rank.emplace(job.mapping->Rank(job.mapping->RuleTable(table->second.shape)),
+                      &table->second);
     if (!job.inventory->Has(name) && job.state->tables.contains(name)) ended.push_back(name);
   }
   for (v1::Draft& draft : job.state->attachments.DropThoseWithoutRow()) {

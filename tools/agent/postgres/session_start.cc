@@ -250,8 +250,10 @@ Status Session::LoadLog() {
 Status Session::LoadOrphans() {
   for (const auto& entry : state_.tables) {
     const TableShape& table = entry.second;
-    const capture::MemberTable* member = postgres_.mapping.FindMember(table.root);
-    if (member == nullptr || postgres_.mapping.FindMember(member->parent) == nullptr) continue;
+    // Only a member of a member can wait.
+    if (postgres_.mapping.FindMember(postgres_.mapping.RuleTable(table)) == nullptr ||
+        postgres_.mapping.Rank(postgres_.mapping.RuleTable(table)) <= 2)
+      continue;
     const auto note = [&](const restore::Version& version) -> Status {
       if (state_.orphans.full()) return {};
       ASSIGN_OR_RETURN(const capture::Row row, capture::DecodeRow(version.payload));
