@@ -9,6 +9,7 @@
 #include "node/service/files.h"
 #include "node/service/host.h"
 #include "tools/kembarctl/commands.h"
+#include "tools/kembarctl/confirm_mapping.h"
 #include "tools/postgres/local_login.h"
 #include "tools/propose/propose.h"
 #include "tools/site/live_survey.h"
@@ -43,6 +44,7 @@ Json ProposalJson(const propose::Proposal& proposal) {
   };
   return {{"mapping", proposal.text},
           {"rules", ListOf(proposal.rules, rule)},
+          {"doubtful_rules", ListOf(proposal.doubtful, rule)},
           {"notes", proposal.notes},
           {"tables", proposal.tables_in_all},
           {"files", proposal.files_in_all},
@@ -55,7 +57,7 @@ Result<Answer> RunMappingPropose(Context* context, const MappingOptions& options
   const int64_t start_ns = MonoNs();
   ASSIGN_OR_RETURN(const Application application, ApplicationOf(options));
   ASSIGN_OR_RETURN(const capture::Mapping given, ReadMappingFile(options.file));
-  ASSIGN_OR_RETURN(const auto survey, OpenSurvey(application));
+  ASSIGN_OR_RETURN(const auto survey, OpenSurvey(application, propose::TablesOfMapping(given)));
   ASSIGN_OR_RETURN(const propose::Proposal proposal, propose::ProposeMapping(survey.get(), given));
   if (const Status names = CheckColumnNames(*survey, given); !names.ok()) {
     Note(Msg("warning: {}", {names.Told()}));
@@ -79,21 +81,31 @@ Result<Answer> RunMappingPropose(Context* context, const MappingOptions& options
   return answer;
 }
 
-Result<Answer> RunMappingCheck(Context* /*context*/, const MappingOptions& options) {
+Result<Answer> RunMappingCheck(Context* context, const MappingOptions& options) {
   ASSIGN_OR_RETURN(const Application application, ApplicationOf(options));
   ASSIGN_OR_RETURN(const capture::Mapping mapping, ReadMappingFile(options.file));
   ASSIGN_OR_RETURN(const auto survey, OpenSurvey(application, propose::TablesOfMapping(mapping)));
   RETURN_IF_ERROR(CheckColumnNames(*survey, mapping));
-  ASSIGN_OR_RETURN(const auto findings,
+  ASSIGN_OR_RETURN(std::vector<Check> findings,
                    propose::CheckMapping(survey.get(), mapping, !application.dir.empty()));
+  const auto is_fault = [](const Check& one) { return !one.result.ok(); };
+  if (std::ranges::none_of(findings, is_fault)) {
+    ASSIGN_OR_RETURN(const std::vector<Msg> doubts, propose::DoubtMapping(survey.get(), mapping));
+    for (const Msg& doubt : doubts) findings.push_back({"mapping", {}, {Code::kInvalid, doubt}});
+    ASSIGN_OR_RETURN(const MappingAnswer answer,
+                     AskAboutPackages(context->terminal, survey.get(), mapping));
+    if (!answer.text.empty()) RETURN_IF_ERROR(ReplaceMapping(options.file, answer.text));
+    if (answer.said == Likeness::kDifferent) {
+      findings.push_back({"mapping", {Code::kInvalid, Msg("the application shows other files")}});
+    }
+  }
   const Json listed = ListOf(findings, [](const Check& one) -> Json {
     return {{"fault", !one.result.ok()},
             {"text", (one.result.ok() ? one.warning : one.result).what()}};
   });
   const Json json = {{"findings", listed}};
   if (findings.empty()) return Answer{json, Line("The mapping fits the database and the files.")};
-  const bool fault =
-      std::ranges::any_of(findings, [](const Check& one) { return !one.result.ok(); });
+  const bool fault = std::ranges::any_of(findings, is_fault);
   return Answer{json,
                 Stack({Each("findings", Line("Warning: the mapping does not fit: {text}.")),
                        Fixed(NextText(ApplicationCommand("mapping propose")))}),

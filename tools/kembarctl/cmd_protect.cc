@@ -12,6 +12,7 @@
 #include "node/service/files.h"
 #include "node/service/host.h"
 #include "tools/documents/tree.h"
+#include "tools/kembarctl/confirm_mapping.h"
 #include "tools/kembarctl/setup.h"
 #include "tools/site/first_copy.h"
 #include "tools/site/local_postgres.h"
@@ -186,6 +187,11 @@ Result<Protection> AgreeOnProtection(Context* context, const client::LogHandle& 
 
 Result<Answer> ProtectAndCheck(Context* context, const Protection& protection) {
   RETURN_IF_ERROR(Protect(protection, &context->terminal));
+  if (protection.proposes_mapping) {
+    // The office is protected also without an answer.
+    if (const Status asked = ConfirmProposal(context->terminal); !asked.ok())
+      context->terminal.Warn(asked);
+  }
   const Recorded& recorded = protection.recorded;
   ASSIGN_OR_RETURN(const std::vector<Check> checks, CheckDaemons(kConfigDir));
   Answer answer = FaultsOf(checks);

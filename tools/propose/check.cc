@@ -7,9 +7,114 @@
 #include "tools/propose/file_tables.h"
 #include "tools/propose/links.h"
 #include "tools/propose/propose.h"
+#include "tools/propose/study.h"
 
 namespace kembar::propose {
 namespace {
+
+// Returns the values of a rule in the rows for which it holds; null: the table lacks its column.
+const Field* FieldOfRule(Fields* fields, size_t table, const capture::RowTemplate& value,
+                         const capture::RowCondition& only) {
+  if (only.where.empty()) return fields->Matching(table, value);
+  std::vector<std::string> columns = value.Columns();
+  const Field* const whole = columns.empty() ? nullptr : fields->Column(table, columns.front());
+  if (whole == nullptr) return nullptr;
+  for (std::string& column : only.value.Columns()) columns.push_back(std::move(column));
+  std::vector<Value> sample;
+  for (size_t row = 0; row < whole->sample->size(); ++row) {
+    const capture::Row values = fields->RowAt(table, row, columns);
+    sample.push_back(only.Holds(values) ? value.Of(values) : std::nullopt);
+  }
+  return &fields->Part(*whole, std::move(sample));
+}
+
+const Field* FieldOfMember(Fields* fields, size_t table, const capture::MemberTable& rule) {
+  return rule.only.where.empty() ? fields->Column(table, rule.column)
+                                 : FieldOfRule(fields, table, rule.value, rule.only);
+}
+
+// Asks of each rule what `mapping propose` would ask.
+class MappingDoubter {
+ public:
+  explicit MappingDoubter(Study* study) : study_(study), fields_(study->fields) {}
+
+  Result<std::vector<Msg>> Run(const capture::Mapping& mapping) {
+    for (const capture::MemberTable& rule : mapping.members()) {
+      const std::optional<size_t> table = fields_.IndexOf(rule.table),
+                                  parent = fields_.IndexOf(rule.parent);
+      if (!table || !parent || rule.confirmed) continue;
+      const Field* const field = FieldOfMember(&fields_, *table, rule);
+      const Field* const key = fields_.KeyOf(*parent);
+      if (IsOpen(field, key, rule.only)) NoteDoubt(*field, *key, rule.only);
+    }
+    for (const capture::AttachmentColumn& rule : mapping.attachments().columns()) {
+      const std::optional<size_t> table = fields_.IndexOf(rule.table),
+                                  to = fields_.IndexOf(rule.to);
+      if (!table || !to || rule.confirmed || table == to) continue;
+      const capture::NumberedTable& numbered = *mapping.attachments().Find(rule.to);
+      const Field* const field = FieldOfRule(&fields_, *table, rule.column, rule.only);
+      const Field* const number = fields_.Matching(*to, numbered.number);
+      if (!IsOpen(field, number, rule.only)) continue;
+      ASSIGN_OR_RETURN(const bool holds, Holds(*field, *number, numbered));
+      if (!holds) NoteDoubt(*field, *number, rule.only);
+    }
+    RETURN_IF_ERROR(study_->times.status());
+    return std::move(doubts_);
+  }
+
+ private:
+  // Whether the rule has enough values to judge it, and no certain link says the same.
+  bool IsOpen(const Field* field, const Field* target, const capture::RowCondition& only) const {
+    if (field == nullptr || target == nullptr || field->ids.size() < 5) return false;
+    if (!fields_.table(target->table).unread.empty()) return false;
+    const auto proves = [&](const Link& link) {
+      const bool down = link.field->column == field->column && link.target == target;
+      const bool up = link.field == target && link.target == field;
+      // Both may refer to a third table, as a bid and its files refer to an envelope.
+      const Link* const own = study_->links.Of(*field);
+      const bool beside =
+          own != nullptr && own->certain && link.field == target && link.target == own->target;
+      return link.certain && (down || up || beside) && (link.is.empty() || link.is == only.is);
+    };
+    const bool by_name = only.where.empty() && !HasKinds(*field) &&
+                         study_->names.Between(field->value, &fields_.table(field->table),
+                                               *target) == Agreement::kWhole;
+    return !by_name && std::ranges::none_of(study_->links.found, proves);
+  }
+
+  bool HasKinds(const Field& field) const {
+    const Link* const link = study_->links.Of(field);
+    return link != nullptr && link->part != nullptr;
+  }
+
+  Result<bool> Holds(const Field& field, const Field& number, const capture::NumberedTable& rule) {
+    if (!holders_.contains(&number)) {
+      FileTable table{.table = number.table, .rule = rule, .kept = true};
+      RETURN_IF_ERROR(ReadFileTable(fields_, study_->index, &number, &table));
+      ASSIGN_OR_RETURN(holders_[&number], study_->HoldersOf(table, {}, {}));
+    }
+    return std::ranges::any_of(holders_[&number].columns, [&field](const Holder& one) {
+      return one.proven && one.link == nullptr && one.field->column == field.column &&
+             one.field->value == field.value;
+    });
+  }
+
+  void NoteDoubt(const Field& field, const Field& target, const capture::RowCondition& only) {
+    if (only.where.empty() && HasKinds(field)) {
+      doubts_.push_back(
+          Msg("{} refers to different tables, depending on {}, but its rule has no where",
+              {fields_.NameOf(field), study_->links.Of(field)->where}));
+    } else {
+      doubts_.push_back(Msg("nothing proves that {} refers to {}; its values may fit by chance",
+                            {fields_.NameOf(field), fields_.NameOf(target)}));
+    }
+  }
+
+  Study* const study_;
+  Fields& fields_;
+  std::map<const Field*, Holders> holders_;  // by the number of a table
+  std::vector<Msg> doubts_;
+};
 
 class MappingChecker {
  public:
@@ -25,9 +130,7 @@ class MappingChecker {
       Warn(Msg("the database has no table {}, so no row belongs to a package",
                {packages[0].table.Display()}));
     }
-    for (size_t table = 0; table < fields_.table_count(); ++table) {
-      RETURN_IF_ERROR(CheckMember(table));
-    }
+    for (const capture::MemberTable& rule : mapping_.members()) RETURN_IF_ERROR(CheckMember(rule));
     for (const capture::AttachmentColumn& rule : mapping_.attachments().columns()) {
       RETURN_IF_ERROR(CheckAttachment(rule));
     }
@@ -61,11 +164,11 @@ class MappingChecker {
     return {};
   }
 
-  Status CheckMember(size_t table) {
-    const capture::MemberTable* const rule = mapping_.FindMember(fields_.table(table).name);
-    const auto parent = rule == nullptr ? std::nullopt : fields_.IndexOf(rule->parent);
-    return parent ? JudgeIds(fields_.Column(table, rule->column), fields_.KeyOf(*parent))
-                  : Status();
+  Status CheckMember(const capture::MemberTable& rule) {
+    const std::optional<size_t> table = fields_.IndexOf(rule.table),
+                                parent = fields_.IndexOf(rule.parent);
+    return table && parent ? JudgeIds(FieldOfMember(&fields_, *table, rule), fields_.KeyOf(*parent))
+                           : Status();
   }
 
   Status CheckAttachment(const capture::AttachmentColumn& rule) {
@@ -75,7 +178,7 @@ class MappingChecker {
       Fail(Msg("the database has no table of files {}", {rule.to.Display()}));
       return {};
     }
-    return JudgeIds(fields_.Matching(*table, rule.column),
+    return JudgeIds(FieldOfRule(&fields_, *table, rule.column, rule.only),
                     fields_.Matching(*to, mapping_.attachments().Find(rule.to)->number));
   }
 
@@ -121,6 +224,13 @@ std::vector<TableName> TablesOfMapping(const capture::Mapping& mapping) {
   for (const auto& rule : mapping.document_columns()) tables.push_back(rule.table);
   for (const auto& rule : mapping.attachments().tables()) tables.push_back(rule.table);
   return tables;
+}
+
+Result<std::vector<Msg>> DoubtMapping(Survey* survey, const capture::Mapping& mapping) {
+  ASSIGN_OR_RETURN(std::vector<std::string> paths, survey->ListFiles());
+  Study study(survey, std::move(paths));
+  RETURN_IF_ERROR(study.Load());
+  return MappingDoubter(&study).Run(mapping);
 }
 
 Result<std::vector<Check>> CheckMapping(Survey* survey, const capture::Mapping& mapping,

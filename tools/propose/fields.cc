@@ -228,7 +228,17 @@ Fields::Fields(Survey* survey) : survey_(survey), fields_(survey->tables().size(
 
 void Fields::AddField(size_t index, const SurveyedColumn& column, std::string value,
                       const std::vector<Value>* sample, ValueKind kind) {
-  Field& field = fields_[index].emplace_back();
+  fields_[index].push_back(MakeField(index, column, std::move(value), sample, kind));
+}
+
+const Field& Fields::Part(const Field& whole, std::vector<Value> sample) {
+  return parts_.emplace_back(MakeField(whole.table, *whole.column, whole.value,
+                                       &made_samples_.emplace_back(std::move(sample)), whole.kind));
+}
+
+Field Fields::MakeField(size_t index, const SurveyedColumn& column, std::string value,
+                        const std::vector<Value>* sample, ValueKind kind) const {
+  Field field;
   field.table = index;
   field.value = std::move(value);
   field.column = &column;
@@ -250,6 +260,7 @@ void Fields::AddField(size_t index, const SurveyedColumn& column, std::string va
   field.ids.Finish();
   field.is_title = HoldsTitles(field);
   if (field.ids.numeric) field.order = RankCorrelation(by_age);
+  return field;
 }
 
 void Fields::AddJsonFields(size_t index, const SurveyedColumn& column) {
@@ -262,7 +273,7 @@ void Fields::AddJsonFields(size_t index, const SurveyedColumn& column) {
     AddLeaves(json, column.name, 0, row, column.sample.size(), &leaves);
   }
   for (auto& [path, leaf] : leaves) {
-    AddField(index, column, path, &json_samples_.emplace_back(std::move(leaf.sample)), leaf.kind);
+    AddField(index, column, path, &made_samples_.emplace_back(std::move(leaf.sample)), leaf.kind);
   }
 }
 

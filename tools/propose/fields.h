@@ -89,6 +89,8 @@ class Fields {
   const Field* KeyOf(size_t table) const;  // if the key has one column
   const Field* Matching(size_t table, const capture::RowTemplate& value) const;
 
+  // Returns a field like `whole` with other values, such as those of only some rows.
+  const Field& Part(const Field& whole, std::vector<Value> sample);
   // Returns these columns of a row of the sample.
   capture::Row RowAt(size_t table, size_t row, const std::vector<std::string>& columns) const;
   // Returns the ids of the whole table. It reads them once.
@@ -97,13 +99,16 @@ class Fields {
   std::string NameOf(const Field& field) const;
 
  private:
+  Field MakeField(size_t table, const SurveyedColumn& column, std::string value,
+                  const std::vector<Value>* sample, ValueKind kind) const;
   void AddField(size_t table, const SurveyedColumn& column, std::string value,
                 const std::vector<Value>* sample, ValueKind kind);
   void AddJsonFields(size_t table, const SurveyedColumn& column);
 
   Survey* const survey_;
   std::vector<std::vector<Field>> fields_;
-  std::deque<std::vector<Value>> json_samples_;
+  std::deque<std::vector<Value>> made_samples_;
+  std::deque<Field> parts_;
   std::map<const Field*, IdSet> all_ids_;
 };
 

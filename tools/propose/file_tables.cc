@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "replicator/base/decimal.h"
+#include "tools/propose/names.h"
 
 namespace kembar::propose {
 namespace {
@@ -96,8 +97,35 @@ HashKind HashKindOfLength(const Field& field) {
   return long_one ? HashKind::kSha256 : HashKind::kNone;
 }
 
+bool LooksLikeFileName(std::string_view text) {
+  const size_t dot = text.rfind('.');
+  if (dot == std::string_view::npos || dot == 0 ||
+      text.find_first_of("/@\n") != std::string_view::npos)
+    return false;
+  const std::string_view ending = text.substr(dot + 1);
+  return ending.size() >= 2 && ending.size() <= 5 && !IsDigits(ending) &&
+         ending.find(' ') == std::string_view::npos;
+}
+
+// Finds the column with the names that people gave the files. The name on the disk needs no key.
+void FindOwnName(const Fields& fields, const std::vector<FoundFile>& files, FileTable* table) {
+  size_t most = files.size() / 2;
+  for (const Field& field : fields.Of(table->table)) {
+    if (field.kind != ValueKind::kText || !FitsTemplate(field.column->name)) continue;
+    size_t names = 0;
+    for (const FoundFile& file : files) {
+      const Value& text = (*field.sample)[file.row];
+      if (text && LooksLikeFileName(*text) && !("/" + file.path).ends_with("/" + *text)) ++names;
+    }
+    if (names <= most) continue;
+    most = names;
+    table->name = field.value;
+  }
+}
+
 void FindSizeAndHash(const Fields& fields, FileTable* table) {
   const std::vector<FoundFile> files = FilesOfSample(fields, table);
+  FindOwnName(fields, files, table);
   for (const Field& field : fields.Of(table->table)) {
     const Result<capture::RowTemplate> value = capture::RowTemplate::Parse(field.value);
     if (!value.ok() || field.filled == 0 || !FitsTemplate(field.column->name)) continue;
@@ -187,6 +215,19 @@ std::vector<FileTrial> TryTable(const Fields& fields, const FileIndex& index, si
     }
     if (!best) continue;
     best->by_text = !anchor.ids.numeric;
+    // Files that are named 1, 2, 3 fit every table of that size, unless the path says more.
+    const std::vector<int64_t>& ids = anchor.ids.ids;
+    const bool dense = !best->by_text && !ids.empty() &&
+                       static_cast<uint64_t>((ids.back() - ids.front()) / anchor.ids.step) <=
+                           2 * fields.table(table).rows;
+    const std::vector<std::string> used = best->table.rule.path.Columns();
+    const auto names_table = [&](const std::string& word) {
+      return NamesTable(word, fields.table(table).name) > 0;
+    };
+    best->table.doubtful =
+        dense && std::set(used.begin(), used.end()).size() == 1 &&
+        std::ranges::none_of(WordsOfName(best->table.path.substr(0, best->table.path.find('{'))),
+                             names_table);
     // A template that fits only some rows would call the files of the others missing.
     const double needed = best->IsColumn() && best->by_text ? 0.25 : 0.75;
     const auto same = [&best](const FileTrial& other) {
@@ -197,6 +238,7 @@ std::vector<FileTrial> TryTable(const Fields& fields, const FileIndex& index, si
     if (!best->by_text && best->files.size() * 2 < best->table.paths.hits) continue;
     if (const auto known = std::ranges::find_if(trials, same); known != trials.end()) {
       known->by_text = known->by_text || best->by_text;
+      known->table.doubtful = known->table.doubtful && best->table.doubtful;
     } else {
       trials.push_back(*std::move(best));
     }
@@ -290,6 +332,7 @@ Result<std::vector<FileTable>> FindFileTables(const Fields& fields, const FileIn
   for (size_t table = 0; table < fields.table_count() && !files.paths().empty(); ++table) {
     for (FileTrial& trial : TryTable(fields, files, table)) {
       FindSizeAndHash(fields, &trial.table);
+      if (trial.IsProven()) trial.table.doubtful = false;
       trials.push_back(std::move(trial));
     }
   }

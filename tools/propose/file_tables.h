@@ -26,8 +26,9 @@ struct FileTable {
   size_t table = 0;
   capture::NumberedTable rule;
   // The keys of the rule as they are written. They are empty if the rule is `kept`.
-  std::string path = {}, size = {}, hash = {}, zone = {};
-  bool kept = false;  // a given mapping has the rule
+  std::string path = {}, size = {}, hash = {}, zone = {}, name = {};
+  bool doubtful = false;  // only numbers that count 1, 2, 3 tie the rows to the files
+  bool kept = false;      // a given mapping has the rule
 
   Tally paths = {}, sizes = {}, hashes = {};
 

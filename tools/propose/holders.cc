@@ -46,11 +46,12 @@ struct Cover {
 // Finds the holders for one field that may be the number.
 class HolderSearch {
  public:
-  HolderSearch(Fields* fields, const Names& names, const Links& links, const Field& number,
-               const IdSet& numbers)
+  HolderSearch(Fields* fields, const Names& names, const Links& links, Times* times,
+               const Field& number, const IdSet& numbers)
       : fields_(fields),
         names_(names),
         links_(links),
+        times_(times),
         number_(number),
         numbers_(numbers),
         cover_{.held = std::vector<bool>(numbers.size())} {}
@@ -80,6 +81,7 @@ class HolderSearch {
       ++proven_;
     }
     RETURN_IF_ERROR(ShareOut());
+    RETURN_IF_ERROR(ProveChosen());
     return AddRelatives();
   }
 
@@ -102,11 +104,23 @@ class HolderSearch {
                     .fit = FitOf(field, numbers_)};
     const Fit& fit = suspect.fit;
     const Link* const link = links_.Of(field);
+    if (!kept && link != nullptr && link->part != nullptr) {
+      for (const Link& one : links_.found) {
+        if (one.field != &field || one.target != &number_ || !one.certain) continue;
+        suspect.holder.link = &one;
+        suspect.holder.why = one.evidence;
+        suspects_.push_back(suspect);
+      }
+      return;
+    }
     const bool linked =
         link != nullptr && link->target == &number_ && link->certain && link->value == field.value;
     if (kept || linked) {
+      const bool plain = kept || fit.gaps >= kBeyondChance;
+      const Together* const together = plain ? nullptr : &times_->Compare(field, number_);
       suspect.holder.why = kept ? "The given mapping has this rule."
                            : link->evidence.starts_with("A foreign key") ? "A foreign key says so."
+                           : !plain && together->proves                  ? together->why
                                                                          : WhyCertain(fit);
       suspects_.push_back(std::move(suspect));
       return;
@@ -120,6 +134,8 @@ class HolderSearch {
       suspect.holder.why = WhyCertain(fit);
     } else if (is_key) {
       return;
+    } else if (const Together& together = times_->Compare(field, number_); together.proves) {
+      suspect.holder.why = together.why;
     }
     suspects_.push_back(std::move(suspect));
   }
@@ -141,7 +157,11 @@ class HolderSearch {
   Status Read(Suspect* suspect) {
     Holder& holder = suspect->holder;
     if (holder.ids != nullptr) return {};
-    ASSIGN_OR_RETURN(holder.ids, fields_->AllIds(*holder.field));
+    if (holder.link != nullptr) {
+      holder.ids = &holder.link->part->ids;
+    } else {
+      ASSIGN_OR_RETURN(holder.ids, fields_->AllIds(*holder.field));
+    }
     for (const int64_t id : holder.ids->ids) {
       if (const std::optional<size_t> rank = numbers_.RankOf(id)) suspect->ranks.push_back(*rank);
     }
@@ -198,6 +218,89 @@ class HolderSearch {
     return {};
   }
 
+  // How unlikely it is, in nats, that the column meets so few numbers of the other chosen columns.
+  // Only the stretch counts in which both have numbers.
+  double Interleaving(const Suspect& suspect) const {
+    std::vector<bool> others(numbers_.size());
+    size_t low = SIZE_MAX, high = 0;
+    for (const Suspect* const other : cover_.chosen) {
+      if (other == &suspect || other->ranks.empty()) continue;
+      for (const size_t rank : other->ranks) others[rank] = true;
+    }
+    // A run of numbers avoids other runs by itself, so each run counts once.
+    size_t runs = 0, twice = 0;
+    for (size_t i = 0; i < suspect.ranks.size(); ++i) {
+      const size_t rank = suspect.ranks[i];
+      if (others[rank]) ++twice;
+      if (rank > 0 && others[rank - 1] && !others[rank] && i > 0) ++runs;
+      low = std::min(low, rank);
+      high = rank;
+    }
+    if (runs < 5 || twice * 20 > suspect.ranks.size()) return 0;
+    size_t taken = 0;
+    for (size_t rank = low; rank <= high; ++rank) taken += others[rank] ? 1U : 0U;
+    const double share = Ratio(taken, high - low + 1);
+    return -std::log(1 - share) * static_cast<double>(suspect.ranks.size() - 4 * twice);
+  }
+
+  // Whether the chosen columns may as well share out the keys of another table.
+  Result<bool> HasRival() {
+    IdSet held;
+    for (size_t rank = 0; rank < numbers_.size(); ++rank) {
+      if (cover_.held[rank]) held.ids.push_back(numbers_.ids[rank]);
+    }
+    for (size_t table = 0; table < fields_->table_count(); ++table) {
+      const Field* const key = fields_->KeyOf(table);
+      const uint64_t rows = fields_->table(table).rows;
+      if (key == nullptr || table == number_.table || rows > kParentRowsMax) continue;
+      if (rows * 10 < held.size() * 8 || rows * 10 > numbers_.size() * 12) continue;
+      ASSIGN_OR_RETURN(const IdSet* const keys, fields_->AllIds(*key));
+      const auto is_key = [keys](int64_t id) { return keys->RankOf(id).has_value(); };
+      if (keys->size() <= numbers_.size() && std::ranges::all_of(held.ids, is_key)) return true;
+    }
+    return false;
+  }
+
+  // Looks for a second kind of evidence for the columns that ShareOut has chosen.
+  Status ProveChosen() {
+    const auto open = [](const Suspect* one) { return !one->holder.proven; };
+    if (std::ranges::none_of(cover_.chosen, open)) return {};
+    ASSIGN_OR_RETURN(const bool rival, HasRival());
+    // Columns that share out the keys of a smaller table never reach the newest numbers.
+    size_t newest = 0;
+    for (const Suspect* const one : cover_.chosen)
+      newest = std::max(newest, one->ranks.empty() ? 0 : one->ranks.back() + 1);
+    const bool whole =
+        !rival && cover_.count * 10 >= newest * 8 && newest * 20 >= numbers_.size() * 19;
+    for (Suspect* const suspect : cover_.chosen) {
+      Holder& holder = suspect->holder;
+      if (holder.proven || holder.numbers.share() < 0.9) continue;
+      const double apart = whole ? Interleaving(*suspect) : 0;
+      if (apart >= kBeyondChance / 2 && apart + suspect->fit.place >= kBeyondChance * 0.75) {
+        holder.why +=
+            " Its numbers fall into the gaps that they leave, which chance cannot explain.";
+      } else if (suspect->names == Agreement::kPartial && holder.field->MostlyUnique() && !rival) {
+        holder.why += " The names agree in part.";
+      } else {
+        continue;
+      }
+      holder.proven = true;
+      ++proven_;
+    }
+    return {};
+  }
+
+  // Returns a proven column whose own words end like those of this one: "…_attachment".
+  const Field* ProvenNamesake(const Field& field) const {
+    const std::vector<std::string> words = names_.OwnWords(field);
+    for (const Suspect* const other : cover_.chosen) {
+      const std::vector<std::string> its = names_.OwnWords(*other->holder.field);
+      if (other->holder.proven && !words.empty() && !its.empty() && words.back() == its.back())
+        return other->holder.field;
+    }
+    return nullptr;
+  }
+
   // Returns what speaks for a column whose numbers repeat, or that has none yet. Empty: nothing.
   std::string WhyRelative(const Suspect& suspect, const std::vector<Suspect*>& sure) const {
     const Field& field = *suspect.holder.field;
@@ -232,12 +335,20 @@ class HolderSearch {
       cover_.Add(&suspect);
       cover_.twice = twice;  // it is expected to repeat numbers
     }
+    for (Suspect* const suspect : cover_.chosen) {
+      Holder& holder = suspect->holder;
+      const Field* const known = holder.proven ? nullptr : ProvenNamesake(*holder.field);
+      if (known == nullptr) continue;
+      holder.why = "Its name ends like that of " + fields_->NameOf(*known) + ".";
+      holder.proven = true;
+    }
     return {};
   }
 
   Fields* const fields_;
   const Names& names_;
   const Links& links_;
+  Times* const times_;
   const Field& number_;
   const IdSet& numbers_;
   std::vector<Suspect> suspects_;
@@ -247,7 +358,7 @@ class HolderSearch {
 
 }  // namespace
 
-Result<Holders> FindHolders(Fields* fields, const Names& names, const Links& links,
+Result<Holders> FindHolders(Fields* fields, const Names& names, const Links& links, Times* times,
                             const FileTable& table, const std::vector<const Field*>& kept,
                             const std::vector<const Field*>& taken) {
   Holders best;
@@ -256,8 +367,8 @@ Result<Holders> FindHolders(Fields* fields, const Names& names, const Links& lin
   for (const auto& [number, ids] : table.all_ids) {
     // A column that refers to another table names the owner of a file, not the file.
     const Link* const link = links.Of(*number);
-    if (link != nullptr && link->certain && !table.kept) continue;
-    HolderSearch search(fields, names, links, *number, ids);
+    if (link != nullptr && (link->certain || link->part != nullptr) && !table.kept) continue;
+    HolderSearch search(fields, names, links, times, *number, ids);
     RETURN_IF_ERROR(search.Run(kept, taken));
     if (search.Merit() <= best_merit) continue;
     best_merit = search.Merit();

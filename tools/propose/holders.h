@@ -5,6 +5,8 @@
 // columns share the numbers out among themselves: together they hold most of them, and few twice.
 // So the columns that no foreign key, name or gap proves are chosen as the set that covers the
 // numbers best. Columns of all tables take part, also those of no package.
+// That choice alone proves nothing. Such a column is proven only if its numbers fall into the gaps
+// that the other columns leave, if a part of its name agrees, or by the times of the rows.
 //
 // Thread-safety: the function uses the Fields it is given.
 #pragma once
@@ -22,7 +24,8 @@ struct Holder {
   const IdSet* ids = nullptr;  // of the whole column
   Tally numbers;               // how many of them have a row
   std::string why;             // what shows that they are numbers of files
-  bool proven = false;         // by a foreign key, its name or its gaps
+  bool proven = false;         // by evidence that chance cannot give
+  const Link* link = nullptr;  // set if only some rows of the column hold such numbers
 };
 
 struct Holders {
@@ -31,7 +34,7 @@ struct Holders {
 };
 
 // `kept` are columns that are known to hold the numbers. `taken` hold those of another table.
-Result<Holders> FindHolders(Fields* fields, const Names& names, const Links& links,
+Result<Holders> FindHolders(Fields* fields, const Names& names, const Links& links, Times* times,
                             const FileTable& table, const std::vector<const Field*>& kept,
                             const std::vector<const Field*>& taken);
 

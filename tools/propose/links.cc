@@ -140,9 +140,24 @@ bool Linker::RunsThrough(const Field& field, const Candidate& candidate) const {
          (rows_for_each >= 0.5 && rows_for_each < fit.reach * 0.9);
 }
 
+const Linker::Candidate* Linker::WrittenWith(const Field& field,
+                                             const std::vector<Candidate>& ranked) const {
+  constexpr size_t kCandidatesTried = 8;
+  const Candidate* found = nullptr;
+  for (size_t i = 0; i < std::min(ranked.size(), kCandidatesTried) && field.column != nullptr;
+       ++i) {
+    if (!times_->Compare(field, *ranked[i].target->field).proves) continue;
+    if (found != nullptr) return nullptr;  // two tables grow in step
+    found = &ranked[i];
+  }
+  return found;
+}
+
 std::optional<Link> Linker::Decide(const Field& field, const std::vector<Candidate>& ranked) const {
   if (ranked.empty()) return std::nullopt;
-  const Candidate& best = ranked.front();
+  const bool plain = ranked[0].fit.gaps >= kBeyondChance || ranked[0].names == Agreement::kWhole;
+  const Candidate* const together = plain ? nullptr : WrittenWith(field, ranked);
+  const Candidate& best = together != nullptr ? *together : ranked.front();
   const Fit& fit = best.fit;
   const Field& target = *best.target->field;
   const bool leads = ranked.size() == 1 || best.score - ranked[1].score >= kLead;
@@ -155,20 +170,27 @@ std::optional<Link> Linker::Decide(const Field& field, const std::vector<Candida
   const bool runs = !round && RunsThrough(field, best);
   std::string why;
   bool certain = true;
-  if (fit.gaps >= kBeyondChance) {
+  if (together != nullptr) {
+    why = times_->Compare(field, target).why;
+  } else if (fit.gaps >= kBeyondChance) {
     why = "Chance cannot explain that.";
   } else if (best.names == Agreement::kWhole && (leads || fit.distinct > 0)) {
     why = "The names agree.";
+    // Two tables whose keys have one telling name hold the same things.
+    certain = leads || ranked[1].names != Agreement::kWhole ||
+              (ranked[1].target->field->value == target.value && field.value == target.value);
   } else if (best.names == Agreement::kPartial && leads && (fit.reach >= 0.6 || unusual)) {
     why = "The names agree in part, and no other table fits as well.";
-    certain = !field.MostlyUnique() || fit.gaps >= kBeyondChance / 3;
+    // A count may have the name of what it counts. But it does not grow with the age of the rows.
+    certain =
+        fit.gaps >= kBeyondChance / 3 || (!field.MostlyUnique() && fit.distinct >= 5 &&
+                                          fit.reach >= 0.8 && (field.order >= 0.5 || unusual));
   } else if (ranked.size() == 1 && fit.gaps >= kBeyondChance / 3) {
     why = "No other table has these keys.";
     certain = false;
   } else if (leads && (unusual || runs)) {
     why = unusual ? "No other table has keys in that range that fit as well."
-                  : "They grow with the age of the rows, and no other table fits as well. "
-                    "Please check this rule.";
+                  : "They grow with the age of the rows, and no other table fits as well.";
     certain = false;
   } else {
     return std::nullopt;
@@ -214,6 +236,7 @@ Links Linker::FindAll() const {
       if (!doubt.parents.empty()) links.doubts.push_back(std::move(doubt));
     }
   }
+  for (size_t table = 0; table < fields_->table_count(); ++table) SplitByOwner(table, &links);
   return links;
 }
 

@@ -3,12 +3,12 @@
 //
 // That all values of a column are keys of a table proves little: where keys count 1, 2, 3, every
 // status and every amount of pieces is "a key" of most tables. So all tables compete for a column,
-// also those that belong to no package. The best one is taken only if one of these holds:
+// also those that belong to no package. The best one is certain only if one of these holds:
 //   - the values avoid the gaps between its keys, beyond chance;
-//   - the names agree;
-//   - the values lie in its unusual range of keys, and no other table fits as well;
-//   - the values run through all its keys as the rows get younger, and no other table fits as well.
-// All else is a doubt, which a person must decide (docs/mapping.md, "Proposing a mapping").
+//   - the names agree, or a second column names the table (owners.cc);
+//   - the rows were written together with the rows that they name (times.h).
+// A link that rests only on the range and the order of numbers is doubtful, and a person must
+// decide (docs/mapping.md, "Proposing a mapping").
 //
 // Thread-safety: a Linker belongs to one thread.
 #pragma once
@@ -19,6 +19,7 @@
 #include <vector>
 
 #include "tools/propose/names.h"
+#include "tools/propose/times.h"
 
 namespace kembar::propose {
 
@@ -34,6 +35,9 @@ struct Link {
   bool certain = false;             // it does not rest only on the range and the order of numbers
   bool cascades = false;
   std::string evidence = {};
+  // If set, the link holds only for the rows in which the value `where` has the text `is`.
+  std::string where = {}, is = {};
+  const Field* part = nullptr;  // the values of these rows
 };
 
 // A column whose values are keys of these tables, although that proves no link.
@@ -51,7 +55,8 @@ struct Links {
 
 class Linker {
  public:
-  Linker(Fields* fields, const Names& names) : fields_(fields), names_(names) {}
+  Linker(Fields* fields, const Names& names, Times* times)
+      : fields_(fields), names_(names), times_(times) {}
 
   // Reads the keys of the tables. Call it first.
   Status Load();
@@ -79,8 +84,23 @@ class Linker {
   bool RunsThrough(const Field& field, const Candidate& candidate) const;
   std::optional<Link> Decide(const Field& field, const std::vector<Candidate>& ranked) const;
 
+  // Returns the one candidate with whose rows those of `field` were written; null: there is none.
+  const Candidate* WrittenWith(const Field& field, const std::vector<Candidate>& ranked) const;
+
+  // ---- owners.cc: a column that refers to different tables in different rows ----
+  struct Kind;
+  std::vector<Kind> KindsBy(const Field& field, const Field& sorter, const Links& links) const;
+  std::vector<Kind> KindsInside(const Field& field) const;
+  const Target* NamedTarget(const std::vector<std::string>& labels) const;
+  std::vector<Link> LinksOfKinds(const Field& field, const std::vector<Kind>& kinds,
+                                 bool paired) const;
+  bool FailsForOneKind(const Link& link, const Field& sorter) const;
+  // Replaces the links of such columns of the table by one link for each kind of row.
+  void SplitByOwner(size_t table, Links* links) const;
+
   Fields* const fields_;
   const Names& names_;
+  Times* const times_;
   std::vector<Target> targets_;
 };
 

@@ -63,6 +63,27 @@ std::vector<std::string> WordsOfName(std::string_view name) {
   return words;
 }
 
+int NamesTable(std::string_view text, const TableName& table) {
+  const WordList said = WordsOfName(text), words = WordsOfName(table.table);
+  const auto joined = [](const WordList& list, size_t from) {
+    std::string all;
+    for (size_t i = from; i < list.size(); ++i) all += list[i];
+    return all;
+  };
+  const auto same = [](const std::string& one, const std::string& many) {
+    return one.size() >= 3 &&
+           (many == one || many == one + "s" || many == one + "es" ||
+            (one.ends_with('y') && many == one.substr(0, one.size() - 1) + "ies"));
+  };
+  for (size_t from = 0; from < said.size(); ++from) {
+    if (same(joined(said, from), joined(words, 0))) return from == 0 ? 3 : 2;
+  }
+  for (size_t from = 1; from < words.size(); ++from) {
+    if (same(joined(said, 0), joined(words, from))) return 1;
+  }
+  return 0;
+}
+
 Names::Names(const Fields& fields) : fields_(fields) {
   WordList keys, tables;
   for (size_t index = 0; index < fields.table_count(); ++index) {

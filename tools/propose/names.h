@@ -22,6 +22,10 @@ namespace kembar::propose {
 // Cuts "dokIdAttachment_2" into "dok", "id" and "attachment".
 std::vector<std::string> WordsOfName(std::string_view name);
 
+// How well a text such as "WikiPage" or "App\Models\Tender" names a table: 3 if they differ only by
+// marks, case and a plural; 2 if the text has more words in front; 1 if the table has; else 0.
+int NamesTable(std::string_view text, const TableName& table);
+
 enum class Agreement : uint8_t {
   kNone,
   kPartial,  // "jumlah_peserta" and "peserta": the column has a word of its own

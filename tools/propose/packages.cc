@@ -55,8 +55,9 @@ struct Root {
 
 class Placer {
  public:
-  Placer(const Fields& fields, const Links& links, const FileUse& files, std::vector<Placed> kept)
-      : fields_(fields), files_(files), placed_(std::move(kept)), all_(links) {
+  Placer(const Fields& fields, const Links& links, const FileUse& files, std::vector<Placed> kept,
+         bool trusting)
+      : fields_(fields), files_(files), placed_(std::move(kept)), all_(links), trusting_(trusting) {
     for (const Link& link : links.found) {
       if (link.child != link.parent && !files.used.contains(link.field)) links_.push_back(&link);
     }
@@ -72,6 +73,7 @@ class Placer {
       Grow();
       placed_[at].dependents = placed_.size() - at - 1;
     }
+    for (Placed& one : placed_) AddOtherWays(&one);
     return std::move(placed_);
   }
 
@@ -79,7 +81,47 @@ class Placer {
   bool IsPlaced(size_t table) const { return ties_.contains(table); }
   double Filled(const Link& link) const {
     const size_t rows = link.field->sample->size();
-    return rows == 0 ? 1 : Ratio(link.field->held, rows);
+    size_t held = link.part == nullptr ? link.field->held : 0;
+    for (const Link* const other : links_) {
+      if (link.part != nullptr && other->field == link.field) held += other->part->held;
+    }
+    return rows == 0 ? 1 : Ratio(held, rows);
+  }
+
+  bool HangsOn(size_t table, size_t above) const {
+    if (table == above) return true;
+    const auto placed = std::ranges::find(placed_, table, &Placed::table);
+    // The way of a given rule is not known here.
+    if (placed->link == nullptr)
+      return placed->tie != Tie::kPackage &&
+             std::ranges::find(placed_, above, &Placed::table)->kept;
+    const auto leads_there = [&](const Link* link) { return HangsOn(link->parent, above); };
+    return placed->tie != Tie::kMember || leads_there(placed->link) ||
+           std::ranges::any_of(placed->others, leads_there);
+  }
+
+  // Rows of one table may have owners of different kinds: one column refers to several tables, or
+  // each row fills only one of several columns.
+  void AddOtherWays(Placed* placed) {
+    if (placed->tie != Tie::kMember) return;
+    const Link* const first = placed->link;
+    for (const Link* const link : links_) {
+      if (link->child != placed->table || link == first || !IsPlaced(link->parent)) continue;
+      if ((!link->certain && !trusting_) || !CanBeMember(*link) ||
+          HangsOn(link->parent, placed->table))
+        continue;
+      const Field& field = link->part != nullptr ? *link->part : *link->field;
+      const auto overlaps = [&](const Link* other) {
+        const Field& known = other->part != nullptr ? *other->part : *other->field;
+        for (size_t row = 0; row < field.sample->size(); ++row) {
+          if ((*field.sample)[row] && (*known.sample)[row]) return true;
+        }
+        return false;
+      };
+      const bool apart =
+          first == nullptr ? link->part != nullptr : field.held > 0 && !overlaps(first);
+      if (apart && std::ranges::none_of(placed->others, overlaps)) placed->others.push_back(link);
+    }
   }
 
   // Returns the tables that lead to `root` and are not placed yet, and `root` itself.
@@ -171,6 +213,7 @@ class Placer {
 
   bool LeadsDown(const Link& link) const {
     if (IsPlaced(link.child) || !IsPlaced(link.parent) || OnlyMentions(link)) return false;
+    if ((!link.certain && !trusting_) || (link.part != nullptr && !CanBeMember(link))) return false;
     // Vendors may have envelopes too, so only files hang on an envelope.
     const bool has_files =
         files_.naming.contains(link.child) ||
@@ -184,7 +227,8 @@ class Placer {
 
   // An envelope has files and no name, and one row refers to it. A vendor has a name.
   bool LeadsToEnvelope(const Link& link) const {
-    if (!IsPlaced(link.child) || IsPlaced(link.parent) || !link.certain) return false;
+    if (!IsPlaced(link.child) || IsPlaced(link.parent) || !link.certain || link.part != nullptr)
+      return false;
     if (files_.naming.contains(link.parent) || link.field->filled == 0) return false;
     const auto has_files = [this](size_t table) {
       return files_.holding.contains(table) || files_.naming.contains(table);
@@ -225,6 +269,7 @@ class Placer {
   const FileUse& files_;
   std::vector<Placed> placed_;
   const Links& all_;
+  const bool trusting_;
   std::vector<const Link*> links_;              // without those that lead to files
   std::map<size_t, std::pair<Tie, int>> ties_;  // with the distance from the package
 };
@@ -254,8 +299,8 @@ bool LooksLikePackages(const Fields& fields, const Links& links, size_t table,
 }
 
 std::vector<Placed> PlaceTables(const Fields& fields, const Links& links, const FileUse& files,
-                                std::vector<Placed> kept) {
-  return Placer(fields, links, files, std::move(kept)).Run();
+                                std::vector<Placed> kept, bool trusting) {
+  return Placer(fields, links, files, std::move(kept), trusting).Run();
 }
 
 }  // namespace kembar::propose

@@ -30,6 +30,7 @@ struct Placed {
   Tie tie = Tie::kPackage;
   const Link* link = nullptr;  // null for a package, and if a given mapping has the rule
   bool kept = false;
+  std::vector<const Link*> others = {};  // for the rows of a member that `link` does not place
   // For a package that is not kept:
   const Field* title = nullptr;
   const Field* value = nullptr;
@@ -51,8 +52,9 @@ const Field* TitleOf(const Fields& fields, size_t table, const FileUse& files);
 bool LooksLikePackages(const Fields& fields, const Links& links, size_t table,
                        const FileUse& files);
 
-// Returns `kept`, and then all other tables that belong to packages, each after its parent.
+// Returns `kept`, and then all other tables that belong to packages, each after its first parent.
+// `trusting`: doubtful links place tables, too.
 std::vector<Placed> PlaceTables(const Fields& fields, const Links& links, const FileUse& files,
-                                std::vector<Placed> kept);
+                                std::vector<Placed> kept, bool trusting);
 
 }  // namespace kembar::propose

@@ -15,6 +15,23 @@ constexpr size_t kFoldersListed = 50;
 constexpr std::string_view kRestBegins = "\n# ---- What stays unassigned ----\n";
 constexpr std::string_view kRestEnds = "# ---- End of what stays unassigned ----\n";
 
+constexpr std::string_view kDoubtMark = "#? ";
+
+// Each line keeps its end.
+std::vector<std::string> LinesOfText(std::string_view text) {
+  std::vector<std::string> lines;
+  while (!text.empty()) {
+    const size_t end = std::min(text.find('\n'), text.size() - 1) + 1;
+    lines.emplace_back(text.substr(0, end));
+    text.remove_prefix(end);
+  }
+  return lines;
+}
+
+std::string RuleLines(const ProposedRule& rule) {
+  return "[[" + rule.kind + "]]\n" + KeyLine("table", rule.table) + rule.keys;
+}
+
 // Names come from outside. None of them may end the comment.
 std::string TomlComment(std::string_view text, std::string_view indent = "") {
   const std::string plain = PlainLine(text);
@@ -52,6 +69,18 @@ std::string WithoutRest(std::string_view given) {
 
 std::string RestText(const Proposal& proposal) {
   std::string text(kRestBegins);
+  if (!proposal.doubtful.empty()) {
+    text += TomlComment(
+        "These rules are doubtful, and not in force: chance may explain them. At a terminal, "
+        "kembarctl mapping check shows packages with their files, and asks you.");
+  }
+  if (proposal.doubts_about_files) text += capture::kDoubtsAboutFiles;
+  for (const ProposedRule& rule : proposal.doubtful) {
+    text += "#\n" + TomlComment(rule.evidence);
+    for (const std::string& line : LinesOfText(RuleLines(rule)))
+      text.append(kDoubtMark).append(line);
+  }
+  if (!proposal.doubtful.empty()) text += "#\n";
   for (const std::string& note : proposal.notes) text += TomlComment(note) + "#\n";
   text += TomlComment(PartText(proposal.tables.size(), proposal.tables_in_all) +
                       " tables belong to no package. They are copied all the same.");
@@ -86,6 +115,57 @@ std::string KeyLine(std::string_view key, std::string_view value) {
   return value.empty() ? "" : std::string(key) + " = " + Quoted(value) + "\n";
 }
 
+std::string WithDoubtful(std::string_view text, const std::set<RuleMark>* marks) {
+  const std::vector<std::string> lines = LinesOfText(text);
+  std::string out;
+  bool files_stay_doubtful = false;
+  for (size_t at = 0; at < lines.size();) {
+    if (!lines[at].starts_with(kDoubtMark)) {
+      out += lines[at++];
+      continue;
+    }
+    std::string rule, comment;
+    for (; at < lines.size() && lines[at].starts_with(kDoubtMark); ++at) {
+      comment += lines[at];
+      rule += lines[at].substr(kDoubtMark.size());
+    }
+    const auto is_it = [&rule](const RuleMark& mark) {
+      const auto has = [&rule](const std::string& line) {
+        return rule.find("\n" + line) != std::string::npos;
+      };
+      return rule.starts_with("[[" + mark.kind + "]]") && std::ranges::all_of(mark.lines, has);
+    };
+    if (marks != nullptr && std::ranges::none_of(*marks, is_it)) {
+      out += comment;
+      files_stay_doubtful = files_stay_doubtful || rule.starts_with("[[attachment") ||
+                            rule.starts_with("[[document") ||
+                            rule.find("\nwhere = ") != std::string::npos;
+      continue;
+    }
+    if (!rule.ends_with('\n')) rule += "\n";
+    const bool ties = rule.starts_with("[[member]]") || rule.starts_with("[[attachment]]");
+    out += rule + (ties ? "confirmed = true\n" : "");
+  }
+  const size_t doubts = out.find(capture::kDoubtsAboutFiles);
+  if (doubts != std::string::npos && !files_stay_doubtful)
+    out.erase(doubts, capture::kDoubtsAboutFiles.size());
+  return out;
+}
+
+std::string WithoutFileRules(std::string_view text) {
+  std::string out;
+  bool inside = false;
+  for (const std::string& line : LinesOfText(text)) {
+    if (line.starts_with('['))
+      inside = line.starts_with("[[attachment") || line.starts_with("[[document");
+    const bool is_key = line != "\n" && !line.starts_with('#');
+    if (!inside || !line.starts_with("confirmed = "))
+      out.append(inside && is_key ? kDoubtMark : "").append(line);
+  }
+  if (out.find(capture::kDoubtsAboutFiles) == std::string::npos) out += capture::kDoubtsAboutFiles;
+  return out;
+}
+
 std::string ProposalText(const Proposal& proposal, std::string_view given) {
   std::string text = WithoutRest(given);
   if (!text.empty() && !text.ends_with('\n')) text += "\n";
@@ -96,8 +176,7 @@ std::string ProposalText(const Proposal& proposal, std::string_view given) {
                 "comment on each rule is its evidence. Every key: docs/mapping.md");
   }
   for (const ProposedRule& rule : proposal.rules) {
-    text += "\n" + TomlComment(rule.evidence) + "[[" + rule.kind + "]]\n" +
-            KeyLine("table", rule.table) + rule.keys;
+    text += "\n" + TomlComment(rule.evidence) + RuleLines(rule);
   }
   return text + RestText(proposal);
 }

@@ -4,8 +4,10 @@
 // Thread-safety: pure functions.
 #pragma once
 
+#include <set>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "tools/propose/propose.h"
 
@@ -13,6 +15,17 @@ namespace kembar::propose {
 
 // Returns the line `key = "value"`, or nothing if the value is empty.
 std::string KeyLine(std::string_view key, std::string_view value);
+
+// One rule, by some of its lines.
+struct RuleMark {
+  std::string kind;
+  std::vector<std::string> lines;  // each as KeyLine writes it
+  auto operator<=>(const RuleMark&) const = default;
+};
+// Puts doubtful rules in force, as confirmed ones: those with one of these marks, or all if null.
+std::string WithDoubtful(std::string_view text, const std::set<RuleMark>* marks);
+// Turns the rules of a proposal that give files to packages into doubtful ones.
+std::string WithoutFileRules(std::string_view text);
 
 // `given` stays as it is, but for the list of what an earlier proposal left unassigned.
 std::string ProposalText(const Proposal& proposal, std::string_view given);

@@ -8,9 +8,11 @@
 
 #include "replicator/log/record.h"
 #include "replicator/schema/percent.h"
-#include "tools/propose/holders.h"
+#include "tools/propose/folders.h"
 #include "tools/propose/packages.h"
+#include "tools/propose/preview.h"
 #include "tools/propose/proposal_text.h"
+#include "tools/propose/study.h"
 
 namespace kembar::propose {
 namespace {
@@ -18,43 +20,32 @@ namespace {
 constexpr size_t kFolderDepthMax = 6;
 constexpr size_t kFileExamples = 3;
 
-enum class FileUseState : uint8_t { kUnnamed, kNamed, kAssigned };
-
-// The files that no row names, whose paths have this beginning before some part.
-struct FolderGroup {
-  std::string above;  // the name of the folder before that part, if all have the same
-  std::vector<std::string> pattern;
-  std::vector<std::pair<std::string, uint32_t>> files;  // each with that part
-};
-
-std::vector<std::string> PartsOfPath(const std::string& path) {
-  std::vector<std::string> parts;
-  for (size_t at = 0; at <= path.size();) {
-    const size_t end = std::min(path.find('/', at), path.size());
-    parts.push_back(path.substr(at, end - at));
-    at = end + 1;
-  }
-  return parts;
-}
-
 class Proposer {
  public:
-  Proposer(Survey* survey, const capture::Mapping& given, std::vector<std::string> paths)
+  // `trusting`: it also proposes what only chance may support.
+  Proposer(Study* study, const capture::Mapping& given, bool trusting)
       : given_(given),
-        fields_(survey),
-        names_(fields_),
-        linker_(&fields_, names_),
-        index_(std::move(paths)),
+        trusting_(trusting),
+        study_(study),
+        fields_(study->fields),
+        linker_(study->linker),
+        index_(study->index),
+        links_(study->links),
         states_(index_.paths().size(), FileUseState::kUnnamed) {}
 
+  // Whether Run has left something out that a trusting proposer may take.
+  bool doubts() const { return doubts_; }
+
   Result<Proposal> Run() {
-    RETURN_IF_ERROR(linker_.Load());
-    links_ = linker_.FindAll();
     ASSIGN_OR_RETURN(std::vector<FileTable> kept, KeptFileTables());
     ASSIGN_OR_RETURN(file_tables_, FindFileTables(fields_, index_, std::move(kept)));
+    doubts_ = !std::ranges::all_of(links_.found, &Link::certain);
+    if (!trusting_ &&
+        std::erase_if(file_tables_, [](const FileTable& one) { return one.doubtful; }) > 0)
+      doubts_ = true;
     RETURN_IF_ERROR(FindAllHolders());
     do {
-      placed_ = PlaceTables(fields_, links_, use_, KeptTables());
+      placed_ = PlaceTables(fields_, links_, use_, KeptTables(), trusting_);
     } while (ReleaseChildren());
     for (const Placed& placed : placed_) AddTableRules(placed);
     for (size_t i = 0; i < file_tables_.size(); ++i) AddFileRules(file_tables_[i], holders_[i]);
@@ -63,8 +54,23 @@ class Proposer {
     NoteUnits();
     ListUnassignedTables();
     ListUnassignedFiles();
+    RETURN_IF_ERROR(study_->times.status());
     proposal_.has_packages = !placed_.empty();
     return std::move(proposal_);
+  }
+
+  // Corrects the files of the proposal that Run has returned. `reached` are those of packages.
+  void Recount(const std::set<std::string>& reached, Proposal* proposal) {
+    for (size_t file = 0; file < states_.size(); ++file) {
+      states_[file] = reached.contains(index_.paths()[file])
+                          ? FileUseState::kAssigned
+                          : std::min(states_[file], FileUseState::kNamed);
+    }
+    proposal_ = std::move(*proposal);
+    proposal_.files_assigned = 0;
+    proposal_.folders.clear();
+    ListUnassignedFiles();
+    *proposal = std::move(proposal_);
   }
 
  private:
@@ -146,14 +152,16 @@ class Proposer {
           IsParent(table.table)) {
         continue;
       }
-      ASSIGN_OR_RETURN(
-          holders, FindHolders(&fields_, names_, links_, table, KeptHolders(table.table), taken));
+      ASSIGN_OR_RETURN(holders, study_->HoldersOf(table, KeptHolders(table.table), taken));
+      const auto unproven = [this](const Holder& one) { return !one.proven && !trusting_; };
+      if (std::erase_if(holders.columns, unproven) > 0) doubts_ = true;
+      if (holders.columns.empty()) holders = {};
       const bool only_paths = !table.kept && table.size.empty() && table.hash.empty();
       if (only_paths && IsListOfNames(table.table, holders)) holders = {};
       if (holders.number != nullptr) use_.numbered.insert(table.table);
       for (const Holder& holder : holders.columns) {
         taken.push_back(holder.field);
-        use_.used.insert(holder.field);
+        if (holder.link == nullptr) use_.used.insert(holder.field);
         use_.holding.insert(holder.field->table);
       }
     }
@@ -187,11 +195,13 @@ class Proposer {
       if (placed == nullptr) continue;
       const Field* const up = placed->link == nullptr ? nullptr : placed->link->field;
       const bool all_placed = up == nullptr || up->filled == up->sample->size();
+      const bool names_owner = up != nullptr && placed->link->part != nullptr;
       std::erase_if(holders_[i].columns, [&](const Holder& holder) {
         const Link* const link = links_.Of(*holder.field);
         const bool child = link != nullptr && link->parent == placed->table &&
                            PlaceOf(holder.field->table) == nullptr;
-        const bool release = child || (all_placed && !holder.proven);
+        const bool release =
+            child || holder.link != nullptr || ((all_placed || names_owner) && !holder.proven);
         if (release) use_.used.erase(holder.field);
         any = any || release;
         return release;
@@ -217,8 +227,8 @@ class Proposer {
     AddRule("files", table.table, FilesEvidence(table),
             KeyLine("number", number) + KeyLine("path", table.path) +
                 KeyLine("base", table.rule.base) + KeyLine("zone", table.zone) +
-                KeyLine("size", table.size) + KeyLine("hash", table.hash) +
-                KeyLine("algorithm", HashName(table.rule.algorithm)));
+                KeyLine("name", table.name) + KeyLine("size", table.size) +
+                KeyLine("hash", table.hash) + KeyLine("algorithm", HashName(table.rule.algorithm)));
   }
 
   void Mark(const FileTable& table, FileUseState state) {
@@ -246,7 +256,7 @@ class Proposer {
     } else if (table.kept) {
       Mark(table, FileUseState::kAssigned);
     } else if (table.path.find_first_of("{>") == std::string::npos &&
-               (has_rule || (table.size.empty() && table.hash.empty()))) {
+               (has_rule || (table.size.empty() && table.hash.empty() && table.name.empty()))) {
       AddRule("document_column", table.table, FilesEvidence(table),
               KeyLine("column", table.path) + KeyLine("base", table.rule.base));
       Mark(table, FileUseState::kAssigned);
@@ -307,8 +317,11 @@ class Proposer {
           holder.numbers.tried == 0
               ? "It has no values yet. "
               : holder.numbers.Text() + " numbers have a row in " + NameOf(table.table) + ". ";
-      AddRule("attachment", field.table, found + holder.why,
-              KeyLine("column", field.value) + KeyLine("to", NameOf(table.table)) +
+      const Link* const only = holder.link;
+      AddRule("attachment", field.table, (only != nullptr ? "" : found) + holder.why,
+              KeyLine("column", only != nullptr ? only->value : field.value) +
+                  KeyLine("to", NameOf(table.table)) +
+                  (only != nullptr ? ConditionLines(*only) : "") +
                   KeyLine("none", numbers.none == holder.ids->none ? "" : holder.ids->none));
     }
     const std::vector<int64_t>& ids = table.row_ids.at(holders.number);
@@ -322,14 +335,31 @@ class Proposer {
 
   // ---- Tables ----
 
+  static std::string ConditionLines(const Link& link) {
+    return KeyLine("where", link.where) + KeyLine("is", link.is);
+  }
+
+  void AddMemberRule(const Link& link) {
+    // A given rule for this table decides, unless it only names other kinds of rows.
+    const auto decides = [&](const capture::MemberTable& rule) {
+      return rule.table == fields_.table(link.child).name &&
+             (rule.only.where != link.where || rule.only.is == link.is);
+    };
+    if (std::ranges::any_of(given_.members(), decides)) return;
+    AddRule("member", link.child, link.evidence,
+            KeyLine("column", link.value) + KeyLine("parent", NameOf(link.parent)) +
+                ConditionLines(link));
+  }
+
   void AddTableRules(const Placed& placed) {
     if (placed.tie == Tie::kPackage) AddPackageRule(placed);
+    if (placed.tie == Tie::kMember) {
+      if (placed.link != nullptr) AddMemberRule(*placed.link);
+      for (const Link* const other : placed.others) AddMemberRule(*other);
+      return;
+    }
     if (placed.link == nullptr) return;
     const Link& link = *placed.link;
-    if (placed.tie == Tie::kMember) {
-      return AddRule("member", placed.table, link.evidence,
-                     KeyLine("column", link.value) + KeyLine("parent", NameOf(link.parent)));
-    }
     const bool down = placed.tie == Tie::kByValue;
     const std::string& number = down ? link.value : link.parent_value;
     const auto files = std::ranges::find(file_tables_, placed.table, &FileTable::table);
@@ -406,34 +436,12 @@ class Proposer {
 
   // ---- Folders that are named after packages ----
 
-  std::map<std::string, FolderGroup> FolderGroups(size_t depth) const {
-    std::map<std::string, FolderGroup> groups;
-    for (uint32_t file = 0; file < states_.size(); ++file) {
-      if (states_[file] != FileUseState::kUnnamed) continue;
-      std::vector<std::string> parts = PartsOfPath(index_.paths()[file]);
-      if (parts.size() < depth + 2) continue;
-      std::string key, part = std::move(parts[depth]);
-      parts.resize(depth);
-      // Years and other numbers vary. A word names a kind of file.
-      for (std::string& one : parts) {
-        const bool varies = one.find_first_of("0123456789*{}") != std::string::npos;
-        if (varies || !FitsTemplate(one)) one = "*";
-        key += one + "/";
-      }
-      FolderGroup& group = groups[key];
-      for (const std::string& one : parts) group.above = one == "*" ? group.above : one;
-      group.pattern = std::move(parts);
-      group.files.emplace_back(std::move(part), file);
-    }
-    return groups;
-  }
-
   void AddFolderRules() {
     for (uint32_t file = 0; file < states_.size(); ++file) {
       if (given_.PackageOfDocument(index_.paths()[file])) states_[file] = FileUseState::kAssigned;
     }
     for (size_t depth = 0; depth < kFolderDepthMax; ++depth) {
-      for (const auto& [pattern, group] : FolderGroups(depth)) {
+      for (const auto& [pattern, group] : FolderGroups(index_, states_, depth)) {
         Field folders{.value = "the folders", .ids = {}, .order = 1};
         for (const auto& file : group.files) {
           folders.ids.Add(file.first);
@@ -445,6 +453,10 @@ class Proposer {
         const auto link =
             folders.held == 0 ? std::nullopt : linker_.OfFolders(folders, group.above);
         if (!link || !link->to_key || !prefixes_.contains(link->parent)) continue;
+        if (!link->certain && !trusting_) {
+          doubts_ = true;
+          continue;
+        }
         proposal_.rules.push_back(
             {"document", "",
              link->evidence + " No row names these files, so a missing one cannot be noticed.",
@@ -460,6 +472,11 @@ class Proposer {
   std::string WhyUnassigned(size_t table) const {
     if (!fields_.table(table).unread.empty()) return fields_.table(table).unread;
     std::string why = outside_.contains(table) ? outside_.at(table) : "";
+    for (const Link& link : links_.found) {
+      if (link.child != table || link.certain || PlaceOf(link.parent) == nullptr) continue;
+      why += (why.empty() ? "" : "; ") + link.value + " may refer to " + NameOf(link.parent) +
+             ", but its values do not prove it";
+    }
     for (const Doubt& doubt : links_.doubts) {
       const auto placed = [this](size_t parent) { return PlaceOf(parent) != nullptr; };
       if (doubt.field->table != table || use_.used.contains(doubt.field)) continue;
@@ -508,13 +525,15 @@ class Proposer {
   }
 
   const capture::Mapping& given_;
-  Fields fields_;
-  const Names names_;
-  Linker linker_;
-  const FileIndex index_;
+  const bool trusting_;
+  Study* const study_;
+  Fields& fields_;
+  const Linker& linker_;
+  const FileIndex& index_;
+  const Links& links_;
   std::vector<FileUseState> states_;  // for each file
 
-  Links links_;
+  bool doubts_ = false;
   std::vector<FileTable> file_tables_;
   std::vector<Holders> holders_;  // for each of file_tables_
   FileUse use_;
@@ -531,7 +550,39 @@ class Proposer {
 
 Result<Proposal> ProposeMapping(Survey* survey, const capture::Mapping& given) {
   ASSIGN_OR_RETURN(std::vector<std::string> paths, survey->ListFiles());
-  ASSIGN_OR_RETURN(Proposal proposal, Proposer(survey, given, std::move(paths)).Run());
+  Study study(survey, std::move(paths));
+  RETURN_IF_ERROR(study.Load());
+  Proposer proposer(&study, given, false);
+  ASSIGN_OR_RETURN(Proposal proposal, proposer.Run());
+  const auto parsed = [&]() -> Result<capture::Mapping> {
+    proposal.text = ProposalText(proposal, given.text());
+    Result<capture::Mapping> whole = capture::Mapping::Parse(proposal.text, "the proposal");
+    RETURN_IF_ERROR(
+        whole.status().Prepend(Msg("the new rules do not go together with the given ones")));
+    return whole;
+  };
+  ASSIGN_OR_RETURN(const capture::Mapping in_force, parsed());
+  // What a trusting proposer would add to the rules in force is doubtful.
+  if (proposer.doubts()) {
+    ASSIGN_OR_RETURN(Proposal more, Proposer(&study, in_force, true).Run());
+    proposal.doubtful = std::move(more.rules);
+  }
+  // Not every row of a table of files has an owner in a package, so the files are counted by rows.
+  const auto conditional = [](const auto& rule) { return !rule.only.where.empty(); };
+  if (std::ranges::any_of(in_force.members(), conditional) ||
+      std::ranges::any_of(in_force.attachments().columns(), conditional)) {
+    ASSIGN_OR_RETURN(const std::set<std::string> reached, PathsOfPackages(survey, in_force));
+    proposer.Recount(reached, &proposal);
+  }
+  const auto about_files = [&](const ProposedRule& rule) {
+    const auto has_files = [&rule](const capture::AttachmentColumn& one) {
+      return one.table.Display() == rule.table;
+    };
+    return rule.kind == "member" ? std::ranges::any_of(in_force.attachments().columns(), has_files)
+                                 : rule.kind != "package" && rule.kind != "linked" &&
+                                       rule.keys.find("optional = ") == std::string::npos;
+  };
+  proposal.doubts_about_files = std::ranges::any_of(proposal.doubtful, about_files);
   if (!given.text().empty()) {
     ASSIGN_OR_RETURN(const auto findings, CheckMapping(survey, given, proposal.files_in_all > 0));
     for (const Check& finding : findings) {
@@ -540,10 +591,7 @@ Result<Proposal> ProposeMapping(Survey* survey, const capture::Mapping& given) {
                                  ".");
     }
   }
-  proposal.text = ProposalText(proposal, given.text());
-  const Result<capture::Mapping> whole = capture::Mapping::Parse(proposal.text, "the proposal");
-  RETURN_IF_ERROR(
-      whole.status().Prepend(Msg("the new rules do not go together with the given ones")));
+  RETURN_IF_ERROR(parsed().status());
   return proposal;
 }
 

@@ -36,7 +36,9 @@ struct UnassignedFiles {
 };
 
 struct Proposal {
-  std::vector<ProposedRule> rules;  // without those of the given mapping
+  std::vector<ProposedRule> rules;     // without those of the given mapping
+  std::vector<ProposedRule> doubtful;  // chance may explain them, so the text has them as comments
+  bool doubts_about_files = false;     // they would give packages more files
   std::vector<std::string> notes;
   std::vector<UnassignedTable> tables;
   std::vector<UnassignedFiles> folders;
@@ -48,12 +50,13 @@ struct Proposal {
 // Keeps the text of `given`, and adds what that lacks.
 Result<Proposal> ProposeMapping(Survey* survey, const capture::Mapping& given);
 
-// Returns the tables that CheckMapping needs a sample of.
 std::vector<TableName> TablesOfMapping(const capture::Mapping& mapping);
 // A failed check: the mapping gives false answers. A warning: it only says too little.
 // Single files may really be missing. So a rule is at fault only if it fails for most rows.
 // `has_uploads`: the survey knows the files.
 Result<std::vector<Check>> CheckMapping(Survey* survey, const capture::Mapping& mapping,
                                         bool has_uploads);
+// Names the rules in force that only chance may support, unless a person has confirmed them.
+Result<std::vector<Msg>> DoubtMapping(Survey* survey, const capture::Mapping& mapping);
 
 }  // namespace kembar::propose

@@ -40,14 +40,18 @@ struct Reference {
   bool cascades = false;
 };
 
-// A partitioned table stands for its partitions.
+// Scan knows this column for every table: the number of the transaction that has written a row.
+inline constexpr char kWriterColumn[] = "xmin";
+
+// A table stands for its partitions, and for the tables that inherit from it.
 struct SurveyedTable {
   TableName name;
   std::vector<std::string> key = {};
   std::vector<SurveyedColumn> columns = {};
   std::vector<Reference> references = {};
-  uint64_t rows = 0;        // an estimate, unless the sample has them all
-  std::string unread = {};  // why it has no sample; empty: it has one
+  uint64_t rows = 0;                // an estimate, unless the sample has them all
+  std::vector<Value> writers = {};  // kWriterColumn for each row of the sample; empty: unknown
+  std::string unread = {};          // why it has no sample; empty: it has one
 
   // The sample is taken from all over the table, and keeps the order in which the rows are stored.
   size_t sampled() const { return columns.empty() ? 0 : columns.front().sample.size(); }
@@ -64,8 +68,9 @@ class Survey {
 
   // Paths are plain, and relative to the uploads. Kembar's own files are left out.
   virtual Result<std::vector<std::string>> ListFiles() = 0;
-  // Both return nothing if there is no such file, or if it cannot be read.
+  // These return nothing if there is no such file, or if it cannot be read.
   virtual std::optional<uint64_t> SizeOf(const std::string& path) = 0;
+  virtual std::optional<int64_t> SecondOf(const std::string& path) = 0;  // of its last change
   virtual std::optional<std::string> HexHashOf(const std::string& path, HashKind kind) = 0;
 };
 

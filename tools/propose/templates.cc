@@ -124,6 +124,12 @@ class TemplateSearch {
     for (const char* format : {"0..1", "0..2", "0..3", "0..4", "1..2", "2..3", "2..4", "4..6"}) {
       if (field.bytes >= 6) AddPiece(field, format, -2);
     }
+    // Folders may be named after the hash of a name or a number, to spread the files.
+    for (const std::string hash : {"md5", "sha1", "sha256"}) {
+      for (const char* stretch : {"", ":0..1", ":0..2", ":0..3", ":1..2", ":2..3", ":2..4"}) {
+        if (&field == &anchor_) AddPiece(field, hash + stretch, -3);
+      }
+    }
     if (!field.ids.numeric) return;
     for (int width = 2; width <= 20; ++width) AddPiece(field, "0" + std::to_string(width), 2);
     if (&field != &anchor_) return;

@@ -3,7 +3,6 @@
 
 #include <algorithm>
 #include <map>
-#include <set>
 #include <utility>
 
 #include "replicator/base/msg.h"
@@ -65,15 +64,14 @@ std::string SampleValue(const propose::SurveyedColumn& column) {
 
 class LiveSurvey final : public propose::Survey {
  public:
-  Status Open(const Application& application, const std::optional<std::vector<TableName>>& only) {
+  Status Open(const Application& application, const std::vector<TableName>& named) {
     if (!application.dir.empty()) {
       ASSIGN_OR_RETURN(tree_, documents::Tree::Open(application.dir));
     }
     ASSIGN_OR_RETURN(connection_, postgres::OpenForOperator(application.dsn));
     RETURN_IF_ERROR(connection_->Execute(kSurveySettings));
-    RETURN_IF_ERROR(ReadCatalog());
+    RETURN_IF_ERROR(ReadCatalog(named));
     for (SurveyedTable& table : tables_) {
-      if (only && std::ranges::count(*only, table.name) == 0) continue;
       const Status read = ReadSample(&table);
       if (!read.ok() && connection_->sqlstate() != "42501") {
         return read.Prepend(Msg("read {}", {table.name.Display()}));
@@ -118,6 +116,12 @@ class LiveSurvey final : public propose::Survey {
     return facts.ok() ? std::optional(facts->size) : std::nullopt;
   }
 
+  std::optional<int64_t> SecondOf(const std::string& path) override {
+    if (!tree_) return std::nullopt;
+    const Result<documents::FileFacts> facts = tree_->Stat(path);
+    return facts.ok() ? std::optional(facts->mtime_ns / 1'000'000'000) : std::nullopt;
+  }
+
   std::optional<std::string> HexHashOf(const std::string& path, HashKind kind) override {
     documents::WeakHashes weak(kind == HashKind::kMd5, kind == HashKind::kSha1);
     const auto update = [&weak](const Digest&, const std::string& chunk) {
@@ -131,7 +135,7 @@ class LiveSurvey final : public propose::Survey {
   }
 
  private:
-  Status ReadCatalog() {
+  Status ReadCatalog(const std::vector<TableName>& named) {
     ASSIGN_OR_RETURN(const auto listed, postgres::ListTables(connection_.get()));
     std::map<uint32_t, size_t> by_oid;
     std::map<TableName, size_t> by_name;
@@ -140,7 +144,15 @@ class LiveSurvey final : public propose::Survey {
       if (restore::IsOwn(shape.name)) continue;
       if (info.has_rows) parts_[shape.root].push_back(info.oid);
       if (shape.root != shape.name) continue;
-      if (info.has_rows) plain_.insert(shape.name);
+      for (const TableName& above : shape.inherits) parts_[above].push_back(info.oid);
+      // An heir without columns of its own only holds a part of the rows, as a partition does.
+      const auto splits = [&shape](const postgres::TableInfo& other) {
+        return other.shape.name == shape.inherits.front() &&
+               other.shape.columns.size() == shape.columns.size();
+      };
+      if (!shape.inherits.empty() && std::ranges::any_of(listed, splits) &&
+          std::ranges::count(named, shape.name) == 0)
+        continue;
       by_oid[info.oid] = by_name[shape.name] = tables_.size();
       tables_.push_back({.name = shape.name, .key = shape.key});
     }
@@ -170,10 +182,7 @@ class LiveSurvey final : public propose::Survey {
     return {};
   }
 
-  // Tables that inherit from a plain table are tables of their own.
-  std::string From(const TableName& table) const {
-    return (plain_.contains(table) ? " FROM ONLY " : " FROM ") + postgres::QuoteTable(table);
-  }
+  static std::string From(const TableName& table) { return " FROM " + postgres::QuoteTable(table); }
 
   Status ReadSample(SurveyedTable* table) {
     if (table->columns.empty()) return {};
@@ -189,6 +198,8 @@ class LiveSurvey final : public propose::Survey {
       aliases += ", v" + std::to_string(i);
       values += ", " + SampleValue(table->columns[i]);
     }
+    aliases += ", writer";
+    values += ", xmin::text";
     const std::string pages = From(table->name) + " TABLESAMPLE SYSTEM (100.0 * " +
                               std::to_string(kSampleBytes) + " / " + std::to_string(bytes) +
                               ") REPEATABLE (1)";
@@ -200,6 +211,7 @@ class LiveSurvey final : public propose::Survey {
                            ") ORDER BY hashint8(place) LIMIT " +
                            std::to_string(propose::kSampleRows) + ") chosen ORDER BY place"));
     for (auto& row : rows) {
+      table->writers.push_back(std::move(row.back()));
       for (size_t i = 0; i < table->columns.size(); ++i) {
         table->columns[i].sample.push_back(std::move(row[i + 2]));
       }
@@ -212,16 +224,15 @@ class LiveSurvey final : public propose::Survey {
   std::unique_ptr<postgres::Connection> connection_;
   std::optional<documents::Tree> tree_;
   std::vector<SurveyedTable> tables_;
-  std::set<TableName> plain_;
   std::map<TableName, std::vector<uint32_t>> parts_;  // the tables that hold the rows
 };
 
 }  // namespace
 
-Result<std::unique_ptr<propose::Survey>> OpenSurvey(
-    const Application& application, const std::optional<std::vector<TableName>>& only) {
+Result<std::unique_ptr<propose::Survey>> OpenSurvey(const Application& application,
+                                                    const std::vector<TableName>& named) {
   auto survey = std::make_unique<LiveSurvey>();
-  RETURN_IF_ERROR(survey->Open(application, only));
+  RETURN_IF_ERROR(survey->Open(application, named));
   return std::unique_ptr<propose::Survey>(std::move(survey));
 }
 

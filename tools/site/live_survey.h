@@ -9,7 +9,6 @@
 #pragma once
 
 #include <memory>
-#include <optional>
 #include <vector>
 
 #include "tools/propose/survey.h"
@@ -17,8 +16,9 @@
 
 namespace kembar::admin {
 
-// Without a directory there are no files. If `only` is set, the other tables get no sample.
-Result<std::unique_ptr<propose::Survey>> OpenSurvey(
-    const Application& application, const std::optional<std::vector<TableName>>& only = {});
+// Without a directory there are no files. `named` are the tables of a mapping: they are listed also
+// if they only hold a part of the rows of a table from which they inherit.
+Result<std::unique_ptr<propose::Survey>> OpenSurvey(const Application& application,
+                                                    const std::vector<TableName>& named = {});
 
 }  // namespace kembar::admin

@@ -34,8 +34,11 @@ Status ReplaceSample(const std::string& agent_file, Audience* audience) {
   if (!proposal.has_packages) {
     return {Code::kNotFound, Msg("no table looks like a table of packages")};
   }
-  if (!proposal.rules.empty()) RETURN_IF_ERROR(WriteFile(file, proposal.text, {.mode = 0644}));
+  if (!proposal.rules.empty() || !proposal.doubtful.empty())
+    RETURN_IF_ERROR(WriteFile(file, proposal.text, {.mode = 0644}));
   audience->Note(ProposalSummary(proposal));
+  if (!proposal.doubtful.empty())
+    audience->Note(Msg("Doubtful rules, which are not in force: {}.", {proposal.doubtful.size()}));
   audience->Note(Msg("Please read {}. The comment on each rule gives its evidence.", {file}));
   return {};
 }
@@ -83,8 +86,14 @@ std::vector<Check> MappingChecks(const std::string& agent_file) {
       agent->documents_mapping.empty() || agent->documents_mapping == agent->mapping;
   const bool with_files =
       !application.dir.empty() && (own_files || mapping->attachments().LeadToFiles());
-  const Result<std::vector<Check>> findings =
+  Result<std::vector<Check>> findings =
       survey.ok() ? propose::CheckMapping(survey->get(), *mapping, with_files) : survey.status();
+  if (findings.ok() && findings->empty()) {
+    const Result<std::vector<Msg>> doubts = propose::DoubtMapping(survey->get(), *mapping);
+    if (!doubts.ok()) findings = doubts.status();
+    for (const Msg& doubt : doubts.ok() ? *doubts : std::vector<Msg>())
+      findings->push_back({"mapping", {}, {Code::kInvalid, doubt}});
+  }
   const Check passed{.what = "mapping", .result = {}, .program = "kembarctl"};
   std::vector<Check> checks;
   if (!findings.ok())

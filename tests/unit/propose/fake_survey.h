@@ -48,10 +48,12 @@ class FakeSurvey : public Survey {
         .name = {"s", name}, .key = {columns[0].name}, .rows = static_cast<uint64_t>(rows)};
     const int sampled = std::min(rows, static_cast<int>(kSampleRows));
     for (const MadeColumn& made : columns) {
-      table.columns.push_back({.name = made.name, .kind = made.kind});
+      const bool writer = made.name == kWriterColumn;
+      if (!writer) table.columns.push_back({.name = made.name, .kind = made.kind});
       for (int i = 0; i < sampled; ++i) {
         const int spare = (i + 1) * rows / sampled - i * rows / sampled;
-        table.columns.back().sample.push_back(made.value(1 + i * rows / sampled + i * 7 % spare));
+        (writer ? table.writers : table.columns.back().sample)
+            .push_back(made.value(1 + i * rows / sampled + i * 7 % spare));
       }
     }
     made_[table.name] = std::move(columns);
@@ -80,12 +82,16 @@ class FakeSurvey : public Survey {
   std::optional<uint64_t> SizeOf(const std::string& path) override {
     return files.contains(path) ? std::optional<uint64_t>(files[path].size()) : std::nullopt;
   }
+  std::optional<int64_t> SecondOf(const std::string& path) override {
+    return seconds.contains(path) ? std::optional(seconds[path]) : std::nullopt;
+  }
   std::optional<std::string> HexHashOf(const std::string& path, HashKind kind) override {
     if (!files.contains(path)) return std::nullopt;
     return kind == HashKind::kSha256 ? ToHex(Sha256({files[path]})) : "0";
   }
 
   std::map<std::string, std::string> files;  // with their contents
+  std::map<std::string, int64_t> seconds;    // when they were written
 
  private:
   std::vector<SurveyedTable> tables_;

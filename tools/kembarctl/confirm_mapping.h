@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: Apache-2.0
+// confirm_mapping.h — shows three packages with the names of their files, and asks whether the
+// application shows the same. `init`, `protect` and `mapping check` end with it.
+//
+// Thread-safety: none.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "tools/propose/preview.h"
+#include "tools/terminal/terminal.h"
+
+namespace kembar::admin {
+
+enum class Likeness : uint8_t { kOpen, kSame, kDifferent };
+
+struct MappingAnswer {
+  Likeness said = Likeness::kOpen;
+  std::string text = {};  // the mapping with the rules that the person has confirmed; empty: none
+};
+
+// It asks only at a terminal, and never with --yes. The packages have the files of doubtful rules
+// too. Only the doubtful rules that lead to the files shown can be confirmed.
+Result<MappingAnswer> AskAboutPackages(const Terminal& terminal, propose::Survey* survey,
+                                       const capture::Mapping& mapping);
+// Writes a mapping file anew. If the agent of this server runs with it, the agent is reloaded.
+Status ReplaceMapping(const std::string& file, const std::string& text);
+// For the mapping that `protect` has just proposed. If the person sees other files, its rules for
+// files become doubtful.
+Status ConfirmProposal(const Terminal& terminal);
+
+}  // namespace kembar::admin
