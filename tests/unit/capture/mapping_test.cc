@@ -242,6 +242,67 @@ TEST_F(PlaceTest, LongKeysGiveNamesThatALogTakes) {
   EXPECT_EQ(index_.Place(lelang_, Item(kLelang, "1"), {{"pkt_id"}, {key}}).package, own.package);
 }
 
+constexpr char kOwnersMapping[] = R"(
+package = [{table = "s.paket", prefix = "p/"}]
+member = [{table = "s.berkas", column = "milik", parent = "s.paket", where = "jenis", is = "Paket"},
+          {table = "s.berkas", column = "{milik:2..99}", parent = "s.surat", where = "{milik:0..2}", is = "s,"},
+          {table = "s.berkas", column = "pkt", parent = "s.paket"},
+          {table = "s.surat", column = "pkt", parent = "s.paket"}]
+files = [{table = "s.berkas", number = "id", path = "{id:md5:0..2}/{id}", name = "jenis"}]
+attachment = [{table = "s.berkas", column = "id", where = "jenis", is = "Paket"}]
+)";
+
+TEST(PackageIndex, TheFirstRuleThatHoldsPlacesARowAlsoOfAnHeir) {
+  const Mapping mapping = *Mapping::Parse(kOwnersMapping, "m");
+  const TableName files{"s", "berkas"}, letters{"s", "surat"};
+  EXPECT_EQ(mapping.Rank(files), 3U);
+  PackageIndex index(&mapping);
+  const TableShape old_letters{
+      .name = {"s", "lama"}, .root = {"s", "lama"}, .key = {"id"}, .inherits = {letters}};
+  EXPECT_EQ(*DecodeTable(EncodeTable(old_letters)), old_letters);
+  EXPECT_TRUE(mapping.IsParent(old_letters));
+  index.Set("row/s.lama/7",
+            index.Place(old_letters, "row/s.lama/7", {{"id", "pkt"}, {"7", "3"}}).package);
+  const auto place = [&](Value kind, Value owner, Value package) {
+    return index.Place({.name = files, .root = files, .key = {"id"}}, "row/s.berkas/1",
+                       {{"id", "jenis", "milik", "pkt"},
+                        {"1", std::move(kind), std::move(owner), std::move(package)}});
+  };
+  EXPECT_EQ(place("Paket", "7", "9").package, "p/7");
+  EXPECT_EQ(place("Paket", "7", {}).attachments.attachment.document, "document/c4/1");
+  EXPECT_EQ(place("Paket", "7", {}).attachments.attachment.numbers.size(), 1U);
+  EXPECT_EQ(place({}, "s,7", {}).package, "p/3");
+  EXPECT_EQ(place("Rekanan", "7", "9").package, "p/9");
+  EXPECT_EQ(place("Rekanan", "7", {}).package, kNoPackage);
+  EXPECT_TRUE(place("Rekanan", "7", {}).attachments.attachment.numbers.empty());
+}
+
+TEST(Mapping, KeepsConditionsFromEarlierReleases) {
+  const Mapping mapping = *Mapping::Parse(kOwnersMapping, "m");
+  for (const char* key : {"where", "is", "name", "[[member]]", "[[attachment]]"}) {
+    for (const std::string mark : {"\n", "\n#+ "})
+      EXPECT_EQ(mapping.stored().find(mark + key), std::string::npos) << key;
+  }
+  const Mapping again = *Mapping::Parse(mapping.stored(), "m");
+  EXPECT_TRUE(again.LeadsAlike(mapping, {"s", "berkas"}));
+  EXPECT_EQ(again.stored(), mapping.stored());
+  EXPECT_EQ(AssignmentOfMapping(mapping.stored()), Assignment::kByRows);
+  const Mapping doubted = *Mapping::Parse(kOwnersMapping + std::string(kDoubtsAboutFiles), "m");
+  EXPECT_EQ(AssignmentOfMapping(doubted.stored()), Assignment::kNone);
+}
+
+TEST(Mapping, RefusesWrongConditions) {
+  const std::string first =
+      "package = [{table = 'a.p', prefix = 'p/'}]\nmember = [{table = 'a.m', column = 'c', parent "
+      "= 'a.p'";
+  EXPECT_THAT(Refusal(first + ", where = 'k'}]"), HasSubstr("where and is go together"));
+  EXPECT_THAT(
+      Refusal(first + "}, {table = 'a.m', column = 'c', parent = 'a.p', where = 'k', is = '1'}]"),
+      HasSubstr("a.m appears twice"));
+  EXPECT_THAT(Refusal(first + "}, {table = 'a.m', column = 'd', parent = 'a.m'}]"),
+              HasSubstr("cycle"));
+}
+
 TEST(PackageIndex, RemembersAndForgets) {
   const Mapping mapping = *Mapping::Parse(kToml, "peta.toml");
   PackageIndex index(&mapping);

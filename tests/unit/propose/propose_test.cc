@@ -6,6 +6,7 @@
 #include <gtest/gtest.h>
 
 #include "tests/unit/propose/fake_survey.h"
+#include "tools/propose/preview.h"
 
 namespace kembar::propose {
 namespace {
@@ -75,8 +76,9 @@ TEST_F(ProposeTest, SmallNumbersAloneAreNoLink) {
   survey_.Add("t9", 9, {Serial("id"), Numbers("c1", [](int n) { return n * 4 + n % 3; })});
   survey_.Add("t6", 40, {Serial("id")}).key.clear();
   survey_.Add("t7", 90, {Serial("id"), Numbers("jumlah_paket", [](int n) { return n % 5 + 1; })});
-  EXPECT_THAT(Rules(),
-              testing::IsSupersetOf({"package s.paket paket/ c1 c2", "member s.t1 c1 s.paket"}));
+  EXPECT_THAT(Rules(), ElementsAre("package s.paket paket/ c1 c2"));
+  EXPECT_THAT(proposal_.text, HasSubstr("#? [[member]]\n#? table = \"s.t1\"\n#? column = \"c1\""));
+  EXPECT_FALSE(proposal_.doubts_about_files);
   for (const char* table : {"s.t2", "s.t3", "s.t4", "s.t5", "s.t7", "s.t8", "s.t9"}) {
     EXPECT_NE(WhyUnassigned(table), "it is assigned") << proposal_.text;
   }
@@ -169,6 +171,11 @@ TEST_F(ProposeTest, PathsAreFoundInEachLayout) {
        }},
       {"{c3:0..2}/{c3:2..4}/{c3}",
        [&](int n) { return hash(n).substr(0, 2) + "/" + hash(n).substr(2, 2) + "/" + hash(n); }},
+      {"{id:sha256:0..1}/{id:sha256:0..2}/{id}.bin",
+       [&](int n) {
+         const std::string own = ToHex(Sha256({text(n)}));
+         return own.substr(0, 1) + "/" + own.substr(0, 2) + "/" + text(n) + ".bin";
+       }},
       {"data/{id:/100}/f{id:06}.bin",
        [&](int n) {
          return "data/" + text(n / 100) + "/f" + text(1'000'000 + n).substr(1) + ".bin";
@@ -187,10 +194,13 @@ TEST_F(ProposeTest, PathsAreFoundInEachLayout) {
     survey_.Add("t1", 600,
                 {Serial("id"), Numbers("paket_id", [](int n) { return (n + 14) / 15; }),
                  Serial("berkas_id")});
-    EXPECT_THAT(Rules(),
-                UnorderedElementsAre("package s.paket paket/ c1 c2", "member s.t1 paket_id s.paket",
-                                     "files s.berkas id " + layout.rule + " c3 sha256",
-                                     "attachment s.t1 berkas_id s.berkas"));
+    EXPECT_THAT(
+        Rules(),
+        UnorderedElementsAre(
+            "package s.paket paket/ c1 c2", "member s.t1 paket_id s.paket",
+            "files s.berkas id " + layout.rule +
+                (layout.path(1).ends_with("/" + name(1)) ? "" : " c2->file->name") + " c3 sha256",
+            "attachment s.t1 berkas_id s.berkas"));
     EXPECT_EQ(proposal_.files_assigned, 600U);
   }
 }
@@ -212,9 +222,86 @@ TEST_F(ProposeTest, ThreePackagesWhoseNumbersAreAllAlike) {
                             return "sha256:" + ToHex(Sha256({Content(n)}));
                           })});
   survey_.Add("dok", 3, {Serial("dok_id"), Serial("paket_id"), Serial("dok_id_attachment")});
-  EXPECT_THAT(Rules(), ElementsAre("package s.paket paket/ c1 c2", "member s.dok paket_id s.paket",
-                                   "files s.berkas id c1 {c2:7..99} sha256",
-                                   "attachment s.dok dok_id_attachment s.berkas"));
+  EXPECT_THAT(Rules(),
+              ElementsAre("package s.paket paket/ c1 c2", "member s.dok paket_id s.paket"));
+  EXPECT_EQ(proposal_.files_assigned, 0U);
+  EXPECT_TRUE(proposal_.doubts_about_files);
+  EXPECT_THAT(proposal_.text, HasSubstr("#? hash = \"{c2:7..99}\""));
+
+  // A person sees the files of the doubtful rules, and confirms them.
+  const auto trusting = capture::Mapping::Parse(WithDoubtful(proposal_.text, nullptr), "m");
+  const std::vector<PreviewPackage> shown =
+      ChooseExamples(*PreviewPackages(&survey_, *trusting), 3);
+  ASSERT_EQ(shown.size(), 3U);
+  EXPECT_EQ(shown[0].title, "Jalan desa 3");
+  EXPECT_THAT(shown[0].files, ElementsAre(testing::Pair(PlainPath(3), "f23757.pdf")));
+  const std::set<RuleMark> none;
+  EXPECT_EQ(WithDoubtful(proposal_.text, &none), proposal_.text);
+  const auto confirmed =
+      capture::Mapping::Parse(WithDoubtful(proposal_.text, &shown[0].rules), "m");
+  EXPECT_EQ(AssignmentOfMapping(confirmed->stored()), Assignment::kByRows);
+  EXPECT_TRUE(confirmed->attachments().columns().at(0).confirmed);
+  const auto withdrawn = capture::Mapping::Parse(WithoutFileRules(confirmed->text()), "m");
+  EXPECT_EQ(AssignmentOfMapping(withdrawn->stored()), Assignment::kNone);
+  EXPECT_THAT(*PreviewPackages(&survey_, *withdrawn), IsEmpty());
+}
+
+TEST_F(ProposeTest, TheRowOfAFileNamesTheTableAndTheKeyOfItsOwner) {
+  AddPackages(40);
+  survey_.Add("rekanan", 30, {Serial("id"), Titles("c1")});
+  survey_.Add("bid_letters", 90, {Serial("id"), Serial("root_id"), Numbers("paket_id", [](int n) {
+                                    return Scattered(n, 40);
+                                  })});
+  const auto kind = [](int n) {
+    return n % 3 == 0 ? "Paket" : n % 3 == 1 ? "BidLetter" : "Rekanan";
+  };
+  AddFiles(90, PlainPath,
+           {Texts("c1", PlainPath), Texts("owner_type", kind),
+            Numbers("owner_id", [](int n) { return Scattered(n, 30); }),
+            Texts("c2", [](int n) { return "Surat " + std::to_string(n) + ".pdf"; })});
+  EXPECT_THAT(Rules(), UnorderedElementsAre(
+                           "package s.paket paket/ c1 c2", "member s.bid_letters paket_id s.paket",
+                           "member s.berkas owner_id s.paket owner_type Paket",
+                           "member s.berkas owner_id s.bid_letters owner_type BidLetter",
+                           "files s.berkas c1 c1 c2", "attachment s.berkas c1 s.berkas"));
+  EXPECT_EQ(proposal_.files_assigned, 60U);
+  EXPECT_THAT(proposal_.doubtful, IsEmpty());
+
+  const auto doubts = [this](const std::string& rules) {
+    const auto mapping =
+        capture::Mapping::Parse("package = [{table = 's.paket', prefix = 'p/'}]\n" + rules, "m");
+    std::string all;
+    const auto found = DoubtMapping(&survey_, *mapping);
+    for (const Msg& doubt : *found) all += doubt.English();
+    return all;
+  };
+  EXPECT_THAT(doubts("member = [{table = 's.berkas', column = 'owner_id', parent = 's.paket'}]"),
+              HasSubstr("depending on owner_type"));
+  const std::string by_chance =
+      "member = [{table = 's.bid_letters', column = 'paket_id', parent = 's.paket'}]\n"
+      "files = [{table = 's.berkas', number = 'id', path = 'c1'}]\nattachment = [{table = "
+      "'s.bid_letters', column = 'root_id'";
+  EXPECT_THAT(doubts(by_chance + "}]"),
+              HasSubstr("nothing proves that s.bid_letters.root_id refers to s.berkas.id"));
+  EXPECT_EQ(doubts(by_chance + ", confirmed = true}]"), "");
+}
+
+TEST_F(ProposeTest, TheTimesOfFilesProveNumbersThatCountOneTwoThree) {
+  AddPackages(40);
+  AddFiles(120, PlainPath, {Texts("c1", PlainPath)});
+  const auto at = [](int n) {
+    return "2026-01-01 " + std::to_string(10 + n / 4) + ":" + std::to_string(10 + n % 4 * 10) +
+           ":00";
+  };
+  survey_.Add("t1", 40,
+              {Serial("id"), Serial("paket_id"), Numbers("c1", [](int n) { return n * 3 - n % 2; }),
+               Texts("c2", at)});
+  EXPECT_THAT(Rules(), testing::Not(Contains("attachment s.t1 c1 s.berkas")));
+  for (int n = 1; n <= 40; ++n) {
+    survey_.seconds[PlainPath(n * 3 - n % 2)] =
+        1'767'225'600 + (3 + n / 4) * 3'600 + (10 + n % 4 * 10) * 60 - 20;
+  }
+  EXPECT_THAT(Rules(), Contains("attachment s.t1 c1 s.berkas"));
 }
 
 TEST_F(ProposeTest, ThePhotoOfAnOfficialIsNoFileOfHisPackages) {
@@ -231,10 +318,12 @@ TEST_F(ProposeTest, FoldersThatAreNamedAfterPackages) {
   survey_.Add("rekanan", 30, {Serial("id"), Titles("c1")});
   for (int n = 1; n <= 40; ++n) {
     survey_.files["x/" + std::to_string(2020 + n / 20) + "/" + std::to_string(n) + "/a.pdf"] = "";
+    survey_.files["paket/" + std::to_string(n) + "/a.pdf"] = "";
     survey_.files["y/" + std::to_string(n % 30 + 1) + "/a.pdf"] = "";
   }
   EXPECT_THAT(Rules(),
-              ElementsAre("package s.paket paket/ c1 c2", "document  x/*/{key}/** paket/{key}"));
+              ElementsAre("package s.paket paket/ c1 c2", "document  paket/{key}/** paket/{key}"));
+  EXPECT_THAT(proposal_.text, HasSubstr("#? path = \"x/*/{key}/**\""));
 }
 
 TEST_F(ProposeTest, GivenRulesStayAndNothingIsProposedTwice) {
