@@ -41,7 +41,7 @@ class ProposalCase(CaptureTest, DocumentsCase):
         self.assertIn("The mapping fits", self.mapping_command("check", file).out)
         return done.out
 
-    def capture(self, mapping):
+    def capture(self, mapping, state="complete"):
         self.cluster = self.start_cluster("tebo", "jambi")
         self.agent = DocumentsAgent("uji", self.path("agent"))
         self.agents.append(self.agent)
@@ -50,10 +50,10 @@ class ProposalCase(CaptureTest, DocumentsCase):
             self.cluster, self.uploads, "canary_every_s = 0\n", mapping,
             f'[postgres]\nname = "uji"\ndsn = "{self.server.dsn(DATABASE, user="kembar")}"\n'
             f'mapping = "mapping.toml"\n{often}').start()
-        self.wait_incomplete(set())
+        self.wait_incomplete(set(), state)
 
-    def wait_incomplete(self, incomplete):
-        wanted = {name: "incomplete" if name in incomplete else "complete" for name in self.application.needs}
+    def wait_incomplete(self, incomplete, others="complete"):
+        wanted = {name: "incomplete" if name in incomplete else others for name in self.application.needs}
         seen = {}
 
         def reached():

@@ -31,11 +31,15 @@ title = "subject"
 table = "public.journals"
 column = "journalized_id"
 parent = "public.issues"
+where = "journalized_type"
+is = "Issue"
 
 [[member]]
 table = "public.attachments"
 column = "container_id"
 parent = "public.issues"
+where = "container_type"
+is = "Issue"
 
 [[files]]
 table = "public.attachments"
@@ -53,6 +57,8 @@ column = "id"
 table = "public.watchers"
 column = "watchable_id"
 parent = "public.issues"
+where = "watchable_type"
+is = "Issue"
 """
 
 
@@ -246,8 +252,8 @@ class RedmineTest(OfficeTest):
         return self.tebo.shell(f"ls -ld {UPLOADS} | cut -c 1-11; find {UPLOADS} -printf '%y %u %g %m\\n' | sort -u")
 
     def give_mapping(self, text=MAPPING):
-        """The operator writes the rules by hand, and reloads the agent, as docs/mapping.md says. `mapping propose`
-        cannot find them, because `container_id` refers to different tables in different rows."""
+        """The operator writes the rules by hand, and reloads the agent, as docs/mapping.md says. His packages
+        are the issues."""
         self.tebo.write("/etc/kembar/spse-mapping.toml", text)
         self.tebo.shell("kembarctl mapping check /etc/kembar/spse-mapping.toml; systemctl reload kembar-agent")
 

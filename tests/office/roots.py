@@ -20,6 +20,7 @@ RELEASE = "bookworm"
 INSTALLED = ["systemd", "systemd-sysv", "dbus", "sudo", "iproute2", "procps"]
 REDMINE = ["redmine", "redmine-pgsql", "puma"]
 FRESH_REDMINE = "/var/backups/fresh-redmine.sql"
+TRYTON = ["tryton-server", "tryton-modules-purchase", "python3-psycopg2"]
 
 
 def mirror():
@@ -104,3 +105,17 @@ def redmine_root(wanted):
     """The same with the packages of PostgreSQL and Redmine installed. It has no cluster, because two servers with
     copies of one cluster would be clones. FRESH_REDMINE is a dump of what Redmine's installer has made."""
     return kept_root([*INSTALLED, *REDMINE], install_redmine, wanted)
+
+
+def install_tryton(root):
+    """Tryton needs no service, so its packages are installed without a running server."""
+    plain = debian_root(["--no-install-recommends", *TRYTON])
+    must("cp", "-ax", plain, root, seconds=600)
+    must("unshare", "--mount", "--pid", "--fork", "--kill-child", f"--mount-proc={root}/proc", "sh", "-ec",
+         'mount --rbind /dev "$1/dev"; root=$1; shift; DEBIAN_FRONTEND=noninteractive chroot "$root" apt-get install'
+         ' --yes --no-install-recommends -o Dpkg::Options::=--force-unsafe-io "$@"', "-", root, *TRYTON, seconds=1200)
+
+
+def tryton_root():
+    """A root with Tryton's server and its module for purchases."""
+    return kept_root(["tryton"], install_tryton, [])

@@ -247,11 +247,14 @@ class Terminal:
         self.process.wait()
 
     def finish(self, code=0, seconds=240):
-        """Waits for the end, and says yes if apt asks. Returns all that the command has shown."""
+        """Waits for the end, and says yes if apt asks, or if Kembar asks about three packages.
+        Returns all that the command has shown."""
         deadline = time.monotonic() + seconds * PATIENCE
         while self._read(deadline):
             if self.shown.endswith("[Y/n] "):
                 os.write(self.keyboard, b"\n")
+            if self.shown.endswith(("Type yes, no or later: ", "Ketik ya, tidak, atau nanti: ")):
+                os.write(self.keyboard, b"yes\n")
         os.close(self.keyboard)
         ended = self.process.wait()
         assert ended == code, f"{self.what} has ended with {ended}:\n{self.shown[-3000:]}"

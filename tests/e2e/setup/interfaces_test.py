@@ -32,9 +32,18 @@ CERTIFICATES = os.path.join(SOURCE, "deploy", "certificates.sh")
 MAPPING = """
 unit = [{table = "public.satker", name = "nama"}]
 package = [{table = "public.paket", prefix = "paket/", title = "nama", value = "pagu", category = "kgr", unit = "stk"}]
-member = [{table = "public.dokumen", column = "pkt_id", parent = "public.paket", unit = "stk"}]
 document = [{path = "paket/{key}/**", package = "paket/{key}"}]
 document_column = [{table = "public.dokumen", column = "berkas", base = "/srv/"}]
+files = [{table = "public.isi", number = "no", path = "letak", name = "nama"}]
+attachment = [{table = "public.dokumen", column = "no", where = "jenis", is = "1", confirmed = true}]
+[[member]]
+table = "public.dokumen"
+column = "pkt_id"
+parent = "public.paket"
+unit = "stk"
+where = "jenis"
+is = "1"
+confirmed = true
 """
 ACCESS = """
 [[caller]]

@@ -245,7 +245,7 @@ TEST_F(PlaceTest, LongKeysGiveNamesThatALogTakes) {
 constexpr char kOwnersMapping[] = R"(
 package = [{table = "s.paket", prefix = "p/"}]
 member = [{table = "s.berkas", column = "milik", parent = "s.paket", where = "jenis", is = "Paket"},
-          {table = "s.berkas", column = "{milik:2..99}", parent = "s.surat", where = "{milik:0..2}", is = "s,"},
+{table="s.berkas", column="{milik:2..99}", parent="s.surat", where = "{milik:0..2}", is = "s,"},
           {table = "s.berkas", column = "pkt", parent = "s.paket"},
           {table = "s.surat", column = "pkt", parent = "s.paket"}]
 files = [{table = "s.berkas", number = "id", path = "{id:md5:0..2}/{id}", name = "jenis"}]

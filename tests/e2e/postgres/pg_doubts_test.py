@@ -1,0 +1,77 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Nothing proves which column holds the numbers of files. Packages are unproven until a person at a terminal confirms
+the files of three of them. A part of the bids is in a table that inherits."""
+import os
+import pty
+import subprocess
+
+from cluster import PATIENCE, main, program
+from documents_case import read
+from pg_case import DATABASE
+from proposal_case import ProposalCase
+from proposal_schemas import Application
+
+
+class Unproven(Application):
+    SCHEMA = """
+    CREATE TABLE paket (id int PRIMARY KEY, nama text, pagu bigint);
+    CREATE TABLE tawaran (id int PRIMARY KEY, paket_id int, c1 int);
+    CREATE TABLE tawaran_lama (PRIMARY KEY (id)) INHERITS (tawaran);
+    CREATE TABLE isi (id int PRIMARY KEY, letak text, asli text);
+    """
+
+    def begin(self):
+        pass
+
+    def package(self, title, value):
+        key = self.next("paket")
+        self.insert("paket", key, title, value)
+        for _ in range(2):
+            number, path = self.next("isi"), self.token()
+            self.store(path, self.content(), f"paket/{key}")
+            self.insert("isi", number, path, f"Penawaran {number}.pdf")
+            self.insert("tawaran_lama" if key < 4 else "tawaran", number, key, number)
+
+
+class DoubtsTest(ProposalCase):
+    def answer(self, file, keys, *options):
+        keyboard, terminal = pty.openpty()
+        self.addCleanup(os.close, keyboard)
+        self.addCleanup(os.close, terminal)
+        os.write(keyboard, keys)
+        return subprocess.run([program("kembarctl"), *options, "mapping", "check", file, "--dir", self.uploads, "--dsn",
+                               self.server.dsn(DATABASE, user="pembaca")], stdin=terminal, text=True, check=False,
+                              capture_output=True, timeout=60 * PATIENCE)
+
+    def test_a_person_confirms_a_doubtful_rule(self):
+        self.open(Unproven)
+        proposed = self.mapping_command("propose").out
+        self.assertIn('#? column = "c1"', proposed)
+        file = self.path("proposed.toml", proposed)
+        self.assertNotIn("Penawaran", self.mapping_command("check", file).err)
+        for keys, options, code in ((b"yes\n", ["--yes"], 0), (b"later\n", [], 0), (b"no\n", [], 1)):
+            self.assertEqual(self.answer(file, keys, *options).returncode, code)
+            self.assertEqual(read(file).decode(), proposed)
+        self.capture(proposed, "unproven")
+
+        done = self.answer(file, b"yes\n")
+        self.assertEqual(done.returncode, 0, done)
+        self.assertIn("paket/8 Peningkatan Jalan Desa 8: 2 files\n  Penawaran 15.pdf\n  Penawaran 16.pdf\n", done.stderr)
+        self.assertEqual(done.stderr.count(": 2 files"), 3)
+        self.assertIn("The mapping fits", self.mapping_command("check", file).out)
+        confirmed = read(file).decode()
+        unconfirmed = self.path("unconfirmed.toml", confirmed.replace("confirmed = true", ""))
+        self.assertIn("nothing proves that public.tawaran.c1", self.mapping_command("check", unconfirmed).out)
+
+        self.agent.kill9()
+        self.path(os.path.join(os.path.dirname(self.agent.config_path), "mapping.toml"), confirmed)
+        self.agent.start()
+        self.wait_incomplete(set())
+        self.assertEqual(self.files_of("paket/1"), self.application.needs["paket/1"])
+        self.server.sql(DATABASE, "INSERT INTO tawaran_lama VALUES (99, 2, 99)")
+        self.wait_incomplete({"paket/2"})
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,89 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Two applications of Debian, each filled through its own code, get the mapping that is proposed for them, unchanged.
+No file may be in a wrong package, nearly all must be in the right one, and a lost file makes only its package incomplete.
+"""
+import json
+import os
+import re
+import shutil
+import types
+
+from cluster import main, say, wait_for
+from documents_case import read
+from pg_case import DATABASE
+from proposal_case import READER, ProposalCase
+from roots import FRESH_REDMINE, redmine_root, tryton_root
+from servers import must
+
+FILL = os.path.join(os.path.dirname(os.path.abspath(__file__)), "fill")
+# The root stays as it is. The uploads are /mnt there, and the scripts are in /media.
+INSIDE = """mount -t tmpfs none "$2"; mkdir "$2/upper" "$2/work" "$2/root"
+mount -t overlay -o "lowerdir=$1,upperdir=$2/upper,workdir=$2/work" none "$2/root"
+mount --bind "$3" "$2/root/mnt"; mount --bind "$4" "$2/root/media"; mount --rbind /dev "$2/root/dev"
+mount -t proc none "$2/root/proc"; chroot "$2/root" env -i PATH=/usr/bin:/bin LANG=C.UTF-8 sh -ec "$5"
+"""
+
+
+class ApplicationsTest(ProposalCase):
+    def setUp(self):
+        if os.geteuid() != 0:
+            self.skipTest("the applications run in roots of their own, which needs root")
+        super().setUp()
+        self.server = self.start_server()
+        self.server.create_database(DATABASE)
+        self.address = f"postgresql://epns@127.0.0.1:{self.server.port}/"
+
+    def fill(self, root, script):
+        """Returns the rows to which the application ties each file."""
+        scripts, memory = shutil.copytree(FILL, self.path("fill")), self.path("memory")
+        os.mkdir(memory)
+        must("unshare", "--mount", "--pid", "--fork", "--kill-child", "sh", "-ec", INSIDE, "-", root, memory,
+             self.uploads, scripts, script, seconds=1200)
+        self.server.admin.sql(DATABASE, READER)
+        return json.loads(read(os.path.join(scripts, "truth.json")))
+
+    def judge(self, truth, tables):
+        """`tables` are those that a person may call the packages."""
+        report = self.mapping_command("propose", "--output", "json").json()
+        mapping = report["mapping"]
+        packages = [rule["table"].removeprefix("public.") for rule in report["rules"] if rule["kind"] == "package"]
+        self.assertTrue(packages and set(packages) <= tables, mapping)
+        self.assertIn("The mapping fits", self.mapping_command("check", self.path("proposed.toml", mapping)).out)
+        names = [f"{table}/{key}" for table in packages for key in self.server.sql(DATABASE, f"SELECT id FROM {table}").split()]
+        self.application = types.SimpleNamespace(needs=names)
+        self.capture(mapping)
+        tied = {(name, path) for path, rows in truth.items() for name in rows if name in names}
+        given = set()
+
+        def nearly_all():
+            given.clear()
+            given.update((name, path) for name in names for path in self.files_of(name))
+            self.assertEqual(given - tied, set(), mapping)
+            return len(given) >= 0.95 * len(tied)
+
+        wait_for("95 % of the files to be in their packages", nearly_all, 120)
+        say(f"{packages}: {len(truth)} files, {len(tied)} tied to a package, {len(given)} in the right one, 0 wrong")
+        self.assertEqual(report["files_assigned"], len(given))
+        name, path = max(given)
+        self.assertRegex(self.cluster.ctl("package", "show", name), r"(Dokumen Penawaran|Brosur|Adendum) [-\d]+\.pdf")
+        os.remove(os.path.join(self.uploads, path))
+        self.wait_incomplete({name})
+
+    def test_redmine(self):
+        root = redmine_root([])
+        installed = read(root + FRESH_REDMINE).decode().split("\\connect redmine_default\n")[1].split("\\connect")[0]
+        self.server.sql(DATABASE, re.sub(r"(?m)^(ALTER .* OWNER TO .*|\\(un)?restrict .*)$", "", installed))
+        self.judge(self.fill(root, f"cd /usr/share/redmine; REDMINE_INSTANCE=default DATABASE_URL={self.address}{DATABASE}"
+                                   " ruby bin/rails runner -e production /media/redmine.rb"), {"projects", "issues"})
+
+    def test_tryton(self):
+        self.judge(self.fill(tryton_root(), f"""
+            export TRYTOND_DATABASE__URI={self.address} TRYTOND_DATABASE__PATH=/mnt TRYTONPASSFILE=/tmp/password
+            echo sandi-admin-5502 >/tmp/password
+            trytond-admin -d {DATABASE} -u purchase --activate-dependencies --email admin@example.org
+            python3 /media/tryton.py {DATABASE}"""), {"purchase_purchase"})
+
+
+if __name__ == "__main__":
+    main()
