@@ -40,7 +40,7 @@ function(kembar_install_program component name file section summary)
   endif()
 endfunction()
 
-# A service, its timer if it has one, and its hardening. The unit names the programs where they are installed.
+# A service, with its timer and its hardening if it has them. The unit names the programs where they are installed.
 # The hardening is kept aside, because it may only be used with a new systemd.
 function(kembar_install_service component name)
   set(unit ${CMAKE_CURRENT_BINARY_DIR}/${name}.service)
@@ -50,8 +50,10 @@ function(kembar_install_service component name)
     file(WRITE [[${unit}]] \"\${text}\")" COMPONENT ${component})
   install(FILES ${unit} DESTINATION lib/systemd/system COMPONENT ${component})
   install(FILES systemd/${name}.timer DESTINATION lib/systemd/system COMPONENT ${component} OPTIONAL)
-  install(FILES systemd/hardening/sandbox.conf systemd/hardening/${name}.conf
-    DESTINATION share/kembar/hardening/${name}.service.d COMPONENT ${component})
+  if(EXISTS ${here}/systemd/hardening/${name}.conf)
+    install(FILES systemd/hardening/sandbox.conf systemd/hardening/${name}.conf
+      DESTINATION share/kembar/hardening/${name}.service.d COMPONENT ${component})
+  endif()
 endfunction()
 
 function(kembar_install_examples component)
@@ -63,6 +65,7 @@ kembar_install_program(node kembar-notify ${KEMBAR_BIN}/kembar-notify 8 "tells p
 kembar_install_service(node kembard)
 kembar_install_service(node kembar-notify)
 kembar_install_service(node kembar-drill)
+kembar_install_service(node kembar-readiness)
 kembar_install_service(node kembar-archive)
 kembar_install_examples(node config/tebo.toml config/jambi.toml config/hub.toml config/hub-access.toml
   config/drill.toml config/archive.toml config/haproxy.cfg notify/notify.toml)

@@ -158,7 +158,7 @@ Result<Answer> RunSupport(Context* context, const SupportOptions& options) {
     if (std::string_view(program) == "kembar-agent") add("metrics", DescribeAgent(options.dir));
   }
   for (const char* unit : {"kembard", "kembar-agent", "kembar-guard", "kembar-notify",
-                           "kembar-drill", "kembar-archive"}) {
+                           "kembar-drill", "kembar-readiness", "kembar-archive"}) {
     if (HasSystemd()) add(std::string("journal of ") + unit, DescribeJournal(unit, wording));
   }
 
