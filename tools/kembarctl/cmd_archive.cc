@@ -17,6 +17,7 @@
 #include "tools/archive/round.h"
 #include "tools/copies/archive_reports.h"
 #include "tools/copies/archive_source.h"
+#include "tools/site/service_folders.h"
 #include "tools/site/this_server.h"
 
 namespace kembar::admin {
@@ -490,6 +491,8 @@ std::vector<Check> ArchiveChecks(const std::string& dir) {
   };
   const Result<archive::Setup> setup = archive::ReadSetup(dir + kArchiveFile);
   if (!add(Msg("configuration and key").English(), setup.status())) return checks;
+  if (dir == kConfigDir && !setup->config.directory.empty())
+    add("service", CheckServiceReaches("kembar-archive", setup->config.directory));
   const auto store = setup->OpenStore();
   Status warning;
   if (!add("store",

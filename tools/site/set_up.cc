@@ -8,6 +8,8 @@
 #include "tools/site/join.h"
 #include "tools/site/members.h"
 #include "tools/site/running_site.h"
+#include "tools/site/service_folders.h"
+#include "tools/site/system_checks.h"
 
 namespace kembar::admin {
 namespace {
@@ -99,6 +101,13 @@ Status CreateFirstLog(const client::LogHandle& handle, const SetUp& site, const 
 }  // namespace
 
 Result<bool> SetUpSite(const client::LogHandle& handle, SetUp* site, v1::Site* other) {
+  if (site->dir == kConfigDir)
+    RETURN_IF_ERROR(CheckDataFolder(BesideFile(site->data, site->dir + "/kembard.toml")));
+  // This comes first, because the other site cannot join through a closed port.
+  for (const Check& check : GuardChecks(site->address, PageListenOf(site->address))) {
+    handle.audience()->Note(
+        Msg("Note: {}", {(check.result.ok() ? check.warning : check.result).Told()}));
+  }
   RETURN_IF_ERROR(MakeCertificates(*site, handle.audience()));
   v1::Site self;
   self.set_name(site->site);

@@ -22,6 +22,7 @@
 #include "tools/settings/agent_file.h"
 #include "tools/settings/site_edits.h"
 #include "tools/site/certificates.h"
+#include "tools/site/service_folders.h"
 
 namespace kembar::admin {
 namespace {
@@ -29,14 +30,6 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr uint16_t kPagePortAfterNode = 42;
-
-// Where the page of a new site listens: beside the node's `address`. Port 7401 gives 7443.
-std::string PageListenOf(const std::string& address) {
-  const HostPort node = *ParseHostPort(address);
-  const bool room = node.port <= UINT16_MAX - kPagePortAfterNode;
-  const int port = room ? node.port + kPagePortAfterNode : node.port - kPagePortAfterNode;
-  return JoinHostPort(node.host, static_cast<uint16_t>(port));
-}
 
 // The services must be able to read it, whatever the umask is.
 Status WriteSiteFile(const std::string& dir, const char* name, const std::string& text) {
@@ -94,10 +87,13 @@ std::string AddressesOf(const NewSite& site, const v1::Site& other) {
   return other.name().empty() ? site.address : site.address + "," + other.address();
 }
 
-// A node that finds its folder empty takes it for a mount point without its disk.
+// A node that finds its folder empty takes it for a mount point without its disk. And it
+// may not make a folder in one that belongs to root, such as /home.
 Status PrepareDataFolder(const std::string& data) {
-  if (!IsOnEmptyMountPoint(data)) return {};
   std::error_code error;
+  const bool only_root_can = ServiceUser() && !fs::exists(data, error) &&
+                             !data.starts_with(kStateFolder + std::string("/"));
+  if (!IsOnEmptyMountPoint(data) && !only_root_can) return {};
   fs::create_directories(data, error);
   if (error)
     return {Code::kIo, Msg("{}: {}", {Msg("cannot use {}", {data}), ErrnoMsg(error.value())})};
@@ -157,6 +153,13 @@ size_t WhereSourcesBegin(const std::string& text) {
 
 }  // namespace
 
+std::string PageListenOf(const std::string& address) {
+  const HostPort node = *ParseHostPort(address);
+  const bool room = node.port <= UINT16_MAX - kPagePortAfterNode;
+  const int port = room ? node.port + kPagePortAfterNode : node.port - kPagePortAfterNode;
+  return JoinHostPort(node.host, static_cast<uint16_t>(port));
+}
+
 std::string PersonName() {
   const char* const name = std::getenv("SUDO_USER");
   return name == nullptr ? "admin" : name;
@@ -183,7 +186,9 @@ Status WriteConfiguration(const NewSite& site, const v1::Site& self, const v1::S
                    InstitutionOf((other.name().empty() ? self : other).authority()));
   RETURN_IF_ERROR(WriteSiteFile(site.dir, "authorities.pem",
                                 WithAuthorities(self.authority(), other.authority(), institution)));
-  RETURN_IF_ERROR(PrepareDataFolder(BesideFile(site.data, site.dir + "/kembard.toml")));
+  const std::string data = BesideFile(site.data, site.dir + "/kembard.toml");
+  RETURN_IF_ERROR(PrepareDataFolder(data));
+  if (site.dir == kConfigDir) RETURN_IF_ERROR(OpenDataFolder(data));
   if (!site.recorded.empty()) {
     RETURN_IF_ERROR(WriteAgent(site.dir, AgentSections(site.address, other.address(), site.log),
                                site.recorded));

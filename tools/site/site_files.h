@@ -39,6 +39,9 @@ struct NewSite {
   bool joins_hub = false;  // the other site only keeps copies
 };
 
+// Where the page of a new site listens: beside the node's `address`. Port 7401 gives 7443.
+std::string PageListenOf(const std::string& address);
+
 // The name in the certificate of the person who types the command.
 std::string PersonName();
 
