@@ -14,6 +14,7 @@ program=$(dirname "$(readlink -f "$0")")/../libexec/kembar/openssl
 usage() {
   cat <<TEXT
 Usage: $self site INSTITUTION KIND/NAME...     all that a site needs
+       $self renew [KEY]                       all certificates of this server, with authority.key
        $self trust FILE                        the authority of the other site
        $self revoke FILE                       one certificate whose key was stolen
        $self authority INSTITUTION
@@ -24,6 +25,7 @@ INSTITUTION is a domain name, such as tebo.go.id. Files are made in the current 
   authority.pem, authority.key    keep the key offline; give authority.pem to the other institution
   authorities.pem                 all authorities that are trusted here
   KIND-NAME.pem                   key and certificate in one file, for that machine or person alone
+  person-NAME.crt                 a certificate without its key; by it, the node watches that person's end
   page.pem                        the same for browsers; it signs itself, and needs no authority
 
 Example:
@@ -35,9 +37,15 @@ The section [tls] of a node or an agent:
   authorities = "authorities.pem"
 kembarctl: --tls-cert person-siti.pem --tls-ca authorities.pem, or KEMBAR_TLS_CERT and KEMBAR_TLS_CA.
 
-A certificate is renewed by making it again: replace the file, and programs take it within seconds.
+Once a year: sudo $self renew /DISK/authority.key
+It works in /etc/kembar, unless the current directory has an authorities.pem. Programs take the new files
+within seconds. It also renews the authority in its last two years.
 TEXT
 }
+
+site_folder=/etc/kembar
+authority=authority.pem authority_key=authority.key
+day=86400
 
 fail() { echo "error: $*" >&2; exit 1; }
 
@@ -56,9 +64,38 @@ names_in() {  # file
   ssl x509 -in "$1" -noout -ext subjectAltName
 }
 
+# Whether the certificate is still valid after this many days.
+outlasts() {  # file, days
+  (ssl x509 -in "$1" -noout -checkend $(($2 * day))) >/dev/null 2>&1
+}
+
+# An authority that was renewed keeps its key. Its old certificate may stay, because the later end counts.
+add_authority() {  # file
+  local text
+  text=$(ssl x509 -in "$1")
+  if [ -e authorities.pem ] && [[ $(<authorities.pem) == *"$text"* ]]; then return; fi
+  [ -z "$(tail -c 1 authorities.pem 2>/dev/null)" ] || text=$'\n'$text
+  echo "$text" >>authorities.pem
+  sync authorities.pem 2>/dev/null || sync
+}
+
+# Finds the certificate that belongs to the key. The offline disk may hold the key alone.
+find_authority() {
+  local public found=
+  public=$(ssl pkey -in "$authority_key" -pubout 2>/dev/null) || fail "$authority_key holds no key that can be read"
+  for authority in authority.pem "$(dirname "$authority_key")/authority.pem" "$site_folder/authority.pem"; do
+    [ -r "$authority" ] || continue
+    [ "$(ssl x509 -in "$authority" -noout -pubkey)" != "$public" ] || return 0
+    found=$authority
+    break
+  done
+  [ -z "$found" ] || fail "$authority_key is not the key of $found (hint: is this the disk of another site?)"
+  fail "authority.pem is not here (hint: copy it from $site_folder of the server)"
+}
+
 make_authority() {  # institution
-  [ ! -e authority.key ] || fail "authority.key is there already (hint: one authority is enough)"
-  [ ! -e authority.pem ] || fail "authority.pem is there already (hint: bring its authority.key back, or move it away)"
+  [ ! -e authority.key ] || fail "authority.key is there already (hint: one authority is enough; to renew it: $self renew)"
+  [ ! -e authority.pem ] || fail "authority.pem is there already (hint: to renew it: $self renew /DISK/authority.key)"
   new=$(mktemp -d ./.kembar-new-XXXXXXXX)
   trap 'rm -rf "$new"' EXIT
   new_key -x509 -days 3650 -subj "/O=$1/CN=$1 authority" -addext "subjectKeyIdentifier=hash" \
@@ -76,7 +113,7 @@ make_authority() {  # institution
 trust() {  # file
   names_in "$1" | grep "URI:spiffe://[^/]*$" >/dev/null ||
     fail "$1 is not the authority.pem of an institution"
-  ssl x509 -in "$1" >>authorities.pem
+  add_authority "$1"
   echo "authorities.pem now also trusts $(ssl x509 -in "$1" -noout -subject -nameopt sep_comma_plus)"
   echo "Compare this by telephone: $(ssl x509 -in "$1" -noout -fingerprint -sha256)"
 }
@@ -92,7 +129,6 @@ revoke() {  # file
 }
 
 make_certificate() {  # kind, institution, name, days (optional)
-  [ -r authority.key ] || fail "authority.key is not here (hint: $self authority $2)"
   local file=$1-$3.pem names="URI:spiffe://$2/$1/$3" days=365
   [ "$1" != person ] || days=90
   days=${4:-$days}
@@ -100,10 +136,11 @@ make_certificate() {  # kind, institution, name, days (optional)
   new=$(mktemp -d ./.kembar-new-XXXXXXXX)
   trap 'rm -rf "$new"' EXIT
   new_key -new -subj "/O=$2/CN=$3" -keyout "$new/key" -out "$new/request"
-  ssl x509 -req -in "$new/request" -CA authority.pem -CAkey authority.key -days "$days" -out "$new/certificate" \
+  ssl x509 -req -in "$new/request" -CA "$authority" -CAkey "$authority_key" -days "$days" -out "$new/certificate" \
     -extfile <(printf '%s\n' "subjectAltName=$names" "basicConstraints=critical,CA:FALSE" \
       "keyUsage=critical,digitalSignature" "extendedKeyUsage=serverAuth,clientAuth")
   put_in_place "$file"
+  [ "$1" != person ] || [ ! -e "person-$3.crt" ] || put_public_part "$file" "person-$3.crt"
   echo "made $file for spiffe://$2/$1/$3, valid for $days days"
 }
 
@@ -119,7 +156,7 @@ make_page_certificate() {  # host...
     -addext "basicConstraints=critical,CA:FALSE" -addext "extendedKeyUsage=serverAuth" \
     -keyout "$new/key" -out "$new/certificate"
   put_in_place page.pem
-  echo "made page.pem for $*, valid for 825 days; kembard takes it with: systemctl reload kembard"
+  echo "made page.pem for $*, valid for 825 days; a node without a page takes it with: systemctl reload kembard"
   echo "Compare this in the browser: $(ssl x509 -in page.pem -noout -fingerprint -sha256)"
 }
 
@@ -133,6 +170,78 @@ put_in_place() {  # file; the key and the certificate are in $new
   sync "$new/pair" 2>/dev/null || sync
   mv "$new/pair" "$file"
   rm -r "$new"
+  sync . 2>/dev/null || sync
+}
+
+put_public_part() {  # from, to, options of openssl x509...
+  new=$(mktemp -d ./.kembar-new-XXXXXXXX)
+  trap 'rm -rf "$new"' EXIT
+  ssl x509 -in "$1" -out "$new/certificate" "${@:3}"
+  chmod 644 "$new/certificate"
+  sync "$new/certificate" 2>/dev/null || sync
+  mv "$new/certificate" "$2"
+  rmdir "$new"
+  sync . 2>/dev/null || sync
+}
+
+# The key stays the same, so all certificates stay valid, and no site has to join again.
+renew_authority() {  # institution
+  if outlasts "$authority" 730; then add_authority "$authority"; return; fi
+  put_public_part "$authority" authority.pem -signkey "$authority_key" -days 3650
+  add_authority authority.pem
+  local until
+  until=$(ssl x509 -in authority.pem -noout -enddate)
+  afterwards+=("The authority of $1 is renewed until ${until#*=}. Send $PWD/authority.pem to the other sites."
+    "There, and on each other machine, type in the folder with authorities.pem: sudo $self trust FILE"
+    "They compare this by telephone: $(ssl x509 -in authority.pem -noout -fingerprint -sha256)")
+}
+
+# Browsers must accept a new one again, so it stays while it outlasts the next renewal.
+renew_page() {
+  if [ ! -e page.pem ] || outlasts page.pem 400; then return; fi
+  if [[ $(ssl x509 -in page.pem -noout -issuer -nameopt sep_comma_plus) != issuer=O=Kembar,* ]]; then
+    afterwards+=("page.pem was not made by Kembar, and was not renewed. Its issuer must renew it within 400 days.")
+    return
+  fi
+  local hosts
+  read -ra hosts <<<"$(names_in page.pem | sed -e 1d -e 's/DNS://g' -e 's/IP Address://g' -e 's/,/ /g')"
+  make_page_certificate "${hosts[@]}"
+}
+
+# It can be typed again after any failure.
+renew() {  # key
+  [ ! -d "$1" ] || set -- "${1%/}/authority.key"
+  [[ $1 != /* ]] && [ -e "$1" ] && set -- "$PWD/$1"
+  [ -e authorities.pem ] || cd "$site_folder" 2>/dev/null || true
+  [ -e authorities.pem ] || fail "no authorities.pem is here or in $site_folder (hint: type the command on the server)"
+  [ -w . ] && [ -w authorities.pem ] || fail "$PWD cannot be changed (hint: type the command with sudo)"
+  [ -r "$1" ] || fail "$1 cannot be read (hint: attach the offline disk, then: $self renew /DISK/authority.key)"
+  authority_key=$1
+  find_authority
+  local institution file uri kind name own=() afterwards=()
+  institution=$(names_in "$authority" | sed -n 's|.*URI:spiffe://||p')
+  for file in {node,agent,person}-*.pem person-*.crt; do
+    [ -e "$file" ] || continue
+    [[ $file == *.pem ]] || [ ! -e "${file%.crt}.pem" ] || continue
+    kind=${file%%-*} name=${file#*-} name=${name%.*}
+    [ -r "$file" ] || fail "$file cannot be read (hint: type the command with sudo)"
+    uri=$(names_in "$file" 2>/dev/null | grep -o 'spiffe://[^, ]*') || uri=
+    if [ "$uri" != "spiffe://$institution/$kind/$name" ] ||
+      ! (ssl verify -no_check_time -trusted "$authority" "$file") >/dev/null 2>&1; then
+      afterwards+=("$file was not renewed, because it is not $kind/$name of this authority.")
+    elif [ "$kind" = person ] && grep -qi "$(ssl x509 -in "$file" -noout -serial | cut -d= -f2)" authorities.pem; then
+      afterwards+=("$file was not renewed, because it is revoked.")
+    else
+      own+=("$kind/$name")
+      [[ $file == *.pem ]] || afterwards+=("Give $PWD/person-$name.pem to that person, and delete it here.")
+    fi
+  done
+  [ ${#own[@]} -gt 0 ] || fail "$PWD has no certificate that $1 has signed (hint: is this the disk of another site?)"
+  echo "renewing the certificates of $institution in $PWD"
+  renew_authority "$institution"
+  for name in "${own[@]}"; do make_certificate "${name%/*}" "$institution" "${name#*/}" 365; done
+  renew_page
+  printf '%s\n' ${afterwards[@]+"${afterwards[@]}"} "Nothing has to be restarted. Keep authority.key offline."
 }
 
 plain='^[A-Za-z0-9._-]+$'
@@ -146,6 +255,9 @@ case ${1:-} in
     done
     make_authority "$2"
     for who in "${@:3}"; do make_certificate "${who%/*}" "$2" "${who#*/}"; done ;;
+  renew)
+    [ $# -le 2 ] || { usage >&2; exit 2; }
+    renew "${2:-authority.key}" ;;
   trust | revoke)
     [ $# -eq 2 ] || { usage >&2; exit 2; }
     "$1" "$2" ;;
@@ -154,6 +266,11 @@ case ${1:-} in
     make_authority "$2" ;;
   node | agent | person)
     [ $# -ge 3 ] && [ $# -le 4 ] && [[ $2 =~ $plain && $3 =~ $plain ]] || { usage >&2; exit 2; }
+    if [ ! -r authority.key ]; then
+      [ ! -e authority.pem ] || fail "authority.key is not here (hint: bring it back; to renew: $self renew /DISK/authority.key)"
+      fail "authority.key is not here (hint: $self authority $2)"
+    fi
+    find_authority
     make_certificate "$1" "$2" "$3" "${4:-}" ;;
   page)
     [ $# -ge 2 ] || { usage >&2; exit 2; }

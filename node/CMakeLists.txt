@@ -67,7 +67,7 @@ kembar_floor(kembar_rpc rpc kembar_view kembar_repair kembar_signing kembar_wire
 target_link_libraries(kembar_rpc PRIVATE PkgConfig::ZSTD)
 target_precompile_headers(kembar_rpc REUSE_FROM kembar_grpc_pch)
 
-add_library(kembar_node STATIC checks.cc chunk_bucket.cc facts.cc node.cc web.cc)
+add_library(kembar_node STATIC certificate_files.cc checks.cc chunk_bucket.cc facts.cc node.cc web.cc)
 target_link_libraries(kembar_node PUBLIC kembar_rpc kembar_http kembar_config PRIVATE grpc++_reflection)
 target_precompile_headers(kembar_node REUSE_FROM kembar_grpc_pch)
 

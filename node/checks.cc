@@ -10,6 +10,7 @@
 #include <filesystem>
 
 #include "kembar/v1/admin.grpc.pb.h"
+#include "node/certificate_files.h"
 #include "node/chunk_bucket.h"
 #include "node/http/https_server.h"
 #include "node/rpc/access.h"
@@ -50,7 +51,15 @@ Status CheckCertificate(const NodeConfig& config) {
   return {Code::kPrecondition,
           Msg("{} ends in {} {day|days}",
               {config.tls.certificate, Msg::Finished(alarms.front().values.front())}),
-          Msg("kembar-certificates node {} {}", {OwnIdentity()->institution, config.name})};
+          Msg(kRenewSite)};
+}
+
+// The authorities of the peers are known only after these have been asked.
+Status CheckRenewals(const NodeConfig& config) {
+  const std::vector<Alarm> alarms =
+      WorstFirst(RenewalAlarms({EndsOfCertificateFiles(config), AuthoritiesInUse()}, WallUs()));
+  if (alarms.empty()) return {};
+  return {Code::kPrecondition, AlarmMsg(alarms.front()), AdviceOf(alarms.front())};
 }
 
 // While a log is empty here, its members are not known. So on a node with several peers, only the
@@ -204,6 +213,8 @@ std::vector<Check> CheckNode(const NodeConfig& config) {
   for (const PeerConfig& peer : config.peers) {
     if (!peer.address.empty()) checks.push_back({"node " + peer.name, CheckPeer(peer)});
   }
+  if (OwnIdentity() != nullptr)
+    checks.push_back({Msg("other certificates").English(), CheckRenewals(config)});
   return checks;
 }
 

@@ -86,6 +86,7 @@ NodeFacts Parts::Facts(Engine::Statuses logs) const {
   DescribeNotify(config.file, config.data, MonoMs() - started_ms, &facts);
   AddProofs(&facts);
   facts.certificate_s = OwnSecondsValid();
+  facts.ends.authorities = AuthoritiesInUse();
   if (access) facts.access_unreadable = access->trouble().message();
   if (access) facts.access_mistake = access->mistake().message();
   facts.revocation_mistake = RevocationMistake().message();
@@ -108,6 +109,7 @@ NodeFacts Parts::Facts(Engine::Statuses logs) const {
   const MutexLock lock(&mutex);
   if (facts.store_error.empty()) facts.store_error = broken;
   facts.stopping = stopping;
+  facts.ends.files = certificate_files;
   return facts;
 }
 

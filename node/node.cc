@@ -9,6 +9,7 @@
 #include <filesystem>
 #include <utility>
 
+#include "node/certificate_files.h"
 #include "node/parts.h"
 #include "node/service/files.h"
 #include "node/service/log.h"
@@ -27,6 +28,7 @@ using std::chrono::milliseconds;
 constexpr milliseconds kWatchInterval{1'000};
 // Delays are noted only at every fifth watch, because that reads the status of all logs.
 constexpr uint64_t kDelaysEveryWatches = 5;
+constexpr uint64_t kCertificatesEveryWatches = 3;
 
 // How many bytes of documents a second the links may send at this time of day; 0: no limit.
 uint64_t BlobRate(const std::vector<LinkLimit>& limits) {
@@ -309,11 +311,20 @@ void Parts::SettleEnds() {
   }
 }
 
+void Parts::LookAtCertificates() {
+  const std::shared_ptr<const NodeConfig> at = Current();
+  web->TakeRenewedCertificate();
+  std::map<std::string, int64_t> ends = EndsOfCertificateFiles(*at);
+  const MutexLock lock(&mutex);
+  certificate_files = std::move(ends);
+}
+
 // Runs once a second, until the store is closed.
 void Parts::Watch() {
   directory.ExitIfCovered();
   CheckDisk();
   SettleEnds();
+  if (watches % kCertificatesEveryWatches == 0) LookAtCertificates();
   if (watches++ % kDelaysEveryWatches == 0) NoteDelays(engine.get(), *sources, delays.get());
   std::string error = engine->stats().store_error;
   if (!error.empty()) {

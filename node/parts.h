@@ -60,6 +60,7 @@ struct Parts {
   void CheckDisk();
   void CheckQuotas(const NodeConfig& at);
   void SettleEnds();
+  void LookAtCertificates();
   LogFacts FactsOf(const std::string& log, ReplicaStatus status, std::string* unreadable) const;
   // Collects the facts that decide the alarms of these logs and of the node itself.
   NodeFacts Facts(Engine::Statuses logs) const;
@@ -78,7 +79,8 @@ struct Parts {
   std::shared_ptr<const NodeConfig> current GUARDED_BY(mutex) =
       std::make_shared<NodeConfig>(config);
   bool stopping GUARDED_BY(mutex) = false;
-  std::string broken GUARDED_BY(mutex);  // why the node must stop
+  std::string broken GUARDED_BY(mutex);                                // why the node must stop
+  std::map<std::string, int64_t> certificate_files GUARDED_BY(mutex);  // when each one ends
 
   // In the order of their creation. They are destroyed in reverse order.
   std::optional<ListeningSocket> http_socket;

@@ -28,6 +28,17 @@ HttpPages Web::PlainPages(const std::string& listen) {
   return NodePages(snapshot_, {local ? &catalog_ : nullptr, kPlainWaitMs});
 }
 
+void Web::Serve(const PageConfig& config) {
+  const MutexLock lock(&serving_);
+  served_ = config;
+  https_.Serve(config);
+}
+
+void Web::TakeRenewedCertificate() {
+  const MutexLock lock(&serving_);
+  if (https_.IsRenewed(served_)) https_.Serve(served_);
+}
+
 Status Web::WriteStatement(const std::string& log, const v1::StatementRequest& request,
                            v1::StatementResponse* response) {
   const NodeSnapshot node = snapshot_();

@@ -2,7 +2,7 @@
 // web.h — what a node shows to people: the plain pages, the committee's page over HTTPS, and the
 // statements that kembarctl prints. All of them read the same lists of packages.
 //
-// Thread-safety: one thread calls Serve and Stop. Any thread may call the rest.
+// Thread-safety: any thread. Stop is called when nobody calls Serve or TakeRenewedCertificate.
 #pragma once
 
 #include <functional>
@@ -30,7 +30,9 @@ class Web {
   // The pages for plain HTTP. They show packages only at a loopback address.
   HttpPages PlainPages(const std::string& listen);
   // A page that cannot be served does not stop the node. It is a fault, which raises an alarm.
-  void Serve(const PageConfig& config) { https_.Serve(config); }
+  void Serve(const PageConfig& config);
+  // Goes on with the certificate in the file, if that ends later than the one in use.
+  void TakeRenewedCertificate();
   std::string fault() const { return https_.fault(); }
   Status WriteStatement(const std::string& log, const v1::StatementRequest& request,
                         v1::StatementResponse* response);
@@ -40,6 +42,8 @@ class Web {
   const std::function<NodeSnapshot()> snapshot_;
   Catalog catalog_;
   CommitteePages committee_;
+  Mutex serving_;  // only one thread starts the server
+  PageConfig served_ GUARDED_BY(serving_);
   HttpsServer https_;
 };
 

@@ -214,6 +214,13 @@ Status HttpsServer::Start(const PageConfig& config) {
   return {};
 }
 
+bool HttpsServer::IsRenewed(const PageConfig& config) const {
+  if (config.listen.empty()) return false;
+  const Result<PagePem> keys = ReadPemOfPage(config);
+  const MutexLock lock(&mutex_);
+  return keys.ok() && keys->ends_us > ends_us_;
+}
+
 void HttpsServer::Stop() {
   if (daemon_ != nullptr) MHD_stop_daemon(std::exchange(daemon_, nullptr));
   const MutexLock lock(&mutex_);

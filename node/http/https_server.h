@@ -51,6 +51,8 @@ class HttpsServer {
   // Begins to serve, or goes on with another address or certificate. After an error, fault() has
   // it. A certificate that cannot be used leaves the one before it in use.
   void Serve(const PageConfig& config);
+  // Whether the files have a certificate with its key that ends later than the one in use.
+  bool IsRenewed(const PageConfig& config) const;
   // Waits for the handlers that run. It may be called again.
   void Stop();
   // What is wrong; empty: nothing, or the page is off.

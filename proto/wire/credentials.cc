@@ -28,6 +28,7 @@
 #include "node/service/files.h"
 #include "proto/wire/signed_order.h"
 #include "replicator/base/msg.h"
+#include "replicator/health/renewal.h"
 
 namespace kembar {
 namespace {
@@ -75,9 +76,25 @@ class Trust {
     Result<Identity> who = valid_s.ok() ? Identify(certificate, authorities_) : valid_s.status();
     if (!who.ok()) who = who.status().Prepend(Msg("the certificate is refused"));
     if (known_.size() >= kKnownMax) known_.clear();
-    known_.insert_or_assign(std::string(certificate),
-                            Known{who, now_s + (valid_s.ok() ? *valid_s : 1)});
+    const Result<int64_t> authority_us =
+        who.ok() ? AuthorityEndUs(certificate, authorities_) : who.status();
+    known_.insert_or_assign(
+        std::string(certificate),
+        Known{who, now_s + (valid_s.ok() ? *valid_s : 1), authority_us.ok() ? *authority_us : 0});
     return who;
+  }
+
+  // An authority that has signed nothing in use, such as that of a lost server, may end unnoticed.
+  std::map<std::string, int64_t> AuthorityEnds() {
+    const int64_t now_s = std::time(nullptr);
+    const std::lock_guard lock(mutex_);
+    std::map<std::string, int64_t> ends;
+    for (const auto& [certificate, known] : known_) {
+      if (!known.who.ok() || known.until_s <= now_s) continue;
+      int64_t& first_us = ends.try_emplace(known.who->institution, INT64_MAX).first->second;
+      first_us = std::min(first_us, known.authority_ends_us);
+    }
+    return ends;
   }
 
  private:
@@ -85,6 +102,7 @@ class Trust {
   struct Known {
     Result<Identity> who;
     int64_t until_s;
+    int64_t authority_ends_us;
   };
 
   std::mutex mutex_;
@@ -212,7 +230,14 @@ class Tls {
     if (self.name.empty()) self = who;
     if (who != self)
       return {Code::kInvalid, Msg("{} is now of {}", {files_.certificate, who.ToString()})};
+    ASSIGN_OR_RETURN(const int64_t authority_us, AuthorityEndUs(certificate, authorities));
+    if (authority_us / 1'000'000 <= std::time(nullptr)) {
+      return {Code::kInvalid,
+              Msg("the authority of {} in {} has ended", {who.institution, files_.authorities}),
+              Msg(kRenewAuthority)};
+    }
     trust->SetAuthorities(authorities);
+    RETURN_IF_ERROR(trust->Recognise(certificate).status());  // so its authority is in use
     RETURN_IF_ERROR(authorities_.Put(authorities));
     RETURN_IF_ERROR(pair_.Put(key + "\n" + certificate));
     valid_until_s = std::time(nullptr) + valid_s;
@@ -272,6 +297,10 @@ int64_t OwnSecondsValid() {
 }
 
 Status RevocationMistake() { return Current() ? Current()->revocation_mistake() : Status(); }
+
+std::map<std::string, int64_t> AuthoritiesInUse() {
+  return Current() ? Current()->trust->AuthorityEnds() : std::map<std::string, int64_t>();
+}
 
 Result<Identity> CertifiedPeer(const grpc::AuthContext& connection) {
   const std::vector<grpc::string_ref> shown =

@@ -14,6 +14,7 @@
 // Thread-safety: any thread, after UseTls has returned.
 #pragma once
 
+#include <map>
 #include <memory>
 #include <string>
 
@@ -45,6 +46,9 @@ const Identity* OwnIdentity();
 int64_t OwnSecondsValid();
 // Says which revocation in this program's file of authorities cannot be read. OK without TLS.
 Status RevocationMistake();
+// When the authorities end on which this program depends, by institution, in microseconds since
+// 1970. These have signed its own certificate, and those of the programs that it has met.
+std::map<std::string, int64_t> AuthoritiesInUse();
 // Returns the identity at the other end. kInvalid: there is no TLS, or the certificate has expired
 // or is no longer trusted. Only a new connection shows a renewed one.
 Result<Identity> CertifiedPeer(const grpc::AuthContext& connection);

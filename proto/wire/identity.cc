@@ -9,14 +9,17 @@
 #include <openssl/x509v3.h>
 
 #include <algorithm>
+#include <ctime>
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <set>
 #include <vector>
 
 #include "proto/wire/revocations.h"
 #include "replicator/base/utf8.h"
+#include "replicator/health/renewal.h"
 
 namespace kembar {
 namespace {
@@ -67,6 +70,13 @@ std::vector<std::string> UrisOf(X509* certificate) {
   return uris;
 }
 
+// 0: the time is wrong.
+int64_t NotAfterUs(const X509* certificate) {
+  std::tm end{};
+  if (ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &end) != 1) return 0;
+  return int64_t{::timegm(&end)} * 1'000'000;
+}
+
 // A hub trusts hundreds of authorities, and reading them would cost each handshake a tenth of a
 // second. So the last text stays in memory, parsed.
 struct ParsedAuthorities {
@@ -96,12 +106,18 @@ std::shared_ptr<const ParsedAuthorities> ParseAuthorities(std::string_view autho
   return kLast->parsed = parsed;
 }
 
-bool IsSignedBy(X509* leaf, const std::string& institution, const ParsedAuthorities& authorities) {
+// Returns the last end of the authorities that have signed `leaf`; nothing: none has.
+std::optional<int64_t> EndOfSigner(X509* leaf, const std::string& institution,
+                                   const ParsedAuthorities& authorities) {
   const auto [first, end] =
       authorities.by_uris.equal_range({std::string(kIdentityScheme) + institution});
-  return std::any_of(first, end, [leaf](const auto& authority) {
-    return X509_verify(leaf, X509_get0_pubkey(authority.second.get())) == 1;
-  });
+  std::optional<int64_t> last_us;
+  for (auto one = first; one != end; ++one) {
+    X509* const authority = one->second.get();
+    if (X509_verify(leaf, X509_get0_pubkey(authority)) != 1) continue;
+    last_us = std::max(last_us.value_or(0), NotAfterUs(authority));
+  }
+  return last_us;
 }
 
 // A fingerprint would not do in the place of the serial number: the owner of a certificate can
@@ -129,7 +145,7 @@ Result<Identity> Identify(std::string_view certificate, std::string_view authori
   if (IsRevoked(leaf.get(), identity, parsed->revocations)) {
     return Status(Code::kInvalid, Msg("it is revoked"), Msg("make a new one: kembar-certificates"));
   }
-  if (IsSignedBy(leaf.get(), identity.institution, *parsed)) return identity;
+  if (EndOfSigner(leaf.get(), identity.institution, *parsed)) return identity;
   return Status(Code::kInvalid,
                 Msg("no authority of {} that is known here has signed it", {identity.institution}),
                 Msg("add that institution's authority to the file of authorities"));
@@ -155,13 +171,32 @@ Result<int64_t> SecondsValid(std::string_view certificate) {
   ASN1_TIME_diff(&days, &seconds, nullptr, X509_get0_notAfter(leaf.get()));
   const int64_t left = int64_t{days} * 86'400 + seconds;
   if (left <= 0) {
-    return Status(Code::kInvalid, Msg("it has expired"), Msg("renew it: kembar-certificates"));
+    return Status(Code::kInvalid, Msg("it has expired"), Msg(kRenewSite));
   }
   if (X509_cmp_current_time(X509_get0_notBefore(leaf.get())) > 0) {
     return Status(Code::kInvalid, Msg("it is not valid yet"),
                   Msg("is the clock of this machine right?"));
   }
   return left;
+}
+
+Result<int64_t> CertificateEndUs(std::string_view certificate) {
+  ASSIGN_OR_RETURN(const Certificate read, ReadCertificate(certificate));
+  return NotAfterUs(read.get());
+}
+
+Result<int64_t> AuthorityEndUs(std::string_view certificate, std::string_view authorities) {
+  ASSIGN_OR_RETURN(const Identity who, Identify(certificate, authorities));
+  ASSIGN_OR_RETURN(const Certificate leaf, ReadCertificate(certificate));
+  return EndOfSigner(leaf.get(), who.institution, *ParseAuthorities(authorities)).value_or(0);
+}
+
+bool HaveSameKey(std::string_view one, std::string_view other) {
+  const Result<Certificate> a = ReadCertificate(one), b = ReadCertificate(other);
+  if (!a.ok() || !b.ok()) return false;
+  const EVP_PKEY* const first = X509_get0_pubkey(a->get());
+  const EVP_PKEY* const second = X509_get0_pubkey(b->get());
+  return first != nullptr && second != nullptr && EVP_PKEY_eq(first, second) == 1;
 }
 
 bool IsKeyOf(std::string_view key, std::string_view certificate) {

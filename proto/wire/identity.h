@@ -30,6 +30,13 @@ Result<std::string> InstitutionOf(std::string_view authority);
 
 // Seconds until the certificate expires. kInvalid: it is not a certificate, or is not valid now.
 Result<int64_t> SecondsValid(std::string_view certificate);
+// When the certificate ends or has ended, in microseconds since 1970.
+Result<int64_t> CertificateEndUs(std::string_view certificate);
+// The same for the authority that has signed it. A renewed authority keeps its key, so several of
+// `authorities` may fit. The one that ends last counts. kInvalid: none has signed it.
+Result<int64_t> AuthorityEndUs(std::string_view certificate, std::string_view authorities);
+// Whether two certificates have the same key, as an authority has before and after its renewal.
+bool HaveSameKey(std::string_view one, std::string_view other);
 // Whether `key` (PEM, without a passphrase) is the private key of `certificate`.
 bool IsKeyOf(std::string_view key, std::string_view certificate);
 

@@ -88,6 +88,7 @@ class AlarmJudge {
       Raise(Condition::kNotErased, {bucket->not_erased});
     }
     RaiseAll(CertificateAlarms(facts_.certificate_s));
+    RaiseAll(RenewalAlarms(facts_.ends, facts_.wall_us));
     RaiseAll(DiskHealthAlarms(facts_));
     if (!facts_.access_unreadable.empty()) {
       Raise(Condition::kAccessUnreadable, {facts_.access_unreadable});
@@ -255,8 +256,9 @@ class AlarmJudge {
 std::string LossKey(uint64_t epoch) { return "loss-accepted/" + std::to_string(epoch); }
 
 std::vector<Alarm> CertificateAlarms(int64_t seconds_left) {
-  if (seconds_left >= 30 * kDayS) return {};
-  return {{seconds_left < 7 * kDayS ? Condition::kCertificateEnds : Condition::kCertificateEndsSoon,
+  if (seconds_left >= kRenewSoonDays * kDayS) return {};
+  return {{seconds_left < kRenewNowDays * kDayS ? Condition::kCertificateEnds
+                                                : Condition::kCertificateEndsSoon,
            {std::to_string(seconds_left / kDayS)}}};
 }
 

@@ -23,6 +23,7 @@
 #include "replicator/health/drill.h"
 #include "replicator/health/gaps.h"
 #include "replicator/health/proof.h"
+#include "replicator/health/renewal.h"
 #include "replicator/health/signing.h"
 #include "replicator/log/lost_end.h"
 
@@ -117,6 +118,7 @@ struct NodeFacts {
   int64_t notify_silent_ms = 0;
   bool no_notifier = false;           // `init` has set this server up, and it has no notify.toml
   int64_t certificate_s = INT64_MAX;  // seconds until this node's certificate expires
+  CertificateEnds ends = {};          // of the other certificates of this server
   std::string access_unreadable;      // why access.toml cannot be used; empty: it can
   std::string access_mistake;         // its entries that have no effect; empty: none
   std::string revocation_mistake;     // in the file of authorities; empty: none

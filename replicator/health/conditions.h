@@ -47,6 +47,10 @@ enum class Condition : uint8_t {
   kClocksApart,
   kCertificateEnds,
   kCertificateEndsSoon,
+  kRenewNow,
+  kRenewSoon,
+  kAuthorityEnds,  // kembarctl and kembar-agent raise these two, too
+  kAuthorityEndsSoon,
   kAccessUnreadable,
   kAccessMistaken,
   kRevocationUnreadable,

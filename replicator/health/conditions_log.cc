@@ -2,6 +2,7 @@
 // conditions_log.cc — the words for what a node, or kembarctl, sees of a log; see
 // condition_table.h.
 #include "replicator/health/condition_table.h"
+#include "replicator/health/renewal.h"
 
 namespace kembar::condition_table {
 namespace {
@@ -193,7 +194,7 @@ constexpr ConditionInfo kLogRows[] = {
         kUseSameVersion),
     Row(kOwnCertificateEnds, "own-certificate-ends", kWarning, 0,
         Words("your own certificate ends in {} {day|days}, and then no command works any more"),
-        Words("renew it where your institution's authority is kept: kembar-certificates person")),
+        kRenewSite),
 };
 
 }  // namespace

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // conditions_node.cc — the words for what a node sees of itself; see condition_table.h.
 #include "replicator/health/condition_table.h"
+#include "replicator/health/renewal.h"
 
 namespace kembar::condition_table {
 namespace {
@@ -71,9 +72,19 @@ constexpr ConditionInfo kNodeRows[] = {
         Words("keep both clocks synchronized: timedatectl set-ntp true")),
     Row(kCertificateEnds, "certificate-ends", kCritical, 13,
         Words("its certificate ends in {} {day|days}, and nobody will connect with it any more"),
-        Words("renew it today: kembar-certificates")),
+        kRenewSite),
     Row(kCertificateEndsSoon, "certificate-ends-soon", kWarning, 13,
-        Words("its certificate ends in {} {day|days}"), Words("renew it: kembar-certificates")),
+        Words("its certificate ends in {} {day|days}"), kRenewSite),
+    Row(kRenewNow, "renew-now", kCritical, 13,
+        Words("these certificates are of no use from {} on: {}"), kRenewSite),
+    Row(kRenewSoon, "renew-soon", kWarning, 13,
+        Words("these certificates must be renewed before {}: {}"), kRenewSite),
+    Row(kAuthorityEnds, "authority-ends", kCritical, 13,
+        Words("no certificate of the authority of {} is accepted here from {} on"),
+        kRenewAuthority),
+    Row(kAuthorityEndsSoon, "authority-ends-soon", kWarning, 13,
+        Words("the certificate of the authority of {} must be renewed here before {}"),
+        kRenewAuthority),
     Row(kAccessUnreadable, "access-unreadable", kCritical, 13,
         Words("access.toml cannot be read, so rights that were to be removed are still valid: {}"),
         Words("correct the file; it takes effect at once")),

@@ -10,6 +10,7 @@
 #include <thread>
 #include <vector>
 
+#include "node/service/clock.h"
 #include "node/service/daemon.h"
 #include "node/service/log.h"
 #include "node/service/mutex.h"
@@ -153,7 +154,9 @@ class AgentDaemon final : public Daemon {
       reports.push_back(component.report(&unused));
     }
     // The first capture's report carries the certificate alarms to all sites.
-    for (Alarm& alarm : CertificateAlarms(OwnSecondsValid())) {
+    std::vector<Alarm> ends = RenewalAlarms({.authorities = AuthoritiesInUse()}, WallUs());
+    for (Alarm& alarm : CertificateAlarms(OwnSecondsValid())) ends.push_back(std::move(alarm));
+    for (Alarm& alarm : ends) {
       if (!reports.empty()) reports.front().alarms.push_back(std::move(alarm));
     }
     return reports;

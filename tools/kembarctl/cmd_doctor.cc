@@ -14,6 +14,7 @@
 #include "tools/kembarctl/setup.h"
 #include "tools/site/first_copy.h"
 #include "tools/site/mappings.h"
+#include "tools/site/system_checks.h"
 #include "tools/status/log_view.h"
 #include "tools/status/verdict_facts.h"
 #include "tools/takeover/leave.h"
@@ -29,12 +30,10 @@ struct DoctorOptions {
 Status CheckOwnCertificate(const Context& context) {
   const std::vector<Alarm> alarms = CertificateAlarms(OwnSecondsValid());
   if (alarms.empty()) return {};
-  const Identity& self = *OwnIdentity();
   return {Code::kPrecondition,
           Msg("{} ends in {} {day|days}, and then no command works any more",
               {context.globals.tls.certificate, Msg::Finished(alarms.front().values.front())}),
-          Msg("where the authority is kept: kembar-certificates person {} {} 365",
-              {self.institution, self.name})};
+          Msg(kRenewSite)};
 }
 
 // The verdict of the log; on a hub, that of its worst log.
@@ -129,6 +128,7 @@ Result<Answer> RunDoctor(Context* context, const DoctorOptions& options) {
   for (Check& check : departed ? std::vector{CheckOfDeparture(*departure)}
                                : MappingChecks(options.dir + "/agent.toml"))
     checks.push_back(std::move(check));
+  for (Check& check : SystemChecks(options.dir)) checks.push_back(std::move(check));
   checks.push_back(
       {.what = "certificate", .result = CheckOwnCertificate(*context), .program = "kembarctl"});
   return WithVerdict(context, FaultsOf(checks));

@@ -9,6 +9,7 @@
 
 #include "proto/wire/convert.h"
 #include "replicator/base/escape.h"
+#include "replicator/health/renewal.h"
 #include "replicator/health/signing.h"
 #include "replicator/log/record.h"
 #include "tools/kembarctl/checkpoints.h"
@@ -166,6 +167,7 @@ Result<LogView> ViewOfLog(Context* context, Limits limits = {}) {
   const Identity* self = OwnIdentity();
   const bool is_person = self != nullptr && self->kind == Identity::Kind::kPerson;
   if (is_person) limits.certificate_s = OwnSecondsValid();
+  limits.authorities = RenewalAlarms({.authorities = AuthoritiesInUse()}, WallUs());
   return MakeLogView(context->handle.cluster()->nodes(), context->handle.log(), limits);
 }
 

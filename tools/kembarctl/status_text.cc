@@ -150,6 +150,14 @@ Summary Summarise(const LogView& view) {
   const bool critical = WorstOf(view) == Severity::kCritical;
   for (const NodeRow& row : view.nodes) {
     const bool left_out = row.role == NodeRole::kLeftOut;
+    // Waiting does not mend a certificate, and its alarm says what does.
+    if (row.misfit) {
+      const auto refused =
+          std::ranges::find(view.alarms, InfoOf(Condition::kCertificateRefused).id, &AlarmRow::id);
+      if (refused == view.alarms.end()) continue;
+      return WithMoment(
+          view, {.verdict = AlarmOf(*refused, view), .next = Printable(Say(AdviceFor(*refused)))});
+    }
     if (critical && view.primary_reachable && (row.counts || left_out) && !row.answers()) {
       return ExplainLostMirror(view, row);
     }

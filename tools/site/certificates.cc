@@ -87,7 +87,16 @@ Status Certificates::MakeForDrill() {
   return SystemError(Msg("set the owner of {}", {path}));
 }
 
-Status Certificates::MakeForPerson(const std::string& name) { return Make("person", name); }
+Status Certificates::MakeForPerson(const std::string& name) {
+  RETURN_IF_ERROR(Make("person", name));
+  const std::string stem = dir_ + "/person-" + name;
+  ASSIGN_OR_RETURN(const std::string pair, ReadFile(stem + ".pem"));
+  constexpr std::string_view kEnd = "-----END CERTIFICATE-----";
+  const size_t begin = pair.find("-----BEGIN CERTIFICATE-----"), end = pair.find(kEnd, begin);
+  if (end == pair.npos) return {Code::kInvalid, Msg("{} holds no certificate", {stem + ".pem"})};
+  return WriteFile(stem + ".crt", pair.substr(begin, end + kEnd.size() - begin) + "\n",
+                   {.mode = 0644});
+}
 
 Result<std::string> Certificates::MakeForPage(const std::string& host) {
   RETURN_IF_ERROR(SetAside("page.pem"));

@@ -25,6 +25,8 @@ class Certificates {
   Status MakeForService(const std::string& kind, const std::string& name);
   // The user of the drills may read this one, too.
   Status MakeForDrill();
+  // Also writes person-NAME.crt, which has no key. By it the node watches the certificate, and
+  // `kembar-certificates renew` finds it, after the person has taken it away.
   Status MakeForPerson(const std::string& name);
   // Returns the SHA-256 fingerprint. The certificate signs itself, so people need that to trust it.
   Result<std::string> MakeForPage(const std::string& host);

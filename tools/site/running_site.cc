@@ -116,9 +116,13 @@ Status SiteFiles::CheckNewcomer(const v1::Site& other, const std::string& allowe
             Msg("site {} belongs to the institution {}, not to {}", {other.name(), expected, its}),
             Msg("at the new site, type the command again with --institution {}", {expected})};
   }
-  const bool brings_one =
-      WithAuthorities(authorities, other.authority(), its) != WithAuthorities(authorities, "", its);
-  if (!brings_one || AuthoritiesOf(authorities, its).empty()) return {};
+  // A renewed authority has the key that it had before.
+  const std::vector<std::string> known = AuthoritiesOf(authorities, its);
+  const auto is_known = [&known](const std::string& one) {
+    return std::ranges::any_of(known, [&one](const auto& old) { return HaveSameKey(old, one); });
+  };
+  if (known.empty() || std::ranges::all_of(AuthoritiesOf(other.authority(), its), is_known))
+    return {};
   return {Code::kPrecondition,
           Msg("the institution {} is known at {} with another authority", {its, name}),
           Msg("if {} really belongs to it, add at {} the option --allow-institution {}",

@@ -393,6 +393,12 @@ LogView MakeLogView(const std::vector<NodeView>& asked, const std::string& log,
   for (const Alarm& own : CertificateAlarms(limits.certificate_s)) {
     Raise(Condition::kOwnCertificateEnds, own.values, &view);
   }
+  for (const Alarm& own : limits.authorities) {
+    const auto is_told = [text = AlarmText(own)](const AlarmRow& alarm) {
+      return alarm.text.find(text) != std::string::npos;
+    };
+    if (std::ranges::none_of(view.alarms, is_told)) Raise(own.condition, own.values, &view);
+  }
   JudgeReach(&view);
   JudgeLag(limits, &view);
   JudgeSources(limits, &view);

@@ -70,7 +70,8 @@ struct Limits {
   // (source_silence_s).
   double warn_source_s = 0;
   double crit_source_s = 0;
-  int64_t certificate_s = INT64_MAX;  // seconds until the operator's certificate expires
+  int64_t certificate_s = INT64_MAX;    // seconds until the operator's certificate expires
+  std::vector<Alarm> authorities = {};  // about those in the operator's own file of authorities
 };
 
 // Returns for how many seconds a capture has made no progress.

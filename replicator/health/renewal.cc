@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "replicator/health/renewal.h"
+
+#include <algorithm>
+
+#include "replicator/base/join.h"
+#include "replicator/base/time.h"
+
+namespace kembar {
+
+// The alarms name a day, and not a number of days, so that they are still true after that day.
+std::vector<Alarm> RenewalAlarms(const CertificateEnds& ends, int64_t now_us) {
+  const auto is_due = [now_us](int64_t end_us) {
+    return end_us < now_us + kRenewSoonDays * kDayUs;
+  };
+  const auto is_near = [now_us](int64_t end_us) {
+    return end_us < now_us + kRenewNowDays * kDayUs;
+  };
+  const auto day = [](int64_t end_us) {
+    return JsonTime(end_us).substr(0, sizeof("2026-11-24") - 1);
+  };
+  std::vector<Alarm> alarms;
+  std::vector<std::string> files;
+  int64_t first_us = INT64_MAX;
+  for (const auto& [file, end_us] : ends.files) {
+    if (!is_due(end_us)) continue;
+    files.push_back(file);
+    first_us = std::min(first_us, end_us);
+  }
+  if (!files.empty()) {
+    alarms.push_back({is_near(first_us) ? Condition::kRenewNow : Condition::kRenewSoon,
+                      {day(first_us), Join(files, ", ")}});
+  }
+  for (const auto& [institution, end_us] : ends.authorities) {
+    if (!is_due(end_us)) continue;
+    alarms.push_back({is_near(end_us) ? Condition::kAuthorityEnds : Condition::kAuthorityEndsSoon,
+                      {institution, day(end_us)}});
+  }
+  return alarms;
+}
+
+}  // namespace kembar

@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: Apache-2.0
+// renewal.h — the alarms about certificates that no running program shows, and about authorities.
+//
+// Pure.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "replicator/health/conditions.h"
+
+namespace kembar {
+
+// An end is a warning from the first time before it, and critical from the second.
+inline constexpr int64_t kRenewSoonDays = 30, kRenewNowDays = 7;
+
+inline constexpr Words kRenewSite = Words(
+    "on that server, with the offline key: sudo kembar-certificates renew /DISK/authority.key");
+inline constexpr Words kRenewAuthority = Words(
+    "at that institution: sudo kembar-certificates renew /DISK/authority.key. Then bring its "
+    "authority.pem to the other machines, as that command says");
+
+// In microseconds since 1970.
+struct CertificateEnds {
+  std::map<std::string, int64_t> files = {};        // by the name of the file
+  std::map<std::string, int64_t> authorities = {};  // by institution
+};
+
+// One alarm for all files, because one command renews them, and one for each authority.
+std::vector<Alarm> RenewalAlarms(const CertificateEnds& ends, int64_t now_us);
+
+}  // namespace kembar
