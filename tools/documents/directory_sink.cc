@@ -464,8 +464,7 @@ class DirectorySink::Session {
       Result<Document> document = DecodeDocument(record.payload());
       if (!document.ok() || (!document->source.empty() && document->source != found_.source))
         return;
-      // The right to write is that of the item, so the payload may not name another file.
-      if (record.item() != DocumentItem(EncodePath(document->path))) return;
+      if (PosesAsUpload(record.package(), record.item(), *document)) return;
       const auto kept = last_good_ == 0 ? documents_.end() : documents_.find(document->path);
       if (kept == documents_.end() ||
           (kept->second.document.open && kept->second.index > last_good_)) {

@@ -8,6 +8,7 @@
 #include "replicator/schema/percent.h"
 #include "tools/client/needs.h"
 #include "tools/client/reader.h"
+#include "replicator/schema/authors.h"
 
 namespace kembar::documents {
 namespace {
@@ -107,6 +108,12 @@ void NoteIfDiffers(const client::DocumentNeed& need, const Document& document, R
 
 }  // namespace
 
+bool PosesAsUpload(std::string_view package, std::string_view item, const Document& document) {
+  const std::string its_item = DocumentItem(EncodePath(document.path));
+  if (its_item == item || RuleOf(package, item).needs != WriteNeeds::kAppend) return false;
+  return RuleOf(package, its_item).needs != WriteNeeds::kAppend;
+}
+
 Result<std::vector<PlacedDocument>> ListDocuments(client::NodeStubs* node, const std::string& log,
                                                   const v1::AsOf& as_of, const Listing& listing,
                                                   std::vector<Trouble>* unreadable) {
@@ -114,7 +121,7 @@ Result<std::vector<PlacedDocument>> ListDocuments(client::NodeStubs* node, const
   const auto take = [&](const v1::ItemVersion& version) {
     if (listing.stop.stop_requested()) return Status(Code::kCancelled, Msg("stopping"));
     Result<Document> document = DecodeDocument(version.payload());
-    if (!document.ok()) {
+    if (!document.ok() || PosesAsUpload(version.package(), version.item(), *document)) {
       if (unreadable != nullptr) {
         unreadable->push_back(
             {version.package(), PathOf(version.item()), Msg("its record cannot be read")});

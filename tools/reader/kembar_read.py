@@ -25,6 +25,35 @@ FRAME_BYTES_MAX = 17 << 20
 ROW = re.compile(r"row/[^/.]+\.[^/.]+/.+")
 BESIDE_ROWS = ("table/", "schema/", "sequence/", "large-object/", "payload-part/", "transaction/")
 
+# Who may write what (security.md). The first line that fits an item decides. It has the item's name, whether it holds
+# in packages too, and the sources from which the item counts. {} stands for the group in the name.
+PERSON = r"kembarctl/(?!spiffe://).*|kembarctl/spiffe://[\w.-]{1,200}/person/[\w.-]{1,200}"
+PEOPLE = f"(?:import/)?(?:{PERSON})"
+AGAIN = PEOPLE + "|quarantine/.*"
+CAPTURE, ITS_AGENT = "(?=postgres/|documents/){}", "agent/(?:.*/)?{}(?:/.*)?"
+AUTHORS = (
+    (r"row/[^/]*\.[^/]*/.*|(?:table|sequence|large-object|payload-part)/.*", True, "postgres/.*|" + AGAIN),
+    (r"transaction(?:-part)?/(.*)", True, "(?=postgres/){}|" + AGAIN),
+    (r"attachment/.*", False, "postgres/.*|" + AGAIN),
+    (r"schema/.*", True, "postgres/.*"),
+    (r"document/(?:manual/|~).*", True, "documents/.*|import/(?!kembarctl/).*|manual/.*|" + AGAIN),
+    (r"document/.*", True, "documents/.*|" + AGAIN),
+    (r"(?:source|mapping|mounts|audit)/(.*)", False, f"{CAPTURE}|{AGAIN}"),
+    (r"(?:office|place)/([^/]*/?[^/]*).*", False, f"{CAPTURE}|{AGAIN}"),
+    (r"(?:progress|trouble)/(.*)", False, f"{CAPTURE}|agent/.*|{AGAIN}"),
+    (r"standby/(?:[^/]*/)?([^/]*)/[^/]*", False, "agent/{}|" + PEOPLE),
+    (r"writer/refused/(.*)/[^/]*", False, f"{ITS_AGENT}|{PEOPLE}"),
+    (r"writer/.*/(?:move|stop|flush)|(?:incident-expected|acknowledged)/.*", False, PEOPLE),
+    (r"writer/(.*)/claim", False, f"{CAPTURE}|{PEOPLE}"),
+    (r"writer/(.*)/[^/]*", False, f"{ITS_AGENT}|{PEOPLE}"),
+    (r"(?:incident/[^/]*|incident-ended/[^/]*|incident-watch)/(.*)", False, f"{ITS_AGENT}|{PEOPLE}"),
+    (r"incident-accepted/(.*)", False, f"{CAPTURE}|{ITS_AGENT}|{PEOPLE}"),
+    (r"retired/.*", False, AGAIN),
+    (r"account/.*|page/settings.*", False, PERSON),
+    (r"(?:drill|readiness|archive)/.*", False, "(?:import/)?kembarctl/.*"),
+    (r"manual(?:-entered)?/.*", True, "(?!agent/).*"),
+)
+
 
 class Damage(Exception):
     """The bytes are not what FORMAT.md says."""
@@ -77,6 +106,16 @@ def decode(frame: bytes) -> Record:
     if key or stream.read(1):
         raise Damage("it is encrypted, or has bytes after its payload")
     return Record(number, kind, source, package, item, title, value, unit, payload)
+
+
+def counts(source: str, package: str, item: str) -> bool:
+    """Whether this source may write this item."""
+    for name, in_packages, sources in AUTHORS:
+        found = re.fullmatch(name, item, re.S) if in_packages or package == "-" else None
+        if found:
+            pattern = sources.replace("{}", re.escape("".join(found.groups())))
+            return not source or bool(re.fullmatch(pattern, source, re.S | re.A))
+    return package == "-" or not source.startswith("agent/")
 
 
 def entry(file: BinaryIO, bytes_max: int) -> bytes:
@@ -179,8 +218,9 @@ class Export:
             record = decode(frame)
             if record.number != number:
                 raise Damage(f"it has the index {record.number}")
-            forged = record.package == "-" and record.item.startswith("schema/") and not of_the_database(record)
-            if record.kind in (PUT, DELETE) and not forged:
+            if record.kind in (PUT, DELETE) and not counts(record.source, record.package, record.item):
+                print(printable(f"warning: {named(record)} is ignored, because {record.source} may not write it"))
+            elif record.kind in (PUT, DELETE):
                 self.contents.execute("INSERT INTO version VALUES (?, ?, ?, ?, ?)",
                                       (raw(record.item), raw(record.package), number, record.kind, at))
 
@@ -255,8 +295,6 @@ def named(record: Record) -> str:
 
 def of_the_database(record: Record) -> bool:
     """People may append items with similar names. Those are no part of the database."""
-    if record.item.startswith("schema/") and not record.source.startswith("postgres/"):
-        return False
     return bool(ROW.fullmatch(record.item)) or record.package == "-" and record.item.startswith(BESIDE_ROWS)
 
 
@@ -283,6 +321,9 @@ def write_files(export: Export, as_of: int, target: str) -> int:
         with export.going_on(named(record)):
             document = json.loads(record.payload)
             parts = [unquote_to_bytes(part) for part in str(document["path"]).split("/")]
+            if parts[0] != b"manual" and record.item.startswith(("document/manual/", "document/~")) and (
+                    record.item != "document/~" + hashlib.sha256(raw(document["path"])).hexdigest()):
+                raise Damage("it is the file of a contract, but has the path of an upload")
             with created(target, [b"files", *parts]) as file:
                 file.writelines(export.content(record))
                 file.flush()

@@ -152,8 +152,9 @@ class CommitteeTest(ClusterTest):
         payload = next(one["payload"] for one in self.cluster.records() if one["item"] == "account/siti")
         agent = ("--tls-cert", os.path.join(self.cluster.folder, "agent-other.pem"))
         self.assert_one_line_error(self.cluster.try_ctl(*agent, "account", "add", "siti", "--all"), "only a person")
-        self.cluster.ctl(*agent, "append", "--package", "-", "--item", "account/siti", "--file",
-                         self.path("forged", payload))
+        refused = self.cluster.try_ctl(*agent, "append", "--package", "-", "--item", "account/siti", "--file",
+                                       self.path("forged", payload))
+        self.assertIn("only a person may append account/siti", refused.err)
         self.cluster.wait_level()
         self.assertEqual(Visitor(self.tebo).log_in("siti", PASSWORD), 403)
         self.assertEqual([one["name"] for one in self.cluster.ctl_json("account", "list")], ["budi"])

@@ -39,9 +39,9 @@ class AssignmentTest : public ::testing::Test, protected MemoryLog {
 };
 
 TEST_F(AssignmentTest, ACapturedPackageIsUnprovenUntilARuleAssignsFiles) {
-  Put("manual/1", "document/kontrak.pdf", {}, "import/manual");
+  Put("manual/1", "document/manual/kontrak.pdf", {}, "import/manual");
   EXPECT_EQ(SaidNow(), Said(PackageState::kComplete, Assignment::kNotNeeded));
-  Put(kNoPackage, "progress/documents/files");
+  Put(kNoPackage, "progress/documents/files", {}, "agent/spse");
   EXPECT_EQ(SaidNow(), Said(PackageState::kUnproven, Assignment::kNone));
   EXPECT_EQ(Shown(0).state, PackageState::kAtRisk);
   EXPECT_EQ(Shown(UINT64_MAX, "manual/1").state, PackageState::kComplete);
@@ -53,12 +53,12 @@ TEST_F(AssignmentTest, ACapturedPackageIsUnprovenUntilARuleAssignsFiles) {
 
 TEST_F(AssignmentTest, AFileIsUnprovenUntilItsHashIsCompared) {
   Document file{.path = "a"};
-  Put(kNoPackage, "document/a", EncodeDocument(file));
+  Put(kNoPackage, "document/a", EncodeDocument(file), "documents/files");
   Attach(std::string(32, 'a'));
   EXPECT_EQ(SaidNow(), Said(PackageState::kUnproven, Assignment::kByRows));
   EXPECT_EQ(Shown().unchecked_documents, 1U);
   file.md5 = std::string(32, 'b');
-  Put(kNoPackage, "document/a", EncodeDocument(file));
+  Put(kNoPackage, "document/a", EncodeDocument(file), "documents/files");
   EXPECT_EQ(Shown().state, PackageState::kIncomplete);
   Attach(file.md5);
   EXPECT_EQ(Shown().state, PackageState::kComplete);
@@ -68,7 +68,7 @@ TEST_F(AssignmentTest, AFileIsUnprovenUntilItsHashIsCompared) {
 TEST_F(AssignmentTest, AnAttachmentThatCannotBeReadMakesItsPackageIncomplete) {
   const Document file{.path = "a", .md5 = std::string(32, 'a'), .received_us = 5};
   EXPECT_EQ(*DecodeDocument(EncodeDocument(file)), file);
-  Put(kNoPackage, "document/a", EncodeDocument(file));
+  Put(kNoPackage, "document/a", EncodeDocument(file), "documents/files");
   Attach(file.md5);
   EXPECT_EQ(Shown().state, PackageState::kComplete);
   Put(kNoPackage, FileRowItem(), "{");

@@ -74,6 +74,9 @@ TEST(AccessTest, TheSampleOfAHubKeepsEachOfficeToItsOwnLog) {
   EXPECT_TRUE(may("tebo.go.id/node/tebo", Right::kReplicate, "tebo"));
   EXPECT_TRUE(may("tebo.go.id/agent/spse", Right::kAppend, "tebo"));
   EXPECT_TRUE(may("tebo.go.id/person/siti", Right::kAdminister, "tebo"));
+  EXPECT_TRUE(may("jambi.go.id/agent/drill", Right::kReport, "tebo"));
+  EXPECT_FALSE(may("jambi.go.id/agent/drill", Right::kAppend, "tebo"));
+  EXPECT_EQ(rules->mistake().message() + rules->FindExcess(0).message(), "");
   for (const char* who : {"bungo.go.id/node/bungo", "bungo.go.id/node/tebo", "bungo.go.id/agent/a",
                           "bungo.go.id/person/a", "muna.go.id/node/muna"}) {
     for (const Right right :
@@ -111,6 +114,24 @@ may = []
   EXPECT_FALSE(may(budi, Right::kAppend).allowed);
   EXPECT_FALSE(may("spiffe://jambi.go.id/node/jambi", Right::kReplicate).allowed);
   EXPECT_TRUE(may("spiffe://tebo.go.id/node/tebo", Right::kReplicate).allowed);
+}
+
+TEST(AccessTest, TheEntriesOfEarlierReleasesWorkAndAreCalledTooWide) {
+  const auto entry = [](const std::string& who, const std::string& may) {
+    return "[[caller]]\nwho = \"spiffe://prov.go.id/" + who + "\"\nmay = [" + may +
+           "]\nlogs = [\"tebo\"]\n";
+  };
+  const auto excess = [](const std::string& text) {
+    return Parse(text.c_str()).FindExcess(0).message();
+  };
+  const std::string agents = entry("agent/*", R"("read", "append")");
+  const Identity drill = Who("spiffe://prov.go.id/agent/drill");
+  EXPECT_TRUE(Parse(agents.c_str()).Judge(drill, {Right::kReport, "tebo"}, kHome, 0).allowed);
+  EXPECT_THAT(excess(agents), HasSubstr("spiffe://prov.go.id/agent/drill write rows"));
+  EXPECT_EQ(excess(entry("agent/drill", R"("read", "report")") + agents), "");
+  EXPECT_THAT(excess(entry("person/*", R"("append")")), HasSubstr("person/* append data"));
+  EXPECT_EQ(excess(entry("person/*", R"("append", "administer")")), "");
+  EXPECT_EQ(excess(entry("person/budi", R"("append")")), "");
 }
 
 TEST(AccessTest, RightsHoldForOneLogAndOneSource) {

@@ -10,6 +10,7 @@
 #include "node/service/clock.h"
 #include "replicator/health/conditions.h"
 #include "tests/unit/node/memory_log.h"
+#include "replicator/health/reports.h"
 
 namespace kembar {
 namespace {
@@ -95,6 +96,47 @@ TEST_F(SourcesTest, NobodyCanMakeTheStatusLargeWithCapturesOrTheirAlarms) {
   ASSERT_EQ(seen.size(), 64u);
   EXPECT_EQ(seen.back().source, "postgres/epns");
   EXPECT_EQ(seen.back().alarms.size(), 32u);
+}
+
+TEST_F(SourcesTest, AllReportsOfALogTogetherStaySmall) {
+  const std::string large(60'000, 'x');
+  const std::vector<Alarm> alarms = {{Condition::kCaptureFails, {large}}};
+  for (int i = 0; i < 64; ++i) {
+    const std::string name = std::to_string(i);
+    Put("agent/x", "trouble/postgres/" + name, "-", EncodeTrouble(alarms));
+    Put("agent/x", "standby/x/" + name, "-", EncodeStandbyHeartbeat({30, alarms}));
+  }
+  const Drill drill{.site = large,
+                    .time_us = kSecond,
+                    .result = DrillResult::kFailed,
+                    .troubles = std::vector<std::string>(12, large)};
+  Put("kembarctl/root@hub", "drill/hub", "-", EncodeDrill(drill));
+  Sources sources(&store_, "tebo", "");
+  ASSERT_TRUE(sources.Rewind(kLog, {last_, *store_.RootAt(kLog, last_)}).ok());
+  LogFacts facts;
+  ASSERT_TRUE(sources.Describe(kLog, &facts).ok());
+  EXPECT_LT(EncodeDrill(facts.drills.last).size(), 16'000U);
+  EXPECT_EQ(facts.drills.last.result, DrillResult::kFailed);
+  size_t bytes = 0, told = 0;
+  const auto count = [&](const std::vector<Alarm>& some) {
+    bytes += EncodeTrouble(some).size();
+    told += some.size();
+  };
+  for (const SourceSeen& source : facts.sources) count(source.alarms);
+  for (const PartProof& standby : facts.proof.standbys) count(standby.alarms);
+  EXPECT_LT(bytes, 300'000U);
+  EXPECT_EQ(told, 128U) << "no capture and no standby loses its alarm";
+}
+
+// A node that follows the log and one that starts anew must agree.
+TEST_F(SourcesTest, WhatItsSourceMayNotWriteChangesNothing) {
+  Put("agent/spse", "progress/postgres/epns");
+  Put("agent/spse", "retired/postgres/epns");
+  Put("kembarctl/spiffe://jambi.go.id/agent/drill", "retired/postgres/epns");
+  Put("kembarctl/spiffe://jambi.go.id/agent/drill", "progress/postgres/epns");
+  Put("postgres/lain", "progress/postgres/epns");
+  Put("kembarctl/root@tebo", "retired/postgres/epns", "-", {}, RecordKind::kNote);
+  EXPECT_EQ(Text(last_), "postgres/epns@1");
 }
 
 // An agent that dies in its first seconds must be missed, too.
