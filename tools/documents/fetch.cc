@@ -5,10 +5,10 @@
 #include <utility>
 
 #include "replicator/log/record.h"
+#include "replicator/schema/authors.h"
 #include "replicator/schema/percent.h"
 #include "tools/client/needs.h"
 #include "tools/client/reader.h"
-#include "replicator/schema/authors.h"
 
 namespace kembar::documents {
 namespace {

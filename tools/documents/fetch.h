@@ -40,8 +40,8 @@ struct Trouble {
   Msg why;
 };
 
-// Whether the record of a contract's file describes a file of the uploads. More people may write the
-// first than the second (replicator/schema/authors.h), so such a record is not used.
+// Whether the record of a contract's file describes a file of the uploads. More people may write
+// the first than the second (replicator/schema/authors.h), so such a record is not used.
 bool PosesAsUpload(std::string_view package, std::string_view item, const Document& document);
 
 // Selects the documents that ListDocuments returns.

@@ -9,8 +9,8 @@
 
 #include "node/service/clock.h"
 #include "replicator/health/conditions.h"
-#include "tests/unit/node/memory_log.h"
 #include "replicator/health/reports.h"
+#include "tests/unit/node/memory_log.h"
 
 namespace kembar {
 namespace {

@@ -1,0 +1,27 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Walks tests/authors.txt at a real primary: for each kind of item and each caller, what the primary answers."""
+from authors_case import CALLERS, SOURCES, AuthorsCase, lines_of
+from cluster import main
+
+
+class AuthorsLongTest(AuthorsCase):
+    def gets_in(self, caller, package, item):
+        for source in ("", *(SOURCES[name] for name in CALLERS[caller][2].split())):
+            done = self.append_as(caller, source, package, item)
+            if done.code == 0:
+                return True
+            self.assertRegex(" ".join(done.err.split()), "may append|may not append|no right here|only people of")
+        return False
+
+    def test_the_primary_answers_as_the_table_says(self):
+        cluster = self.make_institutions()
+        cluster.start()
+        cluster.create_log("tebo")
+        for _, package, item, _, callers in lines_of("item"):
+            self.assertEqual({one for one in CALLERS if self.gets_in(one, package, item)}, set(callers.split()), item)
+        self.assertEqual(cluster.ctl_json("verify")["nodes"][0]["errors"], [])
+
+
+if __name__ == "__main__":
+    main()

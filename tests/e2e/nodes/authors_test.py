@@ -1,0 +1,41 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""A primary refuses what a caller may not write. The reader of exports judges as Kembar does."""
+import os
+import runpy
+
+from authors_case import SOURCES, AuthorsCase, lines_of
+from cluster import SOURCE, main
+
+
+class AuthorsTest(AuthorsCase):
+    def test_each_caller_writes_only_its_own_part(self):
+        cluster = self.make_institutions()
+        cluster.start()
+        cluster.create_log("tebo")
+        for caller, source, item in (("capture", "agent/spse", "progress/postgres/epns"), ("drill", "", "drill/jambi"),
+                                     ("hub", "", "acknowledged/jambi/quarantine/1")):
+            done = self.append_as(caller, source, "-", item)
+            self.assertEqual(done.code, 0, str(done))
+        before = len(cluster.records())
+        for done, why in (
+                (self.append_as("narrow", "agent/uji", "-", "progress/postgres/epns"), '"append:postgres/epns"'),
+                (self.append_as("narrow", "agent/uji", "paket/1", "row/public.t/1"), "only the capture of a database"),
+                (self.append_as("drill", "postgres/epns", "paket/1", "row/public.t/1"), "no right here to append"),
+                (self.append_as("hub", "", "-", "acknowledged/tebo/quarantine/1"), "only people of tebo.go.id"),
+                (self.try_as("drill", "source", "retire", "postgres/epns"), "only a person may append retired/"),
+                (self.try_as("hub", "account", "add", "tamu", "--all"), 'more than the right "report"'),
+                (self.try_as("clerk", "incident", "expect", "--for", "7d"), 'the right "administer"')):
+            self.assertEqual(done.code, 1, str(done))
+            self.assertIn(why, " ".join(done.err.split()))
+        self.assertEqual(len(cluster.records()), before)
+
+    def test_the_reader_of_exports_has_the_same_table(self):
+        counts = runpy.run_path(os.path.join(SOURCE, "tools", "reader", "kembar_read.py"))["counts"]
+        for _, package, item, authors, _ in lines_of("item"):
+            counted = {name for name, source in SOURCES.items() if counts(source, package, item)}
+            self.assertEqual(counted, set(authors.split()), item)
+
+
+if __name__ == "__main__":
+    main()
