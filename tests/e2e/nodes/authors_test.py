@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """A primary refuses what a caller may not write. The reader of exports judges as Kembar does."""
 import os
+import re
 import runpy
 
 from authors_case import SOURCES, AuthorsCase, lines_of
@@ -35,6 +36,15 @@ class AuthorsTest(AuthorsCase):
         for _, package, item, authors, _ in lines_of("item"):
             counted = {name for name, source in SOURCES.items() if counts(source, package, item)}
             self.assertEqual(counted, set(authors.split()), item)
+
+    def test_each_promise_of_the_manual_names_its_tests(self):
+        with open(os.path.join(SOURCE, "docs", "security.md"), encoding="utf-8") as file:
+            sections = dict(part.split("\n", 1) for part in file.read().split("\n## "))
+        tests = sections["The tests of these promises"]
+        for who in re.findall(r"^\| (.*?) \|", sections["What is protected, and against whom"], re.M)[2:]:
+            self.assertIn(f"| {who} |", tests)
+        for path in re.findall(r"`(.*?\.\w+)`", tests.split("\n\n")[1]):
+            self.assertTrue(os.path.exists(os.path.join(SOURCE, "tests", path)), path)
 
 
 if __name__ == "__main__":
