@@ -143,8 +143,9 @@ Result<Verified> VerifyContent(ProofFile file, std::span<const NoteKey> keys) {
 Result<Verified> Verify(std::string_view bytes, std::span<const NoteKey> keys) {
   if (!bytes.starts_with(kProofStart))
     return Status(Code::kInvalid, Msg("it is not a proof of Kembar"));
-  const Status altered(Code::kCorrupt, Msg("it was changed or cut after it was made"),
-                       Msg("ask for the file again, and copy it without converting it"));
+  const Status altered(
+      Code::kCorrupt, Msg("it was changed or cut after it was made"),
+      Msg("ask for the file again, as an attachment; the text of a mail breaks its lines"));
   const Result<SignedNote> note = ParseNote(bytes);
   // A reader of notes ignores the signatures of unknown keys, so anybody could add one.
   if (!note.ok() || note->signatures.size() != 1) return altered;

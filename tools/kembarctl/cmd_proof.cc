@@ -11,10 +11,13 @@
 #include "node/service/files.h"
 #include "replicator/base/escape.h"
 #include "replicator/base/utf8.h"
+#include "tools/import/import.h"
+#include "tools/import/mailed.h"
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/proof_view.h"
 #include "tools/recover/cut.h"
 #include "tools/recover/package_names.h"
+#include "tools/site/this_server.h"
 
 namespace kembar::admin {
 namespace {
@@ -72,6 +75,18 @@ Result<std::string> FetchProof(Context* context, const v1::ProveRequest& request
   return bytes;
 }
 
+// Whoever gives the auditor the keys of both institutions could invent a whole proof. Without
+// certificates, the keys of `maker` have the name of its site.
+std::string AfterProofText(const std::string& file, const std::string& maker) {
+  const Identity* const own = OwnIdentity();
+  const std::string start = own != nullptr ? SiteKeyName(own->institution, "") : maker + "+";
+  return NextText(Say("send the auditor this file, and only your own institution's keys:")) +
+         "  kembarctl checkpoint --keys | grep " + ShellWord("^" + start) + "\n" +
+         Say("The auditor asks the other institution for its keys, puts both into keys.txt, and "
+             "types:") +
+         "\n  kembarctl verify-proof " + ShellWord(file) + " --keys keys.txt\n";
+}
+
 Result<Answer> RunProve(Context* context, const ProveOptions& options) {
   std::error_code absent;
   const std::filesystem::file_status target = std::filesystem::status(options.to, absent);
@@ -90,7 +105,6 @@ Result<Answer> RunProve(Context* context, const ProveOptions& options) {
                    proof::ParseProof(note.text).Prepend(Msg("the node's answer")));
   // It has the package's rows, and these may be secret.
   RETURN_IF_ERROR(WriteFile(options.to, bytes, kPrivateFile));
-  const std::string next = "kembarctl verify-proof " + ShellWord(options.to) + " --keys keys.txt";
   return Answer{
       {{"log", context->handle.log()},
        {"package", file.package},
@@ -110,7 +124,7 @@ Result<Answer> RunProve(Context* context, const ProveOptions& options) {
                                  "have not signed.")),
              If("unreadable", Line("It may lack records, because {made_by} has lost {unreadable} "
                                    "whose packages are not known.")),
-             Fixed(NextText("kembarctl checkpoint --keys > keys.txt") + "  " + next + "\n")})};
+             Fixed(AfterProofText(options.to, note.signatures.front().name))})};
 }
 
 Result<Digest> HashOfProvenFile(const std::string& path) {
@@ -130,10 +144,12 @@ Result<Answer> RunVerifyProof(Context* /*context*/, const VerifyProofOptions& op
   if (options.files.size() > 1) return WrongUsage(Msg("give --file only once"), Msg());
   ASSIGN_OR_RETURN(const std::string lines, import::ReadInput(options.keys, kProofKeysBytesMax));
   ASSIGN_OR_RETURN(const std::vector<NoteKey> keys,
-                   ParseNoteKeys(lines).Prepend(Msg::Plain(options.keys)));
-  ASSIGN_OR_RETURN(const std::string bytes,
-                   import::ReadInput(options.proof, proof::kProofBytesMax));
-  const Result<proof::Verified> verified = proof::Verify(bytes, keys);
+                   import::ReadTypedKeys(lines).Prepend(Msg::Plain(options.keys)));
+  Result<std::string> bytes = import::ReadInput(options.proof, proof::kProofBytesMax);
+  RETURN_IF_ERROR(bytes.status());
+  bytes = import::ProofAsWritten(*bytes);
+  const Result<proof::Verified> verified =
+      bytes.ok() ? proof::Verify(*bytes, keys) : bytes.status();
   if (!verified.ok()) {
     return Answer{.json = {{"holds", false}, {"reason", verified.status().message()}},
                   .layout = Fixed(""),

@@ -10,6 +10,7 @@
 #include "replicator/log/record_time.h"
 #include "replicator/proof/story.h"
 #include "replicator/schema/items.h"
+#include "replicator/schema/percent.h"
 #include "tools/terminal/format.h"
 
 namespace kembar::admin {
@@ -129,7 +130,7 @@ std::string ProvenVersionText(const Json& version, size_t number) {
 }
 
 std::string ProvenDocumentText(const Json& document) {
-  std::string text = "\n" + Printable(document["path"].get<std::string>()) + "\n";
+  std::string text = "\n" + Printable(PercentToBytes(document["path"].get<std::string>())) + "\n";
   size_t number = 0;
   for (const Json& version : document["versions"]) text += ProvenVersionText(version, ++number);
   if (document["state"] == "detached") {
@@ -160,7 +161,8 @@ std::string FileInProofText(const Json& file) {
     if (match["in_package"].is_null()) continue;
     const std::vector<std::string> values = {
         name, FormatCount(match["version"]), FormatCount(match["versions"]),
-        match[match["path"].is_null() ? "item" : "path"], ProofMoment(match["in_package"])};
+        PercentToBytes(match[match["path"].is_null() ? "item" : "path"].get<std::string>()),
+        ProofMoment(match["in_package"])};
     text +=
         ProofLine(0, Words("Proven: {} is version {} of {} of {}. Both held it on {}."), values);
     if (match["changed"] == true) {
