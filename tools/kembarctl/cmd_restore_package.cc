@@ -7,6 +7,7 @@
 // transaction that writes the rows, and lose them again if that fails.
 #include <unistd.h>
 
+#include <map>
 #include <set>
 
 #include "replicator/base/escape.h"
@@ -25,6 +26,7 @@ namespace {
 
 struct PackageRestoreOptions : Application {
   std::string package, owner;
+  std::vector<std::string> also;
   bool dry_run = false, overwrite = false, keep_newer = false;
 };
 
@@ -63,16 +65,23 @@ class PackageRestorer {
     ASSIGN_OR_RETURN(package_, CompletePackage(context_->handle, options_.package));
     if (package_ == kNoPackage) return WrongUsage(Msg("- is no package"), Msg());
     ASSIGN_OR_RETURN(const v1::AsOf as_of, context_->AsOf());
-    std::vector<postgres::ForeignKey> keys;
+    PackageWish wish{as_of, context_->selected.source, context_->selected.as_of.empty()};
+    for (const std::string& name : options_.also) {
+      ASSIGN_OR_RETURN(TableName table, ParseTableName(name));
+      wish.also.insert(std::move(table));
+    }
     if (!options_.dsn.empty()) {
       ASSIGN_OR_RETURN(connection_, postgres::OpenForOperator(options_.dsn));
       // The application would have to queue behind a lock that this command waits for.
       RETURN_IF_ERROR(connection_->Execute("SET lock_timeout = '5s'"));
-      ASSIGN_OR_RETURN(keys, postgres::ListForeignKeys(connection_.get()));
+      ASSIGN_OR_RETURN(wish.keys, postgres::ListForeignKeys(connection_.get()));
+      ASSIGN_OR_RETURN(wish.heirs, postgres::ListHeirs(connection_.get()));
     }
-    ASSIGN_OR_RETURN(wanted_,
-                     FindWantedPackage(context_->handle, package_, as_of, context_->selected.source,
-                                       context_->selected.as_of.empty(), keys));
+    ASSIGN_OR_RETURN(wanted_, FindWantedPackage(context_->handle, package_, wish));
+    for (const TableName& table : wish.also) {
+      if (wanted_.captured && wanted_.captured->tables.contains(table)) continue;
+      return {Code::kNotFound, Msg("the log does not hold the table {}", {table.Display()})};
+    }
     if (wanted_.rows.empty() && wanted_.documents.empty()) {
       return {Code::kNotFound, Msg("the log has nothing of package {} at that moment", {package_}),
               Msg("kembarctl package show {}", {ShellWord(package_)})};
@@ -169,7 +178,47 @@ class PackageRestorer {
     return {};
   }
 
+  // How many rows of each table were deleted with the package, and stay away.
+  std::map<TableName, uint64_t> LeftTables() const {
+    std::map<TableName, uint64_t> tables;
+    if (!wanted_.left.ok()) return tables;
+    for (const std::string& item : wanted_.left->items) {
+      if (!rows_.parents.contains(item)) ++tables[ParseItem(item).table];
+    }
+    return tables;
+  }
+
+  // It works before and after the package is back.
+  std::string CommandForLeft() const {
+    std::string command = "restore package " + ShellWord(package_) + " --as-of " +
+                          std::to_string(wanted_.before_rows) + " --keep-newer";
+    std::set<std::string> tables(options_.also.begin(), options_.also.end());
+    for (const auto& table : LeftTables()) tables.insert(table.first.Display());
+    for (const std::string& table : tables) command += " --also " + ShellWord(table);
+    const std::string& log = context_->handle.options().log;
+    return ApplicationCommand(command) + (log.empty() ? "" : " --log " + ShellWord(log));
+  }
+
+  Layout LeftLayout() const {
+    if (!wanted_.left.ok()) {
+      Note(Msg("warning: it is not known what else was deleted with the package: {}",
+               {wanted_.left.status().what()}));
+    }
+    return Stack(
+        {If("left_packages", Line("Warning: the same transaction deleted rows of {left_packages}. "
+                                  "Restore each of these packages by itself.")),
+         If("left_tables",
+            Stack({Line("Warning: these rows were deleted with the package, and stay away. No rule "
+                        "and no foreign key ties them to it."),
+                   Rows("left_tables", "TABLE {name} | ROWS {rows}"),
+                   Line("If they belong to it, this command brings them back:"),
+                   Fixed("  " + CommandForLeft() + "\n")}))});
+  }
+
   Json Facts() const {
+    const Json left_tables = ListOf(LeftTables(), [](const auto& table) -> Json {
+      return {{"name", table.first.Display()}, {"rows", table.second}};
+    });
     const Json tables = ListOf(rows_.tables, [](const auto& table) -> Json {
       return {{"name", table.first.Display()},
               {"inserted", table.second.inserted},
@@ -194,6 +243,8 @@ class PackageRestorer {
             {"newer_rows", newer_rows},
             {"newer_files", files_.newer},
             {"missing", missing},
+            {"left_tables", OrNull(wanted_.left.ok(), left_tables)},
+            {"left_packages", wanted_.left.ok() ? Json(wanted_.left->packages) : Json()},
             {"seconds", SecondsSince(start_ns_)}};
   }
 
@@ -230,6 +281,7 @@ class PackageRestorer {
     if (!rows_.refused.empty() || !files_.newer.empty()) {
       parts.push_back(Line("The changed rows and files stay as they are."));
     }
+    parts.push_back(LeftLayout());
     if (wanted_.lost.empty()) return {Facts(), Stack(std::move(parts))};
     parts.push_back(Line("Warning: the log never had {missing:size} of its files."));
     parts.push_back(Fixed(NextText(Say("ask the committee to upload them again in SPSE."))));
@@ -275,6 +327,9 @@ void AddRestorePackageCommand(CommandLine* line) {
       .Option("--keep-newer", &o->keep_newer,
               Msg("Bring back what is missing, and keep the rows and files that have changed"),
               {.excludes = "--overwrite"})
+      .Option("--also", &o->also,
+              Msg("Also the rows of this SCHEMA.TABLE that were deleted with it; may be repeated"),
+              {.one_value = true})
       .Option("--owner", &o->owner,
               Msg("USER[:GROUP] who gets the files (default: the owner that they had)"))
       .Shared({"--as-of", "--source", "--at"})

@@ -165,6 +165,11 @@ class PastReader {
     return client::FindNeeds(node_.get(), name_, as_of, {package_});
   }
 
+  Result<LeftRows> Left(const WantedPackage& wanted, Versions deletions) {
+    return FindLeftRows(node_.get(), name_, &log_, wanted.captured->boundary.source, wanted.rows,
+                        std::move(deletions));
+  }
+
   // Rows that lost their reference to the package when it was deleted (ON DELETE SET NULL), each
   // with the hash of what it then became. OwnDeletion counts them as deleted.
   const std::map<std::string, Digest>& detached() const { return detached_; }
@@ -245,8 +250,8 @@ class WantedFinder {
   WantedFinder(PastReader* past, std::string package, const v1::AsOf& as_of)
       : past_(past), package_(std::move(package)), as_of_(as_of), rows_as_of_(as_of) {}
 
-  Result<WantedPackage> Run(const std::string& source, bool with_deleted,
-                            const std::vector<postgres::ForeignKey>& keys) {
+  Result<WantedPackage> Run(const PackageWish& wish) {
+    const std::string& source = wish.source;
     Result<restore::Captured> captured = restore::ReadCaptured(past_->log(), as_of_, source);
     if (captured.ok()) {
       wanted_.captured = *std::move(captured);
@@ -262,8 +267,13 @@ class WantedFinder {
       if (then != versions.end() && !then->deleted) RETURN_IF_ERROR(AddOwn(item));
     }
     if (wanted_.captured) RETURN_IF_ERROR(AddNeeds(rows_as_of_));
-    if (with_deleted) RETURN_IF_ERROR(AddDeleted());
-    if (wanted_.captured) RETURN_IF_ERROR(AddDependents(keys));
+    if (wish.with_deleted) RETURN_IF_ERROR(AddDeleted());
+    if (wanted_.captured) {
+      wanted_.before_rows =
+          wanted_.rules.earlier != 0 ? wanted_.rules.earlier : rows_as_of_.index();
+      RETURN_IF_ERROR(AddDependents(wish));
+      RETURN_IF_ERROR(AddLeft(wish.also));
+    }
     for (const auto& [item, stated] : documents_) RETURN_IF_ERROR(AddDocument(item, stated));
     const bool deleted = first_deleted_ != UINT64_MAX && as_of_.at_case() == v1::AsOf::AT_NOT_SET;
     wanted_.before_files = deleted ? AtIndex(first_deleted_ - 1) : as_of_;
@@ -349,15 +359,47 @@ class WantedFinder {
     return AddNeeds(AtIndex(before.index));
   }
 
-  Status AddDependents(const std::vector<postgres::ForeignKey>& keys) {
+  Status AddDependents(const PackageWish& wish) {
     std::vector<Version> rows;
     for (const auto& [item, row] : wanted_.rows) {
       if (row.put.package == package_) rows.push_back(row.put);
     }
-    const uint64_t index = wanted_.rules.earlier != 0 ? wanted_.rules.earlier : rows_as_of_.index();
+    const uint64_t index = wanted_.before_rows;
+    ASSIGN_OR_RETURN(
+        const auto inherited,
+        restore::FindInherited(past_->log(), *wanted_.captured, wish.heirs, index, package_, rows));
+    for (const restore::InheritedRow& row : inherited) {
+      rows.push_back(row.version);
+      RETURN_IF_ERROR(AddOutsideRow(row.version.item));
+      for (const std::string& document : row.place.documents) documents_.try_emplace(document);
+      for (const AttachmentNumber& one : row.place.attachments.attachment.numbers) {
+        if (!one.optional) RETURN_IF_ERROR(AddNumber(one.table, one.number, AtIndex(index)));
+      }
+    }
     ASSIGN_OR_RETURN(const auto found, restore::FindDependents(past_->log(), *wanted_.captured,
-                                                               keys, index, std::move(rows)));
+                                                               wish.keys, index, std::move(rows)));
     for (const Version& row : found) RETURN_IF_ERROR(AddOutsideRow(row.item));
+    return {};
+  }
+
+  // A row that has come back since still shows when it was deleted.
+  Status AddLeft(const std::set<TableName>& also) {
+    Versions deletions;
+    for (const auto& [item, row] : wanted_.rows) {
+      const auto own = own_.find(item);
+      if (own == own_.end()) continue;
+      const auto next = std::find_if(
+          own->second.rbegin(), own->second.rend(),
+          [after = row.put.index](const Version& one) { return one.deleted && one.index > after; });
+      if (next != own->second.rend()) deletions.push_back(*next);
+    }
+    wanted_.left = past_->Left(wanted_, std::move(deletions));
+    if (also.empty()) return {};
+    RETURN_IF_ERROR(wanted_.left.status());
+    for (const std::string& item : std::exchange(wanted_.left->items, {})) {
+      if (also.contains(ParseItem(item).table)) RETURN_IF_ERROR(AddOutsideRow(item));
+      if (!wanted_.rows.contains(item)) wanted_.left->items.insert(item);
+    }
     return {};
   }
 
@@ -488,12 +530,10 @@ Result<Json> DeletionJson(const client::LogHandle& handle, const std::string& pa
 }
 
 Result<WantedPackage> FindWantedPackage(const client::LogHandle& handle, const std::string& package,
-                                        const v1::AsOf& as_of, const std::string& source,
-                                        bool with_deleted,
-                                        const std::vector<postgres::ForeignKey>& keys) {
+                                        const PackageWish& wish) {
   ASSIGN_OR_RETURN(auto node, handle.Reader());
   PastReader past(std::move(node), handle.log(), package);
-  return WantedFinder(&past, package, as_of).Run(source, with_deleted, keys);
+  return WantedFinder(&past, package, wish.as_of).Run(wish);
 }
 
 Result<DocumentsOfMoment> ListDocumentsAtPaths(const client::LogHandle& handle,

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "tools/postgres/foreign_keys.h"
+#include "tools/recover/left_rows.h"
 #include "tools/recover/moment_documents.h"
 #include "tools/restore/repair.h"
 
@@ -32,13 +33,20 @@ struct WantedPackage {
   std::vector<documents::PlacedDocument> documents;
   v1::AsOf before_files;  // a moment at which the deleted documents and their folders were there
   std::vector<documents::Trouble> lost;  // what the package needs, and the log never had
+  Result<LeftRows> left = LeftRows();    // a failure to find these does not stop the restore
+  uint64_t before_rows = 0;              // a record at which the deleted rows were there
 };
-// Finds the rows and documents of the package at `as_of`. `with_deleted` adds what was deleted
-// last, unless something has taken its place. `keys` are the foreign keys of the database.
+struct PackageWish {
+  v1::AsOf as_of = {};
+  std::string source = {};
+  bool with_deleted = false;  // adds what was deleted last, unless something has taken its place
+  std::vector<postgres::ForeignKey> keys = {};  // those of the database
+  postgres::Heirs heirs = {};
+  std::set<TableName> also = {};  // the rows of these tables come back instead of being left
+};
+// Finds the rows and documents of the package.
 Result<WantedPackage> FindWantedPackage(const client::LogHandle& handle, const std::string& package,
-                                        const v1::AsOf& as_of, const std::string& source,
-                                        bool with_deleted,
-                                        const std::vector<postgres::ForeignKey>& keys);
+                                        const PackageWish& wish);
 
 // Finds the documents of `restore documents --path`. A path names a file or a folder, relative to
 // the uploads or below `dir`. Without --as-of, a deleted file is found in its last version.

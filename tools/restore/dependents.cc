@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/restore/dependents.h"
 
+#include <map>
 #include <set>
 #include <string>
 #include <utility>
@@ -66,6 +67,50 @@ Result<std::vector<Version>> FindDependents(LogReader* log, const Captured& capt
     rows = std::move(children);
   }
   return all;
+}
+
+Result<std::vector<InheritedRow>> FindInherited(LogReader* log, const Captured& captured,
+                                                const postgres::Heirs& heirs, uint64_t index,
+                                                const std::string& package,
+                                                const std::vector<Version>& rows) {
+  std::vector<InheritedRow> found;
+  if (heirs.empty() || captured.mapping.empty()) return found;
+  ASSIGN_OR_RETURN(const capture::Mapping mapping,
+                   capture::Mapping::Parse(captured.mapping, "mapping"));
+  capture::PackageIndex packages(&mapping);
+  std::multimap<size_t, capture::TableShape> by_rank;
+  std::set<TableName> inheriting;
+  for (const auto& [name, logged] : captured.tables) {
+    capture::TableShape shape = logged;
+    for (const auto& [parent, children] : heirs) {
+      const bool has_rule = mapping.Rank(shape.root) != capture::Mapping::kUnmapped;
+      if (has_rule || !children.contains(name) || mapping.FindMember(parent) == nullptr) continue;
+      shape.root = parent;
+      inheriting.insert(name);
+    }
+    packages.Learn(shape);
+    if (mapping.FindMember(shape.root) != nullptr) by_rank.emplace(mapping.Rank(shape.root), shape);
+  }
+  for (const Version& row : rows) packages.Set(row.item, package);
+  for (const auto& ranked : by_rank) {
+    const capture::TableShape& shape = ranked.second;
+    // The rows below an inherited one have no package either.
+    if (found.empty() && !inheriting.contains(shape.name)) continue;
+    const ListQuery query{.package = kNoPackage,
+                          .item_prefix = RowPrefix(shape.name),
+                          .as_of = AtIndex(index),
+                          .in_log_order = true};
+    RETURN_IF_ERROR(log->List(query, [&](Version version) -> Status {
+      ASSIGN_OR_RETURN(const capture::Row row,
+                       capture::DecodeRow(version.payload).Prepend(version.Which()));
+      capture::Placement place = packages.Place(shape, version.item, row);
+      if (place.package != package) return {};
+      packages.Set(version.item, package);
+      found.push_back({std::move(version), std::move(place)});
+      return {};
+    }));
+  }
+  return found;
 }
 
 }  // namespace kembar::restore

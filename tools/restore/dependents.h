@@ -8,7 +8,9 @@
 #include <cstdint>
 #include <vector>
 
+#include "tools/capture/mapping.h"
 #include "tools/postgres/foreign_keys.h"
+#include "tools/postgres/heirs.h"
 #include "tools/read/captured.h"
 
 namespace kembar::restore {
@@ -18,5 +20,16 @@ namespace kembar::restore {
 Result<std::vector<Version>> FindDependents(LogReader* log, const Captured& captured,
                                             const std::vector<postgres::ForeignKey>& keys,
                                             uint64_t index, std::vector<Version> rows);
+
+struct InheritedRow {
+  Version version;
+  capture::Placement place;  // with the files that the row needs
+};
+// Finds the rows of `package` that the log holds without a package as of `index`, because their
+// table inherits from one of the mapping. Earlier agents recorded them so. `rows` are the others.
+Result<std::vector<InheritedRow>> FindInherited(LogReader* log, const Captured& captured,
+                                                const postgres::Heirs& heirs, uint64_t index,
+                                                const std::string& package,
+                                                const std::vector<Version>& rows);
 
 }  // namespace kembar::restore

@@ -311,6 +311,7 @@ class Repairer {
       ASSIGN_OR_RETURN(const capture::Row parent, capture::DecodeRow(version.payload));
       if (!take(parent)) return {};
       ASSIGN_OR_RETURN(plan_.emplace_back(), Decode(version));
+      report_.parents.insert(version.item);
       return {};
     };
     for (const uint64_t index : {report_.boundary.index, rules_.earlier}) {
@@ -471,7 +472,8 @@ class Repairer {
 
 }  // namespace
 
-Result<RowHistories> ReadHistories(LogReader* log, uint64_t index, const RepairOptions& options) {
+Result<RowHistories> ReadHistories(LogReader* log, uint64_t index, const RepairOptions& options,
+                                   const postgres::Heirs& heirs) {
   RowHistories rows;
   for (const std::string& package : options.packages) {
     ASSIGN_OR_RETURN(const bool found, AddHistories(log, index, {package}, nullptr, &rows));
@@ -484,12 +486,18 @@ Result<RowHistories> ReadHistories(LogReader* log, uint64_t index, const RepairO
     RETURN_IF_ERROR(AddNeededRows(log, index, options.packages, &rows));
   }
   for (const TableName& table : options.tables) {
-    ASSIGN_OR_RETURN(const bool found,
-                     AddHistories(log, index, {.item_prefix = RowPrefix(table)}, nullptr, &rows));
+    std::set<TableName> family = heirs.contains(table) ? heirs.at(table) : std::set<TableName>();
+    family.insert(table);
+    bool found = false;
+    for (const TableName& one : family) {
+      ASSIGN_OR_RETURN(const bool has_rows,
+                       AddHistories(log, index, {.item_prefix = RowPrefix(one)}, nullptr, &rows));
+      found = found || has_rows;
+    }
     if (found) continue;
     return Status(Code::kNotFound,
                   Msg("table {} has no rows in the log at that moment", {table.Display()}),
-                  Msg("name it as SCHEMA.TABLE; of a partitioned table, name the partitions"));
+                  Msg("name it as SCHEMA.TABLE"));
   }
   return rows;
 }
@@ -503,8 +511,10 @@ Result<RowHistories> FindHistories(LogReader* log, uint64_t index,
 
 Result<RepairReport> Repair(LogReader* log, const RepairOptions& options) {
   ASSIGN_OR_RETURN(const Captured captured, ReadCaptured(log, options.as_of, options.source));
-  ASSIGN_OR_RETURN(const RowHistories rows, ReadHistories(log, captured.boundary.index, options));
   ASSIGN_OR_RETURN(const auto connection, postgres::OpenForOperator(options.dsn));
+  ASSIGN_OR_RETURN(const postgres::Heirs heirs, postgres::ListHeirs(connection.get()));
+  ASSIGN_OR_RETURN(const RowHistories rows,
+                   ReadHistories(log, captured.boundary.index, options, heirs));
   return RepairRows(connection.get(), log, captured, rows, {.overwrite = options.overwrite});
 }
 

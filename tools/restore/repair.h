@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "tools/postgres/connection.h"
+#include "tools/postgres/heirs.h"
 #include "tools/read/captured.h"
 
 namespace kembar::restore {
@@ -46,6 +47,7 @@ struct RepairReport {
   std::vector<RowNote> refused;
   // Rows that are deleted in the log but still exist in the database. They were kept.
   std::vector<RowNote> deleted_in_log;
+  std::set<std::string> parents;  // the items of the rows that were added because others need them
   uint64_t sequences_raised = 0;
 
   uint64_t Written() const;  // how many rows were inserted, updated or deleted
@@ -64,8 +66,10 @@ struct RowHistory {
 using RowHistories = std::map<std::string, RowHistory>;  // by item
 
 // Reads all rows that were ever in the packages or tables of `options`, up to `index`, and the
-// rows that these packages need at `index`. kNotFound: a package or a table has no rows.
-Result<RowHistories> ReadHistories(LogReader* log, uint64_t index, const RepairOptions& options);
+// rows that these packages need at `index`. kNotFound: a package or a table has no rows. A table
+// has the rows of its `heirs` too.
+Result<RowHistories> ReadHistories(LogReader* log, uint64_t index, const RepairOptions& options,
+                                   const postgres::Heirs& heirs = {});
 // Finds these items in all packages, without payloads. It must read the names of all rows.
 Result<RowHistories> FindHistories(LogReader* log, uint64_t index,
                                    const std::set<std::string>& items);
