@@ -43,7 +43,7 @@ Status Web::WriteStatement(const std::string& log, const v1::StatementRequest& r
                            v1::StatementResponse* response) {
   const NodeSnapshot node = snapshot_();
   ASSIGN_OR_RETURN(const LogAccess access,
-                   LogAccess::Open(node, {&catalog_, kStatementWaitMs}, log));
+                   LogAccess::Open(node, {&catalog_, kStatementWaitMs, nullptr, true}, log));
   const StatementWish wish{request.package(),
                            request.indonesian() ? Language::kIndonesian : Language::kEnglish,
                            request.from_us(), request.to_us()};

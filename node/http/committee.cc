@@ -6,8 +6,7 @@
 #include "node/service/clock.h"
 #include "node/service/log.h"
 #include "node/service/refusals.h"
-#include "replicator/base/utf8.h"
-#include "replicator/schema/limits.h"
+#include "replicator/base/bytes.h"
 
 namespace kembar {
 namespace {
@@ -40,6 +39,36 @@ Result<std::optional<Account>> CommitteePages::FindAccount(const std::string& lo
   return ReadAccount(sight, name);
 }
 
+// Settings that cannot be read leave an office the name of its log. Its own pages tell of the
+// fault.
+std::string CommitteePages::OfficeOf(const std::string& log) const {
+  const Result<LogSight> sight = packages_.catalog->Sight(log);
+  const Result<PageSettings> settings = sight.ok() ? ReadPageSettings(*sight) : sight.status();
+  return settings.ok() && !settings->office.empty() ? settings->office : SiteName(log);
+}
+
+// An office chooses its name, but not its id. So an id always leads to its own log.
+std::vector<std::string> CommitteePages::LogsOfOffice(const std::string& typed) const {
+  std::vector<std::string> logs = packages_.catalog->Logs();
+  if (logs.size() == 1) return logs;
+  if (std::ranges::count(logs, typed) > 0) return {typed};
+  const std::string name = LooseName(typed);
+  const bool is_id = std::ranges::count(logs, name, LooseName) > 0;
+  std::erase_if(
+      logs, [&](const std::string& log) { return LooseName(is_id ? log : OfficeOf(log)) != name; });
+  return logs;
+}
+
+// A phone adds a blank to what is pasted. An account of an earlier release may really have one.
+Result<bool> CommitteePages::IsRight(const std::string& typed, const PasswordHash& stored) {
+  std::string bare = typed.substr(0, typed.find_last_not_of(' ') + 1);
+  bare.erase(0, bare.find_first_not_of(' '));
+  const MutexLock lock(&hashing_);
+  ASSIGN_OR_RETURN(const bool right, IsPassword(bare, stored));
+  if (right || bare == typed) return right;
+  return IsPassword(typed, stored);
+}
+
 Result<WebAnswer> CommitteePages::Route(const WebRequest& request) {
   if (request.post && request.from_other_site) {
     ReportRefusal(Refused::kHttp, request.address, "another site has sent the form");
@@ -64,12 +93,18 @@ Result<WebAnswer> CommitteePages::Route(const WebRequest& request) {
 }
 
 Result<WebAnswer> CommitteePages::LogIn(const WebRequest& request) {
-  const std::vector<std::string> logs = packages_.catalog->Logs();
-  std::string log = logs.size() == 1 ? logs.front() : Parameter(request.form, "office");
-  if (!IsPlainName(log, kLogIdBytesMax)) log.clear();
+  std::vector<std::string> logs;  // the search may read the settings of all offices
+  if (!attempts_.RefusesAll(request.address, MonoMs())) {
+    logs = LogsOfOffice(Parameter(request.form, "office"));
+  }
+  const std::string log = logs.size() == 1 ? logs.front() : "";
   const Result<std::string> typed = AccountName(Parameter(request.form, "name"));
   const std::string name = typed.ok() ? *typed : "?";
-  const std::string who = log + "/" + name;
+  ASSIGN_OR_RETURN(const std::optional<Account> account, FindAccount(log, name));
+  // A name without an account takes as long as a wrong password.
+  const PasswordHash stored = account ? account->password : PasswordHash();
+  // A new password has a new salt, so it ends a lockout.
+  const std::string who = log + "/" + name + "/" + ToHex(stored.salt);
   if (const int64_t wait_ms = attempts_.Begin(who, request.address, MonoMs()); wait_ms > 0) {
     ReportRefusal(Refused::kHttp, request.address, "too many wrong passwords");
     WebAnswer refused =
@@ -78,18 +113,17 @@ Result<WebAnswer> CommitteePages::LogIn(const WebRequest& request) {
     refused.headers["Retry-After"] = std::to_string((wait_ms + 999) / 1'000);
     return refused;
   }
-  ASSIGN_OR_RETURN(const std::optional<Account> account, FindAccount(log, name));
-  // A name without an account takes as long as a wrong password.
-  const PasswordHash stored = account ? account->password : PasswordHash();
-  MutexLock lock(&hashing_);
-  const Result<bool> right = IsPassword(Parameter(request.form, "password"), stored);
-  lock.Unlock();
-  RETURN_IF_ERROR(right.status());
-  if (!account || !*right) {
+  ASSIGN_OR_RETURN(const bool right, IsRight(Parameter(request.form, "password"), stored));
+  if (!account || !right) {
     // What was typed as an unknown name may be a password.
-    ReportRefusal(Refused::kHttp, request.address,
-                  account ? "a wrong password for " + who : "a login with an unknown name");
-    return LoginForm(request, 403, Words("The name or the password is wrong."));
+    ReportRefusal(
+        Refused::kHttp, request.address,
+        account ? "a wrong password for " + log + "/" + name : "a login with an unknown name");
+    return LoginForm(
+        request, 403,
+        logs.size() > 1
+            ? Words("Several offices have this name. Ask the IT staff for the short name of yours.")
+            : Words("The name or the password is wrong."));
   }
   attempts_.Succeed(who, request.address);
   LogInfo("page_login log={} account={} from={}", log, name, request.address);
@@ -103,8 +137,10 @@ WebAnswer CommitteePages::LoginForm(const WebRequest& request, int status, const
   HtmlPage page(request.query, WallUs());
   page.Head(page.Say(Words("Log in to Kembar")));
   page.Html("<main class=login><h1>{}</h1>\n", {page.Say(Words("Log in to Kembar"))});
-  page.Paragraph(
-      page.Say(Words("See whether your tender packages are stored whole at both sites.")));
+  // A hub does not tell strangers which offices it has.
+  const std::vector<std::string> logs = packages_.catalog->Logs();
+  if (logs.size() == 1) page.Html("<h2>{}</h2>\n", {OfficeOf(logs.front())});
+  page.Paragraph(page.Say(Words("See whether your tender packages are complete at both sites.")));
   if (!trouble.english.empty()) {
     page.Html("<p role=alert>");
     page.State(Severity::kCritical, page.Say(trouble, values));
@@ -114,7 +150,7 @@ WebAnswer CommitteePages::LoginForm(const WebRequest& request, int status, const
             {PageUrl(IsCommitteePath(request.path) ? request.path : "/", request.query)});
   constexpr std::string_view kField =
       R"(<label>{}<input name={} value="{}" required autocapitalize=none {}></label>)";
-  if (packages_.catalog->Logs().size() > 1) {
+  if (logs.size() > 1) {
     const std::string office = Parameter(request.form, "office");
     page.Html(kField, {page.Say(Words("Office")), "office",
                        office.empty() ? page.Asked("log") : office, ""});

@@ -32,6 +32,11 @@ class CommitteePages {
  private:
   // The account with this name; nothing: the log or the account does not exist.
   Result<std::optional<Account>> FindAccount(const std::string& log, const std::string& name) const;
+  // The name of a log's office, as the pages print it.
+  std::string OfficeOf(const std::string& log) const;
+  // The log that has this id, or else those whose office has this name.
+  std::vector<std::string> LogsOfOffice(const std::string& typed) const;
+  Result<bool> IsRight(const std::string& typed, const PasswordHash& stored);
   Result<WebAnswer> Route(const WebRequest& request);
   Result<WebAnswer> LogIn(const WebRequest& request);
   WebAnswer LoginForm(const WebRequest& request, int status, const Words& trouble,

@@ -54,6 +54,9 @@ class HtmlPage : public Wording {
   // Begins a section. It must be closed with EndSection.
   void Section(const Words& heading, const std::string& below = {});
   void EndSection() { Html("</section>\n"); }
+  // Begins a part that is closed until the reader opens it. It must be ended with EndFold.
+  void Fold(const std::string& summary) { Html("<details><summary>{}</summary>\n", {summary}); }
+  void EndFold() { Html("</details>\n"); }
   void Paragraph(const std::string& text);  // an empty text adds nothing
   // Begins the most prominent part of the page: a word and a sentence. EndSection ends it.
   void Verdict(Severity severity, const std::string& word, const std::string& sentence);

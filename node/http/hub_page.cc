@@ -88,7 +88,7 @@ class HubPage : HtmlPage {
       for (const TenderInfo& tender : tenders) {
         const bool counts = incomplete ? tender.state == PackageState::kIncomplete
                                        : unscheduled || tender.IsOpen(now_us, now_us);
-        if (counts && !tender.gone) stake.Add(tender);
+        if (counts && !tender.deleted) stake.Add(tender);
       }
     }
   }
@@ -102,7 +102,8 @@ class HubPage : HtmlPage {
       safe += office.verdict.safe ? 1 : 0;
       known = known && (office.verdict.safe || office.stake);
       if (!office.stake) continue;
-      all = {all.packages + office.stake->packages, AddDecimals(all.value, office.stake->value)};
+      all = {all.packages + office.stake->packages, AddDecimals(all.value, office.stake->value),
+             all.without_value + office.stake->without_value};
     }
     const std::string count = Count(offices_.size(), Words("{office|offices}"));
     std::string sentence =
@@ -114,9 +115,10 @@ class HubPage : HtmlPage {
     }
     Verdict(worst, SeverityWord(worst, language), sentence);
     if (all.packages > 0) {
-      Paragraph(
-          Say(known ? Words("At stake: {} worth {}.") : Words("At stake: at least {} worth {}."),
-              {Packages(all.packages), Rupiah(all.value)}));
+      Paragraph(SayWorth(
+          known ? Words("At stake: {} worth {}.") : Words("At stake: at least {} worth {}."),
+          known ? Words("At stake: {}.") : Words("At stake: at least {}."), Packages(all.packages),
+          all));
     }
     EndSection();
   }
@@ -136,10 +138,10 @@ class HubPage : HtmlPage {
       Html("<td>");
       State(verdict.severity, Headline(verdict, /*see_all=*/true));
       const bool any = office.stake && office.stake->packages > 0;
-      Html("<td class=n>{}<td class=n>{}<small>{}</small>",
-           {verdict.safe_until_us == 0 ? "–" : Moment(verdict.safe_until_us),
-            office.stake ? Rupiah(any ? office.stake->value : "") : "?",
-            any ? Packages(office.stake->packages) : ""});
+      Html(
+          "<td class=n>{}<td class=n>{}<small>{}</small>",
+          {verdict.safe_until_us == 0 ? "–" : Moment(verdict.safe_until_us),
+           office.stake ? Worth(*office.stake) : "?", any ? Packages(office.stake->packages) : ""});
     }
     Html("</table>\n");
     EndSection();

@@ -2,11 +2,14 @@
 #include "node/http/log_pages.h"
 
 #include <algorithm>
+#include <map>
 #include <set>
+#include <tuple>
 #include <utility>
 
 #include "node/service/clock.h"
 #include "replicator/base/decimal.h"
+#include "replicator/log/items.h"
 
 namespace kembar {
 namespace {
@@ -17,6 +20,49 @@ constexpr size_t kRowKeyBytesMin = 4;
 Status NoSuchPackage(const std::string& typed) {
   return {Code::kNotFound, Msg("there is no package {}", {typed}),
           Msg("kembarctl package find WORD")};
+}
+
+// The packages in which the log holds a document, and the rows that name it by its number.
+Result<std::set<std::string>> HomesOf(const LogSight& sight, const NeededDocument& document) {
+  std::set<std::string> homes;
+  if (document.index != 0) {
+    ASSIGN_OR_RETURN(const Record file, ReadRecord(*sight.store, sight.scope.log, document.index));
+    homes.insert(file.package);
+  }
+  if (document.table.empty()) return homes;
+  const ItemQuery rows{
+      .package = kNoPackage,
+      .item_prefix = AttachmentsOf(HolderOfNumber(document.table, document.number)),
+      .as_of = sight.scope.as_of};
+  RETURN_IF_ERROR(ForEachRecord(*sight.store, sight.scope.log, rows, [&](const Record& record) {
+    const Result<Attachment> row = DecodeAttachment(record.payload);  // a deletion has none
+    if (row.ok() && row->document == document.item) homes.insert(row->package);
+    return true;
+  }));
+  return homes;
+}
+
+// Leaves only the state of the documents that are recorded in packages of other work units.
+Status ConcealForeign(const LogAccess& access, const std::string& package,
+                      std::vector<ShownDocument>* documents) {
+  std::map<std::string, bool> allowed = {{kNoPackage, true}, {package, true}};
+  for (ShownDocument& document : *documents) {
+    const Result<std::set<std::string>> homes = HomesOf(access.sight, document);
+    bool foreign = homes.status().code() == Code::kCorrupt;  // nobody knows whose it is
+    if (!foreign) RETURN_IF_ERROR(homes.status());
+    for (const std::string& home : homes.ok() ? *homes : std::set<std::string>()) {
+      if (!allowed.contains(home)) {
+        const Status seen = access.Tender(home).status();
+        if (seen.code() != Code::kNotFound) RETURN_IF_ERROR(seen);
+        allowed[home] = seen.ok();
+      }
+      foreign = foreign || !allowed.at(home);
+    }
+    if (!foreign) continue;
+    document = {{.flaw = document.flaw, .index = document.index, .arriving = document.arriving}};
+    document.foreign = true;
+  }
+  return {};
 }
 
 }  // namespace
@@ -39,6 +85,12 @@ Result<LogAccess::Seen> LogAccess::Tenders(uint64_t as_of) const {
   for (const TenderInfo& tender : seen.list->tenders) {
     if (reader.Sees(tender)) seen.tenders.push_back(&tender);
   }
+  if (as_of == 0 || reader.SeesAll()) return seen;
+  ASSIGN_OR_RETURN(const Seen now, Tenders());
+  std::set<std::string_view> allowed;
+  for (const TenderInfo* tender : now.tenders) allowed.insert(tender->package);
+  std::erase_if(seen.tenders,
+                [&](const TenderInfo* one) { return !allowed.contains(one->package); });
   return seen;
 }
 
@@ -81,11 +133,27 @@ Result<TenderInfo> LogAccess::TenderOfCode(const std::string& typed) const {
                 Msg("give the whole name"));
 }
 
-Result<std::vector<NeededDocument>> LogAccess::DocumentsOf(const TenderInfo& tender) const {
-  ASSIGN_OR_RETURN(std::vector<NeededDocument> documents,
+Result<std::vector<ShownDocument>> LogAccess::DocumentsOf(const TenderInfo& tender) const {
+  ASSIGN_OR_RETURN(std::vector<NeededDocument> needed,
                    DocumentsOfPackage(*sight.store, sight.scope, tender.package));
-  std::ranges::stable_sort(documents, {}, [](const NeededDocument& document) {
-    return std::pair(!document.lacks(), document.item);
+  std::vector<ShownDocument> documents;
+  documents.reserve(needed.size());
+  for (NeededDocument& one : needed) documents.push_back({std::move(one)});
+  if (!reader.SeesAll()) RETURN_IF_ERROR(ConcealForeign(*this, tender.package, &documents));
+  if (HidesNames()) {
+    // They are numbered as they came, so a new one changes no number. Those that never came are
+    // last.
+    std::ranges::stable_sort(documents, {}, [](const ShownDocument& one) {
+      return std::pair(one.received_us == 0, one.received_us);
+    });
+    size_t place = 0;
+    for (ShownDocument& one : documents) {
+      one.unnamed = ++place;
+      one.item = one.name = one.row = one.number = "";
+    }
+  }
+  std::ranges::stable_sort(documents, {}, [](const ShownDocument& one) {
+    return std::tuple(!one.lacks(), !one.arriving, one.foreign, LooseName(one.name), one.item);
   });
   return documents;
 }

@@ -26,8 +26,15 @@ class LogAccess {
 
   const std::string& log() const { return sight.scope.log; }
   std::string Office() const { return settings.office.empty() ? SiteName(log()) : settings.office; }
+  // Whether the reader may not learn what could give a bidder away, such as the name of a file.
+  bool HidesNames() const { return settings.hide_names && !reader.reads_log; }
+  // Alarms, notes and the reasons of operators may name any package and any file.
+  bool SeesDetails() const {
+    return reader.SeesAll() && (reader.account == nullptr || !HidesNames());
+  }
 
   // The packages up to this record (0: now), also the deleted ones. They live as long as `list`.
+  // The reader must be allowed a package by its work unit of then, and by that of now.
   struct Seen {
     SharedTenders list;
     std::vector<const TenderInfo*> tenders;
@@ -40,7 +47,7 @@ class LogAccess {
   // Like Tender, but `typed` may also be a tender's code. kInvalid: several packages have it.
   Result<TenderInfo> TenderOfCode(const std::string& typed) const;
   // The documents of a package that Tender has returned. Those with a flaw come first.
-  Result<std::vector<NeededDocument>> DocumentsOf(const TenderInfo& tender) const;
+  Result<std::vector<ShownDocument>> DocumentsOf(const TenderInfo& tender) const;
 
   // The other sites that do not answer now. What is said of them is what they last reported.
   std::string SilentSitesText(const Wording& wording) const;

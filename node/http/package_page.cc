@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-// The page of one package: is it whole, what is missing, and where is each document stored?
+// The page of one package: is it complete, what is missing, and where is each document stored?
 #include <algorithm>
 #include <functional>
 #include <map>
+#include <span>
 #include <utility>
 #include <vector>
 
@@ -15,6 +16,7 @@
 namespace kembar {
 namespace {
 
+constexpr size_t kDocumentsAtFirst = 8;  // the others are folded away
 constexpr size_t kDocumentsShown = 1'000;
 constexpr size_t kFlawsShown = 10;
 constexpr size_t kDaysOfChangesShown = 60;
@@ -45,7 +47,7 @@ class PackagePage : HtmlPage {
   void PackageVerdict() {
     Verdict(SeverityOfPackage(tender_), StateWord(tender_),
             PackageSentence(tender_, SitesOfPackage(access_.sight, tender_)));
-    if (tender_.gone) {
+    if (tender_.deleted) {
       Paragraph(Say(Words("Kembar keeps what it held. The IT staff can bring it back.")));
     } else {
       Flaws();
@@ -75,7 +77,7 @@ class PackagePage : HtmlPage {
     if (lacks == 0) return;
     Html("<ol>");
     for (size_t i = 0; i < std::min(lacks, kFlawsShown); ++i) {
-      Html("<li>{}", {TextIn(language, FlawMsg(documents_[i]))});
+      Html("<li>{}", {FlawSentence(documents_[i])});
     }
     Html("</ol>\n");
     const auto is_lost = [this](const NeededDocument& one) {
@@ -98,7 +100,7 @@ class PackagePage : HtmlPage {
         {Words("Tender code"), tender_.codes.empty() ? "" : tender_.Code()},
         {Words("Package code"), tender_.package},
         {Words("Work unit"), tender_.unit},
-        {Words("Value"), tender_.value.empty() ? "" : Rupiah(tender_.value)},
+        {Words("Value"), Rupiah(tender_.value)},
         {Words("Stage"), StageText(tender_, now_us)}};
     Html("<div class=facts><dl>");
     for (const auto& [name, value] : facts) {
@@ -115,30 +117,51 @@ class PackagePage : HtmlPage {
       Paragraph(Say(Words("This package has no documents.")));
       return EndSection();
     }
-    Section(
-        Words("Documents"),
-        Say(Words("SHA-256 is the fingerprint of a file's content. This page shows no content.")));
-    BeginTable({Words("Document"), Words("Received"), Words("#Size"), Words("Stored in")});
-    for (size_t i = 0; i < std::min(documents_.size(), kDocumentsShown); ++i) Row(documents_[i]);
-    Html("</table>\n");
-    if (documents_.size() > kDocumentsShown) {
+    Section(Words("Documents"),
+            access_.HidesNames() ? Say(Words("The office hides the names of files.")) : "");
+    const auto shown = std::span(documents_).first(std::min(documents_.size(), kDocumentsShown));
+    const auto first = shown.first(std::min(shown.size(), kDocumentsAtFirst));
+    Table(first);
+    if (shown.size() > first.size()) {
+      Fold(Count(shown.size() - first.size(), Words("more {document|documents}")));
+      Table(shown.subspan(first.size()));
+      EndFold();
+    }
+    if (documents_.size() > shown.size()) {
       Paragraph(Say(Words("The statement lists all {}."), {Documents(documents_.size())}));
     }
     EndSection();
+    Hashes(shown);
   }
 
-  void Row(const NeededDocument& document) {
-    const std::vector<std::string> sites = SitesOfDocument(access_.sight, document);
-    Html("<tr><td>{}", {DocumentName(document)});
-    if (document.received_us == 0) {
-      Html("<td><td><td class=w>");
-    } else {
-      Html("<small><code>{}</code></small><td class=w>{}<td class=n>{}<td class=w>",
-           {ToHex(document.sha256), DatedMoment(document.received_us),
-            BytesText(document.size, language)});
+  // A phone shows where a document is stored only if something is wrong with it.
+  void Table(std::span<const ShownDocument> documents) {
+    BeginTable({Words("Document"), Words("Received"), Words("#Size"), Words("Stored in")});
+    for (const ShownDocument& document : documents) {
+      const std::vector<std::string> sites = SitesOfDocument(access_.sight, document);
+      const bool known = document.received_us != 0;
+      const bool fine = !IsLack(document.flaw) && sites.size() > 1;
+      Html("<tr><td>{}<td class=\"w dim\">{}<td class=\"n dim\">{}<td class=\"w{}\">",
+           {DocumentName(document), known ? DatedMoment(document.received_us) : "",
+            known ? BytesText(document.size, language) : "", fine ? " wide" : ""});
+      State(fine || document.arriving ? Severity::kOk : Severity::kWarning,
+            WhereText(document, sites));
     }
-    const bool fine = document.arriving || (!IsLack(document.flaw) && sites.size() > 1);
-    State(fine ? Severity::kOk : Severity::kWarning, WhereText(document, sites));
+    Html("</table>\n");
+  }
+
+  void Hashes(std::span<const ShownDocument> documents) {
+    const auto known = [](const ShownDocument& one) { return one.received_us != 0; };
+    if (std::ranges::none_of(documents, known)) return;
+    Fold(Say(Words("Fingerprints of the documents")));
+    Paragraph(
+        Say(Words("SHA-256 is the fingerprint of a file's content. This page shows no content.")));
+    for (const ShownDocument& document : documents) {
+      if (!known(document)) continue;
+      Html("<p>{}<small><code>{}</code></small></p>\n",
+           {DocumentName(document), ToHex(document.sha256)});
+    }
+    EndFold();
   }
 
   // The values of rows are not shown: a bid's price is secret until the bids are opened.
@@ -168,7 +191,8 @@ class PackagePage : HtmlPage {
     };
     RETURN_IF_ERROR(ForEachVersion(*access_.sight.store, access_.log(), query, each));
     constexpr std::string_view kFolded = "<details><summary>{}</summary><table class=pairs>";
-    if (!tables.empty()) {
+    // The number of rows in a table can tell how many have made a bid.
+    if (!tables.empty() && !access_.HidesNames()) {
       Html(kFolded, {Say(Words("{} in {}"),
                          {Rows(tender_.items), Count(tables.size(), Words("{table|tables}"))})});
       for (const auto& [table, rows] : tables) {
@@ -190,7 +214,7 @@ class PackagePage : HtmlPage {
 
   const LogAccess& access_;
   TenderInfo tender_;
-  std::vector<NeededDocument> documents_;
+  std::vector<ShownDocument> documents_;
 };
 
 }  // namespace

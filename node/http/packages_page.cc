@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstring>
 #include <set>
+#include <span>
 #include <sstream>
 #include <tuple>
 #include <vector>
@@ -22,6 +23,7 @@ constexpr std::pair<std::string_view, Words> kStateTabs[] = {{"", Words("All")},
                                                              {"incomplete", Words("Incomplete")},
                                                              {"at-risk", Words("At risk")},
                                                              {"unproven", Words("Unproven")},
+                                                             {"arriving", Words("Arriving")},
                                                              {"open", Words("Open")},
                                                              {"complete", Words("Complete")},
                                                              {"deleted", Words("Deleted")}};
@@ -38,6 +40,8 @@ std::string_view StateNameOf(const PackageInfo& package) {
   }
   return "at-risk";
 }
+
+bool HasValue(const TenderInfo* tender) { return IsKnownValue(tender->value); }
 
 class PackageList {
  public:
@@ -83,7 +87,7 @@ class PackageList {
   }
   // A search also finds what was deleted.
   bool IsIn(const TenderInfo& tender, std::string_view state) const {
-    if (state.empty()) return !tender.gone || !words_.empty();
+    if (state.empty()) return !tender.deleted || !words_.empty();
     if (state == "open") return tender.IsOpen(page_->now_us, page_->now_us);
     return state == StateNameOf(tender);
   }
@@ -105,27 +109,56 @@ class PackageList {
   }
 
   void Filters(const std::vector<const TenderInfo*>& found) {
+    Choices();
+    Tabs(found);
+  }
+
+  // A choice that would change nothing is left out.
+  void Choices() {
     std::set<std::string> units;
     for (const TenderInfo* tender : seen_.tenders) units.insert(tender->unit);
     units.erase("");
+    const bool by_unit = units.size() > 1 || !page_->Asked("unit").empty();
+    const bool by_value =
+        !page_->Asked("min").empty() ||
+        (seen_.tenders.size() > 1 && std::ranges::any_of(seen_.tenders, HasValue));
+    if (!by_unit && !by_value) return;
     const std::string any = page_->Say(Words("Any"));
-    page_->Html(R"(<form action="./"><label>{}<select name=unit>)",
-                {page_->Say(Words("Work unit"))});
-    Option("unit", "", any);
-    for (const std::string& unit : units) Option("unit", unit, unit);
-    page_->Html("</select></label><label>{}<select name=min>",
-                {page_->Say(Words("Value of at least"))});
-    Option("min", "", any);
-    for (const char* value : kValueSteps) Option("min", value, page_->Rupiah(value));
-    page_->Html(R"(</select></label><input type=hidden name=q value="{}">)"
+    page_->Html(R"(<form action="./">)");
+    if (by_unit) {
+      page_->Html("<label>{}<select name=unit>", {page_->Say(Words("Work unit"))});
+      Option("unit", "", any);
+      for (const std::string& unit : units) Option("unit", unit, unit);
+      page_->Html("</select></label>");
+    }
+    if (by_value) {
+      page_->Html("<label>{}<select name=min>", {page_->Say(Words("Value of at least"))});
+      Option("min", "", any);
+      for (const char* value : kValueSteps) Option("min", value, page_->Rupiah(value));
+      page_->Html("</select></label>");
+    }
+    page_->Html(R"(<input type=hidden name=q value="{}">)"
                 R"(<input type=hidden name=state value="{}"><input type=hidden name=skip value=0>)",
                 {page_->Asked("q"), page_->Asked("state")});
     page_->KeepInForm(access_.log());
-    page_->Html("<button>{}</button></form>\n<nav>", {page_->Say(Words("Show"))});
+    page_->Html("<button>{}</button></form>\n", {page_->Say(Words("Show"))});
+  }
+
+  void Tabs(const std::vector<const TenderInfo*>& found) {
+    const auto count_of = [&](std::string_view state) {
+      return static_cast<uint64_t>(
+          std::ranges::count_if(found, [&](const TenderInfo* one) { return IsIn(*one, state); }));
+    };
+    const uint64_t all = count_of("");
+    const auto narrows = [&](const auto& tab) {
+      const uint64_t count = count_of(tab.first);
+      return count != 0 && (count != all || tab.first == "deleted");
+    };
+    if (page_->Asked("state").empty() && std::ranges::none_of(kStateTabs, narrows)) return;
+    page_->Html("<nav>");
     for (const auto& tab : kStateTabs) {
       const std::string state(tab.first);
-      const auto count = static_cast<uint64_t>(
-          std::ranges::count_if(found, [&](const TenderInfo* one) { return IsIn(*one, state); }));
+      const uint64_t count = count_of(state);
       const std::string text = page_->Say(tab.second) + " " + page_->Number(count);
       if (page_->Asked("state") == state) {
         page_->Html("<span aria-current=page>{}</span>", {text});
@@ -149,10 +182,9 @@ class PackageList {
     const bool at_first = !AsksForPackages(*page_);
     const size_t end =
         std::min(chosen.size(), at_first ? kPackagesAtFirst : skip + kPackagesOfPage);
-    page_->BeginTable(
-        {Words("Package"), Words("Stage"), Words("#Documents"), Words("#Value"), Words("State")});
-    for (size_t i = skip; i < end; ++i) Row(*chosen[i]);
-    page_->Html("</table>\n<nav><span>{}</span>",
+    Rows(std::span(chosen).subspan(skip, end - skip));
+    if (skip == 0 && end == chosen.size()) return;
+    page_->Html("<nav><span>{}</span>",
                 {page_->Say(Words("{} to {} of {}"), {page_->Number(skip + 1), page_->Number(end),
                                                       page_->Number(chosen.size())})});
     const std::string state = page_->Asked("state");
@@ -172,15 +204,31 @@ class PackageList {
     return page_->Say(Words("lacks {}"), {page_->Number(tender.missing_documents)});
   }
 
-  void Row(const TenderInfo& tender) {
-    page_->Html("<tr><td>");
-    LinkToPackage(access_, tender, page_);
-    page_->Html(
-        "<small>{}</small><td class=wide>{}<td class=\"n wide\">{}<td class=n>{}<td class=w>",
-        {tender.Code() + (tender.unit.empty() ? "" : " · " + tender.unit),
-         page_->StageText(tender, page_->now_us), DocumentCount(tender),
-         page_->Rupiah(tender.value)});
-    page_->State(SeverityOfPackage(tender), page_->StateWord(tender));
+  // A column that no row fills is left out.
+  void Rows(std::span<const TenderInfo* const> tenders) {
+    const bool stages =
+        std::ranges::any_of(tenders, [](const TenderInfo* one) { return !one->stages.empty(); });
+    const bool documents = std::ranges::any_of(
+        tenders, [](const TenderInfo* one) { return one->documents + one->missing_documents > 0; });
+    const bool values = std::ranges::any_of(tenders, HasValue);
+    std::vector<Words> headings = {Words("Package")};
+    if (stages) headings.push_back(Words("Stage"));
+    if (documents) headings.push_back(Words("#Documents"));
+    if (values) headings.push_back(Words("#Value"));
+    headings.push_back(Words("State"));
+    page_->BeginTable(headings);
+    for (const TenderInfo* tender : tenders) {
+      page_->Html("<tr><td>");
+      LinkToPackage(access_, *tender, page_);
+      page_->Html("<small>{}</small>", {page_->Say(Words("Code {}"), {tender->Code()}) +
+                                        (tender->unit.empty() ? "" : " · " + tender->unit)});
+      if (stages) page_->Html("<td class=wide>{}", {page_->StageText(*tender, page_->now_us)});
+      if (documents) page_->Html("<td class=\"n wide\">{}", {DocumentCount(*tender)});
+      if (values) page_->Html("<td class=n>{}", {page_->Rupiah(tender->value)});
+      page_->Html("<td class=w>");
+      page_->State(SeverityOfPackage(*tender), page_->StateWord(*tender));
+    }
+    page_->Html("</table>\n");
   }
 
   const LogAccess& access_;
@@ -195,12 +243,12 @@ std::string PackagesSummary(const LogAccess& access, const LogAccess::Seen& seen
   Stake all;
   uint64_t complete = 0;
   for (const TenderInfo* tender : seen.tenders) {
-    if (!tender->gone) all.Add(*tender);
-    if (SeverityOfPackage(*tender) == Severity::kOk) ++complete;
+    if (!tender->deleted) all.Add(*tender);
+    if (tender->state == PackageState::kComplete) ++complete;
   }
-  std::string text = wording.Say(
-      Words("{} worth {} in all; {} whole."),
-      {wording.Packages(all.packages), wording.Rupiah(all.value), wording.Packages(complete)});
+  std::string text = wording.SayWorth(Words("{} worth {} in all;"), Words("{} in all;"),
+                                      wording.Packages(all.packages), all) +
+                     " " + wording.Say(Words("{} complete"), {wording.Packages(complete)}) + ".";
   if (!access.reader.SeesAll()) {
     std::string units;
     for (const std::string& unit : access.reader.account->units) {

@@ -48,6 +48,7 @@ struct PackageReader {
   Catalog* catalog = nullptr;        // null: packages are not shown
   int64_t wait_ms = 1'000;           // how long a page may wait for the list of packages
   const Account* account = nullptr;  // who has logged in; null: an operator
+  bool reads_log = false;  // the caller may read the log itself, so no name is hidden from him
 
   bool SeesAll() const { return account == nullptr || account->all; }
   bool Sees(const PackageInfo& one) const { return SeesAll() || account->Sees(one.unit); }

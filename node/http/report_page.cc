@@ -25,6 +25,15 @@ StatedFacts StatedTime(int64_t time_us) {
   return time_us == 0 || time_us == kOutageLasts ? StatedFacts() : StatedFacts(JsonTime(time_us));
 }
 
+void DropEmptyColumns(StatementPart* part) {
+  for (auto column = std::ssize(part->columns) - 1; column >= 0; --column) {
+    const auto is_empty = [column](const auto& row) { return row.begin()[column].empty(); };
+    if (!std::ranges::all_of(part->rows, is_empty)) continue;
+    part->columns.erase(part->columns.begin() + column);
+    for (std::vector<std::string>& row : part->rows) row.erase(row.begin() + column);
+  }
+}
+
 class StatementWriter : Wording {
  public:
   StatementWriter(const LogAccess& access, const StatementWish& wish)
@@ -55,7 +64,7 @@ class StatementWriter : Wording {
 
   Status OfPackage() {
     ASSIGN_OR_RETURN(const TenderInfo tender, access_.TenderOfCode(wish_.package));
-    ASSIGN_OR_RETURN(const std::vector<NeededDocument> documents, access_.DocumentsOf(tender));
+    ASSIGN_OR_RETURN(const std::vector<ShownDocument> documents, access_.DocumentsOf(tender));
     out_.title = Say(Words("Statement about a tender package"));
     facts_.update({{"package", tender.package},
                    {"code", tender.Code()},
@@ -71,8 +80,8 @@ class StatementWriter : Wording {
                                   {Say(Words("State")), StateWord(tender)}}};
     std::erase_if(about.facts, [](const auto& fact) { return fact.second.empty(); });
     about.paragraphs = {PackageSentence(tender, SitesOfPackage(access_.sight, tender))};
-    for (const NeededDocument& document : documents) {
-      if (IsLack(document.flaw)) about.paragraphs.push_back(TextIn(language, FlawMsg(document)));
+    for (const ShownDocument& document : documents) {
+      if (IsLack(document.flaw)) about.paragraphs.push_back(FlawSentence(document));
     }
     about.paragraphs.insert(
         about.paragraphs.end(),
@@ -84,7 +93,7 @@ class StatementWriter : Wording {
     return {};
   }
 
-  StatementPart DocumentsPart(const std::vector<NeededDocument>& documents) {
+  StatementPart DocumentsPart(const std::vector<ShownDocument>& documents) {
     StatementPart part{.heading = Say(Words("Documents")),
                        .columns = {Say(Words("Document")), Say(Words("Received")),
                                    Say(Words("#Size")), Say(Words("Stored in")), "`SHA-256"}};
@@ -95,19 +104,25 @@ class StatementWriter : Wording {
                         "earlier, so this time does not show that a bid was late. SHA-256 is the "
                         "fingerprint of the file's content."))};
     StatedFacts list = StatedFacts::array();
-    for (const NeededDocument& document : documents) {
+    for (const ShownDocument& document : documents) {
       const std::vector<std::string> sites = SitesOfDocument(access_.sight, document);
       const bool known = document.received_us != 0;
       const std::string hash = known ? ToHex(document.sha256) : "";
       part.rows.push_back({DocumentName(document), known ? DatedMoment(document.received_us) : "–",
                            known ? BytesText(document.size, language) : "–",
                            WhereText(document, sites), hash});
-      list.push_back({{"name", part.rows.back().front()},
+      ShownDocument on_disk = document;
+      on_disk.name.clear();
+      list.push_back({{"name", DocumentName(on_disk)},
+                      {"own_name", document.name},
                       {"received", StatedTime(document.received_us)},
                       {"bytes", document.size},
                       {"sha256", hash},
                       {"sites", sites},
                       {"flaw", FlawName(document.flaw)}});
+    }
+    if (access_.HidesNames()) {
+      part.paragraphs.push_back(Say(Words("The office hides the names of files.")));
     }
     facts_["documents"] = std::move(list);
     return part;
@@ -237,7 +252,7 @@ class StatementWriter : Wording {
     for (const TenderInfo* tender : seen.tenders) {
       if (tender->IsOpen(outage.start_us, std::min(outage.end_us, now_us))) open.push_back(tender);
       const bool recent = tender->last_time_us >= outage.start_us - kRecentChangeUs;
-      if (tender->stages.empty() && recent && !tender->gone) unscheduled.push_back(tender);
+      if (tender->stages.empty() && recent && !tender->deleted) unscheduled.push_back(tender);
     }
     StatementPart part = TendersPart("open", open, outage.start_us);
     part.heading = Say(Words("Tenders that were open"));
@@ -285,16 +300,21 @@ class StatementWriter : Wording {
                  stage.name + (stage.name.empty() ? "" : ", ") + DatedMoment(stage.ends_us));
       list.back().update({{"stage", stage.name}, {"stage_ends", JsonTime(stage.ends_us)}});
     }
-    facts_[key] = {{"packages", stake.packages}, {"value", stake.value}, {"list", std::move(list)}};
-    part.paragraphs = {tenders.empty() ? Say(Words("No schedule shows an open tender."))
-                                       : Say(Words("In all {}, worth {}."),
-                                             {Packages(stake.packages), Rupiah(stake.value)})};
+    facts_[key] = {{"packages", stake.packages},
+                   {"value", stake.value},
+                   {"without_value", stake.without_value},
+                   {"list", std::move(list)}};
+    part.paragraphs = {tenders.empty()
+                           ? Say(Words("No schedule shows an open tender."))
+                           : SayWorth(Words("In all {}, worth {}."), Words("In all {}."),
+                                      Packages(stake.packages), stake)};
+    DropEmptyColumns(&part);
     return part;
   }
 
   // The verdict, and who chose the present primary, when, and why.
   Status PresentPart() {
-    const bool see_all = access_.reader.SeesAll();
+    const bool see_all = access_.SeesDetails();
     StatementPart part{.heading = Say(Words("State when this was made"))};
     part.facts = {{SeverityWord(verdict_.severity, language), Headline(verdict_, see_all)}};
     uint64_t index = 0;
@@ -313,8 +333,8 @@ class StatementWriter : Wording {
                DatedMoment(first.time_us)}));
       // An operator's reason may name any package.
       if (see_all && index > 1) {
-        part.facts.emplace_back(Say(Words("Decided by")), control.actor);
-        part.facts.emplace_back(Say(Words("Reason given")), control.reason);
+        part.facts.emplace_back(Say(Words("Decided by")), WithPlainNames(control.actor));
+        part.facts.emplace_back(Say(Words("Reason given")), WithPlainNames(control.reason));
       }
       if (!control.assurance.empty()) {
         part.paragraphs = {

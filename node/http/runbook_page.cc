@@ -70,6 +70,16 @@ void WriteSection(size_t number, HtmlPage* page) {
   page->Paragraph(std::string(text));  // it fails only without memory
 }
 
+void WriteContents(HtmlPage* page) {
+  page->Html("<ol>");
+  for (size_t number = 1; !RunbookSection(page->language, number).empty(); ++number) {
+    page->Html("<li>");
+    page->Link("runbook", {{"log", page->Asked("log")}, {"section", std::to_string(number)}},
+               RunbookTitle(page->language, number));
+  }
+  page->Html("</ol>\n");
+}
+
 }  // namespace
 
 HttpAnswer RenderRunbook(const HttpQuery& query) {
@@ -82,6 +92,7 @@ HttpAnswer RenderRunbook(const HttpQuery& query) {
   page.Html("</nav>\n<h1>{}</h1>\n<p class=example>{}</p>\n",
             {title, page.Say(Words("This guide is for the IT staff. Its names, times and numbers "
                                    "are examples: use those that your own commands print."))});
+  if (asked.empty()) WriteContents(&page);
   for (size_t number = 0; !RunbookSection(page.language, number).empty(); ++number) {
     if (asked.empty() || asked == std::to_string(number)) WriteSection(number, &page);
   }

@@ -14,6 +14,7 @@ constexpr int64_t kSessionIdleMs = 3'600'000;
 constexpr int64_t kSessionLifeMs = 12 * kSessionIdleMs;
 constexpr size_t kSessionsOfAccountMax = 20;
 constexpr size_t kSessionSecretBytes = 32;
+constexpr int kWrongOfAddressMax = 30;
 constexpr int64_t kAttemptsWindowMs = 900'000;
 
 }  // namespace
@@ -52,7 +53,7 @@ void Sessions::Close(const std::string& secret) {
 // Each attempt that is counted waits for a hash, so there are never many counts.
 int64_t LoginAttempts::Begin(const std::string& name, const std::string& address, int64_t now_ms) {
   const std::pair<Who, int> limits[] = {
-      {{name, address}, 5}, {{"", address}, 30}, {{name, ""}, 50}};
+      {{name, address}, 5}, {{"", address}, kWrongOfAddressMax}, {{name, ""}, 50}};
   const MutexLock lock(&mutex_);
   std::erase_if(counts_, [now_ms](const auto& one) { return one.second.until_ms <= now_ms; });
   int64_t wait_ms = 0;
@@ -67,6 +68,13 @@ int64_t LoginAttempts::Begin(const std::string& name, const std::string& address
     if (count.wrong++ == 0) count.until_ms = now_ms + kAttemptsWindowMs;
   }
   return 0;
+}
+
+bool LoginAttempts::RefusesAll(const std::string& address, int64_t now_ms) {
+  const MutexLock lock(&mutex_);
+  const auto count = counts_.find({"", address});
+  return count != counts_.end() && count->second.until_ms > now_ms &&
+         count->second.wrong >= kWrongOfAddressMax;
 }
 
 void LoginAttempts::Succeed(const std::string& name, const std::string& address) {

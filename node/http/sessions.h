@@ -50,6 +50,8 @@ class LoginAttempts {
   // Counts an attempt as wrong, before its password is checked. Returns 0, or else refuses it and
   // returns how many milliseconds the client must wait.
   int64_t Begin(const std::string& name, const std::string& address, int64_t now_ms);
+  // Whether Begin would refuse every name from this address.
+  bool RefusesAll(const std::string& address, int64_t now_ms);
   // Takes the attempt back, because its password was right.
   void Succeed(const std::string& name, const std::string& address);
 

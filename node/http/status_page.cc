@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 // The page of one log: its verdict, its sites, its packages, and the evidence.
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 #include "node/http/log_pages.h"
 #include "node/view/disturbance.h"
 #include "replicator/base/time.h"
 #include "replicator/schema/items.h"
-#include "replicator/text/package_texts.h"
 
 namespace kembar {
 namespace {
@@ -64,15 +64,18 @@ class StatusPage : HtmlPage {
       return End(NodeLine(node_, *this), reader_.account);
     }
     WholeVerdict();
-    NotesSection();
+    if (reader_.account == nullptr) NotesSection();
     SitesSection();
     if (access_.ok()) {
       PackagesSection(*access_, seen_, this);
     } else {
       CountsSection();
     }
+    Fold(Say(Words("Evidence and history")));
+    if (reader_.account != nullptr) NotesSection();
     EvidenceSection();
     HistorySections(node_, log_, access_.ok() ? &*access_ : nullptr, this);
+    EndFold();
     if (reader_.account == nullptr) StaffSection();
     Html("<nav>");
     if (access_.ok()) LinkToStatement();
@@ -83,13 +86,18 @@ class StatusPage : HtmlPage {
   }
 
  private:
+  // Without the settings, nobody knows what an account may see.
+  bool SeesDetails() const {
+    return access_.ok() ? access_->SeesDetails() : reader_.account == nullptr;
+  }
+
   // The packages of the reader that `pick` chooses, the greatest value first.
   template <class Pick>
   std::vector<const TenderInfo*> Chosen(const Pick& pick, Stake* stake) const {
     std::vector<const TenderInfo*> chosen;
     if (!seen_.ok()) return chosen;
     for (const TenderInfo* tender : seen_->tenders) {
-      if (tender->gone || !pick(*tender)) continue;
+      if (tender->deleted || !pick(*tender)) continue;
       chosen.push_back(tender);
       stake->Add(*tender);
     }
@@ -100,8 +108,8 @@ class StatusPage : HtmlPage {
     return Chosen([](const auto& one) { return one.state == PackageState::kIncomplete; }, stake);
   }
   std::string IncompleteSentence(const Stake& stake) const {
-    return Say(Words("{} incomplete, worth {}."),
-               {Count(stake.packages, Words("{package is|packages are}")), Rupiah(stake.value)});
+    return SayWorth(Words("{} incomplete, worth {}."), Words("{} incomplete."),
+                    Count(stake.packages, Words("{package is|packages are}")), stake);
   }
 
   bool LeadsWithPackages() const {
@@ -111,7 +119,7 @@ class StatusPage : HtmlPage {
   std::string FirstSentence() const {
     Stake stake;
     if (LeadsWithPackages() && !Incomplete(&stake).empty()) return IncompleteSentence(stake);
-    return Headline(verdict_, reader_.SeesAll());
+    return Headline(verdict_, SeesDetails());
   }
 
   // Above a list that was searched for, the verdict takes one line.
@@ -145,9 +153,9 @@ class StatusPage : HtmlPage {
     std::vector<Alarm> others(verdict_.reasons.begin() + 1, verdict_.reasons.end());
     std::erase_if(others, [this](const Alarm& alarm) {
       return (alarm.condition == Condition::kPackagesIncomplete && seen_.ok()) ||
-             AlarmSentence(alarm, reader_.SeesAll()) == FirstSentence();
+             AlarmSentence(alarm, SeesDetails()) == FirstSentence();
     });
-    AlarmList(others, reader_.SeesAll(), this);
+    AlarmList(others, SeesDetails(), this);
     if (Stake stake; !LeadsWithPackages() && !Incomplete(&stake).empty()) {
       Html("<ul class=alarms><li>");
       State(Severity::kWarning, IncompleteSentence(stake));
@@ -159,11 +167,11 @@ class StatusPage : HtmlPage {
   void NotesSection() {
     std::vector<Alarm> notes = NodeNotes(node_);
     std::erase_if(notes, [this](const Alarm& note) { return note.log != log_; });
-    if (notes.empty() || !reader_.SeesAll()) return;
+    if (notes.empty() || !SeesDetails()) return;
     Section(Words("Notes"), Say(Words("These ask nobody to act.")));
     for (Alarm& note : notes) {
       if (!access_.ok()) note.subjects.clear();  // this reader is shown no packages
-      Paragraph(SiteName(TextIn(language, NoteMsg(note))) + ".");
+      Paragraph(SiteName(WithPlainNames(TextIn(language, NoteMsg(note)))) + ".");
     }
     EndSection();
   }
@@ -194,7 +202,8 @@ class StatusPage : HtmlPage {
     for (size_t i = 0; i < std::min(tenders.size(), kPackagesInVerdict); ++i) {
       Html("<li>");
       LinkToPackage(*access_, *tenders[i], this);
-      Html(state == "open" ? ": <span class=w>{}</span>" : ": {}", {more(*tenders[i])});
+      const std::string text = more(*tenders[i]);
+      if (!text.empty()) Html(state == "open" ? ": <span class=w>{}</span>" : ": {}", {text});
     }
     if (tenders.size() > kPackagesInVerdict) {
       Html("<li>");
@@ -210,7 +219,7 @@ class StatusPage : HtmlPage {
       const auto documents = access_->DocumentsOf(tender);
       if (!documents.ok()) return Say(FailureWords(documents.status()));
       const bool one = tender.missing_documents == 1 && !documents->empty();
-      return one ? TextIn(language, FlawMsg(documents->front())) : PackageSentence(tender, {});
+      return one ? FlawSentence(documents->front()) : PackageSentence(tender, {});
     });
   }
 
@@ -220,16 +229,17 @@ class StatusPage : HtmlPage {
     const auto tenders =
         Chosen([this](const auto& one) { return one.IsOpen(now_us, now_us); }, &open);
     if (!tenders.empty()) {
-      Paragraph(Say(Words("{} open, worth {}:"),
-                    {Count(open.packages, Words("{tender is|tenders are}")), Rupiah(open.value)}));
+      Paragraph(SayWorth(Words("{} open, worth {}:"), Words("{} open:"),
+                         Count(open.packages, Words("{tender is|tenders are}")), open));
       NamePackages(tenders, "open", [this](const TenderInfo& one) { return Rupiah(one.value); });
     } else if (!Chosen([](const auto&) { return true; }, &all).empty()) {
-      Paragraph(Say(Words("It concerns {} worth {}. None is known to be open."),
-                    {Packages(all.packages), Rupiah(all.value)}));
+      Paragraph(SayWorth(Words("It concerns {} worth {}. None is known to be open."),
+                         Words("It concerns {}. None is known to be open."), Packages(all.packages),
+                         all));
     }
   }
 
-  // Shows the primary, then the age of the verdict's moment, then the mirrors.
+  // Shows the primary, then the line, then the mirrors.
   void SitesSection() {
     const std::vector<Site> sites = SitesOf(node_.node, facts_);
     const auto is_stale = [](const Evidence& one) {
@@ -245,12 +255,9 @@ class StatusPage : HtmlPage {
             Say(site.role) + (here ? Say(Words(", this site")) : "")});
       State(site.silent ? Severity::kCritical : Severity::kOk,
             site.silent ? Say(Words("Does not answer")) : Say(Words("Connected")));
-      if (here && reader_.SeesAll()) DiskBar();
       Html("</div>");
       if (!first || sites.size() < 2) continue;
-      Html("<div class=\"between {}\"><b>{}</b><small>{}</small></div>",
-           {fine ? "ok" : "bad", Age(verdict_.safe_until_us),
-            Say(Words("age of the newest data that is proven at the other site"))});
+      Html("<div class=\"between {}\"></div>", {fine ? "ok" : "bad"});
     }
     EndSection();
   }
@@ -271,7 +278,7 @@ class StatusPage : HtmlPage {
     Section(Words("Packages"));
     if (facts_.packages && reader_.SeesAll()) {
       const PackageCounts& counts = *facts_.packages;
-      std::string line = Say(Words("{} whole"), {Packages(counts.complete)});
+      std::string line = Say(Words("{} complete"), {Packages(counts.complete)});
       const std::pair<uint64_t, Words> others[] = {
           {counts.incomplete, Words("{} incomplete")},
           {counts.at_risk, Words("{} perhaps at one site only")},
@@ -286,49 +293,69 @@ class StatusPage : HtmlPage {
     EndSection();
   }
 
-  // What a piece of evidence proves if it holds; empty: another line says that already.
-  std::string Claim(const Evidence& evidence) const {
-    const std::string& name = evidence.name;
-    const std::string rest = name.substr(name.find('/') + 1);
-    if (name.starts_with("capture/")) return Say(Words("{} is recorded"), {Part(rest)});
-    if (name.starts_with(kStandbyPrefix)) {
-      return Say(Words("the warm standby {} works"), {Part(name)});
-    }
-    if (name.starts_with("notify/")) {
-      return Say(Words("messages from {} arrive"), {SiteName(rest)});
-    }
-    if (name == "source" && evidence.ok && !verdict_.captures_nothing) return {};
-    const std::pair<std::string_view, Words> claims[] = {
-        {"source", Words("data has been recorded")},
-        {"sites", Words("the other site holds it all")},
-        {"packages", Words("the packages are counted")},
-        {"drill", Words("no restore drill has failed or is late")},
-        {"alarms", Words("no alarm is open")}};
-    for (const auto& [known, words] : claims) {
-      if (known == name) return Say(words);
-    }
-    return reader_.SeesAll() ? evidence.Text(language) : "";
+  // A report stays fresh for a while. But once a site is silent, nothing that it has reported
+  // proves the present.
+  bool StillHolds(const Evidence& evidence) const {
+    const std::vector<Site> sites = SitesOf(node_.node, facts_);
+    if (!evidence.ok || verdict_.safe) return evidence.ok;
+    if (evidence.name == "sites") return std::ranges::none_of(sites, &Site::silent);
+    const bool through_primary =
+        evidence.name.starts_with("capture/") || evidence.name.starts_with(kStandbyPrefix);
+    return !through_primary || facts_.state != LogState::kNoPrimary;
   }
 
-  void EvidenceRow(const std::string& claim, bool ok, int64_t time_us) {
-    Html("<tr><td>{}<td class=w>", {SiteName(claim)});
-    State(ok ? Severity::kOk : Severity::kWarning, ok ? Say(Words("Met")) : Say(Words("Not met")));
-    if (time_us == 0) return Html("<td class=wide><td>");
-    Html("<td class=wide>{}<td class=n>{}",
-         {Moment(time_us), Say(Words("{} ago"), {Age(time_us)})});
+  // What a piece of evidence shows; empty: another line says that already.
+  std::string Finding(const Evidence& evidence, bool holds) const {
+    const std::string& name = evidence.name;
+    const std::string rest = name.substr(name.find('/') + 1);
+    if (name.starts_with("capture/")) {
+      return Say(holds ? Words("{} is recorded") : Words("nothing shows that {} is recorded now"),
+                 {Part(rest)});
+    }
+    if (name.starts_with(kStandbyPrefix)) {
+      return Say(holds ? Words("the warm standby {} works")
+                       : Words("nothing shows that the warm standby {} works"),
+                 {Part(name)});
+    }
+    if (name.starts_with("notify/")) {
+      return Say(holds ? Words("messages from {} arrive")
+                       : Words("messages from {} do not reach everybody"),
+                 {SiteName(rest)});
+    }
+    if (name == "source" && holds && !verdict_.captures_nothing) return {};
+    const std::tuple<std::string_view, Words, Words> findings[] = {
+        {"source", Words("data has been recorded"), Words("no data has been recorded yet")},
+        {"sites", Words("the other site holds it all"),
+         Words("the newest data may be at one site only")},
+        {"packages", Words("the packages are counted"), Words("the packages are not counted yet")},
+        {"drill", Words("no restore drill has failed or is late"),
+         Words("a restore drill has failed or is late")},
+        {"alarms", Words("no alarm is open"), Words("an alarm is open")}};
+    for (const auto& [known, good, bad] : findings) {
+      if (known == name) return Say(holds ? good : bad);
+    }
+    return SeesDetails() ? evidence.Text(language) : "";
   }
 
   void EvidenceSection() {
     Section(
         Words("Evidence"),
         Say(Words("The data is called safe only while all of this is proven, and recently so.")));
-    BeginTable({Words("What must hold"), Words("State"), Words("Time"), Words("#Age")});
+    Html("<table class=evidence>");
     for (const Evidence& evidence : verdict_.evidence) {
-      const std::string claim = Claim(evidence);
-      if (!claim.empty()) EvidenceRow(claim, evidence.ok, evidence.time_us);
+      const bool holds = StillHolds(evidence);
+      const std::string finding = Finding(evidence, holds);
+      if (finding.empty()) continue;
+      Html("<tr><td>");
+      State(holds ? Severity::kOk : Severity::kWarning, SiteName(finding));
+      const bool timed = evidence.time_us != 0;
+      Html("<td class=wide>{}<td class=n>{}",
+           {timed ? Moment(evidence.time_us) : "",
+            timed ? Say(Words("{} ago"), {Age(evidence.time_us)}) : ""});
     }
     Html("</table>\n");
     if (facts_.followed) LastChecks();
+    if (reader_.SeesAll()) DiskBar();
     EndSection();
   }
 

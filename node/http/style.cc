@@ -7,6 +7,7 @@ namespace {
 
 // Each state sets the colour --c for everything inside it. Worse states stand out more: pale green,
 // pale amber, solid red. After five minutes the page turns grey and says that it is old.
+// Evidence does so after one minute, because it is fresh for little longer.
 constexpr std::string_view kStyle = R"(
 :root{color-scheme:light dark;--bg:#fff;--ink:#17202a;--dim:#545f6b;--rule:#d5dbe1;--link:#174f8c;
 --ok:#1b6a41;--warn:#875000;--bad:#ae1f1a;--pale-ok:#eef6f1;--pale-warn:#fdf4e3;--full:#a51d18}
@@ -26,7 +27,8 @@ header{display:flex;flex-wrap:wrap;gap:0 2rem;justify-content:space-between;alig
 header>div{flex:1 1 24rem}header p{margin:.15rem 0 0}
 header form{flex:0 1 24rem;flex-wrap:nowrap;margin:.5rem 0 0}
 .part,details{border-top:1px solid var(--rule);margin-top:1.5rem;padding-top:1.25rem;min-width:0}
-summary{cursor:pointer}
+summary{cursor:pointer}.part details,details>.part:first-of-type{border:0;margin:0;padding-top:.5rem}
+details+details{margin-top:1rem;padding-top:1rem}
 .two{display:grid;grid-template-columns:repeat(auto-fit,minmax(min(100%,26rem),1fr));gap:0 3rem}
 
 .verdict{margin:1rem 0;padding:1rem 1.5rem;border-left:.5rem solid var(--c);
@@ -43,15 +45,12 @@ margin:.2rem 0 .5rem}
 svg{width:1em;height:1em;margin-right:.4em;vertical-align:-.1em;fill:var(--c)}
 td .state,li .state{display:flex}td svg,li svg{flex:none;margin-top:.25em}
 
-.sites{display:flex;flex-wrap:wrap;gap:1rem;padding-top:1rem}.sites>div{flex:0 1 auto}
-.sites>.between{flex:1 1 16rem;text-align:center;color:var(--c)}
-.sites div>svg{display:block;width:2.75rem;height:3rem;margin:0 0 .25rem;fill:none;
-stroke:var(--c);stroke-width:2}
+.sites{display:flex;flex-wrap:wrap;gap:1rem;padding-top:.5rem}
+.sites>.between{flex:1;margin-top:.9rem;border-top:2px solid var(--c)}
+.sites>.between.bad{border-top-style:dashed}
+.sites div>svg{display:block;width:1.75rem;height:1.9rem;margin:0 0 .25rem;fill:none;
+stroke:var(--c);stroke-width:3}
 .sites>.far{text-align:right}.sites>.far>*{margin-left:auto}
-.between b{display:flex;align-items:center;gap:1rem;white-space:nowrap;line-height:3rem;
-font-size:clamp(2rem,1.4rem + 2.4vw,3rem)}
-.between b::before,.between b::after{content:"";flex:1;border-top:2px solid}
-.between.bad b::before,.between.bad b::after{border-top-style:dashed}
 .bar{display:block;width:9rem;height:.5rem;margin:.4rem 0 .2rem;background:var(--rule)}
 .bar>i{display:block;height:100%;min-width:2px;background:var(--dim)}
 
@@ -103,16 +102,18 @@ border-left:3px solid var(--rule)}
 
 .old+main{animation:old 0s 300s forwards}@keyframes old{to{filter:grayscale(1)}}
 .old{visibility:hidden;height:0;margin:0;font-weight:600;animation:seen 0s 300s forwards}
+.evidence .ok{animation:old 0s 60s forwards}
 @keyframes seen{to{visibility:visible;height:auto}}
 @media(max-width:40rem){header form,.button{flex:1 1 100%}
 .verdict{margin:1rem -1rem;padding:1rem 1rem 1rem .75rem;border-left-width:.3rem}
-.sites>.between{order:-1;flex-basis:100%}.sites>div{flex:1 1 8rem}.sites div>svg{display:none}
+.sites{gap:.5rem}.sites div>svg{display:none}
 table,tbody{display:block}tr{display:flex;flex-wrap:wrap;justify-content:space-between;gap:0 1rem;
 border-bottom:1px solid var(--rule);padding:.5rem 0}td,th{border:0;padding:0}
 td:first-child{flex:1 0 100%}thead,.wide,td:empty{display:none}
 td:not(:first-child){overflow-wrap:anywhere}
 .runbook thead{display:block}.runbook td:first-child{font-weight:600}
-.pairs tr{flex-wrap:nowrap}.pairs td:first-child{flex:1}.pairs td{overflow-wrap:normal}}
+.pairs tr,.evidence tr{flex-wrap:nowrap}.pairs td:first-child,.evidence td:first-child{flex:1}
+.pairs td{overflow-wrap:normal}}
 @media print{form,nav,.old,.button{display:none}
 .verdict,.verdict.bad{background:none;color:#000;--c:#000;--link:#000;border:2pt solid}}
 )";

@@ -7,7 +7,10 @@
 #include "replicator/base/bytes.h"
 #include "replicator/base/decimal.h"
 #include "replicator/base/time.h"
+#include "replicator/schema/identity.h"
 #include "replicator/schema/items.h"
+#include "replicator/schema/percent.h"
+#include "replicator/text/package_texts.h"
 
 namespace kembar {
 namespace {
@@ -59,8 +62,8 @@ std::string IncidentSentence(const Alarm& alarm, bool see_all, const Wording& wo
   std::string value = alarm.values.at(3);
   std::erase_if(value, [](char c) { return c != '.' && (c < '0' || c > '9'); });
   if (uint64_t packages = 0; see_all && ReadNumber(alarm.values.at(2), &packages) && packages > 0) {
-    text += wording.Say(Words(" It concerns {} worth {}."),
-                        {wording.Packages(packages), wording.Rupiah(value)});
+    text += wording.SayWorth(Words(" It concerns {} worth {}."), Words(" It concerns {}."),
+                             wording.Packages(packages), {packages, value});
   }
   const Result<int64_t> good_us = ParseTime(alarm.values.at(4));
   if (!good_us.ok()) return text;
@@ -71,6 +74,17 @@ std::string IncidentSentence(const Alarm& alarm, bool see_all, const Wording& wo
 
 std::string Wording::Count(uint64_t count, const Words& things) const {
   return Fill("{} " + std::string(PatternIn(language, things)), {Number(count)});
+}
+
+std::string Wording::Worth(const Stake& stake) const {
+  const std::string sum = Rupiah(stake.value);
+  return sum.empty() || stake.without_value == 0 ? sum : Say(Words("at least {}"), {sum});
+}
+
+std::string Wording::SayWorth(const Words& with, const Words& without, const std::string& count,
+                              const Stake& stake) const {
+  const std::string worth = Worth(stake);
+  return worth.empty() ? Say(without, {count}) : Say(with, {count, worth});
 }
 
 std::string Wording::Day(int64_t time_us) const {
@@ -105,7 +119,7 @@ std::string Wording::AlarmSentence(Alarm alarm, bool see_all) const {
   for (std::string& value : alarm.values) {
     value = IsProgramMessage(value) ? kLeftOutValue : Part(value);
   }
-  std::string text = WithoutLeftOut(AlarmText(alarm, language));
+  std::string text = WithPlainNames(WithoutLeftOut(AlarmText(alarm, language)));
   if (!see_all && !TellsNothingOfPackages(alarm)) {
     text = Say(Words("the IT staff must look at a problem"));
     if (alarm.condition == Condition::kNotProtectedYet) {
@@ -156,7 +170,7 @@ std::string Wording::PackageSentence(const PackageInfo& package,
       return Say(Words("This package was deleted in SPSE at {}."),
                  {DatedMoment(package.last_time_us)});
     case PackageState::kComplete:
-      return Say(Words("This package is whole in {}."), {TextIn(language, InSites(sites))});
+      return Say(Words("This package is complete in {}."), {TextIn(language, InSites(sites))});
     case PackageState::kIncomplete:
       if (package.missing_documents == 0) {
         return Say(Words("A part of this package is damaged."));
@@ -183,9 +197,25 @@ std::string Wording::StageText(const TenderInfo& tender, int64_t time_us) const 
   return stage->begins_us <= time_us ? name : Say(Words("Next: {}"), {name});
 }
 
-std::string Wording::DocumentName(const NeededDocument& document) const {
+std::string Wording::DocumentName(const ShownDocument& document) const {
+  if (document.foreign) return Say(Words("A file of another work unit"));
+  if (document.unnamed != 0) return Say(Words("Document {}"), {Number(document.unnamed)});
+  if (!document.name.empty()) return document.name;
   if (!document.item.empty()) return PercentToBytes(ParseItem(document.item).key);
   return Say(Words("Attachment {}"), {document.number});
+}
+
+std::string Wording::FlawSentence(const ShownDocument& document) const {
+  if (document.foreign || document.unnamed != 0) {
+    const bool differs = document.flaw == Flaw::kSizeDiffers || document.flaw == Flaw::kHashDiffers;
+    return Say(document.arriving ? Words("{} is on its way.")
+               : differs         ? Words("{} differs from what SPSE states.")
+                                 : Words("{} is missing."),
+               {DocumentName(document)});
+  }
+  NeededDocument named = static_cast<const NeededDocument&>(document);
+  if (!named.name.empty()) named.item.clear();  // the path on disk says nothing to officials
+  return TextIn(language, FlawMsg(named));
 }
 
 std::string Wording::WhereText(const NeededDocument& document,
@@ -196,6 +226,17 @@ std::string Wording::WhereText(const NeededDocument& document,
   }
   const bool differs = document.flaw == Flaw::kSizeDiffers || document.flaw == Flaw::kHashDiffers;
   return Sites(sites) + (differs ? Say(Words(", but it differs")) : "");
+}
+
+std::string WithPlainNames(std::string text) {
+  for (size_t at = text.find(kIdentityScheme); at != std::string::npos;
+       at = text.find(kIdentityScheme, at + 1)) {
+    std::string uri = text.substr(at, text.find_first_of(" ,;()\"", at) - at);
+    while (uri.ends_with('.') || uri.ends_with(':')) uri.pop_back();
+    const Result<Identity> who = ParseIdentity(uri);
+    if (who.ok()) text.replace(at, uri.size(), who->name + " (" + who->institution + ")");
+  }
+  return text;
 }
 
 Severity SeverityOfPackage(const PackageInfo& package) {

@@ -13,6 +13,12 @@
 
 namespace kembar {
 
+// A document, with only what its reader may learn of it.
+struct ShownDocument : NeededDocument {
+  size_t unnamed = 0;    // its place among the package's documents, if the office hides the names
+  bool foreign = false;  // it is recorded in a package that the reader may not see
+};
+
 class Wording {
  public:
   // `now` is the moment that the page or the statement shows.
@@ -28,9 +34,15 @@ class Wording {
   std::string Documents(uint64_t count) const {
     return Count(count, Words("{document|documents}"));
   }
+  // Empty: the value is not known.
   std::string Rupiah(const std::string& value) const {
-    return value.empty() ? "–" : RupiahText(value, language);
+    return IsKnownValue(value) ? RupiahText(value, language) : "";
   }
+  // "Rp 5", or "at least Rp 5" if some values are not known. Empty: none is known.
+  std::string Worth(const Stake& stake) const;
+  // Says `with` of `count` and its worth, or else `without` of `count` alone.
+  std::string SayWorth(const Words& with, const Words& without, const std::string& count,
+                       const Stake& stake) const;
   // The date is left out if it is today.
   std::string Moment(int64_t time_us) const { return MomentText(time_us, now_us, language); }
   std::string DatedMoment(int64_t time_us) const { return MomentText(time_us, 0, language); }
@@ -56,13 +68,15 @@ class Wording {
 
   // "Complete", "Incomplete", "Deleted".
   std::string StateWord(const PackageInfo& package) const;
-  // Whether the package is whole, and where. `sites` hold it whole.
+  // Whether the package is complete, and where. `sites` hold it whole.
   std::string PackageSentence(const PackageInfo& package,
                               const std::vector<std::string>& sites) const;
   // The name of the stage at this time; empty: the schedule is not known.
   std::string StageText(const TenderInfo& tender, int64_t time_us) const;
-  // The path of a document, or else the number by which a row refers to it.
-  std::string DocumentName(const NeededDocument& document) const;
+  // The own name of a document, or else its path, or else the number by which a row refers to it.
+  std::string DocumentName(const ShownDocument& document) const;
+  // What is wrong with it.
+  std::string FlawSentence(const ShownDocument& document) const;
   // The sites that hold a document, and whether it differs from what SPSE states.
   std::string WhereText(const NeededDocument& document,
                         const std::vector<std::string>& sites) const;
@@ -71,6 +85,8 @@ class Wording {
   const int64_t now_us;
 };
 
+// Writes each "spiffe://tebo.go.id/person/siti" in the text as "siti (tebo.go.id)".
+std::string WithPlainNames(std::string text);
 Severity SeverityOfPackage(const PackageInfo& package);
 // The title, or else the package's name.
 const std::string& TitleOfPackage(const PackageInfo& package);

@@ -100,7 +100,7 @@ class TenderReader {
   Status ReadCodes(const std::string& prefix) {
     const auto each = [&](const ItemVersion& row) {
       TenderInfo* const tender = Find(row.package);
-      if (tender != nullptr && (row.kind == RecordKind::kPut || tender->gone)) {
+      if (tender != nullptr && (row.kind == RecordKind::kPut || tender->deleted)) {
         tender->codes.push_back(PercentToBytes(row.item.substr(prefix.size())));
       }
       return true;
@@ -191,7 +191,7 @@ std::string TenderInfo::Code() const {
 
 bool TenderInfo::IsOpen(int64_t from_us, int64_t to_us) const {
   const auto begun = [to_us](const TenderStage& stage) { return stage.begins_us <= to_us; };
-  return !gone && StageAt(from_us) != nullptr && std::ranges::any_of(stages, begun);
+  return !deleted && StageAt(from_us) != nullptr && std::ranges::any_of(stages, begun);
 }
 
 const TenderStage* TenderInfo::StageAt(int64_t time_us) const {
@@ -258,6 +258,11 @@ std::vector<std::string> SitesOfPackage(const LogSight& sight, const PackageInfo
 void Stake::Add(const PackageInfo& package) {
   ++packages;
   if (IsDecimal(package.value)) value = AddDecimals(value, package.value);
+  if (!IsKnownValue(package.value)) ++without_value;
+}
+
+bool IsKnownValue(const std::string& value) {
+  return IsDecimal(value) && CompareDecimals(value, "0") != 0;
 }
 
 }  // namespace kembar

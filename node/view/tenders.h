@@ -68,9 +68,12 @@ std::vector<std::string> SitesOfPackage(const LogSight& sight, const PackageInfo
 // How many packages there are, and what they are worth.
 struct Stake {
   uint64_t packages = 0;
-  std::string value = "0";  // in rupiah, an exact decimal
+  std::string value = "0";     // in rupiah, an exact decimal
+  uint64_t without_value = 0;  // how many of the packages add nothing to it
 
   void Add(const PackageInfo& package);
 };
+// Applications write 0 for a value that nobody has entered yet.
+bool IsKnownValue(const std::string& value);
 
 }  // namespace kembar

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "replicator/health/incident_alarms.h"
 
+#include "replicator/base/decimal.h"
 #include "replicator/base/time.h"
 
 namespace kembar {
@@ -12,14 +13,15 @@ Alarm IncidentAlarm(const Incident& incident) {
   // The id makes a second incident news, also when it is about the same things.
   std::vector<std::string> subjects = incident.subjects;
   subjects.push_back("incident/" + incident.id);
-  return {
-      .condition = kOfKind[static_cast<size_t>(incident.kind)],
-      .values = {incident.id, std::to_string(incident.lost), std::to_string(incident.packages),
-                 RupiahText(incident.value, Language::kEnglish),
-                 FormatTime(incident.last_good_time_us), std::to_string(incident.last_good_index)},
-      .source = incident.source,
-      .since_us = incident.time_us,
-      .subjects = std::move(subjects)};
+  const bool known = IsDecimal(incident.value) && CompareDecimals(incident.value, "0") != 0;
+  const Msg worth = known ? RupiahMsg(incident.value) : Msg("an unknown amount");
+  return {.condition = kOfKind[static_cast<size_t>(incident.kind)],
+          .values = {incident.id, std::to_string(incident.lost), std::to_string(incident.packages),
+                     worth.English(), FormatTime(incident.last_good_time_us),
+                     std::to_string(incident.last_good_index)},
+          .source = incident.source,
+          .since_us = incident.time_us,
+          .subjects = std::move(subjects)};
 }
 
 std::vector<Alarm> IncidentAlarms(const IncidentBook& book) {

@@ -41,17 +41,6 @@ bool HasOwnCosts(const PasswordHash& stored) {
          stored.salt.size() <= kSaltBytes && stored.hash.size() == kHashBytes;
 }
 
-// Small letters, with one blank between words.
-std::string LooseName(std::string_view text) {
-  std::string out;
-  for (const char c : text) {
-    if (c == ' ' && (out.empty() || out.back() == ' ')) continue;
-    out += c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-  }
-  if (out.ends_with(' ')) out.pop_back();
-  return out;
-}
-
 // Calls `read`, which throws if a key is missing or has another type.
 template <class Read>
 Status ReadPagePayload(std::string_view payload, const Msg& what, const Read& read) {
@@ -70,6 +59,16 @@ std::string PagePayload(const nlohmann::json& json) {
 }
 
 }  // namespace
+
+std::string LooseName(std::string_view text) {
+  std::string out;
+  for (const char c : text) {
+    if (c == ' ' && (out.empty() || out.back() == ' ')) continue;
+    out += c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+  }
+  if (out.ends_with(' ')) out.pop_back();
+  return out;
+}
 
 Result<PasswordHash> HashPassword(std::string_view password, std::string salt) {
   PasswordHash hashed{.salt = std::move(salt)};

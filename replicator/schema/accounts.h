@@ -43,6 +43,8 @@ struct Account {
   // Letter case and blanks between words do not count. A package without a unit needs `all`.
   bool Sees(std::string_view unit) const;
 };
+// Small letters, with one blank between words. Names are compared in this form.
+std::string LooseName(std::string_view text);
 // The name in small letters. kInvalid: no account can have it.
 Result<std::string> AccountName(std::string_view typed);
 std::string EncodeAccount(const Account& account);

@@ -24,6 +24,7 @@ Msg FlawMsg(const NeededDocument& document) {
   const std::string encoded = ParseItem(document.item).key;
   std::string path = DecodePath(encoded).value_or(encoded);
   if (!IsUtf8(path) || HasControlCharacter(path)) path = encoded;
+  if (!document.name.empty()) path = document.name + (path.empty() ? "" : " (" + path + ")");
   if (document.arriving) return Msg("The file {} is on its way.", {path});
   switch (document.flaw) {
     case Flaw::kNone: break;

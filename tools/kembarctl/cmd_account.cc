@@ -14,6 +14,8 @@
 #include "replicator/log/record_time.h"
 #include "replicator/schema/accounts.h"
 #include "tools/capture/facts.h"
+#include "tools/import/mailed.h"
+#include "tools/import/text.h"
 #include "tools/kembarctl/page.h"
 #include "tools/read/log_reader.h"
 #include "tools/recover/cut.h"
@@ -53,6 +55,8 @@ Status RequirePerson() {
 
 // ---- account -----------------------------------------------------------------------------------
 
+constexpr size_t kPasswordFileBytesMax = 4'096;
+
 struct AccountOptions {
   std::string name;
   bool all = false;
@@ -77,9 +81,17 @@ Result<std::string> ReadPassword(const std::string& file) {
   if (file != "-") opened.open(file);
   std::istream& in = file == "-" ? std::cin : opened;
   if (!in) return Status(Code::kIo, Msg("the file {} cannot be read", {file}));
-  std::string password;
-  for (char c = 0; password.size() <= kPasswordBytesMax && in.get(c) && c != '\n';) password += c;
-  if (password.ends_with('\r')) password.pop_back();
+  // A terminal or a pipe may not end after the line. In UTF-16, a line ends with more than one
+  // byte.
+  std::string bytes;
+  for (char c = 0; bytes.size() < kPasswordFileBytesMax && in.get(c);) {
+    bytes += c;
+    const bool plain = c == '\n' && bytes.find('\0') == std::string::npos &&
+                       !bytes.starts_with("\xff\xfe") && !bytes.starts_with("\xfe\xff");
+    if (plain && !import::Trim(bytes).empty()) break;
+  }
+  ASSIGN_OR_RETURN(const std::string password,
+                   import::FirstTypedLine(bytes).Prepend(Msg::Plain(file)));
   const auto begins_character = [](char c) { return (static_cast<unsigned char>(c) >> 6) != 2; };
   const auto characters = static_cast<size_t>(std::ranges::count_if(password, begins_character));
   if (characters >= kPasswordCharactersMin && password.size() <= kPasswordBytesMax &&
@@ -198,6 +210,7 @@ Result<Answer> RunAccountList(Context* context) {
 
 struct PageOptions {
   PageSettings given{.tenders = {}, .schedules = {}, .stages = {}};
+  std::string file_names;  // "shown" or "hidden"; empty: as it is
   bool reset = false;
 };
 
@@ -255,12 +268,14 @@ Answer AnswerOfPage(const PageSettings& settings) {
        {"tenders", settings.tenders},
        {"schedules", settings.schedules},
        {"stages", settings.stages},
-       {"zone", settings.zone}},
+       {"zone", settings.zone},
+       {"hide_names", settings.hide_names}},
       Stack({If("page", Line("The committee's page: {page}")),
              If("office", Line("Office: {office}")), Each("calls", Line("Whom to call: {}")),
              Each("tenders", Line("Codes of tenders: {}")), Each("schedules", Line("Schedule: {}")),
              If("stages", Line("Names of stages: {stages}")),
-             If("zone", Line("Zone of the schedules: {zone}"))})};
+             If("zone", Line("Zone of the schedules: {zone}")),
+             If("hide_names", Line("The page hides the names of files."))})};
 }
 
 Result<Answer> RunPageShow(Context* context) {
@@ -271,7 +286,7 @@ Result<Answer> RunPageShow(Context* context) {
 
 Result<Answer> RunPageSet(Context* context, const PageOptions& options) {
   const PageSettings& given = options.given;
-  if (given == PageOptions().given && !options.reset) {
+  if (given == PageOptions().given && options.file_names.empty() && !options.reset) {
     return WrongUsage(Msg("say what is to be changed"), Msg("kembarctl page set --help"));
   }
   RETURN_IF_ERROR(ValidatePageSettings(given));
@@ -288,6 +303,7 @@ Result<Answer> RunPageSet(Context* context, const PageOptions& options) {
   for (const auto list : {&PageSettings::calls, &PageSettings::tenders, &PageSettings::schedules}) {
     if (!(given.*list).empty()) settings.*list = given.*list;
   }
+  if (!options.file_names.empty()) settings.hide_names = options.file_names == "hidden";
   std::erase(settings.calls, "");
   RETURN_IF_ERROR(
       context->handle.Put(kNoPackage, kPageSettingsItem, EncodePageSettings(settings)).status());
@@ -332,6 +348,10 @@ void AddAccountCommands(CommandLine* line) {
       .Option("--stages", &p->given.stages, Msg("SCHEMA.TABLE:COLUMN with the names of the stages"))
       .Option("--zone", &p->given.zone,
               Msg("WIB, WITA, WIT or UTC, for times of schedules without one"))
+      .Option(
+          "--file-names", &p->file_names,
+          Msg("hidden: the page numbers the documents, because their names can give bidders away"),
+          {.choices = {"shown", "hidden"}})
       .Option("--reset", &p->reset,
               Msg("Begin with the usual settings, and not with the present ones"));
 }

@@ -26,8 +26,13 @@
 namespace kembar::admin {
 namespace {
 
-std::string PackageStateText(v1::PackageState state) {
-  switch (state) {
+std::string PackageStateText(const v1::Package& package) {
+  // An older node calls a package complete of which nothing is left.
+  const bool empty = package.items() + package.documents() == 0;
+  const bool emptied =
+      package.state() == v1::PACKAGE_STATE_COMPLETE && empty && package.last_index() != 0;
+  switch (emptied ? v1::PACKAGE_STATE_DELETED : package.state()) {
+    case v1::PACKAGE_STATE_DELETED: return Msg("deleted").English();
     case v1::PACKAGE_STATE_COMPLETE: return Msg("complete").English();
     case v1::PACKAGE_STATE_INCOMPLETE: return Msg("incomplete").English();
     case v1::PACKAGE_STATE_AT_RISK: return Msg("at-risk").English();
@@ -48,7 +53,7 @@ Json PackageJson(const v1::Package& package) {
               {"arriving_documents", package.arriving_documents()},
               {"last_index", package.last_index()},
               {"last_time", JsonTime(package.last_time_us())},
-              {"state", PackageStateText(package.state())},
+              {"state", PackageStateText(package)},
               {"assignment", package.assignment() == v1::ASSIGNMENT_UNSPECIFIED
                                  ? Json()
                                  : Json(AssignmentName(client::AssignmentOf(package)))}};
@@ -105,6 +110,7 @@ Result<Answer> RunPackageList(Context* context, const PackageFilter& filter) {
   auto request = client::RequestFor<v1::ListPackagesRequest>(context->handle.log());
   ASSIGN_OR_RETURN(*request.mutable_as_of(), context->AsOf());
   request.set_with_arriving(true);
+  request.set_with_deleted(std::ranges::count(filter.states, "deleted") > 0);
   ASSIGN_OR_RETURN(const auto listed,
                    client::ReadWhole(node->tender, &v1::Tender::Stub::ListPackages, request)
                        .Prepend(Msg("list packages of log {}", {request.log()})));
@@ -208,7 +214,7 @@ Json AskSite(client::Cluster* cluster, const client::NodeView& view,
       view.reachable ? ReadPackage(*cluster->Stubs(view.address), request) : view.error;
   const auto& shown = read.ok() ? *read : v1::ShowPackageResponse::default_instance();
   return {{"name", view.label()},
-          {"state", PackageStateText(shown.package().state())},
+          {"state", PackageStateText(shown.package())},
           {"missing_documents", shown.package().missing_documents()},
           {"missing", NotStored(shown)},
           {"error", read.ok() ? "" : read.status().ToString()}};
@@ -268,6 +274,17 @@ Status AddFiles(Context* context, const v1::ShowPackageRequest& request, Json* j
   return Status::Ok();
 }
 
+void AddOwnNames(const v1::ShowPackageResponse& shown, Json* json) {
+  std::map<std::string, std::string> names;
+  for (const v1::NeededDocument& one : shown.documents()) {
+    if (!one.name().empty()) names[one.item()] = one.name();
+  }
+  for (Json& item : (*json)["items"]) {
+    const auto own = names.find(item["item"]);
+    if (own != names.end()) item["name"] = own->second;
+  }
+}
+
 std::string ListSites(std::vector<std::string> nodes) {
   for (std::string& node : nodes) node = SiteName(node);
   return absl::StrJoin(nodes, ", ");
@@ -292,7 +309,7 @@ std::string ShowText(const Json& json, const std::string& caveat, const std::str
     Json& file = files.emplace_back(Json{{"time", "-"}, {"bytes", "-"}, {"sha256", "-"}});
     file.update(item);  // replaces the defaults, unless the document never arrived
     const std::string name = item["item"];
-    file["name"] = PercentToBytes(name.substr(name.rfind('/') + 1));
+    if (!item.contains("name")) file["name"] = PercentToBytes(name.substr(name.rfind('/') + 1));
     file["digest"] = file["sha256"].get<std::string>().substr(0, 12);
     const auto sites = item["stored_in"].get<std::vector<std::string>>();
     file["sites"] = sites.empty() ? Say("nowhere") : ListSites(sites);
@@ -303,9 +320,11 @@ std::string ShowText(const Json& json, const std::string& caveat, const std::str
                                                     ListSites(asked)};
   std::string text = files.empty() ? Say("This package has no documents.")
                      : json["state"] == "complete"
-                         ? Say("Whole: {} of {} documents are stored in {}.", counts)
+                         ? Say("Complete: {} of {} documents are stored in {}.", counts)
                          : Say("Incomplete: {} of {} documents are stored in {}.", counts);
-  if (json["state"] == "arriving") {
+  if (json["state"] == "deleted") {
+    text = Say("This package was deleted in SPSE, but some of its rows or files are left.");
+  } else if (json["state"] == "arriving") {
     text = Say("Arriving") + ": " +
            Say("{} {file is|files are} on {its|their} way. Nobody needs to upload anything again.",
                {CountMsg(json["arriving_documents"].get<uint64_t>())});
@@ -347,6 +366,7 @@ Result<Answer> RunPackageShow(Context* context, const ShowOptions& options) {
   }
   AddNeededDocuments(shown, &json);
   RETURN_IF_ERROR(AddFiles(context, request, &json));
+  AddOwnNames(shown, &json);
   const Result<Json> deleted = DeletionJson(context->handle, request.package(), request.as_of());
   if (!deleted.ok()) Note(Msg("warning: {}", {deleted.status().what()}));
   json["deleted"] = deleted.ok() ? *deleted : Json();
@@ -371,7 +391,7 @@ Result<Answer> RunPackageHistory(Context* context, const ShowOptions& options) {
 }  // namespace
 
 bool Matches(const PackageFilter& filter, const v1::Package& package) {
-  const std::string state = PackageStateText(package.state());
+  const std::string state = PackageStateText(package);
   if (!filter.states.empty() && std::ranges::count(filter.states, state) == 0) return false;
   if (!filter.packages.empty() && !filter.packages.contains(package.package())) return false;
   if (!HasText(package.unit(), filter.unit)) return false;
@@ -392,10 +412,10 @@ void AddPackageCommands(CommandLine* line) {
   const auto o = std::make_shared<ShowOptions>();
   constexpr Words kCodeHelp("Its code, such as 10074391000 or paket/10074391000");
   line->Add("package", Msg("Show tender packages, now or at an earlier time"))
-      .Is({.group = Group::kEveryDay, .brief = Words("Is a package whole?")});
+      .Is({.group = Group::kEveryDay, .brief = Words("Is a package complete?")});
   line->Add("package list", Msg("All packages with title, value and state"), RunPackageList, filter)
       .Option("--state", &filter->states, Msg("Only packages in this state; may be repeated"),
-              {.choices = {"complete", "incomplete", "at-risk", "unproven", "arriving"}})
+              {.choices = {"complete", "incomplete", "at-risk", "unproven", "arriving", "deleted"}})
       .Option("--min-value", &filter->min_value,
               Msg("Only packages worth at least this many rupiah, such as 50,000,000,000"),
               {.amount = true})
@@ -407,7 +427,8 @@ void AddPackageCommands(CommandLine* line) {
             RunPackageFind, filter)
       .Option("package", &filter->text, Msg("A code or a word"), kRequired)
       .Shared({"--as-of", "--at"});
-  line->Add("package show", Msg("Is this package whole? Its documents, and where they are stored"),
+  line->Add("package show",
+            Msg("Is this package complete? Its documents, and where they are stored"),
             RunPackageShow, o)
       .Option("package", &o->package, kCodeHelp, kRequired)
       .Option("--payload", &o->payload, Msg("With the contents of all rows"))

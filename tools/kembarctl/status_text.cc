@@ -236,7 +236,7 @@ std::vector<Cells> Facts(const LogView& view) {
     const auto count = [](uint64_t number, Words text) {
       return number == 0 ? std::string() : Say(Msg(text, {CountMsg(number)}));
     };
-    table.push_back({Say("Packages"), Say("{} whole", {CountMsg(counter->packages->complete())}),
+    table.push_back({Say("Packages"), Say("{} complete", {CountMsg(counter->packages->complete())}),
                      count(counter->packages->incomplete(), Words("{} incomplete")),
                      count(counter->packages->at_risk(), Words("{} perhaps at one site only")),
                      count(counter->packages->unproven(), Words("{} unproven")),

@@ -51,7 +51,7 @@ TEST_F(StatusTextTest, Safe) {
                                "Jambi and in Tebo.\nThere is nothing to do.\n\nLog lpse, "));
   EXPECT_THAT(text, HasSubstr("\nTebo      primary site  data up to 15 Nov 2023 05:13:17 WIB\n"
                               "Database  epns          sent 3 s ago\n"
-                              "Packages  1,412 whole\n"));
+                              "Packages  1,412 complete\n"));
   EXPECT_EQ(text.find("epoch"), text.npos);
   setenv("KEMBAR_LANG", "id", 1);
   EXPECT_THAT(Text(Well()), StartsWith("Aman: semua data tender sampai 15 Nov 2023 05.13.17 WIB "
