@@ -27,7 +27,8 @@ header{display:flex;flex-wrap:wrap;gap:0 2rem;justify-content:space-between;alig
 header>div{flex:1 1 24rem}header p{margin:.15rem 0 0}
 header form{flex:0 1 24rem;flex-wrap:nowrap;margin:.5rem 0 0}
 .part,details{border-top:1px solid var(--rule);margin-top:1.5rem;padding-top:1.25rem;min-width:0}
-summary{cursor:pointer}.part details,details>.part:first-of-type{border:0;margin:0;padding-top:.5rem}
+summary{cursor:pointer}
+.part details,details>.part:first-of-type{border:0;margin:0;padding-top:.5rem}
 details+details{margin-top:1rem;padding-top:1rem}
 .two{display:grid;grid-template-columns:repeat(auto-fit,minmax(min(100%,26rem),1fr));gap:0 3rem}
 

@@ -12,10 +12,13 @@
 
 #include "replicator/base/escape.h"
 #include "tools/documents/staged.h"
+#include "tools/kembarctl/commands.h"
+#include "tools/kembarctl/deletions.h"
 #include "tools/kembarctl/package_needs.h"
 #include "tools/postgres/local_login.h"
 #include "tools/read/log_reader.h"
 #include "tools/recover/incidents.h"
+#include "tools/recover/moment.h"
 #include "tools/recover/moment_documents.h"
 #include "tools/recover/package_names.h"
 #include "tools/recover/package_past.h"

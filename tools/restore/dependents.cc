@@ -74,22 +74,26 @@ Result<std::vector<InheritedRow>> FindInherited(LogReader* log, const Captured& 
                                                 const std::string& package,
                                                 const std::vector<Version>& rows) {
   std::vector<InheritedRow> found;
-  if (heirs.empty() || captured.mapping.empty()) return found;
+  std::map<TableName, capture::TableShape> shapes = captured.tables;
+  std::set<TableName> inheriting;
+  for (const auto& [parent, children] : heirs) {
+    for (const TableName& child : children) {
+      const auto logged = captured.tables.find(child);
+      if (logged == captured.tables.end()) continue;
+      if (logged->second.root != child || !logged->second.inherits.empty()) continue;
+      shapes.at(child).inherits.push_back(parent);
+      inheriting.insert(child);
+    }
+  }
+  if (inheriting.empty() || captured.mapping.empty()) return found;
   ASSIGN_OR_RETURN(const capture::Mapping mapping,
                    capture::Mapping::Parse(captured.mapping, "mapping"));
   capture::PackageIndex packages(&mapping);
   std::multimap<size_t, capture::TableShape> by_rank;
-  std::set<TableName> inheriting;
-  for (const auto& [name, logged] : captured.tables) {
-    capture::TableShape shape = logged;
-    for (const auto& [parent, children] : heirs) {
-      const bool has_rule = mapping.Rank(shape.root) != capture::Mapping::kUnmapped;
-      if (has_rule || !children.contains(name) || mapping.FindMember(parent) == nullptr) continue;
-      shape.root = parent;
-      inheriting.insert(name);
-    }
+  for (const auto& [name, shape] : shapes) {
     packages.Learn(shape);
-    if (mapping.FindMember(shape.root) != nullptr) by_rank.emplace(mapping.Rank(shape.root), shape);
+    const size_t rank = mapping.Rank(mapping.RuleTable(shape));
+    if (rank != capture::Mapping::kUnmapped) by_rank.emplace(rank, shape);
   }
   for (const Version& row : rows) packages.Set(row.item, package);
   for (const auto& ranked : by_rank) {
