@@ -40,6 +40,7 @@ class ProofTest(ProofCase):
         proof, of_jambi = self.prove("paket/1"), self.prove("paket/1", "--at", "jambi", name="jambi.proof")
         self.assert_one_line_error(self.try_prove("paket/2"), "has no package paket/2")
         self.assert_one_line_error(self.try_prove("paket/1", name="."), "ordinary file", code=2)
+        self.assertIn("checkpoint --keys | grep '^tebo.go.id/'", self.try_prove("paket/3", name="other.proof").out)
         cluster.stop()
 
         self.assertEqual(self.told(deleted), {"paket/3/surat.pdf": ("deleted", [("own", "deleted")])})
@@ -73,9 +74,11 @@ class ProofTest(ProofCase):
 
     def check_refusals(self, proof):
         whole = read(proof)
+        for mailed in (whole + b"\n", whole[:-1], whole.replace(b"\n", b"\r\n"), whole.decode().encode("utf-16")):
+            self.assertEqual(self.verified(self.path("mailed", mailed)), self.verified(proof))
         last = whole.rindex(b"record ")
-        for altered in (whole[:last] + whole[whole.index(b"\n", last) + 1:], whole + b"\n", whole[:-1],
-                        whole.replace(b"\n", b"\r\n"), whole.replace(b"package paket/1", b"package paket/2")):
+        for altered in (whole[:last] + whole[whole.index(b"\n", last) + 1:], whole + b"x y\n", whole[:-3],
+                        whole.replace(b"package paket/1", b"package paket/2")):
             self.assert_one_line_error(self.try_verify(self.path("altered", altered)), "was changed", code=1)
         self.assertEqual(self.try_verify(self.path("altered"), "--output", "json").json()["holds"], False)
         keys = read(self.path("keys.txt")).splitlines(keepends=True)

@@ -1,11 +1,13 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Accounts of the committee's page: who can log in, for how long, and what each person can learn."""
+import hashlib
 import json
 import os
 import re
 import shutil
 import socket
+import time
 
 from cluster import ClusterTest, main, program, run, wait_for
 from page_case import Visitor, add_page, make_certificate
@@ -13,6 +15,10 @@ from page_case import Visitor, add_page, make_certificate
 PASSWORD = "sandi yang cukup panjang"
 # All that is told of the package of the other work unit.
 SECRETS = ("Obat Rahasia", "RSUD", "paket/2", "paket%2F2", "7002509", "987.654", "987,654", "987654", "resep")
+
+
+def name_id(*parts):
+    return hashlib.sha256("\n".join(parts).encode()).hexdigest()[:16]
 
 
 class CommitteeTest(ClusterTest):
@@ -80,6 +86,53 @@ class CommitteeTest(ClusterTest):
         self.assertIn("2 tender sedang berjalan, senilai Rp 987.655.000:", head.read("/"))
         self.check_nothing_is_told(siti)
 
+    def test_moved_packages_shared_files_and_hidden_names(self):
+        def document(package, path, digit):
+            self.append(package, f"document/{path}", {
+                "path": path, "size": 5, "mode": "0644", "mtime_ns": "1763979600000000000", "sha256": digit * 64,
+                "chunks": [digit * 64], "source": ""})
+
+        def pages(visitor):
+            return "".join(visitor.ask(path + "&lang=en")[1] for path in (
+                "/?", "/package?package=paket/1", "/report?package=paket/1", f"/report?from={moment}"))
+
+        self.tender(1, "Jembatan", "Dinas PUPR", "1000")
+        self.tender(2, "Obat Rahasia", "Dinas PUPR", "987654000")
+        document("paket/1", "maju-jaya.rhs", "1")
+        document("paket/2", "resep.pdf", "2")
+        self.append("-", f"attachment/{name_id('package', 'paket/1')}/{'0' * 16}", {
+            "row": "row/public.peserta/88177", "package": "paket/1", "numbers": [{"table": "s.f", "number": "5"}]})
+        self.append("-", f"attachment/{name_id('number', 's.f', '5')}/{'0' * 15}1", {
+            "row": "row/s.f/5", "package": "-", "document": "document/resep.pdf", "name": "Resep Dokter.pdf"})
+        second = int(time.time()) + 1
+        wait_for("the next second", lambda: time.time() > second + 1)
+        moment = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(second))
+        self.append("paket/2", "row/public.satker/2", {}, "--unit", "RSUD")
+        self.add("siti", "--unit", "Dinas PUPR")
+        self.cluster.ctl("account", "add", "kepala", "--all", "--password-file",
+                         self.path("notepad", (PASSWORD + " \r\n").encode("utf-16")))
+        self.cluster.ctl("page", "set", "--office", "LPSE Kabupaten Tebo")
+        siti, head = self.visit(self.jambi, "siti"), self.visit(self.jambi, "kepala")
+        for words in ("Obat Rahasia", "Resep Dokter.pdf", "2" * 64):
+            self.assertIn(words, pages(head))
+        self.assertNotRegex(pages(siti), "(?i)Obat Rahasia|987,654|resep|2{64}")
+        self.assertRegex(pages(siti), "(?s)maju-jaya.rhs.*A file of another work unit")
+
+        self.assertTrue(self.cluster.ctl_json("page", "set", "--file-names", "hidden")["hide_names"])
+        self.cluster.wait_level()
+        for visitor in (siti, head):
+            self.assertNotRegex(pages(visitor), "(?i)maju|resep|public.peserta")
+            self.assertIn("Document 1", pages(visitor))
+        self.assertNotIn("maju", self.tebo.get("/package?package=paket/1")[1])
+        self.assertIn("maju-jaya.rhs", self.cluster.ctl("report", "paket/1").out)
+
+        self.assertIn("LPSE Kabupaten Tebo", Visitor(self.jambi).read("/"))
+        self.cluster.ctl("log", "create", "kerinci", "--primary", f"jambi={self.jambi.address}",
+                         "--mirror", f"tebo={self.tebo.address}")
+        self.cluster.ctl("--log", "kerinci", "page", "set", "--office", "Tebo")
+        for office in ("Tebo ", "lpse  Kabupaten Tebo"):
+            self.assertEqual(Visitor(self.jambi).log_in("siti", PASSWORD, office=office), 303, office)
+
     def check_nothing_is_told(self, siti):
         for path in ("/?", "/?skip=0&", "/?state=incomplete&", "/?state=open&", "/?min=200000000&", "/?q=paket&",
                      "/?q=o&", "/report?", "/report?format=markdown&", "/package?package=paket/1&",
@@ -134,6 +187,8 @@ class CommitteeTest(ClusterTest):
         self.assertEqual([guesser.log_in("budi", "salah") for _ in range(6)], [403] * 5 + [429])
         self.assertEqual(guesser.log_in("budi", password), 429)
         self.assertEqual(Visitor(self.tebo).log_in("budi", password), 303)
+        self.add("budi", "--all", "--replace")
+        self.assertEqual(guesser.log_in("budi", PASSWORD), 303, "a new password ends the lockout")
         self.assertNotIn(password, self.tebo.log_tail(1000))
 
     def check_bad_input(self):

@@ -117,7 +117,7 @@ class CommitteeInBrowser(AttachmentsCase):
         self.browser.follow("Pembangunan Jembatan Sungai Alai")
         package = self.look("package")
         for words in ("Paket ini kekurangan 1 dokumen", "Berkas 2026/penawaran 2.rhs tidak ada", CODE,
-                      "Download Dokumen Pemilihan", "Tebo dan Jambi"):
+                      "Download Dokumen Pemilihan"):
             self.assertIn(words, package)
         self.browser.follow("Cetak surat keterangan")
         self.look("statement")

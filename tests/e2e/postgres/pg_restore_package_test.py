@@ -63,6 +63,7 @@ class RestorePackageTest(AttachmentsCase):
         self.check_a_whole_package()
         self.check_one_file()
         self.check_newer_data_stays()
+        self.check_inherited_and_left_rows()
 
     def check_a_whole_package(self):
         self.sql("INSERT INTO lelang_seleksi (lls_id, pkt_id, lls_versi_lelang) VALUES (10074391000, 1, 2)")
@@ -81,7 +82,8 @@ class RestorePackageTest(AttachmentsCase):
             self.assertIn("paket/1", self.cluster.ctl("package", "find", word).out)
         told = self.cluster.ctl("package", "show", "1").out
         self.assertRegex(told, r"^This package was deleted at \d\d:\d\d:\d\d")
-        self.assertNotIn("Whole", told)
+        self.assertNotIn("Complete", told)
+        self.assertEqual(self.show(1)["state"], "deleted")
         self.assertRegex(self.text(1, "id"), "^Paket ini dihapus pada")
         old_way = self.cluster.ctl("restore", "postgres", "--dsn", self.dsn, "--package", "1")
         self.assertNotIn("repaired", old_way.out)
@@ -141,6 +143,47 @@ class RestorePackageTest(AttachmentsCase):
         self.assertEqual(self.restore("3", "--as-of", moment, "--overwrite").code, 0)
         self.assertEqual(self.state()[:2], before[:2])
         wait_for("the package to be whole again", lambda: self.show(3)["deleted"] is None)
+
+    def check_inherited_and_left_rows(self):
+        self.sql("SET ROLE epns; CREATE TABLE peserta_2025 (PRIMARY KEY (psr_id)) INHERITS (peserta);"
+                 "CREATE TABLE riwayat (id int PRIMARY KEY, paket int);"
+                 "CREATE TABLE pengamat (LIKE riwayat INCLUDING ALL);"
+                 "CREATE TABLE sesi (LIKE riwayat INCLUDING ALL);"
+                 "INSERT INTO peserta_2025 (psr_id, lls_id, rkn_id) VALUES (71, 2, 1), (72, 3, 1);"
+                 "INSERT INTO riwayat VALUES (51, 2), (52, 2), (53, 3); INSERT INTO pengamat VALUES (61, 2);"
+                 "INSERT INTO sesi VALUES (2, 999)")
+        tables = ("peserta_2025", "riwayat", "pengamat", "sesi")
+
+        def counts():
+            return [int(self.sql(f"SELECT count(*) FROM {table}")) for table in tables]
+
+        wait_for("the new tables", lambda: {f"row/public.{table}" for table in tables} <= {
+            record["item"].rsplit("/", 1)[0] for record in self.cluster.records()}, 60)
+        self.wait_recorded()
+        moment = str(self.cluster.status()["commit_index"])
+        self.sql("DELETE FROM peserta WHERE psr_id = 72")
+        self.cluster.ctl("restore", "postgres", "--dsn", self.dsn, "--table", "public.peserta", "--as-of", moment)
+        self.assertEqual(counts(), [2, 3, 1, 1])
+
+        self.sql("DELETE FROM sesi")  # by chance at the same time
+        self.sql("DELETE FROM pengamat WHERE paket = 2")
+        self.sql("BEGIN; DELETE FROM riwayat WHERE paket = 2; DELETE FROM peserta WHERE lls_id = 2;"
+                 "DELETE FROM paket WHERE pkt_id = 2; COMMIT")
+        self.wait_recorded()
+        self.assertEqual([one["package"] for one in self.cluster.ctl_json("package", "list", "--state", "deleted")],
+                         ["paket/2"])
+        self.assertEqual(self.restore("2", "--dry-run", "--output", "json").json()["left_tables"],
+                         [{"name": "public.pengamat", "rows": 1}, {"name": "public.riwayat", "rows": 2}])
+        told = self.restore("2").out
+        self.assertRegex(told, r"(?s)Restored: .*stay away.*public\.riwayat +2")
+        self.assertEqual(counts(), [2, 1, 0, 0])
+        self.wait_recorded()
+        printed = shlex.split(told.splitlines()[-1])
+        again = self.cluster.ctl(*[{"DSN": self.dsn, "DIR": self.uploads}.get(word, word)
+                                   for word in printed[printed.index("restore"):]])
+        self.assertNotIn("stay away", again.out)
+        self.assertEqual(counts(), [2, 3, 1, 0])
+        self.assert_one_line_error(self.restore("2", "--also", "public.riwaya"), "public.riwaya")
 
 
 if __name__ == "__main__":

@@ -38,6 +38,7 @@ TEST(RunbookPage, ShowsOneSectionOrAll) {
   for (const char* language : {"en", "id"}) {
     const std::string all = RenderRunbook({{"lang", language}}).body;
     EXPECT_THAT(all, HasSubstr("kembarctl status</code>"));
+    EXPECT_THAT(all, HasSubstr("<li><a href=\"runbook?section=3&amp;"));
     EXPECT_THAT(all, HasSubstr("<table>"));
     EXPECT_THAT(all, Not(HasSubstr(".md\""))) << "the node does not have these pages";
     EXPECT_THAT(all, Not(HasSubstr("**")));

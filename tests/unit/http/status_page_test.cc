@@ -69,9 +69,38 @@ TEST(StatusPage, ShowsTheMomentOfTheVerdictAndItsEvidence) {
   EXPECT_TRUE(
       Shows(page, "<h2>All tender data up to 05:58:20 WIB is stored in Tebo and in Jambi.<"));
   EXPECT_TRUE(Shows(page, "There is nothing to do."));
-  EXPECT_TRUE(Shows(page, "<b>1 h</b>")) << "the age of that moment, and not the mirror's lag";
-  EXPECT_TRUE(Shows(page, "database is recorded<"));
-  EXPECT_TRUE(Shows(page, "Met</span><td class=wide>05:58:20 WIB<td class=n>1 h ago"));
+  EXPECT_TRUE(
+      Shows(page, "database is recorded</span><td class=wide>05:58:20 WIB<td class=n>1 h ago"));
+  EXPECT_FALSE(Shows(ForOfficials(page), "is recorded")) << "the evidence is folded away";
+}
+
+TEST(StatusPage, ShowsNoReportOfASilentSiteAsEvidence) {
+  const std::string page = Page(Node(LogState::kNoPrimary), "en");
+  EXPECT_TRUE(Shows(page, "database is recorded now<")) << page;
+  EXPECT_TRUE(Shows(page, "The newest data may be at one site only<"));
+  EXPECT_TRUE(Shows(page, "An alarm is open<"));
+  EXPECT_FALSE(Shows(page, "holds it all"));
+}
+
+TEST(StatusPage, CallsNoUnknownValueZero) {
+  const Wording wording(Language::kEnglish, 0);
+  Stake stake;
+  PackageInfo package;
+  for (const char* unknown : {"", "0.00"}) {
+    package.value = unknown;
+    stake.Add(package);
+    EXPECT_EQ(wording.Rupiah(unknown) + wording.Worth(stake), "");
+  }
+  package.value = "1500";
+  stake.Add(package);
+  EXPECT_EQ(wording.Worth(stake), "at least Rp 1,500");
+}
+
+TEST(StatusPage, GivesPeopleTheirNames) {
+  EXPECT_EQ(
+      WithPlainNames("spiffe://tebo.go.id/person/siti, and spiffe://jambi.go.id/person/agus."),
+      "siti (tebo.go.id), and agus (jambi.go.id).");
+  EXPECT_EQ(WithPlainNames("root@tebo spiffe://"), "root@tebo spiffe://");
 }
 
 TEST(StatusPage, IsNotGreenWithoutEvidence) {
@@ -79,7 +108,7 @@ TEST(StatusPage, IsNotGreenWithoutEvidence) {
   snapshot.logs["lpse-tebo"].proof = {.sites = {{"tebo"}, {"jambi"}}};
   const std::string page = Page(snapshot, "en");
   EXPECT_TRUE(Shows(page, "<h2>Not protected yet")) << page;
-  EXPECT_TRUE(Shows(page, "Not met"));
+  EXPECT_TRUE(Shows(page, "No data has been recorded yet"));
   EXPECT_FALSE(Shows(page, "ata up to"));
 }
 
@@ -90,7 +119,7 @@ TEST(StatusPage, SaysWhichPackagesAreWholeAndWhoIsHeard) {
   snapshot.logs[log].sources = {{.source = "postgres/epns", .index = 9, .silent_ms = 12'000},
                                 {.source = "postgres/<lama>", .index = 1, .retired = true}};
   const std::string page = Page(snapshot, "en");
-  EXPECT_TRUE(Shows(page, "1,500 packages whole · 2 incomplete · 1 perhaps at one site only"))
+  EXPECT_TRUE(Shows(page, "1,500 packages complete · 2 incomplete · 1 perhaps at one site only"))
       << page;
   EXPECT_TRUE(Shows(page, "<h2>2 packages are incomplete"));
   EXPECT_TRUE(Shows(page, "<td>postgres/epns<td>sent 12 s ago"));
