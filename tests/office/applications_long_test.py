@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Two applications of Debian, each filled through its own code, get the mapping that is proposed for them, unchanged.
-No file may be in a wrong package, nearly all must be in the right one, and a lost file makes only its package incomplete.
+No file may be in a wrong package, nearly all must be in the right one, and a lost file makes only its package
+incomplete.
 """
 import json
 import os
@@ -50,7 +51,8 @@ class ApplicationsTest(ProposalCase):
         packages = [rule["table"].removeprefix("public.") for rule in report["rules"] if rule["kind"] == "package"]
         self.assertTrue(packages and set(packages) <= tables, mapping)
         self.assertIn("The mapping fits", self.mapping_command("check", self.path("proposed.toml", mapping)).out)
-        names = [f"{table}/{key}" for table in packages for key in self.server.sql(DATABASE, f"SELECT id FROM {table}").split()]
+        names = [f"{table}/{key}" for table in packages
+                 for key in self.server.sql(DATABASE, f"SELECT id FROM {table}").split()]
         self.application = types.SimpleNamespace(needs=names)
         self.capture(mapping)
         tied = {(name, path) for path, rows in truth.items() for name in rows if name in names}
@@ -74,8 +76,9 @@ class ApplicationsTest(ProposalCase):
         root = redmine_root([])
         installed = read(root + FRESH_REDMINE).decode().split("\\connect redmine_default\n")[1].split("\\connect")[0]
         self.server.sql(DATABASE, re.sub(r"(?m)^(ALTER .* OWNER TO .*|\\(un)?restrict .*)$", "", installed))
-        self.judge(self.fill(root, f"cd /usr/share/redmine; REDMINE_INSTANCE=default DATABASE_URL={self.address}{DATABASE}"
-                                   " ruby bin/rails runner -e production /media/redmine.rb"), {"projects", "issues"})
+        self.judge(self.fill(root, f"cd /usr/share/redmine; export DATABASE_URL={self.address}{DATABASE};"
+                                   " REDMINE_INSTANCE=default ruby bin/rails runner -e production /media/redmine.rb"),
+                   {"projects", "issues"})
 
     def test_tryton(self):
         self.judge(self.fill(tryton_root(), f"""

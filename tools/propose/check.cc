@@ -190,7 +190,11 @@ class MappingChecker {
     const std::string name = rule.table.Display();
     const size_t rows = fields_.table(*table).sampled();
     // A column of paths may be empty. In a table of files, a field that is never there is misspelt.
-    if (rule.has_files && tested.paths.tried == 0 && rule.path.Columns() != rule.number.Columns()) {
+    const auto in_number = [&rule](const std::string& column) {
+      return std::ranges::count(rule.number.Columns(), column) > 0;
+    };
+    if (rule.has_files && tested.paths.tried == 0 &&
+        !std::ranges::all_of(rule.path.Columns(), in_number)) {
       Judge({0, rows}, Msg("rows of {} have a path", {name}));
     }
     Judge(tested.paths, Msg("paths in {} lead to a file", {name}));

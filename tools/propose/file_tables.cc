@@ -286,6 +286,13 @@ std::vector<capture::NumberedTable> FileRulesOf(const capture::Mapping& mapping)
   return rules;
 }
 
+std::string OwnNumber(const Fields& fields, const FileTable& table) {
+  const Field* const key = fields.KeyOf(table.table);
+  if (key == nullptr || !FitsTemplate(key->value)) return table.path;
+  const bool bare = table.path.find('{') == std::string::npos;
+  return "n{" + key->value + "}/" + (bare ? "{" + table.path + "}" : table.path);
+}
+
 void TestFileTable(const Fields& fields, FileTable* table) {
   const std::vector<FoundFile> files = FilesOfSample(fields, table);
   table->sizes = TestSizes(fields, *table, files);

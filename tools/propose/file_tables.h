@@ -42,6 +42,11 @@ struct FileTable {
 // Returns the rules of a mapping that name files: [[files]], and [[document_column]] in that form.
 std::vector<capture::NumberedTable> FileRulesOf(const capture::Mapping& mapping);
 
+// Returns the number for a table whose rows need their own files. With the path in it, a row that
+// has no path needs no file. With the key in it, rows stay apart although equal files are stored
+// once.
+std::string OwnNumber(const Fields& fields, const FileTable& table);
+
 // Tests a rule with the sample of its table. Hashes are computed for a few small files only.
 void TestFileTable(const Fields& fields, FileTable* table);
 // Reads all rows, and counts the paths again. `number` is read too, if it is not null.

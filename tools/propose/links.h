@@ -14,6 +14,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -101,6 +102,7 @@ class Linker {
   Fields* const fields_;
   const Names& names_;
   Times* const times_;
+  mutable std::map<std::vector<std::string>, const Target*> named_;  // by NamedTarget
   std::vector<Target> targets_;
 };
 

@@ -52,7 +52,10 @@ struct Linker::Kind {
 };
 
 const Linker::Target* Linker::NamedTarget(const std::vector<std::string>& labels) const {
-  const Target* best = nullptr;
+  const auto has_words = [](const std::string& label) { return !WordsOfName(label).empty(); };
+  const auto [known, is_new] = named_.try_emplace(labels);
+  const Target*& best = known->second;
+  if (!is_new || std::ranges::none_of(labels, has_words)) return best;
   int most = 0;
   for (const Target& target : targets_) {
     if (target.field != fields_->KeyOf(target.field->table)) continue;

@@ -261,9 +261,9 @@ class Proposer {
               KeyLine("column", table.path) + KeyLine("base", table.rule.base));
       Mark(table, FileUseState::kAssigned);
     } else if (!has_rule) {
-      // With the path as the number, a row that has no path needs no file.
-      AddFilesRule(table, table.path);
-      AddOwnFiles(table, table.path);
+      const std::string number = OwnNumber(fields_, table);
+      AddFilesRule(table, number);
+      AddOwnFiles(table, number);
     } else {
       proposal_.notes.push_back(NameOf(table.table) + " also names files by " + table.path +
                                 ", but a table can have only one [[files]].");

@@ -11,7 +11,7 @@
 namespace kembar::propose {
 namespace {
 
-constexpr uint64_t kTimedRowsMax = 500'000;
+constexpr uint64_t kTimedRowsMax = 500'000, kTimedRowsInAll = 4'000'000;
 constexpr size_t kTimedIdsMin = 8, kTimeColumnsMax = 3, kTiedRowsMax = 8;
 constexpr int64_t kMicrosOfSecond = 1'000'000, kTogetherUs = 3'600 * kMicrosOfSecond;
 
@@ -60,6 +60,8 @@ const std::vector<Times::Clock>& Times::ClocksOf(const Field& target) {
   std::vector<Clock>& clocks = at->second;
   const SurveyedTable& table = fields_->table(target.table);
   if (!is_new || table.rows > kTimedRowsMax || !target.IsColumn() || !status_.ok()) return clocks;
+  if (rows_read_ > kTimedRowsInAll && !files_.contains(&target)) return clocks;
+  rows_read_ += table.rows;
   std::vector<std::string> columns = {target.value};
   if (!table.writers.empty()) {
     columns.emplace_back(kWriterColumn);
@@ -102,6 +104,8 @@ Together Times::Agreeing(const Field& field, const std::vector<Value>& times, co
     const int64_t id = IdSet().Add((*field.sample)[row].value_or(""));
     const std::optional<int64_t> own = TickOf(times[row]);
     if (id == 0) continue;
+    if (Ratio(tried.size() - agreed.size(), field.ids.size()) > 1.1 - needed && tried.size() > 16)
+      return {};
     tried.insert(id);
     if (!own) continue;
     const int64_t tick = *own - shift_s * kMicrosOfSecond;

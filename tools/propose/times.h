@@ -47,6 +47,7 @@ class Times {
 
   Fields* const fields_;
   Status status_;
+  uint64_t rows_read_ = 0;
   std::map<const Field*, std::vector<Clock>> clocks_;
   std::map<const Field*, std::vector<std::pair<int64_t, const std::string*>>> files_;
   std::map<std::pair<const Field*, const Field*>, Together> compared_;

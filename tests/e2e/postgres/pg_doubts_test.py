@@ -57,7 +57,7 @@ class DoubtsTest(ProposalCase):
 
         done = self.answer(file, b"yes\n")
         self.assertEqual(done.returncode, 0, done)
-        self.assertIn("paket/8 Peningkatan Jalan Desa 8: 2 files\n  Penawaran 15.pdf\n  Penawaran 16.pdf\n", done.stderr)
+        self.assertIn("Peningkatan Jalan Desa 8: 2 files\n  Penawaran 15.pdf\n  Penawaran 16.pdf\n", done.stderr)
         self.assertEqual(done.stderr.count(": 2 files"), 3)
         self.assertIn("The mapping fits", self.mapping_command("check", file).out)
         confirmed = read(file).decode()

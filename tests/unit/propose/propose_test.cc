@@ -259,11 +259,12 @@ TEST_F(ProposeTest, TheRowOfAFileNamesTheTableAndTheKeyOfItsOwner) {
            {Texts("c1", PlainPath), Texts("owner_type", kind),
             Numbers("owner_id", [](int n) { return Scattered(n, 30); }),
             Texts("c2", [](int n) { return "Surat " + std::to_string(n) + ".pdf"; })});
-  EXPECT_THAT(Rules(), UnorderedElementsAre(
-                           "package s.paket paket/ c1 c2", "member s.bid_letters paket_id s.paket",
-                           "member s.berkas owner_id s.paket owner_type Paket",
-                           "member s.berkas owner_id s.bid_letters owner_type BidLetter",
-                           "files s.berkas c1 c1 c2", "attachment s.berkas c1 s.berkas"));
+  EXPECT_THAT(Rules(),
+              UnorderedElementsAre(
+                  "package s.paket paket/ c1 c2", "member s.bid_letters paket_id s.paket",
+                  "member s.berkas owner_id s.paket owner_type Paket",
+                  "member s.berkas owner_id s.bid_letters owner_type BidLetter",
+                  "files s.berkas n{id}/{c1} c1 c2", "attachment s.berkas n{id}/{c1} s.berkas"));
   EXPECT_EQ(proposal_.files_assigned, 60U);
   EXPECT_THAT(proposal_.doubtful, IsEmpty());
 
