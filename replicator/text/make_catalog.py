@@ -29,11 +29,13 @@ def read_po(path: str) -> dict[str, str]:
 
 def main() -> None:
     rows = sorted((english.encode(), text) for english, text in read_po(sys.argv[1]).items() if text)
-    lines = [f"    {{{json.dumps(english.decode(), ensure_ascii=False)}, {json.dumps(text, ensure_ascii=False)}}},\n"
+    # A literal with sv knows its length. Counting the letters of all rows is more than a compiler will evaluate.
+    lines = ["    {" + ", ".join(json.dumps(s, ensure_ascii=False) + "sv" for s in (english.decode(), text)) + "},\n"
              for english, text in rows]
     with open(sys.argv[2], "w", encoding="utf-8") as out:
         out.write('#include "replicator/text/catalog.h"\n\n'
                   'std::span<const kembar::CatalogRow> kembar::CatalogRows() {\n'
+                  '  using namespace std::string_view_literals;\n'
                   f'  static constexpr CatalogRow kRows[] = {{\n{"".join(lines)}  }};\n  return kRows;\n}}\n')
 
 
