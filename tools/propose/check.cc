@@ -76,9 +76,10 @@ class MappingDoubter {
           own != nullptr && own->certain && link.field == target && link.target == own->target;
       return link.certain && (down || up || beside) && (link.is.empty() || link.is == only.is);
     };
-    const bool by_name = only.where.empty() && !HasKinds(*field) &&
-                         study_->names.Between(field->value, &fields_.table(field->table),
-                                               *target) == Agreement::kWhole;
+    const bool by_name =
+        only.where.empty() && !HasKinds(*field) && RepeatsKey(field->value, target->value) &&
+        study_->names.Between(field->value, &fields_.table(field->table), *target) ==
+            Agreement::kWhole;
     return !by_name && std::ranges::none_of(study_->links.found, proves);
   }
 

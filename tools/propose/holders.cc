@@ -129,7 +129,9 @@ class HolderSearch {
     const SurveyedTable& own = fields_->table(field.table);
     suspect.names = names_.Between(field.value, &own, number_);
     const bool is_key = &field == fields_->KeyOf(field.table);
-    if (fit.gaps >= kBeyondChance || (suspect.names == Agreement::kWhole && !is_key &&
+    const bool no_count =
+        RepeatsKey(field.value, number_.value) || (field.MostlyUnique() && fit.reach >= 0.5);
+    if (fit.gaps >= kBeyondChance || (suspect.names == Agreement::kWhole && !is_key && no_count &&
                                       (fit.distinct > 0 || field.kind == number_.kind))) {
       suspect.holder.why = WhyCertain(fit);
     } else if (is_key) {

@@ -103,6 +103,7 @@ std::vector<Linker::Candidate> Linker::Rank(const Field& field, const std::strin
     if (target.field == &field) continue;
     Candidate candidate{.target = &target, .fit = FitOf(field, *target.ids)};
     const bool empty = field.ids.size() == 0;
+    if (empty && target.field != fields_->KeyOf(target.field->table)) continue;
     if (empty ? field.kind != target.field->kind : candidate.fit.share() < kShareByName) continue;
     candidate.names = names_.Between(name, own, *target.field);
     const bool whole = candidate.names == Agreement::kWhole;
@@ -179,6 +180,9 @@ std::optional<Link> Linker::Decide(const Field& field, const std::vector<Candida
     // Two tables whose keys have one telling name hold the same things.
     certain = leads || ranked[1].names != Agreement::kWhole ||
               (ranked[1].target->field->value == target.value && field.value == target.value);
+    const bool spreads = fit.distinct >= 3 && fit.reach >= 0.5;
+    if (field.column != nullptr && !spreads && !unusual && !RepeatsKey(field.value, target.value))
+      certain = false;
   } else if (best.names == Agreement::kPartial && leads && (fit.reach >= 0.6 || unusual)) {
     why = "The names agree in part, and no other table fits as well.";
     // A count may have the name of what it counts. But it does not grow with the age of the rows.

@@ -84,6 +84,12 @@ int NamesTable(std::string_view text, const TableName& table) {
   return 0;
 }
 
+bool RepeatsKey(std::string_view column, std::string_view key) {
+  const WordList words = WordsOfName(column);
+  return std::ranges::all_of(WordsOfName(key),
+                             [&words](const std::string& word) { return HasWord(words, word); });
+}
+
 Names::Names(const Fields& fields) : fields_(fields) {
   WordList keys, tables;
   for (size_t index = 0; index < fields.table_count(); ++index) {

@@ -26,6 +26,10 @@ std::vector<std::string> WordsOfName(std::string_view name);
 // marks, case and a plural; 2 if the text has more words in front; 1 if the table has; else 0.
 int NamesTable(std::string_view text, const TableName& table);
 
+// Whether a column has all words of the key's name, as "paket_id" has those of "id". A column that
+// is only called "version" or "files" may as well count something.
+bool RepeatsKey(std::string_view column, std::string_view key);
+
 enum class Agreement : uint8_t {
   kNone,
   kPartial,  // "jumlah_peserta" and "peserta": the column has a word of its own

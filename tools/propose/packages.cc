@@ -136,16 +136,38 @@ class Placer {
     return below;
   }
 
+  bool HasFiles(size_t table) const {
+    return files_.naming.contains(table) || files_.holding.contains(table);
+  }
+
+  // Whether a table with titles, amounts and dependents refers to these tables, but in no order.
+  // Then they are lists from which packages choose, such as the vendors.
+  bool ServesPackages(const std::set<size_t>& tables) const {
+    std::map<size_t, bool> owned;
+    for (const Link* const link : links_) {
+      if (!tables.contains(link->parent) || link->field->held == 0) continue;
+      owned[link->child] = owned[link->child] || link->cascades || link->field->order >= 0.5;
+    }
+    return std::ranges::any_of(owned, [this](const auto& child) {
+      return !child.second && LooksLikePackages(fields_, all_, child.first, files_) &&
+             (HasFiles(child.first) || Below(child.first).size() > 1);
+    });
+  }
+
   Root Judge(size_t table) const {
     Root root{.placed = {.table = table,
                          .title = TitleOf(fields_, table, files_),
                          .value = ValueOf(fields_, all_, table, files_)}};
     const Placed& placed = root.placed;
     if (files_.naming.contains(table) && placed.value == nullptr) return root;
-    for (const size_t one : Below(table)) {
-      const bool has_files = files_.naming.contains(one) || files_.holding.contains(one);
-      root.score += has_files ? 3 : 1;
-    }
+    const std::set<size_t> below = Below(table);
+    // Large applications have many tables that an office never uses.
+    for (const size_t one : below)
+      root.score += HasFiles(one) ? 3 : fields_.table(one).rows > 0 ? 1 : 0.1;
+    if (placed.value == nullptr && ServesPackages(below)) root.score *= 0.1;
+    const bool leads_to_files =
+        std::ranges::any_of(below, [this](size_t one) { return HasFiles(one); });
+    if (placed.value == nullptr && !leads_to_files && !files_.naming.empty()) root.score *= 0.3;
     if (placed.title != nullptr) {
       root.score *= 3 + static_cast<double>(std::min<size_t>(placed.title->bytes, 60)) / 100;
     }
@@ -230,9 +252,7 @@ class Placer {
     if (!IsPlaced(link.child) || IsPlaced(link.parent) || !link.certain || link.part != nullptr)
       return false;
     if (files_.naming.contains(link.parent) || link.field->filled == 0) return false;
-    const auto has_files = [this](size_t table) {
-      return files_.holding.contains(table) || files_.naming.contains(table);
-    };
+    const auto has_files = [this](size_t table) { return HasFiles(table); };
     return link.field->MostlyUnique() && TitleOf(fields_, link.parent, files_) == nullptr &&
            std::ranges::any_of(Below(link.parent), has_files);
   }
