@@ -26,6 +26,11 @@ std::string CallerOf(const grpc::ServerContextBase& call) {
   return address.substr(0, address.rfind(':'));
 }
 
+// The sources under which a caller may report: its own name, or that of a warm copy's agent.
+bool IsForReports(std::string_view source) {
+  return source.starts_with(kPersonSource) || AuthorOf(source) == kByAgent;
+}
+
 // gRPC calls both methods on the thread that serves the call, and sends the answer between them.
 class ThreadLimit final : public grpc::Server::GlobalCallbacks {
   void PreSynchronousRequest(grpc::ServerContext* call) override {
@@ -126,7 +131,7 @@ Result<std::string> Gate::LogToAppend(const grpc::ServerContextBase& call, const
     const bool appends = Allows(call, {.right = Right::kAppend});
     ASSIGN_OR_RETURN(log, Log(call, appends ? Right::kAppend : Right::kReport, asked));
   }
-  if (!source.starts_with(kPersonSource) || !Allows(call, {.right = Right::kReport, .log = log})) {
+  if (!IsForReports(source) || !Allows(call, {.right = Right::kReport, .log = log})) {
     RETURN_IF_ERROR(Check(call, {.right = Right::kAppend, .log = log, .source = source}));
   }
   if (access_ == nullptr || !source.starts_with(kPersonSource)) return log;
@@ -146,7 +151,7 @@ Status Gate::CheckAuthors(const grpc::ServerContextBase& call, const std::string
     if (!who.ok()) return {Code::kUnavailable, who.status().what()};
     caller = KnownCaller{.who = *who, .node = OwnIdentity() ? *OwnIdentity() : Identity()};
     caller->administers = who->kind == Identity::Kind::kPerson && may(Right::kAdminister, "");
-    caller->only_reports = source.starts_with(kPersonSource) && !may(Right::kAppend, source);
+    caller->only_reports = IsForReports(source) && !may(Right::kAppend, source);
     caller->may_append_as = [&may](const std::string& as) { return may(Right::kAppend, as); };
   }
   // A note is judged like a put, because older readers may take it for one.

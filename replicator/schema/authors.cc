@@ -312,7 +312,8 @@ Status CheckAuthor(const KnownCaller* caller, std::string_view source, std::stri
             Msg("docs/security.md says who may write what")};
   }
   if (caller == nullptr) return {};
-  if (caller->only_reports && rule.needs != WriteNeeds::kReport) {
+  // A warm copy only reads, so its sign of life is a report, too.
+  if (caller->only_reports && rule.needs != WriteNeeds::kReport && rule.about != About::kAgent) {
     return LacksRightToWrite(*caller, item, Msg("more than the right \"report\""));
   }
   // Such a source speaks in the name of somebody else.

@@ -42,7 +42,7 @@ def root_of(frames):
 def document(path, **changes):
     digest = hashlib.sha256(b"isi").hexdigest()
     fields = {"path": path, "size": 3, "mode": "6755", "mtime_ns": "5", "sha256": digest, "chunks": [digest]}
-    return f"document/{path}", json.dumps(fields | changes).encode()
+    return f"document/{path}", json.dumps(fields | changes).encode(), "-", "documents/uji"
 
 
 class ReaderTest(ClusterTest):
@@ -129,7 +129,8 @@ class ReaderTest(ClusterTest):
         paths = ["../../outside", outside, "%2E%2E/%2E%2E/outside", "..%2F..%2Foutside", "a%00", "a//b", "\x1b[2J/.."]
         export = self.make_export(
             *map(document, paths), document("good"), document("good/below"), document("short", size=2),
-            ("document/junk", b"[1]"), ("large-object/../0", b"x"), ("row/s.t/1", b'{"a":"\\u001b[2J\\n"}'),
+            ("document/junk", b"[1]", "-", "documents/uji"),
+            ("large-object/../0", b"x"), ("row/s.t/1", b'{"a":"\\u001b[2J\\n"}'),
             ("schema/pre-data", b"CREATE TABLE t ();"), ("schema/pre-data", b"\\! id", "-", "kembarctl/budi"),
             ("row/1", b"\xff\n", "p/1"), MARKER)
         done = read_export(export, "--to", self.path("out"))
