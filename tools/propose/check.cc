@@ -186,7 +186,7 @@ class MappingChecker {
   void CheckFiles(const capture::NumberedTable& rule) {
     const std::optional<size_t> table = fields_.IndexOf(rule.table);
     if (!table) return;
-    FileTable tested{.table = *table, .rule = rule};
+    FileTable tested{.table = *table, .rule = rule, .only = OwnCondition(mapping_, rule.table)};
     TestFileTable(fields_, &tested);
     const std::string name = rule.table.Display();
     const size_t rows = fields_.table(*table).sampled();

@@ -27,12 +27,22 @@ struct FoundFile {
   uint64_t size = 0;
 };
 
+std::vector<std::string> PathColumns(const FileTable& table) {
+  std::vector<std::string> columns = table.rule.path.Columns();
+  for (std::string& column : table.only.value.Columns()) columns.push_back(std::move(column));
+  return columns;
+}
+
+std::optional<std::string> PathOfRow(const FileTable& table, const capture::Row& row) {
+  return table.only.Holds(row) ? table.rule.PathOf(row) : std::nullopt;
+}
+
 std::vector<FoundFile> FilesOfSample(const Fields& fields, FileTable* table) {
-  const std::vector<std::string> columns = table->rule.path.Columns();
+  const std::vector<std::string> columns = PathColumns(*table);
   std::vector<FoundFile> found;
   table->paths = {};
   for (size_t row = 0; row < fields.table(table->table).sampled(); ++row) {
-    const auto path = table->rule.PathOf(fields.RowAt(table->table, row, columns));
+    const auto path = PathOfRow(*table, fields.RowAt(table->table, row, columns));
     if (!path) continue;
     ++table->paths.tried;
     if (const auto size = fields.survey()->SizeOf(*path)) found.push_back({row, *path, *size});
@@ -202,6 +212,33 @@ FileTrial TryTemplate(const Fields& fields, const FileIndex& index, size_t table
   return best;
 }
 
+// Looks for a column that has one value in all rows whose file exists, and in hardly any other row.
+// Returns whether there is one. A day or a folder does not count: its files may just be lost.
+bool LimitToOneKind(const Fields& fields, const FileIndex& index, FileTable* table) {
+  const std::vector<std::string> columns = table->rule.path.Columns();
+  for (const Field& sorter : fields.Of(table->table)) {
+    const bool sorts = sorter.kind == ValueKind::kText && sorter.IsColumn() &&
+                       FitsTemplate(sorter.value) && sorter.ids.size() <= 10;
+    if (!sorts || std::ranges::count(columns, sorter.value) > 0) continue;
+    std::map<Value, Tally> kinds;
+    for (size_t row = 0; row < sorter.sample->size(); ++row) {
+      const auto path = table->rule.PathOf(fields.RowAt(table->table, row, columns));
+      Tally& tally = kinds[(*sorter.sample)[row]];
+      if (path) ++tally.tried;
+      if (path && index.Find(*path)) ++tally.hits;
+    }
+    for (const auto& [text, tally] : kinds) {
+      if (text.value_or("").empty() || tally.hits < 3 || tally.hits != table->paths.hits ||
+          tally.share() < 0.9)
+        continue;
+      table->only = {sorter.value, text.value_or(""), *capture::RowTemplate::Parse(sorter.value)};
+      table->paths = tally;
+      return true;
+    }
+  }
+  return false;
+}
+
 // Returns the best rule for each field that may name files.
 std::vector<FileTrial> TryTable(const Fields& fields, const FileIndex& index, size_t table) {
   std::vector<FileTrial> trials;
@@ -233,7 +270,9 @@ std::vector<FileTrial> TryTable(const Fields& fields, const FileIndex& index, si
     const auto same = [&best](const FileTrial& other) {
       return other.table.path == best->table.path;
     };
-    if (best->table.paths.share() < needed) continue;
+    const bool mixed = best->by_text && best->table.paths.share() < 0.75 &&
+                       LimitToOneKind(fields, index, &best->table);
+    if (!mixed && best->table.paths.share() < needed) continue;
     // A reference to a vendor spells the path of his logo, too. But it repeats.
     if (!best->by_text && best->files.size() * 2 < best->table.paths.hits) continue;
     if (const auto known = std::ranges::find_if(trials, same); known != trials.end()) {
@@ -286,6 +325,13 @@ std::vector<capture::NumberedTable> FileRulesOf(const capture::Mapping& mapping)
   return rules;
 }
 
+capture::RowCondition OwnCondition(const capture::Mapping& mapping, const TableName& table) {
+  for (const capture::AttachmentColumn& rule : mapping.attachments().columns()) {
+    if (rule.table == table && rule.to == table) return rule.only;
+  }
+  return {};
+}
+
 std::string OwnNumber(const Fields& fields, const FileTable& table) {
   const Field* const key = fields.KeyOf(table.table);
   if (key == nullptr || !FitsTemplate(key->value)) return table.path;
@@ -306,7 +352,7 @@ Status ReadFileTable(const Fields& fields, const FileIndex& files, const Field* 
     std::vector<int64_t>* of_rows;
     IdSet* all;
   };
-  std::vector<std::string> columns = table->rule.path.Columns();
+  std::vector<std::string> columns = PathColumns(*table);
   std::vector<NumberReader> readers;
   for (const Field* const field :
        number != nullptr ? std::vector{number} : NumberFields(fields, *table)) {
@@ -318,7 +364,7 @@ Status ReadFileTable(const Fields& fields, const FileIndex& files, const Field* 
   columns.erase(std::unique(columns.begin(), columns.end()), columns.end());
   table->paths = {};
   const auto take = [&](const capture::Row& row) {
-    const std::optional<std::string> path = table->rule.PathOf(row);
+    const std::optional<std::string> path = PathOfRow(*table, row);
     for (const NumberReader& reader : readers) {
       const int64_t id = reader.all->Add(reader.value.Of(row).value_or(""));
       if (path) reader.of_rows->push_back(id);

@@ -27,8 +27,9 @@ struct FileTable {
   capture::NumberedTable rule;
   // The keys of the rule as they are written. They are empty if the rule is `kept`.
   std::string path = {}, size = {}, hash = {}, zone = {}, name = {};
-  bool doubtful = false;  // only numbers that count 1, 2, 3 tie the rows to the files
-  bool kept = false;      // a given mapping has the rule
+  capture::RowCondition only = {};  // the other rows have no file, whatever their columns spell
+  bool doubtful = false;            // only numbers that count 1, 2, 3 tie the rows to the files
+  bool kept = false;                // a given mapping has the rule
 
   Tally paths = {}, sizes = {}, hashes = {};
 
@@ -38,6 +39,9 @@ struct FileTable {
   std::map<const Field*, std::vector<int64_t>> row_ids = {};  // of the fields that may number rows
   std::map<const Field*, IdSet> all_ids = {};
 };
+
+// Returns the condition under which the rows of a table need their own files.
+capture::RowCondition OwnCondition(const capture::Mapping& mapping, const TableName& table);
 
 // Returns the rules of a mapping that name files: [[files]], and [[document_column]] in that form.
 std::vector<capture::NumberedTable> FileRulesOf(const capture::Mapping& mapping);

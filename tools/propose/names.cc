@@ -85,6 +85,7 @@ int NamesTable(std::string_view text, const TableName& table) {
 }
 
 bool RepeatsKey(std::string_view column, std::string_view key) {
+  if (column.ends_with(key)) return true;  // "paketid"
   const WordList words = WordsOfName(column);
   return std::ranges::all_of(WordsOfName(key),
                              [&words](const std::string& word) { return HasWord(words, word); });

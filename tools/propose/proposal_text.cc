@@ -115,6 +115,23 @@ std::string KeyLine(std::string_view key, std::string_view value) {
   return value.empty() ? "" : std::string(key) + " = " + Quoted(value) + "\n";
 }
 
+std::string FilesEvidence(const FileTable& table) {
+  std::string text = table.paths.Text() + " paths exist.";
+  if (!table.size.empty()) text += " The size is right for " + table.sizes.Text() + " files tried.";
+  if (!table.hash.empty())
+    text += " The hash is right for " + table.hashes.Text() + " files tried.";
+  if (table.size.empty() && table.hash.empty()) {
+    text += " No column has their size or hash, so a damaged file cannot be noticed.";
+  }
+  return text;
+}
+
+std::string FilesKeys(const FileTable& table) {
+  return KeyLine("path", table.path) + KeyLine("base", table.rule.base) +
+         KeyLine("zone", table.zone) + KeyLine("name", table.name) + KeyLine("size", table.size) +
+         KeyLine("hash", table.hash) + KeyLine("algorithm", HashName(table.rule.algorithm));
+}
+
 std::string WithDoubtful(std::string_view text, const std::set<RuleMark>* marks) {
   const std::vector<std::string> lines = LinesOfText(text);
   std::string out;

@@ -9,12 +9,17 @@
 #include <string_view>
 #include <vector>
 
+#include "tools/propose/file_tables.h"
 #include "tools/propose/propose.h"
 
 namespace kembar::propose {
 
 // Returns the line `key = "value"`, or nothing if the value is empty.
 std::string KeyLine(std::string_view key, std::string_view value);
+
+std::string FilesEvidence(const FileTable& table);
+// The keys of [[files]], but for `table` and `number`.
+std::string FilesKeys(const FileTable& table);
 
 // One rule, by some of its lines.
 struct RuleMark {

@@ -113,7 +113,8 @@ class Proposer {
       if (!table || !fields_.table(*table).unread.empty()) continue;
       const auto exists = [&](const auto& name) { return fields_.Column(*table, name) != nullptr; };
       if (!std::ranges::all_of(rule.path.Columns(), exists)) continue;
-      FileTable& read = kept.emplace_back(FileTable{.table = *table, .rule = rule, .kept = true});
+      FileTable& read = kept.emplace_back(FileTable{
+          .table = *table, .rule = rule, .only = OwnCondition(given_, rule.table), .kept = true});
       const Field* const number = fields_.Matching(*table, rule.number);
       RETURN_IF_ERROR(ReadFileTable(fields_, index_, number, &read));
       if (number == nullptr) read.all_ids.clear();
@@ -145,8 +146,8 @@ class Proposer {
         }
       }
       Holders& holders = holders_.emplace_back();
-      // A mapping has one [[files]] for a table, so only its first rule can have a number.
-      if (!use_.naming.insert(table.table).second) continue;
+      // Only the first rule of a table can have a number, and only if it holds for all rows.
+      if (!use_.naming.insert(table.table).second || !table.only.where.empty()) continue;
       // What refers to the table of packages means the package, even if that has a file.
       if (!table.kept && LooksLikePackages(fields_, links_, table.table, use_) &&
           IsParent(table.table)) {
@@ -210,25 +211,10 @@ class Proposer {
     return any;
   }
 
-  std::string FilesEvidence(const FileTable& table) const {
-    std::string text = table.paths.Text() + " paths exist.";
-    if (!table.size.empty())
-      text += " The size is right for " + table.sizes.Text() + " files tried.";
-    if (!table.hash.empty())
-      text += " The hash is right for " + table.hashes.Text() + " files tried.";
-    if (table.size.empty() && table.hash.empty()) {
-      text += " No column has their size or hash, so a damaged file cannot be noticed.";
-    }
-    return text;
-  }
-
   void AddFilesRule(const FileTable& table, const std::string& number) {
     numbered_.insert(table.table);
     AddRule("files", table.table, FilesEvidence(table),
-            KeyLine("number", number) + KeyLine("path", table.path) +
-                KeyLine("base", table.rule.base) + KeyLine("zone", table.zone) +
-                KeyLine("name", table.name) + KeyLine("size", table.size) +
-                KeyLine("hash", table.hash) + KeyLine("algorithm", HashName(table.rule.algorithm)));
+            KeyLine("number", number) + FilesKeys(table));
   }
 
   void Mark(const FileTable& table, FileUseState state) {
@@ -255,7 +241,7 @@ class Proposer {
       return;
     } else if (table.kept) {
       Mark(table, FileUseState::kAssigned);
-    } else if (table.path.find_first_of("{>") == std::string::npos &&
+    } else if (table.path.find_first_of("{>") == std::string::npos && table.only.where.empty() &&
                (has_rule || (table.size.empty() && table.hash.empty() && table.name.empty()))) {
       AddRule("document_column", table.table, FilesEvidence(table),
               KeyLine("column", table.path) + KeyLine("base", table.rule.base));
@@ -292,7 +278,8 @@ class Proposer {
 
   void AddOwnFiles(const FileTable& table, const std::string& number) {
     AddRule("attachment", table.table, "Each row of this table names its own file.",
-            KeyLine("column", number) + KeyLine("to", NameOf(table.table)));
+            KeyLine("column", number) + KeyLine("to", NameOf(table.table)) +
+                KeyLine("where", table.only.where) + KeyLine("is", table.only.is));
     Mark(table, FileUseState::kAssigned);
   }
 

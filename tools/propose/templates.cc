@@ -62,6 +62,10 @@ std::string_view LastParts(std::string_view path, size_t count) {
   return slash == kNowhere ? path : path.substr(slash + 1);
 }
 
+bool LooksLikeHash(std::string_view text) {
+  return text.size() >= 32 && text.find_first_not_of("0123456789abcdef") == kNowhere;
+}
+
 uint64_t PartHash(std::string_view part) {
   return uint64_t{std::hash<std::string_view>()(part)} >> 32U << 32U;
 }
@@ -90,6 +94,12 @@ class TemplateSearch {
     for (size_t row = 0; row < anchor_.sample->size(); ++row) {
       if (!(*anchor_.sample)[row].value_or("").empty()) filled.push_back(row);
     }
+    // A column may hold the hashes of large contents, and the small contents themselves.
+    const auto is_other = [this](size_t row) {
+      return !LooksLikeHash((*anchor_.sample)[row].value_or(""));
+    };
+    if (std::ssize(filled) - std::ranges::count_if(filled, is_other) >= 3)
+      std::erase_if(filled, is_other);
     const size_t tried = std::min(kRowsTried, filled.size());
     for (size_t i = 0; i < tried; ++i) {
       const size_t row = filled[i * filled.size() / tried];
@@ -120,8 +130,9 @@ class TemplateSearch {
     const bool constant = field.ids.size() == 1 && field.filled > 1 && field.bytes < 4;
     AddPiece(field, "", in_key ? 4 : constant ? -1 : 3);
     AddPieceWithBase(field);
-    if (field.ids.size() < 2 || field.bytes > 128) return;
-    for (const char* format : {"0..1", "0..2", "0..3", "0..4", "1..2", "2..3", "2..4", "4..6"}) {
+    if (field.ids.size() < 2 || (field.bytes > 128 && &field != &anchor_)) return;
+    for (const char* format : {"0..1", "0..2", "0..3", "0..4", "1..2", "2..3", "2..4", "3..6",
+                               "4..6", "2..99", "3..99", "4..99", "6..99"}) {
       if (field.bytes >= 6) AddPiece(field, format, -2);
     }
     // Folders may be named after the hash of a name or a number, to spread the files.
@@ -319,6 +330,12 @@ std::vector<uint32_t> FileIndex::NamedBy(std::string_view value) const {
   }
   for (const std::string_view part : {LastParts(value, 2), LastParts(value, 1), longest}) {
     std::vector<uint32_t> files = part.empty() ? std::vector<uint32_t>() : WithPart(part);
+    if (!files.empty()) return files;
+  }
+  // The beginning of a hash may have gone into the names of folders.
+  for (const size_t cut : {2U, 3U, 4U, 6U}) {
+    std::vector<uint32_t> files =
+        LooksLikeHash(value) ? WithPart(value.substr(cut)) : std::vector<uint32_t>();
     if (!files.empty()) return files;
   }
   return {};

@@ -287,6 +287,25 @@ TEST_F(ProposeTest, TheRowOfAFileNamesTheTableAndTheKeyOfItsOwner) {
   EXPECT_EQ(doubts(by_chance + ", confirmed = true}]"), "");
 }
 
+TEST_F(ProposeTest, OnlyOneKindOfRowHasAFileUnderItsHash) {
+  AddPackages(40);
+  const auto hash = [](int n) { return ToHex(Sha256({Content(n)})); };
+  for (int n = 5; n <= 200; n += 5) {
+    survey_.files[hash(n).substr(0, 3) + "/" + hash(n).substr(3, 3) + "/" + hash(n).substr(6)] =
+        Content(n);
+  }
+  survey_.Add(
+      "surat", 200,
+      {Serial("id"), Numbers("paketid", [](int n) { return (n + 4) / 5; }),
+       Texts("c1", [hash](int n) { return n % 5 == 0 ? hash(n) : "catatan" + std::to_string(n); }),
+       Texts("c2", [](int n) { return n % 5 == 0 ? "luar" : "teks"; })});
+  const std::string path = "{c1:0..3}/{c1:3..6}/{c1:6..99}";
+  EXPECT_THAT(Rules(), Contains("attachment s.surat n{id}/" + path + " s.surat c2 luar"));
+  EXPECT_EQ(proposal_.files_assigned, 40U);
+  EXPECT_THAT(*CheckMapping(&survey_, *capture::Mapping::Parse(proposal_.text, "m"), true),
+              IsEmpty());
+}
+
 TEST_F(ProposeTest, TheTimesOfFilesProveNumbersThatCountOneTwoThree) {
   AddPackages(40);
   AddFiles(120, PlainPath, {Texts("c1", PlainPath)});
