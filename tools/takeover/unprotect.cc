@@ -63,8 +63,7 @@ Status ReadTableTraces(postgres::Connection* connection, KembarTraces* traces) {
           "SELECT c.oid, c.oid::regclass, EXISTS (SELECT FROM pg_publication p JOIN "
           "pg_publication_rel ON prpubid = p.oid WHERE pubname = $1 AND prrelid = c.oid),"
           " (SELECT min(pubname::text) FROM pg_publication_tables WHERE pubname <> $1 AND "
-          "(c.relispartition OR schemaname = nspname AND tablename = c.relname)),"
-          " EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indisprimary AND indimmediate)"
+          "(c.relispartition OR schemaname = nspname AND tablename = c.relname))"
           " FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE relkind = 'r' AND "
           "relreplident = 'f' ORDER BY nspname, relname",
           {traces->publication}));
@@ -76,8 +75,7 @@ Status ReadTableTraces(postgres::Connection* connection, KembarTraces* traces) {
       ASSIGN_OR_RETURN(table.before,
                        IdentityWords(connection, postgres::Text(row[0]), noted->second));
     }
-    if (!table.before.empty() || (table.published && row[4] == "f"))
-      traces->full_tables.push_back(std::move(table));
+    if (!table.before.empty() || table.published) traces->full_tables.push_back(std::move(table));
   }
   ASSIGN_OR_RETURN(
       const postgres::Rows objects,

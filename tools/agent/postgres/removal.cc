@@ -62,20 +62,23 @@ Status RemovalStep(const PostgresConfig& source, const std::string& file, bool r
   Status database_trouble;
   const auto connection = ConnectGuard(source, &database_trouble);
   if (!connection.ok() && !releases) return {};
-  if (connection.status().code() == Code::kInvalid) {
-    // That is so until `protect` has made the role. The guard could do nothing either.
-    LogWarning("{}; if the agent has ever run there: {}", connection.status().message(),
-               DropSlotCommand(source.slot));
+  // `init` writes the configuration, and only `protect` makes the role.
+  if (connection.status().message().find("role \"kembar\" does not exist") != std::string::npos)
     return {};
-  }
-  RETURN_IF_ERROR(
-      connection.status()
-          .Prepend(Msg("the package stays, because slot {} needs its guard", {source.slot}))
-          .WithHint(Msg("start PostgreSQL, and remove the package again; {}", {way_out})));
+  const auto must_stay = [&](const Status& why) {
+    return why.Prepend(Msg("the package stays, because slot {} needs its guard", {source.slot}))
+        .WithHint(
+            why.code() == Code::kUnavailable
+                ? Msg("start PostgreSQL, and remove the package again; {}", {way_out})
+                : Msg("drop the slot yourself: {}; {}", {DropSlotCommand(source.slot), way_out}));
+  };
+  if (!connection.ok()) return must_stay(connection.status());
   const client::Deadline deadline = client::Deadline::After(kAgentGoesWithin);
   for (client::Backoff backoff;;) {
     RETURN_IF_ERROR((*connection)->Execute("SELECT pg_stat_clear_snapshot()"));
-    ASSIGN_OR_RETURN(const ServerFacts facts, ReadServerFacts(connection->get(), source));
+    const Result<ServerFacts> read = ReadServerFacts(connection->get(), source);
+    if (!read.ok()) return releases ? must_stay(read.status()) : Status();
+    const ServerFacts& facts = *read;
     if (NamesStandby(facts.standby_names, source.application_name)) {
       return {Code::kPrecondition, Msg("the package stays, because commits wait for the agent"),
               Msg("to end this: {}", {kReleaseCommits})};
