@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "replicator/base/bytes.h"
 #include "replicator/log/record_time.h"
 #include "replicator/proof/story.h"
 #include "replicator/schema/items.h"
