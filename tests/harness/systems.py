@@ -76,5 +76,13 @@ def glibc_2_17() -> str:
     return _system("glibc-2.17", "busybox", GLIBC_2_17)
 
 
+def centos_7_headers() -> str:
+    """/usr/include of CentOS 7.9: its kernel and its C library."""
+    made = _made(os.path.join(CACHE, "centos-7-headers"), "micromamba",
+                 'CONDA_OVERRIDE_GLIBC=2.17 micromamba create --yes --quiet --prefix "$1" --override-channels'
+                 " --channel conda-forge sysroot_linux-64=2.17 kernel-headers_linux-64=3.10.0")
+    return os.path.join(made, "x86_64-conda-linux-gnu", "sysroot", "usr", "include")
+
+
 def debian_13() -> str:
     return _system("debian-13", "debootstrap", DEBIAN_13)

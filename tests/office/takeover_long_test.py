@@ -56,8 +56,8 @@ class TakeoverTest(OfficeTest):
         self.jambi.shell(f"useradd --create-home {USER}")  # as the installation of SPSE does
         if warm:
             self.start_warm_copies()
-        self.jambi.shell("systemctl start kembar-drill")
-        self.assertIn("could take over", self.jambi.shell("journalctl -u kembar-drill"))
+        self.jambi.shell("systemctl start kembar-readiness")
+        self.assertIn("could take over", self.jambi.shell("journalctl -u kembar-readiness"))
         self.let_it_work()
         self.application.stop()
         self.application.sql("DROP TABLE IF EXISTS migrasi")  # the agent finds a new table only within a minute

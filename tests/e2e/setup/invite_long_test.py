@@ -1,120 +1,18 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Joining is always a code: a replacement server, a third site, and offices at a hub.
-
-All servers share this machine, so each has a loopback address and a folder of its own, and the test starts the nodes.
-"""
-import json
+"""Joining is always a code: a replacement server, a third site, and offices at a hub."""
 import os
 import re
-import shlex
 import shutil
-import subprocess
-import unittest
 
-from cluster import PATIENCE, ClusterTest, Daemon, die_with_parent, free_port, main, program, run, wait_for
+from cluster import main, program, run, wait_for
+from init_case import CODE, InitCase
 from page_case import Visitor
 
-CODE = "7KQP-2MXD-9RTE"
 KEPT = "A file was in the way"  # the keys of an attempt under another name
 
 
-class Server(Daemon):
-    PROGRAM = "kembard"
-
-    def __init__(self, name, folder, host):
-        super().__init__(name, folder)
-        self.address = f"{host}:{free_port()}"
-        self.own = ["--dir", folder, "--data", os.path.join(folder, "data"), "--address", self.address]
-
-    def type(self, *words):
-        return subprocess.Popen([program("kembarctl"), *words], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                                stderr=subprocess.PIPE, text=True, preexec_fn=die_with_parent)
-
-    def boot(self):
-        """Only the port of the status page is changed, because it is the same on every server."""
-        wait_for(f"{self.name} to be set up", lambda: os.path.exists(self.config_path))
-        self.write("kembard.toml", self.read("kembard.toml").replace(":7481", f":{self.http_port}"))
-        self.start()
-
-    def read(self, name):
-        with open(os.path.join(self.folder, name), encoding="utf-8") as file:
-            return file.read()
-
-    def write(self, name, text):
-        with open(os.path.join(self.folder, name), "w", encoding="utf-8") as file:
-            file.write(text)
-
-    def ctl(self, *words):
-        saved = dict(re.findall(r'(?m)^(\S+) = "(.*)"$', self.read("kembarctl.toml")))
-        return run(program("kembarctl"), "--node", saved["node"], "--tls-cert", saved["tls-cert"], "--tls-ca",
-                   saved["tls-ca"], "--yes", "--output", "json", *words)
-
-    def sees(self, log, *sites):
-        """Waits until these sites count, and all answer this server."""
-        def whole():
-            done = self.ctl("--log", log, "status")
-            status = done.json() if done.out.strip() else {"state": None}
-            if status["state"] != "protected" or status["left_out"]:
-                return False
-            # Nobody has entered receivers at these servers, and each of them says so.
-            if {alarm["id"] for alarm in status["alarms"]} != {"no-notifier"}:
-                return False
-            return {node["name"] for node in status["nodes"] if node["reachable"]} == set(sites)
-
-        wait_for(f"{self.name} to see {sites}", whole, 60)
-
-
-@unittest.skipIf(os.path.exists("/run/systemd/system") or os.path.exists("/etc/kembar/kembarctl.toml"),
-                 "init would restart the services of this machine")
-class InviteTest(ClusterTest):
-    def setUp(self):
-        super().setUp()
-        self.hosts = iter(f"127.0.{free_port() % 250 + 1}.{number}" for number in range(2, 99))
-
-    def server(self, name):
-        host = next(self.hosts)
-        server = Server(name, self.path(f"{name}-{host}"), host)
-        self.addCleanup(server.stop)
-        return server
-
-    def begin(self, server, *words):
-        process = self.enterContext(server.type(*words))
-        self.addCleanup(process.kill)
-        return process
-
-    def finish(self, process):
-        out, err = process.communicate(timeout=150 * PATIENCE)
-        self.assertEqual(process.returncode, 0, out + err)
-        return out + err
-
-    def invite(self, server, name, *options):
-        """Returns the waiting command, and the words that it tells the other server to type."""
-        waiting = self.begin(server, "--output", "json", "invite", name, "--dir", server.folder, *options)
-        shown = json.loads(waiting.stdout.readline() or self.finish(waiting))
-        return waiting, [*shlex.split(shown["command"])[2:], "--code", shown["code"]]
-
-    def join(self, host, guest, *options):
-        waiting, words = self.invite(host, guest.name, *options)
-        joining = self.begin(guest, *words, *guest.own)
-        if not guest.running():
-            self.assertTrue(any("start kembard now" in line for line in joining.stderr))
-            guest.boot()
-        return self.finish(joining) + self.finish(waiting)
-
-    def pair(self):
-        tebo, jambi = self.server("tebo"), self.server("jambi")
-        first = self.begin(tebo, "init", "--site", "tebo", "--code", CODE, *tebo.own)
-        self.assertTrue(any(CODE in line for line in first.stderr))
-        jambi.said = self.finish(
-            self.begin(jambi, "init", "--site", "jambi", "--code", CODE, "--join", tebo.address, *jambi.own))
-        jambi.boot()
-        tebo.boot()
-        self.finish(first)
-        tebo.sees("tebo", "tebo", "jambi")
-        self.append(tebo, "tebo")
-        return tebo, jambi
-
+class InviteTest(InitCase):
     def test_a_second_authority_of_the_own_institution_needs_both_sites(self):
         allow = ["--allow-institution", "tebo.go.id"]
         for at_first, at_second, lacking in (([], allow, "tebo"), (allow, [], "jambi"), (allow, allow, None)):
@@ -139,11 +37,6 @@ class InviteTest(ClusterTest):
         password = tebo.ctl("account", "add", "siti", "--all").json()["password"]
         wait_for("the account at the mirror", lambda: "account/siti" in jambi.ctl("log", "read", "--at", "jambi").out)
         self.assertEqual(Visitor(jambi, host=host).log_in("siti", password), 303)
-
-    def append(self, server, log):
-        done = server.ctl("--log", log, "append", "--package", "paket/1", "--item", "a", "--file",
-                          self.path("penawaran", log))
-        self.assertEqual(done.code, 0, str(done))
 
     def holds(self, server, log):
         wait_for(f"the record at {server.name}",

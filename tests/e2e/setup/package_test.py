@@ -18,12 +18,14 @@ from machine import ADDRESSES, Machine, connect, make_packages
 
 SERVICES = ["kembard.service", "kembar-agent.service", "kembar-guard.service", "kembar-notify.service",
             "kembar-drill.service", "kembar-archive.service"]
-ENABLED = "kembard kembar-agent kembar-guard.timer kembar-notify.timer kembar-drill.timer kembar-archive.timer"
+ENABLED = ("kembard kembar-agent kembar-guard.timer kembar-notify.timer kembar-drill.timer kembar-archive.timer"
+           " kembar-readiness.timer")
 # The directives that our units may use. Each is in src/core/load-fragment-gperf.gperf.m4 of CentOS 7's systemd 219
-# (github.com/redhat-plumbers/systemd-rhel7). Look there before you add one.
+# (github.com/redhat-plumbers/systemd-rhel7). Look there before you add one, and read in src/core/execute.c what it
+# does. PermissionsStartOnly is left out: there it lifts the user, but not the hidden folders.
 SYSTEMD_219 = {
     "Unit": "Description Documentation Wants After ConditionPathExists",
-    "Service": "Type User ExecStartPre PermissionsStartOnly"
+    "Service": "Type User SuccessExitStatus"
                " ExecStart ExecReload StandardOutput StandardError Restart RestartSec WatchdogSec"
                " TimeoutStartSec TimeoutStopSec LimitNOFILE Nice IOSchedulingClass UMask PrivateTmp ProtectSystem"
                " ProtectHome InaccessibleDirectories CapabilityBoundingSet AmbientCapabilities",
@@ -212,6 +214,9 @@ class PackageTest(unittest.TestCase):
                     continue
                 self.assertIn(line.split("=")[0], known, unit)
                 self.assertNotRegex(line, NOT_IN_219, unit)
+        # The check of the readiness sees what root sees by hand.
+        self.assertNotRegex(tebo.shell("cat /usr/lib/systemd/system/kembar-readiness.service"),
+                            "(?m)^(User|Protect|Private|Inaccessible|Capability)")
         agent = tebo.shell("cat /usr/lib/systemd/system/kembar-agent.service")
         self.assertIn("\nAmbientCapabilities=CAP_DAC_READ_SEARCH CAP_LEASE\n", agent)
         self.assertIn("\nExecStart=/opt/kembar/bin/kembar-agent ", agent)
