@@ -13,9 +13,11 @@ import sys
 
 LAST_CALL = 313  # finit_module
 MEMFD_CREATE = 319  # CentOS 7 has it
-SETSOCKOPT, GETSOCKOPT = 54, 55
-LAST_SOCKET_OPTION = 48  # SO_BPF_EXTENSIONS, in the headers of CentOS 7.9
-CALL, LEVEL, OPTION = 0, 24, 32  # places in struct seccomp_data
+SETSOCKOPT, GETSOCKOPT, FCNTL = 54, 55, 72
+LAST_FCNTL = 1032  # F_GETPIPE_SZ
+# SO_BPF_EXTENSIONS of CentOS 7.9, and TCP_TIMESTAMP of Linux 3.10.
+LAST_OPTIONS = {socket.SOL_SOCKET: 48, socket.IPPROTO_TCP: 24}
+CALL, LEVEL, COMMAND, OPTION = 0, 24, 24, 32  # places in struct seccomp_data
 LOAD, JUMP_IF_EQUAL, JUMP_IF_ABOVE, RETURN = 0x20, 0x15, 0x25, 0x06
 ALLOW, FAIL_WITH = 0x7fff0000, 0x00050000
 PR_SET_SECCOMP, SECCOMP_MODE_FILTER, UNAME26 = 22, 2, 0x0020000
@@ -23,12 +25,15 @@ PR_SET_SECCOMP, SECCOMP_MODE_FILTER, UNAME26 = 22, 2, 0x0020000
 
 def become_old() -> None:
     """From now on, for this process and its children."""
-    rules = [(LOAD, 0, 0, CALL), (JUMP_IF_EQUAL, 8, 0, MEMFD_CREATE), (JUMP_IF_ABOVE, 8, 0, LAST_CALL),
-             (JUMP_IF_EQUAL, 1, 0, SETSOCKOPT), (JUMP_IF_EQUAL, 0, 5, GETSOCKOPT),
-             (LOAD, 0, 0, LEVEL), (JUMP_IF_EQUAL, 0, 3, socket.SOL_SOCKET),
-             (LOAD, 0, 0, OPTION), (JUMP_IF_ABOVE, 0, 1, LAST_SOCKET_OPTION),
-             (RETURN, 0, 0, FAIL_WITH | errno.ENOPROTOOPT), (RETURN, 0, 0, ALLOW),
-             (RETURN, 0, 0, FAIL_WITH | errno.ENOSYS)]
+    rules = [(LOAD, 0, 0, CALL), (JUMP_IF_EQUAL, 0, 1, MEMFD_CREATE), (RETURN, 0, 0, ALLOW),
+             (JUMP_IF_ABOVE, 0, 1, LAST_CALL), (RETURN, 0, 0, FAIL_WITH | errno.ENOSYS)]
+    for call in (SETSOCKOPT, GETSOCKOPT):
+        for level, last in LAST_OPTIONS.items():
+            rules += [(LOAD, 0, 0, CALL), (JUMP_IF_EQUAL, 0, 5, call),
+                      (LOAD, 0, 0, LEVEL), (JUMP_IF_EQUAL, 0, 3, level),
+                      (LOAD, 0, 0, OPTION), (JUMP_IF_ABOVE, 0, 1, last), (RETURN, 0, 0, FAIL_WITH | errno.ENOPROTOOPT)]
+    rules += [(LOAD, 0, 0, CALL), (JUMP_IF_EQUAL, 0, 3, FCNTL), (LOAD, 0, 0, COMMAND),
+              (JUMP_IF_ABOVE, 0, 1, LAST_FCNTL), (RETURN, 0, 0, FAIL_WITH | errno.EINVAL), (RETURN, 0, 0, ALLOW)]
     code = ctypes.create_string_buffer(b"".join(struct.pack("HBBI", *rule) for rule in rules))
     program = struct.pack("HP", len(rules), ctypes.addressof(code))
     libc = ctypes.CDLL(None, use_errno=True)

@@ -27,9 +27,16 @@ PROGRAMS = ("kembard", "kembar-agent", "kembarctl", "kembar-notify")
 CONNECTIONS = 2_200  # more than twice the limit of one address
 # What a program does when the kernel refuses it.
 FALLBACKS = {
+    "clone3": "the C library uses clone",
+    "close_range": "the C library closes the descriptors that /proc lists",
+    "getrandom": "/dev/urandom is read",
+    "rseq": "the C library does without it",
+    "statx": "fstatat is used, which tells no time of birth",
+    "F_0x40c": "it is F_SET_RW_HINT, and RocksDB gives the disk no hint",
+    "TCP_INQ": "gRPC reads until the socket is empty",
 }
-# strace's own words.
-NOT_OF_THE_KERNEL = {"NULL", "RLIM64_INFINITY", "WIFEXITED", "WEXITSTATUS", "WIFSIGNALED", "WTERMSIG"}
+# strace's own words, and a bit that statfs has set since Linux 2.6.36.
+NOT_OF_THE_KERNEL = {"NULL", "RLIM64_INFINITY", "WIFEXITED", "WEXITSTATUS", "WIFSIGNALED", "WTERMSIG", "ST_VALID"}
 
 
 def what_centos_7_has():
@@ -43,15 +50,21 @@ def what_centos_7_has():
             # The later calls came with updates that a server may lack.
             names.update(call for call, number in re.findall(r"__NR_(\w+) (\d+)", text)
                          if int(number) <= old_kernel.LAST_CALL or int(number) == old_kernel.MEMFD_CREATE)
-    return names
+    # strace writes the signals of a set without "SIG", and numbers those of real time.
+    names.update(f"SIGRT_{number}" for number in range(33))
+    return names | {name[3:] for name in names if name.startswith("SIG")}
 
 
 def calls_in(lines):
     """Yields the names in each call of a trace, whether the call was refused, and its line."""
     for line in lines:
-        call = re.match(r"(\w+)\((.*)\) += (.*)", re.sub(r'"(\\.|[^"\\])*"', "", line))
-        if call:
-            yield [call[1], *re.findall(r"\b[A-Z][A-Z0-9_]+\b(?:\?\?\?)?", call[2])], call[3].startswith("-1 "), line
+        # A value for which strace has no name is written as "0x40c /* F_??? */".
+        plain = re.sub(r"(\w+) /\* (\w+)\?\?\? \*/", r"\2\1", re.sub(r'"(\\.|[^"\\])*"', "", line))
+        call = re.match(r"(\w+)\((.*)\) += (.*)", plain)
+        # By this call libcap asks which capabilities the kernel has.
+        if call and not line.startswith("prctl(PR_CAPBSET_READ"):
+            names = re.findall(r"\b[A-Z][A-Z0-9_]+(?:x[0-9a-f]+)?\b", call[2])
+            yield [call[1], *names], call[3].startswith("-1 "), line
 
 
 def breaches(lines, known):
@@ -101,7 +114,7 @@ class JudgeTest(unittest.TestCase):
                  "statx(3, \"\", 0, STATX_ALL, {}) = 0", "setsockopt(3, SOL_TCP, 0x63 /* TCP_??? */, [1], 4) = 0",
                  "openat(AT_FDCWD, \"/SOME_FILE\", O_RDONLY|O_CLOEXEC) = 3"]
         self.assertEqual(sorted(breaches(lines, what_centos_7_has())),
-                         ["MADV_COLD", "SO_COOKIE", "TCP_???", "openat2", "statx"])
+                         ["MADV_COLD", "SO_COOKIE", "TCP_0x63", "openat2", "statx"])
 
 
 class SetUpTest(Traced, InitCase):
