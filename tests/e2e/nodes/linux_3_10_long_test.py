@@ -17,10 +17,11 @@ from unittest import mock
 import cluster
 import old_kernel
 import systems
-from archive_case import Archive
+from archive_case import Archive, WithBucket
 from cluster import main, program, run, wait_for
 from init_case import InitCase
 from page_case import Visitor, add_page
+from s3_servers import start_s3
 from takeover_case import TakeoverCase
 
 PROGRAMS = ("kembard", "kembar-agent", "kembarctl", "kembar-notify")
@@ -34,6 +35,7 @@ FALLBACKS = {
     "statx": "fstatat is used, which tells no time of birth",
     "F_0x40c": "it is F_SET_RW_HINT, and RocksDB gives the disk no hint",
     "TCP_INQ": "gRPC reads until the socket is empty",
+    "TCP_NOTSENT_LOWAT": "more bytes of an upload wait in the kernel",
 }
 # strace's own words, and a bit that statfs has set since Linux 2.6.36.
 NOT_OF_THE_KERNEL = {"NULL", "RLIM64_INFINITY", "WIFEXITED", "WEXITSTATUS", "WIFSIGNALED", "WTERMSIG", "ST_VALID"}
@@ -50,6 +52,7 @@ def what_centos_7_has():
             # The later calls came with updates that a server may lack.
             names.update(call for call, number in re.findall(r"__NR_(\w+) (\d+)", text)
                          if int(number) <= old_kernel.LAST_CALL or int(number) == old_kernel.MEMFD_CREATE)
+    names.remove("TCP_NOTSENT_LOWAT")  # it came with Linux 3.12
     # strace writes the signals of a set without "SIG", and numbers those of real time.
     names.update(f"SIGRT_{number}" for number in range(33))
     return names | {name[3:] for name in names if name.startswith("SIG")}
@@ -132,8 +135,9 @@ class SetUpTest(Traced, InitCase):
         self.assert_centos_7_would_do("kembard", "kembarctl", "kembar-notify")
 
 
-class LifeTest(Traced, TakeoverCase):
+class LifeTest(Traced, WithBucket, TakeoverCase):
     def start_cluster(self, *names, **options):
+        self.s3 = start_s3(self)
         self.trace()
         return super().start_cluster(*names, usual_times=True, **options)
 
