@@ -296,6 +296,12 @@ std::vector<const Field*> NumberFields(const Fields& fields, const FileTable& ta
     const bool in_key = !of.key.empty() && of.key[0] == field.value;
     const bool varies =
         field.ids.size() * 20 >= of.sampled() && field.filled * 10 >= of.sampled() * 9;
+    // Two packages may each have a "Surat.pdf". Only a name that the database keeps unique is a
+    // number.
+    const auto is_name = [](const Value& text) { return text && LooksLikeFileName(*text); };
+    if (!in_key && !field.column->unique && field.value != table.path &&
+        std::ranges::any_of(*field.sample, is_name))
+      continue;
     if (id && (in_key || varies) && field.value != table.size && FitsTemplate(field.column->name)) {
       numbers.push_back(&field);
     }

@@ -125,6 +125,10 @@ class HolderSearch {
       suspects_.push_back(std::move(suspect));
       return;
     }
+    // Many empty columns are called "name" or "code". Only the name of a key says enough.
+    if (fit.distinct == 0 &&
+        std::ranges::count(fields_->table(number_.table).key, number_.value) == 0)
+      return;
     if ((fit.distinct > 0 && fit.share() < 0.6) || IsExplained(field, link)) return;
     const SurveyedTable& own = fields_->table(field.table);
     suspect.names = names_.Between(field.value, &own, number_);

@@ -29,7 +29,8 @@ double AmountOf(const Field& field) {
   const double median = amounts[amounts.size() / 2];
   // Codes, and times in seconds, are large too. But they are close together, and not round.
   const bool money = round * 2 > amounts.size() || amounts.back() >= 2 * amounts.front();
-  if (median < kAmountMin || !money) return 0;
+  const bool constant = amounts.size() >= 3 && amounts.front() == amounts.back();
+  if (median < kAmountMin || !money || constant) return 0;
   return median * static_cast<double>(amounts.size());
 }
 
@@ -167,7 +168,8 @@ class Placer {
     if (placed.value == nullptr && ServesPackages(below)) root.score *= 0.1;
     const bool leads_to_files =
         std::ranges::any_of(below, [this](size_t one) { return HasFiles(one); });
-    if (placed.value == nullptr && !leads_to_files && !files_.naming.empty()) root.score *= 0.3;
+    if (!leads_to_files && !files_.naming.empty())
+      root.score *= placed.value == nullptr ? 0.3 : 0.6;
     if (placed.title != nullptr) {
       root.score *= 3 + static_cast<double>(std::min<size_t>(placed.title->bytes, 60)) / 100;
     }
@@ -259,7 +261,14 @@ class Placer {
 
   // Of several ways to a package, the one wins that most rows have, then the surest and shortest.
   auto Merit(const Link& link) const {
-    return std::tuple(CanBeMember(link), std::lround(Filled(link) * 10), link.certain,
+    // A link for some kinds of rows waits for one that holds for all. A file's owner does not wait.
+    const auto for_all = [&](const Link* other) {
+      return other->child == link.child && other->part == nullptr && other->certain &&
+             other->field->held > 0 && Filled(*other) >= 0.9;
+    };
+    const bool waits = link.part != nullptr && !files_.naming.contains(link.child) &&
+                       std::ranges::any_of(links_, for_all);
+    return std::tuple(CanBeMember(link), !waits, std::lround(Filled(link) * 10), link.certain,
                       -ties_.at(link.parent).second, link.field->ids.size());
   }
 

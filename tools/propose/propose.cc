@@ -197,12 +197,15 @@ class Proposer {
       const Field* const up = placed->link == nullptr ? nullptr : placed->link->field;
       const bool all_placed = up == nullptr || up->filled == up->sample->size();
       const bool names_owner = up != nullptr && placed->link->part != nullptr;
+      // A row would get the files of all owners whose rows have its number.
+      const Field* const number = holders_[i].number;
+      const bool mixes = names_owner && number != nullptr && number->ids.size() < number->held;
       std::erase_if(holders_[i].columns, [&](const Holder& holder) {
         const Link* const link = links_.Of(*holder.field);
         const bool child = link != nullptr && link->parent == placed->table &&
                            PlaceOf(holder.field->table) == nullptr;
-        const bool release =
-            child || holder.link != nullptr || ((all_placed || names_owner) && !holder.proven);
+        const bool release = child || mixes || holder.link != nullptr ||
+                             ((all_placed || names_owner) && !holder.proven);
         if (release) use_.used.erase(holder.field);
         any = any || release;
         return release;

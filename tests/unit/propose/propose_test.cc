@@ -266,6 +266,12 @@ TEST_F(ProposeTest, TheRowOfAFileNamesTheTableAndTheKeyOfItsOwner) {
                   "member s.berkas owner_id s.bid_letters owner_type BidLetter",
                   "files s.berkas n{id}/{c1} c1 c2", "attachment s.berkas n{id}/{c1} s.berkas"));
   EXPECT_EQ(proposal_.files_assigned, 60U);
+  // A history repeats the names of files, and an empty table has a column of the same name.
+  survey_.Add("riwayat", 20, {Serial("id"), Serial("paket_id"), Texts("c3", [](int n) {
+                                return "Surat " + std::to_string(n) + ".pdf";
+                              })});
+  survey_.Add("kosong", 0, {Serial("id"), Serial("paket_id"), Texts("c2", PlainPath)});
+  EXPECT_THAT(Rules(), Contains("files s.berkas n{id}/{c1} c1 c2"));
   EXPECT_THAT(proposal_.doubtful, IsEmpty());
 
   const auto doubts = [this](const std::string& rules) {
