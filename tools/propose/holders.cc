@@ -245,8 +245,12 @@ class HolderSearch {
     if (runs < 5 || twice * 20 > suspect.ranks.size()) return 0;
     size_t taken = 0;
     for (size_t rank = low; rank <= high; ++rank) taken += others[rank] ? 1U : 0U;
-    const double share = Ratio(taken, high - low + 1);
-    return -std::log(1 - share) * static_cast<double>(suspect.ranks.size() - 4 * twice);
+    // Draw as many numbers from that stretch, and miss all that are taken.
+    const size_t all = high - low + 1;
+    double evidence = 0;
+    for (size_t i = 0; i < suspect.ranks.size() - 4 * twice; ++i)
+      evidence += std::log(Ratio(all - i, all - taken - i));
+    return evidence;
   }
 
   // Whether the chosen columns may as well share out the keys of another table.
