@@ -62,6 +62,10 @@ class Placer {
     for (const Link& link : links.found) {
       if (link.child != link.parent && !files.used.contains(link.field)) links_.push_back(&link);
     }
+    for (size_t table = 0; table < fields.table_count(); ++table) {
+      if (!files.naming.contains(table) && LooksLikePackages(fields, links, table, files))
+        priced_.push_back(table);
+    }
     for (const Placed& one : placed_) ties_[one.table] = {one.tie, 0};
   }
 
@@ -166,6 +170,13 @@ class Placer {
     for (const size_t one : below)
       root.score += HasFiles(one) ? 3 : fields_.table(one).rows > 0 ? 1 : 0.1;
     if (placed.value == nullptr && ServesPackages(below)) root.score *= 0.1;
+    // Vendors and their papers are no packages only because the way from the real ones is not
+    // found.
+    const auto in_use =
+        std::ranges::count_if(below, [this](size_t one) { return fields_.table(one).rows > 0; });
+    const auto outside = [&below](size_t one) { return !below.contains(one); };
+    if (placed.value == nullptr && in_use <= 5 && std::ranges::any_of(priced_, outside))
+      root.score *= 0.05;
     const bool leads_to_files =
         std::ranges::any_of(below, [this](size_t one) { return HasFiles(one); });
     if (!leads_to_files && !files_.naming.empty())
@@ -299,6 +310,7 @@ class Placer {
   std::vector<Placed> placed_;
   const Links& all_;
   const bool trusting_;
+  std::vector<size_t> priced_;                  // the tables with titles and amounts
   std::vector<const Link*> links_;              // without those that lead to files
   std::map<size_t, std::pair<Tie, int>> ties_;  // with the distance from the package
 };
