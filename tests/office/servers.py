@@ -127,9 +127,11 @@ def only_child(pid):
 
 
 class Server:
-    """`shared` maps folders of the server to folders of this machine, which it may read."""
+    """`shared` maps folders of the server to folders of this machine, which it may read. A server `with_firewall` may
+    change the rules of its own network."""
 
-    def __init__(self, name, address, root, network, shared=None):
+    def __init__(self, name, address, root, network, shared=None, with_firewall=False):
+        self.capabilities = ["--capability=CAP_NET_ADMIN"] if with_firewall else []
         self.name, self.address, self.root, self.shared = name, address, root, shared or {}
         self.folder = tempfile.TemporaryDirectory(prefix=f"kembar-{name}-")
         self.groups = [os.path.join(parent, f"{GROUP_PREFIX}{name}-{os.getpid()}") for parent in own_groups()]
@@ -147,7 +149,7 @@ class Server:
              "unshare", "--pid", "--fork", "--kill-child", "--mount-proc",
              "systemd-nspawn", "--boot", "--directory", os.path.join(self.folder.name, "root"), "--machine", self.name,
              "--register=no", "--keep-unit", "--console=passive", "--resolv-conf=off", "--link-journal=no",
-             "--timezone=off", "--network-namespace-path=/proc/self/ns/net",
+             "--timezone=off", "--network-namespace-path=/proc/self/ns/net", *self.capabilities,
              *(f"--bind-ro={outside}:{inside}" for inside, outside in self.shared.items())],
             stdin=subprocess.DEVNULL, stdout=self.console, stderr=self.console, preexec_fn=die_with_parent)
         wait_for(f"{self.name} to start", self._has_started, 60)

@@ -24,10 +24,11 @@ class SystemTest(OfficeTest):
         packages = self.make_packages(SYSTEMS)
         root = debian_root(["firewalld", *glob.glob(os.path.join(packages, "*.deb"))])
         self.network, self.servers, self.mailboxes = self.ended_later(Network()), {}, {}
-        tebo, jambi = (self.add_server(name, Server(name, address, root, self.network, {"/mnt": packages}))
+        tebo, jambi = (self.add_server(name, Server(name, address, root, self.network, {"/mnt": packages}, True))
                        for name, address in ADDRESSES.items())
         Reader(self.servers, None).install(SYSTEMS)
         tebo.shell("apt-get install --yes --no-install-recommends firewalld; systemctl start firewalld")
+        guarded = tebo.try_shell("firewall-cmd --state").code == 0
         jambi.write("/usr/sbin/getenforce", "#!/bin/sh\necho Enforcing\n")
         jambi.shell("chmod 755 /usr/sbin/getenforce; install -d -m 700 /home/budi")
         for data, why in (("/home/budi/kembar", "may not enter /home/budi"), ("/var/tmp/kembar", "cannot see")):
@@ -35,7 +36,8 @@ class SystemTest(OfficeTest):
 
         first = Terminal(tebo, "stty cols 300; kembarctl init --data /home/kembar")
         accept_site(first)
-        tebo.shell(first.expect(r"sudo firewall-cmd \S+ --add-port=7401/tcp && .*7401/tcp").group(0))
+        if guarded:
+            tebo.shell(first.expect(r"sudo firewall-cmd \S+ --add-port=7401/tcp && .*7401/tcp").group(0))
         code = first.expect(r"this code: +(\S+)\n").group(1)
         second = Terminal(jambi, f"kembarctl init --join {ADDRESSES['tebo']}:7401 --code {code} --data '/srv/a b/data'")
         accept_site(second)
@@ -44,7 +46,13 @@ class SystemTest(OfficeTest):
         wait_for("the log to be protected", lambda: self.status(jambi)["state"] == "protected", poll_s=1)
         tebo.shell("test -f /home/kembar/CURRENT")
         self.assertIn("ausearch", jambi.shell("kembarctl doctor"))
+        jambi.shell("systemctl is-active kembar-readiness.timer")
+        tebo.shell(f"mv {DROP_IN} /root; systemctl daemon-reload")
+        self.assertRegex(tebo.try_shell("kembarctl doctor").out, r"(?s)may not write to /home/kembar.*ProtectHome=no")
+        tebo.shell(f"mv /root/kembar-data.conf {DROP_IN}; systemctl daemon-reload")
 
+        if not guarded:
+            self.skipTest("firewalld does not start on this kernel")
         tebo.shell(re.search(r"sudo firewall-cmd.*7443/tcp", tebo.shell("COLUMNS=300 kembarctl doctor")).group(0))
         self.assertNotIn("firewall", tebo.shell("firewall-cmd --reload; kembarctl doctor"))
         tebo.shell("firewall-cmd --permanent --remove-port=7401/tcp")
@@ -52,10 +60,6 @@ class SystemTest(OfficeTest):
         tebo.shell("firewall-cmd --permanent --add-rich-rule='rule family=ipv4"
                    f" source address={ADDRESSES['jambi']} port port=7401 protocol=tcp accept'")
         self.assertNotIn("firewall", tebo.shell("firewall-cmd --reload; kembarctl doctor"))
-
-        tebo.shell(f"rm {DROP_IN}; systemctl daemon-reload")
-        self.assertRegex(tebo.try_shell("kembarctl doctor").out, r"(?s)may not write to /home/kembar.*ProtectHome=no")
-        jambi.shell("systemctl is-active kembar-readiness.timer")
 
 
 if __name__ == "__main__":

@@ -158,10 +158,11 @@ class LifeTest(Traced, WithBucket, TakeoverCase):
         self.assertIn('"result":"passed"', nodes.try_ctl(
             "--output", "json", "drill", "run", "--at", "jambi", "--dir", self.path("scratch"), seconds=240).out)
         os.mkdir(self.path("disk"))
-        archive = Archive(self.path("archive"), f'directory = "{self.path("disk")}"\n').make_key()
-        archive.run(nodes)
-        archive.type("verify", cluster=nodes)
-        archive.type("restore", "--to", self.path("restored"))
+        on_disk = Archive(self.path("archive"), f'directory = "{self.path("disk")}"\n').make_key()
+        for archive in (on_disk, self.new_archive()):
+            archive.run(nodes)
+            archive.type("verify", cluster=nodes)
+            archive.type("restore", "--to", archive.folder + "-restored")
 
         sums = tebo.sums()
         self.lose(tebo)

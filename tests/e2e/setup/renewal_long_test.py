@@ -38,8 +38,8 @@ class RenewalTest(InitCase):
 
     def alarms(self):
         """Those about certificates, as Tebo's staff sees them."""
-        return sorted((alarm["id"], alarm["text"]) for alarm in self.tebo.ctl("status").json()["alarms"]
-                      if alarm["id"] != "no-notifier")
+        return sorted((f"{node}: {alarm['id']}", alarm["text"]) for alarm in self.tebo.ctl("status").json()["alarms"]
+                      if alarm["id"] != "no-notifier" for node in alarm["nodes"] or ["kembarctl"])
 
     def wait_alarms(self, *ids):
         wait_for(f"the alarms {ids}", lambda: [name for name, _ in self.alarms()] == list(ids))
@@ -63,8 +63,8 @@ class RenewalTest(InitCase):
             rm authority.key person-colleague.pem
             (openssl pkey -in page.pem; openssl x509 -in page.pem -signkey page.pem -days 20) >short
             mv short page.pem""")
-        wait_for("the alarm to name each", lambda: ", ".join(names) in self.wait_alarms("renew-soon"))
-        self.assertNotIn("guest", self.wait_alarms("renew-soon"))  # it was meant to be short
+        wait_for("the alarm to name each", lambda: ", ".join(names) in self.wait_alarms("jambi: renew-soon"))
+        self.assertNotIn("guest", self.wait_alarms("jambi: renew-soon"))  # it was meant to be short
         checked = run(program("kembard"), "--config", jambi.config_path, "--check")
         self.assertRegex(checked.out, r"(?s)agent-drill\.pem.*kembar-certificates renew")
 
@@ -86,9 +86,9 @@ class RenewalTest(InitCase):
 
     def test_the_authority_is_announced_at_both_sites_and_renewed_without_joining(self):
         self.let_authority_end(3)
-        self.assertIn("authority of jambi.go.id", self.wait_alarms("authority-ends", "authority-ends"))
+        self.assertIn("authority of jambi.go.id", self.wait_alarms("jambi: authority-ends", "tebo: authority-ends"))
         self.assertIn("Send ", self.renew(self.jambi).out)
-        self.assertIn("tebo", self.wait_alarms("authority-ends"))
+        self.wait_alarms("tebo: authority-ends")
         self.trust()
         self.wait_alarms()
 
