@@ -2,17 +2,18 @@
 # SPDX-License-Identifier: Apache-2.0
 """An archive of each format is restored whole by today's programs, and goes on.
 
-archive-1.tar.xz has the objects, their key, and what the programs said that wrote them. A new format gets an example of
+archive-N.tar.xz has the objects, their key, and what the programs said that wrote them. A new format gets an example of
 its own: frozen_archive_test.py Freeze.freeze, with KEMBAR_FREEZE_TO=FILE."""
 import json
 import os
 import shutil
 import tarfile
 
-from archive_case import Archive
-from cluster import main, program, run
+from archive_case import Archive, start_from_copy
+from cluster import main
 from documents_case import DocumentsCase, read, snapshot
 
+HERE = os.path.dirname(os.path.abspath(__file__))
 PLACE = 'directory = "disk"\n'
 
 
@@ -22,24 +23,27 @@ def files_of(folder):
 
 class FrozenArchiveTest(DocumentsCase):
     def test_format_1(self):
+        self.check(1, "kembar/")
+
+    def test_format_2(self):
+        self.check(2, "kembar_")
+
+    def check(self, number, top):
         archive = Archive(self.path("frozen"), PLACE)
-        with tarfile.open(os.path.join(os.path.dirname(os.path.abspath(__file__)), "archive-1.tar.xz")) as example:
+        with tarfile.open(os.path.join(HERE, f"archive-{number}.tar.xz")) as example:
             example.extractall(archive.folder)
         said = json.loads(read(f"{archive.folder}/said.json"))
         self.assertTrue(archive.type("verify").json()["logs"][0]["intact"])
         restored = archive.type("restore", "--to", self.path("copy")).json()
         for key in ("history", "records", "root", "signed_records"):
             self.assertEqual(restored[key], said["run"][key], key)
-        cluster = self.make_cluster("tebo", "jambi")
-        done = run(program("kembard"), "--config", cluster["tebo"].config_path, "--restore", self.path("copy"))
-        self.assertEqual(done.code, 0, str(done))
-        cluster.start("tebo")
+        cluster = start_from_copy(self, self.path("copy"))
         self.assertEqual(files_of(self.restore_documents(cluster)[0]), said["files"])
-        cluster.failover("tebo", "jambi", options=["--accept-loss"])
-        self.assertEqual(cluster.append("baru", "isi").code, 0)
         later = archive.run(cluster)
         self.assertEqual(later["records"] - later["new_records"], said["run"]["records"])
         self.assertEqual(archive.type("restore", "--to", self.path("copy")).json()["root"], later["root"])
+        heads = [name for name in files_of(f"{archive.folder}/disk") if "heads" in name]
+        self.assertEqual({name[:len(top)] for name in heads}, {top}, "it keeps its format")
 
 
 class Freeze(DocumentsCase):

@@ -3,6 +3,7 @@
 import datetime
 import glob
 import os
+import re
 import shutil
 import types
 import unittest
@@ -45,6 +46,17 @@ class Archive:
         return self.type("run", *more, cluster=cluster).json()["logs"][0]
 
 
+def start_from_copy(test, copy):
+    """Makes tebo the only site of the log that was restored into `copy`, and appends a record."""
+    cluster = test.make_cluster("tebo", "jambi")
+    done = run(program("kembard"), "--config", cluster["tebo"].config_path, "--restore", copy)
+    test.assertEqual(done.code, 0, str(done))
+    cluster.start("tebo")
+    cluster.failover("tebo", "jambi", options=["--accept-loss"])
+    test.assertEqual(cluster.append("baru", "isi").code, 0)
+    return cluster
+
+
 def share_server(kind):
     """For setUpModule: one server for all tests. Tests without a bucket run while it warms up."""
     WithBucket.s3 = start_s3(types.SimpleNamespace(addCleanup=unittest.addModuleCleanup), kind)
@@ -63,11 +75,17 @@ class WithBucket:
             query["versionId"] = version
         return self.s3.request(method, f"{self.bucket}/{key}", query, body)[:2]
 
+    def cover(self, keys):
+        """Adds an object with the name of each folder, and of each beginning that could be taken for one. MinIO lists
+        nothing below A/ while an object A exists, and calls that intended: github.com/minio/minio/issues/20167."""
+        for name in sorted({key[:found.start()] for key in keys for found in re.finditer("[/_]", key)}, reverse=True):
+            self.assertEqual(self.send("PUT", name, body=b"x")[0], 200)
+
     def contents(self):
         """The bytes of the steps' objects, by key and version."""
         found = {}
         for key, version, _ in self.s3.versions(self.bucket):
-            if "/heads/" in key or "/packs/" in key:
+            if re.search("[/_](heads|packs)[/_]", key):
                 status, found[key, version] = self.send("GET", key, version)
                 self.assertEqual(status, 200, key)
         return found
@@ -82,11 +100,12 @@ class OfficeFromArchive(WithBucket, TakeoverCase):
         forger.stop()
         forged = {name: body for name, body in self.contents().items() if name not in genuine}
         self.assertTrue(forged)
-        folder = next(iter(genuine))[0].rsplit("/", 2)[0]
+        folder = next(iter(genuine))[0].split("_")[1]
         for (key, _), body in [*forged.items(), *genuine.items()]:
-            _, _, kind, name = key.split("/")
+            _, _, kind, name = key.split("_", 3)
             for number in (name[:10], "0000000099"):
-                self.assertEqual(self.send("PUT", f"{folder}/{kind}/{number}{name[10:]}", body=body)[0], 200)
+                self.assertEqual(self.send("PUT", f"kembar_{folder}_{kind}_{number}{name[10:]}", body=body)[0], 200)
+        self.cover(key for key, _ in genuine)
         bodies = list(genuine.values())
         for place, (key, version) in enumerate(genuine):
             for body in (bodies[place - 1], self.random.randbytes(len(bodies[place]))):

@@ -23,14 +23,14 @@ class MailServer(socketserver.BaseRequestHandler):
         while line := self.lines.readline().decode().strip():
             word = line.split()[0].upper()
             if word == "EHLO":
-                self.say("250-test\r\n" + "250-STARTTLS\r\n" * bool(self.server.tls) + "250 AUTH PLAIN")
+                self.say("250-test\r\n" + "250-STARTTLS\r\n" * bool(self.server.tls)
+                         + f"250 AUTH {self.server.offers}")
             elif word == "STARTTLS":
                 self.say("220 go on")
                 self.request = self.server.tls.wrap_socket(self.request, server_side=True)
                 self.lines, self.encrypted = self.request.makefile("rb"), True
             elif word == "AUTH":
-                self.server.logins.append((base64.b64decode(line.split()[2]).split(b"\0")[-1].decode(), self.encrypted))
-                self.say("235 ok")
+                self.log_in(*line.split()[1:])
             elif word == "RCPT":
                 address = line.split("<")[1].rstrip(">")
                 to += [address] * (address not in self.server.refused)
@@ -44,6 +44,15 @@ class MailServer(socketserver.BaseRequestHandler):
                 self.say("250 ok")
             else:
                 self.say("221 bye" if word == "QUIT" else "250 ok")
+
+    def log_in(self, method, answer=""):
+        """Notes the password, or else the method. As with saslauthd, CRAM-MD5 works only if nothing else is offered."""
+        if method != "PLAIN":
+            self.say("334 " + base64.b64encode(b"<1@test>").decode())
+            self.lines.readline()
+        given = base64.b64decode(answer).split(b"\0")[-1].decode() if method == "PLAIN" else method
+        self.server.logins.append((given, self.encrypted))
+        self.say("235 ok" if given in ("rahasia", self.server.offers) else "535 5.7.8 authentication failed")
 
     def finish(self):
         self.lines.close()
@@ -65,6 +74,7 @@ class Webhook(http.server.BaseHTTPRequestHandler):
         self.send_response(status)
         self.send_header("Location", "/login")
         self.end_headers()
+        self.wfile.write(self.server.answer)
 
     def do_GET(self):
         self.send_response(200)
@@ -81,7 +91,7 @@ class Server(socketserver.ThreadingTCPServer):
         super().__init__(("127.0.0.1", port), handler)
         self.port = self.server_address[1]
         self.received, self.envelopes, self.logins, self.refused = [], [], [], []
-        self.tls, self.status = None, 200
+        self.tls, self.status, self.offers, self.answer = None, 200, "CRAM-MD5 PLAIN", b""
 
     def handle_error(self, *_):
         """A client that does not trust the certificate hangs up."""
@@ -114,7 +124,8 @@ class NotifyCase(ClusterTest):
         if minutes:
             with open(self.state, encoding="utf-8") as file:
                 state = json.load(file)
-            for entry in [*state["alarms"].values(), *state["receivers"].values()]:
+            for entry in [*state["alarms"].values(), *state["receivers"].values(),
+                          *state.get("refused_logins", {}).values()]:
                 entry.update({key: entry[key] - minutes * 60 for key in ("first", "last", "weekly") if key in entry})
             with open(self.state, "w", encoding="utf-8") as file:
                 json.dump(state, file)

@@ -19,6 +19,10 @@ MADE_UP = {
     "page-in-200": (200, b"<html>Please log in</html>"),
     "bare-404": (404, b"no such site"),
     "redirect": (307, b""),
+    "bad-object": (500, b"<Error><Code>InternalError</Code></Error>"),
+    "wants-host": (403, b"<Error><Code>SecondLevelDomainForbidden</Code></Error>"),
+    "unknown": (501, b"<Error><Code>NotImplemented</Code></Error>"),
+    "denied": (403, b"<Error><Code>AccessDenied</Code></Error>"),
 }
 
 
@@ -29,6 +33,8 @@ class _Handler(http.server.BaseHTTPRequestHandler):
     def do_GET(self):
         body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
         fault = self.server.fault_for(self.command, self.path)
+        if self.server.wants_host and self.headers["Host"].startswith("localhost"):
+            fault = "wants-host"
         if fault in MADE_UP:
             return self._answer(*MADE_UP[fault], {"Location": self.path})
         if fault in ("stall", "hang-up"):
@@ -70,6 +76,8 @@ class Faults(http.server.ThreadingHTTPServer):
         super().__init__(("127.0.0.1", free_port()), _Handler)
         self.behind, self.stopped, self.met = server.port, threading.Event(), collections.Counter()
         self.endpoint = f"{'https' if certificate else 'http'}://127.0.0.1:{self.server_port}"
+        self.wants_host = False
+        self.faults = {}  # each request whose "METHOD PATH" has such a pattern meets that fault
         if certificate:
             context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
             context.load_cert_chain(certificate)
@@ -79,6 +87,9 @@ class Faults(http.server.ThreadingHTTPServer):
     def fault_for(self, method, path):
         named = re.search(r"[/=]([a-z0-9-]+)/(\d+)/", urllib.parse.unquote(path))
         self.met[method, path] += 1
+        for pattern, fault in self.faults.items():
+            if re.search(pattern, f"{method} {path}"):
+                return fault
         return named[1] if named and self.met[method, path] <= int(named[2]) else None
 
     def stop(self):

@@ -23,7 +23,7 @@ KILLED_AFTER_A_STEP = r"""
 extern "C" int rename(const char* from, const char* to) noexcept {
   static const auto real = reinterpret_cast<int (*)(const char*, const char*)>(dlsym(RTLD_NEXT, "rename"));
   const int result = real(from, to);
-  if (result == 0 && std::strstr(to, "/heads/") != nullptr) std::raise(SIGKILL);
+  if (result == 0 && std::strstr(to, "_heads_") != nullptr) std::raise(SIGKILL);
   return result;
 }
 """
@@ -50,7 +50,7 @@ class DiskTest(DocumentsCase):
         self.archive = Archive(self.path("etc"), f'directory = "{self.disk}"\n').make_key()
 
     def objects(self, kind):
-        return sorted(glob.glob(f"{self.disk}/kembar/*/{kind}/*"))
+        return sorted(glob.glob(f"{self.disk}/kembar_*_{kind}_*"))
 
     def wait_alarms(self, *ids):
         """At both sites, and in the evidence."""
@@ -87,10 +87,10 @@ class DiskTest(DocumentsCase):
                                                                 "--item", "a", "--file", self.path("a", "a")).code == 0)
         roots = {one["log"]: one["root"] for one in self.archive.type("run", cluster=self.cluster).json()["logs"]}
         self.assertEqual(roots.keys(), {"bungo", "tebo"})
-        for kind in ("heads", "packs"):
-            folders, objects = glob.glob(f"{self.disk}/kembar/*/{kind}"), self.objects(kind)
-            for path in objects:
-                shutil.copy(path, next(folder for folder in folders if not path.startswith(folder)))
+        objects = self.objects("heads") + self.objects("packs")
+        one, other = {os.path.basename(path).split("_")[1] for path in objects}
+        for path in objects:
+            shutil.copy(path, path.replace(one, other) if one in path else path.replace(other, one))
         target = ["restore", "--to", self.path("copy")]
         self.assert_one_line_error(self.archive.type(*target, code=1), "--log: bungo, tebo")
         for log, root in roots.items():
@@ -121,6 +121,9 @@ class DiskTest(DocumentsCase):
         self.identical(self.cluster)
         killed = run(*self.archive.words("run", cluster=self.cluster), env=self.preloaded(KILLED_AFTER_A_STEP))
         self.assertEqual((killed.code, len(self.objects("heads"))), (-signal.SIGKILL, 1), str(killed))
+        # The records of the first step name parts that were still to come.
+        unfinished = self.archive.type("verify", code=1).json()["logs"][0]
+        self.assertEqual((unfinished["intact"], unfinished["complete"]), (True, False))
         # A step has 32 MiB.
         self.assertLess(self.archive.run(self.cluster)["bytes"], len(large) - 30_000_000)
         self.write("paket/2/salinan.zip", large[:3 << 20])
@@ -128,7 +131,7 @@ class DiskTest(DocumentsCase):
         agent.stop()
         self.assertLess(self.archive.run(self.cluster)["bytes"], 500_000, "these chunks are archived already")
 
-        for pack in glob.glob(f"{self.disk}/kembar/*/packs/0000000003_*"):
+        for pack in glob.glob(f"{self.disk}/kembar_*_packs_0000000003_*"):
             self.path(pack, read(pack)[:-1])
         copy = self.path("copy")
         self.assertFalse(self.archive.type("restore", "--to", self.path("part"), code=1).json()["complete"])

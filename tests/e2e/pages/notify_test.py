@@ -110,6 +110,29 @@ class NotifyTest(NotifyCase):
                 self.assertRegex(errors, said)
                 self.assertEqual(seen, logins)
 
+    def test_a_login_is_plain_and_a_refused_one_waits(self):
+        """Curl_sasl_start, in curl's lib/curl_sasl.c, prefers CRAM-MD5, and a refusal ends the login."""
+        cluster, mail = self.make_cluster("tebo"), self.serve(MailServer)
+        self.configure(cluster, mail_to(mail.port, 'user = "kembar"\npassword = "salah"'))
+        for minutes, logins in ((0, 1), (1, 1), (15, 2), (15, 2)):
+            self.assertIn("535 5.7.8", self.notify(code=1, minutes=minutes).err)
+            self.assertEqual(mail.logins, [("salah", False)] * logins)
+        self.configure(cluster, mail_to(mail.port, 'user = "kembar"\npassword = "rahasia"'))
+        self.notify()
+        self.assertEqual(len(mail.received), 1, "a corrected password does not wait")
+        mail.offers = "CRAM-MD5"
+        self.notify("--test")
+        self.assertEqual(mail.logins[2:], [("rahasia", False), ("CRAM-MD5", False)])
+
+    def test_a_webhook_tells_its_reason(self):
+        """Telegram answers so: github.com/monicahq/chandler/issues/391."""
+        cluster, chat = self.make_cluster("tebo"), self.serve(Webhook)
+        self.configure(cluster, webhook_to(chat))
+        chat.status, chat.answer = 400, b'{"ok":false,"error_code":400,"description":"Bad Request: chat not found"}'
+        self.assertIn("HTTP status 400: Bad Request: chat not found", self.notify("--test", code=1).err)
+        chat.status, chat.answer = 200, bytes(200_000)
+        self.notify("--test")
+
     def test_a_mistaken_file_fails_the_test_and_is_a_lasting_alarm(self):
         cluster, mail = self.start_cluster("tebo", "jambi"), self.serve(MailServer)
         for text, fault, code in (("", "nobody is notified", 0),

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // archive_disks_test.cc — which disk a directory is, and which report belongs to it.
-// tests/e2e/copies/archive_disks_test.py mounts real ones.
+// tests/e2e/copies/archive_disks_long_test.py mounts real ones.
 #include <gtest/gtest.h>
 
 #include "node/service/data_mount.h"
