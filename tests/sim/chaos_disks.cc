@@ -148,11 +148,28 @@ void Chaos::Rot(const std::string& name) {
   world_.truth(log).OnRotten(name);
   damaged_ = name;
   rotten_ = true;
-  ReplaceRotten(name);
+  ReplaceRotten(name, log, index);
 }
 
-void Chaos::ReplaceRotten(const std::string& name) {
-  world_.After(Duration(), [this, name] {
+// Operators who accept losses can make a rotten node the primary, and cut the good copies off.
+bool Chaos::IsLastCopy(const std::string& name, const std::string& log, uint64_t index) {
+  if (options_.honest || disturbing_ || world_.ReigningNode(log) != name) return false;
+  if (world_.node(name).status(log).durable_index < index) return false;
+  return std::ranges::all_of(options_.nodes, [&](const std::string& other) {
+    const Node& node = world_.node(other);
+    return other == name || (node.up() && node.status(log).durable_index < index);
+  });
+}
+
+void Chaos::ReplaceRotten(const std::string& name, const std::string& rotten_log, uint64_t index) {
+  world_.After(Duration(), [this, name, rotten_log, index] {
+    // A real node would pass a gap on. Only the simulation of rot.h has that part, so here the bit
+    // flips back.
+    if (IsLastCopy(name, rotten_log, index) &&
+        !ReadRecord(world_.node(name).store(), rotten_log, index).ok()) {
+      rotten_ = !world_.node(name).Rot(rotten_log, index);
+      return;
+    }
     damaged_.clear();
     // A node that was removed may have gone on alone with an accepted loss. Nobody copies from it.
     const auto removed = [&](const std::string& log) {
@@ -173,7 +190,7 @@ void Chaos::ReplaceRotten(const std::string& name) {
       while (order.to.empty() || order.to == name) order.to = random_.Pick(options_.nodes);
       world_.AddOperator(std::move(order)).Begin();
     }
-    ReplaceRotten(name);
+    ReplaceRotten(name, rotten_log, index);
   });
 }
 

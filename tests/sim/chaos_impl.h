@@ -55,7 +55,8 @@ class Chaos {
   bool IsQuiet(const std::string& log, const std::string& except);
   void Replace(const std::string& name, bool by_old_one);
   void Rot(const std::string& name);
-  void ReplaceRotten(const std::string& name);
+  void ReplaceRotten(const std::string& name, const std::string& rotten_log, uint64_t index);
+  bool IsLastCopy(const std::string& name, const std::string& log, uint64_t index);
   bool MayForget(const std::string& name);
   bool AwaitsDisk() const;
   bool AlwaysWaits() const;

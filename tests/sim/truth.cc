@@ -59,7 +59,10 @@ void Truth::LearnStart(const std::string& node, Vertex vertex, const Record& rec
   const bool parts = control->lossy || !control->assurance.empty() || !forgetful_.empty();
   records_[vertex].parts = parts && !honest_;
   if (control->lossy && honest_) Fail("a loss was accepted in a run without any");
+  assured_ = assured_ || !control->assurance.empty();
   const auto [first, is_new] = begun_.try_emplace(record.epoch, vertex);
+  // A primary whose old disk has forgotten the end of its solo goes on alone once more.
+  if (!is_new) records_[vertex].parts = true;
   if (!is_new && (honest_ || (forgetful_.empty() && !DiskOf(node).old))) {
     Fail("P2: epoch " + EpochText(record.epoch) + " begins twice, now on " + node);
   }
@@ -253,7 +256,14 @@ void Truth::OnStatus(const std::string& node, const ReplicaStatus& status) {
   require(!leads || status.primary == node, "a primary that is another");
   require(!leads || status.epoch == status.hard.promised_epoch,
           "a primary of an epoch that it has not promised to itself");
-  require(!honest_ || status.hard.alarm.empty(), "an alarm without cause: " + status.hard.alarm);
+  // A former primary cannot know that an assurance was true, so it keeps what it has written
+  // (docs/protocol.md, "Two histories that meet").
+  const uint64_t kept = status.hard.alarm_index;
+  const bool doubts = assured_ && kept != 0 && kept <= disk.log.size() &&
+                      !records_[disk.log[kept - 1]].committed &&
+                      BegunBy(records_[disk.log.back()].epoch, status.directory);
+  require(!honest_ || doubts || status.hard.alarm.empty(),
+          "an alarm without cause: " + status.hard.alarm);
   CheckProtected(node, status);
 }
 
