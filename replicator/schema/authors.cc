@@ -185,7 +185,14 @@ std::string_view SubjectOfItem(const ItemRule& rule, std::string_view item) {
   return rule.about == About::kBeforeWord ? rest.substr(0, rest.rfind('/')) : rest;
 }
 
+// In format 1 a directory's capture said which documents a row needs. The conversion has written
+// the row again in the place of such a record, and so under that source.
+bool MayBeConvertedRow(std::string_view source, std::string_view item) {
+  return source.starts_with(kDocumentsSources) && item.starts_with(kRowPrefix);
+}
+
 bool CountsByRule(const ItemRule& rule, std::string_view source, std::string_view item) {
+  if (MayBeConvertedRow(source, item)) return true;
   const Author author = AuthorOf(source);
   if ((rule.authors & author) == 0) return false;
   if (rule.about == About::kNothing || (author & (kByCapture | kByAgent)) == 0) return true;
@@ -233,6 +240,7 @@ Status CheckAcknowledger(const KnownCaller& caller, std::string_view item) {
 // The source of an agent's reports has a name of the agent's own choice, which proves nothing.
 Status CheckProgram(const KnownCaller& caller, const ItemRule& rule, std::string_view source,
                     std::string_view item) {
+  if (MayBeConvertedRow(source, item)) return CheckAdministers(caller, item);
   if (AuthorOf(source) != kByAgent) return {};
   const std::string subject(SubjectOfItem(rule, item));
   if (rule.about == About::kAgent) {

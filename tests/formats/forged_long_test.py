@@ -68,7 +68,7 @@ class ForgedItemsTest(OldPrimary, DocumentsCase):
         self.assertEqual((done.code, done.out.count("is ignored")), (0, 2), str(done))
         self.assertEqual(read(self.path("read/files/paket/1/a.pdf")), b"the bid")
         new = self.start_cluster("bungo", "tanjab")
-        self.assertEqual(new.ctl_json("import", "export", self.path("export"))["left_out"], 2)
+        self.assertIn("2 records are left out", new.ctl("import", "export", self.path("export")).out)
         self.assertEqual(self.compare_documents(new, "--dir", self.uploads).code, 0)
 
     def test_resubmit_makes_no_account_of_an_agent(self):

@@ -33,16 +33,13 @@ Answer AnswerOf(const Exported& exported) {
        {"gaps", exported.gaps.size()},
        {"missing_chunks", exported.missing_chunks},
        {"missing_in_quarantine", ListOf(exported.lost_in_quarantine, JsonPath)}},
-      Stack(
-          {done,
-           If("mended", Line("warning: its records were damaged, and were copied again. Do not "
-                             "trust this disk.")),
-           If("left_out", Line("{left_out} {record is|records are} left out: accounts, orders with "
-                               "a time limit, and what did not count in the old log.")),
-           If("missing_chunks", Line("{missing_chunks} {part|parts} of documents {was|were} "
-                                     "missing at the node too.")),
-           If("missing_in_quarantine", Line("No site has the contents of these documents in "
-                                            "quarantine: {missing_in_quarantine}"))})};
+      Stack({done,
+             If("mended", Line("warning: its records were damaged, and were copied again. Do not "
+                               "trust this disk.")),
+             If("missing_chunks", Line("{missing_chunks} {part|parts} of documents {was|were} "
+                                       "missing at the node too.")),
+             If("missing_in_quarantine", Line("No site has the contents of these documents in "
+                                              "quarantine: {missing_in_quarantine}"))})};
 }
 
 Result<Answer> RunExport(Context* context, const CopyOptions& options) {
@@ -69,9 +66,12 @@ Result<Answer> RunImportCopy(Context* context, const CopyOptions& options) {
        {"unchanged", read - appended - left_out},
        {"left_out", left_out},
        {"missing_chunks", missing}},
-      Stack({Line("read {read}, appended {appended}, unchanged {unchanged}"),
-             If("missing_chunks",
-                Line("{missing_chunks} {part|parts} of documents {is|are} missing in the copy."))}),
+      Stack(
+          {Line("read {read}, appended {appended}, unchanged {unchanged}"),
+           If("left_out", Line("{left_out} {record is|records are} left out: accounts, orders with "
+                               "a time limit, and what did not count in the old log.")),
+           If("missing_chunks",
+              Line("{missing_chunks} {part|parts} of documents {is|are} missing in the copy."))}),
       missing == 0 ? kExitOk : kExitFailed};
 }
 

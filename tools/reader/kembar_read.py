@@ -32,7 +32,8 @@ PEOPLE = f"(?:import/)?(?:{PERSON})"
 AGAIN = PEOPLE + "|quarantine/.*"
 CAPTURE, ITS_AGENT = "(?=postgres/|documents/){}", "agent/(?:.*/)?{}(?:/.*)?"
 AUTHORS = (
-    (r"row/[^/]*\.[^/]*/.*|(?:table|sequence|large-object|payload-part)/.*", True, "postgres/.*|" + AGAIN),
+    (r"row/[^/]*\.[^/]*/.*", True, "postgres/.*|documents/.*|" + AGAIN),
+    (r"(?:table|sequence|large-object|payload-part)/.*", True, "postgres/.*|" + AGAIN),
     (r"transaction(?:-part)?/(.*)", True, "(?=postgres/){}|" + AGAIN),
     (r"attachment/.*", False, "postgres/.*|" + AGAIN),
     (r"schema/.*", True, "postgres/.*"),

@@ -103,6 +103,13 @@ TEST_F(AuthorsTest, ThePrimaryTakesEachItemFromItsCallersOnly) {
   }
 }
 
+TEST_F(AuthorsTest, OnlyAConvertedLogHasRowsOfADirectory) {
+  const AuthorsLine agent = {"", "tebo.go.id/agent/spse", "append", "dir"};
+  EXPECT_TRUE(GetsIn(agent, "paket/1", "document/a.pdf"));
+  EXPECT_FALSE(GetsIn(agent, "paket/1", "row/public.t/1"));
+  EXPECT_TRUE(CountsFrom(sources_["dir"], "paket/1", "row/public.t/1"));
+}
+
 TEST_F(AuthorsTest, EachRowIsWalkedAndIsInTheManual) {
   const std::string manual = TextOfTree("docs/security.md");
   for (const ItemRule& rule : ItemRules()) {
