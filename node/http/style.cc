@@ -103,7 +103,7 @@ border-left:3px solid var(--rule)}
 
 .old+main{animation:old 0s 300s forwards}@keyframes old{to{filter:grayscale(1)}}
 .old{visibility:hidden;height:0;margin:0;font-weight:600;animation:seen 0s 300s forwards}
-.evidence .ok{animation:old 0s 60s forwards}
+details:has(.evidence){animation:stale 0s 60s forwards}@keyframes stale{to{--ok:var(--dim)}}
 @keyframes seen{to{visibility:visible;height:auto}}
 @media(max-width:40rem){header form,.button{flex:1 1 100%}
 .verdict{margin:1rem -1rem;padding:1rem 1rem 1rem .75rem;border-left-width:.3rem}
