@@ -84,6 +84,7 @@ class ForgedItemsTest(OldPrimary, DocumentsCase):
         cluster.start("jambi")
         cluster.failover("jambi", "tebo", options=("--accept-loss",))
         cluster.start("tebo")
+        wait_for("the repair", lambda: cluster.try_ctl("--yes", "repair", "--node", "tebo").code == 0)
         wait_for("a quarantine", lambda: cluster.try_ctl("quarantine", "show").out.count("account/") == 2)
         done = cluster.ctl_json("quarantine", "resubmit")
         self.assertEqual((done["resubmitted"], [one["item"] for one in done["left_out"]]), (1, ["account/tamu"]))
