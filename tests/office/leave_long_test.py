@@ -28,6 +28,7 @@ CONFIG = "/etc/postgresql/15/main"
 AUTO = "/var/lib/postgresql/15/main/postgresql.auto.conf"
 SLOT = "kembar_epns_prod"
 PROTECT = f"--yes protect --database {DATABASE} --documents {UPLOADS}"
+MOVE = f"kembarctl --yes source move postgres/{DATABASE}"  # another socket is another place
 DEBIANS = "/root/kembar-{node,agent,tools}_*.deb"
 UNPROVEN = {"public.penuh REPLICA IDENTITY FULL": "nothing proves that Kembar has made this change"}
 OWN_IDENTITIES = """
@@ -169,6 +170,7 @@ class LeaveTest(OfficeTest):
     def check_socket_in_tmp(self, before):
         self.tebo.write(f"{CONFIG}/conf.d/tmp.conf", "unix_socket_directories = '/tmp'\n")
         self.restart_postgres()
+        self.tebo.shell(MOVE)
         self.tebo.shell(f"kembarctl {PROTECT}; grep 'host=/tmp requirepeer=postgres' /etc/kembar/agent.toml;"
                         "systemctl start kembar-guard.service")
         self.assertEqual(self.unprotect(), UNPROVEN)
@@ -179,6 +181,7 @@ class LeaveTest(OfficeTest):
 
     def check_earlier_release(self, before):
         """It has made no notes. So the settings stay, and so does the identity of the table that has a key."""
+        self.tebo.shell(MOVE)
         self.tebo.shell("cp /srv/lama/kembarctl /srv/lama/kembar-agent /usr/bin;"
                         f"kembarctl {PROTECT} || systemctl is-active kembar-agent; dpkg -i {DEBIANS}")
         self.wait_streaming()

@@ -9,7 +9,9 @@ namespace kembar::postgres {
 
 Result<std::unique_ptr<Connection>> OpenForOperator(const std::string& dsn) {
   auto connection = Connection::Open({.dsn = dsn});
-  if (connection.status().code() != Code::kInvalid) return connection;
+  const bool refused = connection.status().code() == Code::kInvalid ||
+                       connection.status().cause() == Cause::kPasswordWanted;
+  if (!refused) return connection;
   const std::optional<SystemUser> user = ServiceUser();
   if (!user) return connection;
   // If this fails too, the first error is the one that a person can understand.
