@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Leaving is as clean as coming. While the application works, the office upgrades, changes and removes its packages, and
-no slot is left without a guard. After `unprotect`, PostgreSQL is as it was before `init`, also if its socket is only in
-/tmp, and also if an earlier release has protected it.
+"""Leaving is as clean as coming. The office upgrades, changes and removes its packages, and no slot is left without a
+guard. After `unprotect`, PostgreSQL is as it was before `init`, also if its socket is only in /tmp, and also if an
+earlier release has protected it.
 
 dpkg calls `postinst abort-remove` when prerm fails, and debhelper's part of that script starts the services again:
 /usr/share/debhelper/autoscripts/postinst-systemd-restart. PgBouncer makes no lock file beside its socket:
@@ -141,8 +141,8 @@ class LeaveTest(OfficeTest):
 
     def check_unprotect(self):
         person = Terminal(self.tebo, printed(INSTALL, "kembarctl unprotect"))
-        person.answer(r"(?s)pg_drop_replication_slot.*kosong\s+REPLICA\s+IDENTITY\s+NOTHING.*pg_hba.conf.*RESET wal_level"
-                      r".*DROP ROLE.*Type unprotect to continue:", "unprotect\n")
+        person.answer(r"(?s)pg_drop_replication_slot.*kosong\s+REPLICA\s+IDENTITY\s+NOTHING.*pg_hba.conf"
+                      r".*RESET wal_level.*DROP ROLE.*Type unprotect to continue:", "unprotect\n")
         self.assertIn(f"kembarctl source retire postgres/{DATABASE}", person.finish())
         self.assertEqual(self.tebo.try_shell("systemctl is-active kembar-agent").out, "inactive\n")
         again = json.loads(self.tebo.shell("kembarctl --output json unprotect"))

@@ -3,8 +3,8 @@
 """The office maintains its PostgreSQL. No shutdown waits for the agent or its line, and pg_repack raises no alarm.
 
 A shutdown waits until each logical reader has confirmed all that was sent: WalSndDone in PostgreSQL's walsender.c.
-pg_repack makes the tables repack.log_N and repack.table_N, the type repack.pk_N and the trigger repack_trigger: the view
-repack.tables in its pg_repack--1.4.8.sql.
+pg_repack makes the tables repack.log_N and repack.table_N, the type repack.pk_N and the trigger repack_trigger:
+the view repack.tables in its pg_repack--1.4.8.sql.
 """
 import glob
 import os
@@ -75,7 +75,7 @@ class Shutdown(CaptureTest, ProxiedTest):
 
 class Repack(StandbyCase):
     def server_with_repack(self):
-        """A copy of the installed server, into which Debian's package is unpacked. Returns the folder of its programs."""
+        """A copy of the installed server, into which Debian's package is unpacked. Returns its folder of programs."""
         root = self.enterContext(tempfile.TemporaryDirectory(prefix="kembar-repack-"))
         os.chmod(root, 0o755)
         home = os.path.dirname(bin_dir())
