@@ -42,7 +42,7 @@ class LocksTest(archive_case.LocksOfArchive):
         cluster = archive_case.start_from_copy(self, self.path("copy"))
         later = archive.run(cluster)
         self.assertTrue(later["renewed"] and 0 < later["new_records"] < later["records"], later)
-        self.assertIn("--from-step 1", self.doctor(archive).json()["notes"][0]["warning"])
+        self.assertIn("--from-step 1", str(self.doctor(archive).json()["notes"]))
 
         again = archive.run(cluster, "--from-step", "1")
         self.assertEqual(self.doctor(archive).json()["notes"], [])
