@@ -74,6 +74,7 @@ class Driller {
     watch_.reset();
     if (!stopped.ok()) status = stopped;
     if (prepared) CheckLimits(/*with_time=*/stopped.ok());
+    if (!prepared) drill_.as_of = 0;  // nothing was restored
     if (status.ok()) return drill_;
     const bool failed = drill_.result == DrillResult::kFailed || stopped.code() == Code::kTimeout ||
                         (prepared && !IsInconclusive(status));

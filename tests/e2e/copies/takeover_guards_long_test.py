@@ -26,7 +26,7 @@ class TakeoverGuardsTest(TakeoverCase):
         os.mkdir(closed, 0o700)
         self.link_of_the_user(jambi.dir, closed)
         self.assertIn("is not followed", self.take_over(jambi, code=1).err)
-        self.assertIn("is not followed", self.cluster.try_ctl("restore", "documents", "--dir", f"{jambi.dir}/new").err)
+        self.assertIn("is not followed", self.cluster.try_ctl("restore", "documents", "--to", f"{jambi.dir}/new").err)
         os.unlink(jambi.dir)
 
         jambi.server.sql("postgres", "CREATE ROLE kembar SUPERUSER")

@@ -150,7 +150,7 @@ class PgSecurityTest(PgTest):
         sink.start()
         wait_for("the sink to follow", lambda: sink.state() == "following")
         for refused in (0, 1, 2, 3, 5):
-            self.assertIn(f"jahat{refused}", str(done))
+            self.assertIn(f"jahat{refused}", done.out)
             self.assertIn(f"jahat{refused} is left out", sink.log_tail())
         index = "\n--\n-- Name: palsu; Type: INDEX; Schema: public; Owner: -\n--\n\nCREATE INDEX palsu ON public.paket (id);\n"
         forged = self.path("index.sql", self.agent.tail.latest["schema/post-data"] + index.encode())
