@@ -8,6 +8,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "replicator/base/bytes.h"
 #include "replicator/base/config_text.h"
 #include "replicator/base/decimal.h"
 
@@ -85,10 +86,7 @@ Value HashOfText(const std::string& text, std::string_view name) {
   if (kind == nullptr || EVP_Digest(text.data(), text.size(), bytes, &size, kind, nullptr) != 1) {
     return std::nullopt;
   }
-  constexpr std::string_view kDigits = "0123456789abcdef";
-  std::string hex;
-  for (unsigned int i = 0; i < size; ++i) hex += {kDigits[bytes[i] / 16U], kDigits[bytes[i] % 16U]};
-  return hex;
+  return ToHex(std::string(bytes, bytes + size));
 }
 
 // Returns nothing if the value does not fit the format, or if there is no such format.
