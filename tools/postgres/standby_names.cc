@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/postgres/standby_names.h"
 
-#include <absl/strings/match.h>
+#include <strings.h>
 
 #include <algorithm>
 #include <cctype>
@@ -31,7 +31,7 @@ std::vector<std::string> StandbyNames(std::string_view text) {
 bool NamesStandby(std::string_view standby_names, std::string_view application_name) {
   return std::ranges::any_of(StandbyNames(standby_names), [&](const std::string& name) {
     return name == "*" ||
-           (!name.empty() && absl::EqualsIgnoreCase(name, std::string(application_name)));
+           (!name.empty() && strcasecmp(name.c_str(), std::string(application_name).c_str()) == 0);
   });
 }
 
