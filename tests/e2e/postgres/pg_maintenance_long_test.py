@@ -55,7 +55,8 @@ class Shutdown(CaptureTest, ProxiedTest):
         self.server.stop("fast", seconds=20)
         self.line.backward.bytes_per_s = 0
         self.server.start()
-        self.wait_captured(self.agent)
+        self.server.wait_confirmed(SLOT, 300)
+        self.cluster.wait_level()
         self.assertEqual(self.agent.metric("kembar_agent_slots_lost_total"), 0)
         self.restore(self.cluster, "jambi", self.server, "pulih")
         self.assert_same(self.server, DATABASE, self.server, "pulih")
