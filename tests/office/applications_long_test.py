@@ -68,7 +68,8 @@ class ApplicationsTest(ProposalCase):
         say(f"{packages}: {len(truth)} files, {len(tied)} tied to a package, {len(given)} in the right one, 0 wrong")
         self.assertEqual(report["files_assigned"], len(given))
         name, path = max(given)
-        self.assertRegex(self.cluster.ctl("package", "show", name), r"(Dokumen Penawaran|Brosur|Adendum) [-\d]+\.pdf")
+        self.assertRegex(self.cluster.ctl("package", "show", name).out,
+                         r"(Dokumen Penawaran|Brosur|Adendum) [-\d]+\.pdf")
         os.remove(os.path.join(self.uploads, path))
         self.wait_incomplete({name})
 
