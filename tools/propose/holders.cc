@@ -82,7 +82,9 @@ class HolderSearch {
     }
     RETURN_IF_ERROR(ShareOut());
     RETURN_IF_ERROR(ProveChosen());
-    return AddRelatives();
+    RETURN_IF_ERROR(AddRelatives());
+    DoubtUnlessIdentifying(kept);
+    return {};
   }
 
   // What speaks for this field as the number.
@@ -144,6 +146,25 @@ class HolderSearch {
       suspect.holder.why = together.why;
     }
     suspects_.push_back(std::move(suspect));
+  }
+
+  // Many tables have a "score" or a "line", with the same name and the same values. A number that
+  // is no key of the files therefore needs wide gaps.
+  void DoubtUnlessIdentifying(const std::vector<const Field*>& kept) {
+    const SurveyedTable& table = fields_->table(number_.table);
+    const bool in_key = !table.key.empty() && table.key[0] == number_.value;
+    if (in_key || number_.column->unique || numbers_.ids.empty()) return;
+    const auto steps =
+        static_cast<size_t>((numbers_.ids.back() - numbers_.ids.front()) / numbers_.step);
+    const bool sparse = steps >= 5 * numbers_.size() || numbers_.ids.front() >= 1'000;
+    const bool shared_out = table.key.empty() && numbers_.ids.front() >= 1'000;
+    for (Suspect* const suspect : cover_.chosen) {
+      const bool by_gaps = sparse && suspect->fit.gaps >= kBeyondChance;
+      if (!by_gaps && !shared_out && std::ranges::count(kept, suspect->holder.field) == 0)
+        suspect->holder.proven = false;
+    }
+    proven_ = static_cast<size_t>(std::ranges::count_if(
+        cover_.chosen, [](const Suspect* one) { return one->holder.proven; }));
   }
 
   static std::string WhyCertain(const Fit& fit) {
@@ -348,7 +369,11 @@ class HolderSearch {
     for (Suspect* const suspect : cover_.chosen) {
       Holder& holder = suspect->holder;
       const Field* const known = holder.proven ? nullptr : ProvenNamesake(*holder.field);
-      if (known == nullptr) continue;
+      // "jumlah_berkas" ends like "id_berkas", but it counts.
+      const IdSet& ids = holder.field->ids;
+      const bool may_count = ids.size() > 0 && ids.ids.front() <= 20 &&
+                             (ids.size() < 8 || ids.size() < holder.field->held);
+      if (known == nullptr || may_count) continue;
       holder.why = "Its name ends like that of " + fields_->NameOf(*known) + ".";
       holder.proven = true;
     }
