@@ -344,7 +344,7 @@ TEST_F(ProposeTest, FoldersThatAreNamedAfterPackages) {
   survey_.Add("rekanan", 30, {Serial("id"), Titles("c1")});
   for (int n = 1; n <= 40; ++n) {
     survey_.files["x/" + std::to_string(2020 + n / 20) + "/" + std::to_string(n) + "/a.pdf"] = "";
-    survey_.files["paket/" + std::to_string(n) + "/a.pdf"] = "";
+    survey_.files["paket/" + std::to_string(n) + "/" + static_cast<char>('a' + n % 26)] = "";
     survey_.files["y/" + std::to_string(n % 30 + 1) + "/a.pdf"] = "";
   }
   EXPECT_THAT(Rules(),
