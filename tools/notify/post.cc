@@ -152,8 +152,8 @@ std::string ReasonInJson(const nlohmann::json& json) {
   for (const nlohmann::json* object : {&json, error == json.end() ? &json : &*error}) {
     for (const char* name : {"description", "message", "error"}) {
       const auto found = object->find(name);
-      if (found != object->end() && found->is_string() && *found != "")
-        return found->get<std::string>();
+      if (found == object->end() || !found->is_string()) continue;
+      if (auto text = found->get<std::string>(); !text.empty()) return text;
     }
   }
   return {};
