@@ -35,6 +35,7 @@ FALLBACKS = {
     "statx": "fstatat is used, which tells no time of birth",
     "F_0x40c": "it is F_SET_RW_HINT, and RocksDB gives the disk no hint",
     "TCP_INQ": "gRPC reads until the socket is empty",
+    "SO_ZEROCOPY": "gRPC copies what it sends",
     "TCP_NOTSENT_LOWAT": "more bytes of an upload wait in the kernel",
 }
 # strace's own words, and a bit that statfs has set since Linux 2.6.36.
