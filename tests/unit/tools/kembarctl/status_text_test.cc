@@ -49,8 +49,8 @@ TEST_F(StatusTextTest, Safe) {
   const std::string text = Text(Well());
   EXPECT_THAT(text, StartsWith("Safe: all tender data up to 15 Nov 2023 05:13:17 WIB is stored in "
                                "Jambi and in Tebo.\nThere is nothing to do.\n\nLog lpse, "));
-  EXPECT_THAT(text, HasSubstr("\nTebo      primary site  data up to 15 Nov 2023 05:13:17 WIB\n"
-                              "Database  epns          sent 3 s ago\n"
+  EXPECT_THAT(text, HasSubstr("\nTebo      primary site    data up to 15 Nov 2023 05:13:17 WIB\n"
+                              "Database  epns            sent 3 s ago\n"
                               "Packages  1,412 complete\n"));
   EXPECT_EQ(text.find("epoch"), text.npos);
   setenv("KEMBAR_LANG", "id", 1);
