@@ -102,6 +102,8 @@ class LogRemoveTest(DocumentsCase):
         # Tebo had acknowledged the upload, so it gives it up only on an order.
         wait_for("the repair", lambda: self.cluster.try_ctl("--yes", "repair", "--node", "tebo").code == 0)
         wait_for("a quarantine", lambda: self.cluster.ctl_json("quarantine", "list"))
+        # The record that takes tebo in again comes by itself, and tebo must learn that it is committed.
+        wait_for("tebo to count again", lambda: self.cluster.status()["restarts"] > 0)
         self.cluster.wait_level()
         self.cluster.ctl("--yes", "member", "remove", "tebo")
         self.tebo.terminate()
