@@ -195,9 +195,9 @@ Status WithWayOut(const NodeConfig& config, const Status& damage) {
 
 std::vector<Check> CheckNode(const NodeConfig& config) {
   std::vector<Check> checks = {{"certificate", CheckCertificate(config)}};
-  if (!checks.front().result.ok()) return checks;  // the other checks need the certificate
   if (Status mistake = RevocationMistake(); !mistake.ok())
     checks.push_back({"authorities", std::move(mistake)});
+  if (!checks.front().result.ok()) return checks;  // the other checks need the certificate
   if (!config.mistake.ok())
     checks.push_back({Msg("names in the configuration").English(), config.mistake});
   if (OwnIdentity() != nullptr)
