@@ -16,7 +16,7 @@ POSTGRES = "kembar_agent_"
 DOCUMENTS = "kembar_agent_documents_"
 SINK = "kembar_agent_sink_"
 DOCUMENTS_SINK = "kembar_agent_documents_sink_"
-NOT_METRICS = {"kembar_epns_prod", "kembar_read"}  # a replication slot, and a program
+NOT_METRICS = {"kembar_epns_prod", "kembar_read", "kembar_standby"}  # a slot, a program and a role
 
 
 def prefix_of(name):
