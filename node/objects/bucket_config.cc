@@ -102,7 +102,9 @@ std::vector<ConfigKey> BucketKeys(BucketConfig* config) {
        &config->authorities,
        {.text = "a file"},
        "the certificate authorities that vouch for the S3 server; empty: those of the system"},
-      {"bucket_in_host", &config->bucket_in_host, kAnyText,
+      {"bucket_in_host",
+       &config->bucket_in_host,
+       {.text = "true or false"},
        "address the bucket as `BUCKET.HOST`, even if the server does not ask for that"},
   };
 }
