@@ -54,7 +54,8 @@ class HelpTest(ClusterTest):
                 for needed in ("Example:", *re.findall(r"(?m)^  (--[\w-]+)", options)):
                     self.assertIn(needed, page)
                 # The command line is read whole, but a missing certificate ends the command before it does anything.
-                for example in examples if words != ("support",) else []:
+                # Two commands must work on a server whose certificate is broken.
+                for example in examples if words not in (("support",), ("unprotect",)) else []:
                     done = run(program("kembarctl"), *shlex.split(example)[1:], "--tls-cert", self.path("none.pem"))
                     self.assertIn("none.pem cannot be read", done.out + done.err, example)
 

@@ -157,7 +157,9 @@ SCHEMA = """
 CREATE ROLE auditor;
 CREATE TABLE satker (id int PRIMARY KEY, nama text);
 CREATE TABLE paket (id serial PRIMARY KEY, nama text, pagu numeric, kgr int, stk int);
-CREATE TABLE dokumen (id int PRIMARY KEY, pkt_id int REFERENCES paket, berkas text, stk int);
+CREATE TABLE dokumen (id int PRIMARY KEY, pkt_id int REFERENCES paket, berkas text, stk int,
+                      no int, jenis int DEFAULT 1);
+CREATE TABLE isi (no int PRIMARY KEY, letak text, nama text);
 CREATE POLICY periksa ON satker FOR SELECT TO auditor USING (true);
 INSERT INTO satker VALUES (1, 'Dinas PUPR');
 INSERT INTO paket (nama, pagu, kgr, stk) SELECT 'Jalan ' || n, 1000 * n, 0, 1 FROM generate_series(1, 4) n;
