@@ -33,8 +33,9 @@ SYSTEMD_219 = {
     "Install": "WantedBy"}
 # Values that it ignores or misreads. Prefixes of commands other than - and @ came later, too.
 NOT_IN_219 = r"=(infinity|strict|tmpfs)$|^Exec\w+=[+!:]"
-# `systemd-analyze security` calls these 2.0 and 2.2; the worst is 10. Agent and guard may read every file.
-EXPOSURE_MAX = dict.fromkeys(SERVICES, 20) | {"kembar-agent.service": 22, "kembar-guard.service": 22,
+# `systemd-analyze security` calls these 2.0 to 2.3; the worst is 10. Agent and guard may read every file, and see the
+# real /tmp, where the socket of PostgreSQL may be.
+EXPOSURE_MAX = dict.fromkeys(SERVICES, 20) | {"kembar-agent.service": 23, "kembar-guard.service": 22,
                                               "kembar-archive.service": 22}
 
 
