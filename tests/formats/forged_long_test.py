@@ -41,7 +41,7 @@ class ForgedItemsTest(OldPrimary, DocumentsCase):
         cluster.wait_level()
         _, restored = self.restore_documents(cluster, "--at", "jambi")
         self.assertEqual([one["index"] for one in restored["ignored"]], forged)
-        self.assertEqual(cluster.packages("jambi")[0]["documents"], 0)
+        self.assertEqual(cluster.packages("jambi"), [])
         status = cluster.status("jambi")
         self.assertEqual((status["sources"], cluster.ctl_json("incident", "list")), ([], []))
 
