@@ -13,6 +13,10 @@ struct MemoryStore::Entry {
   std::string frame;
   Record record;  // without its payload
   std::optional<ItemVersion> version;
+  std::string intact = {};  // the frame before it rotted; empty: it has not
+
+  // An index has its names from the time when the record was written.
+  const std::string& indexed() const { return intact.empty() ? frame : intact; }
 };
 
 struct MemoryStore::Change {
@@ -87,9 +91,10 @@ void MemoryStore::LogData::Append(const std::shared_ptr<Entry>& entry) {
 void MemoryStore::LogData::AddToIndex(const Entry& entry) {
   const Record& record = entry.record;
   if (entry.version) {
-    ForIndexedNames(*ViewRecord(entry.frame), [&](std::string_view package, std::string_view name) {
-      items[{std::string(package), std::string(name)}].push_back(record.index);
-    });
+    ForIndexedNames(*ViewRecord(entry.indexed()),
+                    [&](std::string_view package, std::string_view name) {
+                      items[{std::string(package), std::string(name)}].push_back(record.index);
+                    });
   }
   if (!record.source.empty()) sources[record.source].push_back(record.index);
 }
@@ -111,7 +116,7 @@ void MemoryStore::LogData::RemoveLast() {
     if (stack->second.empty()) stacks->erase(stack);
   };
   if (entry->version) {
-    ForIndexedNames(*ViewRecord(entry->frame),
+    ForIndexedNames(*ViewRecord(entry->indexed()),
                     [&](std::string_view package, std::string_view name) {
                       pop(&items, ItemKey{std::string(package), std::string(name)});
                     });
@@ -538,7 +543,9 @@ bool MemoryStore::CorruptFrame(const std::string& log, uint64_t index) {
   auto found = now_->find(log);
   if (found == now_->end() || index == 0 || index > found->second.last_index()) return false;
   // The entry is shared with durable_ and held_, so the damage outlives a crash.
-  std::string& frame = found->second.entries[index - 1]->frame;
+  Entry& entry = *found->second.entries[index - 1];
+  if (entry.intact.empty()) entry.intact = entry.frame;
+  std::string& frame = entry.frame;
   char& victim = frame[frame.size() / 2];
   victim = static_cast<char>(victim ^ 1);
   return true;

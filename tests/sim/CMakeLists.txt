@@ -39,7 +39,7 @@ add_test(NAME sim_documents COMMAND kembar-sim --documents 30)
 add_test(NAME sim_rot COMMAND kembar-sim --rot 50)
 add_test(NAME sim_rot_regressions COMMAND kembar-sim --rot-regressions)
 # These seeds once failed.
-foreach(seed 260051205 260062640 260065833)
+foreach(seed 260051205 260062640 260065833 260074315 260078414)
   add_test(NAME sim_seed_${seed} COMMAND kembar-sim --seed ${seed})
   set_tests_properties(sim_seed_${seed} PROPERTIES LABELS sim)
 endforeach()
