@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Builds Kembar and makes its packages (docs/packages.md). Each wraps the tree of deploy/CMakeLists.txt.
+# Builds Kembar and makes its packages (docs/more/installers.md). Each wraps the tree of deploy/CMakeLists.txt.
 # Usage: deploy/package.sh [DIR]   (DIR: where to put them; default: build/packages)
 # Environment:
 #   KEMBAR_BIN=DIR           packages the programs in DIR, such as build/bin, and compiles nothing

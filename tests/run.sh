@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Installs what is missing, builds, and runs the tests; see docs/testing.md.
+# Installs what is missing, builds, and runs the tests; see docs/internals/testing.md.
 set -euo pipefail
 
 usage() {

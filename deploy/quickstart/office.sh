@@ -67,7 +67,7 @@ has_bids() { [ "$(bids)" -ge "$1" ]; }
 protect_office() {
   cp "$repository/deploy/sample/office-mapping.toml" "$dir/tebo/mapping.toml"
   cat >"$dir/tebo/agent.toml" <<TEXT
-# The agent of the quickstart. Every key: docs/agent.md
+# The agent of the quickstart. Every key: docs/reference/agent.md
 [agent]
 name = "spse"
 nodes = ["127.0.0.1:$tebo_port", "127.0.0.1:$jambi_port"]

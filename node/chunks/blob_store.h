@@ -6,7 +6,8 @@
 // Each chunk is written once, into a pack of its log (pack_store.h). A RocksDB database in
 // DATA/blobs is the index of the packs, and can be made again from them. Chunks that an earlier
 // version has put into the blob files of that database stay there. A chunk that a record has named
-// is never deleted, so every version of a document stays readable. docs/FORMAT.md has the bytes.
+// is never deleted, so every version of a document stays readable. docs/internals/formats.md has
+// the bytes.
 //
 // Crash contract: when Put returns OK, its chunks are durable. After a crash, a Put that did not
 // return has stored any of its chunks, each of them whole. After a failed write the store is closed

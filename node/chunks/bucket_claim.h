@@ -6,7 +6,8 @@
 // notes in the file DATA/bucket. That uncovers two mistakes. A bucket that is not the one with the
 // packs has no such object. A copy of the data directory has an old token.
 //
-// The same file lists what must still be erased from the bucket. docs/FORMAT.md has the layout.
+// The same file lists what must still be erased from the bucket. docs/internals/formats.md has the
+// layout.
 //
 // Thread-safety: Renew by one thread at a time; every other method from any thread.
 #pragma once

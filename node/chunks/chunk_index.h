@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // chunk_index.h — says which chunks a node holds, and where. It also lists the packs. All writes to
-// the database of chunks pass through it. docs/FORMAT.md lists the keys.
+// the database of chunks pass through it. docs/internals/formats.md lists the keys.
 //
 // A change counts at once, but is durable only after the next Save. Changes become durable in their
 // order. So a new chunk costs no sync of the database: its pack is durable, and after a crash the

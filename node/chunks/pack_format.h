@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // pack_format.h — the bytes of a pack: a header, and then one entry for each chunk. An entry states
 // its own offset, its size and its digest, so a reader finds every sound chunk also behind damage.
-// docs/FORMAT.md has the layout.
+// docs/internals/formats.md has the layout.
 //
 // Thread-safety: every function from any thread.
 #pragma once

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // saved_ledgers.h — the ledgers of documents (replicator/content/ledger.h) in the database of
 // chunks: how far each has read its log, and which record refers to which chunk. BlobStore
-// describes the functions, and docs/FORMAT.md lists the keys.
+// describes the functions, and docs/internals/formats.md lists the keys.
 //
 // Thread-safety: every function from any thread. Only one thread saves the ledger of a log.
 #pragma once

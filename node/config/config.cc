@@ -54,10 +54,11 @@ std::vector<ConfigKey> NodeKeys(NodeConfig* c) {
 
 std::vector<ConfigKey> TlsKeysOf(NodeConfig* c) {
   std::vector<ConfigKey> keys = TlsKeys(&c->tls.certificate, &c->tls.key, &c->tls.authorities);
-  keys.push_back({"access",
-                  &c->access,
-                  {.text = "a file"},
-                  "says what callers may do; empty: what their kind needs (docs/security.md)"});
+  keys.push_back(
+      {"access",
+       &c->access,
+       {.text = "a file"},
+       "says what callers may do; empty: what their kind needs (docs/auditor/security.md)"});
   return keys;
 }
 

@@ -2,7 +2,7 @@
 // config.h — the configuration of a node: one TOML file, one struct.
 //
 // Nothing is read from the environment. NodeTables describes every key, with its default, its range
-// and what it is for; docs/configuration.md repeats these tables.
+// and what it is for; docs/reference/configuration.md repeats these tables.
 //
 // Only LoadConfig does I/O. Thread-safety: value types.
 #pragma once

@@ -6,7 +6,7 @@
 //   LOG.chunks    the contents of its documents, each chunk once
 //   LOG.end       how many records the last finished export had, their Merkle root, and the format
 // The first two files are lists of parts. Each part follows its size (four bytes, big-endian).
-// A gap in LOG.records stands for records that no site could read (docs/FORMAT.md).
+// A gap in LOG.records stands for records that no site could read (docs/internals/formats.md).
 // A later export adds what is new, and an interrupted one continues. LOG.end reveals damage, and
 // then an export writes LOG.records anew. Records refer to chunks by their SHA-256.
 //

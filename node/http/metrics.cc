@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The page /metrics of a node. docs/monitoring.md lists the metrics to alert on.
+// The page /metrics of a node. docs/reference/monitoring.md lists the metrics to alert on.
 #include "node/http/pages.h"
 
 #include <limits>
@@ -116,7 +116,8 @@ void AddExchange(const MetricGroup& m, const blob::ExchangeCounters& s) {
 }
 
 // A mirror that lacks the first record of the newest epoch cannot prove that it holds all that it
-// has acknowledged (docs/protocol.md, rule 9). Returns the primary's last index then, and else 0.
+// has acknowledged (docs/internals/protocol.md, rule 9). Returns the primary's last index then, and
+// else 0.
 uint64_t MustReach(const ReplicaStatus& s) {
   const bool unproven = s.role == Role::kMirror && s.hard.seen_epoch > s.history.LastEpoch();
   return unproven ? s.primary_last_index : 0;

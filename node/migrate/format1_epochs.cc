@@ -107,7 +107,7 @@ HardState Epochs::Convert(const Promises& promises, uint64_t last_index) const {
   const bool same = NumberOfOld(old.seen_epoch) == NumberOfOld(old.promised_epoch);
   hard.seen_epoch = ConvertPromised(old.seen_epoch, same ? old.promised_to : "");
   // This node holds less than it has acknowledged, so it must not prove a failover complete. Today
-  // such a node has seen an epoch whose records it lacks (docs/protocol.md, rule 9).
+  // such a node has seen an epoch whose records it lacks (docs/internals/protocol.md, rule 9).
   if (last_index != 0 && promises.must_reach > last_index) {
     hard.seen_epoch = std::max(hard.seen_epoch, current_ + 1);
   }

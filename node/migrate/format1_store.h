@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // format1_store.h — reads a data directory of format 1, and changes nothing in it.
 //
-// Its keys have the form of today's (docs/FORMAT.md), but the family `log` holds one frame under
-// each key, and chunks belong to no log. A frame of format 1 is:
+// Its keys have the form of today's (docs/internals/formats.md), but the family `log` holds one
+// frame under each key, and chunks belong to no log. A frame of format 1 is:
 //   u8 version | u64 index | u64 epoch | i64 time_us | u8 kind | u8 flags | varint position |
 //   str source | str package | str item | str title | str value | str unit, if version is 2 |
 //   str payload

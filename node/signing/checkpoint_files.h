@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // checkpoint_files.h — the folder DATA/checkpoints: a node's private keys, and for each log the
-// state of its signatures, the public keys and the kept notes (docs/FORMAT.md).
+// state of its signatures, the public keys and the kept notes (docs/internals/formats.md).
 //
 // The state and the new notes of all logs are in one file, so that a hub syncs once for all of
 // them. Older notes move into one file for each log.

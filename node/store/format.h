@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// format.h — the keys of RocksStore, and the values that it writes beside frames. docs/FORMAT.md
-// lists which key has which value, in which column family.
+// format.h — the keys of RocksStore, and the values that it writes beside frames.
+// docs/internals/formats.md lists which key has which value, in which column family.
 //
 // Numbers in keys are big-endian, so that key order is number order. Every key of a log begins with
 // one byte with the length of the log's id, then the id. So the keys of two logs never mix. Keys of

@@ -55,7 +55,8 @@ std::string TableNamedIn(std::string_view error);
 // Whether RocksDB has met damage: wrong bytes, a missing file, or a sector that cannot be read.
 bool IsDamage(const rocksdb::Status& status);
 
-// The column families of all three databases. docs/FORMAT.md lists their keys and values.
+// The column families of all three databases. docs/internals/formats.md lists their keys and
+// values.
 enum class Family : uint8_t {
   kMeta,  // from here on: in the log's database
   kLog,

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // arrivals.h — which rows are newer than the moment of the documents, so that their files may still
-// be on their way (docs/documents.md).
+// be on their way (docs/more/documents.md).
 //
 // Thread-safety: a pure function over a store, which may be read from any thread.
 #pragma once

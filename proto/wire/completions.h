@@ -4,7 +4,8 @@
 //   stream->Read(&message, Completions::Then([](bool ok) { … }));
 //
 // That thread also reads the sockets, so a message reaches its handler without a change of threads.
-// With gRPC's callback API, each message wakes three to four threads (docs/performance.md).
+// With gRPC's callback API, each message wakes three to four threads
+// (docs/internals/performance.md).
 //
 // Thread-safety: Then and Wake from any thread, Poll from one. All operations must have completed
 // before the destructor runs.

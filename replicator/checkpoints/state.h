@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // state.h — what a node must remember about the signatures and the primaries of one log, and its
-// bytes on the disk (docs/FORMAT.md).
+// bytes on the disk (docs/internals/formats.md).
 //
 // Pure functions and values.
 #pragma once

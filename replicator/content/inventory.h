@@ -7,11 +7,11 @@
 // deleted, ForEachPackage omits the package. FindPackage still shows it, with 0 items, because its
 // history remains. Records of "-" belong to no package.
 //
-// Documents are counted separately (docs/documents.md). A package needs its own documents, those
-// that its rows name, and those that the numbers in its rows lead to (docs/mapping.md). If the
-// package does not have such a document, the newest one of that name in any package counts. A
-// package is at risk while this node has not checked one of these documents, or while too few other
-// sites are known to hold it whole.
+// Documents are counted separately (docs/more/documents.md). A package needs its own documents,
+// those that its rows name, and those that the numbers in its rows lead to
+// (docs/reference/mapping.md). If the package does not have such a document, the newest one of that
+// name in any package counts. A package is at risk while this node has not checked one of these
+// documents, or while too few other sites are known to hold it whole.
 //
 // Memory: one package, and what file_finder.h says if rows lead to documents outside their package.
 // Visitors are called while the store's iterator is open, so they should not take long.

@@ -114,7 +114,7 @@ class Ledger {
   void Forget(const std::string& node) { told_.erase(node); }
   // What the others said about records that they have in common with this log. After a failover
   // with loss, an index can mean another record. Two logs are equal up to a record if both have a
-  // record with its index and epoch (docs/protocol.md).
+  // record with its index and epoch (docs/internals/protocol.md).
   Told Others() const;
 
  private:

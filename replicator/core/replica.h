@@ -12,8 +12,8 @@
 //
 // Thread-safety: none; owned and stepped by one thread.
 //
-// Protocol: docs/protocol.md. An epoch begins as in vertical Paxos (Lamport, Malkhi, Zhou 2009),
-// with the operator's tool or the primary itself as proposer; replication follows Raft's log
+// Protocol: docs/internals/protocol.md. An epoch begins as in vertical Paxos (Lamport, Malkhi, Zhou
+// 2009), with the operator's tool or the primary itself as proposer; replication follows Raft's log
 // matching (Ongaro 2014, section 3.5), with a Merkle root (RFC 6962) in place of the previous
 // entry's term.
 #pragma once

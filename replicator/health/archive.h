@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // archive.h — how an archive is, as its runs report it into the log (item "archive/NAME"). The
-// nodes of all sites show it and raise its alarms (docs/archive.md).
+// nodes of all sites show it and raise its alarms (docs/more/archive.md).
 //
 // Pure.
 #pragma once

@@ -63,7 +63,7 @@ constexpr ConditionInfo kNodeRows[] = {
               "disk is new: kembarctl acknowledge")),
     Row(kVersionsDiffer, "versions-differ", kCritical, 0,
         Words("the versions cannot work together: {}"),
-        Words("upgrade the older one, as docs/upgrade.md says. No data is lost meanwhile")),
+        Words("upgrade the older one, as docs/more/upgrade.md says. No data is lost meanwhile")),
     Row(kClocksFarApart, "clocks-far-apart", kCritical, 0,
         Words("the clock here and the clock of {} differ by {} s"),
         Words("correct the wrong clock at once: timedatectl set-ntp true")),

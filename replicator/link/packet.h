@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // packet.h — the bytes of a packet, which is all that a link of protocol 3 carries after the hello.
-// docs/protocol.md describes them.
+// docs/internals/protocol.md describes them.
 //
 // A packet carries small messages whole, or pieces of large ones. A message that travels in pieces
 // is a *parcel*. Packets arrive in order, and none is lost while the link lasts.

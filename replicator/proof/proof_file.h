@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// proof_file.h — the text of a proof (docs/FORMAT.md, "A proof"). The file is this text as a signed
-// note. Each value has exactly one text, and the parser accepts no other.
+// proof_file.h — the text of a proof (docs/internals/formats.md, "A proof"). The file is this text
+// as a signed note. Each value has exactly one text, and the parser accepts no other.
 //
 // Pure functions and values.
 #pragma once

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// verify.h — checks a proof with public keys alone (docs/proof.md).
+// verify.h — checks a proof with public keys alone (docs/auditor/proof.md).
 //
 // The last checkpoint fixes the tree. Each record is in that tree, and each other checkpoint is a
 // beginning of it. So a record was held when the first checkpoint that covers it was signed.

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// attachment.h — the items that lead from a package to its files (docs/FORMAT.md).
+// attachment.h — the items that lead from a package to its files (docs/internals/formats.md).
 //
 // A row of a package holds numbers. The rows that have such a number name files, or hold further
 // numbers. For each of these rows the agent writes one item, `attachment/HOLDER/ROW`, which depends

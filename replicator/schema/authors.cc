@@ -317,7 +317,7 @@ Status CheckAuthor(const KnownCaller* caller, std::string_view source, std::stri
   if (!CountsByRule(rule, source, item)) {
     return {Code::kDenied,
             Msg("only {} may append {}, and the source {} is not that", {rule.who, item, source}),
-            Msg("docs/security.md says who may write what")};
+            Msg("docs/auditor/security.md says who may write what")};
   }
   if (caller == nullptr) return {};
   // A warm copy only reads, so its sign of life is a report, too.

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// authors.h — who may write each kind of item (docs/security.md, "Who may write what").
+// authors.h — who may write each kind of item (docs/auditor/security.md, "Who may write what").
 //
 // One table answers two questions. A reader asks whether a record counts, and judges by the
 // record's source alone. So every site gets the same answer, at any time. The primary asks in
@@ -56,7 +56,7 @@ enum class WriteNeeds : uint8_t {
 };
 
 struct ItemRule {
-  std::string_view name;                   // of this row, as docs/security.md has it
+  std::string_view name;                   // of this row, as docs/auditor/security.md has it
   std::vector<std::string_view> prefixes;  // of its items
   unsigned authors = 0;                    // from whom they count
   WriteNeeds needs = WriteNeeds::kCapture;

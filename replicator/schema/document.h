@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// document.h — the payload of a document's record (item `document/PATH`, docs/FORMAT.md).
+// document.h — the payload of a document's record (item `document/PATH`,
+// docs/internals/formats.md).
 //
 // The agent encodes it. Nodes, restores and comparisons decode it. All of them use these functions.
 //

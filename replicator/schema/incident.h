@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// incident.h — the items in which a log keeps its incidents (docs/FORMAT.md), and what they say
-// together.
+// incident.h — the items in which a log keeps its incidents (docs/internals/formats.md), and what
+// they say together.
 //
 // The agent writes an incident, and writes it again when the loss grows. Its end is another item,
 // so that a late update cannot open it again. Decoders accept any bytes, and skip unknown keys.

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // items.h — the names of all items that Kembar itself writes into a log. A function builds each
-// form that needs encoding, and ParseItem reads them all (docs/FORMAT.md).
+// form that needs encoding, and ParseItem reads them all (docs/internals/formats.md).
 //
 // Every name has exactly one spelling. A part that would make the name too long for a log is
 // replaced by "~" and the part's SHA-256.

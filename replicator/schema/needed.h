@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// needed.h — what is known about a document that a package needs (docs/mapping.md). The enums have
-// the order of those in tender.proto.
+// needed.h — what is known about a document that a package needs (docs/reference/mapping.md). The
+// enums have the order of those in tender.proto.
 //
 // Thread-safety: values.
 #pragma once

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // writer.h — a source has one writer, as a log has one primary. This file has the items that say
-// who that is, and the decision whether an agent may record (docs/agent.md, "One writer").
+// who that is, and the decision whether an agent may record (docs/reference/agent.md, "One
+// writer").
 //
 // All items are in package "-", and are named "writer/SOURCE/WHAT". The writer appends its claim
 // under the source's own name, after the source's last position. So the next append of any other

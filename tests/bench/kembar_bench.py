@@ -165,7 +165,7 @@ def cell(value):
 
 
 def print_table(rows):
-    """Prints Markdown, as in docs/performance.md. A single result gets one line for each of its figures."""
+    """Prints Markdown, as in docs/internals/performance.md. A single result gets one line for each of its figures."""
     if isinstance(rows, dict):
         rows = [{"figure": key, "value": value} for key, value in rows.items()]
     keys = list(dict.fromkeys(key for row in rows for key in row))

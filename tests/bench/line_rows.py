@@ -2,7 +2,7 @@
 """`kembar-bench line`: what an office feels on its line, beside what it would use instead of Kembar.
 
 Each part makes its own line and its own nodes, and measures the peer and Kembar one after the other.
-docs/performance.md explains the figures."""
+docs/internals/performance.md explains the figures."""
 import contextlib
 import dataclasses
 import glob

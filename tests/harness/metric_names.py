@@ -25,7 +25,7 @@ def prefix_of(name):
 
 
 def short_names(text):
-    """Completes the names that docs/monitoring.md writes without their prefix. They stand in the first column of a table,
+    """Completes the names that docs/reference/monitoring.md writes without their prefix. They stand in the first column of a table,
     or in a paragraph that says what the names begin with."""
     names, prefix = set(), POSTGRES
     for block in text.split("## The agent")[1].split("\n\n"):
@@ -44,12 +44,12 @@ def short_names(text):
 def documented(prefix):
     """The names of one part's metrics that people are told about."""
     names = set()
-    for pattern in ("README.md", "docs/*.md", "deploy/monitoring/*"):
+    for pattern in ("README.md", "docs/*.md", "docs/*/*.md", "deploy/monitoring/*"):
         for path in glob.glob(os.path.join(SOURCE, pattern)):
             with open(path, encoding="utf-8") as file:
                 text = file.read()
             names.update(re.findall(r"\bkembar_\w*[a-z]\b", text))
-            if path.endswith("docs/monitoring.md"):
+            if path.endswith("docs/reference/monitoring.md"):
                 names.update(short_names(text))
     return {name for name in names - NOT_METRICS if prefix_of(name) == prefix}
 

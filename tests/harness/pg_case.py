@@ -60,7 +60,7 @@ def _lsn(text):
 
 
 def _encoded(name):
-    """Encodes a name as in the names of items (docs/FORMAT.md)."""
+    """Encodes a name as in the names of items (docs/internals/formats.md)."""
     return "".join(c if c.isalnum() or c in "_-" or ord(c) > 127 else f"%{ord(c):02X}" for c in name)
 
 

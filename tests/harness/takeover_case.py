@@ -191,7 +191,7 @@ class TakeoverCase(PgTest):
         self.cluster.wait_level()
 
     def make_standby(self, site, database):
-        """As docs/standby.md says: with a role of its own. Returns the sink's DSN."""
+        """As docs/more/warm-copies.md says: with a role of its own. Returns the sink's DSN."""
         if not site.server.sql("postgres", "SELECT 1 FROM pg_roles WHERE rolname = 'kembar_standby'"):
             site.server.sql("postgres", "CREATE ROLE kembar_standby LOGIN")
         site.server.sql("postgres", f"CREATE DATABASE {database} OWNER kembar_standby;"

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// model.h — the protocol (docs/protocol.md) as a state machine that is small enough to try
-// everything that can happen within bounds. See README.md.
+// model.h — the protocol (docs/internals/protocol.md) as a state machine that is small enough to
+// try everything that can happen within bounds. See README.md.
 //
 // The judgement whether promises are enough is not modelled: it is the function that ships (Enough
 // in replicator/core/enough.h).

@@ -14,7 +14,7 @@ from proxy import Proxy
 from s3_servers import ACCESS_KEY, SECRET_KEY, start_s3
 from servers import Server, Terminal
 
-ARCHIVE = "docs/archive.md"
+ARCHIVE = "docs/more/archive.md"
 KEY_FILE = "/etc/kembar/archive.key"
 
 

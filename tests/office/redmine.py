@@ -252,7 +252,7 @@ class RedmineTest(OfficeTest):
         return self.tebo.shell(f"ls -ld {UPLOADS} | cut -c 1-11; find {UPLOADS} -printf '%y %u %g %m\\n' | sort -u")
 
     def give_mapping(self, text=MAPPING):
-        """The operator writes the rules by hand, and reloads the agent, as docs/mapping.md says. His packages
+        """The operator writes the rules by hand, and reloads the agent, as docs/reference/mapping.md says. His packages
         are the issues."""
         self.tebo.write("/etc/kembar/spse-mapping.toml", text)
         self.tebo.shell("kembarctl mapping check /etc/kembar/spse-mapping.toml; systemctl reload kembar-agent")

@@ -62,7 +62,7 @@ class RedmineTakeoverTest(RedmineTest):
         self.check_a_cut_line_is_told()
 
     def mount_second_disk(self):
-        """As docs/documents.md says: the disk has a place of its own, and its folder is mounted in the uploads."""
+        """As docs/more/documents.md says: the disk has a place of its own, and its folder is mounted in the uploads."""
         self.tebo.shell(f"mkdir /srv/disk2; mount -t tmpfs -o mode=755 none /srv/disk2;"
                         f"install -d -o {USER} -g {USER} /srv/disk2/{ARCHIVE} {UPLOADS}/{ARCHIVE};"
                         f"mount --bind /srv/disk2/{ARCHIVE} {UPLOADS}/{ARCHIVE}")

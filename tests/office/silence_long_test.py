@@ -6,7 +6,8 @@ message that names it.
 
     KEMBAR_SILENCE_SECONDS=1200    how long the day lasts. Its events come one after the other, even if it is shorter
 
-The operator gives the mapping by hand, as docs/mapping.md says, because `mapping propose` cannot find Redmine's.
+The operator gives the mapping by hand, as docs/reference/mapping.md says, because `mapping propose` cannot
+find Redmine's.
 During the day, the notifier runs by its timer. For the losses, the test takes the timer's place, and lets the quarter
 of an hour pass for which a warning waits.
 """

@@ -113,8 +113,8 @@ void Truth::Truncate(const std::string& node, Disk* disk, const Truncation& cut,
   }
   const bool repair = cut.origin.find("repair to") != std::string::npos;
   const bool committed = cut.after < disk->log.size() && records_[disk->log[cut.after]].committed;
-  // A mirror with an old disk may have been promoted (docs/protocol.md, "What no protocol can
-  // prevent"). Its former primary can notice that only up to the commit index on its own disk.
+  // A mirror with an old disk may have been promoted (docs/internals/protocol.md, "What no protocol
+  // can prevent"). Its former primary can notice that only up to the commit index on its own disk.
   const bool knows = honest_ || forgetful_.empty() || disk->hard.commit_index > cut.after;
   const bool own = knows && records_[disk->acknowledged].index > cut.after &&
                    IsOn(disk->log, disk->acknowledged);
@@ -257,7 +257,7 @@ void Truth::OnStatus(const std::string& node, const ReplicaStatus& status) {
   require(!leads || status.epoch == status.hard.promised_epoch,
           "a primary of an epoch that it has not promised to itself");
   // A former primary cannot know that an assurance was true, so it keeps what it has written
-  // (docs/protocol.md, "Two histories that meet").
+  // (docs/internals/protocol.md, "Two histories that meet").
   const uint64_t kept = status.hard.alarm_index;
   const bool doubts = assured_ && kept != 0 && kept <= disk.log.size() &&
                       !records_[disk.log[kept - 1]].committed &&

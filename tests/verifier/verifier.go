@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 // This program checks Kembar's checkpoints and proofs with code that is not Kembar's: the packages
-// note and tlog of golang.org/x/mod/sumdb. It follows docs/FORMAT.md.
+// note and tlog of golang.org/x/mod/sumdb. It follows docs/internals/formats.md.
 //
 //	verifier KEYS checkpoint FILE   a signed checkpoint
 //	verifier KEYS proof FILE        a file of `kembarctl prove`

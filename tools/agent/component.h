@@ -3,7 +3,7 @@
 // standby of one.
 //
 // Each component works on a thread of its own and can report its state at any time. Main, /healthz
-// and /metrics know only this interface. docs/monitoring.md lists every metric and alarm.
+// and /metrics know only this interface. docs/reference/monitoring.md lists every metric and alarm.
 #pragma once
 
 #include <functional>

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// format.h — the bytes of the two objects of a step: its head and its pack (docs/FORMAT.md).
+// format.h — the bytes of the two objects of a step: its head and its pack
+// (docs/internals/formats.md).
 //
 // Every decoder takes any bytes. Pure: the caller gives the random salt.
 #pragma once

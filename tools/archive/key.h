@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// key.h — the key of an archive, its form on paper, and the cipher of one object (docs/FORMAT.md).
+// key.h — the key of an archive, its form on paper, and the cipher of one object
+// (docs/internals/formats.md).
 //
 // Pure. Thread-safety: const methods may be called from any thread.
 #pragma once

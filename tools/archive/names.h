@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// names.h — the names of an archive's objects, and the order of its steps (docs/FORMAT.md).
+// names.h — the names of an archive's objects, and the order of its steps
+// (docs/internals/formats.md).
 //
 // An archive grows in steps. A step is two objects: a pack with records and chunks, and a head that
 // describes the pack. The name of a head says which step came before it, and only the owner of the

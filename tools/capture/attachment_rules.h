@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // attachment_rules.h — the rules of a mapping that lead from a row to its files by a number:
-// [[files]], [[linked]] and [[attachment]] (docs/mapping.md, "Attachments").
+// [[files]], [[linked]] and [[attachment]] (docs/reference/mapping.md, "Attachments").
 //
 // Thread-safety: pure functions and values.
 #pragma once

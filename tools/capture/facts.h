@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // facts.h — the small JSON payloads of a captured database: table shapes, transaction markers,
-// sequences (docs/FORMAT.md).
+// sequences (docs/internals/formats.md).
 //
 // Decoders accept any bytes: they return a value or kCorrupt. They ignore unknown JSON keys.
 //

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// mapping.h — which package a captured row belongs to (docs/mapping.md).
+// mapping.h — which package a captured row belongs to (docs/reference/mapping.md).
 //
 // Mapping is the configuration; it is constant. PackageIndex remembers the package of every row
 // that has one: a delete brings only the key, a child has only its parent's key, and a row that
@@ -54,7 +54,7 @@ struct UnitTable {
   std::string name;  // the column that holds a unit's name
 };
 
-// Assigns documents to packages by their path (docs/mapping.md, "Documents by path").
+// Assigns documents to packages by their path (docs/reference/mapping.md, "Documents by path").
 struct DocumentRule {
   PathPattern path;
   std::string package;       // "{key}" is replaced by the part of the path that it matched

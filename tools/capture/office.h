@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // office.h — what a log says about the office beside its rows and files, so that another site can
-// rebuild it: the items "office/SOURCE" and "office/SOURCE/large-objects" (docs/FORMAT.md).
+// rebuild it: the items "office/SOURCE" and "office/SOURCE/large-objects"
+// (docs/internals/formats.md).
 //
 // Another institution may have written these items. So the decoders return only values of a known
 // form, and only settings and keys that are on a list. Everything else is dropped.

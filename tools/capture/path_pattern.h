@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // path_pattern.h — cleans the paths of documents that databases hold, and matches them against
-// patterns (docs/mapping.md). Paths are plain (replicator/schema/percent.h).
+// patterns (docs/reference/mapping.md). Paths are plain (replicator/schema/percent.h).
 //
 // Thread-safety: pure functions and values.
 #pragma once

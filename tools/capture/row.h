@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // row.h — a captured row as a payload: a JSON object of column name to text or null, in column
 // order. The encoding is canonical (no blanks; only what JSON must escape is escaped), so that
-// equal rows have equal bytes and a SHA-256 tells whether two rows are equal (docs/FORMAT.md).
+// equal rows have equal bytes and a SHA-256 tells whether two rows are equal
+// (docs/internals/formats.md).
 //
 // Values are PostgreSQL's text forms and must be UTF-8; nothing is interpreted, so NaN, infinity,
 // arrays and bytea pass unchanged, and NULL differs from the empty text.

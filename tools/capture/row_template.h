@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // row_template.h — a text that is taken from a row: a column, a field of a JSON column, or a
-// template over such values (docs/mapping.md, "Values").
+// template over such values (docs/reference/mapping.md, "Values").
 //
 // Thread-safety: pure functions and values.
 #pragma once

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // attachments.h — the files that a row of `import manual` names. They become documents of the row's
-// package (docs/manual-procurement.md).
+// package (docs/more/manual-procurement.md).
 #pragma once
 
 #include <string>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// source.h — the agent's source `documents`: records a directory tree (docs/documents.md).
+// source.h — the agent's source `documents`: records a directory tree (docs/more/documents.md).
 //
 // inotify events say which files to check. A full reconciliation, at the start and then regularly,
 // finds what the events missed. A file is recorded after it has not changed for `settle_ms`.

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // manual.h — reads a table of contracts that were made by hand during an outage
-// (docs/manual-procurement.md).
+// (docs/more/manual-procurement.md).
 //
 // Package and contract number identify a contract and give its item "manual/KEY". So the same
 // contract, imported again, is the same item. The payload is a JSON object with the columns.

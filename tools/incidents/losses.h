@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// losses.h — decides whether a source has lost much, and when it was last good (docs/incidents.md).
+// losses.h — decides whether a source has lost much, and when it was last good
+// (docs/more/incidents.md).
 //
 // The ledger is told every change of the source's rows or files, in steps: a transaction, or a
 // batch of files. It compares the present with the state before each step of the last day. Rows are

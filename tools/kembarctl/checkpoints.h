@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// checkpoints.h — what other commands need of signed checkpoints (docs/checkpoints.md).
+// checkpoints.h — what other commands need of signed checkpoints (docs/auditor/checkpoints.md).
 #pragma once
 
 #include <string>

@@ -435,7 +435,7 @@ void AddImportCommands(CommandLine* line) {
   add("isb", import::Format::kIsb, Words("LKPP's ISB exports of an SPSE: JSON, CSV or .xlsx"));
   add("manual", import::Format::kManual,
       Words("Procurement done by hand during an outage: CSV or .xlsx, see "
-            "docs/manual-procurement.md"));
+            "docs/more/manual-procurement.md"));
   line->Add("manual", Msg("Procurement done by hand during an outage (import manual)"));
   line->Add("manual list", Msg("List contracts that are not yet entered in SPSE"), RunManualList, o)
       .Option("--all", &o->all, Msg("Also list contracts that are already entered"))

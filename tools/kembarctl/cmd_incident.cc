@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// cmd_incident.cc — `incident list`, `incident close` and `incident expect` (docs/incidents.md).
+// cmd_incident.cc — `incident list`, `incident close` and `incident expect`
+// (docs/more/incidents.md).
 #include <algorithm>
 
 #include "replicator/base/decimal.h"

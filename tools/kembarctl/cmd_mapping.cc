@@ -126,7 +126,8 @@ void AddMappingCommands(CommandLine* line) {
       .Option("--dsn", &o->dsn, kDsnHelp)
       .Option("--dir", &o->dir, kDirHelp)
       .Option("--from", &o->file, Msg("Keep the rules of this mapping, and add what it lacks"))
-      .Footer(Msg("It changes nothing, and needs only the right to read. See docs/mapping.md."));
+      .Footer(Msg(
+          "It changes nothing, and needs only the right to read. See docs/reference/mapping.md."));
   line->Add("mapping check", Msg("Test a mapping against the database and the uploads"),
             RunMappingCheck, o)
       .Option("file", &o->file, Msg("The mapping"), kRequired)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // cmd_proof.cc — `prove` fetches the proof of a package from a node. `verify-proof` checks one
-// without any node (docs/proof.md).
+// without any node (docs/auditor/proof.md).
 #include <fcntl.h>
 #include <unistd.h>
 

@@ -525,7 +525,7 @@ void AddRestoreCommands(CommandLine* line) {
   line->Add("restore", Msg("Restore a database or documents from the log"))
       .Is({.group = Group::kBadDay, .brief = Words("Bring back a package, a database or files")})
       .Footer(Msg("One database transaction: after a failure the database is as it was, and the "
-                  "same\ncommand can be run again. docs/restore.md has the whole procedure."));
+                  "same\ncommand can be run again. docs/more/restore.md has the whole procedure."));
   line->Add("restore postgres",
             Msg("Restore into an empty PostgreSQL database, or packages into one in use"),
             WithCheckedAsOf<RunRestorePostgres>, o)

@@ -284,7 +284,7 @@ Status ExplainNothingEnded(const client::NodeView& view, const std::string& log,
     const bool too_old = known && !alarm.acceptable() && !GapsOf(*known).empty();
     if (too_old) {
       return {Code::kPrecondition, Msg("{} is too old to take an accepted gap", {view.name}),
-              Msg("upgrade it, as docs/upgrade.md says")};
+              Msg("upgrade it, as docs/more/upgrade.md says")};
     }
     return {Code::kPrecondition,
             Msg("the alarm {} cannot be accepted: it ends with its cause", {id}),

@@ -96,7 +96,7 @@ Status ConfirmProposal(const Terminal& terminal) {
     RETURN_IF_ERROR(ReplaceMapping(agent.mapping, propose::WithoutFileRules(mapping.text())));
     Note(
         Msg("All files are copied, but packages are unproven until the rules are right. See "
-            "docs/mapping.md."));
+            "docs/reference/mapping.md."));
   }
   Note(Msg("To compare packages later, type: sudo kembarctl mapping check {}", {agent.mapping}));
   return {};

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // package_needs.h — shows the documents that the rows of a package lead to, and what is wrong with
-// them, for `package show` and `restore documents --package` (docs/mapping.md).
+// them, for `package show` and `restore documents --package` (docs/reference/mapping.md).
 //
 // Thread-safety: none; kembarctl runs one command on one thread.
 #pragma once

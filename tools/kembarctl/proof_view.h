@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// proof_view.h — what `verify-proof` shows of a proof that holds (docs/proof.md).
+// proof_view.h — what `verify-proof` shows of a proof that holds (docs/auditor/proof.md).
 //
 // Thread-safety: as in format.h.
 #pragma once

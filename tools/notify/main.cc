@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // main.cc — kembar-notify: tells people by e-mail and by webhook that something is wrong, once, and
-// when it is over. A timer runs it every minute at each site (docs/notify.md).
+// when it is over. A timer runs it every minute at each site (docs/more/notify.md).
 #include <getopt.h>
 #include <unistd.h>
 

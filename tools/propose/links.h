@@ -8,7 +8,7 @@
 //   - the names agree, or a second column names the table (owners.cc);
 //   - the rows were written together with the rows that they name (times.h).
 // A link that rests only on the range and the order of numbers is doubtful, and a person must
-// decide (docs/mapping.md, "Proposing a mapping").
+// decide (docs/reference/mapping.md, "Proposing a mapping").
 //
 // Thread-safety: a Linker belongs to one thread.
 #pragma once

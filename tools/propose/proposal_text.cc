@@ -190,7 +190,7 @@ std::string ProposalText(const Proposal& proposal, std::string_view given) {
     text += (text.empty() ? "" : "\n") +
             TomlComment(
                 "Proposed by kembarctl mapping propose, from the rows and files themselves. The "
-                "comment on each rule is its evidence. Every key: docs/mapping.md");
+                "comment on each rule is its evidence. Every key: docs/reference/mapping.md");
   }
   for (const ProposedRule& rule : proposal.rules) {
     text += "\n" + TomlComment(rule.evidence) + RuleLines(rule);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // propose.h — proposes a mapping from what a database and its uploads hold, and tests a mapping
-// against them (docs/mapping.md, "Proposing a mapping").
+// against them (docs/reference/mapping.md, "Proposing a mapping").
 //
 // The steps are in this order: links.h, file_tables.h, holders.h, packages.h.
 //

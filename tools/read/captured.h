@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-// captured.h — reads a captured database from a log (docs/FORMAT.md). It finds the boundaries
-// between transactions, at which a restore or a comparison may read. As of a boundary, it reads the
-// tables, SQL, sequences and mapping.
+// captured.h — reads a captured database from a log (docs/internals/formats.md). It finds the
+// boundaries between transactions, at which a restore or a comparison may read. As of a boundary,
+// it reads the tables, SQL, sequences and mapping.
 //
 // Thread-safety: functions use the reader they are given; the rest are values.
 #pragma once

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Checks an export of Kembar, and gets its rows and files out. It needs no program of Kembar.
 
-FORMAT.md describes all that is read here. The exit code is 0 if everything is whole, 1 if something is damaged or
+formats.md describes all that is read here. The exit code is 0 if everything is whole, 1 if something is damaged or
 missing, and 2 if the export could not be read at all.
 """
 import argparse
@@ -57,7 +57,7 @@ AUTHORS = (
 
 
 class Damage(Exception):
-    """The bytes are not what FORMAT.md says."""
+    """The bytes are not what formats.md says."""
 
 
 class Record(NamedTuple):

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // cut.h — finds moments at which a captured database and its documents can be restored together
-// (docs/capture.md, "Cuts"). `source` names the database; empty: the only one.
+// (docs/internals/capture.md, "Cuts"). `source` names the database; empty: the only one.
 //
 // Each boundary between two transactions is a cut. A cut is whole if the node has every document
 // that the rows refer to. This is checked when the cut is used, because a node may gain or lose

@@ -91,7 +91,7 @@ Status CheckUnattendedRole(postgres::Connection* connection) {
 Status TakeSinkRole(postgres::Connection* connection) {
   const Status plain = CheckUnattendedRole(connection);
   if (plain.code() == Code::kDenied)
-    return plain.WithHint(Msg("give the sink a role of its own, as docs/standby.md says"));
+    return plain.WithHint(Msg("give the sink a role of its own, as docs/more/warm-copies.md says"));
   RETURN_IF_ERROR(plain);
   const Status role = connection->Execute("SET session_replication_role = replica");
   if (role.ok()) return {};

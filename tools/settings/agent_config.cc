@@ -185,7 +185,7 @@ std::vector<ConfigKey> DocumentsKeys(DocumentsConfig* c) {
 std::vector<ConfigKey> SinkKeys(SinkConfig* c) {
   return {
       {"dsn", &c->dsn, kDsn,
-       "the standby database, empty at first; docs/standby.md says which user it needs",
+       "the standby database, empty at first; docs/more/warm-copies.md says which user it needs",
        "host=/var/run/postgresql dbname=epns_siaga"},
       {"source", &c->source, kRowSource, "the captured database; empty: the newest in the log"},
       {"at", &c->at, kAnyText, kAtMeaning},

@@ -2,7 +2,7 @@
 // agent_config.h — the configuration of an agent: one TOML file, one struct.
 //
 // The environment is not used. AgentTables describes every key with its default, its range and its
-// meaning. docs/agent.md repeats these tables.
+// meaning. docs/reference/agent.md repeats these tables.
 //
 // All functions are pure, except LoadConfig, which reads the file and the mappings that it names.
 #pragma once

@@ -32,10 +32,10 @@ Result<AgentFile> ReadAgentFile(const std::string& file) {
 
 std::string AgentFileText(const std::string& command, const NewAgent& agent) {
   const auto quote = [](std::string* list, const std::string& node) { *list += Quoted(node); };
-  std::string text = "# Written by kembarctl " + command + ". Every key: docs/agent.md\n[agent]\n" +
-                     TomlLine("name", agent.name) + "nodes = [" +
-                     absl::StrJoin(agent.nodes, ", ", quote) + "]\n" + TomlLine("log", agent.log) +
-                     TomlLine("http", agent.http);
+  std::string text =
+      "# Written by kembarctl " + command + ". Every key: docs/reference/agent.md\n[agent]\n" +
+      TomlLine("name", agent.name) + "nodes = [" + absl::StrJoin(agent.nodes, ", ", quote) + "]\n" +
+      TomlLine("log", agent.log) + TomlLine("http", agent.http);
   if (!agent.tls.certificate.empty()) {
     text += "\n[tls]\n" + TomlLine("certificate", agent.tls.certificate) +
             TomlLine("key", agent.tls.key) + TomlLine("authorities", agent.tls.authorities);

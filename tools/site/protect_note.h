@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // protect_note.h — what `protect` has changed in a PostgreSQL server. It is kept in the comment of
 // the role kembar, so it stays with that server, and `unprotect` can take back exactly that.
-// docs/FORMAT.md has its form.
+// docs/internals/formats.md has its form.
 //
 // Pure.
 #pragma once

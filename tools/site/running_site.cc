@@ -145,7 +145,7 @@ Result<SiteFiles> ReadSiteFiles(const std::string& dir) {
   if (node.tls.certificate.empty() || node.access.empty()) {
     return Status(Code::kPrecondition,
                   Msg("kembard.toml must name a certificate and an access file in [tls]"),
-                  Msg("see {}", {"docs/security.md"}));
+                  Msg("see {}", {"docs/auditor/security.md"}));
   }
   SiteFiles site;
   site.name = node.name;

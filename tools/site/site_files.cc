@@ -56,7 +56,7 @@ Status MakePageCertificate(const NewSite& site, Audience* audience) {
 // sites hold.
 Status WriteAccess(const NewSite& site, const std::string& institution) {
   std::string text = Fill(
-      "# Written by kembarctl init. Who may do what at this site: docs/security.md\n"
+      "# Written by kembarctl init. Who may do what at this site: docs/auditor/security.md\n"
       "# A change counts from the next call on. Nothing has to be restarted.\n#\n"
       "# Has somebody left, or is a laptop lost? Write that person above all others:\n"
       "#   [[caller]]\n#   who = \"spiffe://{}/person/agus\"\n#   may = []\n",
@@ -72,7 +72,7 @@ Status WriteNode(const NewSite& site, const v1::Site& other, const std::string& 
       other.name().empty() ? "" : WithPeer("", other.name(), other.address(), institution);
   const std::string logs = site.log.empty() ? "" : Quoted(site.log);
   return WriteSiteFile(site.dir, "kembard.toml",
-                       "# Written by kembarctl init. Every key: docs/configuration.md\n"
+                       "# Written by kembarctl init. Every key: docs/reference/configuration.md\n"
                        "[node]\nname = " +
                            Quoted(site.site) + "\nlisten = " + Quoted(site.address) +
                            "\nhttp = \"127.0.0.1:7481\"\ndata = " + Quoted(site.data) +
@@ -106,7 +106,7 @@ Status PrepareDataFolder(const std::string& data) {
 Status WriteNotifyDraft(const NewSite& site, const v1::Site& other) {
   return WriteSiteFile(
       site.dir, "notify.draft.toml",
-      Fill("# Whom Kembar tells that something is wrong: docs/notify.md\n"
+      Fill("# Whom Kembar tells that something is wrong: docs/more/notify.md\n"
            "site = {}\nnodes = {}\n{}certificate = {}\nauthorities = {}\n\n"
            "# Enter your own addresses and your mail server.\n"
            "[[mail]]\nfrom = {}\nto = [{}]\nserver = \"localhost:25\"\n"

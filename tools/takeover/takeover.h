@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// takeover.h — makes this site run the office (docs/takeover.md).
+// takeover.h — makes this site run the office (docs/more/takeover.md).
 //
 //   survey.*     looks at the log and at this server       plan.*     judges that (pure)
 //   takeover.*   asks, fails over, and runs the steps      journal.*  how far it has come

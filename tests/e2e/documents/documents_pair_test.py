@@ -87,7 +87,7 @@ class DocumentsPairTest(PgTest, DocumentsCase):
         del self.uploaded[number]
 
     def restore_pair(self, as_of, number):
-        """The two commands of docs/restore.md. Returns what the second says, and where the files are."""
+        """The two commands of docs/more/restore.md. Returns what the second says, and where the files are."""
         database = f"pulih{number}"
         dsn = self.server.create_database(database)
         first = self.cluster.ctl("--yes", "restore", "postgres", "--dsn", dsn, "--as-of", as_of, seconds=120)

@@ -38,7 +38,7 @@ class AuthorsTest(AuthorsCase):
             self.assertEqual(counted, set(authors.split()), item)
 
     def test_each_promise_of_the_manual_names_its_tests(self):
-        with open(os.path.join(SOURCE, "docs", "security.md"), encoding="utf-8") as file:
+        with open(os.path.join(SOURCE, "docs", "auditor", "security.md"), encoding="utf-8") as file:
             sections = dict(part.split("\n", 1) for part in file.read().split("\n## "))
         tests = sections["The tests of these promises"]
         for who in re.findall(r"^\| (.*?) \|", sections["What is protected, and against whom"], re.M)[2:]:

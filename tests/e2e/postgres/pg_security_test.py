@@ -129,13 +129,13 @@ class PgSecurityTest(PgTest):
         self.assertFalse(os.path.exists(self.path("shell")))
 
     def the_upgrade_gives_the_sink_a_role(self):
-        """A standby of the earlier sample goes on after the statements of docs/upgrade.md."""
+        """A standby of the earlier sample goes on after the statements of docs/more/upgrade.md."""
         self.server.sql("postgres", "DO $$BEGIN CREATE ROLE kembar; EXCEPTION WHEN duplicate_object THEN NULL; END$$;"
                                     "ALTER ROLE kembar LOGIN REPLICATION")
         self.agents[-1].stop()
         self.server.sql("siaga", "REASSIGN OWNED BY pemilik TO kembar")
-        self.assertIn("docs/standby.md", str(self.check(self.sink("lama", self.server.dsn("siaga", user="kembar")))))
-        with open(os.path.join(SOURCE, "docs", "upgrade.md"), encoding="utf-8") as page:
+        self.assertIn("docs/more/warm-copies.md", str(self.check(self.sink("lama", self.server.dsn("siaga", user="kembar")))))
+        with open(os.path.join(SOURCE, "docs", "more", "upgrade.md"), encoding="utf-8") as page:
             self.server.sql("siaga", re.search(r"(?s)```sql\n(CREATE ROLE kembar_standby.*?)```", page.read())[1])
         sink = self.sink("baru", self.server.dsn("siaga", user="kembar_standby")).start()
         end = self.end_transaction()

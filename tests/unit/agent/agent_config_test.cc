@@ -119,7 +119,7 @@ TEST(AgentConfig, DirectorySinkBesideTheSink) {
 }
 
 TEST(AgentConfig, IsDocumentedKeyByKey) {
-  std::ifstream in(KEMBAR_SOURCE_DIR "/docs/agent.md");
+  std::ifstream in(KEMBAR_SOURCE_DIR "/docs/reference/agent.md");
   const std::string docs(std::istreambuf_iterator<char>(in), {});
   AgentConfig config;
   config.postgres.emplace();

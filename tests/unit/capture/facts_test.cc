@@ -80,7 +80,7 @@ TEST(Table, RefusesStrangeBytes) {
   }
 }
 
-// The example of docs/FORMAT.md.
+// The example of docs/internals/formats.md.
 TEST(Marker, HasExactBytes) {
   const Marker marker{.lsn = 0x16B3748,
                       .xid = 741,

@@ -25,8 +25,9 @@ void ExpectFrozen(const std::string& name, const std::string& bytes) {
   if (BytesOfFile(file) == bytes) return;
   const std::string today = ::testing::TempDir() + name + ".txt";
   PutFile(today, bytes);
-  ADD_FAILURE() << today << " differs from " << file << ". Other bytes need a new number, a step "
-                << "in node/migrate and a new file here: see \"Evolution\" in docs/FORMAT.md.";
+  ADD_FAILURE()
+      << today << " differs from " << file << ". Other bytes need a new number, a step "
+      << "in node/migrate and a new file here: see \"Evolution\" in docs/internals/formats.md.";
 }
 
 // One line for each key of each family. A value with the wall clock is shown by its size.

@@ -229,7 +229,7 @@ TEST(Config, ReadsItsSamples) {
 }
 
 TEST(Config, IsDocumentedKeyByKey) {
-  const std::string docs = FileText("docs/configuration.md");
+  const std::string docs = FileText("docs/reference/configuration.md");
   NodeConfig config;
   config.peers.emplace_back();
   config.link_limits.emplace_back();

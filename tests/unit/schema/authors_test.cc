@@ -111,7 +111,7 @@ TEST_F(AuthorsTest, OnlyAConvertedLogHasRowsOfADirectory) {
 }
 
 TEST_F(AuthorsTest, EachRowIsWalkedAndIsInTheManual) {
-  const std::string manual = TextOfTree("docs/security.md");
+  const std::string manual = TextOfTree("docs/auditor/security.md");
   for (const ItemRule& rule : ItemRules()) {
     const size_t row = manual.find("\n| " + std::string(rule.name) + " | ");
     ASSERT_NE(row, std::string::npos) << rule.name;

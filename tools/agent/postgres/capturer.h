@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // capturer.h — turns the transactions that the server has committed into batches of drafts for the
-// log (docs/capture.md).
+// log (docs/internals/capture.md).
 //
 // The capturer does no I/O itself. In rare cases it asks its host: for a value that the server did
 // not send again, for the rows of a truncated table, or about a changed relation. It holds only one

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // reconcile.h — makes the log equal to a snapshot of the database, and reports the differences
-// (docs/capture.md, "Reconciliation").
+// (docs/internals/capture.md, "Reconciliation").
 //
 // The caller must bring the log to the snapshot's LSN or beyond, and then pause the stream. Rows
 // that are newer in the log than in the snapshot are skipped (see Touches). Each table is read

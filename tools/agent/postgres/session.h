@@ -3,7 +3,8 @@
 // until one of them fails or the program stops.
 //
 // A session reads all its state from the log and the server at its start. Any failure ends it, and
-// the next session continues exactly at the end of the log (docs/capture.md, "Exactly once").
+// the next session continues exactly at the end of the log (docs/internals/capture.md, "Exactly
+// once").
 //
 // All work is done on one thread, which never blocks for long: while it waits for the log it
 // answers the server. Files: session_start.cc, session.cc (the loop), session_snapshot.cc
