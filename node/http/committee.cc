@@ -14,7 +14,8 @@ namespace {
 constexpr char kCookieRules[] = "; Path=/; Secure; HttpOnly; SameSite=Lax";
 
 bool IsCommitteePath(const std::string& path) {
-  return path == "/" || path == "/package" || path == "/report" || path == "/runbook";
+  return path == "/" || path == "/package" || path == "/report" || path == "/runbook" ||
+         path == "/alarm";
 }
 
 // The form of the login is sent to the page that was asked for, so the browser returns there.
@@ -175,6 +176,7 @@ WebAnswer CommitteePages::ShowTo(const std::string& log, const Account& account,
   query.erase("log");
   query.emplace("log", log);
   if (request.path == "/runbook") return {RenderRunbook(query)};
+  if (request.path == "/alarm") return {RenderAlarm(query)};
   NodeSnapshot snapshot = snapshot_();
   std::erase_if(snapshot.logs, [&log](const auto& one) { return one.first != log; });
   if (snapshot.logs.empty()) {

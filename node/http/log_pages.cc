@@ -211,6 +211,7 @@ void BeginStaffDetails(const std::vector<Alarm>& alarms, HtmlPage* page) {
     page->Html("<li>");
     page->State(SeverityOf(alarm), page->StaffSentence(alarm, &cut));
     page->Html("<small>{}", {SiteName(TextIn(page->language, AdviceOf(alarm)))});
+    LinkToAlarm(alarm, page);
     LinkToRunbook(alarm, page);
     if (cut) {
       page->Html(" ");

@@ -106,6 +106,7 @@ HttpPages NodePages(const std::function<NodeSnapshot()>& snapshot, const Package
       {"/report",
        [=](const HttpQuery& query) { return RenderReport(snapshot(), query, packages); }},
       {"/runbook", RenderRunbook},
+      {"/alarm", RenderAlarm},
       {"/healthz", [=](const HttpQuery&) { return Health(snapshot()); }},
       {"/metrics",
        [=](const HttpQuery&) {

@@ -83,6 +83,10 @@ HttpAnswer RenderRunbook(const HttpQuery& query);
 // Adds a link to the section that says what to do about this alarm, if there is one.
 void LinkToRunbook(const Alarm& alarm, HtmlPage* page);
 
+// What the alarm with the id in the query means, and what to do.
+HttpAnswer RenderAlarm(const HttpQuery& query);
+void LinkToAlarm(const Alarm& alarm, HtmlPage* page);
+
 // Returns the page /metrics, in the text format of Prometheus.
 std::string RenderMetrics(const NodeSnapshot& snapshot);
 

@@ -73,11 +73,14 @@ const ConditionInfo& InfoOf(Condition condition) {
   return Conditions()[row];
 }
 
+const ConditionInfo* FindCondition(std::string_view id) {
+  const auto found = std::ranges::find(Conditions(), id, &ConditionInfo::id);
+  return found == Conditions().end() ? nullptr : &*found;
+}
+
 const ConditionInfo* FindCondition(std::string_view id, size_t places) {
-  for (const ConditionInfo& info : Conditions()) {
-    if (info.id == id && PlacesIn(info.sentence.english) == places) return &info;
-  }
-  return nullptr;
+  const ConditionInfo* info = FindCondition(id);
+  return info != nullptr && PlacesIn(info->sentence.english) == places ? info : nullptr;
 }
 
 Severity SeverityOf(const Alarm& alarm) { return InfoOf(alarm.condition).severity; }

@@ -187,7 +187,9 @@ struct ConditionInfo {
 // All of them, in the order of the enumeration.
 std::span<const ConditionInfo> Conditions();
 const ConditionInfo& InfoOf(Condition condition);
-// The condition with this id, if its sentence has `places` placeholders; otherwise null.
+// The condition with this id; null: there is none.
+const ConditionInfo* FindCondition(std::string_view id);
+// The same, if its sentence has `places` placeholders; otherwise null.
 const ConditionInfo* FindCondition(std::string_view id, size_t places);
 
 struct Alarm {

@@ -9,6 +9,7 @@
 #include "replicator/base/time.h"
 #include "replicator/base/utf8.h"
 #include "replicator/health/gaps.h"
+#include "replicator/health/meanings.h"
 
 namespace kembar::notify {
 namespace {
@@ -232,6 +233,25 @@ Letter WriteLetter(const std::string& site, const Memory& memory, const News& ne
   if (!letter.empty())
     letter.front().insert(0, Fill(PatternIn(language, kFrom), {PlainLine(site)}));
   return letter;
+}
+
+Letter Meanings(const Memory& memory, const News& news, Language language) {
+  const std::string page = std::string("/usr/share/doc/kembar-tools/reference/") +
+                           (language == Language::kEnglish ? "alarms.md#" : "alarms.id.md#");
+  Letter lines;
+  std::set<std::string> told;
+  for (const auto* keys : {&news.begun, &news.lasting}) {
+    for (const std::string& key : *keys) {
+      const std::string& id = memory.alarms.at(key).id;
+      const ConditionInfo* info = FindCondition(id);
+      if (info == nullptr || !told.insert(id).second) continue;
+      lines.emplace_back();
+      lines.push_back(
+          TextIn(language, Msg("What {} means: {}", {id, Msg(MeaningOf(info->condition))})));
+      lines.push_back(page + id);
+    }
+  }
+  return lines;
 }
 
 std::vector<std::string> ChatMessages(const Letter& letter, Language language,

@@ -27,6 +27,10 @@ Letter WriteLetter(const std::string& site, const Memory& memory, const News& ne
                    Language language, const std::map<std::string, LogSafety>& logs = {},
                    const std::vector<Remark>& notes = {});
 
+// What each kind of alarm means that has begun or lasts, and where the manual has its entry. A mail
+// ends with these lines.
+Letter Meanings(const Memory& memory, const News& news, Language language);
+
 // The letter as at most kChatMessagesMax texts of at most kChatBytesMax bytes. `addresses` are
 // those of the configuration: they call nobody in a chat, so they are written as they are.
 std::vector<std::string> ChatMessages(const Letter& letter, Language language,

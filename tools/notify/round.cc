@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <future>
+#include <iterator>
 
 #include "node/service/random.h"
 #include "replicator/base/digest.h"
@@ -71,8 +72,10 @@ ErrandEnd RunErrand(const Config& config, const Memory& memory, const Seen& seen
     if (const auto* const refused = memory.LoginWaits(LoginName(*errand.mail), now)) {
       return {std::vector(errand.addresses.size(), refused->reason)};
     }
+    Letter explained = letter;
+    std::ranges::move(Meanings(memory, errand.news, language), std::back_inserter(explained));
     Posted posted = PostMail(*errand.mail, errand.addresses,
-                             MailMessage(*errand.mail, letter, now, RandomUuid()));
+                             MailMessage(*errand.mail, explained, now, RandomUuid()));
     ErrandEnd end{.reasons = {}, .login_refused = posted.login_refused};
     for (const std::string& address : errand.addresses) {
       end.reasons.push_back(posted.failed[address]);

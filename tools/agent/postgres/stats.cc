@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// stats.cc — see stats.h. docs/reference/monitoring.md lists every metric and alarm.
+// stats.cc — see stats.h. docs/reference lists every metric and alarm.
 #include "tools/agent/postgres/stats.h"
 
 #include <algorithm>

@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+// The page of one kind of alarm: its entry of the reference.
+#include "node/http/pages.h"
+
+#include "replicator/health/meanings.h"
+
+namespace kembar {
+
+HttpAnswer RenderAlarm(const HttpQuery& query) {
+  HtmlPage page(query, /*now=*/0);
+  const ConditionInfo* info = FindCondition(page.Asked("id"));
+  if (info == nullptr) {
+    return RenderFailure(query, {Code::kNotFound, Msg("There is no alarm with this id.")});
+  }
+  const std::string title = TextIn(page.language, Msg("Alarm {}", {std::string(info->id)}));
+  page.Head(title);
+  page.Html("<main class=runbook><nav>");
+  page.Link("./", {{"log", page.Asked("log")}}, page.Say(Words("Back to the state")));
+  page.Html("</nav>\n<h1>{}</h1>\n", {title});
+  page.Paragraph(TextIn(page.language, SentenceWithoutValues(*info)));
+  page.Html("<h2>{}</h2>\n", {page.Say(Words("What it means"))});
+  page.Paragraph(page.Say(MeaningOf(info->condition)));
+  page.Html("<h2>{}</h2>\n", {page.Say(Words("What to do"))});
+  page.Paragraph(page.Say(info->advice));
+  LinkToRunbook({.condition = info->condition}, &page);
+  return page.End();
+}
+
+void LinkToAlarm(const Alarm& alarm, HtmlPage* page) {
+  page->Html(" ");
+  page->Link("/alarm",
+             {{"log", page->Asked("log")}, {"id", std::string(InfoOf(alarm.condition).id)}},
+             page->Say(Words("What it means")));
+}
+
+}  // namespace kembar

@@ -1,0 +1,257 @@
+// SPDX-License-Identifier: Apache-2.0
+// meanings.cc — see meanings.h.
+#include "replicator/health/meanings.h"
+
+#include <algorithm>
+
+namespace kembar {
+namespace meaning_table {
+
+using enum Condition;
+
+struct Meaning {
+  Condition condition;
+  Words words = {};  // none: the same as in the next row that has some
+};
+
+constexpr Meaning kRows[] = {
+    {kStoreClosed,
+     Words("A write to the disk has failed, so nobody knows what that write has left there. The "
+           "node stops, to keep what it has. No acknowledged data is lost.")},
+    {kStatusUnreadable, Words("The node could not read its own state from the disk. So it cannot "
+                              "say whether the data is safe.")},
+    {kFilesDamaged,
+     Words("Some of Kembar's own files fail their checks. The node mends them while it runs, with "
+           "data from the other site. After a stop, it may not start again.")},
+    {kScrubOverdue,
+     Words("Each site reads all its data again once a week, to find damage while the other copy is "
+           "still good. This reading is late. No damage is known.")},
+    {kDiskFull, Words("This site stores nothing new, so new data of SPSE gets no second copy. What "
+                      "is stored stays intact. The site goes on by itself when there is room.")},
+    {kDocumentsRefused, Words("The last room is kept for the changes of the database. New uploads "
+                              "get no second copy until there is room again.")},
+    {kDiskFillsSoon,
+     Words("This is a forecast from the growth of the disk. Everything is still stored.")},
+    {kBucketAway, Words("This hub keeps the contents of files in an S3 bucket, and cannot reach "
+                        "them. A restore of these files must wait, or use the office's own site.")},
+    {kDocumentsWait, Words("The hub has no room left for files that the bucket has not taken. New "
+                           "uploads of its offices get no second copy meanwhile.")},
+    {kNotErased,
+     Words("The bucket refuses to erase contents that the hub does not need. They still cost room, "
+           "and whoever has the bucket can read them. No data is at risk.")},
+    {kStopping,
+     Words("Somebody has told the node to stop. It finishes its last write, and loses nothing.")},
+    {kNoConnections},
+    {kNoThreads, Words("Clients have used up a limit of the node. The agent, the other site or an "
+                       "operator may be turned away.")},
+    {kLinkRefused, Words("A server has come with an old or a copied data folder. It may have "
+                         "forgotten what it once confirmed, so the sites exchange nothing.")},
+    {kDiskNotMounted},
+    {kBeganEmpty,
+     Words("The node has found an empty folder where its data was. Either the disk is new, or it "
+           "is not mounted. A disk that is not mounted still has the data.")},
+    {kVersionsDiffer, Words("The two programs have no protocol in common, so they exchange "
+                            "nothing. Each keeps what it has.")},
+    {kClocksFarApart},
+    {kClocksApart,
+     Words("One of the two clocks is wrong. The data is still copied, but the times in statements "
+           "and proofs can be wrong. A very wrong clock makes certificates fail.")},
+    {kCertificateEnds},
+    {kCertificateEndsSoon},
+    {kRenewNow},
+    {kRenewSoon},
+    {kOwnCertificateEnds, Words("The sites, the agent and the operators know each other by "
+                                "certificates. From the day on which one ends, its owner is "
+                                "refused. If that is a site or the agent, nothing is copied.")},
+    {kAuthorityEnds},
+    {kAuthorityEndsSoon,
+     Words("An authority vouches for all certificates of one institution. When it ends, they all "
+           "fail at once. The renewed authority must be brought to both sites.")},
+    {kAccessUnreadable},
+    {kAccessMistaken},
+    {kRevocationUnreadable, Words("A change of rights has not taken effect. Somebody who was to be "
+                                  "shut out may still get in.")},
+    {kConfigMistaken, Words("A line of kembard.toml is well formed, but can never apply. The node "
+                            "runs as if it were not there.")},
+    {kPageFault,
+     Words("The committee may not be able to open its page. The data is copied as usual.")},
+    {kHookFailed,
+     Words("The node runs a program of yours when a role or an alarm changes, and that program has "
+           "failed. What it should do, such as moving an address, may not be done.")},
+    {kUndelivered},
+    {kNotifySilent},
+    {kNoNotifier, Words("An alarm of this site may reach nobody. The copy could then stop for "
+                        "days, and nobody would notice.")},
+    {kLogStopped,
+     Words("This site has found that it must not go on with the log, for example because the two "
+           "sites hold different records. It keeps all that it has, and waits for a person.")},
+    {kNoPrimary,
+     Words("This site does not hear the primary site, and gets no new data. The line may be down, "
+           "or that server may be lost. Kembar never takes over by itself.")},
+    {kStalled, Words("New data waits on the server of SPSE. If that server is lost now, this data "
+                     "is lost with it. SPSE goes on, unless its commits wait for both sites.")},
+    {kSolo},
+    {kOneCopy},
+    {kLeftOut, Words("New data is confirmed without a site that should hold it. If no other site "
+                     "has it, it is lost together with the primary site.")},
+    {kPeerTrouble, Words("The other site says that it cannot take data, and gives the reason. Its "
+                         "copy does not grow meanwhile.")},
+    {kTwoHistories,
+     Words(
+         "The primary site has signed records that contradict what was signed before. Somebody has "
+         "put back an old disk, or both sites have gone on alone, or the data was tampered with.")},
+    {kPrimaryChanged, Words("The other institution has moved the primary site without a person of "
+                            "this one. That can be a real takeover, or a misuse.")},
+    {kSigningFails},
+    {kNotCosigned, Words("New records are not signed by both sites. They are still copied, but an "
+                         "auditor cannot get a proof of them yet.")},
+    {kDataDamaged},
+    {kPeerDamaged, Words("One copy of this data is bad. The site with the damage fetches it again "
+                         "from the other one. Until then, there is one good copy at most.")},
+    {kDiskRepaired},
+    {kEndWasLost,
+     Words("The disk has lost or changed data. A disk that has done so once often does it again.")},
+    {kSourceSilent},
+    {kSourceLate},
+    {kSourceStale, Words("Nothing shows that the agent still records this database or folder. What "
+                         "SPSE has accepted since then may have no second copy.")},
+    {kStandbySilent},
+    {kSinkStopped},
+    {kSinkFails},
+    {kStandbyFarBehind},
+    {kStandbyBehind},
+    {kStandbyFilling},
+    {kStandbyEmpty},
+    {kStandbyIncomplete},
+    {kStandbyLeftOut, Words("The warm copy at the mirror site may lack something that the log has. "
+                            "The log itself is not affected, and a restore from it still works.")},
+    {kCatchingUp},
+    {kNotHeld},
+    {kFarBehind},
+    {kBehind},
+    {kLagUnknown, Words("The other site may lack the newest data. A takeover now would bring back "
+                        "everything up to the moment that the status names, and no more.")},
+    {kPackagesIncomplete, Words("A tender package needs a file that is missing, or that differs "
+                                "from what its row says. Often SPSE itself lacks that file.")},
+    {kQuotaNear, Words("This site gives each office a fixed share of its disk, and this office has "
+                       "used most of it.")},
+    {kNoPackages},
+    {kLooseRows},
+    {kLooseDocuments,
+     Words("This data is copied like all the rest. But the mapping gives it to no tender package, "
+           "so it does not count when a package is called complete.")},
+    {kNoDocuments, Words("Only the database is copied. If SPSE keeps bids in files, a takeover "
+                         "would bring back none of them.")},
+    {kQuarantine, Words("An earlier primary site had data that never reached the other one. It is "
+                        "kept apart, and is not in the running SPSE. It can hold bids.")},
+    {kEndLost, Words("The disk had confirmed writes that it does not have now. The other site may "
+                     "hold the only copy of them.")},
+    {kLossAccepted},
+    {kLossByOnePerson, Words("The primary site was changed although the new one may lack confirmed "
+                             "data. Somebody must find out which tenders that concerns.")},
+    {kFilesLost},
+    {kRowsLost},
+    {kDirectoryHidden},
+    {kDatabaseSetBack},
+    {kDatabaseMadeAnew, Words("SPSE has lost much at once, by a mistake, a broken disk or an "
+                              "attack. The log still has everything as it was before.")},
+    {kPaused, Words("The sites are changing their roles as planned. Nothing can be lost by that.")},
+    {kDrillFailed, Words("A trial restore did not bring back everything. A real one would probably "
+                         "fail in the same way.")},
+    {kDrillImpossible},
+    {kDrillLate,
+     Words("No recent trial shows that the copy can be restored. No fault of the copy is known.")},
+    {kNotReady, Words("That site lacks something that it needs to run the office. On a bad day, "
+                      "the takeover would stop there.")},
+    {kArchiveDamaged,
+     Words("The third copy may not bring everything back. The two sites are not affected.")},
+    {kArchiveLocksEnd, Words("When a lock ends, whoever has the key of the bucket can delete that "
+                             "part of the third copy.")},
+    {kArchiveFails},
+    {kArchiveLate, Words("The third copy lacks the newest data. The two sites are not affected.")},
+    {kNoSource},
+    {kNotProtectedYet},
+    {kNoMoment},
+    {kFirstCopy},
+    {kNotCopied, Words("The other site is not known to have a complete copy. Keep your earlier "
+                       "backup running until Kembar says that the data is safe.")},
+    {kNotCounted, Words("After a start, a site counts its complete and incomplete packages again. "
+                        "Until then, it does not call the data safe.")},
+    {kFailoverUnfinished, Words("A change of the primary site was begun, and not ended. No site "
+                                "may take new data until it is ended.")},
+    {kSecondPrimary, Words("Two sites each act as the primary site. If SPSE runs at both, they "
+                           "take different bids, and one side must be set aside later.")},
+    {kCertificateRefused},
+    {kNeededNodeSilent},
+    {kNodeSilent, Words("kembarctl could not ask that site, so its state and its own alarms are "
+                        "not known. It may be running all the same.")},
+    {kStateUnknown},
+    {kModeUnknown, Words("A site has given an answer that this kembarctl does not know. That site "
+                         "probably has a newer version.")},
+    {kCaptureBlocked},
+    {kCaptureFails},
+    {kCaptureFarBehind},
+    {kCaptureBehind, Words("The newest changes of SPSE are not in the log. They stay on the server "
+                           "of SPSE, and the agent records them when it can go on.")},
+    {kWriterRefused},
+    {kWriterReplaced, Words("Two servers claim to be the same office, and Kembar records only one "
+                            "of them. What SPSE accepts on the other one has no second copy.")},
+    {kWriterStopped, Words("A takeover has begun, and no agent records the office. What SPSE "
+                           "accepts now has no second copy.")},
+    {kCanaryOld},
+    {kCanaryOff, Words("The canary is a small test row or file. The agent writes it, and sees it "
+                       "arrive in the log. Without it, nothing tests the whole way.")},
+    {kFilesNotRecorded},
+    {kTablesNotCaptured, Words("The log lacks the newest state of these, so a takeover would not "
+                               "bring it back. All the rest is copied as usual.")},
+    {kUploadDamaged, Words("The contents of these files have changed on the server of SPSE, "
+                           "although nobody wrote to them. That disk may be failing.")},
+    {kSchemaNotCaptured,
+     Words("The rows are copied, but not the newest definitions of the tables.")},
+    {kMappingMistaken, Words("The mapping names a table or a column that the database lacks. "
+                             "Everything is copied, but what is said of packages can be wrong.")},
+    {kCopyWaits,
+     Words("PostgreSQL lets a copy begin only when the older transactions have ended.")},
+    {kDocumentRecordsUnreadable, Words("The log has records of files that the agent cannot "
+                                       "understand. Their packages count as incomplete.")},
+    {kUnwatched, Words("Linux does not tell the agent of new files in these folders. They get "
+                       "their second copy only with the next scan.")},
+    {kWalFillsDisk},
+    {kWalKept},
+    {kSlotLeftBehind, Words("PostgreSQL keeps each change on its disk until an agent has recorded "
+                            "it. That store is called WAL. If it fills the disk, SPSE stops.")},
+    {kSlotGivenUp,
+     Words("Kembar has let PostgreSQL drop the changes that were not recorded yet, so that SPSE "
+           "can go on. The other site lacks them until the tables are copied again.")},
+    {kCommitsWait, Words("PostgreSQL is set to wait for both sites, and gets no answer. Users of "
+                         "SPSE can save nothing.")},
+    {kUpdatesFail, Words("Users of SPSE get errors when they change these tables. PostgreSQL "
+                         "cannot report such a change without a key.")},
+    {kHistoryGap, Words("The log has today's state of the database again. It lacks the steps in "
+                        "between, so a moment in that time cannot be restored.")},
+    {kAuditDifferences},
+    {kAuditLate,
+     Words("Once a day, the agent compares all that SPSE has with the log, and corrects the log. "
+           "Until an audit finds no difference, nothing shows that the two are equal.")},
+    {kStandbyHeld},
+    {kStandbyAtLastGood, Words("SPSE has lost much at once. The warm copy does not follow that "
+                               "until a person has decided.")},
+    {kSourceQuiet,
+     Words("The warm copy has all that the log has, but the log has had nothing new for a while.")},
+};
+
+}  // namespace meaning_table
+
+Words MeaningOf(Condition condition) {
+  using meaning_table::kRows;
+  const auto* row = std::ranges::find(kRows, condition, &meaning_table::Meaning::condition);
+  while (row != std::end(kRows) && row->words.english.empty()) ++row;
+  return row == std::end(kRows) ? Words() : row->words;
+}
+
+Msg SentenceWithoutValues(const ConditionInfo& info) {
+  return {Msg::Kind::kPattern, std::string(info.sentence.english),
+          std::vector<Msg>(PlacesIn(info.sentence.english), Msg::Plain("…"))};
+}
+
+}  // namespace kembar
