@@ -99,6 +99,11 @@ if(KEMBAR_GRPC)
 
   add_subdirectory(e2e)
 
+  # The pages of docs/reference are made of what this program prints.
+  add_executable(kembar-tables reference/tables.cc)
+  target_link_libraries(kembar-tables PRIVATE kembar_settings kembar_replicator nlohmann_json::nlohmann_json
+    kembar_warnings)
+
   # kembar-bench is a script that uses the harness of the end-to-end tests. Its load comes from a program.
   add_executable(kembar-load bench/load.cc)
   target_link_libraries(kembar-load PRIVATE kembar_allocator kembar_client CLI11::CLI11 nlohmann_json::nlohmann_json)

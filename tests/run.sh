@@ -160,7 +160,7 @@ run_ctest() {  # directory, ctest arguments...
 run_programs() {
   local wanted=() targets=() tier=(-LE '^long$') preset=quickstart dir=$quickstart
   if wants sim; then wanted+=(sim); targets+=(kembar-sim); fi
-  if wants e2e; then wanted+=(e2e); targets+=(kembard kembarctl kembar-agent kembar-notify kembar-load); fi
+  if wants e2e; then wanted+=(e2e); targets+=(kembard kembarctl kembar-agent kembar-notify kembar-load kembar-tables); fi
   if $long; then
     tier=(-L '^long$') preset=release dir=$root/build
     if wants sim; then targets+=(kembar-mutants kembar-model); fi

@@ -23,7 +23,7 @@ enable_testing()
 set(Python3_EXECUTABLE "%(python)s")
 %(kembar_long)s
 foreach(target kembar-load kembar-bench kembar-sim kembar-mutants kembar-model unit_objects unit_chunks kembard
-    kembarctl kembar-agent kembar-notify)
+    kembarctl kembar-agent kembar-notify kembar-tables)
   add_custom_target(${target})
 endforeach()
 file(WRITE ${CMAKE_BINARY_DIR}/compile_commands.json "[]")

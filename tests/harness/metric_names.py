@@ -24,33 +24,15 @@ def prefix_of(name):
     return max((prefix for prefix in prefixes if name.startswith(prefix)), key=len)
 
 
-def short_names(text):
-    """Completes the names that docs/reference/monitoring.md writes without their prefix. They stand in the first column of a table,
-    or in a paragraph that says what the names begin with."""
-    names, prefix = set(), POSTGRES
-    for block in text.split("## The agent")[1].split("\n\n"):
-        if block.startswith("| metric |"):
-            block = " ".join(row.split("|")[1] for row in block.splitlines())
-        elif "begin with `kembar_" not in block:
-            continue
-        for name in re.findall(r"`(?:…_)?(\w+)(?:\{\w+\})?`", block):
-            if name.startswith(NODE):
-                prefix = prefix_of(name)
-            else:
-                names.add(prefix + name)
-    return names
-
-
 def documented(prefix):
     """The names of one part's metrics that people are told about."""
     names = set()
     for pattern in ("README.md", "docs/*.md", "docs/*/*.md", "deploy/monitoring/*"):
         for path in glob.glob(os.path.join(SOURCE, pattern)):
+            if path.endswith("reference/metrics.md"):  # it is made from what the programs export
+                continue
             with open(path, encoding="utf-8") as file:
-                text = file.read()
-            names.update(re.findall(r"\bkembar_\w*[a-z]\b", text))
-            if path.endswith("docs/reference/monitoring.md"):
-                names.update(short_names(text))
+                names.update(re.findall(r"\bkembar_\w*[a-z]\b", file.read()))
     return {name for name in names - NOT_METRICS if prefix_of(name) == prefix}
 
 

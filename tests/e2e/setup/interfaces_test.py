@@ -4,7 +4,9 @@
 fields of the real programs. Fails if a line of tests/interfaces.txt has gone or has changed its type.
 It also fails for a new command, option, configuration key, route or field that the list lacks.
 
-With --update, it adds what the list lacks. It never removes or changes a line.
+It also compares each metric that it meets with its row in docs/reference/metrics.md.
+
+With --update, it adds what the list lacks, and writes these rows. It never removes or changes a line of the list.
 A new JSON key or metric is found only if a test here makes a program print it.
 """
 import glob
@@ -22,6 +24,7 @@ import urllib.error
 import urllib.request
 
 import interfaces
+import reference
 from cluster import LOG, SOURCE, Agent, ClusterTest, die_with_parent, free_port, main, program, run, wait_for
 from pg_case import DATABASE, OFTEN, LogTail, PgTest
 
@@ -182,6 +185,7 @@ class Finder(ClusterTest):
     def setUp(self):
         super().setUp()
         self.found = set()
+        self.metric_rows = {}
         self.cluster = None
 
     def compare(self, section):
@@ -191,7 +195,11 @@ class Finder(ClusterTest):
         self.assertFalse(breaches, "\n" + "\n".join(breaches))
         if UPDATE:
             interfaces.add_to_list(section, interfaces.unlisted(everywhere, self.found))
+            reference.write("metrics.md", reference.metrics_page(self.metric_rows))
         else:
+            rows = reference.documented_metrics()
+            self.assertEqual([row for name, row in self.metric_rows.items() if rows.get(name, row) != row], [],
+                             "docs/reference/metrics.md differs: run this test with --update")
             # Some JSON keys and metrics appear only at some moments, so a new one is no failure.
             new = {name for name in interfaces.new_names(everywhere, self.found)
                    if not name.startswith(("json ", "metric "))}
@@ -216,7 +224,9 @@ class Finder(ClusterTest):
 
     def note_metrics(self, *daemons):
         for daemon in daemons:
-            self.found.update(interfaces.metric_lines(daemon.get("/metrics")[1]))
+            page = daemon.get("/metrics")[1]
+            self.found.update(interfaces.metric_lines(page))
+            self.metric_rows.update(reference.metric_rows(page))
 
     def note_routes(self, daemon, query=""):
         """A daemon names its routes when it is asked for one that it lacks."""
@@ -351,6 +361,8 @@ class Nodes(Finder):
         self.records()
         self.packages()
         self.pages()
+        self.proofs()
+        self.archive()
         self.members()
         self.two_histories()
         self.compare("nodes")
@@ -388,10 +400,34 @@ class Nodes(Finder):
             node.metric("kembar_log_packages") and node.metric("kembar_log_blob_bytes") for node in sites))
         wait_for("the mirror to know its lag", lambda: sites[1].get("/mirror")[0] == 200)
         for node in sites:
-            self.note_routes(node, f"?log={LOG}&package=test/1")
+            self.note_routes(node, f"?log={LOG}&package=test/1&id=solo")
         self.note_metrics(*sites)
         self.ask("status")
         self.ask("report")
+
+    def proofs(self):
+        wait_for("a cosignature of all records", lambda: self.cluster.try_ctl(
+            "checkpoint", "--covering", str(self.cluster.status()["commit_index"])).code == 0)
+        self.ask("checkpoint", "--cosigned")
+        self.ask("checkpoint --keys")
+        keys = self.path("keys.txt", self.cluster.try_ctl("checkpoint", "--keys").out)
+        self.ask("prove", "--package", "manual/1", "--to", self.path("proof"))
+        self.ask("verify-proof", self.path("proof"), "--keys", keys, "--file", self.path("spk.pdf"))
+        self.ask("rotate-keys", "tebo")
+        self.ask("account add", "siti", "--all")
+        self.ask("account list")
+        self.ask("account remove", "siti")
+        self.ask("page set", "--office", "LPSE Kabupaten Tebo")
+        self.ask("page show")
+
+    def archive(self):
+        os.mkdir(self.path("archive"))
+        self.ask("archive key", "--to", self.path("archive/archive.key"))
+        config = self.path("archive/archive.toml", ARCHIVE_ON_DISK)
+        for command in ("run", "verify"):
+            self.ask(f"archive {command}", "--config", config)
+        self.ask("archive restore", "--config", config, "--to", self.path("from-archive"))
+        self.ask("archive give-up", "disk", "--reason", "it was a trial")
 
     def members(self):
         self.ask("config set", "--solo-after", "60")
@@ -455,6 +491,9 @@ class Capture(Finder, PgTest):
         self.cluster.wait_level()
         for command in ("status", "report", "drill list", "recovery", "source list", "cut list", "log read"):
             self.ask(command)
+        self.ask("incident expect", "--for", "1h")
+        self.ask("mapping propose", "--dsn", self.dsn, "--dir", self.uploads)
+        self.ask("mapping check", self.path("mapping.toml"), "--dsn", self.dsn, "--dir", self.uploads)
         self.ask("sink promote", "--dsn", self.server.dsn("siaga"), "--dir", self.path("warm"))
         self.server.sql(DATABASE, "INSERT INTO dokumen VALUES (4, 3, '/srv/paket/3/never.pdf', 1), (5, 4, NULL, 1)")
         self.server.sql(DATABASE, "DELETE FROM dokumen WHERE id = 5")
@@ -468,7 +507,8 @@ class Capture(Finder, PgTest):
                                                    "--json"))
         self.damaged_database()
         self.damaged_directory()
-        self.ask("source retire", "documents/epns")
+        for command in ("move", "resume", "retire"):
+            self.ask(f"source {command}", "documents/epns")
         self.compare("capture")
 
     def start_agents(self):

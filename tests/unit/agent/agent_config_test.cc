@@ -3,7 +3,6 @@
 // key.
 #include <gtest/gtest.h>
 
-#include <fstream>
 #include <iterator>
 
 #include "tools/settings/agent_config.h"
@@ -116,21 +115,6 @@ TEST(AgentConfig, DirectorySinkBesideTheSink) {
   EXPECT_FALSE(config->documents_sink == ParseConfig(kSink, "a.toml")->documents_sink);
   EXPECT_FALSE(config->documents_sink ==
                ParseConfig(text + "mass_delete_min = 5\n", "a.toml")->documents_sink);
-}
-
-TEST(AgentConfig, IsDocumentedKeyByKey) {
-  std::ifstream in(KEMBAR_SOURCE_DIR "/docs/reference/agent.md");
-  const std::string docs(std::istreambuf_iterator<char>(in), {});
-  AgentConfig config;
-  config.postgres.emplace();
-  config.documents.emplace();
-  config.sink.emplace();
-  config.documents_sink.emplace();
-  for (const ConfigTable& table : AgentTables(&config)) {
-    for (const ConfigKey& key : table.keys) {
-      EXPECT_NE(docs.find(ConfigRow(key) + "\n"), std::string::npos) << ConfigRow(key);
-    }
-  }
 }
 
 TEST(AgentConfig, ReadsItsSample) {

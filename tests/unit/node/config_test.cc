@@ -6,7 +6,6 @@
 #include <gtest/gtest.h>
 
 #include <filesystem>
-#include <fstream>
 #include <sstream>
 #include <string>
 #include <vector>
@@ -24,14 +23,6 @@ std::string ErrorOf(const std::string& text) {
 }
 
 std::string Printed(NodeConfig config) { return ConfigText(NodeTables(&config)); }
-
-std::string FileText(const std::string& path) {
-  std::ifstream in(std::filesystem::path(KEMBAR_SOURCE_DIR) / path);
-  std::ostringstream text;
-  text << in.rdbuf();
-  EXPECT_FALSE(text.str().empty()) << path;
-  return text.str();
-}
 
 TEST(Config, FillsInDefaults) {
   const Result<NodeConfig> config = ParseConfig(kMinimal, "x.toml");
@@ -225,21 +216,6 @@ TEST(Config, ReadsItsSamples) {
     ASSERT_TRUE(config.ok()) << config.status().ToString();
     EXPECT_EQ(config->name, site);
     EXPECT_FALSE(config->peers.empty());
-  }
-}
-
-TEST(Config, IsDocumentedKeyByKey) {
-  const std::string docs = FileText("docs/reference/configuration.md");
-  NodeConfig config;
-  config.peers.emplace_back();
-  config.link_limits.emplace_back();
-  config.shares.emplace_back();
-  config.hooks.emplace_back();
-  for (const ConfigTable& table : NodeTables(&config)) {
-    EXPECT_NE(docs.find("## " + std::string(table.name) + "\n"), std::string::npos) << table.name;
-    for (const ConfigKey& key : table.keys) {
-      EXPECT_NE(docs.find(ConfigRow(key) + "\n"), std::string::npos) << ConfigRow(key);
-    }
   }
 }
 

@@ -1,0 +1,164 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Makes the pages of docs/reference from the programs' own tables. Each function returns a whole page.
+
+A page begins with a part that people write. All that follows the line MADE is made here.
+"""
+import functools
+import json
+import os
+import re
+import textwrap
+
+import interfaces
+from cluster import SOURCE, program, run
+
+MADE = "<!-- The rest is made from the programs: see docs/internals/testing.md. -->\n"
+KEYS = "| key | default | range | meaning |\n| --- | --- | --- | --- |\n"
+METRICS = "| metric | type | labels | meaning |\n| --- | --- | --- | --- |\n"
+# The parts of metrics.md, each with the beginning of its names. The longest one that fits counts.
+PARTS = {"kembar_": "A node", "kembar_log_": "A log at a node", "kembar_agent_": "The capture of a database",
+         "kembar_agent_documents_": "The capture of files", "kembar_agent_sink_": "The warm copy of a database",
+         "kembar_agent_documents_sink_": "The warm copy of files"}
+ALARM_WORDS = {
+    "en": {"note": "Note", "do": "What to do", "accept": "A person can accept this gap."},
+    "id": {"note": "Catatan", "do": "Yang harus dilakukan", "accept": "Kekurangan ini dapat diterima oleh seseorang."}}
+
+
+def path_of(page):
+    return os.path.join(SOURCE, "docs", "reference", page)
+
+
+def read(page):
+    with open(path_of(page), encoding="utf-8") as file:
+        return file.read()
+
+
+def write(page, text):
+    with open(path_of(page), "w", encoding="utf-8") as file:
+        file.write(text)
+
+
+def with_opening(page, parts):
+    return read(page).split(MADE)[0] + MADE + "".join(f"\n{part}" for part in parts)
+
+
+def output_of(*words):
+    done = run(*words, env={"KEMBAR_LANG": "en"})
+    assert done.code == 0, str(done)
+    return done.out
+
+
+def folded(text):
+    return textwrap.fill(text, 120, break_long_words=False, break_on_hyphens=False) + "\n"
+
+
+def literal(text):
+    """Words of a program, so that Markdown shows them as they are."""
+    return re.sub(r"([\\*<|])", r"\\\1", text)
+
+
+@functools.cache
+def tables():
+    return json.loads(output_of(program("kembar-tables")))
+
+
+def helps(command, *words):
+    """The help of a command, and of each one below it. `words` run it."""
+    text = output_of(*words, "--help-all" if command == "kembarctl" else "--help")
+    yield command, text.replace(words[0], command.split()[0]).strip()
+    for body in re.findall(r"^Subcommands:\n((?: .*\n)*)", text, re.M):
+        for name in sorted(re.findall(r"^  (\S+)", body, re.M)):
+            yield from helps(f"{command} {name}", *words, name)
+
+
+def commands_page():
+    found = [one for name in ("kembarctl", "kembard", "kembar-agent", "kembar-notify")
+             for one in helps(name, program(name))]
+    found += helps("kembar-certificates", os.path.join(SOURCE, "deploy", "certificates.sh"))
+    # All commands have this option, and the page says so once.
+    return with_opening("commands.md", [
+        f"## {command}\n```text\n" + re.sub(r"\n\nOptions:(?=\n\n|$)", "", re.sub(r"\n  -h, ?--help .*", "", text)) +
+        "\n```\n" for command, text in found])
+
+
+def listed(kind):
+    """The lines of one kind in the list of interfaces, without that word."""
+    lines = set().union(*interfaces.read_list()[1].values())
+    return sorted(line.removeprefix(f"{kind} ") for line in lines if line.startswith(f"{kind} "))
+
+
+def shape(types, path):
+    """The value at `path` in a short form, such as `{name: text, sites: [text]}`."""
+    stem = path.removesuffix(".")
+    keys = sorted(match[1] for other in types if (match := re.fullmatch(re.escape(stem) + r"\.([^.\[]+)", other)))
+    forms = []
+    for kind in sorted(types[path] - {"null"}):
+        if kind == "object":
+            forms.append("{" + ", ".join(f"{key}: {shape(types, f'{stem}.{key}')}" for key in keys) + "}")
+        elif kind == "list":
+            forms.append(f"[{shape(types, path + '[]') if path + '[]' in types else ''}]")
+        else:
+            forms.append(kind)
+    return " or ".join(forms) or "null"
+
+
+def json_page():
+    answers = {}
+    for line in listed("json"):
+        command, path, kind = re.fullmatch(r"(.*?) (\..*): (\w+)", line).groups()
+        answers.setdefault(command, {}).setdefault(path, set()).add(kind)
+    return with_opening("json.md", [f"## {command}\n```text\n{folded(shape(types, '.'))}```\n"
+                                    for command, types in sorted(answers.items())])
+
+
+def keys_page(page, daemon):
+    """These pages are written by people, except for the table that follows the heading of each section."""
+    sections = dict(tables()["keys"][daemon])
+    parts = re.split(r"(?m)^(?=#+ )", read(page))
+    for number, part in enumerate(parts):
+        if KEYS in part:
+            rows = KEYS + "".join(f"{row}\n" for row in sections.pop(part.split()[1]))
+            parts[number] = re.sub(re.escape(KEYS) + r"(\|.*\n)*", lambda _: rows, part)
+    assert not sections, f"{page} needs a heading and a table for {', '.join(sections)}"
+    return "".join(parts)
+
+
+def alarms_page(page, language):
+    words = ALARM_WORDS[language]
+    entries = []
+    for alarm in sorted(tables()["alarms"][language], key=lambda one: one["id"]):
+        severity = words["note"] if alarm["note"] else alarm["severity"]
+        meaning = alarm["meaning"] + (f" {words['accept']}" if alarm["acceptable"] else "")
+        entries.append(f"## {alarm['id']}\n" + folded(f"> {severity}: {literal(alarm['sentence'])}") + "\n" +
+                       folded(meaning) + "\n" + folded(f"**{words['do']}:** {literal(alarm['advice'])}"))
+    return with_opening(page, entries)
+
+
+def metric_rows(exported):
+    """The rows for the metrics of a page /metrics, by their names."""
+    meanings = dict(re.findall(r"^# HELP (\w+) (.*)", exported, re.M))
+    rows = {}
+    for line in interfaces.metric_lines(exported):
+        name, kind, labels = re.fullmatch(r"metric (\w+): (\w+) \{(.*)\}", line).groups()
+        rows[name] = f"| `{name}` | {kind} | {labels.replace(',', ', ')} | {literal(meanings[name])} |\n"
+    return rows
+
+
+def documented_metrics():
+    return {name: row for row, name in re.findall(r"(?m)^(\| `(\w+)` .*\n)", read("metrics.md").split(MADE)[1])}
+
+
+def metrics_page(seen):
+    """Some metrics exist only at some moments. So the rows that the page has stay, unless `seen` has newer ones."""
+    parts = {beginning: "" for beginning in PARTS}
+    for name, row in sorted((documented_metrics() | seen).items()):
+        parts[max(filter(name.startswith, PARTS), key=len)] += row
+    return with_opening("metrics.md", [f"## {PARTS[part]}\n{METRICS}{rows}" for part, rows in parts.items()])
+
+
+def pages():
+    """All pages that need no running program, by their names."""
+    return {"commands.md": commands_page(), "json.md": json_page(),
+            "configuration.md": keys_page("configuration.md", "kembard"),
+            "agent.md": keys_page("agent.md", "kembar-agent"),
+            "alarms.md": alarms_page("alarms.md", "en"), "alarms.id.md": alarms_page("alarms.id.md", "id")}
