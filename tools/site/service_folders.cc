@@ -9,6 +9,7 @@
 #include <filesystem>
 #include <map>
 
+#include "node/service/data_mount.h"
 #include "node/service/files.h"
 #include "replicator/base/join.h"
 #include "tools/site/this_server.h"
@@ -34,10 +35,7 @@ bool LiesInHomes(const std::string& folder) {
 }
 
 std::string FolderWithoutLinks(const std::string& folder) {
-  std::error_code error;
-  const std::filesystem::path given = std::filesystem::absolute(folder, error);
-  const std::filesystem::path real = std::filesystem::weakly_canonical(given, error);
-  return ((error ? given : real) / "").parent_path();
+  return std::filesystem::path(FolderPath(folder)).parent_path();
 }
 
 // With the minus, a service starts although the disk is absent, and can say so itself.
