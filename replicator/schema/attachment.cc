@@ -177,7 +177,8 @@ Assignment AssignmentOfMapping(std::string_view stored) {
     const size_t end = std::min(stored.find('\n'), stored.size());
     std::string_view rest = stored.substr(0, end);
     stored.remove_prefix(std::min(end + 1, stored.size()));
-    if (rest.starts_with(kHiddenRule)) rest.remove_prefix(kHiddenRule.size());
+    if (rest.starts_with(kHiddenRule) || rest.starts_with(kLaterRule))
+      rest.remove_prefix(kHiddenRule.size());
     std::string line(rest.substr(0, rest.find('#')));
     std::erase_if(line, [](char c) { return c <= ' ' || c == '"' || c == '\''; });
     by_rows = by_rows || BeginsRule(line, "document_column") || BeginsRule(line, "files");

@@ -106,6 +106,8 @@ Flaw CompareWithStated(const Document& document, const StatedFile& stated);
 // In the item `mapping/SOURCE`, the lines of rules that the first releases refuse begin with this.
 // To them, these lines are comments.
 inline constexpr std::string_view kHiddenRule = "#+ ";
+// Earlier releases read the lines behind kHiddenRule, and refuse keys that they do not know.
+inline constexpr std::string_view kLaterRule = "#* ";
 // That item ends with this if it has rules for files, but none of them begins at a package.
 inline constexpr std::string_view kNoRowLeadsToFiles = "\n# No row of a package leads to a file.\n";
 // Takes the payload of that item, of any release. Never returns kNotNeeded.

@@ -21,8 +21,6 @@ constexpr size_t kTextTomlBytesMax = size_t{1} << 20;
 constexpr const char* kRuleKinds[] = {"package",         "member", "unit",   "document",
                                       "document_column", "files",  "linked", "attachment"};
 constexpr size_t kFirstRuleKinds = 5;
-// Earlier releases read the lines behind kHiddenRule, and refuse keys that they do not know.
-constexpr std::string_view kLaterRule = "#* ";
 constexpr std::string_view kStoredHeading =
     "# The lines that begin with #+ are rules, too. Kembar 0.1 does not know them.\n";
 
@@ -71,6 +69,18 @@ std::string OneLine(std::string_view text) {
     text.remove_prefix(character.bytes);
   }
   return out;
+}
+
+// Whether a rule about files has a format such as "{id:md5}", which earlier releases refuse.
+bool HashesAValue(const ConfigFile& file) {
+  for (size_t kind = kFirstRuleKinds; kind < std::size(kRuleKinds); ++kind) {
+    for (const ConfigSection& section : file.All(kRuleKinds[kind])) {
+      for (const auto& [key, text] : section.Texts()) {
+        if (text.find(":md5") != text.npos || text.find(":sha") != text.npos) return true;
+      }
+    }
+  }
+  return false;
 }
 
 std::string ItemOf(const TableName& table, std::string_view key) {
@@ -154,11 +164,13 @@ void Mapping::Store(const ConfigFile& file) {
   };
   const bool later_ways = members_.size() > member_ranks_.size() || has_key("member", "where") ||
                           has_key("attachment", "where");
+  const bool hashes = HashesAValue(file);
   if (!attachments_.tables().empty() || later_ways || has_key("member", "confirmed")) {
     stored_ = kStoredHeading;
     for (size_t kind = 0; kind < std::size(kRuleKinds); ++kind) {
       const std::string_view name = kRuleKinds[kind];
-      const bool later = later_ways && (name == "member" || name == "attachment");
+      const bool later = (later_ways && (name == "member" || name == "attachment")) ||
+                         (hashes && kind >= kFirstRuleKinds);
       const std::string mark(later ? kLaterRule : kind < kFirstRuleKinds ? "" : kHiddenRule);
       for (const ConfigSection& section : file.All(name)) {
         stored_ += "\n" + mark + "[[" + kRuleKinds[kind] + "]]\n";

@@ -146,6 +146,15 @@ TEST(StoredMapping, HidesNewRulesFromTheFirstReleases) {
   }
 }
 
+TEST(StoredMapping, HidesHashesInPathsFromAllEarlierReleases) {
+  const std::string files = "[[files]]\ntable = 's.blob'\nnumber = 'no'\npath = '{no:md5}'\n";
+  const std::string stored = Mapping::Parse(kOnePackage + files + kAttachmentRule, "m")->stored();
+  EXPECT_EQ(stored.find("\n#+ "), std::string::npos) << stored;
+  EXPECT_TRUE(ConfigFile::Parse(stored, "m", {"[[package]]"}).ok()) << stored;
+  EXPECT_EQ(Mapping::Parse(stored, "m")->attachments().columns().size(), 1U);
+  EXPECT_EQ(AssignmentOfMapping(stored), Assignment::kByRows);
+}
+
 TEST(StoredMapping, TellsHowDocumentsAreAssigned) {
   const std::string by_path = "[[ document ]]  # by folder\npath = \"{key}/*\"\npackage = \"p\"\n";
   const std::string column = "[[document_column]]\ncolumn = \"c\"\ntable = ";
