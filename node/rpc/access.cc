@@ -48,6 +48,9 @@ const Methods kMethods[] = {
     {Right::kRead, "/kembar.v1.Blob/", {"Get"}},
     {Right::kRead, "/kembar.v1.Checkpoints/", {"Get"}},
     {Right::kAdminister, "/kembar.v1.Checkpoints/", {"RotateKeys", "Acknowledge"}},
+    // A cancel only keeps data, so a person of the other site needs no grant for it.
+    {Right::kStatus, "/kembar.v1.ContentRelease/", {"List", "Cancel"}},
+    {Right::kAdminister, "/kembar.v1.ContentRelease/", {"Plan", "Sign"}},
     {Right::kAppend, "/kembar.v1.Log/", {"Append", "AppendStream"}},
     {Right::kAppend, "/kembar.v1.Blob/", {"Missing", "Put", "Ensure"}},
     {Right::kReplicate, "/kembar.v1.Replication/", {"Link"}},

@@ -14,6 +14,7 @@
 #include "proto/wire/limits.h"
 #include "replicator/base/bytes.h"
 #include "replicator/base/utf8.h"
+#include "replicator/schema/release_order.h"
 
 namespace kembar {
 namespace {
@@ -259,6 +260,11 @@ Status Read(v1::BlobHolding* in, Holding* out) {
   out->epoch = in->epoch();
   out->missing.assign(in->missing().begin(), in->missing().end());
   if (out->missing.size() > kHoldingMissingMax) return {Code::kInvalid, Msg("missing: too many")};
+  out->cancelled.assign(in->cancelled().begin(), in->cancelled().end());
+  if (out->cancelled.size() > kHoldingCancelledMax ||
+      !std::ranges::all_of(out->cancelled, IsReleaseId)) {
+    return {Code::kInvalid, Msg("cancelled: too many, or not ids of releases")};
+  }
   const bool grows = std::adjacent_find(out->missing.begin(), out->missing.end(),
                                         std::greater_equal<>()) == out->missing.end();
   if (grows && (out->missing.empty() || out->missing.back() <= out->known_to)) return {};
@@ -402,6 +408,7 @@ void ToProto(const std::string& log, LinkPayload payload, size_t compress_from,
         to->set_known_to(m.known_to);
         to->set_epoch(m.epoch);
         to->mutable_missing()->Add(m.missing.begin(), m.missing.end());
+        for (const std::string& id : m.cancelled) to->add_cancelled(id);
       },
       [&](const SpotCheck& m) {
         v1::SpotCheck* to = out->mutable_spot_check();

@@ -145,6 +145,17 @@ void Ledger::Lost(const Digest& digest, std::span<const uint64_t> documents) {
   }
 }
 
+void Ledger::Drop(std::span<const DocumentChunks> documents) {
+  for (const DocumentChunks& document : documents) {
+    for (const Digest& digest : document.chunks) {
+      const auto chunk = chunks_.find(digest);
+      if (chunk == chunks_.end() || chunk->second.documents.erase(document.index) == 0) continue;
+      Release(document.index);
+      if (chunk->second.documents.empty()) chunks_.erase(chunk);
+    }
+  }
+}
+
 DocumentsHere Ledger::Documents() const {
   if (shown_ == nullptr) {
     std::set<uint64_t> missing;

@@ -38,6 +38,9 @@ struct DocumentsHere {
   // The packages of records that this node cannot read; null: there are none. The empty name says
   // that any package may be among them.
   std::shared_ptr<const std::set<std::string>> damaged = nullptr;
+  // The puts whose contents this node has let go on purpose, each with the id of its order; null:
+  // there are none. They are not among `missing`.
+  std::shared_ptr<const std::map<uint64_t, std::string>> released = nullptr;
   bool operator==(const DocumentsHere&) const = default;  // compares the pointers
 };
 
@@ -46,6 +49,8 @@ struct Holding {
   uint64_t known_to = 0;          // the statement covers records up to this index; 0: none
   uint64_t epoch = 0;             // the epoch of record known_to
   std::vector<uint64_t> missing;  // indices of documents that are not whole there, ascending
+  // The releases that are cancelled there. So a cancel reaches the other sites without a record.
+  std::vector<std::string> cancelled = {};
 
   // Whether the document of this record is known to be whole there.
   bool Holds(uint64_t index) const;
@@ -55,6 +60,7 @@ using SharedHolding = std::shared_ptr<const Holding>;
 using Told = std::map<std::string, SharedHolding>;  // what each node said, by its name
 
 inline constexpr size_t kHoldingMissingMax = 4'096;  // documents listed in one Holding
+inline constexpr size_t kHoldingCancelledMax = 256;
 
 struct LedgerPosition {
   uint64_t index = 0;       // the ledger covers records up to here
@@ -98,6 +104,8 @@ class Ledger {
   void Stored(std::span<const Digest> digests);
   // Notes that this chunk is not held any more. `documents` are the records that refer to it.
   void Lost(const Digest& digest, std::span<const uint64_t> documents);
+  // Notes that these documents do not need their chunks any more, because they are released.
+  void Drop(std::span<const DocumentChunks> documents);
 
   DocumentsHere Documents() const;
   size_t missing_documents() const { return documents_.size(); }

@@ -163,6 +163,7 @@ class AlarmJudge {
 
   void JudgeContents(const LogFacts& log) {
     RaiseAll(log.incidents);
+    RaiseAll(log.releases);
     RaiseAll(log.signing.alarms);
     if (log.quarantines > 0) {
       // Each data directory counts its quarantine sets from the beginning.

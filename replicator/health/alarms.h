@@ -81,6 +81,7 @@ struct LogFacts : ReplicaStatus {
   std::shared_ptr<const AcceptedGaps> accepted = {};  // by people of this site; may be null
   // The node has not looked at the packages that it had at its start, or their count has failed.
   bool uncounted = false;
+  std::vector<Alarm> releases = {};  // about orders to let contents go
 };
 
 // The bucket in which a node keeps its packs.

@@ -105,6 +105,7 @@ enum class Condition : uint8_t {
   kArchiveLocksEnd,
   kArchiveFails,
   kArchiveLate,
+  kReleasePending,
   // Evidence that the verdict lacks (verdict.h). No node raises these as alarms.
   kNoSource,
   kNotProtectedYet,

@@ -169,6 +169,10 @@ constexpr ConditionInfo kLogRows[] = {
         Words("the archive {} is overdue: no run has finished for {} {hour|hours}"),
         Words("is kembar-archive.timer enabled? If the archive has ended: kembarctl archive "
               "give-up")),
+    Row(kReleasePending, "release-pending", kWarning, 0,
+        Words("release {} would delete contents of documents for good: {}"),
+        Words("see what it deletes: kembarctl release list; if that is not wanted: kembarctl "
+              "release cancel ID")),
     // ---- What kembarctl sees, because it asks several nodes ------------------------------------
     Row(kFailoverUnfinished, "failover-unfinished", kCritical, 0,
         Words("a failover is not finished: {} has promised epoch {} to {}"),

@@ -169,6 +169,10 @@ constexpr Meaning kRows[] = {
                              "part of the third copy.")},
     {kArchiveFails},
     {kArchiveLate, Words("The third copy lacks the newest data. The two sites are not affected.")},
+    {kReleasePending,
+     Words(
+         "Somebody has ordered that old or deleted files go for good. Nothing goes until a person "
+         "of each site has signed and the wait has passed. Until then, one person can cancel.")},
     {kNoSource},
     {kNotProtectedYet},
     {kNoMoment},

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "replicator/schema/items.h"
+#include "replicator/schema/release_order.h"
 #include "replicator/schema/writer.h"
 
 namespace kembar {
@@ -101,6 +102,28 @@ std::vector<ItemRule> RulesOfWriters() {
           row("claims", "/claim", kByCapture | kByPeople, WriteNeeds::kCapture, kWhoCapture),
           row("questions and replies", "", kByAgent | kByPeople, WriteNeeds::kCapture,
               kWhoCaptureAgent)};
+}
+
+// None of these may be repeated, because an order names records by their indices.
+std::vector<ItemRule> RulesOfReleases() {
+  return {{.name = "ordering a release",
+           .prefixes = {kReleasePrefix},
+           .authors = kByPerson,
+           .needs = WriteNeeds::kOrder,
+           .who = kWhoPerson,
+           .expires = true},
+          {.name = "signing or cancelling a release",
+           .prefixes = {kReleaseSignedPrefix, kReleaseCancelledPrefix},
+           .authors = kByPerson,
+           .needs = WriteNeeds::kReport,
+           .who = kWhoPerson,
+           .expires = true},
+          {.name = "the end of a release",
+           .prefixes = {kReleaseDonePrefix},
+           .authors = kByProgram,
+           .needs = WriteNeeds::kAppend,
+           .who = Words("the primary"),
+           .expires = true}};
 }
 
 std::vector<ItemRule> RulesOfOrdersAndReports() {
@@ -274,7 +297,7 @@ std::span<const ItemRule> ItemRules() {
   // It is never destroyed, because other threads may read it while the program ends.
   static const std::vector<ItemRule>* const rules = [] {
     auto* const all = new std::vector<ItemRule>(RulesOfData());
-    for (const auto& more : {RulesOfWriters(), RulesOfOrdersAndReports()}) {
+    for (const auto& more : {RulesOfWriters(), RulesOfReleases(), RulesOfOrdersAndReports()}) {
       all->insert(all->end(), more.begin(), more.end());
     }
     return all;

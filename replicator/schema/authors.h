@@ -65,7 +65,7 @@ struct ItemRule {
   std::string_view word = {};  // if set, the item must also end with it
   bool anywhere = false;       // false: in a package, an item of this name is other data
   bool any_agent = false;      // false: an agent's source must name the capture
-  bool expires = false;        // it lasts for some time from its record on
+  bool expires = false;        // it means something only at its own time and place in the log
 };
 // The first row that fits an item decides. The last two fit everything else.
 std::span<const ItemRule> ItemRules();

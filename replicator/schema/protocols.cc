@@ -21,6 +21,7 @@ constexpr Feature kFeatures[] = {
     {"packets", kPacketsProtocol},
     // A primary sends signed checkpoints, and its mirrors cosign them.
     {"checkpoints", 3},
+    kReleaseFeature,
 };
 
 Msg NameWithVersion(const Msg& name, const Release& release) {

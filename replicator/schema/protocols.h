@@ -29,7 +29,7 @@ struct Release {
 };
 
 inline constexpr uint32_t kOldestProtocol = 1;
-inline constexpr uint32_t kNewestProtocol = 3;
+inline constexpr uint32_t kNewestProtocol = 4;
 inline constexpr uint32_t kPacketsProtocol = 3;  // the first one whose links carry packets
 Release ThisRelease();
 // The programs that write log format 1 state no range. They work with no other release.
@@ -48,6 +48,8 @@ struct Feature {
   std::string_view name;  // for programs, such as "kept-keys"
   uint32_t protocol;      // the first protocol that has it
 };
+// Nodes let contents of documents go. An older one would ask for them for ever.
+inline constexpr Feature kReleaseFeature{"release", 4};
 std::span<const Feature> Features();
 // The members that keep a feature off; none: it is on. A member without a release, whose version is
 // not known, keeps it off.

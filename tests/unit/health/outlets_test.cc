@@ -219,6 +219,10 @@ const std::map<Condition, NodeCause>& LogCauses() {
       {Condition::kArchiveFails,
        [](NodeFacts* node, ReplicaStatus*) { OverdueArchive(node).failure = "no <answer>"; }},
       {Condition::kArchiveLate, [](NodeFacts* node, ReplicaStatus*) { OverdueArchive(node); }},
+      {Condition::kReleasePending,
+       [](auto* node, auto*) {
+         node->logs[kLogId].releases = {{Condition::kReleasePending, {"00ff", "no <signature>"}}};
+       }},
   };
   return *causes;
 }

@@ -1,0 +1,91 @@
+// SPDX-License-Identifier: Apache-2.0
+// release_book.h — what the records of a log say about its releases
+// (replicator/schema/release_order.h). An export, an archive and a proof need nothing else to learn
+// why a content is gone.
+//
+// A primary can write any record under any source. So a signature counts only if the key of its
+// site has sealed it. A later version of an item takes nothing back, not even a deletion.
+//
+// Each site deletes after its own wait. So one may have deleted while another still holds the
+// content. A reader first tries to get it, and asks the book only why it is absent.
+//
+// Thread-safety: none.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "replicator/log/note.h"
+#include "replicator/log/record.h"
+#include "replicator/log/store.h"
+#include "replicator/schema/release_order.h"
+
+namespace kembar {
+
+// The indices of puts, each with the id of the order that releases it.
+using ReleasedPuts = std::map<uint64_t, std::string>;
+
+struct ReleaseEntry {
+  struct Act {
+    std::string person;
+    uint64_t index = 0;  // of its record; 0: there is none
+    int64_t time_us = 0;
+  };
+  std::string id;
+  Digest digest{};
+  ReleaseOrder order;
+  Act ordered;
+  std::map<std::string, Act> signatures;  // by site
+  // Signatures whose key the book was not given. A site with a new disk has lost its old keys.
+  std::map<std::string, Act> unchecked;
+  std::map<std::string, Act> done;  // by site. Only a primary can say so in the log
+  Act cancelled;
+  bool said_done = false;  // a record says that a site is done, with a good seal or without
+
+  // Whether all sites of the order have signed. From then on, a site may delete after its wait.
+  bool Agreed() const;
+  // Whether a site that was the primary has deleted the contents. It has checked the signatures,
+  // so some may be `unchecked` here.
+  bool Gone() const;
+  // The indices of the records from which all this follows, ascending.
+  std::vector<uint64_t> Records() const;
+};
+
+class ReleaseBook {
+ public:
+  // `keys` are the public keys of the log's sites, the old ones too. With `log_uuid`, an order that
+  // was copied from another log of the same sites is ignored.
+  explicit ReleaseBook(std::vector<NoteKey> keys, std::string log_uuid = {})
+      : keys_(std::move(keys)), log_uuid_(std::move(log_uuid)) {}
+
+  // Whether Take looks at this record at all.
+  static bool Concerns(const RecordView& record);
+  // Takes any records of the log, the oldest first.
+  void Take(const RecordView& record);
+
+  const std::map<std::string, ReleaseEntry>& entries() const { return entries_; }  // by id
+  const ReleaseEntry* Find(const std::string& id) const;                           // null: none
+  // The puts of the orders that are Gone. The primary does not have their contents any more.
+  ReleasedPuts Gone() const;
+  // These, and the puts of orders that are Agreed and not cancelled. If one of their contents is
+  // absent, it is gone on purpose.
+  ReleasedPuts MayBeGone() const;
+
+ private:
+  // kDenied: no key that the book has for this site has signed.
+  Status CheckSeal(const ReleaseEntry& entry, const ReleaseName& name,
+                   const ReleaseSeal& seal) const;
+
+  std::vector<NoteKey> keys_;
+  std::string log_uuid_;
+  std::map<std::string, ReleaseEntry> entries_;
+};
+
+// Reads all records of releases up to `as_of`, or only those of the order `id`. It ignores an order
+// that was made for another log.
+Result<ReleaseBook> ReadReleaseBook(const Store& store, const std::string& log, uint64_t as_of,
+                                    std::vector<NoteKey> keys, const std::string& id = {});
+
+}  // namespace kembar
