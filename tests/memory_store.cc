@@ -406,11 +406,32 @@ Status MemoryStore::VisitItems(const std::string& log, const ItemRange& range,
   {
     std::lock_guard lock(mutex_);
     const LogData& data = FindLog(log);
-    for (auto at = data.items.lower_bound({range.package, ""}); at != data.items.end(); ++at) {
-      if (!range.package.empty() && at->first.first != range.package) break;
-      const std::string& item = at->first.second;
-      if (!range.statements && item.starts_with(kStatement)) continue;
-      if (!item.starts_with(range.item_prefix)) continue;
+    const auto is_living = [&](const auto& entry) {
+      const auto later = std::ranges::upper_bound(entry.second, range.as_of);
+      return !entry.first.second.starts_with(kStatement) && later != entry.second.begin() &&
+             entry.first.second.starts_with(range.item_prefix) &&
+             data.At(*std::prev(later)).version->kind == RecordKind::kPut;
+    };
+    const auto end_of = [&data](const std::string& package) {
+      return data.items.lower_bound({package + '\0', ""});
+    };
+    for (auto at = data.items.lower_bound({range.package, ""}), next = at; at != data.items.end();
+         at = next) {
+      const auto& [package, item] = at->first;
+      next = std::next(at);
+      if (!range.package.empty() && package != range.package) break;
+      if (!package.starts_with(range.package_prefix) || !item.starts_with(range.item_prefix)) {
+        next = item < range.item_prefix ? data.items.lower_bound({package, range.item_prefix})
+                                        : end_of(package);
+        continue;
+      }
+      if (item.starts_with(kStatement)) {
+        if (!range.statements) continue;
+        if (range.living && !range.all_statements && std::none_of(at, end_of(package), is_living))
+          continue;
+      } else if (range.living && !is_living(*at)) {
+        continue;
+      }
       const std::vector<uint64_t>& indices = at->second;
       for (auto index = indices.rbegin(); index != indices.rend(); ++index) {
         if (*index > range.as_of) continue;

@@ -63,6 +63,13 @@ inline std::string AppliedKey(std::string_view log) { return LogPrefix(log) + 'a
 inline std::string PositionsPrefix(std::string_view log) { return LogPrefix(log) + 'p'; }
 inline std::string UnindexedPrefix(std::string_view log) { return LogPrefix(log) + 'u'; }
 inline std::string ItemsPrefix(std::string_view log) { return LogPrefix(log) + 'i'; }
+inline std::string StatementsPrefix(std::string_view log) { return LogPrefix(log) + 's'; }
+inline std::string DeletionsPrefix(std::string_view log) { return LogPrefix(log) + 'd'; }
+inline std::string PlacesPrefix(std::string_view log) { return LogPrefix(log) + 'n'; }
+// Says that a package other than "-" has had a document of this name.
+inline std::string PlaceKey(std::string_view log, std::string_view item, std::string_view package) {
+  return WithText(WithText(PlacesPrefix(log), item), package);
+}
 inline std::string PositionKey(std::string_view log, std::string_view source, uint64_t position) {
   return WithNumber(WithText(PositionsPrefix(log), source), position);
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// index.cc — see index.h. Also the methods of RocksStore that read the index.
+// index.cc — see index.h. Also the methods of RocksStore that read positions of sources.
 #include "node/store/index.h"
 
 #include <rocksdb/sst_file_writer.h>
@@ -8,6 +8,7 @@
 #include <optional>
 #include <vector>
 
+#include "node/store/index_scan.h"
 #include "node/store/log_scan.h"
 #include "node/store/rocks_store.h"
 
@@ -17,18 +18,51 @@ namespace {
 constexpr size_t kUnstoredBytesMax = size_t{8} << 20;
 // With at least this many entries, a file costs less than single writes.
 constexpr size_t kFileEntriesMin = 10'000;
-constexpr size_t kNewestBytes = 8 + kBriefVersionBytes;
 
 using IndexEntry = std::pair<std::string_view, std::string_view>;  // key, value
-
-// The two parts of a version's key (keys::VersionKey).
-std::string_view ItemKeyOf(std::string_view key) { return key.substr(0, key.size() - 8); }
-uint64_t VersionIndex(std::string_view key) { return ~ReadBigEndian64(key.substr(key.size() - 8)); }
 
 // Adds the value for family `newest` to `out`, from the entry of an item's newest version.
 void AppendNewest(std::string_view version_key, std::string_view value, std::string* out) {
   out->append(version_key.substr(version_key.size() - 8));
-  out->append(value.substr(0, kBriefVersionBytes));
+  out->append(value);
+}
+
+bool IsDeletionValue(std::string_view value) {
+  return value.size() > 1 && static_cast<RecordKind>(value[1]) == RecordKind::kDelete;
+}
+
+// Where the letter is in a key that says what kind of key it is.
+size_t KindOfKeyAt(std::string_view key) { return size_t{1} + static_cast<uint8_t>(key[0]); }
+
+// The key in family `newest` if this is the key of a statement; otherwise empty.
+std::string StatementKeyOf(std::string_view item_key) {
+  constexpr std::string_view kEndOfText("\0\1", 2);
+  const size_t kind_at = KindOfKeyAt(item_key);
+  const size_t package_end = item_key.find(kEndOfText, kind_at);
+  if (package_end == item_key.npos || !item_key.substr(package_end + 2).starts_with(kStatement)) {
+    return {};
+  }
+  std::string key(item_key);
+  key[kind_at] = 's';
+  return key;
+}
+
+void DeleteNewest(const RocksDatabase& db, std::string_view key, rocksdb::WriteBatch* changes) {
+  changes->Delete(db.family(Family::kNewest), key);
+  changes->Delete(db.family(Family::kManyNewest), key);
+}
+
+// Makes this version the newest one of its item, even if a later one was. An empty `value` says
+// that the item has no version.
+void SetNewest(const RocksDatabase& db, std::string_view version_key, std::string_view value,
+               rocksdb::WriteBatch* changes) {
+  const std::string statement = StatementKeyOf(ItemKeyOf(version_key));
+  const std::string_view key = statement.empty() ? ItemKeyOf(version_key) : statement;
+  DeleteNewest(db, key, changes);
+  if (value.empty() || (statement.empty() && IsDeletionValue(value))) return;
+  std::string newest;
+  AppendNewest(version_key, value, &newest);
+  changes->Put(db.family(Family::kNewest), key, newest);
 }
 
 // Adds an entry to a list of IndexEntries, and returns its size.
@@ -47,54 +81,6 @@ std::vector<IndexEntry> EntriesOf(std::string_view list) {
   }
   return entries;
 }
-
-// Walks the entries of items in order, whichever of two families holds them.
-class ItemScan {
- public:
-  // Scans the entries whose keys begin with `prefix`, starting at the first.
-  ItemScan(const View& view, Family some, Family many, const std::string& prefix)
-      : some_(view, some, prefix), many_(view, many, prefix) {
-    Seek(prefix);
-  }
-  void Seek(const std::string& target) {
-    some_.Seek(target);
-    many_.Seek(target);
-    Choose();
-  }
-
-  void SkipTo(const std::string& target) {
-    some_.SkipTo(target);
-    many_.SkipTo(target);
-    Choose();
-  }
-
-  void Next() {
-    PrefixScan& other = at_ == &some_ ? many_ : some_;
-    if (other.Valid() && other.key() == at_->key()) other.Next();
-    at_->Next();
-    Choose();
-  }
-
-  // If one family has failed, the other one alone would give outdated versions.
-  bool Valid() const { return at_->Valid() && !some_.failed() && !many_.failed(); }
-  std::string_view key() const { return at_->key(); }
-  std::string_view value() const { return at_->value(); }
-  Status status() const { return some_.status().ok() ? many_.status() : some_.status(); }
-
- private:
-  // Both families may have an item's newest version. Then the higher index is right, which has the
-  // lower value. After a crash, both may have the same version.
-  void Choose() {
-    at_ = &some_;
-    if (!many_.Valid()) return;
-    const int order = some_.Valid() ? many_.key().compare(some_.key()) : -1;
-    if (order < 0 || (order == 0 && many_.value() < some_.value())) at_ = &many_;
-  }
-
-  PrefixScan some_;
-  PrefixScan many_;
-  PrefixScan* at_ = nullptr;
-};
 
 // Stores sorted entries. A few go into `batch`, for family `some`. Many become a file of `many`.
 Status StoreSorted(const RocksDatabase& db, Family some, Family many,
@@ -116,7 +102,35 @@ Status StoreSorted(const RocksDatabase& db, Family some, Family many,
   return db.Map(db.rocks()->IngestExternalFile(family, {path}, options), Msg("write"));
 }
 
-Status StoreEntries(const IndexEntries& entries, RocksDatabase* db) {
+// Stores the newest version of each item among `versions`, which are sorted and have `bytes`.
+// Counts the items that are deleted.
+Status StoreNewest(const RocksDatabase& db, std::span<const IndexEntry> versions, size_t bytes,
+                   rocksdb::WriteBatch* batch, uint64_t* deleted) {
+  std::vector<IndexEntry> living;
+  std::string values;  // the values of `living`
+  values.reserve(bytes);
+  std::string statements;
+  std::string_view item;
+  for (const auto& [key, value] : versions) {
+    if (std::exchange(item, ItemKeyOf(key)) == ItemKeyOf(key)) continue;
+    if (const std::string statement = StatementKeyOf(item); !statement.empty()) {
+      std::string newest;
+      AppendNewest(key, value, &newest);
+      AddEntry(statement, newest, &statements);
+    } else if (IsDeletionValue(value)) {
+      DeleteNewest(db, item, batch);
+      ++*deleted;
+    } else {
+      const size_t begin = values.size();
+      AppendNewest(key, value, &values);
+      living.emplace_back(item, std::string_view(values).substr(begin));
+    }
+  }
+  RETURN_IF_ERROR(StoreSorted(db, Family::kNewest, Family::kManyNewest, living, batch));
+  return StoreSorted(db, Family::kNewest, Family::kManyNewest, EntriesOf(statements), batch);
+}
+
+Status StoreEntries(const IndexEntries& entries, RocksDatabase* db, uint64_t* deleted) {
   rocksdb::WriteBatch batch;
   // The rows of a table are often numbered, and are copied in that order. Numbers of equal length
   // sort as texts, so the files of a table do not overlap, and RocksDB never has to merge them.
@@ -126,17 +140,8 @@ Status StoreEntries(const IndexEntries& entries, RocksDatabase* db) {
     if (!std::is_sorted(versions.begin(), versions.end(), before)) {
       std::stable_sort(versions.begin(), versions.end(), before);  // it profits from sorted runs
     }
-    std::vector<IndexEntry> newest;
-    std::string values;  // the values of `newest`
-    values.reserve(versions.size() * kNewestBytes);
-    for (const auto& [key, value] : versions) {
-      const std::string_view item = ItemKeyOf(key);
-      if (!newest.empty() && newest.back().first == item) continue;
-      AppendNewest(key, value, &values);
-      newest.emplace_back(item, std::string_view(values).substr(values.size() - kNewestBytes));
-    }
     RETURN_IF_ERROR(StoreSorted(*db, Family::kItems, Family::kManyItems, versions, &batch));
-    RETURN_IF_ERROR(StoreSorted(*db, Family::kNewest, Family::kManyNewest, newest, &batch));
+    RETURN_IF_ERROR(StoreNewest(*db, versions, list.size(), &batch, deleted));
   }
   for (const auto& [key, value] : EntriesOf(entries.positions)) {
     batch.Put(db->family(Family::kPositions), key, value);
@@ -154,14 +159,16 @@ void RemoveVersion(const RocksDatabase& db, const std::string& item, uint64_t in
   for (const Family family : {Family::kItems, Family::kManyItems}) {
     changes->Delete(db.family(family), keys::VersionKey(item, index));
   }
-  changes->Delete(db.family(Family::kManyNewest), item);
   versions->Seek(keys::VersionKey(item, after));
   if (versions->Valid() && versions->key().starts_with(item)) {
-    std::string newest;
-    AppendNewest(versions->key(), versions->value(), &newest);
-    changes->Put(db.family(Family::kNewest), item, newest);
-  } else {
-    changes->Delete(db.family(Family::kNewest), item);
+    return SetNewest(db, versions->key(), versions->value(), changes);
+  }
+  SetNewest(db, keys::VersionKey(item, index), {}, changes);
+  const std::string log = keys::Parser(item).Log();
+  keys::Parser names(std::string_view(item).substr(KindOfKeyAt(item) + 1));
+  const std::string package = names.Str();
+  if (const std::string name = names.Str(); IsDocument(name)) {
+    changes->Delete(db.family(Family::kPositions), keys::PlaceKey(log, name, package));
   }
 }
 
@@ -207,37 +214,10 @@ Status RemoveAllAfter(const View& view, const std::string& log, uint64_t after, 
   return gaps.status();
 }
 
-Status Malformed(const std::string& log, const Msg& what) {
-  return DamagedLog(Msg("log {}: the index holds {}", {log, what}));
-}
-
 // Reads the value that is stored under a source's position: the last index of that batch.
 Result<uint64_t> LastIndexIn(const std::string& log, std::string_view value) {
-  if (value.size() != 8) return Malformed(log, Msg("a malformed position"));
+  if (value.size() != 8) return MalformedIndex(log, Msg("a malformed position"));
   return ReadBigEndian64(value);
-}
-
-// Decodes the stored value into `version`, and keeps the names in it.
-Status DecodeInto(const std::string& log, uint64_t index, std::string_view value,
-                  ItemVersion* version) {
-  version->index = index;
-  if (DecodeItemVersion(value, version)) return {};
-  return CorruptAt(log, index, Msg("stored item version is malformed"));
-}
-
-// Visits the versions of one item, from record `from` to the oldest. `item` is the item's key, and
-// `version` has its names.
-Result<Visit> VisitVersions(const std::string& log, const std::string& item, uint64_t from,
-                            const ItemIndex::ItemVisitor& each, ItemScan* versions,
-                            ItemVersion* version) {
-  versions->SkipTo(keys::VersionKey(item, from));
-  for (; versions->Valid() && versions->key().starts_with(item); versions->Next()) {
-    RETURN_IF_ERROR(DecodeInto(log, VersionIndex(versions->key()), versions->value(), version));
-    const Visit next = each(*version);
-    if (next != Visit::kNext) return next;
-  }
-  RETURN_IF_ERROR(versions->status());
-  return Visit::kNextItem;
 }
 
 }  // namespace
@@ -255,7 +235,15 @@ void IndexEntries::Add(const std::string& log, std::span<const RecordView> recor
       ForIndexedNames(record, [&](std::string_view package, std::string_view name) {
         key.resize(names_at);
         key = keys::WithText(std::move(key), package);
-        key = keys::VersionKey(keys::WithText(std::move(key), name), record.index);
+        key = keys::WithText(std::move(key), name);
+        if (record.kind == RecordKind::kDelete && !name.starts_with(kStatement)) {
+          bytes += AddEntry(keys::WithNumber(keys::DeletionsPrefix(log), record.index),
+                            std::string_view(key).substr(names_at), &positions);
+        }
+        if (package != kNoPackage && IsDocument(name)) {
+          bytes += AddEntry(keys::PlaceKey(log, name, package), {}, &positions);
+        }
+        key = keys::VersionKey(std::move(key), record.index);
         bytes += AddEntry(key, value, &versions[key.size()]);
       });
     }
@@ -308,7 +296,9 @@ Status IndexWriter::StoreWaiting() {
   const IndexEntries entries = std::exchange(waiting_, {});
   being_stored_ = &entries;
   lock.Unlock();
-  const Status stored = StoreEntries(entries, db_.get());
+  uint64_t deleted = 0;
+  const Status stored = StoreEntries(entries, db_.get(), &deleted);
+  sweeper_.NoteDeleted(deleted);
   {
     const MutexLock stored_now(&mutex_);
     being_stored_ = nullptr;
@@ -361,14 +351,17 @@ Status IndexWriter::Insert(const std::string& log, std::span<const RecordView> r
   rocksdb::ColumnFamilyHandle* const positions = db_->family(Family::kPositions);
   IndexEntries entries;
   entries.Add(log, records, {});
+  const View view(*db_);
+  ItemScan versions(view, Family::kItems, Family::kManyItems, keys::ItemsPrefix(log));
   for (const auto& [size, list] : entries.versions) {
     for (const auto& [key, value] : EntriesOf(list)) {  // the oldest first
       changes.Put(db_->family(Family::kItems), key, value);
       const std::string item(ItemKeyOf(key));
-      std::string newest;
-      AppendNewest(key, value, &newest);
-      ASSIGN_OR_RETURN(const auto known, db_->Get(Family::kNewest, item));
-      if (!known || newest < *known) changes.Put(db_->family(Family::kNewest), item, newest);
+      versions.Seek(item);
+      RETURN_IF_ERROR(versions.status());
+      const bool superseded =
+          versions.Valid() && versions.key().starts_with(item) && versions.key() < key;
+      if (!superseded) SetNewest(*db_, key, value, &changes);
     }
   }
   for (const auto& [key, value] : EntriesOf(entries.positions)) {
@@ -433,11 +426,14 @@ Status IndexWriter::Truncate(const View& records, const std::string& log, const 
                   keys::WithNumber({}, after));
     }
   }
-  changes.DeleteRange(db_->family(Family::kPositions),
-                      keys::WithNumber(keys::SparePrefix(log), after + 1),
-                      keys::PrefixEnd(keys::SparePrefix(log)));
+  for (const std::string& prefix : {keys::SparePrefix(log), keys::DeletionsPrefix(log)}) {
+    changes.DeleteRange(db_->family(Family::kPositions), keys::WithNumber(prefix, after + 1),
+                        keys::PrefixEnd(prefix));
+  }
   changes.Put(db_->family(Family::kPositions), keys::AppliedKey(log), EncodeLogEnd(end));
-  return Change(&changes);
+  RETURN_IF_ERROR(Change(&changes));
+  sweeper_.NoteDeleted(last_index - after);
+  return {};
 }
 
 // ---- Reading -----------------------------------------------------------------------------------
@@ -452,10 +448,10 @@ Result<RocksStore::Positions> RocksStore::LastPositions(const std::string& log) 
   while (scan.Valid()) {
     keys::Parser first(scan.rest());
     const std::string source = first.Str();
-    if (!first.ok()) return Malformed(log, Msg("a malformed position"));
+    if (!first.ok()) return MalformedIndex(log, Msg("a malformed position"));
     scan.SeekForPrev(keys::PositionKey(log, source, UINT64_MAX));
     RETURN_IF_ERROR(scan.status().Prepend(Msg("log {}", {log})));
-    if (!scan.Valid()) return Malformed(log, Msg("a malformed position"));
+    if (!scan.Valid()) return MalformedIndex(log, Msg("a malformed position"));
     const uint64_t position = scan.Number();
     ASSIGN_OR_RETURN(const uint64_t index, LastIndexIn(log, scan.value()));
     if (index > end.last_index) {
@@ -481,7 +477,7 @@ Status RocksStore::VisitPositions(const std::string& log, const PositionVisitor&
       keys::Parser key(scan.rest());
       const std::string source = key.Str();
       const uint64_t position = key.Number();
-      if (!key.AtEnd()) return Malformed(log, Msg("a malformed position"));
+      if (!key.AtEnd()) return MalformedIndex(log, Msg("a malformed position"));
       ASSIGN_OR_RETURN(const uint64_t index, LastIndexIn(log, scan.value()));
       each(source, {position, index});
     }
@@ -516,82 +512,6 @@ Result<SourcePosition> RocksStore::LastPosition(const std::string& log, const st
     return scan.status().Prepend(Msg("log {}", {log}));
   }));
   return found;
-}
-
-Status RocksStore::VisitItems(const std::string& log, const ItemRange& range,
-                              const ItemVisitor& each) const {
-  return index_->Read([&] { return VisitStoredItems(log, range, each); });
-}
-
-Result<uint64_t> RocksStore::NewestIndexOf(const std::string& log, const std::string& package,
-                                           const std::string& item, uint64_t as_of) const {
-  const std::string key = keys::WithText(keys::WithText(keys::ItemsPrefix(log), package), item);
-  ASSIGN_OR_RETURN(uint64_t index, index_->NewestUnstored(key, as_of));
-  const auto take = [&](const ItemVersion& version) {
-    if (version.item == item) index = std::max(index, version.index);
-    return Visit::kStop;
-  };
-  RETURN_IF_ERROR(index_->ReadStored([&] {
-    return VisitStoredItems(log, {package, item, as_of}, take);
-  }));
-  return index;
-}
-
-Status RocksStore::VisitStoredItems(const std::string& log, const ItemRange& range,
-                                    const ItemVisitor& each) const {
-  const View view(index_->db());
-  const std::string& wanted = range.item_prefix;
-  const std::string all = keys::ItemsPrefix(log);
-  const auto first_of = [&](const std::string& package) {
-    return keys::WithTextPrefix(keys::WithText(all, package), wanted);
-  };
-  const auto after = [&](const std::string& package) {
-    return keys::PrefixEnd(keys::WithText(all, package));
-  };
-  const std::string prefix = range.package.empty() ? all : first_of(range.package);
-  ItemScan versions(view, Family::kItems, Family::kManyItems, prefix);
-  std::optional<ItemScan> newest;
-  if (range.brief) newest.emplace(view, Family::kNewest, Family::kManyNewest, prefix);
-  ItemScan& items = newest ? *newest : versions;
-  while (items.Valid()) {
-    const std::string item(newest ? items.key() : ItemKeyOf(items.key()));
-    keys::Parser key(std::string_view(item).substr(all.size()));
-    ItemVersion version;
-    version.package = key.Str();
-    version.item = key.Str();
-    if (!key.AtEnd() || items.value().size() < kNewestBytes) {
-      return Malformed(log, Msg("a malformed item"));
-    }
-    if (!range.statements && version.item.starts_with(kStatement)) {
-      items.SkipTo(keys::PrefixEnd(item));
-      continue;
-    }
-    if (!version.item.starts_with(wanted)) {
-      items.SkipTo(version.item < wanted ? first_of(version.package) : after(version.package));
-      continue;
-    }
-    Visit next = Visit::kWhole;
-    uint64_t from = range.as_of;
-    const uint64_t index = newest ? VersionIndex(items.value().substr(0, 8)) : 0;
-    if (index > 0 && index <= range.as_of) {
-      RETURN_IF_ERROR(DecodeInto(log, index, items.value().substr(8), &version));
-      next = each(version);
-      from = next == Visit::kNext ? index - 1 : index;
-    }
-    if (next == Visit::kNext || next == Visit::kWhole) {
-      ASSIGN_OR_RETURN(next, VisitVersions(log, item, from, each, &versions, &version));
-    }
-    if (next == Visit::kStop) return {};
-    if (next == Visit::kNextPackage) {
-      items.SkipTo(after(version.package));
-    } else if (newest) {
-      items.Next();
-    } else {
-      items.SkipTo(keys::PrefixEnd(item));
-    }
-  }
-  RETURN_IF_ERROR(versions.status());
-  return items.status();
 }
 
 }  // namespace kembar

@@ -6,8 +6,10 @@
 // many. Many sorted entries are added to the database as one file, which costs a third of what
 // single writes cost.
 //
-// An item has one entry for each version, and one that names the newest. So a reader that needs
-// only the newest versions does not have to scan the older ones.
+// An item has one entry for each version. While it is not deleted, family `newest` repeats the
+// newest one. So a reader of the living items scans neither older versions nor deleted items. For
+// an earlier moment it also reads the deletions since then, which are listed in the order of the
+// log (index_walk.cc). docs/internals/formats.md has the keys.
 #pragma once
 
 #include <atomic>
@@ -21,6 +23,7 @@
 #include "node/service/mutex.h"
 #include "node/service/workers.h"
 #include "node/store/format.h"
+#include "node/store/index_sweeper.h"
 #include "node/store/rocks_database.h"
 
 namespace kembar {
@@ -93,6 +96,7 @@ class IndexWriter {
   const IndexEntries* being_stored_ GUARDED_BY(mutex_) = nullptr;
   Status failed_ GUARDED_BY(mutex_);
   std::atomic<uint64_t> losses_ = 0, regained_ = 0;
+  IndexSweeper sweeper_{db_.get()};
   Workers worker_{"kembar-index", 1};
 };
 

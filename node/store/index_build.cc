@@ -136,7 +136,8 @@ Status RocksStore::RebuildIndex(const std::function<bool()>& go_on) {
     rocksdb::WriteBatch changes;
     for (const Family family : kIndexFamilies) {
       for (const std::string& prefix :
-           {keys::ItemsPrefix(log), keys::PositionsPrefix(log), keys::UnindexedPrefix(log)}) {
+           {keys::ItemsPrefix(log), keys::StatementsPrefix(log), keys::DeletionsPrefix(log),
+            keys::PlacesPrefix(log), keys::PositionsPrefix(log), keys::UnindexedPrefix(log)}) {
         changes.DeleteRange(db.family(family), prefix, keys::PrefixEnd(prefix));
       }
     }

@@ -33,10 +33,10 @@ Result<bool> HasLooseItem(const Store& store, const std::string& log, uint64_t a
                           const std::string& prefix) {
   bool found = false;
   const ItemRange range{
-      .package = kNoPackage, .item_prefix = prefix, .as_of = as_of, .brief = true};
-  RETURN_IF_ERROR(store.VisitItems(log, range, [&found](const ItemVersion& version) {
-    found = version.kind == RecordKind::kPut;
-    return found ? Visit::kStop : Visit::kNextItem;
+      .package = kNoPackage, .item_prefix = prefix, .as_of = as_of, .brief = true, .living = true};
+  RETURN_IF_ERROR(store.VisitItems(log, range, [&found](const ItemVersion& /*version*/) {
+    found = true;
+    return Visit::kStop;
   }));
   return found;
 }
@@ -45,10 +45,10 @@ Result<bool> HasLooseItem(const Store& store, const std::string& log, uint64_t a
 Result<bool> HasPlacedDocument(const Store& store, const std::string& log, uint64_t as_of) {
   bool found = false;
   Status failed;
-  const ItemRange range{.item_prefix = kDocumentPrefix, .as_of = as_of, .brief = true};
+  const ItemRange range{
+      .item_prefix = kDocumentPrefix, .as_of = as_of, .brief = true, .living = true};
   RETURN_IF_ERROR(store.VisitItems(log, range, [&](const ItemVersion& version) {
     if (version.package == kNoPackage) return Visit::kNextPackage;
-    if (version.kind != RecordKind::kPut) return Visit::kNextItem;
     const Result<Record> record = ReadRecord(store, log, version.index);
     if (record.status().code() != Code::kCorrupt) failed = record.status();
     found = record.ok() && record->source.starts_with(kDocumentsSources);
@@ -115,10 +115,10 @@ void FileFinder::AddSteps(const Listed& listed, const std::string_view* payload,
 Status FileFinder::ReadSteps(const std::string& prefix, std::deque<Step>* steps) {
   std::vector<Listed> listed;
   const ItemRange range{
-      .package = kNoPackage, .item_prefix = prefix, .as_of = as_of_, .brief = true};
+      .package = kNoPackage, .item_prefix = prefix, .as_of = as_of_, .brief = true, .living = true};
   RETURN_IF_ERROR(store_.VisitItems(log_, range, [&listed](const ItemVersion& version) {
     const std::optional<AttachmentName> name = ParseAttachmentItem(version.item);
-    if (name && version.kind == RecordKind::kPut) listed.push_back({version.index, name->holder});
+    if (name) listed.push_back({version.index, name->holder});
     return Visit::kNextItem;
   }));
   return ReadPayloads(&listed, [&](size_t place, const std::string_view* payload) {
@@ -126,13 +126,11 @@ Status FileFinder::ReadSteps(const std::string& prefix, std::deque<Step>* steps)
   });
 }
 
-// `loose`: also those of "-".
-Status FileFinder::ListDocuments(bool loose, std::vector<Listed>* listed) const {
-  const ItemRange range{.item_prefix = kDocumentPrefix, .as_of = as_of_, .brief = true};
-  return store_.VisitItems(log_, range, [&](const ItemVersion& version) {
-    if (!loose && version.package == kNoPackage) return Visit::kNextPackage;
-    const bool living = version.kind == RecordKind::kPut;
-    if (living) listed->push_back({version.index, IdOfName(version.item)});
+Status FileFinder::ListDocuments(std::vector<Listed>* listed) const {
+  const ItemRange range{
+      .item_prefix = kDocumentPrefix, .as_of = as_of_, .brief = true, .living = true};
+  return store_.VisitItems(log_, range, [listed](const ItemVersion& version) {
+    listed->push_back({version.index, IdOfName(version.item)});
     return Visit::kNextItem;
   });
 }
@@ -140,14 +138,13 @@ Status FileFinder::ListDocuments(bool loose, std::vector<Listed>* listed) const 
 Status FileFinder::ReadAll() {
   read_all_ = true;
   items_ = {};
-  placed_.reset();
   RETURN_IF_ERROR(ReadSteps(kAttachmentPrefix, &all_steps_));
   std::sort(all_steps_.begin(), all_steps_.end(), [](const Step& a, const Step& b) {
     return std::tie(a.holder, a.record, a.nth, a.kind) <
            std::tie(b.holder, b.record, b.nth, b.kind);
   });
   std::vector<Listed> listed;
-  RETURN_IF_ERROR(ListDocuments(true, &listed));
+  RETURN_IF_ERROR(ListDocuments(&listed));
   all_documents_.reserve(listed.size());
   const auto add = [&](size_t place, const std::string_view* payload) {
     all_documents_.push_back({listed[place].id, listed[place].record, MarksOfPayload(payload)});
@@ -182,20 +179,14 @@ Result<FileFinder::Found> FileFinder::Find(NameId id, bool with_marks) {
     const auto at = std::ranges::lower_bound(all_documents_, id, {}, &Found::id);
     return at != all_documents_.end() && at->id == id ? *at : Found();
   }
-  if (!placed_) {
-    RETURN_IF_ERROR(ListDocuments(false, &placed_.emplace()));
-    std::ranges::sort(*placed_, {}, &Listed::id);
-  }
   Found found{.id = id};
-  for (auto at = std::ranges::lower_bound(*placed_, id, {}, &Listed::id);
-       at != placed_->end() && at->id == id; ++at) {
-    found.index = std::max(found.index, at->record);
-  }
-  const Result<ItemVersion> loose = FindItem(store_, log_, as_of_, kNoPackage, items_.at(id));
-  if (loose.status().code() != Code::kNotFound) RETURN_IF_ERROR(loose.status());
-  if (loose.ok() && loose->kind == RecordKind::kPut) {
-    found.index = std::max(found.index, loose->index);
-  }
+  const ItemRange range{.item_prefix = items_.at(id), .as_of = as_of_, .brief = true};
+  RETURN_IF_ERROR(store_.VisitItems(log_, range, [&](const ItemVersion& version) {
+    if (version.item == range.item_prefix && version.kind == RecordKind::kPut) {
+      found.index = std::max(found.index, version.index);
+    }
+    return Visit::kNextPackage;  // the shortest name comes first
+  }));
   if (found.index == 0 || !with_marks) return found;
   ASSIGN_OR_RETURN(const std::string text, PayloadOrNothing(store_, log_, found.index));
   const std::string_view payload = text;

@@ -88,7 +88,7 @@ class FileFinder {
   Status ReadPayloads(std::vector<Listed>* listed, const EachPayload& each) const;
   Status ReadSteps(const std::string& prefix, std::deque<Step>* steps);
   void AddSteps(const Listed& listed, const std::string_view* payload, std::deque<Step>* steps);
-  Status ListDocuments(bool loose, std::vector<Listed>* listed) const;
+  Status ListDocuments(std::vector<Listed>* listed) const;
   Result<std::vector<Step>> StepsOf(NameId holder);
   Result<Found> Find(NameId id, bool with_marks);
   Result<FileEnd> EndAt(const Step& step, FileEnd way);
@@ -99,9 +99,7 @@ class FileFinder {
   size_t look_ups_;  // how many more are made before all is read
   std::optional<bool> has_attachments_;
 
-  // For look-ups: the names of documents, and the documents in packages other than "-", by id.
-  std::unordered_map<NameId, std::string> items_;
-  std::optional<std::vector<Listed>> placed_;
+  std::unordered_map<NameId, std::string> items_;  // for look-ups: the names of documents
 
   bool read_all_ = false;
   std::deque<Step> all_steps_;        // by holder

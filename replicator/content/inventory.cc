@@ -41,11 +41,12 @@ struct PackageNeed {
 // Reads packages, and finds the documents that they need.
 class InventoryReader {
  public:
-  InventoryReader(const Store& store, const InventoryScope& scope)
-      : store_(store), scope_(scope), finder_(store, scope.log, scope.as_of) {}
+  InventoryReader(const Store& store, const InventoryScope& scope,
+                  size_t look_ups = FileFinder::kLookUpsMax)
+      : store_(store), scope_(scope), finder_(store, scope.log, scope.as_of, look_ups) {}
 
-  // Visits the package `only`, or all packages if that is empty, also those that are gone. Returns
-  // false if `each` wants no more.
+  // Visits the package `only`, even if it is gone, or all packages if that is empty. Returns false
+  // if `each` wants no more.
   Result<bool> Packages(const std::string& only, const PackageVisitor& each) {
     PackageInfo package;
     Status failed;
@@ -62,14 +63,16 @@ class InventoryReader {
         package = {.package = version.package};
         needs_.clear();
         places_.clear();
-        captured_ = had_rows_ = false;
+        captured_ = had_rows_ = had_namesake_ = false;
         titled_by_ = 0;
-        deleted_namesakes_.clear();
       }
       return going ? Add(version, &package) : Visit::kStop;
     };
-    const ItemRange range{
-        .package = only, .as_of = scope_.as_of, .brief = true, .statements = true};
+    const ItemRange range{.package = only,
+                          .as_of = scope_.as_of,
+                          .statements = true,
+                          .living = true,
+                          .all_statements = scope_.with_gone || !only.empty()};
     RETURN_IF_ERROR(store_.VisitItems(scope_.log, range, visit));
     going = going && finish();
     RETURN_IF_ERROR(failed);
@@ -92,12 +95,8 @@ class InventoryReader {
   }
 
  private:
-  // Adds the newest version of an item, or of the title, the value or the unit.
+  // Adds the newest version of a living item, or of a statement.
   Visit Add(const ItemVersion& version, PackageInfo* package) {
-    const bool says = !version.title.empty() || !version.value.empty() || !version.unit.empty();
-    const bool too_brief =
-        version.item.starts_with(kStatement) ? !says : version.refers && version.documents.empty();
-    if (too_brief) return Visit::kWhole;
     if (version.item == kTitleItem) {
       package->title = version.title;
       titled_by_ = version.index;
@@ -105,8 +104,9 @@ class InventoryReader {
       package->value = version.value;
     } else if (version.item == kUnitItem) {
       package->unit = version.unit;
-    } else if (version.kind == RecordKind::kDelete) {
-      NoteDeleted(version);
+    } else if (version.item.starts_with(kStatement)) {  // the newest deletion of some kind
+      had_rows_ = had_rows_ || version.item != kDeletedOtherItem;
+      had_namesake_ = had_namesake_ || version.item == kDeletedNamesakeItem;
     } else {
       package->gone = false;
       captured_ = captured_ || version.item.starts_with(kRowPrefix);
@@ -126,19 +126,15 @@ class InventoryReader {
     return Visit::kNextItem;
   }
 
-  void NoteDeleted(const ItemVersion& version) {
-    if (!version.item.starts_with(kRowPrefix)) return;
-    had_rows_ = true;
-    const std::string_view key = std::string_view(version.item).substr(version.item.rfind('/') + 1);
-    if (version.package.ends_with(key)) deleted_namesakes_.push_back(version.item);
-  }
-
   // The package's own row has the package's code as its key, and has given it its title.
   Result<bool> IsDeleted(const PackageInfo& package) const {
     if (package.gone || (had_rows_ && !captured_ && package.items == 0)) return true;
-    if (deleted_namesakes_.empty()) return false;
+    if (!had_namesake_) return false;
     ASSIGN_OR_RETURN(const Record titled, RecordOrEmpty(titled_by_));
-    return std::ranges::count(deleted_namesakes_, titled.item) > 0;
+    if (NameOfDeletion(package.package, titled.item) != kDeletedNamesakeItem) return false;
+    ASSIGN_OR_RETURN(const ItemVersion own,
+                     FindItem(store_, scope_.log, scope_.as_of, package.package, titled.item));
+    return own.kind == RecordKind::kDelete;
   }
 
   // A document counts once, with its worst flaw. The package's own come before the rows.
@@ -295,11 +291,11 @@ class InventoryReader {
   std::unique_ptr<InventoryReader> earlier_;
   // About the current package:
   std::vector<PackageNeed> needs_;
-  std::unordered_map<NameId, size_t> places_;   // where each document is in needs_
-  bool captured_ = false;                       // it has rows of a database
-  bool had_rows_ = false;                       // some of its rows are deleted
-  uint64_t titled_by_ = 0;                      // the record that has stated its title
-  std::vector<std::string> deleted_namesakes_;  // its deleted rows whose key ends its name
+  std::unordered_map<NameId, size_t> places_;  // where each document is in needs_
+  bool captured_ = false;                      // it has rows of a database
+  bool had_rows_ = false;                      // it has had a row that was deleted
+  bool had_namesake_ = false;                  // and the key of such a row ends its name
+  uint64_t titled_by_ = 0;                     // the record that has stated its title
 };
 
 }  // namespace
@@ -349,15 +345,16 @@ PackageState WithDamage(const InventoryScope& scope, const std::string& package,
 }
 
 Status ForEachPackage(const Store& store, const InventoryScope& scope, const PackageVisitor& each) {
-  const auto living = [&](const PackageInfo& package) {
-    return (package.gone && !scope.with_gone) || each(package);
-  };
-  return InventoryReader(store, scope).Packages({}, living).status();
+  constexpr size_t kLookUpsOfAll = 100;  // if there are more, all files will be needed anyway
+  return InventoryReader(store, scope, kLookUpsOfAll).Packages({}, each).status();
 }
 
 Status ForPackages(const Store& store, const InventoryScope& scope, const PackageNames& names,
                    const PackageVisitor& each) {
-  InventoryReader reader(store, scope);
+  // In a large log, it takes many look-ups to cost as much as a reading of all files.
+  const uint64_t look_ups =
+      std::clamp<uint64_t>(scope.as_of / 16, FileFinder::kLookUpsMax, 100'000);
+  InventoryReader reader(store, scope, look_ups);
   for (const std::string& name : names) {
     if (name.empty() || name == kNoPackage) continue;
     ASSIGN_OR_RETURN(const bool going, reader.Packages(name, each));
@@ -379,7 +376,7 @@ Result<PackageInfo> FindPackage(const Store& store, const InventoryScope& scope,
 }
 
 Status ForEachItem(const Store& store, const InventoryScope& scope, const std::string& package,
-                   const std::function<bool(const ItemInfo&)>& each) {
+                   const std::function<bool(const ItemInfo&)>& each, bool living) {
   ASSIGN_OR_RETURN(const std::vector<NeededDocument> lacking,
                    InventoryReader(store, scope).Documents(package, /*only_lacking=*/true));
   std::map<std::string, std::vector<std::string>> missing;  // by the item that leads to them
@@ -397,9 +394,11 @@ Status ForEachItem(const Store& store, const InventoryScope& scope, const std::s
     going = item.versions == 0 || each(item);
     item = {version, 1, {}};
     if (auto found = missing.extract(version.item)) item.missing = std::move(found.mapped());
-    return going ? Visit::kNext : Visit::kStop;
+    if (!going) return Visit::kStop;
+    return living ? Visit::kNextItem : Visit::kNext;
   };
-  RETURN_IF_ERROR(store.VisitItems(scope.log, {.package = package, .as_of = scope.as_of}, visit));
+  const ItemRange range{.package = package, .as_of = scope.as_of, .living = living};
+  RETURN_IF_ERROR(store.VisitItems(scope.log, range, visit));
   if (going && item.versions > 0) each(item);
   return {};
 }

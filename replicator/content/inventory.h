@@ -142,9 +142,9 @@ Result<PackageInfo> FindPackage(const Store& store, const InventoryScope& scope,
                                 const std::string& package);
 
 // Visits the latest version of every item of `package`, in order, also of deleted ones. `each`
-// returns false to stop.
+// returns false to stop. `living`: deleted items are left out, and older versions are not counted.
 Status ForEachItem(const Store& store, const InventoryScope& scope, const std::string& package,
-                   const std::function<bool(const ItemInfo&)>& each);
+                   const std::function<bool(const ItemInfo&)>& each, bool living = false);
 
 // Returns the documents that `package` needs, each once, with what is wrong with them.
 Result<std::vector<NeededDocument>> DocumentsOfPackage(const Store& store,

@@ -18,6 +18,7 @@
 #include "replicator/base/status.h"
 #include "replicator/log/record.h"
 #include "replicator/schema/authors.h"
+#include "replicator/schema/items.h"
 
 namespace kembar {
 
@@ -50,6 +51,16 @@ inline constexpr char kStatement = '\1';  // the first character of these names
 inline constexpr std::string_view kTitleItem = "\1title";
 inline constexpr std::string_view kValueItem = "\1value";
 inline constexpr std::string_view kUnitItem = "\1unit";
+// So is each deletion in a package, under one of these names. A namesake is a row whose key ends
+// the name of its package.
+inline constexpr std::string_view kDeletedRowItem = "\1deleted row";
+inline constexpr std::string_view kDeletedNamesakeItem = "\1deleted namesake";
+inline constexpr std::string_view kDeletedOtherItem = "\1deleted other";
+inline std::string_view NameOfDeletion(std::string_view package, std::string_view item) {
+  if (!item.starts_with(kRowPrefix)) return kDeletedOtherItem;
+  const bool namesake = package.ends_with(item.substr(item.rfind('/') + 1));
+  return namesake ? kDeletedNamesakeItem : kDeletedRowItem;
+}
 // A record whose source may not write its item is no version of that item, so no reader of the
 // index meets it. All such records are versions of this item in kNoPackage instead.
 inline constexpr std::string_view kIgnoredItem = "\1ignored";
@@ -67,6 +78,9 @@ void ForIndexedNames(const RecordView& record, const Each& each) {
   if (!record.title.empty()) each(record.package, kTitleItem);
   if (!record.value.empty()) each(record.package, kValueItem);
   if (!record.unit.empty()) each(record.package, kUnitItem);
+  if (record.kind == RecordKind::kDelete && record.package != kNoPackage) {
+    each(record.package, NameOfDeletion(record.package, record.item));
+  }
 }
 
 // Which versions of items are visited. An empty field sets no condition.
@@ -74,13 +88,18 @@ struct ItemRange {
   std::string package;          // only items of exactly this package
   std::string item_prefix;      // items whose name begins with this
   uint64_t as_of = UINT64_MAX;  // versions up to this index
-  // The visitor gets only `package`, `item`, `index`, `time_us`, `kind` and `refers`, which is much
-  // faster. The rest may be left out.
+  // The visitor needs only `package`, `item`, `index`, `time_us`, `kind` and `refers`. The rest may
+  // be left out.
   bool brief = false;
   bool statements = false;  // also visit the names that begin with kStatement
+  // Only items that are not deleted as of `as_of`, and only the statements of their packages. Such
+  // a visit costs nothing for the deletions and the older versions up to `as_of`.
+  bool living = false;
+  bool all_statements = false;      // with `living` and `statements`: those of all packages
+  std::string package_prefix = {};  // only packages whose name begins with this
 };
-// What a visitor wants to see next. kWhole: the same version again, with all fields.
-enum class Visit : uint8_t { kNext, kNextItem, kNextPackage, kStop, kWhole };
+// What a visitor wants to see next.
+enum class Visit : uint8_t { kNext, kNextItem, kNextPackage, kStop };
 
 // A batch of one source: the position that the source gave it, and its last record.
 struct SourcePosition {
@@ -95,6 +114,7 @@ class ItemIndex {
 
   // Visits the versions of items in `range`, ordered by package and item, the newest version first.
   // Items and packages that the visitor skips cost little, however many versions they have.
+  // A few documents are found by their names without a look into every package.
   using ItemVisitor = std::function<Visit(const ItemVersion&)>;
   virtual Status VisitItems(const std::string& log, const ItemRange& range,
                             const ItemVisitor& each) const = 0;

@@ -84,11 +84,10 @@ Status ForEachVersion(const ItemIndex& index, const std::string& log, const Item
   const ItemRange range{.package = query.package,
                         .item_prefix = query.item_prefix,
                         .as_of = query.as_of,
-                        .brief = query.brief};
+                        .brief = query.brief,
+                        .living = query.living,
+                        .package_prefix = query.package_prefix};
   return index.VisitItems(log, range, [&](const ItemVersion& version) {
-    if (!version.package.starts_with(query.package_prefix)) {
-      return version.package < query.package_prefix ? Visit::kNextPackage : Visit::kStop;
-    }
     if (given == 0 || version.item != item || version.package != package) {
       package = version.package;
       item = version.item;

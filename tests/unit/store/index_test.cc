@@ -1,14 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 // index_test.cc — the index of RocksStore: made again from the log, and written as files when there
-// are many items.
+// are many items. What a visit costs.
 #include <gtest/gtest.h>
+#include <rocksdb/perf_context.h>
+#include <rocksdb/perf_level.h>
 
 #include <filesystem>
+#include <random>
 #include <utility>
 #include <vector>
 
 #include "node/store/format.h"
 #include "tests/memory_store.h"
+#include "tests/unit/node/engine_fixture.h"
 #include "tests/unit/store/logged_lines.h"
 #include "tests/unit/store/open_store.h"
 #include "tests/unit/store/rocks_test_util.h"
@@ -109,10 +113,28 @@ class ManyItems : public testing::Test {
       rows.push_back(Put("-", "row/t/" + std::to_string(id)));
     Write(log_.Append(std::move(rows)));
   }
+  void DeleteRows(uint64_t first, uint64_t count) {
+    std::vector<Record> rows;
+    for (uint64_t id = first; id < first + count; ++id)
+      rows.push_back(Deletion("-", "row/t/" + std::to_string(id)));
+    Write(log_.Append(std::move(rows)));
+  }
+  // How many keys RocksDB compares for a visit, which must give `count` items.
+  uint64_t WorkOf(const ItemRange& range, size_t count) const {
+    Items(*store_, "tebo", "none");  // stores the waiting entries
+    rocksdb::SetPerfLevel(rocksdb::PerfLevel::kEnableCount);
+    rocksdb::get_perf_context()->Reset();
+    EXPECT_EQ(Items(*store_, "tebo", range, Visit::kNextItem).size(), count);
+    return rocksdb::get_perf_context()->user_key_comparison_count;
+  }
+  // The sweep has a thread of its own, so this may take a moment.
+  bool WorkFallsTo(uint64_t most, const ItemRange& range, size_t count) const {
+    return fixture::WaitUntil([&] { return WorkOf(range, count) <= most; });
+  }
   void ExpectSame(const RocksStore& store) {
     EXPECT_EQ(Items(store, "tebo", ""), Items(memory_, "tebo", ""));
     for (const uint64_t as_of : {uint64_t{8'000}, UINT64_MAX}) {
-      const ItemRange newest{.as_of = as_of, .brief = true};
+      const ItemRange newest{.as_of = as_of, .brief = true, .living = true};
       EXPECT_EQ(Items(store, "tebo", newest, Visit::kNextItem),
                 Items(memory_, "tebo", newest, Visit::kNextItem));
     }
@@ -154,21 +176,76 @@ TEST_F(ManyItems, AreFoundAmongTheOthersAndSurviveACrash) {
   EXPECT_TRUE(HasFiles());
 }
 
-TEST_F(ManyItems, ABriefVersionIsGivenWholeToWhoeverAsks) {
-  Record row = Put("-", "row/t/1");
-  row.documents = {"document/a"};
-  Write(log_.Append({row}));
-  std::vector<ItemVersion> seen;
-  ASSERT_OK(store_->VisitItems("tebo", {.brief = true}, [&seen](const ItemVersion& version) {
-    seen.push_back(version);
-    return seen.size() == 1 ? Visit::kWhole : Visit::kNextItem;
-  }));
-  ASSERT_EQ(seen.size(), 2u);
-  EXPECT_EQ(seen[0].time_us, row.time_us);
-  EXPECT_TRUE(seen[0].refers);
-  EXPECT_TRUE(seen[0].documents.empty());
-  EXPECT_EQ(seen[1].index, 1u);
-  EXPECT_EQ(seen[1].documents, row.documents);
+TEST_F(ManyItems, AreDeletedAndComeBackInWhicheverFamily) {
+  WriteRows(10'000, 12'000);
+  ExpectSame(*store_);
+  WriteRows(10'000, 10);
+  ExpectSame(*store_);
+  DeleteRows(10'005, 11'000);
+  ExpectSame(*store_);
+  WriteRows(10'500, 10'000);
+  ExpectSame(*store_);
+  Write(log_.Truncate(log_.last() - 10'500));
+  ExpectSame(*store_);
+  store_.reset();
+  ExpectSame(*MustOpen(Options(dir_.path())));
+}
+
+TEST_F(ManyItems, CostNothingOnceTheyAreDeleted) {
+  constexpr uint64_t kRows = 12'000;
+  for (uint64_t first = 100'000; first < 100'000 + 3 * kRows; first += kRows) {
+    WriteRows(first, kRows);
+    EXPECT_GT(WorkOf({.living = true}, kRows), kRows);
+    DeleteRows(first, kRows);
+  }
+  WriteRows(1, 20);
+  const uint64_t moment = log_.last();
+  DeleteRows(1, 5);
+  EXPECT_TRUE(WorkFallsTo(1'000, {.living = true}, 15));
+  EXPECT_TRUE(WorkFallsTo(2'000, {.as_of = moment, .living = true}, 20));
+  // A few items of an early moment do not cost all the deletions since.
+  EXPECT_LT(WorkOf({.package = "-", .item_prefix = "row/t/10000", .as_of = 5, .living = true}, 5),
+            5'000u);
+}
+
+TEST_F(ManyItems, ADocumentIsFoundWithoutALookIntoEachPackage) {
+  std::vector<Record> records = {Put("-", "document/7")};
+  for (int i = 0; i < 3'000; ++i) {
+    records.push_back(Put("paket/" + std::to_string(i), "document/" + std::to_string(i) + ".pdf"));
+  }
+  Write(log_.Append(std::move(records)));
+  EXPECT_LT(WorkOf({.item_prefix = "document/77.pdf"}, 1), 1'000u);
+  for (const char* prefix : {"document/", "document/7", "document/2", "document/none"}) {
+    const ItemRange range{.item_prefix = prefix};
+    EXPECT_EQ(Items(*store_, "tebo", range), Items(memory_, "tebo", range)) << prefix;
+  }
+}
+
+TEST_F(ManyItems, EveryKindOfRangeGivesWhatTheStoreInMemoryGives) {
+  std::mt19937_64 random(53);
+  const auto one_of = [&random](std::vector<std::string> texts) {
+    return texts[random() % texts.size()];
+  };
+  for (int step = 0; step < 300; ++step) {
+    const std::string package = one_of({"-", "p/1", "p/12", "q/1"});
+    const std::string item = one_of({"row/t/1", "row/t/2", "row/u/1", "document/a", "document/ab"});
+    Record record = random() % 2 == 0 ? Put(package, item) : Deletion(package, item);
+    if (random() % 6 == 0) record.title = "Jalan";
+    Write(step % 25 == 24 ? log_.Truncate(log_.last() - random() % 10) : log_.Append({record}));
+    for (uint64_t asked = 0; asked < 10; ++asked) {
+      const ItemRange range{
+          .package = one_of({"", "", "", "-", "p/1"}),
+          .item_prefix = one_of({"", "", "row/t/", "document/", "document/a"}),
+          .as_of = log_.last() - random() % std::min<uint64_t>(log_.last(), 1 + asked * asked),
+          .statements = random() % 2 == 0,
+          .living = random() % 4 != 0,
+          .all_statements = random() % 2 == 0,
+          .package_prefix = one_of({"", "", "", "p/"})};
+      const auto next = static_cast<Visit>(random() % 4);
+      ASSERT_EQ(Items(*store_, "tebo", range, next), Items(memory_, "tebo", range, next))
+          << step << " " << asked;
+    }
+  }
 }
 
 }  // namespace

@@ -130,7 +130,7 @@ class Rescued : public testing::Test {
     EXPECT_TRUE(all->frames == log_.frames());
     EXPECT_EQ(store_->Recover("tebo")->frontier.Root(), log_.Root(log_.last()));
     EXPECT_EQ(Items(*store_, "tebo", ""), Items(peer_, "tebo", ""));
-    const ItemRange newest{.brief = true};
+    const ItemRange newest{.living = true};
     EXPECT_EQ(Items(*store_, "tebo", newest, Visit::kNextItem),
               Items(peer_, "tebo", newest, Visit::kNextItem));
     EXPECT_THAT(*store_->Unindexed("tebo"), IsEmpty());

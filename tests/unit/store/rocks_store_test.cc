@@ -84,10 +84,12 @@ std::string Answers(const Store& store, const std::string& log,
   for (const std::string& package : packages) {
     const uint64_t as_of = (*random)() % 3 == 0 ? from : UINT64_MAX;
     const std::string item_prefix = std::string("abx").substr((*random)() % 4, 1);
+    const uint64_t kind = (*random)() % 3;
     const ItemRange range{.package = package,
                           .item_prefix = item_prefix,
                           .as_of = as_of,
-                          .statements = (*random)() % 2 == 0};
+                          .statements = kind == 0,
+                          .living = kind == 1};
     const auto next = static_cast<Visit>((*random)() % 3);
     out += Show(store.VisitItems(log, range, [&out, next](const ItemVersion& v) {
       out += ToHex(v.package) + "/" + ToHex(v.item) + "@" + std::to_string(v.index) + " " +

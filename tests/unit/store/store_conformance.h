@@ -271,6 +271,39 @@ TYPED_TEST_P(StoreConformance, AVisitPassesOverWhatIsNotWanted) {
   EXPECT_THAT(items({.package = "a", .item_prefix = "row/3"}, Visit::kNext), IsEmpty());
 }
 
+TYPED_TEST_P(StoreConformance, LivingItemsAreThoseOfTheirMoment) {
+  TestLog log("tebo");
+  ASSERT_OK(this->Write(log.Append({Put("a", "x"), Put("a", "y"), Put("b", "x")})));
+  ASSERT_OK(this->Write(log.Append({Deletion("a", "x"), Put("a", "y"), Deletion("b", "x")})));
+  ASSERT_OK(this->Write(log.Append({Put("a", "x"), Put("c", "x"), Deletion("c", "x")})));
+  const auto living = [&](uint64_t as_of, Visit next = Visit::kNextItem) {
+    return Items(this->store(), "tebo", ItemRange{.as_of = as_of, .living = true}, next);
+  };
+  EXPECT_THAT(living(UINT64_MAX), ElementsAre("a/x@7", "a/y@5"));
+  EXPECT_THAT(living(9, Visit::kNext), ElementsAre("a/x@7", "a/x@4", "a/x@1", "a/y@5", "a/y@2"));
+  EXPECT_THAT(living(8), ElementsAre("a/x@7", "a/y@5", "c/x@8"));
+  EXPECT_THAT(living(4), ElementsAre("a/y@2", "b/x@3"));
+  EXPECT_THAT(living(3, Visit::kNextPackage), ElementsAre("a/x@1", "b/x@3"));
+  EXPECT_THAT(living(0), IsEmpty());
+  ASSERT_OK(this->Write(log.Truncate(5)));
+  this->Reopen();
+  EXPECT_THAT(living(UINT64_MAX), ElementsAre("a/y@5", "b/x@3"));
+}
+
+TYPED_TEST_P(StoreConformance, OnlyLivingPackagesShowTheirStatements) {
+  TestLog log("tebo");
+  std::vector<Record> records = {Put("a", "x"), Put("b", "x"), Deletion("a", "x")};
+  records[0].title = records[1].title = "Jalan";
+  ASSERT_OK(this->Write(log.Append(records)));
+  ItemRange range{.statements = true, .living = true};
+  const auto items = [&] { return Items(this->store(), "tebo", range, Visit::kNextItem); };
+  EXPECT_THAT(items(), ElementsAre("b/\1title@2", "b/x@2"));
+  range.all_statements = true;
+  EXPECT_THAT(items(), ElementsAre("a/\1deleted other@3", "a/\1title@1", "b/\1title@2", "b/x@2"));
+  range.as_of = 1;
+  EXPECT_THAT(items(), ElementsAre("a/\1title@1", "a/x@1"));
+}
+
 TYPED_TEST_P(StoreConformance, AnItemVersionTellsAllButThePayload) {
   TestLog log("tebo");
   Record record = Put("tender/1", "row", "abc");
@@ -537,9 +570,10 @@ REGISTER_TYPED_TEST_SUITE_P(StoreConformance, AnUnknownLogIsEmpty, ReadsWhatWasA
                             AReadStopsAfterBytesMaxButGivesAtLeastOne, PicksSingleRecords,
                             TreeNodesAreThoseOfTheNaiveTree, LogsDoNotMix,
                             OneWriteMayHoldManyPartsOfALog, ItemsAreInOrderAsOfAnyIndex,
-                            AVisitPassesOverWhatIsNotWanted, AnItemVersionTellsAllButThePayload,
-                            PositionsTellWhatASourceAppended, RecoversHardStateAndReigns,
-                            LastBatchEndOfALogThatEndsNone,
+                            AVisitPassesOverWhatIsNotWanted, LivingItemsAreThoseOfTheirMoment,
+                            OnlyLivingPackagesShowTheirStatements,
+                            AnItemVersionTellsAllButThePayload, PositionsTellWhatASourceAppended,
+                            RecoversHardStateAndReigns, LastBatchEndOfALogThatEndsNone,
                             TruncationRewindsEverythingAndKeepsItInQuarantine,
                             AppendsAgainAfterTruncation, ARebuiltIndexIsTheSame,
                             ARemovedLogLeavesNothingAndMayBeginAgain, WhatWasWrittenSurvivesACrash,

@@ -44,6 +44,12 @@ inline Record Put(std::string package, std::string item, std::string payload = "
   return record;
 }
 
+inline Record Deletion(std::string package, std::string item) {
+  Record record = Put(std::move(package), std::move(item), "");
+  record.kind = RecordKind::kDelete;
+  return record;
+}
+
 inline std::vector<Record> Puts(size_t count, const std::string& mark = "p") {
   std::vector<Record> records;
   for (size_t i = 0; i < count; ++i)

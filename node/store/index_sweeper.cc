@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "node/store/index_sweeper.h"
+
+#include <rocksdb/table_properties.h>
+
+#include "node/service/log.h"
+
+namespace kembar {
+namespace {
+
+// A family is swept when one of so many entries is a tombstone. Most hide another entry.
+constexpr uint64_t kEntriesForATombstone = 4;
+// A reader that is open keeps tombstones alive, so a sweep may be in vain. The rest bounds that.
+constexpr int kSweepRestFactor = 4;
+
+}  // namespace
+
+void IndexSweeper::NoteDeleted(uint64_t items) {
+  const uint64_t before = unseen_.fetch_add(items);
+  if (before >= kTombstonesMin || before + items < kTombstonesMin) return;
+  thread_.Run([this] { thread_.At(rests_until_, [this] { Look(); }); });
+}
+
+void IndexSweeper::Look() {
+  unseen_ = 0;
+  const Workers::Clock::time_point begin = Workers::Clock::now();
+  for (const Family family : {Family::kNewest, Family::kManyNewest}) {
+    // Damage and a full disk have their own alarms, and the next deletions cause another attempt.
+    const Status swept = Sweep(family);
+    if (stopping_) return;
+    if (!swept.ok()) LogWarning("index_not_swept error=\"{}\"", swept.ToString());
+  }
+  const Workers::Clock::time_point end = Workers::Clock::now();
+  rests_until_ = end + kSweepRestFactor * (end - begin);
+}
+
+Status IndexSweeper::Sweep(Family family) {
+  using Properties = rocksdb::DB::Properties;
+  rocksdb::ColumnFamilyHandle* const handle = db_->family(family);
+  const auto number = [&](const std::string& property) {
+    uint64_t value = 0;
+    return db_->rocks()->GetIntProperty(handle, property, &value) ? value : 0;
+  };
+  uint64_t entries =
+      number(Properties::kNumEntriesActiveMemTable) + number(Properties::kNumEntriesImmMemTables);
+  uint64_t tombstones =
+      number(Properties::kNumDeletesActiveMemTable) + number(Properties::kNumDeletesImmMemTables);
+  rocksdb::TablePropertiesCollection tables;
+  RETURN_IF_ERROR(db_->Map(db_->rocks()->GetPropertiesOfAllTables(handle, &tables), Msg("read")));
+  for (const auto& [path, table] : tables) {
+    entries += table->num_entries;
+    tombstones += table->num_deletions;
+  }
+  if (tombstones < kTombstonesMin || tombstones * kEntriesForATombstone < entries) return {};
+  rocksdb::CompactRangeOptions options;
+  options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForceOptimized;
+  options.canceled = &stopping_;
+  return db_->Map(db_->rocks()->CompactRange(options, handle, nullptr, nullptr), Msg("compact"));
+}
+
+}  // namespace kembar
