@@ -5,6 +5,9 @@
 
 #include <algorithm>
 #include <chrono>
+#include <future>
+#include <memory>
+#include <thread>
 #include <utility>
 
 #include "node/service/clock.h"
@@ -21,12 +24,42 @@ namespace {
 constexpr int64_t kRestLongUs = 30'000'000;
 constexpr int64_t kLongRestFactor = 4;
 constexpr int64_t kAwaitedPauseMs = 50;  // until the follower has looked at a log
+// The pause after a count of loose rows, as a multiple of its time: at least, and for each log.
 constexpr int64_t kLoosePauseFactor = 200;
+constexpr int64_t kLoosePauseFactorOfALog = 10;
+// MayLack reads at most so much of what lies between the last count and the moment that it is asked
+// for, and waits so long for the counter's thread.
+constexpr uint64_t kSuspectRecordsMax = 50'000;
+constexpr size_t kSuspectBytesMax = size_t{16} << 20;
+constexpr std::chrono::seconds kSuspectsWait{2};
 // Alarms report rows and documents that belong to no package. Counting them stops at this multiple
 // of the others, because the exact number no longer matters.
 constexpr uint64_t kLooseTimes = 20;
 constexpr size_t kChangedNamesMax = 100'000;  // after more changes, all packages are read again
 constexpr std::string_view kOwnRows = "row/kembar.";  // the canary of the agent
+
+bool IsCanaryDocument(std::string_view item) {
+  return IsDocument(item) && item == DocumentItem(kCanaryFile);
+}
+
+// Whether Judge says the same in both scopes of each package that needs no record after `last`.
+bool JudgesAlike(const InventoryScope& a, const InventoryScope& b, uint64_t last) {
+  const auto alike = [last](uint64_t x, uint64_t y) {
+    return std::min(x, last) == std::min(y, last);
+  };
+  const auto hold_alike = [&alike](const SiteHolds& x, const SiteHolds& y) {
+    if (!alike(x.records_to, y.records_to)) return false;
+    if (x.documents == nullptr || y.documents == nullptr) return x.documents == y.documents;
+    return alike(x.documents->known_to, y.documents->known_to) &&
+           x.documents->missing == y.documents->missing;
+  };
+  const DocumentsHere &was = a.documents, &is = b.documents;
+  const bool lack_alike =
+      was.missing == is.missing || (was.missing && is.missing && *was.missing == *is.missing);
+  return lack_alike && alike(was.checked_to, is.checked_to) && was.damaged == is.damaged &&
+         a.others.needed == b.others.needed &&
+         std::ranges::equal(a.others.sites, b.others.sites, hold_alike);
+}
 
 }  // namespace
 
@@ -54,7 +87,68 @@ std::set<std::string> PackageCounter::Uncounted() const {
   return uncounted_;
 }
 
+std::optional<PackageNames> PackageCounter::MayLack(const InventoryScope& scope) {
+  const auto answer = std::make_shared<std::promise<std::optional<PackageNames>>>();
+  std::future<std::optional<PackageNames>> found = answer->get_future();
+  thread_.Run([this, scope, answer] { answer->set_value(FindSuspects(scope)); });
+  return found.wait_for(kSuspectsWait) == std::future_status::ready ? found.get() : std::nullopt;
+}
+
+// A package needs the same at two moments, unless a record between them touches it.
+std::optional<PackageNames> PackageCounter::FindSuspects(const InventoryScope& scope) const {
+  {
+    const MutexLock lock(&mutex_);
+    const auto pending = changes_.find(scope.log);
+    if (pending == changes_.end() || pending->second.all || !counts_.contains(scope.log)) return {};
+  }
+  const auto log = logs_.find(scope.log);
+  if (log == logs_.end() || scope.documents.damaged != nullptr) return {};
+  const auto [after, last] = std::minmax(scope.as_of, log->second.judged.as_of);
+  if (last - after > kSuspectRecordsMax) return {};
+  Changes between{.all = false};
+  if (after < last) {
+    // After a failure the caller reads all packages, and so meets every error that concerns it.
+    const auto batch = engine_->store()->Read(scope.log, after + 1, last, kSuspectBytesMax);
+    if (!batch.ok() || batch->last_index() != last) return {};
+    const Result<std::vector<RecordView>> records = ViewRecords(*batch);
+    if (!records.ok()) return {};
+    for (const RecordView& record : *records) between.Add(record);
+  }
+  if (between.all) return {};
+  PackageNames names = Touched(between, log->second);
+  const auto& missing = scope.documents.missing;
+  const auto is_missing = [&missing](uint64_t record) {
+    return missing != nullptr && missing->contains(record);
+  };
+  for (const auto& [name, package] : log->second.packages) {
+    const NeededDocuments& needed = package.needed;
+    if (needed.flawed || needed.arriving || std::ranges::any_of(needed.records, is_missing)) {
+      names.insert(name);
+    }
+  }
+  return names;
+}
+
 // ---- What the follower reports -----------------------------------------------------------------
+
+void PackageCounter::Changes::Add(const RecordView& record) {
+  if (record.index == 0) all = true;  // damaged, so its package is not known
+  if (all || !IsItem(record.kind)) return;
+  const std::string_view item = record.item;
+  assignment = assignment || IsDocument(item) || item.starts_with(kMappingPrefix) ||
+               (item.starts_with(kProgressPrefix) &&
+                item.substr(sizeof kProgressPrefix - 1).starts_with(kDocumentsSources));
+  if (record.package != kNoPackage) {
+    if (!packages.contains(record.package)) packages.emplace(record.package);
+  } else if (item.starts_with(kOwnRows) || IsCanaryDocument(item)) {
+    return;
+  }
+  const std::optional<AttachmentName> attachment = ParseAttachmentItem(item);
+  if (attachment) names.insert(attachment->holder);
+  if (IsDocument(item)) names.insert(IdOfName(item));
+  loose = loose || attachment || IsDocument(item) || item.starts_with(kRowPrefix);
+  if (names.size() > kChangedNamesMax) *this = {};
+}
 
 Applied PackageCounter::applied(const std::string& log) const {
   MutexLock lock(&mutex_);
@@ -66,15 +160,7 @@ Status PackageCounter::Apply(const std::string& log, std::span<const RecordView>
                              const Applied& end) {
   MutexLock lock(&mutex_);
   Changes& changes = changes_[log];
-  for (const RecordView& record : records) {
-    if (record.index == 0) changes.all = true;  // damaged, so its package is not known
-    if (changes.all) break;
-    if (!IsItem(record.kind)) continue;
-    if (IsDocument(record.item)) changes.names.insert(IdOfName(record.item));
-    if (const auto name = ParseAttachmentItem(record.item)) changes.names.insert(name->holder);
-    if (changes.names.size() > kChangedNamesMax) changes = {};
-    if (!changes.packages.contains(record.package)) changes.packages.emplace(record.package);
-  }
+  for (const RecordView& record : records) changes.Add(record);
   changes.applied = end;
   return {};
 }
@@ -95,8 +181,7 @@ Status PackageCounter::Forget(const std::string& log) {
 
 // ---- Counting ----------------------------------------------------------------------------------
 
-int64_t PackageCounter::RestUs(int64_t took_us, bool awaited) {
-  if (awaited) return options_.first_pause_factor * took_us;
+int64_t PackageCounter::RestUs(int64_t took_us) {
   round_took_us_ += took_us;
   const int64_t budget_us = std::min(options_.pause_factor * round_took_us_,
                                      kRestLongUs + kLongRestFactor * round_took_us_);
@@ -104,7 +189,6 @@ int64_t PackageCounter::RestUs(int64_t took_us, bool awaited) {
 }
 
 void PackageCounter::Run() {
-  const std::set<std::string> awaited = Uncounted();
   if (round_.empty()) {
     round_took_us_ = round_rested_us_ = 0;
     // This fails only while the engine stops. Then what is known about the logs must stay.
@@ -112,31 +196,16 @@ void PackageCounter::Run() {
       round_ = *std::move(statuses);
       std::erase_if(logs_, [this](const auto& log) { return !round_.contains(log.first); });
     }
+    loose_pause_factor_ = std::max(kLoosePauseFactor, kLoosePauseFactorOfALog * std::ssize(round_));
+    CountAwaited();
   }
   int64_t rest_us = 0;
-  while (!round_.empty() && rest_us == 0) {
-    const auto is_awaited = [&awaited](const auto& one) { return awaited.contains(one.first); };
-    const auto first = awaited.empty() ? round_.end() : std::ranges::find_if(round_, is_awaited);
-    const auto next = round_.extract(first == round_.end() ? round_.begin() : first);
-    const std::string& name = next.key();
-    Log& log = logs_[name];
+  while (!round_.empty() && rest_us == 0 && !stopping_) {
+    const auto next = round_.extract(round_.begin());
     const int64_t begin_us = MonoUs();
-    const Result<bool> counted = Count(name, std::move(next.mapped()), &log);
-    if (stopping_) return;
-    if (!counted.ok() || *counted) {
-      rest_us = RestUs(MonoUs() - begin_us, counted.ok() && awaited.contains(name));
+    if (CountOrForget(next.key(), std::move(next.mapped()), &logs_[next.key()])) {
+      rest_us = RestUs(MonoUs() - begin_us);
     }
-    const std::string before = std::exchange(log.told, counted.status().message());
-    if (counted.ok()) continue;
-    if (log.told != before) {
-      LogError("packages_uncounted log={} error=\"{}\"", name, counted.status().ToString());
-    }
-    const MutexLock lock(&mutex_);
-    if (changes_.contains(name)) {
-      changes_[name].all = true;
-      uncounted_.insert(name);
-    }
-    counts_.erase(name);  // the old counts may be wrong
   }
   if (round_.empty()) {
     const auto is_unread = [this](const std::string& name) {
@@ -148,6 +217,49 @@ void PackageCounter::Run() {
     rest_us += std::min(options_.pause_ms, soon ? kAwaitedPauseMs : INT64_MAX) * 1'000;
   }
   thread_.At(EventLoop::Clock::now() + std::chrono::microseconds(rest_us), [this] { Run(); });
+}
+
+void PackageCounter::CountAwaited() {
+  struct Awaited {
+    std::string name;
+    ReplicaStatus status;
+    Log* log;
+  };
+  std::vector<Awaited> awaited;
+  size_t unread = 0;
+  for (const std::string& name : Uncounted()) {
+    if (!round_.contains(name)) continue;
+    Log& log = logs_[name];
+    if (!log.told.empty()) continue;  // its count fails, so it must be followed by a pause
+    awaited.push_back({name, std::move(round_.extract(name).mapped()), &log});
+    if (log.judged.as_of == 0) ++unread;
+  }
+  std::atomic<size_t> next = 0;
+  const auto work = [&] {
+    for (size_t i = next++; i < awaited.size() && !stopping_; i = next++) {
+      CountOrForget(awaited[i].name, std::move(awaited[i].status), awaited[i].log);
+    }
+  };
+  std::vector<std::jthread> others;
+  while (others.size() + 1 < std::min(unread, options_.first_threads)) others.emplace_back(work);
+  work();
+}
+
+bool PackageCounter::CountOrForget(const std::string& name, ReplicaStatus status, Log* log) {
+  const Result<bool> counted = Count(name, std::move(status), log);
+  if (stopping_) return false;
+  const std::string before = std::exchange(log->told, counted.status().message());
+  if (counted.ok()) return *counted;
+  if (log->told != before) {
+    LogError("packages_uncounted log={} error=\"{}\"", name, counted.status().ToString());
+  }
+  const MutexLock lock(&mutex_);
+  if (changes_.contains(name)) {
+    changes_[name].all = true;
+    uncounted_.insert(name);
+  }
+  counts_.erase(name);  // the old counts may be wrong
+  return true;
 }
 
 Result<bool> PackageCounter::Count(const std::string& name, ReplicaStatus status, Log* log) {
@@ -169,13 +281,22 @@ Result<bool> PackageCounter::Count(const std::string& name, ReplicaStatus status
   InventoryScope scope{.log = name, .as_of = changes.applied.index, .mark_lacks = true};
   scope.others = OtherSitesOf(status, options_.told ? options_.told(name) : Told());
   if (options_.documents) scope.documents = options_.documents(name);
-  if (!changes.all && scope == log->judged && log->arriving.empty()) return false;
-  ASSIGN_OR_RETURN(const Assignment assignment,
-                   AssignmentOfLog(*engine_->store(), name, scope.as_of));
-  if (std::exchange(log->assignment, assignment) != assignment) changes.all = true;
-  RETURN_IF_ERROR(ReadAgain(changes, scope, log));
-  RETURN_IF_ERROR(FindArriving(status, scope, log));
-  PackageCounts counts = CountStates(scope, *log);
+  const bool loose_due = log->loose_changed && MonoUs() >= log->loose_next_us;
+  if (!changes.all && scope == log->judged && log->arriving.empty() && !loose_due) return false;
+  if (changes.all || changes.assignment) {
+    ASSIGN_OR_RETURN(const Assignment assignment,
+                     AssignmentOfLog(*engine_->store(), name, scope.as_of));
+    if (std::exchange(log->assignment, assignment) != assignment) changes.all = true;
+  }
+  ASSIGN_OR_RETURN(const bool read, ReadAgain(changes, scope, log));
+  log->loose_changed = log->loose_changed || changes.loose || read;
+  if (read || log->flawed || !log->arriving.empty() ||
+      !JudgesAlike(log->judged, scope, log->needs_to)) {
+    RETURN_IF_ERROR(FindArriving(status, scope, log));
+    log->states = CountStates(scope, *log);
+  }
+  PackageCounts counts = log->states;
+  counts.as_of = scope.as_of;
   RETURN_IF_ERROR(AddLoose(name, log, &counts));
   log->judged = std::move(scope);
   const MutexLock lock(&mutex_);
@@ -187,7 +308,8 @@ Result<bool> PackageCounter::Count(const std::string& name, ReplicaStatus status
 Status PackageCounter::FindArriving(const ReplicaStatus& status, InventoryScope scope,
                                     Log* log) const {
   const auto is_flawed = [](const auto& one) { return one.second.needed.flawed; };
-  if (log->arriving.empty() && std::ranges::none_of(log->packages, is_flawed)) return {};
+  log->flawed = std::ranges::any_of(log->packages, is_flawed);
+  if (log->arriving.empty() && !log->flawed) return {};
   const Store& store = *engine_->store();
   ASSIGN_OR_RETURN(scope.arriving_after,
                    ArrivingAfter(store, scope.log, scope.as_of, status, WallUs()));
@@ -243,6 +365,11 @@ void PackageCounter::Take(const PackageInfo& package, uint64_t as_of, Log* log) 
   const uint64_t since = known.lacks == package.lacks ? known.lacks_since : as_of;
   known = {package.last_index, package.items, package.documents,
            package.needed,     package.lacks, since};
+  log->flawed = log->flawed || package.needed.flawed;
+  log->needs_to = std::max({log->needs_to, package.last_index, package.needed.attachments_to});
+  for (const uint64_t record : package.needed.records) {
+    log->needs_to = std::max(log->needs_to, record);
+  }
   if (package.gone) log->packages.erase(package.package);
 }
 
@@ -252,10 +379,13 @@ Status PackageCounter::CountLoose(const std::string& name, const PackageCounts& 
   using Counted = std::function<bool(const ItemVersion&)>;
   const auto count = [&](const char* prefix, uint64_t most, const Counted& is, uint64_t* sum) {
     *sum = 0;
-    const ItemRange range{
-        .package = kNoPackage, .item_prefix = prefix, .as_of = counts.as_of, .brief = true};
+    const ItemRange range{.package = kNoPackage,
+                          .item_prefix = prefix,
+                          .as_of = counts.as_of,
+                          .brief = true,
+                          .living = true};
     return engine_->store()->VisitItems(name, range, [&](const ItemVersion& item) {
-      if (item.kind == RecordKind::kPut && is(item)) ++*sum;
+      if (is(item)) ++*sum;
       return stopping_ || *sum > most ? Visit::kStop : Visit::kNextItem;
     });
   };
@@ -282,9 +412,10 @@ Status PackageCounter::CountLoose(const std::string& name, const PackageCounts& 
 }
 
 Status PackageCounter::AddLoose(const std::string& name, Log* log, PackageCounts* counts) const {
-  if (const int64_t begin_us = MonoUs(); begin_us >= log->loose_next_us) {
+  if (const int64_t begin_us = MonoUs(); log->loose_changed && begin_us >= log->loose_next_us) {
     RETURN_IF_ERROR(CountLoose(name, *counts, log));
-    log->loose_next_us = MonoUs() + kLoosePauseFactor * (MonoUs() - begin_us);
+    log->loose_changed = false;
+    log->loose_next_us = MonoUs() + loose_pause_factor_ * (MonoUs() - begin_us);
   }
   counts->loose_rows = log->loose_rows;
   counts->loose_documents = log->loose_documents;
@@ -293,27 +424,33 @@ Status PackageCounter::AddLoose(const std::string& name, Log* log, PackageCounts
   return {};
 }
 
-Status PackageCounter::ReadAgain(const Changes& changes, const InventoryScope& scope,
-                                 Log* log) const {
+PackageNames PackageCounter::Touched(const Changes& changes, const Log& log) {
+  PackageNames names = changes.packages;
+  if (changes.names.empty()) return names;
+  const auto changed = [&changes](NameId id) { return changes.names.contains(id); };
+  for (const auto& [name, package] : log.packages) {
+    if (std::ranges::any_of(package.needed.names, changed)) names.insert(name);
+  }
+  return names;
+}
+
+Result<bool> PackageCounter::ReadAgain(const Changes& changes, const InventoryScope& scope,
+                                       Log* log) const {
   const auto take = [&](const PackageInfo& package) {
     Take(package, scope.as_of, log);
     return !stopping_;
   };
   if (changes.all) {
     log->packages.clear();
+    log->needs_to = 0;
     RETURN_IF_ERROR(ForEachPackage(*engine_->store(), scope, take));
   } else {
-    PackageNames names = changes.packages;
-    for (const auto& [name, package] : log->packages) {
-      const auto changed = [&changes](NameId id) { return changes.names.contains(id); };
-      if (!changes.names.empty() && std::ranges::any_of(package.needed.names, changed)) {
-        names.insert(name);
-      }
-    }
+    const PackageNames names = Touched(changes, *log);
+    if (names.empty()) return false;
     RETURN_IF_ERROR(ForPackages(*engine_->store(), scope, names, take));
   }
-  if (stopping_) return {Code::kCancelled, Msg("the node is stopping")};
-  return {};
+  if (stopping_) return Status(Code::kCancelled, Msg("the node is stopping"));
+  return true;
 }
 
 }  // namespace kembar

@@ -3,19 +3,23 @@
 //
 // The counter remembers which documents each package needs. When records come, only their packages
 // are read again. When other sites or documents change, the packages are judged again from memory.
-// The first count after a start or a truncation reads the index of the whole log. A pause after
-// each count keeps the load small. The pauses of one round over all logs share one budget.
+// Records that concern no package cost next to nothing.
+//
+// The first count after a start or a truncation reads the living items of the whole log. Verdicts
+// wait for the counts after a start, so several threads make them without a pause. A pause after
+// every other count keeps the load small. The pauses of one round over all logs share one budget.
 //
 // Memory: about 150 bytes for each package and 24 for each document that it needs.
 //
-// Thread-safety: Counts may be called from any thread, Start and Stop from one. The follower calls
-// the methods of Fold.
+// Thread-safety: Counts and MayLack may be called from any thread, Start and Stop from one. The
+// follower calls the methods of Fold.
 #pragma once
 
 #include <atomic>
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <unordered_set>
@@ -38,7 +42,7 @@ struct PackageCounterOptions {
   int64_t pause_ms = 1'000;  // the pause between two rounds over all logs
   // The pause after any count, as a multiple of the time that the count took.
   int64_t pause_factor = 50;
-  int64_t first_pause_factor = 1;  // the same after a count that a verdict waits for
+  size_t first_threads = 1;  // how many logs are counted at once after a start
 };
 
 class PackageCounter final : public Fold {
@@ -56,6 +60,9 @@ class PackageCounter final : public Fold {
   // The logs that were there at the start and have not been counted up to their end, and those
   // whose count has failed. A log that is created later begins empty, so it is not among these.
   std::set<std::string> Uncounted() const;
+  // The only packages that may have missing documents in this scope. Nothing: any may, because the
+  // counter is busy, or its count is far from that moment.
+  std::optional<PackageNames> MayLack(const InventoryScope& scope);
 
   Applied applied(const std::string& log) const override;
   Status Apply(const std::string& log, std::span<const RecordView> records,
@@ -70,6 +77,10 @@ class PackageCounter final : public Fold {
     bool all = true;  // nothing has been counted yet, or the log was truncated
     PackageNames packages;
     std::unordered_set<NameId> names;  // documents and holders; any package may lead to them
+    bool assignment = false;           // the way in which documents are assigned may be another
+    bool loose = false;                // rows or documents without a package have changed
+
+    void Add(const RecordView& record);
   };
   struct Package {
     uint64_t last_index = 0;
@@ -78,21 +89,29 @@ class PackageCounter final : public Fold {
     std::vector<NameId> lacks;  // see PackageInfo
     uint64_t lacks_since = 0;   // the log had so many records when they last changed
   };
-  // What is known about a log. Used by the counter's thread only.
+  // What is known about a log. Used by the counter's thread only, or by one that it waits for.
   struct Log {
     std::map<std::string, Package> packages;
     InventoryScope judged;
+    PackageCounts states;   // of `packages` in the scope `judged`, without the loose ones
+    uint64_t needs_to = 0;  // no package needs a later record
+    bool flawed = false;    // one of them may be flawed
     Assignment assignment = Assignment::kNotNeeded;
     uint64_t first_end = UINT64_MAX;  // its end at the start; a count of less is not enough
     PackageNames arriving;            // time alone can make these incomplete
     uint64_t numbered_rows = 0;  // rows of tables of files, which belong to packages by numbers
     uint64_t loose_rows = 0, loose_documents = 0;  // rows and documents without a package
     int64_t loose_next_us = 0;                     // when to count the loose ones again; monotonic
+    bool loose_changed = true;                     // since they were counted
     std::string told;                              // the error that was logged last
   };
 
   // Counts the next log of this round that has changed, then pauses.
   void Run();
+  // Counts the logs of this round for which a verdict waits.
+  void CountAwaited();
+  // Counts one log, and deals with a failure. False: there was nothing to do.
+  bool CountOrForget(const std::string& name, ReplicaStatus status, Log* log);
   // False: nothing has changed, so nothing was counted.
   Result<bool> Count(const std::string& name, ReplicaStatus status, Log* log);
   // Reads the packages again that lack files of new rows, or have lacked them.
@@ -100,8 +119,12 @@ class PackageCounter final : public Fold {
   static PackageCounts CountStates(const InventoryScope& scope, const Log& log);
   static void Take(const PackageInfo& package, uint64_t as_of, Log* log);
   // How long to rest after a count that took this time.
-  int64_t RestUs(int64_t took_us, bool awaited);
-  Status ReadAgain(const Changes& changes, const InventoryScope& scope, Log* log) const;
+  int64_t RestUs(int64_t took_us);
+  // The packages that may be different after these changes.
+  static PackageNames Touched(const Changes& changes, const Log& log);
+  // False: the changes have touched no package.
+  Result<bool> ReadAgain(const Changes& changes, const InventoryScope& scope, Log* log) const;
+  std::optional<PackageNames> FindSuspects(const InventoryScope& scope) const;
   // Adds the rows and documents that belong to no package. There may be many, so they are counted
   // less often.
   Status AddLoose(const std::string& name, Log* log, PackageCounts* counts) const;
@@ -114,6 +137,7 @@ class PackageCounter final : public Fold {
   // because each request interrupts the engine.
   std::map<std::string, ReplicaStatus> round_;
   int64_t round_took_us_ = 0, round_rested_us_ = 0;  // counter's thread only
+  int64_t loose_pause_factor_ = 0;                   // it is set when a round begins
   std::atomic<bool> stopping_{false};
 
   mutable Mutex mutex_;

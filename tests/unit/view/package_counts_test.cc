@@ -4,6 +4,7 @@
 
 #include <gtest/gtest.h>
 
+#include <atomic>
 #include <chrono>
 #include <vector>
 
@@ -50,6 +51,9 @@ class PackageCountsTest : public ::testing::Test {
     const Reply reply = node_.Append("tebo", std::move(request)).get();
     EXPECT_TRUE(reply.status.ok()) << reply.status.ToString();
     return reply.index;
+  }
+  bool Counted(uint64_t index) {
+    return WaitUntil([&] { return counter_->Counts()["tebo"].as_of == index; });
   }
   bool Become(uint64_t incomplete, uint64_t at_risk) {
     return WaitUntil([&] {
@@ -102,6 +106,62 @@ TEST_F(PackageCountsTest, FollowDocumentsOfOtherPackagesAndDeletions) {
   EXPECT_TRUE(Become(0, 0));
 }
 
+TEST_F(PackageCountsTest, NameThePackagesThatMayLackDocumentsAtAnotherMoment) {
+  Append("paket/1", "row/a");
+  const uint64_t lacking = Append("paket/2", "row/a.pdf");
+  const uint64_t document = Append("-", "document/a.pdf");
+  const uint64_t last = Append("-", "row/b");
+  ASSERT_TRUE(Counted(last));
+  const auto suspects = [this](uint64_t as_of, std::set<uint64_t> missing) {
+    const DocumentsHere here{as_of, std::make_shared<const std::set<uint64_t>>(std::move(missing))};
+    return counter_->MayLack({.log = "tebo", .as_of = as_of, .documents = here});
+  };
+  EXPECT_EQ(suspects(last, {}), PackageNames());
+  EXPECT_EQ(suspects(document, {}), PackageNames());
+  EXPECT_EQ(suspects(lacking, {}), PackageNames{"paket/2"});
+  EXPECT_EQ(suspects(last, {document}), PackageNames{"paket/2"});
+  EXPECT_EQ(counter_->MayLack({.log = "other"}), std::nullopt);
+}
+
+TEST_F(PackageCountsTest, FollowRowsWithoutAPackage) {
+  const auto loose = [this](uint64_t rows) {
+    return WaitUntil([&] { return counter_->Counts()["tebo"].loose_rows == rows; });
+  };
+  Append("paket/1", "row/a");
+  Append("-", "row/b");
+  Append("-", "row/c");
+  EXPECT_TRUE(loose(2));
+  Append("-", "row/b", RecordKind::kDelete);
+  EXPECT_TRUE(loose(1));
+  EXPECT_TRUE(Become(0, 1));
+}
+
+// Each of the first counts ends only when all have begun.
+TEST(PackageCounter, CountsSeveralLogsAtOnceAfterAStart) {
+  TestNode node("tebo", nullptr);
+  ASSERT_TRUE(node.engine->Start().ok());
+  std::atomic<int> begun = 0, together = 0;
+  PackageCounterOptions options;
+  options.first_threads = 3;
+  options.documents = [&](const std::string&) {
+    if (++begun <= 3 && WaitUntil([&begun] { return begun >= 3; })) ++together;
+    return DocumentsHere();
+  };
+  PackageCounter counter(node.engine.get(), options);
+  Follower follower(node.engine.get(), {&counter});
+  follower.Start();
+  for (const char* log : {"a", "b", "c"}) {
+    CreateLog create{.state = MakeControl({"tebo"}, Mode::kMaxPerformance)};
+    create.state.config.sync_mirrors = 0;
+    ASSERT_TRUE(node.Order(log, create).status.ok());
+    ASSERT_TRUE(WaitUntil([&] { return counter.applied(log).index > 0; }));
+  }
+  counter.Start();
+  EXPECT_TRUE(WaitUntil([&counter] { return counter.Uncounted().empty(); }));
+  EXPECT_EQ(together, 3);
+  follower.Stop();
+}
+
 TEST(PackageCounter, NamesTheLogsThatItHasNotLookedAt) {
   TestNode node("tebo", nullptr);
   ASSERT_TRUE(node.engine->Start().ok());
@@ -131,15 +191,15 @@ TEST(PackageCounter, RestsAfterEveryCount) {
   std::mutex mutex;
   std::vector<std::pair<Clock::time_point, Clock::time_point>> counts;  // begin and end
   PackageCounterOptions options;
-  options.pause_ms = 60'000;
-  options.first_pause_factor = kFactor;
+  options.pause_ms = 1;
+  options.pause_factor = kFactor;
   options.documents = [&](const std::string&) {
     const Clock::time_point begin = Clock::now();
     while (Clock::now() - begin < std::chrono::milliseconds(2))
       continue;  // a count that takes time
     std::lock_guard lock(mutex);
     counts.emplace_back(begin, Clock::now());
-    return DocumentsHere();
+    return DocumentsHere{.checked_to = counts.size()};  // so each log is counted in each round
   };
   PackageCounter counter(node.engine.get(), options);
   Follower follower(node.engine.get(), {&counter});
@@ -148,12 +208,14 @@ TEST(PackageCounter, RestsAfterEveryCount) {
     ASSERT_TRUE(WaitUntil([&] { return counter.applied(log) != Applied(); }));
   }
   counter.Start();
-  ASSERT_TRUE(WaitUntil([&counter] { return counter.Counts().size() == 3; }));
+  ASSERT_TRUE(WaitUntil([&] {
+    const std::lock_guard lock(mutex);
+    return counts.size() >= 9;
+  }));
   EXPECT_TRUE(counter.Uncounted().empty());
   counter.Stop();
   follower.Stop();
-  ASSERT_EQ(counts.size(), 3u);
-  for (size_t i = 1; i < counts.size(); ++i) {
+  for (size_t i = 4; i < 9; ++i) {  // verdicts wait for the first three, so no rest follows those
     const auto took = counts[i - 1].second - counts[i - 1].first;
     EXPECT_GE(counts[i].first - counts[i - 1].second, kFactor * took) << i;
   }
