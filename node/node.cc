@@ -7,6 +7,7 @@
 #include <chrono>
 #include <cstdio>
 #include <filesystem>
+#include <thread>
 #include <utility>
 
 #include "node/certificate_files.h"
@@ -198,6 +199,7 @@ Status Parts::StartEngine() {
                                         ledgers.get());
   PackageCounterOptions counter_options;
   counter_options.documents = std::bind_front(&Ledgers::Documents, ledgers.get());
+  counter_options.first_threads = std::clamp(std::thread::hardware_concurrency() / 2, 1U, 8U);
   counter_options.told = std::bind_front(&Ledgers::Others, ledgers.get());
   spot_checks = std::make_unique<SpotChecks>(send, engine.get(), blobs.get(), ledgers.get());
   package_counter = std::make_unique<PackageCounter>(engine.get(), std::move(counter_options));
@@ -237,23 +239,25 @@ Status Parts::StartEngine() {
 }
 
 Status Parts::StartServer() {
-  const ServiceParts parts{.server = &server,
-                           .engine = engine.get(),
-                           .gate = &gate.emplace(engine.get(), access.get()),
-                           .blobs = blobs.get(),
-                           .runner = runner.get(),
-                           .ledgers = ledgers.get(),
-                           .repairs = repairs.get(),
-                           .notary = notary.get(),
-                           .node = config.name,
-                           .address = address,
-                           .peers = std::bind_front(&Links::Peers, links.get()),
-                           .facts = std::bind_front(&Parts::Facts, this),
-                           .raise = std::bind_front(&Sources::RaiseFor, sources.get()),
-                           .check_files = [this] { return repairs->CheckFiles(); },
-                           .statement = std::bind_front(&Web::WriteStatement, web.get()),
-                           .serving = std::bind_front(&Parts::IsServing, this),
-                           .wait_ms = config.append_wait_ms};
+  const ServiceParts parts{
+      .server = &server,
+      .engine = engine.get(),
+      .gate = &gate.emplace(engine.get(), access.get()),
+      .blobs = blobs.get(),
+      .runner = runner.get(),
+      .ledgers = ledgers.get(),
+      .repairs = repairs.get(),
+      .notary = notary.get(),
+      .node = config.name,
+      .address = address,
+      .peers = std::bind_front(&Links::Peers, links.get()),
+      .facts = std::bind_front(&Parts::Facts, this),
+      .raise = std::bind_front(&Sources::RaiseFor, sources.get()),
+      .check_files = [this] { return repairs->CheckFiles(); },
+      .statement = std::bind_front(&Web::WriteStatement, web.get()),
+      .may_lack = std::bind_front(&PackageCounter::MayLack, package_counter.get()),
+      .serving = std::bind_front(&Parts::IsServing, this),
+      .wait_ms = config.append_wait_ms};
   for (const auto make : {NewLogService, NewAdminService, NewTenderService, NewBlobService,
                           NewCheckpointsService, NewHealthService}) {
     server.builder()->RegisterService(services.emplace_back(make(parts)).get());

@@ -13,12 +13,14 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "node/content/runner.h"
 #include "node/rpc/gate.h"
 #include "node/rpc/links.h"
 #include "node/rpc/server.h"
+#include "replicator/content/inventory.h"
 #include "replicator/health/alarms.h"
 
 namespace kembar {
@@ -53,6 +55,8 @@ struct ServiceParts {
   std::function<Status()> check_files;  // checks the store's files, for Verify
   std::function<Status(const std::string& log, const v1::StatementRequest&, v1::StatementResponse*)>
       statement;
+  // See PackageCounter::MayLack; may be empty.
+  std::function<std::optional<PackageNames>(const InventoryScope&)> may_lack = {};
   std::function<bool()> serving;  // false: the node is stopping, or its store is closed
 
   int64_t wait_ms = 30'000;  // how long an append or an Ensure waits if its client sets no deadline

@@ -3,6 +3,7 @@
 // Answers contain only committed records, and "now" is fixed when a call begins.
 #include <algorithm>
 #include <future>
+#include <optional>
 #include <utility>
 
 #include "kembar/v1/tender.grpc.pb.h"
@@ -12,6 +13,7 @@
 #include "node/service/clock.h"
 #include "node/view/arrivals.h"
 #include "node/view/bulk_read.h"
+#include "node/view/tenders.h"
 #include "proto/wire/convert.h"
 #include "replicator/base/utf8.h"
 #include "replicator/content/inventory.h"
@@ -143,11 +145,15 @@ class TenderService final : public v1::Tender::Service {
     return Stream(call, *request, writer, [&](InventoryScope scope, auto& answers) {
       scope.with_gone = request->with_deleted();
       RETURN_IF_ERROR(AddArrivals(*request, &scope));
-      return ForEachPackage(store_, scope, [&](const PackageInfo& package) {
+      const auto add = [&](const PackageInfo& package) {
+        if (package.gone && !scope.with_gone) return true;
+        if (request->lacking() && package.missing_documents == 0) return true;
         ToProto(package, answers.current()->add_packages());
         return answers.Added(package.package.size() + package.title.size() + package.value.size() +
                              package.unit.size());
-      });
+      };
+      ASSIGN_OR_RETURN(const std::optional<PackageNames> names, Choose(*request, scope));
+      return names ? ForPackages(store_, scope, *names, add) : ForEachPackage(store_, scope, add);
     });
   }
 
@@ -164,14 +170,15 @@ class TenderService final : public v1::Tender::Service {
         ToProto(document, out);
         if (!answers.Added(out->ByteSizeLong())) return Status();
       }
-      return ForEachItem(store_, scope, package.package, [&](const ItemInfo& item) {
+      const auto add = [&](const ItemInfo& item) {
         v1::ItemVersion* out = answers.current()->add_items();
         ToProto(item.latest, out);
-        out->set_versions(item.versions);
+        if (!request->living()) out->set_versions(item.versions);
         for (const std::string& document : item.missing) out->add_missing(ReadableText(document));
         if (!request->with_payload()) return answers.Added(out->ByteSizeLong());
         return answers.AddedWith(ReadRecord(store_, scope.log, item.latest.index), out);
-      });
+      };
+      return ForEachItem(store_, scope, package.package, add, request->living());
     });
   }
 
@@ -212,7 +219,8 @@ class TenderService final : public v1::Tender::Service {
                             .package_prefix = request->package_prefix(),
                             .item_prefix = request->item_prefix(),
                             .as_of = scope.as_of,
-                            .versions_max = std::max<uint64_t>(request->versions_max(), 1)};
+                            .versions_max = std::max<uint64_t>(request->versions_max(), 1),
+                            .living = request->living()};
       RETURN_IF_ERROR(AddUnindexed(parts_, scope.log, scope.as_of, *request, answers.current()));
       if (request->as_records()) return ListRecords(scope.log, query, *request, &answers);
       return ForEachVersion(store_, scope.log, query, [&](const ItemVersion& version) {
@@ -273,6 +281,19 @@ class TenderService final : public v1::Tender::Service {
   }
 
  private:
+  // The packages that may answer the request. Nothing: all must be read.
+  Result<std::optional<PackageNames>> Choose(const v1::ListPackagesRequest& request,
+                                             const InventoryScope& scope) const {
+    const PackageSearch search{.text = request.text(),
+                               .code = request.code(),
+                               .names = {request.names().begin(), request.names().end()}};
+    if (!search.IsForAll()) {
+      ASSIGN_OR_RETURN(PackageNames names, SearchPackages(store_, scope, search));
+      return std::optional(std::move(names));
+    }
+    return request.lacking() && parts_.may_lack ? parts_.may_lack(scope) : std::nullopt;
+  }
+
   Status ListIgnored(const InventoryScope& scope, Answers<v1::ListItemsResponse>* answers) const {
     const ItemRange range{.package = kNoPackage,
                           .item_prefix = std::string(kIgnoredItem),

@@ -9,6 +9,7 @@
 #include "replicator/base/bytes.h"
 #include "replicator/base/decimal.h"
 #include "replicator/base/time.h"
+#include "replicator/base/utf8.h"
 #include "replicator/log/items.h"
 #include "replicator/schema/percent.h"
 
@@ -92,8 +93,12 @@ class TenderReader {
     const auto at = std::ranges::lower_bound(*tenders_, package, {}, &TenderInfo::package);
     return at != tenders_->end() && at->package == package ? &*at : nullptr;
   }
-  ItemQuery Query(const std::string& package, const std::string& prefix) const {
-    return {.package = package, .item_prefix = prefix, .as_of = sight_.scope.as_of, .brief = true};
+  ItemQuery Query(const std::string& package, const std::string& prefix, bool living = true) const {
+    return {.package = package,
+            .item_prefix = prefix,
+            .as_of = sight_.scope.as_of,
+            .brief = true,
+            .living = living};
   }
 
   // A package that was deleted keeps its codes, so that it can be found.
@@ -105,7 +110,8 @@ class TenderReader {
       }
       return true;
     };
-    return ForEachVersion(*sight_.store, sight_.scope.log, Query(only_, prefix), each);
+    return ForEachVersion(*sight_.store, sight_.scope.log, Query(only_, prefix, /*living=*/false),
+                          each);
   }
 
   Status ReadStageNames() {
@@ -114,7 +120,6 @@ class TenderReader {
     ASSIGN_OR_RETURN(const TableName table, ParseTableName(settings_.stages.substr(0, colon)));
     const std::string prefix = RowPrefix(table), column = settings_.stages.substr(colon + 1);
     const auto each = [&](const Record& row) {
-      if (row.kind != RecordKind::kPut) return true;
       names_[PercentToBytes(row.item.substr(prefix.size()))] =
           ColumnText(StageRow(row.payload), column);
       return true;
@@ -125,7 +130,7 @@ class TenderReader {
   Status ReadStages(const std::string& prefix, const ScheduleRule& rule) {
     const auto each = [&](const Record& record) {
       TenderInfo* const tender = Find(record.package);
-      if (tender == nullptr || record.kind != RecordKind::kPut) return true;
+      if (tender == nullptr) return true;
       const nlohmann::json row = StageRow(record.payload);
       const auto begins = StageTime(ColumnText(row, rule.begins), settings_.zone, false);
       const auto ends = StageTime(ColumnText(row, rule.ends), settings_.zone, true);
@@ -148,6 +153,13 @@ class TenderReader {
   std::vector<TenderInfo>* const tenders_;
   std::map<std::string, std::string> names_;  // of the stages, by their keys
 };
+
+bool ContainsInAnyCase(const std::string& text, const std::string& part) {
+  const auto lower = [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c; };
+  const auto same = [&lower](char a, char b) { return lower(a) == lower(b); };
+  return part.empty() ||
+         std::search(text.begin(), text.end(), part.begin(), part.end(), same) != text.end();
+}
 
 // The other sites that hold the log up to `last_index`, and these documents.
 void AddOtherSites(const LogSight& sight, uint64_t last_index, const std::vector<uint64_t>& records,
@@ -221,6 +233,38 @@ Result<TenderInfo> ReadTender(const LogSight& sight, const std::string& package)
   ASSIGN_OR_RETURN(const PageSettings settings, ReadPageSettings(sight));
   RETURN_IF_ERROR(TenderReader(sight, settings, package, &one).Read());
   return std::move(one.front());
+}
+
+Result<PackageNames> SearchPackages(const Store& store, const InventoryScope& scope,
+                                    const PackageSearch& search) {
+  PackageNames found;
+  const std::string ending = "/" + search.code;
+  const auto look = [&](const ItemVersion& version) {
+    const std::string& name = version.package;
+    if (!search.code.empty() && name != search.code && !name.ends_with(ending)) {
+      return Visit::kNextPackage;
+    }
+    const auto has = [&search](const std::string& text) {
+      return ContainsInAnyCase(ReadableText(text), search.text);
+    };
+    if (has(name) || (version.item == kTitleItem && has(version.title)) ||
+        (version.item == kUnitItem && has(version.unit))) {
+      found.insert(name);
+      return Visit::kNextPackage;
+    }
+    return version.item.starts_with(kStatement) ? Visit::kNextItem : Visit::kNextPackage;
+  };
+  ItemRange range{.as_of = scope.as_of,
+                  .statements = scope.with_gone || !search.text.empty(),
+                  .living = true,
+                  .all_statements = scope.with_gone};
+  if (search.names.empty()) RETURN_IF_ERROR(store.VisitItems(scope.log, range, look));
+  for (const std::string& name : search.names) {
+    range.package = name;
+    if (!name.empty()) RETURN_IF_ERROR(store.VisitItems(scope.log, range, look));
+  }
+  found.erase(kNoPackage);
+  return found;
 }
 
 Result<std::set<std::string>> PackagesWithKey(const LogSight& sight, const std::string& key,

@@ -55,6 +55,18 @@ Result<std::vector<TenderInfo>> ReadTenders(const LogSight& sight, const PageSet
 // kNotFound: the log has no such package.
 Result<TenderInfo> ReadTender(const LogSight& sight, const std::string& package);
 
+// Selects packages by their names and statements. An empty field sets no condition.
+struct PackageSearch {
+  std::string text;  // a part of the name, the title or the unit, in upper or lower case
+  std::string code;  // the name, or what follows a slash in it
+  PackageNames names;
+
+  bool IsForAll() const { return text.empty() && code.empty() && names.empty(); }
+};
+// It reads no package's items. It finds those that are gone only with `scope.with_gone`.
+Result<PackageNames> SearchPackages(const Store& store, const InventoryScope& scope,
+                                    const PackageSearch& search);
+
 // The packages that have a row with this key, in whatever table. So a tender is found by its code
 // although the settings do not name its table. It stops early when `go_on` returns false.
 Result<std::set<std::string>> PackagesWithKey(const LogSight& sight, const std::string& key,

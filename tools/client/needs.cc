@@ -92,6 +92,7 @@ class NeedsFinder {
   Status ReadPackage(const std::string& package, const std::string& attachments) {
     v1::ListItemsRequest request = ItemsRequest(log_, as_of_, package);
     request.set_referring(true);
+    request.set_living(true);
     RETURN_IF_ERROR(ListItems(node_, request, [this](const v1::ItemVersion& row) {
       if (row.kind() != v1::RECORD_KIND_PUT) return true;
       for (const std::string& item : row.documents()) AddDocument(item, row.package(), {});

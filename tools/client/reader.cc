@@ -80,6 +80,7 @@ Status ForEachLiving(NodeStubs* node, const std::string& log, const v1::AsOf& as
                      const std::function<Status(const v1::ItemVersion&)>& each) {
   v1::ListItemsRequest request = ItemsRequest(log, as_of, package, item_prefix);
   request.set_with_payload(true);
+  request.set_living(true);
   Status odd;
   RETURN_IF_ERROR(ListItems(node, request, [&](const v1::ItemVersion& version) {
     if (version.kind() != v1::RECORD_KIND_PUT) return true;

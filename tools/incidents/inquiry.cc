@@ -106,6 +106,7 @@ Result<std::unique_ptr<Judge>> Inquiry::Prepare(const std::string& source, const
   for (const std::string& prefix : judge->Prefixes()) {
     auto request = client::ItemsRequest(log, as_of, "", prefix);
     request.set_with_payload(prefix == kTablePrefix || prefix == kDocumentPrefix);
+    request.set_living(true);
     const auto know = [&](const v1::ItemVersion& version) {
       judge->Know(version);
       return !stop.stop_requested();

@@ -10,6 +10,7 @@
 #include "replicator/base/bytes.h"
 #include "replicator/base/decimal.h"
 #include "replicator/base/escape.h"
+#include "replicator/base/utf8.h"
 #include "replicator/schema/items.h"
 #include "replicator/schema/percent.h"
 #include "replicator/text/package_texts.h"
@@ -19,6 +20,7 @@
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/deletions.h"
 #include "tools/kembarctl/package_needs.h"
+#include "tools/read/log_reader.h"
 #include "tools/recover/cut.h"
 #include "tools/recover/package_names.h"
 #include "tools/recover/package_past.h"
@@ -105,45 +107,80 @@ Answer ListAnswer(std::vector<v1::Package> packages, const PackageFilter& filter
              Line("{:size} {package|packages}"), If("", next)})};
 }
 
+Result<Answer> ListMatching(Context* context, const PackageFilter& filter, bool with_deleted) {
+  constexpr size_t kNamedMax = 1'000;  // for more, it is faster to list all
+  ASSIGN_OR_RETURN(const auto log, restore::OpenLog(context->handle));
+  v1::ListPackagesRequest search;
+  search.set_with_arriving(true);
+  search.set_with_deleted(with_deleted);
+  search.set_text(ReadableText(filter.text.empty() ? filter.unit : filter.text));
+  if (filter.packages.size() <= kNamedMax) {
+    search.mutable_names()->Add(filter.packages.begin(), filter.packages.end());
+  }
+  ASSIGN_OR_RETURN(const v1::AsOf as_of, context->AsOf());
+  ASSIGN_OR_RETURN(std::vector<v1::Package> listed, log->Packages(as_of, search));
+  return ListAnswer(std::move(listed), filter);
+}
+
 Result<Answer> RunPackageList(Context* context, const PackageFilter& filter) {
-  ASSIGN_OR_RETURN(const auto node, context->handle.Reader());
-  auto request = client::RequestFor<v1::ListPackagesRequest>(context->handle.log());
-  ASSIGN_OR_RETURN(*request.mutable_as_of(), context->AsOf());
-  request.set_with_arriving(true);
-  request.set_with_deleted(std::ranges::count(filter.states, "deleted") > 0);
-  ASSIGN_OR_RETURN(const auto listed,
-                   client::ReadWhole(node->tender, &v1::Tender::Stub::ListPackages, request)
-                       .Prepend(Msg("list packages of log {}", {request.log()})));
-  return ListAnswer({listed.packages().begin(), listed.packages().end()}, filter);
+  return ListMatching(context, filter, std::ranges::count(filter.states, "deleted") > 0);
 }
 
 // SPSE's tables, named as in deploy/config/spse-mapping.toml. They hold the codes of tenders, the
 // names of vendors, and the vendors that took part in each package.
 constexpr const char* kTenderTables[] = {"public.lelang_seleksi", "ekontrak.nonlelang_seleksi"};
-constexpr char kVendors[] = "row/public.rekanan/";
+constexpr char kVendorTable[] = "public.rekanan";
 constexpr const char* kBidTables[] = {"public.peserta", "ekontrak.peserta_nonlelang"};
 
-// Finds the packages in which a row or a manual contract contains the text.
-Result<std::set<std::string>> FindInside(Context* context, const std::string& text) {
+// The packages in which rows or manual contracts contain a text.
+struct FoundInside {
+  std::set<std::string> packages;
+  std::set<std::string> formerly;  // they have had a tender with this code, whose row is deleted
+};
+
+// Each listing looks into all packages, so only the tables that the log has had are listed.
+Result<FoundInside> FindInside(Context* context, const std::string& text) {
   ASSIGN_OR_RETURN(const v1::AsOf as_of, context->AsOf());
   ASSIGN_OR_RETURN(const auto node, context->handle.Reader());
-  std::set<std::string> packages;
+  const std::string& log = context->handle.log();
+  FoundInside found;
+  std::set<std::string, std::less<>> tables;
+  RETURN_IF_ERROR(
+      client::ListItems(node.get(), client::ItemsRequest(log, as_of, kNoPackage, kTablePrefix),
+                        [&tables](const v1::ItemVersion& table) {
+                          tables.insert(table.item().substr(std::size(kTablePrefix) - 1));
+                          return true;
+                        }));
+  // Rows may also come from a client that describes no tables.
+  const auto has = [&tables](const char* table) {
+    return tables.empty() || tables.contains(table);
+  };
+  const auto rows_of = [](const char* table) { return kRowPrefix + std::string(table) + "/"; };
+  for (const char* table : kTenderTables) {
+    if (!has(table) || text.find(' ') != std::string::npos) continue;
+    const std::string item = rows_of(table) + text;
+    const auto take = [&](const v1::ItemVersion& row) {
+      const bool living = row.kind() == v1::RECORD_KIND_PUT;
+      if (row.item() == item) (living ? found.packages : found.formerly).insert(row.package());
+      return true;
+    };
+    RETURN_IF_ERROR(
+        client::ListItems(node.get(), client::ItemsRequest(log, as_of, "", item), take));
+  }
   const auto list = [&](const std::string& prefix, auto take) {
     const auto each = [&](const v1::ItemVersion& item) {
-      if (take(item)) packages.insert(item.package());
+      if (take(item)) found.packages.insert(item.package());
       return Status::Ok();
     };
-    return client::ForEachLiving(node.get(), context->handle.log(), as_of, "", prefix, each);
+    return client::ForEachLiving(node.get(), log, as_of, "", prefix, each);
   };
-  for (const char* table : kTenderTables) {
-    const std::string item = kRowPrefix + std::string(table) + "/" + text;
-    RETURN_IF_ERROR(list(item, [&](const auto& row) { return row.item() == item; }));
-  }
   RETURN_IF_ERROR(
       list(kManualPrefix, [&](const auto& row) { return HasText(row.payload(), text); }));
+  if (!has(kVendorTable)) return found;
   std::set<std::string> vendors;
-  RETURN_IF_ERROR(list(kVendors, [&](const auto& row) {
-    if (HasText(row.payload(), text)) vendors.insert(row.item().substr(std::size(kVendors) - 1));
+  const std::string vendor_rows = rows_of(kVendorTable);
+  RETURN_IF_ERROR(list(vendor_rows, [&](const auto& row) {
+    if (HasText(row.payload(), text)) vendors.insert(row.item().substr(vendor_rows.size()));
     return false;
   }));
   const auto bids = [&](const v1::ItemVersion& item) {
@@ -152,44 +189,25 @@ Result<std::set<std::string>> FindInside(Context* context, const std::string& te
     return vendor != nullptr && *vendor && vendors.contains(**vendor);
   };
   for (const char* table : kBidTables) {
-    if (!vendors.empty()) RETURN_IF_ERROR(list(kRowPrefix + std::string(table) + "/", bids));
+    if (!vendors.empty() && has(table)) RETURN_IF_ERROR(list(rows_of(table), bids));
   }
-  return packages;
-}
-
-// Finds the packages that have had a tender with this code, although its row is deleted.
-Result<std::set<std::string>> FindDeletedTender(Context* context, const v1::AsOf& as_of,
-                                                const std::string& code) {
-  ASSIGN_OR_RETURN(const auto node, context->handle.Reader());
-  std::set<std::string> packages;
-  for (const char* table : kTenderTables) {
-    const std::string item = kRowPrefix + std::string(table) + "/" + code;
-    const auto take = [&](const v1::ItemVersion& row) {
-      if (row.item() == item) packages.insert(row.package());
-      return true;
-    };
-    RETURN_IF_ERROR(client::ListItems(
-        node.get(), client::ItemsRequest(context->handle.log(), as_of, "", item), take));
-  }
-  return packages;
+  return found;
 }
 
 Result<Answer> RunPackageFind(Context* context, const PackageFilter& filter) {
   ASSIGN_OR_RETURN(Answer answer, RunPackageList(context, filter));
   if (!answer.json.empty()) return answer;
-  ASSIGN_OR_RETURN(const std::set<std::string> inside, FindInside(context, filter.text));
-  if (!inside.empty()) {
-    ASSIGN_OR_RETURN(answer, RunPackageList(context, {.packages = inside}));
-  }
-  if (!answer.json.empty()) return answer;
-  ASSIGN_OR_RETURN(const v1::AsOf as_of, context->AsOf());
-  ASSIGN_OR_RETURN(const auto deleted, DeletedPackages(context->handle, as_of));
-  answer = ListAnswer(deleted, filter);
-  ASSIGN_OR_RETURN(const auto had_it, FindDeletedTender(context, as_of, filter.text));
-  if (answer.json.empty() && !had_it.empty()) {
-    ASSIGN_OR_RETURN(answer, RunPackageList(context, {.packages = had_it}));
+  ASSIGN_OR_RETURN(const FoundInside inside, FindInside(context, filter.text));
+  if (!inside.packages.empty()) {
+    ASSIGN_OR_RETURN(answer, RunPackageList(context, {.packages = inside.packages}));
     if (!answer.json.empty()) return answer;
-    answer = ListAnswer(deleted, {.packages = had_it});
+  }
+  ASSIGN_OR_RETURN(answer, ListMatching(context, filter, /*with_deleted=*/true));
+  if (answer.json.empty() && !inside.formerly.empty()) {
+    const PackageFilter had_it{.packages = inside.formerly};
+    ASSIGN_OR_RETURN(answer, RunPackageList(context, had_it));
+    if (!answer.json.empty()) return answer;
+    ASSIGN_OR_RETURN(answer, ListMatching(context, had_it, /*with_deleted=*/true));
   }
   if (!answer.json.empty()) {
     Note(Msg("This list has packages that were deleted in SPSE."));
@@ -360,6 +378,7 @@ Result<Answer> RunPackageShow(Context* context, const ShowOptions& options) {
       ListOf(shown.items(), [&](const auto& item) { return ItemJson(item, options.payload); });
   json.update({{"rows", shown.package().items()}, {"sites", Json::array()}});
   request.set_with_payload(false);
+  request.set_living(true);
   for (const client::NodeView& view :
        client::OfLog(context->handle.cluster()->nodes(), request.log())) {
     json["sites"].push_back(AskSite(context->handle.cluster(), view, request));

@@ -60,6 +60,7 @@ Status LogReader::List(const ListQuery& query, const EachVersion& each) {
   request.set_versions_max(query.versions_max);
   request.set_with_payload(query.with_payload);
   request.set_as_records(query.in_log_order);
+  request.set_living(!query.deleted && query.versions_max <= 1);
   Status failed;
   const auto take = [&](Result<Version> version) {
     if (stop_.stop_requested()) version = Status(Code::kCancelled, Msg("stopping"));
@@ -103,8 +104,10 @@ Result<std::optional<Version>> LogReader::Get(const std::string& package, const 
   return std::optional<Version>(std::move(version));
 }
 
-Result<std::vector<v1::Package>> LogReader::Packages(const v1::AsOf& as_of) {
+Result<std::vector<v1::Package>> LogReader::Packages(const v1::AsOf& as_of,
+                                                     const v1::ListPackagesRequest& search) {
   auto request = client::RequestFor<v1::ListPackagesRequest>(log_);
+  request.MergeFrom(search);
   *request.mutable_as_of() = as_of;
   ASSIGN_OR_RETURN(auto all,
                    client::ReadWhole(node_->tender, &v1::Tender::Stub::ListPackages, request)

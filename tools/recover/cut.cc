@@ -12,7 +12,9 @@ namespace {
 // is missing if this node lacks one of its chunks, or if a row refers to it and it does not exist.
 Status Examine(restore::LogReader* log, const restore::Boundary& boundary, std::vector<Cut>* cuts) {
   Cut& cut = cuts->emplace_back(Cut{.boundary = boundary});
-  ASSIGN_OR_RETURN(const auto packages, log->Packages(restore::AtIndex(boundary.index)));
+  v1::ListPackagesRequest search;
+  search.set_lacking(true);
+  ASSIGN_OR_RETURN(const auto packages, log->Packages(restore::AtIndex(boundary.index), search));
   for (const v1::Package& package : packages) {
     if (package.missing_documents() > 0 && cut.example.empty()) {
       cut.example = Msg("{}: {} {document|documents} missing",

@@ -16,6 +16,7 @@ Status WarnOfUnassigned(client::NodeStubs* node, const std::string& log, const v
     if (name == kNoPackage) continue;
     auto request = client::RequestFor<v1::ShowPackageRequest>(log);
     request.set_package(name);
+    request.set_living(true);
     *request.mutable_as_of() = as_of;
     v1::Package package;
     RETURN_IF_ERROR(client::ReadStream(node->tender, &v1::Tender::Stub::ShowPackage, request,

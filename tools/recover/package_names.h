@@ -5,15 +5,11 @@
 #pragma once
 
 #include <string>
-#include <vector>
 
 #include "tools/client/log_handle.h"
 
 namespace kembar::admin {
 
-// Lists the packages whose items are all deleted. A node of an older release knows none.
-Result<std::vector<v1::Package>> DeletedPackages(const client::LogHandle& handle,
-                                                 const v1::AsOf& as_of);
 // Completes "10074391000" to "paket/10074391000". kNotFound: no match. kInvalid: several.
 Result<std::string> CompletePackage(const client::LogHandle& handle, const std::string& name);
 

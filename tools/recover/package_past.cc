@@ -68,6 +68,17 @@ class PastReader {
     return items;
   }
 
+  // Whether one of the package's own items is deleted. It reads no older versions.
+  Result<bool> HasDeleted(const v1::AsOf& as_of) {
+    bool found = false;
+    RETURN_IF_ERROR(client::ListItems(node_.get(), client::ItemsRequest(name_, as_of, package_),
+                                      [&found](const v1::ItemVersion& version) {
+                                        found = version.kind() == v1::RECORD_KIND_DELETE;
+                                        return !found;
+                                      }));
+    return found;
+  }
+
   // Returns the versions of one item, with payloads. A search of all packages is slow, so it comes
   // last.
   Result<Versions> VersionsOf(const std::string& item) {
@@ -139,6 +150,7 @@ class PastReader {
     constexpr size_t kLacksMax = 20;  // each costs some calls
     auto request = client::RequestFor<v1::ShowPackageRequest>(name_);
     request.set_package(package_);
+    request.set_living(true);
     *request.mutable_as_of() = as_of;
     ASSIGN_OR_RETURN(const auto shown,
                      client::ReadWhole(node_->tender, &v1::Tender::Stub::ShowPackage, request));
@@ -499,7 +511,11 @@ Result<Json> DeletionJson(const client::LogHandle& handle, const std::string& pa
                           const v1::AsOf& as_of) {
   ASSIGN_OR_RETURN(auto node, handle.Reader());
   PastReader past(std::move(node), handle.log(), package);
-  ASSIGN_OR_RETURN(const auto items, past.List(package, "", as_of, false));
+  std::map<std::string, Versions> items;
+  ASSIGN_OR_RETURN(const bool has_deleted, past.HasDeleted(as_of));
+  if (has_deleted) {
+    ASSIGN_OR_RETURN(items, past.List(package, "", as_of, false));
+  }
   ASSIGN_OR_RETURN(const auto own, past.OwnDeletion(items, as_of));
   ASSIGN_OR_RETURN(const auto needed, past.NeededDeletions(as_of));
   if (!own && needed.empty()) return Json();

@@ -44,11 +44,12 @@ class TenderServiceTest : public ::testing::Test {
   }
 
   void Append(const std::string& package, const std::string& item, const std::string& payload,
-              RecordKind kind = RecordKind::kPut) {
+              RecordKind kind = RecordKind::kPut, const std::string& title = "") {
     AppendRequest request;
     request.source = "kembarctl/uji";
     request.position = ++position_;
-    request.drafts.push_back({.kind = kind, .package = package, .item = item, .payload = payload});
+    request.drafts.push_back(
+        {.kind = kind, .package = package, .item = item, .title = title, .payload = payload});
     const Reply reply = node_.Append("tebo", request).get();
     ASSERT_TRUE(reply.status.ok()) << reply.status.ToString();
   }
@@ -72,6 +73,16 @@ class TenderServiceTest : public ::testing::Test {
     }
     status_ = FromGrpc(reader->Finish(), context);
     return all;
+  }
+  std::vector<std::string> Packages(const v1::ListPackagesRequest& request) {
+    ClientContext context;
+    const auto reader = stub_->ListPackages(&context, request);
+    std::vector<std::string> names;
+    for (v1::ListPackagesResponse response; reader->Read(&response);) {
+      for (const v1::Package& package : response.packages()) names.push_back(package.package());
+    }
+    EXPECT_TRUE(reader->Finish().ok());
+    return names;
   }
   Status Get(const v1::GetItemRequest& request, v1::ItemVersion* item) {
     ClientContext context;
@@ -203,6 +214,46 @@ TEST_F(TenderServiceTest, ListItemsShowsDeletionsAndRefusals) {
   request.set_log("none");
   List(request);
   EXPECT_EQ(status_.code(), Code::kNotFound);
+}
+
+TEST_F(TenderServiceTest, ListItemsLeavesOutDeletedItemsOnlyOnRequest) {
+  Append("paket/1", "a", "1");
+  Append("paket/1", "b", "2");
+  Append("paket/1", "a", "", RecordKind::kDelete);
+  v1::ListItemsRequest request;
+  EXPECT_THAT(List(request), ElementsAre("paket/1 a=", "paket/1 b="));
+  request.set_living(true);
+  EXPECT_THAT(List(request), ElementsAre("paket/1 b="));
+  request.set_as_records(true);
+  EXPECT_THAT(List(request), ElementsAre("3 b=2"));
+  request.mutable_as_of()->set_index(3);
+  EXPECT_THAT(List(request), ElementsAre("2 a=1", "3 b=2"));
+}
+
+TEST_F(TenderServiceTest, ListPackagesSearches) {
+  Append("paket/1", "a", "1", RecordKind::kPut, "Jembatan");
+  Append("paket/1", "a", "2", RecordKind::kPut, "Jalan Desa");
+  Append("paket/11", "a", "1");
+  Append("tender/1", "a", "1", RecordKind::kPut, "Jalan Kota");
+  Append("tender/1", "a", "", RecordKind::kDelete);
+  Append("-", "a", "1");
+  v1::ListPackagesRequest by_code, by_text, by_name;
+  by_code.set_code("1");
+  by_text.set_text("JALAN");
+  for (const char* name : {"paket/11", "tender/1", "none", "-", ""}) by_name.add_names(name);
+  EXPECT_THAT(Packages(by_code), ElementsAre("paket/1"));
+  EXPECT_THAT(Packages(by_text), ElementsAre("paket/1"));
+  EXPECT_THAT(Packages(by_name), ElementsAre("paket/11"));
+  for (auto* request : {&by_code, &by_text, &by_name}) request->set_with_deleted(true);
+  EXPECT_THAT(Packages(by_code), ElementsAre("paket/1", "tender/1"));
+  EXPECT_THAT(Packages(by_text), ElementsAre("paket/1", "tender/1"));
+  EXPECT_THAT(Packages(by_name), ElementsAre("paket/11", "tender/1"));
+  by_text.set_text("et/11");
+  EXPECT_THAT(Packages(by_text), ElementsAre("paket/11"));
+  by_text.set_text("jembatan");
+  EXPECT_THAT(Packages(by_text), IsEmpty());
+  by_text.mutable_as_of()->set_index(2);
+  EXPECT_THAT(Packages(by_text), ElementsAre("paket/1"));
 }
 
 TEST_F(TenderServiceTest, ListItemsSaysThatARecordIsDamaged) {
