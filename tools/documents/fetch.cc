@@ -85,7 +85,7 @@ Status FindNearest(client::NodeStubs* node, v1::ListItemsRequest request, const 
 // A few documents are asked for by their names, because the log may have half a million.
 Status FindVersions(client::NodeStubs* node, const std::string& log, const v1::AsOf& as_of,
                     std::map<std::string, Wanted>* by_item) {
-  constexpr size_t kAskedByNameMax = 200;
+  constexpr size_t kAskedByNameMax = 1'000;
   if (by_item->size() > kAskedByNameMax) {
     return FindNearest(node, client::ItemsRequest(log, {}, "", kDocumentPrefix), as_of, by_item);
   }
