@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // facts.cc — what a node says about itself: the methods of Parts that collect it from all parts.
+#include <algorithm>
+
 #include "node/parts.h"
 #include "node/watch/hooks.h"
 #include "node/watch/notified.h"
@@ -14,6 +16,18 @@ Result<std::map<std::string, uint64_t>> Parts::LogBytes() const {
   ASSIGN_OR_RETURN(auto bytes, store->LogBytes());
   for (const auto& [log, chunks] : blobs->Stats().logs) bytes[log] += chunks.bytes;
   return bytes;
+}
+
+// Whether a source is copied for the first time, or this site fetches what the others have long
+// had. With a bucket, that takes no room on the disk.
+bool Parts::GetsFirstCopy(const std::string& log) const {
+  auto status = engine->ReadStatus(log);
+  if (!status.ok() || bucket.Facts()) return false;
+  const NodeFacts facts = Facts(*std::move(status));
+  const LogProof& proof = facts.logs.at(log).proof;
+  const auto here = std::ranges::find(proof.sites, config.name, &SiteProof::name);
+  return std::ranges::count(proof.captures, 0, &PartProof::time_us) > 0 ||
+         (here != proof.sites.end() && !here->fresh);
 }
 
 // If some facts cannot be read, `unreadable` receives the reason.
@@ -101,6 +115,7 @@ NodeFacts Parts::Facts(Engine::Statuses logs) const {
   facts.disk_full = space.full;
   facts.disk_health = {repairs->files(), repairs->count(), scrub->scrubbed_us(), at->scrub_every_s};
   facts.disk_full_us = space.full_us;
+  facts.disk_fill = space.fill;
   const ProcessUse use = ReadProcessUse();
   facts.no_connections = listener->full() || use.no_descriptors;
   // The node's own threads count too, so the alarm comes a little before the first refusal.

@@ -276,8 +276,9 @@ Status Parts::StartServer() {
 void Parts::CheckDisk() {
   const std::shared_ptr<const NodeConfig> at = Current();
   CheckQuotas(*at);
-  const bool changed = disk->Look({.reserve_bytes = at->disk_reserve_bytes, .shares = at->shares},
-                                  store->FreeBytes(), [this] { return LogBytes(); });
+  const bool changed = disk->Look(
+      {.reserve_bytes = at->disk_reserve_bytes, .shares = at->shares}, MeasureDisk(config.data),
+      {[this] { return LogBytes(); }, std::bind_front(&Parts::GetsFirstCopy, this)});
   const DiskUse space = disk->Space();
   std::map<std::string, std::string> refused = RefusedLogs(space);
   blobs->SetLimits(kBlobReserves * at->disk_reserve_bytes, bucket.AddRefused(refused, *engine));

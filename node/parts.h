@@ -67,6 +67,7 @@ struct Parts {
   void AddProofs(NodeFacts* facts) const;
   NodeSnapshot Snapshot() const;
   Result<std::map<std::string, uint64_t>> LogBytes() const;
+  bool GetsFirstCopy(const std::string& log) const;
 
   const NodeConfig config;  // as it was at the start; Current() gives what may have changed since
   const std::function<void()> on_failure;

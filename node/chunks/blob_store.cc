@@ -82,6 +82,8 @@ struct BlobStore::Parts {
 
   Quotas* quotas = nullptr;
   std::atomic<uint64_t> reserve_bytes = 0;
+  // The largest Put that has found no room. While it would not fit, the disk counts as full.
+  std::atomic<uint64_t> refused_bytes = kChunkBytesMax;
   std::atomic<uint64_t> doubts = 0;  // how often a file was rescued since CheckAll has ended
   // What was rescued since RescueFiles last ran: anything, the ledgers, the places of chunks.
   std::atomic<bool> rescued = false, ledgers_rescued = false, index_rescued = false;
@@ -216,7 +218,10 @@ Status BlobStore::Parts::Admit(const std::string& log, size_t chunks, uint64_t b
   if (const auto why = refused.find(log); why != refused.end() && !why->second.empty()) {
     return Status(Code::kFull, Msg::Finished(why->second)).Prepend(kRefused);
   }
-  if (room.code() == Code::kFull) totals.refused_chunks += chunks;
+  if (room.code() == Code::kFull) {
+    totals.refused_chunks += chunks;
+    refused_bytes = std::max(refused_bytes.load(), bytes);
+  }
   lock.Unlock();
   RETURN_IF_ERROR(room.Prepend(kRefused));
   return quotas == nullptr || quotas->Take(log, bytes) ? Status() : QuotaIsMeasured(log);
@@ -454,7 +459,7 @@ BlobStats BlobStore::Stats() const {
   }
   stats.aside = parts_->checks->aside();
   stats.failed_checks = FailedChecks();
-  stats.disk_full = !parts_->CheckRoom(kChunkBytesMax, parts_->reserve_bytes).ok();
+  stats.disk_full = !parts_->CheckRoom(parts_->refused_bytes, parts_->reserve_bytes).ok();
   return stats;
 }
 

@@ -409,8 +409,6 @@ Status RocksStore::FinishRemoval(const std::string& log) {
 
 Status RocksStore::Flush() { return db_->Flush(); }
 
-Result<uint64_t> RocksStore::FreeBytes() const { return FreeBytesAt(db_->dir()); }
-
 uint64_t RocksStore::DiskBytes() const {
   return DiskBytesAt(db_->dir()) + DiskBytesAt(index_->db().dir());
 }

@@ -134,8 +134,6 @@ class RocksStore final : public Store {
   // Renames the data directory `dir` to `to`, which must not exist, durably. kUnavailable: in use.
   static Status MoveAside(const std::string& dir, const std::string& to);
 
-  // The free disk space for this directory, without the part that is reserved for root.
-  Result<uint64_t> FreeBytes() const;
   uint64_t DiskBytes() const;  // the size of all its files
   // Approximately how many of these bytes each log uses.
   Result<std::map<std::string, uint64_t>> LogBytes() const;

@@ -19,6 +19,7 @@ constexpr int64_t kMeasureEveryMs = 10'000;
 // So a fast-growing log is found before it has filled the disk for all.
 constexpr uint64_t kMeasureDivisor = 16;
 constexpr size_t kDaysKept = 31;
+constexpr uint64_t kGrownMuchBytes = uint64_t{32} << 20;
 
 // These files only serve plots and planning, so they are not synced.
 void WriteHistory(const std::string& file, const std::string& text) {
@@ -47,48 +48,84 @@ std::map<std::string, std::string> RefusedLogs(const DiskUse& space) {
   return refused;
 }
 
-DiskWatch::DiskWatch(const std::string& dir) : file_(dir + "/free-by-day") {
+FreeByDay::FreeByDay(std::string file) : file_(std::move(file)) {
   std::istringstream in = ReadHistory(file_);
   int64_t day = 0;
   uint64_t free = 0;
-  while (in >> day >> free) by_day_[day] = free;
+  while (in >> day >> free) days_[day] = free;
 }
 
-bool DiskWatch::Look(const DiskLimits& limits, const Result<uint64_t>& free,
-                     const MeasureFn& measure_logs) {
+void FreeByDay::Note(int64_t wall_us, uint64_t free) {
+  if (!days_.emplace(wall_us / kDayUs, free).second) return;
+  while (days_.size() > kDaysKept) days_.erase(days_.begin());
+  Write();
+}
+
+void FreeByDay::Discount(uint64_t taken) {
+  for (auto& [day, free] : days_) free -= std::min(free, taken);
+  Write();
+}
+
+void FreeByDay::Write() const {
+  std::ostringstream out;
+  for (const auto& [day, free] : days_) out << day << ' ' << free << '\n';
+  WriteHistory(file_, out.str());
+}
+
+DiskWatch::DiskWatch(const std::string& dir)
+    : bytes_by_day_(dir + "/free-by-day"), inodes_by_day_(dir + "/inodes-by-day") {}
+
+bool DiskWatch::Look(const DiskLimits& limits, const Result<DiskRoom>& room, const Logs& logs) {
   const DiskUse before = Space();
-  DiskUse now{.full_us = before.full_us};
-  if (!free.ok()) LogError("disk_unknown error=\"{}\"", free.status().ToString());
-  now.free_bytes = free.ok() ? *free : 0;  // a check that could not run counts as failed
+  if (!room.ok()) LogError("disk_unknown error=\"{}\"", room.status().ToString());
+  const DiskRoom disk = room.ok() ? *room : DiskRoom();  // a check that could not run has failed
+  DiskUse now{.free_bytes = disk.free_bytes, .full_us = before.full_us};
+  now.fill = {.id = disk.id,
+              .used_bytes = disk.used_bytes,
+              .used_inodes = disk.used_inodes,
+              .free_inodes = disk.free_inodes};
   for (const auto& [log, space] : before.logs) now.logs[log].bytes = space.bytes;
   const bool filling = now.free_bytes + limits.reserve_bytes / kMeasureDivisor < measured_free_;
   if (filling || MonoMs() >= measure_at_ms_) {
     measure_at_ms_ = MonoMs() + kMeasureEveryMs;
     measured_free_ = now.free_bytes;
-    const auto sizes = measure_logs();
+    const auto sizes = logs.measure();
     if (!sizes.ok()) LogError("log_sizes_unknown error=\"{}\"", sizes.status().ToString());
     if (sizes.ok()) {
       now.logs.clear();
       for (const auto& [log, bytes] : *sizes) now.logs[log].bytes = bytes;
+      DiscountFirstCopies(*sizes, logs);
     }
   }
+  for (const auto& [log, space] : now.logs) now.fill.own_bytes += space.bytes;
   JudgeDisk(limits, before, &now);
   const bool changed = now.full != before.full || RefusedLogs(now) != RefusedLogs(before);
-  if (free.ok()) {
-    Remember(*free);
-    now.full_us = DiskFullUs(by_day_, *free, limits.reserve_bytes, WallUs());
+  const int64_t wall_us = WallUs();
+  if (room.ok()) {
+    bytes_by_day_.Note(wall_us, disk.free_bytes);
+    now.full_us = DiskFullUs(bytes_by_day_.days(), disk.free_bytes, limits.reserve_bytes, wall_us);
+  }
+  if (disk.free_inodes != UINT64_MAX) {
+    inodes_by_day_.Note(wall_us, disk.free_inodes);
+    now.fill.inodes_full_us =
+        DiskFullUs(inodes_by_day_.days(), disk.free_inodes, kInodesReserve, wall_us);
   }
   const MutexLock lock(&mutex_);
   space_ = std::move(now);
   return changed;
 }
 
-void DiskWatch::Remember(uint64_t free_bytes) {
-  if (!by_day_.emplace(WallUs() / kDayUs, free_bytes).second) return;
-  while (by_day_.size() > kDaysKept) by_day_.erase(by_day_.begin());
-  std::ostringstream out;
-  for (const auto& [day, free] : by_day_) out << day << ' ' << free << '\n';
-  WriteHistory(file_, out.str());
+// On a thin line, a first copy takes days, and would look like the pace of the last days.
+void DiskWatch::DiscountFirstCopies(const std::map<std::string, uint64_t>& sizes,
+                                    const Logs& logs) {
+  std::erase_if(asked_at_, [&sizes](const auto& log) { return !sizes.contains(log.first); });
+  for (const auto& [log, bytes] : sizes) {
+    uint64_t& asked_at = asked_at_.try_emplace(log, bytes).first->second;
+    asked_at = std::min(asked_at, bytes);
+    if (bytes - asked_at < kGrownMuchBytes) continue;
+    if (logs.is_copying(log)) bytes_by_day_.Discount(bytes - asked_at);
+    asked_at = bytes;
+  }
 }
 
 DiskUse DiskWatch::Space() const {

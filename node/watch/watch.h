@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "node/service/disk.h"
 #include "node/service/mutex.h"
 #include "replicator/base/status.h"
 #include "replicator/health/disk_space.h"
@@ -22,25 +23,46 @@ namespace kembar {
 // The logs that accept no new data, and why.
 std::map<std::string, std::string> RefusedLogs(const DiskUse& space);
 
+// What was free at the beginning of each of the last days: bytes, or inodes. Not thread-safe.
+class FreeByDay {
+ public:
+  explicit FreeByDay(std::string file);
+
+  void Note(int64_t wall_us, uint64_t free);
+  // This much was taken by something that happens only once, so it must not count as a pace.
+  void Discount(uint64_t taken);
+  const std::map<int64_t, uint64_t>& days() const { return days_; }
+
+ private:
+  void Write() const;
+
+  const std::string file_;
+  std::map<int64_t, uint64_t> days_;
+};
+
 // Checks how full the disk is, as a whole and for each log.
 class DiskWatch {
  public:
   explicit DiskWatch(const std::string& dir);
 
-  // Look returns true if the set of refused logs has changed, or the disk is newly full or free.
-  // The sizes of the logs are measured every few seconds, and when much was written.
-  using MeasureFn = std::function<Result<std::map<std::string, uint64_t>>()>;
-  bool Look(const DiskLimits& limits, const Result<uint64_t>& free, const MeasureFn& measure_logs);
+  struct Logs {
+    // Their sizes are measured every few seconds, and when much was written.
+    std::function<Result<std::map<std::string, uint64_t>>()> measure;
+    // Whether a log gets its first copy now. It is asked only when the log has grown much.
+    std::function<bool(const std::string& log)> is_copying;
+  };
+  // Returns true if the set of refused logs has changed, or the disk is newly full or free.
+  bool Look(const DiskLimits& limits, const Result<DiskRoom>& room, const Logs& logs);
   void MeasureAtNextLook() { measure_at_ms_ = 0; }  // for Look's thread
   DiskUse Space() const;
 
  private:
-  void Remember(uint64_t free_bytes);
+  void DiscountFirstCopies(const std::map<std::string, uint64_t>& sizes, const Logs& logs);
 
-  const std::string file_;
-  int64_t measure_at_ms_ = 0;   // when to measure the logs; these three belong to Look's thread
+  int64_t measure_at_ms_ = 0;   // when to measure the logs; these five belong to Look's thread
   uint64_t measured_free_ = 0;  // what was free when the logs were measured
-  std::map<int64_t, uint64_t> by_day_;  // free bytes at the beginning of each day
+  FreeByDay bytes_by_day_, inodes_by_day_;
+  std::map<std::string, uint64_t> asked_at_;  // the size of each log when `is_copying` was asked
   mutable Mutex mutex_;
   DiskUse space_ GUARDED_BY(mutex_);
 };

@@ -6,6 +6,7 @@
 
 #include "replicator/base/time.h"
 #include "replicator/health/damage_alarms.h"
+#include "replicator/health/disk_alarms.h"
 #include "replicator/schema/items.h"
 #include "replicator/schema/protocols.h"
 
@@ -17,7 +18,6 @@ constexpr int64_t kClocksApartMs = 2'000;
 constexpr int64_t kClocksFarApartMs = 60'000;
 // kembar-notify runs every minute, and one run may take more than a minute.
 constexpr int64_t kNotifySilentMs = 240'000;
-constexpr int64_t kOrderDiskDays = 60;  // how long it takes to buy a disk
 constexpr uint64_t kNearQuotaPercent = 80;
 // Many tables of SPSE belong to no package, such as those of its users. Few documents do.
 constexpr uint64_t kLooseRowsPercent = 90;
@@ -40,6 +40,7 @@ class AlarmJudge {
       JudgeLog(log);
       JudgeMembers(log);
       JudgeContents(log);
+      RaiseAll(DiskRoomNotes(facts_));
       if (!facts_.no_notifier) continue;
       // A new server of the same name does not inherit the acceptance.
       RaiseAll({{.condition = Condition::kNoNotifier,
@@ -74,12 +75,7 @@ class AlarmJudge {
   void JudgeNode() {
     if (!facts_.store_error.empty()) Raise(Condition::kStoreClosed, {facts_.store_error});
     if (!facts_.unreadable.empty()) Raise(Condition::kStatusUnreadable, {facts_.unreadable});
-    const std::string free = Mebibytes(facts_.disk_free_bytes);
-    if (facts_.disk_full) {
-      Raise(Condition::kDiskFull, {free, Mebibytes(facts_.disk_reserve_bytes)});
-    } else if (facts_.documents_refused) {
-      Raise(Condition::kDocumentsRefused, {free});
-    }
+    RaiseAll(DiskRoomAlarms(facts_));
     if (const auto& bucket = facts_.bucket; bucket && bucket->room_full) {
       Raise(Condition::kDocumentsWait, {Mebibytes(bucket->room_bytes), bucket->fault});
     } else if (bucket && !bucket->fault.empty()) {
@@ -98,10 +94,6 @@ class AlarmJudge {
       Raise(Condition::kRevocationUnreadable, {facts_.revocation_mistake});
     }
     if (!facts_.config_mistake.empty()) Raise(Condition::kConfigMistaken, {facts_.config_mistake});
-    const int64_t days = (facts_.disk_full_us - facts_.wall_us) / kDayUs;
-    if (facts_.disk_full_us != 0 && !facts_.disk_full && days < kOrderDiskDays) {
-      Raise(Condition::kDiskFillsSoon, {std::to_string(std::max<int64_t>(days, 0))});
-    }
     if (!facts_.not_mounted.empty()) Raise(Condition::kDiskNotMounted, {facts_.not_mounted});
     if (facts_.stopping) Raise(Condition::kStopping);
     if (facts_.no_connections) Raise(Condition::kNoConnections);

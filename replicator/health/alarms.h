@@ -133,6 +133,7 @@ struct NodeFacts {
   DiskHealth disk_health = {};
   std::optional<BucketFacts> bucket = {};  // nothing: the node has no bucket
   int64_t disk_full_us = 0;                // when the disk will be full; 0: not known
+  DiskFill disk_fill = {};
   // Contents of documents are refused; they need more free space than records.
   bool documents_refused = false;
   bool stopping = false;

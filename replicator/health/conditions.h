@@ -33,6 +33,9 @@ enum class Condition : uint8_t {
   kDiskFull,
   kDocumentsRefused,
   kDiskFillsSoon,
+  kDiskNearlyUsed,
+  kDiskMostlyUsed,  // about a log
+  kFewInodes,
   kBucketAway,
   kDocumentsWait,
   kNotErased,
@@ -138,6 +141,7 @@ enum class Condition : uint8_t {
   kCanaryOff,
   kFilesNotRecorded,
   kUploadDamaged,
+  kFilesKeepChanging,
   kTablesNotCaptured,
   kSchemaNotCaptured,
   kMappingMistaken,

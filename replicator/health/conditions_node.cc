@@ -6,6 +6,9 @@
 namespace kembar::condition_table {
 namespace {
 
+constexpr Words kFindWhatGrows =
+    Words("see what takes the room: kembarctl space. Enlarge the disk, or order a new one");
+
 constexpr ConditionInfo kNodeRows[] = {
     Row(kStoreClosed, "store-closed", kCritical, 9,
         Words("nothing is stored here any more, because a write has failed: {}"),
@@ -28,8 +31,15 @@ constexpr ConditionInfo kNodeRows[] = {
         Words("the disk is nearly full, and no new documents are stored here: {} MiB are free"),
         kMakeRoom, kUnhealthy),
     Row(kDiskFillsSoon, "disk-fills-soon", kWarning, 4,
-        Words("the disk will be full in {} {day|days}"),
-        Words("enlarge the disk, or order a new one")),
+        Words("the disk will be full in {} {day|days}"), kFindWhatGrows),
+    Row(kDiskNearlyUsed, "disk-nearly-full", kWarning, 4,
+        Words("{} % of the disk are used, and {} MiB are free"), kFindWhatGrows),
+    AsNote(Row(kDiskMostlyUsed, "disk-mostly-used", kWarning, 4,
+               Words("{} % of the disk are used, mostly by other programs"), kFindWhatGrows)),
+    Row(kFewInodes, "few-inodes", kWarning, 4,
+        Words("the disk runs out of inodes: only {} more files can be made on it"),
+        Words("find the folder with very many files: du --inodes -x / | sort -n | tail. Never "
+              "delete anything in Kembar's own folder")),
     Row(kBucketAway, "bucket-away", kCritical, 0,
         Words("the bucket cannot be used, so the documents in it cannot be read: {}"),
         Words("check the S3 server; kembard keeps trying. If you correct [blobs] or the secret "

@@ -19,7 +19,28 @@ uint64_t Owed(const LogShare& share, uint64_t bytes) {
   return share.reserve_bytes > bytes ? share.reserve_bytes - bytes : 0;
 }
 
+// The middle one of the last three days; 0: there are not so many.
+double RecentPace(const std::vector<double>& a_day) {
+  if (a_day.size() < 3) return 0;
+  std::vector<double> last(a_day.end() - 3, a_day.end());
+  std::ranges::sort(last);
+  return last[1];
+}
+
+double UsualPace(std::vector<double> a_day) {
+  std::ranges::sort(a_day);
+  a_day.resize(a_day.size() - (a_day.size() + 9) / 10);
+  double sum = 0;
+  for (const double bytes : a_day) sum += bytes;
+  return a_day.empty() ? 0 : sum / static_cast<double>(a_day.size());
+}
+
 }  // namespace
+
+uint64_t PercentUsed(uint64_t used, uint64_t free) {
+  const double all = static_cast<double>(used) + static_cast<double>(free);
+  return used == 0 ? 0 : static_cast<uint64_t>(100 * static_cast<double>(used) / all);
+}
 
 LogShare DiskLimits::Of(const std::string& log) const {
   LogShare others;
@@ -33,7 +54,8 @@ LogShare DiskLimits::Of(const std::string& log) const {
 void JudgeDisk(const DiskLimits& limits, const DiskUse& before, DiskUse* now) {
   const uint64_t reserve = limits.reserve_bytes;
   const uint64_t slack = reserve / kSlackDivisor;
-  now->full = now->free_bytes < reserve + (before.full ? slack : 0);
+  now->full = now->free_bytes < reserve + (before.full ? slack : 0) ||
+              now->fill.free_inodes < kInodesReserve + (before.full ? kInodesReserve / 2 : 0);
   uint64_t owed = 0;
   for (const auto& [log, space] : now->logs) owed += Owed(limits.Of(log), space.bytes);
   for (const LogShare& share : limits.shares) {
@@ -65,13 +87,11 @@ int64_t DiskFullUs(const std::map<int64_t, uint64_t>& free_by_day, uint64_t free
     a_day.push_back((static_cast<double>(day->second) - static_cast<double>(next->second)) /
                     static_cast<double>(next->first - day->first));
   }
-  std::sort(a_day.begin(), a_day.end());
-  a_day.resize(a_day.size() - (a_day.size() + 9) / 10);
-  double sum = 0;
-  for (const double bytes : a_day) sum += bytes;
-  if (sum <= 0 || free_bytes <= reserve_bytes) return 0;
-  const double days =
-      static_cast<double>(free_bytes - reserve_bytes) * static_cast<double>(a_day.size()) / sum;
+  // Working days are faster than the average of a week, but not twice as fast.
+  const double usual = UsualPace(a_day), recent = RecentPace(a_day);
+  const double pace = recent >= 2 * usual ? recent : usual;
+  if (pace <= 0 || free_bytes <= reserve_bytes) return 0;
+  const double days = static_cast<double>(free_bytes - reserve_bytes) / pace;
   return days > kDaysMax ? 0 : now_us + static_cast<int64_t>(days * kDayUs);
 }
 

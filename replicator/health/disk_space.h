@@ -35,11 +35,27 @@ struct LogSpace {
   std::string refused = {};  // why new data is refused; empty: it is accepted
 };
 
+// With fewer free inodes, every log is refused: a write that fails would close the store.
+inline constexpr uint64_t kInodesReserve = 64;
+
+// What is known of a disk beside its free bytes.
+struct DiskFill {
+  std::string id = {};  // see node/service/disk.h
+  uint64_t used_bytes = 0;
+  uint64_t own_bytes = 0;  // the size of all logs
+  uint64_t used_inodes = 0, free_inodes = UINT64_MAX;
+  int64_t inodes_full_us = 0;  // when the inodes will be used up; 0: not known
+};
+
+// The share that is used, rounded down.
+uint64_t PercentUsed(uint64_t used, uint64_t free);
+
 struct DiskUse {
   uint64_t free_bytes = 0;
   bool full = false;    // every log is refused
   int64_t full_us = 0;  // when the disk will be full; see DiskFullUs
   std::map<std::string, LogSpace> logs;
+  DiskFill fill = {};
 };
 
 // Fills in `now`, in which the caller has set only the bytes. A log that was refused in `before`
@@ -47,8 +63,9 @@ struct DiskUse {
 void JudgeDisk(const DiskLimits& limits, const DiskUse& before, DiskUse* now);
 
 // Estimates when less than `reserve_bytes` will be free. `free_by_day` maps days since 1970 to the
-// free bytes on that day. The days with the most writes are ignored, because a first copy happens
-// only once. Returns 0 if the time is not known, or is more than ten years away.
+// free bytes on that day. The pace is that of all days without the fastest tenth, unless two of the
+// last three days were twice as fast. So one large copy is no pace. Returns 0 if the time is not
+// known, or is more than ten years away. It does the same for inodes.
 int64_t DiskFullUs(const std::map<int64_t, uint64_t>& free_by_day, uint64_t free_bytes,
                    uint64_t reserve_bytes, int64_t now_us);
 

@@ -32,6 +32,12 @@ constexpr Meaning kRows[] = {
                               "get no second copy until there is room again.")},
     {kDiskFillsSoon,
      Words("This is a forecast from the growth of the disk. Everything is still stored.")},
+    {kDiskNearlyUsed, Words("Everything is still stored. But one large upload or dump could use up "
+                            "the rest of the disk.")},
+    {kDiskMostlyUsed,
+     Words("Kembar has enough room for now. An alarm comes when the free room becomes small.")},
+    {kFewInodes, Words("Each file on a disk needs an inode. When none is left, nothing can be "
+                       "stored there, although bytes are free.")},
     {kBucketAway, Words("This hub keeps the contents of files in an S3 bucket, and cannot reach "
                         "them. A restore of these files must wait, or use the office's own site.")},
     {kDocumentsWait, Words("The hub has no room left for files that the bucket has not taken. New "
@@ -210,6 +216,9 @@ constexpr Meaning kRows[] = {
                                "bring it back. All the rest is copied as usual.")},
     {kUploadDamaged, Words("The contents of these files have changed on the server of SPSE, "
                            "although nobody wrote to them. That disk may be failing.")},
+    {kFilesKeepChanging,
+     Words("Nothing is lost. But every version of these files is kept, so they fill the disks and "
+           "the line. A log file or a dump does not belong among the uploads.")},
     {kSchemaNotCaptured,
      Words("The rows are copied, but not the newest definitions of the tables.")},
     {kMappingMistaken, Words("The mapping names a table or a column that the database lacks. "

@@ -1,12 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/takeover/drill_limits.h"
 
-#include <sys/statvfs.h>
-
 #include <algorithm>
 #include <set>
 
-#include "node/service/files.h"
+#include "node/service/disk.h"
 #include "node/service/language.h"
 
 namespace kembar::admin {
@@ -26,10 +24,8 @@ uint64_t SumOrMost(uint64_t a, uint64_t b) { return a + std::min(b, UINT64_MAX -
 }  // namespace
 
 Result<DrillRoom> MeasureRoom(const std::string& directory) {
-  struct statvfs disk {};
-  if (::statvfs(directory.c_str(), &disk) != 0) return SystemError(Msg::Plain(directory));
-  // Some file systems have no limit for the number of files.
-  return DrillRoom{disk.f_bavail * disk.f_frsize, disk.f_files == 0 ? UINT64_MAX : disk.f_favail};
+  ASSIGN_OR_RETURN(const DiskRoom disk, MeasureDisk(directory));
+  return DrillRoom{disk.free_bytes, disk.free_inodes};
 }
 
 DrillRoom RoomOfRestored(const OfficeCopy& copy) {

@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "replicator/base/time.h"
+#include "replicator/health/disk_alarms.h"
 
 namespace kembar {
 namespace {
@@ -76,6 +77,75 @@ TEST(DiskSpace, TheFirstCopyDoesNotBringTheDayNearer) {
               300, 0.1);
   EXPECT_EQ(DiskFullUs({{100, kGiB}, {101, kGiB / 2}}, kGiB / 2, 0, now_us), 0);  // too early
   EXPECT_EQ(DiskFullUs({{1, kGiB}, {2, kGiB}, {3, kGiB}}, kGiB, 0, now_us), 0);  // it does not fill
+}
+
+// The days that are left of 100 GiB, after days with so many GiB each.
+double DaysLeftAfter(const std::vector<uint64_t>& a_day) {
+  std::map<int64_t, uint64_t> free = {{0, 10'000 * kGiB}};
+  for (const uint64_t taken : a_day) {
+    const auto [day, bytes] = *free.rbegin();
+    free[day + 1] = bytes - taken * kGiB;
+  }
+  const int64_t now_us = free.rbegin()->first * kDayUs;
+  return static_cast<double>(DiskFullUs(free, 101 * kGiB, kGiB, now_us) - now_us) / kDayUs;
+}
+
+TEST(DiskSpace, ThePaceOfTheLastDaysCountsButOneLargeCopyDoesNot) {
+  const auto month_ending = [](const std::vector<uint64_t>& last) {
+    std::vector<uint64_t> days(30 - last.size(), 1);
+    days.insert(days.end(), last.begin(), last.end());
+    return DaysLeftAfter(days);
+  };
+  EXPECT_NEAR(month_ending({25, 25, 25}), 4, 0.01);
+  EXPECT_NEAR(month_ending({25, 25}), 4, 0.01);
+  EXPECT_NEAR(month_ending({500}), 100, 0.01);
+  EXPECT_NEAR(month_ending({25, 25, 25, 1, 1}), 100, 0.01);  // it has ended
+}
+
+TEST(DiskSpace, AWeekendDoesNotChangeTheForecast) {
+  std::vector<uint64_t> friday, monday;
+  for (int day = 0; day < 28; ++day) {
+    friday.push_back(day % 7 < 2 ? 0 : 2);
+    monday.push_back(day % 7 < 5 ? 2 : 0);
+  }
+  EXPECT_NEAR(DaysLeftAfter(friday), DaysLeftAfter(monday), 0.01);
+}
+
+TEST(DiskSpace, WithoutInodesAllLogsAreRefused) {
+  DiskUse now = With(90 * kGiB, {{"tebo", kGiB}});
+  now.fill.free_inodes = kInodesReserve - 1;
+  JudgeDisk({kGiB, {}}, {}, &now);
+  EXPECT_EQ(now.logs["tebo"].refused, kDiskNearlyFull);
+}
+
+std::string SaidOfDisk(uint64_t free_gib, const DiskFill& fill) {
+  NodeFacts facts;
+  facts.wall_us = 1'000 * kDayUs;
+  facts.room_needed_bytes = kGiB;
+  facts.disk_free_bytes = free_gib * kGiB;
+  facts.disk_fill = fill;
+  std::string said;
+  for (const Alarm& alarm : DiskRoomAlarms(facts)) said += AlarmText(alarm);
+  for (const Alarm& note : DiskRoomNotes(facts)) said += "note: " + AlarmText(note);
+  return said;
+}
+
+TEST(DiskSpace, FromNinetyPercentOnItIsAnAlarmUnlessMuchRoomIsLeft) {
+  EXPECT_EQ(SaidOfDisk(3, {.used_bytes = 26 * kGiB}), "");
+  EXPECT_EQ(SaidOfDisk(3, {.used_bytes = 27 * kGiB}),
+            "90 % of the disk are used, and 3072 MiB are free");
+  EXPECT_EQ(SaidOfDisk(50, {.used_bytes = 950 * kGiB, .own_bytes = 40 * kGiB}),
+            "note: 95 % of the disk are used, mostly by other programs");
+  EXPECT_EQ(SaidOfDisk(50, {.used_bytes = 950 * kGiB, .own_bytes = 60 * kGiB}),
+            "95 % of the disk are used, and 51200 MiB are free");
+}
+
+TEST(DiskSpace, InodesAreWatchedByShareAndByPace) {
+  const std::string few = "the disk runs out of inodes: only 1000 more files can be made on it";
+  EXPECT_EQ(SaidOfDisk(9, {.used_inodes = 8'000, .free_inodes = 1'000}), "");
+  EXPECT_EQ(SaidOfDisk(9, {.used_inodes = 9'000, .free_inodes = 1'000}), few);
+  EXPECT_EQ(SaidOfDisk(9, {.free_inodes = 1'000, .inodes_full_us = 1'009 * kDayUs}), few);
+  EXPECT_EQ(SaidOfDisk(9, {.used_inodes = 90'000'000, .free_inodes = 1'000'000}), "");
 }
 
 }  // namespace

@@ -17,8 +17,10 @@
 #include "replicator/health/incident_alarms.h"
 #include "replicator/schema/protocols.h"
 #include "tests/unit/health/as_note.h"
+#include "tests/unit/health/disk_causes.h"
 #include "tests/unit/health/well_node.h"
 #include "tests/unit/tools/node_views.h"
+#include "tools/agent/churn.h"
 #include "tools/agent/component.h"
 #include "tools/agent/postgres/stats.h"
 #include "tools/kembarctl/status_text.h"
@@ -107,8 +109,6 @@ const std::map<Condition, NodeCause>& NodeCauses() {
   static const auto* const causes = new std::map<Condition, NodeCause>{
       {Condition::kStoreClosed, [](auto* node, auto*) { node->store_error = "fsync failed"; }},
       {Condition::kStatusUnreadable, [](auto* node, auto*) { node->unreadable = "bad block"; }},
-      {Condition::kDiskFull, [](auto* node, auto*) { node->disk_full = true; }},
-      {Condition::kDocumentsRefused, [](auto* node, auto*) { node->documents_refused = true; }},
       {Condition::kBucketAway, [](auto* node, auto*) { node->bucket = BucketFacts{"refused"}; }},
       {Condition::kDocumentsWait,
        [](auto* node, auto*) {
@@ -116,8 +116,6 @@ const std::map<Condition, NodeCause>& NodeCauses() {
        }},
       {Condition::kNotErased,
        [](auto* node, auto*) { node->bucket.emplace().not_erased = "refused"; }},
-      {Condition::kDiskFillsSoon,
-       [](auto* node, auto*) { node->disk_full_us = node->wall_us + int64_t{86'400'000'000} * 7; }},
       {Condition::kStopping, [](auto* node, auto*) { node->stopping = true; }},
       {Condition::kNoConnections, [](auto* node, auto*) { node->no_connections = true; }},
       {Condition::kNoThreads, [](auto* node, auto*) { node->no_threads = true; }},
@@ -477,6 +475,7 @@ std::map<Condition, std::vector<Alarm>> AgentAlarms() {
        })},
       {Condition::kFilesNotRecorded, OfDocuments([](auto* s) { s->unreadable = 1; })},
       {Condition::kUploadDamaged, OfDocuments([](auto* s) { s->damaged = {"a/<1>.pdf"}; })},
+      {Condition::kFilesKeepChanging, {agent::ChurnAlarm({{"a/<1>.log", 750'000'000}}, {})}},
       {Condition::kTablesNotCaptured,
        OfPostgres([](auto* s) { s->not_captured["public.a"] = {.why = "it has no key"}; })},
       {Condition::kSchemaNotCaptured,
@@ -554,6 +553,8 @@ TEST(Outlets, ShowEachConditionWithTheSameSeverity) {
       ExpectFromNode(info, LogCauses().at(info.condition));
     } else if (DamageCauses().contains(info.condition)) {
       ExpectFromNode(info, DamageCauses().at(info.condition));
+    } else if (DiskCauses().contains(info.condition)) {
+      ExpectFromNode(info, DiskCauses().at(info.condition));
     } else if (SilenceCauses().contains(info.condition)) {
       ExpectFromNode(info, SilenceCauses().at(info.condition));
     } else if (kIncidentCauses.contains(info.condition)) {

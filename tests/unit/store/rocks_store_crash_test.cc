@@ -9,6 +9,7 @@
 #include <atomic>
 #include <cerrno>
 #include <cstring>
+#include <filesystem>
 #include <random>
 
 #include "node/store/rocks_store.h"
@@ -335,14 +336,14 @@ std::vector<std::string> FillUp(const std::string& dir, TestLog* log) {
   EXPECT_TRUE(store.ok()) << store.status().ToString();
   if (!store.ok()) return {};
   std::vector<std::string> acknowledged;
-  const uint64_t free_at_first = *(*store)->FreeBytes();
+  const uint64_t free_at_first = std::filesystem::space(dir).available;
   Status status;
   for (uint64_t i = 0; i < 5000 && status.ok(); ++i) {
     status = WriteOne(**store, log->Append({Put("a", std::to_string(i), Noise(i, 30'000))}));
     if (status.ok()) acknowledged = log->frames();
   }
   EXPECT_EQ(status.code(), Code::kFull) << status.ToString();
-  EXPECT_LT(*(*store)->FreeBytes(), free_at_first);
+  EXPECT_LT(std::filesystem::space(dir).available, free_at_first);
   EXPECT_EQ(WriteOne(**store, HardWrite("tebo", {})).ToString(), status.ToString());
   EXPECT_EQ(Frames(**store, "tebo"), acknowledged) << "a closed store can still be read";
   return acknowledged;

@@ -506,7 +506,6 @@ TEST(RocksStoreTest, MeasuresItsDisk) {
   TestLog log("tebo");
   ASSERT_OK(WriteOne(*store, log.Append(Puts(3))));
   EXPECT_GT(store->DiskBytes(), 3 * log.frames()[0].size());
-  EXPECT_GT(*store->FreeBytes(), 0u);
 }
 
 }  // namespace

@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "node/service/disk.h"
+
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+
+#include <algorithm>
+
+#include "node/service/files.h"
+#include "replicator/base/digest.h"
+
+namespace kembar {
+
+Result<DiskRoom> MeasureDisk(const std::string& path) {
+  static const std::string boot = FirstLineOf("/proc/sys/kernel/random/boot_id");
+  struct statvfs disk {};
+  struct stat file {};
+  if (::statvfs(path.c_str(), &disk) != 0 || ::stat(path.c_str(), &file) != 0) {
+    return SystemError(Msg::Plain(path));
+  }
+  DiskRoom room;
+  // Other institutions see the id, so it is a hash.
+  if (!boot.empty()) room.id = ToHex(Sha256({boot, std::to_string(file.st_dev)})).substr(0, 16);
+  room.used_bytes = (disk.f_blocks - std::min(disk.f_bfree, disk.f_blocks)) * disk.f_frsize;
+  room.free_bytes = disk.f_bavail * disk.f_frsize;
+  if (disk.f_files == 0) return room;
+  room.used_inodes = disk.f_files - std::min(disk.f_ffree, disk.f_files);
+  room.free_inodes = disk.f_favail;
+  return room;
+}
+
+}  // namespace kembar

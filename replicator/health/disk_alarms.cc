@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "replicator/health/disk_alarms.h"
+
+#include <algorithm>
+#include <optional>
+#include <string>
+
+#include "replicator/base/time.h"
+
+namespace kembar {
+namespace {
+
+constexpr int64_t kOrderDiskDays = 60;  // how long it takes to buy a disk
+constexpr uint64_t kMostlyUsedPercent = 90;
+constexpr uint64_t kAmpleReserves = 4;
+constexpr uint64_t kAmpleInodes = 100'000;
+
+// Nothing: that time is not known, or far away.
+std::optional<int64_t> FewDaysUntil(int64_t full_us, int64_t now_us) {
+  const int64_t days = (full_us - now_us) / kDayUs;
+  if (full_us == 0 || days >= kOrderDiskDays) return std::nullopt;
+  return std::max<int64_t>(days, 0);
+}
+
+// The worst that can be said of the free bytes.
+std::optional<Alarm> JudgeFreeBytes(const NodeFacts& facts) {
+  const std::string free = std::to_string(facts.disk_free_bytes >> 20);
+  if (facts.disk_full) {
+    return Alarm{Condition::kDiskFull, {free, std::to_string(facts.disk_reserve_bytes >> 20)}};
+  }
+  if (facts.documents_refused) return Alarm{Condition::kDocumentsRefused, {free}};
+  if (const auto days = FewDaysUntil(facts.disk_full_us, facts.wall_us)) {
+    return Alarm{Condition::kDiskFillsSoon, {std::to_string(*days)}};
+  }
+  const DiskFill& fill = facts.disk_fill;
+  const uint64_t percent = PercentUsed(fill.used_bytes, facts.disk_free_bytes);
+  if (percent < kMostlyUsedPercent) return std::nullopt;
+  if (facts.disk_free_bytes >= std::max(kAmpleReserves * facts.room_needed_bytes, fill.own_bytes)) {
+    return Alarm{Condition::kDiskMostlyUsed, {std::to_string(percent)}};
+  }
+  return Alarm{Condition::kDiskNearlyUsed, {std::to_string(percent), free}};
+}
+
+bool LacksInodes(const DiskFill& fill, int64_t now_us) {
+  if (fill.free_inodes < 2 * kInodesReserve || FewDaysUntil(fill.inodes_full_us, now_us))
+    return true;
+  return fill.free_inodes < kAmpleInodes &&
+         PercentUsed(fill.used_inodes, fill.free_inodes) >= kMostlyUsedPercent;
+}
+
+}  // namespace
+
+std::vector<Alarm> DiskRoomAlarms(const NodeFacts& facts) {
+  std::vector<Alarm> alarms;
+  if (const std::optional<Alarm> bytes = JudgeFreeBytes(facts); bytes && !IsNote(*bytes)) {
+    alarms.push_back(*bytes);
+  }
+  if (LacksInodes(facts.disk_fill, facts.wall_us)) {
+    alarms.push_back({Condition::kFewInodes, {std::to_string(facts.disk_fill.free_inodes)}});
+  }
+  return alarms;
+}
+
+std::vector<Alarm> DiskRoomNotes(const NodeFacts& facts) {
+  const std::optional<Alarm> bytes = JudgeFreeBytes(facts);
+  if (bytes && IsNote(*bytes)) return {*bytes};
+  return {};
+}
+
+}  // namespace kembar

@@ -1,0 +1,18 @@
+// SPDX-License-Identifier: Apache-2.0
+// disk_alarms.h — the alarms about the room on a node's disk (docs/more/space.md).
+//
+// Pure.
+#pragma once
+
+#include <vector>
+
+#include "replicator/health/alarms.h"
+
+namespace kembar {
+
+// What a person must act on.
+std::vector<Alarm> DiskRoomAlarms(const NodeFacts& facts);
+// A large disk that other programs have filled may stay so for years. That is only a note.
+std::vector<Alarm> DiskRoomNotes(const NodeFacts& facts);
+
+}  // namespace kembar

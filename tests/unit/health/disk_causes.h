@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: Apache-2.0
+// disk_causes.h — what brings about each condition about the room on a node's disk.
+#pragma once
+
+#include <functional>
+#include <map>
+
+#include "replicator/base/time.h"
+#include "replicator/health/alarms.h"
+
+namespace kembar {
+
+// They expect the 9 GiB that WellNode has free.
+inline std::map<Condition, std::function<void(NodeFacts*, ReplicaStatus*)>> DiskCauses() {
+  constexpr uint64_t kUsed = uint64_t{91} << 30;
+  return {
+      {Condition::kDiskFull, [](auto* node, auto*) { node->disk_full = true; }},
+      {Condition::kDocumentsRefused, [](auto* node, auto*) { node->documents_refused = true; }},
+      {Condition::kDiskFillsSoon,
+       [](auto* node, auto*) { node->disk_full_us = node->wall_us + 7 * kDayUs; }},
+      {Condition::kDiskNearlyUsed,
+       [](NodeFacts* node, ReplicaStatus*) {
+         node->disk_fill = {.used_bytes = kUsed, .own_bytes = kUsed};
+       }},
+      {Condition::kDiskMostlyUsed, [](auto* node, auto*) { node->disk_fill.used_bytes = kUsed; }},
+      {Condition::kFewInodes, [](auto* node, auto*) { node->disk_fill.free_inodes = 99; }},
+  };
+}
+
+}  // namespace kembar

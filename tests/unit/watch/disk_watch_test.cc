@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+// disk_watch_test.cc — the history of a disk: a first copy that takes days is no pace.
+#include <gtest/gtest.h>
+
+#include <cstdlib>
+#include <filesystem>
+#include <fstream>
+
+#include "node/service/clock.h"
+#include "node/watch/watch.h"
+#include "replicator/base/time.h"
+
+namespace kembar {
+namespace {
+
+class DiskWatchTest : public ::testing::Test {
+ protected:
+  static constexpr uint64_t kGiB = uint64_t{1} << 30;
+
+  void SetUp() override { ASSERT_NE(::mkdtemp(dir_.data()), nullptr); }
+  void TearDown() override { std::filesystem::remove_all(dir_); }
+
+  // The three days before today began with these amounts.
+  void WriteDays(const char* file, std::initializer_list<uint64_t> free) const {
+    std::ofstream out(dir_ + file);
+    int64_t day = WallUs() / kDayUs - 3;
+    for (const uint64_t amount : free) out << day++ << ' ' << amount << '\n';
+  }
+
+  DiskUse LookAfterGrowth(bool copying) const {
+    DiskWatch watch(dir_);
+    for (const uint64_t stored : {uint64_t{0}, 40 * kGiB}) {
+      const auto measure = [stored] { return std::map<std::string, uint64_t>{{"tebo", stored}}; };
+      watch.Look({.reserve_bytes = kGiB}, DiskRoom{.free_bytes = 100 * kGiB - stored},
+                 {measure, [copying](const std::string&) { return copying; }});
+    }
+    return watch.Space();
+  }
+
+  uint64_t FreeOfFirstDay() const {
+    return FreeByDay(dir_ + "/free-by-day").days().begin()->second;
+  }
+
+  std::string dir_ = ::testing::TempDir() + "disk-watch-XXXXXX";
+};
+
+TEST_F(DiskWatchTest, WhatAFirstCopyTakesIsTakenFromEarlierDaysToo) {
+  WriteDays("/free-by-day", {103 * kGiB, 102 * kGiB, 101 * kGiB});
+  EXPECT_EQ(LookAfterGrowth(/*copying=*/false).fill.own_bytes, 40 * kGiB);
+  EXPECT_EQ(FreeOfFirstDay(), 103 * kGiB);
+  const DiskUse use = LookAfterGrowth(/*copying=*/true);
+  EXPECT_EQ(FreeOfFirstDay(), 63 * kGiB);
+  EXPECT_NEAR(static_cast<double>(use.full_us - WallUs()) / kDayUs, 59, 0.1);
+}
+
+TEST_F(DiskWatchTest, InodesHaveAForecastOfTheirOwn) {
+  WriteDays("/inodes-by-day", {8'064, 7'064, 6'064});
+  DiskWatch watch(dir_);
+  watch.Look({}, DiskRoom{.free_bytes = kGiB, .free_inodes = 5'064},
+             {[] { return std::map<std::string, uint64_t>(); }, nullptr});
+  EXPECT_NEAR(static_cast<double>(watch.Space().fill.inodes_full_us - WallUs()) / kDayUs, 5, 0.1);
+  EXPECT_EQ(watch.Space().full_us, 0);
+}
+
+TEST_F(DiskWatchTest, FoldersOfOneDiskHaveOneId) {
+  std::filesystem::create_directory(dir_ + "/below");
+  EXPECT_EQ(MeasureDisk(dir_)->id, MeasureDisk(dir_ + "/below")->id);
+  EXPECT_NE(MeasureDisk(dir_)->id, MeasureDisk("/proc")->id);
+  EXPECT_FALSE(MeasureDisk(dir_ + "/none").ok());
+}
+
+}  // namespace
+}  // namespace kembar
