@@ -13,6 +13,7 @@
 #include "node/rpc/lost_records.h"
 #include "node/rpc/own_people.h"
 #include "node/rpc/services.h"
+#include "node/rpc/space_calls.h"
 #include "node/service/log.h"
 #include "node/service/mutex.h"
 #include "node/service/random.h"
@@ -168,8 +169,6 @@ class AdminService final : public v1::Admin::Service {
     response->set_address(parts_.address);
     response->set_wall_us(facts.wall_us);
     response->set_scrubbed_us(facts.disk_health.scrubbed_us);
-    response->set_disk_full_us(facts.disk_full_us);
-    response->set_room_needed_bytes(facts.room_needed_bytes);
     AddAlarmsAndNotes(facts, response);
     for (const auto& [log, known] : facts.logs) {
       v1::LogStatus* to = response->add_logs();
@@ -187,6 +186,7 @@ class AdminService final : public v1::Admin::Service {
         if (!now->second.address.empty()) peer.set_address(now->second.address);
       }
     }
+    DescribeRoom(parts_, facts, response);
     return grpc::Status::OK;
   }
 

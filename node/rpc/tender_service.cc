@@ -10,6 +10,7 @@
 #include "node/rpc/lost_records.h"
 #include "node/rpc/proof_calls.h"
 #include "node/rpc/services.h"
+#include "node/rpc/space_calls.h"
 #include "node/service/clock.h"
 #include "node/view/arrivals.h"
 #include "node/view/bulk_read.h"
@@ -277,6 +278,15 @@ class TenderService final : public v1::Tender::Service {
                          v1::TreeProofResponse* response) override {
     return parts_.gate->Serve(call, Right::kRead, request->log(), [&](const std::string& log) {
       return ProveTree(parts_, log, *request, response);
+    });
+  }
+
+  grpc::Status Space(grpc::ServerContext* call, const v1::SpaceRequest* request,
+                     grpc::ServerWriter<v1::SpaceResponse>* writer) override {
+    return parts_.gate->Serve(call, Right::kRead, request->log(), [&](const std::string& log) {
+      ASSIGN_OR_RETURN(const auto slot, parts_.gate->EnterStream(*call));
+      return AnswerSpace(parts_, log, *request,
+                         [writer](const v1::SpaceResponse& part) { return writer->Write(part); });
     });
   }
 

@@ -373,6 +373,7 @@ int Main(int argc, char** argv) {
         AddFailoverCommands, AddQuarantineCommands, AddMappingCommands,  AddProofCommands}) {
     add(&line);
   }
+  AddSpaceCommand(&line);
   line.Add("completion", Msg("Completion for a shell"));
   line.Add("completion bash", Msg("For bash: save it as /etc/bash_completion.d/kembarctl"),
            [&app](Context*) {

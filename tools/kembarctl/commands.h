@@ -95,6 +95,7 @@ AddCommands AddInitCommands, AddLogCommands, AddStatusCommands, AddImportCommand
     AddAuditCommands, AddDrillCommands, AddFailoverCommands, AddQuarantineCommands;
 AddCommands AddIncidentCommands, AddMappingCommands, AddTakeoverCommand, AddRestorePackageCommand;
 AddCommands AddCheckpointCommands, AddProofCommands;
+AddCommands AddSpaceCommand;
 
 // ---- What commands share, and what unit tests call ----------------------------------------------
 

@@ -80,6 +80,7 @@ constexpr std::string_view kExamples[] = {
     "source move documents/file_prod",
     "source resume documents/file_prod",
     "source retire postgres/epns_lama",
+    "space",
     "status",
     "support --to support.txt",
     "switchover --to jambi",

@@ -1,0 +1,134 @@
+// SPDX-License-Identifier: Apache-2.0
+// cmd_space.cc — `space`: the room at each site, and what takes it.
+#include <algorithm>
+
+#include "replicator/health/disk_space.h"
+#include "tools/client/reader.h"
+#include "tools/kembarctl/commands.h"
+#include "tools/status/log_view.h"
+
+namespace kembar::admin {
+namespace {
+
+// The size of the log is measured every few seconds, and that of its chunks is always new.
+uint64_t BytesOfLog(const v1::LogStatus& log) {
+  return std::max(log.stored_bytes(), log.chunk_bytes());
+}
+
+// An empty `log` stands for all logs of the node.
+Json SiteSpaceJson(const client::NodeView& node, const std::string& log) {
+  const v1::DiskStatus& disk = node.status.disk();
+  const v1::LogStatus* const held = node.Log(log);
+  uint64_t used = 0;
+  for (const v1::LogStatus& one : node.status.logs()) {
+    if (log.empty() || one.log() == log) used += BytesOfLog(one);
+  }
+  const bool told = node.status.has_disk();
+  return {{"name", node.label()},
+          {"used_bytes", OrNull(node.reachable, used)},
+          {"free_bytes", OrNull(told, disk.free_bytes())},
+          {"days_left", OrNull(RoomDays(node.status, held != nullptr ? *held : v1::LogStatus()))},
+          {"disk_used_percent", OrNull(told, PercentUsed(disk.used_bytes(), disk.free_bytes()))}};
+}
+
+Layout SpaceLayout() {
+  return Stack(
+      {Rows("sites",
+            "SITE {name} | STORED {used_bytes:bytes} | FREE {free_bytes:bytes} | DISK USED % "
+            "{disk_used_percent} | DAYS LEFT {days_left}"),
+       If("largest", Line("\nThe largest, with all their versions:")),
+       Rows("largest", "SIZE {bytes:bytes} | KIND {kind:word} | NAME {name}"),
+       If("growing", Line("\nWhat has grown fastest in the last week:")),
+       Rows("growing", "A DAY {bytes_per_day:bytes} | KIND {kind:word} | NAME {name}")});
+}
+
+// A hub has too many logs to read them all, so it names the largest.
+Answer SpaceOfManyLogs(const client::Cluster& cluster, uint64_t top) {
+  Json sites = Json::array();
+  std::map<std::string, uint64_t> sizes;
+  for (const client::NodeView& node : cluster.nodes()) {
+    sites.push_back(SiteSpaceJson(node, ""));
+    for (const v1::LogStatus& log : node.status.logs()) {
+      sizes[log.log()] = std::max(sizes[log.log()], BytesOfLog(log));
+    }
+  }
+  std::vector<std::pair<std::string, uint64_t>> logs(sizes.begin(), sizes.end());
+  std::ranges::stable_sort(logs, [](const auto& a, const auto& b) { return a.second > b.second; });
+  logs.resize(std::min<size_t>(logs.size(), top));
+  const auto entry = [](const auto& log) -> Json {
+    return {{"kind", Msg("log")}, {"name", log.first}, {"bytes", log.second}};
+  };
+  return {{{"sites", sites}, {"largest", ListOf(logs, entry)}, {"growing", Json::array()}},
+          Stack({SpaceLayout(), Line("\n--log NAME shows what takes the room of one log.")})};
+}
+
+Result<v1::SpaceResponse> AskForSpace(const client::LogHandle& handle, uint64_t top) {
+  ASSIGN_OR_RETURN(const auto node, handle.Reader());
+  auto request = client::RequestFor<v1::SpaceRequest>(handle.log());
+  request.set_each_kind(static_cast<uint32_t>(top));
+  const ProgressFn progress = handle.audience()->Progress(Msg("Reading the log"));
+  v1::SpaceResponse last;
+  const auto take = [&](const v1::SpaceResponse& answer) {
+    progress(answer.records_read(), answer.records());
+    last = answer;
+    return true;
+  };
+  const Status read = client::ReadStream(node->tender, &v1::Tender::Stub::Space, request, take);
+  if (read.code() == Code::kUnimplemented) {
+    return Status(read.code(), Msg("the node is too old to say what takes its room"),
+                  Msg("upgrade it, or name another site with --at"));
+  }
+  RETURN_IF_ERROR(read);
+  return last;
+}
+
+Json TakersJson(const google::protobuf::RepeatedPtrField<v1::SpaceResponse::Entry>& entries,
+                const char* bytes_key) {
+  return ListOf(entries, [bytes_key](const v1::SpaceResponse::Entry& entry) -> Json {
+    // The words of the node, so that they are translated.
+    constexpr Words kWords[] = {Words("table"), Words("folder"),        Words("file"),
+                                Words("other"), Words("large objects"), Words("other records")};
+    const auto said = [&kWords](const std::string& text) {
+      const auto known = std::ranges::find(kWords, text, &Words::english);
+      return known == std::end(kWords) ? Json(text) : Json(Msg(*known));
+    };
+    return {{"kind", said(entry.kind())},
+            {"name", entry.kind() == "other" ? said(entry.name()) : Json(entry.name())},
+            {bytes_key, entry.bytes()}};
+  });
+}
+
+Result<Answer> RunSpace(Context* context, const uint64_t& top) {
+  const client::LogHandle& handle = context->handle;
+  ASSIGN_OR_RETURN(const client::Cluster* const cluster, handle.Connect());
+  if (context->globals.log.empty() && cluster->Logs().size() > 1) {
+    return SpaceOfManyLogs(*cluster, top);
+  }
+  RETURN_IF_ERROR(handle.Open());
+  const Json sites =
+      ListOf(client::OfLog(cluster->nodes(), handle.log()),
+             [&handle](const client::NodeView& node) { return SiteSpaceJson(node, handle.log()); });
+  // The room at the sites is worth showing also if the log cannot be read.
+  const Result<v1::SpaceResponse> lists = AskForSpace(handle, top);
+  const v1::SpaceResponse known = lists.ok() ? *lists : v1::SpaceResponse();
+  return Answer{{{"sites", sites},
+                 {"largest", TakersJson(known.largest(), "bytes")},
+                 {"growing", TakersJson(known.growing(), "bytes_per_day")}},
+                SpaceLayout(),
+                kExitOk,
+                lists.status()};
+}
+
+}  // namespace
+
+void AddSpaceCommand(CommandLine* line) {
+  const auto top = std::make_shared<uint64_t>(10);
+  line->Add("space", Msg("Show the room at each site, and which tables, folders and files take it"),
+            RunSpace, top)
+      .Option("--top", top.get(), Msg("How many tables, folders and files to name, of each"),
+              {.min = 1, .max = 1'000})
+      .Shared({"--at"})
+      .Footer(Msg("The site reads the whole log for this. Equal contents count once."));
+}
+
+}  // namespace kembar::admin
