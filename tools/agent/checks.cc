@@ -9,6 +9,7 @@
 #include "tools/agent/postgres/database.h"
 #include "tools/agent/postgres/log_client.h"
 #include "tools/agent/postgres/setup_checks.h"
+#include "tools/agent/room_checks.h"
 #include "tools/documents/tree.h"
 #include "tools/restore/standby.h"
 
@@ -131,8 +132,8 @@ Status CheckStandbyDirectory(const std::string& dir) {
 
 std::vector<Check> CheckAgent(const AgentConfig& config) {
   std::vector<Check> checks = {{"certificate", UseTls(config.tls)}};
+  client::Cluster nodes(config.nodes);
   if (checks.front().result.ok()) {
-    client::Cluster nodes(config.nodes);
     nodes.LookOnlyFor(config.log);
     const int64_t asked_us = WallUs();
     checks.push_back({"nodes", nodes.Refresh()});
@@ -147,6 +148,9 @@ std::vector<Check> CheckAgent(const AgentConfig& config) {
   if (config.postgres) CheckPostgres(config, log_answers, &checks);
   if (config.documents) {
     checks.push_back({"documents", CheckReadable(config.documents->options.dir)});
+  }
+  if (log_answers && (config.postgres || config.documents)) {
+    for (Check& check : CheckRoomAtSites(config, &nodes)) checks.push_back(std::move(check));
   }
   if (config.sink) checks.push_back({Msg("standby database").English(), CheckSink(*config.sink)});
   if (config.documents_sink) {

@@ -165,10 +165,11 @@ Result<Protection> AgreeOnProtection(Context* context, const client::LogHandle& 
   RETURN_IF_ERROR(ChooseRecorded(handle, questions, given, &protection));
   const Recorded& recorded = protection.recorded;
   if (!recorded.database.empty()) {
-    ASSIGN_OR_RETURN(const PostgresFacts facts,
-                     ReadPostgresFacts({recorded.database, recorded.port}));
-    ASSIGN_OR_RETURN(protection.plan, PlanPostgres(facts));
-    protection.postgres = facts;
+    ASSIGN_OR_RETURN(protection.postgres, ReadPostgresFacts({recorded.database, recorded.port}));
+  }
+  RETURN_IF_ERROR(CheckRoomForProtection(handle, &protection));
+  if (protection.postgres) {
+    ASSIGN_OR_RETURN(protection.plan, PlanPostgres(*protection.postgres));
   }
   if (protection.plan.empty() && DaemonRuns("kembar-agent", AgentFilePath())) return protection;
   if (protection.postgres) Note(PlanText(*protection.postgres, protection.plan));

@@ -103,7 +103,8 @@ Status ReadServerFacts(postgres::Connection* connection, PostgresFacts* facts) {
   const std::string& data_dir = postgres::Text(row[3]);
   facts->service = ServiceOfServer(data_dir);
   std::error_code error;
-  facts->free_bytes = std::filesystem::space(data_dir + "/pg_wal", error).available;
+  facts->wal_dir = data_dir + "/pg_wal";
+  facts->free_bytes = std::filesystem::space(facts->wal_dir, error).available;
   return error ? Status(Code::kIo, Msg("{}/pg_wal: {}", {data_dir, ErrnoMsg(error.value())}))
                : Status();
 }

@@ -23,7 +23,8 @@ struct PostgresFacts {
 
   std::string wal_level;
   bool wal_unlimited = false;  // the version has max_slot_wal_keep_size, and it is not set
-  uint64_t free_bytes = 0;     // on the disk of the WAL
+  std::string wal_dir = {};
+  uint64_t free_bytes = 0;  // on the disk of the WAL
   uint64_t slots_max = 0, slots_of_others = 0;
   uint64_t senders_max = 0, senders_of_others = 0;
   // The settings that get another value at the next start, as they do after `unprotect`.

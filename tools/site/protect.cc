@@ -8,6 +8,7 @@
 #include "node/service/host.h"
 #include "tools/documents/tree.h"
 #include "tools/postgres/connection.h"
+#include "tools/room/survey.h"
 #include "tools/site/first_copy.h"
 #include "tools/site/local_postgres.h"
 #include "tools/site/mappings.h"
@@ -31,6 +32,30 @@ Result<CopyAmount> MeasureCopy(const Protection& protection) {
     amount.file_bytes += facts.size;
   }
   return amount;
+}
+
+Result<RoomPlan> PlanRoomForProtection(const client::LogHandle& handle,
+                                       const Protection& protection) {
+  const Recorded& recorded = protection.recorded;
+  agent::AgentConfig config;
+  if (!protection.writes_agent_file) {
+    ASSIGN_OR_RETURN(const AgentFile file, ReadAgentFile(AgentFilePath()));
+    config = file.config;
+  }
+  RETURN_IF_ERROR(handle.Open());
+  ASSIGN_OR_RETURN(RoomSurvey survey, RoomSurvey::Begin(handle.cluster(), handle.log()));
+  if (protection.postgres) {
+    ASSIGN_OR_RETURN(const auto connection, ConnectToLocal({recorded.database, recorded.port}));
+    RETURN_IF_ERROR(survey.AddPostgres(connection.get(), protection.postgres->wal_dir));
+    RETURN_IF_ERROR(
+        survey.AddDatabase(connection.get(), config.postgres.value_or(agent::PostgresConfig())));
+  }
+  if (!recorded.documents.empty()) {
+    documents::SourceOptions uploads = config.documents.value_or(agent::DocumentsConfig()).options;
+    uploads.dir = recorded.documents;
+    RETURN_IF_ERROR(survey.AddUploads(uploads));
+  }
+  return PlanRoom(survey.facts());
 }
 
 Status StartAgent() {
@@ -76,6 +101,27 @@ Result<Recorded> KeepAgentFile(const AgentFile& file, const Recorded& given) {
   const bool usual = std::filesystem::equivalent(dsn["host"], SocketDirOf(dsn["port"]), error) &&
                      dsn["user"] == kServiceUserName;
   return Recorded{usual ? dsn["dbname"] : "", file.documents, dsn["port"]};
+}
+
+// An office is not left without protection because the room cannot be measured. The agent tests
+// PostgreSQL's disk again before it copies.
+Status CheckRoomForProtection(const client::LogHandle& handle, Protection* protection) {
+  const Result<RoomPlan> plan = PlanRoomForProtection(handle, *protection);
+  if (!plan.ok()) {
+    handle.audience()->Note(Msg(
+        "Warning: {}", {plan.status().Prepend(Msg("the room at the sites is not known")).Told()}));
+    return {};
+  }
+  if (!plan->fault.ok() && plan->of_first_copy) {
+    return {Code::kFull, Msg("{}; nothing was changed", {plan->fault.what()}),
+            plan->fault.advice()};
+  }
+  if (!plan->warning.ok()) handle.audience()->Note(Msg("Warning: {}", {plan->warning.Told()}));
+  if (protection->postgres) {
+    uint64_t& free = protection->postgres->free_bytes;
+    free -= std::min(free, plan->beside_postgres_bytes);
+  }
+  return {};
 }
 
 Status Protect(const Protection& protection, Audience* audience) {

@@ -35,6 +35,10 @@ Result<bool> LogHasSources(const client::LogHandle& handle);
 // Takes what agent.toml says. A database counts only if it is reached as `init` sets it up.
 Result<Recorded> KeepAgentFile(const AgentFile& file, const Recorded& given);
 
+// kFull: the first copy does not fit at a site. Otherwise it takes the room of the copy from the
+// free room in `protection->postgres`. It changes nothing else.
+Status CheckRoomForProtection(const client::LogHandle& handle, Protection* protection);
+
 // Follows the plan, starts the agent, and returns when the first copy is finished.
 Status Protect(const Protection& protection, Audience* audience);
 

@@ -11,6 +11,7 @@
 #include "tools/agent/incident_watcher.h"
 #include "tools/agent/postgres/identity.h"
 #include "tools/agent/postgres/session.h"
+#include "tools/agent/room_checks.h"
 
 namespace kembar::agent {
 namespace {
@@ -112,6 +113,9 @@ Status Session::Run() {
   RETURN_IF_ERROR(NoteWrongSetup(log_.CheckOnlyDatabase()));
   ASSIGN_OR_RETURN(const auto recorded, log_.Get(kNoPackage, kIdentityPrefix + source_));
   ASSIGN_OR_RETURN(const LogStanding before, log_.Standing());
+  if (before.marker.lsn == 0 || !before.marker.last) {
+    RETURN_IF_ERROR(NoteWrongSetup(CheckRoomForRows(context_->config)));
+  }
   ASSIGN_OR_RETURN(std::vector<v1::Draft> drafts, BecomeWriter(identity, recorded, before.marker));
   if (recorded) RETURN_IF_ERROR(NoticeNewServer(identity, *recorded));
   if (before.marker.lsn != 0) RETURN_IF_ERROR(AwaitReload());

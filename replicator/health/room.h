@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: Apache-2.0
+// room.h — decides whether the sites have room for what is still to be copied (docs/more/space.md).
+// `protect`, `doctor` and the agent all ask this one function.
+//
+// Pure.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "replicator/base/status.h"
+
+namespace kembar {
+
+struct SiteRoom {
+  std::string name;
+  bool known = true;      // false: it does not answer, or is too old to say
+  std::string disk = {};  // sites with the same disk share its room; empty: not known
+  uint64_t free_bytes = 0, free_inodes = UINT64_MAX;
+  uint64_t reserve_bytes = 0;                  // with less free room, its node refuses documents
+  uint64_t quota_bytes = 0;                    // 0: the log has no quota there
+  uint64_t record_bytes = 0, chunk_bytes = 0;  // what it holds of the log
+  bool has_bucket = false;                     // chunks do not stay on its disk
+};
+
+// The disk on which PostgreSQL writes its WAL.
+struct PostgresRoom {
+  std::string disk;
+  uint64_t wal_bytes = 0;            // max_wal_size
+  uint64_t slot_bytes = UINT64_MAX;  // max_slot_wal_keep_size
+};
+
+struct RoomFacts {
+  std::vector<SiteRoom> sites = {};
+  std::optional<PostgresRoom> postgres = {};
+  // All captured tables, without their indexes. 0 when the log has its first copy of them.
+  uint64_t rows = 0, table_bytes = 0;
+  // The uploads that the log does not list yet.
+  uint64_t files = 0, file_bytes = 0;
+  uint64_t listed_bytes = 0;  // the size of the files that it lists
+  bool first_copy_of_files = false;
+};
+
+struct RoomPlan {
+  Status fault = {};              // kFull: it does not fit at a site. The hint says what to do
+  bool of_first_copy = false;     // the fault is about a first copy
+  Status fault_at_postgres = {};  // the same, for the disk that PostgreSQL shares
+  Status warning = {};
+  uint64_t beside_postgres_bytes = 0;  // what will be stored on that disk
+};
+
+RoomPlan PlanRoom(const RoomFacts& facts);
+
+// Whether the data directory of a site is on PostgreSQL's disk.
+bool SharesDiskWithPostgres(const RoomFacts& facts);
+
+}  // namespace kembar

@@ -1,0 +1,126 @@
+// SPDX-License-Identifier: Apache-2.0
+// room_test.cc — whether what is still to be copied fits at the sites.
+#include "replicator/health/room.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+namespace kembar {
+namespace {
+
+using ::testing::HasSubstr;
+
+constexpr uint64_t kGB = 1'000'000'000;
+
+// Tebo shares its disk with PostgreSQL. 100 GB of uploads wait for their first copy.
+RoomFacts OfficeWithFree(uint64_t tebo_gb, uint64_t jambi_gb) {
+  return {
+      .sites =
+          {{.name = "tebo", .disk = "a", .free_bytes = tebo_gb * kGB, .reserve_bytes = 4 * kGB},
+           {.name = "jambi", .disk = "b", .free_bytes = jambi_gb * kGB, .reserve_bytes = 4 * kGB}},
+      .postgres = PostgresRoom{.disk = "a", .wal_bytes = 2 * kGB, .slot_bytes = kGB},
+      .file_bytes = 100 * kGB,
+      .first_copy_of_files = true};
+}
+
+TEST(PlanRoom, LeavesTheReserveAndTheWalFree) {
+  EXPECT_TRUE(PlanRoom(OfficeWithFree(107, 104)).fault.ok());
+  const RoomPlan plan = PlanRoom(OfficeWithFree(106, 104));
+  EXPECT_EQ(
+      plan.fault.message(),
+      "there is not enough room at tebo: the uploads need 100 GB, and 4 GB must stay free for "
+      "the node and 3 GB for PostgreSQL's WAL, but only 106 GB are free");
+  EXPECT_THAT(plan.fault.hint(), HasSubstr("that disk lacks 1 GB"));
+  EXPECT_TRUE(plan.of_first_copy);
+  EXPECT_FALSE(plan.fault_at_postgres.ok());
+  EXPECT_EQ(plan.beside_postgres_bytes, 100 * kGB);
+}
+
+TEST(PlanRoom, AFullMirrorDoesNotHarmPostgres) {
+  const RoomPlan plan = PlanRoom(OfficeWithFree(500, 103));
+  EXPECT_THAT(plan.fault.message(), HasSubstr("not enough room at jambi"));
+  EXPECT_TRUE(plan.fault_at_postgres.ok());
+}
+
+TEST(PlanRoom, ALargeLimitOfTheSlotIsNoNeed) {
+  RoomFacts facts = OfficeWithFree(108, 500);
+  facts.postgres->slot_bytes = UINT64_MAX;
+  EXPECT_TRUE(PlanRoom(facts).fault.ok());
+}
+
+TEST(PlanRoom, TwoSitesOnOneDiskNeedItTwice) {
+  RoomFacts facts = OfficeWithFree(206, 206);
+  EXPECT_TRUE(PlanRoom(facts).fault.ok());
+  facts.sites[1].disk = "a";
+  EXPECT_THAT(PlanRoom(facts).fault.message(),
+              HasSubstr("tebo and jambi: the uploads need 200 GB"));
+  facts.sites[0].disk = facts.sites[1].disk = facts.postgres->disk = "";  // not known
+  EXPECT_TRUE(PlanRoom(facts).fault.ok());
+  EXPECT_FALSE(SharesDiskWithPostgres(facts));
+}
+
+TEST(PlanRoom, WhatIsStoredDoesNotCountAgain) {
+  // 30 GB are listed, and 20 GB of a large file are stored too. The mirror has 10 GB less.
+  RoomFacts facts = OfficeWithFree(57, 64);
+  facts.file_bytes = 70 * kGB;
+  facts.listed_bytes = 30 * kGB;
+  facts.sites[0].chunk_bytes = 50 * kGB;
+  facts.sites[1].chunk_bytes = 40 * kGB;
+  EXPECT_TRUE(PlanRoom(facts).fault.ok());
+  --facts.sites[1].free_bytes;
+  EXPECT_THAT(PlanRoom(facts).fault.message(), HasSubstr("jambi: the uploads need 60 GB"));
+}
+
+TEST(PlanRoom, OldVersionsMakeNoRoomForNewFiles) {
+  RoomFacts facts = OfficeWithFree(50, 500);
+  facts.first_copy_of_files = false;
+  facts.sites[0].chunk_bytes = facts.sites[1].chunk_bytes = 900 * kGB;
+  const RoomPlan plan = PlanRoom(facts);
+  EXPECT_FALSE(plan.fault.ok());
+  EXPECT_FALSE(plan.of_first_copy);
+}
+
+TEST(PlanRoom, ATightDiskWithNothingToCopyIsOnlyAWarning) {
+  RoomFacts facts = OfficeWithFree(5, 5);
+  facts.file_bytes = 1'000'000;
+  const RoomPlan plan = PlanRoom(facts);
+  EXPECT_TRUE(plan.fault.ok());
+  EXPECT_THAT(plan.warning.message(), HasSubstr("tebo shares its disk with PostgreSQL"));
+}
+
+TEST(PlanRoom, RowsTakeMoreThanInTheirTables) {
+  RoomFacts facts = OfficeWithFree(10, 500);
+  facts.file_bytes = 0;
+  facts.rows = 20'000'000;
+  facts.table_bytes = 2 * kGB;
+  EXPECT_THAT(PlanRoom(facts).fault.message(), HasSubstr("the database needs 5 GB"));
+  facts.sites[0].record_bytes = 2 * kGB;  // an interrupted copy
+  EXPECT_TRUE(PlanRoom(facts).fault.ok());
+}
+
+TEST(PlanRoom, AHubNeedsItsQuotaButNoDiskForChunks) {
+  RoomFacts facts = OfficeWithFree(500, 5);
+  facts.sites[1].has_bucket = true;
+  EXPECT_TRUE(PlanRoom(facts).fault.ok());
+  facts.sites[1].quota_bytes = 80 * kGB;
+  EXPECT_EQ(PlanRoom(facts).fault.hint(), "ask that site to raise the quota by 20 GB or more");
+}
+
+TEST(PlanRoom, PacksNeedInodes) {
+  RoomFacts facts = OfficeWithFree(500, 500);
+  facts.sites[1].free_inodes = 1'000;
+  EXPECT_THAT(PlanRoom(facts).fault.message(), HasSubstr("only 1,000 inodes are free"));
+}
+
+TEST(PlanRoom, WarnsOfLittleRoomAndOfASiteThatDoesNotSay) {
+  EXPECT_TRUE(PlanRoom(OfficeWithFree(157, 154)).warning.ok());
+  EXPECT_THAT(PlanRoom(OfficeWithFree(156, 154)).warning.message(),
+              HasSubstr("only 49 GB are free for new data"));
+  RoomFacts facts = OfficeWithFree(500, 0);
+  facts.sites[1].known = false;
+  EXPECT_TRUE(PlanRoom(facts).fault.ok());
+  EXPECT_THAT(PlanRoom(facts).warning.message(), HasSubstr("jambi has not said"));
+}
+
+}  // namespace
+}  // namespace kembar
