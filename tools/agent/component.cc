@@ -19,9 +19,11 @@
 #include "node/service/log.h"
 #include "replicator/base/escape.h"
 #include "tools/agent/carried.h"
+#include "tools/agent/churn_watch.h"
 #include "tools/agent/file_alarms.h"
 #include "tools/agent/incident_watcher.h"
 #include "tools/agent/postgres/log_client.h"
+#include "tools/agent/room_checks.h"
 #include "tools/agent/writer_watch.h"
 #include "tools/client/cluster.h"
 #include "tools/client/reader.h"
@@ -422,6 +424,8 @@ Component MakeDocuments(const AgentConfig& config, FirstStart first) {
   Component writing = WriterWatch::Around(writer, {run, report, [source] { source->AskAudit(); }},
                                           [source] { source->Wake(); });
   writing = WithAuditsOwed(std::move(writing), config, options.Source(), options.audit_every_s);
+  writing = WithChurnWatch(std::move(writing), config, source.get());
+  source->check_room = RoomCheckForUploads(config);
   source->desk = std::make_shared<documents::DeletionDesk>();
   return WithIncidents(std::move(writing), config, options.Source(), options.incidents,
                        source->desk);

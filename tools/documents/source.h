@@ -117,6 +117,11 @@ class DocumentsSource {
   NoteFn on_note = [](bool, const std::string&) {};
   // Is told of deletions that are held back, and may allow them. Null: none. Set it before Run.
   std::shared_ptr<DeletionDesk> desk;
+  // Called by Run with each version that it has recorded. Set it before Run.
+  std::function<void(const std::string& path, const Known&)> on_recorded = [](const std::string&,
+                                                                              const Known&) {};
+  // Called by Run before it stores anything. After an error it does not. Set it before Run.
+  std::function<Status()> check_room = [] { return Status(); };
 
  private:
   class Capture;  // everything that only Run's thread uses
