@@ -133,7 +133,7 @@ std::vector<ConfigKey> LimitKeys(NodeConfig* c) {
   return {
       {"heartbeat_ms", &c->heartbeat_ms, kHeartbeatMs,
        "how often a primary speaks to its mirrors when there is nothing to send; of a log that "
-       "stands still, only three times in `silence_ms`"},
+       "stands still, only two or three times in `silence_ms`"},
       {"silence_ms", &c->silence_ms, kSilenceMs,
        "after this silence, a site counts as unreachable; at least 3 heartbeats"},
       {"append_wait_ms", &c->append_wait_ms, Between(100, 3'600'000),

@@ -103,9 +103,13 @@ void LinkStream::OnTimer() {
     if (line_) line_->Break();
     return;
   }
-  if (endpoint_) endpoint_->KeepAlive();
-  Send({}, Ping{.wall_us = WallUs(), .ahead_us = peer_ahead_us_});
-  const std::chrono::milliseconds pause(links_->options_.ping_ms);
+  const int64_t wall_us = WallUs();
+  if (was_link() && pings_.TakeTurn(MonoMs(), {wall_us, peer_ahead_us_})) {
+    if (endpoint_) endpoint_->KeepAlive();
+    Send({}, Ping{.wall_us = wall_us, .ahead_us = peer_ahead_us_});
+  }
+  const std::chrono::milliseconds pause(was_link() ? pings_.PauseMs(MonoMs())
+                                                   : links_->options_.ping_ms);
   SetTimer(EventLoop::Clock::now() + pause, [this] { OnTimer(); });
 }
 

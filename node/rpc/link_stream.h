@@ -20,6 +20,7 @@
 #include "proto/wire/tcp_line.h"
 #include "replicator/core/send_queue.h"
 #include "replicator/link/endpoint.h"
+#include "replicator/link/ping_pace.h"
 
 namespace kembar {
 
@@ -93,6 +94,7 @@ class LinkStream final : public Call {
   std::optional<TcpLine> line_;  // set at the first ping of a link
   // How far each clock is at least ahead of the other, according to the last ping.
   int64_t peer_ahead_us_ = 0, own_ahead_us_ = 0;
+  link::PingPace pings_{links_->options_.ping_ms};
 
   v1::LinkMessage in_;
   bool reading_ = false;  // a read is under way, or what it has brought is being handed on

@@ -40,6 +40,7 @@ void LinkStream::WritePacket() {
     return;
   }
   writing_ = true;
+  pings_.NoteWrite(MonoMs());
   Write(message);
   // The exchange learns from this that the link needs more pieces.
   if (const uint64_t sent = std::exchange(pieces_left_to_, 0); sent != 0) {

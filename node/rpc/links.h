@@ -7,8 +7,8 @@
 // the same node dials again, the new stream replaces its old one. A node dials only while it has no
 // link.
 //
-// Each node sends a ping every second, and gives a peer up after 5 s of silence. A peer is not
-// silent while the bytes of a large message arrive.
+// Each node sends a ping when it has sent nothing for a second, and gives a peer up after 5 s of
+// silence. A peer is not silent while the bytes of a large message arrive.
 //
 // A peer is recognised by the identity of its data directory. If a younger directory comes under a
 // known name (a replaced disk), it replaces the older one. An older directory that comes back is

@@ -96,8 +96,13 @@ struct ReplicaOptions {
   int64_t resend_ms = 5'000;    // send again when nothing was acknowledged for this time
   size_t sources_max = 10'000;  // a primary refuses a new source when the log has this many
 
-  // The interval between the ticks, and so between the heartbeats, of an idle log.
-  int64_t rest_ms() const { return std::max(heartbeat_ms, silence_ms / 3); }
+  // The interval between the ticks, and so between the heartbeats, of an idle log. These are most
+  // of the packets on an idle line. So they may be rarer than three in `silence_ms`, as long as one
+  // may be late by two of TCP's timeouts, and they spare the link its pings.
+  int64_t rest_ms() const {
+    constexpr int64_t kLateMs = 1'100, kBelowPingMs = 900;
+    return std::max({heartbeat_ms, silence_ms / 3, std::min(silence_ms - kLateMs, kBelowPingMs)});
+  }
 };
 
 class Replica {

@@ -151,6 +151,8 @@ void Replica::OnHeartbeat(const std::string& from, const Heartbeat& heartbeat) {
     position.probe_index = 0;
   }
   position.probe_match = match;
+  // An equal root shows that it is the same log, and the identity is a third of an idle answer.
+  if (match && heartbeat.probe_index != 0 && heartbeat.seq != 0) position.log_uuid.clear();
   Tell(from, std::move(position));
 }
 

@@ -17,6 +17,8 @@ constexpr size_t kPassedPiecesMax = 4;
 // On a line as short as this, compressing so few bytes costs more time than it saves.
 constexpr int64_t kShortLineUs = 1'000;
 constexpr size_t kFewBytes = size_t{2} << 10;
+// Nobody waits for a control message after such a pause, and on an idle line these are all bytes.
+constexpr int64_t kIdleLinkUs = 100'000;
 
 // These bound the memory of both ends. Only one large parcel is open at a time.
 constexpr size_t kOpenInRankMax = 4;
@@ -105,6 +107,7 @@ bool Sender::Send(Load load, const Turn& turn, std::string* packet) {
   SetBody(body, answer_now, packet);
   flights_.push_back({{bytes, in_flight_, turn.now_us}, answer_now});
   ++packets_;
+  sent_us_ = turn.now_us;
   window_.Sent(bytes, turn.now_us);
   passed -= std::min(passed, kPassedPiecesMax * bytes);
   for (const Load lower : kLoadsInWindow) {
@@ -133,11 +136,13 @@ Body Sender::AppendWhole(Load load, int64_t now_us, std::string* packet) {
       std::clamp(window_.piece_bytes(), prompt ? kWholeBytesMax : 1, kStreamedBytesMax / 2);
   std::string plain;
   size_t count = 0;
+  bool idle = now_us - sent_us_ >= kIdleLinkUs;
   const auto take = [&](const auto& find_next, size_t divisor) {
     while (plain.size() < bytes_max / divisor && count < kItemsInPacketMax / divisor) {
       const Queue::Item* const next = find_next();
       if (next == nullptr) return;
       streams_ = streams_ || next->has_records();
+      idle = idle && !next->has_records();
       ByteWriter(&plain).Str(queue_.Take(*next).what());
       ++count;
     }
@@ -150,8 +155,8 @@ Body Sender::AppendWhole(Load load, int64_t now_us, std::string* packet) {
   take([&] { return NextWhole(!prompt); }, 1);
   take(control, 1);
   if (count == 0) return Body::kNone;
-  const bool in_vain =
-      window_.IsFast(now_us) || (line_is_short_ && in_flight_ + plain.size() <= kFewBytes);
+  const bool in_vain = !idle && (window_.IsFast(now_us) ||
+                                 (line_is_short_ && in_flight_ + plain.size() <= kFewBytes));
   if (!streams_ || in_vain || plain.size() > kStreamedBytesMax) {
     *packet += plain;
     return Body::kMessages;

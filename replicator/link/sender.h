@@ -119,6 +119,7 @@ class Sender {
   std::deque<SentPacket> flights_;
   size_t in_flight_ = 0;  // Invariant: the sum of the bytes in flights_
   uint64_t packets_ = 0;  // how many were sent with a body
+  int64_t sent_us_ = 0;   // when the last of these left
 };
 
 }  // namespace kembar::link

@@ -272,6 +272,22 @@ TEST(LinkSender, CompressesNewRecordsExceptAFewOnAShortLine) {
   EXPECT_EQ(body_of(30, SendKind::kSmall, 1'000), Body::kMessages);
 }
 
+TEST(LinkSender, CompressesTheHeartbeatsOfAnIdleLogOnAShortLineToo) {
+  SimulatedLine line({100, 0}, 1);
+  line.Send(&line.near, SendKind::kChunkContent, "", 0, "acknowledged", 100);
+  line.Send(&line.near, SendKind::kEntries, "a", 1, "record", 100);
+  line.Run(kOneSecondUs);
+  const auto heartbeat_at = [&line](int64_t now_us) {
+    line.near.endpoint->Add(
+        {.kind = SendKind::kHeartbeat, .log = "a", .what = [] { return std::string(120, 'x'); }});
+    const std::string packet = line.near.endpoint->NextPacket(now_us, true);
+    std::string_view rest = packet;
+    return ReadHead(&rest)->body;
+  };
+  EXPECT_EQ(heartbeat_at(line.now_us), Body::kStream);
+  EXPECT_EQ(heartbeat_at(line.now_us + 1'000), Body::kMessages) << "the link is busy";
+}
+
 std::string PacketOf(const Head& head, const std::vector<Piece>& pieces = {}) {
   std::string packet;
   AppendHead(head, &packet);

@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+// ping_pace.h — decides when one end of a link sends a ping.
+//
+// A ping has two jobs. It shows that this end is alive, but so does every other message. And it
+// lets both nodes compare their clocks, which is news only after one of them was set.
+//
+// Pure.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <cstdlib>
+
+namespace kembar::link {
+
+class PingPace {
+ public:
+  struct Clocks {
+    int64_t wall_us = 0;
+    int64_t peer_ahead_us = 0;  // by the peer's last ping
+  };
+
+  // This end is never silent for longer than `every_ms`.
+  explicit PingPace(int64_t every_ms) : every_ms_(every_ms) {}
+
+  void NoteWrite(int64_t now_ms) { wrote_ms_ = now_ms; }
+
+  // Whether a ping must leave now. If so, it counts as sent.
+  bool TakeTurn(int64_t now_ms, const Clocks& now) {
+    const int64_t waited_ms = now_ms - pinged_ms_;
+    const bool was_set =
+        std::abs((now.wall_us - told_.wall_us) / 1'000 - waited_ms) > kClockNewsMs ||
+        std::abs(now.peer_ahead_us / 1'000 - told_.peer_ahead_us / 1'000) > kClockNewsMs;
+    if (now_ms - wrote_ms_ < every_ms_ && waited_ms < kPeriodsMax * every_ms_ && !was_set) {
+      return false;
+    }
+    wrote_ms_ = pinged_ms_ = now_ms;
+    told_ = now;
+    return true;
+  }
+
+  // After this time, TakeTurn must be called again.
+  int64_t PauseMs(int64_t now_ms) const {
+    return std::clamp<int64_t>(wrote_ms_ + every_ms_ - now_ms, 1, every_ms_);
+  }
+
+ private:
+  static constexpr int64_t kClockNewsMs = 500;
+  // A ping that was delayed shows too small a difference, so the clocks are compared again.
+  static constexpr int64_t kPeriodsMax = 30;
+
+  const int64_t every_ms_;
+  int64_t wrote_ms_ = 0, pinged_ms_ = 0;
+  Clocks told_;
+};
+
+}  // namespace kembar::link
