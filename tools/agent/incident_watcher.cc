@@ -105,6 +105,7 @@ class IncidentWatcher {
     if (newest_ == 0)
       return {Code::kUnavailable, Msg("no node has committed a record of log {}", {log})};
     inquiry_ = {cluster_.Stubs(node->address), log};
+    cluster_.HangUpExcept(node->address);
     if (judge_) {
       ASSIGN_OR_RETURN(const v1::Record last,
                        inquiry_.RecordAt(std::min(newest_, judge_->moment().index)));

@@ -84,6 +84,12 @@ class ChannelPool {
     nodes_.erase(address);
   }
 
+  // The same for all addresses but this one.
+  void ForgetAllBut(const std::string& address) {
+    const std::lock_guard lock(mutex_);
+    std::erase_if(nodes_, [&address](const auto& node) { return node.first != address; });
+  }
+
   // Returns when the patience with this address ends. It begins with the first call after an
   // answer, so a lost site costs a program that time only once.
   Deadline BeginToAsk(const std::string& address) {

@@ -44,9 +44,10 @@ struct NodeView {
 
 class Cluster {
  public:
-  explicit Cluster(std::vector<std::string> seeds,
-                   std::shared_ptr<ChannelPool> channels = std::make_shared<ChannelPool>())
-      : seeds_(std::move(seeds)), channels_(std::move(channels)) {}
+  explicit Cluster(std::vector<std::string> seeds)
+      : seeds_(std::move(seeds)), channels_(std::make_shared<ChannelPool>()), owns_pool_(true) {}
+  Cluster(std::vector<std::string> seeds, std::shared_ptr<ChannelPool> channels)
+      : seeds_(std::move(seeds)), channels_(std::move(channels)), owns_pool_(false) {}
 
   // From now on, Refresh asks only about this log, and looks only for its nodes. Empty: the only
   // log; if there are several, it asks only the addresses that were given, because a hub may know
@@ -78,6 +79,11 @@ class Cluster {
   Result<const NodeView*> WaitForPrimary(const std::string& log, const Deadline& deadline);
 
   std::shared_ptr<NodeStubs> Stubs(const std::string& address) { return channels_->Get(address); }
+  // Closes the connections to the other nodes, unless the pool was given and so has other users.
+  // Both ends of an unused connection send pings, and a daemon would pay for them day and night.
+  void HangUpExcept(const std::string& address) {
+    if (owns_pool_) channels_->ForgetAllBut(address);
+  }
   // The next question waits for a silent node as long as the first one did.
   void RenewPatience(const std::string& address) { channels_->EndWaitFor(address); }
   // Returns `first`, and then all other reachable nodes that hold the log. Any may have a chunk.
@@ -89,6 +95,7 @@ class Cluster {
 
   const std::vector<std::string> seeds_;
   const std::shared_ptr<ChannelPool> channels_;
+  const bool owns_pool_;
   std::optional<std::string> only_;  // the only log to look for; unset: all logs
   std::vector<NodeView> nodes_;
 };

@@ -38,9 +38,11 @@ Status PrimaryFollower::FindLog() {
 }
 
 Result<std::shared_ptr<NodeStubs>> PrimaryFollower::Get(const Deadline& deadline) {
-  if (current_) return current_;
-  ASSIGN_OR_RETURN(const NodeView* primary, cluster_->WaitForPrimary(log_, deadline));
-  current_ = cluster_->Stubs(primary->address);
+  if (!current_) {
+    ASSIGN_OR_RETURN(const NodeView* primary, cluster_->WaitForPrimary(log_, deadline));
+    current_ = cluster_->Stubs(primary->address);
+  }
+  cluster_->HangUpExcept(current_->address);
   return current_;
 }
 
