@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "node/view/moments.h"
+#include "node/view/newest_report.h"
 #include "replicator/base/time.h"
 #include "replicator/health/verdict.h"
 #include "replicator/log/control.h"
@@ -118,28 +119,63 @@ class OutageFinder {
     return {};
   }
 
-  // Adds the latest gap between two reports that is long, or that has a failover in it.
+  // Adds the latest gap between two reports that is long, or that has a failover in it. An agent
+  // ends a gap with a capture's own report, but the report before the gap may be a carried one.
   Status FindGap(const PartProof& capture, const std::vector<Outage>& failovers) {
-    const std::string item = kProgressPrefix + capture.name;
     int64_t next_us = kOutageLasts;
     uint64_t next_index = UINT64_MAX;
-    const ItemRange range{
-        .package = kNoPackage, .item_prefix = item, .as_of = facts_.commit_index, .brief = true};
-    return store_.VisitItems(log_, range, [&](const ItemVersion& report) {
-      if (report.item != item || next_us < since_us_) return Visit::kStop;
-      const auto is_inside = [&](const Outage& failover) {
-        return report.index <= failover.as_of && failover.as_of < next_index;
-      };
+    const auto is_gap = [&](uint64_t index, int64_t time_us) {
       const bool is_long = next_us == kOutageLasts ? !capture.fresh && capture.time_us != 0
-                                                   : next_us - report.time_us > gap_us_;
-      if (is_long || std::ranges::any_of(failovers, is_inside)) {
-        found_.push_back({.start_us = report.time_us, .end_us = next_us, .as_of = report.index});
-        return Visit::kStop;
+                                                   : next_us - time_us > gap_us_;
+      return is_long || FailoverBetween(failovers, index, next_index) != nullptr;
+    };
+    const std::string item = kProgressPrefix + capture.name;
+    while (next_index > 1) {
+      const ItemRange range{.package = kNoPackage,
+                            .item_prefix = item,
+                            .as_of = std::min(facts_.commit_index, next_index - 1),
+                            .brief = true};
+      std::optional<Outage> own;  // the stretch after an own report, if it looks like a gap
+      RETURN_IF_ERROR(store_.VisitItems(log_, range, [&](const ItemVersion& report) {
+        if (report.item != item || next_us < since_us_) return Visit::kStop;
+        if (is_gap(report.index, report.time_us)) {
+          own = Outage{.start_us = report.time_us, .end_us = next_us, .as_of = report.index};
+          return Visit::kStop;
+        }
+        next_us = report.time_us;
+        next_index = report.index;
+        return Visit::kNext;
+      }));
+      if (!own) break;
+      const Outage* const failover = FailoverBetween(failovers, own->as_of, next_index);
+      const uint64_t to = failover != nullptr ? failover->as_of : next_index - 1;
+      ASSIGN_OR_RETURN(const Outage gap, WithoutCarried(*own, capture.name, to));
+      if (is_gap(gap.as_of, gap.start_us)) {
+        found_.push_back(gap);
+        break;
       }
-      next_us = report.time_us;
-      next_index = report.index;
-      return Visit::kNext;
-    });
+      next_us = own->start_us;
+      next_index = own->as_of;
+    }
+    return {};
+  }
+
+  static const Outage* FailoverBetween(const std::vector<Outage>& failovers, uint64_t from,
+                                       uint64_t to) {
+    const auto found = std::ranges::find_if(
+        failovers, [&](const Outage& one) { return from <= one.as_of && one.as_of < to; });
+    return found == failovers.end() ? nullptr : &*found;
+  }
+
+  // Moves the start of a gap to the capture's last report up to the record `to`.
+  Result<Outage> WithoutCarried(Outage gap, const std::string& source, uint64_t to) const {
+    ASSIGN_OR_RETURN(const uint64_t last,
+                     NewestReportOf(store_, log_, source, std::min(to, facts_.commit_index)));
+    if (last <= gap.as_of) return gap;
+    ASSIGN_OR_RETURN(const Record carrier, ReadRecord(store_, log_, last));
+    gap.start_us = carrier.time_us;
+    gap.as_of = last;
+    return gap;
   }
 
   Status FindIncidents() {

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "node/view/newest_report.h"
 #include "replicator/log/items.h"
 #include "replicator/log/record_time.h"
 #include "replicator/schema/items.h"
@@ -123,9 +124,13 @@ Result<Moments::Reading> ReadCaptureReport(const Store& store, const std::string
                                            const std::string& source, uint64_t index) {
   if (index == 0) return Moments::Reading{};
   ASSIGN_OR_RETURN(const std::optional<Record> read, ReadIfWhole(store, log, index));
-  if (!read || read->item != kProgressPrefix + source) return Moments::Reading{};
+  if (!read) return Moments::Reading{};
   const Record& record = *read;
-  if (std::optional<CaptureReport> report = DecodeCaptureReport(record.payload)) {
+  std::optional<CaptureReport> report =
+      record.item == kProgressPrefix + source
+          ? DecodeCaptureReport(record.payload)
+          : DecodeCarriedReports(record.item, record.payload)[source];
+  if (report) {
     const int64_t by_primary_us = RecordTime(record) - report->behind_ms * 1'000;
     report->until_us = std::max<int64_t>(std::min(report->until_us, by_primary_us), 0);
     return Moments::Reading{.report = *report};
@@ -188,8 +193,7 @@ Result<int64_t> CapturedUntil(const Store& store, const std::string& log, uint64
   }
   int64_t until_us = INT64_MAX;
   for (const std::string& source : sources) {
-    ASSIGN_OR_RETURN(const uint64_t index,
-                     NewestVersionOf(store, log, kProgressPrefix + source, as_of));
+    ASSIGN_OR_RETURN(const uint64_t index, NewestReportOf(store, log, source, as_of));
     ASSIGN_OR_RETURN(const uint64_t retired,
                      NewestVersionOf(store, log, kRetiredPrefix + source, as_of));
     if (retired > index) continue;
@@ -247,13 +251,14 @@ class Moments::Prover {
   }
 
   Result<Reading> Read(const std::string& source, uint64_t index) {
-    if (const auto known = known_->readings.find(index); known != known_->readings.end()) {
+    if (const auto known = known_->readings.find({index, source});
+        known != known_->readings.end()) {
       return known->second;
     }
     ASSIGN_OR_RETURN(const Reading reading, ReadCaptureReport(store_, log_, source, index));
     if (reading.report.until_us == 0 && !reading.inferred) return reading;  // it may be repaired
     if (known_->readings.size() >= kReadingsKept) known_->readings.clear();
-    return known_->readings[index] = reading;
+    return known_->readings[{index, source}] = reading;
   }
 
   // The moment is never later than it can be by this node's own clock.
@@ -324,8 +329,7 @@ class Moments::Prover {
     }
     int64_t until_us = until_us_;
     for (const PartProof& capture : proof_.captures) {
-      ASSIGN_OR_RETURN(const uint64_t report,
-                       NewestVersionOf(store_, log_, kProgressPrefix + capture.name, index));
+      ASSIGN_OR_RETURN(const uint64_t report, NewestReportOf(store_, log_, capture.name, index));
       ASSIGN_OR_RETURN(const Reading reading, Read(capture.name, report));
       until_us = std::min(until_us, reading.report.until_us);
     }

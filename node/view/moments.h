@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <map>
 #include <string>
+#include <utility>
 
 #include "node/service/mutex.h"
 #include "replicator/content/ledger.h"
@@ -58,9 +59,9 @@ class Moments {
 
  private:
   struct Log {
-    std::string history;                   // the rest is valid while this stays the same
-    std::map<uint64_t, Reading> readings;  // by the index of the report
-    uint64_t searched_to = 0;              // `last_data` is the newest up to this index
+    std::string history;  // the rest is valid while this stays the same
+    std::map<std::pair<uint64_t, std::string>, Reading> readings;  // by record and by source
+    uint64_t searched_to = 0;  // `last_data` is the newest up to this index
     DataRecord last_data;
     std::map<std::string, int64_t> clocks_apart_ms;
   };

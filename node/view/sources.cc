@@ -5,6 +5,7 @@
 #include <set>
 
 #include "node/service/clock.h"
+#include "node/view/newest_report.h"
 #include "replicator/base/utf8.h"
 #include "replicator/health/gaps.h"
 #include "replicator/health/incident_alarms.h"
@@ -131,6 +132,19 @@ std::vector<Alarm> WorstFew(std::vector<Alarm> alarms) {
 
 }  // namespace
 
+void Sources::TakeCarried(const Record& record, Log* state) {
+  for (const auto& [name, report] : DecodeCarriedReports(record.item, record.payload)) {
+    const auto known = state->sources.find(name);
+    if (known == state->sources.end()) continue;
+    Source& source = known->second;
+    if (!source.progressed || source.reporter != record.source) continue;
+    source.read_ms = MonoMs();
+    source.seen.retired = false;
+    source.seen.index = record.index;
+    source.seen.time_us = RecordTime(record);
+  }
+}
+
 void Sources::TakeStandby(const Record& record, Log* state) {
   if (record.item.starts_with(kRetiredPrefix)) {
     state->standbys.erase(record.item.substr(sizeof kRetiredPrefix - 1));
@@ -238,6 +252,7 @@ void Sources::Take(const Record& record, Log* state) const {
   const bool is_progress = name.kind == ItemKind::kProgress;
   if (source.progressed && !is_progress) return;
   source.progressed = is_progress;
+  if (is_progress) source.reporter = record.source;
   source.read_ms = MonoMs();
   seen.index = record.index;
   seen.time_us = RecordTime(record);
@@ -245,6 +260,7 @@ void Sources::Take(const Record& record, Log* state) const {
   for (const Alarm& alarm : seen.alarms) {
     if (!is_progress && alarm.since_us != 0) seen.time_us = std::min(seen.time_us, alarm.since_us);
   }
+  if (is_progress) TakeCarried(record, state);
 }
 
 std::vector<SourceSeen> Sources::Of(const std::string& log) const {
@@ -367,13 +383,19 @@ Status Sources::Rewind(const std::string& log, const Applied& committed) {
 // acknowledgement is read, because the newest one may be forged.
 Result<Sources::Log> Sources::Read(const std::string& log, uint64_t as_of) const {
   std::set<uint64_t> records;
+  std::vector<std::string> captures;
   for (const std::string_view prefix : kPrefixes) {
     const ItemRange range{
         .package = kNoPackage, .item_prefix = std::string(prefix), .as_of = as_of, .brief = true};
     RETURN_IF_ERROR(store_->VisitItems(log, range, [&](const ItemVersion& version) {
       records.insert(version.index);
+      if (prefix == kProgressPrefix) captures.push_back(version.item.substr(prefix.size()));
       return prefix == kAcknowledgedPrefix ? Visit::kNext : Visit::kNextItem;
     }));
+  }
+  for (const std::string& capture : captures) {
+    ASSIGN_OR_RETURN(const uint64_t report, NewestReportOf(*store_, log, capture, as_of));
+    if (report != 0) records.insert(report);
   }
   Log state;
   // They come in the order of the log, so progress after a retirement ends the retirement.

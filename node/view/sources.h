@@ -58,6 +58,7 @@ class Sources final : public Fold {
   struct Source {
     SourceSeen seen;
     bool progressed = false;  // it has reported progress at least once
+    std::string reporter;     // who has appended its last own report
     int64_t read_ms = 0;      // when this node read the record, by its steady clock
   };
   struct Standby {
@@ -88,6 +89,7 @@ class Sources final : public Fold {
   // What the records up to `as_of` say.
   Result<Log> Read(const std::string& log, uint64_t as_of) const;
   void Take(const Record& record, Log* state) const;
+  static void TakeCarried(const Record& record, Log* state);
   static void TakeStandby(const Record& record, Log* state);
   static std::vector<PartProof> StandbysOf(const Log& state);
   void TakeAcknowledgement(const Record& record, Log* state) const;

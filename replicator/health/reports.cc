@@ -6,6 +6,7 @@
 
 #include "replicator/base/msg.h"
 #include "replicator/base/time.h"
+#include "replicator/schema/items.h"
 
 namespace kembar {
 namespace {
@@ -14,32 +15,57 @@ namespace {
 constexpr int64_t kReportedSlackMaxS = 86'400;
 constexpr int64_t kHeartbeatMaxS = 3'600;
 constexpr int64_t kReportedBehindMaxMs = int64_t{36'500} * 86'400'000;
+constexpr size_t kCarrierBytesMax = 4'096;
+
+nlohmann::ordered_json CaptureReportJson(const CaptureReport& report) {
+  if (report.until_us == 0) return {{"copied", report.copied}, {"to_copy", report.to_copy}};
+  return {{"until", JsonTime(report.until_us)},
+          {"behind_ms", report.behind_ms},
+          {"slack_s", report.slack_s}};
+}
+
+// Throws if a key has the wrong type.
+CaptureReport CaptureReportIn(const nlohmann::json& json) {
+  const Result<int64_t> until = ParseTime(json.value("until", ""));
+  return {.until_us = until.ok() ? std::max<int64_t>(*until, 0) : 0,
+          .behind_ms =
+              std::clamp(json.value("behind_ms", int64_t{0}), int64_t{0}, kReportedBehindMaxMs),
+          .slack_s = std::clamp(json.value("slack_s", int64_t{0}), int64_t{0}, kReportedSlackMaxS),
+          .copied = json.value("copied", uint64_t{0}),
+          .to_copy = json.value("to_copy", uint64_t{0})};
+}
 
 }  // namespace
 
-std::string EncodeCaptureReport(const CaptureReport& report) {
-  if (report.until_us == 0) {
-    return nlohmann::ordered_json{{"copied", report.copied}, {"to_copy", report.to_copy}}.dump();
-  }
-  return nlohmann::ordered_json{{"until", JsonTime(report.until_us)},
-                                {"behind_ms", report.behind_ms},
-                                {"slack_s", report.slack_s}}
-      .dump();
+std::string EncodeCaptureReport(const CaptureReport& report, const CarriedReports& carried) {
+  nlohmann::ordered_json json = CaptureReportJson(report);
+  for (const auto& [source, other] : carried) json["with"][source] = CaptureReportJson(other);
+  return json.dump();
 }
 
 std::optional<CaptureReport> DecodeCaptureReport(std::string_view payload) try {
   if (payload.empty()) return std::nullopt;
-  const nlohmann::json json = nlohmann::json::parse(payload.begin(), payload.end());
-  const Result<int64_t> until = ParseTime(json.value("until", ""));
-  return CaptureReport{
-      .until_us = until.ok() ? std::max<int64_t>(*until, 0) : 0,
-      .behind_ms =
-          std::clamp(json.value("behind_ms", int64_t{0}), int64_t{0}, kReportedBehindMaxMs),
-      .slack_s = std::clamp(json.value("slack_s", int64_t{0}), int64_t{0}, kReportedSlackMaxS),
-      .copied = json.value("copied", uint64_t{0}),
-      .to_copy = json.value("to_copy", uint64_t{0})};
+  return CaptureReportIn(nlohmann::json::parse(payload.begin(), payload.end()));
 } catch (const nlohmann::json::exception&) {
   return CaptureReport{};
+}
+
+CarriedReports DecodeCarriedReports(std::string_view item, std::string_view payload) try {
+  if (!item.starts_with(kProgressPrefix + std::string(kDocumentsSources)) ||
+      payload.size() > kCarrierBytesMax || payload.find("\"with\"") == std::string_view::npos) {
+    return {};
+  }
+  const nlohmann::json json = nlohmann::json::parse(payload.begin(), payload.end());
+  CarriedReports carried;
+  for (const auto& entry : json.at("with").items()) {
+    const CaptureReport report = CaptureReportIn(entry.value());
+    if (entry.key().starts_with(kDatabaseSources) && report.until_us != 0) {
+      carried[entry.key()] = report;
+    }
+  }
+  return carried;
+} catch (const nlohmann::json::exception&) {
+  return {};
 }
 
 bool MeansDataIsLacking(Condition condition) {

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -26,10 +27,18 @@ struct CaptureReport {
   uint64_t copied = 0;   // rows or files of the first copy that are done
   uint64_t to_copy = 0;  // how many there are; 0: not known
 };
-std::string EncodeCaptureReport(const CaptureReport& report);
+// The report of a directory can carry that of a database, so that one record serves both. Such a
+// report counts only if the same agent has written the database's last own report.
+using CarriedReports = std::map<std::string, CaptureReport>;  // by source
+// An agent writes a database's own report at least this often. So a reader's search is short.
+inline constexpr int64_t kOwnReportEveryUs = 600'000'000;
+
+std::string EncodeCaptureReport(const CaptureReport& report, const CarriedReports& carried = {});
 // Nothing: the payload is empty, as an agent of version 0.1.0 writes it. A payload that cannot be
 // read proves no moment.
 std::optional<CaptureReport> DecodeCaptureReport(std::string_view payload);
+// The reports that a version of this item carries. Those that name no moment are left out.
+CarriedReports DecodeCarriedReports(std::string_view item, std::string_view payload);
 
 // Whether a capture with this alarm may lack data, although it makes progress.
 bool MeansDataIsLacking(Condition condition);

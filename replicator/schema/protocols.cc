@@ -22,6 +22,7 @@ constexpr Feature kFeatures[] = {
     // A primary sends signed checkpoints, and its mirrors cosign them.
     {"checkpoints", 3},
     kReleaseFeature,
+    kJointReportsFeature,
 };
 
 Msg NameWithVersion(const Msg& name, const Release& release) {

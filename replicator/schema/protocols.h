@@ -50,6 +50,8 @@ struct Feature {
 };
 // Nodes let contents of documents go. An older one would ask for them for ever.
 inline constexpr Feature kReleaseFeature{"release", 4};
+// One record holds the reports of both captures. An older node would miss that of the database.
+inline constexpr Feature kJointReportsFeature{"joint-reports", 4};
 std::span<const Feature> Features();
 // The members that keep a feature off; none: it is on. A member without a release, whose version is
 // not known, keeps it off.

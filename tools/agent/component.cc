@@ -59,6 +59,7 @@ class LogFinder {
       LogInfo("{}: log {} is read at node {}", who_, found_log_, node->name);
     }
     node_ = node->name;
+    cluster_.HangUpExcept(node->address);
     return FoundLog{cluster_.Stubs(node->address), *node->Log(found_log_)};
   }
 
@@ -318,7 +319,7 @@ Report ReportOf(const documents::SourceStatus& s, const documents::SourceOptions
                 .every_s = options.canary_every_s,
                 .captured_us = s.captured_us,
                 .slack_s = s.remote || s.unwatched > 0 ? options.reconcile_every_s : 0,
-                .work = s.recorded + s.deleted,
+                .work = s.recorded - s.canaries + s.deleted,
                 .copied = s.files,
                 .to_copy = s.files + s.pending};
   const SourceMetrics out{"kembar_agent_documents_", s.source, now_us, page};

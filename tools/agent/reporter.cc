@@ -10,6 +10,7 @@
 #include "node/service/clock.h"
 #include "node/service/log.h"
 #include "proto/wire/credentials.h"
+#include "proto/wire/release.h"
 #include "replicator/health/gaps.h"
 #include "tools/agent/postgres/harm.h"
 #include "tools/agent/postgres/log_client.h"
@@ -32,6 +33,20 @@ constexpr int64_t kDeniedPauseMs = 60'000;
 std::string StandbyItemsOf(const AgentConfig& config) {
   const Identity* const self = OwnIdentity();
   return kStandbyPrefix + (self == nullptr ? "" : self->institution + "/") + config.name + "/";
+}
+
+// Somebody who has chosen so short a period wants to see each step of this capture.
+bool ReportsBriskly(const Report& report) {
+  return report.every_s > 0 && report.every_s < kProgressEveryS;
+}
+
+bool AllNodesRead(const Feature& feature, const v1::StatusResponse& primary) {
+  Releases nodes = {{primary.node(), ReleaseOf(primary)}};
+  for (const v1::PeerStatus& peer : primary.logs(0).peers()) {
+    nodes[peer.name()] =
+        peer.has_release() ? std::optional(FromProto(peer.release())) : std::nullopt;
+  }
+  return MembersWithout(feature, nodes).empty();
 }
 
 class LogReporter {
@@ -75,6 +90,7 @@ class LogReporter {
     log_ = std::make_unique<LogClient>(config_, "agent/" + config_.name, client::Millis(3'000));
     loaded_.clear();
     standbys_.clear();
+    ask_primary_ms_ = 0;
     RETURN_IF_ERROR(log_->Connect());
     return log_->List({.package = kNoPackage, .item_prefix = StandbyItemsOf(config_)},
                       [this](const restore::Version& version) {
@@ -83,13 +99,62 @@ class LogReporter {
                       });
   }
 
+  // The payload of a capture's newest report, which a report of the directory may carry.
+  Result<std::optional<std::string>> LastProgress(const std::string& source) {
+    ASSIGN_OR_RETURN(auto progress, log_->Get(kNoPackage, kProgressPrefix + source));
+    if (!progress || !source.starts_with(kDatabaseSources)) return progress;
+    const int64_t own_us = DecodeCaptureReport(*progress).value_or(CaptureReport{}).until_us;
+    const auto take = [&](const restore::Version& version) {
+      const CaptureReport carried = DecodeCarriedReports(version.item, version.payload)[source];
+      if (version.source == "agent/" + config_.name && own_us != 0 && carried.until_us > own_us) {
+        progress = EncodeCaptureReport(carried);
+      }
+      return Status::Ok();
+    };
+    const std::string carriers = kProgressPrefix + std::string(kDocumentsSources);
+    const Status listed = log_->List({.package = kNoPackage,
+                                      .item_prefix = carriers,
+                                      .with_payload = true,
+                                      .in_log_order = true},
+                                     take);
+    if (listed.code() != Code::kCorrupt) RETURN_IF_ERROR(listed);  // the own report is true, too
+    return progress;
+  }
+
   Status Load(const std::string& source, LookTime now) {
     if (loaded_.contains(source)) return {};
     ASSIGN_OR_RETURN(const auto trouble, log_->Get(kNoPackage, kTroublePrefix + source));
-    ASSIGN_OR_RETURN(const auto progress, log_->Get(kNoPackage, kProgressPrefix + source));
+    ASSIGN_OR_RETURN(const auto progress, LastProgress(source));
     diaries_[source].Load(trouble.value_or(""), progress, now);
     loaded_.insert(source);
     return {};
+  }
+
+  // Learns whether the reports may share a record. If the primary does not say it, they do not.
+  void AskPrimary(ReportDiary* rows, LookTime now) {
+    if (now.mono_ms < ask_primary_ms_) return;
+    ask_primary_ms_ = now.mono_ms + kMomentEveryMs;
+    const Result<v1::StatusResponse> primary = log_->PrimaryStatus();
+    joint_ = primary.ok() && AllNodesRead(kJointReportsFeature, *primary);
+    if (!primary.ok()) return LogDebug("cannot ask the primary: {}", primary.status().ToString());
+    const uint64_t epoch = primary->logs(0).epoch();
+    if (std::exchange(epoch_, epoch) != epoch) rows->ForgetOwnReport();
+  }
+
+  // An agent has at most one capture of each kind.
+  std::vector<v1::Draft> LookAtCaptures(const std::vector<Report>& reports, LookTime now) {
+    const Report *files = nullptr, *rows = nullptr;
+    for (const Report& report : reports) {
+      if (report.source.empty()) continue;
+      (report.source.starts_with(kDatabaseSources) ? rows : files) = &report;
+    }
+    if (files == nullptr || rows == nullptr) {
+      const Report* const only = files != nullptr ? files : rows;
+      return only == nullptr ? std::vector<v1::Draft>() : diaries_[only->source].Look(*only, now);
+    }
+    AskPrimary(&diaries_[rows->source], now);
+    return ReportDiary::LookAtBoth({&diaries_[files->source], files},
+                                   {&diaries_[rows->source], rows}, joint_, now);
   }
 
   Status Write(std::vector<Report>* reports, LookTime now) {
@@ -102,17 +167,16 @@ class LogReporter {
       RETURN_IF_ERROR(Load(report.source, now));
       all_known = all_known && diaries_[report.source].known();
     }
-    std::vector<v1::Draft> drafts;
-    std::set<std::string> standbys;
     for (Report& report : *reports) {
-      std::vector<v1::Draft> more;
       if (!all_known) report.captured_us = 0;
-      if (!report.source.empty()) more = diaries_[report.source].Look(report, now);
-      if (!report.standby.empty()) {
-        const std::string& item = *standbys.insert(StandbyItemsOf(config_) + report.standby).first;
-        if (loaded_.insert(item).second) diaries_[item].Load({}, std::nullopt, now);
-        more = diaries_[item].LookAtStandby(item, report, now);
-      }
+    }
+    std::vector<v1::Draft> drafts = LookAtCaptures(*reports, now);
+    std::set<std::string> standbys;
+    for (const Report& report : *reports) {
+      if (report.standby.empty()) continue;
+      const std::string& item = *standbys.insert(StandbyItemsOf(config_) + report.standby).first;
+      if (loaded_.insert(item).second) diaries_[item].Load({}, std::nullopt, now);
+      std::vector<v1::Draft> more = diaries_[item].LookAtStandby(item, report, now);
       std::ranges::move(more, std::back_inserter(drafts));
     }
     // A standby that has left the configuration is not missed. During a reload, all may be away.
@@ -175,6 +239,9 @@ class LogReporter {
   std::optional<int64_t> raised_ms_;            // when the nodes were last told of harm directly
   int64_t denied_until_ms_ = 0;
   int64_t ask_accepted_ms_ = 0;
+  int64_t ask_primary_ms_ = 0;
+  bool joint_ = false;  // these two are what the primary has said last
+  uint64_t epoch_ = 0;
 };
 
 }  // namespace
@@ -185,6 +252,7 @@ void ReportDiary::Load(const std::string& trouble, const std::optional<std::stri
   has_progress_ = progress.has_value();
   progress_us_ = 0;
   written_ms_.reset();
+  ForgetOwnReport();
   written_ = DecodeCaptureReport(progress.value_or("")).value_or(CaptureReport{});
   // The moment of an earlier process stays true. One in the future comes from a wrong clock.
   if (until_us_ == 0 && written_.until_us != 0 && written_.until_us <= now.wall_us) {
@@ -212,6 +280,7 @@ std::vector<Alarm> ReportDiary::Lasting(const Report& report, int64_t now_us) {
 // A new moment is put on the steady clock at once, so that it stays right if the wall clock is set.
 void ReportDiary::NoteMoment(const Report& report, LookTime now) {
   if (std::exchange(work_, report.work) != report.work) worked_us_ = now.wall_us;
+  worked_us_ = std::min(worked_us_, now.wall_us);  // the clock may have been set back
   if (report.captured_us == 0 || report.captured_us == until_us_) return;
   if (report.captured_us > now.wall_us) return;
   until_us_ = report.captured_us;
@@ -221,10 +290,13 @@ void ReportDiary::NoteMoment(const Report& report, LookTime now) {
 bool ReportDiary::IsProgressDue(const Report& report, LookTime now) const {
   // Use half of the period, because it is not exact. The clock may also be set back.
   const int64_t every_s = report.every_s > 0 ? report.every_s : kProgressEveryS;
-  if (std::abs(report.progress_us - progress_us_) >= every_s * 500'000) return true;
+  const int64_t waited_ms = written_ms_ ? now.mono_ms - *written_ms_ : kMomentEveryMs;
+  if (std::abs(report.progress_us - progress_us_) >= every_s * 500'000 &&
+      (ReportsBriskly(report) || until_us_ == 0 || waited_ms >= kMomentEveryMs)) {
+    return true;
+  }
   // A capture that cannot begin is named by its alarm instead.
   if (!has_progress_) return report.state != "starting" && report.state != "waiting";
-  const int64_t waited_ms = written_ms_ ? now.mono_ms - *written_ms_ : kMomentEveryMs;
   if (until_us_ == 0) return report.copied > written_.copied && waited_ms >= kMomentSoonMs;
   if (until_us_ == written_.until_us) return false;
   // The first moment, or the first after a long time.
@@ -232,7 +304,17 @@ bool ReportDiary::IsProgressDue(const Report& report, LookTime now) const {
   return waited_ms >= (written_.until_us < worked_us_ ? kMomentSoonMs : kMomentEveryMs);
 }
 
-v1::Draft ReportDiary::Progress(const Report& report, LookTime now) {
+bool ReportDiary::HasNews(const Report& report) const {
+  return until_us_ != 0 && (until_us_ != written_.until_us || report.progress_us != progress_us_);
+}
+
+// After a pause, a record of its own tells readers where the pause has ended.
+bool ReportDiary::MayBeCarried(LookTime now) const {
+  return until_us_ != 0 && std::abs(now.wall_us - own_us_) < kOwnReportEveryUs && written_ms_ &&
+         now.mono_ms - *written_ms_ < 2 * kMomentEveryMs;
+}
+
+CaptureReport ReportDiary::NoteWritten(const Report& report, LookTime now) {
   has_progress_ = true;
   progress_us_ = report.progress_us;
   written_ms_ = now.mono_ms;
@@ -241,7 +323,13 @@ v1::Draft ReportDiary::Progress(const Report& report, LookTime now) {
               .slack_s = report.slack_s,
               .copied = report.copied,
               .to_copy = report.to_copy};
-  return PutDraft(kProgressPrefix + report.source, EncodeCaptureReport(written_));
+  return written_;
+}
+
+v1::Draft ReportDiary::Progress(const Report& report, LookTime now, const CarriedReports& carried) {
+  own_us_ = now.wall_us;
+  return PutDraft(kProgressPrefix + report.source,
+                  EncodeCaptureReport(NoteWritten(report, now), carried));
 }
 
 std::optional<v1::Draft> ReportDiary::LastLook(const Report& report, LookTime now) {
@@ -254,17 +342,49 @@ std::vector<v1::Draft> ReportDiary::Look(const Report& report, LookTime now) {
   std::vector<v1::Draft> drafts;
   NoteMoment(report, now);
   if (IsProgressDue(report, now)) drafts.push_back(Progress(report, now));
+  AddTrouble(report, now, &drafts);
+  return drafts;
+}
+
+std::vector<v1::Draft> ReportDiary::LookAtBoth(Capture files, Capture rows, bool joint,
+                                               LookTime now) {
+  joint = joint && !ReportsBriskly(*files.report) && !ReportsBriskly(*rows.report);
+  files.diary->NoteMoment(*files.report, now);
+  rows.diary->NoteMoment(*rows.report, now);
+  // New data is safe only when the moments of both captures cover it. Rows change so often that
+  // the directory follows them only if that costs no record.
+  rows.diary->worked_us_ = std::max(rows.diary->worked_us_, files.diary->worked_us_);
+  if (joint) files.diary->worked_us_ = rows.diary->worked_us_;
+  bool files_due = files.diary->IsProgressDue(*files.report, now);
+  bool rows_due = rows.diary->IsProgressDue(*rows.report, now);
+  if (joint && (files_due || rows_due)) {
+    files_due = files_due || files.diary->HasNews(*files.report);
+    rows_due = rows_due || rows.diary->HasNews(*rows.report);
+  }
+  std::vector<v1::Draft> drafts;
+  CarriedReports carried;
+  if (joint && files_due && rows_due && rows.diary->MayBeCarried(now)) {
+    carried[rows.report->source] = rows.diary->NoteWritten(*rows.report, now);
+  } else if (rows_due) {
+    drafts.push_back(rows.diary->Progress(*rows.report, now));
+  }
+  if (files_due) drafts.push_back(files.diary->Progress(*files.report, now, carried));
+  rows.diary->AddTrouble(*rows.report, now, &drafts);
+  files.diary->AddTrouble(*files.report, now, &drafts);
+  return drafts;
+}
+
+void ReportDiary::AddTrouble(const Report& report, LookTime now, std::vector<v1::Draft>* drafts) {
   const std::vector<Alarm> lasting = Lasting(report, now.wall_us);
   std::string trouble = lasting.empty() ? std::string() : EncodeTrouble(lasting);
   const bool begins_or_ends = trouble.empty() != recorded_.empty();
   if (trouble == recorded_ || (!begins_or_ends && now.mono_ms - trouble_written_ms_ < kRewriteMs)) {
-    return drafts;
+    return;
   }
   const std::string item = kTroublePrefix + report.source;
-  drafts.push_back(trouble.empty() ? DeleteDraft(item) : PutDraft(item, trouble));
+  drafts->push_back(trouble.empty() ? DeleteDraft(item) : PutDraft(item, trouble));
   recorded_ = std::move(trouble);
   trouble_written_ms_ = now.mono_ms;
-  return drafts;
 }
 
 // That a standby is not filled is told at once: its first report must not say that it works.

@@ -4,8 +4,10 @@
 //
 // The reporter has its own thread, because a capture that hangs or restarts cannot report that. It
 // writes a capture's progress and moment as "progress/SOURCE"; a node measures the time since then.
-// It writes lasting alarms as "trouble/SOURCE", and deletes that item when all is well. A warm
-// standby has one item "standby/…" for its sign of life and its alarms.
+// When it can, it writes the reports of both captures as one record, because these records are most
+// of what an idle office writes. It writes lasting alarms as "trouble/SOURCE", and deletes that
+// item when all is well. A warm standby has one item "standby/…" for its sign of life and its
+// alarms.
 //
 // While the log takes no records, the alarms about harm to the database's server go to the nodes
 // directly. That is when they matter most.
@@ -46,12 +48,26 @@ class ReportDiary {
   std::vector<v1::Draft> LookAtStandby(const std::string& item, const Report& report, LookTime now);
   std::optional<v1::Draft> LastLook(const Report& report, LookTime now);  // before the agent ends
 
+  struct Capture {
+    ReportDiary* diary;
+    const Report* report;
+  };
+  // Look, for the two captures of one agent. `joint`: all nodes can read a report that another one
+  // carries.
+  static std::vector<v1::Draft> LookAtBoth(Capture files, Capture rows, bool joint, LookTime now);
+  // The next report is a record of its own. It marks the end of an outage.
+  void ForgetOwnReport() { own_us_ = 0; }
+
  private:
   // Returns the alarms that have lasted long enough to be told.
   std::vector<Alarm> Lasting(const Report& report, int64_t now_us);
-  v1::Draft Progress(const Report& report, LookTime now);
+  void AddTrouble(const Report& report, LookTime now, std::vector<v1::Draft>* drafts);
+  CaptureReport NoteWritten(const Report& report, LookTime now);
+  v1::Draft Progress(const Report& report, LookTime now, const CarriedReports& carried = {});
   void NoteMoment(const Report& report, LookTime now);
   bool IsProgressDue(const Report& report, LookTime now) const;
+  bool HasNews(const Report& report) const;
+  bool MayBeCarried(LookTime now) const;
 
   std::map<Condition, int64_t> since_us_;  // when each alarm began
   std::string recorded_;                   // the alarms, as the log has them
@@ -59,11 +75,12 @@ class ReportDiary {
   bool has_progress_ = false;
   int64_t progress_us_ = 0;            // the last progress that was written
   std::optional<int64_t> written_ms_;  // when the last progress or sign of life was written
+  int64_t own_us_ = 0;                 // when the last progress was a record of its own
   // The newest moment, by the wall clock and by the steady one.
   int64_t until_us_ = 0, until_ms_ = 0;
   CaptureReport written_;
   uint64_t work_ = 0;
-  int64_t worked_us_ = 0;  // when Report::work last changed
+  int64_t worked_us_ = 0;  // when data was last recorded that the next moment should cover
 };
 
 // Calls `look` every second until `stop`, and writes its reports to the log.

@@ -29,8 +29,8 @@ namespace {
 constexpr int64_t kRetryMs = 1'000;
 // After this time, deletions no longer wait for files that do not settle.
 constexpr int64_t kLateNs = 30 * kSecondNs;
-// An idle source still takes a turn this often. That is its sign of life when it has no canary.
-constexpr int64_t kIdleNs = 10 * kSecondNs;
+// An idle source still takes a turn this often. New rows are safe only when its moment has moved.
+constexpr int64_t kIdleNs = 2 * kSecondNs;
 // A tree that other machines can change is scanned this often, but only a fifth of the time.
 constexpr int64_t kRemoteScanNs = 10 * kSecondNs;
 constexpr int64_t kRestsPerScan = 4;
@@ -394,6 +394,7 @@ class DocumentsSource::Capture {
     facts_.recorded_us = WallUs();
     const int64_t mtime_ns = known_.at(path).mtime_ns;
     if (path == kCanaryFile) facts_.canary_us = mtime_ns / 1'000;
+    if (path == kCanaryFile) ++facts_.canaries;
     if (!IsTimeLimit(mtime_ns)) return;
     source_->on_note(false, EncodePath(path) + ": its time is not within the years 1677 to 2262, " +
                                 "so the nearest of these is recorded");

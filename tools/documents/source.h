@@ -75,6 +75,7 @@ struct SourceStatus {
   uint64_t unwatched = 0;  // directories without inotify events
   uint64_t reconciliations = 0;
   uint64_t events_lost = 0;
+  uint64_t canaries = 0;  // how many of the recorded files were canaries
   // Microseconds since 1970 UTC; 0: never.
   int64_t started_us = 0;
   int64_t reconciled_us = 0;

@@ -500,6 +500,21 @@ TEST_F(CapturerTest, ABatchSaysThatItBringsTheCanary) {
   EXPECT_TRUE(host_.batches[0].canary);
 }
 
+TEST_F(CapturerTest, AnEchoOfTheCanaryIsCountedAndNotRecorded) {
+  Shape({"kembar", "canary"}, {"source", "at"}, {"source"});
+  Feed(pg::Relation(50, "kembar", "canary", {{"source", true}, {"at"}}));
+  Transaction(1'000, {pg::Update(50, 0, {}, {"db", "10:00"})});
+  Transaction(2'000, {pg::Update(50, 0, {}, {"db", "10:00"})});
+  EXPECT_EQ(host_.batches.size(), 1U);
+  EXPECT_EQ(counts_.echoes, 1U);
+  Transaction(3'000, {pg::Update(50, 0, {}, {"db", "10:04"})});
+  Transaction(4'000, {pg::Delete(50, 'K', {"db", "10:04"})});
+  Transaction(5'000, {pg::Insert(50, {"db", "10:04"})});
+  EXPECT_EQ(host_.batches.size(), 4U);
+  EXPECT_EQ(counts_.echoes, 1U);
+  EXPECT_EQ(counts_.canaries, 3U);
+}
+
 TEST_F(CapturerTest, MessagesThatDoNotFitAreErrors) {
   const auto refused = [this](const std::string& bytes) {
     return !capturer_->Handle(*postgres::DecodePgMessage(bytes)).ok();

@@ -118,5 +118,77 @@ TEST_F(ReportDiaryTest, GoesOnWithWhatTheLogHolds) {
   EXPECT_EQ(Look(1, 0), "-trouble");
 }
 
+// An agent with both captures and the default periods. It looks once a second.
+class BothDiariesTest : public ::testing::Test {
+ protected:
+  // Returns how many records it has written.
+  size_t Run(int64_t seconds) {
+    size_t records = 0;
+    for (const int64_t end = second_ + seconds; second_ < end; ++second_) {
+      const int64_t now_us = kBegin + second_ * kSecond;
+      if (!files_stuck_) files_.captured_us = now_us - kSecond;
+      if (!rows_stuck_) rows_.captured_us = rows_.progress_us = now_us - 3 * kSecond;
+      for (const v1::Draft& draft : ReportDiary::LookAtBoth(
+               {&of_files_, &files_}, {&of_rows_, &rows_}, joint_, {now_us, second_ * 1'000})) {
+        ++records;
+        CarriedReports all = DecodeCarriedReports(draft.item(), draft.payload());
+        if (draft.item().ends_with(rows_.source)) own_rows_s_ = second_;
+        all[draft.item().substr(sizeof "progress")] = *DecodeCaptureReport(draft.payload());
+        for (const auto& [source, report] : all) told_[source] = {second_, report.until_us};
+      }
+      oldest_s_ = std::max(oldest_s_, second_ - SafeUntilS());
+    }
+    return records;
+  }
+  int64_t SafeUntilS() {
+    return (std::min(told_[files_.source].second, told_[rows_.source].second) - kBegin) / kSecond;
+  }
+
+  Report files_{.state = "watching", .source = "documents/f", .every_s = 300};
+  Report rows_{.state = "streaming", .source = "postgres/epns", .every_s = 30};
+  ReportDiary of_files_, of_rows_;
+  bool joint_ = true, files_stuck_ = false, rows_stuck_ = false;
+  int64_t second_ = 0, oldest_s_ = 0, own_rows_s_ = 0;
+  std::map<std::string, std::pair<int64_t, int64_t>> told_;  // the second, and the moment
+};
+
+TEST_F(BothDiariesTest, AnIdleDayHasOneRecordEveryHalfMinute) {
+  EXPECT_EQ(Run(86'400), 2'880U + 144U);
+  EXPECT_LE(oldest_s_, 33);
+}
+
+TEST_F(BothDiariesTest, AnOlderNodeGetsARecordForEachCapture) {
+  joint_ = false;
+  EXPECT_EQ(Run(3'600), 2U * 120U);
+  EXPECT_GE(own_rows_s_, second_ - 30);
+  EXPECT_LE(oldest_s_, 33);
+}
+
+TEST_F(BothDiariesTest, NewDataOfEitherCaptureIsSafeWithinSeconds) {
+  for (Report* const report : {&files_, &rows_}) {
+    for (int64_t phase = 0; phase < 31; ++phase) {
+      Run(60 + phase);
+      const int64_t bid_s = second_;
+      ++report->work;
+      Run(9);
+      EXPECT_GE(SafeUntilS(), bid_s) << report->source << " " << phase;
+    }
+  }
+}
+
+TEST_F(BothDiariesTest, NeitherCaptureKeepsTheOtherAlive) {
+  for (auto [stuck, report] :
+       {std::pair(&rows_stuck_, &rows_), std::pair(&files_stuck_, &files_)}) {
+    Run(100);
+    *stuck = true;
+    EXPECT_LE(Run(300), 12U);
+    EXPECT_LE(told_[report->source].first, second_ - 270) << report->source;
+    *stuck = false;
+    Run(1);
+    EXPECT_EQ(told_[report->source].first, second_ - 1) << report->source;
+    EXPECT_EQ(own_rows_s_ == second_ - 1, report == &rows_) << "an own record ends a gap";
+  }
+}
+
 }  // namespace
 }  // namespace kembar::agent

@@ -4,6 +4,7 @@
 
 #include <gtest/gtest.h>
 
+#include "node/view/disturbance.h"
 #include "replicator/health/verdict.h"
 #include "tests/unit/node/memory_log.h"
 
@@ -35,6 +36,16 @@ class MomentsTest : public ::testing::Test, protected MemoryLog {
   void AddMoment(const std::string& source, int64_t behind_s, int64_t clock_ahead_s = 0) {
     const int64_t second = static_cast<int64_t>(last_) + 1 - behind_s + clock_ahead_s;
     AddReport(source, EncodeCaptureReport({second * kSecond, behind_s * 1'000}));
+  }
+  // One record with the moments of both captures.
+  void AddBoth(int64_t files_behind_s, int64_t rows_behind_s) {
+    const auto report = [this](int64_t behind_s) {
+      return CaptureReport{(static_cast<int64_t>(last_) + 1 - behind_s) * kSecond,
+                           behind_s * 1'000};
+    };
+    AddReport(kFiles,
+              EncodeCaptureReport(report(files_behind_s), {{kRows, report(rows_behind_s)}}));
+    reports_[kRows] = last_;
   }
   int64_t Captured() { return *CapturedUntil(store_, kLog, last_) / kSecond; }
 
@@ -98,6 +109,43 @@ TEST_F(MomentsTest, TheOldestSourceCountsAndMustBeFresh) {
   EXPECT_FALSE(later.safe);
   EXPECT_EQ(later.safe_until_us, 18 * kSecond);
   EXPECT_EQ(later.reasons.at(0).condition, Condition::kSourceStale);
+}
+
+TEST_F(MomentsTest, ACarriedReportGivesItsOwnMoment) {
+  AddFilesUpTo(9);
+  AddMoment(kRows, 1);
+  AddFilesUpTo(199);
+  AddBoth(1, 3);
+  AddFilesUpTo(209);
+  AddBoth(4, 2);
+  EXPECT_TRUE(AtPrimary(211, 210).safe);
+  EXPECT_EQ(AtPrimary(211, 210).safe_until_us, 206 * kSecond);
+  EXPECT_EQ(AtPrimary(211, 209).safe_until_us, 197 * kSecond);
+  // The database is stuck, and the directory goes on for long.
+  while (last_ < 3'000) AddMoment(kFiles, 1);
+  EXPECT_FALSE(AtPrimary(3'001, last_).safe);
+  EXPECT_EQ(Captured(), 208);
+}
+
+TEST_F(MomentsTest, AnOutageBeginsWithTheLastCarriedReport) {
+  const auto outage = [this] {
+    NodeFacts node{.node = "tebo", .source_silence_ms = 1'800'000};
+    node.logs[kLog].commit_index = last_;
+    node.logs[kLog].proof.captures = {{.name = kRows, .time_us = 1, .fresh = true}};
+    return *FindLatestOutage(store_, node, kLog, 0);
+  };
+  AddMoment(kRows, 0);
+  while (last_ < 600) AddBoth(1, 1);
+  AddMoment(kRows, 1);
+  EXPECT_FALSE(outage().has_value());
+  while (last_ < 700) AddBoth(1, 1);
+  while (last_ < 1'099) AddMoment(kFiles, 1);
+  AddMoment(kRows, 1);
+  while (last_ < 1'699) AddBoth(1, 1);
+  AddMoment(kRows, 1);
+  ASSERT_TRUE(outage().has_value());
+  EXPECT_EQ(outage()->start_us, 700 * kSecond);
+  EXPECT_EQ(outage()->end_us, 1'100 * kSecond);
 }
 
 TEST_F(MomentsTest, AMirrorHasTheMomentOfWhatItHolds) {

@@ -85,6 +85,21 @@ TEST_F(SourcesTest, OnlyProgressCounts) {
   EXPECT_EQ(Text(0), "");
 }
 
+TEST_F(SourcesTest, ACarriedReportCountsOnlyFromTheAgentOfThatDatabase) {
+  const std::string both =
+      R"({"until":"1970-01-01T00:00:01.000000Z","behind_ms":9,"slack_s":0,"with":{"postgres/epns":)"
+      R"({"until":"1970-01-01T00:00:01.000000Z","behind_ms":9,"slack_s":60}}})";
+  Put("agent/spse", "progress/documents/f", "-", both);
+  EXPECT_EQ(Text(last_), "documents/f@1") << "the database has never reported";
+  Put("agent/spse", "progress/postgres/epns");
+  Put("agent/spse", "progress/documents/f", "-", both);
+  Put("agent/spse", "progress/documents/f");
+  EXPECT_EQ(Text(last_), "documents/f@4, postgres/epns@3");
+  Put("agent/other", "progress/documents/f", "-", both);
+  Put("agent/spse", "progress/documents/f", "-", R"({"with":{"postgres/epns":7}})");
+  EXPECT_EQ(Text(last_), "documents/f@6, postgres/epns@3");
+}
+
 TEST_F(SourcesTest, NobodyCanMakeTheStatusLargeWithCapturesOrTheirAlarms) {
   for (int i = 0; i < 100; ++i) Put("agent/x", "progress/postgres/" + std::to_string(i));
   Put("agent/spse", "progress/postgres/epns");

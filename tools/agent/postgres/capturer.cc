@@ -195,6 +195,7 @@ Status Capturer::OnCommit(const postgres::CommitMessage& commit) {
   }
   if (batches_->open.drafts.empty() && current_.part == 1) return {};  // nothing was captured
   ++counts_->transactions;
+  if (batches_->open.canary) ++counts_->canaries;
   current_.changes = changes_;
   return batches_->End(true);
 }
@@ -346,6 +347,11 @@ Status Capturer::PutRow(const Relation& relation, const std::string& was, const 
     item = KeylessRowItem(table, digest, ++state_->keyless[table][digest]);
   } else {
     ASSIGN_OR_RETURN(item, KeyedItem(relation, row));
+  }
+  if (table == kCanaryTable && std::exchange(canary_, payload) == payload && was == item &&
+      !relation.key.empty()) {
+    ++counts_->echoes;
+    return {};
   }
   // The parts come before everything else of this change, because they may end batches.
   RETURN_IF_ERROR(batches_->AddParts(payload));

@@ -95,6 +95,8 @@ class BatchWriter {
 
 struct CaptureCounts {
   uint64_t transactions = 0;
+  uint64_t canaries = 0;  // the transactions that have brought a canary
+  uint64_t echoes = 0;    // canaries that came as the log has them, and so were not recorded
   uint64_t rows = 0;
   std::map<TableName, uint64_t> unmapped;  // how many rows went to "-"; empty without a mapping
   uint64_t incomplete = 0;  // changes that needed a row which the log lacked; repaired later
@@ -169,6 +171,7 @@ class Capturer {
   Lsn handled_ = 0;
   Touches* touches_ = nullptr;
   bool expects_resent_ = false;
+  std::string canary_;  // the payload of the canary row that was recorded last
 
   // The current transaction. Until its commit, its marker's LSN is where the commit record begins.
   Marker& current_ = batches_->open.marker;

@@ -431,12 +431,11 @@ Result<Value> Database::UseCanary(const std::string& sql,
   return result;
 }
 
-Status Database::WriteCanary() {
-  return UseCanary(
-             "INSERT INTO kembar.canary (source, at) VALUES ($1, pg_catalog.clock_timestamp()) "
-             "ON CONFLICT (source) DO UPDATE SET at = excluded.at",
-             {config_.name})
-      .status();
+Status Database::WriteCanary(bool echo) {
+  const std::string write =
+      "INSERT INTO kembar.canary (source, at) VALUES ($1, pg_catalog.clock_timestamp()) "
+      "ON CONFLICT (source) DO UPDATE SET at = ";
+  return UseCanary(write + (echo ? "canary.at" : "excluded.at"), {config_.name}).status();
 }
 
 Result<bool> Database::CanaryIsOlder(std::string_view at) {

@@ -113,7 +113,8 @@ class Database {
   // Creates the schema and the table of the canary. Fails if the role lacks the rights.
   Status PrepareCanary();
   // kTimeout: the table is locked. kDenied: it is gone, or is not as the agent has created it.
-  Status WriteCanary();
+  // An `echo` leaves the time of the row as it is (canary_pace.h).
+  Status WriteCanary(bool echo);
   // Whether the server's canary row is older than `at`, or is missing although its table exists.
   Result<bool> CanaryIsOlder(std::string_view at);
 

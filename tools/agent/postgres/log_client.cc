@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "node/service/clock.h"
+#include "proto/wire/release.h"
 #include "replicator/base/escape.h"
 #include "tools/client/reader.h"
 
@@ -32,6 +33,19 @@ Status LogClient::Connect() {
   RETURN_IF_ERROR(follower_.FindLog());
   cluster_.LookOnlyFor(log());  // further logs may be created later
   return follower_.Get(Deadline::After(timeout_)).status();
+}
+
+Result<v1::StatusResponse> LogClient::PrimaryStatus() {
+  constexpr client::Millis kWait{1'000};
+  ASSIGN_OR_RETURN(const auto node, follower_.Get(Deadline::After(kWait)));
+  auto request = client::RequestFor<v1::StatusRequest>(log());
+  ToProto(ThisRelease(), request.mutable_caller());
+  Result<v1::StatusResponse> said = client::Call(node->admin.get(), &v1::Admin::Stub::Status,
+                                                 request, kWait, Msg::Plain(node->address));
+  if (said.ok() && said->logs_size() == 1 && said->logs(0).role() == v1::ROLE_PRIMARY) return said;
+  follower_.Failed();
+  RETURN_IF_ERROR(said.status());
+  return Status(Code::kUnavailable, Msg("log {} has no reachable primary", {log()}));
 }
 
 Status LogClient::Append(std::vector<v1::Draft> drafts) {

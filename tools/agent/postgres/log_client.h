@@ -39,6 +39,10 @@ class LogClient {
   Status Connect();
   const std::string& log() const { return follower_.log(); }
 
+  // What the primary says about itself, and about this log as its only one. It asks no other node
+  // while it knows the primary, and it gives up after a moment.
+  Result<v1::StatusResponse> PrimaryStatus();
+
   // Appends under the name of the source. Use it only for records that may be lost or repeated,
   // such as a report of the current state.
   Status Append(std::vector<v1::Draft> drafts);

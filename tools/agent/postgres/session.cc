@@ -134,7 +134,10 @@ Status Session::Handle(const postgres::PgMessage& message) {
   const auto* const begin = std::get_if<postgres::BeginMessage>(&message);
   // A commit that waits for this agent is not visible in the catalog, so looking would not help.
   if (begin != nullptr && !stats_.slot.synchronous) RETURN_IF_ERROR(NoticeTruncate(begin->xid));
-  return capturer_.Handle(message);
+  const uint64_t echoes = stats_.counts.echoes;
+  RETURN_IF_ERROR(capturer_.Handle(message));
+  if (stats_.counts.echoes != echoes) stats_.canary_us = WallUs();
+  return {};
 }
 
 Status Session::Tick() {

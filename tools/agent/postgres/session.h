@@ -16,6 +16,7 @@
 #include <stop_token>
 
 #include "replicator/schema/incident.h"
+#include "tools/agent/postgres/canary_pace.h"
 #include "tools/agent/postgres/guard.h"
 #include "tools/agent/postgres/moment.h"
 #include "tools/agent/postgres/reconcile.h"
@@ -170,6 +171,7 @@ class Session : private CaptureHost {
   Status AdvanceMoment(CaptureMoment::Look look);
   void SetCanary(const Status& status);
   Status Canary();
+  bool LogTakesRecords();
   Status Sequences();
   Status CheckSchema();
   Status PublishBusyTables();
@@ -238,7 +240,9 @@ class Session : private CaptureHost {
   TableFiles files_;      // what NoticeTruncate has last read, and when
   Clock::time_point files_at_;
   CaptureMoment moment_;
-  Lsn target_wal_ = 0;  // what the server had written at `target_us_`
+  CanaryPace canary_pace_{postgres_.canary_every_s};
+  int64_t logged_canary_us_ = 0;  // the last LogWriter::Progress::canary_us that was counted
+  Lsn target_wal_ = 0;            // what the server had written at `target_us_`
   int64_t target_us_ = 0;
 };
 

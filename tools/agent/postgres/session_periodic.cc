@@ -46,7 +46,9 @@ Status Session::Periodic() {
 // Takes what the log has acknowledged into the statistics, and returns it.
 LogWriter::Progress Session::CountAcknowledged() {
   LogWriter::Progress log = writer_->progress();
-  if (log.canary_us != 0) stats_.canary_us = log.canary_us;
+  if (std::exchange(logged_canary_us_, log.canary_us) != log.canary_us) {
+    stats_.canary_us = log.canary_us;
+  }
   if (log.committed_us != 0) stats_.committed_us = log.committed_us;
   stats_.batches = earlier_batches_ + log.batches;
   return log;
@@ -140,10 +142,25 @@ void Session::SetCanary(const Status& status) {
   if (!status.ok()) LogWarning("source={} no canary: {}", source_, status.ToString());
 }
 
+// If it does not, a canary must try to get there, so that this agent raises its own alarms.
+bool Session::LogTakesRecords() {
+  const Result<v1::StatusResponse> primary = log_.PrimaryStatus();
+  if (!primary.ok()) return false;
+  const v1::LogStatus& log = primary->logs(0);
+  return log.trouble().empty() &&
+         (log.state() == v1::LOG_STATE_PROTECTED || log.state() == v1::LOG_STATE_SOLO);
+}
+
 Status Session::Canary() {
   if (!stats_.canary_on) return {};
   if (stats_.canary_us == 0) stats_.canary_us = WallUs();
-  Status status = database_.WriteCanary();
+  const LogWriter::Progress log = writer_->progress();
+  const uint64_t batches = log.batches + log.waiting;
+  const bool echo = !stats_.slot.synchronous && log.waiting == 0 &&
+                    canary_pace_.EchoIsEnough(MonoMs(), batches) && LogTakesRecords();
+  Status status = database_.WriteCanary(echo);
+  if (status.ok() && !echo) canary_pace_.NoteRenewed(MonoMs(), batches);
+  if (status.ok()) advanced_at_ = Clock::now();  // the canaries let the slot advance
   // The table is locked, or somebody dropped or changed it: that must not stop the capture.
   if (status.ok() || status.code() == Code::kTimeout) return {};
   if (status.code() != Code::kDenied) return status;

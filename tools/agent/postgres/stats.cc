@@ -88,7 +88,7 @@ Report ReportOf(const SourceStats& s, const PostgresConfig& config, int64_t now_
                 .captured_us = s.captured_us,
                 .slack_s = std::max(config.schema_check_every_s,
                                     s.has_large_objects ? config.large_objects_every_s : 0),
-                .work = s.counts.transactions + s.reconciliations,
+                .work = s.counts.transactions - s.counts.canaries + s.reconciliations,
                 .copied = s.copy_steps,
                 .to_copy = s.rows_estimate};
   // Progress is reported only as long as the canary reaches the log, too.

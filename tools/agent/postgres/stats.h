@@ -42,7 +42,8 @@ struct SourceStats {
   uint64_t rows_estimate = 0;
   bool canary_on = false;
   std::string canary_why_off;
-  // When a canary last reached the log, or else when the first was written. 0: none is expected.
+  // When a canary last reached the log or came as the log has it, or else when the first was
+  // written. 0: none is expected.
   int64_t canary_us = 0;
   int64_t server_seen_us = 0;
   int64_t committed_us = 0;  // the commit time of the last transaction in the log
