@@ -83,6 +83,25 @@ class ProtectMappingTest(PgTest):
 
         wait_for("all packages to be complete", lambda: states() == ["complete"] * 8, 60, poll_s=0.3)
 
+    def test_protect_refuses_only_a_first_copy_that_cannot_fit(self):
+        hole = f"truncate -s 1T {UPLOADS}/dump.sql"
+        changes = ("runuser -u postgres -- psql -At -c \"SELECT count(*) FROM pg_roles WHERE rolname = 'kembar'\";"
+                   "cat /srv/pg/postgresql.auto.conf /srv/pg/pg_hba.conf /etc/kembar/*.toml")
+        self.machine.shell(hole)
+        before = self.machine.shell(changes)
+        told = self.machine.try_shell("kembarctl --yes protect")
+        self.assertEqual(told.code, 1, str(told))
+        self.assertRegex(" ".join(told.err.split()),
+                         "not enough room at tebo and jambi: .*uploads need 2.1 TB.*nothing was changed.*Enlarge it")
+        self.assertEqual(self.machine.shell(changes), before)
+        self.machine.shell(f"rm {UPLOADS}/dump.sql")
+        self.assertIn("The first copy is finished", self.machine.try_shell("kembarctl --yes protect").out)
+        self.wait_complete()
+        self.machine.shell(hole)
+        self.assertIn("not enough room", self.machine.try_shell("kembarctl doctor").out)
+        self.machine.shell(f"rm {UPLOADS}/dump.sql")
+        self.assertIn("The first copy is finished", self.machine.try_shell("kembarctl --yes protect").out)
+
     def test_protect_proposes_and_the_printed_command_restores(self):
         told = self.machine.try_shell("kembarctl --yes protect")
         self.assertIn("Kembar looks for the packages", told.err)
