@@ -188,14 +188,16 @@ void BlobRunner::Finish(uint64_t id, Result<uint32_t> result) {
 
 // ---- Ensure ------------------------------------------------------------------------------------
 
-uint64_t BlobRunner::Ensure(const std::string& log, std::vector<Digest> digests, Done done) {
+uint64_t BlobRunner::Ensure(const std::string& log, std::vector<Digest> digests, Done done,
+                            uint64_t urgency) {
   MutexLock lock(&mutex_);
   const uint64_t id = next_id_++;
   waiting_[id] = {.log = log, .done = std::move(done)};
   lock.Unlock();
   if (stopping_) Finish(id, RunnerStopped());
-  workers_.Run([this, id, log, digests = std::move(digests)] {
-    if (const Status begun = BeginEnsure(id, log, digests); !begun.ok()) Finish(id, begun);
+  workers_.Run([this, id, log, urgency, digests = std::move(digests)] {
+    const Status begun = BeginEnsure(id, log, digests, urgency);
+    if (!begun.ok()) Finish(id, begun);
   });
   return id;
 }
@@ -226,7 +228,7 @@ Result<blob::EnsureChanged> BlobRunner::MirrorsOf(const std::string& log) const 
 }
 
 Status BlobRunner::BeginEnsure(uint64_t id, const std::string& log,
-                               const std::vector<Digest>& digests) {
+                               const std::vector<Digest>& digests, uint64_t urgency) {
   ASSIGN_OR_RETURN(const blob::EnsureChanged now, MirrorsOf(log));
   ASSIGN_OR_RETURN(const std::vector<Digest> missing, blobs_->Missing(log, digests));
   if (!missing.empty()) {
@@ -238,8 +240,12 @@ Status BlobRunner::BeginEnsure(uint64_t id, const std::string& log,
   const MutexLock lock(&mutex_);
   const auto waiting = waiting_.find(id);
   if (waiting == waiting_.end()) return {};
-  Post(blob::Ensure{
-      .id = id, .log = log, .digests = digests, .mirrors = now.mirrors, .need = now.need});
+  Post(blob::Ensure{.id = id,
+                    .log = log,
+                    .digests = digests,
+                    .mirrors = now.mirrors,
+                    .need = now.need,
+                    .urgency = urgency});
   // The exchange ignores a GiveUp that comes before its Ensure, so it is repeated here.
   if (waiting->second.given_up) Post(blob::GiveUp{id});
   return {};

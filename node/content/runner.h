@@ -69,7 +69,8 @@ class BlobRunner {
   // kPrecondition: this node lacks some of them. kTimeout: GiveUp was called with the id that
   // Ensure returned; the message says which node lacks how many.
   using Done = std::function<void(Result<uint32_t>)>;
-  uint64_t Ensure(const std::string& log, std::vector<Digest> digests, Done done);
+  uint64_t Ensure(const std::string& log, std::vector<Digest> digests, Done done,
+                  uint64_t urgency = 0);  // as in blob::Ensure
   void GiveUp(uint64_t id);
   // Offers chunks that were just stored to the mirrors, so that they travel while more arrive.
   void OfferAhead(const std::string& log, std::vector<Digest> digests);
@@ -97,7 +98,8 @@ class BlobRunner {
   void Finish(uint64_t id, Result<uint32_t> result);
   // The log's mirrors, and how many of them are needed. kNotPrimary: only the primary knows them.
   Result<blob::EnsureChanged> MirrorsOf(const std::string& log) const;
-  Status BeginEnsure(uint64_t id, const std::string& log, const std::vector<Digest>& digests);
+  Status BeginEnsure(uint64_t id, const std::string& log, const std::vector<Digest>& digests,
+                     uint64_t urgency);
   void Refresh();
   void FetchMissing();
   // How many more chunks each linked peer may be asked for. Peers without room are not listed.

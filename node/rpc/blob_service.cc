@@ -76,10 +76,11 @@ struct BlobService final : v1::Blob::WithAsyncMethod_Ensure<v1::Blob::Service> {
     ASSIGN_OR_RETURN(const std::string log,
                      parts.gate->Log(call->context, Right::kAppend, call->request.log()));
     ASSIGN_OR_RETURN(const std::vector<Digest> digests, ReadDigests(call->request));
-    const uint64_t id = parts.runner->Ensure(log, digests, [call](const Result<uint32_t>& sites) {
+    const auto answer = [call](const Result<uint32_t>& sites) {
       if (sites.ok()) call->response.set_sites(*sites);
       call->End(sites.status());
-    });
+    };
+    const uint64_t id = parts.runner->Ensure(log, digests, answer, call->request.urgency());
     call->Wait([this, id] { parts.runner->GiveUp(id); });
     return {};
   }

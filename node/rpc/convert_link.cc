@@ -227,6 +227,7 @@ void WriteList(const List& in, v1::LinkMessage* message, v1::BlobDigests* out) {
   bytes->reserve(in.digests.size() * sizeof(Digest));
   for (const Digest& digest : in.digests) bytes->append(AsBytes(digest));
   if constexpr (requires { in.offset; }) out->set_offset(in.offset);
+  if constexpr (requires { in.urgent; }) out->set_urgent(in.urgent);
 }
 
 template <class List>
@@ -241,6 +242,7 @@ Result<LinkPayload> ReadList(const std::string& log, const v1::BlobDigests& in) 
     out.digests.push_back(DigestFromBytes(bytes.substr(at, sizeof(Digest))));
   }
   if constexpr (requires { out.offset; }) out.offset = in.offset();
+  if constexpr (requires { out.urgent; }) out.urgent = in.urgent();
   return LinkPayload(std::move(out));
 }
 

@@ -17,10 +17,14 @@ struct Exchange::Impl {
 
   // Chunks that we ask one peer for at a time. The number grows with each chunk that arrives.
   static constexpr size_t kAskedMin = 8, kAskedMax = 32;
-  static constexpr size_t kServedMax = 64;  // chunks that one peer may ask us for at a time
+  static constexpr size_t kAskedUrgent = 16;    // urgent ones come on top
+  static constexpr size_t kUrgentKept = 4'096;  // chunks whose urgency is remembered
+  static constexpr size_t kServedMax = 64;      // chunks that one peer may ask us for at a time
   // Chunks in memory for one peer: one is being sent, and the next ones are being read.
   static constexpr size_t kLoadedMin = 2, kLoadedMax = 4;
-  // Bytes of pieces that wait in a link with packets.
+  // Bytes of pieces that wait in a link with packets. Nothing passes them, so they are no more than
+  // the link has lately taken in kSupplyUs.
+  static constexpr int64_t kSupplyUs = 500'000;
   static constexpr size_t kSupplyMin = size_t{64} << 10, kSupplyMax = size_t{1} << 20;
   static constexpr size_t kPeersAtMax = 4;    // with more peers, each gets less of these three
   static constexpr size_t kPartsMax = 64;     // chunks of which a part is kept after a cut
@@ -39,6 +43,11 @@ struct Exchange::Impl {
     SharedChunk chunk = nullptr;  // null: no answer yet
     size_t offset = 0;            // bytes of the chunk that were sent
     uint64_t round = 0;           // each log sends one chunk in a round
+    uint64_t urgency = 0;
+
+    bool GoesBefore(const Asked& other) const {
+      return urgency != other.urgency ? urgency > other.urgency : round < other.round;
+    }
   };
   struct Outgoing {
     link::Window window;           // only for a link without packets
@@ -47,20 +56,25 @@ struct Exchange::Impl {
     uint64_t end_said = 0;         // `sent` when the last empty Piece (the end mark) was sent
     int64_t moved_us = 0;          // when `taken` last grew, or sending began
     std::deque<std::pair<uint64_t, link::Flight>> flights;  // each with `sent` after it
+    // Bytes that were acknowledged since `period_us`, and in the period of kSupplyUs before it.
+    uint64_t taken_now = 0, taken_before = 0;
+    int64_t period_us = 0;
   };
   // The chunks that come from a peer.
   struct Incoming {
     std::set<ChunkId> assigned;  // all chunks that this peer should send
     // By log, the chunks that were not yet asked for; some may no longer be wanted. None is empty.
     std::map<std::string, std::deque<Digest>> pending;
-    std::string last_log;  // the log whose turn was last
+    std::deque<ChunkId> urgent;  // those of them that go first, the newest offer before the others
+    std::string last_log;        // the log whose turn was last
     // Chunks that were requested and are not saved yet, each with the bytes received so far.
     std::map<ChunkId, std::string> asked;
     size_t asked_max = kAskedMin;
     uint64_t seen = 0;  // highest Piece::sent that has arrived
     int64_t heard_us = 0;
-    std::deque<Offer> offered;  // not yet looked up
-    bool looking = false;       // one Look at a time
+    std::deque<Offer> offered;    // not yet looked up
+    bool looking = false;         // one Look at a time
+    bool looks_urgently = false;  // the offer of that Look is urgent
   };
   struct Peer {
     std::string name;
@@ -90,6 +104,7 @@ struct Exchange::Impl {
     std::deque<Digest> digests;
     std::map<std::string, Target> mirrors;
     size_t need = 0;
+    bool urgent = false;
   };
   using Pushes = std::map<uint64_t, Push>;
 
@@ -113,7 +128,7 @@ struct Exchange::Impl {
       if (!push.mirrors.contains(event.peer)) continue;
       // All chunks are offered once more, because the mirror may have come back without them.
       push.mirrors[event.peer] = {.todo = push.digests};
-      OfferMore(event.peer, push.log, &push.mirrors[event.peer]);
+      OfferMore(event.peer, push, &push.mirrors[event.peer]);
     }
   }
 
@@ -148,6 +163,7 @@ struct Exchange::Impl {
     if (in.looking || in.offered.empty()) return;
     in.looking = true;
     Offer& offer = in.offered.front();
+    in.looks_urgently = offer.urgent;
     Emit(Look{peer->name, std::move(offer.log), std::move(offer.digests)});
     in.offered.pop_front();
   }
@@ -156,11 +172,20 @@ struct Exchange::Impl {
     Peer* peer = Find(event.peer);
     if (peer == nullptr) return;
     peer->in.looking = false;
+    const bool urgent = std::exchange(peer->in.looks_urgently, false);
     LookMore(peer);
     if (!event.held.empty()) Emit(Send{event.peer, Held{event.log, std::move(event.held)}});
     for (const Digest& digest : event.missing) {
       wanted_[{event.log, digest}].tell.insert(event.peer);
       Want({event.log, digest}, {event.peer});
+    }
+    if (urgent) {
+      std::deque<ChunkId>& first = peer->in.urgent;
+      for (auto digest = event.missing.rbegin(); digest != event.missing.rend(); ++digest) {
+        first.push_front({event.log, *digest});
+      }
+      first.resize(std::min(first.size(), kUrgentKept));
+      AskMore(peer);
     }
     if (!event.missing.empty() && now_us_ < full_until_us_) Emit(Send{event.peer, DiskFull{}});
   }
@@ -225,19 +250,28 @@ struct Exchange::Impl {
     Incoming& in = peer->in;
     if (now_us_ < full_until_us_) return;
     if (in.asked.empty()) in.heard_us = now_us_;
-    while (in.asked.size() < Share(kAskedMin, in.asked_max) && !in.pending.empty()) {
+    const size_t most = Share(kAskedMin, in.asked_max);
+    for (; in.asked.size() < most + kAskedUrgent && !in.urgent.empty(); in.urgent.pop_front()) {
+      Ask(peer, in.urgent.front());
+    }
+    while (in.asked.size() < most && !in.pending.empty()) {
       auto turn = in.pending.upper_bound(in.last_log);
       if (turn == in.pending.end()) turn = in.pending.begin();
       const ChunkId id{turn->first, turn->second.front()};
       in.last_log = id.log;
       turn->second.pop_front();
       if (turn->second.empty()) in.pending.erase(turn);
-      if (!in.assigned.contains(id) || in.asked.contains(id)) continue;
-      std::string& data = in.asked[id];
-      const auto part = parts_.extract(id);
-      if (part && peer->packets) data = std::move(part.mapped().data);
-      Emit(Send{peer->name, Request{id.log, {id.digest}, data.size()}});
+      Ask(peer, id);
     }
+  }
+
+  void Ask(Peer* peer, const ChunkId& id) {
+    Incoming& in = peer->in;
+    if (!in.assigned.contains(id) || in.asked.contains(id)) return;
+    std::string& data = in.asked[id];
+    const auto part = parts_.extract(id);
+    if (part && peer->packets) data = std::move(part.mapped().data);
+    Emit(Send{peer->name, Request{id.log, {id.digest}, data.size()}});
   }
 
   // Repeats the request for every chunk that has not arrived.
@@ -304,22 +338,46 @@ struct Exchange::Impl {
     for (const Digest& digest : message.digests) {
       const ChunkId id{message.log, digest};
       if (std::ranges::count(asked, id, &Asked::id) != 0 || asked.size() >= kServedMax) continue;
-      Asked next{.id = id, .offset = message.offset};
+      Asked next{.id = id, .offset = message.offset, .urgency = UrgencyOf(id)};
       for (const Asked& other : asked) {
         if (other.id.log == id.log) next.round = std::max(next.round, other.round + 1);
         if (other.loading) next.round = std::max(next.round, other.round);
       }
-      const auto place = std::ranges::upper_bound(asked, next.round, {}, &Asked::round);
+      const auto place = std::ranges::upper_bound(asked, next, &Asked::GoesBefore);
       asked.insert(place, std::move(next));
     }
     LoadMore(peer);
   }
 
-  // While one chunk is sent, the next ones are read.
+  uint64_t UrgencyOf(const ChunkId& id) const {
+    const auto found = urgencies_.find(id);
+    return found == urgencies_.end() ? 0 : found->second;
+  }
+
+  // A mirror may have asked for some of these chunks already.
+  void MakeUrgent(const Push& push, uint64_t urgency) {
+    if (urgencies_.size() >= kUrgentKept) urgencies_.clear();
+    for (size_t i = 0; i < std::min(push.digests.size(), kUrgentKept); ++i) {
+      urgencies_[{push.log, push.digests[i]}] = urgency;
+    }
+    for (auto& [name, peer] : peers_) {
+      std::deque<Asked>& asked = peer.out.asked;
+      for (Asked& one : asked) one.urgency = std::max(one.urgency, UrgencyOf(one.id));
+      std::ranges::stable_sort(asked, &Asked::GoesBefore);
+      LoadMore(&peer);
+    }
+    SendInTurn();
+  }
+
+  // While one chunk is sent, the next ones are read. One that many have passed is read again later.
   void LoadMore(Peer* peer) {
     std::deque<Asked>& asked = peer->out.asked;
     for (size_t i = 0; i < std::min(Share(kLoadedMin, kLoadedMax), asked.size()); ++i) {
       if (!std::exchange(asked[i].loading, true)) Emit(Load{peer->name, asked[i].id});
+    }
+    for (size_t i = 2 * kLoadedMax; i < asked.size(); ++i) {
+      asked[i].loading = false;
+      asked[i].chunk = nullptr;
     }
   }
 
@@ -350,7 +408,9 @@ struct Exchange::Impl {
   bool MaySend(const Peer& peer) const {
     const Outgoing& out = peer.out;
     if (out.asked.empty() || out.asked.front().chunk == nullptr) return false;
-    const size_t room = peer.packets ? Share(kSupplyMin, kSupplyMax) : out.window.bytes();
+    const size_t supply = std::clamp<size_t>(std::max(out.taken_now, out.taken_before), kSupplyMin,
+                                             Share(kSupplyMin, kSupplyMax));
+    const size_t room = peer.packets ? supply : out.window.bytes();
     return out.sent == out.taken || out.sent - out.taken + NextPieceBytes(peer) <= room;
   }
 
@@ -396,6 +456,11 @@ struct Exchange::Impl {
   void Take(Peer* peer, PieceAck& message) {
     Outgoing& out = peer->out;
     if (message.sent <= out.taken || message.sent > out.sent) return;
+    if (now_us_ - out.period_us >= kSupplyUs) {
+      out.taken_before = std::exchange(out.taken_now, 0);
+      out.period_us = now_us_;
+    }
+    out.taken_now += message.sent - out.taken;
     out.taken = message.sent;
     out.moved_us = now_us_;
     for (; !out.flights.empty() && out.flights.front().first <= out.taken;
@@ -414,6 +479,8 @@ struct Exchange::Impl {
     for (const Digest& digest : event.digests) {
       if (seen.insert(digest).second) push.digests.push_back(digest);
     }
+    push.urgent = event.urgency != 0;
+    if (push.urgent) MakeUrgent(push, event.urgency);
     On(EnsureChanged{event.id, std::move(event.mirrors), event.need});
   }
 
@@ -436,7 +503,7 @@ struct Exchange::Impl {
     Push& push = it->second;
     size_t done = 0;
     for (auto& [name, target] : push.mirrors) {
-      OfferMore(name, push.log, &target);
+      OfferMore(name, push, &target);
       if (target.done()) ++done;
     }
     if (done < push.need) return std::next(it);
@@ -444,9 +511,9 @@ struct Exchange::Impl {
     return pushes_.erase(it);
   }
 
-  void OfferMore(const std::string& name, const std::string& log, Target* target) {
+  void OfferMore(const std::string& name, const Push& push, Target* target) {
     if (Find(name) == nullptr || target->offered.size() > kOfferedMax / 2) return;
-    Offer offer{.log = log};
+    Offer offer{.log = push.log, .urgent = push.urgent};
     while (target->offered.size() < kOfferedMax && !target->todo.empty()) {
       offer.digests.push_back(target->todo.front());
       target->offered.insert(target->todo.front());
@@ -529,7 +596,8 @@ struct Exchange::Impl {
         const bool busy = peer->packets && now_us_ - peer->out.moved_us < kOfferAgainUs;
         if (now_us_ - target.progress_us < (busy ? kOfferAgainBusyUs : kOfferAgainUs)) continue;
         target.progress_us = now_us_;
-        Emit(Send{name, Offer{push.log, {target.offered.begin(), target.offered.end()}}});
+        Emit(Send{name,
+                  Offer{push.log, {target.offered.begin(), target.offered.end()}, push.urgent}});
       }
     }
   }
@@ -544,6 +612,7 @@ struct Exchange::Impl {
   std::map<ChunkId, Wanted> wanted_;
   std::map<ChunkId, Part> parts_;
   Pushes pushes_;
+  std::map<ChunkId, uint64_t> urgencies_;  // of the last urgent Ensures, also of answered ones
   int64_t full_until_us_ = 0;
   ExchangeCounters counters_;
 };

@@ -15,6 +15,9 @@
 // window (replicator/link/window.h). A rate limit can be set as well; then the nodes take turns,
 // one piece each. The logs of one peer take turns too, one chunk each.
 //
+// A bid must not wait behind a large file either. So the mirror asks for the chunks of an urgent
+// Ensure at once, and the primary sends them next, also in the middle of another chunk.
+//
 // A node that is slow, hangs, or asks for too much harms only itself: each node has its own limit
 // for what is expected from it, and only what exceeds this limit is refused.
 //
@@ -86,6 +89,7 @@ struct Ensure {
   std::vector<Digest> digests;
   std::vector<std::string> mirrors;
   size_t need = 0;
+  uint64_t urgency = 0;  // the chunks pass all that have a lower one
 };
 struct EnsureChanged {  // the log has other mirrors now, or needs fewer of them
   uint64_t id = 0;

@@ -38,6 +38,7 @@ struct ChunkId {
 struct Offer {  // "I hold these; do you?" The answer is Held for some and Request for others.
   std::string log;
   std::vector<Digest> digests;
+  bool urgent = false;  // "Ask for these before all others."
 };
 struct Request {  // "Send me these."
   std::string log;

@@ -221,6 +221,28 @@ TEST_F(ExchangeTest, TheLogsOfOnePeerTakeTurns) {
   EXPECT_LE(jambi.saves, 42u);
 }
 
+TEST_F(ExchangeTest, AnUrgentChunkPassesABacklogInTheMiddleOfAChunk) {
+  World::Node& tebo = world_.Add("tebo");
+  World::Node& jambi = world_.Add("jambi");
+  world_.packets = true;
+  world_.link_bytes_per_s = 125'000;
+  world_.Link("tebo", "jambi", true);
+  std::vector<Digest> large;
+  for (uint64_t i = 0; i < 40; ++i) {
+    const std::string chunk = Noise(1'000 + i, kChunkBytesMax);
+    tebo.held[large.emplace_back(Sha256({chunk}))] = chunk;
+  }
+  world_.Do("tebo", Ensure{1, "log", large, {"jambi"}, 1, 7});
+  ASSERT_TRUE(world_.Run([&] { return jambi.saves == 1; }));
+  world_.Do("tebo", Ensure{2, "log", Give("tebo", 1), {"jambi"}, 1, 8});
+  ASSERT_TRUE(world_.Run([&] { return tebo.ensured.contains(2); }));
+  EXPECT_EQ(jambi.saves, 2u);
+  world_.link_bytes_per_s = 5e6;
+  ASSERT_TRUE(world_.Run([&] { return tebo.ensured.contains(1); }));
+  EXPECT_TRUE(HoldsAll("jambi", large));
+  EXPECT_LT(world_.piece_bytes, 41 * kChunkBytesMax) << "nothing has travelled twice";
+}
+
 TEST_F(ExchangeTest, ALostLastPieceIsSoonSentAgain) {
   World::Node& tebo = world_.Add("tebo");
   world_.Add("jambi");
