@@ -285,7 +285,8 @@ class Moments::Prover {
                                .time_us = std::max<int64_t>(until_us, 0),
                                .fresh = until_us > 0 && (!stale || node_.source_silence_ms == 0),
                                .copied = report.copied,
-                               .to_copy = report.to_copy});
+                               .to_copy = report.to_copy,
+                               .waits_for = report.waits_for});
     needed_ = std::max(needed_, source.index);
     return {};
   }

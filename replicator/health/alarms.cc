@@ -231,6 +231,9 @@ class AlarmJudge {
         Raise(Condition::kStandbySilent, {standby.name}).since_us = standby.time_us;
     }
     for (const PartProof& capture : log.proof.captures) {
+      if (!capture.waits_for.empty()) {
+        Raise(Condition::kMomentWaits, {capture.waits_for, capture.name});
+      }
       const auto seen = std::ranges::find(log.sources, capture.name, &SourceSeen::source);
       if (capture.fresh || capture.time_us == 0 || seen == log.sources.end()) continue;
       if (seen->silent_ms >= facts_.source_silence_ms / 3) continue;  // JudgeSource has told it

@@ -80,6 +80,7 @@ enum class Condition : uint8_t {
   kSourceSilent,
   kSourceLate,
   kSourceStale,
+  kMomentWaits,
   kStandbySilent,
   kCatchingUp,
   kLeftOut,

@@ -55,6 +55,10 @@ constexpr ConditionInfo kLogRows[] = {
     Row(kSourceStale, "source-stale", kWarning, 6,
         Words("nothing proves that the newest data of {} is recorded"),
         Words("on the server of SPSE: kembarctl doctor")),
+    AsNote(Row(kMomentWaits, "moment-waits", kWarning, 0,
+               Words("the moment waits for the file {} of {}, which is being written or sent"),
+               Words("smaller files pass it. If it does not belong there, delete it, or name it in "
+                     "exclude"))),
     Row(kStandbySilent, "standby-silent", kWarning, 0,
         Words("the warm standby {} has stopped reporting"),
         Words("start kembar-agent there. If the standby has ended for good: kembarctl source "

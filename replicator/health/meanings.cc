@@ -121,6 +121,9 @@ constexpr Meaning kRows[] = {
     {kSourceLate},
     {kSourceStale, Words("Nothing shows that the agent still records this database or folder. What "
                          "SPSE has accepted since then may have no second copy.")},
+    {kMomentWaits,
+     Words("One file is not at the other site yet, so the moment stands still. Smaller "
+           "files that came after it are copied meanwhile.")},
     {kStandbySilent},
     {kSinkStopped},
     {kSinkFails},

@@ -24,6 +24,8 @@ struct PartProof {
   uint64_t to_copy = 0;  // how many there are; 0: not known
   // What a standby has reported. A status has these among the node's alarms instead.
   std::vector<Alarm> alarms = {};
+  // The file that holds a capture's time back. A status has it among the node's notes instead.
+  std::string waits_for = {};
 };
 
 struct SiteProof {

@@ -6,6 +6,7 @@
 
 #include "replicator/base/msg.h"
 #include "replicator/base/time.h"
+#include "replicator/base/utf8.h"
 #include "replicator/schema/items.h"
 
 namespace kembar {
@@ -18,10 +19,14 @@ constexpr int64_t kReportedBehindMaxMs = int64_t{36'500} * 86'400'000;
 constexpr size_t kCarrierBytesMax = 4'096;
 
 nlohmann::ordered_json CaptureReportJson(const CaptureReport& report) {
-  if (report.until_us == 0) return {{"copied", report.copied}, {"to_copy", report.to_copy}};
-  return {{"until", JsonTime(report.until_us)},
-          {"behind_ms", report.behind_ms},
-          {"slack_s", report.slack_s}};
+  nlohmann::ordered_json json{{"copied", report.copied}, {"to_copy", report.to_copy}};
+  if (report.until_us != 0) {
+    json = {{"until", JsonTime(report.until_us)},
+            {"behind_ms", report.behind_ms},
+            {"slack_s", report.slack_s}};
+  }
+  if (!report.waits_for.empty()) json["waits_for"] = ReadableText(report.waits_for);
+  return json;
 }
 
 // Throws if a key has the wrong type.
@@ -32,7 +37,8 @@ CaptureReport CaptureReportIn(const nlohmann::json& json) {
               std::clamp(json.value("behind_ms", int64_t{0}), int64_t{0}, kReportedBehindMaxMs),
           .slack_s = std::clamp(json.value("slack_s", int64_t{0}), int64_t{0}, kReportedSlackMaxS),
           .copied = json.value("copied", uint64_t{0}),
-          .to_copy = json.value("to_copy", uint64_t{0})};
+          .to_copy = json.value("to_copy", uint64_t{0}),
+          .waits_for = ReadableText(json.value("waits_for", "").substr(0, kReportedPathMax))};
 }
 
 }  // namespace

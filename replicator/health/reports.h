@@ -16,6 +16,8 @@
 
 namespace kembar {
 
+inline constexpr size_t kReportedPathMax = 500;  // a longer path is cut
+
 struct CaptureReport {
   // The records before this report hold all that the source accepted before this time, by the
   // agent's clock. 0: the first copy is not finished.
@@ -23,9 +25,10 @@ struct CaptureReport {
   // How long before this report that was. It is measured without the wall clock, so that a node can
   // correct `until_us` by a clock of its own.
   int64_t behind_ms = 0;
-  int64_t slack_s = 0;   // how far the capture may be behind when all is well
-  uint64_t copied = 0;   // rows or files of the first copy that are done
-  uint64_t to_copy = 0;  // how many there are; 0: not known
+  int64_t slack_s = 0;         // how far the capture may be behind when all is well
+  uint64_t copied = 0;         // rows or files of the first copy that are done
+  uint64_t to_copy = 0;        // how many there are; 0: not known
+  std::string waits_for = {};  // the file that holds the moment back, percent-encoded; or empty
 };
 // The report of a directory can carry that of a database, so that one record serves both. Such a
 // report counts only if the same agent has written the database's last own report.

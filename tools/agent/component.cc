@@ -18,6 +18,7 @@
 #include "node/service/clock.h"
 #include "node/service/log.h"
 #include "replicator/base/escape.h"
+#include "replicator/health/reports.h"
 #include "tools/agent/carried.h"
 #include "tools/agent/churn_watch.h"
 #include "tools/agent/file_alarms.h"
@@ -321,7 +322,8 @@ Report ReportOf(const documents::SourceStatus& s, const documents::SourceOptions
                 .slack_s = s.remote || s.unwatched > 0 ? options.reconcile_every_s : 0,
                 .work = s.recorded - s.canaries + s.deleted,
                 .copied = s.files,
-                .to_copy = s.files + s.pending};
+                .to_copy = s.files + s.pending,
+                .waits_for = s.waits_for.substr(0, kReportedPathMax)};
   const SourceMetrics out{"kembar_agent_documents_", s.source, now_us, page};
   out.Health(report, {"starting", "reconciling", "watching", "waiting", "stopped"});
   out.Gauge("files", "Files in the log that are not deleted.", s.files);

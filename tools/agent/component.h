@@ -36,6 +36,7 @@ struct Report {
   uint64_t work = 0;    // changes whenever data was recorded
   // Rows or files that the first copy has recorded, and how many there are (0: not known).
   uint64_t copied = 0, to_copy = 0;
+  std::string waits_for = {};  // the file that holds `captured_us` back; percent-encoded
   // Only a standby sets this, to "database" or "documents". It sets `every_s`, too.
   std::string standby = {};
   bool undecided = false;  // a capture that does not know yet whether it is its source's writer

@@ -297,6 +297,7 @@ bool ReportDiary::IsProgressDue(const Report& report, LookTime now) const {
   }
   // A capture that cannot begin is named by its alarm instead.
   if (!has_progress_) return report.state != "starting" && report.state != "waiting";
+  if (report.waits_for != written_.waits_for && waited_ms >= kMomentSoonMs) return true;
   if (until_us_ == 0) return report.copied > written_.copied && waited_ms >= kMomentSoonMs;
   if (until_us_ == written_.until_us) return false;
   // The first moment, or the first after a long time.
@@ -322,7 +323,8 @@ CaptureReport ReportDiary::NoteWritten(const Report& report, LookTime now) {
               .behind_ms = now.mono_ms - until_ms_,
               .slack_s = report.slack_s,
               .copied = report.copied,
-              .to_copy = report.to_copy};
+              .to_copy = report.to_copy,
+              .waits_for = report.waits_for};
   return written_;
 }
 

@@ -34,6 +34,13 @@ class PrimaryFollower {
               const std::stop_token& stop = {});
 
   const std::string& log() const { return log_; }
+  // For another thread: a follower that knows the same primary, and uses a `copy` of cluster().
+  const Cluster& cluster() const { return *cluster_; }
+  PrimaryFollower On(Cluster* copy) const {
+    PrimaryFollower other(copy, log_);
+    other.current_ = current_;
+    return other;
+  }
   // Asks the primary why an append was not acknowledged. The error names its state and its mirrors.
   Status WhyNotAcknowledged(Millis waited);
 

@@ -129,20 +129,14 @@ void Auditor::ForgetMended(const Tree& tree) {
 
 Status Auditor::Begin(const Tree& tree) {
   const int64_t time_us = WallUs();
-  const KnownFiles before = recorder_->known();
-  RETURN_IF_ERROR(recorder_->Load());
+  std::vector<Difference> found;
+  RETURN_IF_ERROR(recorder_->Load([&](const std::string& path, const Known& file, bool in_log) {
+    const bool there = tree.Stat(path).ok();
+    if (in_log) found.push_back({file.package, path, there ? "content" : kExtraInLog});
+    if (!in_log && there) found.push_back({file.package, path, kMissingInLog});
+  }));
   running_ = AuditReport{.time_us = time_us};
-  const KnownFiles& now = recorder_->known();
-  for (const auto& [path, file] : now) {
-    const auto old = before.find(path);
-    if (old != before.end() && old->second.IsSameVersion(file)) continue;
-    AddTrouble({file.package, path, tree.Stat(path).ok() ? "content" : kExtraInLog});
-  }
-  for (const auto& [path, file] : before) {
-    if (!now.contains(path) && tree.Stat(path).ok()) {
-      AddTrouble({file.package, path, kMissingInLog});
-    }
-  }
+  for (Difference& trouble : found) AddTrouble(std::move(trouble));
   // What an earlier audit found may still wait for an operator.
   for (const Difference& trouble : last_.troubles) {
     if (trouble.why != kCannotBeRead) running_->troubles.push_back(trouble);

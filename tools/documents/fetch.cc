@@ -114,10 +114,9 @@ bool PosesAsUpload(std::string_view package, std::string_view item, const Docume
   return RuleOf(package, its_item).needs != WriteNeeds::kAppend;
 }
 
-Result<std::vector<PlacedDocument>> ListDocuments(client::NodeStubs* node, const std::string& log,
-                                                  const v1::AsOf& as_of, const Listing& listing,
-                                                  std::vector<Trouble>* unreadable) {
-  std::map<std::string, PlacedDocument> by_path;
+Status ForEachDocument(client::NodeStubs* node, const std::string& log, const v1::AsOf& as_of,
+                       const Listing& listing, const std::function<void(PlacedDocument)>& each,
+                       std::vector<Trouble>* unreadable) {
   const auto take = [&](const v1::ItemVersion& version) {
     if (listing.stop.stop_requested()) return Status(Code::kCancelled, Msg("stopping"));
     Result<Document> document = DecodeDocument(version.payload());
@@ -130,10 +129,7 @@ Result<std::vector<PlacedDocument>> ListDocuments(client::NodeStubs* node, const
     }
     const std::string& by = document->source;
     if (!listing.source.empty() && !by.empty() && by != listing.source) return Status::Ok();
-    PlacedDocument& placed = by_path[document->path];
-    if (placed.index < version.index()) {
-      placed = {version.package(), version.index(), *std::move(document), version.time_us()};
-    }
+    each({version.package(), version.index(), *std::move(document), version.time_us()});
     return Status::Ok();
   };
   const auto list = [&](const std::string& package) {
@@ -145,6 +141,18 @@ Result<std::vector<PlacedDocument>> ListDocuments(client::NodeStubs* node, const
     RETURN_IF_ERROR(CheckKnown(node, log, as_of, package));
     RETURN_IF_ERROR(list(package));
   }
+  return {};
+}
+
+Result<std::vector<PlacedDocument>> ListDocuments(client::NodeStubs* node, const std::string& log,
+                                                  const v1::AsOf& as_of, const Listing& listing,
+                                                  std::vector<Trouble>* unreadable) {
+  std::map<std::string, PlacedDocument> by_path;
+  const auto take = [&by_path](PlacedDocument listed) {
+    PlacedDocument& placed = by_path[listed.document.path];
+    if (placed.index < listed.index) placed = std::move(listed);
+  };
+  RETURN_IF_ERROR(ForEachDocument(node, log, as_of, listing, take, unreadable));
   std::vector<PlacedDocument> documents;
   documents.reserve(by_path.size());
   for (auto& [path, placed] : by_path) documents.push_back(std::move(placed));

@@ -59,6 +59,11 @@ Result<std::vector<PlacedDocument>> ListDocuments(client::NodeStubs* node, const
                                                   const v1::AsOf& as_of, const Listing& listing,
                                                   std::vector<Trouble>* unreadable = nullptr);
 
+// Calls `each` for these documents in any order, and keeps none in memory. A path may come twice.
+Status ForEachDocument(client::NodeStubs* node, const std::string& log, const v1::AsOf& as_of,
+                       const Listing& listing, const std::function<void(PlacedDocument)>& each,
+                       std::vector<Trouble>* unreadable);
+
 // Documents that rows refer to at some moment, but that did not exist in the log at that moment. An
 // application writes first the file and then the row, and Kembar captures them separately. So a
 // document may be recorded a little later than its row, or may already be deleted.

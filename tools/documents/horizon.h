@@ -39,6 +39,12 @@ class Horizon {
     return reached_us_;
   }
 
+  // The largest file that has held the moment back since `since_ns` or longer; empty: none has.
+  std::string WaitsFor(const Candidates& candidates, int64_t since_ns) const {
+    if (!target_ || target_->now_ns > since_ns) return {};
+    return candidates.LargestOfFirst(target_->candidates);
+  }
+
  private:
   struct Target {
     int64_t seen_us;

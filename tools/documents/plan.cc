@@ -2,6 +2,7 @@
 #include "tools/documents/plan.h"
 
 #include <algorithm>
+#include <bit>
 #include <set>
 
 #include "node/service/clock.h"
@@ -39,6 +40,18 @@ bool IsUntouched(const Known& known, const FileFacts& facts) {
 int64_t PauseNs(uint64_t bytes, uint64_t bytes_per_s) {
   return bytes_per_s > 0 ? static_cast<int64_t>(bytes * uint64_t{kSecondNs} / bytes_per_s) : 0;
 }
+
+// The time includes the wait behind the slice before it. A slice that was not full and did not take
+// long says nothing about the line.
+uint64_t NextSliceBytes(uint64_t room, uint64_t sent, int64_t took_ns) {
+  constexpr uint64_t kLeast = uint64_t{128} << 10, kMost = uint64_t{256} << 20;
+  constexpr uint64_t kAimMs = 4'000;
+  const auto took_ms = static_cast<uint64_t>(std::max<int64_t>(took_ns / kMsNs, 1));
+  if (sent == 0 || (2 * sent < room && took_ms <= kAimMs)) return room;
+  return std::clamp(sent * kAimMs / took_ms, kLeast, std::clamp(4 * room, kLeast, kMost));
+}
+
+int SizeClass(uint64_t bytes) { return static_cast<int>(std::bit_width(bytes >> 16)); }
 
 bool HasVanished(const std::string& path, const TreeScan& scan) {
   const auto hides = [&path](const std::string& unreadable) { return IsBelow(path, unreadable); };
@@ -115,7 +128,10 @@ bool Settling::IsRestless(int64_t now_ns) const {
 }
 
 void Candidates::Add(const std::string& path) {
-  if (ready_.contains(path)) return;
+  if (const auto ready = ready_.find(path); ready != ready_.end()) {
+    ready->second.noticed_again = true;
+    return;
+  }
   if (settling_.try_emplace(path, Entry{Settling(settle_ns_), added_}).second) ++added_;
 }
 
@@ -126,9 +142,23 @@ bool Candidates::HasOneOfFirst(uint64_t count) const {
   return std::ranges::any_of(settling_, is_one) || std::ranges::any_of(ready_, is_one);
 }
 
+std::string Candidates::LargestOfFirst(uint64_t count) const {
+  const Entries::value_type* largest = nullptr;
+  for (const Entries* entries : {&settling_, &ready_}) {
+    for (const auto& file : *entries) {
+      if (file.second.number >= count || file.first == kCanaryFile) continue;
+      if (largest == nullptr || file.second.settling.size() > largest->second.settling.size()) {
+        largest = &file;
+      }
+    }
+  }
+  return largest == nullptr ? std::string() : largest->first;
+}
+
 void Candidates::Touch(const std::string& path) {
   const auto at = ready_.find(path);
   if (at == ready_.end()) return Add(path);
+  at->second.noticed_again = true;
   order_.erase(at->second.place);
   settling_.insert(ready_.extract(at));
 }
@@ -144,23 +174,78 @@ void Candidates::Erase(const std::string& path) {
   if (const auto ready = ready_.extract(path)) order_.erase(ready.mapped().place);
 }
 
+void Candidates::NoteRest(const std::string& path, uint64_t bytes) {
+  Entry& entry = ready_.at(path);
+  entry.bytes = std::min(entry.bytes, bytes);
+}
+
+void Candidates::NoteRead(const std::string& path) {
+  Entry& entry = ready_.at(path);
+  entry.added_at_read = added_;
+  entry.noticed_again = false;
+}
+
+void Candidates::NoteRecorded(const std::string& path) {
+  const Entries& entries = ready_.contains(path) ? ready_ : settling_;
+  const auto found = entries.find(path);
+  // It was dropped after it was read, as a deleted file is.
+  if (found == entries.end() || found->second.added_at_read == 0) return Add(path);
+  const uint64_t number = found->second.added_at_read - 1;
+  const bool again = found->second.noticed_again;
+  Erase(path);
+  if (!again) return;
+  Add(path);
+  settling_.at(path).number = number;
+}
+
 void Candidates::Judge(const JudgeFn& judge) {
-  std::list<std::string> small;
-  std::list<std::string> large;
+  std::vector<Entries::iterator> settled;
   for (auto at = settling_.begin(); at != settling_.end();) {
     const auto entry = at++;
     const Verdict verdict = judge(entry->first, &entry->second.settling);
     if (verdict == Verdict::kWait && entry->second.settling.IsRestless(MonoNs()))
       restless_.insert(entry->first);
     if (verdict == Verdict::kDrop) Erase(std::string(entry->first));
-    if (verdict == Verdict::kDrop || verdict == Verdict::kWait) continue;
-    auto& by_size = verdict == Verdict::kLarge ? large : small;
-    auto& queue = entry->second.last ? order_ : by_size;
-    entry->second.place = queue.insert(queue.end(), entry->first);
-    ready_.insert(settling_.extract(entry));
+    if (verdict != Verdict::kReady) continue;
+    entry->second.bytes = entry->second.settling.size();
+    settled.push_back(ready_.insert(settling_.extract(entry)).position);
   }
-  order_.splice(order_.begin(), large);
-  order_.splice(order_.begin(), small);
+  Enqueue(std::move(settled));
+}
+
+// Files of one class keep the order of their paths, which a disk reads faster.
+void Candidates::Enqueue(std::vector<Entries::iterator> files) {
+  constexpr uint64_t kUrgentBytes = uint64_t{64} << 20;
+  std::ranges::stable_sort(files, {},
+                           [](const auto& file) { return SizeClass(file->second.bytes); });
+  auto place = order_.begin();
+  uint64_t older = 0, together = 0;  // the bytes before `place`: of earlier files, and of these
+  for (const Entries::iterator& file : files) {
+    Entry& entry = file->second;
+    if (entry.last) continue;
+    for (; place != order_.end(); ++place) {
+      const uint64_t next = ready_.at(*place).bytes + kOpenBytes;
+      if (older + next > entry.bytes) break;
+      older += next;
+    }
+    together += entry.bytes + kOpenBytes;
+    entry.urgent = together <= kUrgentBytes;
+    entry.place = order_.insert(place, file->first);
+  }
+  for (const Entries::iterator& file : files) {
+    if (!file->second.last) continue;
+    file->second.urgent = false;
+    file->second.place = order_.insert(order_.end(), file->first);
+  }
+}
+
+std::vector<ReadyFile> Candidates::NextFiles(size_t most) const {
+  std::vector<ReadyFile> files;
+  for (auto path = order_.begin(); path != order_.end() && files.size() < most; ++path) {
+    const Entry& entry = ready_.at(*path);
+    files.push_back({*path, entry.bytes, entry.urgent});
+  }
+  return files;
 }
 
 std::vector<std::string> Candidates::Next(size_t most) const {

@@ -28,6 +28,7 @@ struct Known {
   int64_t until_ns = 0;     // it has all changes with a ctime up to this one; 0: that is not known
   int64_t received_us = 0;  // as in Document, but 0: not known
   bool md5 = false, sha1 = false;  // its record has these hashes
+  uint64_t listed_at = 0;          // the index of its record, if the last listing of the log had it
 
   bool IsSameVersion(const Known& other) const {
     return package == other.package && size == other.size && mode == other.mode &&
@@ -51,6 +52,13 @@ inline constexpr uint64_t kSliceBytes = uint64_t{4} << 20;
 inline constexpr uint64_t kOpenBytes = uint64_t{4} << 10;  // to open a file counts as this much
 // The pause after a slice of `bytes` that keeps the limit. A limit of 0 needs no pause.
 int64_t PauseNs(uint64_t bytes, uint64_t bytes_per_s);
+
+// Files travel in slices (transfers.h). Returns the size of the next one, after a slice with room
+// for `room` bytes has brought `sent` bytes to the mirrors in `took_ns`.
+inline constexpr uint64_t kFirstSliceBytes = uint64_t{4} << 20;
+uint64_t NextSliceBytes(uint64_t room, uint64_t sent, int64_t took_ns);
+// Files of about the same size have the same class. Small ones have the lowest.
+int SizeClass(uint64_t bytes);
 
 // Whether `scan` did not find the file. False in a directory that could not be read, because the
 // file may still exist there.
@@ -97,6 +105,7 @@ class Settling {
   // Whether the file has changed again and again, for so long that the moment of the capture is
   // old.
   bool IsRestless(int64_t now_ns) const;
+  uint64_t size() const { return seen_.size; }
 
  private:
   const int64_t settle_ns_;
@@ -107,9 +116,17 @@ class Settling {
   bool rewritten_ = false;  // a change has not made it longer
 };
 
+struct ReadyFile {
+  std::string path;
+  uint64_t bytes = 0;  // how much of it must still travel
+  // It may be a bid, because neither it nor the files that came with it and go before it are large.
+  bool urgent = false;
+};
+
 // The files that may have changed. A file first settles (it must not change for some time); then it
-// is ready to be recorded. Files that became ready later go first, so that a new bid does not wait
-// behind a backlog of weeks. Of files that became ready together, small ones go first.
+// is ready to be recorded. It goes to the front, so that a new bid does not wait behind a backlog
+// of weeks. But it leaves as many bytes before it as it has itself, so that a large file does not
+// hold a bid back either. Of files that became ready together, small ones go first.
 class Candidates {
  public:
   explicit Candidates(int64_t settle_ns) : settle_ns_(settle_ns) {}
@@ -123,17 +140,27 @@ class Candidates {
   void PutBack(const std::string& path);
   void Erase(const std::string& path);
 
-  enum class Verdict : uint8_t { kDrop, kWait, kSmall, kLarge };
+  enum class Verdict : uint8_t { kDrop, kWait, kReady };
   using JudgeFn = std::function<Verdict(const std::string& path, Settling* settling)>;
   // Calls `judge` for each file that is not ready yet.
   void Judge(const JudgeFn& judge);
   // Returns the next ready files, at most `most`.
   std::vector<std::string> Next(size_t most) const;
+  std::vector<ReadyFile> NextFiles(size_t most) const;
+
+  // These tell of a ready file: that a part of it has travelled, and that it was read to its end.
+  void NoteRest(const std::string& path, uint64_t bytes);
+  void NoteRead(const std::string& path);
+  // The version that was read is in the log. If the file may have changed since, it is a candidate
+  // again, and counts as added when it was read.
+  void NoteRecorded(const std::string& path);
 
   // How many files have become candidates so far, and whether one of the first `count` still is.
   // The canary is no data, and does not count.
   uint64_t added() const { return added_; }
   bool HasOneOfFirst(uint64_t count) const;
+  // The path of the largest one of these; empty: there is none.
+  std::string LargestOfFirst(uint64_t count) const;
 
   // The candidates that do not settle (Settling::IsRestless).
   const std::set<std::string>& restless() const { return restless_; }
@@ -148,12 +175,18 @@ class Candidates {
     uint64_t number = 0;  // how many files had become candidates before
     bool last = false;    // PutBack was called for it, so it waits behind the others
     std::list<std::string>::iterator place = {};  // its place in order_, once it is ready
+    uint64_t bytes = 0;                           // as in ReadyFile
+    bool urgent = false;
+    uint64_t added_at_read = 0;  // added() when it was read to its end; 0: it was not
+    bool noticed_again = false;  // since then
   };
+  using Entries = std::map<std::string, Entry>;
+
+  void Enqueue(std::vector<Entries::iterator> files);
 
   const int64_t settle_ns_;
   uint64_t added_ = 0;
-  std::map<std::string, Entry> settling_;
-  std::map<std::string, Entry> ready_;
+  Entries settling_, ready_;
   std::list<std::string> order_;  // the paths of ready_; the first is recorded next
   std::set<std::string> restless_;
 };

@@ -2,7 +2,6 @@
 #include "tools/documents/recorder.h"
 
 #include <algorithm>
-#include <span>
 #include <sstream>
 #include <utility>
 
@@ -12,39 +11,16 @@
 #include "replicator/schema/percent.h"
 #include "tools/client/reader.h"
 #include "tools/documents/fetch.h"
-#include "tools/documents/weak_hashes.h"
 
 namespace kembar::documents {
 namespace {
 
 constexpr size_t kAppendFiles = 256;
-// The most document bytes in one batch. A larger file gets a batch of its own.
-constexpr uint64_t kAppendContentBytes = uint64_t{64} << 20;
-// So much of the next batch is sent while this one waits for a slow line.
-constexpr uint64_t kAheadBytes = uint64_t{8} << 20;
-constexpr size_t kBatchPayload = size_t{2} << 20;
-constexpr int64_t kBatchNs = 5 * kSecondNs;  // after this time no further file is added to a batch
-constexpr client::Millis kPatience(5'000);   // one attempt is short, to notice a stop
+constexpr client::Millis kPatience(5'000);  // one attempt is short, to notice a stop
 
 v1::Draft DeletionOf(const std::string& path, const Known& known) {
   const std::string item = DocumentItem(EncodePath(path));
   return client::MakeDraft(v1::RECORD_KIND_DELETE, known.package, item, {});
-}
-
-// Reads a file, and checks that its name does not belong to a different file by now. Returns the
-// ctime that it had before. `known` may be null.
-Result<int64_t> ReadDocument(const Tree& tree, const std::string& path, const Known* known,
-                             const ChunkFn& each, Document* document) {
-  ASSIGN_OR_RETURN(const FileFacts before, tree.Stat(path));
-  RETURN_IF_ERROR(ReadContent(tree, path, each, document));
-  ASSIGN_OR_RETURN(const FileFacts now, tree.Stat(path));
-  if (!IsAsKnown(KnownFrom(kNoPackage, *document), now)) {
-    return Status(Code::kUnavailable, Msg("it changed while it was read"));
-  }
-  if (known != nullptr && known->sha256 != document->sha256 && IsUntouched(*known, now)) {
-    return Status(Code::kCorrupt, Msg("the disk has damaged it"));
-  }
-  return before.ctime_ns;
 }
 
 // A restore has one file for each path, so the directory that came first keeps it. An equal content
@@ -58,27 +34,6 @@ Status CheckSameAs(const Document& other, const Tree& tree) {
               {other.source})};
 }
 
-// A file that cannot be read is skipped here, and is reported when its batch comes.
-Status AddBeginningOf(const Tree& tree, std::span<const std::string> paths, Uploader* uploader) {
-  uint64_t bytes = 0;
-  for (const std::string& path : paths.first(std::min(paths.size(), kAppendFiles))) {
-    ContentReader reader(tree, path);
-    for (auto chunk = reader.Next(); chunk.ok() && !chunk->empty(); chunk = reader.Next()) {
-      bytes += chunk->size();
-      const Digest digest = Sha256({*chunk});
-      RETURN_IF_ERROR(uploader->Add(digest, std::move(*chunk)));
-      if (bytes >= kAheadBytes) return {};
-    }
-  }
-  return {};
-}
-
-bool AreMirrorsInSync(client::Cluster* cluster, const std::string& log) {
-  const client::NodeView* const primary =
-      cluster->Refresh(kPatience).ok() ? cluster->Primary(log) : nullptr;
-  return primary != nullptr && primary->Log(log)->state() == v1::LOG_STATE_PROTECTED;
-}
-
 }  // namespace
 
 Recorder::Recorder(std::vector<std::string> nodes, std::string log, std::string source,
@@ -88,9 +43,23 @@ Recorder::Recorder(std::vector<std::string> nodes, std::string log, std::string 
       stop_(std::move(stop)),
       cluster_(std::move(nodes)),
       follower_(&cluster_, std::move(log)),
-      uploader_(&follower_, upload, stop_) {}
+      transfers_(&follower_, upload, &mapping->attachments(), stop_) {}
 
-Status Recorder::Load() {
+Status Recorder::ReadLog(const std::function<Status(client::NodeStubs*)>& read) {
+  const Status status = client::ReadCommitted(&follower_, client::Deadline::After(kPatience), read);
+  if (!status.ok()) follower_.Failed();
+  return status.Prepend(Msg("read what the log holds"));
+}
+
+Status Recorder::ForEachLiving(const v1::AsOf& as_of, const std::string& package,
+                               const std::string& prefix,
+                               const std::function<Status(const v1::ItemVersion&)>& each) {
+  return ReadLog([&](client::NodeStubs* node) {
+    return client::ForEachLiving(node, follower_.log(), as_of, package, prefix, each);
+  });
+}
+
+Status Recorder::Load(const DiffersFn& differs) {
   RETURN_IF_ERROR(follower_.FindLog());
   const std::string& log = follower_.log();
   const auto deadline = client::Deadline::After(kPatience);
@@ -102,35 +71,37 @@ Status Recorder::Load() {
   v1::AsOf as_of;
   if (const uint64_t index = std::max(last.index(), committed); index > 0) as_of.set_index(index);
 
-  std::vector<PlacedDocument> listed;
+  // Only what differs from the known files is kept, so that an audit needs no second list.
+  KnownFiles others;
+  const int64_t now_us = WallUs();
+  const auto take = [&](const PlacedDocument& placed) {
+    const Document& document = placed.document;
+    Known file = KnownFrom(placed.package, document, std::min(placed.time_us, now_us) * 1'000);
+    file.received_us = document.ReceivedUs(placed.time_us);
+    file.listed_at = placed.index;
+    const auto old = known_.find(document.path);
+    if (old != known_.end() && old->second.IsSameVersion(file)) {
+      file.until_ns = old->second.until_ns;
+      old->second = std::move(file);
+    } else if (Known& other = others[document.path]; other.listed_at < placed.index) {
+      other = std::move(file);
+    }
+  };
   std::vector<Trouble> unreadable;
+  RETURN_IF_ERROR(ReadLog([&](client::NodeStubs* node) {
+    unreadable.clear();
+    others.clear();
+    for (auto& [path, file] : known_) file.listed_at = 0;
+    return ForEachDocument(node, log, as_of, {.source = source_, .stop = stop_}, take, &unreadable);
+  }));
   std::string mounts;  // one encoded path on each line
   const auto take_mounts = [&](const v1::ItemVersion& version) {
     if (version.item() == kMountsPrefix + source_) mounts = version.payload();
     return Status();
   };
-  const auto list = [&](client::NodeStubs* node) -> Status {
-    unreadable.clear();
-    ASSIGN_OR_RETURN(
-        listed, ListDocuments(node, log, as_of, {.source = source_, .stop = stop_}, &unreadable));
-    return client::ForEachLiving(node, log, as_of, kNoPackage, kMountsPrefix + source_,
-                                 take_mounts);
-  };
-  const Status status = client::ReadCommitted(&follower_, deadline, list);
-  if (!status.ok()) follower_.Failed();
-  RETURN_IF_ERROR(status.Prepend(Msg("read what the log holds")));
+  RETURN_IF_ERROR(ForEachLiving(as_of, kNoPackage, kMountsPrefix + source_, take_mounts));
 
-  const KnownFiles before = std::exchange(known_, {});
-  const int64_t now_us = WallUs();
-  for (const PlacedDocument& placed : listed) {
-    Known file =
-        KnownFrom(placed.package, placed.document, std::min(placed.time_us, now_us) * 1'000);
-    const auto old = before.find(placed.document.path);
-    if (old != before.end() && old->second.IsSameVersion(file))
-      file.until_ns = old->second.until_ns;
-    file.received_us = placed.document.ReceivedUs(placed.time_us);
-    known_.emplace(placed.document.path, std::move(file));
-  }
+  Adopt(std::move(others), differs);
   mounts_.clear();
   std::istringstream lines(mounts);
   for (std::string line; std::getline(lines, line);) {
@@ -142,6 +113,25 @@ Status Recorder::Load() {
   loaded_as_of_ = as_of;
   loaded_ = true;
   return {};
+}
+
+// Takes the listed versions that were not known, and forgets the files that were not listed.
+void Recorder::Adopt(KnownFiles listed, const DiffersFn& differs) {
+  while (!listed.empty()) {
+    auto other = listed.extract(listed.begin());
+    const auto old = known_.find(other.key());
+    if (old != known_.end()) {
+      // While a document moves to another package, its path exists twice. The newer record counts.
+      if (old->second.listed_at > other.mapped().listed_at) continue;
+      known_.erase(old);
+    }
+    const auto file = known_.insert(std::move(other)).position;
+    if (differs) differs(file->first, file->second, true);
+  }
+  std::erase_if(known_, [&differs](const auto& file) {
+    if (file.second.listed_at == 0 && differs) differs(file.first, file.second, false);
+    return file.second.listed_at == 0;
+  });
 }
 
 std::string Recorder::PackageOf(const std::string& path) const {
@@ -183,9 +173,7 @@ Status Recorder::FindOtherDirectories() {
     others_ = std::move(others);
     return {};
   };
-  const Status found = client::ReadCommitted(&follower_, client::Deadline::After(kPatience), find);
-  if (!found.ok()) follower_.Failed();
-  return found.Prepend(Msg("read what the log holds"));
+  return ReadLog(find);
 }
 
 // The document that another directory has under this path now.
@@ -205,12 +193,7 @@ Result<std::optional<Document>> Recorder::OfOtherDirectory(const std::string& pa
     return Status();
   };
   for (const std::string& package : packages) {
-    const Status asked = client::ReadCommitted(
-        &follower_, client::Deadline::After(kPatience), [&](client::NodeStubs* node) {
-          return client::ForEachLiving(node, follower_.log(), {}, package, item, take);
-        });
-    if (!asked.ok()) follower_.Failed();
-    RETURN_IF_ERROR(asked.Prepend(Msg("read what the log holds")));
+    RETURN_IF_ERROR(ForEachLiving({}, package, item, take));
   }
   return found;
 }
@@ -233,12 +216,7 @@ Result<int64_t> Recorder::ReceivedBefore(const Document& document) {
     if (version.item() == item) received_us = version.time_us();
     return Status();
   };
-  const auto ask = [&](client::NodeStubs* node) {
-    return client::ForEachLiving(node, follower_.log(), {}, known->second.package, item, take);
-  };
-  const Status asked = client::ReadCommitted(&follower_, client::Deadline::After(kPatience), ask);
-  if (!asked.ok()) follower_.Failed();
-  RETURN_IF_ERROR(asked.Prepend(Msg("read what the log holds")));
+  RETURN_IF_ERROR(ForEachLiving({}, known->second.package, item, take));
   return received_us;
 }
 
@@ -254,63 +232,32 @@ void Recorder::Put(const Document& document, int64_t ctime_ns, Batch* batch) con
   batch->changes.emplace_back(document.path, KnownFrom(package, document, ctime_ns));
 }
 
-Result<Recorder::Outcomes> Recorder::Record(const Tree& tree, const std::vector<std::string>& paths,
-                                            const IsOpenFn& is_open) {
-  Batch batch;
-  uint64_t bytes = 0;
-  size_t payload = 0;
-  Outcomes outcomes;
-  const int64_t until = MonoNs() + kBatchNs;
-  RETURN_IF_ERROR(FindOtherDirectories());
-  uploader_.Clear();  // a failure may have left chunks there
-  Status uploaded;    // an error of the upload must not be taken for an error of the file
-  const capture::AttachmentRules& rules = mapping_->attachments();
-  std::optional<WeakHashes> hashes;
-  const auto upload = [&](const Digest& digest, std::string chunk) {
-    hashes->Update(chunk);
-    uploaded = uploader_.Add(digest, std::move(chunk));
-    return uploaded;
-  };
-  for (const std::string& path : paths) {
-    if (batch.changes.size() >= kAppendFiles || bytes >= kAppendContentBytes ||
-        payload >= kBatchPayload || MonoNs() >= until) {
-      break;
-    }
+Result<Outcomes> Recorder::Record(const Tree& tree, Candidates* candidates,
+                                  const IsOpenFn& is_open) {
+  bool knows_others = false;
+  const auto admit = [&](const std::string& path, Status* refusal) -> Status {
+    if (!std::exchange(knows_others, true)) RETURN_IF_ERROR(FindOtherDirectories());
     ASSIGN_OR_RETURN(const std::optional<Document> other, OfOtherDirectory(path));
-    if (Status same = other ? CheckSameAs(*other, tree) : Status(); !same.ok()) {
-      outcomes.emplace_back(path, std::move(same));
+    if (other) *refusal = CheckSameAs(*other, tree);
+    return {};
+  };
+  Outcomes outcomes;
+  ASSIGN_OR_RETURN(std::vector<ReadFileVersion> arrived,
+                   transfers_.Continue(tree, candidates, {admit, is_open}, &outcomes));
+  Batch batch;
+  for (auto& [document, facts] : arrived) {
+    const auto known = known_.find(document.path);
+    if (known != known_.end() && known->second.sha256 != document.sha256 &&
+        IsUntouched(known->second, facts)) {
+      outcomes.emplace_back(document.path, Status(Code::kCorrupt, Msg("the disk has damaged it")));
       continue;
     }
-    const auto known = known_.find(path);
-    Document document;
-    hashes.emplace(rules.Uses(HashKind::kMd5), rules.Uses(HashKind::kSha1));
-    const Result<int64_t> ctime_ns = ReadDocument(
-        tree, path, known == known_.end() ? nullptr : &known->second, upload, &document);
-    outcomes.emplace_back(path, ctime_ns.status());
-    RETURN_IF_ERROR(uploaded.Prepend(Msg("upload")));
-    if (!outcomes.back().second.ok()) continue;
-    RETURN_IF_ERROR(hashes->Finish(&document));
     ASSIGN_OR_RETURN(document.received_us, ReceivedBefore(document));
     document.source = source_;
-    document.open = is_open && is_open(path);
-    Put(document, *ctime_ns, &batch);
-    bytes += document.size;
-    payload += batch.request.drafts().rbegin()->payload().size();
+    Put(document, facts.ctime_ns, &batch);
+    outcomes.emplace_back(document.path, Status());
   }
-  if (batch.changes.empty()) return outcomes;
-  const std::span<const std::string> next = std::span(paths).subspan(outcomes.size());
-  bool waited_for_mirrors = false;
-  const Status ensured = uploader_.Ensure([&] {
-    waited_for_mirrors = true;
-    return AddBeginningOf(tree, next, &uploader_);
-  });
-  // A thin line is no failure. The mirrors go on fetching, and the files are offered again.
-  if (ensured.code() == Code::kTimeout && waited_for_mirrors &&
-      AreMirrorsInSync(&cluster_, follower_.log())) {
-    return Outcomes();
-  }
-  RETURN_IF_ERROR(ensured);
-  RETURN_IF_ERROR(Append(std::move(batch)));
+  if (!batch.changes.empty()) RETURN_IF_ERROR(Append(std::move(batch)));
   return outcomes;
 }
 
@@ -344,13 +291,7 @@ Result<std::map<std::string, std::string>> Recorder::ReadFacts(const std::string
     facts[version.item()] = version.payload();
     return Status();
   };
-  const Status status = client::ReadCommitted(
-      &follower_, client::Deadline::After(kPatience), [&](client::NodeStubs* node) {
-        return client::ForEachLiving(node, follower_.log(), loaded_as_of_, kNoPackage, prefix,
-                                     take);
-      });
-  if (!status.ok()) follower_.Failed();
-  RETURN_IF_ERROR(status.Prepend(Msg("read what the log holds")));
+  RETURN_IF_ERROR(ForEachLiving(loaded_as_of_, kNoPackage, prefix, take));
   return facts;
 }
 

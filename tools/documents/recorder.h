@@ -19,7 +19,7 @@
 
 #include "tools/capture/mapping.h"
 #include "tools/documents/plan.h"
-#include "tools/documents/upload.h"
+#include "tools/documents/transfers.h"
 
 namespace kembar::documents {
 
@@ -30,7 +30,10 @@ class Recorder {
            UploadOptions upload, const capture::Mapping* mapping, std::stop_token stop);
 
   // Reads the newest list of documents from the log. Call it again when loaded() is false.
-  Status Load();
+  // `differs` is told of each version in the log that was not known, and of each known file that
+  // the log lacks.
+  using DiffersFn = std::function<void(const std::string& path, const Known& file, bool in_log)>;
+  Status Load(const DiffersFn& differs = {});
   bool loaded() const { return loaded_; }
   const KnownFiles& known() const { return known_; }
   // How many records of documents, of all sources, Load could not read.
@@ -47,16 +50,17 @@ class Recorder {
   // another package, or compares it by a hash that its record lacks.
   bool IsOutdated(const std::string& path, const Known& known) const;
 
-  // The result for each file. kOk: it is recorded. kNotFound: it does not exist any more.
-  // kUnavailable: it changed while it was read; try again. kIo, kInvalid: it cannot be read, for
-  // example because of permissions or a bad disk, or because it is too large. kCorrupt: it is
-  // damaged (IsUntouched). kExists: another directory has another file under this path.
-  using Outcomes = std::vector<std::pair<std::string, Status>>;
-  // Records the first of `paths`, as many as fit into one batch. The result contains only these.
-  // After an error, treat them all as not recorded. `is_open` says which files get Document::open.
+  // Sends one slice of the ready `candidates`, and records the files of one slice that has arrived.
+  // It takes a second or two. `is_open` says which files get Document::open.
+  //
+  // Returns the results of the files that are done with. kOk: it is recorded. kNotFound: it does
+  // not exist any more. kUnavailable: it changed while it was read; try again. kIo, kInvalid: it
+  // cannot be read, for example because of permissions or a bad disk, or because it is too large.
+  // kCorrupt: it is damaged (IsUntouched). kExists: another directory has another file under this
+  // path. After an error, no file is done with.
   using IsOpenFn = std::function<bool(const std::string& path)>;
-  Result<Outcomes> Record(const Tree& tree, const std::vector<std::string>& paths,
-                          const IsOpenFn& is_open = {});
+  Result<Outcomes> Record(const Tree& tree, Candidates* candidates, const IsOpenFn& is_open);
+  const Transfers& transfers() const { return transfers_; }
   // Records that these known files were deleted.
   Status Delete(const std::vector<std::string>& paths);
 
@@ -68,7 +72,6 @@ class Recorder {
   // Records mounts(), as item mounts/SOURCE.
   Status RecordMounts(std::set<std::string> mounts);
 
-  const UploadTotals& totals() const { return uploader_.totals(); }
   // Is called with the reason while an append waits for the log, and with OK when it has
   // succeeded. Set it before you record or delete anything.
   std::function<void(const Status&)> on_waiting;
@@ -79,6 +82,11 @@ class Recorder {
     std::vector<std::pair<std::string, std::optional<Known>>> changes;  // nullopt: deleted
   };
 
+  // Calls `read` with the primary.
+  Status ReadLog(const std::function<Status(client::NodeStubs*)>& read);
+  Status ForEachLiving(const v1::AsOf& as_of, const std::string& package, const std::string& prefix,
+                       const std::function<Status(const v1::ItemVersion&)>& each);
+  void Adopt(KnownFiles listed, const DiffersFn& differs);
   Status FindOtherDirectories();
   Result<std::optional<Document>> OfOtherDirectory(const std::string& path);
   Result<int64_t> ReceivedBefore(const Document& document);
@@ -90,7 +98,7 @@ class Recorder {
   const std::stop_token stop_;
   client::Cluster cluster_;
   client::PrimaryFollower follower_;
-  Uploader uploader_;
+  Transfers transfers_;
   bool loaded_ = false;
   uint64_t position_ = 0;
   v1::AsOf loaded_as_of_;

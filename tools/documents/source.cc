@@ -34,7 +34,8 @@ constexpr int64_t kIdleNs = 2 * kSecondNs;
 // A tree that other machines can change is scanned this often, but only a fifth of the time.
 constexpr int64_t kRemoteScanNs = 10 * kSecondNs;
 constexpr int64_t kRestsPerScan = 4;
-constexpr uint64_t kLargeBytes = uint64_t{8} << 20;
+// A file is named when it has held the moment back this long. It is looked for at this pace.
+constexpr int64_t kHoldsMomentNs = 10 * kSecondNs, kLookForHolderNs = 2 * kSecondNs;
 constexpr size_t kOfferedFiles = 1'024;  // more than fit into one batch
 
 }  // namespace
@@ -89,6 +90,10 @@ class DocumentsSource::Capture {
       canary_at_ns_ = MonoNs() + options_.canary_every_s * kSecondNs;
     }
     if (!other_root_ && vanished_.empty()) RETURN_IF_ERROR(places_.Record(tree));
+    if (Status room = source_->check_room(); !room.ok()) {
+      facts_.needs_operator = true;
+      return room;
+    }
     RETURN_IF_ERROR(RecordReady(tree));
     RETURN_IF_ERROR(DeleteVanished(tree));
     if (!other_root_) RETURN_IF_ERROR(Audit(tree));
@@ -104,10 +109,18 @@ class DocumentsSource::Capture {
     const bool blind = other_root_ || !facts_.held.empty() || !unreadable_.empty();
     const int64_t seen_us = facts_.remote || watcher_.unwatched() > 0 ? scan_began_us_ : began_us;
     facts_.captured_us = horizon_.Advance(blind ? 0 : seen_us, MonoNs(), candidates_, vanished_);
+    NameHolder();
     const uint64_t left = 1 + candidates_.size() + vanished_.size();
     if (writer_.Flushed(places_.pending() ? 0 : facts_.captured_us, left) > seen_us)
       reconcile_at_ns_ = 0;
     return {};
+  }
+
+  // The search takes long during a first copy, so it is not made in each turn.
+  void NameHolder() {
+    if (!candidates_.empty() && MonoNs() < name_holder_at_ns_) return;
+    name_holder_at_ns_ = MonoNs() + kLookForHolderNs;
+    facts_.waits_for = EncodePath(horizon_.WaitsFor(candidates_, MonoNs() - kHoldsMomentNs));
   }
 
   Status Audit(const Tree& tree) {
@@ -122,7 +135,7 @@ class DocumentsSource::Capture {
   }
 
   int64_t WaitMs() const {
-    if (candidates_.has_ready()) return 0;
+    if (candidates_.has_ready() || recorder_.transfers().waiting()) return 0;
     int64_t until_ns = std::min({reconcile_at_ns_, rereader_.due_ns(), MonoNs() + kIdleNs});
     if (options_.canary_every_s > 0) until_ns = std::min(until_ns, canary_at_ns_);
     if (!other_root_) until_ns = std::min(until_ns, auditor_.due_ns());
@@ -354,20 +367,19 @@ class DocumentsSource::Capture {
     if (!settling->IsLongStable(now, WallNs()) && WriterOf(tree, path) != Writer::kNone) {
       return Verdict::kWait;
     }
-    return facts->size >= kLargeBytes ? Verdict::kLarge : Verdict::kSmall;
+    return Verdict::kReady;
   }
 
-  // Records one batch of ready files. The next turn records the next batch, so that events, the
-  // canary and deletions do not wait behind a long backlog.
+  // Sends one slice of the ready files. The next turn sends the next one, so that events, the
+  // canary and deletions wait neither behind a long backlog nor behind a large file.
   Status RecordReady(const Tree& tree) {
     candidates_.Judge(
         [&](const std::string& path, Settling* settling) { return Judge(tree, path, settling); });
-    if (!candidates_.has_ready()) return {};
+    if (!candidates_.has_ready() && !recorder_.transfers().busy()) return {};
     const auto is_open = [&](const std::string& path) {
       return WriterOf(tree, path) == Writer::kSome;
     };
-    ASSIGN_OR_RETURN(const Recorder::Outcomes outcomes,
-                     recorder_.Record(tree, candidates_.Next(kOfferedFiles), is_open));
+    ASSIGN_OR_RETURN(const Outcomes outcomes, recorder_.Record(tree, &candidates_, is_open));
     for (const auto& [path, status] : outcomes) {
       switch (status.code()) {
         case Code::kOk: NoteRecorded(path); break;
@@ -385,13 +397,14 @@ class DocumentsSource::Capture {
   }
 
   void NoteRecorded(const std::string& path) {
-    candidates_.Erase(path);
+    candidates_.NoteRecorded(path);
     vanished_.erase(path);
     unreadable_.erase(path);
     rewritten_.erase(path);
     facts_.audit_repaired += auditor_.differing.erase(path);
     ++facts_.recorded;
     facts_.recorded_us = WallUs();
+    source_->on_recorded(path, known_.at(path));
     const int64_t mtime_ns = known_.at(path).mtime_ns;
     if (path == kCanaryFile) facts_.canary_us = mtime_ns / 1'000;
     if (path == kCanaryFile) ++facts_.canaries;
@@ -529,7 +542,7 @@ class DocumentsSource::Capture {
     facts_.state = state;
     facts_.files = known_.size();
     facts_.pending = candidates_.size();
-    facts_.upload = recorder_.totals();
+    facts_.upload = recorder_.transfers().totals();
     facts_.unreadable = unreadable_.size();
     facts_.restless = candidates_.restless().size();
     facts_.unrecorded = FirstPaths({&unreadable_, &candidates_.restless()});
@@ -567,6 +580,7 @@ class DocumentsSource::Capture {
   std::optional<FileFacts> spent_;     // the confirmation file that was already used
   bool confirmed_ = false;             // an operator has created a new confirmation file
   Horizon horizon_;
+  int64_t name_holder_at_ns_ = 0;
   int64_t scan_began_us_ = 0;
   int64_t reconcile_at_ns_ = 0;   // these three times are by the steady clock
   int64_t count_anew_at_ns_ = 0;  // a remote tree's frequent scans keep the count of deletions

@@ -272,19 +272,34 @@ Result<std::string> ContentReader::Next() {
   return Status(Code::kUnavailable, Msg("it changed while it was read"));
 }
 
+DocumentReader::DocumentReader(const Tree& tree, const std::string& path)
+    : reader_(tree, path),
+      document_{
+          .path = path, .size = facts().size, .mode = facts().mode, .mtime_ns = facts().mtime_ns} {}
+
+Result<std::string> DocumentReader::Next() {
+  ASSIGN_OR_RETURN(std::string bytes, reader_.Next());
+  std::vector<Digest>& chunks = document_.chunks;
+  rest_ -= bytes.size();
+  // The only chunk of a file has the digest of that file.
+  if (bytes.empty()) {
+    document_.sha256 = chunks.size() == 1 ? chunks.front() : reader_.Finish();
+  } else {
+    chunks.push_back(bytes.size() == facts().size ? reader_.Finish() : Sha256({bytes}));
+  }
+  return bytes;
+}
+
 Status ReadContent(const Tree& tree, const std::string& path, const ChunkFn& each,
                    Document* document) {
-  ContentReader reader(tree, path);
-  const FileFacts& facts = reader.facts();
-  *document = {.path = path, .size = facts.size, .mode = facts.mode, .mtime_ns = facts.mtime_ns};
+  DocumentReader reader(tree, path);
+  *document = reader.document();
   while (true) {
     ASSIGN_OR_RETURN(std::string bytes, reader.Next());
     if (bytes.empty()) break;
-    // The only chunk of a file has the digest of that file.
-    document->chunks.push_back(bytes.size() == facts.size ? reader.Finish() : Sha256({bytes}));
-    if (each) RETURN_IF_ERROR(each(document->chunks.back(), std::move(bytes)));
+    if (each) RETURN_IF_ERROR(each(reader.document().chunks.back(), std::move(bytes)));
   }
-  document->sha256 = document->chunks.size() == 1 ? document->chunks.front() : reader.Finish();
+  *document = reader.document();
   return {};
 }
 

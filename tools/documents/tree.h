@@ -150,9 +150,27 @@ class ContentReader {
 
  private:
   FileFacts facts_;  // the facts of the file when it was opened
-  const Result<Fd> fd_;
+  Result<Fd> fd_;
   uint64_t size_ = 0;  // bytes that were read so far
   Hasher whole_;
+};
+
+// A ContentReader that also describes the file as a document.
+class DocumentReader {
+ public:
+  DocumentReader(const Tree& tree, const std::string& path);
+
+  // As ContentReader::Next. The digest of the chunk is then the last one of document().
+  Result<std::string> Next();
+  // After the end, it has all fields that the file itself tells.
+  const Document& document() const { return document_; }
+  const FileFacts& facts() const { return reader_.facts(); }
+  uint64_t rest() const { return rest_; }  // the bytes that are not read yet
+
+ private:
+  ContentReader reader_;
+  Document document_;
+  uint64_t rest_ = reader_.facts().size;
 };
 
 // Receives the bytes of one chunk and their SHA-256. An error stops the reading. May be null.

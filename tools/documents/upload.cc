@@ -19,7 +19,9 @@ constexpr client::Millis kAttempt(5'000);
 // the line, and all pass their timeout together.
 constexpr client::Millis kQuickWindow(1'000);
 constexpr size_t kWindowsOnFastLine = 3;
-constexpr client::Millis kQuickEnsure(500);
+// The mirrors must confirm these within one attempt, also on a thin line.
+constexpr int kEnsuredAtOnce = 1'024;
+static_assert(kEnsuredAtOnce <= kDigestsMax);
 
 Status Stopped() { return {Code::kCancelled, Msg("stopping")}; }
 
@@ -34,6 +36,45 @@ template <class Chunks>
 void KeepOnlyMissing(const v1::MissingResponse& answer, Chunks* window) {
   const std::set<std::string> missing(answer.digests().begin(), answer.digests().end());
   std::erase_if(*window, [&missing](const auto& chunk) { return !missing.contains(chunk.first); });
+}
+
+std::deque<v1::ChunksRequest> EnsureRequests(const std::string& log,
+                                             const std::set<std::string>& digests,
+                                             uint64_t urgency) {
+  std::deque<v1::ChunksRequest> requests;
+  for (const std::string& digest : digests) {
+    if (requests.empty() || requests.back().digests_size() == kEnsuredAtOnce) {
+      requests.push_back(client::RequestFor<v1::ChunksRequest>(log));
+      requests.back().set_urgency(urgency);
+    }
+    requests.back().add_digests(digest);
+  }
+  return requests;
+}
+
+// Removes each request that has succeeded. Each has the whole `timeout`.
+Status EnsureEach(client::PrimaryFollower* follower, std::deque<v1::ChunksRequest>* requests,
+                  client::Millis timeout, const std::stop_token& stop) {
+  const auto ensure = [&](client::NodeStubs& node, grpc::ClientContext* context) {
+    const std::stop_callback on_stop(stop, [context] { context->TryCancel(); });
+    v1::EnsureResponse response;
+    return node.blob->Ensure(context, requests->front(), &response);
+  };
+  for (; !requests->empty(); requests->pop_front()) {
+    const Status status = follower->Call(ensure, client::Deadline::After(timeout), kAttempt, stop);
+    // The primary lacks some chunks: it is a new primary, and we sent them to the old one.
+    if (status.code() == Code::kPrecondition) {
+      return Status(Code::kGap, Msg("the primary changed: {}", {status.what()}));
+    }
+    RETURN_IF_ERROR(status.Prepend(Msg("keep chunks at both sites")));
+  }
+  return {};
+}
+
+bool AreMirrorsInSync(client::Cluster* cluster, const std::string& log) {
+  const client::NodeView* const primary =
+      cluster->Refresh(kAttempt).ok() ? cluster->Primary(log) : nullptr;
+  return primary != nullptr && primary->Log(log)->state() == v1::LOG_STATE_PROTECTED;
 }
 
 }  // namespace
@@ -106,6 +147,23 @@ void Uploader::Clear() {
   under_way_.clear();  // waits for the threads
   TakeWindow();
   given_.clear();
+  hurries_ = false;
+}
+
+std::set<std::string> Uploader::TakeDigests() {
+  std::set<std::string> digests = std::exchange(given_, {});
+  Clear();
+  return digests;
+}
+
+std::chrono::microseconds Uploader::TimeOf(uint64_t bytes) const {
+  if (options_.bytes_per_s == 0) return {};
+  return std::chrono::microseconds(bytes * 1'000'000 / options_.bytes_per_s);
+}
+
+client::Millis Uploader::Pause(uint64_t credit) const {
+  const auto pause = free_at_ - std::chrono::steady_clock::now() - TimeOf(credit);
+  return std::max(std::chrono::ceil<client::Millis>(pause), client::Millis(0));
 }
 
 Uploader::Window Uploader::TakeWindow() {
@@ -164,11 +222,8 @@ Status Uploader::Put(Window* window) {
     size += bytes.size();
     request.add_chunks(std::move(bytes));
   }
-  if (!client::WaitUnlessStopped(stop_, free_at_)) return Stopped();
-  if (options_.bytes_per_s > 0) {
-    const std::chrono::microseconds takes(size * 1'000'000 / options_.bytes_per_s);
-    free_at_ = std::chrono::steady_clock::now() + takes;
-  }
+  if (!hurries_ && !client::WaitUnlessStopped(stop_, free_at_)) return Stopped();
+  free_at_ = std::max(free_at_, std::chrono::steady_clock::now()) + TimeOf(size);
   v1::PutResponse response;
   const auto deadline = client::Deadline::After(options_.timeout);
   const auto put = [&](client::NodeStubs& node, grpc::ClientContext* context) {
@@ -182,50 +237,39 @@ Status Uploader::Put(Window* window) {
   return {};
 }
 
-Status Uploader::SendAll() {
+Status Uploader::Flush() {
   RETURN_IF_ERROR(Await(under_way_max_ - 1));
   RETURN_IF_ERROR(Send(TakeWindow()));
   return Await(0);
 }
 
-// The mirrors go on fetching when this call has ended without success.
-bool Uploader::IsEnsuredSoon(const v1::ChunksRequest& request) {
-  const client::Deadline deadline = client::Deadline::After(kQuickEnsure);
-  const auto node = follower_->Get(deadline);
-  if (!node.ok()) return false;
-  grpc::ClientContext context;
-  deadline.ApplyTo(&context);
-  v1::EnsureResponse response;
-  return (*node)->blob->Ensure(&context, request, &response).ok();
-}
-
-Status Uploader::Ensure(const std::function<Status()>& add_next) {
-  RETURN_IF_ERROR(SendAll());
-  const std::set<std::string> given = given_;
-  for (auto next = given.begin(); next != given.end();) {
-    auto request = client::RequestFor<v1::ChunksRequest>(follower_->log());
-    for (size_t i = 0; i < kDigestsMax && next != given.end(); ++i) request.add_digests(*next++);
-    if (add_next && next == given.end()) {
-      if (IsEnsuredSoon(request)) break;
-      const uint64_t chunks = totals_.chunks;
-      // An error does not concern the chunks of this call. Whoever adds the others again meets it.
-      if (add_next().ok()) SendAll().IgnoreError();
-      totals_.chunks = chunks;
-      Clear();
-      given_ = given;
-    }
-    v1::EnsureResponse response;
-    const Status status = Call([&](client::NodeStubs& node, grpc::ClientContext* context) {
-      return node.blob->Ensure(context, request, &response);
-    });
-    // The primary lacks some chunks: it is a new primary, and we sent them to the old one.
-    if (status.code() == Code::kPrecondition) {
-      return Status(Code::kGap, Msg("the primary changed: {}", {status.what()}));
-    }
-    RETURN_IF_ERROR(status.Prepend(Msg("keep chunks at both sites")));
-  }
+Status Uploader::Ensure() {
+  RETURN_IF_ERROR(Flush());
+  std::deque<v1::ChunksRequest> requests = EnsureRequests(follower_->log(), given_, 0);
+  RETURN_IF_ERROR(EnsureEach(follower_, &requests, options_.timeout, stop_));
   Clear();
   return {};
+}
+
+Ensuring::Ensuring(const client::PrimaryFollower& follower, const std::set<std::string>& digests,
+                   uint64_t urgency, client::Millis timeout)
+    : cluster_(follower.cluster()),
+      follower_(follower.On(&cluster_)),
+      requests_(EnsureRequests(follower.log(), digests, urgency)),
+      timeout_(timeout) {
+  Repeat();
+}
+
+void Ensuring::Repeat() { result_ = std::async(std::launch::async, &Ensuring::Run, this).share(); }
+
+// The mirrors go on fetching between two attempts.
+Status Ensuring::Run() {
+  while (true) {
+    Status status = EnsureEach(&follower_, &requests_, timeout_, abandon_.get_token());
+    if (status.code() != Code::kTimeout || !AreMirrorsInSync(&cluster_, follower_.log())) {
+      return status;
+    }
+  }
 }
 
 }  // namespace kembar::documents

@@ -50,11 +50,18 @@ class Uploader {
   // Sends the last window. Returns when all chunks since the last Ensure are durable at the primary
   // and at as many mirrors as an append needs. kGap: the primary has changed and lacks some chunks:
   // add them all again. kUnimplemented: this version of the node stores no documents.
-  // If the mirrors take a while, `add_next` is called once. It may Add chunks that a later Ensure
-  // will need, so that the line to the mirrors stays busy. They must be added again then.
-  Status Ensure(const std::function<Status()>& add_next = {});
+  Status Ensure();
+  // Returns when the primary has all chunks that were added.
+  Status Flush();
+  // In the place of Ensure, after Flush: returns the digests for an Ensuring, and calls Clear.
+  std::set<std::string> TakeDigests();
   // Forgets all chunks since the last Ensure. Call it after a failure, before you add others.
   void Clear();
+
+  // How long the rate limit holds the next window back, if `credit` bytes may go ahead of it.
+  client::Millis Pause(uint64_t credit) const;
+  // Until Clear, windows do not wait for the rate limit. Later ones make up for that.
+  void Hurry() { hurries_ = true; }
 
   const UploadTotals& totals() const { return totals_; }
 
@@ -70,8 +77,7 @@ class Uploader {
   Status Send(Window window);
   Status Put(Window* window);
   Window TakeWindow();
-  Status SendAll();
-  bool IsEnsuredSoon(const v1::ChunksRequest& request);
+  std::chrono::microseconds TimeOf(uint64_t bytes) const;  // at the rate limit
   Status Call(const client::PrimaryFollower::CallFn& call);
 
   client::PrimaryFollower* const follower_;
@@ -85,6 +91,35 @@ class Uploader {
   std::set<std::string> given_;  // the digests of the chunks that were added since the last Ensure
   UploadTotals totals_;
   std::chrono::steady_clock::time_point free_at_;  // when the rate limit allows the next call
+  bool hurries_ = false;
+};
+
+// Does what Uploader::Ensure does for chunks that the primary has, on a thread of its own. A thin
+// line is no failure: it waits for as long as the mirrors are in sync.
+class Ensuring {
+ public:
+  // `urgency` is as in ChunksRequest.
+  Ensuring(const client::PrimaryFollower& follower, const std::set<std::string>& digests,
+           uint64_t urgency, client::Millis timeout);
+  ~Ensuring() { abandon_.request_stop(); }
+
+  // Waits at most this long. True: it has ended, and there is a result.
+  bool Wait(client::Millis longest) const {
+    return result_.wait_for(longest) == std::future_status::ready;
+  }
+  const Status& result() const { return result_.get(); }
+  // After a failure, goes on where it has stopped.
+  void Repeat();
+
+ private:
+  Status Run();
+
+  client::Cluster cluster_;
+  client::PrimaryFollower follower_;
+  std::deque<v1::ChunksRequest> requests_;  // those without an answer
+  const client::Millis timeout_;
+  std::stop_source abandon_;
+  std::shared_future<Status> result_;  // its destructor waits for the thread
 };
 
 }  // namespace kembar::documents

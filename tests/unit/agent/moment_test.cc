@@ -54,6 +54,8 @@ TEST(Horizon, WaitsForEarlierFilesOnly) {
   files.Add("later.pdf");
   files.Touch("open.pdf");
   EXPECT_EQ(horizon.Advance(30, 30, files, {}), 10);
+  EXPECT_EQ(horizon.WaitsFor(files, 20), "open.pdf");
+  EXPECT_EQ(horizon.WaitsFor(files, 19), "") << "it has not waited that long";
   files.Erase("open.pdf");
   EXPECT_EQ(horizon.Advance(40, 40, files, {}), 20);
   files.Erase("later.pdf");

@@ -100,11 +100,66 @@ TEST(Settling, AGrowingFileIsNot) {
 
 using Verdict = Candidates::Verdict;
 
-// Judges all; files whose names begin with "L" are large.
+// Judges all. Files whose names begin with "H" are huge, with "L" large, and with "M" of 5 MiB.
 void JudgeReady(Candidates* candidates) {
-  candidates->Judge([](const std::string& path, Settling*) {
-    return path.starts_with('L') ? Verdict::kLarge : Verdict::kSmall;
+  candidates->Judge([](const std::string& path, Settling* settling) {
+    const std::map<char, uint64_t> mebibytes = {{'H', 50'000}, {'L', 20}, {'M', 5}};
+    const uint64_t size = mebibytes.contains(path[0]) ? mebibytes.at(path[0]) << 20 : 5;
+    return settling->IsStable({.size = size}, 1, kSettle) ? Verdict::kReady : Verdict::kWait;
   });
+}
+
+void MakeReady(Candidates* candidates, std::initializer_list<const char*> paths) {
+  for (const char* path : paths) candidates->Add(path);
+  JudgeReady(candidates);
+}
+
+TEST(CandidatesTest, ALargeFileDoesNotPassASmallerOne) {
+  Candidates candidates(kSettle);
+  MakeReady(&candidates, {"Lbid"});
+  MakeReady(&candidates, {"Hdump"});
+  EXPECT_THAT(candidates.Next(9), ElementsAre("Lbid", "Hdump"));
+  candidates.NoteRest("Lbid", 1 << 20);
+  MakeReady(&candidates, {"Mscan", "bid"});
+  EXPECT_THAT(candidates.Next(9), ElementsAre("bid", "Lbid", "Mscan", "Hdump"));
+  EXPECT_TRUE(candidates.NextFiles(9).at(2).urgent);
+  EXPECT_FALSE(candidates.NextFiles(9).at(3).urgent);
+}
+
+TEST(CandidatesTest, ABidWaitsForNoMoreOfABacklogThanItsOwnSize) {
+  Candidates candidates(kSettle);
+  for (int i = 10; i < 40; ++i) candidates.Add("M" + std::to_string(i));
+  JudgeReady(&candidates);
+  EXPECT_FALSE(candidates.NextFiles(99).back().urgent) << "the end of a backlog";
+  MakeReady(&candidates, {"Lbid"});
+  EXPECT_THAT(candidates.Next(5), ElementsAre("M10", "M11", "M12", "Lbid", "M13"));
+}
+
+TEST(CandidatesTest, WhatChangesOnItsWayIsACandidateAgain) {
+  Candidates candidates(kSettle);
+  MakeReady(&candidates, {"changed", "deleted", "same"});
+  const uint64_t before_reading = candidates.added();
+  candidates.Add("other");
+  for (const char* path : {"changed", "deleted", "same"}) candidates.NoteRead(path);
+  candidates.Touch("changed");
+  candidates.Erase("deleted");
+  candidates.Erase("other");
+  const uint64_t after_the_change = candidates.added();
+  for (const char* path : {"changed", "deleted", "same"}) candidates.NoteRecorded(path);
+  EXPECT_FALSE(candidates.HasOneOfFirst(before_reading));
+  EXPECT_TRUE(candidates.HasOneOfFirst(after_the_change)) << "it holds the later moment back";
+  JudgeReady(&candidates);
+  EXPECT_THAT(candidates.Next(9), ElementsAre("changed", "deleted"));
+}
+
+TEST(NextSliceBytes, FollowsTheLine) {
+  constexpr uint64_t kMebi = 1 << 20;
+  constexpr int64_t kSecond = 1'000'000'000;
+  EXPECT_EQ(NextSliceBytes(4 * kMebi, 4 * kMebi, kSecond / 100), 16 * kMebi);
+  EXPECT_EQ(NextSliceBytes(200 * kMebi, 200 * kMebi, kSecond), 256 * kMebi);
+  EXPECT_EQ(NextSliceBytes(4 * kMebi, 4 * kMebi, 32 * kSecond), kMebi / 2);
+  EXPECT_EQ(NextSliceBytes(4 * kMebi, 5, 600 * kSecond), kMebi / 8);
+  EXPECT_EQ(NextSliceBytes(4 * kMebi, 5, kSecond), 4 * kMebi) << "a small file tells nothing";
 }
 
 TEST(CandidatesTest, WhatGetsReadyLaterIsTakenFirst) {
@@ -114,11 +169,11 @@ TEST(CandidatesTest, WhatGetsReadyLaterIsTakenFirst) {
   EXPECT_THAT(candidates.Next(9), ElementsAre("old", "older", "Lold")) << "small files first";
   for (const char* path : {"Lnew", "new", "old"}) candidates.Add(path);
   JudgeReady(&candidates);
-  EXPECT_THAT(candidates.Next(9), ElementsAre("new", "Lnew", "old", "older", "Lold"));
+  EXPECT_THAT(candidates.Next(9), ElementsAre("new", "old", "older", "Lnew", "Lold"));
   EXPECT_THAT(candidates.Next(1), ElementsAre("new"));
   candidates.Erase("new");
   candidates.Erase("older");
-  EXPECT_THAT(candidates.Next(9), ElementsAre("Lnew", "old", "Lold"));
+  EXPECT_THAT(candidates.Next(9), ElementsAre("old", "Lnew", "Lold"));
 }
 
 TEST(CandidatesTest, WhatIsReadyIsNotJudgedAgainUnlessTouched) {
@@ -155,7 +210,7 @@ TEST(CandidatesTest, WhatIsNoticedAgainRestsOn) {
   const auto judge_at = [&](int64_t now_ns) {
     candidates.Add("a");  // as every reconciliation does
     candidates.Judge([&](const std::string&, Settling* settling) {
-      return settling->IsStable(facts, now_ns, 0) ? Verdict::kSmall : Verdict::kWait;
+      return settling->IsStable(facts, now_ns, 0) ? Verdict::kReady : Verdict::kWait;
     });
     return candidates.has_ready();
   };

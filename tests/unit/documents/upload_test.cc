@@ -91,29 +91,29 @@ TEST_F(UploadTest, AWindowThatFailsInTheBackgroundIsSentAgain) {
   EXPECT_EQ(node_.bytes_put(), 21 * kChunkBytesMax);
 }
 
-TEST_F(UploadTest, WhileAMirrorIsSlowTheNextChunksAreSentButNotWaitedFor) {
-  ASSERT_TRUE(uploader_.Add(Sha256({"now"}), "now").ok());
+TEST_F(UploadTest, AWaitForTheMirrorsThatHasFailedGoesOnWhenItIsRepeated) {
+  AddWindow();
+  ASSERT_TRUE(uploader_.Flush().ok());
   node_.mirror_is_slow = true;
-  const auto add_next = [this] {
-    node_.mirror_is_slow = false;
-    return AddLargeChunks(&uploader_, 5);
-  };
-  ASSERT_TRUE(uploader_.Ensure(add_next).ok());
-  EXPECT_EQ(node_.bytes_put(), 3 + 5 * kChunkBytesMax);
-  ASSERT_TRUE(AddLargeChunks(&uploader_, 5).ok());
-  ASSERT_TRUE(uploader_.Ensure().ok());
-  EXPECT_EQ(uploader_.totals().chunks, 6u);
-  EXPECT_EQ(uploader_.totals().sent, 6u);
+  Ensuring ensuring(follower_, uploader_.TakeDigests(), 0, client::Millis(2'000));
+  ASSERT_TRUE(ensuring.Wait(std::chrono::minutes(1)));
+  EXPECT_EQ(ensuring.result().code(), Code::kTimeout) << "the mirror is not in sync either";
+  node_.mirror_is_slow = false;
+  ensuring.Repeat();
+  ASSERT_TRUE(ensuring.Wait(std::chrono::minutes(1)));
+  EXPECT_TRUE(ensuring.result().ok()) << ensuring.result().ToString();
+}
 
-  node_.fault = [](grpc::ServerContext*) { return Status(Code::kDenied, Msg("no more")); };
-  ASSERT_TRUE(uploader_.Add(Sha256({"now"}), "now").ok());
-  node_.mirror_is_slow = true;
-  EXPECT_TRUE(uploader_
-                  .Ensure([this] {
-                    node_.mirror_is_slow = false;
-                    return uploader_.Add(Sha256({"refused"}), "refused");
-                  })
-                  .ok());
+TEST_F(UploadTest, AWindowThatHurriesIsPaidForLater) {
+  Uploader limited(&follower_, {.bytes_per_s = 1}, {});
+  for (const char letter : {'a', 'b'}) {
+    const std::string chunk(3'600, letter);
+    limited.Hurry();
+    ASSERT_TRUE(limited.Add(Sha256({chunk}), chunk).ok());
+    ASSERT_TRUE(limited.Ensure().ok());
+  }
+  EXPECT_GT(limited.Pause(0), std::chrono::minutes(110));
+  EXPECT_EQ(limited.Pause(7'200), client::Millis(0));
 }
 
 TEST_F(UploadTest, ALastingErrorInTheBackgroundIsReported) {

@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: Apache-2.0
+// transfers.h — brings the contents of files to the sites, one slice in each turn of the source, so
+// that a small file passes a large one (docs/more/documents.md, "Small files pass large ones").
+//
+// A slice has whole files, or a part of one file. It is as large as the line carries in a few
+// seconds. The primary gets it at once, and the wait for the mirrors goes on in the background.
+// Only two slices are under way, and those of urgent files that pass them. So little is sent in
+// vain if a file is deleted or changed.
+//
+// Thread-safety: none; used by one thread. The stop token ends long calls.
+#pragma once
+
+#include <functional>
+#include <list>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <span>
+#include <stop_token>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "tools/capture/attachment_rules.h"
+#include "tools/documents/plan.h"
+#include "tools/documents/upload.h"
+#include "tools/documents/weak_hashes.h"
+
+namespace kembar::documents {
+
+// A result for each of some paths.
+using Outcomes = std::vector<std::pair<std::string, Status>>;
+
+// A file that was read to its end.
+struct ReadFileVersion {
+  Document document;  // without its source, and without the time when it was received
+  FileFacts facts;
+};
+
+class Transfers {
+ public:
+  // `follower` and `rules` outlive this. `rules` say which weak hashes a document needs.
+  Transfers(client::PrimaryFollower* follower, UploadOptions options,
+            const capture::AttachmentRules* rules, std::stop_token stop);
+
+  struct Questions {
+    // Is asked before a file is read. It sets `refusal` if the file must not be recorded.
+    std::function<Status(const std::string& path, Status* refusal)> admit;
+    std::function<bool(const std::string& path)> is_open;  // for Document::open
+  };
+  // Sends the next slice of the ready candidates, if the line has room for it, and waits a moment.
+  // Returns the files of one slice that enough sites hold now. Files that cannot be sent are added
+  // to `failed`, with the errors of ContentReader. While the mirrors cannot be reached, each call
+  // returns that error, and the files stay on their way.
+  Result<std::vector<ReadFileVersion>> Continue(const Tree& tree, Candidates* candidates,
+                                                const Questions& questions, Outcomes* failed);
+
+  // Whether a slice waits for the mirrors, and whether any file is on its way.
+  bool waiting() const { return !slices_.empty(); }
+  bool busy() const { return waiting() || !begun_.empty(); }
+  const UploadTotals& totals() const { return uploader_.totals(); }
+
+ private:
+  struct Reading {
+    DocumentReader reader;
+    WeakHashes hashes;
+  };
+  struct Slice {
+    std::vector<ReadFileVersion> finished;
+    std::string unfinished;  // the file of which it has a part, but not the last one
+    uint64_t urgency = 0;    // as in ChunksRequest
+    uint64_t sent = 0;       // bytes that the primary lacked
+    int64_t began_ns = 0;
+    std::unique_ptr<Ensuring> ensuring;
+  };
+  class Filler;
+
+  void DropChanged(const Tree& tree, Outcomes* failed);
+  void Drop(const std::string& path);
+  void Clear();
+  // Returns how long the caller may wait before something more can be sent.
+  Result<client::Millis> SendSlice(const Tree& tree, Candidates* candidates,
+                                   const Questions& questions, Outcomes* failed);
+  Result<std::vector<ReadFileVersion>> Await(client::Millis wait);
+  uint64_t SliceBytes() const;
+
+  client::PrimaryFollower* const follower_;
+  const UploadOptions options_;
+  const capture::AttachmentRules& rules_;
+  const std::stop_token stop_;
+  Uploader uploader_;
+  std::map<std::string, std::unique_ptr<Reading>> begun_;  // the files that are read in part
+  std::list<Slice> slices_;                                // the oldest first
+  std::set<std::string> finished_;                         // the paths of their finished files
+  uint64_t slice_bytes_ = kFirstSliceBytes;
+  Status trouble_;  // why the last wait for the mirrors has failed
+};
+
+}  // namespace kembar::documents
