@@ -7,12 +7,13 @@
 #include <memory>
 #include <string>
 
-#include "tools/postgres/connection.h"
+#include "tools/postgres/replication.h"
 
 namespace kembar::postgres {
 
 // PostgreSQL knows local users by their names, and has no role for root. So if the server refuses
 // root, this connects as the user kembar, whose role may read and write the application's tables.
 Result<std::unique_ptr<Connection>> OpenForOperator(const std::string& dsn);
+Result<std::unique_ptr<ReplicationStream>> OpenStreamForOperator(const ConnectOptions& options);
 
 }  // namespace kembar::postgres

@@ -16,6 +16,7 @@
 #include "tools/postgres/local_login.h"
 #include "tools/postgres/replication.h"
 #include "tools/restore/float_text.h"
+#include "tools/restore/scratch.h"
 #include "tools/restore/standby.h"
 
 namespace kembar::restore {
@@ -25,6 +26,7 @@ uint64_t HashOf(std::string_view item) { return std::hash<std::string_view>()(it
 
 // The most database rows that are held in memory for a comparison one by one.
 constexpr uint64_t kRowsAtOnce = 300'000;
+constexpr uint64_t kPiledBytes = uint64_t{16} << 20;  // more of them wait in a temporary file
 // The most rows and bytes that one statement of FloatText rewrites.
 constexpr size_t kRewrittenRows = 500;
 constexpr size_t kRewrittenBytes = size_t{4} << 20;
@@ -69,8 +71,7 @@ class Comparer {
     const std::optional<uint64_t> suspects = database_.Suspects(logged_);
     const uint64_t rounds = suspects ? 1 + *suspects / kRowsAtOnce : 0;
     ASSIGN_OR_RETURN(const FloatText floats, FloatText::Find(connection_, captured_));
-    for (uint64_t round = 0; round < rounds; ++round)
-      RETURN_IF_ERROR(LookAtRows(floats, round, rounds));
+    RETURN_IF_ERROR(LookAtRows(floats, rounds));
     for (const std::string& package : only_) {
       // A misspelt package must not be reported as identical.
       if (packages_.contains(package)) continue;
@@ -83,6 +84,8 @@ class Comparer {
   }
 
  private:
+  using Payloads = std::unordered_multimap<std::string, std::string>;  // by item
+
   // ---- What is compared ----
 
   Status ReadCatalog() {
@@ -207,27 +210,88 @@ class Comparer {
   }
 
   // Compares the rows that may differ one by one. Each of the `rounds` takes a share of them.
-  Status LookAtRows(const FloatText& floats, uint64_t round, uint64_t rounds) {
-    const auto is_due = [&](const std::string& item) {
-      return (HashOf(item) >> 32) % rounds == round;
-    };
-    std::unordered_multimap<std::string, std::string> here;  // item to payload
-    RETURN_IF_ERROR(ReadDatabase([&](ComparedTable*, FoundRow row) {
-      if (is_due(row.item) && database_.Differs(logged_, row.item))
-        here.emplace(std::move(row.item), std::move(row.payload));
-      return Status::Ok();
-    }));
-    RETURN_IF_ERROR(
-        ReadSuspects(floats, [&](const Version& version, const ItemName& name) -> Status {
-          if (!is_due(version.item)) return {};
-          const auto found = here.find(version.item);
-          if (found == here.end()) return AddMissing(version, name);
-          const std::string payload = std::move(found->second);
-          here.erase(found);
-          return payload == version.payload ? Status::Ok() : AddDiffering(version, name, payload);
-        }));
-    for (const auto& [item, payload] : here) RETURN_IF_ERROR(AddExtra(item, payload));
+  Status LookAtRows(const FloatText& floats, uint64_t rounds) {
+    if (rounds > 1) {
+      // A round has two piles: the rows of the database, and those of the log.
+      Piles piles(2 * rounds, kPiledBytes);
+      const Status piled = PileUp(floats, rounds, &piles);
+      if (piles.trouble().ok()) return piled.ok() ? LookAtPiles(rounds, &piles) : piled;
+    }
+    // Without room for the piles, each round reads both sides.
+    for (uint64_t round = 0; round < rounds; ++round) {
+      Payloads here;
+      RETURN_IF_ERROR(ReadDatabase([&](ComparedTable*, FoundRow row) {
+        if (RoundOf(row.item, rounds) == round && database_.Differs(logged_, row.item))
+          here.emplace(std::move(row.item), std::move(row.payload));
+        return Status::Ok();
+      }));
+      RETURN_IF_ERROR(ReadSuspects(floats, [&](const Version& version, const ItemName& name) {
+        return RoundOf(version.item, rounds) == round ? Match(version, name, &here) : Status::Ok();
+      }));
+      for (const auto& [item, payload] : here) RETURN_IF_ERROR(AddExtra(item, payload));
+    }
     return {};
+  }
+
+  static uint64_t RoundOf(const std::string& item, uint64_t rounds) {
+    return (HashOf(item) >> 32) % rounds;
+  }
+
+  Status PileUp(const FloatText& floats, uint64_t rounds, Piles* piles) {
+    const auto add = [&](size_t side, const std::string& item,
+                         std::initializer_list<std::string_view> others) {
+      std::string record;
+      ByteWriter writer(&record);
+      writer.Str(item);
+      for (const std::string_view text : others) writer.Str(text);
+      piles->Add(2 * RoundOf(item, rounds) + side, record);
+      return piles->trouble();
+    };
+    RETURN_IF_ERROR(ReadSuspects(floats, [&](const Version& version, const ItemName& name) {
+      return add(1, version.item, {version.payload, version.package, name.key});
+    }));
+    RETURN_IF_ERROR(connection_->Execute("SAVEPOINT piles"));
+    const Status read = ReadDatabase([&](ComparedTable*, const FoundRow& row) {
+      return database_.Differs(logged_, row.item) ? add(0, row.item, {row.payload}) : Status::Ok();
+    });
+    // A COPY that is given up would spoil the transaction.
+    return piles->trouble().ok() ? read : connection_->Execute("ROLLBACK TO SAVEPOINT piles");
+  }
+
+  Status LookAtPiles(uint64_t rounds, Piles* piles) {
+    for (uint64_t round = 0; round < rounds; ++round) {
+      Payloads here;
+      RETURN_IF_ERROR(piles->Take(2 * round, [&here](std::string_view records) {
+        for (ByteReader reader(records); !reader.rest().empty();) {
+          const std::string_view item = reader.Str();
+          here.emplace(item, reader.Str());
+        }
+        return Status::Ok();
+      }));
+      RETURN_IF_ERROR(piles->Take(2 * round + 1, [&](std::string_view records) -> Status {
+        for (ByteReader reader(records); !reader.rest().empty();) {
+          Version version;
+          version.item = reader.Str();
+          version.payload = reader.Str();
+          version.package = reader.Str();
+          ItemName name = ParseItem(version.item);
+          name.key = reader.Str();
+          RETURN_IF_ERROR(Match(version, name, &here));
+        }
+        return {};
+      }));
+      for (const auto& [item, payload] : here) RETURN_IF_ERROR(AddExtra(item, payload));
+    }
+    return {};
+  }
+
+  // Compares a row of the log with that of the database, and removes the latter from `here`.
+  Status Match(const Version& version, const ItemName& name, Payloads* here) {
+    const auto found = here->find(version.item);
+    if (found == here->end()) return AddMissing(version, name);
+    const std::string payload = std::move(found->second);
+    here->erase(found);
+    return payload == version.payload ? Status::Ok() : AddDiffering(version, name, payload);
   }
 
   Status AddMissing(const Version& version, const ItemName& name) {
@@ -402,7 +466,7 @@ constexpr int kSnapshotsMax = 10;
 // Commits one change, so that the capture gets a transaction that ends after the snapshot. It does
 // not wait for a synchronous standby, which may be the capture itself.
 Status Nudge(const std::string& dsn) {
-  ASSIGN_OR_RETURN(const auto connection, postgres::Connection::Open({.dsn = dsn}));
+  ASSIGN_OR_RETURN(const auto connection, postgres::OpenForOperator(dsn));
   RETURN_IF_ERROR(connection->Execute("SET synchronous_commit = local"));
   ASSIGN_OR_RETURN(const postgres::Value canary,
                    connection->QueryValue("SELECT to_regclass('kembar.canary')"));
@@ -419,7 +483,7 @@ Status Nudge(const std::string& dsn) {
 // then dropped, because it would only keep WAL.
 Result<capture::Lsn> TakeSnapshot(postgres::Connection* connection, const std::string& dsn,
                                   const client::Deadline& deadline) {
-  ASSIGN_OR_RETURN(const auto stream, postgres::ReplicationStream::Open(
+  ASSIGN_OR_RETURN(const auto stream, postgres::OpenStreamForOperator(
                                           {.dsn = dsn, .application_name = "kembarctl audit"}));
   RETURN_IF_ERROR(stream->BeginCreateSlot("kembar_audit_" + std::to_string(getpid()), true));
   while (!deadline.expired()) {
@@ -549,7 +613,7 @@ Result<Audit> AuditSource(LogReader* log, const std::string& dsn, const std::str
                           client::Millis timeout, const OnProgress& progress) {
   ASSIGN_OR_RETURN(const Boundary newest, FindBoundary(log, v1::AsOf(), source));
   const client::Deadline deadline = client::Deadline::After(timeout);
-  ASSIGN_OR_RETURN(const auto connection, postgres::Connection::Open({.dsn = dsn}));
+  ASSIGN_OR_RETURN(const auto connection, postgres::OpenForOperator(dsn));
   for (int tries = 0; tries < kSnapshotsMax; ++tries) {
     if (tries > 0) RETURN_IF_ERROR(connection->Execute("ROLLBACK"));
     ASSIGN_OR_RETURN(const capture::Lsn lsn, TakeSnapshot(connection.get(), dsn, deadline));

@@ -2,8 +2,9 @@
 // compare.h — compares a database with a log, row by row, and reports the result by package.
 //
 // The rows of the database are encoded as the capture encodes them, and their SHA-256 sums are
-// compared with those in the log. If they differ, both sides are read again. The comparison needs
-// about 100 MiB of memory, plus the report. It skips Kembar's own schema.
+// compared with those in the log. If they differ, both sides are read once more. The comparison
+// needs about 100 MiB of memory, plus the report. If very many rows differ, they wait in a
+// temporary file (scratch.h). It skips Kembar's own schema.
 //
 // Thread-safety: functions use the reader and the connection they are given.
 #pragma once

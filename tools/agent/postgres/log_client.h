@@ -58,6 +58,7 @@ class LogClient {
   // Later reads show the log as of this index, the last one that this source has committed. Without
   // it, a restarted primary could answer with an older state.
   void ReadAsOf(uint64_t index) { as_of_ = std::max(as_of_, index); }
+  uint64_t as_of() const { return as_of_; }
   // Returns the item's payload; nullopt: the item does not exist or is deleted.
   Result<std::optional<std::string>> Get(const std::string& package, const std::string& item);
   // Like restore::LogReader::List, but ignores `query.as_of`.

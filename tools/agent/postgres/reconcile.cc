@@ -3,61 +3,89 @@
 
 #include <algorithm>
 #include <map>
-#include <unordered_map>
 
+#include "node/service/log.h"
+#include "tools/agent/postgres/logged_rows.h"
 #include "tools/restore/sql.h"
 
 namespace kembar::agent {
 namespace {
 
-constexpr uint64_t kKnownMax = 1'000'000;  // the most rows of the log that are held in memory
 constexpr size_t kPackagesNamedMax = 20;
+// A listing looks into each package. So more tables than these share the listing of all rows.
+constexpr size_t kListedApartMax = 8;
+
+// The rows of some tables in the log, without those that are newer than the snapshot.
+class ListedTables {
+ public:
+  Status Read(const Reconciliation& job, const std::vector<TableName>& tables) {
+    for (const TableName& table : tables) counts_[RowPrefix(table)] = 0;
+    const auto take = [&](const restore::Version& row) -> Status {
+      RETURN_IF_ERROR(job.tick());
+      const std::string_view item = row.item;
+      const auto count = counts_.find(item.substr(0, item.find('/', sizeof kRowPrefix - 1) + 1));
+      if (count == counts_.end() || job.touches->HasRow(row.item, job.lsn)) return {};
+      ++count->second;
+      rows.Add(row.item, row.package, LoggedRows::Content::Of(row.sha256, row.documents));
+      return {};
+    };
+    if (tables.size() > kListedApartMax) {
+      RETURN_IF_ERROR(job.log->List({.item_prefix = kRowPrefix}, take));
+    } else {
+      for (const TableName& table : tables) {
+        RETURN_IF_ERROR(job.log->List({.item_prefix = RowPrefix(table)}, take));
+      }
+    }
+    RETURN_IF_ERROR(rows.Sort());
+    if (!rows.trouble().ok()) {
+      LogWarning("the rows of the log are compared in memory: {}", rows.trouble().ToString());
+    }
+    return {};
+  }
+  uint64_t CountOf(const TableName& table) const { return counts_.at(RowPrefix(table)); }
+
+  LoggedRows rows;
+
+ private:
+  std::map<std::string, uint64_t, std::less<>> counts_;  // by the prefix of the table's rows
+};
 
 // Makes the rows of one table in the log equal to those in the snapshot.
 class TableReconciler {
  public:
-  TableReconciler(const Reconciliation& job, const TableName& table)
-      : job_(job), repairs_(!job.unrepaired->contains(table)), difference_{.table = table} {}
+  TableReconciler(const Reconciliation& job, const TableName& table, ListedTables* listed)
+      : job_(job),
+        repairs_(!job.unrepaired->contains(table)),
+        difference_{.table = table},
+        logged_(listed->rows),
+        left_(listed->CountOf(table)) {}
 
   // `table` is null if the database no longer has it. An error stops all tables.
   Result<TableDifference> Run(const postgres::TableInfo* table) {
-    for (; slice_ < slices_ && difference_.failure.ok(); ++slice_) {
-      RETURN_IF_ERROR(ReadLog());
-      if (table != nullptr) RETURN_IF_ERROR(ReadDatabase(*table));
-      if (difference_.failure.ok()) RETURN_IF_ERROR(DeleteExtraRows());
-    }
-    if (repairs_ && table != nullptr && table->shape.key.empty()) CountKeyless();
+    if (table != nullptr) RETURN_IF_ERROR(ReadDatabase(*table));
+    if (difference_.failure.ok() && left_ > 0) RETURN_IF_ERROR(DeleteExtraRows());
+    if (writes() && table != nullptr && table->shape.key.empty()) CountKeyless();
     return difference_;
   }
 
  private:
-  struct Known {
-    std::string package;
-    Digest payload{};
-    size_t documents = 0;  // a hash of the documents that it names
-  };
-
-  static size_t HashOfDocuments(const std::vector<std::string>& documents) {
-    size_t hash = 0;
-    for (const std::string& item : documents) hash = hash * 31 + std::hash<std::string>()(item);
-    return hash;
-  }
-
-  bool InSlice(const std::string& item) const {
-    return std::hash<std::string>()(item) % slices_ == slice_;
-  }
+  bool writes() const { return repairs_ && job_.batches != nullptr; }
   bool IsNewerInLog(const std::string& item) const { return job_.touches->HasRow(item, job_.lsn); }
   void Count(uint64_t* counter, const std::string& package) {
     ++*counter;
     if (difference_.packages.size() < kPackagesNamedMax) difference_.packages.insert(package);
   }
-  Status Delete(const std::string& item, const std::string& package) {
-    return job_.batches->AddChange(DeleteDraft(item, package));
+  // `from` is the package that the row leaves; null: none.
+  Status Write(v1::Draft draft, const std::string* from = nullptr) {
+    ++difference_.records;
+    if (!writes()) return {};
+    return from != nullptr ? job_.batches->AddMove(*from, std::move(draft))
+                           : job_.batches->AddChange(std::move(draft));
   }
 
   Status Attach(const std::string& item, const capture::Placement& place) {
     for (v1::Draft& draft : job_.state->attachments.Change(item, place)) {
-      RETURN_IF_ERROR(job_.batches->AddChange(std::move(draft)));
+      RETURN_IF_ERROR(Write(std::move(draft)));
     }
     return {};
   }
@@ -67,31 +95,12 @@ class TableReconciler {
     return before != nullptr && job_.mapping->LeadsAlike(*before, root);
   }
 
-  // Fills known_ with the current slice. The first call also finds out how many slices are needed.
-  Status ReadLog() {
-    known_.clear();
-    uint64_t rows = 0;
-    const auto take = [&](const restore::Version& row) -> Status {
-      RETURN_IF_ERROR(job_.tick());
-      if ((++rows > kKnownMax && slices_ == 1) || !InSlice(row.item)) return {};
-      const Known known{row.package, row.sha256, HashOfDocuments(row.documents)};
-      if (known_.try_emplace(row.item, known).second) return {};
-      // The row exists in two packages.
-      if (repairs_) return Delete(row.item, row.package);
-      Count(&difference_.extra, row.package);
-      return {};
-    };
-    RETURN_IF_ERROR(job_.log->List({.item_prefix = RowPrefix(difference_.table)}, take));
-    if (slices_ > 1 || rows <= kKnownMax) return {};
-    slices_ = rows / kKnownMax + 1;
-    return ReadLog();
-  }
-
   // Reads inside a savepoint. Rolling back to it releases the table's lock, and keeps the snapshot
   // usable if the server could not read the table.
   Status ReadDatabase(const postgres::TableInfo& table) {
     RETURN_IF_ERROR(job_.snapshot->Execute("SAVEPOINT one_table"));
-    equal_rows_.clear();
+    // A comparison needs the packages of parents only.
+    remembers_ = writes() || job_.mapping->IsParent(table.shape);
     const std::vector<std::string> columns = restore::PayloadColumns(table.shape);
     Status written;
     const auto compare = [&](restore::FoundRow row) {
@@ -119,11 +128,11 @@ class TableReconciler {
     return {Code::kUnavailable, Msg("it was rewritten after the snapshot")};
   }
 
-  // Writes the row if the log lacks it or has it differently, and removes it from known_.
+  // Writes the row if the log lacks it or has it differently, and takes it from logged_.
   Status CompareRow(const TableShape& table, const std::vector<std::string>& columns,
                     restore::FoundRow row) {
     RETURN_IF_ERROR(job_.tick());
-    if (slice_ == 0) ++difference_.rows;
+    ++difference_.rows;
     std::string& item = row.item;
     if (IsNewerInLog(item)) {
       // The stream has placed it beside its parent, which the new mapping may have moved since.
@@ -132,45 +141,47 @@ class TableReconciler {
       return {};
     }
     if (table.key.empty()) item = KeylessRowItem(table.name, row.sha256, ++equal_rows_[row.sha256]);
-    if (!InSlice(item)) return {};
     capture::Placement place = job_.state->packages.Place(table, item, columns, row.values);
-    const auto known = known_.extract(item);
-    const bool same = known && known.mapped().payload == row.sha256;
+    ASSIGN_OR_RETURN(const std::optional<LoggedRows::Row> known, logged_.Take(item, place.package));
+    if (known) --left_;
+    const auto content = LoggedRows::Content::Of(row.sha256, place.documents);
+    const bool same = known && known->content.payload == content.payload;
     // A row whose parent was deleted stays in its package.
     if (same && !place.awaits.empty() && KeepsRules(job_.mapping->RuleTable(table))) {
-      place.package = known.mapped().package;
+      place.package = known->package;
     }
-    const bool moved = known && known.mapped().package != place.package;
+    const bool moved = known && known->package != place.package;
     // A row that a new mapping moves was not wrong in the log.
     if (!same || (moved && !job_.rewrite_packages)) {
       Count(known ? &difference_.differing : &difference_.missing, place.package);
     }
     if (!repairs_) return {};
-    job_.state->packages.Set(item, place.package);
+    if (remembers_) job_.state->packages.Set(item, place.package);
     if (place.package == kNoPackage) job_.state->orphans.Add(place.awaits, item);
-    if (!same || moved || known.mapped().documents != HashOfDocuments(place.documents) ||
+    if (!same || moved || known->content.documents != content.documents ||
         (job_.rewrite_packages && job_.mapping->States(job_.mapping->RuleTable(table)))) {
       job_.state->wide.Forget(item);
-      v1::Draft put = PutDraft(item, std::move(row.payload), place);
-      RETURN_IF_ERROR(moved ? job_.batches->AddMove(known.mapped().package, std::move(put))
-                            : job_.batches->AddChange(std::move(put)));
+      RETURN_IF_ERROR(
+          Write(PutDraft(item, std::move(row.payload), place), moved ? &known->package : nullptr));
     }
     return Attach(item, place);
   }
 
-  // Deletes the rows that the log has but the database does not.
+  // Deletes the rows that the log has but the database does not, and those that it has twice.
   Status DeleteExtraRows() {
-    for (const auto& [item, known] : known_) {
-      if (IsNewerInLog(item)) continue;
-      Count(&difference_.extra, known.package);
+    const auto look = [this](const restore::Version& row) -> Status {
       RETURN_IF_ERROR(job_.tick());
-      if (!repairs_) continue;
-      RETURN_IF_ERROR(Delete(item, known.package));
-      RETURN_IF_ERROR(Attach(item, {}));
-      job_.state->packages.Set(item, kNoPackage);
-      job_.state->wide.Forget(item);
-    }
-    return {};
+      ASSIGN_OR_RETURN(const LoggedRows::Left left, logged_.IsLeft(row.item, row.package));
+      if (left == LoggedRows::Left::kTaken) return {};
+      Count(&difference_.extra, row.package);
+      if (!repairs_) return {};
+      RETURN_IF_ERROR(Write(DeleteDraft(row.item, row.package)));
+      if (left == LoggedRows::Left::kTwin) return {};
+      job_.state->packages.Set(row.item, kNoPackage);
+      job_.state->wide.Forget(row.item);
+      return Attach(row.item, {});
+    };
+    return job_.log->List({.item_prefix = RowPrefix(difference_.table)}, look);
   }
 
   // Updates the counts of equal rows in a table without a key. If it could not be read
@@ -187,46 +198,77 @@ class TableReconciler {
   const Reconciliation& job_;
   const bool repairs_;
   TableDifference difference_;
-  uint64_t slices_ = 1;  // number of passes; rows are divided by the hash of their names
-  uint64_t slice_ = 0;   // the current pass
-  std::unordered_map<std::string, Known> known_;  // the rows of this slice in the log, by item
+  LoggedRows& logged_;
+  uint64_t left_;          // the table's rows in the log that the database has not shown yet
+  bool remembers_ = true;  // the packages of its rows
   RowCounts equal_rows_;
 };
+
+// The captured ones of `tables`, parents before their children.
+std::vector<TableName> ByRank(const Reconciliation& job, const std::set<TableName>& tables) {
+  std::vector<TableName> ranked;
+  for (const TableName& name : tables) {
+    const auto table = job.inventory->captured.find(name);
+    if (table == job.inventory->captured.end()) continue;
+    job.state->packages.Learn(table->second.shape);
+    if (!job.touches->IsPending(name, job.lsn)) ranked.push_back(name);
+  }
+  std::ranges::stable_sort(ranked, {}, [&job](const TableName& name) {
+    return job.mapping->Rank(job.mapping->RuleTable(job.inventory->captured.at(name).shape));
+  });
+  return ranked;
+}
+
+Result<TableDifference> ReconcileTable(const Reconciliation& job, const TableName& name,
+                                       ListedTables* listed) {
+  return TableReconciler(job, name, listed)
+      .Run(&job.inventory->captured.at(name))
+      .Prepend(Msg("reconcile {}", {name.Display()}));
+}
 
 }  // namespace
 
 Result<std::vector<TableDifference>> Reconcile(const Reconciliation& job,
                                                const std::set<TableName>& tables) {
-  std::multimap<size_t, const postgres::TableInfo*> by_rank;
+  const std::vector<TableName> ranked = ByRank(job, tables);
   std::vector<TableName> ended;
   for (const TableName& name : tables) {
-    const auto table = job.inventory->captured.find(name);
-    const bool captured = table != job.inventory->captured.end();
-    if (captured) job.state->packages.Learn(table->second.shape);
     if (job.touches->IsPending(name, job.lsn)) continue;
     job.state->pending.erase(name);
-    if (captured)
-      by_rank.emplace(job.mapping->Rank(job.mapping->RuleTable(table->second.shape)),
-                      &table->second);
     if (!job.inventory->Has(name) && job.state->tables.contains(name)) ended.push_back(name);
   }
+  std::vector<TableName> all = ranked;
+  all.insert(all.end(), ended.begin(), ended.end());
+  ListedTables listed;
+  RETURN_IF_ERROR(listed.Read(job, all));
   for (v1::Draft& draft : job.state->attachments.DropThoseWithoutRow()) {
     RETURN_IF_ERROR(job.batches->AddChange(std::move(draft)));
   }
   std::vector<TableDifference> differences;
-  for (const auto& [rank, table] : by_rank) {
-    const TableName& name = table->shape.name;
-    ASSIGN_OR_RETURN(differences.emplace_back(), TableReconciler(job, name).Run(table).Prepend(
-                                                     Msg("reconcile {}", {name.Display()})));
-    const bool changed = differences.back().failure.ok() ? job.state->Record(table->shape)
-                                                         : job.state->MarkPending(table->shape);
+  for (const TableName& name : ranked) {
+    ASSIGN_OR_RETURN(differences.emplace_back(), ReconcileTable(job, name, &listed));
+    const TableShape& shape = job.inventory->captured.at(name).shape;
+    const bool changed =
+        differences.back().failure.ok() ? job.state->Record(shape) : job.state->MarkPending(shape);
     if (changed) RETURN_IF_ERROR(job.batches->AddChange(TableDraft(job.state->tables.at(name))));
   }
   for (const TableName& name : ended) {
-    RETURN_IF_ERROR(TableReconciler(job, name).Run(nullptr).status());
+    RETURN_IF_ERROR(TableReconciler(job, name, &listed).Run(nullptr).status());
     job.state->keyless.erase(name);
     job.state->tables.erase(name);
     RETURN_IF_ERROR(job.batches->AddChange(DeleteDraft(TableItem(name))));
+  }
+  return differences;
+}
+
+Result<std::vector<TableDifference>> CompareTables(const Reconciliation& job,
+                                                   const std::set<TableName>& tables) {
+  const std::vector<TableName> ranked = ByRank(job, tables);
+  ListedTables listed;
+  RETURN_IF_ERROR(listed.Read(job, ranked));
+  std::vector<TableDifference> differences;
+  for (const TableName& name : ranked) {
+    ASSIGN_OR_RETURN(differences.emplace_back(), ReconcileTable(job, name, &listed));
   }
   return differences;
 }

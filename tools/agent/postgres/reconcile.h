@@ -5,10 +5,10 @@
 // The caller must bring the log to the snapshot's LSN or beyond, and then pause the stream. Rows
 // that are newer in the log than in the snapshot are skipped (see Touches). Each table is read
 // separately and is locked only during that time. An unreadable table does not stop the others. The
-// reconciler needs about 200 bytes for each row of a table in the log, and holds at most a million
-// rows. It reads a larger table in several passes.
+// log's rows are listed once (logged_rows.h), and each table is read once. Only a table with rows
+// that must be deleted is listed again, for their names.
 //
-// Thread-safety: none; used by the thread of its session.
+// Thread-safety: none; all that a job points to belongs to the calling thread.
 #pragma once
 
 #include <functional>
@@ -29,6 +29,7 @@ struct TableDifference {
   uint64_t missing = 0;    // rows that are in the database, but not in the log
   uint64_t extra = 0;      // rows that are in the log, but not in the database
   uint64_t differing = 0;  // rows whose content or package differs
+  uint64_t records = 0;    // how many correct the log, also where only a row's details differ
   std::set<std::string> packages;  // the first few packages that have differences
 
   uint64_t differences() const { return missing + extra + differing; }
@@ -40,7 +41,7 @@ struct Reconciliation {
   const Inventory* inventory;      // the tables as the snapshot shows them
   const Touches* touches;          // the stream's changes since the snapshot was requested
   LogClient* log;
-  BatchWriter* batches;
+  BatchWriter* batches;  // null for CompareTables
   CapturedState* state;
   const capture::Mapping* mapping;
   const capture::Mapping* before;  // the one that placed the rows of the log; null: not known
@@ -56,5 +57,9 @@ struct Reconciliation {
 // pending if it could not be read, or if the log has a newer shape of it.
 Result<std::vector<TableDifference>> Reconcile(const Reconciliation& job,
                                                const std::set<TableName>& tables);
+// Finds the same differences, and writes nothing. The tables must be in the inventory. The job's
+// state is a scratch one, which has only the attachments of the log.
+Result<std::vector<TableDifference>> CompareTables(const Reconciliation& job,
+                                                   const std::set<TableName>& tables);
 
 }  // namespace kembar::agent

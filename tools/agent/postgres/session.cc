@@ -64,10 +64,7 @@ Status Session::Feedback(bool now) {
 // Does all work other than streaming. It runs between transactions.
 Status Session::Boundary() {
   if (snapshot_) RETURN_IF_ERROR(AdvanceSnapshot());
-  if (!snapshot_ && Clock::now() >= snapshot_after_) {
-    const bool needed = !complete_ || rewrite_packages_ || !DueTables().empty();
-    if (needed || context_->audit_wanted || audit_.Due()) RETURN_IF_ERROR(BeginSnapshot(!needed));
-  }
+  if (!snapshot_) RETURN_IF_ERROR(PlanSnapshot());
   if (held_ || HoldsStream()) return {};
   RETURN_IF_ERROR(Periodic());
   return AdvanceIdle();

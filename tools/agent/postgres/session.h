@@ -7,8 +7,9 @@
 // once").
 //
 // All work is done on one thread, which never blocks for long: while it waits for the log it
-// answers the server. Files: session_start.cc, session.cc (the loop), session_snapshot.cc
-// (reconciliation and audit), session_periodic.cc, session_writer.cc, session_incident.cc.
+// answers the server. Only an audit compares on another one. Files: session_start.cc, session.cc
+// (the loop), session_snapshot.cc (reconciliation and audit), session_periodic.cc,
+// session_writer.cc, session_incident.cc.
 #pragma once
 
 #include <atomic>
@@ -21,6 +22,7 @@
 #include "tools/agent/postgres/moment.h"
 #include "tools/agent/postgres/reconcile.h"
 #include "tools/agent/postgres/stats.h"
+#include "tools/agent/postgres/table_audit.h"
 #include "tools/agent/writer_watch.h"
 #include "tools/postgres/replication.h"
 
@@ -68,14 +70,25 @@ class Session : private CaptureHost {
 
  private:
   using Clock = std::chrono::steady_clock;
+  // What a snapshot is for. An audit takes two: it first compares while the stream goes on.
+  enum class Purpose : uint8_t {
+    kCopy,
+    kCompare,
+    kEndAudit,  // reconciles the tables that were not found equal, and records the result
+  };
   // A snapshot that was requested.
   struct Snapshot {
-    bool audit = false;               // all tables are reconciled, and the result is recorded
+    Purpose purpose = Purpose::kCopy;
     bool follows_correction = false;  // see Database::RepeatCorrection
     std::unique_ptr<postgres::ReplicationStream> connection;
     std::optional<postgres::CreatedSlot> slot;
     SchemaDump dump;
     Touches touches;
+  };
+  // The tables that the first step of an audit has settled.
+  struct Compared {
+    Lsn lsn = 0;
+    std::vector<TableDifference> tables;
   };
   // Says why a table could not be read, and when it is tried again.
   struct Failure {
@@ -142,21 +155,24 @@ class Session : private CaptureHost {
   Result<std::optional<TableShape>> VisibleShape(uint32_t oid) override;
 
   // session_snapshot.cc
-  Status BeginSnapshot(bool audit);
+  Status PlanSnapshot();
+  Status BeginSnapshot(Purpose purpose);
   Status AdvanceSnapshot();
   bool HoldsStream() const;
   Result<std::optional<postgres::CreatedSlot>> PollSlot(postgres::ReplicationStream* stream,
                                                         int timeout_ms);
   bool NoteSchema(const Status& status);
   std::set<TableName> DueTables() const;
+  Result<std::unique_ptr<postgres::Connection>> OpenSnapshot(Inventory* inventory);
+  Status BeginComparing();
+  void EndComparing();
   Status UseSnapshot();
   Status CopyTick();
   Result<std::optional<capture::Mapping>> BeginNewMapping();
   Status WriteSnapshot(postgres::Connection* connection, const std::set<TableName>& tables,
                        const std::set<TableName>& unrepaired);
   void LeaveOut(const TableName& table, const Status& why);
-  Status PutAudit(const std::vector<TableDifference>& differences, uint64_t found,
-                  uint64_t repaired);
+  Status PutAudit(std::vector<TableDifference> differences, uint64_t repaired);
 
   // session_office.cc
   Status AddOffice(std::vector<v1::Draft>* drafts);
@@ -218,6 +234,9 @@ class Session : private CaptureHost {
   Clock::time_point snapshot_after_;  // after a failure, no snapshot is taken before this
   uint64_t copy_steps_ = 0;           // how far the copy from the current snapshot has come
   bool audit_follows_up_ = false;     // the last audit found differences, so it is repeated once
+  std::unique_ptr<TableAudit> comparing_;
+  int compare_failures_ = 0;          // in a row
+  std::optional<Compared> compared_;  // set until the audit is recorded
   std::map<TableName, Failure> failures_;
   std::future<Result<bool>> publishing_;  // an attempt to publish tables that are in use
   size_t publish_attempts_ = 0;

@@ -21,6 +21,7 @@ constexpr seconds kAfterFailure{5};
 constexpr seconds kPauseLongest{600};
 constexpr seconds kSayEvery{10};
 constexpr char kBeingReplaced[] = "\n# This mapping is being replaced.\n";
+constexpr int kComparisonsMax = 3;  // after this many failures, an audit holds the stream
 constexpr int kDumpsMax = 3;  // after this many failures, rows are captured without the schema
 
 // docs/more/audit.md has the format. An uncaptured table is unequal, unless the cause is temporary.
@@ -48,11 +49,20 @@ std::string EncodeAudit(Lsn lsn, int64_t time_us, const std::vector<TableDiffere
 
 }  // namespace
 
-Status Session::BeginSnapshot(bool audit) {
+Status Session::PlanSnapshot() {
+  if (comparing_ && comparing_->done()) EndComparing();
+  if (Clock::now() < snapshot_after_) return {};
+  if (!complete_ || rewrite_packages_ || !DueTables().empty()) return BeginSnapshot(Purpose::kCopy);
+  if (compared_) return BeginSnapshot(Purpose::kEndAudit);
+  const bool audits = !comparing_ && (context_->audit_wanted || audit_.Due());
+  return audits ? BeginSnapshot(Purpose::kCompare) : Status::Ok();
+}
+
+Status Session::BeginSnapshot(Purpose purpose) {
   auto snapshot = std::make_unique<Snapshot>();
-  snapshot->audit = audit;
+  snapshot->purpose = purpose;
   snapshot->follows_correction = database_.must_repeat_correction();
-  if (audit) {
+  if (purpose == Purpose::kCompare) {
     context_->audit_wanted = false;
     audit_.done = Clock::now();
   }
@@ -107,19 +117,23 @@ Status Session::AdvanceSnapshot() {
     if (!snapshot.slot) return {};
     LogDebug("source={} snapshot at {}", source_,
              capture::FormatLsn(snapshot.slot->consistent_point));
-    snapshot.dump = BeginSchemaDump(postgres_.dsn, snapshot.slot->snapshot);
+    if (snapshot.purpose != Purpose::kCompare) {
+      snapshot.dump = BeginSchemaDump(postgres_.dsn, snapshot.slot->snapshot);
+    }
   }
   if (!HoldsStream()) {
     // An idle server reports its position only when we ask.
     return Clock::now() - feedback_at_ >= kAskEvery ? Feedback(true) : Status::Ok();
   }
-  if (!IsDone(snapshot.dump)) return {};
-  if (NoteSchema(snapshot.dump.get().status())) {
+  if (snapshot.purpose == Purpose::kCompare) {
+    RETURN_IF_ERROR(BeginComparing());
+  } else if (!IsDone(snapshot.dump)) {
+    return {};
+  } else if (NoteSchema(snapshot.dump.get().status())) {
     RETURN_IF_ERROR(UseSnapshot());
   } else {
     // Nothing was appended yet; the stream goes on.
     LogWarning("source={} the snapshot is dropped; a new one follows soon", source_);
-    if (snapshot.audit) context_->audit_wanted = true;
     snapshot_after_ = Clock::now() + kAfterFailure;
   }
   const bool repeats = snapshot.follows_correction;
@@ -154,29 +168,81 @@ std::set<TableName> Session::DueTables() const {
   return due;
 }
 
-Status Session::UseSnapshot() {
+// Returns a connection whose transaction uses the snapshot, and reads the tables that it shows. The
+// log has then committed all that the stream has brought.
+Result<std::unique_ptr<postgres::Connection>> Session::OpenSnapshot(Inventory* inventory) {
   RETURN_IF_ERROR(capturer_.VerifyResent());
   RETURN_IF_ERROR(WaitIdle());
-  ASSIGN_OR_RETURN(const auto connection, postgres::Connection::Open(database_.Options("copy")));
+  ASSIGN_OR_RETURN(auto connection, postgres::Connection::Open(database_.Options("copy")));
   RETURN_IF_ERROR(connection->Execute("SET lock_timeout = '1s'"));
   RETURN_IF_ERROR(connection->Execute(
       "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SET TRANSACTION SNAPSHOT " +
       postgres::QuoteLiteral(snapshot_->slot->snapshot)));
-  ASSIGN_OR_RETURN(Inventory inventory, ReadInventory(connection.get(), postgres_));
+  ASSIGN_OR_RETURN(*inventory, ReadInventory(connection.get(), postgres_));
   // A table that the server does not publish is also left out of the snapshot.
-  for (const auto& [table, why] : inventory_.refused) inventory.Refuse(table, why);
-  inventory_ = std::move(inventory);
+  for (const auto& [table, why] : inventory_.refused) inventory->Refuse(table, why);
   // The transaction has the snapshot now. Drop the temporary slot, because it keeps WAL.
   snapshot_->connection.reset();
+  return connection;
+}
+
+// The stream stands still now. So the log's last index and the touches belong together.
+Status Session::BeginComparing() {
+  TableAudit::Task task{.lsn = snapshot_->slot->consistent_point};
+  ASSIGN_OR_RETURN(task.snapshot, OpenSnapshot(&task.inventory));
+  for (const auto& [name, table] : task.inventory.captured) {
+    const auto recorded = state_.tables.find(name);
+    const bool alike = recorded != state_.tables.end() && recorded->second == table.shape;
+    if (alike && !table.shape.storage.empty()) task.tables.insert(name);
+  }
+  task.index = log_.as_of();
+  task.touches = std::move(snapshot_->touches);
+  task.attachments = state_.attachments;
+  LogInfo("source={} audit begins tables={} lsn={} index={}", source_, task.tables.size(),
+          capture::FormatLsn(task.lsn), task.index);
+  comparing_ = std::make_unique<TableAudit>(context_->config, std::move(task), &context_->wakeup);
+  return {};
+}
+
+void Session::EndComparing() {
+  const std::unique_ptr<TableAudit> audit = std::move(comparing_);
+  TableAudit::Differences differences = audit->Take();
+  if (!differences.ok()) {
+    LogWarning("source={} the audit is repeated: {}", source_, differences.status().ToString());
+    if (++compare_failures_ < kComparisonsMax) {
+      context_->audit_wanted = true;
+      snapshot_after_ = Clock::now() + kAfterFailure;
+      return;
+    }
+    differences = std::vector<TableDifference>();
+  }
+  compare_failures_ = 0;
+  std::erase_if(*differences, [this](const TableDifference& table) {
+    return !table.failure.ok() || (table.records > 0 && postgres_.audit_repair);
+  });
+  compared_ = Compared{audit->lsn(), *std::move(differences)};
+}
+
+Status Session::UseSnapshot() {
+  Inventory inventory;
+  ASSIGN_OR_RETURN(const auto connection, OpenSnapshot(&inventory));
+  inventory_ = std::move(inventory);
   const bool copies_all = rewrite_packages_ || !complete_;
   if (!copies_all) {
     // The log gets the snapshot's SQL, so it also needs the rows of every table that has changed.
     for (const TableShape& table : Changed()) state_.pending.insert(table.name);
-    if (!snapshot_->audit) return WriteSnapshot(connection.get(), DueTables(), {});
+    if (snapshot_->purpose == Purpose::kCopy)
+      return WriteSnapshot(connection.get(), DueTables(), {});
   }
   std::set<TableName> all = state_.pending;
   for (const auto& [name, table] : inventory_.captured) all.insert(name);
   for (const auto& [name, table] : state_.tables) all.insert(name);
+  if (snapshot_->purpose == Purpose::kEndAudit) {
+    std::erase_if(compared_->tables, [this](const TableDifference& table) {
+      return state_.pending.contains(table.table) || !inventory_.captured.contains(table.table);
+    });
+    for (const TableDifference& table : compared_->tables) all.erase(table.table);
+  }
   std::set<TableName> unrepaired;
   if (!copies_all && !postgres_.audit_repair) {
     std::ranges::set_difference(all, state_.pending, std::inserter(unrepaired, unrepaired.end()));
@@ -257,7 +323,7 @@ Status Session::WriteSnapshot(postgres::Connection* connection, const std::set<T
     RETURN_IF_ERROR(
         batches_.AddChange(PutDraft(kMappingPrefix + source_, postgres_.mapping.stored())));
   }
-  if (snapshot_->audit) RETURN_IF_ERROR(PutAudit(differences, changed, repaired));
+  if (snapshot_->purpose == Purpose::kEndAudit) RETURN_IF_ERROR(PutAudit(differences, repaired));
   RETURN_IF_ERROR(batches_.End(true));
   capturer_.Recheck();
   complete_ = true;
@@ -276,10 +342,13 @@ Status Session::WriteSnapshot(postgres::Connection* connection, const std::set<T
 // An audit is a reconciliation that also records its result. If it has corrected the log, a second
 // audit follows, so that the newest record shows the corrected state. A damaged row of the server
 // may have replaced a good one in that way. So the second audit does not end the alarm about it.
-Status Session::PutAudit(const std::vector<TableDifference>& differences, uint64_t found,
-                         uint64_t repaired) {
+Status Session::PutAudit(std::vector<TableDifference> differences, uint64_t repaired) {
+  const Compared compared = *std::exchange(compared_, std::nullopt);
+  differences.insert(differences.begin(), compared.tables.begin(), compared.tables.end());
   if (!audit_follows_up_) stats_.audit_replaced.clear();
+  uint64_t found = 0;
   for (const TableDifference& difference : differences) {
+    if (difference.failure.ok()) found += difference.differences();
     if (difference.differences() == 0) continue;
     if (const uint64_t rows = difference.extra + difference.differing; rows > 0) {
       stats_.audit_replaced[difference.table.Display()] = rows;
@@ -296,8 +365,7 @@ Status Session::PutAudit(const std::vector<TableDifference>& differences, uint64
   stats_.audit_differences = found;
   stats_.audit_repaired += repaired;
   ListNotCaptured();
-  std::string audit = EncodeAudit(snapshot_->slot->consistent_point, stats_.audit_us, differences,
-                                  stats_.not_captured);
+  std::string audit = EncodeAudit(compared.lsn, stats_.audit_us, differences, stats_.not_captured);
   return batches_.AddChange(PutDraft(kAuditPrefix + source_, std::move(audit)));
 }
 
