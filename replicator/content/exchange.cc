@@ -7,6 +7,7 @@
 #include <set>
 #include <utility>
 
+#include "replicator/content/send_order.h"
 #include "replicator/link/window.h"
 #include "replicator/schema/limits.h"
 
@@ -17,14 +18,11 @@ struct Exchange::Impl {
 
   // Chunks that we ask one peer for at a time. The number grows with each chunk that arrives.
   static constexpr size_t kAskedMin = 8, kAskedMax = 32;
-  static constexpr size_t kAskedUrgent = 16;    // urgent ones come on top
-  static constexpr size_t kUrgentKept = 4'096;  // chunks whose urgency is remembered
-  static constexpr size_t kServedMax = 64;      // chunks that one peer may ask us for at a time
+  static constexpr size_t kAskedUrgent = 16;  // urgent ones come on top
+  static constexpr size_t kServedMax = 64;    // chunks that one peer may ask us for at a time
   // Chunks in memory for one peer: one is being sent, and the next ones are being read.
   static constexpr size_t kLoadedMin = 2, kLoadedMax = 4;
-  // Bytes of pieces that wait in a link with packets. Nothing passes them, so they are no more than
-  // the link has lately taken in kSupplyUs.
-  static constexpr int64_t kSupplyUs = 500'000;
+  // Bytes of pieces that wait in a link with packets.
   static constexpr size_t kSupplyMin = size_t{64} << 10, kSupplyMax = size_t{1} << 20;
   static constexpr size_t kPeersAtMax = 4;    // with more peers, each gets less of these three
   static constexpr size_t kPartsMax = 64;     // chunks of which a part is kept after a cut
@@ -36,19 +34,6 @@ struct Exchange::Impl {
   static constexpr int64_t kFullWaitUs = 10'000'000;  // the pause after a chunk was not saved
   static constexpr int64_t kSavedUs = 100'000;  // unused rate is saved up for at most this time
 
-  // A chunk that a peer asked for.
-  struct Asked {
-    ChunkId id;
-    bool loading = false;         // a Load was requested
-    SharedChunk chunk = nullptr;  // null: no answer yet
-    size_t offset = 0;            // bytes of the chunk that were sent
-    uint64_t round = 0;           // each log sends one chunk in a round
-    uint64_t urgency = 0;
-
-    bool GoesBefore(const Asked& other) const {
-      return urgency != other.urgency ? urgency > other.urgency : round < other.round;
-    }
-  };
   struct Outgoing {
     link::Window window;           // only for a link without packets
     std::deque<Asked> asked;       // the first is being sent, and the next ones are read
@@ -56,9 +41,7 @@ struct Exchange::Impl {
     uint64_t end_said = 0;         // `sent` when the last empty Piece (the end mark) was sent
     int64_t moved_us = 0;          // when `taken` last grew, or sending began
     std::deque<std::pair<uint64_t, link::Flight>> flights;  // each with `sent` after it
-    // Bytes that were acknowledged since `period_us`, and in the period of kSupplyUs before it.
-    uint64_t taken_now = 0, taken_before = 0;
-    int64_t period_us = 0;
+    Supply supply = {};                                     // only for a link with packets
   };
   // The chunks that come from a peer.
   struct Incoming {
@@ -181,9 +164,7 @@ struct Exchange::Impl {
     }
     if (urgent) {
       std::deque<ChunkId>& first = peer->in.urgent;
-      for (auto digest = event.missing.rbegin(); digest != event.missing.rend(); ++digest) {
-        first.push_front({event.log, *digest});
-      }
+      for (const Digest& digest : event.missing) first.push_front({event.log, digest});
       first.resize(std::min(first.size(), kUrgentKept));
       AskMore(peer);
     }
@@ -257,11 +238,10 @@ struct Exchange::Impl {
     while (in.asked.size() < most && !in.pending.empty()) {
       auto turn = in.pending.upper_bound(in.last_log);
       if (turn == in.pending.end()) turn = in.pending.begin();
-      const ChunkId id{turn->first, turn->second.front()};
-      in.last_log = id.log;
+      in.last_log = turn->first;
+      Ask(peer, {turn->first, turn->second.front()});
       turn->second.pop_front();
       if (turn->second.empty()) in.pending.erase(turn);
-      Ask(peer, id);
     }
   }
 
@@ -338,35 +318,9 @@ struct Exchange::Impl {
     for (const Digest& digest : message.digests) {
       const ChunkId id{message.log, digest};
       if (std::ranges::count(asked, id, &Asked::id) != 0 || asked.size() >= kServedMax) continue;
-      Asked next{.id = id, .offset = message.offset, .urgency = UrgencyOf(id)};
-      for (const Asked& other : asked) {
-        if (other.id.log == id.log) next.round = std::max(next.round, other.round + 1);
-        if (other.loading) next.round = std::max(next.round, other.round);
-      }
-      const auto place = std::ranges::upper_bound(asked, next, &Asked::GoesBefore);
-      asked.insert(place, std::move(next));
+      order_.Insert(id, message.offset, &asked);
     }
     LoadMore(peer);
-  }
-
-  uint64_t UrgencyOf(const ChunkId& id) const {
-    const auto found = urgencies_.find(id);
-    return found == urgencies_.end() ? 0 : found->second;
-  }
-
-  // A mirror may have asked for some of these chunks already.
-  void MakeUrgent(const Push& push, uint64_t urgency) {
-    if (urgencies_.size() >= kUrgentKept) urgencies_.clear();
-    for (size_t i = 0; i < std::min(push.digests.size(), kUrgentKept); ++i) {
-      urgencies_[{push.log, push.digests[i]}] = urgency;
-    }
-    for (auto& [name, peer] : peers_) {
-      std::deque<Asked>& asked = peer.out.asked;
-      for (Asked& one : asked) one.urgency = std::max(one.urgency, UrgencyOf(one.id));
-      std::ranges::stable_sort(asked, &Asked::GoesBefore);
-      LoadMore(&peer);
-    }
-    SendInTurn();
   }
 
   // While one chunk is sent, the next ones are read. One that many have passed is read again later.
@@ -375,10 +329,7 @@ struct Exchange::Impl {
     for (size_t i = 0; i < std::min(Share(kLoadedMin, kLoadedMax), asked.size()); ++i) {
       if (!std::exchange(asked[i].loading, true)) Emit(Load{peer->name, asked[i].id});
     }
-    for (size_t i = 2 * kLoadedMax; i < asked.size(); ++i) {
-      asked[i].loading = false;
-      asked[i].chunk = nullptr;
-    }
+    for (size_t i = 2 * kLoadedMax; i < asked.size(); ++i) asked[i].Unload();
   }
 
   void On(Loaded& event) {
@@ -408,8 +359,7 @@ struct Exchange::Impl {
   bool MaySend(const Peer& peer) const {
     const Outgoing& out = peer.out;
     if (out.asked.empty() || out.asked.front().chunk == nullptr) return false;
-    const size_t supply = std::clamp<size_t>(std::max(out.taken_now, out.taken_before), kSupplyMin,
-                                             Share(kSupplyMin, kSupplyMax));
+    const size_t supply = out.supply.Bytes(kSupplyMin, Share(kSupplyMin, kSupplyMax));
     const size_t room = peer.packets ? supply : out.window.bytes();
     return out.sent == out.taken || out.sent - out.taken + NextPieceBytes(peer) <= room;
   }
@@ -456,11 +406,7 @@ struct Exchange::Impl {
   void Take(Peer* peer, PieceAck& message) {
     Outgoing& out = peer->out;
     if (message.sent <= out.taken || message.sent > out.sent) return;
-    if (now_us_ - out.period_us >= kSupplyUs) {
-      out.taken_before = std::exchange(out.taken_now, 0);
-      out.period_us = now_us_;
-    }
-    out.taken_now += message.sent - out.taken;
+    out.supply.NoteTaken(message.sent - out.taken, now_us_);
     out.taken = message.sent;
     out.moved_us = now_us_;
     for (; !out.flights.empty() && out.flights.front().first <= out.taken;
@@ -480,7 +426,13 @@ struct Exchange::Impl {
       if (seen.insert(digest).second) push.digests.push_back(digest);
     }
     push.urgent = event.urgency != 0;
-    if (push.urgent) MakeUrgent(push, event.urgency);
+    if (push.urgent) {
+      order_.MakeUrgent(push.log, push.digests, event.urgency);
+      for (auto& [name, peer] : peers_) {
+        order_.Sort(&peer.out.asked);
+        LoadMore(&peer);
+      }
+    }
     On(EnsureChanged{event.id, std::move(event.mirrors), event.need});
   }
 
@@ -612,7 +564,7 @@ struct Exchange::Impl {
   std::map<ChunkId, Wanted> wanted_;
   std::map<ChunkId, Part> parts_;
   Pushes pushes_;
-  std::map<ChunkId, uint64_t> urgencies_;  // of the last urgent Ensures, also of answered ones
+  SendOrder order_;
   int64_t full_until_us_ = 0;
   ExchangeCounters counters_;
 };

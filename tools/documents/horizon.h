@@ -39,10 +39,17 @@ class Horizon {
     return reached_us_;
   }
 
-  // The largest file that has held the moment back since `since_ns` or longer; empty: none has.
-  std::string WaitsFor(const Candidates& candidates, int64_t since_ns) const {
-    if (!target_ || target_->now_ns > since_ns) return {};
-    return candidates.LargestOfFirst(target_->candidates);
+  // The largest file that has held the moment back for ten seconds; empty: none has. The search
+  // takes long during a first copy, so its answer is kept for two seconds.
+  const std::string& WaitsFor(const Candidates& candidates, int64_t now_ns) {
+    constexpr int64_t kHoldsNs = 10'000'000'000, kKeptNs = 2'000'000'000;
+    if (!target_ || now_ns - target_->now_ns < kHoldsNs) {
+      waits_for_.clear();
+    } else if (now_ns >= search_at_ns_) {
+      waits_for_ = candidates.LargestOfFirst(target_->candidates);
+      search_at_ns_ = now_ns + kKeptNs;
+    }
+    return waits_for_;
   }
 
  private:
@@ -53,6 +60,8 @@ class Horizon {
   };
   std::optional<Target> target_;
   int64_t reached_us_ = 0;
+  std::string waits_for_;
+  int64_t search_at_ns_ = 0;
 };
 
 }  // namespace kembar::documents

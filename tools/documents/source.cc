@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/documents/source.h"
 
-#include <fcntl.h>
-#include <unistd.h>
-
 #include <algorithm>
 #include <functional>
 #include <map>
@@ -15,6 +12,7 @@
 #include "replicator/schema/percent.h"
 #include "tools/documents/audit.h"
 #include "tools/documents/canary.h"
+#include "tools/documents/confirmation.h"
 #include "tools/documents/deletion_gate.h"
 #include "tools/documents/directory_writer.h"
 #include "tools/documents/file_system.h"
@@ -34,9 +32,7 @@ constexpr int64_t kIdleNs = 2 * kSecondNs;
 // A tree that other machines can change is scanned this often, but only a fifth of the time.
 constexpr int64_t kRemoteScanNs = 10 * kSecondNs;
 constexpr int64_t kRestsPerScan = 4;
-// A file is named when it has held the moment back this long. It is looked for at this pace.
-constexpr int64_t kHoldsMomentNs = 10 * kSecondNs, kLookForHolderNs = 2 * kSecondNs;
-constexpr size_t kOfferedFiles = 1'024;  // more than fit into one batch
+constexpr size_t kOfferedFiles = 1'024;  // so many ready files are looked at for moves
 
 }  // namespace
 
@@ -109,18 +105,11 @@ class DocumentsSource::Capture {
     const bool blind = other_root_ || !facts_.held.empty() || !unreadable_.empty();
     const int64_t seen_us = facts_.remote || watcher_.unwatched() > 0 ? scan_began_us_ : began_us;
     facts_.captured_us = horizon_.Advance(blind ? 0 : seen_us, MonoNs(), candidates_, vanished_);
-    NameHolder();
+    facts_.waits_for = EncodePath(horizon_.WaitsFor(candidates_, MonoNs()));
     const uint64_t left = 1 + candidates_.size() + vanished_.size();
     if (writer_.Flushed(places_.pending() ? 0 : facts_.captured_us, left) > seen_us)
       reconcile_at_ns_ = 0;
     return {};
-  }
-
-  // The search takes long during a first copy, so it is not made in each turn.
-  void NameHolder() {
-    if (!candidates_.empty() && MonoNs() < name_holder_at_ns_) return;
-    name_holder_at_ns_ = MonoNs() + kLookForHolderNs;
-    facts_.waits_for = EncodePath(horizon_.WaitsFor(candidates_, MonoNs() - kHoldsMomentNs));
   }
 
   Status Audit(const Tree& tree) {
@@ -149,12 +138,7 @@ class DocumentsSource::Capture {
   // ---- Is this the right directory? -------------------------------------------------------------
 
   void Recognize(const Tree& tree) {
-    const Result<FileFacts> confirmation = tree.Stat(kConfirmFile);
-    confirmed_ = confirmation.ok() && spent_ != *confirmation;
-    // An earlier run may have used this confirmation, and could not remove it either.
-    if (confirmed_ && confirmation->ctime_ns / 1'000 < facts_.started_us) {
-      confirmed_ = faccessat(tree.root(), ".", W_OK, 0) == 0;
-    }
+    confirmed_ = confirmation_.IsNew(tree, facts_.started_us);
     if (deletions_.IsReleased(facts_.held_deletions)) confirmed_ = true;
     // If the directory contains the log's canary, it is the right one and was mounted late.
     other_root_ =
@@ -180,10 +164,7 @@ class DocumentsSource::Capture {
 
   void SpendConfirmation(const Tree& tree) {
     confirmed_ = false;
-    const Result<FileFacts> facts = tree.Stat(kConfirmFile);
-    if (!facts.ok()) return;
-    spent_ = *facts;  // it is used now, even if we cannot remove the file
-    unlinkat(tree.root(), kConfirmFile, 0);
+    confirmation_.Spend(tree);
   }
 
   // Writes a small file. Its age in the mirror's log shows how far behind the capture is.
@@ -577,10 +558,9 @@ class DocumentsSource::Capture {
   std::set<std::string> last_mounts_;  // what was mounted below it
   bool other_root_ = false;            // the path leads to a directory other than root_
   std::set<std::string> unmounted_;    // directories where a file system was mounted before
-  std::optional<FileFacts> spent_;     // the confirmation file that was already used
-  bool confirmed_ = false;             // an operator has created a new confirmation file
+  ConfirmationFile confirmation_;
+  bool confirmed_ = false;  // an operator has created a new confirmation file
   Horizon horizon_;
-  int64_t name_holder_at_ns_ = 0;
   int64_t scan_began_us_ = 0;
   int64_t reconcile_at_ns_ = 0;   // these three times are by the steady clock
   int64_t count_anew_at_ns_ = 0;  // a remote tree's frequent scans keep the count of deletions

@@ -120,6 +120,12 @@ struct CompareOptions {
 Result<CompareReport> Compare(LogReader* log, const CompareOptions& options,
                               const OnProgress& progress);
 
+// The same for the snapshot of a transaction that the caller has begun.
+Result<CompareReport> CompareDatabase(postgres::Connection* connection, LogReader* log,
+                                      const Boundary& boundary,
+                                      const std::vector<std::string>& packages,
+                                      const OnProgress& progress);
+
 struct Audit {
   capture::Lsn lsn = 0;  // the LSN of the snapshot
   CompareReport report;

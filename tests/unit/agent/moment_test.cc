@@ -54,8 +54,8 @@ TEST(Horizon, WaitsForEarlierFilesOnly) {
   files.Add("later.pdf");
   files.Touch("open.pdf");
   EXPECT_EQ(horizon.Advance(30, 30, files, {}), 10);
-  EXPECT_EQ(horizon.WaitsFor(files, 20), "open.pdf");
-  EXPECT_EQ(horizon.WaitsFor(files, 19), "") << "it has not waited that long";
+  EXPECT_EQ(horizon.WaitsFor(files, 30), "") << "it has not waited long";
+  EXPECT_EQ(horizon.WaitsFor(files, 60'000'000'000), "open.pdf");
   files.Erase("open.pdf");
   EXPECT_EQ(horizon.Advance(40, 40, files, {}), 20);
   files.Erase("later.pdf");
