@@ -2,6 +2,7 @@
 #include "node/copy/log_copy.h"
 
 #include <fcntl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -12,9 +13,8 @@
 
 #include "node/service/files.h"
 #include "replicator/base/bytes.h"
+#include "replicator/log/items.h"
 #include "replicator/log/record.h"
-#include "replicator/schema/document.h"
-#include "replicator/schema/items.h"
 #include "replicator/schema/limits.h"
 
 namespace kembar {
@@ -30,17 +30,25 @@ constexpr uint64_t kCopyFormat = 2;
 constexpr char kGapMark = '\xff';
 constexpr size_t kGapHeaderBytes = 1 + 2 * sizeof(uint64_t);
 
+// So that we read from the disk, and not what an export has just written.
+void DropCachedPages(const Fd& file) { posix_fadvise(file.get(), 0, 0, POSIX_FADV_DONTNEED); }
+
 }  // namespace
 
-Status LogCopy::OpenFile(const std::string& path, bool write, File* file, const Part& each) {
+Status LogCopy::OpenFile(const std::string& path, bool write, File* file) {
   const int flags = (write ? O_RDWR | O_CREAT : O_RDONLY) | O_CLOEXEC;
   *file = {.path = path, .fd = Fd(open(path.c_str(), flags, 0600))};
-  if (!file->fd.ok()) return SystemError(Msg("open {}", {path}));
-  // Drop the page cache, so that we read from the disk and not what an export has just written.
-  posix_fadvise(file->fd.get(), 0, 0, POSIX_FADV_DONTNEED);
-  const Status read = ReadParts(file, each);
-  // An export takes all that follows the damage from the node again.
-  return write && read.code() == Code::kCorrupt ? Status() : read;
+  return file->fd.ok() ? Status() : SystemError(Msg("open {}", {path}));
+}
+
+Result<FileStamp> LogCopy::StampOf(const File& file) {
+  struct stat facts {};
+  if (fstat(file.fd.get(), &facts) != 0) return SystemError(Msg("read {}", {file.path}));
+  const auto ns = [](const timespec& time) {
+    return static_cast<int64_t>(static_cast<uint64_t>(time.tv_sec) * 1'000'000'000 +
+                                static_cast<uint64_t>(time.tv_nsec));
+  };
+  return FileStamp{static_cast<uint64_t>(facts.st_size), ns(facts.st_mtim), ns(facts.st_ctim)};
 }
 
 // An interrupted export may leave an incomplete part at the end.
@@ -52,41 +60,41 @@ Status LogCopy::Cut(File* file) {
   return {};
 }
 
-Status LogCopy::ReadParts(File* file, const Part& each) {
-  const int fd = file->fd.get();
-  std::string part;
-  for (file->bytes = 0;;) {
-    const uint64_t begin = file->bytes + kSizeBytes;
-    ASSIGN_OR_RETURN(bool whole, ReadAt(fd, file->path, file->bytes, kSizeBytes, &part));
+Status LogCopy::ReadParts(const File& file, uint64_t* at, const Part& each) {
+  const int fd = file.fd.get();
+  for (std::string part;;) {
+    const uint64_t begin = *at + kSizeBytes;
+    ASSIGN_OR_RETURN(bool whole, ReadAt(fd, file.path, *at, kSizeBytes, &part));
     if (!whole) return {};
     const uint64_t size = ReadBigEndian64(std::string(kSizeBytes, '\0') + part);
     if (size > kAppendBytesMax) {
-      return {Code::kCorrupt, Msg("{} is damaged at byte {}", {file->path, file->bytes}),
-              kDamagedHint};
+      return {Code::kCorrupt, Msg("{} is damaged at byte {}", {file.path, *at}), kDamagedHint};
     }
-    ASSIGN_OR_RETURN(whole, ReadAt(fd, file->path, begin, size, &part));
+    ASSIGN_OR_RETURN(whole, ReadAt(fd, file.path, begin, size, &part));
     if (!whole) return {};
     RETURN_IF_ERROR(each(part, begin));
-    file->bytes = begin + size;
+    *at = begin + size;
   }
 }
 
-Status LogCopy::AddPart(File* file, std::string_view part) {
+Status LogCopy::AddPart(File* file, std::string_view part, const Digest& digest) {
   RETURN_IF_ERROR(Cut(file));
   std::string bytes;
   AppendBigEndian32(&bytes, static_cast<uint32_t>(part.size()));
   bytes.append(part);
   RETURN_IF_ERROR(WriteAt(file->fd.get(), file->path, file->bytes, bytes));
   file->bytes += bytes.size();
+  file->added = Sha256({AsBytes(file->added), AsBytes(digest)});
   return {};
 }
 
-Result<LogCopy> LogCopy::Open(const std::string& dir, const std::string& log, bool write) {
+Result<LogCopy> LogCopy::OpenUnread(const std::string& dir, const std::string& log, bool write) {
   std::error_code error;
   if (write) std::filesystem::create_directories(dir, error);
   if (error) return Status(Code::kIo, Msg("create {}: {}", {dir, ErrnoMsg(error.value())}));
   LogCopy copy;
   copy.end_path_ = dir + "/" + log + ".end";
+  copy.summary_path_ = dir + "/" + log + ".summary";
   std::string word;
   std::istringstream(ContentOrNothing(copy.end_path_)) >> copy.end_records_ >> copy.end_root_ >>
       word >> copy.end_format_;
@@ -96,13 +104,54 @@ Result<LogCopy> LogCopy::Open(const std::string& dir, const std::string& log, bo
                       {copy.end_path_, copy.end_format_, kCopyFormat}),
                   Msg("use a newer kembarctl"));
   }
-  const auto record = [&](std::string_view frame, uint64_t) { return copy.TakeRecord(frame); };
-  RETURN_IF_ERROR(OpenFile(dir + "/" + log + ".records", write, &copy.records_, record));
-  const auto chunk = [&](std::string_view bytes, uint64_t begin) {
-    copy.held_[Sha256({bytes})] = {begin, bytes.size()};
-    return Status();
+  RETURN_IF_ERROR(OpenFile(dir + "/" + log + ".records", write, &copy.records_));
+  RETURN_IF_ERROR(OpenFile(dir + "/" + log + ".chunks", write, &copy.chunks_));
+  return copy;
+}
+
+Status LogCopy::ReadWhole(bool write) {
+  const auto read = [write](File* file, const Part& each) {
+    DropCachedPages(file->fd);
+    const Status done = ReadParts(*file, &file->bytes, each);
+    file->added_at = file->bytes;
+    // An export takes all that follows the damage from the node again.
+    return write && done.code() == Code::kCorrupt ? Status() : done;
   };
-  RETURN_IF_ERROR(OpenFile(dir + "/" + log + ".chunks", write, &copy.chunks_, chunk));
+  RETURN_IF_ERROR(
+      read(&records_, [this](std::string_view frame, uint64_t) { return TakeRecord(frame); }));
+  return read(&chunks_, [this](std::string_view bytes, uint64_t begin) {
+    held_[Sha256({bytes})] = {begin, bytes.size()};
+    return Status();
+  });
+}
+
+Result<LogCopy> LogCopy::Open(const std::string& dir, const std::string& log, bool write) {
+  ASSIGN_OR_RETURN(LogCopy copy, OpenUnread(dir, log, write));
+  RETURN_IF_ERROR(copy.ReadWhole(write));
+  return copy;
+}
+
+Result<LogCopy> LogCopy::Resume(const std::string& dir, const std::string& log, int64_t now_us) {
+  ASSIGN_OR_RETURN(LogCopy copy, OpenUnread(dir, log, /*write=*/true));
+  ASSIGN_OR_RETURN(const FileStamp records_stamp, StampOf(copy.records_));
+  ASSIGN_OR_RETURN(const FileStamp chunks_stamp, StampOf(copy.chunks_));
+  std::optional<CopySummary> summary = DecodeCopySummary(ContentOrNothing(copy.summary_path_));
+  if (!summary || !IsSummaryFresh(*summary, now_us) || summary->records != records_stamp ||
+      summary->chunks != chunks_stamp || copy.end_format_ != kCopyFormat ||
+      summary->tree.size() != copy.end_records_ || ToHex(summary->tree.Root()) != copy.end_root_) {
+    RETURN_IF_ERROR(copy.ReadWhole(/*write=*/true));
+    return copy;
+  }
+  copy.records_.added_at = copy.records_.bytes = records_stamp.bytes;
+  copy.chunks_.added_at = copy.chunks_.bytes = chunks_stamp.bytes;
+  copy.read_whole_us_ = summary->read_whole_us;
+  copy.tree_at_end_ = copy.tree_ = summary->tree;
+  copy.last_leaf_ = summary->last_leaf;
+  copy.root_known_ = summary->root_known;
+  copy.gaps_ = std::move(summary->gaps);
+  copy.released_ = std::move(summary->released);
+  copy.named_.insert(summary->missing.begin(), summary->missing.end());
+  copy.held_before_ = std::move(summary->held);
   return copy;
 }
 
@@ -138,9 +187,9 @@ Status LogCopy::TakeRecord(std::string_view frame) {
     return {Code::kCorrupt, Msg("record {} in {} is damaged", {records() + 1, records_.path}),
             kDamagedHint};
   }
-  if (record->kind == RecordKind::kPut && IsDocument(record->item)) {
-    const Result<Document> document = DecodeDocument(record->payload);
-    if (document.ok()) named_.insert(document->chunks.begin(), document->chunks.end());
+  if (!IsLeftOut(record->index)) {
+    const std::vector<Digest> chunks = ChunksNamedBy(record->kind, record->item, record->payload);
+    named_.insert(chunks.begin(), chunks.end());
   }
   std::vector<merkle::Node> completed;
   last_leaf_ = merkle::HashLeaf(frame);
@@ -153,8 +202,28 @@ Status LogCopy::TakeRecord(std::string_view frame) {
 std::vector<Digest> LogCopy::Missing() const {
   std::vector<Digest> missing;
   std::copy_if(named_.begin(), named_.end(), std::back_inserter(missing),
-               [this](const Digest& digest) { return !held_.contains(digest); });
+               [this](const Digest& digest) { return !Holds(digest); });
   return missing;
+}
+
+bool LogCopy::Holds(const Digest& chunk) const {
+  return held_.contains(chunk) || std::ranges::binary_search(held_before_, chunk);
+}
+
+Status LogCopy::LeaveOut(const std::set<uint64_t>& released) {
+  if (released == released_) return {};
+  released_ = released;
+  named_.clear();
+  held_released_.clear();
+  RETURN_IF_ERROR(ForEachRecord([this](std::string_view frame) -> Status {
+    ASSIGN_OR_RETURN(const RecordView record, ViewRecord(frame));
+    const std::vector<Digest> chunks = ChunksNamedBy(record.kind, record.item, record.payload);
+    (IsLeftOut(record.index) ? held_released_ : named_).insert(chunks.begin(), chunks.end());
+    return {};
+  }));
+  std::erase_if(held_released_,
+                [this](const Digest& chunk) { return named_.contains(chunk) || !Holds(chunk); });
+  return {};
 }
 
 Result<bool> LogCopy::CheckAgainst(
@@ -211,7 +280,7 @@ Status LogCopy::CheckLast(std::string_view frame) const {
 
 Status LogCopy::AddRecord(std::string_view frame) {
   RETURN_IF_ERROR(TakeRecord(frame));
-  return AddPart(&records_, frame);
+  return AddPart(&records_, frame, Sha256({frame}));
 }
 
 Status LogCopy::AddGap(uint64_t last_index, std::string_view edge) {
@@ -233,9 +302,9 @@ Status LogCopy::AddChunk(std::string_view chunk) { return AddChunk(Sha256({chunk
 
 Status LogCopy::AddChunk(const Digest& digest, std::string_view chunk) {
   constexpr uint64_t kWriteBackBytes = uint64_t{16} << 20;
-  if (held_.contains(digest)) return {};
+  if (Holds(digest)) return {};
   const uint64_t before = chunks_.bytes;
-  RETURN_IF_ERROR(AddPart(&chunks_, chunk));
+  RETURN_IF_ERROR(AddPart(&chunks_, chunk, digest));
   held_[digest] = {chunks_.bytes - chunk.size(), chunk.size()};
   // The disk works while more chunks come, so that Sync is short. Sync reports its errors.
   if (before / kWriteBackBytes != chunks_.bytes / kWriteBackBytes) {
@@ -263,6 +332,42 @@ Status LogCopy::Sync() {
                                   std::to_string(kCopyFormat) + "\n");
 }
 
+Status LogCopy::ReadBack(int64_t now_us) {
+  for (const File* file : {&records_, &chunks_}) {
+    DropCachedPages(file->fd);
+    Digest found{};
+    uint64_t at = file->added_at;
+    const Status read = ReadParts(*file, &at, [&found](std::string_view part, uint64_t) {
+      found = Sha256({AsBytes(found), AsBytes(Sha256({part}))});
+      return Status();
+    });
+    if (read.code() != Code::kCorrupt) RETURN_IF_ERROR(read);
+    if (at != file->bytes || found != file->added) {
+      return {Code::kCorrupt, Msg("{} does not hold what was written to it", {file->path}),
+              Msg("use another disk")};
+    }
+  }
+  CopySummary summary;
+  summary.read_whole_us = read_whole_us_.value_or(now_us);
+  ASSIGN_OR_RETURN(summary.records, StampOf(records_));
+  ASSIGN_OR_RETURN(summary.chunks, StampOf(chunks_));
+  summary.tree = tree_;
+  summary.last_leaf = last_leaf_;
+  summary.root_known = root_known_;
+  summary.gaps = gaps_;
+  summary.released = released_;
+  summary.missing = Missing();
+  summary.held.reserve(held_before_.size() + held_.size());
+  auto older = held_before_.cbegin();
+  for (const auto& added : held_) {
+    const auto next = std::lower_bound(older, held_before_.cend(), added.first);
+    summary.held.insert(summary.held.end(), std::exchange(older, next), next);
+    summary.held.push_back(added.first);
+  }
+  summary.held.insert(summary.held.end(), older, held_before_.cend());
+  return WriteFile(summary_path_, EncodeCopySummary(summary), kPrivateFile);
+}
+
 Status LogCopy::CheckEnd() const {
   if (end_root_.empty()) {
     return {Code::kCorrupt,
@@ -274,7 +379,8 @@ Status LogCopy::CheckEnd() const {
 }
 
 Status LogCopy::ForEachRecord(const std::function<Status(std::string_view frame)>& each) {
-  return ReadParts(&records_, [&](std::string_view frame, uint64_t) {
+  uint64_t at = 0;
+  return ReadParts(records_, &at, [&](std::string_view frame, uint64_t) {
     return frame.starts_with(kGapMark) ? Status() : each(frame);
   });
 }

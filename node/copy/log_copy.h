@@ -5,6 +5,7 @@
 //   LOG.records   its committed records, as frames (replicator/log/record.h), from the first one on
 //   LOG.chunks    the contents of its documents, each chunk once
 //   LOG.end       how many records the last finished export had, their Merkle root, and the format
+//   LOG.summary   what the next export needs to know of the first two files (copy_summary.h)
 // The first two files are lists of parts. Each part follows its size (four bytes, big-endian).
 // A gap in LOG.records stands for records that no site could read (docs/internals/formats.md).
 // A later export adds what is new, and an interrupted one continues. LOG.end reveals damage, and
@@ -16,12 +17,14 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
+#include "node/copy/copy_summary.h"
 #include "node/service/fd.h"
 #include "replicator/base/digest.h"
 #include "replicator/base/status.h"
@@ -35,6 +38,11 @@ class LogCopy {
   // creates the directory and its files if necessary. kCorrupt: the records cannot be read, and
   // `write` is not set. A damaged chunk counts as missing. Open changes no byte of a copy.
   static Result<LogCopy> Open(const std::string& dir, const std::string& log, bool write);
+  // Opens the copy for adding to it. It is not read, if its summary is fresh and nobody has written
+  // to its files since. ReadChunk then finds only the chunks that are added.
+  static Result<LogCopy> Resume(const std::string& dir, const std::string& log, int64_t now_us);
+  // When the whole copy was last read. Nothing: this object has read it.
+  std::optional<int64_t> read_whole_us() const { return read_whole_us_; }
 
   uint64_t records() const { return tree_.size(); }
   Digest root() const { return tree_.Root(); }
@@ -43,7 +51,14 @@ class LogCopy {
   const std::map<uint64_t, uint64_t>& gaps() const { return gaps_; }
   // Returns the chunks that documents in the records refer to, but that the copy lacks.
   std::vector<Digest> Missing() const;
-  bool Holds(const Digest& chunk) const { return held_.contains(chunk); }
+  bool Holds(const Digest& chunk) const;
+
+  // Says that the contents of these puts are gone on purpose, so that they are not missing. It reads
+  // the records again, if they are other puts than before.
+  Status LeaveOut(const std::set<uint64_t>& released);
+  bool IsLeftOut(uint64_t put) const { return released_.contains(put); }
+  // The chunks that the copy holds, and that LeaveOut has found to belong to released puts only.
+  const std::set<Digest>& held_released() const { return held_released_; }
 
   // Call this before records are added. It compares the records that LOG.end does not vouch for
   // with those of a node. `read` passes the node's frames from an index on, until `each` returns
@@ -66,6 +81,9 @@ class LogCopy {
   Status AddChunk(const Digest& digest, std::string_view chunk);
   // Writes LOG.end. Returns when everything is on the disk.
   Status Sync();
+  // Call this after Sync. It reads what was added back from the disk, and then writes the summary.
+  // kCorrupt: the disk has other bytes.
+  Status ReadBack(int64_t now_us);
   // kCorrupt: the copy lacks records that the last finished export had, or has others. The result
   // describes the files as Open has found them.
   Status CheckEnd() const;
@@ -81,18 +99,24 @@ class LogCopy {
     Fd fd;
     uint64_t bytes = 0;  // the size of the file without an incomplete part at its end
     bool cut = false;    // the file was cut to that size
+    uint64_t added_at = 0;  // where the parts begin that this object has added
+    Digest added{};         // stands for all these parts
   };
   using Part = std::function<Status(std::string_view part, uint64_t offset)>;
 
-  static Status OpenFile(const std::string& path, bool write, File* file, const Part& each);
-  static Status ReadParts(File* file, const Part& each);
+  static Result<LogCopy> OpenUnread(const std::string& dir, const std::string& log, bool write);
+  static Status OpenFile(const std::string& path, bool write, File* file);
+  static Result<FileStamp> StampOf(const File& file);
+  // Reads the parts from the offset `*at` on, and moves it past each one that `each` has taken.
+  static Status ReadParts(const File& file, uint64_t* at, const Part& each);
   static Status Cut(File* file);
-  static Status AddPart(File* file, std::string_view part);
+  static Status AddPart(File* file, std::string_view part, const Digest& digest);
+  Status ReadWhole(bool write);
   Status TakeRecord(std::string_view frame);
   Status TakeGap(std::string_view part);
   Status BeginAnew();
 
-  std::string end_path_;
+  std::string end_path_, summary_path_;
   uint64_t end_records_ = 0;      // the number of records that LOG.end states
   std::string end_root_;          // the Merkle root that LOG.end states
   uint64_t end_format_ = 0;       // the format that LOG.end states; 0: none
@@ -105,7 +129,11 @@ class LogCopy {
   std::map<uint64_t, uint64_t> gaps_;
   bool root_known_ = true;  // false: the edge of a gap is missing, and the root is not the log's
   bool fills_gaps_ = false;
-  std::set<Digest> named_;
+  std::optional<int64_t> read_whole_us_;
+  std::set<uint64_t> released_;
+  std::set<Digest> held_released_;
+  std::set<Digest> named_;           // after Resume, without those that the copy held already
+  std::vector<Digest> held_before_;  // sorted: the chunks that the summary lists
   std::map<Digest, std::pair<uint64_t, size_t>> held_;  // where each chunk begins, and its size
 };
 

@@ -78,8 +78,8 @@ class ConvertedLog {
   std::optional<Items> items_;  // as it is after the last record
 };
 
-std::vector<Digest> ChunksNamedBy(const Record& record) {
-  return migrate::ChunksNamedBy(record.kind, record.item, record.payload);
+std::vector<Digest> ChunksOfOldRecord(const Record& record) {
+  return ChunksNamedBy(record.kind, record.item, record.payload);
 }
 
 struct NewStore {
@@ -121,7 +121,7 @@ class LogCopier {
  private:
   Status Add(const Record& record) {
     RETURN_IF_ERROR(filler_.AddFrame(EncodeRecord(record)));
-    return filler_.AddChunks(ChunksNamedBy(record));
+    return filler_.AddChunks(ChunksOfOldRecord(record));
   }
 
   Status CopyQuarantine(const QuarantineInfo& info) {
@@ -129,7 +129,7 @@ class LogCopier {
     size_t bytes = 0;
     std::vector<Digest> named;
     RETURN_IF_ERROR(log_->VisitQuarantine(info, [&](const Record& record) {
-      const std::vector<Digest> digests = ChunksNamedBy(record);
+      const std::vector<Digest> digests = ChunksOfOldRecord(record);
       named.insert(named.end(), digests.begin(), digests.end());
       bytes += frames.emplace_back(EncodeRecord(record)).size();
       if (bytes < kCopyBytes && record.index < info.last_index) return Status::Ok();
@@ -217,7 +217,7 @@ class LogComparer {
     if (record.kind != RecordKind::kPut || !IsDocument(record.item)) return {};
     ++documents_;
     ASSIGN_OR_RETURN(const auto missing,
-                     store_->chunks->Missing(log_->name(), ChunksNamedBy(record)));
+                     store_->chunks->Missing(log_->name(), ChunksOfOldRecord(record)));
     for (const Digest& digest : missing) {
       ASSIGN_OR_RETURN(const auto chunk, old_->Chunk(digest));
       if (chunk) return Differs(Msg("the content of {}", {record.item}));

@@ -3,17 +3,7 @@
 
 #include <utility>
 
-#include "replicator/schema/document.h"
-#include "replicator/schema/items.h"
-
 namespace kembar::migrate {
-
-std::vector<Digest> ChunksNamedBy(RecordKind kind, std::string_view item,
-                                  std::string_view payload) {
-  if (kind != RecordKind::kPut || !IsDocument(item)) return {};
-  Result<Document> document = DecodeDocument(payload);
-  return document.ok() ? std::move(document->chunks) : std::vector<Digest>();
-}
 
 LogFiller::LogFiller(std::string log, LogStore* records, BlobStore* chunks, ChunkReader read,
                      merkle::Frontier held)

@@ -12,14 +12,12 @@
 #include <vector>
 
 #include "node/chunks/blob_store.h"
+#include "replicator/log/items.h"
 #include "replicator/log/store.h"
 
 namespace kembar::migrate {
 
 inline constexpr size_t kCopyBytes = size_t{4} << 20;  // so many bytes share one fsync
-
-// The chunks of a document's record. A record that is no readable document has none.
-std::vector<Digest> ChunksNamedBy(RecordKind kind, std::string_view item, std::string_view payload);
 
 class LogFiller {
  public:

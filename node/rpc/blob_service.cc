@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // The service Blob (blob.proto): clients store and fetch the chunks of documents.
+#include <algorithm>
 #include <string_view>
 
 #include "kembar/v1/blob.grpc.pb.h"
@@ -70,6 +71,29 @@ struct BlobService final : v1::Blob::WithAsyncMethod_Ensure<v1::Blob::Service> {
       }
       return Status();
     });
+  }
+
+  grpc::Status FirstUses(grpc::ServerContext* call, const v1::ChunksRequest* request,
+                         v1::FirstUsesResponse* response) override {
+    return parts.gate->Serve(call, Right::kRead, request->log(), [&](const std::string& log) {
+      ASSIGN_OR_RETURN(const std::vector<Digest> digests, ReadDigests(*request));
+      const uint64_t checked_to = LedgerCovers(log);
+      response->set_checked_to(checked_to);
+      for (const Digest& digest : digests) {
+        ASSIGN_OR_RETURN(const std::vector<uint64_t> uses, parts.blobs->DocumentsWith(log, digest));
+        response->add_indices(uses.empty() || uses.front() > checked_to ? 0 : uses.front());
+      }
+      return Status();
+    });
+  }
+
+  // A ledger says nothing while it has not yet gone back after a truncation of the log.
+  uint64_t LedgerCovers(const std::string& log) const {
+    if (parts.ledgers == nullptr) return 0;
+    const Applied applied = parts.ledgers->applied(log);
+    const Result<Digest> root = parts.engine->store()->RootAt(log, applied.index);
+    if (!root.ok() || *root != applied.root) return 0;
+    return std::min(applied.index, parts.ledgers->Documents(log).checked_to);
   }
 
   Status OnEnsure(const std::shared_ptr<EnsureCall>& call) {

@@ -8,6 +8,8 @@
 
 #include "replicator/base/check.h"
 #include "replicator/log/record_time.h"
+#include "replicator/schema/document.h"
+#include "replicator/schema/items.h"
 
 namespace kembar {
 namespace {
@@ -59,6 +61,13 @@ struct TimeSearch {
 };
 
 }  // namespace
+
+std::vector<Digest> ChunksNamedBy(RecordKind kind, std::string_view item,
+                                  std::string_view payload) {
+  if (kind != RecordKind::kPut || !IsDocument(item)) return {};
+  Result<Document> document = DecodeDocument(payload);
+  return document.ok() ? std::move(document->chunks) : std::vector<Digest>();
+}
 
 ItemVersion MakeItemVersion(const RecordView& record) {
   CHECK(IsItem(record.kind));

@@ -17,6 +17,8 @@ namespace kembar {
 
 // The version that a record creates. `record.kind` satisfies IsItem (CHECKed).
 ItemVersion MakeItemVersion(const RecordView& record);
+// The chunks of a document's record. A record that is no readable document has none.
+std::vector<Digest> ChunksNamedBy(RecordKind kind, std::string_view item, std::string_view payload);
 
 // Selects items and their versions. An empty field sets no condition.
 struct ItemQuery {

@@ -8,7 +8,7 @@
 #include <functional>
 #include <span>
 #include <string>
-#include <string_view>
+#include <vector>
 
 #include "replicator/base/digest.h"
 #include "replicator/base/status.h"
@@ -40,8 +40,8 @@ class Source {
   // Skips the chunks that no site has.
   virtual Status ReadChunks(std::span<const Digest> digests,
                             const std::function<void(const Digest&, std::string)>& each) = 0;
-  // Gives the records of documents up to this index. It may leave some out.
-  virtual Status ReadDocuments(uint64_t to, const std::function<void(std::string_view)>& each) = 0;
+  // For each chunk, the first record up to `to` that names it. 0: none does, or that is not known.
+  virtual Result<std::vector<uint64_t>> FirstUses(std::span<const Digest> digests, uint64_t to) = 0;
   // The public keys and the newest notes. It waits some seconds for a note that covers `records`.
   virtual Result<KeptCheckpoints> Checkpoints(uint64_t records) = 0;
 };

@@ -11,6 +11,7 @@
 #include "node/service/clock.h"
 #include "node/service/random.h"
 #include "replicator/base/bytes.h"
+#include "replicator/log/items.h"
 #include "replicator/log/record.h"
 #include "replicator/log/record_time.h"
 #include "replicator/schema/document.h"
@@ -132,6 +133,7 @@ class StepWriter {
       }));
       if (entries.empty())
         return {Code::kUnavailable, Msg("the node has not sent its newest records")};
+      RETURN_IF_ERROR(LearnKnownChunks(entries));
       for (const Source::Entry& entry : entries) {
         RETURN_IF_ERROR(entry.frame.empty() ? AddGap(entry) : AddFrame(entry.frame));
         if (options_.progress) options_.progress(head_.after.size() - first_, to - first_);
@@ -153,7 +155,7 @@ class StepWriter {
     if (record->package != kNoPackage || !record->item.starts_with(kArchivePrefix)) {
       has_news_ = true;
     }
-    RETURN_IF_ERROR(WantChunksOf(*record));
+    WantChunksOf(*record);
     // A step ends with a whole batch, because a node takes no part of one.
     inside_batch_ = !record->batch_end;
     const bool has_room = bytes_ < kPackPlainBytesMax - 2 * kPayloadBytesMax;
@@ -185,37 +187,38 @@ class StepWriter {
 
   // ---- Chunks ----
 
-  Status WantChunksOf(const RecordView& record) {
-    if (record.kind != RecordKind::kPut || !IsDocument(record.item)) return {};
+  void WantChunksOf(const RecordView& record) {
+    if (record.kind != RecordKind::kPut || !IsDocument(record.item)) return;
     const Result<Document> document = DecodeDocument(record.payload);
-    if (!document.ok()) return {};
-    if (!known_) RETURN_IF_ERROR(LearnKnownChunks());
+    if (!document.ok()) return;
     uint64_t rest = document->size;
     for (const Digest& chunk : document->chunks) {
       const uint64_t size = std::min<uint64_t>(rest, kChunkBytesMax);
       rest -= size;
-      if (!std::ranges::binary_search(*known_, chunk)) Want(chunk, size);
+      if (!known_.contains(chunk)) Want(chunk, size);
     }
-    return {};
   }
 
   // The archive holds or owes every chunk that its records name. The node has the same records, and
-  // is nearer than the heads of all steps.
-  Status LearnKnownChunks() {
-    std::vector<Digest>& known = known_.emplace();
+  // is nearer than the heads of all steps. A chunk about which it is not sure is sent again.
+  Status LearnKnownChunks(const std::vector<Source::Entry>& entries) {
+    known_.clear();
     if (first_ == 0) return {};
-    RETURN_IF_ERROR(source_->ReadDocuments(first_, [&](std::string_view frame) {
-      const Result<RecordView> record = ViewRecord(frame);
-      if (!record.ok() || record->kind != RecordKind::kPut || !IsDocument(record->item)) return;
-      const auto hides = [&record](const auto& gap) {
-        return gap.first <= record->index && record->index <= gap.second;
+    std::vector<Digest> chunks;
+    for (const Source::Entry& entry : entries) {
+      const Result<RecordView> record = ViewRecord(entry.frame);
+      if (!record.ok()) continue;
+      const std::vector<Digest> named = ChunksNamedBy(record->kind, record->item, record->payload);
+      chunks.insert(chunks.end(), named.begin(), named.end());
+    }
+    if (chunks.empty()) return {};
+    ASSIGN_OR_RETURN(const std::vector<uint64_t> uses, source_->FirstUses(chunks, first_));
+    for (size_t i = 0; i < chunks.size(); ++i) {
+      const auto hides = [index = uses[i]](const auto& gap) {
+        return gap.first <= index && index <= gap.second;
       };
-      if (record->index > first_ || std::ranges::any_of(head_.gaps, hides)) return;
-      const Result<Document> document = DecodeDocument(record->payload);
-      if (document.ok())
-        known.insert(known.end(), document->chunks.begin(), document->chunks.end());
-    }));
-    std::sort(known.begin(), known.end());
+      if (uses[i] != 0 && std::ranges::none_of(head_.gaps, hides)) known_.insert(chunks[i]);
+    }
     return {};
   }
 
@@ -323,8 +326,8 @@ class StepWriter {
   std::string frames_;  // the next block of records
   bool inside_batch_ = false;
 
-  std::optional<std::vector<Digest>> known_;  // sorted: chunks that the first `first_` records name
-  std::set<Digest> named_;                    // all others that this run has met
+  std::set<Digest> known_;  // chunks of the records at hand that the first `first_` records name
+  std::set<Digest> named_;  // all others that this run has met
   std::set<Digest> owed_;                     // those of `named_` that are in no pack
   std::deque<WantedChunk> wanted_;            // those of `owed_` that were not asked for yet
   uint64_t wanted_bytes_ = 0;

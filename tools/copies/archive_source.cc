@@ -2,9 +2,12 @@
 #include "tools/copies/archive_source.h"
 
 #include <algorithm>
+#include <map>
+#include <optional>
 #include <utility>
 #include <vector>
 
+#include "replicator/log/items.h"
 #include "tools/archive/format.h"
 #include "tools/client/fetcher.h"
 #include "tools/read/frames.h"
@@ -82,19 +85,30 @@ class NodeArchiveSource final : public archive::Source {
     return fetcher_.FetchAll(digests, take).Prepend(Msg("read the documents"));
   }
 
-  Status ReadDocuments(uint64_t to, const std::function<void(std::string_view)>& each) override {
-    v1::AsOf as_of;
-    as_of.set_index(to);
-    v1::ListItemsRequest request = client::ItemsRequest(log(), as_of, "", kDocumentPrefix);
-    request.set_versions_max(UINT32_MAX);
-    request.set_as_records(true);
-    request.set_past_damage(true);
-    const auto take = [&each](const v1::ListItemsResponse& answer) {
-      for (const std::string& frame : answer.records()) each(frame);
-      return true;
-    };
-    return client::ReadStream(node_->tender, &v1::Tender::Stub::ListItems, request, take)
-        .Prepend(Msg::Plain(site_));
+  Result<std::vector<uint64_t>> FirstUses(std::span<const Digest> digests, uint64_t to) override {
+    constexpr size_t kAskedAtOnce = 8'192;
+    std::vector<uint64_t> uses;
+    while (uses.size() < digests.size() && !listed_) {
+      auto request = client::RequestFor<v1::ChunksRequest>(log());
+      const std::span<const Digest> rest = digests.subspan(uses.size());
+      for (const Digest& digest : rest.first(std::min(kAskedAtOnce, rest.size()))) {
+        request.add_digests(std::string(AsBytes(digest)));
+      }
+      const auto answer = client::Call(node_->blob.get(), &v1::Blob::Stub::FirstUses, request,
+                                       handle_.timeout(), Msg::Plain(site_));
+      // An older node lacks the call, or refuses it. One that has just started may be behind.
+      if (!answer.ok() || answer->checked_to() < to ||
+          answer->indices_size() != request.digests_size()) {
+        RETURN_IF_ERROR(ListFirstUses(to));
+        break;
+      }
+      for (const uint64_t index : answer->indices()) uses.push_back(index <= to ? index : 0);
+    }
+    for (const Digest& digest : digests.subspan(uses.size())) {
+      const auto found = listed_->find(digest);
+      uses.push_back(found == listed_->end() || found->second > to ? 0 : found->second);
+    }
+    return uses;
   }
 
   // A note that a mirror has cosigned is worth the wait, unless no mirror keeps up.
@@ -123,11 +137,36 @@ class NodeArchiveSource final : public archive::Source {
  private:
   const std::string& log() const { return handle_.log(); }
 
+  // Reads every version of every document.
+  Status ListFirstUses(uint64_t to) {
+    v1::AsOf as_of;
+    as_of.set_index(to);
+    v1::ListItemsRequest request = client::ItemsRequest(log(), as_of, "", kDocumentPrefix);
+    request.set_versions_max(UINT32_MAX);
+    request.set_as_records(true);
+    request.set_past_damage(true);
+    std::map<Digest, uint64_t>& uses = listed_.emplace();
+    const auto take = [&uses](const v1::ListItemsResponse& answer) {
+      for (const std::string& frame : answer.records()) {
+        const Result<RecordView> record = ViewRecord(frame);
+        if (!record.ok()) continue;
+        for (const Digest& chunk : ChunksNamedBy(record->kind, record->item, record->payload)) {
+          uint64_t& first = uses.try_emplace(chunk, record->index).first->second;
+          first = std::min(first, record->index);
+        }
+      }
+      return true;
+    };
+    return client::ReadStream(node_->tender, &v1::Tender::Stub::ListItems, request, take)
+        .Prepend(Msg::Plain(site_));
+  }
+
   const client::LogHandle handle_;
   const std::string site_;
   const std::shared_ptr<client::NodeStubs> node_;
   const bool past_damage_;
   const client::Fetcher fetcher_{log(), handle_.cluster()->Holders(log(), node_)};
+  std::optional<std::map<Digest, uint64_t>> listed_;  // the result of ListFirstUses
   bool is_primary_ = false;
   bool is_protected_ = false;
 };

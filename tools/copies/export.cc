@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "node/copy/log_copy.h"
+#include "node/service/clock.h"
 #include "node/service/files.h"
 #include "replicator/base/bytes.h"
 #include "replicator/log/record.h"
@@ -131,6 +132,7 @@ Result<std::set<std::string>> LostDocuments(LogCopy* copy, client::Losses* losse
   RETURN_IF_ERROR(copy->ForEachRecord([&](std::string_view frame) -> Status {
     ASSIGN_OR_RETURN(const RecordView record, ViewRecord(frame));
     if (record.kind != RecordKind::kPut || !IsDocument(record.item)) return {};
+    if (copy->IsLeftOut(record.index)) return {};
     const Result<Document> document = DecodeDocument(record.payload);
     if (!document.ok() || IsWholeIn(*copy, *document)) return {};
     paths.insert(document->path);
@@ -185,10 +187,11 @@ Msg LacksOf(const Exported& exported) {
 
 }  // namespace
 
-Result<Exported> ExportLog(const client::LogHandle& handle, const std::string& dir) {
+Result<Exported> ExportLog(const client::LogHandle& handle, const std::string& dir,
+ bool read_whole) {
   ASSIGN_OR_RETURN(const std::shared_ptr<client::NodeStubs> node, handle.Reader());
   const std::string& log = handle.log();
-  ASSIGN_OR_RETURN(LogCopy copy, LogCopy::Open(dir, log, /*write=*/true));
+  ASSIGN_OR_RETURN(LogCopy copy, read_whole ? LogCopy::Open(dir, log, /*write=*/true) : LogCopy::Resume(dir, log, WallUs()));
   ASSIGN_OR_RETURN(
       const bool mended,
       UpdateRecords(handle, node.get(), &copy).Prepend(Msg("copy the records of log {}", {log})));
@@ -208,16 +211,14 @@ Result<Exported> ExportLog(const client::LogHandle& handle, const std::string& d
   }
   RETURN_IF_ERROR(copy.Sync());
   RETURN_IF_ERROR(CopyCheckpoints(handle, node.get(), dir + "/" + log + ".checkpoints"));
-  ASSIGN_OR_RETURN(const LogCopy proven, LogCopy::Open(dir, log, /*write=*/false));
-  if (proven.root() != copy.root() || proven.Missing() != copy.Missing()) {
-    return Status(Code::kCorrupt, Msg("{} does not hold what was written to it", {dir}),
-                  Msg("use another disk"));
-  }
-  Exported exported{log,           dir,    proven.records(), proven.bytes(),
-                    proven.root(), mended, proven.gaps(),    proven.Missing().size()};
+  const int64_t now_us = WallUs();
+  RETURN_IF_ERROR(copy.ReadBack(now_us));
+  Exported exported{log, dir, copy.records(), copy.bytes(), copy.root(), mended, copy.gaps(), copy.Missing().size()};
+  exported.read_whole = !copy.read_whole_us();
+  exported.read_whole_us = copy.read_whole_us().value_or(now_us);
   ASSIGN_OR_RETURN(exported.lost, LostDocuments(&copy, handle.losses().get()));
   for (const Document& one : set_aside) {
-    if (!IsWholeIn(proven, one)) exported.lost_in_quarantine.insert(one.path);
+    if (!IsWholeIn(copy, one)) exported.lost_in_quarantine.insert(one.path);
   }
   return exported;
 }
@@ -226,7 +227,7 @@ Result<Exported> RemoveLog(const client::LogHandle& handle, const std::string& d
                            bool incomplete) {
   const client::LogHandle reading =
       handle.PastDamage(std::make_shared<client::Losses>());  // so that all lacks are named
-  ASSIGN_OR_RETURN(Exported exported, ExportLog(reading, dir));
+  ASSIGN_OR_RETURN(Exported exported, ExportLog(reading, dir, /*read_whole=*/true));
   if (exported.lacks_something() && !incomplete) {
     return Status(Code::kCorrupt,
                   Msg("nothing was deleted, because the copy lacks {}", {LacksOf(exported)}),
@@ -243,7 +244,7 @@ Result<Exported> RemoveLog(const client::LogHandle& handle, const std::string& d
       question, handle.log(), Msg("not confirmed; the log was copied, and nothing was deleted")));
   // The node may have found more while the person was reading. It refuses as long as it is looking.
   if (exported.lacks_something()) {
-    ASSIGN_OR_RETURN(exported, ExportLog(reading, dir));
+    ASSIGN_OR_RETURN(exported, ExportLog(reading, dir, /*read_whole=*/true));
   }
   RETURN_IF_ERROR(OrderRemoval(handle, exported));
   return exported;

@@ -22,15 +22,17 @@ struct Exported {
   uint64_t missing_chunks = 0;
   // The paths of the documents whose contents no site has given.
   std::set<std::string> lost = {}, lost_in_quarantine = {};
+  bool read_whole = false;    // false: only what was added was read from the disk
+  int64_t read_whole_us = 0;  // when all of the copy was last read
 
   bool lacks_something() const {
     return !gaps.empty() || !lost.empty() || !lost_in_quarantine.empty();
   }
 };
 
-// Brings the copy in `dir` up to date with the node, and verifies it by reading it again from the
-// disk.
-Result<Exported> ExportLog(const client::LogHandle& handle, const std::string& dir);
+// Brings the copy in `dir` up to date with the node, and reads what it has added back from the disk.
+// Without `read_whole`, the older part is read only when that is due (LogCopy::Resume).
+Result<Exported> ExportLog(const client::LogHandle& handle, const std::string& dir, bool read_whole);
 
 // The same, and then it asks, and deletes the log from the node that `handle` reads. kCorrupt: the
 // copy lacks something, and `incomplete` does not allow that.

@@ -13,13 +13,19 @@ struct CopyOptions {
   std::string dir;
   std::string from;  // the log's name in the copy; empty: its current name
   bool incomplete = false;
+  bool check_all = false;
 };
 
 Answer AnswerOf(const Exported& exported) {
+  const Layout whole =
+      exported.read_whole
+          ? Line("{dir} has all {records} records of log {log} and their documents, "
+                 "{bytes:bytes}. Everything was read again and is intact.")
+          : Line("{dir} has all {records} records of log {log} and their documents, "
+                 "{bytes:bytes}. What is new was read again and is intact. The rest was read at "
+                 "{read_whole:time}; --check-all reads it now.");
   const Layout done = exported.gaps.empty() && exported.lost.empty()
-                          ? Line(
-                                "{dir} has all {records} records of log {log} and their documents, "
-                                "{bytes:bytes}. Everything was read again and is intact.")
+                          ? whole
                           : Line(
                                 "{dir} has what can be read of the {records} records of log {log} "
                                 "and of their documents, {bytes:bytes}. It is NOT complete.");
@@ -30,6 +36,7 @@ Answer AnswerOf(const Exported& exported) {
        {"root", ToHex(exported.root)},
        {"bytes", exported.bytes},
        {"mended", exported.mended},
+       {"read_whole", JsonTime(exported.read_whole_us)},
        {"gaps", exported.gaps.size()},
        {"missing_chunks", exported.missing_chunks},
        {"missing_in_quarantine", ListOf(exported.lost_in_quarantine, JsonPath)}},
@@ -43,7 +50,7 @@ Answer AnswerOf(const Exported& exported) {
 }
 
 Result<Answer> RunExport(Context* context, const CopyOptions& options) {
-  ASSIGN_OR_RETURN(const Exported exported, ExportLog(context->handle, options.dir));
+  ASSIGN_OR_RETURN(const Exported exported, ExportLog(context->handle, options.dir, options.check_all));
   return AnswerOf(exported);
 }
 
@@ -85,6 +92,8 @@ void AddExportCommands(CommandLine* line) {
            .brief = Words("Copy a log into plain files"),
            .past_damage = true})
       .Option("--to", &o->dir, Msg("A directory; a second export adds what is new"), kRequired)
+      .Option("--check-all", &o->check_all,
+              Msg("Read the whole copy from the disk; without this, that happens every 30 days"))
       .Shared({"--at"});
   line->Add("import export", Msg("A copy that kembarctl export created"), RunImportCopy, o)
       .Option("dir", &o->dir, Msg("Its directory"), kRequired)

@@ -162,7 +162,7 @@ class SecurityTest(ClusterTest):
 
     def every_method_for_every_role(self, tebo, _jambi):
         """The calls name a log that does not exist, so those that are allowed change nothing."""
-        reads = r"/Tender/|/Log/(Read|Watch|SourcePosition)|Quarantine|/Blob/Get|/Checkpoints/Get"
+        reads = r"/Tender/|/Log/(Read|Watch|SourcePosition)|Quarantine|/Blob/(Get|FirstUses)|/Checkpoints/Get"
         reader, nobody = (self.make(TEBO, "person", TEBO, name) for name in ("pembaca", "agus"))
         self.grant("tebo", (f"{TEBO}/person/pembaca", '["read"]', ""), (f"{TEBO}/person/agus", "[]", ""))
         wait_for("the new rights", lambda: "may not call" in self.refusal(tebo, "/kembar.v1.Admin/Status", b"", nobody))

@@ -13,6 +13,7 @@
 #include "node/objects/objects.h"
 #include "node/service/random.h"
 #include "replicator/base/time.h"
+#include "replicator/log/items.h"
 #include "replicator/log/record.h"
 #include "replicator/schema/document.h"
 #include "replicator/schema/items.h"
@@ -166,9 +167,17 @@ class LogInMemory final : public Source {
     }
     return {};
   }
-  Status ReadDocuments(uint64_t to, const std::function<void(std::string_view)>& each) override {
-    for (uint64_t index = 0; index < to; ++index) each(frames[index]);
-    return {};
+  Result<std::vector<uint64_t>> FirstUses(std::span<const Digest> digests, uint64_t to) override {
+    std::map<Digest, uint64_t> first;
+    for (uint64_t index = to; index > 0; --index) {
+      const RecordView record = *ViewRecord(frames[index - 1]);
+      for (const Digest& chunk : ChunksNamedBy(record.kind, record.item, record.payload)) {
+        first[chunk] = index;
+      }
+    }
+    std::vector<uint64_t> uses;
+    for (const Digest& digest : digests) uses.push_back(first[digest]);
+    return uses;
   }
   Result<KeptCheckpoints> Checkpoints(uint64_t records) override {
     const NoteSigner signer("tebo", NoteKeyType::kSigning, std::string(kEd25519KeyBytes, 's'));
