@@ -17,6 +17,7 @@
 #include "kembar/v1/blob.grpc.pb.h"
 #include "kembar/v1/checkpoint.grpc.pb.h"
 #include "kembar/v1/log.grpc.pb.h"
+#include "kembar/v1/release.grpc.pb.h"
 #include "kembar/v1/tender.grpc.pb.h"
 #include "proto/wire/connection.h"
 #include "tools/client/deadline.h"
@@ -38,6 +39,7 @@ struct NodeStubs {
   std::shared_ptr<grpc::Channel> channel = nullptr;
   // If this is set, records that an older node has listed, but that do not count, are noted here.
   std::shared_ptr<IgnoredRecords> ignored = nullptr;
+  std::unique_ptr<v1::ContentRelease::Stub> release = nullptr;
 };
 
 // Returns an empty request for this log.
@@ -73,6 +75,7 @@ class ChannelPool {
           NodeStubs{address, v1::Admin::NewStub(channel), v1::Log::NewStub(channel),
                     v1::Tender::NewStub(channel), v1::Blob::NewStub(channel)});
       node->checkpoints = v1::Checkpoints::NewStub(channel);
+      node->release = v1::ContentRelease::NewStub(channel);
       node->channel = channel;
     }
     return node;

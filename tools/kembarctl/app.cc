@@ -370,7 +370,8 @@ int Main(int argc, char** argv) {
         AddImportCommands,   AddExportCommands,     AddArchiveCommands,  AddPackageCommands,
         AddRestoreCommands,  AddCutCommands,        AddIncidentCommands, AddCheckpointCommands,
         AddCompareCommands,  AddAuditCommands,      AddDrillCommands,    AddTakeoverCommand,
-        AddFailoverCommands, AddQuarantineCommands, AddMappingCommands,  AddProofCommands}) {
+        AddFailoverCommands, AddQuarantineCommands, AddMappingCommands,  AddProofCommands,
+        AddReleaseCommands}) {
     add(&line);
   }
   AddSpaceCommand(&line);

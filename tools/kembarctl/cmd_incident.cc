@@ -100,23 +100,9 @@ Result<Answer> RunIncidentClose(Context* context, const IncidentOptions& options
   return Answer{answer, Line("Incident {id} is closed. The log keeps its history.")};
 }
 
-// Reads "90", "90s", "30m", "30 min", "2h" or "1d". Nothing: the text has another form.
-std::optional<int64_t> ParseExpectedSeconds(std::string text) {
-  constexpr std::pair<std::string_view, int64_t> kUnits[] = {
-      {"", 1}, {"s", 1}, {"m", 60}, {"min", 60}, {"h", 3'600}, {"d", 86'400}};
-  std::erase(text, ' ');
-  const size_t digits = std::min(text.find_first_not_of("0123456789"), text.size());
-  int32_t number = 0;
-  if (!ReadNumber(std::string_view(text).substr(0, digits), &number)) return std::nullopt;
-  for (const auto& [unit, seconds] : kUnits) {
-    if (text.substr(digits) == unit) return number * seconds;
-  }
-  return std::nullopt;
-}
-
 Result<Answer> RunIncidentExpect(Context* context, const IncidentOptions& options) {
   constexpr int64_t kLongestS = int64_t{7} * 86'400;
-  const std::optional<int64_t> for_s = ParseExpectedSeconds(options.duration);
+  const std::optional<int64_t> for_s = ParseSeconds(options.duration);
   if (!for_s || *for_s > kLongestS) {
     return WrongUsage(Msg("--for {} is not a duration of at most 7 days", {options.duration}),
                       Msg("write for example --for 30m, --for 2h or --for 1d"));
@@ -139,6 +125,19 @@ Result<Answer> RunIncidentExpect(Context* context, const IncidentOptions& option
 }
 
 }  // namespace
+
+std::optional<int64_t> ParseSeconds(std::string text) {
+  constexpr std::pair<std::string_view, int64_t> kUnits[] = {
+      {"", 1}, {"s", 1}, {"m", 60}, {"min", 60}, {"h", 3'600}, {"d", 86'400}};
+  std::erase(text, ' ');
+  const size_t digits = std::min(text.find_first_not_of("0123456789"), text.size());
+  int32_t number = 0;
+  if (!ReadNumber(std::string_view(text).substr(0, digits), &number)) return std::nullopt;
+  for (const auto& [unit, seconds] : kUnits) {
+    if (text.substr(digits) == unit) return number * seconds;
+  }
+  return std::nullopt;
+}
 
 void AddIncidentCommands(CommandLine* line) {
   const auto o = std::make_shared<IncidentOptions>();

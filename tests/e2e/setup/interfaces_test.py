@@ -503,6 +503,7 @@ class Capture(Finder, PgTest):
                  lambda: self.cluster.try_ctl("--output", "json", "package", "show", "paket/3").json()["flaws"], 90)
         self.ask("package show", "paket/3", "--payload")
         self.ask("audit", "--dsn", self.dsn, "--dir", self.uploads)
+        self.releases()
         agent.stop()
         self.note_json("kembar-agent --check", run(program("kembar-agent"), "--config", agent.config_path, "--check",
                                                    "--json"))
@@ -530,6 +531,20 @@ class Capture(Finder, PgTest):
         wait_for("both sinks to follow", lambda: all(
             sink.labelled(f"kembar_agent_{part}_state", state="following") for part in ("sink", "documents_sink")), 60)
         return agent, sink
+
+    def releases(self):
+        def recorded():
+            return self.cluster.try_ctl("compare", "documents", "--dir", self.uploads).code == 0
+
+        dump = self.path("uploads/paket/2/dump.sql", "a dump")
+        wait_for("the dump", recorded)
+        os.remove(dump)
+        wait_for("its deletion", recorded)
+        order = self.ask("release order", "--path", "paket/2/dump.sql", "--reason", "a mistake")["id"]
+        for site in ("tebo", "jambi"):
+            self.ask("release sign", order, "--at", site)
+        self.ask("release list")
+        self.ask("release cancel", order)
 
     def damaged_database(self):
         other = self.start_server("other")  # it lacks a role, so the restore leaves something out
