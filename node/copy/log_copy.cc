@@ -95,6 +95,7 @@ Result<LogCopy> LogCopy::OpenUnread(const std::string& dir, const std::string& l
   LogCopy copy;
   copy.end_path_ = dir + "/" + log + ".end";
   copy.summary_path_ = dir + "/" + log + ".summary";
+  copy.released_path_ = dir + "/" + log + ".released";
   std::string word;
   std::istringstream(ContentOrNothing(copy.end_path_)) >> copy.end_records_ >> copy.end_root_ >>
       word >> copy.end_format_;
@@ -210,9 +211,11 @@ bool LogCopy::Holds(const Digest& chunk) const {
   return held_.contains(chunk) || std::ranges::binary_search(held_before_, chunk);
 }
 
-Status LogCopy::LeaveOut(const std::set<uint64_t>& released) {
-  if (released == released_) return {};
-  released_ = released;
+Status LogCopy::LeaveOut(const ReleasedPuts& released) {
+  std::set<uint64_t> puts;
+  for (const auto& put : released) puts.insert(puts.end(), put.first);
+  if (puts == released_) return {};
+  released_ = std::move(puts);
   named_.clear();
   held_released_.clear();
   RETURN_IF_ERROR(ForEachRecord([this](std::string_view frame) -> Status {
@@ -224,6 +227,38 @@ Status LogCopy::LeaveOut(const std::set<uint64_t>& released) {
   std::erase_if(held_released_,
                 [this](const Digest& chunk) { return named_.contains(chunk) || !Holds(chunk); });
   return {};
+}
+
+Status LogCopy::NoteReleased(const ReleasedPuts& released) const {
+  std::set<std::string_view> ids;
+  for (const auto& put : released) ids.insert(put.second);
+  std::string lines;
+  for (const std::string_view id : ids) lines.append(id).append("\n");
+  if (lines == ContentOrNothing(released_path_)) return {};
+  return lines.empty() ? DeleteDurably(released_path_) : WriteFile(released_path_, lines);
+}
+
+Status LogCopy::LeaveOutReleased() {
+  ASSIGN_OR_RETURN(const std::string lines, ReadFileIfAny(released_path_));
+  if (lines.empty() || Missing().empty()) return {};
+  ReleaseBook book{std::vector<NoteKey>()};
+  RETURN_IF_ERROR(ReadReleases(&book));
+  ReleasedPuts released;
+  std::istringstream ids(lines);
+  for (std::string id; ids >> id;) {
+    const ReleaseEntry* const entry = book.Find(id);
+    if (entry == nullptr) continue;  // an interrupted export has not come to it
+    for (const uint64_t put : entry->order.puts) released.emplace(put, id);
+  }
+  return LeaveOut(released);
+}
+
+Status LogCopy::ReadReleases(ReleaseBook* book) {
+  return ForEachRecord([book](std::string_view frame) -> Status {
+    ASSIGN_OR_RETURN(const RecordView record, ViewRecord(frame));
+    book->Take(record);
+    return {};
+  });
 }
 
 Result<bool> LogCopy::CheckAgainst(

@@ -5,6 +5,7 @@
 //   LOG.records   its committed records, as frames (replicator/log/record.h), from the first one on
 //   LOG.chunks    the contents of its documents, each chunk once
 //   LOG.end       how many records the last finished export had, their Merkle root, and the format
+//   LOG.released  the orders of releases that the maker of the copy has checked, if there are any
 //   LOG.summary   what the next export needs to know of the first two files (copy_summary.h)
 // The first two files are lists of parts. Each part follows its size (four bytes, big-endian).
 // A gap in LOG.records stands for records that no site could read (docs/internals/formats.md).
@@ -29,6 +30,7 @@
 #include "replicator/base/digest.h"
 #include "replicator/base/status.h"
 #include "replicator/log/merkle.h"
+#include "replicator/log/release_book.h"
 
 namespace kembar {
 
@@ -53,9 +55,16 @@ class LogCopy {
   std::vector<Digest> Missing() const;
   bool Holds(const Digest& chunk) const;
 
-  // Says that the contents of these puts are gone on purpose, so that they are not missing. It reads
-  // the records again, if they are other puts than before.
-  Status LeaveOut(const std::set<uint64_t>& released);
+  // Says that the contents of these puts are gone on purpose, so that they are not missing. It
+  // reads the records again, if they are other puts than before.
+  Status LeaveOut(const ReleasedPuts& released);
+  // Writes the ids of these orders into LOG.released. One site alone could write any record, so a
+  // reader believes no other order.
+  Status NoteReleased(const ReleasedPuts& released) const;
+  // For a reader: if chunks are missing, it leaves out the puts of the orders in LOG.released.
+  Status LeaveOutReleased();
+  // Gives all records to the book.
+  Status ReadReleases(ReleaseBook* book);
   bool IsLeftOut(uint64_t put) const { return released_.contains(put); }
   // The chunks that the copy holds, and that LeaveOut has found to belong to released puts only.
   const std::set<Digest>& held_released() const { return held_released_; }
@@ -97,8 +106,8 @@ class LogCopy {
   struct File {
     std::string path;
     Fd fd;
-    uint64_t bytes = 0;  // the size of the file without an incomplete part at its end
-    bool cut = false;    // the file was cut to that size
+    uint64_t bytes = 0;     // the size of the file without an incomplete part at its end
+    bool cut = false;       // the file was cut to that size
     uint64_t added_at = 0;  // where the parts begin that this object has added
     Digest added{};         // stands for all these parts
   };
@@ -116,7 +125,7 @@ class LogCopy {
   Status TakeGap(std::string_view part);
   Status BeginAnew();
 
-  std::string end_path_, summary_path_;
+  std::string end_path_, summary_path_, released_path_;
   uint64_t end_records_ = 0;      // the number of records that LOG.end states
   std::string end_root_;          // the Merkle root that LOG.end states
   uint64_t end_format_ = 0;       // the format that LOG.end states; 0: none

@@ -86,6 +86,7 @@ Result<CopiedLog> OpenCopiedLog(const std::string& dir, const std::string& name)
                       {copy.gaps().begin()->first}),
                   salvage);
   }
+  RETURN_IF_ERROR(copy.LeaveOutReleased());
   CopiedLog log{name, std::move(copy)};
   RETURN_IF_ERROR(SurveyCopy(&log));
   ASSIGN_OR_RETURN(log.checkpoints, ReadFileIfAny(dir + "/" + name + ".checkpoints"));

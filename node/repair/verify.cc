@@ -211,6 +211,7 @@ class Verifier {
   }
 
   void CheckDocument(uint64_t index) {
+    if (range_.is_released(index)) return;
     const Result<Record> record = ReadRecord(*store_, range_.log, index);
     if (!record.ok()) return;  // Check has reported it
     const std::string place = " (record " + std::to_string(index) + "): ";
@@ -224,7 +225,7 @@ class Verifier {
       if (stopped_) return;
       if (!trouble.empty() && bad++ == 0) first = trouble;
     }
-    if (bad == 0) return;
+    if (bad == 0 || range_.is_released(index)) return;
     if (bad > 1) {
       first = Msg("{} (and {} more of its {} {chunk|chunks})",
                   {first, bad - 1, document->chunks.size()})

@@ -32,6 +32,8 @@ struct VerifyRange {
   uint64_t commit_index = 0;  // records after this one may be truncated meanwhile
   size_t read_bytes = size_t{1} << 20;
   BlobStore* blobs = nullptr;  // null: documents are not checked
+  // Whether this node has let the content of a put go. That may happen during the verification.
+  std::function<bool(uint64_t put)> is_released = [](uint64_t) { return false; };
 };
 
 // Calls `report` now and then, and once with done. `report` returns false to stop.

@@ -505,10 +505,15 @@ class AdminService final : public v1::Admin::Service {
     }
     for (const auto& [log, status] : logs) {
       if (!wanted) break;
+      const auto is_released = [ledgers = parts_.ledgers, name = log](uint64_t put) {
+        const auto released = ledgers == nullptr ? nullptr : ledgers->Documents(name).released;
+        return released != nullptr && released->contains(put);
+      };
       const VerifyRange range{.log = log,
                               .last_index = status.durable_index,
                               .commit_index = status.commit_index,
-                              .blobs = parts_.blobs};
+                              .blobs = parts_.blobs,
+                              .is_released = is_released};
       VerifyLog(engine_->store(), range, std::bind_front(report, log));
     }
     return wanted ? kembar::Status() : CallerGone();

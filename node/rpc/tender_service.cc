@@ -27,7 +27,7 @@ constexpr size_t kAnswerBytes = size_t{512} << 10;  // approximate; one entry ma
 
 static_assert(ToProtoEnum<v1::PackageState>(PackageState::kDeleted) == v1::PACKAGE_STATE_DELETED);
 static_assert(ToProtoEnum<v1::Assignment>(Assignment::kByRows) == v1::ASSIGNMENT_BY_ROWS);
-static_assert(ToProtoEnum<v1::Flaw>(Flaw::kHashDiffers) == v1::FLAW_HASH_DIFFERS);
+static_assert(ToProtoEnum<v1::Flaw>(Flaw::kReleased) == v1::FLAW_RELEASED);
 
 void ToProto(const PackageInfo& in, v1::Package* out) {
   out->set_package(ReadableText(in.package));
@@ -60,6 +60,7 @@ void ToProto(const NeededDocument& in, v1::NeededDocument* out) {
   out->set_algorithm(in.algorithm);
   out->set_arriving(in.arriving);
   out->set_name(in.name);
+  out->set_release(in.release);
 }
 
 void ToProto(const ItemVersion& in, v1::ItemVersion* out) {

@@ -22,6 +22,13 @@ bool MissingHere(const InventoryScope& scope, uint64_t record) {
          (scope.documents.missing != nullptr && scope.documents.missing->contains(record));
 }
 
+// The id of the order by which this node has let the content of a put go; null: it has not.
+const std::string* ReleaseOfPut(const InventoryScope& scope, uint64_t record) {
+  if (scope.documents.released == nullptr) return nullptr;
+  const auto found = scope.documents.released->find(record);
+  return found == scope.documents.released->end() ? nullptr : &found->second;
+}
+
 bool HoldsWhole(const SiteHolds& site, uint64_t last_index, const NeededDocuments& needed) {
   return site.records_to >= std::max(last_index, needed.attachments_to) &&
          std::all_of(needed.records.begin(), needed.records.end(), [&site](uint64_t record) {
@@ -190,6 +197,7 @@ class InventoryReader {
         ASSIGN_OR_RETURN(package->lacks.emplace_back(), MarkOfLack(package->package, need));
       }
       needed.records.push_back(end.index);
+      if (ReleaseOfPut(scope_, end.index) != nullptr) end.flaw = Flaw::kReleased;
       // Chunks come and go without a record, so Judge asks the ledger about them each time.
       needed.flawed = needed.flawed || IsLack(end.flaw);
       needed.unproven = needed.unproven || end.flaw == Flaw::kUnchecked;
@@ -271,6 +279,7 @@ class InventoryReader {
       out.table = holding.numbers[end.number.nth].table;
       out.number = holding.numbers[end.number.nth].number;
     }
+    if (const std::string* id = ReleaseOfPut(scope_, end.index)) out.release = *id;
     if (end.flaw == Flaw::kSizeDiffers) out.stated_size = last.stated.size.value_or(0);
     ASSIGN_OR_RETURN(const Record record, RecordOrEmpty(end.index));
     out.received_us = RecordTime(record);

@@ -59,6 +59,23 @@ std::vector<uint64_t> IndicesOf(const Gathered& gathered) {
   return indices;
 }
 
+// Adds the agreed orders that release one of the gathered puts, with their signatures.
+Status AddReleaseRecords(const Store& store, const std::string& log, uint64_t as_of,
+                         const std::vector<NoteKey>& keys, Gathered* gathered) {
+  ASSIGN_OR_RETURN(const ReleaseBook book, ReadReleaseBook(store, log, as_of, keys));
+  const auto is_gathered = [gathered](uint64_t put) { return gathered->frames.contains(put); };
+  for (const auto& [id, entry] : book.entries()) {
+    if ((!entry.Agreed() && !entry.Gone()) || std::ranges::none_of(entry.order.puts, is_gathered))
+      continue;
+    RETURN_IF_ERROR(
+        store.Pick(log, entry.Records(), [gathered](uint64_t index, std::string_view frame) {
+          gathered->frames.emplace(index, frame);
+          return true;
+        }));
+  }
+  return {};
+}
+
 // Ties the records to `last`, with the first checkpoint that covers each of them.
 Status Tie(const Gathered& gathered, const UsableNotes& notes, const CheckpointNote& last,
            const merkle::NodeReader& read, ProofFile* file) {
@@ -103,8 +120,11 @@ merkle::NodeReader StoredNodes(const LogStore& store, const std::string& log) {
 
 Result<ProofFile> MakeProof(const Store& store, const KeptCheckpoints& kept,
                             const ProofOrder& order) {
-  const auto gather = [&](uint64_t as_of) {
-    return Gather(store, order.log, as_of, order.package, order.with_shared);
+  const auto gather = [&](uint64_t as_of) -> Result<Gathered> {
+    ASSIGN_OR_RETURN(Gathered found,
+                     Gather(store, order.log, as_of, order.package, order.with_shared));
+    RETURN_IF_ERROR(AddReleaseRecords(store, order.log, as_of, kept.keys, &found));
+    return found;
   };
   ASSIGN_OR_RETURN(Gathered gathered, gather(order.commit_index));
   const merkle::NodeReader read = StoredNodes(store, order.log);

@@ -30,6 +30,7 @@ void TellPut(const RecordView& put, const Document& document, const Links& links
     versions.back().index = put.index;
   }
   FileVersion& version = versions.back();
+  version.last_index = put.index;
   version.document.open = document.open;
   for (const Link& link : links.To(put)) {
     version.contradicted = version.contradicted || IsLack(CompareWithStated(document, link.stated));

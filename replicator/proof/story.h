@@ -26,6 +26,7 @@ struct FileVersion {
   };
   Document document;  // as its first record has it, but `open` is that of its last one
   uint64_t index = 0;
+  uint64_t last_index = 0;    // its last record
   uint64_t belongs_from = 0;  // 0: no record gives this content to the package
   Way way = Way::kOwn;        // how it first belonged
   std::string row;

@@ -92,6 +92,26 @@ Status VerifyRecords(Verified* out) {
   return {};
 }
 
+bool IsSealedByTwo(const ReleaseEntry& entry, std::span<const NoteKey> keys) {
+  for (const NoteKey& a : keys) {
+    for (const NoteKey& b : keys) {
+      const bool sealed =
+          entry.signatures.contains(a.Site()) && entry.signatures.contains(b.Site());
+      if (sealed && AreIndependent(a, b)) return true;
+    }
+  }
+  return false;
+}
+
+void FindReleases(std::span<const NoteKey> keys, Verified* out) {
+  ReleaseBook book(std::vector<NoteKey>(keys.begin(), keys.end()), out->origin.log_uuid);
+  for (const RecordView& record : out->entries) book.Take(record);
+  for (const auto& [id, entry] : book.entries()) {
+    if (!entry.Gone() && (!entry.Agreed() || entry.cancelled.index != 0)) continue;
+    out->releases.push_back({entry, entry.Agreed() && IsSealedByTwo(entry, keys)});
+  }
+}
+
 }  // namespace
 
 std::optional<int64_t> TimeOfTwo(std::span<const GoodSignature> signatures) {
@@ -105,6 +125,16 @@ std::optional<int64_t> TimeOfTwo(std::span<const GoodSignature> signatures) {
     }
   }
   return earliest;
+}
+
+const Verified::Release* Verified::ReleaseOf(uint64_t put) const {
+  const auto rank = [](const Release& one) { return std::pair(one.proven, one.entry.Gone()); };
+  const Release* found = nullptr;
+  for (const Release& one : releases) {
+    if (!std::ranges::binary_search(one.entry.order.puts, put)) continue;
+    if (found == nullptr || rank(one) > rank(*found)) found = &one;
+  }
+  return found;
 }
 
 int64_t Verified::HeldUs(uint64_t index) const {
@@ -137,6 +167,7 @@ Result<Verified> VerifyContent(ProofFile file, std::span<const NoteKey> keys) {
   verified.file = std::make_shared<const ProofFile>(std::move(file));
   RETURN_IF_ERROR(VerifyCheckpoints(keys, &verified));
   RETURN_IF_ERROR(VerifyRecords(&verified));
+  FindReleases(keys, &verified);
   return verified;
 }
 

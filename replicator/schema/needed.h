@@ -28,6 +28,7 @@ enum class Flaw : uint8_t {
   kNotWhole,     // this node lacks a part of the content
   kSizeDiffers,  // the application states another size
   kHashDiffers,  // the application states another hash
+  kReleased,     // the sites have agreed to delete the content. Only a past moment shows this
 };
 // Whether a package with such a document is incomplete.
 constexpr bool IsLack(Flaw flaw) { return flaw > Flaw::kUnchecked; }
@@ -46,7 +47,8 @@ struct NeededDocument {
   std::string algorithm = {};  // of the hash that the application states; empty: it states none
   // Its row is newer than the moment of the documents, so the flaw is no lack yet.
   bool arriving = false;
-  std::string name = {};  // what the application calls the file; empty: the mapping does not say
+  std::string name = {};     // what the application calls the file; empty: the mapping does not say
+  std::string release = {};  // set for kReleased: the id of the order
 
   bool lacks() const { return IsLack(flaw) && !arriving; }
 };

@@ -11,7 +11,8 @@ namespace kembar {
 
 std::string_view FlawName(Flaw flaw) {
   static constexpr std::string_view kNames[] = {
-      "", "unchecked", "no-row", "no-file", "not-whole", "size-differs", "hash-differs"};
+      "",          "unchecked",    "no-row",       "no-file",
+      "not-whole", "size-differs", "hash-differs", "released"};
   return kNames[static_cast<size_t>(flaw)];
 }
 
@@ -46,6 +47,9 @@ Msg FlawMsg(const NeededDocument& document) {
     case Flaw::kHashDiffers:
       return Msg("The hash of the file {} differs from the one that SPSE states ({}).",
                  {path, document.algorithm});
+    case Flaw::kReleased:
+      return Msg("The content of the file {} was released by the order {}.",
+                 {path, document.release});
   }
   return {};
 }

@@ -36,6 +36,10 @@ struct Block {
   bool operator==(const Block&) const = default;
 };
 
+// No chunk has this digest. An archive owes it while it lacks released contents, and does not yet
+// hold the order that explains this.
+inline constexpr Digest kOwedOrder{};
+
 struct Head {
   // ---- About this step ----
   std::string log;

@@ -10,9 +10,9 @@
 #include "node/copy/log_copy.h"
 #include "node/service/files.h"
 #include "replicator/log/checkpoint.h"
+#include "replicator/log/items.h"
 #include "replicator/log/record.h"
-#include "replicator/schema/document.h"
-#include "replicator/schema/items.h"
+#include "replicator/log/release_book.h"
 
 namespace kembar::archive {
 namespace {
@@ -35,6 +35,12 @@ uint64_t BytesOfStep(const Step& step) {
   return bytes;
 }
 
+// The texts are those of steps whose checkpoints were read already.
+std::vector<NoteKey> KeysOfArchive(const std::string& checkpoints) {
+  Result<KeptCheckpoints> kept = ParseKeptCheckpoints(checkpoints);
+  return kept.ok() ? std::move(kept->keys) : std::vector<NoteKey>();
+}
+
 class HistoryReader {
  public:
   // Without `copy`, it only checks.
@@ -55,12 +61,15 @@ class HistoryReader {
     }));
     reading_.records = tree_.size();
     reading_.root = tree_.Root();
+    ForgetReleased(end);
     reading_.missing_chunks = lacking_.size();
     for (const Digest& chunk : end.head.owed) lacking_.erase(chunk);
+    if (std::ranges::count(end.head.owed, kOwedOrder) != 0) lacking_.clear();
     for (const auto& entry : lacking_) {
       // The chunk may belong into the step that is damaged.
       if (!reading_.damage.ok()) break;
-      Damaged(entry.second, Status(Code::kCorrupt, Msg("no pack holds a part of its documents")));
+      Damaged(entry.second.begin()->second,
+              Status(Code::kCorrupt, Msg("no pack holds a part of its documents")));
     }
     for (const StepName& step : chain_.steps) {
       if (step.number < reading_.damaged_step) reading_.intact_to = step.id;
@@ -73,6 +82,22 @@ class HistoryReader {
  private:
   void Damaged(uint64_t number, const Status& why) {
     NoteDamage(number, AtStep(number, why), &reading_);
+  }
+
+  // A run owes each chunk that it lacks, unless its node has released it. So an order explains only
+  // what is not owed, and a forged one explains nothing.
+  void ForgetReleased(const End& end) {
+    if (release_frames_.empty()) return;
+    ReleaseBook book(KeysOfArchive(checkpoints_));
+    for (const std::string& frame : release_frames_) book.Take(*ViewRecord(frame));
+    const ReleasedPuts released = book.MayBeGone();
+    const std::set<Digest> owed(end.head.owed.begin(), end.head.owed.end());
+    for (auto& entry : lacking_) {
+      if (owed.contains(entry.first)) continue;
+      std::erase_if(entry.second,
+                    [&released](const auto& put) { return released.contains(put.first); });
+    }
+    std::erase_if(lacking_, [](const auto& entry) { return entry.second.empty(); });
   }
 
   // Whether an interrupted restore has written this step. Other threads call it too.
@@ -108,7 +133,9 @@ class HistoryReader {
     Damaged(step.name.number, is_signed.status());
     if (!is_signed.ok()) return {};
     if (*is_signed) reading_.signed_records = tree_.size();
-    if (copy_ != nullptr) checkpoints_ += head.checkpoints;
+    // A check needs only the keys, and the newest note comes with all of them.
+    if (copy_ == nullptr && !head.checkpoints.empty()) checkpoints_.clear();
+    checkpoints_ += head.checkpoints;
     return {};
   }
 
@@ -138,11 +165,9 @@ class HistoryReader {
         continue;
       }
       ASSIGN_OR_RETURN(const RecordView record, ViewRecord(frame));
-      if (record.kind != RecordKind::kPut || !IsDocument(record.item)) continue;
-      const Result<Document> document = DecodeDocument(record.payload);
-      if (!document.ok()) continue;
-      for (const Digest& chunk : document->chunks) {
-        if (!held_.contains(chunk)) lacking_.emplace(chunk, step.name.number);
+      if (ReleaseBook::Concerns(record)) release_frames_.emplace_back(frame);
+      for (const Digest& chunk : ChunksNamedBy(record.kind, record.item, record.payload)) {
+        if (!held_.contains(chunk)) lacking_[chunk].emplace(index, step.name.number);
       }
     }
     return {};
@@ -158,9 +183,11 @@ class HistoryReader {
   merkle::Frontier tree_;     // up to the last record that was taken
   bool lost_before_ = false;  // records after that one are lost
   std::string checkpoints_;
-  // Only without a copy: the chunks in packs, and the others with the step that first names them.
+  // Only without a copy: the chunks in packs, and the others with each put that names them, and its
+  // step.
   std::set<Digest> held_;
-  std::map<Digest, uint64_t> lacking_;
+  std::map<Digest, std::map<uint64_t, uint64_t>> lacking_;
+  std::vector<std::string> release_frames_;
 };
 
 // A node takes no note with a signature that it cannot check.
@@ -171,6 +198,19 @@ void DropUncheckedSignatures(KeptCheckpoints* kept) {
                                   [&signature](const NoteKey& key) { return signature.IsOf(key); });
     });
   }
+}
+
+// `whole`: the archive is intact and owes nothing, so its runs have left out what is missing.
+// Otherwise only the seals of all sites show that a content is gone on purpose.
+Status NoteReleasedInCopy(const std::string& checkpoints, bool whole, LogCopy* copy) {
+  if (copy->Missing().empty()) return {};
+  ReleaseBook book(KeysOfArchive(checkpoints));
+  RETURN_IF_ERROR(copy->ReadReleases(&book));
+  ReleasedPuts released = book.MayBeGone();
+  std::erase_if(released,
+                [&](const auto& put) { return !whole && !book.Find(put.second)->Agreed(); });
+  RETURN_IF_ERROR(copy->NoteReleased(released));
+  return copy->LeaveOut(released);
 }
 
 Status CheckContinues(const Shelf& shelf, const Chain& chain, const End& end, const LogCopy& copy,
@@ -205,6 +245,8 @@ Result<Reading> RestoreHistory(const Shelf& shelf, const End& end, const std::st
     RETURN_IF_ERROR(
         WriteFile(dir + "/" + shelf.log() + ".checkpoints", FormatKeptCheckpoints(kept)));
   }
+  RETURN_IF_ERROR(NoteReleasedInCopy(reader.checkpoints(),
+                                     reading.damage.ok() && end.head.owed.empty(), &copy));
   RETURN_IF_ERROR(copy.Sync());
   reading.records = copy.records();
   reading.root = copy.root();

@@ -91,8 +91,10 @@ class StepWriter {
   };
 
   Status AddEverything() {
+    ASSIGN_OR_RETURN(released_, source_->ReadReleased());
     ASSIGN_OR_RETURN(const Source::Reach reach, source_->Now());
     RETURN_IF_ERROR(AddRecords(reach.committed));
+    RETURN_IF_ERROR(ForgiveReleased());
     const bool needed = has_news_ || options_.must_write;
     if (head_.after.size() == 0 || (!needed && head_.signed_records == first_)) return {};
     const Result<bool> is_signed = AddCheckpoints();
@@ -189,6 +191,10 @@ class StepWriter {
 
   void WantChunksOf(const RecordView& record) {
     if (record.kind != RecordKind::kPut || !IsDocument(record.item)) return;
+    if (released_.here.contains(record.index)) {
+      owed_.insert(kOwedOrder);
+      return;
+    }
     const Result<Document> document = DecodeDocument(record.payload);
     if (!document.ok()) return;
     uint64_t rest = document->size;
@@ -217,7 +223,24 @@ class StepWriter {
       const auto hides = [index = uses[i]](const auto& gap) {
         return gap.first <= index && index <= gap.second;
       };
-      if (uses[i] != 0 && std::ranges::none_of(head_.gaps, hides)) known_.insert(chunks[i]);
+      if (uses[i] == 0 || released_.anywhere.contains(uses[i])) continue;
+      if (std::ranges::none_of(head_.gaps, hides)) known_.insert(chunks[i]);
+    }
+    return {};
+  }
+
+  // When the archive holds the orders, it no longer owes what only released puts name.
+  Status ForgiveReleased() {
+    if (owed_.empty() || released_.here.empty() || head_.after.size() < released_.shown_at)
+      return {};
+    const std::vector<Digest> chunks(owed_.begin(), owed_.end());
+    ASSIGN_OR_RETURN(const std::vector<uint64_t> uses,
+                     source_->FirstUses(chunks, head_.after.size()));
+    for (size_t i = 0; i < chunks.size(); ++i) {
+      if (uses[i] != 0 && chunks[i] != kOwedOrder) continue;
+      owed_.erase(chunks[i]);
+      named_.erase(chunks[i]);
+      has_news_ = true;
     }
     return {};
   }
@@ -317,6 +340,7 @@ class StepWriter {
   Written written_;
   uint64_t first_ = 0;  // how many records the archive had before this run
   bool has_news_ = false;
+  Source::Released released_;
 
   // The step that is being filled.
   std::optional<StepName> parent_;
@@ -328,8 +352,8 @@ class StepWriter {
 
   std::set<Digest> known_;  // chunks of the records at hand that the first `first_` records name
   std::set<Digest> named_;  // all others that this run has met
-  std::set<Digest> owed_;                     // those of `named_` that are in no pack
-  std::deque<WantedChunk> wanted_;            // those of `owed_` that were not asked for yet
+  std::set<Digest> owed_;   // those of `named_` that are in no pack
+  std::deque<WantedChunk> wanted_;  // those of `owed_` that were not asked for yet
   uint64_t wanted_bytes_ = 0;
 
   size_t at_once_ = 1;

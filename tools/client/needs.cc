@@ -163,7 +163,7 @@ Result<Needs> FindNeeds(NodeStubs* node, const std::string& log, const v1::AsOf&
 
 NeededDocument NeededFrom(const v1::NeededDocument& in) {
   // A later release may know further flaws.
-  const bool known = in.flaw() >= v1::FLAW_NONE && in.flaw() <= v1::FLAW_HASH_DIFFERS;
+  const bool known = in.flaw() >= v1::FLAW_NONE && in.flaw() <= v1::FLAW_RELEASED;
   return {.flaw = known ? FromProtoEnum<Flaw>(in.flaw()) : Flaw::kNotWhole,
           .item = in.item(),
           .row = in.row(),
@@ -175,7 +175,8 @@ NeededDocument NeededFrom(const v1::NeededDocument& in) {
           .sha256 = in.sha256().size() == Digest().size() ? DigestFromBytes(in.sha256()) : Digest(),
           .stated_size = in.stated_size(),
           .algorithm = in.algorithm(),
-          .name = OwnFileName(in.name())};
+          .name = OwnFileName(in.name()),
+          .release = in.release()};
 }
 
 Assignment AssignmentOf(const v1::Package& package) {

@@ -10,6 +10,7 @@
 #include "replicator/log/items.h"
 #include "tools/archive/format.h"
 #include "tools/client/fetcher.h"
+#include "tools/client/released.h"
 #include "tools/read/frames.h"
 
 namespace kembar::admin {
@@ -88,6 +89,7 @@ class NodeArchiveSource final : public archive::Source {
   Result<std::vector<uint64_t>> FirstUses(std::span<const Digest> digests, uint64_t to) override {
     constexpr size_t kAskedAtOnce = 8'192;
     std::vector<uint64_t> uses;
+    if (to > listed_to_) listed_.reset();
     while (uses.size() < digests.size() && !listed_) {
       auto request = client::RequestFor<v1::ChunksRequest>(log());
       const std::span<const Digest> rest = digests.subspan(uses.size());
@@ -109,6 +111,13 @@ class NodeArchiveSource final : public archive::Source {
       uses.push_back(found == listed_->end() || found->second > to ? 0 : found->second);
     }
     return uses;
+  }
+
+  Result<Released> ReadReleased() override {
+    ASSIGN_OR_RETURN(client::ReleasedContents released,
+                     client::ReadReleasedContents(handle_.cluster()->Holders(log(), node_), log())
+                         .Prepend(Msg::Plain(site_)));
+    return Released{std::move(released.here), std::move(released.anywhere), released.shown_at};
   }
 
   // A note that a mirror has cosigned is worth the wait, unless no mirror keeps up.
@@ -146,6 +155,7 @@ class NodeArchiveSource final : public archive::Source {
     request.set_as_records(true);
     request.set_past_damage(true);
     std::map<Digest, uint64_t>& uses = listed_.emplace();
+    listed_to_ = to;
     const auto take = [&uses](const v1::ListItemsResponse& answer) {
       for (const std::string& frame : answer.records()) {
         const Result<RecordView> record = ViewRecord(frame);
@@ -167,6 +177,7 @@ class NodeArchiveSource final : public archive::Source {
   const bool past_damage_;
   const client::Fetcher fetcher_{log(), handle_.cluster()->Holders(log(), node_)};
   std::optional<std::map<Digest, uint64_t>> listed_;  // the result of ListFirstUses
+  uint64_t listed_to_ = 0;
   bool is_primary_ = false;
   bool is_protected_ = false;
 };

@@ -11,6 +11,7 @@
 #include "replicator/schema/document.h"
 #include "tools/client/fetcher.h"
 #include "tools/client/losses.h"
+#include "tools/client/released.h"
 #include "tools/read/frames.h"
 #include "tools/recover/quarantine.h"
 
@@ -125,21 +126,35 @@ bool IsWholeIn(const LogCopy& copy, const Document& document) {
                              [&copy](const Digest& chunk) { return copy.Holds(chunk); });
 }
 
-// Returns the paths of the documents of which the copy lacks chunks.
-Result<std::set<std::string>> LostDocuments(LogCopy* copy, client::Losses* losses) {
-  std::set<std::string> paths;
-  if (copy->Missing().empty()) return paths;
+// Notes the documents of which the copy lacks chunks. It does not count those that another site may
+// have released already.
+Status NoteLostDocuments(const ReleasedPuts& released, client::Losses* losses, LogCopy* copy,
+                         Exported* exported) {
+  if (copy->Missing().empty()) return {};
+  std::set<Digest> missing;
   RETURN_IF_ERROR(copy->ForEachRecord([&](std::string_view frame) -> Status {
     ASSIGN_OR_RETURN(const RecordView record, ViewRecord(frame));
     if (record.kind != RecordKind::kPut || !IsDocument(record.item)) return {};
-    if (copy->IsLeftOut(record.index)) return {};
     const Result<Document> document = DecodeDocument(record.payload);
-    if (!document.ok() || IsWholeIn(*copy, *document)) return {};
-    paths.insert(document->path);
+    if (!document.ok() || released.contains(record.index) || IsWholeIn(*copy, *document)) return {};
+    for (const Digest& chunk : document->chunks) {
+      if (!copy->Holds(chunk)) missing.insert(chunk);
+    }
+    exported->lost.insert(document->path);
     if (losses != nullptr) losses->AddPut(record.package, record.item, record.index);
     return {};
   }));
-  return paths;
+  exported->missing_chunks = missing.size();
+  return {};
+}
+
+// A copy that went on would keep for ever what the sites have agreed to erase.
+Status LeaveOutOfExport(const ReleasedPuts& released, const std::string& dir, LogCopy* copy) {
+  RETURN_IF_ERROR(copy->LeaveOut(released));
+  if (copy->held_released().empty()) return {};
+  return {
+      Code::kPrecondition, Msg("{} holds contents that the sites have released since", {dir}),
+      Msg("export into an empty directory, and then delete this copy; see kembarctl release list")};
 }
 
 // A node of an older version signs nothing.
@@ -188,14 +203,23 @@ Msg LacksOf(const Exported& exported) {
 }  // namespace
 
 Result<Exported> ExportLog(const client::LogHandle& handle, const std::string& dir,
- bool read_whole) {
+                           bool read_whole) {
   ASSIGN_OR_RETURN(const std::shared_ptr<client::NodeStubs> node, handle.Reader());
   const std::string& log = handle.log();
-  ASSIGN_OR_RETURN(LogCopy copy, read_whole ? LogCopy::Open(dir, log, /*write=*/true) : LogCopy::Resume(dir, log, WallUs()));
+  ASSIGN_OR_RETURN(LogCopy copy, read_whole ? LogCopy::Open(dir, log, /*write=*/true)
+                                            : LogCopy::Resume(dir, log, WallUs()));
   ASSIGN_OR_RETURN(
       const bool mended,
       UpdateRecords(handle, node.get(), &copy).Prepend(Msg("copy the records of log {}", {log})));
-  const client::Fetcher fetcher(log, handle.cluster()->Holders(log, node));
+  const client::Nodes holders = handle.cluster()->Holders(log, node);
+  ASSIGN_OR_RETURN(const client::ReleasedContents released,
+                   client::ReadReleasedContents(holders, log));
+  // The node may have carried out an order that is newer than the records which were just copied.
+  if (released.shown_at > copy.records()) {
+    RETURN_IF_ERROR(CopyRecords(node.get(), log, node->losses.get(), &copy));
+  }
+  RETURN_IF_ERROR(LeaveOutOfExport(released.here, dir, &copy));
+  const client::Fetcher fetcher(log, holders);
   const Msg copying = Msg("copy the documents of log {}", {log});
   // The log comes first, because its quarantine may be unreadable.
   RETURN_IF_ERROR(CopyChunks(fetcher, copy.Missing(), handle.audience(), &copy).Prepend(copying));
@@ -209,14 +233,16 @@ Result<Exported> ExportLog(const client::LogHandle& handle, const std::string& d
   if (const std::string lines = QuarantineLines(asides); !lines.empty()) {
     RETURN_IF_ERROR(WriteFile(dir + "/" + log + ".quarantine.jsonl", lines));
   }
+  RETURN_IF_ERROR(copy.NoteReleased(released.anywhere));
   RETURN_IF_ERROR(copy.Sync());
   RETURN_IF_ERROR(CopyCheckpoints(handle, node.get(), dir + "/" + log + ".checkpoints"));
   const int64_t now_us = WallUs();
   RETURN_IF_ERROR(copy.ReadBack(now_us));
-  Exported exported{log, dir, copy.records(), copy.bytes(), copy.root(), mended, copy.gaps(), copy.Missing().size()};
+  Exported exported{log, dir, copy.records(), copy.bytes(), copy.root(), mended, copy.gaps()};
+  exported.released = released.here.size();
   exported.read_whole = !copy.read_whole_us();
   exported.read_whole_us = copy.read_whole_us().value_or(now_us);
-  ASSIGN_OR_RETURN(exported.lost, LostDocuments(&copy, handle.losses().get()));
+  RETURN_IF_ERROR(NoteLostDocuments(released.anywhere, handle.losses().get(), &copy, &exported));
   for (const Document& one : set_aside) {
     if (!IsWholeIn(copy, one)) exported.lost_in_quarantine.insert(one.path);
   }

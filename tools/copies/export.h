@@ -22,6 +22,7 @@ struct Exported {
   uint64_t missing_chunks = 0;
   // The paths of the documents whose contents no site has given.
   std::set<std::string> lost = {}, lost_in_quarantine = {};
+  uint64_t released = 0;      // versions of documents whose contents are gone on purpose
   bool read_whole = false;    // false: only what was added was read from the disk
   int64_t read_whole_us = 0;  // when all of the copy was last read
 
@@ -30,9 +31,10 @@ struct Exported {
   }
 };
 
-// Brings the copy in `dir` up to date with the node, and reads what it has added back from the disk.
-// Without `read_whole`, the older part is read only when that is due (LogCopy::Resume).
-Result<Exported> ExportLog(const client::LogHandle& handle, const std::string& dir, bool read_whole);
+// Brings the copy in `dir` up to date with the node, and reads what it has added back from the
+// disk. Without `read_whole`, the older part is read only when that is due (LogCopy::Resume).
+Result<Exported> ExportLog(const client::LogHandle& handle, const std::string& dir,
+                           bool read_whole);
 
 // The same, and then it asks, and deletes the log from the node that `handle` reads. kCorrupt: the
 // copy lacks something, and `incomplete` does not allow that.

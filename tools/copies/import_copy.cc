@@ -5,6 +5,7 @@
 
 #include "node/copy/log_copy.h"
 #include "proto/wire/convert.h"
+#include "replicator/log/items.h"
 #include "replicator/schema/authors.h"
 #include "replicator/schema/document.h"
 #include "tools/copies/import_plan.h"
@@ -87,7 +88,15 @@ Status AppendCopy(const client::LogHandle& handle, const CopyPlan& plan, LogCopy
     } else if (plan.Lacks(view)) {
       v1::Record record;
       RETURN_IF_ERROR(FrameToProto(std::string(frame), /*with_frame=*/false, &record));
-      if (is_put && IsDocument(view.item)) {
+      const auto is_held = [copy](const Digest& chunk) { return copy->Holds(chunk); };
+      if (copy->IsLeftOut(view.index) &&
+          !std::ranges::all_of(ChunksNamedBy(view.kind, view.item, view.payload), is_held)) {
+        // The order means nothing in another log. Without a record, an older version would stand
+        // in.
+        record.set_kind(v1::RECORD_KIND_DELETE);
+        record.clear_payload();
+        ++done->released;
+      } else if (is_put && IsDocument(view.item)) {
         RETURN_IF_ERROR(UploadDocument(*copy, view.payload, &uploader));
       }
       batch.push_back(client::MakeDraft(record));
@@ -117,6 +126,7 @@ Result<ImportedCopy> ImportCopy(const client::LogHandle& handle, const std::stri
                       {copy.gaps().begin()->first}),
                   Msg("to import what is left: --incomplete"));
   }
+  RETURN_IF_ERROR(copy.LeaveOutReleased());
   ASSIGN_OR_RETURN(const CopyPlan plan, PlanCopy(handle, &copy));
   ImportedCopy done;
   RETURN_IF_ERROR(AppendCopy(handle, plan, &copy, &done)

@@ -15,6 +15,7 @@ struct ImportedCopy {
   uint64_t missing_chunks = 0;      // that the copy lacks
   // Records that did not count, or would count for more than they did.
   uint64_t left_out = 0;
+  uint64_t released = 0;  // puts without a content, for which deletions were appended
 };
 // `name` is that of the log in the copy; empty: the same. A damaged copy needs `incomplete`. After
 // an error, the same call continues.

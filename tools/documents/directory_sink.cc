@@ -20,6 +20,7 @@
 #include "tools/client/ignored.h"
 #include "tools/client/incident_book.h"
 #include "tools/client/reader.h"
+#include "tools/client/released.h"
 
 namespace kembar::documents {
 namespace {
@@ -375,8 +376,10 @@ class DirectorySink::Session {
     RETURN_IF_ERROR(Stand(writes.front().index - 1, claim));
     facts_.pending = writes.size();
     sink_->Publish();
+    std::map<uint64_t, std::string> absent;
     const auto count = [&](const PlacedDocument& placed, const Result<bool>& written) {
       if (written.status().code() == Code::kNotFound) {
+        absent[placed.index] = placed.document.path;
         refused_[placed.document.path] =
             Msg("this site does not hold all of its content").English();
       } else if (!written.ok()) {
@@ -390,7 +393,22 @@ class DirectorySink::Session {
       return Stand(placed.index, claim);
     };
     Fetcher fetcher(found_.log, {found_.node}, Fetcher::kSilence, stop_);
-    return RestoreEach(&fetcher, writes, tree, {.overwrite = true, .sync = false}, count);
+    RETURN_IF_ERROR(RestoreEach(&fetcher, writes, tree, {.overwrite = true, .sync = false}, count));
+    return absent.empty() ? Status() : ForgetReleased(absent);
+  }
+
+  // A copy that stays at a past moment may want a content that is gone on purpose. It does not wait
+  // for it, and keeps no other version under its name.
+  Status ForgetReleased(const std::map<uint64_t, std::string>& absent) {
+    ASSIGN_OR_RETURN(const client::ReleasedContents released,
+                     client::ReadReleasedContents({found_.node}, found_.log));
+    for (const auto& [put, path] : absent) {
+      if (!released.anywhere.contains(put)) continue;
+      refused_.erase(path);
+      documents_.erase(path);
+      changed_.insert(path);
+    }
+    return {};
   }
 
   Status Stand(uint64_t index, Claim* claim) const {

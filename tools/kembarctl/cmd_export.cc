@@ -19,11 +19,13 @@ struct CopyOptions {
 Answer AnswerOf(const Exported& exported) {
   const Layout whole =
       exported.read_whole
-          ? Line("{dir} has all {records} records of log {log} and their documents, "
-                 "{bytes:bytes}. Everything was read again and is intact.")
-          : Line("{dir} has all {records} records of log {log} and their documents, "
-                 "{bytes:bytes}. What is new was read again and is intact. The rest was read at "
-                 "{read_whole:time}; --check-all reads it now.");
+          ? Line(
+                "{dir} has all {records} records of log {log} and their documents, "
+                "{bytes:bytes}. Everything was read again and is intact.")
+          : Line(
+                "{dir} has all {records} records of log {log} and their documents, "
+                "{bytes:bytes}. What is new was read again and is intact. The rest was read at "
+                "{read_whole:time}; --check-all reads it now.");
   const Layout done = exported.gaps.empty() && exported.lost.empty()
                           ? whole
                           : Line(
@@ -36,11 +38,14 @@ Answer AnswerOf(const Exported& exported) {
        {"root", ToHex(exported.root)},
        {"bytes", exported.bytes},
        {"mended", exported.mended},
+       {"released", exported.released},
        {"read_whole", JsonTime(exported.read_whole_us)},
        {"gaps", exported.gaps.size()},
        {"missing_chunks", exported.missing_chunks},
        {"missing_in_quarantine", ListOf(exported.lost_in_quarantine, JsonPath)}},
       Stack({done,
+             If("released", Line("The sites have released the contents of {released} old "
+                                 "{version|versions} of documents.")),
              If("mended", Line("warning: its records were damaged, and were copied again. Do not "
                                "trust this disk.")),
              If("missing_chunks", Line("{missing_chunks} {part|parts} of documents {was|were} "
@@ -50,7 +55,8 @@ Answer AnswerOf(const Exported& exported) {
 }
 
 Result<Answer> RunExport(Context* context, const CopyOptions& options) {
-  ASSIGN_OR_RETURN(const Exported exported, ExportLog(context->handle, options.dir, options.check_all));
+  ASSIGN_OR_RETURN(const Exported exported,
+                   ExportLog(context->handle, options.dir, options.check_all));
   return AnswerOf(exported);
 }
 
@@ -66,17 +72,20 @@ Result<Answer> RunRemoveLog(Context* context, const CopyOptions& options) {
 Result<Answer> RunImportCopy(Context* context, const CopyOptions& options) {
   ASSIGN_OR_RETURN(const ImportedCopy done,
                    ImportCopy(context->handle, options.dir, options.from, options.incomplete));
-  const auto [read, appended, missing, left_out] = done;
+  const auto [read, appended, missing, left_out, released] = done;
   return Answer{
       {{"read", read},
        {"appended", appended},
        {"unchanged", read - appended - left_out},
        {"left_out", left_out},
+       {"released", released},
        {"missing_chunks", missing}},
       Stack(
           {Line("read {read}, appended {appended}, unchanged {unchanged}"),
            If("left_out", Line("{left_out} {record is|records are} left out: accounts, orders with "
                                "a time limit, and what did not count in the old log.")),
+           If("released", Line("The sites have released the contents of {released} old "
+                               "{version|versions} of documents.")),
            If("missing_chunks",
               Line("{missing_chunks} {part|parts} of documents {is|are} missing in the copy."))}),
       missing == 0 ? kExitOk : kExitFailed};

@@ -300,8 +300,11 @@ Layout ShowDocuments() {
                 Rows("refused", "PACKAGE {package} | NOT OVERWRITTEN {path} | WHY {why}"),
                 Rows("dangling", "PACKAGE {package} | ROWS REFER TO IT {path} | WHY {why}"),
                 Rows("differing", "PACKAGE {package} | DIFFERS FROM ITS ROW {path} | WHY {why}"),
+                Rows("released", "PACKAGE {package} | RELEASED {path} | ORDER {order}"),
                 Line("{files} files restored, {bytes:bytes}; {skipped} were there already, "
                      "{missing:size} missing, {refused:size} not overwritten"),
+                If("released", Line("The sites have released the contents of {released:size} "
+                                    "{file|files} on purpose. See kembarctl release list.")),
                 If("referenced", Line("{referenced} of these only because rows refer to them: "
                                       "recorded later, or deleted before"))});
 }
@@ -410,10 +413,11 @@ Result<Answer> RunRestoreDocuments(Context* context, const TargetOptions& option
   RETURN_IF_ERROR(RequireChoice(context->handle, context->selected.as_of));
   ASSIGN_OR_RETURN(const std::vector<std::string> packages, context->Packages());
   ASSIGN_OR_RETURN(const v1::AsOf as_of, context->AsOf());
-  ASSIGN_OR_RETURN(const DocumentsOfMoment found,
+  ASSIGN_OR_RETURN(DocumentsOfMoment found,
                    options.paths.empty()
                        ? context->Documents()
                        : ListDocumentsAtPaths(context->handle, options.paths, options.dir, as_of));
+  ASSIGN_OR_RETURN(found.released, TakeReleased(context->handle, found.node, &found.documents));
   ASSIGN_OR_RETURN(const auto arrangement, ChooseArrangement(context, options, found, owner));
   if (arrangement) {
     rules.arrangement = &*arrangement;
@@ -430,7 +434,7 @@ Result<Answer> RunRestoreDocuments(Context* context, const TargetOptions& option
   if (!report->refused.empty()) Note(Msg("--overwrite replaces files that differ"));
   const Json inexact = WarnOfInexact(found.documents);
   const Json newer = options.paths.empty() ? WarnOfNewer(context, found, packages) : Json(0);
-  if (report->files == 0) NoteDeletions(*context, packages);
+  if (report->files == 0 && found.released.empty()) NoteDeletions(*context, packages);
   if (owner) Note(Msg("The restored files belong to {}.", {owner->Text()}));
   if (!owner && geteuid() == 0 && report->files > 0) {
     Note(Msg("The files belong to root. For the application, add --owner USER, or use chown -R."));
@@ -440,6 +444,7 @@ Result<Answer> RunRestoreDocuments(Context* context, const TargetOptions& option
                  {"skipped", report->skipped},
                  {"missing", TroublesJson(report->missing)},
                  {"refused", TroublesJson(report->refused)},
+                 {"released", ReleasedJson(found.released)},
                  {"referenced", found.referenced.documents.size()},
                  {"dangling", TroublesJson(found.referenced.dangling)},
                  {"differing", TroublesJson(found.referenced.differing)},
@@ -448,7 +453,9 @@ Result<Answer> RunRestoreDocuments(Context* context, const TargetOptions& option
                  {"owner", owner ? Json(owner->Text()) : Json()},
                  {"seconds", SecondsSince(start_ns)}},
                 ShowDocuments(),
-                report->missing.empty() && report->refused.empty() ? kExitOk : kExitFailed};
+                report->missing.empty() && report->refused.empty() && found.released.empty()
+                    ? kExitOk
+                    : kExitFailed};
 }
 
 // ---- sink promote ------------------------------------------------------------------------------

@@ -93,6 +93,7 @@ class PackageRestorer {
       return WrongUsage(Msg("--dsn is missing"), Msg("name SPSE's database"));
     }
     ASSIGN_OR_RETURN(const auto node, context_->handle.Reader());
+    ASSIGN_OR_RETURN(released_, TakeReleased(context_->handle, node, &wanted_.documents));
     if (wanted_.documents.empty()) {
       // The mapping may assign no files. Then nobody must think that they are back.
       return WarnOfUnassigned(node.get(), context_->handle.log(), as_of, {package_},
@@ -246,6 +247,7 @@ class PackageRestorer {
             {"newer_rows", newer_rows},
             {"newer_files", files_.newer},
             {"missing", missing},
+            {"released", ReleasedJson(released_)},
             {"left_tables", OrNull(wanted_.left.ok(), left_tables)},
             {"left_packages", wanted_.left.ok() ? Json(wanted_.left->packages) : Json()},
             {"seconds", SecondsSince(start_ns_)}};
@@ -285,7 +287,12 @@ class PackageRestorer {
       parts.push_back(Line("The changed rows and files stay as they are."));
     }
     parts.push_back(LeftLayout());
-    if (wanted_.lost.empty()) return {Facts(), Stack(std::move(parts))};
+    parts.push_back(Rows("released", "RELEASED {path} | ORDER {order}"));
+    parts.push_back(If("released", Line("The sites have released the contents of {released:size} "
+                                        "{file|files} on purpose. See kembarctl release list.")));
+    if (wanted_.lost.empty()) {
+      return {Facts(), Stack(std::move(parts)), released_.empty() ? kExitOk : kExitFailed};
+    }
     parts.push_back(Line("Warning: the log never had {missing:size} of its files."));
     parts.push_back(Fixed(NextText(Say("ask the committee to upload them again in SPSE."))));
     return {Facts(), Stack(std::move(parts)), kExitFailed};
@@ -294,6 +301,7 @@ class PackageRestorer {
   Context* const context_;
   const PackageRestoreOptions options_;
   const int64_t start_ns_ = MonoNs();
+  std::vector<ReleasedDocument> released_;
   std::string package_;
   documents::Ownership ownership_;
   std::unique_ptr<restore::LogReader> log_;

@@ -66,6 +66,7 @@ void AddNeededDocuments(const v1::ShowPackageResponse& shown, Json* json) {
                 {"needed_by", one.row}};
       }
       item["flaw"] = FlawName(one.arriving ? Flaw::kNone : one.flaw);
+      if (one.flaw == Flaw::kReleased) item["release"] = one.release;
     }
     if (one.flaw == Flaw::kNone || one.arriving) continue;
     (*json)["flaws"].push_back({{"flaw", FlawName(one.flaw)},
@@ -73,6 +74,7 @@ void AddNeededDocuments(const v1::ShowPackageResponse& shown, Json* json) {
                                 {"row", one.row},
                                 {"table", one.table},
                                 {"number", one.number},
+                                {"release", OrNull(!one.release.empty(), one.release)},
                                 {"text", FlawMsg(one).English()}});
   }
 }

@@ -22,6 +22,19 @@ constexpr const char* kProofWays[] = {"own", "row", "attachment"};
 constexpr const char* kProofEnds[] = {"", "replaced", "deleted", "withheld"};
 constexpr const char* kProofStates[] = {"present", "deleted", "detached", "missing", "withheld"};
 
+Json ProvenReleaseJson(const proof::Verified& verified, const proof::Verified::Release* found) {
+  if (found == nullptr) return nullptr;
+  const ReleaseEntry* const release = &found->entry;
+  return {{"order", release->id},
+          {"reason", release->order.reason},
+          {"ordered", TimeOrNull(verified.HeldUs(release->ordered.index))},
+          {"proven", found->proven},
+          {"done", release->Gone()},
+          {"signed_by", ListOf(release->signatures, [](const auto& one) -> Json {
+             return {{"site", one.first}, {"person", one.second.person}};
+           })}};
+}
+
 Json ProvenVersionJson(const proof::Verified& verified, const proof::FileVersion& version) {
   const bool belongs = version.belongs_from != 0;
   const bool ended = version.end != proof::FileVersion::End::kNone;
@@ -37,7 +50,8 @@ Json ProvenVersionJson(const proof::Verified& verified, const proof::FileVersion
           {"unfinished", document.open},
           {"contradicted", version.contradicted},
           {"end", OrNull(ended, kProofEnds[static_cast<size_t>(version.end)])},
-          {"end_time", TimeOrNull(verified.AppendedUs(version.end_index))}};
+          {"end_time", TimeOrNull(verified.AppendedUs(version.end_index))},
+          {"released", ProvenReleaseJson(verified, verified.ReleaseOf(version.last_index))}};
 }
 
 Json ProvenDocumentJson(const proof::Verified& verified, const proof::FileStory& story) {
@@ -106,6 +120,25 @@ std::string ProofLine(size_t indent, Words pattern, const std::vector<std::strin
          "\n";
 }
 
+std::string ProvenReleaseText(const Json& release) {
+  if (release.is_null()) return {};
+  std::string text =
+      ProofLine(4,
+                release["proven"] == false
+                    ? Words("ATTENTION: the order {} of {} deletes this content, but these keys do "
+                            "not show that two institutions have signed it.")
+                : release["done"] == true
+                    ? Words("RELEASED by the order {} of {}. The content is gone, but its SHA-256 "
+                            "still proves a copy.")
+                    : Words("All sites have agreed to delete this content, by the order {} of {}."),
+                {release["order"], ProofMoment(release["ordered"])});
+  text += ProofLine(6, Words("Reason: {}"), {release["reason"]});
+  for (const Json& one : release["signed_by"]) {
+    text += ProofLine(6, Words("Signed at {} by {}"), {one["site"], one["person"]});
+  }
+  return text;
+}
+
 std::string ProvenVersionText(const Json& version, size_t number) {
   std::string text = ProofLine(2, Words("Version {}, {}, received {}"),
                                {FormatCount(number), BytesText(version["size"], ReaderLanguage()),
@@ -127,7 +160,7 @@ std::string ProvenVersionText(const Json& version, size_t number) {
   const std::string ended = ProofMoment(version["end_time"]);
   if (version["end"] == "replaced") text += ProofLine(4, Words("REPLACED on {}."), {ended});
   if (version["end"] == "deleted") text += ProofLine(4, Words("DELETED on {}."), {ended});
-  return text;
+  return text + ProvenReleaseText(version["released"]);
 }
 
 std::string ProvenDocumentText(const Json& document) {

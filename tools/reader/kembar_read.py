@@ -16,7 +16,7 @@ import sqlite3
 import struct
 import sys
 from contextlib import contextmanager
-from typing import BinaryIO, Iterator, List, NamedTuple, Optional, Tuple
+from typing import BinaryIO, Dict, Iterator, List, NamedTuple, Optional, Tuple
 from urllib.parse import unquote_to_bytes
 
 PUT, DELETE = 1, 2
@@ -52,12 +52,17 @@ AUTHORS = (
     (r"retired/.*", False, AGAIN),
     (r"account/.*|page/settings.*", False, PERSON),
     (r"(?:drill|readiness|archive)/.*", False, "(?:import/)?kembarctl/.*"),
+    (r"release(?:-signed|-cancelled)?/.*", False, PERSON),
     (r"manual(?:-entered)?/.*", True, "(?!agent/).*"),
 )
 
 
 class Damage(Exception):
     """The bytes are not what formats.md says."""
+
+
+class Released(Exception):
+    """The sites have agreed to delete this content."""
 
 
 class Record(NamedTuple):
@@ -167,6 +172,7 @@ class Export:
                                        CREATE TABLE chunk (digest PRIMARY KEY, at) WITHOUT ROWID;""")
         self.read_records(*self.read_end(stem + ".end"))
         self.read_chunks()
+        self.released = self.read_releases(stem + ".released")
 
     def problem(self, message: str) -> None:
         self.problems += 1
@@ -177,6 +183,8 @@ class Export:
         """Reports why something cannot be read or written, so that all the rest is still done."""
         try:
             yield
+        except Released as order:
+            print(printable(f"{what}: RELEASED by the order {order}"))
         except (Damage, OSError) as error:
             self.problem(f"{what}: {error}")
         except (ValueError, KeyError, TypeError, OverflowError, RecursionError) as error:
@@ -235,6 +243,21 @@ class Export:
                 return
             self.contents.execute("INSERT OR IGNORE INTO chunk VALUES (?, ?)", (digest, at))
 
+    def read_releases(self, path: str) -> Dict[int, str]:
+        """The puts whose contents may be gone on purpose. One site alone could write any record, so an order counts
+        only if the maker of the export has checked it."""
+        if not os.path.exists(path):
+            return {}
+        with open(path, encoding="ascii", errors="replace") as file:
+            checked = file.read().split()
+        orders: Dict[int, str] = {}
+        for record in self.puts("release/"):
+            name = hashlib.sha256(record.payload).hexdigest()[:16]
+            if name in checked and (record.package, record.item) == ("-", "release/" + name):
+                with self.going_on(named(record)):
+                    orders.update(dict.fromkeys(json.loads(record.payload)["puts"], name))
+        return orders
+
     def record_at(self, at: int) -> Record:
         self.records.seek(at)
         return decode(entry(self.records, FRAME_BYTES_MAX))
@@ -256,6 +279,8 @@ class Export:
         document, whole, size = json.loads(record.payload), hashlib.sha256(), 0
         for digest in document["chunks"]:
             found = self.contents.execute("SELECT at FROM chunk WHERE digest = ?", (str(digest),)).fetchone()
+            if not found and record.number in self.released:
+                raise Released(self.released[record.number])
             if not found:
                 raise Damage(f"its chunk {digest} is missing or damaged")
             self.chunks.seek(found[0])

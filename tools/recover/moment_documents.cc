@@ -5,10 +5,36 @@
 #include <set>
 
 #include "replicator/text/package_texts.h"
+#include "tools/client/released.h"
 #include "tools/documents/naming.h"
 #include "tools/documents/tree.h"
 
 namespace kembar::admin {
+
+Result<std::vector<ReleasedDocument>> TakeReleased(
+    const client::LogHandle& handle, const std::shared_ptr<client::NodeStubs>& node,
+    std::vector<documents::PlacedDocument>* documents) {
+  std::vector<ReleasedDocument> taken;
+  if (documents->empty()) return taken;
+  ASSIGN_OR_RETURN(
+      const client::ReleasedContents released,
+      client::ReadReleasedContents(handle.cluster()->Holders(handle.log(), node), handle.log()));
+  std::erase_if(*documents, [&](const documents::PlacedDocument& placed) {
+    const auto order = released.here.find(placed.index);
+    if (order == released.here.end()) return false;
+    taken.push_back({placed, order->second});
+    return true;
+  });
+  return taken;
+}
+
+Json ReleasedJson(const std::vector<ReleasedDocument>& released) {
+  return ListOf(released, [](const ReleasedDocument& one) -> Json {
+    return {{"package", one.placed.package},
+            {"path", JsonPath(one.placed.document.path)},
+            {"order", one.order}};
+  });
+}
 
 Status WarnOfUnassigned(client::NodeStubs* node, const std::string& log, const v1::AsOf& as_of,
                         const std::vector<std::string>& packages, Audience* audience) {

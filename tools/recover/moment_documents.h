@@ -10,9 +10,23 @@
 
 #include "tools/client/log_handle.h"
 #include "tools/documents/fetch.h"
+#include "tools/json/json.h"
 #include "tools/read/captured.h"
 
 namespace kembar::admin {
+
+// A document whose content the sites have agreed to delete.
+struct ReleasedDocument {
+  documents::PlacedDocument placed;
+  std::string order;
+};
+// Takes those out of `documents` whose contents this node has let go. No other version takes their
+// place.
+Result<std::vector<ReleasedDocument>> TakeReleased(
+    const client::LogHandle& handle, const std::shared_ptr<client::NodeStubs>& node,
+    std::vector<documents::PlacedDocument>* documents);
+// Returns a list of {package, path, order}.
+Json ReleasedJson(const std::vector<ReleasedDocument>& released);
 
 struct DocumentsOfMoment {
   v1::AsOf as_of = {};
@@ -21,6 +35,7 @@ struct DocumentsOfMoment {
       {};  // existing ones, then those of `referenced`
   documents::Referenced referenced = {};
   std::vector<documents::Trouble> unreadable = {};
+  std::vector<ReleasedDocument> released = {};  // for the result of TakeReleased
 };
 
 // `packages` are whole names; none means all.

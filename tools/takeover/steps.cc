@@ -184,6 +184,13 @@ Status TakeoverSteps::MakeFiles() {
     Remark(Msg("Rows name {} files that never reached the log. See kembarctl package list.",
                {CountMsg(dangling)}));
   }
+  if (const std::vector<ReleasedDocument>& released = files.found.released; !released.empty()) {
+    Remark(
+        Msg("The sites have released the contents of {} {file|files} of that moment, such as {} "
+            "(order {}).",
+            {CountMsg(released.size()), JsonPath(released[0].placed.document.path),
+             released[0].order}));
+  }
   if (troubles.empty()) return {};
   return Doubt(Msg("{} {file|files} could not be restored, such as {} ({})",
                    {CountMsg(troubles.size()), JsonPath(troubles[0].path), troubles[0].why}),

@@ -9,6 +9,7 @@
 
 #include "node/copy/log_copy.h"
 #include "tests/unit/archive/archive_world.h"
+#include "tests/unit/release_records.h"
 #include "tools/archive/histories.h"
 #include "tools/archive/reader.h"
 #include "tools/archive/renewal.h"
@@ -68,6 +69,28 @@ class ArchiveRound : public ::testing::Test {
     ExpectCopyOf(log_, Restore(found.best[0]));
     const Reading verified = *VerifyHistory(OpenShelf(), found.best[0], {});
     EXPECT_TRUE(verified.damage.ok() && verified.missing_chunks == 0);
+  }
+
+  // Both sites agree, and delete the content of this put.
+  void ReleasePut(uint64_t put) {
+    const ReleaseRecords release({put}, log_.frames.size());
+    log_.Append(release.Order().first, release.Order().second);
+    for (const char* site : {"jambi", "tebo"}) {
+      const NoteSigner signer(site, NoteKeyType::kSigning, RandomBytes(kEd25519KeyBytes));
+      log_.keys.push_back(signer.key());
+      const ReleaseRecords::Item seal = release.Seal(ReleaseAct::kSigned, site, signer);
+      log_.Append(seal.first, seal.second);
+    }
+    log_.released.anywhere[put] = log_.released.here[put] = release.Id();
+    log_.released.shown_at = log_.frames.size();
+  }
+  void ExpectNothingMissing() {
+    const End end = Found().best[0];
+    EXPECT_TRUE(end.head.owed.empty());
+    for (const Reading& read : {*VerifyHistory(OpenShelf(), end, {}), Restore(end)}) {
+      EXPECT_EQ(read.damage.ToString(), "ok");
+      EXPECT_EQ(read.missing_chunks, 0U);
+    }
   }
 
   // The objects of steps whose lock ends within so many days.
@@ -150,6 +173,56 @@ TEST_F(ArchiveRound, ADocumentThatNoSiteHasComesLater) {
   log_.chunks[lost.key()] = lost.mapped();
   Succeed();
   ExpectWhole();
+}
+
+TEST_F(ArchiveRound, ANewArchiveLeavesAReleasedContentOutUntilItIsUploadedAgain) {
+  log_.AppendFile("dump", "secret");
+  const uint64_t put = log_.frames.size();
+  Grow(&log_, 24);
+  ReleasePut(put);
+  bucket_.puts_left = 20;
+  EXPECT_FALSE(Run().failure.ok());
+  const End cut = Found().best[0];
+  ASSERT_TRUE(put < cut.records() && cut.records() < log_.frames.size() - 3) << cut.records();
+  const Reading before_order = *VerifyHistory(OpenShelf(), cut, {});
+  EXPECT_EQ(before_order.damage.ToString(), "ok");
+  EXPECT_GT(before_order.missing_chunks, 0U);
+
+  bucket_.puts_left = INT32_MAX;
+  Succeed();
+  ExpectNothingMissing();
+  EXPECT_FALSE(LogCopy::Open(dir_, "tebo", /*write=*/false)->Holds(Sha256({"secret"})));
+  log_.AppendFile("again", "secret");
+  Succeed();
+  ExpectWhole();
+}
+
+TEST_F(ArchiveRound, AnOwedContentIsForgivenOnlyByItsOwnOrder) {
+  log_.AppendFile("dump", "secret");
+  log_.AppendFile("bid", "offer");
+  const uint64_t bid = log_.frames.size();
+  log_.chunks.erase(Sha256({"secret"}));
+  log_.chunks.erase(Sha256({"offer"}));
+  EXPECT_EQ(Succeed().written.end->head.owed.size(), 2U);
+  ReleasePut(bid - 1);
+  EXPECT_EQ(Succeed().written.end->head.owed, std::vector{Sha256({"offer"})});
+  EXPECT_EQ(VerifyHistory(OpenShelf(), Found().best[0], {})->missing_chunks, 1U);
+
+  // One site alone writes an order, both signatures, and its end.
+  const ReleaseRecords forged({bid}, log_.frames.size());
+  const NoteSigner tebo("tebo", NoteKeyType::kSigning, std::string(kEd25519KeyBytes, 's'));
+  for (const ReleaseRecords::Item& item :
+       {forged.Order(), forged.Seal(ReleaseAct::kSigned, "tebo", tebo),
+        forged.Seal(ReleaseAct::kSigned, "jambi", tebo),
+        forged.Seal(ReleaseAct::kDone, "tebo", tebo)}) {
+    log_.Append(item.first, item.second);
+  }
+  Succeed();
+  EXPECT_EQ(VerifyHistory(OpenShelf(), Found().best[0], {})->missing_chunks, 1U);
+  EXPECT_EQ(Restore(Found().best[0]).missing_chunks, 1U);
+  ReleasePut(bid);
+  Succeed();
+  ExpectNothingMissing();
 }
 
 TEST_F(ArchiveRound, RecordsThatTheNodeHasLostBecomeAGap) {

@@ -119,6 +119,8 @@ class LogInMemory final : public Source {
   bool is_primary = true;
   uint64_t unreadable = 0;  // the index of a record that the disk has lost
   uint64_t chunks_read = 0;
+  Released released;
+  std::vector<NoteKey> keys;  // of other sites
 
   void Append(const std::string& item, const std::string& payload, bool batch_end = true) {
     Record record;
@@ -170,6 +172,7 @@ class LogInMemory final : public Source {
   Result<std::vector<uint64_t>> FirstUses(std::span<const Digest> digests, uint64_t to) override {
     std::map<Digest, uint64_t> first;
     for (uint64_t index = to; index > 0; --index) {
+      if (released.here.contains(index)) continue;
       const RecordView record = *ViewRecord(frames[index - 1]);
       for (const Digest& chunk : ChunksNamedBy(record.kind, record.item, record.payload)) {
         first[chunk] = index;
@@ -179,11 +182,14 @@ class LogInMemory final : public Source {
     for (const Digest& digest : digests) uses.push_back(first[digest]);
     return uses;
   }
+  Result<Released> ReadReleased() override { return released; }
   Result<KeptCheckpoints> Checkpoints(uint64_t records) override {
     const NoteSigner signer("tebo", NoteKeyType::kSigning, std::string(kEd25519KeyBytes, 's'));
     const Checkpoint checkpoint{"kembar/tebo/0b9d1a4e", records, TreeAt(records).Root()};
     const std::string text = FormatCheckpoint(checkpoint);
-    return KeptCheckpoints{{signer.key()}, {{checkpoint, {text, {signer.Sign(text)}}}}};
+    std::vector<NoteKey> all = keys;
+    all.push_back(signer.key());
+    return KeptCheckpoints{all, {{checkpoint, {text, {signer.Sign(text)}}}}};
   }
 };
 

@@ -9,9 +9,11 @@
 #include <fstream>
 
 #include "replicator/base/bytes.h"
+#include "replicator/base/time.h"
 #include "replicator/log/record.h"
 #include "replicator/schema/document.h"
 #include "replicator/schema/items.h"
+#include "tests/unit/release_records.h"
 
 namespace kembar::admin {
 namespace {
@@ -48,6 +50,17 @@ class LogCopyTest : public ::testing::Test {
     return *std::move(copy);
   }
   std::string Path(const std::string& what) const { return dir_ + "/tebo." + what; }
+  // Adds a document as an export does. Returns whether it has read the whole copy.
+  bool Export(const std::string& content, int64_t now_us = kDayUs) {
+    LogCopy copy = *LogCopy::Resume(dir_, "tebo", now_us);
+    EXPECT_TRUE(copy.AddRecord(DocumentFrame(copy.records() + 1, content)).ok());
+    if (!copy.Missing().empty()) {
+      EXPECT_TRUE(copy.AddChunk(content).ok());
+    }
+    EXPECT_EQ(copy.Sync().ToString(), "ok");
+    EXPECT_EQ(copy.ReadBack(now_us).ToString(), "ok");
+    return !copy.read_whole_us();
+  }
 
   std::string dir_;
 };
@@ -187,6 +200,65 @@ TEST_F(LogCopyTest, ADamagedRecordIsNamedWithItsFile) {
   std::ofstream(Path("records"), std::ios::app) << std::string("\0\0\0\1x", 5);
   EXPECT_EQ(LogCopy::Open(dir_, "tebo", false).status().message(),
             "record 2 in " + Path("records") + " is damaged");
+}
+
+TEST_F(LogCopyTest, ARepeatedExportReadsOnlyWhatItAdds) {
+  EXPECT_TRUE(Export("c"));
+  for (const char* content : {"a", "d", "b"}) EXPECT_FALSE(Export(content)) << content;
+  const uint64_t bytes = fs::file_size(Path("chunks"));
+  for (const char* content : {"a", "b", "c", "d"}) EXPECT_FALSE(Export(content)) << content;
+  EXPECT_EQ(fs::file_size(Path("chunks")), bytes) << "each chunk is stored once";
+  const LogCopy read = Open(/*write=*/false);
+  EXPECT_EQ(read.records(), 8U);
+  EXPECT_TRUE(read.CheckEnd().ok() && read.Missing().empty());
+}
+
+TEST_F(LogCopyTest, TheWholeCopyIsReadWhenItsSummaryIsInDoubt) {
+  EXPECT_TRUE(Export("a"));
+  EXPECT_FALSE(Export("a", kSummaryDays * kDayUs));
+  EXPECT_TRUE(Export("a", (kSummaryDays + 1) * kDayUs)) << "a short export is no new reading";
+  EXPECT_TRUE(Export("a")) << "the clock was set back";
+  for (const char* file : {"records", "chunks"}) {
+    fs::last_write_time(Path(file), fs::last_write_time(Path(file)) - std::chrono::hours(1));
+    EXPECT_TRUE(Export("a")) << file;
+  }
+  std::fstream(Path("summary")).seekp(20).put('X');
+  EXPECT_TRUE(Export("a"));
+  fs::remove(Path("end"));
+  EXPECT_TRUE(Export("a"));
+  EXPECT_FALSE(Export("a"));
+}
+
+TEST_F(LogCopyTest, AMissingChunkIsRememberedAndWhatIsAddedIsReadBack) {
+  LogCopy first = *LogCopy::Resume(dir_, "tebo", kDayUs);
+  ASSERT_TRUE(first.AddRecord(DocumentFrame(1, "berkas")).ok());
+  ASSERT_TRUE(first.Sync().ok() && first.ReadBack(kDayUs).ok());
+  LogCopy copy = *LogCopy::Resume(dir_, "tebo", kDayUs);
+  ASSERT_TRUE(copy.read_whole_us());
+  EXPECT_EQ(copy.Missing(), std::vector{Sha256({"berkas"})});
+  ASSERT_TRUE(copy.AddChunk("berkas").ok() && copy.Sync().ok());
+  std::fstream(Path("chunks")).seekp(5).put('X');
+  EXPECT_EQ(copy.ReadBack(kDayUs).code(), Code::kCorrupt);
+}
+
+TEST_F(LogCopyTest, OnlyAnOrderThatTheExportHasCheckedExplainsAMissingChunk) {
+  LogCopy copy = Open();
+  uint64_t index = 0;
+  for (const char* content : {"gone", "shared", "shared", "held"}) {
+    ASSERT_TRUE(copy.AddRecord(DocumentFrame(++index, content)).ok());
+  }
+  const ReleaseRecords release({1, 2, 4}, index);
+  Record order;
+  order.index = ++index;
+  std::tie(order.item, order.payload) = release.Order();
+  ASSERT_TRUE(copy.AddRecord(EncodeRecord(order)).ok() && copy.AddChunk("held").ok());
+  ASSERT_TRUE(copy.LeaveOutReleased().ok());
+  EXPECT_EQ(copy.Missing().size(), 2U);
+  ASSERT_TRUE(copy.NoteReleased({{1, release.Id()}}).ok() && copy.LeaveOutReleased().ok());
+  EXPECT_EQ(copy.Missing(), std::vector{Sha256({"shared"})});
+  EXPECT_EQ(copy.held_released(), std::set{Sha256({"held"})});
+  ASSERT_TRUE(copy.AddRecord(DocumentFrame(++index, "gone")).ok());
+  EXPECT_EQ(copy.Missing().size(), 2U) << "a new upload needs the content again";
 }
 
 TEST_F(LogCopyTest, DamageIsFound) {
