@@ -16,11 +16,12 @@ def contents_of(proof):
 
 
 class ProofCase(DocumentsCase):
-    def start_institutions(self):
-        """Tebo and Jambi. Commands are typed by a person of Tebo, who may also administer at Jambi."""
+    def start_institutions(self, grants="", **options):
+        """Tebo and Jambi. Commands are typed by a person of Tebo, who may also administer at Jambi. `grants`: more
+        lines of access.toml."""
         cluster = self.cluster = self.make_cluster("tebo", "jambi")
         access = self.path("access.toml", '[[caller]]\nwho = "spiffe://tebo.go.id/person/siti"\n'
-                                          'may = ["status", "read", "append", "administer"]\n')
+                                          'may = ["status", "read", "append", "administer"]\n' + grants)
         trusted = self.path("authorities.pem")
         section = f'[tls]\ncertificate = "{self.folder}/{{}}.pem"\nauthorities = "{trusted}"\n'
         for node in cluster:
@@ -34,7 +35,7 @@ class ProofCase(DocumentsCase):
         cluster.agent_tls = section.format("tebo/agent-uji")
         self.enterContext(mock.patch.dict(os.environ, KEMBAR_TLS_CERT=self.path("tebo/person-siti.pem"),
                                           KEMBAR_TLS_CA=trusted))
-        cluster.configure()
+        cluster.configure(**options)
         cluster.start()
         cluster.create_log("tebo")
         return cluster
