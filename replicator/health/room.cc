@@ -74,8 +74,9 @@ std::vector<PlannedDisk> PlannedDisks(const RoomFacts& facts) {
     disk.reserve_bytes = std::max(disk.reserve_bytes, site.reserve_bytes);
     if (!facts.postgres || site.disk.empty() || facts.postgres->disk != site.disk) continue;
     disk.has_postgres = true;
-    disk.postgres_bytes =
-        facts.postgres->wal_bytes + std::min(facts.postgres->slot_bytes, kSlotPlannedBytes);
+    const PostgresRoom& server = *facts.postgres;
+    disk.postgres_bytes = LessOrZero(
+        server.wal_bytes + std::min(server.slot_bytes, kSlotPlannedBytes), server.written_bytes);
   }
   return disks;
 }

@@ -30,6 +30,7 @@ struct PostgresRoom {
   std::string disk;
   uint64_t wal_bytes = 0;            // max_wal_size
   uint64_t slot_bytes = UINT64_MAX;  // max_slot_wal_keep_size
+  uint64_t written_bytes = 0;        // the WAL that is on the disk already
 };
 
 struct RoomFacts {

@@ -36,6 +36,14 @@ TEST(PlanRoom, LeavesTheReserveAndTheWalFree) {
   EXPECT_EQ(plan.beside_postgres_bytes, 100 * kGB);
 }
 
+TEST(PlanRoom, WalThatIsWrittenAlreadyDoesNotCountAgain) {
+  RoomFacts facts = OfficeWithFree(105, 500);
+  facts.postgres->written_bytes = 2 * kGB;
+  EXPECT_TRUE(PlanRoom(facts).fault.ok());
+  facts.postgres->written_bytes = kGB;
+  EXPECT_FALSE(PlanRoom(facts).fault.ok());
+}
+
 TEST(PlanRoom, AFullMirrorDoesNotHarmPostgres) {
   const RoomPlan plan = PlanRoom(OfficeWithFree(500, 103));
   EXPECT_THAT(plan.fault.message(), HasSubstr("not enough room at jambi"));
