@@ -106,6 +106,10 @@ class RestoreOptionsTest(DocumentsCase):
             self.assertEqual((report["mended"], report["missing_chunks"]), (path == records, 0), (path, at))
             self.assertEqual({path: read(path) for path in good}, good, (path, at))
 
+        # A copy that nobody has touched is read only on request.
+        self.assertEqual(self.cluster.ctl_json("export", "--to", copy)["read_whole"], report["read_whole"])
+        self.assertIn("Everything was read again", self.cluster.ctl("export", "--to", copy, "--check-all").out)
+
         # A node with another history replaces nothing, however long its log is.
         other = self.start_cluster("tebo", "jambi")
         for number in range(report["records"]):

@@ -1,0 +1,85 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""A file that a living row names is not released. After a release, the drill passes, a warm copy follows, and the
+package comes back without the file."""
+import os
+
+from cluster import Agent, main, wait_for
+from documents_case import DocumentsAgent
+from pg_case import DATABASE, OFTEN, LogTail, PgTest
+from release_case import SHORT_WAIT, ReleaseCase
+
+SCHEMA = """
+CREATE TABLE paket (id int PRIMARY KEY, nama text);
+CREATE TABLE dokumen (id int PRIMARY KEY, pkt_id int REFERENCES paket, berkas text);
+INSERT INTO paket VALUES (1, 'Jalan Tebo Ulu');
+INSERT INTO dokumen VALUES (1, 1, '2026/penawaran.pdf'), (2, 1, '2026/ktp.pdf');
+"""
+MAPPING = """
+package = [{table = "public.paket", prefix = "paket/", title = "nama"}]
+member = [{table = "public.dokumen", column = "pkt_id", parent = "public.paket"}]
+document_column = [{table = "public.dokumen", column = "berkas"}]
+"""
+CARD = "2026/ktp.pdf"
+
+
+class PgReleaseTest(PgTest, ReleaseCase):
+    def setUp(self):
+        super().setUp()
+        os.chmod(self.folder, 0o755)  # the server of a drill runs as postgres where we are root
+        self.server = self.start_server()
+        self.dsn = self.server.create_database(DATABASE)
+        self.server.sql(DATABASE, SCHEMA)
+        self.card = self.content(5_000)
+        self.write(CARD, self.card)
+        self.write("2026/penawaran.pdf", self.content(5_000))
+        self.cluster = self.start_cluster("tebo", "jambi", node=SHORT_WAIT)
+        self.agent = agent = DocumentsAgent("epns", self.path("agent"))
+        self.agents.append(agent)
+        often = "".join(f"{key} = {value}\n" for key, value in OFTEN.items())
+        agent.write_config(self.cluster, self.uploads, "canary_every_s = 0\n", MAPPING,
+                           f'[postgres]\nname = "epns"\ndsn = "{self.dsn}"\nmapping = "mapping.toml"\n{often}')
+        agent.server, agent.database, agent.cluster = self.server, DATABASE, self.cluster
+        agent.tail = LogTail(self.cluster)
+        self.wait_captured(agent.start())
+        self.identical(self.cluster)
+
+    def test_an_upload_is_erased_when_its_row_is_gone(self):
+        then = self.cluster.wait_level()["last_index"]
+        self.remove(CARD)
+        self.assert_one_line_error(self.try_release("order", "--path", CARD, "--reason", "by law"), "dokumen", CARD)
+        self.server.sql(DATABASE, "DELETE FROM dokumen WHERE id = 2")
+        self.wait_captured(self.agent)
+        ordered = self.order(CARD)
+        order = ordered["id"]
+        self.assertEqual([(one["package"], one["title"]) for one in ordered["packages"]],
+                         [("paket/1", "Jalan Tebo Ulu")])
+        self.sign_at_both(order)
+        self.wait_done(order)
+        self.wait_erased(self.card)
+        self.wait_recorded(order)
+
+        self.assertIn(f"RELEASED by the order {order}", self.try_verify(self.prove("paket/1")).out)
+        self.assertIn(f"was released by the order {order}",
+                      self.cluster.try_ctl("package", "show", "paket/1", "--as-of", then).out)
+        wait_for("the package", lambda: self.cluster.packages()[0]["state"] == "complete")
+        os.mkdir(self.path("scratch"))
+        self.assertEqual(self.cluster.ctl_json("drill", "run", "--dir", self.path("scratch"))["result"], "passed")
+        self.check_the_warm_copy()
+        done = self.cluster.try_ctl("--output", "json", "--yes", "restore", "package", "paket/1", "--dsn", self.dsn,
+                                    "--dir", self.uploads)
+        self.assertEqual((done.code, done.json()["rows"], done.json()["missing"]), (1, 1, []), str(done))
+        self.assertEqual([(one["path"], one["order"]) for one in done.json()["released"]], [(CARD, order)])
+        self.assertEqual(os.listdir(os.path.join(self.uploads, "2026")), ["penawaran.pdf"])
+
+    def check_the_warm_copy(self):
+        os.mkdir(self.path("warm"))
+        sink = Agent("siaga", self.path("sink"))
+        self.agents.append(sink)
+        sink.write_sections(self.cluster, f'[documents_sink]\ndir = "{self.path("warm")}"\nat = "jambi"').start()
+        wait_for("the copy to follow", lambda: sink.labelled("kembar_agent_documents_sink_state", state="following"))
+        self.assertEqual(os.listdir(self.path("warm/2026")), ["penawaran.pdf"])
+
+
+if __name__ == "__main__":
+    main()
