@@ -72,9 +72,7 @@ std::set<std::string> DisputedOrders(const Nodes& nodes, const std::string& log)
   return disputed;
 }
 
-}  // namespace
-
-Result<ReleasedContents> ReadReleasedContents(const Nodes& nodes, const std::string& log) {
+Result<ReleasedContents> AskNodesForReleased(const Nodes& nodes, const std::string& log) {
   NodeStubs* const node = nodes.front().get();
   ReleasedContents released;
   ASSIGN_OR_RETURN(const auto frames, FramesOfReleases(node, log));
@@ -95,6 +93,15 @@ Result<ReleasedContents> ReadReleasedContents(const Nodes& nodes, const std::str
     }
     if (done) released.shown_at = std::max(released.shown_at, entry->Records().back());
   }
+  return released;
+}
+
+}  // namespace
+
+Result<ReleasedContents> ReadReleasedContents(const Nodes& nodes, const std::string& log) {
+  Result<ReleasedContents> released = AskNodesForReleased(nodes, log);
+  // A damaged node needs its copies most. They then report the released contents as missing.
+  if (released.status().code() == Code::kCorrupt) return ReleasedContents();
   return released;
 }
 

@@ -417,7 +417,7 @@ Result<Answer> RunRestoreDocuments(Context* context, const TargetOptions& option
                    options.paths.empty()
                        ? context->Documents()
                        : ListDocumentsAtPaths(context->handle, options.paths, options.dir, as_of));
-  ASSIGN_OR_RETURN(found.released, TakeReleased(context->handle, found.node, &found.documents));
+  found.released = TakeReleased(context->handle, found.node, &found.documents);
   ASSIGN_OR_RETURN(const auto arrangement, ChooseArrangement(context, options, found, owner));
   if (arrangement) {
     rules.arrangement = &*arrangement;

@@ -93,7 +93,7 @@ class PackageRestorer {
       return WrongUsage(Msg("--dsn is missing"), Msg("name SPSE's database"));
     }
     ASSIGN_OR_RETURN(const auto node, context_->handle.Reader());
-    ASSIGN_OR_RETURN(released_, TakeReleased(context_->handle, node, &wanted_.documents));
+    released_ = TakeReleased(context_->handle, node, &wanted_.documents);
     if (wanted_.documents.empty()) {
       // The mapping may assign no files. Then nobody must think that they are back.
       return WarnOfUnassigned(node.get(), context_->handle.log(), as_of, {package_},

@@ -11,17 +11,21 @@
 
 namespace kembar::admin {
 
-Result<std::vector<ReleasedDocument>> TakeReleased(
-    const client::LogHandle& handle, const std::shared_ptr<client::NodeStubs>& node,
-    std::vector<documents::PlacedDocument>* documents) {
+std::vector<ReleasedDocument> TakeReleased(const client::LogHandle& handle,
+                                           const std::shared_ptr<client::NodeStubs>& node,
+                                           std::vector<documents::PlacedDocument>* documents) {
   std::vector<ReleasedDocument> taken;
   if (documents->empty()) return taken;
-  ASSIGN_OR_RETURN(
-      const client::ReleasedContents released,
-      client::ReadReleasedContents(handle.cluster()->Holders(handle.log(), node), handle.log()));
+  const Result<client::ReleasedContents> released =
+      client::ReadReleasedContents(handle.cluster()->Holders(handle.log(), node), handle.log());
+  if (!released.ok()) {
+    handle.audience()->Note(
+        Msg("warning: released contents will count as missing: {}", {released.status().what()}));
+    return taken;
+  }
   std::erase_if(*documents, [&](const documents::PlacedDocument& placed) {
-    const auto order = released.here.find(placed.index);
-    if (order == released.here.end()) return false;
+    const auto order = released->here.find(placed.index);
+    if (order == released->here.end()) return false;
     taken.push_back({placed, order->second});
     return true;
   });

@@ -21,10 +21,10 @@ struct ReleasedDocument {
   std::string order;
 };
 // Takes those out of `documents` whose contents this node has let go. No other version takes their
-// place.
-Result<std::vector<ReleasedDocument>> TakeReleased(
-    const client::LogHandle& handle, const std::shared_ptr<client::NodeStubs>& node,
-    std::vector<documents::PlacedDocument>* documents);
+// place. A node that cannot tell must not stop a restore, so that is only a warning.
+std::vector<ReleasedDocument> TakeReleased(const client::LogHandle& handle,
+                                           const std::shared_ptr<client::NodeStubs>& node,
+                                           std::vector<documents::PlacedDocument>* documents);
 // Returns a list of {package, path, order}.
 Json ReleasedJson(const std::vector<ReleasedDocument>& released);
 

@@ -74,8 +74,7 @@ Result<FilesCopy> ReadFilesCopy(const client::LogHandle& handle, restore::LogRea
                                 const LogView& view, uint64_t index) {
   FilesCopy copy;
   ASSIGN_OR_RETURN(copy.found, ListDocumentsOfMoment(handle, {}, restore::AtIndex(index)));
-  ASSIGN_OR_RETURN(copy.found.released,
-                   TakeReleased(handle, copy.found.node, &copy.found.documents));
+  copy.found.released = TakeReleased(handle, copy.found.node, &copy.found.documents);
   ASSIGN_OR_RETURN(copy.places, documents::ListPlaces(copy.found.node.get(), handle.log(),
                                                       restore::AtIndex(index)));
   std::map<std::string, uint64_t> sources, owners;
