@@ -163,11 +163,6 @@ void Candidates::Touch(const std::string& path) {
   settling_.insert(ready_.extract(at));
 }
 
-void Candidates::PutBack(const std::string& path) {
-  Touch(path);
-  settling_.at(path).last = true;
-}
-
 void Candidates::Erase(const std::string& path) {
   settling_.erase(path);
   restless_.erase(path);
@@ -222,7 +217,6 @@ void Candidates::Enqueue(std::vector<Entries::iterator> files) {
   uint64_t older = 0, together = 0;  // the bytes before `place`: of earlier files, and of these
   for (const Entries::iterator& file : files) {
     Entry& entry = file->second;
-    if (entry.last) continue;
     for (; place != order_.end(); ++place) {
       const uint64_t next = ready_.at(*place).bytes + kOpenBytes;
       if (older + next > entry.bytes) break;
@@ -231,11 +225,6 @@ void Candidates::Enqueue(std::vector<Entries::iterator> files) {
     together += entry.bytes + kOpenBytes;
     entry.urgent = together <= kUrgentBytes;
     entry.place = order_.insert(place, file->first);
-  }
-  for (const Entries::iterator& file : files) {
-    if (!file->second.last) continue;
-    file->second.urgent = false;
-    file->second.place = order_.insert(order_.end(), file->first);
   }
 }
 

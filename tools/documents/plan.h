@@ -135,9 +135,6 @@ class Candidates {
   void Add(const std::string& path);
   // Adds a file that was just changed. If it was ready, it must settle again.
   void Touch(const std::string& path);
-  // Adds a file that changed while it was read. It must settle again and is then recorded last,
-  // because reading it may take long.
-  void PutBack(const std::string& path);
   void Erase(const std::string& path);
 
   enum class Verdict : uint8_t { kDrop, kWait, kReady };
@@ -172,8 +169,7 @@ class Candidates {
  private:
   struct Entry {
     Settling settling;
-    uint64_t number = 0;  // how many files had become candidates before
-    bool last = false;    // PutBack was called for it, so it waits behind the others
+    uint64_t number = 0;                          // how many files had become candidates before
     std::list<std::string>::iterator place = {};  // its place in order_, once it is ready
     uint64_t bytes = 0;                           // as in ReadyFile
     bool urgent = false;

@@ -365,8 +365,8 @@ class DocumentsSource::Capture {
       switch (status.code()) {
         case Code::kOk: NoteRecorded(path); break;
         case Code::kCorrupt: auditor_.NoteDamaged(tree, path); break;
-        case Code::kUnavailable: candidates_.PutBack(path); break;
-        case Code::kNotFound: candidates_.Touch(path); break;  // the next turn finds it deleted
+        case Code::kUnavailable:
+        case Code::kNotFound: candidates_.Touch(path); break;  // it is judged again
         default:
           candidates_.Erase(path);
           NoteUnreadable(path, status.message());

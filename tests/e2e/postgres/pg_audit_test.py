@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """An audit that only reports, one that repairs, an unlogged table, and the metrics of what the agent has written."""
+import json
 import signal
 
 from cluster import main, payload_of, say, wait_for
@@ -57,6 +58,29 @@ class Audit(CaptureTest):
         self.wait_metric(agent, "reconciled_rows_total", lambda rows: rows == 5)
         self.assertEqual(self.audit(agent), (0, 0, 0))
         say("an audit without repair leaves the log as it is, until the table is captured again")
+
+    def test_a_row_in_two_packages_among_many_tables(self):
+        server = self.start_server()
+        server.create_database(DATABASE)
+        server.sql(DATABASE, SCHEMA + "".join(f"CREATE TABLE t{n} AS SELECT 1 AS v FROM t;" for n in range(9)))
+        cluster = self.start_cluster("tebo", "jambi")
+        agent = self.start_agent(cluster, server, mapping="")
+        self.wait_captured(agent)
+        cluster.ctl("append", "--package", "paket/9", "--item", "row/public.t/1", "--file",
+                    self.path("kembar.json", '{"id":"1","v":"1"}'))
+        server.sql(DATABASE, "INSERT INTO paket VALUES (2)")
+        self.wait_captured(agent)
+        agent.process.send_signal(signal.SIGUSR1)
+
+        def audits():
+            found = [json.loads(payload_of(one)) for one in cluster.records() if one["item"] == "audit/postgres/epns"]
+            return len(found) == 2 and [{t["name"]: (t["rows"], t["missing"], t["extra"], t["differing"])
+                                         for t in audit["tables"] if "public.t" in t["name"]} for audit in found]
+
+        equal = {f"public.t{n}": (2, 0, 0, 0) for n in ["", *range(9)]}
+        self.assertEqual(wait_for("two audits", audits, 60), [{**equal, "public.t": (2, 0, 1, 0)}, equal])
+        versions = [(one["package"], one["kind"]) for one in cluster.records() if one["item"] == "row/public.t/1"]
+        self.assertEqual(versions, [("-", "put"), ("paket/9", "put"), ("paket/9", "delete")])
 
     def test_a_repair_and_an_unlogged_table_are_told(self):
         server = self.start_server()

@@ -194,14 +194,12 @@ TEST(CandidatesTest, WhatIsReadyIsNotJudgedAgainUnlessTouched) {
   EXPECT_EQ(candidates.size(), 1U);
 }
 
-TEST(CandidatesTest, WhatChangedWhileItWasReadIsTakenLast) {
+TEST(CandidatesTest, AFileThatKeepsChangingHoldsNeitherABacklogNorABidBack) {
   Candidates candidates(kSettle);
-  for (const char* path : {"Lold", "a", "b"}) candidates.Add(path);
+  MakeReady(&candidates, {"Hdump", "Llog", "M1", "M2"});
+  candidates.Touch("Llog");
   JudgeReady(&candidates);
-  candidates.PutBack("a");
-  EXPECT_THAT(candidates.Next(9), ElementsAre("b", "Lold"));
-  JudgeReady(&candidates);
-  EXPECT_THAT(candidates.Next(9), ElementsAre("b", "Lold", "a"));
+  EXPECT_THAT(candidates.Next(9), ElementsAre("M1", "M2", "Llog", "Hdump"));
 }
 
 TEST(CandidatesTest, WhatIsNoticedAgainRestsOn) {
