@@ -16,7 +16,8 @@ class LargeTable(CaptureTest):
         super().setUp()
         self.server = self.start_server(log_statement="all")
         self.server.create_database(DATABASE)
-        self.server.sql(DATABASE, f"""CREATE TABLE paket (id int PRIMARY KEY); CREATE TABLE akses (id int PRIMARY KEY, v int);
+        self.server.sql(DATABASE, f"""CREATE TABLE paket (id int PRIMARY KEY);
+                                      CREATE TABLE akses (id int PRIMARY KEY, v int);
                                       INSERT INTO akses SELECT generate_series(1, {ROWS}), 1""")
         self.cluster = self.start_cluster("tebo", "jambi")
         self.agent = self.start_agent(self.cluster, self.server, mapping="")
