@@ -32,6 +32,7 @@ kembar_floor(kembar_chunks chunks kembar_objects kembar_store)
 target_link_libraries(kembar_chunks PRIVATE RocksDB::rocksdb-shared)
 kembar_floor(kembar_content content kembar_chunks kembar_engine)
 kembar_floor(kembar_repair repair kembar_content)
+kembar_floor(kembar_release release kembar_content kembar_signing)
 kembar_floor(kembar_migrate migrate kembar_chunks kembar_signing kembar_copy RocksDB::rocksdb-shared)
 target_link_libraries(kembar_migrate PRIVATE nlohmann_json::nlohmann_json tomlplusplus::tomlplusplus)
 kembar_floor(kembar_view view kembar_content)
@@ -63,7 +64,7 @@ target_link_libraries(kembar_daemon PUBLIC kembar_service
   PRIVATE PkgConfig::GRPC PkgConfig::SYSTEMD CLI11::CLI11 spdlog::spdlog nlohmann_json::nlohmann_json)
 kembar_use_pch(kembar_daemon)
 
-kembar_floor(kembar_rpc rpc kembar_view kembar_repair kembar_signing kembar_wire)
+kembar_floor(kembar_rpc rpc kembar_view kembar_repair kembar_release kembar_wire)
 target_link_libraries(kembar_rpc PRIVATE PkgConfig::ZSTD)
 target_precompile_headers(kembar_rpc REUSE_FROM kembar_grpc_pch)
 
@@ -74,7 +75,7 @@ target_precompile_headers(kembar_node REUSE_FROM kembar_grpc_pch)
 kembar_optimise_less(kembar_config kembar_watch kembar_migrate kembar_http kembar_daemon kembar_node)
 
 kembar_join(kembar_node_joined kembar_grpc_pch kembar_store kembar_engine kembar_signing kembar_chunks kembar_content
-  kembar_repair kembar_migrate kembar_view kembar_watch kembar_http kembar_rpc kembar_node)
+  kembar_repair kembar_release kembar_migrate kembar_view kembar_watch kembar_http kembar_rpc kembar_node)
 
 add_executable(kembard main.cc)
 target_link_libraries(kembard PRIVATE kembar_allocator kembar_node kembar_migrate kembar_daemon)

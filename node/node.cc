@@ -169,6 +169,14 @@ void Parts::MakeNotary() {
   notary = std::make_unique<Notary>(std::move(options), engine.get());
 }
 
+void Parts::MakeReleaser() {
+  ReleaserOptions options{.data = config.data, .node = config.name};
+  options.wait_s = [this] { return Current()->release_wait_s; };
+  options.program_of = [this](const std::string& peer) { return links->Peers()[peer].release; };
+  releaser = std::make_unique<Releaser>(std::move(options), engine.get(), blobs.get(),
+                                        ledgers.get(), notary.get());
+}
+
 Status Parts::StartEngine() {
   const auto send = [this](const std::string& peer, const std::string& log, auto message) {
     links->Send(peer, log, std::move(message));
@@ -207,16 +215,17 @@ Status Parts::StartEngine() {
       std::make_unique<Sources>(store.get(), config.name, access ? OwnIdentity()->institution : "");
   moments = std::make_unique<Moments>(store.get());
   refused_writers = std::make_unique<RefusedWriters>(store.get());
+  MakeNotary();
+  MakeReleaser();
   follower = std::make_unique<Follower>(
       engine.get(), std::vector<Fold*>{sources.get(), refused_writers.get(), package_counter.get(),
-                                       ledgers.get()});
+                                       releaser.get(), ledgers.get()});
   blobs->OnStored([this](const std::string& log, std::span<const Digest> digests) {
     ledgers->OnStored(log, digests);
     runner->Stored(log, digests);
   });
   blobs->OnDamage(std::bind_front(&Ledgers::OnDamage, ledgers.get()));
   MakeRepairs();
-  MakeNotary();
   RETURN_IF_ERROR(MakeLinks());
   RETURN_IF_ERROR(engine->Start());
   RETURN_IF_ERROR(ledgers->Start());
@@ -226,6 +235,7 @@ Status Parts::StartEngine() {
   bucket.Start();
   spot_checks->Start();
   notary->Start();
+  releaser->Start();
   follower->Start();
   package_counter->Start();
   CheckDisk();
@@ -248,6 +258,7 @@ Status Parts::StartServer() {
       .ledgers = ledgers.get(),
       .repairs = repairs.get(),
       .notary = notary.get(),
+      .releaser = releaser.get(),
       .node = config.name,
       .address = address,
       .peers = std::bind_front(&Links::Peers, links.get()),
@@ -259,7 +270,7 @@ Status Parts::StartServer() {
       .serving = std::bind_front(&Parts::IsServing, this),
       .wait_ms = config.append_wait_ms};
   for (const auto make : {NewLogService, NewAdminService, NewTenderService, NewBlobService,
-                          NewCheckpointsService, NewHealthService}) {
+                          NewCheckpointsService, NewReleaseService, NewHealthService}) {
     server.builder()->RegisterService(services.emplace_back(make(parts)).get());
   }
   std::function<void(int)> take =
@@ -375,6 +386,7 @@ Status Parts::Stop() {
   if (listener) listener->Stop();
   bucket.Stop();
   // These parts ask the engine, so they stop first. The runner answers every waiting Ensure.
+  if (releaser) releaser->Stop();
   if (notary) notary->Stop();
   if (scrub) scrub->Stop();
   if (repairs) repairs->Stop();

@@ -12,6 +12,7 @@
 
 #include "node/chunk_bucket.h"
 #include "node/config/config.h"
+#include "node/release/releaser.h"
 #include "node/repair/scrub.h"
 #include "node/rpc/services.h"
 #include "node/service/clock.h"
@@ -46,6 +47,7 @@ struct Parts {
   Status MakeLinks();
   void MakeRepairs();
   void MakeNotary();
+  void MakeReleaser();
   Status StartEngine();
   Status StartServer();
   std::shared_ptr<const NodeConfig> Current() const {
@@ -104,10 +106,11 @@ struct Parts {
   std::unique_ptr<Moments> moments;
   std::unique_ptr<RefusedWriters> refused_writers;
   std::unique_ptr<PackageCounter> package_counter;
+  std::unique_ptr<Notary> notary;
+  std::unique_ptr<Releaser> releaser;
   std::unique_ptr<Follower> follower;
   std::unique_ptr<Repairs> repairs;
   std::unique_ptr<Scrub> scrub;
-  std::unique_ptr<Notary> notary;
   std::unique_ptr<Links> links;
   std::unique_ptr<Web> web;
   std::unique_ptr<Hooks> hooks;

@@ -46,6 +46,7 @@ LAYERS = {
     "replicator/content": [*RECORDS, "replicator/core", "replicator/link"],
     "replicator/health": [*RECORDS, "replicator/core", "replicator/text"],
     "replicator/proof": RECORDS,
+    "replicator/release": [*RECORDS, "replicator/core", "replicator/content", "replicator/health"],
     "replicator/checkpoints": [*RECORDS, "replicator/core", "replicator/health"],
     # What both ends of a connection share.
     "proto/wire": ["replicator", "kembar/v1", "node/service"],
@@ -63,8 +64,9 @@ LAYERS = {
     "node/view": [*FLOOR, *nodes("engine content")],
     "node/watch": [*FLOOR, *nodes("config engine view")],
     "node/signing": [*FLOOR, *nodes("store engine")],
+    "node/release": [*FLOOR, *nodes("engine chunks content signing")],
     "node/migrate": [*RECORDS, "replicator/core", *nodes("service copy objects store chunks repair signing")],
-    "node/rpc": [*FLOOR, *nodes("engine content repair view signing"), *WIRE],
+    "node/rpc": [*FLOOR, *nodes("engine content repair view signing release"), *WIRE],
     "node/http": [*FLOOR, *nodes("config engine chunks content view watch")],
     "node": ["replicator", "node", *WIRE],
     # The same holds for the tools.

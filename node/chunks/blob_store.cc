@@ -391,6 +391,29 @@ Status BlobStore::Renew(const std::string& log, std::span<const Digest> digests)
   return parts_->collector->Renew(log, digests);
 }
 
+void BlobStore::NoteAsks(const std::string& log, bool on) { parts_->collector->NoteAsks(log, on); }
+
+Status BlobStore::NoteAsked(const std::string& log, std::span<const Digest> digests) {
+  return parts_->collector->NoteAsked(log, digests);
+}
+
+// Blob files are never rewritten, so the contents are cut out of them.
+Status BlobStore::DeleteReleased(const std::string& log, std::span<const Digest> digests,
+                                 bool again) {
+  if (doubtful()) return {Code::kUnavailable, Msg("not all chunks were checked")};
+  ASSIGN_OR_RETURN(const std::set<std::string> gone,
+                   parts_->collector->DeleteReleased(log, digests, again));
+  if (again || gone.empty() || BlobFilesOf(*parts_->db).empty()) return {};
+  for (const Family family : {Family::kChunks, Family::kAside}) {
+    RETURN_IF_ERROR(parts_->db->Compact(family, keys::LogPrefix(log)));
+  }
+  const auto is_gone = [&gone](const std::string& key) { return gone.contains(key); };
+  for (const auto& [path, file] : BlobFilesOf(*parts_->db)) {
+    if (file.garbage_blob_count > 0) RETURN_IF_ERROR(EraseBlobs(path, is_gone));
+  }
+  return {};
+}
+
 Status BlobStore::Keep(const std::string& log, std::span<const Digest> digests) {
   return parts_->collector->Keep(log, digests);
 }
@@ -419,8 +442,11 @@ Status BlobStore::Remove(const std::string& log) {
   parts_->recovery->Forget(log);
   RETURN_IF_ERROR(parts_->index->RemoveLog(log));
   RETURN_IF_ERROR(parts_->writer->RemoveLog(log));
+  const auto is_of_log = [prefix = keys::LogPrefix(log)](const std::string& key) {
+    return key.starts_with(prefix);
+  };
   for (const auto& [path, file] : BlobFilesOf(*parts_->db)) {
-    if (file.garbage_blob_count > 0) RETURN_IF_ERROR(EraseBlobs(path, keys::LogPrefix(log)));
+    if (file.garbage_blob_count > 0) RETURN_IF_ERROR(EraseBlobs(path, is_of_log));
   }
   parts_->checks->Forget(log);
   return {};
@@ -434,6 +460,10 @@ Status BlobStore::SaveLedger(const std::string& log, const LedgerStep& step) {
 
 Result<LedgerStep> BlobStore::LoadLedger(const std::string& log) const {
   return saved_ledgers::Load(parts_->index.get(), log);
+}
+
+Status BlobStore::Unname(const std::string& log, std::span<const DocumentChunks> documents) {
+  return saved_ledgers::Unname(parts_->index.get(), log, documents);
 }
 
 Result<BlobStore::Named> BlobStore::NamedChunk(const std::string& log,

@@ -6,8 +6,8 @@
 // Each chunk is written once, into a pack of its log (pack_store.h). A RocksDB database in
 // DATA/blobs is the index of the packs, and can be made again from them. Chunks that an earlier
 // version has put into the blob files of that database stay there. A chunk that a record has named
-// is never deleted, so every version of a document stays readable. docs/internals/formats.md has
-// the bytes.
+// goes only by a release, so every other version of a document stays readable.
+// docs/internals/formats.md has the bytes.
 //
 // Crash contract: when Put returns OK, its chunks are durable. After a crash, a Put that did not
 // return has stored any of its chunks, each of them whole. After a failed write the store is closed
@@ -120,6 +120,12 @@ class BlobStore {
 
   // Keeps these chunks for another week, so that a record can still name them (see CollectUnnamed).
   Status Renew(const std::string& log, std::span<const Digest> digests);
+  // An upload calls NoteAsked before it looks whether chunks are held. While NoteAsks is on, that
+  // keeps them from DeleteReleased, until a record names them or a week has passed.
+  void NoteAsks(const std::string& log, bool on);
+  Status NoteAsked(const std::string& log, std::span<const Digest> digests);
+  // See ReleaseHost::Delete. The saved ledger must cover all records. `digests` are ascending.
+  Status DeleteReleased(const std::string& log, std::span<const Digest> digests, bool again);
   // Keeps these chunks for ever, although no record of the log names them.
   Status Keep(const std::string& log, std::span<const Digest> digests);
   // Deletes the log's chunks that no record has named within a week. The saved ledger must cover
@@ -164,6 +170,8 @@ class BlobStore {
   // step, which lists only the documents and chunks that are missing here.
   Status SaveLedger(const std::string& log, const LedgerStep& step);
   Result<LedgerStep> LoadLedger(const std::string& log) const;
+  // Takes these documents out of the saved ledger. No chunk is deleted.
+  Status Unname(const std::string& log, std::span<const DocumentChunks> documents);
   // Returns a chunk that a document refers to: the first one whose name is not before `from`, or
   // else the first of all. kNotFound: no record of the log refers to a chunk.
   struct Named {

@@ -21,8 +21,16 @@ constexpr size_t kReplacedTogether = 4;     // packs
 constexpr size_t kMovedChunksMax = 65'536;  // in one turn
 constexpr uint64_t kMoveGroupBytes = uint64_t{4} << 20;
 
+// It follows the time in the value of an UnnamedKey, if an upload has asked during a release.
+constexpr std::string_view kAskedMark = "asked";
+
+bool WasAskedFor(std::string_view value) {
+  return value.size() == sizeof(uint64_t) + kAskedMark.size() && value.ends_with(kAskedMark);
+}
+
 bool WaitsFromBefore(std::string_view value, int64_t time_us) {
-  return value.size() == sizeof(uint64_t) && static_cast<int64_t>(ReadBigEndian64(value)) < time_us;
+  return (value.size() == sizeof(uint64_t) || WasAskedFor(value)) &&
+         static_cast<int64_t>(ReadBigEndian64(value)) < time_us;
 }
 
 // An entry that cannot be read protects its chunk.
@@ -48,6 +56,43 @@ Status Collector::Renew(const std::string& log, std::span<const Digest> digests)
   return index.Save();
 }
 
+void Collector::NoteAsks(const std::string& log, bool on) {
+  const MutexLock lock(&asks_mutex_);
+  noting_.erase(log);
+  if (on) noting_.insert(log);
+}
+
+// A chunk that is not held gets no mark. It is stored anew, and its upload asks once more.
+Status Collector::NoteAsked(const std::string& log, std::span<const Digest> digests) {
+  {
+    const MutexLock lock(&asks_mutex_);
+    if (!noting_.contains(log)) return {};
+  }
+  ChunkIndex& index = *parts_.index;
+  std::set<ChunkId> chunks;
+  for (const Digest& digest : digests) chunks.insert({log, digest});
+  const auto reserved = index.Reserve(chunks);
+  for (const ChunkId& chunk : chunks) {
+    ASSIGN_OR_RETURN(const auto place, index.Find(chunk));
+    if (!place) continue;
+    index.Add([&](rocksdb::WriteBatch* batch) {
+      batch->Put(index.db().family(Family::kUnnamed), UnnamedKey(chunk),
+                 WaitsFromNow().append(kAskedMark));
+    });
+  }
+  return index.Save();
+}
+
+Result<std::set<std::string>> Collector::DeleteReleased(const std::string& log,
+                                                        std::span<const Digest> digests,
+                                                        bool again) {
+  // A chunk that was fetched after its record has a time, although it waits for nothing.
+  ASSIGN_OR_RETURN(Collected done, Collect(log, digests, [again](std::string_view value) {
+                     return value.empty() || (!again && value.size() == sizeof(uint64_t));
+                   }));
+  return std::move(done.gone);
+}
+
 Status Collector::Keep(const std::string& log, std::span<const Digest> digests) {
   ChunkIndex& index = *parts_.index;
   index.Add([&](rocksdb::WriteBatch* batch) {
@@ -69,34 +114,46 @@ Status Collector::CollectUnnamed(const std::string& log, int64_t now_us) {
     old.push_back(DigestFromBytes(scan.rest()));
   }
   RETURN_IF_ERROR(scan.status());
-  bool had_old = false;
-  for (size_t done = 0; done < old.size(); done += kCollectedTogether) {
-    const size_t count = std::min(kCollectedTogether, old.size() - done);
-    RETURN_IF_ERROR(Collect(log, std::span(old).subspan(done, count), before_us, &had_old));
-  }
-  return had_old ? index.db().Compact(Family::kChunks, keys::LogPrefix(log)) : Status();
+  ASSIGN_OR_RETURN(const Collected done, Collect(log, old, [before_us](std::string_view value) {
+                     return WaitsFromBefore(value, before_us);
+                   }));
+  return done.had_old ? index.db().Compact(Family::kChunks, keys::LogPrefix(log)) : Status();
 }
 
-Status Collector::Collect(const std::string& log, std::span<const Digest> digests,
-                          int64_t before_us, bool* had_old) {
+Result<Collector::Collected> Collector::Collect(const std::string& log,
+                                                std::span<const Digest> digests,
+                                                const IsDue& is_due) {
+  Collected done;
+  while (!digests.empty()) {
+    const size_t count = std::min(kCollectedTogether, digests.size());
+    std::set<ChunkId> chunks;
+    for (const Digest& digest : digests.first(count)) chunks.insert({log, digest});
+    RETURN_IF_ERROR(CollectSome(chunks, is_due, &done));
+    digests = digests.subspan(count);
+  }
+  return done;
+}
+
+// The ledger replaces a chunk's time by its record in one write. So the time is read first.
+Status Collector::CollectSome(const std::set<ChunkId>& chunks, const IsDue& is_due,
+                              Collected* done) {
   ChunkIndex& index = *parts_.index;
-  std::set<ChunkId> chunks;
-  for (const Digest& digest : digests) chunks.insert({log, digest});
   const auto reserved = index.Reserve(chunks);
   RETURN_IF_ERROR(index.Save());  // somebody may have asked for them, or stored them, meanwhile
   for (const ChunkId& chunk : chunks) {
-    if (!HasWaitedFromBefore(index.db(), chunk, before_us)) continue;
+    ASSIGN_OR_RETURN(const auto since, index.db().Get(Family::kUnnamed, UnnamedKey(chunk)));
+    if (!is_due(since.value_or(""))) continue;
     ASSIGN_OR_RETURN(const auto documents, saved_ledgers::DocumentsWith(index.db(), chunk));
     ASSIGN_OR_RETURN(const auto place, index.Find(chunk));
-    if (documents.empty() && place) {
+    if (documents.empty()) {
       index.Change(chunk, place, std::nullopt);
-      *had_old = *had_old || place->pack == 0;
+      done->had_old = done->had_old || (place && place->pack == 0);
+      done->gone.insert(ChunkKey(chunk));
+      // If it was set aside as damaged, nobody will fetch it again.
+      parts_.checks->Mended(chunk.log, std::span(&chunk.digest, 1));
     }
-    // If it was set aside as damaged, nobody will fetch it again.
-    const bool given_up = documents.empty() && !place;
-    if (given_up) parts_.checks->Mended(log, std::span(&chunk.digest, 1));
     index.Add([&](rocksdb::WriteBatch* batch) {
-      if (given_up) batch->Delete(index.db().family(Family::kAside), ChunkKey(chunk));
+      if (documents.empty()) batch->Delete(index.db().family(Family::kAside), ChunkKey(chunk));
       batch->Delete(index.db().family(Family::kUnnamed), UnnamedKey(chunk));
     });
   }
@@ -123,15 +180,16 @@ Status Collector::ReplaceSomePacks() {
   auto next = wasteful.upper_bound({replaced_log_, UINT64_MAX});
   if (next == wasteful.end()) next = wasteful.begin();
   const std::string log = replaced_log_ = next->log;
-  std::set<uint64_t> packs;
-  for (; next != wasteful.end() && next->log == log && packs.size() < kReplacedTogether; ++next) {
+  // A release may empty hundreds of packs. All of these go at once, but only a few are copied.
+  std::set<uint64_t> unused, packs;
+  for (; next != wasteful.end() && next->log == log; ++next) {
     RETURN_IF_ERROR(parts_.writer->Seal(*next));
-    packs.insert(next->number);
+    unused.insert(next->number);
   }
   std::vector<HeldChunk> chunks;
-  std::set<uint64_t> unused = packs;
   RETURN_IF_ERROR(index.Scan(keys::LogPrefix(log), {}, [&](const HeldChunk& chunk) {
-    unused.erase(chunk.place.pack);
+    const bool is_wasteful = unused.erase(chunk.place.pack) > 0;
+    if (is_wasteful && packs.size() < kReplacedTogether) packs.insert(chunk.place.pack);
     const bool moves = packs.contains(chunk.place.pack) && chunks.size() < kMovedChunksMax;
     if (moves) chunks.push_back(chunk);
     return true;

@@ -37,28 +37,43 @@ class Collector {
   };
   explicit Collector(Parts parts) : parts_(std::move(parts)) {}
 
-  // These four are those of BlobStore.
+  // These are those of BlobStore.
   Status Renew(const std::string& log, std::span<const Digest> digests);
   Status Keep(const std::string& log, std::span<const Digest> digests);
   Status CollectUnnamed(const std::string& log, int64_t now_us);
   Result<uint64_t> MoveOldChunks(size_t bytes_max);
+  void NoteAsks(const std::string& log, bool on);
+  Status NoteAsked(const std::string& log, std::span<const Digest> digests);
+  // Returns the keys of those chunks that are not here any more.
+  Result<std::set<std::string>> DeleteReleased(const std::string& log,
+                                               std::span<const Digest> digests, bool again);
 
   // Replaces some wasteful packs of one log. The logs take turns.
   Status ReplaceSomePacks();
 
  private:
-  Status Collect(const std::string& log, std::span<const Digest> digests, int64_t before_us,
-                 bool* had_old);
+  struct Collected {
+    std::set<std::string> gone;  // the keys of the chunks that no record names
+    bool had_old = false;        // one of them was in a blob file
+  };
+  // Deletes the chunks that no record names. `is_due` gets the value of a chunk's UnnamedKey, or an
+  // empty text.
+  using IsDue = std::function<bool(std::string_view waits_from)>;
+  Result<Collected> Collect(const std::string& log, std::span<const Digest> digests,
+                            const IsDue& is_due);
+  Status CollectSome(const std::set<blob::ChunkId>& chunks, const IsDue& is_due, Collected* done);
   std::set<PackId> Replaceable() const;
   // Appends these chunks of one log to its open pack.
   Status Move(std::vector<HeldChunk> chunks);
   Status MoveGroup(std::span<const HeldChunk> chunks);
 
   const Parts parts_;
-  Mutex moving_;                                  // held while chunks are moved
-  std::string replaced_log_ GUARDED_BY(moving_);  // the log that had the last turn
-  std::string moved_to_ GUARDED_BY(moving_);      // the key where MoveOldChunks goes on
-  bool compacted_ GUARDED_BY(moving_) = false;    // it has deleted the emptied blob files
+  Mutex asks_mutex_;
+  std::set<std::string> noting_ GUARDED_BY(asks_mutex_);  // the logs for which NoteAsks is on
+  Mutex moving_;                                          // held while chunks are moved
+  std::string replaced_log_ GUARDED_BY(moving_);          // the log that had the last turn
+  std::string moved_to_ GUARDED_BY(moving_);              // the key where MoveOldChunks goes on
+  bool compacted_ GUARDED_BY(moving_) = false;            // it has deleted the emptied blob files
 };
 
 }  // namespace kembar

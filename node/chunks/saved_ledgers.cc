@@ -70,6 +70,19 @@ Result<LedgerStep> Load(ChunkIndex* index, const std::string& log) {
   return ledger;
 }
 
+Status Unname(ChunkIndex* index, const std::string& log,
+              std::span<const DocumentChunks> documents) {
+  index->Add([&](rocksdb::WriteBatch* batch) {
+    for (const DocumentChunks& document : documents) {
+      for (const Digest& digest : document.chunks) {
+        batch->Delete(index->db().family(Family::kLedger),
+                      keys::WithNumber(ChunkKey({log, digest}), document.index));
+      }
+    }
+  });
+  return index->Save();
+}
+
 Status DropAll(ChunkIndex* index) {
   index->Add([index](rocksdb::WriteBatch* batch) {
     batch->DeleteRange(index->db().family(Family::kLedger), "", "\xff\xff");

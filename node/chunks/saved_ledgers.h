@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstdint>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -17,6 +18,7 @@ namespace kembar::saved_ledgers {
 
 Status Save(ChunkIndex* index, const std::string& log, const LedgerStep& step);
 Result<LedgerStep> Load(ChunkIndex* index, const std::string& log);
+Status Unname(ChunkIndex* index, const std::string& log, std::span<const DocumentChunks> documents);
 // Deletes the ledgers of all logs. They are made again from the logs.
 Status DropAll(ChunkIndex* index);
 

@@ -48,6 +48,8 @@ std::vector<ConfigKey> NodeKeys(NodeConfig* c) {
        "with less free space than this, appends are refused"},
       {"scrub_every_s", &c->scrub_every_s, Between(1, 31'536'000),
        "all data is read from the disk again within this time"},
+      {"release_wait_s", &c->release_wait_s, Between(1, 31'536'000),
+       "after all sites have signed a release, this node runs for so long before it deletes"},
       {"log_level", &c->log_level, kLogLevel, "of the log on standard error"},
   };
 }
@@ -336,10 +338,11 @@ std::vector<ConfigTable> NodeTables(NodeConfig* config) {
 
 std::vector<std::string> KeepFixed(const NodeConfig& running, NodeConfig* next) {
   NodeConfig before = running;
-  return KeepFixed(NodeTables(&before), NodeTables(next),
-                   {"node.disk_reserve", "node.log_level", "node.scrub_every_s",
-                    "limits.checkpoint_ms", "limits.source_silence_s", "limits.stop_ms",
-                    "mirror.accept_logs", "blobs.local_room", "blobs.upload_after_s", "page"});
+  return KeepFixed(
+      NodeTables(&before), NodeTables(next),
+      {"node.disk_reserve", "node.log_level", "node.scrub_every_s", "node.release_wait_s",
+       "limits.checkpoint_ms", "limits.source_silence_s", "limits.stop_ms", "mirror.accept_logs",
+       "blobs.local_room", "blobs.upload_after_s", "page"});
 }
 
 bool AcceptsLog(const NodeConfig& config, std::string_view log, std::string_view peer) {

@@ -46,6 +46,7 @@ struct NodeConfig {
   std::string data;     // absolute, or relative to the working directory of the process
   uint64_t disk_reserve_bytes = uint64_t{512} << 20;
   int64_t scrub_every_s = 604'800;
+  int64_t release_wait_s = 1'209'600;
   std::string log_level = "info";
 
   TlsFiles tls;

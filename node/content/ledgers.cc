@@ -7,6 +7,8 @@
 #include "node/service/clock.h"
 #include "node/service/log.h"
 #include "node/service/refusals.h"
+#include "replicator/log/merkle.h"
+#include "replicator/release/keeper.h"
 #include "replicator/schema/limits.h"
 
 namespace kembar {
@@ -73,8 +75,12 @@ Applied Ledgers::applied(const std::string& log) const {
 
 Status Ledgers::Apply(const std::string& log, std::span<const RecordView> records,
                       const Applied& end) {
+  const MutexLock stepping(&stepping_);
   MutexLock lock(&mutex_);
   const Ledger& ledger = logs_[log].ledger;
+  if (ledger.position().index + records.size() != end.index) {
+    return {Code::kUnavailable, Msg("the ledger of documents has begun again")};
+  }
   if (ledger.missing_chunks() >= options_.chunks_max) {
     return {Code::kUnavailable, Msg("{} {chunk|chunks} of documents {is|are} missing already",
                                     {ledger.missing_chunks()})};
@@ -85,6 +91,7 @@ Status Ledgers::Apply(const std::string& log, std::span<const RecordView> record
 }
 
 Status Ledgers::Rewind(const std::string& log, const Applied& /*committed*/) {
+  const MutexLock stepping(&stepping_);
   MutexLock lock(&mutex_);
   const bool doubted = logs_[log].doubted;
   const LedgerPosition at = doubted ? LedgerPosition() : logs_[log].ledger.position();
@@ -110,6 +117,44 @@ void Ledgers::SetDamaged(const std::string& log,
   if (packages != nullptr || logs_.contains(log)) logs_[log].damaged = std::move(packages);
 }
 
+void Ledgers::SetReleases(const std::string& log, const ReleaseNews& news) {
+  const MutexLock lock(&mutex_);
+  if (news.released == nullptr && news.cancelled.empty() && !logs_.contains(log)) return;
+  Log& own = logs_[log];
+  own.released = news.released;
+  own.agreed = news.agreed;
+  own.cancelled = news.cancelled;
+}
+
+Status Ledgers::Unname(const std::string& log, std::span<const DocumentChunks> documents) {
+  const MutexLock stepping(&stepping_);
+  RETURN_IF_ERROR(blobs_->Unname(log, documents));
+  const MutexLock lock(&mutex_);
+  logs_[log].ledger.Drop(documents);
+  return {};
+}
+
+Status Ledgers::Restart(const std::string& log) {
+  const MutexLock stepping(&stepping_);
+  return Take(log, {.cut = true, .position = {.root = merkle::EmptyRoot()}});
+}
+
+// No step may come between the look at the ledger and the deletion: it could go back.
+Status Ledgers::DeleteReleased(const std::string& log, std::span<const Digest> chunks, bool again,
+                               uint64_t ledger_to) {
+  const MutexLock stepping(&stepping_);
+  if (Documents(log).checked_to < ledger_to || FirstUnreadable(log) != 0) {
+    return {Code::kUnavailable, Msg("this site has not checked all its documents yet")};
+  }
+  return blobs_->DeleteReleased(log, chunks, again);
+}
+
+bool Ledgers::MayBeReleased(const std::string& log, uint64_t put) const {
+  const MutexLock lock(&mutex_);
+  const auto own = logs_.find(log);
+  return own != logs_.end() && own->second.agreed != nullptr && own->second.agreed->contains(put);
+}
+
 uint64_t Ledgers::FirstUnreadable(const std::string& log) const {
   const MutexLock lock(&mutex_);
   const auto own = logs_.find(log);
@@ -124,7 +169,14 @@ Status Ledgers::Forget(const std::string& log) {
   return blobs_->Remove(log);
 }
 
-Status Ledgers::Take(const std::string& log, const LedgerStep& step) {
+Status Ledgers::Take(const std::string& log, LedgerStep step) {
+  MutexLock lock(&mutex_);
+  uint64_t saved_to = logs_[log].saved_to;
+  if (const auto& released = logs_[log].released) {
+    std::erase_if(step.documents,
+                  [&](const DocumentChunks& one) { return released->contains(one.index); });
+  }
+  lock.Unlock();
   uint64_t told = 0;
   for (const DocumentChunks& document : step.documents) {
     // One line is enough for a whole gap.
@@ -133,9 +185,6 @@ Status Ledgers::Take(const std::string& log, const LedgerStep& step) {
     LogError("document_unreadable log={} index={} hint=\"see kembarctl verify\"", log,
              document.index);
   }
-  MutexLock lock(&mutex_);
-  uint64_t saved_to = logs_[log].saved_to;
-  lock.Unlock();
   // The step is saved first, so that after a restart the node knows at least what it has reported.
   if (step.cut || !step.documents.empty() ||
       step.position.index >= saved_to + kRecordsBetweenSaves) {
@@ -204,6 +253,7 @@ void Ledgers::Say(const std::string& log, size_t logs_lacking) {
     if (known == logs_.end()) return;  // the log has just been removed
     Log& own = known->second;
     Holding holding = blobs_->doubtful() || own.doubted ? Holding() : own.ledger.Statement();
+    holding.cancelled = own.cancelled;
     own.say_ms = MonoMs() + options_.pause_ms;
     if (own.said == nullptr || holding != *own.said) {
       const size_t listed = holding.missing.size() * std::max<size_t>(logs_lacking, 1);
@@ -258,7 +308,9 @@ DocumentsHere Ledgers::Documents(const std::string& log) const {
   const auto own = logs_.find(log);
   DocumentsHere here = own == logs_.end() ? Ledger().Documents() : own->second.ledger.Documents();
   if (blobs_->doubtful() || (own != logs_.end() && own->second.doubted)) here.checked_to = 0;
-  if (own != logs_.end()) here.damaged = own->second.damaged;
+  if (own == logs_.end()) return here;
+  here.damaged = own->second.damaged;
+  here.released = own->second.released;
   return here;
 }
 

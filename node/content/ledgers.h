@@ -31,6 +31,8 @@
 
 namespace kembar {
 
+struct ReleaseNews;
+
 struct LedgersOptions {
   // Hands a statement to the link layer; must not block. It is dropped if the peer is not linked.
   std::function<void(const std::string& peer, const std::string& log, const Holding&)> send;
@@ -68,6 +70,16 @@ class Ledgers final : public Fold {
   void Doubt();
   // Sets DocumentsHere::damaged.
   void SetDamaged(const std::string& log, std::shared_ptr<const std::set<std::string>> packages);
+  // Takes `released`, `agreed` and `cancelled`. From now on the ledger leaves the released puts
+  // out.
+  void SetReleases(const std::string& log, const ReleaseNews& news);
+  // These three are those of ReleaseHost.
+  Status Unname(const std::string& log, std::span<const DocumentChunks> documents);
+  Status Restart(const std::string& log);
+  Status DeleteReleased(const std::string& log, std::span<const Digest> chunks, bool again,
+                        uint64_t ledger_to);
+  // Whether another site may have let the content of this put go.
+  bool MayBeReleased(const std::string& log, uint64_t put) const;
   // The first record of the log that the ledger could not read; 0: none.
   uint64_t FirstUnreadable(const std::string& log) const;
   // The links call these.
@@ -93,17 +105,21 @@ class Ledgers final : public Fold {
     int64_t say_ms = 0;             // when the next statement may be made
     bool doubted = false;
     std::shared_ptr<const std::set<std::string>> damaged;
+    std::shared_ptr<const std::map<uint64_t, std::string>> released;
+    std::shared_ptr<const std::set<uint64_t>> agreed;
+    std::vector<std::string> cancelled;
   };
 
   void SayWhatIsDue();
   void CollectUnnamed();
-  Status Take(const std::string& log, const LedgerStep& step);
+  Status Take(const std::string& log, LedgerStep step) REQUIRES(stepping_);
   void Say(const std::string& log, size_t logs_lacking);
 
   const LedgersOptions options_;
   Engine* const engine_;
   BlobStore* const blobs_;
 
+  Mutex stepping_;  // held while a saved ledger changes; taken before mutex_
   mutable Mutex mutex_;
   std::map<std::string, Log> logs_ GUARDED_BY(mutex_);
   // What was said about logs that this node does not hold yet, by peer and by log.

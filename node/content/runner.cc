@@ -103,7 +103,8 @@ void BlobRunner::Do(blob::Look& action) {
     if (!engine_->Holds(look.log) || !blobs_->WhyRefused(look.log).empty()) {
       return Post(std::move(looked));
     }
-    const auto missing = blobs_->Missing(look.log, look.digests);
+    const Status noted = blobs_->NoteAsked(look.log, look.digests);
+    const auto missing = noted.ok() ? blobs_->Missing(look.log, look.digests) : noted;
     if (!missing.ok()) {
       LogError("chunks_unreadable error=\"{}\"", missing.status().ToString());
       return Post(std::move(looked));
@@ -230,6 +231,7 @@ Result<blob::EnsureChanged> BlobRunner::MirrorsOf(const std::string& log) const 
 Status BlobRunner::BeginEnsure(uint64_t id, const std::string& log,
                                const std::vector<Digest>& digests, uint64_t urgency) {
   ASSIGN_OR_RETURN(const blob::EnsureChanged now, MirrorsOf(log));
+  RETURN_IF_ERROR(blobs_->NoteAsked(log, digests));
   ASSIGN_OR_RETURN(const std::vector<Digest> missing, blobs_->Missing(log, digests));
   if (!missing.empty()) {
     return {Code::kPrecondition,

@@ -53,6 +53,9 @@ void SpotChecks::AskMirror(const std::string& log, const std::string& mirror, ui
     if (last.unanswered > 0 || !last.trouble.empty()) question = last.question;
   }
   if (question.index == 0 || question.index > held) question = Choose(log, mirror, held);
+  if (!question.chunk.empty() && !MustHold(log, DigestFromBytes(question.chunk))) {
+    question.chunk.clear();
+  }
   question.nonce = RandomBytes(kNonceBytes);
   Result<std::string> proof = ProofOf(log, question);
   if (!proof.ok()) return;  // the store has noted its own damage, and Repairs raises the alarm
@@ -64,6 +67,14 @@ void SpotChecks::AskMirror(const std::string& log, const std::string& mirror, ui
     ++asked.unanswered;
   }
   send_(mirror, log, question);
+}
+
+// A mirror with a shorter wait has let a released content go before this node does.
+bool SpotChecks::MustHold(const std::string& log, const Digest& chunk) const {
+  const Result<std::vector<uint64_t>> documents = blobs_->DocumentsWith(log, chunk);
+  return documents.ok() && !std::ranges::all_of(*documents, [&](uint64_t put) {
+           return ledgers_->MayBeReleased(log, put);
+         });
 }
 
 SpotCheck SpotChecks::Choose(const std::string& log, const std::string& mirror,

@@ -64,6 +64,7 @@ class SpotChecks {
   };
 
   void AskMirror(const std::string& log, const std::string& mirror, uint64_t held);
+  bool MustHold(const std::string& log, const Digest& chunk) const;
   SpotCheck Choose(const std::string& log, const std::string& mirror, uint64_t held) const;
   Result<std::string> ProofOf(const std::string& log, const SpotCheck& question) const;
   void Judge(const std::string& peer, const std::string& log, const SpotCheck& answer);

@@ -31,6 +31,7 @@ class StatementResponse;
 }  // namespace v1
 
 class Notary;
+class Releaser;
 
 // The parts of the node that the services use. These must outlive the services.
 struct ServiceParts {
@@ -42,6 +43,7 @@ struct ServiceParts {
   const Ledgers* ledgers = nullptr;  // null: nothing is known about documents
   const Repairs* repairs = nullptr;  // null: nothing is known about damage
   Notary* notary = nullptr;          // null: nothing is signed
+  Releaser* releaser = nullptr;      // null: nothing is released
 
   std::string node;     // this node's name
   std::string address;  // where tools and clients reach this node
@@ -69,6 +71,7 @@ std::unique_ptr<grpc::Service> NewBlobService(const ServiceParts& parts);
 std::unique_ptr<grpc::Service> NewTenderService(const ServiceParts& parts);
 std::unique_ptr<grpc::Service> NewAdminService(const ServiceParts& parts);
 std::unique_ptr<grpc::Service> NewCheckpointsService(const ServiceParts& parts);
+std::unique_ptr<grpc::Service> NewReleaseService(const ServiceParts& parts);
 // grpc.health.v1. gRPC's own version starts threads that take the sockets away from the loop.
 std::unique_ptr<grpc::Service> NewHealthService(const ServiceParts& parts);
 

@@ -254,7 +254,9 @@ Status ReplaceByEmptyTable(const DatabaseFile& table) {
 // are deleted. This function cuts them out of the file, which becomes sparse. A blob file begins
 // with a header of 30 bytes. Each blob has a header of 32 bytes, which begins with the sizes of key
 // and content; the key and the content follow. Blobs after a damaged header cannot be found.
-Status EraseBlobs(const std::string& file, const std::string& prefix) {
+Status EraseBlobs(const std::string& file,
+                  const std::function<bool(const std::string& key)>& goes) {
+  constexpr off_t kKeyBytesMax = 1'024;
   constexpr off_t kFileHeader = 30;
   constexpr size_t kBlobHeader = 32;
   const auto failed = [&file] {
@@ -262,15 +264,19 @@ Status EraseBlobs(const std::string& file, const std::string& prefix) {
   };
   const Fd fd(open(file.c_str(), O_RDWR | O_CLOEXEC));
   if (!fd.ok()) return failed();
-  std::string head(kBlobHeader + prefix.size(), '\0');
+  std::string head(kBlobHeader, '\0');
   for (off_t at = kFileHeader;
        pread(fd.get(), head.data(), head.size(), at) == static_cast<ssize_t>(head.size());) {
     ByteReader reader(head);
     const auto key = static_cast<off_t>(reader.U64());
     const auto content = static_cast<off_t>(reader.U64());
-    if (key <= 0 || content <= 0 || content > static_cast<off_t>(kChunkBytesMax)) break;
-    at += static_cast<off_t>(kBlobHeader) + key;
-    if (head.ends_with(prefix) &&
+    if (key <= 0 || key > kKeyBytesMax) break;
+    if (content <= 0 || content > static_cast<off_t>(kChunkBytesMax)) break;
+    at += static_cast<off_t>(kBlobHeader);
+    std::string name(static_cast<size_t>(key), '\0');
+    if (pread(fd.get(), name.data(), name.size(), at) != key) break;
+    at += key;
+    if (goes(name) &&
         fallocate(fd.get(), FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, at, content) != 0) {
       return failed();
     }

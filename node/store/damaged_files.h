@@ -8,6 +8,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -53,7 +54,7 @@ Status Blank(const DatabaseFile& table, const BadBlock& block);
 // Replaces a table that cannot be opened by one of the same size without entries.
 Status ReplaceByEmptyTable(const DatabaseFile& table);
 
-// Cuts the contents of all keys with this prefix out of a blob file.
-Status EraseBlobs(const std::string& file, const std::string& prefix);
+// Cuts the contents of the keys that `goes` accepts out of a blob file.
+Status EraseBlobs(const std::string& file, const std::function<bool(const std::string& key)>& goes);
 
 }  // namespace kembar

@@ -1,0 +1,284 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "node/release/releaser.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "node/service/clock.h"
+#include "node/service/log.h"
+#include "replicator/checkpoints/kept_notes.h"
+
+namespace kembar {
+namespace {
+
+constexpr std::chrono::milliseconds kReleaseTurn{500};
+constexpr std::chrono::milliseconds kAwaitLedgerStep{20};
+constexpr int64_t kAwaitLedgerMs = 5'000;
+
+}  // namespace
+
+// One log's keeper, and the node as that keeper sees it.
+class Releaser::Host final : public ReleaseHost {
+ public:
+  Host(Releaser* owner, const std::string& log)
+      : owner_(*owner), log_(log), keeper_(owner->engine_->store(), log, this, MonoMs()) {}
+
+  // `last`: the log is gone, so no later call runs.
+  Status With(const std::function<Status(ReleaseKeeper*)>& call, bool last = false) {
+    const MutexLock lock(&keeping_);
+    if (removed_) return {Code::kNotFound, Msg("log {} was removed", {log_})};
+    removed_ = last;
+    Status status = call(&keeper_);
+    const MutexLock of_owner(&owner_.mutex_);
+    owner_.LogOf(log_).busy = keeper_.busy();
+    return status;
+  }
+
+  // Only the releaser's thread calls this.
+  void Look(bool changed) {
+    const Status looked = With([changed](ReleaseKeeper* keeper) { return keeper->Look(changed); });
+    if (std::exchange(fault_, looked.ToString()) != looked.ToString() && !looked.ok()) {
+      LogError("release_fails log={} error=\"{}\"", log_, fault_);
+    }
+  }
+
+  int64_t NowMs() override { return MonoMs(); }
+
+  Result<ReleaseFacts> Facts() override {
+    ReleaseFacts facts;
+    facts.node = owner_.options_.node;
+    facts.wall_s = WallUs() / 1'000'000;
+    facts.wait_ms = owner_.wait_s() * 1'000;
+    ASSIGN_OR_RETURN(Engine::Statuses statuses, owner_.engine_->ReadStatus(log_));
+    facts.status = std::move(statuses.at(log_));
+    facts.keys = owner_.notary_->Keys(log_);
+    for (const Member& node : facts.status.control.config.Nodes()) {
+      if (node.name != facts.node)
+        facts.programs[node.name] = owner_.options_.program_of(node.name);
+    }
+    if (const Result<CheckpointNote> note = owner_.notary_->Cosigned(log_); note.ok()) {
+      facts.cosigned_to = note->checkpoint.size;
+    }
+    facts.ledger_to = LedgerTo();
+    facts.recovering = owner_.blobs_->recovering();
+    facts.told = owner_.ledgers_->Others(log_);
+    for (const Alarm& alarm : owner_.notary_->FactsOf(log_, facts.status).alarms) {
+      if (!alarm.key.empty()) facts.dispute = AlarmText({alarm.condition, alarm.values});
+    }
+    return facts;
+  }
+
+  Result<std::vector<OwnCosignature>> Cosignatures() override {
+    ASSIGN_OR_RETURN(const KeptCheckpoints kept, owner_.notary_->Kept(log_));
+    const std::string& node = owner_.options_.node;
+    std::vector<OwnCosignature> own;
+    for (const CheckpointNote& one : kept.notes) {
+      if (!IsCosignedBy(one.note, node)) continue;
+      own.push_back({one.checkpoint.size, CosignedAt(one.note, node)});
+    }
+    return own;
+  }
+
+  Result<std::string> Seal(std::string_view text) override { return owner_.notary_->Seal(text); }
+
+  Status Save(const std::string& name, std::string value) override {
+    return owner_.Save(log_ + "/" + name, std::move(value));
+  }
+
+  void Publish(const ReleaseNews& news) override {
+    owner_.blobs_->NoteAsks(log_, news.notes_asks);
+    owner_.ledgers_->SetReleases(log_, news);
+    const MutexLock lock(&owner_.mutex_);
+    owner_.LogOf(log_).alarms = news.alarms;
+  }
+
+  void Append(Draft draft) override {
+    AppendRequest request{.source = "node/" + owner_.options_.node, .drafts = {std::move(draft)}};
+    const auto last = owner_.engine_->store()->LastPosition(log_, request.source, UINT64_MAX);
+    request.position = (last.ok() ? last->position : 0) + 1;  // a wrong one is refused
+    owner_.engine_->Append(log_, std::move(request), [log = log_](const Reply& reply) {
+      if (reply.status.ok()) return;
+      LogWarning("release_not_recorded log={} error=\"{}\"", log, reply.status.ToString());
+    });
+  }
+
+  Result<std::vector<Digest>> Missing(std::span<const Digest> chunks) override {
+    return owner_.blobs_->Missing(log_, chunks);
+  }
+  Result<std::vector<uint64_t>> DocumentsWith(const Digest& chunk) override {
+    return owner_.blobs_->DocumentsWith(log_, chunk);
+  }
+  Status Unname(std::span<const DocumentChunks> documents) override {
+    return owner_.ledgers_->Unname(log_, documents);
+  }
+  Status RestartLedger() override {
+    LogWarning("release_lapsed log={}", log_);
+    return owner_.ledgers_->Restart(log_);
+  }
+  Status Delete(std::span<const Digest> chunks, bool again, uint64_t ledger_to) override {
+    RETURN_IF_ERROR(owner_.ledgers_->DeleteReleased(log_, chunks, again, ledger_to));
+    if (!again) LogWarning("contents_released log={} chunks={}", log_, chunks.size());
+    return {};
+  }
+
+ private:
+  // A record that the ledger could not read may name any chunk.
+  uint64_t LedgerTo() const {
+    const Ledgers& ledgers = *owner_.ledgers_;
+    const Applied at = ledgers.applied(log_);
+    const Result<Digest> root = owner_.engine_->store()->RootAt(log_, at.index);
+    if (!root.ok() || *root != at.root || ledgers.FirstUnreadable(log_) != 0) return 0;
+    return std::min(at.index, ledgers.Documents(log_).checked_to);
+  }
+
+  Releaser& owner_;
+  const std::string log_;
+  std::string fault_;  // of the last look
+  Mutex keeping_;      // taken before the releaser's locks
+  ReleaseKeeper keeper_ GUARDED_BY(keeping_);
+  bool removed_ GUARDED_BY(keeping_) = false;
+};
+
+Releaser::Releaser(ReleaserOptions options, Engine* engine, BlobStore* blobs, Ledgers* ledgers,
+                   Notary* notary)
+    : options_(std::move(options)),
+      engine_(engine),
+      blobs_(blobs),
+      ledgers_(ledgers),
+      notary_(notary),
+      file_(options_.data + "/checkpoints/releases") {}
+
+Releaser::~Releaser() = default;
+
+Releaser::Log& Releaser::LogOf(const std::string& log) {
+  Log& known = logs_[log];
+  if (known.host == nullptr) known.host = std::make_shared<Host>(this, log);
+  return known;
+}
+
+void Releaser::Start() {
+  MutexLock of_file(&file_mutex_);
+  const Result<size_t> lost_lines = file_.Load();
+  unreadable_ = lost_lines.status();
+  std::map<std::string, std::map<std::string, std::string>> saved;  // by log
+  for (const auto& [name, value] : file_.values()) {
+    const size_t slash = name.rfind('/');
+    if (slash != name.npos) saved[name.substr(0, slash)][name.substr(slash + 1)] = value;
+  }
+  const bool damaged = voiding_ = !lost_lines.ok() || *lost_lines > 0;
+  of_file.Unlock();
+  if (damaged) LogWarning("release_signatures_void error=\"{}\"", "their file is damaged");
+  for (const std::string& log : engine_->Logs()) {
+    const Status started =
+        With(log, [&](ReleaseKeeper* keeper) { return keeper->Start(saved[log], damaged); });
+    if (!started.ok()) LogError("release_fails log={} error=\"{}\"", log, started.ToString());
+  }
+  of_file.Lock();
+  voiding_ = false;
+  if (const Status synced = file_.Sync(); !synced.ok()) {
+    LogError("release_fails error=\"{}\"", synced.ToString());
+  }
+  thread_.Every(kReleaseTurn, [this] { Turn(); });
+}
+
+void Releaser::Stop() {
+  thread_.Stop();
+  MutexLock lock(&mutex_);
+  const std::map<std::string, Log> logs = logs_;
+  lock.Unlock();
+  for (const auto& [log, known] : logs) {
+    const Status saved =
+        known.host->With([](ReleaseKeeper* keeper) { return keeper->SaveWaits(); });
+    if (!saved.ok()) LogError("release_fails log={} error=\"{}\"", log, saved.ToString());
+  }
+}
+
+Status Releaser::Save(const std::string& name, std::string value) {
+  const MutexLock lock(&file_mutex_);
+  RETURN_IF_ERROR(unreadable_);
+  file_.Set(name, std::move(value));
+  return voiding_ ? Status() : file_.Sync();
+}
+
+void Releaser::Turn() {
+  std::vector<std::pair<std::shared_ptr<Host>, bool>> due;
+  {
+    const MutexLock lock(&mutex_);
+    for (auto& [log, known] : logs_) {
+      if (known.changed || known.busy) due.emplace_back(known.host, known.changed);
+      known.changed = false;
+    }
+  }
+  for (const auto& [host, changed] : due) host->Look(changed);
+}
+
+Status Releaser::With(const std::string& log, const std::function<Status(ReleaseKeeper*)>& call) {
+  MutexLock lock(&mutex_);
+  const std::shared_ptr<Host> host = LogOf(log).host;
+  lock.Unlock();
+  return host->With(call);
+}
+
+void Releaser::AwaitLedger(const std::string& log) {
+  const uint64_t commit = engine_->CommitIndex(log);
+  const int64_t until_ms = MonoMs() + kAwaitLedgerMs;
+  while (ledgers_->applied(log).index < commit && MonoMs() < until_ms) {
+    MutexLock lock(&mutex_);
+    never_.WaitUntil(&lock, Workers::Clock::now() + kAwaitLedgerStep);
+  }
+}
+
+std::vector<Alarm> Releaser::AlarmsOf(const std::string& log) const {
+  const MutexLock lock(&mutex_);
+  const auto known = logs_.find(log);
+  return known == logs_.end() ? std::vector<Alarm>() : known->second.alarms;
+}
+
+// ---- The fold ----------------------------------------------------------------------------------
+
+Applied Releaser::applied(const std::string& log) const {
+  const MutexLock lock(&mutex_);
+  const auto known = logs_.find(log);
+  return known == logs_.end() ? Applied() : known->second.applied;
+}
+
+Status Releaser::Apply(const std::string& log, std::span<const RecordView> records,
+                       const Applied& end) {
+  const bool concerned = std::ranges::any_of(records, [](const RecordView& record) {
+    return record.index == 0 || IsControl(record.kind) || ReleaseBook::Concerns(record);
+  });
+  const MutexLock lock(&mutex_);
+  Log& known = LogOf(log);
+  known.applied = end;
+  known.changed = known.changed || concerned;
+  return {};
+}
+
+Status Releaser::Rewind(const std::string& log, const Applied& committed) {
+  const MutexLock lock(&mutex_);
+  Log& known = LogOf(log);
+  known.applied = committed;
+  known.changed = true;
+  return {};
+}
+
+Status Releaser::Forget(const std::string& log) {
+  MutexLock lock(&mutex_);
+  const std::shared_ptr<Host> host = LogOf(log).host;
+  lock.Unlock();
+  // This waits for a step that is under way. It fails only if an earlier call has done so.
+  host->With([](ReleaseKeeper* /*keeper*/) { return Status(); }, /*last=*/true).IgnoreError();
+  blobs_->NoteAsks(log, false);
+  lock.Lock();
+  logs_.erase(log);
+  lock.Unlock();
+  const MutexLock of_file(&file_mutex_);
+  const std::map<std::string, std::string> values = file_.values();
+  for (const auto& [name, value] : values) {
+    if (name.substr(0, name.rfind('/')) == log) file_.Set(name, {});
+  }
+  return unreadable_.ok() ? file_.Sync() : Status();
+}
+
+}  // namespace kembar

@@ -1,0 +1,218 @@
+// SPDX-License-Identifier: Apache-2.0
+// What people ask of a keeper: to plan, list, sign and cancel.
+#include <algorithm>
+#include <utility>
+
+#include "replicator/base/config_text.h"
+#include "replicator/base/escape.h"
+#include "replicator/release/keeper.h"
+
+namespace kembar {
+namespace {
+
+Status NothingToRelease(const std::string& path, const VersionsOfPath& found) {
+  const std::string name = PlainLine(path);
+  if (found.superseded.empty() && found.living == 0) {
+    return {Code::kNotFound, Msg("the log has no file or folder {}", {name}),
+            Msg("write it from the directory of the documents on, such as 2026/tender.pdf")};
+  }
+  if (found.superseded.empty()) {
+    return {Code::kPrecondition,
+            Msg("{} is still there, and has no deleted or replaced version", {name}),
+            Msg("delete it in the application first, and wait until the agent has recorded that")};
+  }
+  return {
+      Code::kPrecondition,
+      Msg("each deleted or replaced version of {} is released already, or is too young", {name})};
+}
+
+}  // namespace
+
+ReleaseView ReleaseKeeper::ViewOf(const ReleaseEntry& entry, const Order& order) const {
+  const OwnRelease& own = order.own;
+  ReleaseView view;
+  view.id = entry.id;
+  view.digest = entry.digest;
+  view.reason = entry.order.reason;
+  view.ordered = entry.ordered;
+  view.bytes = own.person.empty() ? order.bytes.value_or(0) : own.bytes;
+  const bool was_gone = !order.holds.value_or(true);
+  if (entry.Gone() && was_gone) {
+    for (const auto& [site, act] : entry.unchecked) view.signed_by[site] = act.person;
+  }
+  for (const auto& [site, act] : entry.signatures) {
+    if (site != facts_.node || !own.person.empty() || was_gone) view.signed_by[site] = act.person;
+  }
+  if (own.swept || was_gone) {
+    view.state = ReleaseState::kDone;
+    return view;
+  }
+  view.cancelled_by = own.cancelled_by.empty() ? CancellerOf(entry, facts_) : own.cancelled_by;
+  if (!own.done && !view.cancelled_by.empty()) {
+    view.state = ReleaseState::kCancelled;
+    return view;
+  }
+  if (!own.done) view.unsigned_sites = UnsignedSites(entry, own, facts_);
+  view.wait_left_ms = std::max<int64_t>(facts_.wait_ms - own.waited_ms, 0);
+  if (!view.unsigned_sites.empty()) {
+    view.why = Msg("it lacks the signature of {}", {AndMsg(view.unsigned_sites)});
+    return view;
+  }
+  view.state = ReleaseState::kWaiting;
+  view.why = order.held.empty() ? Msg("all sites have signed, and this one waits")
+                                : Msg("this site keeps them for now: {}", {order.held});
+  return view;
+}
+
+Status ReleaseKeeper::AddDetails(const ReleaseOrder& order, const ReleaseSurvey& survey,
+                                 ReleaseView* view) const {
+  const LogAsOf now = AsOf(facts_.status.commit_index);
+  for (const auto& [item, file] : survey.files) view->files.push_back(file);
+  ASSIGN_OR_RETURN(view->packages, PackagesOfRelease(now, survey));
+  ASSIGN_OR_RETURN(const ChunksOfRelease chunks, ChunksOf(survey, order.puts));
+  if (view->state != ReleaseState::kDone) view->bytes = chunks.bytes;
+  view->shared_bytes = chunks.shared_bytes;
+  const std::vector<uint64_t> others(chunks.others.begin(), chunks.others.end());
+  return ForEachDocumentOf(now, others, [view](const RecordView& /*record*/, Document document) {
+    view->other_paths.insert(std::move(document.path));
+    return Status();
+  });
+}
+
+Status ReleaseKeeper::Describe(const ReleaseEntry& entry, bool details, ReleaseView* view) {
+  Order& order = orders_.at(entry.id);
+  *view = ViewOf(entry, order);
+  if (order.own.unnamed) view->released_puts = order.own.puts;
+  const bool needs_bytes = order.own.person.empty() && !order.bytes;
+  if (!details && !needs_bytes) return {};
+  ASSIGN_OR_RETURN(const ReleaseSurvey survey, Survey(entry.order));
+  if (needs_bytes) {
+    ASSIGN_OR_RETURN(const ChunksOfRelease chunks, ChunksOf(survey, entry.order.puts));
+    view->bytes = chunks.bytes;
+    if (facts_.ledger_to >= entry.order.size) order.bytes = chunks.bytes;
+  }
+  return details ? AddDetails(entry.order, survey, view) : Status();
+}
+
+Result<const ReleaseEntry*> ReleaseKeeper::Find(const std::string& id) {
+  RETURN_IF_ERROR(Read(/*changed=*/true));
+  const ReleaseEntry* const entry = book_.Find(id);
+  if (entry != nullptr) return entry;
+  return Status(Code::kNotFound, Msg("log {} has no release {} at this site", {log_, Quoted(id)}),
+                Msg("see: kembarctl release list"));
+}
+
+Result<ReleasePlan> ReleaseKeeper::Plan(const std::string& path, int64_t older_than_s,
+                                        std::string reason) {
+  if (older_than_s < 0) return Status(Code::kInvalid, Msg("an age cannot be negative"));
+  RETURN_IF_ERROR(Read(/*changed=*/true));
+  RETURN_IF_ERROR(CheckReleaseFeature(facts_, facts_.status.role == Role::kPrimary));
+  ReleaseOrder order{.log_uuid = facts_.status.control.log_uuid,
+                     .size = facts_.status.commit_index,
+                     .reason = std::move(reason)};
+  ASSIGN_OR_RETURN(order.root, store_->RootAt(log_, order.size));
+  for (const Member& node : facts_.status.control.config.Nodes()) order.sites.push_back(node.name);
+  std::ranges::sort(order.sites);
+  ASSIGN_OR_RETURN(const VersionsOfPath found, FindVersionsOfPath(AsOf(order.size), path));
+  ASSIGN_OR_RETURN(const std::vector<OwnCosignature> cosignatures, host_->Cosignatures());
+  const uint64_t old_to =
+      older_than_s == 0 ? order.size : HeldAt(cosignatures, facts_.wall_s - older_than_s);
+  ReleasePlan plan;
+  for (const VersionsOfPath::Put& put : found.superseded) {
+    if (put.superseded_at > old_to || (news_.released && news_.released->contains(put.index))) {
+      continue;
+    }
+    if (order.puts.size() < kReleasePutsMax) {
+      order.puts.push_back(put.index);
+    } else {
+      ++plan.left_over;
+    }
+  }
+  if (order.puts.empty()) return NothingToRelease(path, found);
+  RETURN_IF_ERROR(ValidateReleaseOrder(order));
+  plan.record = {.package = kNoPackage, .payload = EncodeReleaseOrder(order)};
+  ReleaseView& view = plan.view;
+  view.digest = Sha256({plan.record.payload});
+  view.id = ReleaseId(view.digest);
+  view.reason = order.reason;
+  view.unsigned_sites = order.sites;
+  view.wait_left_ms = facts_.wait_ms;
+  plan.record.item = ReleaseItem({ReleaseAct::kOrder, view.id});
+  ASSIGN_OR_RETURN(const ReleaseSurvey survey, Survey(order));
+  RETURN_IF_ERROR(CheckContents(survey, view.id));
+  if (found.is_folder) RETURN_IF_ERROR(CheckOldVersions(survey, cosignatures, facts_.wall_s));
+  RETURN_IF_ERROR(AddDetails(order, survey, &view));
+  return plan;
+}
+
+// An order that cannot be described is listed nevertheless, so that a person can cancel it.
+Result<std::vector<ReleaseView>> ReleaseKeeper::List(const std::string& id, bool details) {
+  RETURN_IF_ERROR(id.empty() ? Read(/*changed=*/true) : Find(id).status());
+  std::vector<ReleaseView> views;
+  for (const auto& [one, entry] : book_.entries()) {
+    if (!id.empty() && one != id) continue;
+    ReleaseView& view = views.emplace_back();
+    const Status described = Describe(entry, details, &view);
+    if (described.code() != Code::kPrecondition && details) RETURN_IF_ERROR(described);
+    if (!described.ok()) view.why = described.what();
+  }
+  std::ranges::sort(views, {}, [](const ReleaseView& view) { return view.ordered.index; });
+  Publish();
+  return views;
+}
+
+Result<Draft> ReleaseKeeper::Sign(const std::string& id, const Digest& digest, ReleaseSeal seal) {
+  ASSIGN_OR_RETURN(const ReleaseEntry* const entry, Find(id));
+  if (entry->digest != digest) {
+    return Status(Code::kPrecondition, Msg("this site has another order under the id {}", {id}));
+  }
+  Order& order = orders_.at(id);
+  RETURN_IF_ERROR(NoteCancel(*entry, &order));
+  const ReleaseView view = ViewOf(*entry, order);
+  if (view.state == ReleaseState::kCancelled) {
+    return Status(Code::kPrecondition,
+                  Msg("release {} was cancelled by {}", {id, PlainLine(view.cancelled_by)}));
+  }
+  if (order.own.done || view.state == ReleaseState::kDone) {
+    return Status(Code::kPrecondition, Msg("release {} is done already at this site", {id}));
+  }
+  RETURN_IF_ERROR(CheckReleaseFeature(facts_, /*all_known=*/false));
+  ASSIGN_OR_RETURN(const ReleaseSurvey survey, Survey(entry->order));
+  RETURN_IF_ERROR(CheckContents(survey, id));
+  ASSIGN_OR_RETURN(const ChunksOfRelease chunks, ChunksOf(survey, entry->order.puts));
+  ASSIGN_OR_RETURN(seal.note, host_->Seal(ReleaseTextOfSite(ReleaseAct::kSigned, digest,
+                                                            facts_.node, seal.person)));
+  Draft record{.package = kNoPackage,
+               .item = ReleaseItem({ReleaseAct::kSigned, id, facts_.node}),
+               .payload = EncodeReleaseSeal(seal)};
+  RETURN_IF_ERROR(DecodeReleaseSeal(record.payload).status());
+  OwnRelease own = order.own;
+  if (own.person.empty() || own.digest != digest) {
+    own.person = seal.person;
+    own.waited_ms = 0;
+  }
+  own.digest = digest;
+  own.bytes = chunks.bytes;
+  RETURN_IF_ERROR(Remember(id, std::move(own)));
+  Publish();
+  return record;
+}
+
+// An order that was signed here can be cancelled even while the log cannot be read, or hides it.
+Result<Draft> ReleaseKeeper::Cancel(const std::string& id, const std::string& person,
+                                    std::string_view reason) {
+  if (!orders_.contains(id)) RETURN_IF_ERROR(Find(id).status());
+  Order& order = orders_.at(id);
+  if (order.own.done || !order.holds.value_or(true)) {
+    return Status(Code::kPrecondition, Msg("release {} is done already at this site", {id}));
+  }
+  if (order.own.cancelled_by.empty()) order.own.cancelled_by = CancellerName(person);
+  const Status saved = Remember(id, order.own);
+  Publish();
+  RETURN_IF_ERROR(saved);
+  return Draft{.package = kNoPackage,
+               .item = ReleaseItem({ReleaseAct::kCancelled, id}),
+               .payload = EncodeReleaseCancel(reason.substr(0, kReleaseReasonBytesMax))};
+}
+
+}  // namespace kembar
