@@ -120,8 +120,8 @@ Result<Answer> RunIncidentExpect(Context* context, const IncidentOptions& option
   const Json answer = {{"source", OrNull(!source.empty(), source)},
                        {"seconds", *for_s},
                        {"until", JsonTime(WallUs() + *for_s * 1'000'000)}};
-  return Answer{answer, Line(*for_s == 0 ? "No loss is expected any more."
-                                         : "Losses until {until:time} raise no incident.")};
+  return Answer{answer, *for_s == 0 ? Line("No loss is expected any more.")
+                                    : Line("Losses until {until:time} raise no incident.")};
 }
 
 }  // namespace
