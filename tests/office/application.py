@@ -86,10 +86,13 @@ class Application:
         self.as_postgres(f"CREATE ROLE {ROLE} LOGIN PASSWORD '{PASSWORD}'; CREATE DATABASE {DATABASE} OWNER {ROLE};"
                          f"CREATE DATABASE epns_latihan OWNER {ROLE}")
         self.server.shell(f"useradd --create-home {USER}; install -d -m 750 -o {USER} -g {USER} /home/file {UPLOADS}")
+        self.fill()
+        assert not self.faults, self.faults
+
+    def fill(self):
         self.server.shell(f"umask 077; cd {UPLOADS}; for n in $(seq 40); do mkdir $n;"
                           f" head -c $((n * 5000)) /dev/urandom >\"$n/{TITLE} $n.pdf\"; done", USER)
         self.sql(SCHEMA)
-        assert not self.faults, self.faults
 
     def sql(self, statement):
         self._run(statement, f"{self.psql} -Xq -v ON_ERROR_STOP=1 -c {shlex.quote(statement)}")
