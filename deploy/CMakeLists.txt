@@ -85,8 +85,7 @@ install(FILES completion/kembarctl DESTINATION share/bash-completion/completions
 # What programs read is not below share/doc, because small systems leave that folder out.
 install(FILES config/spse-mapping.toml notify/notify.toml DESTINATION share/kembar COMPONENT tools)
 install(PROGRAMS ../tools/reader/kembar_read.py DESTINATION share/kembar COMPONENT tools)
-install(DIRECTORY ../docs/ DESTINATION share/doc/kembar-tools COMPONENT tools FILES_MATCHING PATTERN *.md)
-install(FILES ../README.md DESTINATION share/doc/kembar-tools COMPONENT tools)
+install(SCRIPT manual.cmake COMPONENT tools)
 kembar_install_examples(tools config/thresholds.toml monitoring/alerts.yml monitoring/dashboard.json)
 
 install(PROGRAMS setup.sh DESTINATION bin RENAME kembar-setup COMPONENT setup)

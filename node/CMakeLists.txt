@@ -40,11 +40,17 @@ kembar_floor(kembar_watch watch kembar_view kembar_config)
 kembar_floor(kembar_http http kembar_watch)
 pkg_check_modules(PAGES REQUIRED IMPORTED_TARGET libmicrohttpd md4c-html)
 target_link_libraries(kembar_http PRIVATE PkgConfig::PAGES OpenSSL::Crypto)
-# The page `/runbook` shows docs/, wherever the node runs.
-set(runbook ${PROJECT_SOURCE_DIR}/docs/runbook)
-set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${runbook}.md ${runbook}.id.md)
-file(READ ${runbook}.md english)
-file(READ ${runbook}.id.md indonesian)
+# The page `/runbook` shows the guide's pages for a bad day, wherever the node runs. Each title becomes a section.
+set(english "# Runbook\n")
+set(indonesian "# Panduan operasi\n")
+foreach(page 08-take-over.md 09-go-home.md 10-get-something-back.md 11-answer-an-alarm.md)
+  set(guide ${PROJECT_SOURCE_DIR}/docs/guide)
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${guide}/${page} ${guide}/id/${page})
+  file(READ ${guide}/${page} text)
+  string(APPEND english "\n#${text}")
+  file(READ ${guide}/id/${page} text)
+  string(APPEND indonesian "\n#${text}")
+endforeach()
 file(GENERATE OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/runbook_text.cc CONTENT
 "namespace kembar {
 extern const char* const kRunbookEnglish = R\"md(${english})md\";

@@ -77,7 +77,7 @@ HttpAnswer RenderReport(const NodeSnapshot& snapshot, const HttpQuery& query,
 Words FailureWords(const Status& failure);
 HttpAnswer RenderFailure(const HttpQuery& query, const Status& failure);
 
-// The runbook (docs/runbook.md, docs/runbook.id.md), so that nobody has to look for it on the day
+// The runbook (pages 8 to 11 of docs/guide/), so that nobody has to look for it on the day
 // of a disaster. It is compiled into the program. `query`: lang; section, a number (default: all).
 HttpAnswer RenderRunbook(const HttpQuery& query);
 // Adds a link to the section that says what to do about this alarm, if there is one.

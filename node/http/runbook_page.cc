@@ -5,6 +5,7 @@
 #include <md4c-html.h>
 
 #include <algorithm>
+#include <utility>
 
 namespace kembar {
 
@@ -14,18 +15,47 @@ extern const char* const kRunbookIndonesian;
 
 namespace {
 
-// A section of the runbook, from the text of its heading on; empty: there is none. Section 0 is the
-// beginning, with the title of the whole. Both languages have the same sections.
-std::string_view RunbookSection(Language language, size_t number) {
+// The numbers by which addresses and alarms name sections. They stay when a section moves.
+constexpr std::pair<size_t, std::string_view> kRunbookNumbers[] = {
+    {1, "The server room is lost"},
+    {2, "The server comes back"},
+    {3, "The line is down"},
+    {4, "The disk is full"},
+    {5, "A package is missing"},
+    {6, "A source has sent nothing"},
+    {7, "Two sites contradict each other"},
+    {8, "A site has the wrong data directory"},
+    {9, "A disk with errors"},
+    {10, "A drill did not pass"},
+    {11, "The agent raises an alarm"},
+    {12, "Stop and start"},
+    {13, "Certificates"},
+    {14, "Much was lost at once"},
+    {15, "Both sites are lost"},
+    {15, "The archive raises an alarm"},
+};
+
+// A section of the runbook, from the text of its heading on; empty: there is none. Place 0 has the
+// title of the whole. Both languages have the same sections at the same places.
+std::string_view RunbookSection(Language language, size_t place) {
   std::string_view text = language == Language::kEnglish ? kRunbookEnglish : kRunbookIndonesian;
-  for (; number > 0; --number) text.remove_prefix(std::min(text.find("\n## ", 1), text.size()));
+  for (; place > 0; --place) text.remove_prefix(std::min(text.find("\n## ", 1), text.size()));
   text.remove_prefix(std::min(text.find_first_not_of("\n# "), text.size()));
   return text.substr(0, text.find("\n## "));
 }
 
-std::string RunbookTitle(Language language, size_t number) {
-  const std::string_view section = RunbookSection(language, number);
+std::string RunbookTitle(Language language, size_t place) {
+  const std::string_view section = RunbookSection(language, place);
   return std::string(section.substr(0, section.find('\n')));
+}
+
+// The number of the section at this place; 0 for the beginning of a page.
+size_t RunbookNumber(size_t place) {
+  const std::string title = RunbookTitle(Language::kEnglish, place);
+  for (const auto& [number, heading] : kRunbookNumbers) {
+    if (heading == title) return number;
+  }
+  return 0;
 }
 
 // The name by which Markdown links to a heading: "the-line-is-down".
@@ -39,6 +69,13 @@ std::string RunbookAnchor(const std::string& title) {
   return anchor;
 }
 
+bool HasRunbookAnchor(Language language, std::string_view anchor) {
+  for (size_t place = 1; !RunbookSection(language, place).empty(); ++place) {
+    if (RunbookAnchor(RunbookTitle(language, place)) == anchor) return true;
+  }
+  return false;
+}
+
 // A link to a section leads into the whole runbook. The node has no other page of the manual, so a
 // link to one becomes its text.
 void WriteWithLinks(std::string_view html, HtmlPage* page) {
@@ -48,18 +85,20 @@ void WriteWithLinks(std::string_view html, HtmlPage* page) {
     html.remove_prefix(at + kOpen.size());
     const std::string target(html.substr(0, html.find('"')));
     const size_t begin = html.find('>') + 1, end = html.find(kClose);
-    const bool inner = target.starts_with('#');
-    if (inner) page->Html(R"(<a href="{}">)", {page->Url("runbook", {}) + target});
+    const size_t mark = target.find('#');
+    const bool inner =
+        mark != std::string::npos && HasRunbookAnchor(page->language, target.substr(mark + 1));
+    if (inner) page->Html(R"(<a href="{}">)", {page->Url("runbook", {}) + target.substr(mark)});
     page->Trusted(html.substr(begin, end - begin + (inner ? kClose.size() : 0)));
     html.remove_prefix(end + kClose.size());
   }
   page->Trusted(html);
 }
 
-void WriteSection(size_t number, HtmlPage* page) {
-  const std::string title = RunbookTitle(page->language, number);
-  if (number > 0) page->Html("<h2 id=\"{}\">{}</h2>\n", {RunbookAnchor(title), title});
-  const std::string_view text = RunbookSection(page->language, number).substr(title.size());
+void WriteSection(size_t place, HtmlPage* page) {
+  const std::string title = RunbookTitle(page->language, place);
+  if (place > 0) page->Html("<h2 id=\"{}\">{}</h2>\n", {RunbookAnchor(title), title});
+  const std::string_view text = RunbookSection(page->language, place).substr(title.size());
   std::string html;
   const auto append = [](const MD_CHAR* part, MD_SIZE size, void* out) {
     static_cast<std::string*>(out)->append(part, size);
@@ -72,10 +111,12 @@ void WriteSection(size_t number, HtmlPage* page) {
 
 void WriteContents(HtmlPage* page) {
   page->Html("<ol>");
-  for (size_t number = 1; !RunbookSection(page->language, number).empty(); ++number) {
+  for (size_t place = 1; !RunbookSection(page->language, place).empty(); ++place) {
+    const size_t number = RunbookNumber(place);
+    if (number == 0) continue;
     page->Html("<li>");
     page->Link("runbook", {{"log", page->Asked("log")}, {"section", std::to_string(number)}},
-               RunbookTitle(page->language, number));
+               RunbookTitle(page->language, place));
   }
   page->Html("</ol>\n");
 }
@@ -93,8 +134,8 @@ HttpAnswer RenderRunbook(const HttpQuery& query) {
             {title, page.Say(Words("This guide is for the IT staff. Its names, times and numbers "
                                    "are examples: use those that your own commands print."))});
   if (asked.empty()) WriteContents(&page);
-  for (size_t number = 0; !RunbookSection(page.language, number).empty(); ++number) {
-    if (asked.empty() || asked == std::to_string(number)) WriteSection(number, &page);
+  for (size_t place = 0; !RunbookSection(page.language, place).empty(); ++place) {
+    if (asked.empty() || asked == std::to_string(RunbookNumber(place))) WriteSection(place, &page);
   }
   return page.End();
 }
@@ -104,9 +145,13 @@ void LinkToRunbook(const Alarm& alarm, HtmlPage* page) {
   size_t section = InfoOf(alarm.condition).runbook;
   if (section == 0 && !alarm.source.empty()) section = kAgentSection;
   if (section == 0) return;
+  size_t named = 0;  // of several sections with this number, the last one tells of alarms
+  for (size_t place = 1; !RunbookSection(Language::kEnglish, place).empty(); ++place) {
+    if (RunbookNumber(place) == section) named = place;
+  }
   page->Html(" ");
   page->Link("/runbook", {{"section", std::to_string(section)}},
-             RunbookTitle(page->language, 0) + ": " + RunbookTitle(page->language, section));
+             RunbookTitle(page->language, 0) + ": " + RunbookTitle(page->language, named));
 }
 
 }  // namespace kembar

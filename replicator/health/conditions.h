@@ -185,7 +185,7 @@ struct ConditionInfo {
   Words advice;
   Condition condition;
   Severity severity;
-  uint8_t runbook = 0;     // which section of docs/runbook.md says more, counted from 1; 0: none
+  uint8_t runbook = 0;     // which section says more (node/http/runbook_page.cc); 0: none
   bool unhealthy = false;  // the process itself is in trouble: /healthz answers 503
   Demand demand = Demand::kAct;
 };

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """An office with SPSE's chain from a package to a file: paket, lelang_seleksi, peserta, dok_penawaran, content, file.
-It has the plain roles of docs/install.md, the test schema, and the mapping that users get."""
+It has the plain roles of the guide, the test schema, and the mapping that users get."""
 import hashlib
 import json
 import os

@@ -183,6 +183,6 @@ class PgTest(ClusterTest):
 
 
 class CaptureTest(PgTest):
-    """The application and the agent have the plain roles of docs/install.md. `server.admin` is the superuser."""
+    """The application and the agent have the plain roles of the guide. `server.admin` is the superuser."""
 
     OFFICE = DATABASE

@@ -69,7 +69,7 @@ class SqlError(AssertionError):
 class PgServer:
     """One server. `settings` are additional lines of postgresql.conf. `programs` is the directory of the
     server's programs, if it is not the installed server. `office` names a database that is set up as
-    docs/install.md says: it belongs to the plain role epns, which also runs all SQL there."""
+    the guide says: it belongs to the plain role epns, which also runs all SQL there."""
 
     def __init__(self, name="postgres", settings=None, programs=None, office=None):
         self.office = office

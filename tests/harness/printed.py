@@ -1,23 +1,39 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The commands that the README, the install guide and the runbooks print. A test takes them from here:
+"""The commands that the README and the guide print. A test takes them from here:
 
     server.shell(printed(RUNBOOK, "kembarctl incident close *", N=4711))
 
 printed_test.py looks for these calls, and fails if a page prints a command that no test takes.
 """
 import fnmatch
+import glob
 import os
 import re
 
 from cluster import SOURCE
 
-README, INSTALL, RUNBOOK, RUNBOOK_ID = "README.md", "docs/install.md", "docs/runbook.md", "docs/runbook.id.md"
+PAGES = range(1, len(glob.glob("docs/guide/[0-9]*.md", root_dir=SOURCE)) + 1)
 PROGRAMS = ("kembar[a-z-]*|sudo|runuser|systemctl|journalctl|timedatectl|smartctl|apt|apt-get|dpkg|yum|dnf|rpm|tar|curl"
             "|export|install|touch|rm|cp|mv|mount|umount|chown|chmod|kill|vi|psql|createdb|dropdb|python3|git|cmake|ip")
 # In running text, a command is a program with arguments, a script of the source tree, or a statement of SQL.
 INLINE = re.compile(rf"([A-Z_]+=\S+ )*(\S*/)?({PROGRAMS}) .+|(deploy|tests)/\S+\.sh( .*)?"
                     r"|(SELECT|ALTER|CREATE|DROP|GRANT) .+")
 BLOCK = re.compile(r"(?ms)^ *```(\w*)\n(.*?)^ *```")
+
+
+def guide_page(number, language="en"):
+    (page,) = glob.glob(f"docs/guide/{'' if language == 'en' else language + '/'}{number:02}-*.md", root_dir=SOURCE)
+    return page
+
+
+README = "README.md"
+INSTALL = (*map(guide_page, PAGES[:7]), "docs/more/install-by-hand.md")
+RUNBOOK = tuple(map(guide_page, PAGES[7:]))  # the pages for a bad day
+
+
+def text_of(page):
+    with open(os.path.join(SOURCE, page), encoding="utf-8") as file:
+        return file.read()
 
 
 def commands_in(text):
@@ -35,9 +51,10 @@ def commands_in(text):
     return [command for command in found if command]
 
 
-def commands_of(page):
-    with open(os.path.join(SOURCE, page), encoding="utf-8") as file:
-        return commands_in(file.read())
+def commands_of(pages):
+    """The commands of one page, or of several."""
+    pages = [pages] if isinstance(pages, str) else pages
+    return [command for page in pages for command in commands_in(text_of(page))]
 
 
 def printed(page, pattern, replace=None, **values):

@@ -11,6 +11,7 @@ import textwrap
 
 import interfaces
 from cluster import SOURCE, program, run
+from printed import PAGES, guide_page, text_of
 
 MADE = "<!-- The rest is made from the programs: see docs/internals/testing.md. -->\n"
 KEYS = "| key | default | range | meaning |\n| --- | --- | --- | --- |\n"
@@ -20,8 +21,9 @@ PARTS = {"kembar_": "A node", "kembar_log_": "A log at a node", "kembar_agent_":
          "kembar_agent_documents_": "The capture of files", "kembar_agent_sink_": "The warm copy of a database",
          "kembar_agent_documents_sink_": "The warm copy of files"}
 ALARM_WORDS = {
-    "en": {"note": "Note", "do": "What to do", "accept": "A person can accept this gap."},
-    "id": {"note": "Catatan", "do": "Yang harus dilakukan", "accept": "Kekurangan ini dapat diterima oleh seseorang."}}
+    "en": {"note": "Note", "do": "What to do", "accept": "A person can accept this gap.", "see": "See also"},
+    "id": {"note": "Catatan", "do": "Yang harus dilakukan", "see": "Lihat juga",
+           "accept": "Kekurangan ini dapat diterima oleh seseorang."}}
 
 
 def path_of(page):
@@ -123,14 +125,28 @@ def keys_page(page, daemon):
     return "".join(parts)
 
 
+def runbook_links(language):
+    """The link to each section of the runbook, by the number that alarms give it."""
+    numbers = {heading: int(number) for number, heading
+               in re.findall(r'\{(\d+), "(.*)"\},', text_of("node/http/runbook_page.cc"))}
+    links = {}
+    for page in PAGES[7:]:
+        english, own = (re.findall(r"(?m)^## (.*)", text_of(guide_page(page, one))) for one in ("en", language))
+        for heading, title in zip(english, own):
+            target = guide_page(page, language).replace("docs", "..", 1)
+            links[numbers[heading]] = f"[{title}]({target}#{title.lower().replace(' ', '-')})"
+    return links
+
+
 def alarms_page(page, language):
-    words = ALARM_WORDS[language]
+    words, links = ALARM_WORDS[language], runbook_links(language)
     entries = []
     for alarm in sorted(tables()["alarms"][language], key=lambda one: one["id"]):
         severity = words["note"] if alarm["note"] else alarm["severity"]
         meaning = alarm["meaning"] + (f" {words['accept']}" if alarm["acceptable"] else "")
         entries.append(f"## {alarm['id']}\n" + folded(f"> {severity}: {literal(alarm['sentence'])}") + "\n" +
-                       folded(meaning) + "\n" + folded(f"**{words['do']}:** {literal(alarm['advice'])}"))
+                       folded(meaning) + "\n" + folded(f"**{words['do']}:** {literal(alarm['advice'])}") +
+                       (f"\n{words['see']}: {links[alarm['runbook']]}.\n" if alarm["runbook"] else ""))
     return with_opening(page, entries)
 
 

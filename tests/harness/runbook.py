@@ -1,22 +1,20 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Reads the commands of the runbook's first two sections, in either language.
+"""Reads the steps of the guide's pages for the disaster and for the way home, in either language.
 
 A step begins with its number in bold. The words before a block of commands say where it is typed.
 """
-import os
 import re
 
-from cluster import SOURCE
+from printed import guide_page, text_of
 
-FILES = {"en": "runbook.md", "id": "runbook.id.md"}
-DISASTER, WAY_HOME = 1, 2
+DISASTER, WAY_HOME = 8, 9
 # The steps that takeover_long_test.py follows.
 TYPED_STEPS = {(DISASTER, 2), (DISASTER, 3), (WAY_HOME, 1), (WAY_HOME, 3), (WAY_HOME, 4), (WAY_HOME, 5), (WAY_HOME, 6)}
 
 
 def section(language, number):
-    with open(os.path.join(SOURCE, "docs", FILES[language]), encoding="utf-8") as page:
-        return re.split(r"(?m)^## ", page.read())[number]
+    """The first section of that page."""
+    return re.split(r"(?m)^## ", text_of(guide_page(number, language)))[1]
 
 
 def commands(language, number):

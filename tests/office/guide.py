@@ -1,23 +1,25 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Reads the commands of docs/install.md, and types them as they are printed.
+"""Reads the commands of the guide's page "Install", and types them as they are printed.
 
 The numbered sections are the way from the packages to a protected office. The words before a block of commands say
 where it is typed. Section 1 has a table instead, with one command for each kind of system.
 """
-import os
 import re
 
-from cluster import SOURCE, wait_for
+from cluster import wait_for
+from printed import guide_page, text_of
 from servers import Terminal
+from shown import Screen
 
 TYPED_SECTIONS = (2, 3, 4)
-PLACES = {"in tebo:": ["tebo"], "in jambi:": ["jambi"], "at both sites:": ["tebo", "jambi"]}
+PLACES = {"in tebo:": ["tebo"], "in jambi:": ["jambi"], "at both sites:": ["tebo", "jambi"],
+          "di tebo:": ["tebo"], "di jambi:": ["jambi"], "di kedua situs:": ["tebo", "jambi"]}
+YES = {"en": "yes\n", "id": "ya\n"}
 
 
-def sections():
+def sections(language="en"):
     """The text of each numbered section, by its number."""
-    with open(os.path.join(SOURCE, "docs", "install.md"), encoding="utf-8") as page:
-        found = re.findall(r"^## (\d)\. (.*?)(?=^## |\Z)", page.read(), re.M | re.S)
+    found = re.findall(r"^## (\d)\. (.*?)(?=^## |\Z)", text_of(guide_page(3, language)), re.M | re.S)
     return {int(number): text for number, text in found}
 
 
@@ -25,10 +27,10 @@ def install_command(system):
     return re.search(rf"^\| {re.escape(system)} \| `(.*?)` \|$", sections()[1], re.M).group(1)
 
 
-def commands(number):
+def commands(number, language="en"):
     """The commands of a section, each with the site at which it is typed."""
     found = []
-    for before, block in re.findall(r"(.*?)\n```sh\n(.*?)\n```", sections()[number], re.S):
+    for before, block in re.findall(r"(.*?)\n```sh\n(.*?)\n```", sections(language)[number], re.S):
         sites = [sites for words, sites in PLACES.items() if " ".join(before.lower().split()).endswith(words)]
         assert sites, f"the guide does not say where this is typed: {block}"
         found += [(site, line) for site in sites[0] for line in block.split("\n")]
@@ -39,13 +41,16 @@ def commands(number):
 class Reader:
     """The person who follows the guide. `typed` lists the commands of each site, `shown` what each has printed."""
 
-    def __init__(self, servers, application):
-        self.servers, self.application = servers, application
-        self.typed, self.shown = {site: [] for site in servers}, {}
+    def __init__(self, servers, application, language="en"):
+        self.servers, self.application, self.language = servers, application, language
+        self.typed, self.shown, self.screen = {site: [] for site in servers}, {}, Screen(language)
 
     def _type(self, site, line):
         self.typed[site].append(line)
-        return Terminal(self.servers[site], line)
+        return Terminal(self.servers[site], f"export KEMBAR_LANG={self.language}; {line}")
+
+    def _finish(self, terminal, site, line):
+        self.shown[site, line] = self.screen.note(line, terminal.finish())
 
     def install(self, systems):
         """`systems` says for each site which row of the table is its system."""
@@ -54,25 +59,25 @@ class Reader:
 
     def set_up(self):
         """Accepts each proposal of `init` that is right, and reads the code to the other site."""
-        first, second = commands(2)
+        first, second = commands(2, self.language)
         tebo = self._type(*first)
         accept_site(tebo)
-        code = tebo.expect(r"this code: +(\S+)\n").group(1)
+        code = tebo.expect(r"(?:this code|kode ini): +(\S+)\n").group(1)
         jambi = self._type(*second)
         accept_site(jambi)
-        jambi.answer("Code that the other site shows: ", code + "\n")
-        self.shown[second] = jambi.finish()
-        tebo.answer(r"SPSE's database.*\]: ", "\n")
-        tebo.answer(r"SPSE's uploads.*: ", self.application.typed_folder + "\n")
-        tebo.expect("SPSE has no database during this restart")
+        jambi.answer("(Code that the other site shows|Kode yang .*): ", code + "\n")
+        self._finish(jambi, *second)
+        tebo.answer(r"(SPSE's database|Basis data SPSE).*\]: ", "\n")
+        tebo.answer(r"(SPSE's uploads|unggahan SPSE).*: ", self.application.typed_folder + "\n")
+        tebo.expect("SPSE has no database during this restart|SPSE tanpa basis data")
         with self.application.paused():
-            tebo.answer("Type yes or no: ", "yes\n")
-            tebo.expect("PostgreSQL runs again")
-        self.shown[first] = tebo.finish()
+            tebo.answer("(Type yes or no|Ketik ya atau tidak): ", YES[self.language])
+            tebo.expect("PostgreSQL (runs again|berjalan lagi)")
+        self._finish(tebo, *first)
 
     def follow(self, number, only_at=None):
         """Types the commands of a section. Each must succeed."""
-        for site, line in commands(number):
+        for site, line in commands(number, self.language):
             if only_at not in (None, site):
                 continue
             if edited := re.match(r"vi (\S+)", line):
@@ -85,9 +90,9 @@ class Reader:
         """False: it has failed in the one way for which the guide says to type it again."""
         terminal = self._type(site, line)
         try:
-            self.shown[site, line] = terminal.finish()
+            self._finish(terminal, site, line)
         except AssertionError:
-            if "not captured completely" not in terminal.shown:
+            if not re.search(r"not\s+captured\s+completely|belum\s+terekam\s+lengkap", terminal.shown):
                 raise
         return (site, line) in self.shown
 
@@ -98,5 +103,5 @@ class Reader:
 
 
 def accept_site(terminal):
-    for question in ("This site", "Domain of its institution", "Address for the other site"):
+    for question in ("(This site|Nama situs)", "Domain ", "(Address for the other site|Alamat untuk)"):
         terminal.answer(question + r".*\]: ", "\n")

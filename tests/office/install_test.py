@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""The office follows docs/install.md on Debian 12 while its application works. Afterwards the same servers show what
+"""The office installs Kembar by the guide, on Debian 12, while its application works. Then the same servers show what
 `doctor` and `support` do, and that `init` changes nothing in PostgreSQL unless a person agrees.
 
 The servers take long to make, so this is one test.
@@ -12,7 +12,7 @@ from application import DATABASE, PASSWORD, TITLE, UPLOADS, USER
 from cluster import main, wait_for
 from guide import accept_site
 from office import DebianPostgres, OfficeTest
-from printed import INSTALL, printed
+from printed import INSTALL, RUNBOOK, printed
 from servers import Terminal
 
 CODE = "7KQP-2MXD-9RTE"
@@ -31,6 +31,7 @@ class InstallTest(OfficeTest):
         self.assert_mirror_has_everything()
         self.assertEqual(self.tebo.shell(f"find {UPLOADS} ! -user {USER}"), "")
         self.check_the_application_notices_harm()
+        self.check_the_guide_shows_what_was_printed(reader.screen)
         self.check_doctor_misses_the_agent()
         self.check_support_keeps_secrets()
         self.check_scripts_change_nothing()
@@ -55,10 +56,14 @@ class InstallTest(OfficeTest):
         wait_for(f"doctor to say Safe in {server.name}",
                  lambda: server.try_shell("kembarctl doctor").out.startswith("Safe: "), 150, poll_s=2)
 
-    def check_doctor_misses_the_agent(self):
+    def check_the_guide_shows_what_was_printed(self, screen):
         self.assign_documents()
         for server in self.servers.values():
             self.wait_safe(server)
+        screen.note("kembarctl status", self.tebo.shell("kembarctl status"))
+        self.assertFalse(differences := screen.differences(3), "\n".join(differences))
+
+    def check_doctor_misses_the_agent(self):
         self.assertNotIn("source leave", self.tebo.shell("kembarctl doctor"))
         self.tebo.shell("systemctl stop kembar-agent")
         told = self.tebo.try_shell(printed(INSTALL, "kembarctl doctor"))
@@ -89,7 +94,7 @@ class InstallTest(OfficeTest):
                      "kembar_agent_retained_wal_bytes", "reconciled tables=", "kembard, running: ok"):
             self.assertIn(fact, text)
         self.assertIn("exists already", self.tebo.try_shell("kembarctl support --to bantuan.txt").err)
-        self.assertIn("support.txt", self.tebo.shell(printed(INSTALL, "kembarctl support *")))
+        self.assertIn("support.txt", self.tebo.shell(printed(RUNBOOK, "kembarctl support *")))
         broken = self.tebo.shell("kembarctl --tls-cert /nowhere --output json support --to rusak.txt")
         self.assertEqual(json.loads(broken)["unread"], ["status"])
         self.application.as_postgres(f'DROP TABLE "{TITLE} 987654321"', DATABASE)

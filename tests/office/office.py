@@ -113,7 +113,7 @@ class OfficeTest(unittest.TestCase):
         return Terminal(self.servers[site], f"stty cols 80; KEMBAR_LANG={language} {line}")
 
     def join_tebo(self, language):
-        """The first step of the runbook's way home, for a new server."""
+        """The first step of the runbook's way home, for a new server. Returns what each command has shown."""
         invite, join = [(site, line) for step, site, line in commands(language, WAY_HOME) if step == 1]
         jambi = self.type_in(language, *invite)
         jambi.expect(re.escape(join[1]))
@@ -121,9 +121,11 @@ class OfficeTest(unittest.TestCase):
         tebo = self.type_in(language, *join)
         tebo.answer(r"\(HOST:PORT\).*\]: ", "\n")
         tebo.answer(r"(Code|Kode).*: ", code + "\n")
-        print(tebo.finish(), jambi.finish(), flush=True)
+        shown = {join[1]: tebo.finish(), invite[1]: jambi.finish()}
+        print(*shown.values(), flush=True)
         wait_for("Tebo to catch up", lambda: self.status(self.jambi)["state"] == "protected", 90, poll_s=1)
         self.step("a new server has joined in Tebo")
+        return shown
 
     def open_office(self, postgres, systems):
         """`systems` names the system of each site, as the guide's table does."""
@@ -155,17 +157,18 @@ class OfficeTest(unittest.TestCase):
         return self.tebo.shell(f"ls -ld /home/file {UPLOADS} {UPLOADS}/[0-9]* {UPLOADS}/[0-9]*/* | cut -c 1-11;"
                                f" stat -c '%U %G' /home/file {UPLOADS} {UPLOADS}/[0-9]*/*")
 
-    def follow_the_guide(self):
+    def follow_the_guide(self, language="en"):
         """From the packages to a restore drill. Returns the reader."""
         rights = self.rights_of_uploads()
-        reader = Reader(self.servers, self.application)
+        reader = Reader(self.servers, self.application, language)
         reader.install(self.systems)
         self.step("Kembar is installed")
         reader.set_up()
         self.step("the first copy is finished")
         for site, typed in reader.typed.items():
             self.assertLessEqual(len(typed), 6, site)
-        self.assertRegex(reader.shown["tebo", "kembarctl init"], r"(?s)First copy: 100 %.*first copy is finished")
+        self.assertRegex(reader.shown["tebo", "kembarctl init"],
+                         r"(?s)First copy: 100 %.*first copy is finished|Salinan pertama: 100 %.*pertama selesai")
         reader.follow(3)
         for site, mailbox in self.mailboxes.items():
             self.assertIn(f"piket@{site}.example", [message["to"] for message in mailbox.messages()])

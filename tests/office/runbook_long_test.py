@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """One bad week in the office: each smaller accident of the runbook happens, and its commands are typed as printed.
 
-takeover_long_test.py follows the first two sections. The servers take long to make, so this is one test.
+takeover_long_test.py follows the disaster and the way home. The servers take long to make, so this is one test.
 """
 import contextlib
 import json
@@ -16,7 +16,7 @@ from office import DebianPostgres, OfficeTest
 from printed import INSTALL, RUNBOOK, printed
 from servers import Terminal
 
-TENDER_CODE, BID = 10074391000, "2026/07/penawaran.pdf"
+TENDER_CODE, BID = 10074391000, "2026/07/329777.pdf"
 PACKAGE = f"""
 ALTER TABLE lelang_seleksi ALTER lls_id TYPE bigint; ALTER TABLE peserta ALTER lls_id TYPE bigint;
 ALTER SEQUENCE lelang_seleksi_lls_id_seq AS bigint;
@@ -108,7 +108,7 @@ class RunbookTest(OfficeTest):
         self.wait_captured()
         self.wait_safe()
         elsewhere = [printed(RUNBOOK, "export KEMBAR_NODE=*"), printed(RUNBOOK, "export KEMBAR_LOG=*")]
-        self.until(self.jambi, "; ".join([*elsewhere, printed(RUNBOOK, "kembarctl check")]), r"\A\w* ?OK")
+        self.until(self.jambi, "; ".join([*elsewhere, printed(INSTALL, "kembarctl check")]), r"\A\w* ?OK")
         self.assertIn("Time zone", self.tebo.shell(printed(INSTALL, "timedatectl *")))
         self.assertIn("--code", self.tebo.shell(printed(INSTALL, "kembarctl init --help")))
         self.assertIn("revoke", self.tebo.shell(printed(INSTALL, "kembar-certificates --help")))
@@ -169,7 +169,7 @@ class RunbookTest(OfficeTest):
         number = self.wait_incident("rows-lost")
         self.type(self.tebo, printed(RUNBOOK, "kembarctl incident close *", N=number, TEXT="wanted"), agree=number)
         self.assertEqual(self.incidents(), [])
-        self.assertIn("raise no incident", self.type(self.tebo, printed(RUNBOOK, "kembarctl incident expect *")))
+        self.assertIn("raise no incident", self.type(self.tebo, printed(INSTALL, "kembarctl incident expect *")))
         self.tebo.shell("kembarctl incident expect --for 0")
 
     def rows_are_lost(self):
@@ -218,7 +218,7 @@ class RunbookTest(OfficeTest):
         self.tebo.shell(f"echo '{line}' >>/etc/kembar/authorities.pem")
         self.until(self.tebo, printed(RUNBOOK, "kembarctl status"), "Jambi cannot be asked")
         self.jambi.shell("mkdir /srv/offline; mv /etc/kembar/authority.key /srv/offline")
-        self.type(self.jambi, printed(RUNBOOK, "sudo kembar-certificates renew *", replace={"/DISK": "/srv/offline"}))
+        self.type(self.jambi, printed(RUNBOOK, "kembar-certificates renew *", replace={"/DISK": "/srv/offline"}))
         self.jambi.shell("mv /srv/offline/authority.key /etc/kembar")
         in_folder(printed(RUNBOOK, "kembar-certificates person *", NAME="budi"))
         self.wait_safe()

@@ -250,7 +250,7 @@ class Terminal:
 
     def finish(self, code=0, seconds=240):
         """Waits for the end, and says yes if apt asks, or if Kembar asks about three packages.
-        Returns all that the command has shown."""
+        Returns all that the command has shown. With the code None, it may end in any way."""
         deadline = time.monotonic() + seconds * PATIENCE
         while self._read(deadline):
             if self.shown.endswith("[Y/n] "):
@@ -259,5 +259,5 @@ class Terminal:
                 os.write(self.keyboard, b"yes\n")
         os.close(self.keyboard)
         ended = self.process.wait()
-        assert ended == code, f"{self.what} has ended with {ended}:\n{self.shown[-3000:]}"
+        assert code in (None, ended), f"{self.what} has ended with {ended}:\n{self.shown[-3000:]}"
         return self.shown

@@ -23,7 +23,7 @@ import time
 
 from cluster import PATIENCE, Awaited, main, say, wait_for
 from guide import install_command
-from printed import RUNBOOK, printed
+from printed import INSTALL, printed
 from redmine import ARCHIVE, MAPPING, UPLOADS, USER, RedmineTest
 from servers import Terminal
 
@@ -42,7 +42,7 @@ class Monitoring:
     """Runs `kembarctl check` at the two sites in turn. A check is excused if a restart lasts at its begin or end."""
 
     def __init__(self, servers):
-        self.servers, self.line = list(servers), printed(RUNBOOK, "kembarctl check")
+        self.servers, self.line = list(servers), printed(INSTALL, "kembarctl check")
         self.made, self.excused, self.bad = 0, 0, []
         self.event, self._restarting, self._ok_at = "the first uploads", False, {}
         self._stop, self._thread = threading.Event(), threading.Thread(target=self._watch)
@@ -163,7 +163,7 @@ class SilenceTest(RedmineTest):
         self.application.sql("TRUNCATE rekap; SELECT pg_sleep(5);" + FILL_REPORT)
 
     def a_purge_is_announced(self):
-        self.tebo.shell(printed(RUNBOOK, "kembarctl incident expect *"))
+        self.tebo.shell(printed(INSTALL, "kembarctl incident expect *"))
         self.application.delete_project("lama", self.expired)
 
     def the_purge_is_over(self):

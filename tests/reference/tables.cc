@@ -18,6 +18,7 @@ nlohmann::ordered_json AlarmEntries(Language language) {
                        {"severity", SeverityWord(info.severity, language)},
                        {"note", info.demand == Demand::kNothing},
                        {"acceptable", info.demand == Demand::kActOrAccept},
+                       {"runbook", info.runbook},
                        {"sentence", TextIn(language, SentenceWithoutValues(info))},
                        {"meaning", TextIn(language, MeaningOf(info.condition))},
                        {"advice", TextIn(language, info.advice)}});

@@ -297,7 +297,7 @@ TakeoverPlan PlanTakeover(const TakeoverFacts& facts) {
   }
   if (any && facts.lacks_notifier) {
     plan.warnings.push_back(
-        Msg("This server can tell nobody of an alarm. See step 3 of docs/install.md."));
+        Msg("This server can tell nobody of an alarm. See page 3 of the guide, step 3."));
   }
   const auto if_any = [any](const Msg& text) { return any ? text : Msg(); };
   plan.steps = {

@@ -240,7 +240,7 @@ void SurveyAgent(const TakeoverSetting& setting, const std::map<std::string, Wri
   if (!InstalledProgram("kembar-agent").starts_with('/')) {
     facts->agent_lacks.emplace_back(Code::kNotFound,
                                     Msg("the package kembar-agent is not installed"),
-                                    Msg("install it as docs/install.md says"));
+                                    Msg("install it as page 3 of the guide says"));
   }
   const Result<TlsFiles> tls =
       FindAgentCertificate(config_dir, setting.local, setting.options.tls, /*make=*/false);

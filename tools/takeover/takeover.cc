@@ -49,8 +49,8 @@ Msg RestForPeople(const TakeoverJournal& journal, const std::string& config_dir)
   }
   if (std::error_code error;
       config_dir == kConfigDir && !std::filesystem::exists(config_dir + "/notify.toml", error)) {
-    tasks.push_back(Msg("This server can tell nobody of an alarm. See step 3 of docs/install.md.") +
-                    "\n");
+    tasks.push_back(
+        Msg("This server can tell nobody of an alarm. See page 3 of the guide, step 3.") + "\n");
   }
   if (!journal.site_lost && !journal.former_host.empty()) {
     tasks.push_back(Msg("On {}, where SPSE was:", {journal.former_host}) +

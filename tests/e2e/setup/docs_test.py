@@ -1,12 +1,14 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""The manual describes today's product: its links lead somewhere, and it tells no history. No program is started."""
+"""The manual is of today: its links lead somewhere, also when it is installed, and it tells no history."""
 import glob
 import os
 import re
+import tempfile
 import unittest
 
-from cluster import SOURCE, main
+from cluster import SOURCE, main, run
+from manual import dead_links, faults_of_installed
 
 PAGES = sorted(glob.glob("*.md", root_dir=SOURCE) +
                glob.glob("docs/**/*.md", root_dir=SOURCE, recursive=True) +
@@ -29,11 +31,6 @@ def prose(page):
     return " ".join(re.sub(r"(?ms)^ *```.*?^ *```", "", read(page)).split())
 
 
-def anchors(page):
-    headings = re.findall(r"(?m)^#+ (.*)", re.sub(r"(?ms)^ *```.*?^ *```", "", read(page)))
-    return {re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-") for heading in headings}
-
-
 class DocsTest(unittest.TestCase):
     maxDiff = None
 
@@ -48,12 +45,22 @@ class DocsTest(unittest.TestCase):
             self.assertRegex(text, pattern)
 
     def test_links_lead_to_headings(self):
-        dead = []
-        for page in PAGES:
-            for target, anchor in re.findall(r"\]\(([^)#:]*)#([^)]+)\)", prose(page)):
-                if anchor not in anchors(os.path.join(os.path.dirname(page), target) if target else page):
-                    dead.append((page, f"{target}#{anchor}"))
-        self.assertEqual(dead, [])
+        self.assertEqual(dead_links(SOURCE, PAGES), [])
+
+    def test_each_page_is_in_the_index_of_its_folder(self):
+        for page in glob.glob("docs/**/*.md", root_dir=SOURCE, recursive=True):
+            folder, name = os.path.split(page)
+            index, link = ("README.md", page) if name == "README.md" else (f"{folder}/README.md", name)
+            self.assertTrue(f"]({link})" in read(index), f"{index} has no link to {page}")
+
+    def test_the_installed_manual_needs_nothing_else(self):
+        prefix = self.enterContext(tempfile.TemporaryDirectory(prefix="kembar-manual-"))
+        done = run("cmake", f"-DCMAKE_INSTALL_PREFIX={prefix}", "-P", os.path.join(SOURCE, "deploy", "manual.cmake"))
+        self.assertEqual(done.code, 0, str(done))
+        manual = os.path.join(prefix, "share", "doc", "kembar-tools")
+        self.assertEqual(faults_of_installed(manual, SOURCE), [])
+        os.remove(os.path.join(manual, "docs", "images", "status-page.png"))
+        self.assertIn(("README.md", "docs/images/status-page.png", ""), faults_of_installed(manual, SOURCE))
 
 
 if __name__ == "__main__":

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""The packages. Two machines are installed from Debian's three and joined as docs/install.md says, and come to
+"""The packages. Two machines are installed from Debian's three and joined as the guide says, and come to
 "protected"; an upgrade, a removal and a purge keep the tender data. The three portable ones have the same content, set
 themselves up, and have units that systemd 219 can read.
 
@@ -15,6 +15,7 @@ import unittest
 
 from cluster import SOURCE, run, wait_for
 from machine import ADDRESSES, Machine, connect, make_packages
+from manual import faults_of_installed
 
 SERVICES = ["kembard.service", "kembar-agent.service", "kembar-guard.service", "kembar-notify.service",
             "kembar-drill.service", "kembar-archive.service"]
@@ -182,6 +183,15 @@ class PackageTest(unittest.TestCase):
         tebo.shell("test -x /t/opt/kembar/share/kembar/kembar_read.py")
         tebo.shell("cd /t/opt/kembar/share/licenses && ls {libc6,openssl,libpq5}/copyright common-licenses/LGPL-2.1")
         self.assertNotRegex(tebo.shell("rpm -qp --requires --provides /mnt/*.rpm"), r"\.so|python|Zstd")
+
+    def test_each_installer_has_a_manual_whose_links_work(self):
+        for unpack, prefix in (("dpkg-deb -x {}/kembar-tools_*.deb .", "usr"),
+                               ("dpkg-deb -x {}/kembar-portable_*.deb .", "opt/kembar"),
+                               ("rpm2archive - <$(echo {}/*.rpm) | tar -xz ./opt/kembar/share", "opt/kembar")):
+            with self.subTest(unpack), tempfile.TemporaryDirectory(prefix="kembar-manual-") as root:
+                done = run("env", "-C", root, "bash", "-ec", unpack.format(self.packages), seconds=120)
+                self.assertEqual(done.code, 0, str(done))
+                self.assertEqual(faults_of_installed(f"{root}/{prefix}/share/doc/kembar-tools", SOURCE), [])
 
     def test_the_portable_deb_sets_itself_up_and_leaves_the_data(self):
         tebo = self.machines[0]

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Each command that the README, the install guide and the runbooks print is taken by a test that types it.
+"""Each command that the README and the guide print is taken by a test that types it.
 
 This test starts no program. The tests that it finds may belong to either tier.
 """
@@ -13,7 +13,8 @@ import unittest
 import printed
 import runbook
 from cluster import SOURCE, main
-from printed import INSTALL, README, RUNBOOK, RUNBOOK_ID, commands_in, commands_of
+from printed import INSTALL, PAGES, README, RUNBOOK, commands_in, commands_of, guide_page, text_of
+from shown import missing_line, outputs_in
 
 sys.path.append(os.path.join(SOURCE, "tests", "office"))
 import guide  # noqa: E402
@@ -55,11 +56,28 @@ class PrintedTest(unittest.TestCase):
 
     def test_a_test_types_each_command(self):
         taken = {*taken_by_calls(), *taken_by_steps()}
-        self.assertEqual([(page, command) for page in (README, INSTALL, RUNBOOK, RUNBOOK_ID)
+        self.assertEqual([(page, command) for page in (README, *INSTALL, *RUNBOOK)
                           for command in commands_of(page) if command not in taken], [])
 
-    def test_both_runbooks_print_the_same_commands(self):
-        self.assertEqual(commands_of(RUNBOOK_ID), commands_of(RUNBOOK))
+    def test_both_languages_have_the_same_commands_and_sections(self):
+        for number in PAGES:
+            english, indonesian = (text_of(guide_page(number, language)) for language in ("en", "id"))
+            with self.subTest(page=number):
+                self.assertEqual(commands_in(indonesian), commands_in(english))
+                self.assertEqual(indonesian.count("\n## "), english.count("\n## "))
+
+    def test_an_output_belongs_to_the_command_before_it(self):
+        text = "```text\na picture\n```\n```sh\nkembarctl a\n```\n```text\nA\n```\n`kembarctl b`\n```text\nB\n```"
+        self.assertEqual(outputs_in(text), [("kembarctl a", "A\n"), ("kembarctl b", "B\n")])
+
+    def test_only_values_and_line_breaks_may_differ_from_a_shown_output(self):
+        shown = "Safe: up to 18:19:45 WIB, 4 s ago.\n…\nThe code: ZCJD-SPZG-UXQ6 …\n"
+        real = "Safe: up to 1:02:03\nUTC, 12 min ago.\nMore.\nThe code: AAAA-BBBB-CCCC here\n"
+        self.assertIsNone(missing_line(shown, real))
+        for wrong in (real.replace("Safe", "Unsafe"), real.replace("up to", "until"), real.replace("ago.", "ago"),
+                      real.replace("1:02:03", "noon")):
+            self.assertEqual(missing_line(shown, wrong), shown.split("\n")[0])
+        self.assertEqual(missing_line("b\na", "a b"), "a")
 
     def test_what_counts_as_a_command(self):
         text = ("Type `sudo kembarctl\ndoctor` if `status` says `there are two sites`, or `DROP ROLE a`.\n"

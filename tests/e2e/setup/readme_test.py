@@ -2,7 +2,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Types the commands of the README as they are printed, in a network of its own where the README's ports are free.
 The quickstart uses the programs that are built already. tests/run.sh is what runs this test."""
-import glob
 import os
 import re
 import signal
@@ -48,10 +47,6 @@ class Readme(ClusterTest):
         self.assertEqual(len(re.findall(r"^paket/\d+ .* complete$", done.out, re.M)), 40, str(done))
         quickstart.send_signal(signal.SIGTERM)
         self.assertEqual(quickstart.wait(60), 128 + signal.SIGTERM)
-
-    def test_every_page_is_in_the_table(self):
-        table = read(SOURCE, "README.md").split("## Documentation")[1]
-        self.assertEqual([page for page in glob.glob("docs/*.md", root_dir=SOURCE) if f"]({page})" not in table], [])
 
 
 if __name__ == "__main__":

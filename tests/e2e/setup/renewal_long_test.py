@@ -28,12 +28,12 @@ class RenewalTest(InitCase):
                 shutil.move(os.path.join(server.folder, name), server.disk)
 
     def shell(self, server, line, code=0):
-        done = run("env", "-C", server.folder, "sh", "-ec", line.replace("sudo kembar-certificates", MAKER))
+        done = run("env", "-C", server.folder, "sh", "-ec", line.replace("kembar-certificates", MAKER))
         self.assertEqual(done.code, code, str(done))
         return done
 
     def renew(self, server, disk=None, code=0):
-        line = printed(RUNBOOK, "sudo kembar-certificates renew *", replace={"/DISK": disk or server.disk})
+        line = printed(RUNBOOK, "kembar-certificates renew *", replace={"/DISK": disk or server.disk})
         return self.shell(server, line, code)
 
     def alarms(self):
@@ -104,7 +104,7 @@ class RenewalTest(InitCase):
             server.sees("tebo", "tebo", "jambi")
 
     def trust(self):
-        self.shell(self.tebo, printed(RUNBOOK, "sudo kembar-certificates trust *",
+        self.shell(self.tebo, printed(RUNBOOK, "kembar-certificates trust *",
                                       FILE=os.path.join(self.jambi.folder, "authority.pem")))
 
     def test_the_offline_disk_says_what_it_lacks(self):

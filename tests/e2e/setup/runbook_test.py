@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Both runbooks print the same few commands, and kembarctl knows them. The test bed of the office types them."""
+"""The runbook prints the same few commands in both languages, and kembarctl knows them.
+The test bed of the office types them."""
 import re
 import shlex
 import unittest

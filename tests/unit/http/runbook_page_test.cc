@@ -30,6 +30,35 @@ TEST(RunbookPage, AnAlarmLeadsToItsSection) {
   EXPECT_THAT(LinkFor(Condition::kPaused, Language::kEnglish), Not(HasSubstr("section")));
 }
 
+TEST(RunbookPage, TheReleasedNumbersKeepTheirSections) {
+  const std::vector<std::string> released = {"The server room is lost",
+                                             "The server comes back",
+                                             "The line is down",
+                                             "The disk is full",
+                                             "A package is missing",
+                                             "A source has sent nothing",
+                                             "Two sites contradict each other",
+                                             "wrong data directory",
+                                             "A disk with errors",
+                                             "A drill did not pass",
+                                             "The agent raises an alarm",
+                                             "Stop and start",
+                                             "Certificates",
+                                             "Much was lost at once",
+                                             "Both sites are lost"};
+  for (size_t i = 0; i < released.size(); ++i) {
+    EXPECT_THAT(RenderRunbook({{"section", std::to_string(i + 1)}, {"lang", "en"}}).body,
+                HasSubstr(released[i] + "</h2>"));
+  }
+  EXPECT_THAT(LinkFor(Condition::kArchiveLate, Language::kIndonesian),
+              HasSubstr("section=15&amp;lang=id\">Panduan operasi: Arsip memberi alarm<"));
+}
+
+TEST(RunbookPage, ALinkToAnotherOfItsPagesStaysALink) {
+  EXPECT_THAT(RenderRunbook({{"section", "1"}, {"lang", "en"}}).body,
+              HasSubstr("#the-line-is-down\">"));
+}
+
 TEST(RunbookPage, ShowsOneSectionOrAll) {
   const std::string line = RenderRunbook({{"section", "3"}, {"lang", "en"}}).body;
   EXPECT_THAT(line, HasSubstr("<h2 id=\"the-line-is-down\">The line is down</h2>"));

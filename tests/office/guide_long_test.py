@@ -1,0 +1,173 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""An office reads the whole guide, once in each language. Each output that the guide shows must be printed.
+
+The test prints all that the commands have printed, so a page can be corrected from it.
+"""
+import contextlib
+
+from application import DATABASE, PASSWORD, ROLE, UPLOADS, USER
+from cluster import Awaited, main, say, wait_for
+from guide import Reader
+from office import DebianPostgres, OfficeTest
+from printed import INSTALL, PAGES, RUNBOOK, printed
+from runbook import DISASTER, WAY_HOME, commands
+from tenders import Tenders
+
+BIDS = [f"{UPLOADS}/2026/07/{number}.pdf" for number in (329777, 329784, 329791)]  # of paket/4711
+
+
+class GuideTest(OfficeTest):
+    application_class = Tenders
+
+    def test_english(self):
+        self.read_the_guide("en")
+
+    def test_indonesian(self):
+        self.read_the_guide("id")
+
+    def read_the_guide(self, language):
+        self.open_office(DebianPostgres(), {"tebo": "Debian 12", "jambi": "Debian 12"})
+        for server in self.servers.values():
+            server.shell("ln -sf /usr/share/zoneinfo/Asia/Jakarta /etc/localtime")
+        self.language, self.screen = language, self.follow_the_guide(language).screen
+        for part in (self.check_the_packages, self.prepare_jambi, self.give_the_page, self.week_month_year,
+                     self.get_a_package_back, self.get_much_back, self.answer_alarms, self.take_over, self.go_home,
+                     self.accept_a_gap, self.remove_kembar):
+            part()
+            self.step(part.__name__)
+        for number in PAGES:
+            with self.subTest(page=number):
+                self.assertFalse(differences := self.screen.differences(number), "\n".join(differences))
+
+    def type(self, site, line, *answers, code=0):
+        terminal = self.type_in(self.language, site, line)
+        for answer in answers:
+            terminal.answer(r"(Type|Ketik|Enter) .*: $", answer + "\n")
+        shown = self.screen.note(line, terminal.finish(code))
+        say(f"{site}# {line}\n{shown}")
+        return shown
+
+    def repeat(self, page, site, line):
+        """Types a command that changes nothing, until it prints what this page shows. The end of the test tells if it
+        never has."""
+        def fits():
+            self.type(site, line, code=None)
+            return not self.screen.differences(page, only=line)
+
+        with contextlib.suppress(Awaited):
+            wait_for(f"`{line}` to print what page {page} shows", fits, 30, poll_s=3)
+
+    def wait_safe(self):
+        wait_for("the office to be safe", lambda: self.status(self.tebo)["safe"], 120, poll_s=1)
+
+    def wait_state(self, state):
+        show = "kembarctl --output json package show paket/4711"
+        wait_for(f"the package to be {state}", lambda: self.tebo.try_shell(show).json()["state"] == state, 60, poll_s=1)
+
+    def install_spse(self, server):
+        """As its installer does: a user, an empty folder, and a fresh database."""
+        server.shell(f"useradd --create-home {USER}; install -d -m 750 -o {USER} -g {USER} /home/file {UPLOADS}")
+        server.shell(f"psql -c 'CREATE ROLE {ROLE} LOGIN' -c 'CREATE DATABASE {DATABASE} OWNER {ROLE}';"
+                     f"psql -d {DATABASE} -c 'SET ROLE {ROLE}; CREATE TABLE paket (pkt_id int)'", "postgres")
+
+    def check_the_packages(self):
+        self.wait_safe()
+        self.repeat(3, "tebo", printed(INSTALL, "kembarctl status"))
+        for pattern in ("kembarctl package find *", "kembarctl package show *", "kembarctl mapping check *",
+                        "systemctl reload kembar-agent"):
+            self.type("tebo", printed(INSTALL, pattern))
+
+    def prepare_jambi(self):
+        self.install_spse(self.jambi)
+        self.type("jambi", printed(INSTALL, "kembarctl takeover --dry-run"), code=1)
+        self.type("jambi", printed(INSTALL, "kembarctl takeover * --set-aside *"))
+
+    def give_the_page(self):
+        for pattern in ("kembarctl page set --office *", "kembarctl account add *", "kembarctl account remove *",
+                        "kembarctl report *", "kembarctl page set --file-names *"):
+            self.type("tebo", printed(INSTALL, pattern))
+
+    def week_month_year(self):
+        for pattern in ("kembarctl drill list", "kembarctl space"):
+            self.type("tebo", printed(INSTALL, pattern))
+        self.jambi.shell("mkdir /DISK; mv /etc/kembar/authority.key /DISK")
+        self.type("jambi", printed(INSTALL, "kembar-certificates renew *"))
+        self.type("tebo", printed(INSTALL, "kembarctl incident expect *"))
+        self.tebo.shell("kembarctl incident expect --for 0")
+        for pattern in ("systemctl stop kembar-agent", "sudo * psql *ALTER PUBLICATION *"):
+            self.type("tebo", printed(INSTALL, pattern))
+        self.application.sql("ALTER TABLE paket_satker DROP CONSTRAINT paket_satker_pkey;"
+                             "UPDATE paket_satker SET pks_id = pks_id + 1000;"
+                             "ALTER TABLE paket_satker ADD PRIMARY KEY (pks_id)")
+        self.type("tebo", printed(INSTALL, "systemctl start kembar-agent"))
+        compare = printed(RUNBOOK, "kembarctl compare postgres *")
+        wait_for("the log to have the upgrade", lambda: self.tebo.try_shell(compare).code == 0, 90, poll_s=1)
+        self.wait_safe()
+
+    def get_a_package_back(self):
+        self.application.sql("DELETE FROM paket WHERE pkt_id = 4711; DELETE FROM content WHERE ctn_id / 70 = 4711")
+        self.tebo.shell(f"rm {' '.join(BIDS)}")
+        self.repeat(10, "tebo", printed(RUNBOOK, "kembarctl package show *"))
+        self.type("tebo", printed(RUNBOOK, "kembarctl restore package *"))
+        self.wait_state("complete")
+        self.tebo.shell(f"rm {BIDS[0]}")
+        self.repeat(4, "tebo", printed(INSTALL, "kembarctl package list *"))
+        self.type("tebo", printed(RUNBOOK, "kembarctl restore documents * --path *"))
+        self.wait_state("complete")
+
+    def get_much_back(self):
+        self.tebo.shell(f"for file in {UPLOADS}/2026/07/*; do echo encrypted >$file; done", USER)
+        self.repeat(10, "tebo", printed(RUNBOOK, "kembarctl incident list"))
+        self.type("tebo", printed(RUNBOOK, "kembarctl restore documents * --overwrite *"))
+        self.wait_safe()
+
+    def answer_alarms(self):
+        self.tebo.shell("systemctl stop kembar-agent")
+        self.type("tebo", printed(RUNBOOK, "kembarctl doctor"), code=1)
+        self.tebo.shell("systemctl start kembar-agent")
+        self.network.cut(self.jambi)
+        self.repeat(11, "tebo", printed(RUNBOOK, "kembarctl status"))
+        self.network.mend(self.jambi)
+        self.wait_safe()
+
+    def follow(self, section, step, *answers):
+        for number, site, line in commands(self.language, section):
+            if number == step:
+                self.type(site, line, *answers)
+
+    def take_over(self):
+        self.tebo.power_off()
+        self.repeat(8, "jambi", printed(RUNBOOK, "kembarctl status"))
+        self.follow(DISASTER, 2, "jambi")
+        self.follow(DISASTER, 3, PASSWORD, PASSWORD)
+
+    def go_home(self):
+        self.replace_tebo(DebianPostgres())
+        self.install_spse(self.tebo)
+        for line, shown in self.join_tebo(self.language).items():
+            self.screen.note(line, shown)
+        Reader(self.servers, self.application, self.language).follow(3, only_at="tebo")
+        self.wait_safe()
+        self.repeat(9, "tebo", printed(RUNBOOK, "kembarctl status"))
+        self.type("tebo", printed(INSTALL, "kembarctl takeover * --set-aside *"))
+        self.follow(WAY_HOME, 3)
+        self.follow(WAY_HOME, 4, "tebo")
+        self.follow(WAY_HOME, 5, PASSWORD, PASSWORD)
+        self.follow(WAY_HOME, 6, "leave")
+
+    def accept_a_gap(self):
+        self.tebo.shell(f"rm {BIDS[0]}")
+        accept = printed(INSTALL, "kembarctl acknowledge *")
+        for site, server in self.servers.items():
+            wait_for(f"{site} to miss the file", lambda server=server: any(
+                alarm["id"] == "packages-incomplete" for alarm in self.status(server)["alarms"]), 60, poll_s=1)
+            self.type(site, accept.replace("tebo", site), "accept")
+        self.wait_safe()
+
+    def remove_kembar(self):
+        self.type("tebo", printed(INSTALL, "kembarctl unprotect"), "unprotect")
+
+
+if __name__ == "__main__":
+    main()
