@@ -236,7 +236,7 @@ Letter WriteLetter(const std::string& site, const Memory& memory, const News& ne
 }
 
 Letter Meanings(const Memory& memory, const News& news, Language language) {
-  const std::string page = std::string("/usr/share/doc/kembar-tools/reference/") +
+  const std::string page = std::string("/usr/share/doc/kembar-tools/docs/reference/") +
                            (language == Language::kEnglish ? "alarms.md#" : "alarms.id.md#");
   Letter lines;
   std::set<std::string> told;

@@ -35,7 +35,7 @@ class NotifyTest(NotifyCase):
         self.assertEqual((len(mail.received), len(chat.received)), (2, 2))
         self.assertRegex(mail.received[1], "CRITICAL since .*jambi does not answer")
         self.assertRegex(mail.received[1], r"What needed-node-silent means: kembarctl could not ask that site.*\s+"
-                                           r"/usr/share/doc/kembar-tools/reference/alarms\.md#needed-node-silent")
+                                           r"/usr/share/doc/kembar-tools/docs/reference/alarms\.md#needed-node-silent")
         self.assertRegex(mail.received[1], r"tebo is NOT safe now\. Data up to .* is safe in Jambi\.")
         self.assertRegex(chat.received[1], "KRITIS sejak .*jambi tidak menjawab")
 
