@@ -9,29 +9,16 @@ them, while the old server lives and must be cut off.
 import contextlib
 import re
 import shlex
+import textwrap
 
 from application import DATABASE, PASSWORD, ROLE, TENDER, UPLOADS, USER, Application, file_sums, row_sums
 from cluster import main, wait_for
 from guide import Reader
 from office import DebianPostgres, OfficeTest
-from printed import RUNBOOK, printed
+from printed import BLOCK, RUNBOOK, printed, text_of
 from runbook import DISASTER, TYPED_STEPS, WAY_HOME, commands
 
 WARM_DIR = "/home/file/file_siaga"
-WARM_AGENT = f"""[agent]
-name = "siaga"
-nodes = ["10.2.0.5:7401", "10.1.0.5:7401"]
-http = "127.0.0.1:7490"
-[tls]
-certificate = "agent-spse.pem"
-authorities = "authorities.pem"
-[sink]
-dsn = "host=localhost dbname=epns_siaga user=kembar_standby password=siaga"
-at = "jambi"
-[documents_sink]
-dir = "{WARM_DIR}"
-at = "jambi"
-"""
 OWNERS = """
 SELECT relname, relowner::regrole FROM pg_class WHERE relnamespace = 'public'::regnamespace
 UNION ALL SELECT datcollate || encoding, datdba::regrole FROM pg_database WHERE datname = current_database()
@@ -126,15 +113,15 @@ class TakeoverTest(OfficeTest):
         wait_for("everything to be captured", lambda: server.try_shell(comparisons).code == 0, 60, poll_s=1)
 
     def start_warm_copies(self):
-        self.jambi.shell("psql -c 'ALTER SYSTEM SET wal_level = logical'"
-                         " -c \"CREATE ROLE kembar_standby LOGIN PASSWORD 'siaga'\""
-                         " -c 'CREATE DATABASE epns_siaga OWNER kembar_standby'"
-                         " -c 'GRANT SET ON PARAMETER session_replication_role TO kembar_standby'", "postgres")
+        """By the three blocks of the page about them."""
+        steps = {kind: textwrap.dedent(block).replace("'PASSWORD'", "'siaga'").replace("=PASSWORD", "=siaga")
+                 for kind, block in BLOCK.findall(text_of("docs/more/warm-copies.md"))}
+        self.jambi.shell(f"psql -v ON_ERROR_STOP=1 <<'END'\n{steps['sql']}END", "postgres")
         # Here only these two may log in with a password, so the takeover must let its own role in.
         self.jambi.shell(f"sed -i -E 's/^(host +all +)all/\\1{ROLE},kembar_standby/'"
                          " /etc/postgresql/15/main/pg_hba.conf")
-        self.jambi.write("/etc/kembar/agent.toml", WARM_AGENT)
-        self.jambi.shell(f"install -d -o kembar {WARM_DIR}; systemctl restart postgresql; systemctl start kembar-agent")
+        self.jambi.write("/etc/kembar/agent.toml", steps["toml"])
+        self.jambi.shell(steps["sh"])
 
     def follow(self, number, *steps):
         for step, site, line in commands(self.language, number):

@@ -14,7 +14,7 @@ PAGES = sorted(glob.glob("*.md", root_dir=SOURCE) +
                glob.glob("docs/**/*.md", root_dir=SOURCE, recursive=True) +
                glob.glob("tests/**/*.md", root_dir=SOURCE, recursive=True))
 # Only these say what an upgrade needs, so only they may name a release.
-ABOUT_UPGRADES = {"CHANGELOG.md", "docs/more/upgrade.md"}
+ABOUT_UPGRADES = {"CHANGELOG.md", "docs/more/upgrade.md", "docs/more/convert.md"}
 RELEASE = re.compile(r"\b(?=[0-9a-f]*[a-f])(?=[0-9a-f]*\d)[0-9a-f]{7,10}\b|\b[Vv]ersion 0\.\d")
 DIARY = re.compile(r"(?i)\b(no longer|(was|were) measured|(it|this|that|they|which) used to|previously|formerly"
                    r"|originally|(as|than) before|before (this|the) (change|fix)|until now|we (tried|plan|aim)"
