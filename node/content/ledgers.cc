@@ -143,7 +143,7 @@ Status Ledgers::Restart(const std::string& log) {
 Status Ledgers::DeleteReleased(const std::string& log, std::span<const Digest> chunks, bool again,
                                uint64_t ledger_to) {
   const MutexLock stepping(&stepping_);
-  if (Documents(log).checked_to < ledger_to || FirstUnreadable(log) != 0) {
+  if (Covers(log) < ledger_to || FirstUnreadable(log) != 0) {
     return {Code::kUnavailable, Msg("this site has not checked all its documents yet")};
   }
   return blobs_->DeleteReleased(log, chunks, again);
@@ -153,6 +153,12 @@ bool Ledgers::MayBeReleased(const std::string& log, uint64_t put) const {
   const MutexLock lock(&mutex_);
   const auto own = logs_.find(log);
   return own != logs_.end() && own->second.agreed != nullptr && own->second.agreed->contains(put);
+}
+
+uint64_t Ledgers::Covers(const std::string& log) const {
+  const Applied at = applied(log);
+  const Result<Digest> root = engine_->store()->RootAt(log, at.index);
+  return root.ok() && *root == at.root ? std::min(at.index, Documents(log).checked_to) : 0;
 }
 
 uint64_t Ledgers::FirstUnreadable(const std::string& log) const {

@@ -80,6 +80,9 @@ class Ledgers final : public Fold {
                         uint64_t ledger_to);
   // Whether another site may have let the content of this put go.
   bool MayBeReleased(const std::string& log, uint64_t put) const;
+  // The saved ledger knows the records up to here. 0: it is in doubt, or has not yet gone back
+  // after a truncation of the log.
+  uint64_t Covers(const std::string& log) const;
   // The first record of the log that the ledger could not read; 0: none.
   uint64_t FirstUnreadable(const std::string& log) const;
   // The links call these.

@@ -60,7 +60,9 @@ class Releaser::Host final : public ReleaseHost {
     if (const Result<CheckpointNote> note = owner_.notary_->Cosigned(log_); note.ok()) {
       facts.cosigned_to = note->checkpoint.size;
     }
-    facts.ledger_to = LedgerTo();
+    // A record that the ledger could not read may name any chunk.
+    if (owner_.ledgers_->FirstUnreadable(log_) == 0)
+      facts.ledger_to = owner_.ledgers_->Covers(log_);
     facts.recovering = owner_.blobs_->recovering();
     facts.told = owner_.ledgers_->Others(log_);
     for (const Alarm& alarm : owner_.notary_->FactsOf(log_, facts.status).alarms) {
@@ -123,15 +125,6 @@ class Releaser::Host final : public ReleaseHost {
   }
 
  private:
-  // A record that the ledger could not read may name any chunk.
-  uint64_t LedgerTo() const {
-    const Ledgers& ledgers = *owner_.ledgers_;
-    const Applied at = ledgers.applied(log_);
-    const Result<Digest> root = owner_.engine_->store()->RootAt(log_, at.index);
-    if (!root.ok() || *root != at.root || ledgers.FirstUnreadable(log_) != 0) return 0;
-    return std::min(at.index, ledgers.Documents(log_).checked_to);
-  }
-
   Releaser& owner_;
   const std::string log_;
   std::string fault_;  // of the last look

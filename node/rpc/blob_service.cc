@@ -78,7 +78,7 @@ struct BlobService final : v1::Blob::WithAsyncMethod_Ensure<v1::Blob::Service> {
                          v1::FirstUsesResponse* response) override {
     return parts.gate->Serve(call, Right::kRead, request->log(), [&](const std::string& log) {
       ASSIGN_OR_RETURN(const std::vector<Digest> digests, ReadDigests(*request));
-      const uint64_t checked_to = LedgerCovers(log);
+      const uint64_t checked_to = parts.ledgers == nullptr ? 0 : parts.ledgers->Covers(log);
       response->set_checked_to(checked_to);
       for (const Digest& digest : digests) {
         ASSIGN_OR_RETURN(const std::vector<uint64_t> uses, parts.blobs->DocumentsWith(log, digest));
@@ -86,15 +86,6 @@ struct BlobService final : v1::Blob::WithAsyncMethod_Ensure<v1::Blob::Service> {
       }
       return Status();
     });
-  }
-
-  // A ledger says nothing while it has not yet gone back after a truncation of the log.
-  uint64_t LedgerCovers(const std::string& log) const {
-    if (parts.ledgers == nullptr) return 0;
-    const Applied applied = parts.ledgers->applied(log);
-    const Result<Digest> root = parts.engine->store()->RootAt(log, applied.index);
-    if (!root.ok() || *root != applied.root) return 0;
-    return std::min(applied.index, parts.ledgers->Documents(log).checked_to);
   }
 
   Status OnEnsure(const std::shared_ptr<EnsureCall>& call) {
