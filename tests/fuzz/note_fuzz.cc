@@ -8,6 +8,7 @@
 #include "replicator/base/check.h"
 #include "replicator/checkpoints/kept_notes.h"
 #include "replicator/checkpoints/state.h"
+#include "replicator/release/rules.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace kembar;
@@ -18,6 +19,15 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   if (const auto origin = ParseOrigin(text)) CHECK(FormatOrigin(*origin) == text);
   if (const auto state = DecodeSigningState(text); state.ok()) {
     CHECK(*DecodeSigningState(EncodeSigningState(*state)) == *state);
+  }
+  if (const auto order = DecodeReleaseOrder(text); order.ok())
+    CHECK(EncodeReleaseOrder(*order) == text);
+  if (const auto name = ParseReleaseItem(text)) CHECK(ReleaseItem(*name) == text);
+  if (const auto seal = DecodeReleaseSeal(text); seal.ok()) {
+    CHECK(*DecodeReleaseSeal(EncodeReleaseSeal(*seal)) == *seal);
+  }
+  if (const auto own = DecodeOwnRelease(text); own.ok()) {
+    CHECK(*DecodeOwnRelease(EncodeOwnRelease(*own)) == *own);
   }
   (void)ParseNoteKeys(text);
   Result<KeptCheckpoints> kept = ParseKeptCheckpoints(text);

@@ -15,7 +15,7 @@ file(GLOB SIM_SCENARIOS CONFIGURE_DEPENDS scenarios/*.txt)
 if(NOT KEMBAR_SANITIZE)
   file(GLOB MUTATED RELATIVE ${PROJECT_SOURCE_DIR} CONFIGURE_DEPENDS
     ${PROJECT_SOURCE_DIR}/replicator/core/*.cc ${PROJECT_SOURCE_DIR}/replicator/failover/*.cc
-    ${PROJECT_SOURCE_DIR}/replicator/content/*.cc)
+    ${PROJECT_SOURCE_DIR}/replicator/content/*.cc ${PROJECT_SOURCE_DIR}/replicator/release/*.cc)
   set(mutants ${CMAKE_CURRENT_BINARY_DIR}/mutants)
   string(REGEX REPLACE "([a-z]+)/([a-z]+)/" "${mutants}/\\1_\\2_" MUTATED_COPIES "${MUTATED}")
   list(TRANSFORM MUTATED PREPEND ${PROJECT_SOURCE_DIR}/ OUTPUT_VARIABLE MUTATED_ORIGINALS)
@@ -37,6 +37,7 @@ endif()
 add_test(NAME sim_seeds COMMAND kembar-sim --seeds 100 --base 1)
 add_test(NAME sim_documents COMMAND kembar-sim --documents 30)
 add_test(NAME sim_rot COMMAND kembar-sim --rot 50)
+add_test(NAME sim_release COMMAND kembar-sim --release 15)
 add_test(NAME sim_rot_regressions COMMAND kembar-sim --rot-regressions)
 # These seeds once failed.
 foreach(seed 260051205 260062640 260065833 260074315 260078414)
@@ -49,10 +50,12 @@ add_test(NAME sim_determinism COMMAND kembar-sim --determinism 8)
 add_test(NAME sim_seeds_full COMMAND kembar-sim --seeds 600 --base 1)
 add_test(NAME sim_documents_full COMMAND kembar-sim --documents 200)
 add_test(NAME sim_rot_full COMMAND kembar-sim --rot 200)
+add_test(NAME sim_release_full COMMAND kembar-sim --release 300)
 add_test(NAME sim_determinism_full COMMAND kembar-sim --determinism 40)
 add_test(NAME sim_documents_mutants COMMAND kembar-sim --documents-mutants 200)
 add_test(NAME sim_fresh COMMAND kembar-sim --fresh 3000)  # tests/run.sh shows its first seed
-set(long_sims sim_seeds_full sim_documents_full sim_rot_full sim_determinism_full sim_documents_mutants sim_fresh)
-set_tests_properties(sim_seeds sim_documents sim_rot sim_rot_regressions sim_scenarios sim_determinism ${long_sims}
-                     PROPERTIES LABELS sim TIMEOUT 600)
+set(long_sims sim_seeds_full sim_documents_full sim_rot_full sim_determinism_full sim_documents_mutants sim_fresh
+  sim_release_full)
+set_tests_properties(sim_seeds sim_documents sim_rot sim_rot_regressions sim_scenarios sim_determinism sim_release
+                     ${long_sims} PROPERTIES LABELS sim TIMEOUT 600)
 kembar_long(${long_sims})

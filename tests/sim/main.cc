@@ -11,6 +11,7 @@
 
 #include "tests/sim/chaos.h"
 #include "tests/sim/documents.h"
+#include "tests/sim/release.h"
 #include "tests/sim/rot.h"
 #include "tests/sim/scenario.h"
 #include "tests/sim/trace.h"
@@ -30,6 +31,7 @@ constexpr char kUsage[] =
     "       kembar-sim --scenarios FILE… [--rewrite]\n"
     "       kembar-sim --rot N [BASE]            the simulation of disks that rot: see rot.h\n"
     "       kembar-sim --rot-regressions         its seeds that once failed\n"
+    "       kembar-sim --release N [BASE]        the simulation of releases: see release.h\n"
     "       kembar-sim --documents …             the simulation of documents: see documents.h\n";
 
 struct Options {
@@ -115,6 +117,7 @@ int RunFresh(Options options) {
   int status = RunSeeds(options);
   status |= DocumentsMain({"--documents", count, base});
   status |= RotMain({"--rot", count, base});
+  status |= ReleaseMain({"--release", std::to_string(options.seeds / 10 + 1), base});
   return status;
 }
 
@@ -199,6 +202,7 @@ bool Parse(const std::vector<std::string>& args, Options* options) {
 int Main(const std::vector<std::string>& args) {
   if (!args.empty() && args[0].starts_with("--documents")) return DocumentsMain(args);
   if (!args.empty() && args[0].starts_with("--rot")) return RotMain(args);
+  if (!args.empty() && args[0].starts_with("--release")) return ReleaseMain(args);
   Options options;
   if (Parse(args, &options)) {
     if (!options.scenarios.empty()) return RunScenarios(options);

@@ -6,6 +6,7 @@
 
 #include <filesystem>
 #include <map>
+#include <numeric>
 
 #include "node/chunks/blob_store.h"
 #include "node/migrate/unpack.h"
@@ -142,6 +143,13 @@ class BlobPacksTest : public ::testing::Test {
     for (int turn = 0; turn < 4; ++turn) ASSERT_EQ(store_->Tend().ToString(), "ok");
   }
   void Collect() { ASSERT_TRUE(store_->CollectUnnamed("log", WallUs() + 8 * kDayUs).ok()); }
+  // Takes the record of Name out of the ledger, and deletes these of its chunks.
+  void Release(const std::vector<uint64_t>& numbers, bool again = false) {
+    DocumentChunks document{1, {}};
+    for (const uint64_t number : numbers) document.chunks.push_back(Sha256({ChunkOf(number)}));
+    ASSERT_TRUE(store_->Unname("log", {&document, 1}).ok());
+    ASSERT_EQ(store_->DeleteReleased("log", document.chunks, again).ToString(), "ok");
+  }
   Status Scrub() {
     std::string place;
     do {
@@ -389,6 +397,56 @@ TEST_F(BlobPacksTest, ChunksGoIntoBlobFilesAndBackIntoPacks) {
   EXPECT_EQ(Copies(6), "111110");
   for (const fs::path& file : FilesBelow(dir_, ".blob")) {
     EXPECT_EQ(BytesOfFile(file).find(ChunkOf(0)), std::string::npos) << file;
+  }
+}
+
+TEST_F(BlobPacksTest, AReleaseKeepsWhatAnotherRecordOrAnUploadNeeds) {
+  Fill(6);
+  Name({0, 1, 2, 3, 4});
+  const std::vector<Digest> one = {Sha256({ChunkOf(1)})}, two = {Sha256({ChunkOf(2)})};
+  const std::vector<Digest> three = {Sha256({ChunkOf(3)})};
+  ASSERT_TRUE(store_->SaveLedger("log", {.position = {.index = 2}, .documents = {{2, one}}}).ok());
+  ASSERT_TRUE(store_->NoteAsked("log", three).ok());  // no release is open yet
+  store_->NoteAsks("log", true);
+  ASSERT_TRUE(store_->NoteAsked("log", two).ok());
+  Crash();
+  Release({0, 1, 2, 3});
+  Settle();
+  EXPECT_EQ(Copies(6), "011011");
+  ASSERT_TRUE(Put(0).ok());
+  Release({0, 1, 2, 3}, /*again=*/true);
+  EXPECT_EQ(Held(6), "hhh-hh");
+  Collect();
+  EXPECT_EQ(Held(6), "-h--h-");
+}
+
+TEST_F(BlobPacksTest, AllPacksThatAReleaseEmptiesGoInOneTurn) {
+  Fill(40);
+  std::vector<uint64_t> all(40);
+  std::iota(all.begin(), all.end(), 0);
+  Name(all);
+  Release(all);
+  ASSERT_TRUE(store_->Tend().ok());
+  EXPECT_EQ(Packs().size(), 0u);
+}
+
+TEST_F(BlobPacksTest, AReleaseReachesBlobFilesAndTheEvidenceOfDamage) {
+  Fill(3);
+  Name({0, 1, 2});
+  store_.reset();
+  ASSERT_EQ(migrate::Unpack(dir_).ToString(), "ok");
+  FlipInChunk(dir_, ChunkOf(1), 9);
+  Open();
+  ASSERT_EQ(Held(3), "h!h");
+  Release({0, 1});
+  EXPECT_THAT(store_->Damaged(), ::testing::IsEmpty());
+  Open();
+  EXPECT_EQ(Held(3), "--h");
+  EXPECT_TRUE(Scrub().ok() && !store_->doubtful());
+  for (const fs::path& file : FilesBelow(dir_, ".blob")) {
+    for (const uint64_t number : {0U, 1U}) {
+      EXPECT_EQ(BytesOfFile(file).find(ChunkOf(number).substr(100)), std::string::npos) << file;
+    }
   }
 }
 

@@ -7,6 +7,7 @@
 #include <gtest/gtest.h>
 
 #include "node/view/follower.h"
+#include "replicator/release/keeper.h"
 #include "tests/unit/chunks/damage.h"
 #include "tests/unit/chunks/payload.h"
 #include "tests/unit/node/engine_fixture.h"
@@ -246,6 +247,26 @@ TEST_F(LedgersTest, WhatAPeerSaidCountsWhileItIsAwayButNotWhenItIsBack) {
   EXPECT_THAT(ledgers_->Others("other"), IsEmpty());
   ledgers_->PeerConnected("jambi");  // with its disk or with another one
   EXPECT_THAT(ledgers_->Others("log"), IsEmpty());
+}
+
+TEST_F(LedgersTest, AReleasedPutIsNotMissingAlsoWhenTheLogIsReadAgain) {
+  const uint64_t a = Record("a", "one");
+  const uint64_t b = Record("b", "two");
+  Start();
+  ASSERT_TRUE(Checked(b));
+  const auto released = std::make_shared<const ReleasedPuts>(ReleasedPuts{{a, "id"}});
+  ledgers_->SetReleases("log", {.released = released});
+  const DocumentChunks document{a, {Sha256({"one"})}};
+  ASSERT_TRUE(ledgers_->Unname("log", {&document, 1}).ok());
+  EXPECT_THAT(Missing(), ElementsAre(b));
+  EXPECT_THAT(ledgers_->NextMissing("log", 9), ElementsAre(Sha256({"two"})));
+  EXPECT_EQ(ledgers_->Documents("log").released, released);
+  ASSERT_TRUE(ledgers_->Restart("log").ok());
+  const uint64_t c = Record("c", "three");
+  ASSERT_TRUE(Checked(c));
+  EXPECT_THAT(Missing(), ElementsAre(b, c));
+  EXPECT_EQ(ledgers_->DeleteReleased("log", document.chunks, false, c + 1).code(),
+            Code::kUnavailable);
 }
 
 }  // namespace

@@ -11,6 +11,7 @@
 #include "node/chunks/local_packs.h"
 #include "node/rpc/convert_link.h"
 #include "proto/wire/release.h"
+#include "replicator/release/rules.h"
 #include "replicator/schema/document.h"
 #include "tests/unit/store/open_store.h"
 #include "tests/unit/store/rocks_test_util.h"
@@ -187,6 +188,20 @@ TEST(FrozenBytes, TheFieldsOfALink) {
   std::string text;
   for (const std::string& line : lines) text += line;
   ExpectFrozen("link-fields-" + std::to_string(kNewestProtocol), text);
+}
+
+TEST(FrozenBytes, ARelease) {
+  const Digest root = Sha256({"root"});
+  const std::string order =
+      EncodeReleaseOrder({"uuid", 9, root, {2, 9}, {"jambi", "tebo"}, "salah"});
+  const Digest digest = Sha256({order});
+  const OwnRelease own{digest, "siti", 300, "budi", 5, true, false, {2, 300}, 9, root, true};
+  ExpectFrozen("release-1", ReleaseItem({ReleaseAct::kOrder, ReleaseId(digest)}) + "\n" + order +
+                                "\n" + ReleaseTextOfPerson(digest, "tebo") +
+                                ReleaseTextOfSite(ReleaseAct::kSigned, digest, "tebo", "siti") +
+                                ReleaseTextOfSite(ReleaseAct::kDone, digest, "tebo", "siti") +
+                                EncodeReleaseSeal({"siti", "note", "signature"}) + "\n" +
+                                ToHex(EncodeOwnRelease(own)) + "\n");
 }
 
 }  // namespace

@@ -113,7 +113,8 @@ TEST(ConvertLink, SmallMessagesSurvive) {
 }
 
 TEST(ConvertLink, WhatANodeHoldsSurvives) {
-  const Holding holding{.known_to = 900, .epoch = 7, .missing = {3, 4, 900}};
+  const Holding holding{
+      .known_to = 900, .epoch = 7, .missing = {3, 4, 900}, .cancelled = {"00ff00ff00ff00ff"}};
   v1::LinkMessage wire, parsed;
   ToProto("log", holding, 0, &wire);
   ASSERT_TRUE(parsed.ParseFromString(wire.SerializeAsString()));
@@ -135,6 +136,9 @@ TEST(ConvertLink, WhatANodeHoldsSurvives) {
   EXPECT_TRUE(refused(many));
   many.pop_back();
   EXPECT_FALSE(refused(many));
+  wire.mutable_blob_holding()->add_cancelled("no id");
+  EXPECT_TRUE(refused({}));
+  wire.mutable_blob_holding()->clear_cancelled();
   wire.clear_log();
   EXPECT_TRUE(refused({}));
 }

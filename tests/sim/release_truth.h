@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+// release_truth.h — what has really happened in the simulation of releases, and the checks of
+// release.h. They read the records one by one, and share no code with replicator/release.
+#pragma once
+
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "tests/release_site.h"
+
+namespace kembar::sim {
+
+// The people and the uploads of one site, since it has its present disk.
+struct ReleaseWitness {
+  std::map<std::string, int64_t> signed_at_ms;  // by order: the site's running time then
+  std::set<std::string> cancelled, done;
+  std::set<Digest> uploading;  // an upload has heard that the site holds these
+  int64_t running_ms = 0;
+};
+
+struct ReleaseTruth {
+  void CheckDecision(const ReleaseSite& site, const std::string& id, const OwnRelease& own) const;
+  void CheckDeletion(const ReleaseSite& site, const Digest& chunk) const;
+  void CheckLedger(const ReleaseSite& site) const;
+
+  std::map<std::string, ReleaseWitness> sites;
+  std::map<std::string, std::set<std::string>> signers;  // by order: where a person has signed
+  std::map<std::string, int64_t> written_s;              // by frame: the true time
+  std::string liar;                                      // empty: nobody lies
+  int64_t now_s = 1'800'000'000;
+};
+
+// The chunks that this record names.
+std::vector<Digest> ChunksOfFrame(const std::string& frame);
+
+}  // namespace kembar::sim
