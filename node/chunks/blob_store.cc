@@ -403,7 +403,8 @@ Status BlobStore::DeleteReleased(const std::string& log, std::span<const Digest>
   if (doubtful()) return {Code::kUnavailable, Msg("not all chunks were checked")};
   ASSIGN_OR_RETURN(const std::set<std::string> gone,
                    parts_->collector->DeleteReleased(log, digests, again));
-  if (again || gone.empty() || BlobFilesOf(*parts_->db).empty()) return {};
+  const bool has_blobs = parts_->checks->aside() > 0 || !BlobFilesOf(*parts_->db).empty();
+  if (again || gone.empty() || !has_blobs) return {};
   for (const Family family : {Family::kChunks, Family::kAside}) {
     RETURN_IF_ERROR(parts_->db->Compact(family, keys::LogPrefix(log)));
   }
