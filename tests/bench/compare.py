@@ -9,12 +9,14 @@ import sys
 import tempfile
 import time
 
+from builds import builds_of, busy_seconds, cpu_seconds
 from cluster import Cluster, free_port, program, run
-from measure import cpu_seconds, wait_at_rest
+from measure import wait_at_rest
 from peers import PEERS
 from proxy import Proxy
 
 BULK_RECORDS = 256  # in one append, or in one write to a file
+LOAD = program("kembar-load")  # the same for the nodes of a release
 
 
 class Kembar:
@@ -26,7 +28,7 @@ class Kembar:
 
     def load(self, clients, seconds, size):
         Kembar.runs += 1
-        done = run(program("kembar-load"), "--node", self._cluster.addresses, "--output", "json", "--clients", clients,
+        done = run(LOAD, "--node", self._cluster.addresses, "--output", "json", "--clients", clients,
                    "--seconds", seconds, "--size", size, "--source", f"bench/{Kembar.runs}", *self._options,
                    seconds=seconds + 60)
         assert done.code == 0, str(done)
@@ -83,13 +85,6 @@ class Disk:
                 "p99_ms": times[len(times) * 99 // 100], "records": len(times)}
 
 
-def busy_seconds():
-    """Processor time that this machine has used."""
-    with open("/proc/stat", encoding="ascii") as stat:
-        user, nice, system, _idle, _wait, irq, soft = map(int, stat.readline().split()[1:8])
-    return (user + nice + system + irq + soft) / os.sysconf("SC_CLK_TCK")
-
-
 def measure(system, clients, args):
     before = busy_seconds()
     figures = system.load(clients, args.seconds, args.size)
@@ -124,14 +119,16 @@ def compare(args):
             systems.append(kind(folder))
             stack.callback(systems[-1].stop)
             systems[-1].start()
-        cluster, _ = start_pair(stack)
-        systems += [Kembar("Kembar, one call for each record", cluster),
-                    Kembar("Kembar, one stream for each client", cluster, "--stream", "--window=1"),
-                    Kembar("Kembar, streams with 64 records under way", cluster, "--stream"),
-                    Disk("one file, fdatasync for each record", folder)]
-        bulk = [Disk(f"one file, fdatasync for {BULK_RECORDS} records", folder, BULK_RECORDS),
-                Kembar(f"Kembar, a stream of appends of {BULK_RECORDS} records", cluster, "--stream", "--window=16",
-                       batch=BULK_RECORDS)]
+        bulk = [Disk(f"one file, fdatasync for {BULK_RECORDS} records", folder, BULK_RECORDS)]
+        for build in builds_of(args):
+            with build.in_use():
+                cluster, _ = start_pair(stack)
+            systems += [Kembar(f"{build.name}, one call for each record", cluster),
+                        Kembar(f"{build.name}, one stream for each client", cluster, "--stream", "--window=1"),
+                        Kembar(f"{build.name}, streams with 64 records under way", cluster, "--stream")]
+            bulk.append(Kembar(f"{build.name}, a stream of appends of {BULK_RECORDS} records", cluster, "--stream",
+                               "--window=16", batch=BULK_RECORDS))
+        systems.append(Disk("one file, fdatasync for each record", folder))
         rows = [row for clients in args.clients for row in side_by_side(systems, clients, args)]
         return rows + side_by_side(bulk, 1, args)
 
@@ -213,7 +210,7 @@ def length(args):
 
 def fill(cluster, records):
     Kembar.runs += 1
-    done = run(program("kembar-load"), "--node", cluster.addresses, "--stream", "--clients", 4, "--batch", 1000,
+    done = run(LOAD, "--node", cluster.addresses, "--stream", "--clients", 4, "--batch", 1000,
                "--window", 8, "--records", records // 4000, "--size", 100, "--source", f"bench/{Kembar.runs}",
                seconds=24 * 3600)
     assert done.code == 0, str(done)

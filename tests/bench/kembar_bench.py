@@ -15,7 +15,7 @@ import tempfile
 BIN = os.path.dirname(os.path.abspath(sys.argv[0]))
 LOAD = os.path.join(BIN, "kembar-load")
 os.environ.setdefault("KEMBAR_BIN", BIN)
-for part in ("harness", "peers"):
+for part in ("harness", "peers", "formats"):
     sys.path.append(os.path.join(os.path.dirname(os.path.realpath(__file__)), "..", part))
 
 
@@ -88,6 +88,17 @@ def parse():
             command.add_argument(f"--{option}", type=type(value), default=value, help=f"{meaning} ({value})")
         return command
 
+    def comparing(name, about, **numbers):
+        """A measurement that can also run the programs of a release, in the same rounds."""
+        command = local(name, about, **numbers)
+        command.add_argument("--release", metavar="VERSION",
+                             help="measure this release or commit too; it is built from the history, once")
+        return command
+
+    comparing("capture", "the processor time of a captured transaction, while pgbench works at a steady rate",
+              seconds=(5, "how long each rate is measured in each round"),
+              rounds=(3, "how often each is measured; medians are shown")
+              ).add_argument("--rates", type=int, nargs="+", default=[50, 500], help="transactions a second (50 500)")
     postgres = local(
         "postgres", "what capture costs a PostgreSQL server, beside pg_recvlogical and its own synchronous standby",
         clients=(16, "pgbench -c"), scale=(10, "pgbench -s"),
@@ -96,13 +107,13 @@ def parse():
     postgres.add_argument("--pg-bin", help="the directory of initdb (default: that of the newest server)")
     postgres.add_argument("--kembar-bin", help="the directory of kembard (default: that of this program)")
     postgres.add_argument("--keep", action="store_true", help="keep the directories of the server and the nodes")
-    local("restore", "how long a first copy and a restore take, beside pg_dump | pg_restore",
-          rows=(1_000_000, "rows of the table"),
-          updates=(0, "how often each row is updated while it is captured"))
-    local("compare", "records that are durable at two sites, beside PostgreSQL, etcd and Redis",
-          seconds=(3.0, "how long each system is measured in each round"),
-          rounds=(3, "how often each is measured; medians are shown"), size=(1000, "bytes of a record")
-          ).add_argument("--clients", type=int, nargs="+", default=[1, 16, 64, 256], help="(1 16 64 256)")
+    comparing("restore", "how long a first copy and a restore take, beside pg_dump | pg_restore",
+              rows=(1_000_000, "rows of the table"), rounds=(1, "how often each is measured; medians are shown"),
+              updates=(0, "how often each row is updated while it is captured"))
+    comparing("compare", "records that are durable at two sites, beside PostgreSQL, etcd and Redis",
+              seconds=(3.0, "how long each system is measured in each round"),
+              rounds=(3, "how often each is measured; medians are shown"), size=(1000, "bytes of a record")
+              ).add_argument("--clients", type=int, nargs="+", default=[1, 16, 64, 256], help="(1 16 64 256)")
     local("certificates", "what mutual TLS and rights cost, without a line between the sites and with one",
           seconds=(2.0, "how long each load is measured in each round"), line=(10, "the line's round trip in ms"),
           rounds=(7, "how often each is measured; medians are shown"), size=(1000, "bytes of a record"))
@@ -128,9 +139,9 @@ def parse():
           "the time from the failover until an application works at the other site, with its rows and files",
           files=(2_000, "uploaded files"), bytes=(200_000_000, "bytes in all files"),
           rows=(200_000, "rows of the database"))
-    local("catch-up", "how fast an empty mirror gets a log, beside cp and rsync, and how long live records take meanwhile",
-          bytes=(200_000_000, "bytes of the log's records"), mbit=(5, "the slow line's megabits a second"),
-          seconds=(5, "how long live records are measured"), rounds=(3, "how often it catches up; medians are shown"))
+    comparing("catch-up", "how fast an empty mirror gets a log, beside cp and rsync, and how long live records take meanwhile",
+              bytes=(200_000_000, "bytes of the log's records"), mbit=(5, "the slow line's megabits a second"),
+              seconds=(5, "how long live records are measured"), rounds=(3, "how often it catches up; medians are shown"))
     local("documents", "how long files take to the other site and back, beside cp, rsync and restic",
           small=(1_000, "how many small files"), large=(4, "how many large files"),
           bytes=(100_000_000, "bytes in all small files, and in all large ones"),
@@ -188,6 +199,7 @@ def main():
     modules["archive"] = "archive_speed"
     modules["line"] = "line_rows"
     modules["bucket"] = "bucket"
+    modules["capture"] = "capture"
     module = __import__(modules.get(args.command, "measure"))
     try:
         result = getattr(module, args.command.replace("-", "_"))(args)

@@ -27,7 +27,7 @@ from line import Line, Shape, absent
 from line_check import check
 from measure import memory_of, wait_at_rest, write_files
 from pg_server import PgServer
-from transfer import fetch_all, seconds_of
+from transfer import fetch_all, fill_log, seconds_of
 
 Row = dict[str, Any]
 STANDBY = "PostgreSQL's standby"
@@ -348,13 +348,13 @@ def catch_up(args: Namespace) -> list[Row]:
         source, copy = os.path.join(folder, "source"), os.path.join(folder, "copy")
         write_files(source, 100, size)
         cluster, _ = start_pair(stack)
-        Kembar("", cluster, "--stream", "--records", max(1, size // 16 // RECORD_BYTES)).load(16, HOUR_S, RECORD_BYTES)
+        fill_log(cluster, size)
         wait_at_rest(cluster)
         theirs, ours, peaks = [], [], []
         for _ in range(args.rounds):
             theirs.append(seconds_of("rsync", "-a", source, copy))
             shutil.rmtree(copy)
-            ours.append(fetch_all(cluster))
+            ours.append(fetch_all(cluster).seconds)
             wait_at_rest(cluster)
             peaks += map(memory_of, cluster)
     return [*beside(f"catch-up of {size / 1e6:g} MB of records, on loopback", "MB/s", "rsync",

@@ -12,6 +12,7 @@ import subprocess
 import tempfile
 import time
 
+from builds import builds_of, busy_seconds, cpu_seconds, median_ratio
 from cluster import Agent, Cluster, program, wait_for
 from pg_server import PgServer, absent
 
@@ -63,6 +64,11 @@ def measure_failover(command, acked, args):
 
 # -- postgres
 
+def drop_slot(server, database, name):
+    wait_for("the slot to be free", lambda: server.slot(name)["active"] == "f")
+    server.sql(database, f"SELECT pg_drop_replication_slot('{name}')")
+
+
 class Pgbench:
     """Runs pgbench on one server in five ways. Nothing is tuned: fsync is on everywhere, and the server, its
     standby, the agent and both nodes share one disk."""
@@ -74,16 +80,19 @@ class Pgbench:
         self.args, self.server = args, server
         self.tps = {way: [] for way in self.WAYS}
         self.latency_ms = {way: [] for way in self.WAYS}
+        self.cpu_us = {way: [] for way in self.WAYS}  # of the whole machine, for a transaction
         self.captured = []  # for each round: rows a second, and seconds from the last commit until it was at both sites
         server.pgbench("postgres", "-i", "-q", "-s", str(args.scale), seconds=3600)
 
     def measure(self, way):
         # so that no checkpoint of the run before disturbs it
         self.server.sql("postgres", "CHECKPOINT")
+        before = busy_seconds()
         report = self.server.pgbench(
             "postgres", "-n", "-M", "prepared", "-c", str(self.args.clients), "-j", "2",
             "-T", str(self.args.seconds), seconds=self.args.seconds + 120)
         self.tps[way].append(float(re.search(r"tps = ([\d.]+)", report)[1]))
+        self.cpu_us[way].append(1e6 * (busy_seconds() - before) / (self.tps[way][-1] * self.args.seconds))
         self.latency_ms[way].append(float(re.search(r"latency average = ([\d.]+)", report)[1]))
 
     def measure_synchronous(self, way, standby, knows=lambda: True):
@@ -122,11 +131,7 @@ class Pgbench:
             finally:
                 agent.stop()
                 cluster.stop()
-        self.drop_slot("kembar")
-
-    def drop_slot(self, name):
-        wait_for("the slot to be free", lambda: self.server.slot(name)["active"] == "f")
-        self.server.sql("postgres", f"SELECT pg_drop_replication_slot('{name}')")
+        drop_slot(self.server, "postgres", "kembar")
 
     def with_recvlogical(self):
         """The same changes, as a stream into a file at this site."""
@@ -142,7 +147,7 @@ class Pgbench:
             finally:
                 process.terminate()
                 process.wait()
-        self.drop_slot("file")
+        drop_slot(self.server, "postgres", "file")
 
     def with_standby(self):
         standby = PgServer("standby", programs=self.args.pg_bin)
@@ -158,7 +163,7 @@ class Pgbench:
         figures = [{"way": way, "tps": round(statistics.median(self.tps[way])),
                     "latency_ms": round(statistics.median(self.latency_ms[way]), 2),
                     "ratio": round(statistics.median(self.tps[way]) / alone, 2),
-                    "tps_of_rounds": self.tps[way]} for way in self.WAYS]
+                    "cpu_us": round(statistics.median(self.cpu_us[way])), "tps_of_rounds": self.tps[way]} for way in self.WAYS]
         rows, behind = map(statistics.median, zip(*self.captured))
         figures[self.WAYS.index("asynchronous capture")].update(rows_per_second=round(rows), behind_s=round(behind, 1))
         return figures
@@ -201,16 +206,7 @@ def timed(*command):
         process.returncode = os.waitstatus_to_exitcode(status)
         said.seek(0)
         assert process.returncode == 0, f"{command[0]} failed: {said.read()[-800:]}"
-    return round(time.monotonic() - began, 1), usage.ru_maxrss // 1024
-
-
-def cpu_seconds(daemons):
-    seconds = 0
-    for daemon in daemons:
-        with open(f"/proc/{daemon.process.pid}/stat", encoding="ascii") as stat:
-            user, system = stat.read().rpartition(")")[2].split()[11:13]
-        seconds += (int(user) + int(system)) / os.sysconf("SC_CLK_TCK")
-    return seconds
+    return time.monotonic() - began, usage.ru_maxrss // 1024
 
 
 def wait_at_rest(daemons):
@@ -228,54 +224,94 @@ def memory_of(daemon):
         return int(re.search(r"VmHWM:\s+(\d+)", status.read())[1]) // 1024
 
 
-def restore(args):
-    """Copies one table to both sites and back, and reads it once more with `compare` and `audit`."""
-    assert not absent(), absent()
-    tempfile.tempdir = args.dir
-    server = PgServer("bench", {"max_wal_size": "4GB", "shared_buffers": "256MB"}).start()
-    folder = tempfile.TemporaryDirectory(prefix="kembar-bench-")
-    cluster = Cluster(folder.name, ("tebo", "jambi"))
-    agent = Agent("bench", os.path.join(folder.name, "agent"))
-    try:
-        source = server.create_database("sumber")
-        server.sql("sumber", TABLE.format(args.rows), seconds=3600)
-        beside, _ = timed("bash", "-c", 'set -o pipefail; pg_dump -Fc -Z0 -d "$0" | pg_restore -d "$1"', source,
-                          server.create_database("pembanding"))
-        server.drop_database("pembanding")
+def dump_and_restore(server):
+    """What a user would do instead."""
+    os.sync()
+    before = busy_seconds()
+    seconds, _ = timed("bash", "-c", 'set -o pipefail; pg_dump -Fc -Z0 -d "$0" | pg_restore -d "$1"',
+                       server.dsn("sumber"), server.create_database("pembanding"))
+    figures = {"pg_dump_restore_seconds": seconds, "pg_dump_restore_cpu_seconds": busy_seconds() - before}
+    server.drop_database("pembanding")
+    return figures
+
+
+def copy_and_restore(server, args, reads_again):
+    """Copies the table to both sites and back. Returns the seconds of each step, and the memory of each program."""
+    figures = {}
+
+    @contextlib.contextmanager
+    def step(name):
+        before, began = busy_seconds(), time.monotonic()
+        yield
+        figures.update({f"{name}_seconds": time.monotonic() - began, f"{name}_cpu_seconds": busy_seconds() - before})
+
+    with contextlib.ExitStack() as stack:
+        folder = stack.enter_context(tempfile.TemporaryDirectory(prefix="kembar-bench-"))
+        cluster, agent = Cluster(folder, ("tebo", "jambi")), Agent("bench", os.path.join(folder, "agent"))
+        stack.callback(cluster.stop)
+        stack.callback(agent.stop)
         cluster.configure()
         cluster.start()
         cluster.create_log("tebo")
-        agent.write_config(cluster, source, postgres='slot = "kembar"')
-        began = time.monotonic()
-        agent.start()
-        wait_for("the first copy", lambda: agent.labelled("kembar_agent_state", state="streaming"), 3600)
-        cluster.wait_level(3600)
-        copied = round(time.monotonic() - began, 1)
-        began = time.monotonic()
-        for _ in range(args.updates):
-            server.sql("sumber", "UPDATE paket SET status = status + 1", seconds=3600)
-        server.wait_confirmed("kembar", 3600)
-        cluster.wait_level(3600)
-        updated = round(time.monotonic() - began, 1)
+        agent.write_config(cluster, server.dsn("sumber"), postgres='slot = "kembar"')
+        os.sync()
+        with step("first_copy"):
+            agent.start()
+            wait_for("the first copy", lambda: agent.labelled("kembar_agent_state", state="streaming"), 3600)
+            cluster.wait_level(3600)
+        with step("updates"):
+            for _ in range(args.updates):
+                server.sql("sumber", "UPDATE paket SET status = status + 1", seconds=3600)
+            server.wait_confirmed("kembar", 3600)
+            cluster.wait_level(3600)
         daemons = {"agent": agent, "primary": cluster["tebo"], "mirror": cluster["jambi"]}
         wait_at_rest(daemons.values())
         ctl = [program("kembarctl"), "--node", cluster.addresses]
         target = server.create_database("pulih")
-        restored, memory = timed(*ctl, "--yes", "restore", "postgres", "--at", "jambi", "--dsn", target)
-        compared, more = timed(*ctl, "compare", "postgres", "--at", "jambi", "--dsn", target)
-        audited, _ = timed(*ctl, "audit", "--timeout", "600", "--dsn", source)
-        return {"rows": args.rows, "updates": args.updates, "first_copy_seconds": copied,
-                "updates_seconds": updated, "restore_seconds": restored,
-                "pg_dump_restore_seconds": beside, "ratio_restore": round(restored / beside, 2),
-                "ratio_first_copy": round(copied / beside, 2), "compare_seconds": compared,
-                "audit_seconds": audited, "memory_mib": {
-                    "kembarctl": max(memory, more),
-                    **{name: memory_of(daemon) for name, daemon in daemons.items()}}}
+        os.sync()
+        with step("restore"):
+            _, most = timed(*ctl, "--yes", "restore", "postgres", "--at", "jambi", "--dsn", target)
+        if reads_again:
+            with step("compare"):
+                most = max(most, timed(*ctl, "compare", "postgres", "--at", "jambi", "--dsn", target)[1])
+            with step("audit"):
+                timed(*ctl, "audit", "--timeout", "600", "--dsn", server.dsn("sumber"))
+        memory = {"kembarctl": most, **{name: memory_of(daemon) for name, daemon in daemons.items()}}
+    server.drop_database("pulih")
+    drop_slot(server, "sumber", "kembar")
+    return figures, memory
+
+
+def summary(rounds, memories):
+    """Medians of the seconds, ratios to pg_dump | pg_restore, and the most memory."""
+    figures = {key: round(statistics.median(one[key] for one in rounds if key in one), 1) for key in rounds[0]}
+    for step in ("restore", "first_copy"):
+        figures[f"ratio_{step}"] = median_ratio((one[f"{step}_seconds"] for one in rounds),
+                                                (one["pg_dump_restore_seconds"] for one in rounds))
+    return {**figures, "memory_mib": {name: max(one[name] for one in memories) for name in memories[0]}}
+
+
+def restore(args):
+    """Processor time is that of the whole machine. The first round reads the table once more with `compare` and `audit`."""
+    assert not absent(), absent()
+    tempfile.tempdir = args.dir
+    builds = builds_of(args)
+    server = PgServer("bench", {"max_wal_size": "4GB", "shared_buffers": "256MB"}).start()
+    try:
+        server.create_database("sumber")
+        server.sql("sumber", TABLE.format(args.rows), seconds=3600)
+        rounds = {build: [] for build in builds}
+        for number in range(args.rounds):
+            beside = dump_and_restore(server)
+            for build in builds:
+                with build.in_use():
+                    seconds, memory = copy_and_restore(server, args, reads_again=number == 0)
+                rounds[build].append(({**beside, **seconds}, memory))
     finally:
-        agent.stop()
-        cluster.stop()
         server.destroy()
-        folder.cleanup()
+    ours, *released = (summary(*zip(*rounds[build])) for build in builds)
+    return {"rows": args.rows, "updates": args.updates, **ours,
+            **{f"release_{key}": value for figures in released for key, value in figures.items()}}
 
 
 # -- site-failover

@@ -10,12 +10,14 @@ A build takes some minutes. It is kept in KEMBAR_RELEASES, so it is made once on
 import os
 import shutil
 import subprocess
+import sys
 import unittest
 from unittest import mock
 
 import cluster
 
 RELEASES = ("0b13305", "b027521b", "8300af15")
+COMMITS = {"0.1.0": "b027521b", "0.2.0": "8300af15"}  # by version
 CACHE = os.environ.get("KEMBAR_RELEASES", "/var/tmp/kembar-releases")
 PROGRAMS = ("kembard", "kembarctl", "kembar-agent")
 
@@ -26,19 +28,21 @@ def _step(*words, **options):
     return done.stdout
 
 
-def programs_of(commit):
-    home = os.path.join(CACHE, commit)
+def programs_of(commit, optimised=False):
+    """Tests take the build that is ready sooner. A measurement needs the `optimised` one."""
+    home = os.path.join(CACHE, f"{commit}-optimised" if optimised else commit)
     programs = os.path.join(home, "bin")
     if os.path.isdir(programs):
         return programs
     if cluster.run("git", "-C", cluster.SOURCE, "cat-file", "-e", commit).code != 0:
         raise unittest.SkipTest(f"this copy of the source has no history with commit {commit}")
+    print(f"building commit {commit} in {home}, once; this takes some minutes", file=sys.stderr)
     source = os.path.join(home, "source")
     shutil.rmtree(home, ignore_errors=True)
     os.makedirs(source)
     _step("tar", "-x", "-C", source, input=_step("git", "-C", cluster.SOURCE, "archive", commit))
     _step("deploy/install-deps.sh", cwd=source)
-    _step("cmake", "--preset", "release", "-DCMAKE_CXX_FLAGS_RELEASE=-O0", cwd=source)
+    _step("cmake", "--preset", "release", *([] if optimised else ["-DCMAKE_CXX_FLAGS_RELEASE=-O0"]), cwd=source)
     _step("cmake", "--build", "build", "-j", str(os.cpu_count()), "--target", *PROGRAMS, cwd=source)
     os.rename(os.path.join(source, "build", "bin"), programs)  # only a whole build gets this name
     shutil.rmtree(source)

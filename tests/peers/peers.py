@@ -4,6 +4,7 @@
 
 Each class has `missing()`, which names the Debian package that is not installed, `start()` and `stop()`, and
 `load(clients, seconds, size)`, which returns the figures of kembar-peer-load."""
+import http.client
 import json
 import os
 import shutil
@@ -96,16 +97,22 @@ class Etcd(Peer):
                       "--initial-advertise-peer-urls", peer, "--listen-client-urls", client,
                       "--advertise-client-urls", client, "--initial-cluster", members)
         leader = wait_for("etcd's leader", lambda: next(filter(self._leads, clients), None), 60)
+        # A leader is elected a moment before it takes writes.
+        wait_for("etcd to take a write", lambda: self._ask(leader, "kv/put", {"key": "dWpp"}), 60)
         self.address = leader.removeprefix("http://")
 
+    def _leads(self, client):
+        status = self._ask(client, "maintenance/status", {})
+        return "leader" in status and status["leader"] == status["header"]["member_id"]
+
     @staticmethod
-    def _leads(client):
+    def _ask(client, path, request):
+        """Returns the answer, which is empty while the member is not up."""
         try:
-            with urllib.request.urlopen(f"{client}/v3/maintenance/status", b"{}", timeout=5) as answer:
-                status = json.load(answer)
-        except OSError:
-            return False
-        return status.get("leader") == status["header"]["member_id"]
+            with urllib.request.urlopen(f"{client}/v3/{path}", json.dumps(request).encode(), timeout=5) as answer:
+                return json.load(answer)
+        except (OSError, http.client.HTTPException):
+            return {}
 
 
 PEERS = (Postgres, Etcd, Redis)

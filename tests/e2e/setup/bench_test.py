@@ -4,6 +4,7 @@
 import json
 import os
 import unittest
+from unittest import mock
 
 from cluster import BIN, ClusterTest, main, program, run, say
 import line
@@ -107,7 +108,30 @@ class Bench(ClusterTest):
     def test_catch_up(self):
         figures = self.bench("catch-up", "--bytes", "20000000", "--mbit", "1", "--seconds", "1", "--rounds", "1")
         self.assertLessEqual({"Kembar", "cp"}, {figure.get("by") for figure in figures})
+        self.assertLess(0, next(figure["cpu_seconds"] for figure in figures if figure.get("by") == "Kembar"))
         say(f"catch-up: {len(figures)} figures")
+
+    @unittest.skipIf(absent(), absent())
+    def test_capture_beside_a_release(self):
+        # Today's programs stand in for the release, because its optimised build takes a quarter of an hour.
+        os.mkdir(os.path.join(self.folder, "8300af15-optimised"))
+        os.symlink(BIN, os.path.join(self.folder, "8300af15-optimised", "bin"))
+        with mock.patch.dict(os.environ, KEMBAR_RELEASES=self.folder):
+            ours, released = self.bench("capture", "--release", "0.2.0", "--rates", 50, "--seconds", 1, "--rounds", 1)
+        self.assertEqual((ours["by"], released["by"], released["ratio"]), ("Kembar", "Kembar 0.2.0", 1.0))
+        for key in ("agent_us", "primary_us", "mirror_us", "ratio"):
+            self.assertLess(0, ours[key], key)
+
+    def test_an_unknown_release_is_refused(self):
+        done = run(program("kembar-bench"), "catch-up", "--release", "9.9.9")
+        self.assert_one_line_error(done, "--release", code=1)
+
+    @unittest.skipIf(absent(), absent())
+    def test_restore(self):
+        figures = self.bench("restore", "--rows", 2000, "--rounds", 2)
+        for key in ("ratio_first_copy", "ratio_restore", "first_copy_cpu_seconds"):
+            self.assertLess(0, figures[key], key)
+        self.assertIn("audit_seconds", figures)
 
     def test_documents(self):
         figures = self.bench("documents", "--small", "20", "--large", "1", "--bytes", "1000000", "--rounds", "1")

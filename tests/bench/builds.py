@@ -1,0 +1,65 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The builds of Kembar that a measurement compares, and the processor time that programs use."""
+import contextlib
+import dataclasses
+import os
+import resource
+import statistics
+import time
+import unittest
+from argparse import Namespace
+from collections.abc import Iterable, Iterator
+from typing import Any
+
+import cluster
+import releases
+
+OURS = "Kembar"
+
+
+@dataclasses.dataclass(frozen=True)
+class Build:
+    name: str
+    programs: str
+
+    @contextlib.contextmanager
+    def in_use(self) -> Iterator[None]:
+        """Within this context, the harness starts the programs of this build."""
+        with releases.using(self.programs):
+            yield
+
+
+def builds_of(args: Namespace) -> list[Build]:
+    """The programs of this tree, and then those of --release."""
+    builds = [Build(OURS, cluster.BIN)]
+    if args.release:
+        try:
+            programs = releases.programs_of(releases.COMMITS.get(args.release, args.release), optimised=True)
+        except unittest.SkipTest as why:
+            raise AssertionError(f"--release: {why} (hint: name one of {', '.join(releases.COMMITS)})") from None
+        builds.append(Build(f"{OURS} {args.release}", programs))
+    return builds
+
+
+def cpu_seconds(daemons: Iterable[Any]) -> float:
+    """The processor time that these running programs have used."""
+    # Linux gives each process a clock. /proc counts only in hundredths of a second.
+    return sum(time.clock_gettime(~daemon.process.pid << 3 | 2) for daemon in daemons)
+
+
+def cpu_seconds_of_ended() -> float:
+    """The processor time of all programs that this one has run to their end."""
+    usage = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return usage.ru_utime + usage.ru_stime
+
+
+def busy_seconds() -> float:
+    """The processor time that this machine has used."""
+    with open("/proc/stat", encoding="ascii") as stat:
+        user, nice, system, _idle, _wait, irq, soft = map(int, stat.readline().split()[1:8])
+    return (user + nice + system + irq + soft) / os.sysconf("SC_CLK_TCK")
+
+
+def median_ratio(values: Iterable[float], bases: Iterable[float]) -> float:
+    """Each value is divided by the base of its own round, so that a slow moment hits both."""
+    return round(statistics.median(value / base for value, base in zip(values, bases, strict=True)), 2)
