@@ -2,6 +2,7 @@
 #include "replicator/base/digest.h"
 
 #include <openssl/evp.h>
+#include <openssl/sha.h>
 
 #include <algorithm>
 
@@ -21,16 +22,23 @@ void Hasher::Update(std::string_view part) {
 Digest Hasher::Finish() {
   Digest out;
   CHECK(EVP_DigestFinal_ex(context_.get(), out.data(), nullptr) == 1);
-  // Naming the algorithm again would cost as much as hashing a small record.
   CHECK(EVP_DigestInit_ex(context_.get(), nullptr, nullptr) == 1);
   return out;
 }
 
+// OpenSSL 3 prefers EVP to these functions. But EVP allocates and looks its provider up for each
+// hash, which costs as much as hashing a small record. Both run the same code for the blocks.
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wdeprecated-declarations"
 Digest Sha256(std::initializer_list<std::string_view> parts) {
-  thread_local Hasher hasher;  // because creating one costs more than hashing a small record
-  for (std::string_view part : parts) hasher.Update(part);
-  return hasher.Finish();
+  SHA256_CTX context;
+  CHECK(SHA256_Init(&context) == 1);
+  for (std::string_view part : parts) CHECK(SHA256_Update(&context, part.data(), part.size()) == 1);
+  Digest out;
+  CHECK(SHA256_Final(out.data(), &context) == 1);
+  return out;
 }
+#pragma GCC diagnostic pop
 
 Digest DigestFromBytes(std::string_view bytes) {
   Digest out;
