@@ -20,6 +20,8 @@ constexpr size_t kWaitingBytesMax = size_t{8} << 20;  // unanswered requests of 
 // a client that reads nothing costs little.
 constexpr size_t kFirstBatchBytes = size_t{16} << 10;
 constexpr size_t kBatchBytesMax = size_t{256} << 10;
+constexpr size_t kRecentBytesMax = size_t{16} << 20;  // a larger batch is read from the store
+constexpr size_t kLoopBytesMax = size_t{64} << 10;    // for so little, no worker is woken
 
 void FillResponse(const Reply& reply, uint64_t position, v1::AppendResponse* out) {
   out->set_index(reply.index);
@@ -241,7 +243,7 @@ class AppendStream final : public Call {
   bool ended_ = false;
 };
 
-// Read and Watch send committed records in batches, which a worker reads. A call waits for one
+// Read and Watch send committed records in batches. A call waits for one
 // thing at a time: for a commit, for a worker, or for a write.
 class ReadCall final : public Call {
  public:
@@ -268,7 +270,11 @@ class ReadCall final : public Call {
     const uint64_t to = request_.to() == 0 ? UINT64_MAX : request_.to();
     const uint64_t commit = engine_->CommitIndex(log_);
     if (const uint64_t limit = std::min(to, commit); next_ <= limit) {
-      return service_->workers.Run(Kept([this, limit, commit] { Send(limit, commit); }));
+      if (const auto few = Recent(limit, kLoopBytesMax); !few.empty()) {
+        return Send(few, limit, commit);
+      }
+      return service_->workers.Run(
+          Kept([this, limit, commit] { Send(Recent(limit, kRecentBytesMax), limit, commit); }));
     }
     if (next_ > to || !follow_) return End({});
     // The engine wakes a call without a new record only when it stops.
@@ -290,17 +296,44 @@ class ReadCall final : public Call {
     writer_.Finish(ToGrpc(status, &context), Then([](bool) {}));
   }
 
-  // This runs on a worker.
-  void Send(uint64_t limit, uint64_t commit) {
-    if (const Status read = Fill(limit, commit); !read.ok()) return End(read);
+  // Returns the batches from record next_ on, if the engine still has them in memory. A watch
+  // usually wants what was just written, which is not worth reading back from the store.
+  std::vector<SharedBatch> Recent(uint64_t limit, size_t bytes_max) const {
+    if (!follow_) return {};
+    return engine_->recent().Read(log_, batch_first_ != 0 ? batch_first_ : next_, limit, bytes_max);
+  }
+
+  // This runs on a worker, unless all records are in memory and are few.
+  void Send(const std::vector<SharedBatch>& recent, uint64_t limit, uint64_t commit) {
+    response_.Clear();
+    response_.set_commit_index(commit);
+    batch_first_ = 0;
+    const Status read = recent.empty() ? FillFromStore(limit) : FillFrom(recent);
+    if (!read.ok()) return End(read);
     batch_bytes_ = std::min(2 * batch_bytes_, kBatchBytesMax);
     writer_.Write(response_,
                   Then([this](bool ok) { ok ? Continue(/*woken=*/false) : context.TryCancel(); }));
   }
 
-  Status Fill(uint64_t limit, uint64_t commit) {
-    response_.Clear();
-    response_.set_commit_index(commit);
+  Status FillFrom(const std::vector<SharedBatch>& recent) {
+    size_t bytes = 0;
+    for (const SharedBatch& batch : recent) {
+      while (next_ <= batch->last_index()) {
+        if (bytes >= batch_bytes_) {
+          batch_first_ = batch->first_index;
+          return {};
+        }
+        const std::string& frame = batch->frames[next_ - batch->first_index];
+        bytes += frame.size();
+        RETURN_IF_ERROR(Add(frame));
+      }
+    }
+    return {};
+  }
+
+  Status FillFromStore(uint64_t limit) {
+    // A watch stops where a batch in memory begins, so that its next answer needs no store.
+    if (follow_) limit = std::min(limit, engine_->recent().NextBegin(log_, next_) - 1);
     // A reader needs no roots, so a gap never costs it the records that follow.
     const Store& store = *engine_->store();
     ASSIGN_OR_RETURN(const auto batch, ReadRecordsOrGap(store, log_, next_, limit, batch_bytes_));
@@ -309,11 +342,14 @@ class ReadCall final : public Call {
       const uint64_t first = std::exchange(next_, batch.last + 1);
       return DescribeGap(service_->parts, log_, first, batch.last, response_.add_lost());
     }
-    for (const std::string& frame : batch.frames) {
-      Status status = FrameToProto(frame, request_.with_frames(), response_.add_records());
-      if (!status.ok()) return status.Prepend(Msg("log {} index {}", {log_, next_}));
-      ++next_;
-    }
+    for (const std::string& frame : batch.frames) RETURN_IF_ERROR(Add(frame));
+    return {};
+  }
+
+  Status Add(const std::string& frame) {
+    const Status status = FrameToProto(frame, request_.with_frames(), response_.add_records());
+    if (!status.ok()) return status.Prepend(Msg("log {} index {}", {log_, next_}));
+    ++next_;
     return {};
   }
 
@@ -326,6 +362,7 @@ class ReadCall final : public Call {
   std::string log_;
   std::optional<std::shared_ptr<void>> entered_;  // counts this call
   uint64_t next_ = 1;
+  uint64_t batch_first_ = 0;  // where the batch in memory with record next_ begins; 0: not known
   size_t batch_bytes_ = kFirstBatchBytes;
   uint64_t wait_id_ = 0;
   bool cancelled_ = false;

@@ -22,6 +22,31 @@ void MemberToProto(const Member& in, v1::Member* out) {
   out->set_directory(in.directory);
 }
 
+// A message that was cleared keeps the memory of its texts, so this allocates nothing then.
+void SetReadable(std::string_view text, std::string* out) {
+  IsUtf8(text) ? out->assign(text) : out->assign(ReadableText(text));
+}
+
+template <class Text>
+void RecordToProto(const BasicRecord<Text>& in, v1::Record* out) {
+  out->set_index(in.index);
+  out->set_epoch(in.epoch);
+  out->set_time_us(in.time_us);
+  out->set_clock_us(in.clock_us);
+  // Kinds of a newer version pass as their number; proto3 keeps unknown values of an enum.
+  out->set_kind(static_cast<v1::RecordKind>(in.kind));
+  SetReadable(in.source, out->mutable_source());
+  out->set_position(in.position);
+  SetReadable(in.package, out->mutable_package());
+  SetReadable(in.item, out->mutable_item());
+  if (!in.title.empty()) SetReadable(in.title, out->mutable_title());
+  if (!in.value.empty()) SetReadable(in.value, out->mutable_value());
+  if (!in.unit.empty()) SetReadable(in.unit, out->mutable_unit());
+  for (const Text& document : in.documents) SetReadable(document, out->add_documents());
+  out->mutable_payload()->assign(in.payload);
+  out->set_batch_end(in.batch_end);
+}
+
 }  // namespace
 
 // ---- Records -----------------------------------------------------------------------------------
@@ -57,28 +82,11 @@ Status FromProto(v1::AppendRequest* request, AppendRequest* out) {
   return {};
 }
 
-void ToProto(const Record& in, v1::Record* out) {
-  out->set_index(in.index);
-  out->set_epoch(in.epoch);
-  out->set_time_us(in.time_us);
-  out->set_clock_us(in.clock_us);
-  // Kinds of a newer version pass as their number; proto3 keeps unknown values of an enum.
-  out->set_kind(static_cast<v1::RecordKind>(in.kind));
-  out->set_source(ReadableText(in.source));
-  out->set_position(in.position);
-  out->set_package(ReadableText(in.package));
-  out->set_item(ReadableText(in.item));
-  out->set_title(ReadableText(in.title));
-  out->set_value(ReadableText(in.value));
-  out->set_unit(ReadableText(in.unit));
-  for (const std::string& document : in.documents) out->add_documents(ReadableText(document));
-  out->set_payload(in.payload);
-  out->set_batch_end(in.batch_end);
-}
+void ToProto(const Record& in, v1::Record* out) { RecordToProto(in, out); }
 
 Status FrameToProto(const std::string& frame, bool with_frame, v1::Record* out) {
-  ASSIGN_OR_RETURN(const Record record, DecodeRecord(frame));
-  ToProto(record, out);
+  ASSIGN_OR_RETURN(const RecordView record, ViewRecord(frame));
+  RecordToProto(record, out);
   if (with_frame) out->set_frame(frame);
   return {};
 }

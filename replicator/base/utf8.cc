@@ -23,6 +23,7 @@ Utf8Character FirstLongCharacter(std::string_view text) {
 }
 
 bool IsUtf8(std::string_view text) {
+  if (std::ranges::all_of(text, [](char c) { return (c & 0x80) == 0; })) return true;
   while (!text.empty()) {
     const Utf8Character character = FirstCharacter(text);
     if (!character.valid) return false;

@@ -364,6 +364,34 @@ TEST_F(ServiceTest, WatchFollowsAndEndsWithTheNode) {
   EXPECT_EQ(reader->Finish().error_code(), grpc::StatusCode::UNAVAILABLE);
 }
 
+// A watch takes the newest records from memory, in answers that need not end where a batch ends.
+TEST_F(ServiceTest, WatchGivesEachRecordOnceWhereverItBeginsAndEnds) {
+  Create();
+  Link();
+  const auto text = [](uint64_t index) { return std::string(300, 'a') + std::to_string(index); };
+  uint64_t last = 1;
+  v1::AppendResponse appended;
+  for (const int records : {1, 400, 3, 100, 1'200, 1}) {
+    v1::AppendRequest request = Request(last);
+    for (int i = 1; i < records; ++i) *request.add_drafts() = request.drafts(0);
+    for (v1::Draft& draft : *request.mutable_drafts()) draft.set_payload(text(++last));
+    ASSERT_TRUE(Append(tebo_, request, &appended).ok());
+  }
+  for (auto [next, to] : {std::pair<uint64_t, uint64_t>(2, last), {3, 402}, {200, 1'000}}) {
+    v1::ReadRequest request;
+    request.set_from(next);
+    request.set_to(to);
+    ClientContext context;
+    auto reader = tebo_.log->Watch(&context, request);
+    for (v1::ReadResponse response; reader->Read(&response);) {
+      EXPECT_LT(response.ByteSizeLong(), size_t{300} << 10);
+      for (const v1::Record& record : response.records()) ASSERT_EQ(record.payload(), text(next++));
+    }
+    EXPECT_TRUE(reader->Finish().ok());
+    EXPECT_EQ(next, to + 1);
+  }
+}
+
 TEST_F(ServiceTest, ACancelledWatchEndsAtOnce) {
   Create();
   Link();
