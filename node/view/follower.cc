@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <chrono>
 #include <iterator>
+#include <span>
 #include <utility>
 
 #include "node/service/clock.h"
@@ -11,6 +12,11 @@
 #include "replicator/core/damage.h"
 
 namespace kembar {
+namespace {
+
+constexpr uint64_t kFollowedAtOnce = 2'000;  // records
+
+}  // namespace
 
 void Follower::Start() {
   thread_.After(std::chrono::milliseconds(0), [this] { Run(); });
@@ -134,9 +140,8 @@ Result<bool> Follower::Turn(const std::string& log, bool compare) {
     }
     RETURN_IF_ERROR(batches.status());
     const Applied end{batches->back()->last_index(), batches->back()->root};
-    std::vector<RecordView> records;
-    records.reserve(end.index - place);
-    for (const SharedBatch& batch : *batches) {
+    ASSIGN_OR_RETURN(std::vector<RecordView> records, ViewRecords(*batches->front()));
+    for (const SharedBatch& batch : std::span(*batches).subspan(1)) {
       ASSIGN_OR_RETURN(std::vector<RecordView> some, ViewRecords(*batch));
       std::move(some.begin(), some.end(), std::back_inserter(records));
     }
@@ -184,6 +189,11 @@ Result<std::vector<SharedBatch>> Follower::Read(const std::string& log, uint64_t
                                                 uint64_t commit) const {
   const RecentBatches& recent = engine_->recent();
   std::vector<SharedBatch> batches = recent.Read(log, from, commit, options_.read_bytes);
+  // Each fold walks all these records, so they should fit into the processor's cache.
+  const auto is_far = [from](const SharedBatch& batch) {
+    return batch->first_index != from && batch->last_index() - from >= kFollowedAtOnce;
+  };
+  std::erase_if(batches, is_far);
   if (!batches.empty()) return batches;
   // This read ends where a batch in memory begins, so that the next one needs no store.
   const uint64_t to = std::min(commit, recent.NextBegin(log, from) - 1);

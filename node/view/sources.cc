@@ -354,6 +354,7 @@ Status Sources::Apply(const std::string& log, std::span<const RecordView> record
   for (const RecordView& view : records) {
     if (view.index == 0) continue;  // damaged; the next sign of life comes soon
     if (view.index == 1) state.drills.log_begun_us = RecordTime(view);
+    if (view.item.starts_with(kRowPrefix)) continue;  // most records are rows
     const auto begins = [&view](const char* prefix) { return view.item.starts_with(prefix); };
     if (view.package == kNoPackage && IsItem(view.kind) && std::ranges::any_of(kPrefixes, begins) &&
         !IsIgnored(view)) {
