@@ -13,9 +13,7 @@ namespace kembar {
 // Appends `text` in quotes. Bytes above 127 are not changed.
 void AppendJsonText(std::string_view text, std::string* out);
 
-// Whether JSON requires this character to be escaped.
-inline bool MustEscape(char c) {
-  return static_cast<unsigned char>(c) < 0x20 || c == '"' || c == '\\';
-}
+// How many characters at the beginning of `text` JSON does not require to be escaped.
+size_t PlainJsonBytes(std::string_view text);
 
 }  // namespace kembar

@@ -106,12 +106,11 @@ std::string EncodeMarker(const Marker& marker) {
   // A server's clock may show anything. A time that could not be read back counts as unknown.
   const std::string committed = JsonTime(marker.committed_us);
   const bool known = marker.committed_us != 0 && ParseTime(committed).ok();
-  return Dump({{"lsn", FormatLsn(marker.lsn)},
-               {"xid", marker.xid},
-               {"committed", known ? Json(committed) : Json()},
-               {"changes", marker.changes},
-               {"part", marker.part},
-               {"last", marker.last}});
+  // Each transaction has a marker, and none of these values needs an escape.
+  return R"({"lsn":")" + FormatLsn(marker.lsn) + R"(","xid":)" + std::to_string(marker.xid) +
+         R"(,"committed":)" + (known ? '"' + committed + '"' : "null") + R"(,"changes":)" +
+         std::to_string(marker.changes) + R"(,"part":)" + std::to_string(marker.part) +
+         R"(,"last":)" + (marker.last ? "true}" : "false}");
 }
 
 Result<Marker> DecodeMarker(std::string_view payload) {

@@ -73,10 +73,9 @@ class Parser {
   bool Text(std::string* out, bool for_copy = false) {
     if (!Take("\"")) return false;
     while (true) {
-      size_t end = at_;
-      while (end < in_.size() && !MustEscape(in_[end])) ++end;
-      out->append(in_.substr(at_, end - at_));
-      at_ = end;
+      const size_t plain = PlainJsonBytes(in_.substr(at_));
+      out->append(in_.substr(at_, plain));
+      at_ += plain;
       if (at_ == in_.size()) return false;
       const char c = in_[at_++];
       if (c == '"') return true;
@@ -174,14 +173,17 @@ Result<std::vector<ValueView>> ParseCopyLine(std::string_view line,
     return Status(Code::kCorrupt, Msg("COPY row: a line end inside the row"));
   }
   storage->clear();
-  const auto columns = static_cast<size_t>(std::count(line.begin(), line.end(), '\t')) + 1;
+  size_t columns = 1;
+  for (size_t tab = line.find('\t'); tab != line.npos; tab = line.find('\t', tab + 1)) ++columns;
   // The vector must never reallocate: views into short strings would dangle.
   storage->reserve(columns);
   std::vector<ValueView> values;
   values.reserve(columns);
+  size_t backslash = line.find('\\');  // the next one
   for (size_t at = 0; at <= line.size(); ++at) {
     const size_t from = at;
-    while (at < line.size() && line[at] != '\t' && line[at] != '\\') ++at;
+    if (backslash < from) backslash = line.find('\\', from);
+    at = std::min({line.find('\t', from), backslash, line.size()});
     values.emplace_back(line.substr(from, at - from));
     if (at == line.size() || line[at] == '\t') continue;
     // The value has escapes. After a backslash, even a tab belongs to it.

@@ -63,10 +63,11 @@ v1::Draft PutDraft(const std::string& item, std::string payload,
                    const capture::Placement& placement) {
   v1::Draft draft =
       client::MakeDraft(v1::RECORD_KIND_PUT, placement.package, item, std::move(payload));
-  draft.set_title(placement.title);
-  draft.set_value(placement.value);
-  draft.set_unit(placement.unit);
-  *draft.mutable_documents() = {placement.documents.begin(), placement.documents.end()};
+  // Protobuf would allocate memory even for an empty text.
+  if (!placement.title.empty()) draft.set_title(placement.title);
+  if (!placement.value.empty()) draft.set_value(placement.value);
+  if (!placement.unit.empty()) draft.set_unit(placement.unit);
+  draft.mutable_documents()->Assign(placement.documents.begin(), placement.documents.end());
   return draft;
 }
 
@@ -86,7 +87,8 @@ void BatchWriter::Add(v1::Draft draft) {
   // A payload in parts counts with its whole size. So it fills the batch, and the next change finds
   // the whole payload in the log.
   open.bytes += draft.payload().size() + draft.item().size();
-  draft.set_payload(capture::StoredPayload(std::move(*draft.mutable_payload())));
+  std::string* const payload = draft.mutable_payload();
+  *payload = capture::StoredPayload(std::move(*payload));
   open.drafts.push_back(std::move(draft));
 }
 
