@@ -22,10 +22,8 @@ constexpr uint64_t kSessionPositions = 2'048;
 static_assert(kSessionPositions > 2 * kBatchesInFlightMax);
 
 constexpr size_t kBytesInFlightMax = size_t{32} << 20;
-constexpr client::Millis kGiveUpAfter{20'000};  // without any acknowledgement
-// Batches are collected for this long, unless they are many or large.
-constexpr client::Millis kGatherFor{50};
-constexpr size_t kGatherBytesMax = size_t{256} << 10;
+constexpr client::Millis kGiveUpAfter{20'000};         // without any acknowledgement
+constexpr size_t kGatherBytesMax = size_t{256} << 10;  // more than this leaves at once
 
 }  // namespace
 
@@ -193,12 +191,12 @@ bool LogWriter::Progress::HasRoom() const {
   return waiting < kBatchesInFlightMax && waiting_bytes < kBytesInFlightMax;
 }
 
-void LogWriter::Push(Batch batch) {
+void LogWriter::Push(Batch batch, bool hurry) {
   MutexLock lock(&mutex_);
   ++progress_.waiting;
   progress_.waiting_bytes += batch.bytes;
   collected_.push_back(std::move(batch));
-  hurry_ = hurry_ || progress_.waiting_bytes >= kGatherBytesMax ||
+  hurry_ = hurry_ || hurry || progress_.waiting_bytes >= kGatherBytesMax ||
            collected_.size() >= kBatchesInFlightMax / 4;
   if (!hurry_ && collected_.size() > 1) return;
   lock.Unlock();
@@ -231,18 +229,18 @@ Status LogWriter::Write(const std::stop_token& stop, const std::string& source, 
     const MutexLock lock(&mutex_);
     return !collected_.empty() || stop.stop_requested();
   };
-  const auto must_hurry = [this] {
+  const auto must_hurry = [&] {
     const MutexLock lock(&mutex_);
-    return hurry_;
+    return hurry_ || stop.stop_requested();
   };
   while (!stop.stop_requested()) {
+    RETURN_IF_ERROR(appender_.WaitUntil(has_batches));
+    RETURN_IF_ERROR(appender_.WaitUntil(must_hurry, Deadline::After(kGatherFor)));
     for (Batch& batch : TakeCollected()) {
       std::vector<v1::Draft> drafts = std::exchange(batch.drafts, {});
       sent_.push_back(std::move(batch));
       RETURN_IF_ERROR(appender_.Append(++position, std::move(drafts)));
     }
-    RETURN_IF_ERROR(appender_.WaitUntil(must_hurry, Deadline::After(kGatherFor)));
-    RETURN_IF_ERROR(appender_.WaitUntil(has_batches));
   }
   return {};
 }

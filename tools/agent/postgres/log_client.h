@@ -117,10 +117,12 @@ class LogWriter {
   // drops unacknowledged batches.
   LogWriter(const LogClient& log, const LogStanding& standing, Wakeup* wakeup);
 
-  // Takes a batch and never waits. The caller must wait for room. Batches that follow each other
-  // closely are collected for a moment, because many batches at once cost little more than one.
-  void Push(Batch batch);
-  // Sends the collected batches at once, because somebody waits for them.
+  // Many batches at once cost little more than one, so they are collected for up to this time.
+  static constexpr client::Millis kGatherFor{100};
+
+  // Takes a batch and never waits. The caller must wait for room. `hurry`: as if Hurry followed.
+  void Push(Batch batch, bool hurry);
+  // Sends the collected batches at once.
   void Hurry();
 
   struct Progress {

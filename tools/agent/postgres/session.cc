@@ -2,6 +2,9 @@
 // session.cc — see session.h: the loop, the feedback to the server, and the calls of the capturer.
 #include "tools/agent/postgres/session.h"
 
+#include <cstdlib>
+
+#include "node/service/clock.h"
 #include "node/service/log.h"
 
 namespace kembar::agent {
@@ -85,6 +88,14 @@ Status Session::AdvanceIdle() {
   return batches_.EndAside();
 }
 
+// When the stream is empty, the session sends what it has and rests. The next transactions gather
+// in the socket, and wake no thread. It does not rest if a commit waits for it. Nor does it after
+// an old transaction: then the server is behind, and a full socket would hold it up.
+bool Session::MayRest() const {
+  if (unsent_commit_us_ == 0 || batches_.in_transaction || stats_.slot.synchronous) return false;
+  return std::chrono::microseconds(std::abs(WallUs() - unsent_commit_us_)) < LogWriter::kGatherFor;
+}
+
 Status Session::Next() {
   if (held_ && !HoldsStream()) return Handle(*std::exchange(held_, std::nullopt));
   if (held_ || HoldsStream()) {
@@ -93,6 +104,8 @@ Status Session::Next() {
   }
   int timeout_ms = snapshot_ ? 50 : 500;
   if (complete_ && writer_->progress().boundary > confirmed_) timeout_ms = 1;
+  const bool may_rest = MayRest();
+  if (may_rest) timeout_ms = 0;
   Result<std::optional<postgres::PgMessage>> event =
       stream_->Receive(timeout_ms, context_->wakeup.fd());
   if (!event.ok() && stream_->sqlstate() == "42704") {
@@ -105,6 +118,11 @@ Status Session::Next() {
   }
   RETURN_IF_ERROR(event.status());
   if (*event) return OnMessage(**std::move(event));
+  if (may_rest) {
+    writer_->Hurry();
+    unsent_commit_us_ = 0;
+    client::WaitUnlessStopped(stop_, Clock::now() + LogWriter::kGatherFor);
+  }
   context_->wakeup.Wait(0);
   return {};
 }
@@ -129,6 +147,7 @@ Status Session::OnMessage(postgres::PgMessage message) {
 
 Status Session::Handle(const postgres::PgMessage& message) {
   const auto* const begin = std::get_if<postgres::BeginMessage>(&message);
+  if (begin != nullptr) unsent_commit_us_ = begin->committed_us;
   // A commit that waits for this agent is not visible in the catalog, so looking would not help.
   if (begin != nullptr && !stats_.slot.synchronous) RETURN_IF_ERROR(NoticeTruncate(begin->xid));
   const uint64_t echoes = stats_.counts.echoes;
@@ -159,8 +178,7 @@ Status Session::Emit(Batch batch) {
     context_->wakeup.Wait(100);
   }
   RETURN_IF_ERROR(Tick());
-  writer_->Push(std::move(batch));
-  if (stats_.slot.synchronous) writer_->Hurry();
+  writer_->Push(std::move(batch), /*hurry=*/stats_.slot.synchronous);
   return {};
 }
 

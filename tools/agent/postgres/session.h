@@ -140,6 +140,7 @@ class Session : private CaptureHost {
   Status Feedback(bool now);
   Status Boundary();
   Status AdvanceIdle();
+  bool MayRest() const;
   Status Next();
   Status OnMessage(postgres::PgMessage message);
   Status Handle(const postgres::PgMessage& message);
@@ -223,6 +224,7 @@ class Session : private CaptureHost {
   bool rewrite_packages_ = false;  // the mapping has changed, so all rows are checked
   Lsn covered_ = 0;                // everything that was committed before this LSN has been handled
   Lsn confirmed_ = 0;              // the LSN that was last reported to the server
+  int64_t unsent_commit_us_ = 0;   // when the last transaction since the last rest was committed
   bool reply_wanted_ = false;
   bool ends_set_back_ = false;  // an incident ends when the stream has shown the log's last commit
   Clock::time_point feedback_at_;
