@@ -20,6 +20,10 @@ size_t CharactersIn(std::string_view text) {
 
 // Where the word at `at` ends. In a command, blanks between quotes belong to the word.
 size_t EndOfWord(std::string_view text, size_t at, bool in_command) {
+  // A line of a configuration, such as `exclude = ["a b", "c"]`, is one word too.
+  if (text.substr(std::min(text.find(' ', at), text.size())).starts_with(" = [\"")) {
+    if (const size_t close = text.find("\"]", at); close != text.npos) at = close;
+  }
   for (; at < text.size() && text[at] != ' '; ++at) {
     if (!in_command || (text[at] != '"' && text[at] != '\'')) continue;
     if (const size_t close = text.find(text[at], at + 1); close != text.npos) at = close;

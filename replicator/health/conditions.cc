@@ -138,7 +138,8 @@ Msg AlarmMsg(const Alarm& alarm) {
       std::erase(value, ',');
       values.push_back(RupiahMsg(value.substr(3)));
     } else {
-      values.push_back(value.find(' ') == value.npos ? Msg::Plain(value) : Msg::Finished(value));
+      const bool plain = value.find(' ') == value.npos || value.starts_with("exclude = [");
+      values.push_back(plain ? Msg::Plain(value) : Msg::Finished(value));
     }
   }
   Msg text(Msg::Kind::kPattern, std::string(InfoOf(alarm.condition).sentence.english),

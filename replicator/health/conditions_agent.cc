@@ -46,8 +46,8 @@ constexpr ConditionInfo kAgentRows[] = {
         Words("the log has the good version. For each file: kembarctl restore documents --to DIR "
               "--overwrite --path FILE")),
     Acceptable(Row(kFilesKeepChanging, "files-keep-changing", kWarning, 4,
-                   Words("the versions of {} take {} a day at each site. This line in [documents] "
-                         "of agent.toml ends that: {}"),
+                   Words("the versions of {} take {} a day at each site. In [documents] of "
+                         "agent.toml, the line {} ends that"),
                    Words("if it is a log file or a dump, write that line, then: systemctl reload "
                          "kembar-agent. If each version must be kept: kembarctl acknowledge"))),
     Acceptable(Row(kTablesNotCaptured, "tables-not-captured", kCritical, 0,

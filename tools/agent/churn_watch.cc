@@ -73,25 +73,15 @@ class ChurnWatch {
     return log_.get();
   }
 
-  bool IsExcluded(const std::string& path) const {
-    return std::ranges::any_of(options().exclude, [&path](const std::string& text) {
-      const Result<capture::PathPattern> pattern = capture::PathPattern::Parse(text);
-      if (!pattern.ok()) return false;
-      // A folder that is excluded takes its files along.
-      std::string part = path;
-      while (!part.empty() && !pattern->Matches(part, nullptr)) part = documents::ParentOf(part);
-      return !part.empty();
-    });
-  }
-
   Status Resume() {
+    ASSIGN_OR_RETURN(const auto exclude, capture::Exclusion::Parse(options().exclude));
     ASSIGN_OR_RETURN(LogClient* const log, Connected());
     ASSIGN_OR_RETURN(const auto trouble, log->Get(kNoPackage, kTroublePrefix + options().Source()));
     for (const Alarm& alarm : DecodeTrouble(trouble.value_or("[]"), "")) {
       if (alarm.condition != Condition::kFilesKeepChanging) continue;
       for (const std::string& subject : alarm.subjects) {
         const std::optional<std::string> path = DecodePath(subject);
-        if (path && !IsExcluded(*path)) RETURN_IF_ERROR(Judge(*path, ""));
+        if (path && !exclude.Covers(*path)) RETURN_IF_ERROR(Judge(*path, ""));
       }
     }
     resumed_ = true;

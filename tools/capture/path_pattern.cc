@@ -102,4 +102,21 @@ bool PathPattern::Matches(std::string_view path, std::string* key) const {
   return true;
 }
 
+Result<Exclusion> Exclusion::Parse(const std::vector<std::string>& patterns) {
+  Exclusion exclusion;
+  for (const std::string& text : patterns) {
+    ASSIGN_OR_RETURN(exclusion.patterns_.emplace_back(), PathPattern::Parse(text));
+  }
+  return exclusion;
+}
+
+bool Exclusion::Covers(std::string_view path) const {
+  for (const PathPattern& pattern : patterns_) {
+    for (size_t end = path.size(); end != path.npos && end > 0; end = path.rfind('/', end - 1)) {
+      if (pattern.Matches(path.substr(0, end), nullptr)) return true;
+    }
+  }
+  return false;
+}
+
 }  // namespace kembar::capture

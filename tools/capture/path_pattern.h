@@ -36,4 +36,14 @@ class PathPattern {
   std::vector<std::string> parts_;
 };
 
+// The paths that `documents.exclude` leaves out. A folder takes all that is in it along.
+class Exclusion {
+ public:
+  static Result<Exclusion> Parse(const std::vector<std::string>& patterns);
+  bool Covers(std::string_view path) const;
+
+ private:
+  std::vector<PathPattern> patterns_;
+};
+
 }  // namespace kembar::capture

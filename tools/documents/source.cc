@@ -43,9 +43,6 @@ class DocumentsSource::Capture {
         recorder_(source->nodes_, source->log_, options_.Source(),
                   {.bytes_per_s = options_.upload_limit}, &source->mapping_, stop),
         writer_(source->gate.get(), &recorder_, options_.Source(), options_.dir, stop) {
-    for (const std::string& text : options_.exclude) {
-      exclude_.push_back(*capture::PathPattern::Parse(text));
-    }
     recorder_.on_waiting = [this](const Status& why) { Report(why); };
     rereader_.on_equal = std::bind_front(&Recorder::SetUntil, &recorder_);
   }
@@ -185,8 +182,7 @@ class DocumentsSource::Capture {
   // ---- Finding changes --------------------------------------------------------------------------
 
   bool Skips(const std::string& path) const {
-    const auto matches = [&path](const auto& pattern) { return pattern.Matches(path, nullptr); };
-    return (IsOwnFile(path) && path != kCanaryFile) || std::ranges::any_of(exclude_, matches);
+    return (IsOwnFile(path) && path != kCanaryFile) || exclude_.Covers(path);
   }
 
   bool Differs(const std::string& path, const FileFacts& facts) const {
@@ -539,7 +535,7 @@ class DocumentsSource::Capture {
   const SourceOptions& options_ = source_->options_;
   Watcher& watcher_ = source_->watcher_;
   SourceStatus facts_ = source_->status();
-  std::vector<capture::PathPattern> exclude_;
+  const capture::Exclusion exclude_ = *capture::Exclusion::Parse(options_.exclude);
   Recorder recorder_;
   DirectoryWriter writer_;
   const KnownFiles& known_ = recorder_.known();

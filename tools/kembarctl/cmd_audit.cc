@@ -162,10 +162,7 @@ void Judge(const documents::FileFinding& finding, documents::AuditReport* report
 // Compares every file of the directory with the log. The result has the form that an agent records.
 // Its index is that of the newest record of a document.
 Status AuditDirectory(Context* context, const AuditOptions& options, AuditFindings* findings) {
-  std::vector<capture::PathPattern> patterns;
-  for (const std::string& text : options.exclude) {
-    ASSIGN_OR_RETURN(patterns.emplace_back(), capture::PathPattern::Parse(text));
-  }
+  ASSIGN_OR_RETURN(const auto exclude, capture::Exclusion::Parse(options.exclude));
   ASSIGN_OR_RETURN(const auto node, context->handle.Reader());
   ASSIGN_OR_RETURN(const std::string source, ChosenDirectory(context));
   documents::AuditReport report{.time_us = WallUs()};
@@ -177,10 +174,7 @@ Status AuditDirectory(Context* context, const AuditOptions& options, AuditFindin
       const auto files,
       documents::CompareDocuments(listed, options.dir, true, ShowProgress(Msg("audit documents"))));
   for (const documents::FileFinding& file : files) {
-    const auto excludes = [&file](const auto& pattern) {
-      return pattern.Matches(file.path, nullptr);
-    };
-    if (std::ranges::none_of(patterns, excludes)) Judge(file, &report);
+    if (!exclude.Covers(file.path)) Judge(file, &report);
   }
   findings->Add(source, index, report.time_us, Json::parse(EncodeAudit(report, SIZE_MAX)),
                 options.max_age_h);

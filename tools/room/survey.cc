@@ -113,13 +113,9 @@ Status RoomSurvey::AddDatabase(postgres::Connection* connection,
 }
 
 Status RoomSurvey::AddUploads(const documents::SourceOptions& options) {
-  std::vector<capture::PathPattern> exclude;
-  for (const std::string& text : options.exclude) {
-    ASSIGN_OR_RETURN(exclude.emplace_back(), capture::PathPattern::Parse(text));
-  }
+  ASSIGN_OR_RETURN(const auto exclude, capture::Exclusion::Parse(options.exclude));
   const auto skip = [&exclude](const std::string& path) {
-    const auto matches = [&path](const auto& pattern) { return pattern.Matches(path, nullptr); };
-    return documents::IsOwnFile(path) || std::ranges::any_of(exclude, matches);
+    return documents::IsOwnFile(path) || exclude.Covers(path);
   };
   ASSIGN_OR_RETURN(const documents::Tree tree, documents::Tree::Open(options.dir));
   documents::TreeScan scan = tree.Scan("", {.skip = skip});

@@ -1,6 +1,8 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """`space` counts stored bytes, and a file that keeps changing is named with the line that leaves it out."""
+import re
+
 from cluster import main, wait_for
 from documents_case import DocumentsCase
 
@@ -9,7 +11,7 @@ MIB = 1 << 20
 
 class SpaceTest(DocumentsCase):
     def record(self, agent, path, content):
-        before = wait_for("the agent", lambda: [agent.documents("recorded_total")])[0]
+        before = agent.documents("recorded_total")
         self.write(path, content)
         wait_for(path, lambda: agent.documents("recorded_total") > before)
 
@@ -33,6 +35,7 @@ class SpaceTest(DocumentsCase):
         self.assertRegex(text, r"the versions of cadangan/dump%20%7B1%7D.sql take [\d.]+ [GT]B a day at each site")
         line = 'exclude = ["tmp", "cadangan/dump *1*.sql"]'
         self.assertIn(line, text)
+        self.assertRegex(cluster.try_ctl("status").out, rf"\s{re.escape(line)}\s")
         agent.terminate()
         agent.start()
         wait_for("the new process to know of it", lambda: line in agent.get("/healthz")[1])

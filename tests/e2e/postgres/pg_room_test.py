@@ -17,6 +17,7 @@ class RoomTest(CaptureTest):
         super().setUp()
         self.cluster = self.start_cluster("tebo", "jambi")
         self.server = self.start_server()
+        self.server.create_database(DATABASE)
         self.assertEqual(os.stat(self.server.folder).st_dev, os.stat(self.folder).st_dev)
         self.server.sql(DATABASE, "CREATE TABLE arsip (id int PRIMARY KEY, isi text);"
                                   "CREATE TABLE akses (id int PRIMARY KEY, isi text);"

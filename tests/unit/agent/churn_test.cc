@@ -79,10 +79,13 @@ TEST(Churn, ANewTimeOrModeIsNoChange) {
 TEST(Churn, TheLineKeepsOldPatternsAndMatchesAnyName) {
   const Alarm alarm =
       ChurnAlarm({{"logs/a b.log", 20'000'000}, {"d\".sql", 30'000'000}}, {"tmp/**"});
+  const std::string line = R"(exclude = ["tmp/**", "d\".sql", "logs/a b.log"])";
   EXPECT_EQ(
       AlarmText(alarm),
-      "the versions of d%22.sql, logs/a%20b.log take 50 MB a day at each site. This line in "
-      R"([documents] of agent.toml ends that: exclude = ["tmp/**", "d\".sql", "logs/a b.log"])");
+      "the versions of d%22.sql, logs/a%20b.log take 50 MB a day at each site. In [documents] "
+      "of agent.toml, the line " +
+          line + " ends that");
+  EXPECT_NE(AlarmText(alarm, Language::kIndonesian).find(line), std::string::npos);
   for (const std::string path : {"{key}/a**b", "**", "caf\xe9\n.log", "résumé"}) {
     const Result<capture::PathPattern> pattern = capture::PathPattern::Parse(PatternForPath(path));
     ASSERT_TRUE(pattern.ok()) << path;

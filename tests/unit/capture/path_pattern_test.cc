@@ -43,6 +43,15 @@ TEST(PathPattern, Matches) {
   EXPECT_EQ(Match("a*c*e", "abcdef"), "no");
 }
 
+TEST(Exclusion, CoversAFolderWithAllThatIsInIt) {
+  const Exclusion exclusion = *Exclusion::Parse({"lama", "**/*.log"});
+  for (const char* path : {"lama", "lama/2019/a.pdf", "a.log", "paket/1/a.log"})
+    EXPECT_TRUE(exclusion.Covers(path)) << path;
+  for (const char* path : {"", "lamaran/a.pdf", "paket/lama", "a.log.pdf"})
+    EXPECT_FALSE(exclusion.Covers(path)) << path;
+  EXPECT_FALSE(Exclusion::Parse({"a", "../b"}).ok());
+}
+
 TEST(PathPattern, RefusesWhatIsUnclear) {
   for (const char* bad :
        {"", "/a", "a//b", "../a", "a**", "x{key}", "{name}", "{key}/{key}", "a/}"}) {

@@ -21,6 +21,11 @@ TEST(FoldText, KeepsACommandInOnePiece) {
             "  sudo psql -c \\\n      'SELECT a, b FROM c' \\\n      -d epns");
 }
 
+TEST(FoldText, KeepsALineOfAConfigurationInOnePiece) {
+  EXPECT_EQ(FoldText(R"(the line exclude = ["a b", "c"] ends that)", 20),
+            "the line\nexclude = [\"a b\", \"c\"]\nends that");
+}
+
 TEST(FoldHelp, KeepsTheDescriptionInItsColumn) {
   const std::string blanks(30, ' ');
   EXPECT_EQ(FoldHelp("  --to" + blanks.substr(6) + "satu dua tiga\n", 40),
