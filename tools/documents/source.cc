@@ -102,7 +102,8 @@ class DocumentsSource::Capture {
     const bool blind = other_root_ || !facts_.held.empty() || !unreadable_.empty();
     const int64_t seen_us = facts_.remote || watcher_.unwatched() > 0 ? scan_began_us_ : began_us;
     facts_.captured_us = horizon_.Advance(blind ? 0 : seen_us, MonoNs(), candidates_, vanished_);
-    facts_.waits_for = EncodePath(horizon_.WaitsFor(candidates_, MonoNs()));
+    const std::string& holder = horizon_.WaitsFor(candidates_, MonoNs());
+    facts_.waits_for = IsPlainPath(holder) ? EncodePath(holder) : std::string();
     const uint64_t left = 1 + candidates_.size() + vanished_.size();
     if (writer_.Flushed(places_.pending() ? 0 : facts_.captured_us, left) > seen_us)
       reconcile_at_ns_ = 0;
