@@ -18,8 +18,8 @@ struct Exchange::Impl {
 
   // Chunks that we ask one peer for at a time. The number grows with each chunk that arrives.
   static constexpr size_t kAskedMin = 8, kAskedMax = 32;
-  static constexpr size_t kAskedUrgent = 16;  // urgent ones come on top
-  static constexpr size_t kServedMax = 64;    // chunks that one peer may ask us for at a time
+  static constexpr size_t kAskedUrgent = 8;  // urgent ones come on top
+  static constexpr size_t kServedMax = 64;   // chunks that one peer may ask us for at a time
   // Chunks in memory for one peer: one is being sent, and the next ones are being read.
   static constexpr size_t kLoadedMin = 2, kLoadedMax = 4;
   // Bytes of pieces that wait in a link with packets.
@@ -34,15 +34,6 @@ struct Exchange::Impl {
   static constexpr int64_t kFullWaitUs = 10'000'000;  // the pause after a chunk was not saved
   static constexpr int64_t kSavedUs = 100'000;  // unused rate is saved up for at most this time
 
-  struct Outgoing {
-    link::Window window;           // only for a link without packets
-    std::deque<Asked> asked;       // the first is being sent, and the next ones are read
-    uint64_t sent = 0, taken = 0;  // bytes of pieces: sent, and acknowledged
-    uint64_t end_said = 0;         // `sent` when the last empty Piece (the end mark) was sent
-    int64_t moved_us = 0;          // when `taken` last grew, or sending began
-    std::deque<std::pair<uint64_t, link::Flight>> flights;  // each with `sent` after it
-    Supply supply = {};                                     // only for a link with packets
-  };
   // The chunks that come from a peer.
   struct Incoming {
     std::set<ChunkId> assigned;  // all chunks that this peer should send
@@ -162,12 +153,7 @@ struct Exchange::Impl {
       wanted_[{event.log, digest}].tell.insert(event.peer);
       Want({event.log, digest}, {event.peer});
     }
-    if (urgent) {
-      std::deque<ChunkId>& first = peer->in.urgent;
-      for (const Digest& digest : event.missing) first.push_front({event.log, digest});
-      first.resize(std::min(first.size(), kUrgentKept));
-      AskMore(peer);
-    }
+    if (urgent) AskFirst(peer, event.log, event.missing);
     if (!event.missing.empty() && now_us_ < full_until_us_) Emit(Send{event.peer, DiskFull{}});
   }
 
@@ -243,6 +229,20 @@ struct Exchange::Impl {
       turn->second.pop_front();
       if (turn->second.empty()) in.pending.erase(turn);
     }
+  }
+
+  // The first chunks do not even wait for those of earlier urgent offers.
+  void AskFirst(Peer* peer, const std::string& log, const std::vector<Digest>& digests) {
+    Incoming& in = peer->in;
+    for (size_t i = 0; i < digests.size(); ++i) {
+      if (i < kAskedUrgent && in.asked.size() < kServedMax && now_us_ >= full_until_us_) {
+        Ask(peer, {log, digests[i]});
+      } else {
+        in.urgent.push_front({log, digests[i]});
+      }
+    }
+    in.urgent.resize(std::min(in.urgent.size(), kUrgentKept));
+    AskMore(peer);
   }
 
   void Ask(Peer* peer, const ChunkId& id) {
