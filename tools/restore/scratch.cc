@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/restore/scratch.h"
 
-#include <sys/statvfs.h>
-
 #include <algorithm>
 #include <cstdlib>
 #include <utility>
 
+#include "node/service/disk.h"
 #include "node/service/files.h"
 
 namespace kembar::restore {
@@ -41,9 +40,8 @@ Status Scratch::Write(std::string_view bytes) {
   }
   if (file_bytes_ + bytes.size() > checked_bytes_) {
     const uint64_t more = bytes.size() + kScratchCheckBytes;
-    struct statvfs disk;
-    if (fstatvfs(file_.get(), &disk) != 0) return SystemError(Msg::Plain(folder_));
-    if (uint64_t{disk.f_bavail} * disk.f_frsize < kScratchLeavesBytes + more) {
+    ASSIGN_OR_RETURN(const DiskRoom disk, MeasureDisk(folder_));
+    if (disk.free_bytes < kScratchLeavesBytes + more) {
       return {Code::kFull, Msg("{} has too little room for a temporary file", {folder_})};
     }
     checked_bytes_ = file_bytes_ + more;

@@ -83,6 +83,7 @@ class Session : private CaptureHost {
     std::unique_ptr<postgres::ReplicationStream> connection;
     std::optional<postgres::CreatedSlot> slot;
     SchemaDump dump;
+    bool dumped = false;  // the dump was done between two transactions
     Touches touches;
   };
   // The tables that the first step of an audit has settled.

@@ -77,10 +77,12 @@ Status Session::BeginSnapshot(Purpose purpose) {
 }
 
 // A full copy includes all earlier changes, so the stream waits for it from the start. If the log
-// is complete, the stream continues until it has reached the snapshot's LSN.
+// is complete, the stream continues until it has reached the snapshot's LSN. The end of an audit
+// comes every day, so there it also continues while pg_dump runs.
 bool Session::HoldsStream() const {
   if (!complete_) return true;
-  return snapshot_ && snapshot_->slot && covered_ >= snapshot_->slot->consistent_point;
+  return snapshot_ && snapshot_->slot && covered_ >= snapshot_->slot->consistent_point &&
+         (snapshot_->purpose != Purpose::kEndAudit || snapshot_->dumped);
 }
 
 // Returns nullopt until the server has created the slot. The server waits for all open transactions
@@ -121,13 +123,14 @@ Status Session::AdvanceSnapshot() {
       snapshot.dump = BeginSchemaDump(postgres_.dsn, snapshot.slot->snapshot);
     }
   }
+  snapshot.dumped = IsDone(snapshot.dump);
   if (!HoldsStream()) {
     // An idle server reports its position only when we ask.
     return Clock::now() - feedback_at_ >= kAskEvery ? Feedback(true) : Status::Ok();
   }
   if (snapshot.purpose == Purpose::kCompare) {
     RETURN_IF_ERROR(BeginComparing());
-  } else if (!IsDone(snapshot.dump)) {
+  } else if (!snapshot.dumped) {
     return {};
   } else if (NoteSchema(snapshot.dump.get().status())) {
     RETURN_IF_ERROR(UseSnapshot());
@@ -136,6 +139,8 @@ Status Session::AdvanceSnapshot() {
     LogWarning("source={} the snapshot is dropped; a new one follows soon", source_);
     snapshot_after_ = Clock::now() + kAfterFailure;
   }
+  // A check of the schema may have seen something newer than this snapshot.
+  if (snapshot.purpose == Purpose::kEndAudit) context_->schema_wanted = true;
   const bool repeats = snapshot.follows_correction;
   capturer_.NoteTouches(nullptr);
   snapshot_.reset();
