@@ -155,6 +155,16 @@ def parse():
         scale=(16, "pgbench -s"), files=(20, "how many documents cross the line"),
         bytes=(0, "bytes of the first copy and of the catch-up; 0 means 1 GB and 500 MB"),
         rounds=(3, "how often the first copy and the catch-up are measured; medians are shown")))
+    years = local("years", "how each operation grows with ten times the size, and with thirty times the history",
+                  files=(200_000, "files of the large office; the small one has a tenth"),
+                  rows=(30_000, "living rows of the offices with a history"),
+                  jobs=(1, "how many of the four offices run at once; more than one disturbs the column `seconds`"))
+    parts = ["size", "updated", "refilled"]
+    years.add_argument("--only", nargs="+", choices=parts, default=parts, metavar="PART",
+                       help=f"measure only these of {', '.join(parts)}")
+    local("idle", "the records, bytes and packets of a day on which nobody works; it needs root",
+          seconds=(1_200, "how long it is measured"), settle=(40, "seconds between the first copy and the measurement")
+          ).add_argument("--beside", metavar="DIR", help="the directory of other programs, which run at the same time")
     args, rest = parser.parse_known_args()
     if rest and args.command != "append":
         parser.error(f"{rest[0]} is not known")
@@ -197,6 +207,7 @@ def main():
                "documents": "transfer", "certificates": "compare", "attack": "attack", "scrub": "scrub"}
     modules["signatures"] = "signatures"
     modules["archive"] = "archive_speed"
+    modules.update(years="years", idle="idle")
     modules["line"] = "line_rows"
     modules["bucket"] = "bucket"
     modules["capture"] = "capture"

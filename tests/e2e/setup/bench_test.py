@@ -153,6 +153,31 @@ class Bench(ClusterTest):
                          {"the", "Kembar", "PostgreSQL's", "rsync", "restic"})
         say(f"line: {len(figures)} figures")
 
+    @unittest.skipIf(absent(), absent())
+    def test_years(self):
+        figures = self.bench("years", "--files", 200, "--rows", 100, "--jobs", 4, seconds=400)
+        rows = {(row["office"], row["operation"]): row for row in figures}
+        for office in ("200 files", "100 rows updated", "100 rows refilled"):
+            for operation in ("start of the agent", "audit", "package find", "second export", "a new mirror"):
+                row = rows[office, operation]
+                self.assertLess(0, min(row["cpu_ratio"], row["memory_ratio"]), row)
+        self.assertEqual([rows[office, "a new mirror"]["limit"] for office in ("200 files", "100 rows updated")], [13, None])
+        self.assertEqual(rows["100 rows refilled", "audit"]["limit"], 1.5)
+        self.assertLess(0, rows["200 files", "package find, in seconds"]["seconds"])
+        say(f"years: {len(figures)} figures")
+
+    @unittest.skipIf(absent() or line.absent(), absent() or line.absent())
+    def test_idle(self):
+        figures = {row["what"]: row for row in self.bench("idle", "--seconds", 3, "--settle", 0, "--beside", BIN)}
+        self.assertIn("records", figures)
+        self.assertLess(0, figures["packets on the line"]["ratio"])
+        self.assertLess(figures["bytes on the line"]["beside"], figures["bytes on the line, with headers"]["beside"])
+
+    def test_years_and_idle_refuse_wrong_options(self):
+        for words, cause in ((("idle", "--beside", self.folder), "there is no program"),
+                             (("idle", "--seconds", 0), "--seconds"), (("years", "--files", 19), "--files")):
+            self.assert_one_line_error(run(program("kembar-bench"), *words), cause, code=1)
+
     def test_line_refuses_a_wrong_shape(self):
         done = run(program("kembar-bench"), "line", "--only", "check", "--round-trip", 10, "--jitter", 20)
         self.assert_one_line_error(done, "--jitter", code=1)
