@@ -232,6 +232,8 @@ Status Links::Admit(const Stream& stream, const v1::LinkHello& hello) {
   peer.refused.clear();
   peer.told.clear();
   if (peer.dialling == stream) peer.dialling.reset();
+  // Both ends would ping on the connection of an earlier dial for ever. A call under way keeps it.
+  if (!stream->dialled()) peer.channel.reset();
   if (peer.link) {
     peer.link->Close({Code::kExists, Msg("replaced by another stream")});
     SetLink(name, nullptr);

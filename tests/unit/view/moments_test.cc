@@ -122,7 +122,10 @@ TEST_F(MomentsTest, ACarriedReportGivesItsOwnMoment) {
   EXPECT_EQ(AtPrimary(211, 210).safe_until_us, 206 * kSecond);
   EXPECT_EQ(AtPrimary(211, 209).safe_until_us, 197 * kSecond);
   // The database is stuck, and the directory goes on for long.
-  while (last_ < 3'000) AddMoment(kFiles, 1);
+  while (last_ < 3'000) {
+    AddFilesUpTo(last_ + 4);
+    AddMoment(kFiles, 1);
+  }
   EXPECT_FALSE(AtPrimary(3'001, last_).safe);
   EXPECT_EQ(Captured(), 208);
 }
