@@ -3,7 +3,6 @@
 // (docs/more/incidents.md).
 #include <algorithm>
 
-#include "replicator/base/decimal.h"
 #include "replicator/health/incident_alarms.h"
 #include "tools/kembarctl/commands.h"
 #include "tools/recover/incidents.h"
@@ -125,19 +124,6 @@ Result<Answer> RunIncidentExpect(Context* context, const IncidentOptions& option
 }
 
 }  // namespace
-
-std::optional<int64_t> ParseSeconds(std::string text) {
-  constexpr std::pair<std::string_view, int64_t> kUnits[] = {
-      {"", 1}, {"s", 1}, {"m", 60}, {"min", 60}, {"h", 3'600}, {"d", 86'400}};
-  std::erase(text, ' ');
-  const size_t digits = std::min(text.find_first_not_of("0123456789"), text.size());
-  int32_t number = 0;
-  if (!ReadNumber(std::string_view(text).substr(0, digits), &number)) return std::nullopt;
-  for (const auto& [unit, seconds] : kUnits) {
-    if (text.substr(digits) == unit) return number * seconds;
-  }
-  return std::nullopt;
-}
 
 void AddIncidentCommands(CommandLine* line) {
   const auto o = std::make_shared<IncidentOptions>();

@@ -99,9 +99,6 @@ AddCommands AddCheckpointCommands, AddProofCommands, AddReleaseCommands;
 
 // ---- What commands share, and what unit tests call ----------------------------------------------
 
-// Reads "90", "90s", "30m", "30 min", "2h" or "1d". Nothing: the text has another form.
-std::optional<int64_t> ParseSeconds(std::string text);
-
 // Returns the answer of `package show`. `report` prints it, too.
 Result<Answer> ShowPackage(Context* context, const std::string& package);
 

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/kembarctl/context.h"
 
+#include <algorithm>
+
+#include "replicator/base/decimal.h"
 #include "tools/recover/moment.h"
 #include "tools/recover/package_names.h"
 
@@ -41,6 +44,19 @@ Result<DocumentsOfMoment> Context::Documents() {
   ASSIGN_OR_RETURN(const std::vector<std::string> packages, Packages());
   ASSIGN_OR_RETURN(const v1::AsOf as_of, AsOf());
   return ListDocumentsOfMoment(handle, packages, as_of);
+}
+
+std::optional<int64_t> ParseSeconds(std::string text) {
+  constexpr std::pair<std::string_view, int64_t> kUnits[] = {
+      {"", 1}, {"s", 1}, {"m", 60}, {"min", 60}, {"h", 3'600}, {"d", 86'400}};
+  std::erase(text, ' ');
+  const size_t digits = std::min(text.find_first_not_of("0123456789"), text.size());
+  int32_t number = 0;
+  if (!ReadNumber(std::string_view(text).substr(0, digits), &number)) return std::nullopt;
+  for (const auto& [unit, seconds] : kUnits) {
+    if (text.substr(digits) == unit) return number * seconds;
+  }
+  return std::nullopt;
 }
 
 }  // namespace kembar::admin

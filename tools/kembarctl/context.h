@@ -72,6 +72,9 @@ class Context {
   std::optional<std::vector<std::string>> packages_;
 };
 
+// Reads "90", "90s", "30m", "30 min", "2h" or "1d". Nothing: the text has another form.
+std::optional<int64_t> ParseSeconds(std::string text);
+
 // Reads the command line, runs the command and prints its error. Returns the exit code.
 int Main(int argc, char** argv);
 

@@ -240,12 +240,22 @@ class Copies(ReleaseCase):
         self.assert_released_in_the_past(order)
         self.assertEqual(read(os.path.join(self.restore_documents(self.cluster, name="now")[0], DUMP)), b"living")
 
-    def test_an_earlier_release_still_checks_the_proof(self):
+    def test_an_earlier_release_still_reads_the_proof_and_the_export(self):
+        old, copy = programs_of("8300af15"), self.path("copy")
+        self.cluster.ctl("export", "--to", self.path("before"))
+        self.cluster.append("baru", "isi")
+        with using(old):
+            self.cluster.ctl("export", "--to", self.path("before"))
+        self.assertIn("Everything was read again", self.cluster.ctl("export", "--to", self.path("before")).out)
         self.carry_out()
         proof = self.prove("paket/1")
-        with using(programs_of("8300af15")):
-            done = run(program("kembarctl"), "verify-proof", proof, "--keys", self.path("keys.txt"))
-        self.assertEqual(done.code, 0, str(done))
+        self.cluster.ctl("export", "--to", copy)
+        empty = self.make_cluster("tebo", "jambi")["tebo"]
+        with using(old):
+            checked = run(program("kembarctl"), "verify-proof", proof, "--keys", self.path("keys.txt"))
+            restored = run(program("kembard"), "--config", empty.config_path, "--restore", copy)
+        self.assertEqual(checked.code, 0, str(checked))
+        self.assertIn("3 parts of documents of log tebo; everything else was restored", restored.err)
 
 
 if __name__ == "__main__":

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // proven_release_test.cc — a proof names the order that has released a content, and believes it
 // only if two institutions have sealed it.
+#include "replicator/log/control.h"
 #include "tests/unit/proof/proven_log.h"
 #include "tests/unit/release_records.h"
 
@@ -11,6 +12,9 @@ class ProvenRelease : public ProvenLog {
  protected:
   void SetUp() override {
     kept_.keys.push_back(other_.key());
+    ControlState first;
+    first.log_uuid = "uuid";
+    Write(RecordKind::kEpochStart, kNoPackage, "", EncodeControl(first));
     File(kOurs, "a.pdf", "isi");
     put_ = last_;
     Delete(kOurs, "document/a.pdf");
