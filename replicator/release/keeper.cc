@@ -138,7 +138,8 @@ void ReleaseKeeper::Publish() {
   for (const auto& [id, order] : orders_) {
     const OwnRelease& own = order.own;
     const ReleaseEntry* const entry = book_.Find(id);
-    const bool is_signed = !own.person.empty() && !own.done && own.cancelled_by.empty();
+    const bool is_signed =
+        !own.person.empty() && !own.done && own.cancelled_by.empty() && order.holds.value_or(true);
     news_.notes_asks = news_.notes_asks || is_signed || MustSweep(order);
     // The log of an order that has lapsed may come back.
     busy_ = busy_ || MustSweep(order) || (!own.puts.empty() && !own.unnamed);

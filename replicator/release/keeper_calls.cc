@@ -173,7 +173,8 @@ Result<Draft> ReleaseKeeper::Sign(const std::string& id, const Digest& digest, R
     return Status(Code::kPrecondition,
                   Msg("release {} was cancelled by {}", {id, PlainLine(view.cancelled_by)}));
   }
-  if (order.own.done || view.state == ReleaseState::kDone) {
+  // A site that came too late for the contents may sign, because another one may wait for that.
+  if (order.own.done) {
     return Status(Code::kPrecondition, Msg("release {} is done already at this site", {id}));
   }
   RETURN_IF_ERROR(CheckReleaseFeature(facts_, /*all_known=*/false));

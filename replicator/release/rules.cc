@@ -81,22 +81,19 @@ Result<OwnRelease> DecodeOwnRelease(std::string_view bytes) {
   return own;
 }
 
-// The order's author could leave a site out. A site that came after the primary had deleted has
-// nothing to sign.
+// The order's author could leave a site out.
 std::vector<std::string> UnsignedSites(const ReleaseEntry& entry, const OwnRelease& own,
                                        const ReleaseFacts& facts) {
   std::set<std::string> sites(entry.order.sites.begin(), entry.order.sites.end());
   sites.insert(facts.node);
-  if (entry.done.empty()) {
-    for (const Member& node : facts.status.control.config.Nodes()) sites.insert(node.name);
-  }
+  for (const Member& node : facts.status.control.config.Nodes()) sites.insert(node.name);
   std::vector<std::string> missing;
   for (const std::string& site : sites) {
     bool has_signed = entry.signatures.contains(site);
     if (site == facts.node) {
       has_signed = has_signed && !own.person.empty() && own.digest == entry.digest;
     } else if (entry.unchecked.contains(site)) {
-      has_signed = CountsUnchecked(site, facts) || !entry.done.empty();
+      has_signed = CountsUnchecked(site, facts);
     }
     if (!has_signed) missing.push_back(site);
   }

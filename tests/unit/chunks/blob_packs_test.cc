@@ -435,8 +435,8 @@ TEST_F(BlobPacksTest, AReleaseReachesBlobFilesAndTheEvidenceOfDamage) {
   Name({0, 1, 2});
   store_.reset();
   ASSERT_EQ(migrate::Unpack(dir_).ToString(), "ok");
-  FlipInChunk(dir_, ChunkOf(1), 9);
   Open();
+  FlipInChunk(dir_, ChunkOf(1), 9);
   ASSERT_EQ(Held(3), "h!h");
   Release({0, 1});
   EXPECT_THAT(store_->Damaged(), ::testing::IsEmpty());

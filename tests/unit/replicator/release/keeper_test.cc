@@ -309,6 +309,13 @@ TEST_F(ReleaseKeeperTest, NoForgedRecordStandsForASignature) {
   EXPECT_EQ(jambi_.news.released, nullptr);
 }
 
+TEST_F(ReleaseKeeperTest, NoRecordOfAnEndExcusesAMemberThatTheOrderLeavesOut) {
+  Agree();
+  jambi_.facts.status.control.config.members.push_back({"bungo", "", 0});
+  EXPECT_EQ(KeptAt(), "jambi ");
+  EXPECT_THAT(View(&jambi_).unsigned_sites, ElementsAre("bungo"));
+}
+
 TEST_F(ReleaseKeeperTest, ACancelNeedsNoRecordAndSurvivesARestart) {
   Agree();
   Pass(kWaitS - 2);
