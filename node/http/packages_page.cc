@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // The list of packages, with its search and its filters.
 #include <algorithm>
-#include <cstring>
 #include <set>
 #include <span>
 #include <sstream>
@@ -9,6 +8,7 @@
 #include <vector>
 
 #include "node/http/log_pages.h"
+#include "replicator/base/any_case.h"
 #include "replicator/base/decimal.h"
 
 namespace kembar {
@@ -76,7 +76,7 @@ class PackageList {
     std::string text = tender.package + "\n" + tender.title + "\n" + tender.unit;
     for (const std::string& code : tender.codes) text += "\n" + code;
     return std::ranges::all_of(words_, [&text](const std::string& word) {
-      return strcasestr(text.c_str(), word.c_str()) != nullptr;
+      return ContainsInAnyCase(text, word);
     });
   }
   bool Fits(const TenderInfo& tender) const {

@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "replicator/base/any_case.h"
 #include "replicator/base/bytes.h"
 #include "replicator/base/decimal.h"
 #include "replicator/base/time.h"
@@ -153,13 +154,6 @@ class TenderReader {
   std::vector<TenderInfo>* const tenders_;
   std::map<std::string, std::string> names_;  // of the stages, by their keys
 };
-
-bool ContainsInAnyCase(const std::string& text, const std::string& part) {
-  const auto lower = [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c; };
-  const auto same = [&lower](char a, char b) { return lower(a) == lower(b); };
-  return part.empty() ||
-         std::search(text.begin(), text.end(), part.begin(), part.end(), same) != text.end();
-}
 
 // The other sites that hold the log up to `last_index`, and these documents.
 void AddOtherSites(const LogSight& sight, uint64_t last_index, const std::vector<uint64_t>& records,

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 // cmd_package.cc — `package list`, `find`, `show` and `history`.
-#include <absl/strings/ascii.h>
 #include <absl/strings/str_join.h>
 
 #include <algorithm>
 #include <set>
 
 #include "proto/wire/convert.h"
+#include "replicator/base/any_case.h"
 #include "replicator/base/bytes.h"
 #include "replicator/base/decimal.h"
 #include "replicator/base/escape.h"
@@ -84,11 +84,6 @@ Result<Request> Prepare(Context* context, const std::string& typed) {
   return request;
 }
 
-// Whether `text` contains `part`, in upper or lower case.
-bool HasText(const std::string& text, const std::string& part) {
-  return absl::AsciiStrToLower(text).find(absl::AsciiStrToLower(part)) != std::string::npos;
-}
-
 // ---- package list, package find ----------------------------------------------------------------
 
 // A name that begins with a dash would be taken for an option.
@@ -108,15 +103,12 @@ Answer ListAnswer(std::vector<v1::Package> packages, const PackageFilter& filter
 }
 
 Result<Answer> ListMatching(Context* context, const PackageFilter& filter, bool with_deleted) {
-  constexpr size_t kNamedMax = 1'000;  // for more, it is faster to list all
   ASSIGN_OR_RETURN(const auto log, restore::OpenLog(context->handle));
   v1::ListPackagesRequest search;
   search.set_with_arriving(true);
   search.set_with_deleted(with_deleted);
   search.set_text(ReadableText(filter.text.empty() ? filter.unit : filter.text));
-  if (filter.packages.size() <= kNamedMax) {
-    search.mutable_names()->Add(filter.packages.begin(), filter.packages.end());
-  }
+  search.mutable_names()->Add(filter.packages.begin(), filter.packages.end());
   ASSIGN_OR_RETURN(const v1::AsOf as_of, context->AsOf());
   ASSIGN_OR_RETURN(std::vector<v1::Package> listed, log->Packages(as_of, search));
   return ListAnswer(std::move(listed), filter);
@@ -175,12 +167,12 @@ Result<FoundInside> FindInside(Context* context, const std::string& text) {
     return client::ForEachLiving(node.get(), log, as_of, "", prefix, each);
   };
   RETURN_IF_ERROR(
-      list(kManualPrefix, [&](const auto& row) { return HasText(row.payload(), text); }));
+      list(kManualPrefix, [&](const auto& row) { return ContainsInAnyCase(row.payload(), text); }));
   if (!has(kVendorTable)) return found;
   std::set<std::string> vendors;
   const std::string vendor_rows = rows_of(kVendorTable);
   RETURN_IF_ERROR(list(vendor_rows, [&](const auto& row) {
-    if (HasText(row.payload(), text)) vendors.insert(row.item().substr(vendor_rows.size()));
+    if (ContainsInAnyCase(row.payload(), text)) vendors.insert(row.item().substr(vendor_rows.size()));
     return false;
   }));
   const auto bids = [&](const v1::ItemVersion& item) {
@@ -413,9 +405,9 @@ bool Matches(const PackageFilter& filter, const v1::Package& package) {
   const std::string state = PackageStateText(package);
   if (!filter.states.empty() && std::ranges::count(filter.states, state) == 0) return false;
   if (!filter.packages.empty() && !filter.packages.contains(package.package())) return false;
-  if (!HasText(package.unit(), filter.unit)) return false;
-  if (!HasText(package.package(), filter.text) && !HasText(package.title(), filter.text) &&
-      !HasText(package.unit(), filter.text)) {
+  if (!ContainsInAnyCase(package.unit(), filter.unit)) return false;
+  if (!ContainsInAnyCase(package.package(), filter.text) && !ContainsInAnyCase(package.title(), filter.text) &&
+      !ContainsInAnyCase(package.unit(), filter.text)) {
     return false;
   }
   if (filter.min_value.empty()) return true;

@@ -108,6 +108,8 @@ Result<std::vector<v1::Package>> LogReader::Packages(const v1::AsOf& as_of,
                                                      const v1::ListPackagesRequest& search) {
   auto request = client::RequestFor<v1::ListPackagesRequest>(log_);
   request.MergeFrom(search);
+  constexpr int kNamedMax = 1'000;  // for more, it is faster to list all
+  if (request.names_size() > kNamedMax) request.clear_names();
   *request.mutable_as_of() = as_of;
   ASSIGN_OR_RETURN(auto all,
                    client::ReadWhole(node_->tender, &v1::Tender::Stub::ListPackages, request)

@@ -383,12 +383,9 @@ class Comparer {
 
   // Adds the titles and values of the packages, as the log has them.
   Status AddTitles() {
-    constexpr size_t kNamedMax = 1'000;  // for more, it is faster to list all
     if (packages_.empty()) return {};
     v1::ListPackagesRequest search;
-    if (packages_.size() <= kNamedMax) {
-      for (const auto& package : packages_) search.add_names(package.first);
-    }
+    for (const auto& package : packages_) search.add_names(package.first);
     ASSIGN_OR_RETURN(const auto known, log_->Packages(AtIndex(captured_.boundary.index), search));
     for (const v1::Package& package : known) {
       const auto state = packages_.find(package.package());
