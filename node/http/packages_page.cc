@@ -75,9 +75,8 @@ class PackageList {
     if (words_.empty()) return true;
     std::string text = tender.package + "\n" + tender.title + "\n" + tender.unit;
     for (const std::string& code : tender.codes) text += "\n" + code;
-    return std::ranges::all_of(words_, [&text](const std::string& word) {
-      return ContainsInAnyCase(text, word);
-    });
+    return std::ranges::all_of(
+        words_, [&text](const std::string& word) { return ContainsInAnyCase(text, word); });
   }
   bool Fits(const TenderInfo& tender) const {
     const std::string unit = page_->Asked("unit"), least = page_->Asked("min");

@@ -50,7 +50,7 @@ struct FilesOfPackage {
 
 class FileFinder {
  public:
-  static constexpr size_t kLookUpsMax = 5'000;
+  static constexpr size_t kLookUpsMax = 1'000;
 
   // Sees the records up to `as_of`. `store` must outlive the finder.
   FileFinder(const Store& store, std::string log, uint64_t as_of, size_t look_ups = kLookUpsMax)

@@ -361,8 +361,7 @@ Status ForEachPackage(const Store& store, const InventoryScope& scope, const Pac
 Status ForPackages(const Store& store, const InventoryScope& scope, const PackageNames& names,
                    const PackageVisitor& each) {
   // In a large log, it takes many look-ups to cost as much as a reading of all files.
-  const uint64_t look_ups =
-      std::clamp<uint64_t>(scope.as_of / 16, FileFinder::kLookUpsMax, 100'000);
+  const uint64_t look_ups = std::clamp<uint64_t>(scope.as_of / 64, FileFinder::kLookUpsMax, 10'000);
   InventoryReader reader(store, scope, look_ups);
   for (const std::string& name : names) {
     if (name.empty() || name == kNoPackage) continue;

@@ -172,7 +172,8 @@ Result<FoundInside> FindInside(Context* context, const std::string& text) {
   std::set<std::string> vendors;
   const std::string vendor_rows = rows_of(kVendorTable);
   RETURN_IF_ERROR(list(vendor_rows, [&](const auto& row) {
-    if (ContainsInAnyCase(row.payload(), text)) vendors.insert(row.item().substr(vendor_rows.size()));
+    if (ContainsInAnyCase(row.payload(), text))
+      vendors.insert(row.item().substr(vendor_rows.size()));
     return false;
   }));
   const auto bids = [&](const v1::ItemVersion& item) {
@@ -406,7 +407,8 @@ bool Matches(const PackageFilter& filter, const v1::Package& package) {
   if (!filter.states.empty() && std::ranges::count(filter.states, state) == 0) return false;
   if (!filter.packages.empty() && !filter.packages.contains(package.package())) return false;
   if (!ContainsInAnyCase(package.unit(), filter.unit)) return false;
-  if (!ContainsInAnyCase(package.package(), filter.text) && !ContainsInAnyCase(package.title(), filter.text) &&
+  if (!ContainsInAnyCase(package.package(), filter.text) &&
+      !ContainsInAnyCase(package.title(), filter.text) &&
       !ContainsInAnyCase(package.unit(), filter.text)) {
     return false;
   }
