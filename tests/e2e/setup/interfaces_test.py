@@ -427,7 +427,7 @@ class Nodes(Finder):
         for command in ("run", "verify"):
             self.ask(f"archive {command}", "--config", config)
         self.ask("archive restore", "--config", config, "--to", self.path("from-archive"))
-        self.ask("archive give-up", "disk", "--reason", "it was a trial")
+        self.ask("archive give-up", "--reason", "it was a trial")
 
     def members(self):
         self.ask("config set", "--solo-after", "60")
