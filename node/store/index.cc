@@ -143,9 +143,9 @@ Status StoreEntries(const IndexEntries& entries, RocksDatabase* db, uint64_t* de
     RETURN_IF_ERROR(StoreSorted(*db, Family::kItems, Family::kManyItems, versions, &batch));
     RETURN_IF_ERROR(StoreNewest(*db, versions, list.size(), &batch, deleted));
   }
-  std::vector<IndexEntry> positions = EntriesOf(entries.positions);
-  std::ranges::stable_sort(positions, {}, &IndexEntry::first);  // they are inserted faster then
-  for (const auto& [key, value] : positions) batch.Put(db->family(Family::kPositions), key, value);
+  for (const auto& [key, value] : EntriesOf(entries.positions)) {
+    batch.Put(db->family(Family::kPositions), key, value);
+  }
   for (const auto& [log, end] : entries.ends) {
     batch.Put(db->family(Family::kPositions), keys::AppliedKey(log), EncodeLogEnd(end));
   }

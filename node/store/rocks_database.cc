@@ -5,7 +5,6 @@
 #include <rocksdb/filter_policy.h>
 #include <rocksdb/listener.h>
 #include <rocksdb/perf_level.h>
-#include <rocksdb/slice_transform.h>
 #include <rocksdb/table.h>
 
 #include <array>
@@ -141,10 +140,6 @@ rocksdb::ColumnFamilyOptions OptionsOf(Family which, const RocksDatabaseOptions&
     // need one level for each length of their numbers (index.cc).
     family.level_compaction_dynamic_level_bytes = false;
     family.num_levels = 6;
-  }
-  if (which == Family::kItems || which == Family::kNewest || which == Family::kPositions) {
-    // Their entries are written in sorted runs, so each search begins where the last one ended.
-    family.memtable_insert_with_hint_prefix_extractor.reset(rocksdb::NewCappedPrefixTransform(1));
   }
   if (which == Family::kManyItems) {
     // All versions of an item are rarely read, so more files may accumulate before a merge.
