@@ -213,7 +213,7 @@ class Office:
         self.wait_counted()
 
     def show_page(self) -> None:
-        wait_for("the page's list of packages", lambda: "paket/" in self.cluster["tebo"].get("/?lang=en")[1],
+        wait_for("the page's list of packages", lambda: "package=paket" in self.cluster["tebo"].get("/")[1],
                  LONGEST_S, POLL_S)
 
     def new_target(self) -> str:

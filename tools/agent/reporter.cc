@@ -309,10 +309,10 @@ bool ReportDiary::HasNews(const Report& report) const {
   return until_us_ != 0 && (until_us_ != written_.until_us || report.progress_us != progress_us_);
 }
 
-// After a pause, a record of its own tells readers where the pause has ended.
+// A record of its own tells readers where a pause or the first copy has ended.
 bool ReportDiary::MayBeCarried(LookTime now) const {
-  return until_us_ != 0 && std::abs(now.wall_us - own_us_) < kOwnReportEveryUs && written_ms_ &&
-         now.mono_ms - *written_ms_ < 2 * kMomentEveryMs;
+  return written_.until_us != 0 && std::abs(now.wall_us - own_us_) < kOwnReportEveryUs &&
+         written_ms_ && now.mono_ms - *written_ms_ < 2 * kMomentEveryMs;
 }
 
 CaptureReport ReportDiary::NoteWritten(const Report& report, LookTime now) {

@@ -157,6 +157,14 @@ TEST_F(BothDiariesTest, AnIdleDayHasOneRecordEveryHalfMinute) {
   EXPECT_LE(oldest_s_, 33);
 }
 
+TEST_F(BothDiariesTest, TheEndOfAFirstCopyIsARecordOfItsOwn) {
+  rows_stuck_ = true;
+  Run(10);
+  rows_stuck_ = false;
+  Run(1);
+  EXPECT_EQ(own_rows_s_, 10);
+}
+
 TEST_F(BothDiariesTest, AnOlderNodeGetsARecordForEachCapture) {
   joint_ = false;
   EXPECT_EQ(Run(3'600), 2U * 120U);
