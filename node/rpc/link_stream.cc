@@ -94,6 +94,7 @@ void LinkStream::ListenToLine() {
   const int64_t ping_ms = links_->options_.ping_ms;
   if (SilenceMs() >= ping_ms && line_->HasReceived()) heard_ms_ = MonoMs();
   if (SilenceMs() < ping_ms) line_->Mark();
+  if (pings_.IsIdle(MonoMs())) line_->ExpectAnswers();
 }
 
 void LinkStream::OnTimer() {
@@ -118,6 +119,7 @@ void LinkStream::OnTimer() {
 void LinkStream::Close(const Status& why) {
   if (std::exchange(closed_, true)) return;
   why_ = why;
+  SendGathered();
   queue_ = Queue({});
   if (const auto endpoint = std::exchange(endpoint_, nullptr)) endpoint->Cut();
   const bool last_word = dialled() ? peer_ended_ : why.code() != Code::kTimeout;

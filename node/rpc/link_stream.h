@@ -77,6 +77,8 @@ class LinkStream final : public Call {
   void ReadMore();
   void OnRead(bool ok);
   void TakePacket();
+  void GatherAnswer();
+  void SendGathered();
   void TakeMessages();
   void RefusePackets(const Status& why);
   void TakeAll(Result<LinkPayload> first);
@@ -92,6 +94,7 @@ class LinkStream final : public Call {
   std::optional<v1::LinkHello> hello_;
   int64_t opened_ms_ = 0, heard_ms_ = 0;
   std::optional<TcpLine> line_;  // set at the first ping of a link
+  bool gathers_ = false;         // see TcpLine::Gather
   // How far each clock is at least ahead of the other, according to the last ping.
   int64_t peer_ahead_us_ = 0, own_ahead_us_ = 0;
   link::PingPace pings_{links_->options_.ping_ms};

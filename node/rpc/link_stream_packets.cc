@@ -42,6 +42,7 @@ void LinkStream::WritePacket() {
   writing_ = true;
   pings_.NoteWrite(MonoMs());
   Write(message);
+  SendGathered();
   // The exchange learns from this that the link needs more pieces.
   if (const uint64_t sent = std::exchange(pieces_left_to_, 0); sent != 0) {
     links_->options_.on_documents(peer_, {}, blob::Message(blob::PieceAck{sent}));
@@ -50,7 +51,25 @@ void LinkStream::WritePacket() {
 
 // ---- In ----------------------------------------------------------------------------------------
 
+// gRPC answers each message with a window update. On an idle link, that waits a moment for the
+// node's own answer, which saves two of the seven packets of a heartbeat.
+void LinkStream::GatherAnswer() {
+  constexpr size_t kHeartbeatBytesMax = 256;
+  constexpr std::chrono::milliseconds kAnswerWait{2};
+  if (!line_ || gathers_ || in_.packet().size() > kHeartbeatBytesMax || !pings_.IsIdle(MonoMs())) {
+    return;
+  }
+  gathers_ = true;
+  line_->Gather(true);
+  loop()->At(EventLoop::Clock::now() + kAnswerWait, IfAlive([this] { SendGathered(); }));
+}
+
+void LinkStream::SendGathered() {
+  if (std::exchange(gathers_, false)) line_->Gather(false);
+}
+
 void LinkStream::TakePacket() {
+  GatherAnswer();
   Status taken = endpoint_->Receive(in_.packet(), MonoUs());
   if (taken.ok()) taken = links_->MakeRoomFor(*endpoint_);
   v1::LinkMessage().Swap(&in_);  // an idle link holds no buffer

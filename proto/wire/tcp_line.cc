@@ -135,6 +135,17 @@ bool TcpLine::IsSending() const {
   return sending;
 }
 
+// These two only save packets, so a failure does no harm.
+void TcpLine::Gather(bool on) const {
+  const int value = on ? 1 : 0;
+  ForEach([&value](int fd) { ::setsockopt(fd, IPPROTO_TCP, TCP_CORK, &value, sizeof value); });
+}
+
+void TcpLine::ExpectAnswers() const {
+  const int off = 0;
+  ForEach([&off](int fd) { ::setsockopt(fd, IPPROTO_TCP, TCP_QUICKACK, &off, sizeof off); });
+}
+
 void TcpLine::Break() const {
   ForEach([](int fd) { ::shutdown(fd, SHUT_RDWR); });
 }

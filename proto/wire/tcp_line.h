@@ -26,6 +26,10 @@ class TcpLine {
   void Mark() { marked_bytes_ = BytesReceived(); }
   // Whether data waits to be sent, and the other end has taken some in the last seconds.
   bool IsSending() const;
+  // While this is on, the kernel gathers small writes into one packet, for 200 ms at most.
+  void Gather(bool on) const;
+  // The next data is acknowledged together with its answer. Linux forgets this after each pause.
+  void ExpectAnswers() const;
   // Ends the connection, and so all its calls. A cancelled call would otherwise wait for its last
   // write, and the next call would use the same dead connection.
   void Break() const;

@@ -25,6 +25,9 @@ class PingPace {
 
   void NoteWrite(int64_t now_ms) { wrote_ms_ = now_ms; }
 
+  // Whether this end has written nothing for so long that the link is not at work.
+  bool IsIdle(int64_t now_ms) const { return now_ms - wrote_ms_ >= kIdleMs; }
+
   // Whether a ping must leave now. If so, it counts as sent.
   bool TakeTurn(int64_t now_ms, const Clocks& now) {
     const int64_t waited_ms = now_ms - pinged_ms_;
@@ -45,6 +48,7 @@ class PingPace {
   }
 
  private:
+  static constexpr int64_t kIdleMs = 80;
   static constexpr int64_t kClockNewsMs = 500;
   // A ping that was delayed shows too small a difference, so the clocks are compared again.
   static constexpr int64_t kPeriodsMax = 30;

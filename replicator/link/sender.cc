@@ -19,6 +19,8 @@ constexpr int64_t kShortLineUs = 1'000;
 constexpr size_t kFewBytes = size_t{2} << 10;
 // Nobody waits for a control message after such a pause, and on an idle line these are all bytes.
 constexpr int64_t kIdleLinkUs = 100'000;
+// An end that sends no records spends the memory of a compressor only after this many packets.
+constexpr uint64_t kLastingLinkPackets = 16;
 
 // These bound the memory of both ends. Only one large parcel is open at a time.
 constexpr size_t kOpenInRankMax = 4;
@@ -157,7 +159,8 @@ Body Sender::AppendWhole(Load load, int64_t now_us, std::string* packet) {
   if (count == 0) return Body::kNone;
   const bool in_vain = !idle && (window_.IsFast(now_us) ||
                                  (line_is_short_ && in_flight_ + plain.size() <= kFewBytes));
-  if (!streams_ || in_vain || plain.size() > kStreamedBytesMax) {
+  const bool worth_a_stream = streams_ || (idle && packets_ >= kLastingLinkPackets);
+  if (!worth_a_stream || in_vain || plain.size() > kStreamedBytesMax) {
     *packet += plain;
     return Body::kMessages;
   }

@@ -25,7 +25,7 @@ TEST(LinkCodec, EachMessageIsReadAtOnceAndProfitsFromTheOnesBefore) {
     EXPECT_LT(packed.size(), i == 1 ? 900U : 90U);
     EXPECT_EQ(*far.Unstream(packed), plain);
   }
-  // A hub has the second of these for each of its links.
+  // A hub has both of these for each of its links.
   EXPECT_LT(near.memory_bytes(), 320U << 10);
   EXPECT_LT(far.memory_bytes(), 256U << 10);
   far.EndStreams();

@@ -268,7 +268,7 @@ TEST(LinkSender, CompressesNewRecordsExceptAFewOnAShortLine) {
   EXPECT_EQ(body_of(30, SendKind::kEntries, 1'000), Body::kStream);
   EXPECT_EQ(body_of(0, SendKind::kEntries, 1'000), Body::kMessages);
   EXPECT_EQ(body_of(0, SendKind::kEntries, 4'000), Body::kStream);
-  // So a hub, which sends no records, needs no compressor for each of its links.
+  // An end that has sent no records, and few other messages, needs no compressor yet.
   EXPECT_EQ(body_of(30, SendKind::kSmall, 1'000), Body::kMessages);
 }
 
