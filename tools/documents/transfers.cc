@@ -4,17 +4,19 @@
 #include <algorithm>
 
 #include "node/service/clock.h"
+#include "replicator/log/record.h"
 #include "replicator/schema/limits.h"
 
 namespace kembar::documents {
 namespace {
 
-constexpr size_t kReadyFilesSeen = 2'048;  // more than all slices can hold
+constexpr size_t kReadyFilesSeen = 2'048;  // more than the slices of one size hold
 constexpr size_t kSliceFilesMax = 256;
 constexpr size_t kSlicePayloadMax = size_t{2} << 20;  // of the records of its files
 constexpr int64_t kSliceReadNs = kSecondNs;
-// One slice travels while the next is read. Those of urgent files come on top.
-constexpr size_t kSlicesInLine = 2, kSlicesMax = 6;
+// One slice travels while the next is read. An urgent file that passes them counts only the slices
+// of files that are not larger than itself, so that those cannot take its place.
+constexpr size_t kSlicesInLine = 2, kSlicesPassing = 3;
 constexpr size_t kBegunFilesMax = 16;
 // How long a turn waits for a slice that it has just sent, and for an earlier one.
 constexpr client::Millis kNewSliceWait(500), kOldSliceWait(200);
@@ -43,7 +45,7 @@ class Transfers::Filler {
       if (!slice_.finished.empty()) {
         if (slice_.finished.size() >= kSliceFilesMax || payload_ >= kSlicePayloadMax) break;
         // An urgent file must not wait for a larger one of its own slice.
-        if (slice_.urgency != 0 && SizeClass(file.bytes) > SizeClass(ready.front().bytes)) break;
+        if (slice_.urgency != 0 && SizeClass(file.bytes) > slice_.size_class) break;
         ASSIGN_OR_RETURN(const bool fits, HasRoom(file.bytes));
         if (!fits) break;
       }
@@ -187,7 +189,10 @@ Result<client::Millis> Transfers::SendSlice(const Tree& tree, Candidates* candid
   if (first == ready.end()) return waiting() ? kOldSliceWait : client::Millis(0);
   const bool passes = first->urgent && first == ready.begin() &&
                       std::ranges::count(slices_, first->path, &Slice::unfinished) == 0;
-  if (slices_.size() >= (passes ? kSlicesMax : kSlicesInLine)) return kOldSliceWait;
+  const int size_class = SizeClass(first->bytes);
+  const auto counts = [&](const Slice& one) { return !passes || one.size_class <= size_class; };
+  const auto ahead = static_cast<size_t>(std::ranges::count_if(slices_, counts));
+  if (ahead >= (passes ? kSlicesPassing : kSlicesInLine)) return kOldSliceWait;
 
   // A small file borrows from the rate limit, so that it need not wait after a large chunk.
   const bool borrows = passes && first->bytes <= kChunkBytesMax;
@@ -196,7 +201,7 @@ Result<client::Millis> Transfers::SendSlice(const Tree& tree, Candidates* candid
   if (pause > client::Millis(0)) return std::min(pause, kOldSliceWait);
   if (borrows) uploader_.Hurry();
 
-  Slice slice{.began_ns = MonoNs()};
+  Slice slice{.size_class = size_class, .began_ns = MonoNs()};
   // The mirrors get the slices in the order of the candidates. One that follows another keeps its
   // place behind it.
   if (first->urgent) {

@@ -69,6 +69,7 @@ class Transfers {
   struct Slice {
     std::vector<ReadFileVersion> finished;
     std::string unfinished;  // the file of which it has a part, but not the last one
+    int size_class = 0;      // of its first file
     uint64_t urgency = 0;    // as in ChunksRequest
     uint64_t sent = 0;       // bytes that the primary lacked
     int64_t began_ns = 0;

@@ -46,7 +46,7 @@ class PassingTest(DocumentsCase):
 
         wait_for("the bid at both sites", complete, 60)
         say(f"the bid was at both sites after {time.monotonic() - began:.1f} s")
-        self.assertLess(self.at_mirror() - before, 3 * MIB)
+        self.assertLess(self.at_mirror() - before, 2 * MIB + 20_001)
 
     def waits_for(self):
         return [note["text"] for note in self.cluster.status("jambi")["notes"] if note["id"] == "moment-waits"]

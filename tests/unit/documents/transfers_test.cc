@@ -14,12 +14,15 @@
 namespace kembar::documents {
 namespace {
 
-// Its mirror gets only urgent chunks while the line is `blocked`.
+// Its mirror gets only single urgent chunks while the line is `blocked`.
 class NodeWithThinLine : public fixture::FakeNode {
  public:
   grpc::Status Ensure(grpc::ServerContext* context, const v1::ChunksRequest* request,
                       v1::EnsureResponse* response) override {
-    WaitUntil([&] { return !blocked || request->urgency() != 0 || context->IsCancelled(); });
+    WaitUntil([&] {
+      return !blocked || (request->urgency() != 0 && request->digests_size() == 1) ||
+             context->IsCancelled();
+    });
     return FakeNode::Ensure(context, request, response);
   }
   std::atomic<bool> blocked = true;
@@ -90,6 +93,19 @@ TEST_F(TransfersTest, ABidPassesALargeFileOfWhichOnlyTwoSlicesAreOnTheirWay) {
   EXPECT_LE(line_.bytes_put(), 2 * kFirstSliceBytes + 3);
   ExpectDumpArrives();
   EXPECT_EQ(transfers_.totals().chunks, kDumpChunks + 1) << "no chunk was read twice";
+}
+
+TEST_F(TransfersTest, LargerUrgentFilesLeaveAPlaceForABid) {
+  for (char name = 'a'; name < 'k'; ++name) {
+    const std::string path(1, name);
+    Write(path, std::string(kChunkBytesMax + 1, name));
+    MakeReady(path);
+    ASSERT_TRUE(Turn().ok());
+  }
+  Write("penawaran", "bid");
+  MakeReady("penawaran");
+  ASSERT_TRUE(AwaitArrivals(1));
+  EXPECT_EQ(arrived_[0].path, "penawaran");
 }
 
 TEST_F(TransfersTest, TheUploadOfADeletedFileStops) {
