@@ -173,8 +173,9 @@ Result<Draft> ReleaseKeeper::Sign(const std::string& id, const Digest& digest, R
     return Status(Code::kPrecondition,
                   Msg("release {} was cancelled by {}", {id, PlainLine(view.cancelled_by)}));
   }
-  // A site that came too late for the contents may sign, because another one may wait for that.
-  if (order.own.done) {
+  // A site without the contents may sign, because another one may wait for that. A failover can
+  // lose the signature of a site that is done.
+  if (order.own.done && (entry->signatures.contains(facts_.node) || order.own.digest != digest)) {
     return Status(Code::kPrecondition, Msg("release {} is done already at this site", {id}));
   }
   RETURN_IF_ERROR(CheckReleaseFeature(facts_, /*all_known=*/false));
@@ -187,6 +188,7 @@ Result<Draft> ReleaseKeeper::Sign(const std::string& id, const Digest& digest, R
                .item = ReleaseItem({ReleaseAct::kSigned, id, facts_.node}),
                .payload = EncodeReleaseSeal(seal)};
   RETURN_IF_ERROR(DecodeReleaseSeal(record.payload).status());
+  if (order.own.done) return record;
   OwnRelease own = order.own;
   if (own.person.empty() || own.digest != digest) {
     own.person = seal.person;

@@ -366,9 +366,16 @@ class ReleaseWorld {
       Append({.package = "-", .item = IncidentEndItem(incident), .payload = "{}"});
     }
     for (const auto& site : sites_) {
+      // A mirror that knows an old key of another one needs a link to learn the new one.
+      for (const auto& other : sites_) site->Meet(*other);
       site->keeper.reset();
       Start(site.get());
     }
+  }
+
+  bool HasSigned(const std::string& id, const ReleaseSite& site) const {
+    const std::string item = ReleaseItem({ReleaseAct::kSigned, id, site.name});
+    return *primary_->store.NewestIndexOf(ReleaseSite::kLog, "-", item, UINT64_MAX) != 0;
   }
 
   // Returns the orders that nothing holds back.
@@ -377,7 +384,9 @@ class ReleaseWorld {
     for (const auto& [id, digest] : digests_) {
       size_t sites = 0;
       for (const auto& site : sites_) {
-        if (truth_.sites[site->name].done.contains(id) || Sign(site.get(), id).ok()) ++sites;
+        if (Sign(site.get(), id).ok() ||
+            (truth_.sites[site->name].done.contains(id) && HasSigned(id, *site)))
+          ++sites;
       }
       if (sites == sites_.size() && truth_.liar.empty()) due.push_back(id);
     }

@@ -2,7 +2,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """What each node checks by itself before it deletes released contents (docs/more/release.md), with real nodes that
 restart, fail over and are lied to. tests/unit/replicator/release has each guard alone."""
-import json
 import os
 
 from chaos_faults import FAKETIME
@@ -69,7 +68,6 @@ class Guards(GuardsCase):
         self.release("sign", order, "--at", "tebo")
         seal = payload_of(next(one for one in self.cluster.records() if one["item"].startswith("release-signed/")))
         self.forge(f"release-signed/{order}/jambi", seal.replace(b"tebo", b"jambi").decode())
-        self.forge(f"release-done/{order}/tebo", json.dumps({"person": "siti", "note": "", "signed_order": ""}))
         self.cluster.wait_level()
         for site in ("tebo", "jambi"):
             self.wait_why(site, order, "lacks the signature of jambi")
