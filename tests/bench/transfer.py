@@ -89,11 +89,7 @@ def fetch_all(cluster):
     return Cost(time.monotonic() - began, cpu_seconds(cluster) - before)
 
 
-def catch_up(args):
-    """`ratio_rsync` is the speed relative to rsync, and `ratio_cpu` the processor time relative to --release."""
-    tempfile.tempdir = args.dir
-    programs = copiers("rsync")
-    ours, *released = builds_of(args)
+def beside_live_records(args):
     with contextlib.ExitStack() as stack:
         folder = stack.enter_context(tempfile.TemporaryDirectory(prefix="kembar-bench-"))
         tebo, jambi = cluster = Cluster(folder, ("tebo", "jambi"))
@@ -101,17 +97,25 @@ def catch_up(args):
         stack.callback(line.stop)
         stack.callback(cluster.stop)
         line.forward.bytes_per_s = line.backward.bytes_per_s = args.mbit * 125_000
-        source, copy = os.path.join(folder, "source"), os.path.join(folder, "copy")
-        write_files(source, 100, args.bytes)
         tebo.write_config([("jambi", "")], usual_times=True)
         jambi.write_config([("tebo", line.address)], usual_times=True)
         cluster.start()
         cluster.create_log("tebo", "--mode", "max-performance")
         cluster.ctl("log", "create", "live", "--primary", f"tebo={tebo.address}", "--mirror", f"jambi={jambi.address}")
-        live = live_records(cluster, line, args)
-        jambi.write_config([("tebo", tebo.address)], usual_times=True)
-        clusters = {ours: cluster}
-        for build in released:
+        return live_records(cluster, line, args)
+
+
+def catch_up(args):
+    """`ratio_rsync` is the speed relative to rsync, and `ratio_cpu` the processor time relative to --release."""
+    tempfile.tempdir = args.dir
+    programs, builds = copiers("rsync"), builds_of(args)
+    live = beside_live_records(args)
+    with contextlib.ExitStack() as stack:
+        folder = stack.enter_context(tempfile.TemporaryDirectory(prefix="kembar-bench-"))
+        source, copy = os.path.join(folder, "source"), os.path.join(folder, "copy")
+        write_files(source, 100, args.bytes)
+        clusters = {}
+        for build in builds:
             with build.in_use():
                 clusters[build], _ = start_pair(stack)
             fill_log(clusters[build], args.bytes)
@@ -132,7 +136,7 @@ def catch_up(args):
         if "rsync" in costs:
             row["ratio_rsync"] = median_ratio((cost.seconds for cost in costs["rsync"]),
                                               (cost.seconds for cost in costs[row["by"]]))
-        for build in released:
+        for build in builds[1:]:
             row["ratio_cpu"] = median_ratio((cost.cpu_seconds for cost in costs[row["by"]]),
                                             (cost.cpu_seconds for cost in costs[build.name]))
     return rows + live
