@@ -10,6 +10,7 @@ import unittest
 from argparse import Namespace
 from collections.abc import Iterable, Iterator
 from typing import Any
+from unittest import mock
 
 import cluster
 import releases
@@ -20,12 +21,15 @@ OURS = "Kembar"
 @dataclasses.dataclass(frozen=True)
 class Build:
     name: str
-    programs: str
+    daemons: str  # the directory of kembard and kembar-agent
 
     @contextlib.contextmanager
     def in_use(self) -> Iterator[None]:
-        """Within this context, the harness starts the programs of this build."""
-        with releases.using(self.programs):
+        """Within this context, the harness starts the daemons of this build. All other programs are today's."""
+        def path_of(name: str) -> str:
+            return os.path.join(self.daemons if name in releases.DAEMONS else cluster.BIN, name)
+
+        with mock.patch.object(cluster, "program", path_of):
             yield
 
 

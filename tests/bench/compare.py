@@ -16,7 +16,6 @@ from peers import PEERS
 from proxy import Proxy
 
 BULK_RECORDS = 256  # in one append, or in one write to a file
-LOAD = program("kembar-load")  # the same for the nodes of a release
 
 
 class Kembar:
@@ -28,7 +27,7 @@ class Kembar:
 
     def load(self, clients, seconds, size):
         Kembar.runs += 1
-        done = run(LOAD, "--node", self._cluster.addresses, "--output", "json", "--clients", clients,
+        done = run(program("kembar-load"), "--node", self._cluster.addresses, "--output", "json", "--clients", clients,
                    "--seconds", seconds, "--size", size, "--source", f"bench/{Kembar.runs}", *self._options,
                    seconds=seconds + 60)
         assert done.code == 0, str(done)
@@ -210,7 +209,7 @@ def length(args):
 
 def fill(cluster, records):
     Kembar.runs += 1
-    done = run(LOAD, "--node", cluster.addresses, "--stream", "--clients", 4, "--batch", 1000,
+    done = run(program("kembar-load"), "--node", cluster.addresses, "--stream", "--clients", 4, "--batch", 1000,
                "--window", 8, "--records", records // 4000, "--size", 100, "--source", f"bench/{Kembar.runs}",
                seconds=24 * 3600)
     assert done.code == 0, str(done)

@@ -14,7 +14,7 @@ import cluster
 import line
 import pg_server
 from apart import each_apart
-from measure import cpu_seconds
+from builds import cpu_seconds
 
 DAY_S = 86_400
 SHAPE = line.Shape(mbit=5, round_trip_ms=30)

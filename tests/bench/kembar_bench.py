@@ -92,7 +92,7 @@ def parse():
         """A measurement that can also run the programs of a release, in the same rounds."""
         command = local(name, about, **numbers)
         command.add_argument("--release", metavar="VERSION",
-                             help="measure this release or commit too; it is built from the history, once")
+                             help="measure the nodes and the agent of this release or commit too; they are built once")
         return command
 
     comparing("capture", "the processor time of a captured transaction, while pgbench works at a steady rate",

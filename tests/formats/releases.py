@@ -19,7 +19,8 @@ import cluster
 RELEASES = ("0b13305", "b027521b", "8300af15")
 COMMITS = {"0.1.0": "b027521b", "0.2.0": "8300af15"}  # by version
 CACHE = os.environ.get("KEMBAR_RELEASES", "/var/tmp/kembar-releases")
-PROGRAMS = ("kembard", "kembarctl", "kembar-agent")
+DAEMONS = ("kembard", "kembar-agent")
+PROGRAMS = (*DAEMONS, "kembarctl")
 
 
 def _step(*words, **options):
@@ -29,7 +30,7 @@ def _step(*words, **options):
 
 
 def programs_of(commit, optimised=False):
-    """Tests take the build that is ready sooner. A measurement needs the `optimised` one."""
+    """Tests take the quicker build. A measurement needs the `optimised` one, which has only the DAEMONS."""
     home = os.path.join(CACHE, f"{commit}-optimised" if optimised else commit)
     programs = os.path.join(home, "bin")
     if os.path.isdir(programs):
@@ -43,7 +44,8 @@ def programs_of(commit, optimised=False):
     _step("tar", "-x", "-C", source, input=_step("git", "-C", cluster.SOURCE, "archive", commit))
     _step("deploy/install-deps.sh", cwd=source)
     _step("cmake", "--preset", "release", *([] if optimised else ["-DCMAKE_CXX_FLAGS_RELEASE=-O0"]), cwd=source)
-    _step("cmake", "--build", "build", "-j", str(os.cpu_count()), "--target", *PROGRAMS, cwd=source)
+    targets = DAEMONS if optimised else PROGRAMS
+    _step("cmake", "--build", "build", "-j", str(os.cpu_count()), "--target", *targets, cwd=source)
     os.rename(os.path.join(source, "build", "bin"), programs)  # only a whole build gets this name
     shutil.rmtree(source)
     return programs
