@@ -18,10 +18,11 @@ def contents_of(proof):
 class ProofCase(DocumentsCase):
     def start_institutions(self, grants="", **options):
         """Tebo and Jambi. Commands are typed by a person of Tebo, who may also administer at Jambi. `grants`: more
-        lines of access.toml."""
+        lines of Tebo's access.toml."""
         cluster = self.cluster = self.make_cluster("tebo", "jambi")
         access = self.path("access.toml", '[[caller]]\nwho = "spiffe://tebo.go.id/person/siti"\n'
-                                          'may = ["status", "read", "append", "administer"]\n' + grants)
+                                          'may = ["status", "read", "append", "administer"]\n')
+        files = {"tebo": self.path("access-tebo.toml", read(access) + grants.encode())} if grants else {}
         trusted = self.path("authorities.pem")
         section = f'[tls]\ncertificate = "{self.folder}/{{}}.pem"\nauthorities = "{trusted}"\n'
         for node in cluster:
@@ -30,7 +31,8 @@ class ProofCase(DocumentsCase):
             done = run("env", "-C", home, os.path.join(SOURCE, "deploy", "certificates.sh"), "site",
                        f"{node.name}.go.id", f"node/{node.name}", "person/siti", "agent/uji")
             self.assertEqual(done.code, 0, str(done))
-            node.tls = section.format(f"{node.name}/node-{node.name}") + f'access = "{access}"\n'
+            node.tls = section.format(f"{node.name}/node-{node.name}") + \
+                f'access = "{files.get(node.name, access)}"\n'
         self.path("authorities.pem", b"".join(read(self.path(f"{node.name}/authority.pem")) for node in cluster))
         cluster.agent_tls = section.format("tebo/agent-uji")
         self.enterContext(mock.patch.dict(os.environ, KEMBAR_TLS_CERT=self.path("tebo/person-siti.pem"),
