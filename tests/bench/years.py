@@ -24,11 +24,10 @@ def cost_of_questions(office: Office) -> Costs:
     """These take milliseconds, so each is asked three times. Processor time is the median, and the rest the most."""
     questions = {"status": ("status",), "package list": ("package", "list"),
                  "package show": ("package", "show", "paket/1"), "package find": ("package", "find", "Batanghari"),
-                 "cut list": ("cut", "list"), "prove": ("prove", "--package", "paket/1", "--to")}
+                 "cut list": ("cut", "list")}
     costs = {"the page's list of packages": office.cost(office.show_page, office.nodes)}
     for name, words in questions.items():
-        tries = [office.cost(partial(office.ctl, *words, *[office.path(office.new_target())] * (words[-1] == "--to")),
-                             office.nodes) for _ in range(3)]
+        tries = [office.cost(partial(office.ctl, *words), office.nodes) for _ in range(3)]
         costs[name] = Cost(sorted(one.cpu_s for one in tries)[1], max(one.memory_mib for one in tries),
                            max(one.seconds for one in tries))
     return costs
@@ -46,6 +45,8 @@ def cost_of_copies(office: Office, with_files: bool) -> Costs:
         commands["restore documents --package"] = (*files, office.path(office.new_target()), "--package", "paket/1")
         commands["restore documents"] = (*files, office.path(office.new_target()))
         commands["drill"] = ("drill", "run", "--dir", office.folder)
+    # This comes last, because the nodes keep the memory in which they have read a package's history.
+    commands["prove"] = ("prove", "--package", "paket/1", "--to", office.path(office.new_target()))
     return {name: office.cost(partial(office.ctl, *words), office.nodes) for name, words in commands.items()}
 
 
@@ -88,10 +89,16 @@ def of_history(rows: int, refill: bool) -> list[Costs]:
 
         def measure() -> Costs:
             costs = cost_of_operations(office, with_files=False)
+            office.stop_node("tebo")
+            office.start_node("tebo")
+            office.wait_streamed()
             return costs | {"one more round of writing": office.cost(partial(write, 1), [*office.nodes, office.agent])}
 
         young = measure()
         write(HISTORY - 2)
+        # The agent compares a table once after it was emptied. That is no part of the start which is measured.
+        office.agent.terminate()
+        office.start_agent()
         return [young, measure()]
 
 
