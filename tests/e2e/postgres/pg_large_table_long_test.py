@@ -41,8 +41,8 @@ class LargeTable(CaptureTest):
         self.wait_metric("synchronous", 1)
         before = self.readings()
         self.agent.process.send_signal(signal.SIGUSR1)
-        reader = int(wait_for("the audit to read the table", lambda: admin.sql(
-            DATABASE, "SELECT pid FROM pg_stat_activity WHERE query LIKE 'COPY%akses%' AND state = 'active'"), 300))
+        wait_for("the audit to begin", lambda: "audit begins" in self.agent.log_tail(), 300)
+        reader = int(admin.sql(DATABASE, "SELECT pid FROM pg_stat_activity WHERE application_name = 'epns-copy'"))
         os.kill(reader, signal.SIGSTOP)
         try:
             server.sql(DATABASE, "INSERT INTO paket VALUES (1); DELETE FROM akses WHERE id = 7", seconds=60)
