@@ -10,7 +10,7 @@ namespace {
 
 // A family is swept when one of so many entries is a tombstone. Most hide another entry.
 constexpr uint64_t kEntriesForATombstone = 4;
-// A reader that is open keeps tombstones alive, so a sweep may be in vain. The rest bounds that.
+// A reader that is open keeps tombstones alive, so a sweep may be in vain. A rest follows it.
 constexpr int kSweepRestFactor = 4;
 
 }  // namespace
@@ -23,6 +23,12 @@ void IndexSweeper::NoteDeleted(uint64_t items) {
 
 void IndexSweeper::Look() {
   unseen_ = 0;
+  const auto oldest_reader = [this] {
+    uint64_t moment = 0;  // there is none
+    const std::string& property = rocksdb::DB::Properties::kOldestSnapshotSequence;
+    return db_->rocks()->GetIntProperty(property, &moment) ? moment : 0;
+  };
+  const uint64_t reader = oldest_reader();
   const Workers::Clock::time_point begin = Workers::Clock::now();
   for (const Family family : {Family::kNewest, Family::kManyNewest}) {
     // Damage and a full disk have their own alarms, and the next deletions cause another attempt.
@@ -30,6 +36,7 @@ void IndexSweeper::Look() {
     if (stopping_) return;
     if (!swept.ok()) LogWarning("index_not_swept error=\"{}\"", swept.ToString());
   }
+  if (reader == 0 || reader != oldest_reader()) return;
   const Workers::Clock::time_point end = Workers::Clock::now();
   rests_until_ = end + kSweepRestFactor * (end - begin);
 }
