@@ -28,6 +28,15 @@ def files_of(folder):
     return {path.decode(): list(facts) for path, facts in snapshot(folder).items()}
 
 
+def without_new_keys(now, then):
+    """A later release may add keys to an answer, at any depth."""
+    if isinstance(now, dict) and isinstance(then, dict):
+        return {key: without_new_keys(now[key], then[key]) for key in now if key in then}
+    if isinstance(now, list) and isinstance(then, list) and len(now) == len(then):
+        return list(map(without_new_keys, now, then))
+    return now
+
+
 class OffsiteCase(ProofCase):
     def make_hub(self):
         """The mirror keeps its packs in the bucket "hub". The nodes do not run yet."""
@@ -49,7 +58,7 @@ class FrozenOffsiteTest(OffsiteCase):
 
         shutil.copy(f"{archive.folder}/keys.txt", self.folder)
         now = self.verified(f"{archive.folder}/paket.proof")
-        self.assertEqual({key: now[key] for key in said["proof"]}, said["proof"])
+        self.assertEqual(without_new_keys(now, said["proof"]), said["proof"])
         self.assertTrue(self.has(f"{archive.folder}/paket.proof", BID))
 
         cluster = self.make_hub()
