@@ -53,6 +53,7 @@ AUTHORS = (
     (r"account/.*|page/settings.*", False, PERSON),
     (r"(?:drill|readiness|archive)/.*", False, "(?:import/)?kembarctl/.*"),
     (r"release(?:-signed|-cancelled)?/.*", False, PERSON),
+    (r"release-done/.*", False, "(?!(?:postgres|documents|agent|kembarctl|quarantine|import|manual)/).*"),
     (r"manual(?:-entered)?/.*", True, "(?!agent/).*"),
 )
 
