@@ -296,6 +296,11 @@ const std::map<Condition, NodeCause>& SilenceCauses() {
          SetSilence(node, 100);
          node->logs[kLogId].proof.captures = {{.name = "postgres/epns", .time_us = kNow}};
        }},
+      {Condition::kMomentWaits,
+       [](auto* node, auto*) {
+         node->logs[kLogId].proof.captures = {
+             {.name = "documents/up", .time_us = kNow, .fresh = true, .waits_for = "dump.sql"}};
+       }},
       {Condition::kStandbySilent,
        [](auto* node, auto*) { node->logs[kLogId].proof.standbys = {{.name = "standby/a/b"}}; }},
   };
