@@ -8,7 +8,7 @@ from chaos_faults import FAKETIME
 from cluster import main, payload_of, wait_for
 from documents_case import read
 from hub_case import set_blobs, wait_all_sent
-from release_case import DUMP, SHORT_WAIT, ReleaseCase
+from release_case import SHORT_WAIT, ReleaseCase
 from s3_servers import start_s3
 
 LONG_WAIT = "release_wait_s = 3600"

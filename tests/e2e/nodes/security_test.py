@@ -163,13 +163,15 @@ class SecurityTest(ClusterTest):
     def every_method_for_every_role(self, tebo, _jambi):
         """The calls name a log that does not exist, so those that are allowed change nothing."""
         reads = r"/Tender/|/Log/(Read|Watch|SourcePosition)|Quarantine|/Blob/(Get|FirstUses)|/Checkpoints/Get"
+        status = "/Status|/ContentRelease/(List|Cancel)"  # the service itself lets only a person of a site cancel
         reader, nobody = (self.make(TEBO, "person", TEBO, name) for name in ("pembaca", "agus"))
         self.grant("tebo", (f"{TEBO}/person/pembaca", '["read"]', ""), (f"{TEBO}/person/agus", "[]", ""))
         wait_for("the new rights", lambda: "may not call" in self.refusal(tebo, "/kembar.v1.Admin/Status", b"", nobody))
-        for certificate, allowed in ((self.path("jambi.certificate"), "/Status|/Link"),
-                                     (self.make(TEBO, "agent", TEBO, "spse"), f"/Status|/Raise|/Log/|/Blob/|{reads}"),
-                                     (self.siti, "/(Admin|Log|Blob|Tender|Checkpoints)/"), (self.budi, "/Status"),
-                                     (self.make(JAMBI, "agent", JAMBI, "spse"), "/Status"),
+        for certificate, allowed in ((self.path("jambi.certificate"), f"{status}|/Link"),
+                                     (self.make(TEBO, "agent", TEBO, "spse"), f"{status}|/Raise|/Log/|/Blob/|{reads}"),
+                                     (self.siti, "/(Admin|Log|Blob|Tender|Checkpoints|ContentRelease)/"),
+                                     (self.budi, status),
+                                     (self.make(JAMBI, "agent", JAMBI, "spse"), status),
                                      (reader, reads), (nobody, "^$")):
             for path in methods():
                 refused = "may not call" in self.refusal(tebo, path, data(1, "tiada"), certificate)

@@ -298,8 +298,7 @@ const std::map<Condition, NodeCause>& SilenceCauses() {
        }},
       {Condition::kMomentWaits,
        [](auto* node, auto*) {
-         node->logs[kLogId].proof.captures = {
-             {.name = "documents/up", .time_us = kNow, .fresh = true, .waits_for = "dump.sql"}};
+         node->logs[kLogId].proof.captures = {{.time_us = kNow, .fresh = true, .waits_for = "a"}};
        }},
       {Condition::kStandbySilent,
        [](auto* node, auto*) { node->logs[kLogId].proof.standbys = {{.name = "standby/a/b"}}; }},
