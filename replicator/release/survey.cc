@@ -144,7 +144,7 @@ class NeedsOfRows {
 
 Status CheckQuarantinedRecord(uint64_t set, const RecordView& record, const ReleaseSurvey& survey,
                               const std::string& id, NeedsOfRows* needs) {
-  const Msg name = Msg("record {} in quarantine {}", {record.index, set});
+  Msg name = Msg("record {} in quarantine {}", {record.index, set});
   if (record.item == ReleaseItem({ReleaseAct::kCancelled, id})) {
     return {Code::kPrecondition, Msg("{} cancels this release", {name})};
   }
