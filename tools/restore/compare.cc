@@ -265,7 +265,7 @@ class Comparer {
         }
         return Status::Ok();
       }));
-      RETURN_IF_ERROR(piles->Take(2 * round + 1, [&](std::string_view records) -> Status {
+      const auto match = [&](std::string_view records) -> Status {
         for (ByteReader reader(records); !reader.rest().empty();) {
           Version version;
           version.item = reader.Str();
@@ -276,7 +276,8 @@ class Comparer {
           RETURN_IF_ERROR(Match(version, name, &here));
         }
         return {};
-      }));
+      };
+      RETURN_IF_ERROR(piles->Take(2 * round + 1, match));
       for (const auto& [item, payload] : here) RETURN_IF_ERROR(AddExtra(item, payload));
     }
     return {};
