@@ -178,6 +178,8 @@ class Office:
                                                 f'[documents]\n{shared}dir = "{self.path("uploads")}"\n'
                                                 'audit_limit = 0\n')
         began = time.time()
+        # Without new data, the next report may come in half a minute. Asking for it so long would hide the cost.
+        self.server.sql("epns", "UPDATE paket SET pagu = pagu + 1 WHERE id = 1")
         self.agent.start()
         self._wait_status("all data to be safe", lambda status: bool(
             status["safe_until"] and datetime.datetime.fromisoformat(status["safe_until"]).timestamp() > began - 1))
