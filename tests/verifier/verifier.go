@@ -62,7 +62,7 @@ func readKey(line string) (note.Verifier, error) {
 }
 
 func readKeys(path string) (note.Verifiers, error) {
-	text, err := os.BytesOfFile(path)
+	text, err := os.ReadFile(path)
 	if err != nil {
 		return nil, err
 	}
@@ -206,7 +206,7 @@ func check(arguments []string) (interface{}, error) {
 	if err != nil {
 		return nil, err
 	}
-	file, err := os.BytesOfFile(arguments[2])
+	file, err := os.ReadFile(arguments[2])
 	if err != nil {
 		return nil, err
 	}
