@@ -93,11 +93,9 @@ bool IsAlsoInLog(const LogAsOf& log, uint64_t index, std::string_view frame) {
 }
 
 std::vector<Digest> SurveyedChunksOf(const RecordView& record, const ReleaseSurvey& survey) {
-  if (record.kind != RecordKind::kPut || !IsDocument(record.item)) return {};
-  Result<Document> document = DecodeDocument(record.payload);
-  if (!document.ok()) return {};  // nobody could resubmit it
-  std::erase_if(document->chunks, [&](const Digest& one) { return !survey.chunks.contains(one); });
-  return std::move(document->chunks);
+  std::vector<Digest> chunks = ChunksNamedBy(record.kind, record.item, record.payload);
+  std::erase_if(chunks, [&](const Digest& one) { return !survey.chunks.contains(one); });
+  return chunks;
 }
 
 // Decides whether a row that names a file can do without the file's old versions.
