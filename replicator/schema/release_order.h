@@ -7,7 +7,7 @@
 //   release-done/ID/SITE       that site has let the contents go
 //
 // All are in the package "-". No record can order a node to delete. Each node decides by what it
-// has stored itself (replicator/content/release_rules.h).
+// has stored itself (replicator/release/rules.h).
 //
 // Thread-safety: pure functions and values.
 #pragma once
