@@ -109,7 +109,7 @@ build() {
   fi
   tell "on a fresh machine with two processors, this step takes about four minutes"
   "$repository/deploy/install-deps.sh" "$needs" 2>&1 | tell_all ||
-    fail "the packages that the build needs could not be installed"
+    fail "the Debian packages that the build needs could not be installed"
   "$repository/deploy/build.py" --indent 12 quickstart "$repository/build-quickstart" "${programs[@]}"
   tell "the programs are in $bin; they are not optimised, so do not measure them"
 }
@@ -252,7 +252,7 @@ main() {
   start_site tebo "$tebo_port"
   wait_until "the return of tebo" is_level
   tell "tebo has copied everything from jambi and is a member again, after $(since "$begin")"
-  wait_until "the count of packages that are whole at both sites" is_counted
+  wait_until "the count of packages that are complete at both sites" is_counted
   [ ${#data[@]} -gt 0 ] || wait_until 'that the status is "Safe" again' is_safe
   echo
   ctl --output table status

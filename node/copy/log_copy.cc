@@ -434,7 +434,7 @@ Result<std::string> LogCopy::ReadChunk(const Digest& digest) const {
 Status MoreThanTheNode() {
   return {
       Code::kPrecondition, Msg("the copy has more records than the node has committed"),
-      Msg("use a node that is in sync; if a failover has lost records, use an empty directory")};
+      Msg("use a site that is in sync; if a failover has lost records, use an empty directory")};
 }
 
 }  // namespace kembar

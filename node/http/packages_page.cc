@@ -19,14 +19,15 @@ constexpr size_t kPackagesOfPage = 50;
 constexpr int64_t kListIsOldUs = 5'000'000;
 
 // The values of the parameter `state`.
-constexpr std::pair<std::string_view, Words> kStateTabs[] = {{"", Words("All")},
-                                                             {"incomplete", Words("Incomplete")},
-                                                             {"at-risk", Words("At risk")},
-                                                             {"unproven", Words("Unproven")},
-                                                             {"arriving", Words("Arriving")},
-                                                             {"open", Words("Open")},
-                                                             {"complete", Words("Complete")},
-                                                             {"deleted", Words("Deleted")}};
+constexpr std::pair<std::string_view, Words> kStateTabs[] = {
+    {"", Words("All")},
+    {"incomplete", Words("Incomplete")},
+    {"at-risk", Words("Perhaps at one site only")},
+    {"unproven", Words("Unproven")},
+    {"arriving", Words("Arriving")},
+    {"open", Words("Open")},
+    {"complete", Words("Complete")},
+    {"deleted", Words("Deleted")}};
 constexpr const char* kValueSteps[] = {"200000000", "1000000000", "10000000000", "50000000000"};
 
 std::string_view StateNameOf(const PackageInfo& package) {

@@ -328,7 +328,7 @@ class StatementWriter : Wording {
       ASSIGN_OR_RETURN(const ControlState control, DecodeControl(first.payload));
       part.facts.emplace_back(
           Say(Words("Primary site")),
-          Say(Words("the node {} is the primary site since {}"),
+          Say(Words("{} is the primary site since {}"),
               {language == Language::kEnglish ? control.primary : SiteName(control.primary),
                DatedMoment(first.time_us)}));
       // An operator's reason may name any package.

@@ -313,8 +313,8 @@ class StatusPage : HtmlPage {
                  {Part(rest)});
     }
     if (name.starts_with(kStandbyPrefix)) {
-      return Say(holds ? Words("the warm standby {} works")
-                       : Words("nothing shows that the warm standby {} works"),
+      return Say(holds ? Words("the warm copy {} works")
+                       : Words("nothing shows that the warm copy {} works"),
                  {Part(name)});
     }
     if (name.starts_with("notify/")) {
@@ -326,7 +326,7 @@ class StatusPage : HtmlPage {
     const std::tuple<std::string_view, Words, Words> findings[] = {
         {"source", Words("data has been recorded"), Words("no data has been recorded yet")},
         {"sites", Words("the other site holds it all"),
-         Words("the newest data may be at one site only")},
+         Words("the newest data is perhaps at one site only")},
         {"packages", Words("the packages are counted"), Words("the packages are not counted yet")},
         {"drill", Words("no restore drill has failed or is late"),
          Words("a restore drill has failed or is late")},

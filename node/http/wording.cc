@@ -160,7 +160,7 @@ std::string Wording::StateWord(const PackageInfo& package) const {
     case PackageState::kDeleted: return Say(Words("Deleted"));
     case PackageState::kAtRisk: break;
   }
-  return Say(Words("At risk"));
+  return Say(Words("Perhaps at one site only"));
 }
 
 std::string Wording::PackageSentence(const PackageInfo& package,

@@ -249,7 +249,7 @@ Status Refusal(const Answer& answer, bool sets_lock) {
   if (answer.status / 100 != 4 || answer.status == 408 || answer.status == 429 ||
       IsOneOf(code, {"RequestTimeout", "BadDigest", "IncompleteBody", "OperationAborted"})) {
     return means(Code::kUnavailable, Msg("the server has failed"),
-                 Msg("read the log of the S3 server"));
+                 Msg("read the messages of the S3 server"));
   }
   return means(answer.status == 403 ? Code::kDenied : Code::kInvalid, Msg("the server refuses it"));
 }

@@ -82,12 +82,12 @@ Status Replica::CheckPromote(const PromoteRequest& order) const {
   }
   if (log_uuid_.empty()) {
     return {Code::kPrecondition, Msg("{} holds nothing of log {}", {who, options_.log}),
-            Msg("fail over to a node that holds the log")};
+            Msg("fail over to a site that holds the log")};
   }
   // Two logs contradict each other. Only an operator can say which one is the truth.
   if (!hard_.alarm.empty() && !order.state.lossy) {
     return {Code::kPrecondition, Msg("{} is stopped: {}", {who, Msg::Finished(hard_.alarm)}),
-            Msg("fail over to another node, or keep this node's log with --accept-loss")};
+            Msg("fail over to another site, or keep this site's log with --accept-loss")};
   }
   if (!order.state.config.HasMember(options_.self)) {
     return {Code::kInvalid, Msg("the members must include {}", {options_.self})};
@@ -176,7 +176,7 @@ Status Replica::CheckRemove(const RemoveLog& order, Now now) const {
         Code::kPrecondition,
         Msg("nobody has confirmed the records from {} to {} of log {}",
             {commit_index_ + 1, durable_index_, options_.log}),
-        Msg("if its primary is lost, first make this node the primary: kembarctl failover --to {}",
+        Msg("if its primary is lost, first make this site the primary: kembarctl failover --to {}",
             {self})};
   }
   if (order.records == durable_index_ && order.root == durable_root_) return {};
@@ -195,7 +195,7 @@ Status Replica::OnRepair(const RepairRequest& order) {
   if (is_primary()) {
     return {Code::kPrecondition,
             Msg("{} is the primary of log {}: only a mirror can be repaired", {who, options_.log}),
-            Msg("to keep another node's log instead: kembarctl failover --to NAME --accept-loss")};
+            Msg("to keep another site's log instead: kembarctl failover --to NAME --accept-loss")};
   }
   if (hard_.alarm.empty()) {
     return {Code::kPrecondition,

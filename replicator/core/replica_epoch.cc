@@ -126,7 +126,7 @@ Status Replica::Change(PromoteRequest order) {
   if (const Judgement verdict = JudgeOwn(ready); !verdict.doubts.empty()) {
     return {
         Code::kPrecondition, Msg("nothing has changed: {}", {verdict.doubts.front()}),
-        Msg("bring the missing node back; if it is lost: kembarctl failover --to {} --without NAME",
+        Msg("bring the missing site back; if it is lost: kembarctl failover --to {} --without NAME",
             {options_.self})};
   }
   AskFor(std::move(order), options_.silence_ms);

@@ -98,7 +98,7 @@ Status CheckAllowed(const std::vector<NodeFact>& nodes, const Request& request) 
     if (node.refusal.empty() || !concerned) continue;
     return Status(
         Code::kDenied,
-        Msg("node {} answers, but refuses you: {}", {node.name, Msg::Finished(node.refusal)}),
+        Msg("site {} answers, but refuses you: {}", {node.name, Msg::Finished(node.refusal)}),
         Msg("let the people of {} type the command, or ask them for the right in their access.toml",
             {node.name}));
   }
@@ -109,16 +109,16 @@ Status CheckCandidate(const std::vector<NodeFact>& nodes, const Request& request
                       const Config& latest) {
   const NodeFact* candidate = FindNode(nodes, request.to);
   if (latest.Find(request.to) == nullptr) {
-    return Refuse(Msg("node {} does not belong to this log", {request.to}),
+    return Refuse(Msg("site {} does not belong to this log", {request.to}),
                   Msg("see the names in kembarctl status"));
   }
   if (!Answers(candidate)) {
-    return Refuse(Msg("node {} does not answer, so it cannot become primary", {request.to}),
-                  Msg("give its address with --node, or fail over to a node that answers"));
+    return Refuse(Msg("site {} does not answer, so it cannot become primary", {request.to}),
+                  Msg("give its address with --node, or fail over to a site that answers"));
   }
   if (candidate->held.durable_index == 0) {
-    return Refuse(Msg("node {} holds nothing of this log", {request.to}),
-                  Msg("fail over to a node that holds the log"));
+    return Refuse(Msg("site {} holds nothing of this log", {request.to}),
+                  Msg("fail over to a site that holds the log"));
   }
   return Status::Ok();
 }
@@ -127,11 +127,11 @@ Status CheckWithout(const std::vector<NodeFact>& nodes, const Request& request,
                     const Config& latest) {
   for (const std::string& name : request.without) {
     if (latest.Find(name) == nullptr) {
-      return Refuse(Msg("node {} (--without) does not belong to this log", {name}),
+      return Refuse(Msg("site {} (--without) does not belong to this log", {name}),
                     Msg("see the names in kembarctl status"));
     }
     if (name == request.to) {
-      return Refuse(Msg("node {} cannot be both --to and --without", {name}),
+      return Refuse(Msg("site {} cannot be both --to and --without", {name}),
                     Msg("name another --to"));
     }
   }
@@ -284,7 +284,7 @@ Status CheckLost(const std::vector<NodeFact>& nodes, const Request& request, int
     if (Answers(lost) || (lost != nullptr && !lost->refusal.empty())) {
       const std::string command = request.command == "failover" ? "switchover" : request.command;
       return Refuse(
-          Msg("node {} answers, so it must not be left out", {name}),
+          Msg("site {} answers, so it must not be left out", {name}),
           Msg("use kembarctl {} --to {}, or drop --without {}", {command, request.to, name}) +
               ". " + way_out);
     }
@@ -292,7 +292,7 @@ Status CheckLost(const std::vector<NodeFact>& nodes, const Request& request, int
       const auto heard = node.linked_ms_ago.find(name);
       if (heard == node.linked_ms_ago.end() || heard->second >= since_ms) continue;
       return Refuse(
-          Msg("node {} still hears node {}, so that one must not be left out", {node.name, name}),
+          Msg("site {} still hears site {}, so that one must not be left out", {node.name, name}),
           Msg("it is not lost; find out why this machine cannot reach it") + ". " + way_out);
     }
   }
@@ -335,7 +335,7 @@ Result<Plan> MakePlan(const std::vector<NodeFact>& nodes, const Request& request
   RETURN_IF_ERROR(CheckAllowed(nodes, request));
   const NodeFact* latest = MostAdvanced(nodes);
   if (latest == nullptr) {
-    return Refuse(Msg("no node that answers holds this log"), Msg("check --node and --log"));
+    return Refuse(Msg("no site that answers holds this log"), Msg("check --node and --log"));
   }
   const Config& config = latest->held.control.config;
   RETURN_IF_ERROR(CheckCandidate(nodes, request, config));
@@ -360,7 +360,7 @@ Result<Plan> MakePlan(const std::vector<NodeFact>& nodes, const Request& request
   const bool stays = plan.old_primary == request.to;
   if (plan.old_primary_answers && stays && request.without.empty() && !request.accept_loss &&
       !IsRefused(*old_primary, nodes)) {
-    return Refuse(Msg("node {} is the primary already", {request.to}),
+    return Refuse(Msg("site {} is the primary already", {request.to}),
                   Msg("nothing has to be done"));
   }
   plan.drains = plan.old_primary_answers && !stays && !plan.candidate_stopped;

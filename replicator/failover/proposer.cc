@@ -155,7 +155,7 @@ Status Proposer::CheckLoss(const Completeness& proof) {
               {why});
   }
   const std::string regardless = Command() + " --accept-loss";
-  Msg hint = Msg("bring a node back that holds more, or go on regardless: {}", {regardless});
+  Msg hint = Msg("bring a site back that holds more, or go on regardless: {}", {regardless});
   if (plan_.candidate_stopped) {
     hint =
         Msg("if the log of the primary is the right one: kembarctl repair --node {}; if the log of "

@@ -60,8 +60,8 @@ constexpr ConditionInfo kLogRows[] = {
                Words("smaller files pass it. If it does not belong there, delete it, or name it in "
                      "exclude"))),
     Row(kStandbySilent, "standby-silent", kWarning, 0,
-        Words("the warm standby {} has stopped reporting"),
-        Words("start kembar-agent there. If the standby has ended for good: kembarctl source "
+        Words("the warm copy {} has stopped reporting"),
+        Words("start kembar-agent there. If the warm copy has ended for good: kembarctl source "
               "retire")),
     Row(kNoSource, "no-source", kWarning, 0,
         Words("not protected yet: no agent has recorded anything"),
@@ -76,7 +76,7 @@ constexpr ConditionInfo kLogRows[] = {
         Words("too few sites are known to hold the newest data with its documents"),
         Words("wait; if it lasts, check the line between the sites, then: kembarctl verify")),
     Row(kNotCounted, "not-counted", kWarning, 0,
-        Words("it is not known yet whether the packages are whole"),
+        Words("it is not known yet whether the packages are complete"),
         Words("wait, because they are being counted; if it lasts, read: journalctl -u kembard")),
     Row(kCatchingUp, "catching-up", kWarning, 3,
         Words("the mirror site is fetching what it missed"),
@@ -87,7 +87,7 @@ constexpr ConditionInfo kLogRows[] = {
     Acceptable(Row(kPackagesIncomplete, "packages-incomplete", kWarning, 5,
                    Words("{} {package is|packages are} incomplete"),
                    Words("see which: kembarctl package list --state incomplete. To accept an old "
-                         "gap: kembarctl acknowledge NODE --id packages-incomplete"))),
+                         "gap: kembarctl acknowledge SITE --id packages-incomplete"))),
     Row(kQuotaNear, "quota-near", kWarning, 4,
         Words("the log has used {} % of its quota of {} MiB"),
         Words("raise the quota, or tell the office: above the quota, new data is refused")),

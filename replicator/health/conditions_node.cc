@@ -120,7 +120,7 @@ constexpr ConditionInfo kNodeRows[] = {
                    Words("{} can tell nobody of an alarm, because it has no notify.toml"),
                    Words("on that server, copy /etc/kembar/notify.draft.toml to notify.toml, and "
                          "enter the receivers. If other monitoring watches it: kembarctl "
-                         "acknowledge NODE --id no-notifier"))),
+                         "acknowledge SITE --id no-notifier"))),
     Row(kUndelivered, "undelivered", kWarning, 0, Words("an alarm did not reach everybody: {}"),
         Words("tell those people yourself, and check /etc/kembar/notify.toml")),
 };

@@ -152,9 +152,9 @@ std::vector<Check> CheckAgent(const AgentConfig& config) {
   if (log_answers && (config.postgres || config.documents)) {
     for (Check& check : CheckRoomAtSites(config, &nodes)) checks.push_back(std::move(check));
   }
-  if (config.sink) checks.push_back({Msg("standby database").English(), CheckSink(*config.sink)});
+  if (config.sink) checks.push_back({Msg("warm database").English(), CheckSink(*config.sink)});
   if (config.documents_sink) {
-    checks.push_back({Msg("standby directory").English(),
+    checks.push_back({Msg("warm directory").English(),
                       CheckStandbyDirectory(config.documents_sink->options.dir)});
   }
   return checks;

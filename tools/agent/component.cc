@@ -54,7 +54,7 @@ class LogFinder {
     const client::NodeView* node = at_.empty() ? nullptr : cluster_.Find(at_);
     if (node == nullptr || node->Log(found_log_) == nullptr) node = cluster_.BestReader(found_log_);
     if (node == nullptr) {
-      return Status(Code::kUnavailable, Msg("no reachable node holds log {}", {found_log_}));
+      return Status(Code::kUnavailable, Msg("no reachable site holds log {}", {found_log_}));
     }
     if (node->name != node_) {
       LogInfo("{}: log {} is read at node {}", who_, found_log_, node->name);

@@ -192,7 +192,7 @@ int main(int argc, char** argv) {
       argc, argv,
       {.name = "kembar-agent",
        .about = "Captures what a PostgreSQL database commits, and a directory of documents, into a "
-                "Kembar log; keeps a warm standby of both filled from one. SIGUSR1 asks for an "
+                "Kembar log; keeps a warm copy of both filled from one. SIGUSR1 asks for an "
                 "audit now",
        .reads_all_files = true,
        .options = {{kembar::agent::kAcceptNewDatabase,

@@ -60,7 +60,7 @@ Result<std::string> Fetcher::Get(const Digest& digest) {
     if (at == first_) first_ = (at + 1) % nodes_.size();
   }
   // Say "missing" only if all nodes have answered.
-  if (silent.ok()) return Status(Code::kNotFound, Msg("missing at every reachable node"));
+  if (silent.ok()) return Status(Code::kNotFound, Msg("missing at every reachable site"));
   return Status(Code::kTimeout, Msg("not fetched: {}", {silent.what()}));
 }
 

@@ -112,7 +112,7 @@ Result<const NodeView*> LogHandle::BestNode() const {
   RETURN_IF_ERROR(Open());
   const NodeView* node = cluster()->BestReader(connection_->log);
   if (node == nullptr)
-    return Status(Code::kUnavailable, Msg("no reachable node holds log {}", {connection_->log}));
+    return Status(Code::kUnavailable, Msg("no reachable site holds log {}", {connection_->log}));
   return node;
 }
 

@@ -79,7 +79,7 @@ Result<Claim> Claim::Make(const Tree& tree, const std::string& owner) {
     const Msg held = scan.files.empty() ? Msg("what cannot be read")
                                         : Msg("file {}", {EncodePath(scan.files.begin()->first)});
     return Status(Code::kExists,
-                  Msg("the directory is not empty, and belongs to no sink: it holds {}", {held}));
+                  Msg("the directory is not empty, and is no warm copy: it holds {}", {held}));
   }
   const Fd made(openat(tree.root(), kClaimFile, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0644));
   if (!made.ok()) return ClaimFailed(Msg("create"));
@@ -111,8 +111,8 @@ Result<ClaimStanding> TakeOver(const std::string& dir, uint64_t newest, client::
     if (claim.status().code() == Code::kUnavailable) continue;  // the sink works there
     if (claim.status().code() == Code::kNotFound) {
       return claim.status()
-          .Prepend(Msg("{} is not a standby directory", {dir}))
-          .WithHint(Msg("a sink of kembar-agent must have filled it; was it promoted already?"));
+          .Prepend(Msg("{} is not a warm copy", {dir}))
+          .WithHint(Msg("kembar-agent must have filled it; was it promoted already?"));
     }
     RETURN_IF_ERROR(claim.status().Prepend(Msg::Plain(dir)));
     standing = claim->standing();
@@ -126,7 +126,7 @@ Result<ClaimStanding> TakeOver(const std::string& dir, uint64_t newest, client::
   return Status(Code::kPrecondition,
                 Msg("{} is at record {} of {}, and {} {file is|files are} not as in the log",
                     {dir, standing.index, newest, standing.waiting}),
-                Msg("is the sink running? --accept-behind promotes it without the missing data"));
+                Msg("does its agent run? --accept-behind promotes it without the missing data"));
 }
 
 Result<std::string> FindCapture(const v1::LogStatus& log, const std::string& wanted) {
@@ -196,20 +196,21 @@ class DirectorySink::Session {
     Result<Claim> claim = Claim::Lock(tree);
     if (claim.status().code() == Code::kNotFound) {
       if (sink_->owned_) {
-        return Incurable({Code::kPrecondition, Msg("it was taken away from the sink")},
-                         Msg("stop this sink; a new standby begins with an empty directory"));
+        return Incurable(
+            {Code::kPrecondition, Msg("it was taken away from the agent")},
+            Msg("stop the agent of this warm copy; a new one begins with an empty directory"));
       }
       claim = Claim::Make(tree, Owner());
       if (claim.status().code() == Code::kExists) {
         return Incurable(claim.status(),
-                         Msg("the sink needs a directory of its own that is empty"));
+                         Msg("a warm copy needs a directory of its own that is empty"));
       }
     }
     RETURN_IF_ERROR(claim.status().Prepend(Msg::Plain(sink_->options_.dir)));
     const std::string& owner = claim->standing().owner;
     if (!owner.empty() && owner != Owner()) {
       return Incurable({Code::kExists, Msg("it follows {}, not {}", {owner, Owner()})},
-                       Msg("the sink needs a directory of its own that is empty"));
+                       Msg("a warm copy needs a directory of its own that is empty"));
     }
     sink_->owned_ = true;
     return claim;

@@ -327,7 +327,7 @@ CommandLine& CommandLine::Shared(const std::vector<std::string>& names) {
         Msg("Read the state at this index or time, such as 2019-07-08T12:00:00+07:00. cut: the "
             "newest\nmoment at which no document was missing. last-good: the moment before an "
             "incident.\nnewest: the newest state, also while an incident is open")}},
-      {"--at", {&selected_->at, Msg("The node to read from (default: the primary)")}},
+      {"--at", {&selected_->at, Msg("The site to read from (default: the primary)")}},
       {"--package",
        {&selected_->packages, Msg("Only these packages; - means what has no package")}},
       {"--reason", {&selected_->reason, Msg("The reason, which is recorded in the log")}},

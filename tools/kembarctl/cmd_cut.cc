@@ -20,7 +20,7 @@ Result<Answer> RunCutList(Context* context, const uint64_t& last) {
             {"missing", cut.example}};
   });
   return Answer{std::move(list),
-                Rows("RECORD {index} | TIME {time:time} | WHOLE {whole} | MISSING {missing}")};
+                Rows("RECORD {index} | TIME {time:time} | COMPLETE {whole} | MISSING {missing}")};
 }
 
 }  // namespace

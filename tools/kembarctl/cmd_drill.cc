@@ -136,7 +136,7 @@ Result<Json> RecoveryOf(client::Cluster* cluster, const std::string& log, const 
   // Another institution's node may refuse to be read.
   const client::NodeView* reader = cluster->Find(here);
   if (reader == nullptr || reader->Log(log) == nullptr) reader = cluster->BestReader(log);
-  if (reader == nullptr) return Status(Code::kUnavailable, Msg("no reachable node holds it"));
+  if (reader == nullptr) return Status(Code::kUnavailable, Msg("no reachable site holds it"));
   ASSIGN_OR_RETURN(const int64_t from_us, FirstMoment(cluster, *reader, *reader->Log(log)));
   const NodeRow other = BestOther(view);
   const int64_t to_us = other.data_to_us.value_or(0);

@@ -49,7 +49,7 @@ Answer AnswerOf(const Exported& exported) {
              If("mended", Line("warning: its records were damaged, and were copied again. Do not "
                                "trust this disk.")),
              If("missing_chunks", Line("{missing_chunks} {part|parts} of documents {was|were} "
-                                       "missing at the node too.")),
+                                       "missing at the site too.")),
              If("missing_in_quarantine", Line("No site has the contents of these documents in "
                                               "quarantine: {missing_in_quarantine}"))})};
 }
@@ -109,10 +109,10 @@ void AddExportCommands(CommandLine* line) {
       .Option("--from", &o->from, Msg("The name that the log had (default: the same)"))
       .Option("--incomplete", &o->incomplete, Msg("Import what is left of a damaged copy"));
   line->Add("log remove",
-            Msg("Copy a log into files, check the copy, and delete the log from one node"),
+            Msg("Copy a log into files, check the copy, and delete the log from one site"),
             RunRemoveLog, o)
       .Option("--to", &o->dir, Msg("A directory; a second export adds what is new"), kRequired)
-      .Option("--at", &line->selected()->at, Msg("The node that gives up the log"), kRequired)
+      .Option("--at", &line->selected()->at, Msg("The site that gives up the log"), kRequired)
       .Option("--incomplete", &o->incomplete,
               Msg("Delete it although the copy lacks what no site has any more"));
 }

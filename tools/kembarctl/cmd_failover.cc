@@ -81,7 +81,7 @@ Status CheckRepair(const client::NodeView& node, const client::NodeView* primary
     return {Code::kNotFound, Msg("{} does not hold log {}", {name, log})};
   if (primary == &node) {
     return {Code::kPrecondition, Msg("{} is the primary of log {}", {name, log}),
-            Msg("repair gives other nodes the primary's log; if another node's log is right: "
+            Msg("repair gives other sites the primary's log; if another site's log is right: "
                 "kembarctl failover --to NAME --accept-loss")};
   }
   if (node.Log(log)->hard().alarm().empty()) {
@@ -132,7 +132,7 @@ Result<Answer> RunRepair(Context* context, const FailoverOptions& options) {
   const client::NodeView* const primary = cluster->Primary(log);
   RETURN_IF_ERROR(CheckRepair(*node, primary, log));
   PrintAccount(cluster, log, *node, *primary);
-  RETURN_IF_ERROR(context->terminal.Confirm(Msg("type the name of the node to repair:"), name));
+  RETURN_IF_ERROR(context->terminal.Confirm(Msg("type the name of the site to repair:"), name));
   auto request = client::RequestFor<v1::RepairRequest>(log);
   request.set_actor(client::Actor());
   request.set_reason(context->selected.reason);
@@ -166,38 +166,40 @@ Result<Answer> RunRepair(Context* context, const FailoverOptions& options) {
 void AddFailoverCommands(CommandLine* line) {
   const auto o = std::make_shared<FailoverOptions>();
   const auto planned = std::make_shared<FailoverOptions>(FailoverOptions{.switchover = true});
-  line->Add("failover", Msg("Make another node primary when the primary's site is lost"),
-            RunFailover, o)
-      .Option("--to", &o->to, Msg("The node that becomes primary"), kRequired)
-      .Option("--without", &o->without, Msg("A lost node, left out from now on; may be repeated"),
+  line->Add("failover", Msg("Make another site primary when the primary site is lost"), RunFailover,
+            o)
+      .Option("--to", &o->to, Msg("The site that becomes primary"), kRequired)
+      .Option("--without", &o->without, Msg("A lost site, left out from now on; may be repeated"),
               {.one_value = true})
       .Option("--accept-loss", &o->accept_loss,
-              Msg("Continue although records or documents may be missing; this is logged"))
+              Msg("Continue although records or documents may be missing; the log records this"))
       .Option("--emergency", &o->emergency,
               Msg("Accept a loss without approval, if no colleague can be reached"))
       .Shared({"--reason"})
       .Footer(Msg(
-          "First prints what each node that answers holds, what is provably complete and "
+          "First prints what each site that answers holds, what is provably complete and "
           "what\ncould be lost. Then asks for the name of the site. Refuses without --accept-loss "
-          "when\ncompleteness cannot be proven. A node that answers can't be left out."));
+          "when\ncompleteness cannot be proven. A site that answers can't be left out.\nThe "
+          "command takeover also restores the data of SPSE; failover only changes the primary site "
+          "after a loss, and switchover does so while both sites work."));
   line->Add("approve", Msg("Allow a colleague to accept a loss of data, once and within an hour"),
             RunApprove, o)
-      .Option("node", &o->to, Msg("The node that becomes primary"), kRequired)
+      .Option("node", &o->to, Msg("The site that becomes primary"), kRequired)
       .Option("--remove", &o->remove, Msg("Allow the colleague to remove the log there instead"));
-  line->Add("switchover", Msg("Make another node primary, planned; nothing can be lost"),
+  line->Add("switchover", Msg("Make another site primary, planned; nothing can be lost"),
             RunFailover, planned)
-      .Option("--to", &planned->to, Msg("The node that becomes primary"), kRequired)
+      .Option("--to", &planned->to, Msg("The site that becomes primary"), kRequired)
       .Shared({"--reason"});
   line->Add(
           "repair",
-          Msg("Give a node with contradicting records the primary's log; its own go to quarantine"),
+          Msg("Give a site with contradicting records the primary's log; its own go to quarantine"),
           RunRepair, o)
-      .Option("--node", &o->to, Msg("The node with the alarm, by name"), kRequired)
+      .Option("--node", &o->to, Msg("The site with the alarm, by name"), kRequired)
       .Shared({"--reason"})
-      .Footer(Msg("For a node that has stopped a log because its records contradict those of the "
-                  "primary.\nThe primary's log is taken as correct. What differs on the node goes "
-                  "to quarantine\nthere, and the node catches up. If the node's log is correct "
-                  "instead:\nkembarctl failover --to NODE --accept-loss. For a damaged disk, see "
+      .Footer(Msg("For a site that has stopped a log because its records contradict those of the "
+                  "primary.\nThe primary's log is taken as correct. What differs on the site goes "
+                  "to quarantine\nthere, and the site catches up. If the site's log is correct "
+                  "instead:\nkembarctl failover --to SITE --accept-loss. For a damaged disk, see "
                   "the runbook."));
 }
 

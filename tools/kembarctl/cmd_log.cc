@@ -111,7 +111,7 @@ Result<Answer> RunAddMember(Context* context, const ConfigOptions& options) {
   ASSIGN_OR_RETURN(Config config, PresentConfig(context));
   member.name = context->handle.cluster()->NameOf(member.name);
   if (config.HasMember(member.name)) {
-    return Status(Code::kExists, Msg("node {} is a member already", {member.name}));
+    return Status(Code::kExists, Msg("site {} is a member already", {member.name}));
   }
   // The primary makes the node a member as soon as the node holds all records.
   std::erase_if(config.left_out, [&](const Member& m) { return m.name == member.name; });
@@ -124,7 +124,7 @@ Result<Answer> RunRemoveMember(Context* context, const ConfigOptions& options) {
   const std::string name = context->handle.cluster()->NameOf(options.member);
   if (config.Find(name) == nullptr) {
     return Status(Code::kNotFound,
-                  Msg("node {} does not belong to log {}", {name, context->handle.log()}));
+                  Msg("site {} does not belong to log {}", {name, context->handle.log()}));
   }
   RETURN_IF_ERROR(context->terminal.Confirm(Msg("Type the name of the site to remove:"), name));
   const auto is_it = [&](const Member& member) { return member.name == name; };

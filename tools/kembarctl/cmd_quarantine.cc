@@ -45,16 +45,16 @@ Result<Answer> RunQuarantineList(Context* context, const QuarantineOptions& opti
   }
   return Answer{
       std::move(list),
-      Stack({Rows("NODE {node} | ID {id} | SINCE {time:time} | RECORDS {records} | "
-                  "RESUBMITTED {resubmitted} | SUPERSEDED {superseded} | PACKAGES {packages}"),
+      Stack({Rows("SITE {node} | ID {id} | SINCE {time:time} | RECORDS {records} | RESUBMITTED "
+                  "{resubmitted} | SUPERSEDED {superseded} | PACKAGES {packages}"),
              Line("{:size} in quarantine")})};
 }
 
 Result<Answer> RunQuarantineShow(Context* context, const QuarantineOptions& options) {
   ASSIGN_OR_RETURN(const std::vector<SetAside> asides, ReadAsides(context->handle, options));
   return Answer{RecordsInQuarantine(asides),
-                Rows("NODE {node} | ID {quarantine} | RECORD {index} | TIME {time:time} | "
-                     "KIND {kind} | PACKAGE {package} | ITEM {item}")};
+                Rows("SITE {node} | ID {quarantine} | RECORD {index} | TIME {time:time} | KIND "
+                     "{kind} | PACKAGE {package} | ITEM {item}")};
 }
 
 Result<Answer> RunQuarantineExport(Context* context, const QuarantineOptions& options) {
@@ -96,7 +96,7 @@ void AddQuarantineCommands(CommandLine* line) {
   const auto o = std::make_shared<QuarantineOptions>();
   const auto add = [line, o](const std::string& name, Words about, auto run) {
     line->Add("quarantine " + name, about, run, o)
-        .Option("--of", &o->node, Msg("The node that keeps them (default: all)"))
+        .Option("--of", &o->node, Msg("The site that keeps them (default: all)"))
         .Option("--id", &o->id, Msg("The quarantine's number there (default: all)"))
         .Option("--package", &o->package, Msg("Only records of this package"));
   };

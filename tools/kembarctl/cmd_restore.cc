@@ -474,10 +474,10 @@ Result<Answer> PromoteDatabase(Context* context, const TargetOptions& options) {
   ASSIGN_OR_RETURN(const restore::Promoted promoted,
                    restore::PromoteStandby(log.get(), rules).Prepend(Msg("promote")));
   const Layout next = Line(
-      "the database is at record {as_of}, {boundary_lsn}, {boundary_time:time}"
-      ", and no sink writes to it any more.\nNow give its roles passwords, point "
-      "the application at it, and capture it: kembar-agent with [postgres]\nand "
-      "--accept-new-database, under the name of {source}");
+      "the database is at record {as_of}, {boundary_lsn}, {boundary_time:time}, and no agent "
+      "writes to it any more.\nNow give its roles passwords, point the application at it, and "
+      "capture it: kembar-agent with [postgres]\nand --accept-new-database, under the name of "
+      "{source}");
   return left_out.AddTo({WithBoundary(promoted.boundary, {{"sequences", promoted.sequences}}),
                          Stack({ShowLeftOut(), next})});
 }
@@ -493,7 +493,8 @@ Result<Json> PromoteDirectory(Context* context, const TargetOptions& options) {
 
 Result<Answer> RunPromote(Context* context, const TargetOptions& options) {
   if (options.dsn.empty() && options.dir.empty()) {
-    return WrongUsage(Msg("nothing to promote"), Msg("name the standby with --dsn, --dir or both"));
+    return WrongUsage(Msg("nothing to promote"),
+                      Msg("name the warm copy with --dsn, --dir or both"));
   }
   RETURN_IF_ERROR(CheckPromotion(context->handle, context->selected.as_of));
   Json directory;
@@ -501,9 +502,8 @@ Result<Answer> RunPromote(Context* context, const TargetOptions& options) {
     ASSIGN_OR_RETURN(directory, PromoteDirectory(context, options).Prepend(Msg("promote")));
   }
   const Layout show_directory = Line(
-      "{directory.dir} has the documents up to record {directory.index:plain}, and no sink "
-      "writes to it any more.\nNow give it to the application's user: chown -R USER "
-      "{directory.dir}");
+      "{directory.dir} has the documents up to record {directory.index:plain}, and no agent writes "
+      "to it any more.\nNow give it to the application's user: chown -R USER {directory.dir}");
   if (options.dsn.empty()) return Answer{{{"directory", std::move(directory)}}, show_directory};
   Result<Answer> answer = PromoteDatabase(context, options);
   if (directory.is_null()) return answer;
@@ -565,14 +565,13 @@ void AddRestoreCommands(CommandLine* line) {
               Msg("Only this file or folder of the uploads, even if it is deleted"),
               {.excludes = "--package"});
   AddRestorePackageCommand(line);
-  line->Add("sink", Msg("The warm standby that kembar-agent keeps"));
+  line->Add("sink", Msg("The warm copy that kembar-agent keeps"));
   line->Add("sink promote",
-            Msg("Promote a standby database and directory: stop the sinks, set sequences, roles "
-                "and rights"),
+            Msg("Promote the warm copies: stop filling them, set sequences, roles and rights"),
             RunPromote, o)
       .Is({.restores = true})
-      .Option("--dsn", &o->dsn, Msg("The standby database (libpq DSN)"))
-      .Option("--dir", &o->dir, Msg("The standby directory; it must be on this machine"))
+      .Option("--dsn", &o->dsn, Msg("The warm database (libpq DSN)"))
+      .Option("--dir", &o->dir, Msg("The warm directory; it must be on this machine"))
       .Option("--accept-behind", &o->accept_behind,
               Msg("Promote them even if they are not in sync with the log after --timeout"))
       .Option("--trust-schema", &o->trust_schema, kTrustSchemaHelp)

@@ -211,7 +211,7 @@ Json VerifyNode(client::Cluster* cluster, const std::string& log, const client::
   // An unfinished check counts as failed.
   if (!status.ok()) errors.push_back(status.Prepend(Msg("could not be checked")).ToString());
   if (status.ok() && !last.done())
-    errors.push_back(Msg("not finished: the node stopped answering").English());
+    errors.push_back(Msg("not finished: the site stopped answering").English());
   return {{"name", view.label()},
           {"records", last.records()},
           {"blobs", last.blobs()},
@@ -233,7 +233,7 @@ Result<Answer> RunVerify(Context* context) {
     if (!nodes.back()["errors"].empty()) code = kExitFailed;
   }
   const Layout table =
-      Rows("nodes", "NODE {name} | RECORDS {records} | CHUNKS {blobs} | ERRORS {errors:size}");
+      Rows("nodes", "SITE {name} | RECORDS {records} | CHUNKS {blobs} | ERRORS {errors:size}");
   const Layout errors = Each("nodes", If("errors", Line("{name}: {errors}")));
   return Answer{{{"log", context->handle.log()}, {"nodes", nodes}}, Stack({table, errors}), code};
 }
@@ -416,7 +416,7 @@ void AddStatusCommands(CommandLine* line) {
   const auto check = std::make_shared<CheckOptions>();
   const auto seen = std::make_shared<AcknowledgeOptions>();
   const auto word = std::make_shared<std::string>();
-  line->Add("status", Msg("Show the state of the log and of each node"), RunStatus)
+  line->Add("status", Msg("Show the state of the log and of each site"), RunStatus)
       .Is({.group = Group::kEveryDay, .brief = Words("Is the data safe?")});
   line->Add("check",
             Msg("Monitoring plugin: one line, exit code 0 OK, 1 WARNING, 2 CRITICAL, 3 UNKNOWN"),
@@ -431,14 +431,14 @@ void AddStatusCommands(CommandLine* line) {
           "--warn-source", &check->limits.warn_source_s,
           Msg("WARNING when a capture was silent for so many seconds (default: as the nodes say)"))
       .Option("--crit-source", &check->limits.crit_source_s, Msg("The same for CRITICAL"));
-  line->Add("verify", Msg("Re-read and check every record and document on every node"), RunVerify)
-      .Footer(Msg("Exit code 1 when anything is missing or damaged, or a node cannot be checked. "
-                  "Damaged\nchunks of documents are fetched again from another node; then run "
+  line->Add("verify", Msg("Re-read and check every record and document on every site"), RunVerify)
+      .Footer(Msg("Exit code 1 when anything is missing or damaged, or a site cannot be checked. "
+                  "Damaged\nchunks of documents are fetched again from another site; then run "
                   "verify once more."));
-  line->Add("acknowledge",
-            Msg("Confirm that you have seen a warning of your site's node: quarantine, or an "
-                "accepted loss"),
-            RunAcknowledge, seen)
+  line->Add(
+          "acknowledge",
+          Msg("Confirm that you have seen a warning of your site: quarantine, or an accepted loss"),
+          RunAcknowledge, seen)
       .Option("node", &seen->node, Msg("The node of your site"), kRequired)
       .Option("--id", &seen->id,
               Msg("Only this alarm. A known gap, such as packages-incomplete, becomes a note"))
@@ -448,12 +448,12 @@ void AddStatusCommands(CommandLine* line) {
   line->Add("source retire",
             Msg("Tell Kembar that a capture has ended for good, so that it raises no more alarms"),
             RunSourceRetire, word)
-      .Option("source", word.get(),
-              Msg("Its name, such as postgres/epns, or that of a warm standby"), kRequired)
+      .Option("source", word.get(), Msg("Its name, such as postgres/epns, or that of a warm copy"),
+              kRequired)
       .Shared({"--reason"});
   AddReportCommand(line);
   AddAccountCommands(line);
-  line->Add("hub", Msg("A node that keeps the logs of many offices"));
+  line->Add("hub", Msg("A site that keeps the logs of many offices"));
   line->Add("hub status", Msg("A line for each log that needs attention, the worst first"),
             RunHubStatus);
   line->Add("log list", Msg("All logs of the nodes that --node names"), RunLogList);

@@ -60,9 +60,11 @@ void AddTakeoverCommand(CommandLine* line) {
       .Option("--emergency", &o->emergency,
               Msg("Accept a loss without approval, if no colleague can be reached"))
       .Shared({"--as-of", "--reason"})
-      .Footer(Msg("Shows its plan and what can be lost, and asks once. If it is interrupted, type "
-                  "it again.\nWithout --without, it first waits for the last row and file of the "
-                  "other site."));
+      .Footer(
+          Msg("Shows its plan and what can be lost, and asks once. If it is interrupted, type it "
+              "again.\nWithout --without, it first waits for the last row and file of the other "
+              "site.\nThe command takeover also restores the data of SPSE; failover only changes "
+              "the primary site after a loss, and switchover does so while both sites work."));
 }
 
 }  // namespace kembar::admin

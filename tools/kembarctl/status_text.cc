@@ -226,7 +226,7 @@ std::vector<Cells> Facts(const LogView& view) {
   }
   for (const Evidence& one : view.verdict.evidence) {
     if (!one.name.starts_with(kStandbyPrefix)) continue;
-    table.push_back({Say("Warm standby"), Printable(one.name.substr(sizeof kStandbyPrefix - 1)),
+    table.push_back({Say("Warm copy"), Printable(one.name.substr(sizeof kStandbyPrefix - 1)),
                      Say(one.ok ? Msg("works") : Msg("does not work")), ""});
   }
   // Take the counts of packages from the primary, or else from the mirror with the most records.

@@ -58,7 +58,7 @@ Result<std::vector<SetAside>> ReadAsides(const client::LogHandle& handle,
     if (!only.empty() && view.name != only) continue;
     if (!view.reachable) {
       handle.audience()->Note(
-          Msg("note: node {} does not answer; its quarantine is not shown", {view.label()}));
+          Msg("note: site {} does not answer; its quarantine is not shown", {view.label()}));
     }
     if (view.Log(handle.log()) == nullptr) continue;
     const Status read =

@@ -313,7 +313,7 @@ class Sink::Session {
     if (level != "logical") {
       return Incurable({Code::kPrecondition,
                         Msg("{}: wal_level is not logical, so nothing could capture this database "
-                            "after a failover",
+                            "after a takeover",
                             {connection_->where()}),
                         Msg("set wal_level = logical there now, and restart the server")});
     }
@@ -321,7 +321,7 @@ class Sink::Session {
     const Status empty = CheckEmpty(connection_.get(), captured);
     if (empty.code() == Code::kExists) {
       return Incurable(
-          empty.WithHint(Msg("the sink needs a database of its own that is empty: createdb")));
+          empty.WithHint(Msg("a warm copy needs a database of its own that is empty: createdb")));
     }
     return empty.ok() ? Fill(captured, nullptr) : empty;
   }
@@ -414,7 +414,7 @@ class Sink::Session {
     };
     const RestoreOptions options{.roles = true, .on_refused = note, .standby = true};
     const auto filled = FillDatabase(connection_.get(), log_.get(), captured, options, {});
-    RETURN_IF_ERROR(filled.status().Prepend(Msg("fill the standby database")));
+    RETURN_IF_ERROR(filled.status().Prepend(Msg("fill the warm database")));
     RETURN_IF_ERROR(MakeSinkTables(connection_.get(), left_out));
     ASSIGN_OR_RETURN(const auto extra,
                      FindExtraLargeObjects(connection_.get(), log_.get(), captured.boundary));
@@ -470,7 +470,7 @@ class Sink::Session {
         .dsn = sink_->dsn_, .as_of = AtIndex(position_.index), .source = facts_.source};
     ASSIGN_OR_RETURN(
         const CompareReport report,
-        Compare(log_.get(), what, {}).Prepend(Msg("compare the standby database with the log")));
+        Compare(log_.get(), what, {}).Prepend(Msg("compare the warm database with the log")));
     // What the server has refused, or the agent has not read completely, would not come back.
     ASSIGN_OR_RETURN(const Captured captured, ReadCaptured(log_.get(), report.boundary));
     const auto differs = std::ranges::find_if(report.tables, [&](const TableFinding& table) {

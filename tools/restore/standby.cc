@@ -42,8 +42,8 @@ Status DropSchema(postgres::Connection* connection, const std::string& schema) {
 Result<uint64_t> StandbyIndex(postgres::Connection* connection, const std::string& source) {
   ASSIGN_OR_RETURN(const SinkPosition position, ReadPosition(connection, source));
   if (position.index > 0) return position.index;
-  return Status(Code::kNotFound, Msg("{} is not a standby of {}", {connection->where(), source}),
-                Msg("a sink of kembar-agent must have filled it; was it promoted already?"));
+  return Status(Code::kNotFound, Msg("{} is not a warm copy of {}", {connection->where(), source}),
+                Msg("kembar-agent must have filled it; was it promoted already?"));
 }
 
 Status WaitUntilInSync(postgres::Connection* connection, const Boundary& newest, bool held,
@@ -59,13 +59,13 @@ Status WaitUntilInSync(postgres::Connection* connection, const Boundary& newest,
         Code::kPrecondition,
         Msg("{} is at record {}, after the last good one, {}",
             {connection->where(), index, newest.index}),
-        Msg("is the sink running? Otherwise restore into a new database with --as-of last-good"));
+        Msg("does its agent run? Otherwise restore into a new database with --as-of last-good"));
   }
   if (index >= newest.index || options.accept_behind) return {};
   return Status(Code::kPrecondition,
                 Msg("{} is at record {}, and the log has transactions up to {}",
                     {connection->where(), index, newest.index}),
-                Msg("is the sink running? --accept-behind promotes it without the missing data"));
+                Msg("does its agent run? --accept-behind promotes it without the missing data"));
 }
 
 // Nobody watches a sink. So its role may have even less than that of a restore: above all, not the
@@ -91,12 +91,13 @@ Status CheckUnattendedRole(postgres::Connection* connection) {
 Status TakeSinkRole(postgres::Connection* connection) {
   const Status plain = CheckUnattendedRole(connection);
   if (plain.code() == Code::kDenied)
-    return plain.WithHint(Msg("give the sink a role of its own, as docs/more/warm-copies.md says"));
+    return plain.WithHint(
+        Msg("give the warm copy a role of its own, as docs/more/warm-copies.md says"));
   RETURN_IF_ERROR(plain);
   const Status role = connection->Execute("SET session_replication_role = replica");
   if (role.ok()) return {};
   return {Code::kUnavailable, role.what(),
-          Msg("GRANT SET ON PARAMETER session_replication_role TO the sink's user; this needs "
+          Msg("GRANT SET ON PARAMETER session_replication_role TO the warm copy's role; this needs "
               "PostgreSQL 15")};
 }
 
@@ -105,7 +106,7 @@ Result<std::unique_ptr<postgres::Connection>> ConnectStandby(const std::string& 
                    postgres::Connection::Open({.dsn = dsn, .application_name = "kembar-sink"}));
   ASSIGN_OR_RETURN(const postgres::Value locked, connection->QueryValue(kLock));
   if (locked != "t") {
-    return Status(Code::kUnavailable, Msg("{}: another sink works on it", {connection->where()}));
+    return Status(Code::kUnavailable, Msg("{}: another agent works on it", {connection->where()}));
   }
   RETURN_IF_ERROR(TakeSinkRole(connection.get()));
   // If the server crashes, it loses changes and position together, so they are applied again.
@@ -137,9 +138,9 @@ Status BeginAt(postgres::Connection* connection, const std::string& source,
   if (held.ok() && held->size() == 1) return {};
   return Status(Code::kPrecondition,
                 Msg("{}: kembar.sink_position no longer says that the database is at index {}: it "
-                    "was taken away from the sink",
+                    "was taken away from the agent",
                     {connection->where(), index}),
-                Msg("stop this sink; a new standby begins with an empty database"));
+                Msg("stop the agent of this warm copy; a new one begins with an empty database"));
 }
 
 Status CommitAt(postgres::Connection* connection, const Boundary& boundary) {

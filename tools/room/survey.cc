@@ -71,7 +71,7 @@ Result<RoomSurvey> RoomSurvey::Begin(client::Cluster* cluster, const std::string
   ASSIGN_OR_RETURN(const std::string name, cluster->ResolveLog(log));
   const client::NodeView* const reader = cluster->BestReader(name);
   if (reader == nullptr) {
-    return Status(Code::kUnavailable, Msg("no reachable node holds log {}", {name}));
+    return Status(Code::kUnavailable, Msg("no reachable site holds log {}", {name}));
   }
   RoomSurvey survey(cluster, reader, reader->Log(name));
   for (const v1::Member& member : survey.log_->control().config().members()) {

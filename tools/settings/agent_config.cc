@@ -83,7 +83,7 @@ constexpr ConfigRange kBytesPerSecond = BytesBetween(0, kTiB);
 // These texts describe keys that occur in two sections.
 constexpr char kAtMeaning[] =
     "node to read from while it is reachable, preferably at the same site; empty: the primary";
-constexpr char kStandbyWarnMeaning[] = "a warning when the standby is this far behind the log";
+constexpr char kStandbyWarnMeaning[] = "a warning when the warm copy is this far behind the log";
 constexpr char kMassDeletePercentMeaning[] =
     "deletions wait for an operator when more than this percentage of all files vanishes at once";
 
@@ -185,7 +185,7 @@ std::vector<ConfigKey> DocumentsKeys(DocumentsConfig* c) {
 std::vector<ConfigKey> SinkKeys(SinkConfig* c) {
   return {
       {"dsn", &c->dsn, kDsn,
-       "the standby database, empty at first; docs/more/warm-copies.md says which user it needs",
+       "the warm database, empty at first; docs/more/warm-copies.md says which user it needs",
        "host=/var/run/postgresql dbname=epns_siaga"},
       {"source", &c->source, kRowSource, "the captured database; empty: the newest in the log"},
       {"at", &c->at, kAnyText, kAtMeaning},
@@ -199,7 +199,7 @@ std::vector<ConfigKey> SinkKeys(SinkConfig* c) {
 std::vector<ConfigKey> DocumentsSinkKeys(DocumentsSinkConfig* c) {
   return {
       {"dir", &c->options.dir, kDirectory,
-       "the standby directory, empty at first; the agent must be allowed to write there",
+       "the warm directory, empty at first; the agent must be allowed to write there",
        "/home/file/file_siaga"},
       {"source", &c->source, kFileSource, "the captured directory; empty: the only one in the log"},
       {"at", &c->at, kAnyText, kAtMeaning},

@@ -73,7 +73,7 @@ Status CanProtect() {
     return {Code::kDenied, Msg("only root can do this"), Msg("sudo kembarctl protect")};
   if (!InstalledProgram("kembar-agent").starts_with('/')) {
     return {Code::kNotFound, Msg("kembar-agent is not installed on this server"),
-            Msg("install its package")};
+            Msg("use its installer")};
   }
   if (HasSystemd()) return {};
   return {Code::kPrecondition, Msg("systemd does not run on this server"),

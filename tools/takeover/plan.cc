@@ -71,7 +71,7 @@ void JudgeExtensions(const TakeoverFacts& facts, TakeoverPlan* plan) {
   if (!extensions.missing.empty()) {
     AddLack(plan, !facts.accept_loss,
             Msg("PostgreSQL lacks these extensions: {}", {FirstNames(extensions.missing)}),
-            Msg("install the packages that have them, or go on without them: add --accept-loss"));
+            Msg("install them, or go on without them: add --accept-loss"));
   }
   for (const auto& [name, reason] : extensions.refused) {
     AddLack(plan, !facts.accept_loss,
@@ -178,8 +178,8 @@ void JudgeDatabase(const TakeoverFacts& facts, TakeoverPlan* plan) {
             Msg("enlarge that disk"));
   } else if (database.free_bytes && *database.free_bytes < database.bytes) {
     plan->warnings.push_back(
-        Msg("If the warm standby cannot be used, the database needs about {}. PostgreSQL has only "
-            "{} of room.",
+        Msg("If the warm copy cannot be used, the database needs about {}. PostgreSQL has only {} "
+            "of room.",
             {BytesMsg(database.bytes), BytesMsg(*database.free_bytes)}));
   }
   JudgeOccupant(facts, plan);
@@ -248,10 +248,9 @@ Msg FailoverStepText(const TakeoverFacts& facts) {
 }
 
 Msg DatabaseStepText(const DatabaseFacts& database) {
-  Msg text =
-      database.standby.empty()
-          ? Msg("Create the database {} with its roles, and fill it.", {database.name})
-          : Msg("Make the warm standby {} the database {}.", {database.standby, database.name});
+  Msg text = database.standby.empty()
+                 ? Msg("Create the database {} with its roles, and fill it.", {database.name})
+                 : Msg("Make the warm copy {} the database {}.", {database.standby, database.name});
   if (!database.can_be_recorded && database.can_be_restarted) {
     text += " " + Msg("PostgreSQL is restarted for this.");
   }

@@ -104,7 +104,7 @@ Result<bool> TakeoverSteps::PromoteStandby(DatabaseBuilder* builder) {
   // An earlier run has promoted it, and was killed before it could note that.
   if (!standby) return journal_->warm_database ? server.Has(journal_->built) : Result<bool>(false);
   if (survey_->facts.database->standby.empty()) return false;
-  ProgressFn progress = handle_.audience()->Progress(Msg("The warm standby catches up"));
+  ProgressFn progress = handle_.audience()->Progress(Msg("The warm copy catches up"));
   client::Deadline patience = handle_.deadline();
   client::Backoff backoff(client::Millis(200), client::Millis(1'000));
   while (standby && standby->index < wanted && backoff.Wait(patience)) {
@@ -118,7 +118,7 @@ Result<bool> TakeoverSteps::PromoteStandby(DatabaseBuilder* builder) {
   ASSIGN_OR_RETURN(standby, server.FindStandby(log_.get(), copy.source()));
   if (!standby || standby->index != wanted) {
     handle_.audience()->Note(
-        Msg("The warm standby is not at that moment, so the database is restored from the log."));
+        Msg("The warm copy is not at that moment, so the database is restored from the log."));
     return false;
   }
   journal_->warm_database = true;
@@ -253,9 +253,9 @@ Result<Msg> TakeoverSteps::CompareFiles() {
 
 // What differs in a warm standby is no loss, because the log has it.
 Status TakeoverSteps::ReplaceStandby(const Msg& difference) {
-  Remark(Msg("The warm standby {} was not used: {}.", {journal_->built, difference}));
+  Remark(Msg("The warm copy {} was not used: {}.", {journal_->built, difference}));
   handle_.audience()->Note(
-      Msg("The warm standby differs from the log, so the database is restored from the log."));
+      Msg("The warm copy differs from the log, so the database is restored from the log."));
   journal_->results.erase(kDatabaseStep);
   journal_->warm_database = false;
   journal_->left_out.clear();

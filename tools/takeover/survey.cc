@@ -238,8 +238,7 @@ void SurveyAgent(const TakeoverSetting& setting, const std::map<std::string, Wri
                  TakeoverFacts* facts) {
   const std::string& config_dir = setting.options.config_dir;
   if (!InstalledProgram("kembar-agent").starts_with('/')) {
-    facts->agent_lacks.emplace_back(Code::kNotFound,
-                                    Msg("the package kembar-agent is not installed"),
+    facts->agent_lacks.emplace_back(Code::kNotFound, Msg("kembar-agent is not installed"),
                                     Msg("install it as page 3 of the guide says"));
   }
   const Result<TlsFiles> tls =

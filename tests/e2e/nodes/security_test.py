@@ -220,7 +220,7 @@ class SecurityTest(ClusterTest):
         self.assertNotIn("may not call", jambi.log_tail(0))
         # A refusal is not taken for silence, and the own site answers.
         refused = self.cluster.try_ctl("--yes", "switchover", "--to", "jambi")
-        self.assertIn("node jambi answers, but refuses you", refused.err)
+        self.assertIn("site jambi answers, but refuses you", refused.err)
         self.assertIn("not allowed there", self.cluster.ctl("quarantine", "list").err)
 
     def a_typing_error(self, tebo, _jambi):

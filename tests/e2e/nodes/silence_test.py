@@ -84,7 +84,7 @@ class SilenceTest(ClusterTest):
         self.assertTrue(any("ALONE" in line for line in tool.stderr))
         cluster["tebo"].start()
         cluster.wait_level()
-        self.assertIn("node tebo answers", tool.communicate("jambi\n")[1])
+        self.assertIn("site tebo answers", tool.communicate("jambi\n")[1])
         self.assertEqual(cluster.status()["primary"], "tebo")
 
     def test_a_site_that_only_the_tool_cannot_reach_stays(self):
@@ -99,7 +99,7 @@ class SilenceTest(ClusterTest):
         door.cut()
         for command in (["failover", "--accept-loss", "--emergency"], ["takeover", "--config-dir", self.path("etc")]):
             done = cluster.try_ctl("--yes", *command, "--to", "jambi", "--without", "tebo", node="jambi")
-            self.assert_one_line_error(done, "jambi still hears node tebo", "ip route add blackhole 127.0.0.1")
+            self.assert_one_line_error(done, "jambi still hears site tebo", "ip route add blackhole 127.0.0.1")
         tebo.pause()
         cluster.ctl("--yes", "failover", "--to", "jambi", "--without", "tebo", node="jambi")
 

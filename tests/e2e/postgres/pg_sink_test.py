@@ -256,7 +256,7 @@ class SinkTest(CaptureTest):
         wait_for("the sink to end", lambda: not self.sink.running())
         self.assertEqual(self.sink.process.returncode, 1)
         # It ends while it follows, or when it has just connected again.
-        self.assertRegex(self.sink.log_tail(1), "it was taken away from the sink|is not empty")
+        self.assertRegex(self.sink.log_tail(1), "it was taken away from the agent|is not empty")
         before = int(self.standby.sql(STANDBY, "SELECT count(*) FROM jejak_audit"))
         work = Workload(self.standby, STANDBY, 20, self.seed, clients=2, first=900_001).start()
         self.addCleanup(work.stop)

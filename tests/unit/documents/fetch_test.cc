@@ -199,7 +199,7 @@ TEST_F(FetchTest, WhatNoNodeHasIsMissing) {
   ASSERT_TRUE(report.ok()) << report.status().ToString();
   ASSERT_THAT(report->missing, SizeIs(1));
   EXPECT_THAT(report->missing[0].why.English(),
-              HasSubstr("chunk 2 of 2: missing at every reachable node"));
+              HasSubstr("chunk 2 of 2: missing at every reachable site"));
 }
 
 // A line that is cut in the middle does not make what is left of the documents look lost.

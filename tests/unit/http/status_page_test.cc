@@ -77,7 +77,7 @@ TEST(StatusPage, ShowsTheMomentOfTheVerdictAndItsEvidence) {
 TEST(StatusPage, ShowsNoReportOfASilentSiteAsEvidence) {
   const std::string page = Page(Node(LogState::kNoPrimary), "en");
   EXPECT_TRUE(Shows(page, "database is recorded now<")) << page;
-  EXPECT_TRUE(Shows(page, "The newest data may be at one site only<"));
+  EXPECT_TRUE(Shows(page, "The newest data is perhaps at one site only<"));
   EXPECT_TRUE(Shows(page, "An alarm is open<"));
   EXPECT_FALSE(Shows(page, "holds it all"));
 }

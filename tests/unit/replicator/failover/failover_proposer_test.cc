@@ -143,7 +143,7 @@ TEST(Proposer, LeavesNoNodeOutThatAnotherOneHears) {
   nodes["jambi"].linked_ms_ago = {{"tebo", 600}};
   const ProposerResult result =
       nodes.Run({.to = "jambi", .without = {"tebo"}, .accept_loss = true});
-  EXPECT_THAT(result.status.message(), HasSubstr("node jambi still hears node tebo"));
+  EXPECT_THAT(result.status.message(), HasSubstr("site jambi still hears site tebo"));
   EXPECT_THAT(result.status.hint(), HasSubstr("ip route add blackhole"));
   EXPECT_THAT(nodes.actions(), ElementsAre("ask", "ask", "ask", "ask"));
 }
@@ -161,7 +161,7 @@ TEST(Proposer, LooksAgainAfterItsQuestion) {
   Nodes nodes({MakeSilent("tebo"), MakeNode("jambi", kPair)});
   nodes.Before("confirm", [&] { nodes["tebo"] = MakeNode("tebo", kPair); });
   EXPECT_THAT(nodes.Run({.to = "jambi", .without = {"tebo"}}).status.message(),
-              HasSubstr("node tebo answers"));
+              HasSubstr("site tebo answers"));
   EXPECT_THAT(nodes.actions(), ElementsAre("ask", "confirm", "ask"));
 }
 
