@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Checks replicator/text/id.po against the source with gettext's tools: each pattern has a translation with the same
-places, and no translation is left over.
+places, and no translation is left over. No pattern may have a phrase for which the guide has another word.
 
 Usage: texts.py SOURCE_DIR [--update]. --update first adds new patterns to id.po and removes old ones.
 Prints what is wrong; exit status 1 if there is anything.
@@ -19,6 +19,10 @@ PO = "replicator/text/id.po"
 KEYWORDS = ["Msg", "Words", "Say", "Line", "Rows:1,1t", "Rows:2,2t"]
 NAMED_WORDS = re.compile(r"\bWords (k\w+)\(")
 CHOICE = re.compile(r"\{[^{}|]*\|[^{}]*\}")
+# Phrases for which the guide has another word. See "The words" in docs/guide/01-what-kembar-does.md.
+RETIRED = {r"packages?\}? (is|are) (not )?whole": "complete", r"^at risk$": "perhaps at one site only",
+           r"warm standby|\bthe standby\b|standby (database|directory)": "warm copy",
+           r"\b(a|the|this|no|another) sinks?\b": "agent or warm copy", r"agent's log\b": "journal"}
 
 
 def run(*command: str) -> bool:
@@ -73,6 +77,8 @@ def main() -> int:
     faults = [f"{PO}: no source has this pattern: {english}" for english in rows if english not in used]
     faults += [f"{PO}: the translation {fault}: {english}" for english, text in rows.items() if text
                for fault in faults_of(english, text)]
+    faults += [f"write {word}, as the guide does: {english}" for english in used for phrase, word in RETIRED.items()
+               if re.search(phrase, english, re.IGNORECASE)]
     print("\n".join([*faults, f"{len(rows)} patterns checked"]))
     return 0 if good and rows and not faults else 1
 
