@@ -94,7 +94,7 @@ Status SpaceTally::AddDocument(const RecordView& record, uint64_t bytes, const O
     for (const Digest& chunk : fresh) {
       if (gone.contains(chunk)) continue;
       const bool last = chunk == document->chunks.back();
-      amount.chunks += last ? (document->size - 1) % kChunkBytesMax + 1 : kChunkBytesMax;
+      amount.chunks += document->ChunkBytes(last ? document->chunks.size() - 1 : 0);
     }
     is_growth = is_growth || file.all.records > 0 || document->mtime_ns / 1'000 > origin.began_us;
   }

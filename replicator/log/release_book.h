@@ -27,6 +27,13 @@ namespace kembar {
 // The indices of puts, each with the id of the order that releases it.
 using ReleasedPuts = std::map<uint64_t, std::string>;
 
+// The puts whose contents the sites have agreed to delete, as one node knows them.
+struct ReleasedContents {
+  ReleasedPuts here = {};      // this node has let them go, after its own wait
+  ReleasedPuts anywhere = {};  // these, and those that another site may have let go already
+  uint64_t shown_at = 0;       // the records up to this index show the orders of `here` as agreed
+};
+
 struct ReleaseEntry {
   struct Act {
     std::string person;

@@ -251,9 +251,8 @@ Result<ReleaseSurvey> SurveyRelease(const LogAsOf& log, std::span<const uint64_t
     file.path = DecodePath(item.substr(sizeof kDocumentPrefix - 1)).value_or(document.path);
     ++file.versions;
     file.bytes += document.size;
-    uint64_t left = document.size;
-    for (const Digest& digest : document.chunks) {
-      left -= survey.chunks[digest] = std::min<uint64_t>(left, kChunkBytesMax);
+    for (size_t i = 0; i < document.chunks.size(); ++i) {
+      survey.chunks[document.chunks[i]] = document.ChunkBytes(i);
     }
     return Status();
   }));

@@ -128,6 +128,11 @@ class Reader final : public nlohmann::json_sax<nlohmann::json> {
 
 }  // namespace
 
+uint64_t Document::ChunkBytes(size_t number) const {
+  CHECK(number < ChunkCount(size));
+  return std::min<uint64_t>(size - number * kChunkBytesMax, kChunkBytesMax);
+}
+
 uint64_t ChunkCount(uint64_t size) {
   return size / kChunkBytesMax + (size % kChunkBytesMax > 0 ? 1 : 0);
 }

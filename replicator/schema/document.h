@@ -34,6 +34,7 @@ struct Document {
   int64_t received_us = 0;
 
   int64_t ReceivedUs(int64_t record_us) const { return received_us != 0 ? received_us : record_us; }
+  uint64_t ChunkBytes(size_t number) const;  // the size of `chunks[number]`
   bool operator==(const Document&) const = default;
 };
 

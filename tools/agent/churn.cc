@@ -26,11 +26,9 @@ constexpr size_t kChurnFilesNamed = 5;
 
 // Adds the file's chunks to `stored`, and returns the size of those that were not there.
 uint64_t StoreChunksOf(const Document& document, std::set<Digest>* stored) {
-  uint64_t bytes = 0, left = document.size;
-  for (const Digest& chunk : document.chunks) {
-    const uint64_t size = std::min<uint64_t>(left, kChunkBytesMax);
-    left -= size;
-    if (stored->insert(chunk).second) bytes += size;
+  uint64_t bytes = 0;
+  for (size_t i = 0; i < document.chunks.size(); ++i) {
+    if (stored->insert(document.chunks[i]).second) bytes += document.ChunkBytes(i);
   }
   return bytes;
 }

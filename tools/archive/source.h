@@ -31,13 +31,6 @@ class Source {
     std::string edge = {};  // that of the Merkle tree after them
   };
 
-  // The puts whose contents the sites have agreed to delete.
-  struct Released {
-    ReleasedPuts here = {};      // the node has let them go
-    ReleasedPuts anywhere = {};  // these, and those that another site may have let go
-    uint64_t shown_at = 0;       // the records up to this index show the orders of `here`
-  };
-
   virtual ~Source() = default;
 
   virtual Result<Reach> Now() = 0;
@@ -50,7 +43,7 @@ class Source {
                             const std::function<void(const Digest&, std::string)>& each) = 0;
   // For each chunk, the first record up to `to` that names it. 0: none does, or that is not known.
   virtual Result<std::vector<uint64_t>> FirstUses(std::span<const Digest> digests, uint64_t to) = 0;
-  virtual Result<Released> ReadReleased() = 0;
+  virtual Result<ReleasedContents> ReadReleased() = 0;
   // The public keys and the newest notes. It waits some seconds for a note that covers `records`.
   virtual Result<KeptCheckpoints> Checkpoints(uint64_t records) = 0;
 };

@@ -197,11 +197,8 @@ class StepWriter {
     }
     const Result<Document> document = DecodeDocument(record.payload);
     if (!document.ok()) return;
-    uint64_t rest = document->size;
-    for (const Digest& chunk : document->chunks) {
-      const uint64_t size = std::min<uint64_t>(rest, kChunkBytesMax);
-      rest -= size;
-      if (!known_.contains(chunk)) Want(chunk, size);
+    for (size_t i = 0; i < document->chunks.size(); ++i) {
+      if (!known_.contains(document->chunks[i])) Want(document->chunks[i], document->ChunkBytes(i));
     }
   }
 
@@ -340,7 +337,7 @@ class StepWriter {
   Written written_;
   uint64_t first_ = 0;  // how many records the archive had before this run
   bool has_news_ = false;
-  Source::Released released_;
+  ReleasedContents released_;
 
   // The step that is being filled.
   std::optional<StepName> parent_;

@@ -15,12 +15,6 @@
 
 namespace kembar::client {
 
-struct ReleasedContents {
-  ReleasedPuts here;      // this node has let them go, after its own wait
-  ReleasedPuts anywhere;  // these, and those that another site may have let go already
-  uint64_t shown_at = 0;  // the records up to this index show the orders of `here` as agreed
-};
-
 // The first of `nodes` is the one that is read. A log without orders costs one short listing, which
 // a node of any version answers.
 Result<ReleasedContents> ReadReleasedContents(const Nodes& nodes, const std::string& log);

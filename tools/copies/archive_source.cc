@@ -113,11 +113,9 @@ class NodeArchiveSource final : public archive::Source {
     return uses;
   }
 
-  Result<Released> ReadReleased() override {
-    ASSIGN_OR_RETURN(client::ReleasedContents released,
-                     client::ReadReleasedContents(handle_.cluster()->Holders(log(), node_), log())
-                         .Prepend(Msg::Plain(site_)));
-    return Released{std::move(released.here), std::move(released.anywhere), released.shown_at};
+  Result<ReleasedContents> ReadReleased() override {
+    return client::ReadReleasedContents(handle_.cluster()->Holders(log(), node_), log())
+        .Prepend(Msg::Plain(site_));
   }
 
   // A note that a mirror has cosigned is worth the wait, unless no mirror keeps up.

@@ -401,7 +401,7 @@ class DirectorySink::Session {
   // A copy that stays at a past moment may want a content that is gone on purpose. It does not wait
   // for it, and keeps no other version under its name.
   Status ForgetReleased(const std::map<uint64_t, std::string>& absent) {
-    ASSIGN_OR_RETURN(const client::ReleasedContents released,
+    ASSIGN_OR_RETURN(const ReleasedContents released,
                      client::ReadReleasedContents({found_.node}, found_.log));
     for (const auto& [put, path] : absent) {
       if (!released.anywhere.contains(put)) continue;

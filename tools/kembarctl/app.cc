@@ -371,10 +371,9 @@ int Main(int argc, char** argv) {
         AddRestoreCommands,  AddCutCommands,        AddIncidentCommands, AddCheckpointCommands,
         AddCompareCommands,  AddAuditCommands,      AddDrillCommands,    AddTakeoverCommand,
         AddFailoverCommands, AddQuarantineCommands, AddMappingCommands,  AddProofCommands,
-        AddReleaseCommands}) {
+        AddReleaseCommands,  AddSpaceCommand}) {
     add(&line);
   }
-  AddSpaceCommand(&line);
   line.Add("completion", Msg("Completion for a shell"));
   line.Add("completion bash", Msg("For bash: save it as /etc/bash_completion.d/kembarctl"),
            [&app](Context*) {

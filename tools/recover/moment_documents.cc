@@ -16,7 +16,7 @@ std::vector<ReleasedDocument> TakeReleased(const client::LogHandle& handle,
                                            std::vector<documents::PlacedDocument>* documents) {
   std::vector<ReleasedDocument> taken;
   if (documents->empty()) return taken;
-  const Result<client::ReleasedContents> released =
+  const Result<ReleasedContents> released =
       client::ReadReleasedContents(handle.cluster()->Holders(handle.log(), node), handle.log());
   if (!released.ok()) {
     handle.audience()->Note(

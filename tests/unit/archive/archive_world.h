@@ -119,7 +119,7 @@ class LogInMemory final : public Source {
   bool is_primary = true;
   uint64_t unreadable = 0;  // the index of a record that the disk has lost
   uint64_t chunks_read = 0;
-  Released released;
+  ReleasedContents released;
   std::vector<NoteKey> keys;  // of other sites
 
   void Append(const std::string& item, const std::string& payload, bool batch_end = true) {
@@ -182,7 +182,7 @@ class LogInMemory final : public Source {
     for (const Digest& digest : digests) uses.push_back(first[digest]);
     return uses;
   }
-  Result<Released> ReadReleased() override { return released; }
+  Result<ReleasedContents> ReadReleased() override { return released; }
   Result<KeptCheckpoints> Checkpoints(uint64_t records) override {
     const NoteSigner signer("tebo", NoteKeyType::kSigning, std::string(kEd25519KeyBytes, 's'));
     const Checkpoint checkpoint{"kembar/tebo/0b9d1a4e", records, TreeAt(records).Root()};
