@@ -31,6 +31,11 @@ if(NOT KEMBAR_SANITIZE)
   add_test(NAME sim_mutants COMMAND kembar-mutants 3000 ${SIM_SCENARIOS})
   set_tests_properties(sim_mutants PROPERTIES LABELS sim)
   kembar_long(sim_mutants)
+  # The first tier does not build them, but it notices a defect whose place in the code is gone.
+  file(MAKE_DIRECTORY ${mutants}-check)
+  add_test(NAME sim_mutants_have_places COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/mutate.py
+           ${PROJECT_SOURCE_DIR} ${mutants}-check ${MUTATED})
+  set_tests_properties(sim_mutants_have_places PROPERTIES LABELS sim)
 endif()
 
 # The first tier runs without optimisation, so it has fewer seeds.
