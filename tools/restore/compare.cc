@@ -172,7 +172,7 @@ class Comparer {
       ++table->finding.rows;
       ++table->finding.identical;
       if (progress_) progress_(++done, total);
-      database_.Add(row.item, row.sha256);
+      database_.Add(row.item, row.Sha256());
       return Status::Ok();
     });
     RETURN_IF_ERROR(log.get());

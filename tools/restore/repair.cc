@@ -193,7 +193,7 @@ class Repairer {
       std::map<Digest, uint64_t> equal;  // the log numbers equal rows of a table without key
       const auto take = [&](FoundRow row) {
         if (table.key.empty()) {
-          row.item = KeylessRowItem(table.name, row.sha256, ++equal[row.sha256]);
+          row.item = KeylessRowItem(table.name, row.Sha256(), ++equal[row.Sha256()]);
         }
         if (items.contains(row.item)) found[items.at(row.item)] = std::move(row.payload);
         return Status::Ok();

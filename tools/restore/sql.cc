@@ -87,10 +87,9 @@ Status ReadRows(postgres::Connection* connection, const capture::TableShape& tab
           return {Code::kCorrupt, Msg("a row has {} {value|values}", {values.size()})};
         }
         FoundRow row{.item = {}, .payload = capture::EncodeRow(columns, values), .values = values};
-        row.sha256 = capture::StoredDigest(row.payload);
         key_values.clear();
         for (const size_t i : key) key_values.push_back(values[i].value_or(""));
-        row.item = key.empty() ? KeylessRowItem(table.name, row.sha256, 1)
+        row.item = key.empty() ? KeylessRowItem(table.name, row.Sha256(), 1)
                                : RowItem(table.name, key_values);
         return each(std::move(row));
       });

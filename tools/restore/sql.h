@@ -7,11 +7,13 @@
 
 #include <algorithm>
 #include <functional>
+#include <optional>
 #include <span>
 #include <string>
 #include <vector>
 
 #include "tools/capture/facts.h"
+#include "tools/capture/row.h"
 #include "tools/postgres/connection.h"
 #include "tools/read/log_reader.h"
 
@@ -55,8 +57,14 @@ Status DeleteRows(postgres::Connection* connection, const capture::TableShape& t
 struct FoundRow {
   std::string item;  // without a key, every row gets the number 1
   std::string payload;
-  Digest sha256{};
   std::span<const capture::ValueView> values;  // valid only during the callback
+
+  // A first copy never asks for it, unless the table has no key.
+  const Digest& Sha256() const {
+    if (!sha256) sha256 = capture::StoredDigest(payload);
+    return *sha256;
+  }
+  mutable std::optional<Digest> sha256 = {};  // only for the function above
 };
 // Reads the rows for which `condition` holds (empty: all). `columns` must include the key.
 Status ReadRows(postgres::Connection* connection, const capture::TableShape& table,

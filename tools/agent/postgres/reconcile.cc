@@ -140,11 +140,14 @@ class TableReconciler {
       if (job_.rewrite_packages && member) job_.state->pending.insert(table.name);
       return {};
     }
-    if (table.key.empty()) item = KeylessRowItem(table.name, row.sha256, ++equal_rows_[row.sha256]);
+    if (table.key.empty()) {
+      item = KeylessRowItem(table.name, row.Sha256(), ++equal_rows_[row.Sha256()]);
+    }
     capture::Placement place = job_.state->packages.Place(table, item, columns, row.values);
     ASSIGN_OR_RETURN(const std::optional<LoggedRows::Row> known, logged_.Take(item, place.package));
     if (known) --left_;
-    const auto content = LoggedRows::Content::Of(row.sha256, place.documents);
+    const auto content =
+        known ? LoggedRows::Content::Of(row.Sha256(), place.documents) : LoggedRows::Content{};
     const bool same = known && known->content.payload == content.payload;
     // A row whose parent was deleted stays in its package.
     if (same && !place.awaits.empty() && KeepsRules(job_.mapping->RuleTable(table))) {
