@@ -212,8 +212,7 @@ Result<Exported> ExportLog(const client::LogHandle& handle, const std::string& d
       const bool mended,
       UpdateRecords(handle, node.get(), &copy).Prepend(Msg("copy the records of log {}", {log})));
   const client::Nodes holders = handle.cluster()->Holders(log, node);
-  ASSIGN_OR_RETURN(const ReleasedContents released,
-                   client::ReadReleasedContents(holders, log));
+  ASSIGN_OR_RETURN(const ReleasedContents released, client::ReadReleasedContents(holders, log));
   // The node may have carried out an order that is newer than the records which were just copied.
   if (released.shown_at > copy.records()) {
     RETURN_IF_ERROR(CopyRecords(node.get(), log, node->losses.get(), &copy));
