@@ -15,6 +15,7 @@ build_packages=(
   libzip-dev libexpat1-dev libcurl4-openssl-dev libmicrohttpd-dev libmd4c-dev libmd4c-html0-dev
   libgoogle-perftools-dev libpq-dev postgresql-client-15 libgtest-dev libgmock-dev
 )
+[ "$(uname -m)" != x86_64 ] || build_packages+=(libipsec-mb-dev)
 package_packages=(debhelper help2man openssl patchelf rpm)
 test_packages=("${package_packages[@]}" clang clang-format clang-tidy libclang-rt-14-dev iproute2 curl faketime bindfs haproxy postgresql-15
   vde-wirefilter rsync restic pgbouncer

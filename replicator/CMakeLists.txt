@@ -4,6 +4,12 @@
 file(GLOB BASE_SOURCES CONFIGURE_DEPENDS base/*.cc)
 add_library(kembar_base STATIC ${BASE_SOURCES})
 target_link_libraries(kembar_base PUBLIC kembar_warnings PRIVATE OpenSSL::Crypto)
+if(CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
+  find_library(IPSEC_MB IPSec_MB REQUIRED)
+  target_link_libraries(kembar_base PRIVATE ${IPSEC_MB})
+endif()
+# By itself in the archive, so that only the programs that hash many records need that library.
+set_source_files_properties(base/many_digests.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 # By itself in the archive, for the simulator has a CheckFailed of its own.
 set_source_files_properties(base/check.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 

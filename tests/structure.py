@@ -102,7 +102,7 @@ LAYERS = {
 
 # The pure core may use these and the standard library only.
 PURE = "replicator/"
-PURE_SYSTEM = re.compile(r"^(openssl/|nlohmann/|[a-z_]+>?$)")
+PURE_SYSTEM = re.compile(r"^(openssl/|intel-ipsec-mb|nlohmann/|[a-z_]+>?$)")
 PURE_BANNED = {"thread", "condition_variable", "future", "chrono", "filesystem", "fstream", "random"}
 
 BANNED = [

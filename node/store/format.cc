@@ -142,7 +142,7 @@ Result<LogEnd> DecodeLogEnd(std::string_view bytes) {
   return end;
 }
 
-void EncodeItemVersion(const RecordView& record, std::string* out) {
+void EncodeItemVersion(const RecordView& record, const Digest& payload_sha256, std::string* out) {
   out->clear();
   ByteWriter writer(out);
   writer.U8(kVersion);
@@ -150,7 +150,7 @@ void EncodeItemVersion(const RecordView& record, std::string* out) {
   writer.U8(record.documents.empty() ? 0 : 1);
   writer.I64(RecordTime(record));
   writer.Varint(record.payload.size());
-  writer.Raw(AsBytes(Sha256({record.payload})));
+  writer.Raw(AsBytes(payload_sha256));
   writer.Str(record.title);
   writer.Str(record.value);
   writer.Str(record.unit);

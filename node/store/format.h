@@ -111,7 +111,7 @@ std::string EncodeLogEnd(const LogEnd& end);
 Result<LogEnd> DecodeLogEnd(std::string_view bytes);
 
 // Sets `out` to the encoded item version of a record. The fields of ItemRange::brief come first.
-void EncodeItemVersion(const RecordView& record, std::string* out);
+void EncodeItemVersion(const RecordView& record, const Digest& payload_sha256, std::string* out);
 inline constexpr size_t kBriefVersionBytes = 11;
 // Also accepts the first kBriefVersionBytes alone. `package`, `item` and `index` come from the key,
 // and stay as they are. False: the bytes are malformed.

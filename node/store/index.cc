@@ -11,6 +11,7 @@
 #include "node/store/index_scan.h"
 #include "node/store/log_scan.h"
 #include "node/store/rocks_store.h"
+#include "replicator/base/many_digests.h"
 
 namespace kembar {
 namespace {
@@ -228,10 +229,17 @@ void IndexEntries::Add(const std::string& log, std::span<const RecordView> recor
                        const LogEnd& end) {
   std::string key = keys::ItemsPrefix(log);  // its memory is used again for each entry
   const size_t names_at = key.size();
+  std::vector<std::string_view> payloads;
+  payloads.reserve(records.size());
+  for (const RecordView& record : records) {
+    if (IsItem(record.kind)) payloads.push_back(record.payload);
+  }
+  const std::vector<Digest> digests = Sha256Each({}, payloads);
+  auto digest = digests.begin();
   std::string value;
   for (const RecordView& record : records) {
     if (IsItem(record.kind)) {
-      EncodeItemVersion(record, &value);
+      EncodeItemVersion(record, *digest++, &value);
       ForIndexedNames(record, [&](std::string_view package, std::string_view name) {
         key.resize(names_at);
         key = keys::WithText(std::move(key), package);

@@ -39,8 +39,7 @@ Result<Stretch> ReadStretch(const View& view, const std::string& log, uint64_t f
     scan.Seek(index);
     const Status found = scan.Decode(index).status();
     if (found.code() != Code::kCorrupt) RETURN_IF_ERROR(found);
-    const bool readable =
-        found.ok() && scan.hashes().starts_with(AsBytes(merkle::HashLeaf(scan.frame())));
+    const bool readable = found.ok() && scan.HasItsLeaf();
     if (index > from && readable == stretch.records.empty()) break;
     stretch.last = index;
     if (!readable) continue;

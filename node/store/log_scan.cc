@@ -86,6 +86,7 @@ void LogScan::SeekToLast() {
 
 void LogScan::Load() {
   records_.clear();
+  leaves_.clear();
   at_ = 0;
   damaged_ = {};
   if (!scan_.Valid()) return;
@@ -129,6 +130,21 @@ Status LogScan::Expect(uint64_t wanted) const {
 Result<RecordView> LogScan::Decode(uint64_t wanted) const {
   RETURN_IF_ERROR(Expect(wanted));
   return CheckFrame(log_, wanted, frame());
+}
+
+// A caller that checks two neighbours usually reads on, so the rest of the block is hashed at once.
+bool LogScan::HasItsLeaf() {
+  const uint64_t before = std::exchange(checked_, index());
+  const size_t rest = records_.size() - at_;
+  if (leaves_.size() < rest && before != 0 && before + 1 == index()) {
+    std::vector<std::string_view> frames;
+    frames.reserve(rest);
+    for (const Stored& record : std::span(records_).last(rest)) frames.push_back(record.frame);
+    leaves_ = merkle::HashLeaves(frames);
+  }
+  const Digest leaf =
+      leaves_.size() < rest ? merkle::HashLeaf(frame()) : leaves_[leaves_.size() - rest];
+  return hashes().starts_with(AsBytes(leaf));
 }
 
 merkle::NodeReader TreeReader(const View& view, const std::string& log, uint64_t last_index,

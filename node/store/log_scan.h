@@ -76,6 +76,8 @@ class LogScan {
   Status Expect(uint64_t wanted) const;
   // Like Expect; it also decodes the record, and checks that it states this index.
   Result<RecordView> Decode(uint64_t wanted) const;
+  // Whether the frame gives the leaf hash that is stored with it. The scan must be Valid.
+  bool HasItsLeaf();
 
  private:
   struct Stored {
@@ -92,6 +94,8 @@ class LogScan {
   std::string plain_;            // their frames, if these are compressed
   uint64_t first_ = 0;           // the index of the first of them
   size_t at_ = 0;
+  uint64_t checked_ = 0;        // the index of the record that HasItsLeaf has seen last
+  std::vector<Digest> leaves_;  // computed from the last frames of the current block
   Status damaged_;
 };
 

@@ -32,7 +32,7 @@ Result<uint64_t> LastIndexFrom(const View& view, const std::string& log, uint64_
 Status SeekChecked(const std::string& log, uint64_t index, LogScan* scan) {
   scan->Seek(index);
   RETURN_IF_ERROR(scan->Decode(index).status());
-  if (scan->hashes().starts_with(AsBytes(merkle::HashLeaf(scan->frame())))) return {};
+  if (scan->HasItsLeaf()) return {};
   return CorruptAt(log, index, Msg("frame differs from its leaf hash"));
 }
 

@@ -223,7 +223,7 @@ class Replica {
   Status OnAppend(AppendRequest* request);
   Status CheckPrimary() const;
   Status CheckAppend(const AppendRequest& request) const;
-  void AddRecord(Record record);
+  void AddRecords(std::vector<Record> records);
   void CloseTurn();
   void WaitForCommit(uint64_t index, Waiter waiter);
   void AnswerCommitted();

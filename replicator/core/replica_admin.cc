@@ -147,7 +147,7 @@ Status Replica::OnChangeConfig(ChangeConfig* order) {
 
 Status Replica::OnNote(AppendNote* order) {
   RETURN_IF_ERROR(CheckPrimary());
-  AddRecord(Record{.kind = RecordKind::kNote, .item = "note", .payload = std::move(order->text)});
+  AddRecords({{.kind = RecordKind::kNote, .item = "note", .payload = std::move(order->text)}});
   WaitForCommit(last_index_, {.ticket = order->ticket});
   return {};
 }

@@ -40,8 +40,7 @@ void Replica::BeginEpoch(PromoteRequest order) {
   for (Member& member : state.config.members) {
     if (member.name == options_.self) member.directory = directory_;
   }
-  AddRecord(
-      Record{.kind = RecordKind::kEpochStart, .item = "epoch", .payload = EncodeControl(state)});
+  AddRecords({{.kind = RecordKind::kEpochStart, .item = "epoch", .payload = EncodeControl(state)}});
   primary_->start = last_index_;
   CloseTurn();
   pending_.back().reply = Reply{.ticket = order.ticket, .index = last_index_, .epoch = order.epoch};

@@ -232,15 +232,15 @@ void Replica::AppendEntries(const std::string& from, const Entries& entries) {
   merkle::Frontier after = frontier_;
   std::vector<merkle::Node> nodes;
   nodes.reserve(2 * fresh->frames.size());
+  after.AppendFrames(fresh->frames, &nodes);
   uint64_t epoch = history_.LastEpoch();
   int64_t time_us = last_time_us_;
   for (const std::string& frame : fresh->frames) {
-    after.Append(merkle::HashLeaf(frame), &nodes);
+    const uint64_t index = frontier_.size() + records.size() + 1;
     Result<RecordView> record = ViewRecord(frame);
-    if (!record.ok() || record->index != after.size() || record->epoch > entries.epoch ||
+    if (!record.ok() || record->index != index || record->epoch > entries.epoch ||
         !MayFollow(*record, epoch, time_us)) {
-      trouble_ =
-          Msg("node {} sent a malformed record {}; not taken", {from, after.size()}).English();
+      trouble_ = Msg("node {} sent a malformed record {}; not taken", {from, index}).English();
       return;
     }
     epoch = record->epoch;

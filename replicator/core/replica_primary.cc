@@ -84,40 +84,44 @@ Status Replica::OnAppend(AppendRequest* request) {
             Msg("send everything after that position again")};
   }
   size_t bytes = 0;
+  std::vector<Record> records;
+  records.reserve(request->drafts.size());
   for (size_t i = 0; i < request->drafts.size(); ++i) {
     Draft& draft = request->drafts[i];
     bytes += draft.payload.size();
-    AddRecord(Record{.kind = draft.kind,
-                     .batch_end = i + 1 == request->drafts.size(),
-                     .source = request->source,
-                     .position = request->position,
-                     .package = std::move(draft.package),
-                     .item = std::move(draft.item),
-                     .title = std::move(draft.title),
-                     .value = std::move(draft.value),
-                     .unit = std::move(draft.unit),
-                     .documents = std::move(draft.documents),
-                     .payload = std::move(draft.payload)});
+    records.push_back({.kind = draft.kind,
+                       .batch_end = i + 1 == request->drafts.size(),
+                       .source = request->source,
+                       .position = request->position,
+                       .package = std::move(draft.package),
+                       .item = std::move(draft.item),
+                       .title = std::move(draft.title),
+                       .value = std::move(draft.value),
+                       .unit = std::move(draft.unit),
+                       .documents = std::move(draft.documents),
+                       .payload = std::move(draft.payload)});
   }
+  AddRecords(std::move(records));
   primary_->waiting_bytes += bytes;
   WaitForCommit(last_index_, {.ticket = request->ticket, .bytes = bytes});
   if (primary_->turn.bytes >= options_.batch_bytes_max) CloseTurn();
   return {};
 }
 
-void Replica::AddRecord(Record record) {
-  record.index = last_index_ + 1;
-  record.epoch = primary_->epoch;
-  // The clock may have been set back, or be behind that of the primary before.
-  record.time_us = std::max(now_.wall_us, last_time_us_);
-  if (record.time_us != now_.wall_us) record.clock_us = now_.wall_us;
-  std::string frame = EncodeRecord(record);
+void Replica::AddRecords(std::vector<Record> records) {
   FrameBatch& turn = primary_->turn;
-  if (turn.frames.empty()) turn = {.first_index = record.index, .prev_root = frontier_.Root()};
-  frontier_.Append(merkle::HashLeaf(frame), &primary_->turn_nodes);
-  ApplyRecord(frame, *ViewRecord(frame));
-  turn.bytes += frame.size();
-  turn.frames.push_back(std::move(frame));
+  if (turn.frames.empty()) turn = {.first_index = last_index_ + 1, .prev_root = frontier_.Root()};
+  for (Record& record : records) {
+    record.index = turn.last_index() + 1;
+    record.epoch = primary_->epoch;
+    // The clock may have been set back, or be behind that of the primary before.
+    record.time_us = std::max(now_.wall_us, last_time_us_);
+    if (record.time_us != now_.wall_us) record.clock_us = now_.wall_us;
+    turn.bytes += turn.frames.emplace_back(EncodeRecord(record)).size();
+  }
+  const std::span<const std::string> added = std::span(turn.frames).last(records.size());
+  frontier_.AppendFrames(added, &primary_->turn_nodes);
+  for (const std::string& frame : added) ApplyRecord(frame, *ViewRecord(frame));
 }
 
 // All records since the last call become one batch, written and shipped as one.

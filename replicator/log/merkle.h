@@ -12,6 +12,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <span>
 #include <string_view>
 #include <vector>
 
@@ -29,6 +30,8 @@ struct Node {
 };
 
 Digest HashLeaf(std::string_view frame);
+// HashLeaf for each frame, often in less time.
+std::vector<Digest> HashLeaves(std::span<const std::string_view> frames);
 Digest HashChildren(const Digest& left, const Digest& right);
 Digest EmptyRoot();
 
@@ -39,6 +42,8 @@ class Frontier {
  public:
   // Adds the next leaf. The leaf and all nodes that this completes are added to `completed`.
   void Append(const Digest& leaf, std::vector<Node>* completed);
+  // The same for the leaves of these frames, often in less time.
+  void AppendFrames(std::span<const std::string> frames, std::vector<Node>* completed);
   // Adds a leaf when the last of the nodes that it completes is known: nothing is hashed.
   void AppendKnown(const Digest& last_completed);
   uint64_t size() const { return size_; }

@@ -334,6 +334,34 @@ TEST_F(TamperedStore, AFalsifiedRecordIsFound) {
   ExpectCorrupt(store_->Read("tebo", 1, 9, SIZE_MAX).status(), "log tebo index 3");
 }
 
+// The frames of a block are hashed together, from the second one that a reader asks for.
+TEST_F(TamperedStore, AFalsifiedRecordIsFoundAtEachPlaceOfItsBlock) {
+  constexpr uint64_t kFirst = 8, kLast = 31;
+  const LogWrite write = log_.Append(Puts(kLast - kFirst + 1));
+  ASSERT_OK(WriteOne(*MustOpen(Options(dir_.path())), write));
+  for (const uint64_t falsified : {kFirst, kFirst + 1, kFirst + 2, uint64_t{20}, kLast}) {
+    BlockWriter block;
+    auto node = write.nodes.begin();
+    for (uint64_t index = kFirst; index <= kLast; ++index) {
+      std::string hashes;
+      for (size_t left = HashesOf(index); left > 0; --left) hashes += AsBytes((node++)->hash);
+      Record record = *DecodeRecord(log_.frames()[index - 1]);
+      if (index == falsified) record.payload += "!";
+      block.Add(hashes, EncodeRecord(record));
+    }
+    const std::string stored = block.Take();
+    store_.reset();
+    Set("log", keys::LogKey("tebo", kLast), &stored);
+    for (uint64_t from = 1; from <= falsified; ++from) {
+      ExpectCorrupt(store_->Read("tebo", from, kLast, SIZE_MAX).status(),
+                    "log tebo index " + std::to_string(falsified) + ": frame differs");
+    }
+    ASSERT_OK(store_->Read("tebo", 1, falsified - 1, SIZE_MAX).status());
+    if (falsified == kLast) continue;
+    ASSERT_OK(store_->Read("tebo", falsified + 1, kLast, SIZE_MAX).status());
+  }
+}
+
 TEST_F(TamperedStore, AMissingRecordIsFoundAndLeavesNothingBehindWhenItIsCutOff) {
   Set("log", keys::LogKey("tebo", 3), nullptr);
   ExpectCorrupt(store_->Read("tebo", 2, 9, SIZE_MAX).status(), "log tebo index 3");

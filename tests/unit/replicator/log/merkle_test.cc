@@ -62,6 +62,25 @@ Digest NaiveRoot(const std::vector<Digest>& leaves, size_t begin, size_t end) {
 
 Digest RootOf(const Tree& tree, size_t size) { return NaiveRoot(tree.leaves(), 0, size); }
 
+TEST(MerkleTest, ManyFramesAtOnceGiveTheNodesOfSingleAppends) {
+  std::vector<std::string> frames(140);
+  for (size_t i = 0; i < frames.size(); ++i) frames[i] = "frame " + std::to_string(i);
+  for (size_t before = 0; before < 70; ++before) {
+    const Frontier start = MakeTree(before).frontier();
+    Frontier single = start;
+    std::vector<Node> wanted;
+    for (size_t count = 0; count < 70; ++count) {
+      Frontier together = start;
+      std::vector<Node> completed;
+      together.AppendFrames(std::span(frames).subspan(before, count), &completed);
+      ASSERT_EQ(completed, wanted) << count << " after " << before;
+      ASSERT_EQ(together.size(), single.size());
+      ASSERT_EQ(together.edge(), single.edge());
+      single.Append(HashLeaf(frames[before + count]), &wanted);
+    }
+  }
+}
+
 constexpr const char* kRoots[] = {
     "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855",
     "6e340b9cffb37a989ca544e6bb780a2c78901d3fb33738768511a30617afa01d",
