@@ -144,8 +144,6 @@ rocksdb::ColumnFamilyOptions OptionsOf(Family which, const RocksDatabaseOptions&
   if (which == Family::kManyItems) {
     // All versions of an item are rarely read, so more files may accumulate before a merge.
     family.level0_file_num_compaction_trigger = 10;
-    family.compaction_style = rocksdb::kCompactionStyleUniversal;
-    family.compaction_options_universal.allow_trivial_move = true;
   }
   if (which == Family::kChunks || which == Family::kAside) {
     family.enable_blob_files = true;
