@@ -22,11 +22,13 @@ struct Deleter {
 bool Compress(std::string_view plain, std::string* packed) {
   thread_local const std::unique_ptr<ZSTD_CCtx, Deleter> context(ZSTD_createCCtx());
   CHECK_MSG(context != nullptr, "there is memory to compress");
-  packed->resize(plain.size() - plain.size() / 10);
-  const size_t size = ZSTD_compressCCtx(context.get(), packed->data(), packed->size(), plain.data(),
-                                        plain.size(), kLevel);
+  // A string would fill all this room with zeros first, and would keep it afterwards.
+  const size_t room = plain.size() - plain.size() / 10;
+  const auto bytes = std::make_unique_for_overwrite<char[]>(room);
+  const size_t size =
+      ZSTD_compressCCtx(context.get(), bytes.get(), room, plain.data(), plain.size(), kLevel);
   const bool fits = ZSTD_isError(size) == 0;
-  packed->resize(fits ? size : 0);
+  packed->assign(bytes.get(), fits ? size : 0);
   return fits;
 }
 
