@@ -27,7 +27,11 @@ void Replica::BeginEpoch(PromoteRequest order) {
   hard_.alarm_index = 0;
   if (primary_) {
     CloseTurn();
-    for (auto& [name, peer] : primary_->peers) peer.progress.BecomeProbing(At());
+    for (auto& [name, peer] : primary_->peers) {
+      // A removed node gets no further message, so it learns now which records are committed.
+      if (order.state.config.Find(name) == nullptr) SendHeartbeat(&peer);
+      peer.progress.BecomeProbing(At());
+    }
   } else {
     primary_ = Primary{};
     primary_->enough_mirrors_ms = primary_->last_heartbeat_ms = now_.mono_ms;

@@ -23,6 +23,19 @@ class ChangeTest : public ReplicaTest {
   Config config_ = MakeConfig({"tebo", "jambi"});
 };
 
+// Otherwise its operator could not remove the log there.
+TEST_F(ChangeTest, ARemovedMirrorKnowsThatItsLastRecordIsCommitted) {
+  Change();
+  Pass(1'000);
+  ASSERT_TRUE(Acknowledged(Append("tebo", 1)));
+  const uint64_t last = Status_("jambi").durable_index;
+  ASSERT_LT(Status_("jambi").commit_index, last);
+  config_ = MakeConfig({"tebo"}, Mode::kMaxPerformance);
+  ASSERT_TRUE(Acknowledged(Change()));
+  EXPECT_EQ(Status_("jambi").durable_index, last);
+  EXPECT_EQ(Status_("jambi").commit_index, last);
+}
+
 TEST_F(ChangeTest, AWeakerModeNeedsTheMirrorsPromise) {
   const Ticket change = Change();
   Pass(1'000);
