@@ -100,6 +100,10 @@ Put OpenEtcd(const std::string& address) {
   grpc::ChannelArguments own;
   own.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
   const auto channel = grpc::CreateCustomChannel(address, grpc::InsecureChannelCredentials(), own);
+  // Before the threads start: gRPC 1.51 can fail a first call while other threads connect too.
+  if (!channel->WaitForConnected(std::chrono::system_clock::now() + std::chrono::seconds(30))) {
+    Die("no answer by " + address);
+  }
   const auto method = std::make_shared<grpc::internal::RpcMethod>(
       "/etcdserverpb.KV/Put", grpc::internal::RpcMethod::NORMAL_RPC);
   return [channel, method](const std::string& key, const std::string& value) {
