@@ -18,7 +18,7 @@ constexpr ConditionInfo kLogRows[] = {
         Words("bring the other site back; the waiting data is then sent automatically")),
     Row(kSolo, "solo", kCritical, 3,
         Words("the primary site works alone: new data has no second copy"),
-        Words("bring the other site back today")),
+        Words("bring the other site back today; if it is back, wait until it has all data")),
     Row(kOneCopy, "one-copy", kCritical, 3,
         Words("there is one copy only, because the log has no mirror site"),
         Words("switch the other site on; if its server is new: kembarctl invite NAME")),

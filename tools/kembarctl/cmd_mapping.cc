@@ -67,6 +67,11 @@ Result<Answer> RunMappingPropose(Context* context, const MappingOptions& options
     Note(Msg("Warning: this role may not read {} {table|tables}.", {count}));
   }
   Note(ProposalSummary(proposal));
+  if (proposal.has_packages && proposal.files_in_all > 0 && proposal.files_assigned == 0) {
+    Note(
+        Msg("If these packages are no tenders, write the right [[package]] into a file, and name "
+            "that with --from."));
+  }
   Answer answer;
   if (!proposal.has_packages) {
     answer.trouble = Status(Code::kNotFound, Msg("no table looks like a table of packages"),

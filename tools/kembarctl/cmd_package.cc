@@ -304,7 +304,12 @@ std::string ListSites(std::vector<std::string> nodes) {
 // `caveat` and `flaws` are in the reader's language.
 std::string ShowText(const Json& json, const std::string& caveat, const std::string& flaws) {
   const Json& deleted = json["deleted"];
-  const Layout title = If("title", Line("\n{title}\n{unit}, {value:rupiah}\n"));
+  const bool has_both = json["unit"] != Json("") && json["value"] != Json("");
+  const Layout unit_and_value =
+      has_both ? Line("{unit}, {value:rupiah}")
+               : Stack({If("unit", Line("{unit}")), If("value", Line("{value:rupiah}"))});
+  const Layout title =
+      If("title", Stack({Line("\n{title}"), unit_and_value, Fixed(std::string("\n"))}));
   if (!deleted.is_null() && deleted["whole"] == true) {
     return DeletionText(deleted) + title(json) + DeletionAdvice(deleted);
   }

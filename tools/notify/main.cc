@@ -140,7 +140,10 @@ int Notify(const NotifyOptions& options) {
   for (const Status& failure : written) Complain(failure.Told());
   if (!config.ok()) return kWrongSetUp;
   if (!memory.undelivered.empty() || !written.empty()) return kNotAllDelivered;
-  if (options.test) std::printf("A message was sent to %zu receivers.\n", memory.receivers.size());
+  if (options.test) {
+    const size_t count = memory.receivers.size();
+    std::printf("A message was sent to %zu receiver%s.\n", count, count == 1 ? "" : "s");
+  }
   return kDelivered;
 }
 

@@ -95,7 +95,7 @@ void JudgeOccupant(const TakeoverFacts& facts, TakeoverPlan* plan) {
   const Msg other_name = Choosing(facts, "--database", database.name.substr(0, 50) + "_kembar");
   if (database.occupant == Occupant::kForeign) {
     AddLack(plan, true,
-            Msg("the database {} of this server is not that of this office", {database.name}),
+            Msg("the database {} exists, and is not that of this office", {database.name}),
             database.can_set_aside
                 ? Msg("if nobody needs it, such as after a new install: {}; otherwise: {}",
                       {Choosing(facts, "--set-aside", database.name), other_name})

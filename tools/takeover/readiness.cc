@@ -146,7 +146,10 @@ void CheckReadinessIfSetUp(const client::LogHandle& handle, const std::string& h
   options.dry_run = options.due = true;
   const Result<Readiness> found = CheckReadiness(handle, options);
   if (!found.ok()) return handle.audience()->Warn(found.status());
-  if (!found->ready) handle.audience()->Note(found->text);
+  if (found->ready) return;
+  handle.audience()->Note(
+      Msg("The drill has also checked the plan for a takeover. Nothing was changed.") + "\n" +
+      found->text);
 }
 
 void PrepareTakeover(const std::string& config_dir, const std::string& log, Audience* audience) {
