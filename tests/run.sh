@@ -162,7 +162,7 @@ run_programs() {
   if wants sim; then wanted+=(sim); targets+=(kembar-sim); fi
   if wants e2e; then wanted+=(e2e); targets+=(kembard kembarctl kembar-agent kembar-notify kembar-load kembar-tables); fi
   if $long; then
-    tier=(-L '^long$') preset=release dir=$root/build
+    tier=(-L '^long$' -j $((jobs + 1))) preset=release dir=$root/build
     if wants sim; then targets+=(kembar-mutants kembar-model); fi
     # The tests of S3 run two programs of unit tests against a real server.
     if wants e2e; then targets+=(kembar-bench unit_objects unit_chunks); fi

@@ -19,19 +19,26 @@ set(short_migrate_test KEMBAR_KILL_EVERY=4)
 set(short_pg_chaos_test KEMBAR_ROUNDS=6)  # each kind of fault once
 set(short_rot_random_test KEMBAR_DAMAGES=8)
 
-# The tests wait more than they compute, so two run at a time: one of the lane "sources", and one of the others.
-# The lanes have their own ports. Further arguments are more environment.
+# The tests wait more than they compute, so one of each lane runs at a time: "sources", "office", and the others.
+# The office has only tests of the second tier. The lanes have their own ports. Further arguments are more environment.
 function(kembar_e2e name script)
   set(lane nodes)
   set(first_port 15000)
-  if(name MATCHES "^(e2e_pg|e2e_documents|e2e_takeover|e2e_archive|e2e_quickstart|office|formats)_")
+  if(name MATCHES "^office_")
+    set(lane office)
+    set(first_port 26000)
+  elseif(name MATCHES "^(e2e_pg|e2e_documents|e2e_takeover|e2e_archive|e2e_quickstart|formats)_"
+         AND NOT name MATCHES "^formats_.*_long_test$")
     set(lane sources)
-    set(first_port 23000)
+    set(first_port 20500)
   endif()
   set(environment KEMBAR_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY} KEMBAR_FIRST_PORT=${first_port}
     PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/harness ${ARGN})
   add_test(NAME ${name} COMMAND ${Python3_EXECUTABLE} -B ${script} -v)  # -v prints why a case is skipped
   set_tests_properties(${name} PROPERTIES LABELS e2e TIMEOUT 600 RESOURCE_LOCK e2e_${lane} ENVIRONMENT "${environment}")
+  if(lane STREQUAL office)
+    set_tests_properties(${name} PROPERTIES COST 1000)  # the longest lane begins first
+  endif()
 endfunction()
 
 foreach(folder e2e office formats)

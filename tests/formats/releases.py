@@ -7,6 +7,7 @@
 
 A build takes some minutes. It is kept in KEMBAR_RELEASES, so it is made once on a machine.
 """
+import fcntl
 import os
 import shutil
 import subprocess
@@ -33,8 +34,15 @@ def programs_of(commit, optimised=False):
     """Tests take the quicker build. A measurement needs the `optimised` one, which has only the DAEMONS."""
     home = os.path.join(CACHE, f"{commit}-optimised" if optimised else commit)
     programs = os.path.join(home, "bin")
-    if os.path.isdir(programs):
-        return programs
+    os.makedirs(CACHE, exist_ok=True)
+    with open(home + ".lock", "wb") as lock:  # a test of another lane may be building it
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not os.path.isdir(programs):
+            _build(commit, optimised, home)
+    return programs
+
+
+def _build(commit, optimised, home):
     if cluster.run("git", "-C", cluster.SOURCE, "cat-file", "-e", commit).code != 0:
         raise unittest.SkipTest(f"this copy of the source has no history with commit {commit}")
     print(f"building commit {commit} in {home}, once; this takes some minutes", file=sys.stderr)
@@ -46,9 +54,8 @@ def programs_of(commit, optimised=False):
     _step("cmake", "--preset", "release", *([] if optimised else ["-DCMAKE_CXX_FLAGS_RELEASE=-O0"]), cwd=source)
     targets = DAEMONS if optimised else PROGRAMS
     _step("cmake", "--build", "build", "-j", str(os.cpu_count()), "--target", *targets, cwd=source)
-    os.rename(os.path.join(source, "build", "bin"), programs)  # only a whole build gets this name
+    os.rename(os.path.join(source, "build", "bin"), os.path.join(home, "bin"))  # only a whole build gets this name
     shutil.rmtree(source)
-    return programs
 
 
 def using(programs):

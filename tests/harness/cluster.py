@@ -62,9 +62,9 @@ def wait_for(what, predicate, seconds=HANG_S, poll_s=POLL_S):
         time.sleep(max(poll_s, min(3 * (time.monotonic() - began), 0.3)))
 
 
-# Tests of two lanes run at the same time (CMakeLists.txt). Each lane has its own ports.
+# Tests of different lanes run at the same time (CMakeLists.txt). Each lane has its own ports.
 FIRST_PORT = int(os.environ.get("KEMBAR_FIRST_PORT", 15_000))
-PORTS = 8_000
+PORTS = 5_500
 _ports_given = set()
 
 
