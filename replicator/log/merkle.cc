@@ -62,7 +62,8 @@ void Frontier::AppendFrames(std::span<const std::string> frames, std::vector<Nod
     levels.push_back(Sha256Each(kNodePrefix, texts));
   }
   while (size_ < before + frames.size()) {
-    for (uint8_t level = 0; level <= std::countr_one(size_); ++level) {
+    const auto top = static_cast<uint8_t>(std::countr_one(size_));
+    for (uint8_t level = 0; level <= top; ++level) {
       const uint64_t offset = size_ >> level;
       completed->push_back({level, offset, levels[level][offset - (before >> level)]});
     }
