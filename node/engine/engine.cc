@@ -113,9 +113,15 @@ void Engine::Stop() {
   stopping_ = true;
   const std::vector<Job> left = std::exchange(jobs_, {});
   lock.Unlock();
-  loop_->RunAndWait([this] { running_ = false; });
+  std::vector<LogWrite> last_writes;
+  loop_->RunAndWait([&] {
+    if (running_) last_writes = pump_.LastWrites();
+    running_ = false;
+  });
   writer_.Stop();
   reader_.Stop();
+  const Status written = last_writes.empty() ? Status() : store_->Write(last_writes);
+  if (!written.ok()) LogWarning("commit_not_stored error=\"{}\"", written.ToString());
   loop_->RunAndWait([&] {
     const Reply reply{.status = Stopping()};
     for (const Job& job : left) {

@@ -164,6 +164,15 @@ void Pump::Tick(Now now) {
   }
 }
 
+std::vector<LogWrite> Pump::LastWrites() const {
+  std::vector<LogWrite> writes;
+  for (const auto& [log, slot] : slots_) {
+    std::optional<HardState> hard = slot->replica.WithUnwrittenCommit();
+    if (hard) writes.push_back({.log = log, .hard = std::move(hard)});
+  }
+  return writes;
+}
+
 void Pump::MoveTick(Slot* slot, int64_t when_ms) {
   auto tick = ticks_.extract(slot->tick);
   tick.key() = when_ms;

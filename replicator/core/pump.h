@@ -76,6 +76,9 @@ class Pump {
   int64_t next_tick_ms() const;
 
   void Finish(Now now);
+  // Commit indices are written lazily. A node that stops writes these last, so that it knows them
+  // again without a primary.
+  std::vector<LogWrite> LastWrites() const;
 
   const Replica* Find(const std::string& log) const;
 

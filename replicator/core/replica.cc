@@ -145,6 +145,13 @@ void Replica::OnTick() {
 
 // ---- Writes ------------------------------------------------------------------------------------
 
+std::optional<HardState> Replica::WithUnwrittenCommit() const {
+  if (!stopped_.ok() || !pending_.empty() || commit_index_ <= hard_written_.commit_index) return {};
+  HardState hard = hard_written_;
+  hard.commit_index = commit_index_;
+  return hard;
+}
+
 void Replica::PersistHard(PendingWrite then) { PersistWrite(LogWrite{}, std::move(then)); }
 
 void Replica::PersistWrite(LogWrite write, PendingWrite then) {

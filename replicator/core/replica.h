@@ -127,6 +127,8 @@ class Replica {
   // Whether the log is idle and every mirror knows that. Until the next event, one tick in every
   // ReplicaOptions::rest_ms is then enough.
   bool Rests(Now now) const;
+  // The stored hard state with today's commit index, if that is higher and no write is under way.
+  std::optional<HardState> WithUnwrittenCommit() const;
   // Whether `node` is unknown to this log. A node that an operator has named in a fence is known.
   bool IsStranger(const std::string& node) const;
 
