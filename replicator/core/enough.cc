@@ -29,14 +29,14 @@ void JudgeHistory(const Witness& node, const Witness& best, const std::vector<Wi
   });
   if (node.seen_epoch > best.history.LastEpoch() && !never_begun) {
     doubts->push_back(
-        Msg("node {} knows of a primary in epoch {}, but no node that answers holds a record of "
+        Msg("site {} knows of a primary in epoch {}, but no site that answers holds a record of "
             "that epoch",
             {node.name, EpochText(node.seen_epoch)}));
   }
   // While two logs contradict each other, nobody can prove which one is complete.
   if (!node.alarm.empty()) {
     doubts->push_back(
-        Msg("node {} has stopped this log, because its records contradict those of its primary: {}",
+        Msg("site {} has stopped this log, because its records contradict those of its primary: {}",
             {node.name, Msg::Finished(node.alarm)}));
   }
   const uint64_t common =
@@ -92,7 +92,7 @@ void JudgeVotes(const Votes& votes, const Witness& best, bool own, Judgement* ve
   Msg doubt;
   if (waits) {
     if (votes.overlap && votes.majority) return;
-    doubt = Msg("only {} of {} nodes that count has promised, and {} may have gone on",
+    doubt = Msg("only {} of {} sites that count has promised, and {} may have gone on",
                 {AndMsg(votes.names), config.members.size(), silent});
   } else {
     if (votes.silent.empty() || own) return;
@@ -121,7 +121,7 @@ Judgement Enough(const std::vector<Witness>& promises, const std::string& candid
   const Witness* self = FindNode(promises, candidate);
   const Witness* best = MostAdvanced(promises);
   if (self == nullptr || best == nullptr) {
-    verdict.doubts.push_back(Msg("node {} has given no promise, or holds nothing", {candidate}));
+    verdict.doubts.push_back(Msg("site {} has given no promise, or holds nothing", {candidate}));
     return verdict;
   }
   // A guest may hold more records of the last epoch than any member. These were never acknowledged.
@@ -133,21 +133,21 @@ Judgement Enough(const std::vector<Witness>& promises, const std::string& candid
   }
   if (ahead != self) {
     verdict.better = ahead->name;
-    verdict.doubts.push_back(Msg("node {} holds more ({}) than {} ({})",
+    verdict.doubts.push_back(Msg("site {} holds more ({}) than {} ({})",
                                  {ahead->name, Held(*ahead), candidate, Held(*self)}));
   }
   // A guest could acknowledge records without a member that has promised. That member would know
   // only the old configuration, and could then become a second primary.
   verdict.guest = !votes.Has(candidate);
   if (verdict.guest) {
-    verdict.doubts.push_back(Msg("node {} copies the log, but does not count yet", {candidate}));
+    verdict.doubts.push_back(Msg("site {} copies the log, but does not count yet", {candidate}));
     if (verdict.better.empty() && !votes.names.empty()) verdict.better = votes.names.front();
   }
   // But the records before that epoch may have been acknowledged.
   const uint64_t common = EpochHistory::CommonIndex(self->history, self->durable_index,
                                                     best->history, best->durable_index);
   if (common + 1 < best->history.entries().back().first_index) {
-    verdict.doubts.push_back(Msg("node {} lacks records from before epoch {}; node {} holds them",
+    verdict.doubts.push_back(Msg("site {} lacks records from before epoch {}; site {} holds them",
                                  {candidate, EpochText(best->history.LastEpoch()), best->name}));
   }
   for (const Witness& node : promises) JudgeHistory(node, *best, promises, &verdict.doubts);

@@ -24,13 +24,13 @@ void JudgeDocuments(const NodeFact& candidate, const std::vector<NodeFact>& prom
     if (!held.packages.empty()) doubt += Msg(", of {}", {Join(held.packages, ", ")});
   } else {
     result->checking = true;
-    doubt = Msg("node {} has checked its documents only up to record {} of {}",
+    doubt = Msg("site {} has checked its documents only up to record {} of {}",
                 {candidate.name, held.checked_to, candidate.commit_index});
   }
   for (const NodeFact& node : promises) {
     if (node.commit_index >= candidate.commit_index && node.documents.missing == 0 &&
         node.name != candidate.name && all_checked(node)) {
-      doubt += Msg("; node {} holds all documents", {node.name});
+      doubt += Msg("; site {} holds all documents", {node.name});
       break;
     }
   }
@@ -154,7 +154,7 @@ Status CheckQuorum(const std::vector<NodeFact>& nodes, const Request& request, c
   const uint32_t required = next.RequiredMirrors();
   if (answering >= required) return Status::Ok();
   return Refuse(
-      Msg("node {} could not acknowledge anything: it needs {} mirror(s) and {} answer (silent:{})",
+      Msg("site {} could not acknowledge anything: it needs {} mirror(s) and {} answer (silent:{})",
           {request.to, required, answering, silent}),
       Msg("if those sites are lost, add{}", {flags}));
 }
@@ -173,7 +173,7 @@ Status CheckSwitchover(const Request& request, const Plan& plan) {
   if (!request.switchover || plan.drains) return Status::Ok();
   if (plan.candidate_stopped) {
     return Refuse(plan.outlook.doubts.front(),
-                  Msg("kembarctl repair --node {}, or, if the log of this node is the right one, "
+                  Msg("kembarctl repair --node {}, or, if the log of this site is the right one, "
                       "kembarctl {} --to {} --accept-loss",
                       {request.to, request.command, request.to}));
   }
@@ -366,7 +366,7 @@ Result<Plan> MakePlan(const std::vector<NodeFact>& nodes, const Request& request
   plan.drains = plan.old_primary_answers && !stays && !plan.candidate_stopped;
   plan.outlook = JudgeCompleteness(request.to, expected);
   if (plan.drains && plan.outlook.guest && (request.switchover || !request.accept_loss)) {
-    return Refuse(Msg("node {} copies the log, but does not count yet", {request.to}),
+    return Refuse(Msg("site {} copies the log, but does not count yet", {request.to}),
                   IsRefused(*old_primary, nodes)
                       ? Msg("first end the unfinished failover: kembarctl {} --to {}",
                             {request.command, plan.old_primary})
@@ -384,7 +384,7 @@ std::vector<std::string> AccountLines(const std::vector<NodeFact>& nodes, const 
                   ", mode " + std::string(ModeName(plan.config.mode)));
   const NodeFact& candidate = *FindNode(nodes, request.to);
   const std::string held =
-      "node " + request.to + " holds records 1 to " + std::to_string(candidate.held.durable_index);
+      "site " + request.to + " holds records 1 to " + std::to_string(candidate.held.durable_index);
   if (plan.outlook.proven()) {
     const std::string word = DiskAssuranceOf(plan);
     lines.push_back((word.empty() ? "complete: " : "complete ON YOUR WORD: ") + held +

@@ -151,7 +151,7 @@ Status Proposer::CheckLoss(const Completeness& proof) {
   result_.better = proof.better;
   Msg why = Msg("not provably complete: {}", {proof.doubts.front()});
   if (fenced_) {
-    why = Msg("{}; the nodes are fenced, so the log has no primary until a failover completes",
+    why = Msg("{}; the sites are fenced, so the log has no primary until a failover completes",
               {why});
   }
   const std::string regardless = Command() + " --accept-loss";

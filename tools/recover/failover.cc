@@ -110,7 +110,7 @@ class FailoverRun {
                                                                 const Request&, Response*),
                         const Request& request) {
     const client::NodeView* view = cluster_->Find(node);
-    if (view == nullptr) return Status(Code::kNotFound, Msg("node {} is not known", {node}));
+    if (view == nullptr) return Status(Code::kNotFound, Msg("site {} is not known", {node}));
     return client::Call(cluster_->Stubs(view->address)->admin.get(), method, request,
                         std::min(kCallTimeout, handle_.timeout()), doing + " " + Msg::Plain(node));
   }
@@ -274,7 +274,7 @@ class FailoverRun {
     request.set_epoch(action.epoch);
     request.set_candidate(action.candidate);
     ASSIGN_OR_RETURN(const v1::FenceResponse response,
-                     Call(fact->name, Msg("fence node"), &v1::Admin::Stub::Fence, request));
+                     Call(fact->name, Msg("fence site"), &v1::Admin::Stub::Fence, request));
     FillWitness(response, fact);
     return {};
   }

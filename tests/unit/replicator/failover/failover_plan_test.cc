@@ -225,7 +225,7 @@ TEST(JudgeCompleteness, TooFewPromisesProveNothing) {
   const auto result = JudgeCompleteness("padang", {MakeNode("padang", kThree)});
   ASSERT_FALSE(result.proven());
   EXPECT_THAT(result.doubts.front().English(),
-              HasSubstr("only padang of 3 nodes that count has promised"));
+              HasSubstr("only padang of 3 sites that count has promised"));
 }
 
 TEST(JudgeCompleteness, AWipedDiskPromisesNothing) {
@@ -296,7 +296,7 @@ TEST(JudgeCompleteness, MissingDocumentsAreADoubtAboutDocumentsOnly) {
   EXPECT_THAT(English(alone.doubts),
               ElementsAre("3 documents are missing at jambi, of tender/1, tender/2"));
   const auto both = JudgeCompleteness("jambi", {jambi, MakeNode("tebo", kTwo)});
-  EXPECT_THAT(English(both.doubts), ElementsAre(HasSubstr("node tebo holds all documents")));
+  EXPECT_THAT(English(both.doubts), ElementsAre(HasSubstr("site tebo holds all documents")));
   // What another node lacks is no matter.
   EXPECT_TRUE(JudgeCompleteness("tebo", {jambi, MakeNode("tebo", kTwo)}).proven());
 }
@@ -323,7 +323,7 @@ TEST(AccountLines, SayWhatEachHoldsAndWhatIsProven) {
   EXPECT_THAT(lines, Contains(HasSubstr("tebo (tebo:7301): does not answer")));
   EXPECT_THAT(lines, Contains(HasSubstr("durable 100, committed 100, last contact with its primary "
                                         "5 s ago, last in sync 6 s ago")));
-  EXPECT_THAT(lines, Contains(HasSubstr("complete: node jambi holds records 1 to 100")));
+  EXPECT_THAT(lines, Contains(HasSubstr("complete: site jambi holds records 1 to 100")));
   EXPECT_THAT(lines, Contains(HasSubstr("provided that nobody has let tebo go on without jambi")));
 }
 

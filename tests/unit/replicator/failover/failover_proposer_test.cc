@@ -134,7 +134,7 @@ TEST(Proposer, ReplacesALostPrimary) {
   EXPECT_EQ(nodes.promoted().primary, "jambi");
   EXPECT_EQ(nodes.promoted().reason, "fire");
   EXPECT_FALSE(nodes.promoted().lossy);
-  EXPECT_THAT(nodes.promoted().known, HasSubstr("complete: node jambi holds records 1 to 100"));
+  EXPECT_THAT(nodes.promoted().known, HasSubstr("complete: site jambi holds records 1 to 100"));
   EXPECT_EQ(nodes.promoted().config.members.size(), 1u);
 }
 
@@ -202,7 +202,7 @@ TEST(Proposer, MarksALossThatWasAccepted) {
   ASSERT_TRUE(result.status.ok());
   EXPECT_FALSE(result.lossless);
   EXPECT_TRUE(nodes.promoted().lossy);
-  EXPECT_THAT(nodes.promoted().known, HasSubstr("accepted: node padang holds more"));
+  EXPECT_THAT(nodes.promoted().known, HasSubstr("accepted: site padang holds more"));
 }
 
 TEST(Proposer, SaysWhenTheNodesAreFencedButNothingIsProven) {
