@@ -86,7 +86,8 @@ double ShareCopied(const CopyAmount& amount, const CopyState& state) {
 Msg CopyProgressText(const CopyAmount& amount, const CopyState& state, double first_share,
                      int64_t elapsed_ms) {
   const double share = ShareCopied(amount, state);
-  Msg text = Msg("First copy: {} %", {static_cast<int>(share * 100)});
+  Msg text = Msg(amount.in_log ? Words("Compared: {} %") : Words("First copy: {} %"),
+                 {static_cast<int>(share * 100)});
   if (amount.rows > 0) {
     text += ", " +
             (state.rows_finished ? Msg("all rows") : Msg("{} {row|rows}", {CountMsg(state.rows)}));

@@ -16,6 +16,7 @@ namespace kembar::admin {
 struct CopyAmount {
   uint64_t rows = 0, row_bytes = 0;
   uint64_t files = 0, file_bytes = 0;
+  bool in_log = false;  // the log has it all, as after a takeover, so the agent only compares
 };
 
 struct CopyState {

@@ -377,7 +377,7 @@ Status TakeoverSteps::StartAgent() {
       RunToEnd({"systemctl", "start", "kembar-agent"}).WithHint(Msg("kembarctl doctor")));
   handle_.audience()->Note(
       Msg("The agent compares the log with this server. SPSE may be started meanwhile."));
-  CopyAmount amount;
+  CopyAmount amount{.in_log = true};
   if (survey_->facts.directory) amount.files = survey_->facts.directory->files;
   ASSIGN_OR_RETURN(const AgentFile file,
                    ReadAgentFile(setting_.options.config_dir + "/agent.toml"));

@@ -150,6 +150,8 @@ TEST(FirstCopy, ShowsTheShareAndTheTimeLeft) {
   CopyState state{.rows_finished = false, .files_finished = false};
   EXPECT_EQ(CopyProgressText(amount, state, 0, 0).English(),
             "First copy: 0 %, 0 rows, 0 of 30 files");
+  EXPECT_EQ(CopyProgressText({.files = 30, .in_log = true}, state, 0, 0).English(),
+            "Compared: 0 %, 0 of 30 files");
   state.rows = 100;
   EXPECT_EQ(CopyProgressText(amount, state, 0, 60'000).English(),
             "First copy: 25 %, 100 rows, 0 of 30 files, about 3 min left");
