@@ -233,14 +233,16 @@ std::vector<Cells> Facts(const LogView& view) {
   const NodeRow* counter = FindRow(view, view.primary);
   if (counter == nullptr || !counter->packages) counter = BestMirror(view);
   if (counter != nullptr && counter->packages) {
-    const auto count = [](uint64_t number, Words text) {
-      return number == 0 ? std::string() : Say(Msg(text, {CountMsg(number)}));
+    std::string others;
+    const auto add = [&others](uint64_t number, Words text) {
+      if (number > 0) others += (others.empty() ? "" : ", ") + Say(Msg(text, {CountMsg(number)}));
     };
+    add(counter->packages->incomplete(), Words("{} incomplete"));
+    add(counter->packages->at_risk(), Words("{} perhaps at one site only"));
+    add(counter->packages->unproven(), Words("{} unproven"));
+    add(counter->packages->arriving(), Words("{} arriving"));
     table.push_back({Say("Packages"), Say("{} complete", {CountMsg(counter->packages->complete())}),
-                     count(counter->packages->incomplete(), Words("{} incomplete")),
-                     count(counter->packages->at_risk(), Words("{} perhaps at one site only")),
-                     count(counter->packages->unproven(), Words("{} unproven")),
-                     count(counter->packages->arriving(), Words("{} arriving"))});
+                     others, ""});
   }
   if (const Drill& last = view.drills.last; last.time_us != 0) {
     const std::string age = DurationText((WallUs() - last.time_us) / 1'000, ReaderLanguage());
@@ -297,7 +299,7 @@ std::string StatusText(const LogView& view) {
   for (const std::string& line : summary.lines) text += line + "\n";
   text += OtherAlarms(view, summary) + NoteLines(view) + FeaturesOff(view);
   text += "\n" + Say("Log {}, {}", {view.log, MomentText(WallUs(), 0, ReaderLanguage())}) + "\n" +
-          TableText(Facts(view), TerminalWidth());
+          FoldedTableText(Facts(view), TerminalWidth());
   if (!summary.next.empty()) text += "\n" + NextText(summary.next);
   return text;
 }

@@ -14,6 +14,7 @@
 
 #include "node/service/clock.h"
 #include "node/service/fold_text.h"
+#include "replicator/base/check.h"
 #include "replicator/base/decimal.h"
 #include "replicator/base/escape.h"
 #include "replicator/base/utf8.h"
@@ -54,6 +55,7 @@ std::string CutToWidth(const std::string& text, size_t width) {
 std::vector<size_t> FitWidths(const std::vector<Cells>& rows, size_t width_max,
                               const std::set<size_t>& numbers) {
   std::vector<size_t> widths(rows.front().size());
+  for (const Cells& row : rows) CHECK(row.size() == widths.size());
   size_t total = kGap.size() * (widths.size() - 1);
   for (size_t c = 0; c < widths.size(); ++c) {
     for (const Cells& row : rows) widths[c] = std::max(widths[c], DisplayWidth(row[c]));
@@ -188,6 +190,26 @@ std::string TableText(std::vector<Cells> rows, size_t width, const std::set<size
     if (!line.empty()) out += line + "\n";
   }
   return out;
+}
+
+std::string FoldedTableText(std::vector<Cells> rows, size_t width) {
+  if (rows.empty()) return {};
+  for (Cells& row : rows) std::ranges::transform(row, row.begin(), Printable);
+  std::vector<size_t> widths = FitWidths(rows, width, {});
+  widths.resize(rows.front().size(), kColumnWidthMin);  // if it cannot fit, it is narrow at least
+  std::vector<Cells> lines;
+  for (const Cells& row : rows) {
+    const size_t first = lines.size();
+    for (size_t c = 0; c < row.size(); ++c) {
+      std::istringstream parts(FoldText(row[c], widths[c]));
+      size_t at = first;
+      for (std::string part; std::getline(parts, part); ++at) {
+        if (at == lines.size()) lines.emplace_back(row.size());
+        lines[at][c] = part;
+      }
+    }
+  }
+  return TableText(std::move(lines), 0);
 }
 
 std::string ProgressText(const std::string& label, uint64_t done, uint64_t total,

@@ -58,6 +58,15 @@ TEST_F(StatusTextTest, Safe) {
                                        "tersimpan di Jambi dan di Tebo.\n"));
 }
 
+TEST_F(StatusTextTest, CountsThePackagesOfEachState) {
+  std::vector<client::NodeView> nodes = Well();
+  for (client::NodeView& node : nodes) {
+    LogOf(&node)->mutable_packages()->set_unproven(40);
+    LogOf(&node)->mutable_packages()->set_arriving(2);
+  }
+  EXPECT_THAT(Text(nodes), HasSubstr("\nPackages  1,412 complete  40 unproven, 2 arriving\n"));
+}
+
 TEST_F(StatusTextTest, ThePrimarySiteIsAway) {
   std::vector<client::NodeView> nodes = Well();
   nodes[1] = Silent("tebo");

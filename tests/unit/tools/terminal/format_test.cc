@@ -121,6 +121,17 @@ TEST(TableTest, CutsWideCharactersWhole) {
   EXPECT_EQ(TableText(table, 12), "T\n漢字漢字漢字\n");
 }
 
+TEST(TableTest, FoldedCellsLoseNothing) {
+  const std::vector<Cells> table = {{"Tebo", "data up to 15 Nov 2023 05:13:17 WIB", "silent"},
+                                    {"Jambi", "a\nb", ""}};
+  EXPECT_EQ(FoldedTableText(table, 0), TableText(table, 0));
+  EXPECT_EQ(FoldedTableText(table, 40),
+            "Tebo   data up to 15 Nov 2023  silent\n"
+            "       05:13:17 WIB\n"
+            "Jambi  a b\n");
+  EXPECT_NE(FoldedTableText(table, 10).find("05:13:17"), std::string::npos);
+}
+
 TEST(Coloured, MarksTheVerdictAndWhatToType) {
   EXPECT_EQ(Coloured("Critical: x\nNext: kembarctl status\nkembarctl\n"),
             "\x1b[37;41mCritical:\x1b[0m x\nNext: \x1b[1mkembarctl status\x1b[0m\nkembarctl\n");
