@@ -20,7 +20,7 @@ KEYWORDS = ["Msg", "Words", "Say", "Line", "Rows:1,1t", "Rows:2,2t"]
 NAMED_WORDS = re.compile(r"\bWords (k\w+)\(")
 CHOICE = re.compile(r"\{[^{}|]*\|[^{}]*\}")
 # Phrases for which the guide has another word. See "The words" in docs/guide/01-what-kembar-does.md.
-RETIRED = {r"packages?\}? (is|are) (not )?whole": "complete", r"^at risk$": "perhaps at one site only",
+RETIRED = {r"packages?\}? (is|are) (not )?whole": "complete", r"^at.risk$": "perhaps at one site only",
            r"warm standby|\bthe standby\b|standby (database|directory)": "warm copy",
            r"\b(a|the|this|no|another) sinks?\b": "agent or warm copy", r"agent's log\b": "journal"}
 

@@ -37,7 +37,7 @@ std::string PackageStateText(const v1::Package& package) {
     case v1::PACKAGE_STATE_DELETED: return Msg("deleted").English();
     case v1::PACKAGE_STATE_COMPLETE: return Msg("complete").English();
     case v1::PACKAGE_STATE_INCOMPLETE: return Msg("incomplete").English();
-    case v1::PACKAGE_STATE_AT_RISK: return Msg("at-risk").English();
+    case v1::PACKAGE_STATE_AT_RISK: return "at-risk";
     case v1::PACKAGE_STATE_UNPROVEN: return Msg("unproven").English();
     case v1::PACKAGE_STATE_ARRIVING: return Msg("arriving").English();
     default: return "unknown";
@@ -95,11 +95,16 @@ Answer ListAnswer(std::vector<v1::Package> packages, const PackageFilter& filter
   std::erase_if(packages, [&filter](const v1::Package& one) { return !Matches(filter, one); });
   const std::string code = packages.size() == 1 ? PackageWord(packages[0].package()) : "CODE";
   const Layout next = Fixed(NextText("kembarctl package show " + code));
-  return Answer{
-      ListOf(packages, PackageJson),
-      Stack({Rows("CODE {package} | PACKAGE {title} | UNIT {unit} | VALUE {value:rupiah} | "
-                  "MISSING {missing_documents} | STATE {state:word}"),
-             Line("{:size} {package|packages}"), If("", next)})};
+  const Layout table = [](Json list) {
+    for (Json& one : list) {
+      if (one["state"] == "at-risk") one["state"] = Msg("perhaps at one site only").English();
+    }
+    return Rows(
+        "CODE {package} | PACKAGE {title} | UNIT {unit} | VALUE {value:rupiah} | "
+        "MISSING {missing_documents} | STATE {state:word}")(list);
+  };
+  return Answer{ListOf(packages, PackageJson),
+                Stack({table, Line("{:size} {package|packages}"), If("", next)})};
 }
 
 Result<Answer> ListMatching(Context* context, const PackageFilter& filter, bool with_deleted) {

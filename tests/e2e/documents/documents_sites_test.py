@@ -72,6 +72,8 @@ class DocumentsSitesTest(DocumentsCase):
         self.assertEqual({s["name"]: s["state"] for s in shown["sites"]},
                          {"tebo": "at-risk", "jambi": "incomplete"})
         self.wait_count(self.tebo, complete=2, at_risk=1)
+        self.assertRegex(self.cluster.ctl("package", "list", "--state", "at-risk").out,
+                         "paket/berat .* perhaps at one site only\n")
         say("level, but without a document: the primary says at-risk, the mirror incomplete")
 
         self.tebo.kill9()
