@@ -111,8 +111,8 @@ bool Explains(Condition cause, Condition symptom) {
     return of_line || of_capture || IsAmong(symptom, {kSourceSilent, kCaptureFails});
   }
   if (IsAmong(cause, {kSolo, kNodeSilent})) return of_line;
-  if (IsAmong(cause,
-              {kSourceSilent, kSourceLate, kCaptureBlocked, kCaptureFails, kWriterStopped})) {
+  if (cause == kWriterStopped) return of_capture || symptom == kSourceSilent;
+  if (IsAmong(cause, {kSourceSilent, kSourceLate, kCaptureBlocked, kCaptureFails})) {
     return of_capture;
   }
   // These can last for weeks, and hold only the moment back.

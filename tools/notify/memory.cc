@@ -141,24 +141,31 @@ class NewsFinder {
            Explains(cause.row->condition, symptom.row->condition);
   }
 
+  // A person has ordered this stop, and the takeover ends it. Only one that lasts is news.
+  bool IsYoungTakeover(const Entry& one) const {
+    return one.row != nullptr && one.row->condition == Condition::kWriterStopped &&
+           now_ - one.alarm->first < kWarningAfterS;
+  }
+
   bool IsDue(const Entry& one) const {
     if (!one.IsUntold()) return false;
     const Notice& alarm = *one.alarm;
     const int64_t age = now_ - alarm.first;
     const int64_t away_s = alarm.away_s.value_or(-1);
     if (away_s >= 0 && away_s < kRestartS && age < kRestartsAgainS) return false;
-    if (alarm.severity == "critical") return true;
+    if (alarm.severity == "critical") return !IsYoungTakeover(one);
     if (one.subjects.empty()) return age >= kWarningAfterS;
     return std::ranges::any_of(one.subjects, [&](const std::string& subject) {
       return age - alarm.subjects.at(subject).from >= kWarningAfterS;
     });
   }
 
-  // The receiver was asked for this act already. A new subject, and a worse severity, are news.
+  // The receiver was asked for this act already, or it is under way. A new subject, and a worse
+  // severity, are news.
   bool IsExplained(const Entry& one, const std::vector<Entry>& others) const {
     return one.subjects.empty() && std::ranges::any_of(others, [&](const Entry& cause) {
-             return cause.known && now_ - cause.alarm->last < kSymptomEndsS &&
-                    Follows(one, cause) &&
+             return (cause.known || IsYoungTakeover(cause)) &&
+                    now_ - cause.alarm->last < kSymptomEndsS && Follows(one, cause) &&
                     (cause.alarm->severity == "critical" || one.alarm->severity != "critical");
            });
   }

@@ -207,6 +207,20 @@ TEST(NotifyMemoryTest, ARestartIsNotToldButASiteThatIsAwayIs) {
   EXPECT_THAT(LetterAt(11, SeenAway(3), &again), HasSubstr("CRITICAL")) << "it never stays up";
 }
 
+TEST(NotifyMemoryTest, APlannedTakeoverIsToldOnlyIfItLasts) {
+  std::string state = QuietState();
+  const Seen silent = SeenAlarm("critical", "source-silent", "it has sent nothing");
+  const Seen both = SeenBoth(SeenAlarm("critical", "writer-stopped", "told to stop"), silent);
+  for (const int minute : {1, 5}) EXPECT_EQ(LetterAt(minute, both, &state), "");
+
+  std::string finished = state, no_agent = state, line_cut = state;
+  for (const int minute : {6, 20}) EXPECT_EQ(LetterAt(minute, {}, &finished), "");
+  EXPECT_THAT(LetterAt(8, silent, &no_agent), HasSubstr("it has sent nothing"));
+  EXPECT_THAT(LetterAt(6, SeenBoth(both, SeenAway(60)), &line_cut), HasSubstr("no answer"));
+  EXPECT_EQ(LetterAt(15, both, &state), "");
+  EXPECT_THAT(LetterAt(16, both, &state), HasSubstr("told to stop"));
+}
+
 TEST(NotifyMemoryTest, AWarningThatOneRunMissesKeepsItsAge) {
   std::string state = QuietState();
   Seen seen = SeenAlarm("warning", "not-held", "not held");
