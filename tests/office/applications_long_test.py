@@ -73,13 +73,21 @@ class ApplicationsTest(ProposalCase):
         os.remove(os.path.join(self.uploads, path))
         self.wait_incomplete({name})
 
-    def test_redmine(self):
+    def fill_redmine(self, script):
         root = redmine_root([])
         installed = read(root + FRESH_REDMINE).decode().split("\\connect redmine_default\n")[1].split("\\connect")[0]
         self.server.sql(DATABASE, re.sub(r"(?m)^(ALTER .* OWNER TO .*|\\(un)?restrict .*)$", "", installed))
-        self.judge(self.fill(root, f"cd /usr/share/redmine; export DATABASE_URL={self.address}{DATABASE};"
-                                   " REDMINE_INSTANCE=default ruby bin/rails runner -e production /media/redmine.rb"),
-                   {"projects", "issues"})
+        return self.fill(root, f"cd /usr/share/redmine; export DATABASE_URL={self.address}{DATABASE};"
+                               f" REDMINE_INSTANCE=default ruby bin/rails runner -e production /media/{script}")
+
+    def test_redmine(self):
+        self.judge(self.fill_redmine("redmine.rb"), {"projects", "issues"})
+
+    def test_redmine_with_one_project_and_one_person(self):
+        self.judge(self.fill_redmine("small_redmine.rb 'Tender Kabupaten' 1"), {"issues"})
+
+    def test_redmine_with_more_tables_about_people_than_about_issues(self):
+        self.judge(self.fill_redmine("small_redmine.rb tender 4"), {"issues"})
 
     def test_tryton(self):
         self.judge(self.fill(tryton_root(), f"""

@@ -13,7 +13,7 @@ import time
 
 from cluster import Awaited, main, run, say, wait_for
 from guide import Reader
-from printed import RUNBOOK, printed
+from printed import INSTALL, RUNBOOK, printed
 from redmine import ARCHIVE, DATABASE, UPLOADS, USER, Redmine, RedminePostgres, RedmineTest
 from runbook import DISASTER, WAY_HOME, commands
 
@@ -31,7 +31,7 @@ class RedmineTakeoverTest(RedmineTest):
         old = [self.application.add_issue([30_000, 5000]) for _ in range(10)]
         self.application.move_to_archive()
         self.follow_the_guide()
-        self.give_mapping()
+        self.check_packages(old[:3])
         self.get_ready("jambi")
         self.application.stop()
         self.wait_safe(self.tebo)
@@ -59,6 +59,7 @@ class RedmineTakeoverTest(RedmineTest):
         self.step("the office is at home")
 
         self.check_both_are_healthy()
+        self.check_packages(old[:3])
         self.check_a_cut_line_is_told()
 
     def mount_second_disk(self):
@@ -79,6 +80,16 @@ class RedmineTakeoverTest(RedmineTest):
         lines = [(site, line) for number, site, line in commands("en", section) if number == step]
         self.assertTrue(lines, f"step {step} has no command")
         return "".join(self.type(site, line) for site, line in lines)
+
+    def check_packages(self, issues):
+        """As on page 4 of the guide, with the mapping that `init` has found."""
+        self.wait_safe(self.tebo)
+        for issue in issues:
+            show = printed(INSTALL, "kembarctl package show *").replace("paket/4711", f"issues/{issue}")
+            shown = self.type("tebo", show)
+            self.assertIn("Complete:", shown)
+            self.assertCountEqual(re.findall(r"\b[0-9a-f]{12}\b", shown),
+                                  [digest[:12] for digest in self.application.bids[issue].values()])
 
     def get_ready(self, site):
         """The dry run refuses Redmine's fresh database. Its hint is a command, and that command is enough."""

@@ -67,6 +67,9 @@ class Placer {
         priced_.push_back(table);
     }
     for (const Placed& one : placed_) ties_[one.table] = {one.tie, 0};
+    for (const Link* const link : links_) {
+      if (NamesOwnerOfMostFiles(*link)) AddOwner(link->parent);
+    }
   }
 
   std::vector<Placed> Run() {
@@ -91,6 +94,21 @@ class Placer {
       if (link.part != nullptr && other->field == link.field) held += other->part->held;
     }
     return rows == 0 ? 1 : Ratio(held, rows);
+  }
+
+  bool NamesOwnerOfMostFiles(const Link& link) const {
+    return files_.naming.contains(link.child) && link.certain && link.part != nullptr &&
+           link.part->held * 2 > link.field->sample->size() &&
+           TitleOf(fields_, link.parent, files_) != nullptr;
+  }
+
+  // Also adds the tables that sort its rows into several groups.
+  void AddOwner(size_t table) {
+    if (!owners_.insert(table).second) return;
+    for (const Link* const link : links_) {
+      if (link->child == table && link->certain && link->field->ids.size() > 1)
+        AddOwner(link->parent);
+    }
   }
 
   bool HangsOn(size_t table, size_t above) const {
@@ -177,6 +195,8 @@ class Placer {
     const auto outside = [&below](size_t one) { return !below.contains(one); };
     if (placed.value == nullptr && in_use <= 5 && std::ranges::any_of(priced_, outside))
       root.score *= 0.05;
+    // Many tables hang on the people, and on the only project. But the files say whose they are.
+    if (placed.value == nullptr && !owners_.empty() && !owners_.contains(table)) root.score *= 0.2;
     const bool leads_to_files =
         std::ranges::any_of(below, [this](size_t one) { return HasFiles(one); });
     if (!leads_to_files && !files_.naming.empty())
@@ -311,6 +331,7 @@ class Placer {
   const Links& all_;
   const bool trusting_;
   std::vector<size_t> priced_;                  // the tables with titles and amounts
+  std::set<size_t> owners_;                     // of the files, if their rows name a table
   std::vector<const Link*> links_;              // without those that lead to files
   std::map<size_t, std::pair<Tie, int>> ties_;  // with the distance from the package
 };
