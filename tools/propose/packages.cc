@@ -68,7 +68,7 @@ class Placer {
     }
     for (const Placed& one : placed_) ties_[one.table] = {one.tie, 0};
     for (const Link* const link : links_) {
-      if (NamesOwnerOfMostFiles(*link)) AddOwner(link->parent);
+      if (NamesOwnerOfMostFiles(*link)) AddOwner(link->parent, link->child);
     }
   }
 
@@ -102,12 +102,17 @@ class Placer {
            TitleOf(fields_, link.parent, files_) != nullptr;
   }
 
-  // Also adds the tables that sort its rows into several groups.
-  void AddOwner(size_t table) {
+  // Also adds the tables that sort its rows into several groups. But a table that the row of a file
+  // names beside its owner only says who has uploaded it.
+  void AddOwner(size_t table, size_t of_files) {
     if (!owners_.insert(table).second) return;
     for (const Link* const link : links_) {
-      if (link->child == table && link->certain && link->field->ids.size() > 1)
-        AddOwner(link->parent);
+      if (link->child != table || !link->certain || link->field->ids.size() < 2) continue;
+      const auto beside = [&](const Link* other) {
+        return other->child == of_files && other->parent == link->parent &&
+               other->part == nullptr && other->field->held > 0;
+      };
+      if (std::ranges::none_of(links_, beside)) AddOwner(link->parent, of_files);
     }
   }
 
