@@ -214,6 +214,17 @@ std::optional<Link> Linker::Decide(const Field& field, const std::vector<Candida
               .evidence = found + " " + why};
 }
 
+// A column may repeat the key of its own row, as the root of a tree does. It then fits each table
+// that grows in step with its own. If that table names this one as its owner, it is no parent.
+bool Linker::OnlyEchoes(const Link& link, const std::vector<Link>& all) const {
+  const Field* const key = fields_->KeyOf(link.child);
+  if (key == nullptr || link.part != nullptr || *key->sample != *link.field->sample) return false;
+  return std::ranges::any_of(all, [&link](const Link& back) {
+    return back.certain && back.part != nullptr && back.child == link.parent &&
+           back.parent == link.child;
+  });
+}
+
 Links Linker::FindAll() const {
   Links links;
   for (size_t table = 0; table < fields_->table_count(); ++table) {
@@ -241,6 +252,8 @@ Links Linker::FindAll() const {
     }
   }
   for (size_t table = 0; table < fields_->table_count(); ++table) SplitByOwner(table, &links);
+  const std::vector<Link> all = links.found;
+  std::erase_if(links.found, [&](const Link& link) { return OnlyEchoes(link, all); });
   return links;
 }
 

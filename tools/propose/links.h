@@ -82,6 +82,7 @@ class Linker {
   // Returns the explanations of a column, the best first. `own`: as in Names::Between.
   std::vector<Candidate> Rank(const Field& field, const std::string& name,
                               const SurveyedTable* own) const;
+  bool OnlyEchoes(const Link& link, const std::vector<Link>& all) const;
   bool RunsThrough(const Field& field, const Candidate& candidate) const;
   std::optional<Link> Decide(const Field& field, const std::vector<Candidate>& ranked) const;
 

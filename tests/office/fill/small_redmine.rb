@@ -18,7 +18,7 @@ truth = {}
 12.times do |n|
   User.current = person = people.sample(random: random).reload
   issue = Issue.create!(project: project, tracker: project.trackers.first, author: person,
-                        subject: "Pembangunan jalan desa #{n + 1}", watcher_user_ids: [person.id])
+                        subject: "Pembangunan jalan desa #{n + 1}")
   2.times do |i|
     issue = Issue.find(issue.id)
     issue.init_journal(person, 'Adendum dokumen') if i == 1 # the history notes a later file

@@ -62,6 +62,19 @@ class ProposeTest : public testing::Test {
   Proposal proposal_;
 };
 
+TEST_F(ProposeTest, WithoutAmountsTheOwnersOfTheFilesAreThePackages) {
+  const MadeColumn author = Numbers("pegawai_id", [](int n) { return n % 6 + 1; });
+  survey_.Add("pegawai", 6, {Serial("id"), Titles("nama")});
+  for (const char* name : {"sesi", "surel", "jabatan"})
+    survey_.Add(name, 9, {Serial("id"), author});
+  survey_.Add("paket", 20, {Serial("id"), Titles("nama"), author});
+  AddFiles(40, PlainPath,
+           {Texts("letak", PlainPath), author, Texts("owner_type", [](int) { return "Paket"; }),
+            Numbers("owner_id", [](int n) { return (n + 1) / 2; })});
+  EXPECT_THAT(Rules(), Contains("package s.paket paket/ nama"));
+  EXPECT_EQ(proposal_.files_assigned, 40U);
+}
+
 TEST_F(ProposeTest, SmallNumbersAloneAreNoLink) {
   AddPackages(40);
   survey_.Add("t1", 120, {Serial("id"), Numbers("c1", [](int n) { return (n + 2) / 3; })});
