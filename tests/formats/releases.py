@@ -22,6 +22,8 @@ COMMITS = {"0.1.0": "b027521b", "0.2.0": "8300af15"}  # by version
 CACHE = os.environ.get("KEMBAR_RELEASES", "/var/tmp/kembar-releases")
 DAEMONS = ("kembard", "kembar-agent")
 PROGRAMS = (*DAEMONS, "kembarctl")
+# The type Release gives some libraries -O1, and these cannot use headers that were precompiled with -O0.
+UNOPTIMISED = ("-DCMAKE_BUILD_TYPE=Quick", "-DCMAKE_CXX_FLAGS_QUICK=-O0")
 
 
 def _step(*words, **options):
@@ -51,7 +53,7 @@ def _build(commit, optimised, home):
     os.makedirs(source)
     _step("tar", "-x", "-C", source, input=_step("git", "-C", cluster.SOURCE, "archive", commit))
     _step("deploy/install-deps.sh", cwd=source)
-    _step("cmake", "--preset", "release", *([] if optimised else ["-DCMAKE_CXX_FLAGS_RELEASE=-O0"]), cwd=source)
+    _step("cmake", "--preset", "release", *([] if optimised else UNOPTIMISED), cwd=source)
     targets = DAEMONS if optimised else PROGRAMS
     _step("cmake", "--build", "build", "-j", str(os.cpu_count()), "--target", *targets, cwd=source)
     os.rename(os.path.join(source, "build", "bin"), os.path.join(home, "bin"))  # only a whole build gets this name
