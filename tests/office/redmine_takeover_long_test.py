@@ -83,11 +83,10 @@ class RedmineTakeoverTest(RedmineTest):
 
     def check_packages(self, issues):
         """As on page 4 of the guide, with the mapping that `init` has found."""
-        self.wait_safe(self.tebo)
         for issue in issues:
             show = printed(INSTALL, "kembarctl package show *").replace("paket/4711", f"issues/{issue}")
+            wait_for(f"issue {issue} to be complete", lambda: "Complete:" in self.tebo.shell(show), 60, poll_s=1)
             shown = self.type("tebo", show)
-            self.assertIn("Complete:", shown)
             self.assertCountEqual(re.findall(r"\b[0-9a-f]{12}\b", shown),
                                   [digest[:12] for digest in self.application.bids[issue].values()])
 
