@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <map>
 
+#include "replicator/content/file_finder.h"
 #include "replicator/content/inventory.h"
 #include "replicator/schema/items.h"
 
@@ -66,10 +67,28 @@ InventoryScope ScopeOf(const Site& site, const std::string& log,
   return scope;
 }
 
+// In a large office, the inventory reads all documents at once. No simulated one is that large.
+void CheckReadingOfAll(const Site& site, const std::string& log) {
+  const LogCopy& copy = site.logs.at(log);
+  std::map<std::string, uint64_t> newest;  // by item; 0: it is deleted
+  for (const SharedEntry& entry : std::span(copy.entries()).first(copy.commit)) {
+    const Record& record = entry->record;
+    if (!IsDocument(record.item)) continue;
+    newest[record.item] = record.kind == RecordKind::kDelete ? 0 : record.index;
+  }
+  FileFinder finder(site.store, log, copy.commit, /*look_ups=*/0);
+  for (const auto& [item, index] : newest) {
+    const Result<uint64_t> found = finder.FindDocument(item);
+    if (!found.ok()) throw Violation{"the finder: " + found.status().ToString()};
+    if (*found != index) throw Violation{site.name + " finds a wrong record for " + item};
+  }
+}
+
 }  // namespace
 
 uint64_t CheckPackages(const Site& site, const std::string& log,
                        const std::vector<std::unique_ptr<Site>>& sites, size_t needed) {
+  CheckReadingOfAll(site, log);
   const std::map<std::string, Needs> truth = NeedsOf(site.logs.at(log));
   uint64_t complete = 0;
   const auto check = [&](const PackageInfo& package) {
