@@ -3,6 +3,7 @@
 """An upload, a file of nobody and a restart disturb nobody. A person can accept an old gap, and each new loss is told
 with its name all the same. Audits come also if the agent never runs for a whole period.
 """
+import datetime
 import os
 import time
 
@@ -106,8 +107,10 @@ class QuietTest(AttachmentsCase, NotifyCase):
             self.notify(minutes=1)
         self.assertEqual(len(chat.received), 1, chat.received)
         cluster["tebo"].kill9()
+        # A mirror that has just started may not know its lag, but it knows its last contact.
         wait_for("30 s without the site", lambda: any(
-            (node["lag_seconds"] or 0) >= 30 for node in cluster.status()["nodes"]), 60, 1)
+            time.time() - datetime.datetime.fromisoformat(node["last_contact"]).timestamp() >= 30
+            for node in cluster.status()["nodes"]), 60, 1)
         self.notify()
         self.assertIn("kembarctl failover --to jambi --without tebo", chat.received[1])
 
