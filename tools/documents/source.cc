@@ -360,7 +360,7 @@ class DocumentsSource::Capture {
     ASSIGN_OR_RETURN(const Outcomes outcomes, recorder_.Record(tree, &candidates_, is_open));
     for (const auto& [path, status] : outcomes) {
       switch (status.code()) {
-        case Code::kOk: NoteRecorded(path); break;
+        case Code::kOk: NoteRecorded(tree, path); break;
         case Code::kCorrupt: auditor_.NoteDamaged(tree, path); break;
         case Code::kUnavailable:
         case Code::kNotFound: candidates_.Touch(path); break;  // it is judged again
@@ -374,7 +374,9 @@ class DocumentsSource::Capture {
     return {};
   }
 
-  void NoteRecorded(const std::string& path) {
+  void NoteRecorded(const Tree& tree, const std::string& path) {
+    // If its folder was moved while it travelled, no event has named this file.
+    if (!tree.Stat(path).ok()) candidates_.Add(path);
     candidates_.NoteRecorded(path);
     vanished_.erase(path);
     unreadable_.erase(path);

@@ -46,6 +46,20 @@ class DocumentsSinkTest(DocumentsCase):
         say(f"killed {KILLS} times: {len(snapshot(self.warm))} files are equal")
         self.takes_over(cluster)
 
+    def test_a_folder_moves_while_its_new_file_travels(self):
+        cluster = self.start_cluster("tebo", "jambi")
+        self.write("lama/a.pdf", b"a")
+        agent = self.start_agent(cluster)
+        self.make_sink(cluster).start()
+        self.wait_equal()
+        cluster["jambi"].pause()
+        self.write("lama/b.pdf", self.content(50_000))
+        wait_for("the file to leave", lambda: agent.metric("kembar_agent_documents_bytes_sent_total") >= 50_000)
+        os.rename(os.path.join(self.uploads, "lama"), os.path.join(self.uploads, "baru"))
+        wait_for("the agent to see the move", lambda: agent.metric("kembar_agent_documents_pending") > 1)
+        cluster["jambi"].resume()
+        self.wait_equal(60)
+
     def metric(self, name):
         return self.sink.metric(f"kembar_agent_documents_sink_{name}")
 
