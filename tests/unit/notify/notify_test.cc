@@ -112,9 +112,10 @@ TEST(NotifyMemoryTest, EachKindOfAlarmIsToldOnceAndEnds) {
       const std::string letter = LetterAt(minute, seen, &state);
       if (!letter.empty()) told.emplace_back(minute, letter);
     }
+    const bool at_once = severity == "critical" && info.condition != Condition::kWriterStopped;
     using testing::Pair;
     EXPECT_THAT(told, ElementsAre(Pair(0, HasSubstr("all is well")),
-                                  Pair(severity == "critical" ? 1 : 16, HasSubstr("Next: do it")),
+                                  Pair(at_once ? 1 : 16, HasSubstr("Next: do it")),
                                   Pair(27, HasSubstr("OVER since"))))
         << info.id;
   }
