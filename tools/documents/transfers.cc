@@ -246,6 +246,8 @@ Result<std::vector<ReadFileVersion>> Transfers::Await(client::Millis wait) {
   }
   trouble_ = slice->ensuring->result();
   if (!trouble_.ok()) {
+    // The slice follows the primary by itself. A former primary may still take our chunks.
+    follower_->Failed();
     // All that have failed try again, so that none of them reports an old failure later.
     for (Slice& one : slices_) {
       if (has_ended(one) && IsRetryable(one.ensuring->result().code())) one.ensuring->Repeat();
