@@ -28,6 +28,12 @@ std::string JoinedValue(const std::vector<std::string>& columns) {
   return value;
 }
 
+bool HasForeignKey(const SurveyedTable& table, const Field& field) {
+  return std::ranges::any_of(table.references, [&field](const Reference& reference) {
+    return std::ranges::count(reference.columns, field.value) > 0;
+  });
+}
+
 }  // namespace
 
 const Link* Links::Of(const Field& field) const {
@@ -217,6 +223,7 @@ std::optional<Link> Linker::Decide(const Field& field, const std::vector<Candida
 // A column may repeat the key of its own row, as the root of a tree does. It then fits each table
 // that grows in step with its own. If that table names this one as its owner, it is no parent.
 bool Linker::OnlyEchoes(const Link& link, const std::vector<Link>& all) const {
+  if (HasForeignKey(fields_->table(link.child), *link.field)) return false;
   const Field* const key = fields_->KeyOf(link.child);
   if (key == nullptr || link.part != nullptr || *key->sample != *link.field->sample) return false;
   return std::ranges::any_of(all, [&link](const Link& back) {
@@ -231,11 +238,7 @@ Links Linker::FindAll() const {
     AddDeclared(table, &links);
     const SurveyedTable& own = fields_->table(table);
     for (const Field& field : fields_->Of(table)) {
-      const auto declares = [&field](const Reference& reference) {
-        return std::ranges::count(reference.columns, field.value) > 0;
-      };
-      if (!CanHoldId(field) || field.column->counts) continue;
-      if (std::ranges::any_of(own.references, declares)) continue;
+      if (!CanHoldId(field) || field.column->counts || HasForeignKey(own, field)) continue;
       const std::vector<Candidate> ranked = Rank(field, field.value, &own);
       if (std::optional<Link> link = Decide(field, ranked)) {
         links.found.push_back(*std::move(link));
