@@ -233,16 +233,16 @@ std::vector<Cells> Facts(const LogView& view) {
   const NodeRow* counter = FindRow(view, view.primary);
   if (counter == nullptr || !counter->packages) counter = BestMirror(view);
   if (counter != nullptr && counter->packages) {
-    std::string others;
+    std::vector<std::string> others;
     const auto add = [&others](uint64_t number, Words text) {
-      if (number > 0) others += (others.empty() ? "" : ", ") + Say(Msg(text, {CountMsg(number)}));
+      if (number > 0) others.push_back(Say(Msg(text, {CountMsg(number)})));
     };
     add(counter->packages->incomplete(), Words("{} incomplete"));
     add(counter->packages->at_risk(), Words("{} perhaps at one site only"));
     add(counter->packages->unproven(), Words("{} unproven"));
     add(counter->packages->arriving(), Words("{} arriving"));
     table.push_back({Say("Packages"), Say("{} complete", {CountMsg(counter->packages->complete())}),
-                     others, ""});
+                     absl::StrJoin(others, ", "), ""});
   }
   if (const Drill& last = view.drills.last; last.time_us != 0) {
     const std::string age = DurationText((WallUs() - last.time_us) / 1'000, ReaderLanguage());

@@ -78,7 +78,8 @@ Result<DocumentsOfMoment> ListDocumentsOfMoment(const client::LogHandle& handle,
   const size_t in_vain = found.referenced.dangling.size() + found.referenced.differing.size();
   if (in_vain > 0) {
     handle.audience()->Note(
-        Msg("Warning: {} files that rows lead to are not in the log, or differ from their rows.",
+        Msg("Warning: {} {file|files} that rows lead to {is|are} not in the log, or {differs from "
+            "its row|differ from their rows}.",
             {CountMsg(in_vain)}));
   }
   RETURN_IF_ERROR(WarnOfUnassigned(found.node.get(), log, as_of, packages, handle.audience()));
