@@ -62,6 +62,14 @@ class OneWriterTest(DocumentsCase):
         agent.start()
         self.recorded(cluster, "paket/4/tanpa-disk.pdf")
 
+    def test_the_agent_leaves_a_former_primary_that_still_takes_chunks(self):
+        cluster, _ = self.begin(canary_every_s=0)
+        for site in ("jambi", "tebo"):
+            cluster.ctl("--yes", "switchover", "--to", site)
+            self.upload(f"paket/2/{site}.pdf")
+            self.recorded(cluster, f"paket/2/{site}.pdf")
+        self.identical(cluster)
+
     def test_the_way_home(self):
         cluster, old = self.begin(canary_every_s=1)
         old.pause()

@@ -75,6 +75,16 @@ TEST_F(ProposeTest, WithoutAmountsTheOwnersOfTheFilesAreThePackages) {
   EXPECT_EQ(proposal_.files_assigned, 40U);
 }
 
+TEST_F(ProposeTest, AForeignKeyHoldsEvenIfItRepeatsTheKeyOfItsRow) {
+  survey_.Add("paket", 20,
+              {Serial("id"), Titles("c1"), Amounts("c2"), Serial("owner_id"),
+               Texts("owner_type", [](int) { return "Kontrak"; })});
+  survey_.Add("kontrak", 20, {Serial("id"), Serial("c3")})
+      .references.push_back({{"c3"}, {"s", "paket"}, {"id"}});
+  EXPECT_THAT(Rules("[[package]]\ntable = \"s.paket\"\nprefix = \"paket/\"\n"),
+              Contains("member s.kontrak c3 s.paket"));
+}
+
 TEST_F(ProposeTest, SmallNumbersAloneAreNoLink) {
   AddPackages(40);
   survey_.Add("t1", 120, {Serial("id"), Numbers("c1", [](int n) { return (n + 2) / 3; })});
