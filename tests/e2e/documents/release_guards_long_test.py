@@ -34,6 +34,12 @@ class GuardsCase(ReleaseCase):
             wait_for("the wait", lambda site=site: self.at(site, order)["state"] == "waiting")
         return order
 
+    def wait_cosigned(self):
+        last = self.cluster.wait_level()["last_index"]
+        for site in ("tebo", "jambi"):
+            wait_for(f"a checkpoint at {site}",
+                     lambda site=site: self.cluster.try_ctl("checkpoint", "--covering", last, "--at", site).code == 0)
+
     def end_wait(self):
         self.cluster.configure(node=SHORT_WAIT)
         for node in self.cluster:
@@ -104,6 +110,7 @@ class Guards(GuardsCase):
         self.start()
         order = self.agree()
         self.agent.stop()
+        self.wait_cosigned()  # a site that is alone gets no cosignature, and deletes nothing without one
         self.cluster["tebo"].kill9()
         self.cluster.wait_state("no-primary")
         self.end_wait()
@@ -149,8 +156,7 @@ class Guards(GuardsCase):
         self.start(SHORT_WAIT)
         self.remove("paket/1/penawaran.pdf")
         self.agent.stop()
-        last = self.cluster.wait_level()["last_index"]
-        wait_for("a checkpoint", lambda: self.cluster.try_ctl("checkpoint", "--covering", last).code == 0)
+        self.wait_cosigned()
 
         def move_clock(site):
             self.cluster[site].terminate()
