@@ -102,7 +102,7 @@ class ReleaseSite final : public ReleaseHost {
     Take(StepOf(ledger_, *ViewRecords(more), more.root));
   }
   void Put(const Digest& chunk) {
-    if (chunks.insert(chunk).second) marks[chunk] = Mark::kStored;
+    if (chunks.insert(chunk).second) marks.emplace(chunk, Mark::kStored);
   }
   void Ask(const Digest& chunk) {
     if (news.notes_asks && chunks.contains(chunk)) marks[chunk] = Mark::kAsked;

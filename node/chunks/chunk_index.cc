@@ -53,6 +53,11 @@ Result<HeldChunk> HeldChunkAt(const PrefixScan& scan) {
   return HeldChunk{{std::move(log), DigestFromBytes(scan.key().substr(prefix))}, place};
 }
 
+// It follows the time in the value of an UnnamedKey, if an upload has asked during a release.
+constexpr std::string_view kAskedMark = "asked";
+
+std::string WaitsFromNow() { return keys::WithNumber({}, static_cast<uint64_t>(WallUs())); }
+
 }  // namespace
 
 RocksDatabaseOptions ChunkDatabaseOptions(const std::string& dir, size_t write_buffer_bytes) {
@@ -72,7 +77,9 @@ std::string UnnamedPrefix(const std::string& log) { return "unnamed/" + keys::Lo
 std::string UnnamedKey(const ChunkId& chunk) {
   return UnnamedPrefix(chunk.log).append(AsBytes(chunk.digest));
 }
-std::string WaitsFromNow() { return keys::WithNumber({}, static_cast<uint64_t>(WallUs())); }
+bool WasAskedFor(std::string_view value) {
+  return value.size() == sizeof(uint64_t) + kAskedMark.size() && value.ends_with(kAskedMark);
+}
 
 // What is not saved is found in the packs at the next start.
 ChunkIndex::~ChunkIndex() {
@@ -236,9 +243,15 @@ void ChunkIndex::Change(const ChunkId& chunk, const std::optional<ChunkPlace>& b
   unsaved_[chunk] = {after, next_save_};
 }
 
-void ChunkIndex::MarkUnnamed(const ChunkId& chunk) {
+void ChunkIndex::MarkUnnamed(const ChunkId& chunk, bool asked) {
+  const std::string key = UnnamedKey(chunk);
+  if (!asked) {
+    const auto before = db_->Get(Family::kUnnamed, key);
+    // An entry that cannot be read protects its chunk.
+    asked = !before.ok() || WasAskedFor(before->value_or(""));
+  }
   const MutexLock lock(&mutex_);
-  batch_.Put(db_->family(Family::kUnnamed), UnnamedKey(chunk), WaitsFromNow());
+  batch_.Put(db_->family(Family::kUnnamed), key, WaitsFromNow().append(asked ? kAskedMark : ""));
 }
 
 std::map<std::string, HeldChunks> ChunkIndex::Counts() const {

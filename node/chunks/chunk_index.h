@@ -42,7 +42,8 @@ std::string ChunkKey(const blob::ChunkId& chunk);
 // Family kUnnamed has the time since which a chunk waits for a record that names it.
 std::string UnnamedPrefix(const std::string& log);
 std::string UnnamedKey(const blob::ChunkId& chunk);
-std::string WaitsFromNow();
+// Whether this value of an UnnamedKey says that an upload has asked during a release.
+bool WasAskedFor(std::string_view value);
 
 struct ChunkPlace {
   uint64_t size = 0;
@@ -95,8 +96,9 @@ class ChunkIndex {
   // deleted, or its pack becomes wasteful.
   void Change(const blob::ChunkId& chunk, const std::optional<ChunkPlace>& before,
               const std::optional<ChunkPlace>& after);
-  // Notes that a chunk waits for its record from now on.
-  void MarkUnnamed(const blob::ChunkId& chunk);
+  // Notes that a chunk waits for its record from now on. `asked`: see WasAskedFor. That mark stays
+  // once it is saved, also when the chunk is lost and stored again.
+  void MarkUnnamed(const blob::ChunkId& chunk, bool asked = false);
   std::map<std::string, HeldChunks> Counts() const;
   bool has_old_chunks() const { return has_old_chunks_; }  // false: all chunks are in packs
   void NoteNoOldChunks() { has_old_chunks_ = false; }

@@ -21,13 +21,6 @@ constexpr size_t kReplacedTogether = 4;     // packs
 constexpr size_t kMovedChunksMax = 65'536;  // in one turn
 constexpr uint64_t kMoveGroupBytes = uint64_t{4} << 20;
 
-// It follows the time in the value of an UnnamedKey, if an upload has asked during a release.
-constexpr std::string_view kAskedMark = "asked";
-
-bool WasAskedFor(std::string_view value) {
-  return value.size() == sizeof(uint64_t) + kAskedMark.size() && value.ends_with(kAskedMark);
-}
-
 bool WaitsFromBefore(std::string_view value, int64_t time_us) {
   return (value.size() == sizeof(uint64_t) || WasAskedFor(value)) &&
          static_cast<int64_t>(ReadBigEndian64(value)) < time_us;
@@ -74,11 +67,7 @@ Status Collector::NoteAsked(const std::string& log, std::span<const Digest> dige
   const auto reserved = index.Reserve(chunks);
   for (const ChunkId& chunk : chunks) {
     ASSIGN_OR_RETURN(const auto place, index.Find(chunk));
-    if (!place) continue;
-    index.Add([&](rocksdb::WriteBatch* batch) {
-      batch->Put(index.db().family(Family::kUnnamed), UnnamedKey(chunk),
-                 WaitsFromNow().append(kAskedMark));
-    });
+    if (place) index.MarkUnnamed(chunk, /*asked=*/true);
   }
   return index.Save();
 }

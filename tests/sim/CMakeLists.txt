@@ -43,9 +43,12 @@ add_test(NAME sim_seeds COMMAND kembar-sim --seeds 100 --base 1)
 add_test(NAME sim_documents COMMAND kembar-sim --documents 30)
 add_test(NAME sim_rot COMMAND kembar-sim --rot 50)
 add_test(NAME sim_release COMMAND kembar-sim --release 8)
-add_test(NAME sim_release_regression COMMAND kembar-sim --release 1 31)  # it once failed
 add_test(NAME sim_rot_regressions COMMAND kembar-sim --rot-regressions)
 # These seeds once failed.
+foreach(seed 31 4139347911000130)
+  add_test(NAME sim_release_seed_${seed} COMMAND kembar-sim --release 1 ${seed})
+  set_tests_properties(sim_release_seed_${seed} PROPERTIES LABELS sim)
+endforeach()
 foreach(seed 260051205 260062640 260065833 260074315 260078414)
   add_test(NAME sim_seed_${seed} COMMAND kembar-sim --seed ${seed})
   set_tests_properties(sim_seed_${seed} PROPERTIES LABELS sim)
@@ -63,5 +66,5 @@ add_test(NAME sim_fresh COMMAND kembar-sim --fresh 3000)  # tests/run.sh shows i
 set(long_sims sim_seeds_full sim_documents_full sim_rot_full sim_determinism_full sim_documents_mutants sim_fresh
   sim_release_full)
 set_tests_properties(sim_seeds sim_documents sim_rot sim_rot_regressions sim_scenarios sim_determinism sim_release
-                     sim_release_regression ${long_sims} PROPERTIES LABELS sim TIMEOUT 600)
+                     ${long_sims} PROPERTIES LABELS sim TIMEOUT 600)
 kembar_long(${long_sims})

@@ -420,6 +420,20 @@ TEST_F(BlobPacksTest, AReleaseKeepsWhatAnotherRecordOrAnUploadNeeds) {
   EXPECT_EQ(Held(6), "-h--h-");
 }
 
+TEST_F(BlobPacksTest, AChunkThatAnUploadNeedsStaysAlsoIfItWasRepairedMeanwhile) {
+  Fill(2);
+  Name({0, 1});
+  store_->NoteAsks("log", true);
+  ASSERT_TRUE(store_->NoteAsked("log", std::vector{Sha256({ChunkOf(0)})}).ok());
+  FlipInChunk(dir_, ChunkOf(0), 9);
+  FlipInChunk(dir_, ChunkOf(1), 9);
+  ASSERT_EQ(Held(2), "!!");
+  ASSERT_TRUE(Put(0).ok());
+  ASSERT_TRUE(Put(1).ok());
+  Release({0, 1});
+  EXPECT_EQ(Held(2), "h-");
+}
+
 TEST_F(BlobPacksTest, AllPacksThatAReleaseEmptiesGoInOneTurn) {
   Fill(40);
   std::vector<uint64_t> all(40);
