@@ -2,6 +2,7 @@
 #include "tools/documents/transfers.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "node/service/clock.h"
 #include "replicator/log/record.h"
@@ -252,8 +253,9 @@ Result<std::vector<ReadFileVersion>> Transfers::Await(client::Millis wait) {
     for (Slice& one : slices_) {
       if (has_ended(one) && IsRetryable(one.ensuring->result().code())) one.ensuring->Repeat();
     }
-    if (!IsRetryable(trouble_.code())) Clear();
-    return trouble_;
+    if (IsRetryable(trouble_.code())) return trouble_;
+    Clear();
+    return std::exchange(trouble_, {});  // the next slices have not failed
   }
   slice_bytes_ = NextSliceBytes(slice_bytes_, slice->sent, MonoNs() - slice->began_ns);
   std::vector<ReadFileVersion> files = std::move(slice->finished);

@@ -137,6 +137,8 @@ TEST_F(TransfersTest, AChunkOfAnEarlierSliceThatIsLostIsSentAgain) {
   Status status;
   ASSERT_TRUE(WaitUntil([&] { return !(status = Turn()).ok() || !arrived_.empty(); }));
   ASSERT_EQ(status.code(), Code::kGap);
+  line_.blocked = true;
+  EXPECT_EQ(Turn().ToString(), "ok") << "a new slice that is on its way has not failed";
   ExpectDumpArrives();
   EXPECT_EQ(transfers_.totals().sent, kDumpChunks + 1);
 }
