@@ -91,11 +91,16 @@ def shared_by(files):
 
 def alike_files(build):
     """Groups the files of the product that include much the same. Two groups are joined while that saves time."""
+    @functools.cache
+    def has_pch(file):
+        return "-include-pch" in without_common_headers(sources(build)[file])
+
+    @functools.cache
     def saving(files):
         return (len(files) - 1.5) * weight(shared_by(files)) if len(files) > 1 else 0
 
     def gain(pair):
-        same_start = len({"-include-pch" in without_common_headers(sources(build)[group[0]]) for group in pair}) == 1
+        same_start = has_pch(pair[0][0]) == has_pch(pair[1][0])
         return saving(pair[0] + pair[1]) - saving(pair[0]) - saving(pair[1]) if same_start else 0
 
     product = tuple(f"{ROOT}/{folder}/" for folder in PRODUCT)
