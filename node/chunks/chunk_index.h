@@ -27,6 +27,7 @@
 #include "node/service/mutex.h"
 #include "node/store/rocks_database.h"
 #include "replicator/content/ledger.h"
+#include "replicator/content/message.h"
 
 namespace kembar {
 
