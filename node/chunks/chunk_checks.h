@@ -17,6 +17,7 @@
 #include <string>
 #include <utility>
 
+#include "node/chunks/blob_store.h"
 #include "node/chunks/chunk_index.h"
 #include "node/chunks/pack_store.h"
 #include "node/service/mutex.h"

@@ -12,6 +12,7 @@
 #include <string_view>
 #include <vector>
 
+#include "node/chunks/blob_store.h"
 #include "node/chunks/chunk_index.h"
 
 namespace kembar::saved_ledgers {

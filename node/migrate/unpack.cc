@@ -5,6 +5,7 @@
 #include <memory>
 #include <vector>
 
+#include "node/chunks/blob_store.h"
 #include "node/chunks/chunk_index.h"
 #include "node/chunks/local_packs.h"
 #include "node/chunks/pack_format.h"

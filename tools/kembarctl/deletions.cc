@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <span>
 
+#include "replicator/log/record.h"
 #include "tools/recover/package_past.h"
 #include "tools/restore/sql.h"
 #include "tools/terminal/layout.h"

@@ -5,6 +5,7 @@
 #include <list>
 #include <utility>
 
+#include "node/service/clock.h"
 #include "replicator/log/record.h"
 #include "tools/client/writer_gate.h"
 #include "tools/read/log_reader.h"

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "replicator/base/utf8.h"
+#include "replicator/log/record.h"
 #include "tools/read/log_reader.h"
 
 namespace kembar::admin {

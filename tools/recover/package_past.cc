@@ -7,10 +7,12 @@
 #include <tuple>
 #include <utility>
 
+#include "node/service/language.h"
 #include "replicator/base/escape.h"
 #include "replicator/log/record.h"
 #include "replicator/schema/attachment.h"
 #include "replicator/schema/percent.h"
+#include "replicator/text/texts.h"
 #include "tools/capture/mapping.h"
 #include "tools/capture/path_pattern.h"
 #include "tools/client/ignored.h"

@@ -7,6 +7,7 @@
 
 #include "proto/wire/release.h"
 #include "proto/wire/signed_order.h"
+#include "replicator/log/record.h"
 #include "replicator/schema/protocols.h"
 #include "replicator/schema/release_order.h"
 
