@@ -176,6 +176,7 @@ void Transfers::Clear() {
   slices_.clear();
   finished_.clear();
   begun_.clear();
+  trouble_ = {};
 }
 
 uint64_t Transfers::SliceBytes() const {
@@ -253,9 +254,9 @@ Result<std::vector<ReadFileVersion>> Transfers::Await(client::Millis wait) {
     for (Slice& one : slices_) {
       if (has_ended(one) && IsRetryable(one.ensuring->result().code())) one.ensuring->Repeat();
     }
-    if (IsRetryable(trouble_.code())) return trouble_;
-    Clear();
-    return std::exchange(trouble_, {});  // the next slices have not failed
+    Status failure = trouble_;
+    if (!IsRetryable(failure.code())) Clear();
+    return failure;
   }
   slice_bytes_ = NextSliceBytes(slice_bytes_, slice->sent, MonoNs() - slice->began_ns);
   std::vector<ReadFileVersion> files = std::move(slice->finished);
