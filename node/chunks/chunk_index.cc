@@ -247,6 +247,7 @@ void ChunkIndex::MarkUnnamed(const ChunkId& chunk, bool asked) {
   const std::string key = UnnamedKey(chunk);
   if (!asked) {
     const auto before = db_->Get(Family::kUnnamed, key);
+    if (!before.ok()) LogError("chunks_unreadable error=\"{}\"", before.status().ToString());
     // An entry that cannot be read protects its chunk.
     asked = !before.ok() || WasAskedFor(before->value_or(""));
   }
