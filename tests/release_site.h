@@ -240,7 +240,7 @@ class ReleaseSite final : public ReleaseHost {
       if (news.released != nullptr && news.released->contains(document.index)) continue;
       for (const Digest& chunk : document.chunks) {
         references.emplace(chunk, document.index);
-        marks.erase(chunk);
+        if (document.index > news.ordered_to) marks.erase(chunk);
       }
     }
     ledger_ = step.position;

@@ -455,8 +455,8 @@ Status BlobStore::Remove(const std::string& log) {
 
 // ---- The ledgers of logs -----------------------------------------------------------------------
 
-Status BlobStore::SaveLedger(const std::string& log, const LedgerStep& step) {
-  return saved_ledgers::Save(parts_->index.get(), log, step);
+Status BlobStore::SaveLedger(const std::string& log, const LedgerStep& step, uint64_t ordered_to) {
+  return saved_ledgers::Save(parts_->index.get(), log, step, ordered_to);
 }
 
 Result<LedgerStep> BlobStore::LoadLedger(const std::string& log) const {

@@ -168,7 +168,8 @@ class BlobStore {
 
   // SaveLedger makes one step of a log's ledger durable. LoadLedger returns all saved steps as one
   // step, which lists only the documents and chunks that are missing here.
-  Status SaveLedger(const std::string& log, const LedgerStep& step);
+  // The records up to `ordered_to` do not end what NoteAsked has begun (see ReleaseNews).
+  Status SaveLedger(const std::string& log, const LedgerStep& step, uint64_t ordered_to = 0);
   Result<LedgerStep> LoadLedger(const std::string& log) const;
   // Takes these documents out of the saved ledger. No chunk is deleted.
   Status Unname(const std::string& log, std::span<const DocumentChunks> documents);

@@ -14,7 +14,8 @@ constexpr size_t kReferenceBytes = sizeof(Digest) + sizeof(uint64_t);
 
 }  // namespace
 
-Status Save(ChunkIndex* index, const std::string& log, const LedgerStep& step) {
+Status Save(ChunkIndex* index, const std::string& log, const LedgerStep& step,
+            uint64_t ordered_to) {
   const RocksDatabase& db = index->db();
   const std::string prefix = keys::LogPrefix(log);
   std::vector<std::string> cut;
@@ -33,6 +34,7 @@ Status Save(ChunkIndex* index, const std::string& log, const LedgerStep& step) {
     for (const DocumentChunks& document : step.documents) {
       for (const Digest& digest : document.chunks) {
         batch->Put(family, keys::WithNumber(ChunkKey({log, digest}), document.index), {});
+        if (document.index <= ordered_to) continue;
         batch->Delete(db.family(Family::kUnnamed), UnnamedKey({log, digest}));
       }
     }

@@ -17,7 +17,7 @@
 
 namespace kembar::saved_ledgers {
 
-Status Save(ChunkIndex* index, const std::string& log, const LedgerStep& step);
+Status Save(ChunkIndex* index, const std::string& log, const LedgerStep& step, uint64_t ordered_to);
 Result<LedgerStep> Load(ChunkIndex* index, const std::string& log);
 Status Unname(ChunkIndex* index, const std::string& log, std::span<const DocumentChunks> documents);
 // Deletes the ledgers of all logs. They are made again from the logs.

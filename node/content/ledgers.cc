@@ -119,10 +119,12 @@ void Ledgers::SetDamaged(const std::string& log,
 
 void Ledgers::SetReleases(const std::string& log, const ReleaseNews& news) {
   const MutexLock lock(&mutex_);
-  if (news.released == nullptr && news.cancelled.empty() && !logs_.contains(log)) return;
+  const bool is_empty = news.released == nullptr && news.cancelled.empty() && news.ordered_to == 0;
+  if (is_empty && !logs_.contains(log)) return;
   Log& own = logs_[log];
   own.released = news.released;
   own.agreed = news.agreed;
+  own.ordered_to = news.ordered_to;
   own.cancelled = news.cancelled;
 }
 
@@ -178,6 +180,7 @@ Status Ledgers::Forget(const std::string& log) {
 Status Ledgers::Take(const std::string& log, LedgerStep step) {
   MutexLock lock(&mutex_);
   uint64_t saved_to = logs_[log].saved_to;
+  const uint64_t ordered_to = logs_[log].ordered_to;
   if (const auto& released = logs_[log].released) {
     std::erase_if(step.documents,
                   [&](const DocumentChunks& one) { return released->contains(one.index); });
@@ -194,7 +197,7 @@ Status Ledgers::Take(const std::string& log, LedgerStep step) {
   // The step is saved first, so that after a restart the node knows at least what it has reported.
   if (step.cut || !step.documents.empty() ||
       step.position.index >= saved_to + kRecordsBetweenSaves) {
-    RETURN_IF_ERROR(blobs_->SaveLedger(log, step));
+    RETURN_IF_ERROR(blobs_->SaveLedger(log, step, ordered_to));
     saved_to = step.position.index;
   }
   lock.Lock();

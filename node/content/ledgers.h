@@ -110,6 +110,7 @@ class Ledgers final : public Fold {
     std::shared_ptr<const std::set<std::string>> damaged;
     std::shared_ptr<const std::map<uint64_t, std::string>> released;
     std::shared_ptr<const std::set<uint64_t>> agreed;
+    uint64_t ordered_to = 0;
     std::vector<std::string> cancelled;
   };
 

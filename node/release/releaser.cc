@@ -89,8 +89,8 @@ class Releaser::Host final : public ReleaseHost {
   }
 
   void Publish(const ReleaseNews& news) override {
+    owner_.ledgers_->SetReleases(log_, news);  // first, so that the ledger leaves the new marks
     owner_.blobs_->NoteAsks(log_, news.notes_asks);
-    owner_.ledgers_->SetReleases(log_, news);
     const MutexLock lock(&owner_.mutex_);
     owner_.LogOf(log_).alarms = news.alarms;
   }

@@ -116,6 +116,7 @@ Status ReleaseKeeper::Read(bool changed) {
   ASSIGN_OR_RETURN(ReleaseFacts facts, host_->Facts());
   stale_ = stale_ || facts.keys != facts_.keys || facts.status.epoch != facts_.status.epoch;
   facts_ = std::move(facts);
+  if (!begun_with_) begun_with_ = facts_.status.last_index;
   if (!stale_) return {};
   ASSIGN_OR_RETURN(book_, ReadReleaseBook(*store_, log_, facts_.status.commit_index, facts_.keys));
   stale_ = false;
@@ -133,6 +134,7 @@ void ReleaseKeeper::Publish() {
   news_.cancelled.clear();
   news_.alarms.clear();
   news_.notes_asks = false;
+  news_.ordered_to = 0;
   busy_ = stale_ || !joined_at_;
   size_t unsigned_alarms = 0;
   for (const auto& [id, order] : orders_) {
@@ -147,10 +149,16 @@ void ReleaseKeeper::Publish() {
         news_.cancelled.size() < kHoldingCancelledMax) {
       news_.cancelled.push_back(id);
     }
-    if (entry == nullptr) continue;
+    if (entry == nullptr) {
+      // After a start, the ledger may read the log before the book has the order.
+      if (is_signed)
+        news_.ordered_to = std::max(news_.ordered_to, begun_with_.value_or(UINT64_MAX));
+      continue;
+    }
     const ReleaseView view = ViewOf(*entry, order);
     const bool is_open = IsOpenRelease(view.state);
     news_.notes_asks = news_.notes_asks || is_open;
+    if (is_open) news_.ordered_to = std::max(news_.ordered_to, entry->ordered.index);
     busy_ = busy_ || is_open || MustAccept(*entry, order) || OwesDone(*entry, order);
     if (!is_open || MustAccept(*entry, order)) continue;
     if (!is_signed && ++unsigned_alarms > kUnsignedAlarmsMax) continue;

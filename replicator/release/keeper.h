@@ -31,6 +31,9 @@ struct ReleaseNews {
   std::shared_ptr<const std::set<uint64_t>> agreed;  // another site may have let these puts go
   std::vector<std::string> cancelled;                // for Holding::cancelled
   bool notes_asks = false;  // a chunk that an upload asks for must be marked; see Delete
+  // An open order may release the records up to this one. They must not take a chunk's mark away
+  // when the ledger reads them late or again, because the upload's own record is still to come.
+  uint64_t ordered_to = 0;
   std::vector<Alarm> alarms;
 };
 
@@ -170,6 +173,7 @@ class ReleaseKeeper {
   std::map<std::string, size_t> fitting_;  // how many puts each order adds to news_.released
   const int64_t begun_ms_;
   std::optional<uint64_t> joined_at_;
+  std::optional<uint64_t> begun_with_;  // the length of the log at the first look
   std::optional<int64_t> looked_ms_;
   uint64_t last_seen_ = UINT64_MAX;  // the log's last record at the look before this one
   ReleaseNews news_;

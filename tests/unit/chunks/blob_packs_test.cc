@@ -434,6 +434,19 @@ TEST_F(BlobPacksTest, AChunkThatAnUploadNeedsStaysAlsoIfItWasRepairedMeanwhile) 
   EXPECT_EQ(Held(2), "h-");
 }
 
+TEST_F(BlobPacksTest, OnlyARecordAfterTheOrderEndsTheWaitOfAnUpload) {
+  Fill(3);
+  const Digest waits = Sha256({ChunkOf(0)}), recorded = Sha256({ChunkOf(1)});
+  store_->NoteAsks("log", true);
+  ASSERT_TRUE(store_->NoteAsked("log", std::vector{waits, recorded}).ok());
+  const LedgerStep step{.position = {.index = 2},
+                        .documents = {{1, {waits, Sha256({ChunkOf(2)})}}, {2, {recorded}}}};
+  ASSERT_TRUE(store_->SaveLedger("log", step, /*ordered_to=*/1).ok());
+  ASSERT_TRUE(store_->Unname("log", step.documents).ok());
+  Release({0, 1, 2});
+  EXPECT_EQ(Held(3), "h--");
+}
+
 TEST_F(BlobPacksTest, AllPacksThatAReleaseEmptiesGoInOneTurn) {
   Fill(40);
   std::vector<uint64_t> all(40);

@@ -251,6 +251,23 @@ TEST_F(ReleaseKeeperTest, AContentStaysForANewUploadAndForAnUploadThatOnlyHasAsk
   EXPECT_THAT(View(&tebo_).other_paths, ElementsAre("c.sql"));
 }
 
+TEST_F(ReleaseKeeperTest, AContentStaysForAnUploadAlsoIfTheLedgerIsMadeAgain) {
+  Agree();
+  Pass(2);
+  for (ReleaseSite* site : both_) {
+    site->Ask(dump_);
+    ASSERT_TRUE(site->RestartLedger().ok());
+  }
+  ASSERT_TRUE(jambi_.Start().ok());  // its ledger reads the log before its keeper does
+  EXPECT_EQ(KeptAt(), "tebo jambi ");
+  for (ReleaseSite* site : both_) EXPECT_EQ(View(site).state, ReleaseState::kDone);
+  // The upload's own record ends the protection.
+  Upload("a/dump.sql", {dump_});
+  Remove("a/dump.sql");
+  Agree();
+  EXPECT_EQ(KeptAt(), "");
+}
+
 TEST_F(ReleaseKeeperTest, AQuarantinedRecordKeepsItsContent) {
   Agree();
   jambi_.Add(FrameOfDraft(DraftOfFile("lost.pdf", {dump_}), jambi_.size() + 1, kFirstEpoch, 999));
