@@ -105,7 +105,8 @@ class ReleaseSite final : public ReleaseHost {
     if (chunks.insert(chunk).second) marks.emplace(chunk, Mark::kStored);
   }
   void Ask(const Digest& chunk) {
-    if (news.notes_asks && chunks.contains(chunk)) marks[chunk] = Mark::kAsked;
+    const bool is_known = chunks.contains(chunk) || !DocumentsWith(chunk)->empty();
+    if (news.notes_asks && is_known) marks[chunk] = Mark::kAsked;
   }
   std::set<Digest> Lacks() const {
     std::set<Digest> lacks;

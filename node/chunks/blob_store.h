@@ -121,7 +121,7 @@ class BlobStore {
   // Keeps these chunks for another week, so that a record can still name them (see CollectUnnamed).
   Status Renew(const std::string& log, std::span<const Digest> digests);
   // An upload calls NoteAsked before it looks whether chunks are held. While NoteAsks is on, that
-  // keeps them from DeleteReleased, until a record names them or a week has passed.
+  // keeps them from DeleteReleased, until a newer record names them or a week has passed.
   void NoteAsks(const std::string& log, bool on);
   Status NoteAsked(const std::string& log, std::span<const Digest> digests);
   // See ReleaseHost::Delete. The saved ledger must cover all records. `digests` are ascending.
@@ -168,7 +168,7 @@ class BlobStore {
 
   // SaveLedger makes one step of a log's ledger durable. LoadLedger returns all saved steps as one
   // step, which lists only the documents and chunks that are missing here.
-  // The records up to `ordered_to` do not end what NoteAsked has begun (see ReleaseNews).
+  // The records up to `ordered_to` do not remove the marks of NoteAsked (see ReleaseNews).
   Status SaveLedger(const std::string& log, const LedgerStep& step, uint64_t ordered_to = 0);
   Result<LedgerStep> LoadLedger(const std::string& log) const;
   // Takes these documents out of the saved ledger. No chunk is deleted.

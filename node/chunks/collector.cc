@@ -55,7 +55,8 @@ void Collector::NoteAsks(const std::string& log, bool on) {
   if (on) noting_.insert(log);
 }
 
-// A chunk that is not held gets no mark. It is stored anew, and its upload asks once more.
+// A mirror is asked only once, so a chunk that it still lacks needs the mark too. A digest that is
+// neither held nor named gets none, because a peer could fill the disk with such marks.
 Status Collector::NoteAsked(const std::string& log, std::span<const Digest> digests) {
   {
     const MutexLock lock(&asks_mutex_);
@@ -67,7 +68,11 @@ Status Collector::NoteAsked(const std::string& log, std::span<const Digest> dige
   const auto reserved = index.Reserve(chunks);
   for (const ChunkId& chunk : chunks) {
     ASSIGN_OR_RETURN(const auto place, index.Find(chunk));
-    if (place) index.MarkUnnamed(chunk, /*asked=*/true);
+    if (!place) {
+      ASSIGN_OR_RETURN(const auto documents, saved_ledgers::DocumentsWith(index.db(), chunk));
+      if (documents.empty()) continue;
+    }
+    index.MarkUnnamed(chunk, /*asked=*/true);
   }
   return index.Save();
 }

@@ -89,7 +89,7 @@ class Releaser::Host final : public ReleaseHost {
   }
 
   void Publish(const ReleaseNews& news) override {
-    owner_.ledgers_->SetReleases(log_, news);  // first, so that the ledger leaves the new marks
+    owner_.ledgers_->SetReleases(log_, news);  // first, so that later steps leave the new marks
     owner_.blobs_->NoteAsks(log_, news.notes_asks);
     const MutexLock lock(&owner_.mutex_);
     owner_.LogOf(log_).alarms = news.alarms;

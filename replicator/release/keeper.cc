@@ -116,7 +116,7 @@ Status ReleaseKeeper::Read(bool changed) {
   ASSIGN_OR_RETURN(ReleaseFacts facts, host_->Facts());
   stale_ = stale_ || facts.keys != facts_.keys || facts.status.epoch != facts_.status.epoch;
   facts_ = std::move(facts);
-  if (!begun_with_) begun_with_ = facts_.status.last_index;
+  begun_with_ = std::min(begun_with_, facts_.status.last_index);
   if (!stale_) return {};
   ASSIGN_OR_RETURN(book_, ReadReleaseBook(*store_, log_, facts_.status.commit_index, facts_.keys));
   stale_ = false;
@@ -151,8 +151,7 @@ void ReleaseKeeper::Publish() {
     }
     if (entry == nullptr) {
       // After a start, the ledger may read the log before the book has the order.
-      if (is_signed)
-        news_.ordered_to = std::max(news_.ordered_to, begun_with_.value_or(UINT64_MAX));
+      if (is_signed) news_.ordered_to = std::max(news_.ordered_to, begun_with_);
       continue;
     }
     const ReleaseView view = ViewOf(*entry, order);

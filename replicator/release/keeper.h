@@ -173,7 +173,7 @@ class ReleaseKeeper {
   std::map<std::string, size_t> fitting_;  // how many puts each order adds to news_.released
   const int64_t begun_ms_;
   std::optional<uint64_t> joined_at_;
-  std::optional<uint64_t> begun_with_;  // the length of the log at the first look
+  uint64_t begun_with_ = UINT64_MAX;  // no later record was in the log at the start
   std::optional<int64_t> looked_ms_;
   uint64_t last_seen_ = UINT64_MAX;  // the log's last record at the look before this one
   ReleaseNews news_;

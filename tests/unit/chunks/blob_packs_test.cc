@@ -434,6 +434,16 @@ TEST_F(BlobPacksTest, AChunkThatAnUploadNeedsStaysAlsoIfItWasRepairedMeanwhile) 
   EXPECT_EQ(Held(2), "h-");
 }
 
+TEST_F(BlobPacksTest, AChunkThatAnUploadNeedsStaysAlsoIfItCameAfterTheQuestion) {
+  Fill(1);
+  Name({0, 1});
+  store_->NoteAsks("log", true);
+  ASSERT_TRUE(store_->NoteAsked("log", std::vector{Sha256({ChunkOf(1)})}).ok());
+  ASSERT_TRUE(Put(1).ok());
+  Release({0, 1});
+  EXPECT_EQ(Held(2), "-h");
+}
+
 TEST_F(BlobPacksTest, OnlyARecordAfterTheOrderEndsTheWaitOfAnUpload) {
   Fill(3);
   const Digest waits = Sha256({ChunkOf(0)}), recorded = Sha256({ChunkOf(1)});
