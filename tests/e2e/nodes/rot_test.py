@@ -108,10 +108,12 @@ class Rot(RotCase):
                 return file.readline().split()
 
         # Three days ago: a pass is due, and is not late. It reads 1 MiB a second.
-        text = f"{int(time.time() - 3 * 86_400) * 10**6} 0 0 0 x\n"
+        # It has come to its last part. A file of the earlier parts takes longer than the node runs here.
+        scrubbed, begun = (str(int(time.time() - ago) * 10**6) for ago in (3 * 86_400, 60))
+        text = f"{scrubbed} {begun} 4 0 x\n"
 
         def stopped_among_the_chunks():
-            if place()[1] == "0":  # no pass is under way
+            if place()[1] != begun:  # that pass is not under way
                 with open(path, "w", encoding="ascii") as file:
                     file.write(text + hashlib.sha256(text.encode()).hexdigest() + "\n")
             self.jambi.start()
@@ -119,8 +121,8 @@ class Rot(RotCase):
             self.assertEqual(self.jambi.terminate(), 0)
             return place()[2] == "4" and place()[4] != "x" and place()
 
-        scrubbed, begun, *_ = wait_for("a stop within the last part of a pass", stopped_among_the_chunks, 60)
-        self.assertEqual(f"{scrubbed} 0 0 0 x\n", text)
+        stopped = wait_for("a stop within the last part of a pass", stopped_among_the_chunks, 60)
+        self.assertEqual(stopped[:2], [scrubbed, begun])
         self.cluster.configure(node="scrub_every_s = 300000")  # now it is late, and hurries
         self.jambi.start()
         wait_for("that same pass to end", lambda: place()[:2] == [begun, "0"])
