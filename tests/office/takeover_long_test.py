@@ -94,7 +94,14 @@ class TakeoverTest(OfficeTest):
         refused = self.jambi.try_shell(printed(RUNBOOK, "kembarctl takeover --to jambi --without tebo") + " --yes")
         self.assertEqual((refused.code, self.status(self.jambi)["primary"]), (1, "tebo"), str(refused))
         self.assertIn("ip route add blackhole", refused.err)
+
+        def ended_links():
+            return self.jambi.shell("journalctl _COMM=kembard").count("link_down peer=tebo")
+
+        before = ended_links()
         self.jambi.shell(cut_off)
+        self.assertIn("Wait half a minute", text_of(RUNBOOK))
+        wait_for("the link to end within the runbook's wait", lambda: ended_links() > before, 30, poll_s=1)
         self.step("Tebo lives, and is cut off")
         yield
         self.tebo.power_off()
