@@ -100,7 +100,7 @@ class TakeoverTest(OfficeTest):
 
         before = ended_links()
         self.jambi.shell(cut_off)
-        self.assertIn("Wait half a minute", text_of(RUNBOOK))
+        self.assertIn("Wait half a minute", text_of("docs/guide/08-take-over.md"))
         wait_for("the link to end within the runbook's wait", lambda: ended_links() > before, 30, poll_s=1)
         self.step("Tebo lives, and is cut off")
         yield
