@@ -278,8 +278,8 @@ Status CheckLost(const std::vector<NodeFact>& nodes, const Request& request, int
   for (const std::string& name : request.without) {
     const NodeFact* const lost = FindNode(nodes, name);
     const Msg way_out =
-        Msg("If an attacker has that server, first cut it off at each other site: ip route add "
-            "blackhole {}",
+        Msg("If an attacker has that server, cut it off at each other site, and wait half a "
+            "minute: ip route add blackhole {}",
             {HostOfNode(lost)});
     if (Answers(lost) || (lost != nullptr && !lost->refusal.empty())) {
       const std::string command = request.command == "failover" ? "switchover" : request.command;
