@@ -419,8 +419,8 @@ Status BlobStore::Keep(const std::string& log, std::span<const Digest> digests) 
   return parts_->collector->Keep(log, digests);
 }
 
-Status BlobStore::CollectUnnamed(const std::string& log, int64_t now_us) {
-  return parts_->collector->CollectUnnamed(log, now_us);
+Status BlobStore::CollectUnnamed(const std::string& log, int64_t now_us, const Spare& spare) {
+  return parts_->collector->CollectUnnamed(log, now_us, spare);
 }
 
 Result<uint64_t> BlobStore::MoveOldChunks(size_t bytes_max) {

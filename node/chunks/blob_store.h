@@ -128,9 +128,10 @@ class BlobStore {
   Status DeleteReleased(const std::string& log, std::span<const Digest> digests, bool again);
   // Keeps these chunks for ever, although no record of the log names them.
   Status Keep(const std::string& log, std::span<const Digest> digests);
-  // Deletes the log's chunks that no record has named within a week. The saved ledger must cover
-  // all records.
-  Status CollectUnnamed(const std::string& log, int64_t now_us);
+  // Deletes the log's chunks that the saved ledger has not named within a week. If there are any,
+  // `spare` first takes out those that other records need; these wait for another week.
+  using Spare = std::function<Status(std::set<Digest>* chunks)>;
+  Status CollectUnnamed(const std::string& log, int64_t now_us, const Spare& spare = {});
   // Call this once in a second. It saves the index, seals packs that the store of packs asks for,
   // and moves the chunks out of some packs that have deleted or damaged ones. A later call deletes
   // these packs.

@@ -97,7 +97,8 @@ Status Collector::Keep(const std::string& log, std::span<const Digest> digests) 
   return index.Save();
 }
 
-Status Collector::CollectUnnamed(const std::string& log, int64_t now_us) {
+Status Collector::CollectUnnamed(const std::string& log, int64_t now_us,
+                                 const BlobStore::Spare& spare) {
   ChunkIndex& index = *parts_.index;
   RETURN_IF_ERROR(index.Save());
   const int64_t before_us = now_us - kUnnamedUs;
@@ -108,28 +109,36 @@ Status Collector::CollectUnnamed(const std::string& log, int64_t now_us) {
     old.push_back(DigestFromBytes(scan.rest()));
   }
   RETURN_IF_ERROR(scan.status());
-  ASSIGN_OR_RETURN(const Collected done, Collect(log, old, [before_us](std::string_view value) {
-                     return WaitsFromBefore(value, before_us);
-                   }));
+  const IsDue is_due = [before_us](std::string_view value) {
+    return WaitsFromBefore(value, before_us);
+  };
+  // Most of them came after their record. The other records are read only for the rest.
+  ASSIGN_OR_RETURN(Collected found, Collect(log, old, is_due, Unnamed::kList));
+  std::set<Digest> unneeded(found.listed.begin(), found.listed.end());
+  if (spare && !unneeded.empty()) RETURN_IF_ERROR(spare(&unneeded));
+  std::erase_if(found.listed, [&unneeded](const Digest& one) { return unneeded.contains(one); });
+  RETURN_IF_ERROR(Renew(log, found.listed));
+  old.assign(unneeded.begin(), unneeded.end());
+  ASSIGN_OR_RETURN(const Collected done, Collect(log, old, is_due));
   return done.had_old ? index.db().Compact(Family::kChunks, keys::LogPrefix(log)) : Status();
 }
 
 Result<Collector::Collected> Collector::Collect(const std::string& log,
                                                 std::span<const Digest> digests,
-                                                const IsDue& is_due) {
+                                                const IsDue& is_due, Unnamed unnamed) {
   Collected done;
   while (!digests.empty()) {
     const size_t count = std::min(kCollectedTogether, digests.size());
     std::set<ChunkId> chunks;
     for (const Digest& digest : digests.first(count)) chunks.insert({log, digest});
-    RETURN_IF_ERROR(CollectSome(chunks, is_due, &done));
+    RETURN_IF_ERROR(CollectSome(chunks, is_due, unnamed, &done));
     digests = digests.subspan(count);
   }
   return done;
 }
 
 // The ledger replaces a chunk's time by its record in one write. So the time is read first.
-Status Collector::CollectSome(const std::set<ChunkId>& chunks, const IsDue& is_due,
+Status Collector::CollectSome(const std::set<ChunkId>& chunks, const IsDue& is_due, Unnamed unnamed,
                               Collected* done) {
   ChunkIndex& index = *parts_.index;
   const auto reserved = index.Reserve(chunks);
@@ -138,6 +147,10 @@ Status Collector::CollectSome(const std::set<ChunkId>& chunks, const IsDue& is_d
     ASSIGN_OR_RETURN(const auto since, index.db().Get(Family::kUnnamed, UnnamedKey(chunk)));
     if (!is_due(since.value_or(""))) continue;
     ASSIGN_OR_RETURN(const auto documents, saved_ledgers::DocumentsWith(index.db(), chunk));
+    if (documents.empty() && unnamed == Unnamed::kList) {
+      done->listed.push_back(chunk.digest);
+      continue;
+    }
     ASSIGN_OR_RETURN(const auto place, index.Find(chunk));
     if (documents.empty()) {
       index.Change(chunk, place, std::nullopt);

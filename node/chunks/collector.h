@@ -17,6 +17,7 @@
 #include <utility>
 #include <vector>
 
+#include "node/chunks/blob_store.h"
 #include "node/chunks/chunk_checks.h"
 #include "node/chunks/chunk_index.h"
 #include "node/chunks/pack_writer.h"
@@ -40,7 +41,7 @@ class Collector {
   // These are those of BlobStore.
   Status Renew(const std::string& log, std::span<const Digest> digests);
   Status Keep(const std::string& log, std::span<const Digest> digests);
-  Status CollectUnnamed(const std::string& log, int64_t now_us);
+  Status CollectUnnamed(const std::string& log, int64_t now_us, const BlobStore::Spare& spare);
   Result<uint64_t> MoveOldChunks(size_t bytes_max);
   void NoteAsks(const std::string& log, bool on);
   Status NoteAsked(const std::string& log, std::span<const Digest> digests);
@@ -55,13 +56,16 @@ class Collector {
   struct Collected {
     std::set<std::string> gone;  // the keys of the chunks that no record names
     bool had_old = false;        // one of them was in a blob file
+    std::vector<Digest> listed;  // with Unnamed::kList, the chunks that would have gone
   };
+  enum class Unnamed : uint8_t { kDelete, kList };
   // Deletes the chunks that no record names. `is_due` gets the value of a chunk's UnnamedKey, or an
   // empty text.
   using IsDue = std::function<bool(std::string_view waits_from)>;
   Result<Collected> Collect(const std::string& log, std::span<const Digest> digests,
-                            const IsDue& is_due);
-  Status CollectSome(const std::set<blob::ChunkId>& chunks, const IsDue& is_due, Collected* done);
+                            const IsDue& is_due, Unnamed unnamed = Unnamed::kDelete);
+  Status CollectSome(const std::set<blob::ChunkId>& chunks, const IsDue& is_due, Unnamed unnamed,
+                     Collected* done);
   std::set<PackId> Replaceable() const;
   // Appends these chunks of one log to its open pack.
   Status Move(std::vector<HeldChunk> chunks);

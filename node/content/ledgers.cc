@@ -7,6 +7,7 @@
 #include "node/service/clock.h"
 #include "node/service/log.h"
 #include "node/service/refusals.h"
+#include "replicator/content/outside_ledger.h"
 #include "replicator/log/merkle.h"
 #include "replicator/release/keeper.h"
 #include "replicator/schema/limits.h"
@@ -33,7 +34,7 @@ Status Ledgers::Start() {
     logs_[log].saved_to = saved.position.index;
   }
   thread_.Every(std::chrono::milliseconds(options_.turn_ms), [this] { SayWhatIsDue(); });
-  thread_.Every(kCollectEvery, [this] { CollectUnnamed(); });
+  thread_.Every(kCollectEvery, [this] { CollectUnnamed(WallUs()); });
   return {};
 }
 
@@ -55,11 +56,18 @@ void Ledgers::SayWhatIsDue() {
 
 // A ledger that is behind does not know all chunks that records name, so its log is skipped. This
 // also deletes chunks that another node sent for a log just while the log was removed.
-void Ledgers::CollectUnnamed() {
-  for (const auto& [log, held] : blobs_->Stats().logs) {
-    if (blobs_->doubtful() || applied(log).index != engine_->CommitIndex(log)) continue;
+void Ledgers::CollectUnnamed(int64_t now_us) {
+  for (const auto& held : blobs_->Stats().logs) {
+    const std::string& log = held.first;
+    const uint64_t covered = Covers(log);
+    if (blobs_->doubtful() || covered != engine_->CommitIndex(log)) continue;
     if (FirstUnreadable(log) != 0) continue;  // that record may name chunks
-    const Status done = blobs_->CollectUnnamed(log, WallUs());
+    const Status done = blobs_->CollectUnnamed(log, now_us, [&](std::set<Digest>* chunks) {
+      if (Covers(log) < covered) {
+        return Status(Code::kUnavailable, Msg("the ledger of documents has begun again"));
+      }
+      return SpareOutsideLedger({*engine_->store(), log, covered}, chunks);
+    });
     if (!done.ok()) LogError("chunks_not_collected log={} error=\"{}\"", log, done.ToString());
   }
 }

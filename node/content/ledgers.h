@@ -55,6 +55,8 @@ class Ledgers final : public Fold {
   // Reads what was saved. The engine must run, and nobody may put chunks yet.
   Status Start();
   void Stop() { thread_.Stop(); }
+  // Deletes the chunks that have waited a week for a record. After Start, it runs every hour.
+  void CollectUnnamed(int64_t now_us);
 
   // The methods of Fold.
   Applied applied(const std::string& log) const override;
@@ -115,7 +117,6 @@ class Ledgers final : public Fold {
   };
 
   void SayWhatIsDue();
-  void CollectUnnamed();
   Status Take(const std::string& log, LedgerStep step) REQUIRES(stepping_);
   void Say(const std::string& log, size_t logs_lacking);
 

@@ -20,7 +20,6 @@ namespace kembar {
 namespace {
 
 constexpr size_t kSurveyedTogether = 256;
-constexpr size_t kQuarantineReadBytes = size_t{4} << 20;
 constexpr int kAttachmentLevelsMax = 8;
 
 // Adds the versions of the items with this prefix that `wanted` accepts.
@@ -60,36 +59,6 @@ Status AddLongPathsIn(const LogAsOf& log, const std::string& folder, VersionsOfP
   if (items.empty()) return {};
   return AddVersionsOf(
       log, query, [&items](const std::string& item) { return items.contains(item); }, found);
-}
-
-// Visits the quarantined records. `each` gets the number of their set, and their frame.
-using QuarantinedVisitor = std::function<Status(uint64_t, const RecordView&, std::string_view)>;
-Status ForEachQuarantinedRecord(const LogAsOf& log, const QuarantinedVisitor& each) {
-  ASSIGN_OR_RETURN(const std::vector<QuarantineInfo> sets, log.store.Quarantines(log.log));
-  for (const QuarantineInfo& set : sets) {
-    for (uint64_t next = set.first_index; next <= set.last_index;) {
-      ASSIGN_OR_RETURN(const std::vector<std::string> frames,
-                       log.store.QuarantinedFrames(log.log, set.id, next, kQuarantineReadBytes));
-      if (frames.empty()) break;
-      for (const std::string& frame : frames) {
-        ASSIGN_OR_RETURN(const RecordView record, ViewRecord(frame));
-        RETURN_IF_ERROR(each(set.id, record, frame));
-      }
-      next += frames.size();
-    }
-  }
-  return {};
-}
-
-// A repair may move records to quarantine that come back from the primary. These are not lost.
-bool IsAlsoInLog(const LogAsOf& log, uint64_t index, std::string_view frame) {
-  bool equal = false;
-  const auto compare = [&](uint64_t /*index*/, std::string_view held) {
-    equal = held == frame;
-    return true;
-  };
-  return index > 0 && index <= log.index &&
-         log.store.Pick(log.log, std::span(&index, 1), compare).ok() && equal;
 }
 
 std::vector<Digest> SurveyedChunksOf(const RecordView& record, const ReleaseSurvey& survey) {
@@ -309,20 +278,10 @@ Status CheckNobodyNeeds(const LogAsOf& log, const ReleaseSurvey& survey, const s
 
 Result<std::vector<Digest>> ChunksOutsideQuarantine(const LogAsOf& log,
                                                     const ReleaseSurvey& survey) {
-  std::set<Digest> kept;
-  RETURN_IF_ERROR(ForEachQuarantinedRecord(
-      log, [&](uint64_t /*set*/, const RecordView& record, std::string_view frame) {
-        const std::vector<Digest> named = SurveyedChunksOf(record, survey);
-        if (!named.empty() && !IsAlsoInLog(log, record.index, frame)) {
-          kept.insert(named.begin(), named.end());
-        }
-        return Status();
-      }));
-  std::vector<Digest> others;
-  for (const auto& [digest, size] : survey.chunks) {
-    if (!kept.contains(digest)) others.push_back(digest);
-  }
-  return others;
+  std::set<Digest> others;
+  for (const auto& [digest, size] : survey.chunks) others.insert(digest);
+  RETURN_IF_ERROR(SpareQuarantined(log, &others));
+  return std::vector<Digest>(others.begin(), others.end());
 }
 
 Status CheckNoIncident(const LogAsOf& log) {

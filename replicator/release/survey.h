@@ -15,17 +15,11 @@
 #include <string>
 #include <vector>
 
+#include "replicator/content/outside_ledger.h"
 #include "replicator/log/store.h"
 #include "replicator/schema/document.h"
 
 namespace kembar {
-
-// One log of a store, up to a record.
-struct LogAsOf {
-  const Store& store;
-  const std::string& log;
-  uint64_t index = 0;
-};
 
 struct VersionsOfPath {
   struct Put {

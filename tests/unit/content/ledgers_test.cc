@@ -6,7 +6,10 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "node/service/clock.h"
 #include "node/view/follower.h"
+#include "replicator/base/time.h"
+#include "replicator/log/merkle.h"
 #include "replicator/release/keeper.h"
 #include "tests/unit/chunks/damage.h"
 #include "tests/unit/chunks/payload.h"
@@ -267,6 +270,59 @@ TEST_F(LedgersTest, AReleasedPutIsNotMissingAlsoWhenTheLogIsReadAgain) {
   EXPECT_THAT(Missing(), ElementsAre(b, c));
   EXPECT_EQ(ledgers_->DeleteReleased("log", document.chunks, false, c + 1).code(),
             Code::kUnavailable);
+}
+
+// The log ends with a record that is stored but not committed, so the ledger has not read it.
+class LedgersCollectTest : public LedgersTest {
+ protected:
+  void SetUp() override {
+    committed_ = Record("a", "committed");
+    Start();
+    ASSERT_TRUE(Checked(committed_));
+    for (const char* content : {"committed", "late", "forgotten"}) Put(content);
+    Recovered log = *node_.store.Recover("log");
+    const std::string frame =
+        EncodeRecord({.index = committed_ + 1,
+                      .epoch = log.history.LastEpoch(),
+                      .time_us = log.last_time_us,
+                      .kind = RecordKind::kPut,
+                      .source = "uji",
+                      .position = ++position_,
+                      .package = "paket/1",
+                      .item = "document/b",
+                      .payload = DocumentPayload("b", 4, {Sha256({"late"})})});
+    FrameBatch batch{.first_index = committed_ + 1, .prev_root = log.frontier.Root()};
+    LogWrite write{.log = "log"};
+    log.frontier.Append(merkle::HashLeaf(frame), &write.nodes);
+    batch.frames = {frame};
+    batch.bytes = frame.size();
+    batch.root = log.frontier.Root();
+    write.batch = std::make_shared<FrameBatch>(std::move(batch));
+    ASSERT_TRUE(node_.store.Write({&write, 1}).ok());
+  }
+  std::vector<std::string> HeldAfterAWeek() {
+    ledgers_->CollectUnnamed(WallUs() + 8 * kDayUs);
+    std::vector<std::string> held{"committed", "late", "forgotten"};
+    std::erase_if(held, [this](auto& one) { return !blobs_->Get("log", Sha256({one})).ok(); });
+    return held;
+  }
+
+  uint64_t committed_ = 0;
+};
+
+TEST_F(LedgersCollectTest, TheContentOfARecordThatWaitsForAMirrorStays) {
+  EXPECT_THAT(HeldAfterAWeek(), ElementsAre("committed", "late"));
+}
+
+TEST_F(LedgersCollectTest, TheContentOfAQuarantinedRecordStays) {
+  const LogWrite cut{.log = "log", .truncate = Truncation{.after = committed_}};
+  ASSERT_TRUE(node_.store.Write({&cut, 1}).ok());
+  EXPECT_THAT(HeldAfterAWeek(), ElementsAre("committed", "late"));
+}
+
+TEST_F(LedgersCollectTest, NothingGoesWhileARecordCannotBeRead) {
+  ASSERT_TRUE(node_.store.CorruptFrame("log", committed_ + 1));
+  EXPECT_THAT(HeldAfterAWeek(), ElementsAre("committed", "late", "forgotten"));
 }
 
 }  // namespace
