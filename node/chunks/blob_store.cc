@@ -387,10 +387,6 @@ Rescue& BlobStore::files() const { return *parts_->files; }
 
 // ---- Giving room back --------------------------------------------------------------------------
 
-Status BlobStore::Renew(const std::string& log, std::span<const Digest> digests) {
-  return parts_->collector->Renew(log, digests);
-}
-
 void BlobStore::NoteAsks(const std::string& log, bool on) { parts_->collector->NoteAsks(log, on); }
 
 Status BlobStore::NoteAsked(const std::string& log, std::span<const Digest> digests) {

@@ -118,10 +118,9 @@ class BlobStore {
   Result<std::vector<Digest>> Missing(const std::string& log,
                                       std::span<const Digest> digests) const;
 
-  // Keeps these chunks for another week, so that a record can still name them (see CollectUnnamed).
-  Status Renew(const std::string& log, std::span<const Digest> digests);
-  // An upload calls NoteAsked before it looks whether chunks are held. While NoteAsks is on, that
-  // keeps them from DeleteReleased, until a newer record names them or a week has passed.
+  // An upload calls NoteAsked before it looks whether chunks are held. That keeps them from
+  // CollectUnnamed for another week. While NoteAsks is on, it also keeps them from DeleteReleased,
+  // until a newer record names them or a week has passed.
   void NoteAsks(const std::string& log, bool on);
   Status NoteAsked(const std::string& log, std::span<const Digest> digests);
   // See ReleaseHost::Delete. The saved ledger must cover all records. `digests` are ascending.

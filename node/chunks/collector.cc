@@ -58,6 +58,7 @@ void Collector::NoteAsks(const std::string& log, bool on) {
 // A mirror is asked only once, so a chunk that it still lacks needs the mark too. A digest that is
 // neither held nor named gets none, because a peer could fill the disk with such marks.
 Status Collector::NoteAsked(const std::string& log, std::span<const Digest> digests) {
+  RETURN_IF_ERROR(Renew(log, digests));
   {
     const MutexLock lock(&asks_mutex_);
     if (!noting_.contains(log)) return {};

@@ -39,7 +39,6 @@ class Collector {
   explicit Collector(Parts parts) : parts_(std::move(parts)) {}
 
   // These are those of BlobStore.
-  Status Renew(const std::string& log, std::span<const Digest> digests);
   Status Keep(const std::string& log, std::span<const Digest> digests);
   Status CollectUnnamed(const std::string& log, int64_t now_us, const BlobStore::Spare& spare);
   Result<uint64_t> MoveOldChunks(size_t bytes_max);
@@ -66,6 +65,8 @@ class Collector {
                             const IsDue& is_due, Unnamed unnamed = Unnamed::kDelete);
   Status CollectSome(const std::set<blob::ChunkId>& chunks, const IsDue& is_due, Unnamed unnamed,
                      Collected* done);
+  // Begins the week again for those chunks that have waited more than a day.
+  Status Renew(const std::string& log, std::span<const Digest> digests);
   std::set<PackId> Replaceable() const;
   // Appends these chunks of one log to its open pack.
   Status Move(std::vector<HeldChunk> chunks);

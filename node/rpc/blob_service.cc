@@ -35,7 +35,6 @@ struct BlobService final : v1::Blob::WithAsyncMethod_Ensure<v1::Blob::Service> {
                        v1::MissingResponse* response) override {
     return parts.gate->Serve(call, Right::kAppend, request->log(), [&](const std::string& log) {
       ASSIGN_OR_RETURN(const std::vector<Digest> digests, ReadDigests(*request));
-      RETURN_IF_ERROR(parts.blobs->Renew(log, digests));
       RETURN_IF_ERROR(parts.blobs->NoteAsked(log, digests));
       ASSIGN_OR_RETURN(const std::vector<Digest> missing, parts.blobs->Missing(log, digests));
       for (const Digest& digest : missing) response->add_digests(std::string(AsBytes(digest)));

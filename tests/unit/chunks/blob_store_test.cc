@@ -15,6 +15,7 @@
 #include <random>
 #include <thread>
 
+#include "node/chunks/chunk_index.h"
 #include "node/migrate/unpack.h"
 #include "node/service/clock.h"
 #include "node/store/format.h"
@@ -23,6 +24,7 @@
 #include "tests/unit/chunks/noise.h"
 #include "tests/unit/store/crash_child.h"
 #include "tests/unit/store/logged_lines.h"
+#include "tests/unit/store/open_store.h"
 #include "tests/unit/store/rocks_test_util.h"
 #include "tests/unit/store/watched_syncs.h"
 
@@ -247,6 +249,24 @@ TEST_F(BlobStoreTest, ChunksThatNoRecordNamesAreCollected) {
   EXPECT_THAT(*store->Missing("log", std::vector{named, forgotten, late}), ElementsAre(forgotten));
   EXPECT_EQ(store->Stats().logs.at("log").chunks, 2u);
   EXPECT_EQ(*PutOne(*store, "forgotten"), forgotten);
+}
+
+TEST_F(BlobStoreTest, AChunkThatIsAskedForOrSparedWaitsAnotherWeek) {
+  const std::vector<Digest> digests = Fill(0, 3);
+  Tamper(dir(), [&](rocksdb::DB* db, const auto& /*family*/) {
+    const std::string long_ago = keys::WithNumber({}, 1);
+    for (const Digest& digest : digests) {
+      ASSERT_TRUE(db->Put({}, UnnamedKey({"log", digest}), long_ago).ok());
+    }
+  });
+  auto store = Open();
+  ASSERT_FINE(store->NoteAsked("log", std::vector{digests[0]}));
+  ASSERT_FINE(store->CollectUnnamed("log", WallUs(), [&](std::set<Digest>* chunks) {
+    chunks->erase(digests[1]);
+    return Status();
+  }));
+  ASSERT_FINE(store->CollectUnnamed("log", WallUs()));
+  EXPECT_THAT(*store->Missing("log", digests), ElementsAre(digests[2]));
 }
 
 // ---- Damage ----
