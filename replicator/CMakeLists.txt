@@ -3,7 +3,7 @@
 # those before it.
 file(GLOB BASE_SOURCES CONFIGURE_DEPENDS base/*.cc)
 add_library(kembar_base STATIC ${BASE_SOURCES})
-target_link_libraries(kembar_base PUBLIC kembar_warnings PRIVATE OpenSSL::Crypto)
+target_link_libraries(kembar_base PUBLIC kembar_warnings PRIVATE OpenSSL::Crypto nlohmann_json::nlohmann_json)
 if(CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
   find_library(IPSEC_MB IPSec_MB REQUIRED)
   target_link_libraries(kembar_base PRIVATE ${IPSEC_MB})
@@ -12,6 +12,8 @@ endif()
 set_source_files_properties(base/many_digests.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 # By itself in the archive, for the simulator has a CheckFailed of its own.
 set_source_files_properties(base/check.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+# By itself, because the other files of this library are much quicker to compile.
+set_source_files_properties(base/json.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 # What items and payloads mean.
 find_package(nlohmann_json REQUIRED)

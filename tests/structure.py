@@ -114,6 +114,12 @@ BANNED = [
     (re.compile(r"\bFIXME\b|\bTODO\b|\bXXX\b"), "say it in an issue"),
 ]
 
+# The product makes JSON values only with ParseJson. Two readers make none, and have limits of their own.
+BARE_JSON = re.compile(r"::(parse|sax_parse|accept|from_cbor|from_msgpack)\(")
+NOT_JSON = re.compile(r"toml::parse|[^\w]::accept")
+JSON_PARSERS = {"replicator/base/json.cc": "parse", "replicator/schema/document.cc": "sax_parse",
+                "tools/import/row.cc": "sax_parse"}
+
 errors = []
 
 
@@ -212,6 +218,9 @@ def check_text(path, lines):
             for pattern, why in BANNED:
                 if pattern.search(code if "FIXME" not in pattern.pattern else line):
                     error(path, number, why)
+            call = BARE_JSON.search(NOT_JSON.sub("", code))
+            if call and not path.startswith("tests/") and JSON_PARSERS.get(path) != call.group(1):
+                error(path, number, "deep JSON ends the program: use ParseJson of replicator/base/json.h")
 
 
 def check_registered(root, path):

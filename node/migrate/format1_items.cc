@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "replicator/base/json.h"
 #include "replicator/base/time.h"
 #include "replicator/schema/items.h"
 #include "replicator/schema/percent.h"
@@ -25,15 +26,9 @@ constexpr char kChangedRules[] = "\n# The rules for documents were changed in fo
 
 // The payload of a put, if it is a JSON object; otherwise null. Kembar's own are hardly nested.
 OldJson ObjectOf(const Record& record) {
-  constexpr int kDepthMax = 16;
   if (record.kind != RecordKind::kPut) return {};
-  bool too_deep = false;
-  const auto keep = [&too_deep](int depth, OldJson::parse_event_t, const OldJson&) {
-    too_deep = too_deep || depth > kDepthMax;
-    return !too_deep;
-  };
-  OldJson json = OldJson::parse(record.payload, keep, /*allow_exceptions=*/false);
-  return json.is_object() && !too_deep ? std::move(json) : OldJson();
+  OldJson json = ParseJson<OldJson>(record.payload, {.depth = 16});
+  return json.is_object() ? std::move(json) : OldJson();
 }
 
 // Empty if there is no such text.

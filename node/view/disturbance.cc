@@ -9,6 +9,7 @@
 
 #include "node/view/moments.h"
 #include "node/view/newest_report.h"
+#include "replicator/base/json.h"
 #include "replicator/base/time.h"
 #include "replicator/health/verdict.h"
 #include "replicator/log/control.h"
@@ -229,7 +230,7 @@ class OutageFinder {
 
 // An audit has passed if it says of every table, or of the files, that they are equal.
 bool HasAuditPassed(const std::string& payload) {
-  const auto audit = nlohmann::json::parse(payload, nullptr, /*allow_exceptions=*/false);
+  const auto audit = ParseJson(payload);
   const auto is_equal = [](const nlohmann::json& part) {
     return part.contains("equal") && part["equal"] == true;
   };

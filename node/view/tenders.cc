@@ -9,6 +9,7 @@
 #include "replicator/base/any_case.h"
 #include "replicator/base/bytes.h"
 #include "replicator/base/decimal.h"
+#include "replicator/base/json.h"
 #include "replicator/base/time.h"
 #include "replicator/base/utf8.h"
 #include "replicator/log/items.h"
@@ -44,7 +45,7 @@ Result<std::optional<std::string>> PersonsPayload(const LogSight& sight, const s
 
 nlohmann::json StageRow(std::string_view payload) {
   if (payload.size() > kStageRowBytesMax) return {};
-  return nlohmann::json::parse(payload, nullptr, /*allow_exceptions=*/false);
+  return ParseJson(payload);
 }
 
 std::string ColumnText(const nlohmann::json& row, const std::string& column) {

@@ -15,7 +15,7 @@ namespace kembar::precompiled {
 
 template <class Json>
 std::string UseJson(const std::string& text) {
-  Json json = Json::parse(text, nullptr, false);
+  Json json = Json::object();
   json["a"] = {{"b", text}, {"c", uint64_t{1}}, {"d", int64_t{1}}, {"e", true}, {"f", 0.5}};
   json[text] = std::vector<std::string>{json.value("g", text), json.at(text).dump()};
   for (const auto& [key, value] : json.items()) json.push_back(value.contains(key));

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "replicator/base/json.h"
 #include "replicator/base/msg.h"
 #include "replicator/base/time.h"
 
@@ -45,7 +46,7 @@ std::string EncodeArchiveReport(const ArchiveReport& report) {
 }
 
 ArchiveReport DecodeArchiveReport(std::string_view payload) try {
-  const auto json = nlohmann::ordered_json::parse(payload.begin(), payload.end());
+  const auto json = ParseJson<nlohmann::ordered_json>(payload);
   return {
       .name = json.at("name").get<std::string>(),
       .place = json.at("place").get<std::string>(),

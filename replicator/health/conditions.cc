@@ -8,6 +8,7 @@
 
 #include "replicator/base/check.h"
 #include "replicator/base/escape.h"
+#include "replicator/base/json.h"
 #include "replicator/base/time.h"
 #include "replicator/health/condition_table.h"
 #include "replicator/health/gaps.h"
@@ -170,7 +171,7 @@ std::string EncodeTrouble(const std::vector<Alarm>& alarms) {
 }
 
 std::vector<Alarm> DecodeTrouble(std::string_view payload, const std::string& source) {
-  Json list = Json::parse(payload.begin(), payload.end(), nullptr, false);
+  Json list = ParseJson<Json>(payload);
   if (!list.is_array()) list = Json::array({nullptr});  // one entry that cannot be read
   std::vector<Alarm> alarms;
   for (const Json& entry : list) alarms.emplace_back(AlarmOf(entry)).source = source;

@@ -5,6 +5,7 @@
 #include <array>
 #include <nlohmann/json.hpp>
 
+#include "replicator/base/json.h"
 #include "replicator/base/msg.h"
 #include "replicator/base/time.h"
 
@@ -54,7 +55,7 @@ std::string EncodeDrill(const Drill& drill) {
 Drill DecodeDrill(std::string_view payload, int64_t recorded_us) {
   Drill drill{.time_us = recorded_us, .result = DrillResult::kFailed};
   try {
-    const Json json = Json::parse(payload.begin(), payload.end());
+    const Json json = ParseJson<Json>(payload);
     drill.site = json.at("site").get<std::string>();
     const std::string result = json.at("result").get<std::string>();
     if (const Result<int64_t> time = ParseTime(json.at("time").get<std::string>()); time.ok()) {
@@ -79,7 +80,7 @@ std::string EncodeReadiness(const std::vector<std::string>& lacks) {
 }
 
 std::vector<std::string> DecodeReadiness(std::string_view payload) try {
-  return Json::parse(payload.begin(), payload.end()).at("lacks").get<std::vector<std::string>>();
+  return ParseJson<Json>(payload).at("lacks").get<std::vector<std::string>>();
 } catch (const Json::exception&) {
   return {Msg("its report cannot be read").English()};
 }

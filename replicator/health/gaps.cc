@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "replicator/base/join.h"
+#include "replicator/base/json.h"
 #include "replicator/base/utf8.h"
 #include "replicator/schema/attachment.h"
 
@@ -106,7 +107,7 @@ std::string EncodeGapConsent(const GapConsent& acceptance) {
 }
 
 std::optional<GapConsent> DecodeGapConsent(std::string_view payload) try {
-  const nlohmann::json json = nlohmann::json::parse(payload.begin(), payload.end());
+  const nlohmann::json json = ParseJson(payload);
   const auto text = [&json](const char* key) {
     return ReadableText(json.at(key).get<std::string>().substr(0, kReasonBytesMax));
   };

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "replicator/base/json.h"
 #include "replicator/base/msg.h"
 #include "replicator/base/time.h"
 #include "replicator/base/utf8.h"
@@ -51,7 +52,7 @@ std::string EncodeCaptureReport(const CaptureReport& report, const CarriedReport
 
 std::optional<CaptureReport> DecodeCaptureReport(std::string_view payload) try {
   if (payload.empty()) return std::nullopt;
-  return CaptureReportIn(nlohmann::json::parse(payload.begin(), payload.end()));
+  return CaptureReportIn(ParseJson(payload));
 } catch (const nlohmann::json::exception&) {
   return CaptureReport{};
 }
@@ -61,7 +62,7 @@ CarriedReports DecodeCarriedReports(std::string_view item, std::string_view payl
       payload.size() > kCarrierBytesMax || payload.find("\"with\"") == std::string_view::npos) {
     return {};
   }
-  const nlohmann::json json = nlohmann::json::parse(payload.begin(), payload.end());
+  const nlohmann::json json = ParseJson(payload);
   CarriedReports carried;
   for (const auto& entry : json.at("with").items()) {
     const CaptureReport report = CaptureReportIn(entry.value());
@@ -89,7 +90,7 @@ std::string EncodeStandbyHeartbeat(const StandbyHeartbeat& heartbeat) {
 }
 
 StandbyHeartbeat DecodeStandbyHeartbeat(std::string_view payload, const std::string& standby) try {
-  const nlohmann::json json = nlohmann::json::parse(payload.begin(), payload.end());
+  const nlohmann::json json = ParseJson(payload);
   // The values of an alarm are texts. Anything deeper is not written out again.
   nlohmann::json alarms = nlohmann::json::array();
   for (const nlohmann::json& alarm : json.at("alarms")) {

@@ -10,6 +10,7 @@
 
 #include "replicator/base/bytes.h"
 #include "replicator/base/config_text.h"
+#include "replicator/base/json.h"
 #include "replicator/base/utf8.h"
 #include "replicator/schema/identity.h"
 
@@ -47,7 +48,7 @@ Status ReadPagePayload(std::string_view payload, const Msg& what, const Read& re
   if (payload.size() > kPagePayloadBytesMax)
     return {Code::kCorrupt, Msg("{} is too large", {what})};
   try {
-    read(nlohmann::json::parse(payload));
+    read(ParseJson(payload));
   } catch (const nlohmann::json::exception&) {
     return {Code::kCorrupt, Msg("{} cannot be read", {what})};
   }

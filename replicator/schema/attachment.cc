@@ -8,6 +8,7 @@
 
 #include "replicator/base/bytes.h"
 #include "replicator/base/decimal.h"
+#include "replicator/base/json.h"
 #include "replicator/base/utf8.h"
 #include "replicator/schema/items.h"
 #include "replicator/schema/json_text.h"
@@ -17,7 +18,6 @@ namespace {
 
 constexpr std::string_view kHashNames[] = {"", "md5", "sha1", "sha256"};
 constexpr size_t kIdDigits = 16;
-constexpr int kAttachmentDepthMax = 8;
 constexpr size_t kOwnFileNameBytesMax = 255;
 
 std::string IdText(NameId id) {
@@ -107,11 +107,7 @@ std::string EncodeAttachment(const Attachment& attachment) {
 }
 
 Result<Attachment> DecodeAttachment(std::string_view payload) try {
-  // Deep values are dropped while they are read, so that no input can fill the memory.
-  const auto shallow = [](int depth, nlohmann::json::parse_event_t, const nlohmann::json&) {
-    return depth <= kAttachmentDepthMax;
-  };
-  return AttachmentFrom(nlohmann::json::parse(payload, shallow));
+  return AttachmentFrom(ParseJson(payload));
 } catch (const nlohmann::json::exception& error) {
   return Status(Code::kCorrupt, Msg("attachment: not the expected JSON ({})", {error.id}));
 }

@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "replicator/base/decimal.h"
+#include "replicator/base/json.h"
 #include "replicator/base/time.h"
 #include "replicator/schema/authors.h"
 #include "replicator/schema/items.h"
@@ -136,7 +137,7 @@ void IncidentBook::Take(std::string_view item, std::string_view payload, uint64_
                         int64_t time_us, std::string_view source) {
   const std::string name(item.substr(item.find('/') + 1));
   payload = payload.substr(0, kIncidentBytesMax);
-  const IncidentJson json = IncidentJson::parse(payload.begin(), payload.end(), nullptr, false);
+  const IncidentJson json = ParseJson<IncidentJson>(payload);
   if (item.starts_with(kIncidentPrefix)) {
     (incidents_[name] = DecodeIncident(name, json, time_us)).index = index;
   } else if (item.starts_with(kIncidentEndPrefix)) {

@@ -6,6 +6,7 @@
 #include <functional>
 #include <nlohmann/json.hpp>
 
+#include "replicator/base/json.h"
 #include "replicator/base/utf8.h"
 
 namespace kembar {
@@ -35,12 +36,6 @@ bool RisesStrictly(const std::vector<Value>& values) {
 
 std::string ReleasePayload(const nlohmann::json& json) {
   return json.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
-}
-
-// No payload has more than a list in an object. What lies deeper is dropped, and takes no memory.
-nlohmann::json ParseReleasePayload(std::string_view payload) {
-  return nlohmann::json::parse(payload, [](int depth, nlohmann::json::parse_event_t,
-                                           nlohmann::json&) { return depth <= 2; });
 }
 
 }  // namespace
@@ -76,7 +71,7 @@ Result<ReleaseOrder> DecodeReleaseOrder(std::string_view payload) {
   if (payload.size() > kReleaseOrderBytesMax) return unreadable;
   ReleaseOrder order;
   try {
-    const nlohmann::json json = ParseReleasePayload(payload);
+    const nlohmann::json json = ParseJson(payload);
     json.at("log_uuid").get_to(order.log_uuid);
     json.at("size").get_to(order.size);
     order.root = DigestFromHex(json.at("root").get<std::string>()).value_or(Digest{});
@@ -137,7 +132,7 @@ Result<ReleaseSeal> DecodeReleaseSeal(std::string_view payload) {
   if (payload.size() > kReleaseSealBytesMax) return unreadable;
   ReleaseSeal seal;
   try {
-    const nlohmann::json json = ParseReleasePayload(payload);
+    const nlohmann::json json = ParseJson(payload);
     json.at("person").get_to(seal.person);
     json.at("note").get_to(seal.note);
     json.at("signed_order").get_to(seal.signed_order);

@@ -3,6 +3,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "replicator/base/json.h"
 #include "replicator/base/time.h"
 #include "replicator/schema/items.h"
 
@@ -86,7 +87,7 @@ void WriterItems::Add(std::string_view item, std::string_view payload, uint64_t 
   const auto is = [word](WriterItem what) {
     return word == kWriterItemWords[static_cast<size_t>(what)];
   };
-  const WriterJson json = WriterJson::parse(payload.begin(), payload.end(), nullptr, false);
+  const WriterJson json = ParseJson<WriterJson>(payload);
   const WriterOrder order{WriterText(json, "of"), WriterText(json, "host"), time_us};
   if (is(WriterItem::kClaim)) {
     claim = Claim{WriterText(json, "id"), SeatIn(json, "seat"), SeatIn(json, "former"),

@@ -8,6 +8,7 @@
 #include <nlohmann/json.hpp>
 
 #include "replicator/base/decimal.h"
+#include "replicator/base/json.h"
 #include "replicator/base/time.h"
 #include "replicator/base/utf8.h"
 
@@ -24,7 +25,9 @@ std::string Dump(const Json& json) {
 template <class Read>
 auto Decode(const Msg& what, std::string_view payload, const Read& read) -> decltype(read(Json())) {
   try {
-    auto fact = read(Json::parse(payload));
+    const Json json = ParseJson<Json>(payload);
+    if (json.is_discarded()) return Status(Code::kCorrupt, Msg("{} cannot be read", {what}));
+    auto fact = read(json);
     return fact.ok() ? fact : fact.status().Prepend(what);
   } catch (const Json::exception& e) {
     return Status(Code::kCorrupt, Msg("{}: {}", {what, ReadableText(e.what())}));

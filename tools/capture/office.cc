@@ -6,6 +6,7 @@
 
 #include "replicator/base/config_text.h"
 #include "replicator/base/decimal.h"
+#include "replicator/base/json.h"
 #include "replicator/base/utf8.h"
 #include "replicator/schema/items.h"
 
@@ -89,7 +90,7 @@ OfficeJson ValueOfKey(const ConfigKey& key) {
 OfficeJson KeysAsJson(const CarriedKeys& keys) {
   OfficeJson json = OfficeJson::object();
   for (const auto& [key, value] : keys) {
-    OfficeJson parsed = OfficeJson::parse(value, nullptr, false);
+    OfficeJson parsed = ParseJson(value);
     if (!parsed.is_discarded()) json[key] = std::move(parsed);
   }
   return json;
@@ -97,14 +98,6 @@ OfficeJson KeysAsJson(const CarriedKeys& keys) {
 
 std::string DumpOffice(const OfficeJson& json) {
   return json.dump(-1, ' ', false, OfficeJson::error_handler_t::replace);
-}
-
-// What is nested deeper than in any of these items is dropped.
-OfficeJson ParseOffice(std::string_view payload) {
-  const auto is_shallow = [](int depth, OfficeJson::parse_event_t, OfficeJson&) {
-    return depth <= 3;
-  };
-  return OfficeJson::parse(payload.begin(), payload.end(), is_shallow, false);
 }
 
 // Returns null if there is no such field.
@@ -185,7 +178,7 @@ std::string EncodeOffice(const DatabaseOffice& office) {
 }
 
 DatabaseOffice DecodeDatabaseOffice(std::string_view payload) {
-  const OfficeJson json = ParseOffice(payload);
+  const OfficeJson json = ParseJson(payload);
   DatabaseOffice office{.name = SqlNameIn(json, "name"),
                         .owner = SqlNameIn(json, "owner"),
                         .encoding = LocaleIn(json, "encoding"),
@@ -214,7 +207,7 @@ std::string EncodeOffice(const DocumentsOffice& office) {
 }
 
 DocumentsOffice DecodeDocumentsOffice(std::string_view payload) {
-  const OfficeJson json = ParseOffice(payload);
+  const OfficeJson json = ParseJson(payload);
   return {.dir = TextIn(json, "dir"), .mapping = TextIn(json, "mapping"), .keys = KeysIn(json)};
 }
 
@@ -225,7 +218,7 @@ std::string EncodeObjectOwners(const ObjectOwners& owners) {
 }
 
 ObjectOwners DecodeObjectOwners(std::string_view payload) {
-  const OfficeJson json = ParseOffice(payload);
+  const OfficeJson json = ParseJson(payload);
   ObjectOwners owners{.usual = SqlNameIn(json, "usual")};
   const OfficeJson& others = FieldIn(json, "others");
   if (!others.is_object()) return owners;

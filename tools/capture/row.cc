@@ -7,6 +7,7 @@
 
 #include "replicator/base/check.h"
 #include "replicator/base/decimal.h"
+#include "replicator/base/json.h"
 #include "replicator/schema/items.h"
 #include "replicator/schema/json_text.h"
 #include "replicator/schema/limits.h"
@@ -100,7 +101,7 @@ class Parser {
   bool Unicode(std::string* out) {
     for (const size_t size : {size_t{4}, size_t{10}}) {
       const std::string quoted = "\"\\u" + std::string(in_.substr(at_, size)) + "\"";
-      const nlohmann::json text = nlohmann::json::parse(quoted, nullptr, false);
+      const nlohmann::json text = ParseJson(quoted);
       if (!text.is_string()) continue;
       out->append(text.get_ref<const std::string&>());
       at_ += size;

@@ -11,6 +11,7 @@
 #include "replicator/base/bytes.h"
 #include "replicator/base/config_text.h"
 #include "replicator/base/decimal.h"
+#include "replicator/base/json.h"
 
 namespace kembar::capture {
 namespace {
@@ -21,7 +22,7 @@ constexpr size_t kPaddedMax = 64;
 
 // Follows names of objects and numbers of arrays. Only a text or a number is a value.
 Value JsonField(const std::string& text, const std::vector<std::string>& fields) {
-  const nlohmann::json whole = nlohmann::json::parse(text, nullptr, /*allow_exceptions=*/false);
+  const nlohmann::json whole = ParseJson(text, kColumnJson);
   const nlohmann::json* at = &whole;
   for (const std::string& field : fields) {
     size_t place = 0;

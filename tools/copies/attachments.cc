@@ -7,6 +7,7 @@
 #include <filesystem>
 #include <set>
 
+#include "replicator/base/json.h"
 #include "replicator/schema/document.h"
 #include "replicator/schema/items.h"
 #include "replicator/schema/percent.h"
@@ -83,7 +84,7 @@ Result<std::string> DescribeRow(const import::ImportFile& file, const import::Ro
                                 const documents::ChunkFn& each, std::vector<v1::Draft>* drafts) {
   const std::string parent = std::filesystem::path(file.path).parent_path();
   const std::string folder = parent.empty() ? "." : parent;
-  Json payload = Json::parse(row.payload);
+  Json payload = ParseJson<Json>(row.payload);
   payload["attachments"] = Json::array();
   std::set<std::string> paths;
   for (const std::string& typed : row.attachments) {

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "node/service/clock.h"
+#include "replicator/base/json.h"
 #include "replicator/base/time.h"
 #include "replicator/schema/percent.h"
 
@@ -21,7 +22,7 @@ constexpr int64_t kCoarseClockUs = 2'000'000;
 
 // Reads what an audit must remember. Accepts any bytes.
 AuditReport DecodeAuditMemory(const std::string& payload) {
-  const auto json = nlohmann::json::parse(payload, nullptr, /*allow_exceptions=*/false);
+  const auto json = ParseJson(payload);
   const auto time_of = [&json](const char* key) -> int64_t {
     if (!json.contains(key) || !json[key].is_string()) return 0;
     const Result<int64_t> time_us = ParseTime(json[key].get<std::string>());

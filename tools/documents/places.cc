@@ -8,6 +8,7 @@
 #include <set>
 
 #include "replicator/base/decimal.h"
+#include "replicator/base/json.h"
 #include "replicator/log/record.h"
 #include "replicator/schema/items.h"
 #include "replicator/schema/percent.h"
@@ -46,7 +47,7 @@ std::string EncodePlace(const std::string& path, const Place& place) {
 
 std::optional<std::pair<std::string, Place>> DecodePlace(std::string_view payload) try {
   if (payload.size() > kPlaceBytesMax) return std::nullopt;
-  const nlohmann::json json = nlohmann::json::parse(payload.begin(), payload.end());
+  const nlohmann::json json = ParseJson(payload);
   const auto encoded = json.at("path").get<std::string>();
   const std::optional<std::string> path = encoded == kRootPlace ? "" : DecodePath(encoded);
   Place place{.directory = json.contains("directory_mode"),

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "replicator/base/decimal.h"
+#include "replicator/base/json.h"
 #include "replicator/base/utf8.h"
 #include "replicator/schema/items.h"
 #include "replicator/schema/limits.h"
@@ -320,8 +321,7 @@ void ChoosePackages(const std::set<std::string>& existing, std::span<ImportFile>
 }
 
 std::string ContractEssence(std::string_view payload) {
-  const auto not_too_deep = [](int depth, auto, auto&) { return depth < 8; };
-  nlohmann::ordered_json json = nlohmann::ordered_json::parse(payload, not_too_deep, false);
+  auto json = ParseJson<nlohmann::ordered_json>(payload);
   if (!json.is_object()) return std::string(payload);
   json.erase("recorded_by");
   for (nlohmann::ordered_json& field : json) {

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <set>
 
+#include "replicator/base/json.h"
 #include "replicator/schema/items.h"
 #include "tools/capture/path_pattern.h"
 #include "tools/documents/audit.h"
@@ -113,7 +114,7 @@ Result<Answer> ShowRecorded(Context* context, const AuditOptions& options) {
     const std::string source = ParseItem(audit.item).key;
     unaudited.erase(source);
     if (only.empty() ? retired.contains(source) : source != only) continue;
-    findings.Add(source, audit.index, audit.time_us, Json::parse(audit.payload, nullptr, false),
+    findings.Add(source, audit.index, audit.time_us, ParseJson<Json>(audit.payload),
                  options.max_age_h);
   }
   for (const std::string& source : unaudited) {
@@ -176,8 +177,8 @@ Status AuditDirectory(Context* context, const AuditOptions& options, AuditFindin
   for (const documents::FileFinding& file : files) {
     if (!exclude.Covers(file.path)) Judge(file, &report);
   }
-  findings->Add(source, index, report.time_us, Json::parse(EncodeAudit(report, SIZE_MAX)),
-                options.max_age_h);
+  findings->Add(source, index, report.time_us,
+                ParseJson<Json>(EncodeAudit(report, SIZE_MAX), kOwnJson), options.max_age_h);
   return {};
 }
 

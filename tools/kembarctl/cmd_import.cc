@@ -7,6 +7,7 @@
 #include <set>
 
 #include "replicator/base/bytes.h"
+#include "replicator/base/json.h"
 #include "replicator/schema/items.h"
 #include "replicator/schema/percent.h"
 #include "tools/copies/attachments.h"
@@ -228,7 +229,7 @@ class Importer {
   v1::Draft ToDraft(const import::RowDraft& row) const {
     std::string payload = row.payload;
     if (options_.manual()) {
-      Json json = Json::parse(payload);
+      Json json = ParseJson<Json>(payload);
       json["recorded_by"] = client::Actor();
       payload = Dump(json);
     }
@@ -352,11 +353,11 @@ Result<Contracts> ReadContracts(client::NodeStubs* node, const std::string& log,
 Json ContractJson(const Contract& contract) {
   const v1::ItemVersion& record = contract.record;
   Json json = {{"package", record.package()}};
-  json.update(Json::parse(record.payload(), nullptr, false));
+  json.update(ParseJson<Json>(record.payload()));
   json["index"] = record.index();
   json["recorded"] = JsonTime(record.time_us());
   json["entered"] = contract.is_entered();
-  const Json entered = Json::parse(contract.entered.payload(), nullptr, false);
+  const Json entered = ParseJson<Json>(contract.entered.payload());
   for (const char* key : {"entered_by", "entered_at", "spse_code"}) {
     json[key] = contract.is_entered() && entered.contains(key) ? entered[key] : Json(nullptr);
   }
@@ -369,7 +370,7 @@ Result<Answer> RunManualList(Context* context, const ManualOptions& options) {
   Json rows = Json::array();
   for (const auto& [key, contract] : contracts) {
     const v1::ItemVersion& record = contract.record;
-    if (!Json::parse(record.payload(), nullptr, false).is_object()) {
+    if (!ParseJson<Json>(record.payload()).is_object()) {
       Note(
           Msg("warning: item {} of package {} is not the record of a contract; see kembarctl "
               "package history",
@@ -398,7 +399,7 @@ Result<Answer> RunManualEntered(Context* context, const ManualOptions& options) 
         Msg("no contract {} is recorded in package {}", {options.contract, options.package}),
         Msg("see kembarctl manual list --all"));
   }
-  Json json = Json::parse(found->second.entered.payload(), nullptr, false);
+  Json json = ParseJson<Json>(found->second.entered.payload());
   if (!json.is_object()) json = {{"spse_code", ""}};  // it was never entered
   const Json code = options.spse_code.empty() ? json["spse_code"] : Json(options.spse_code);
   const bool changed = !found->second.is_entered() || json["spse_code"] != code;

@@ -4,6 +4,7 @@
 #include <cstdio>
 
 #include "replicator/base/escape.h"
+#include "replicator/base/json.h"
 #include "replicator/base/utf8.h"
 #include "replicator/log/record_time.h"
 #include "tools/kembarctl/page.h"
@@ -107,7 +108,7 @@ Result<Answer> RunReport(Context* context, const ReportOptions& options) {
     }
     return Answer{};
   }
-  const Json stated = Json::parse(facts, nullptr, /*allow_exceptions=*/false);
+  const Json stated = ParseJson<Json>(facts, kOwnJson);
   const bool named =
       options.package.empty() || (stated.contains("package") && stated["package"].is_string());
   if (!stated.is_object() || !named) {

@@ -11,6 +11,7 @@
 #include "node/service/files.h"
 #include "node/service/host.h"
 #include "node/service/program.h"
+#include "replicator/base/json.h"
 #include "tools/documents/tree.h"
 #include "tools/kembarctl/setup.h"
 #include "tools/kembarctl/support_filter.h"
@@ -122,7 +123,7 @@ Result<std::string> DescribeJournal(const std::string& unit, const OwnWording& w
                                        "--output=json", "--quiet"}}));
   std::string text;
   for (const std::string& line : SupportLines(entries)) {
-    const Json entry = Json::parse(line, nullptr, false);
+    const Json entry = ParseJson<Json>(line);
     const auto field = [&entry](const char* name) {
       return entry.contains(name) && entry[name].is_string() ? entry[name].get<std::string>() : "";
     };

@@ -6,6 +6,8 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "replicator/base/json.h"
+
 namespace kembar::notify {
 namespace {
 
@@ -343,7 +345,7 @@ std::string EncodeMemory(const Memory& memory) {
 Memory DecodeMemory(std::string_view text) {
   using nlohmann::json;
   try {
-    json all = json::parse(text);
+    json all = ParseJson(text, kOwnJson);
     Memory memory;
     for (const auto& entry : all["alarms"].items()) {
       memory.alarms[entry.key()] = DecodeNotice(entry.value());

@@ -15,6 +15,7 @@
 #include "node/transfer/transfer.h"
 #include "replicator/base/config_text.h"
 #include "replicator/base/escape.h"
+#include "replicator/base/json.h"
 
 namespace kembar::notify {
 namespace {
@@ -202,7 +203,7 @@ Posted PostMail(const Mail& mail, const std::vector<std::string>& to, const std:
 }
 
 std::string WebhookReason(const std::string& body, const std::string& url) {
-  std::string reason = ReasonInJson(nlohmann::json::parse(body, nullptr, false));
+  std::string reason = ReasonInJson(ParseJson(body));
   const size_t first = body.find_first_not_of(" \t\r\n");
   if (reason.empty() && first != std::string::npos && body[first] != '<') reason = body;
   // Of a page, only the title is worth a line.
@@ -218,7 +219,7 @@ std::string WebhookReason(const std::string& body, const std::string& url) {
 }
 
 Status PostWebhook(const Webhook& hook, const std::string& text) {
-  nlohmann::json json = nlohmann::json::parse(hook.fields, nullptr, false);
+  nlohmann::json json = ParseJson(hook.fields);
   if (!json.is_object()) return {Code::kInvalid, Msg("its fields cannot be written as JSON")};
   json["text"] = text;
   const std::string body = json.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "replicator/base/decimal.h"
+#include "replicator/base/json.h"
 #include "replicator/base/utf8.h"
 #include "replicator/text/texts.h"
 #include "tools/capture/attachment_rules.h"
@@ -269,7 +270,7 @@ void Fields::AddJsonFields(size_t index, const SurveyedColumn& column) {
   for (size_t row = 0; row < column.sample.size(); ++row) {
     const Value& text = column.sample[row];
     if (!text) continue;
-    const auto json = nlohmann::json::parse(*text, nullptr, /*allow_exceptions=*/false);
+    const auto json = ParseJson(*text, kColumnJson);
     AddLeaves(json, column.name, 0, row, column.sample.size(), &leaves);
   }
   for (auto& [path, leaf] : leaves) {

@@ -4,6 +4,7 @@
 #include <filesystem>
 
 #include "node/service/host.h"
+#include "replicator/base/json.h"
 #include "tools/json/json.h"
 #include "tools/site/first_copy.h"
 #include "tools/site/protect.h"
@@ -59,7 +60,7 @@ Result<std::vector<Check>> CheckDaemons(const std::string& dir, bool without_age
     ASSIGN_OR_RETURN(
         const ProgramEnd ended,
         RunProgram({{InstalledProgram(program), "--config", file, "--check", "--json"}}));
-    const Json found = Json::parse(ended.output, nullptr, false);
+    const Json found = ParseJson<Json>(ended.output);
     if (!found.is_array()) {
       return Status(Code::kInternal,
                     Msg("{} --check: {}{}", {program, ended.output, ended.errors}));

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "replicator/base/json.h"
 #include "tools/json/json.h"
 
 namespace kembar::admin {
@@ -36,8 +37,8 @@ Result<ProtectNote> ParseProtectNote(const std::string& comment) {
   const size_t end = std::min(comment.find('\n'), comment.size());
   std::optional<ProtectNote> note;
   try {
-    note =
-        ProtectNoteOf(Json::parse(comment.substr(kProtectLine.size(), end - kProtectLine.size())));
+    note = ProtectNoteOf(
+        ParseJson<Json>(comment.substr(kProtectLine.size(), end - kProtectLine.size())));
   } catch (const Json::exception&) {
     note.reset();
   }

@@ -9,6 +9,7 @@
 #include "proto/wire/convert.h"
 #include "proto/wire/release.h"
 #include "proto/wire/rpc_status.h"
+#include "replicator/base/json.h"
 #include "replicator/health/alarms.h"
 #include "replicator/log/epoch_history.h"
 #include "tools/status/verdict_facts.h"
@@ -356,7 +357,7 @@ DrillsSeen DrillsOf(const v1::LogStatus& log) {
   return seen;
 }
 
-Json DrillJson(const Drill& drill) { return Json::parse(EncodeDrill(drill)); }
+Json DrillJson(const Drill& drill) { return ParseJson<Json>(EncodeDrill(drill)); }
 
 std::optional<int64_t> RoomDays(const v1::StatusResponse& node, const v1::LogStatus& log) {
   constexpr double kDaysMax = 3'650;

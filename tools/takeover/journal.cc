@@ -7,6 +7,7 @@
 #include "node/service/config_file.h"
 #include "node/service/files.h"
 #include "node/service/language.h"
+#include "replicator/base/json.h"
 #include "tools/json/json.h"
 
 namespace kembar::admin {
@@ -55,7 +56,7 @@ Result<TakeoverJournal> ReadJournal(const std::string& config_dir) {
   if (std::error_code error; !std::filesystem::exists(path, error)) return journal;
   ASSIGN_OR_RETURN(const std::string text, ReadConfigFile(path));
   try {
-    const Json json = Json::parse(text);
+    const Json json = ParseJson<Json>(text, kOwnJson);
     ForEachJournalField(&journal,
                         [&json](const char* name, auto& field) { json.at(name).get_to(field); });
     ForEachOptionalField(

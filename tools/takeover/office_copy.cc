@@ -5,6 +5,7 @@
 #include <map>
 
 #include "node/service/clock.h"
+#include "replicator/base/json.h"
 #include "replicator/log/record.h"
 #include "tools/recover/moment.h"
 #include "tools/restore/owners.h"
@@ -32,7 +33,7 @@ Status ForEachVersionOf(restore::LogReader* log, const std::string& item, const 
 }
 
 DatabasePlace PlaceInIdentity(const std::string& payload) try {
-  const Json json = Json::parse(payload);
+  const Json json = ParseJson<Json>(payload);
   return {json.value("system_identifier", ""), json.value("database", "")};
 } catch (const Json::exception&) {
   return {};

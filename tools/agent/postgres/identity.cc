@@ -3,6 +3,8 @@
 
 #include <nlohmann/json.hpp>
 
+#include "replicator/base/json.h"
+
 namespace kembar::agent {
 
 std::string EncodeIdentity(const postgres::SystemIdentity& identity) {
@@ -13,7 +15,7 @@ std::string EncodeIdentity(const postgres::SystemIdentity& identity) {
 }
 
 postgres::SystemIdentity DecodeIdentity(const std::string& payload) try {
-  const nlohmann::json json = nlohmann::json::parse(payload);
+  const nlohmann::json json = ParseJson(payload);
   return {.system_identifier = json.value("system_identifier", ""),
           .timeline = json.value("timeline", 0U),
           .database = json.value("database", "")};
