@@ -62,24 +62,38 @@ def wait_for(what, predicate, seconds=HANG_S, poll_s=POLL_S):
         time.sleep(max(poll_s, min(3 * (time.monotonic() - began), 0.3)))
 
 
-# Tests of different lanes run at the same time (CMakeLists.txt). Each lane has its own ports.
-FIRST_PORT = int(os.environ.get("KEMBAR_FIRST_PORT", 15_000))
-PORTS = 5_500
-_ports_given = set()
+# Tests run side by side, and a node that is restarted needs its port again. So a process claims blocks of ports for
+# itself. The claim is an abstract socket, which ends with the process.
+PORT_BLOCKS = range(15_000, 32_000, 50)  # below the range from which the kernel takes ports for clients
+_port_claims, _own_ports = [], []
+os.register_at_fork(after_in_child=_own_ports.clear)
+
+
+def _claim_ports():
+    for first in random.SystemRandom().sample(PORT_BLOCKS, len(PORT_BLOCKS)):
+        with socket.socket(socket.AF_UNIX) as claim:
+            try:
+                claim.bind(f"\0kembar-test-ports-{first}")
+            except OSError:
+                continue
+            _port_claims.append(claim.detach())
+        return range(first, first + PORT_BLOCKS.step)
+    raise AssertionError("running tests have claimed all ports")
 
 
 def free_port():
-    """A port nobody listens on, below the range from which the kernel takes ports for clients."""
+    """A port on which nobody listens, and which no other test gets."""
     while True:
-        port = random.SystemRandom().randrange(FIRST_PORT, FIRST_PORT + PORTS)
-        if port in _ports_given:
+        try:
+            port = _own_ports.pop()
+        except IndexError:
+            _own_ports.extend(_claim_ports())
             continue
         with socket.socket() as probe:
             try:
                 probe.bind(("127.0.0.1", port))
             except OSError:
                 continue
-        _ports_given.add(port)
         return port
 
 
