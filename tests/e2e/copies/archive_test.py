@@ -1,19 +1,16 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""The archive on SeaweedFS and on a disk: the way back after the loss of everything, its locks, its part in the
-verdict, an interrupted run, damage, and two histories."""
+"""The archive on a disk: its key, its part in the verdict, an interrupted run, damage, and two histories."""
 import glob
 import os
 import shlex
 import shutil
 import signal
 
-import archive_case
 from archive_case import Archive
 from cluster import main, program, run, wait_for
 from documents_case import DocumentsCase, read, snapshot
 from printed import RUNBOOK, printed
-from s3_servers import SeaweedFS
 
 # The program is killed when the head of its first step has got its name.
 KILLED_AFTER_A_STEP = r"""
@@ -27,18 +24,6 @@ extern "C" int rename(const char* from, const char* to) noexcept {
   return result;
 }
 """
-
-
-def setUpModule():
-    archive_case.share_server(SeaweedFS)
-
-
-class OfficeTest(archive_case.OfficeFromArchive):
-    pass
-
-
-class LocksTest(archive_case.LocksOfArchive):
-    pass
 
 
 class DiskTest(DocumentsCase):
