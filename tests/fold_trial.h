@@ -1,0 +1,162 @@
+// SPDX-License-Identifier: Apache-2.0
+// fold_trial.h — makes a log of any records, and does with it what a node does unasked or for its
+// pages. Nothing may end the program, and no fold may stop at a record.
+//
+// A text has one record on each line: SOURCE, PACKAGE, ITEM and PAYLOAD, with tabs between them. A
+// line without a payload is a deletion. tests/fuzz/seeds/folds_fuzz has a record of each kind.
+#pragma once
+
+#include <algorithm>
+#include <memory>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "node/service/clock.h"
+#include "node/view/arrivals.h"
+#include "node/view/disturbance.h"
+#include "node/view/moments.h"
+#include "node/view/refused_writers.h"
+#include "node/view/sources.h"
+#include "node/view/space.h"
+#include "node/view/tenders.h"
+#include "replicator/base/check.h"
+#include "replicator/health/verdict.h"
+#include "replicator/log/release_book.h"
+#include "replicator/proof/gather.h"
+#include "replicator/release/survey.h"
+#include "replicator/schema/items.h"
+#include "tests/memory_store.h"
+
+namespace kembar {
+
+class FoldTrial {
+ public:
+  static std::vector<Record> RecordsOf(std::string_view text) {
+    std::vector<Record> records;
+    while (!text.empty()) {
+      std::string_view line = Cut(&text, '\n');
+      Record& record = records.emplace_back();
+      record.source = Cut(&line, '\t');
+      record.package = Cut(&line, '\t');
+      record.item = Cut(&line, '\t');
+      record.payload = line;
+      if (line.empty()) record.kind = RecordKind::kDelete;
+    }
+    return records;
+  }
+
+  // Leaves out the records that a node would refuse.
+  explicit FoldTrial(std::vector<Record> records) {
+    for (Fold* fold : Folds()) CHECK(fold->Rewind(log_, {0, merkle::EmptyRoot()}).ok());
+    for (Record& record : records) Follow(std::move(record));
+    Judge();
+    // As after a restart.
+    for (Fold* fold : Folds()) CHECK(fold->Rewind(log_, {taken, frontier_.Root()}).ok());
+    Judge();
+    ReadPackages();
+    ReadReports();
+  }
+
+  uint64_t taken = 0;
+  std::string said;    // the verdicts and the alarms
+  std::string errors;  // of the readers that may refuse to answer
+
+ private:
+  static std::string_view Cut(std::string_view* text, char end) {
+    const std::string_view part = text->substr(0, text->find(end));
+    text->remove_prefix(std::min(part.size() + 1, text->size()));
+    return part;
+  }
+  std::vector<Fold*> Folds() { return {&sources_, &writers_}; }
+  void Note(const Status& status) { errors += status.ok() ? "" : status.ToString() + "\n"; }
+
+  void Follow(Record record) {
+    const Draft draft{.kind = record.kind, .package = record.package, .item = record.item};
+    if (!ValidateSource(record.source).ok() || !ValidateDraft(draft).ok()) return;
+    record.index = record.position = ++taken;
+    record.epoch = 1;
+    record.time_us = now_us_;
+    auto batch = std::make_shared<FrameBatch>(FrameBatch{
+        .first_index = taken, .frames = {EncodeRecord(record)}, .prev_root = frontier_.Root()});
+    batch->bytes = batch->frames[0].size();
+    LogWrite write;
+    write.log = log_;
+    frontier_.Append(merkle::HashLeaf(batch->frames[0]), &write.nodes);
+    batch->root = frontier_.Root();
+    write.batch = batch;
+    CHECK(store_.Write(std::span(&write, 1)).ok());
+    const std::vector<RecordView> views = *ViewRecords(*batch);
+    for (Fold* fold : Folds()) CHECK(fold->Apply(log_, views, {taken, batch->root}).ok());
+    const LedgerStep step = StepOf(ledger_.position(), views, batch->root);
+    ledger_.Apply(step, step.Chunks());
+    releases_.Take(views[0]);
+    if (record.package != kNoPackage) packages_.insert(record.package);
+  }
+
+  void Judge() {
+    NodeFacts node{.node = "tebo", .wall_us = now_us_, .source_silence_ms = 1'800'000};
+    LogFacts& facts = node.logs[log_];
+    facts.role = Role::kPrimary;
+    facts.state = LogState::kProtected;
+    facts.durable_index = facts.commit_index = taken;
+    facts.control.config.members = {{"tebo", "tebo:1"}, {"jambi", "jambi:1"}};
+    facts.refused_writers = writers_.Of(log_, now_us_);
+    CHECK(sources_.Describe(log_, &facts).ok());
+    const MomentFacts known{node.node, now_us_, node.source_silence_ms, ledger_.Documents()};
+    CHECK(Moments(&store_).Prove(log_, known, &facts).ok());
+    const std::vector<Alarm> alarms = NodeAlarms(node);
+    const LogVerdict verdict = VerdictOf(node, log_, alarms);
+    for (const Language language : {Language::kEnglish, Language::kIndonesian}) {
+      said += VerdictSentence(verdict, now_us_, language) + "\n";
+      for (const Alarm& alarm : alarms) said += AlarmText(alarm, language) + "\n";
+      for (const Alarm& note : NodeNotes(node)) said += AlarmText(note, language) + "\n";
+    }
+    Note(FindLatestOutage(store_, node, log_, 0).status());
+    Note(ArrivingAfter(store_, log_, taken, facts, now_us_).status());
+  }
+
+  void ReadPackages() {
+    const LogSight sight{
+        .store = &store_,
+        .scope = {
+            .log = log_, .as_of = taken, .documents = ledger_.Documents(), .mark_lacks = true}};
+    CHECK(ForEachPackage(store_, sight.scope, [](const PackageInfo&) { return true; }).ok());
+    Note(ReadAccount(sight, "tamu").status());
+    const Result<PageSettings> settings = ReadPageSettings(sight);
+    Note(settings.ok() ? ReadTenders(sight, *settings, [] { return true; }).status()
+                       : settings.status());
+    for (const std::string& package : packages_) {
+      Note(DocumentsOfPackage(store_, sight.scope, package).status());
+      Note(proof::Gather(store_, log_, taken, package, true).status());
+    }
+  }
+
+  void ReadReports() {
+    for (const char* prefix : {kAuditPrefix, kDrillPrefix}) {
+      Note(ReadPastChecks(store_, log_, taken, prefix, 0).status());
+    }
+    const LogAsOf log{store_, log_, taken};
+    Note(CheckNoIncident(log));
+    Note(CheckArchivesHold(log, taken));
+    for (const auto& release : releases_.entries()) {
+      Note(SurveyRelease(log, release.second.order.puts).status());
+    }
+    SpaceTally space(now_us_, [](std::span<const Digest>) { return std::vector<Digest>(); });
+    Note(space.Read(store_, log_, 1, taken));
+    for (const SpaceTaker& taker : space.Lists(3, taken).largest) said += taker.name + "\n";
+  }
+
+  const std::string log_ = "tebo";
+  const int64_t now_us_ = WallUs();
+  MemoryStore store_{"uuid"};
+  merkle::Frontier frontier_;
+  Sources sources_{&store_, "tebo", ""};
+  RefusedWriters writers_{&store_};
+  Ledger ledger_;
+  ReleaseBook releases_{std::vector<NoteKey>()};
+  std::set<std::string> packages_;
+};
+
+}  // namespace kembar
