@@ -16,6 +16,7 @@ endif()
 set(KEMBAR_SANITIZE "" CACHE STRING "Value for -fsanitize=, e.g. address,undefined or thread")
 option(KEMBAR_GRPC "Build what needs gRPC too: the programs, and whatever speaks to a node" ON)
 option(KEMBAR_JOIN "Compile several libraries as one: half the time from nothing, but more for one change" OFF)
+option(KEMBAR_COVERAGE "Count how often each function of the product is entered (clang)" OFF)
 option(KEMBAR_FUZZERS "Build the fuzz targets with libFuzzer (clang)" OFF)
 
 # Headers of gRPC, JSON and the like cost more than our code: where the preset says so, files are
@@ -51,6 +52,15 @@ if(KEMBAR_SANITIZE)
       add_compile_options(-fsanitize-ignorelist=${PROJECT_SOURCE_DIR}/tests/ubsan.ignore)
     endif()
   endif()
+endif()
+
+# With %c, the counters are a mapped file, so a killed program loses none. With %m, all its runs share that file.
+# A service under systemd may write to /dev/shm. tests/coverage.py knows this folder too.
+if(KEMBAR_COVERAGE)
+  file(CONFIGURE OUTPUT covered.txt CONTENT "fun:_ZN6kembar*\nfun:_ZNK6kembar*\n")
+  add_compile_options(-fprofile-instr-generate=/dev/shm/kembar-coverage/%m%c.profraw -fcoverage-mapping
+    -fprofile-list=${CMAKE_BINARY_DIR}/covered.txt "SHELL:-mllvm -runtime-counter-relocation")
+  add_link_options(-fprofile-instr-generate)
 endif()
 
 # Warnings are errors on our own targets; generated and third-party code is not held to them.

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # Every *_test.cc of a folder is compiled in, so that none can be forgotten. ctest labels: unit, sim,
-# e2e, fuzz; and long, for the second tier.
+# e2e, fuzz; long, for the second tier; and the subject.
 find_package(GTest REQUIRED)
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
@@ -46,7 +46,7 @@ function(kembar_unit folder)
   target_compile_options(${name} PRIVATE ${test_optimisation})
   target_precompile_headers(${name} REUSE_FROM ${pch})
   add_test(NAME ${name} COMMAND ${name} --gtest_brief=1)
-  set_tests_properties(${name} PROPERTIES LABELS unit TIMEOUT 600
+  set_tests_properties(${name} PROPERTIES LABELS "unit;${folder}" TIMEOUT 600
     ENVIRONMENT "TSAN_OPTIONS=suppressions=${PROJECT_SOURCE_DIR}/tests/tsan.supp")
 endfunction()
 
@@ -89,13 +89,10 @@ if(KEMBAR_GRPC)
   kembar_unit(agent kembar_agent_core)
   kembar_unit(health kembar_http kembar_ctl kembar_agent_core)
 
-  add_test(NAME structure COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/structure.py
-           ${PROJECT_SOURCE_DIR})
-  add_test(NAME texts COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/texts.py ${PROJECT_SOURCE_DIR})
   foreach(name tally lint_scripts)
     add_test(NAME ${name} COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py -v)
   endforeach()
-  set_tests_properties(structure texts tally lint_scripts PROPERTIES LABELS unit)
+  set_tests_properties(tally lint_scripts PROPERTIES LABELS unit)
 
   add_subdirectory(e2e)
 

@@ -5,11 +5,14 @@ set -euo pipefail
 
 usage() {
   cat <<'TEXT'
-Usage: tests/run.sh [--long] [-L LABEL...]
+Usage: tests/run.sh [--long | --coverage] [SUBJECT...] [-L LABEL...]
 
 The tests have two tiers. --long runs the second one only: what is slow or needs more than Debian's packages.
 The first tier uses the unoptimised programs of the quickstart, and the second one those of the release.
-Without -L, all labels of the tier run.
+Without a subject and without -L, the whole tier runs. The cheap checks report first.
+
+A subject is a folder of tests, such as postgres, documents or office, or one test with real processes, such as pg_sync.
+--coverage runs the first tier's e2e and unit, and then lists the functions of the product that were never entered.
 
 Labels of the first tier:
   unit       one file's contract each, and the structure of the tree
@@ -39,8 +42,33 @@ jobs=${KEMBAR_JOBS:-$(nproc)}
 first_labels=(unit sim e2e lint)
 long_labels=(sim e2e sanitizer fuzz alone)
 quickstart=$root/build-quickstart
+first_preset=quickstart
 long=false
+subjects=()
+unit_targets=(units)
+of_subjects=()  # the arguments of ctest that choose them
 results=()  # the arguments of tests/tally.py
+
+# The labels that have tests of the subjects, unless -L has named some.
+choose_subjects() {
+  local subject found=() before
+  unit_targets=()
+  for subject in "${subjects[@]}"; do
+    before=${#found[@]}
+    if ! $long && [ -d "tests/unit/$subject" ]; then found+=(unit); unit_targets+=("unit_$subject"); fi
+    if [ -n "$(find tests -mindepth 2 -name '*_test.py' \( -path "*/$subject/*" -o -name "${subject}_test.py" \))" ]; then
+      found+=(e2e)
+    fi
+    if [ ${#found[@]} -eq "$before" ]; then
+      echo "error: unknown subject '$subject' in this tier (hint: see tests/run.sh --help)" >&2
+      exit 2
+    fi
+  done
+  [ ${#labels[@]} -gt 0 ] || labels=("${found[@]}")
+  of_subjects=(-L "$(one_of "${subjects[@]}")")
+}
+
+one_of() { (IFS='|'; echo "^($*)\$"); }
 
 parse_options() {
   local label known
@@ -49,6 +77,8 @@ parse_options() {
     case $1 in
       --help | -h) usage; exit 0 ;;
       --long) long=true; shift ;;
+      --coverage) first_preset=coverage; first_labels=(unit e2e); shift ;;
+      [a-z]*) subjects+=("${1%_test}"); shift ;;
       -L)
         shift
         if [ $# -eq 0 ] || [ "${1#-}" != "$1" ]; then
@@ -62,6 +92,11 @@ parse_options() {
       *) echo "error: unknown option '$1' (hint: see tests/run.sh --help)" >&2; exit 2 ;;
     esac
   done
+  if $long && [ "$first_preset" = coverage ]; then
+    echo "error: --coverage is for the first tier (hint: leave --long out)" >&2
+    exit 2
+  fi
+  [ ${#subjects[@]} -eq 0 ] || choose_subjects
   if $long; then
     known=("${long_labels[@]}")
     [ ${#labels[@]} -gt 0 ] || labels=("${long_labels[@]}")
@@ -121,7 +156,6 @@ work_ahead() {
   ahead_lint() { in_turn "$quickstart/lint" "${idle[@]}" tests/lint.py "$1" "$quickstart" "$jobs"; }
   {
     set +e
-    wants unit && ahead_build quickstart units
     wants lint && ahead_lint tidy && ahead_lint gcc
     { wants sanitizer || wants fuzz; } && ahead_build asan all
     $long && wants sanitizer && ahead_build tsan all
@@ -158,11 +192,11 @@ run_ctest() {  # directory, ctest arguments...
 }
 
 run_programs() {
-  local wanted=() targets=() tier=(-LE '^long$') preset=quickstart dir=$quickstart
+  local wanted=() targets=() tier=(-LE '^long$') preset=$first_preset dir=$root/build-$first_preset
   if wants sim; then wanted+=(sim); targets+=(kembar-sim); fi
   if wants e2e; then wanted+=(e2e); targets+=(kembard kembarctl kembar-agent kembar-notify kembar-load kembar-tables); fi
   if $long; then
-    tier=(-L '^long$' -j $((jobs + 1))) preset=release dir=$root/build
+    tier=(-L '^long$') preset=release dir=$root/build
     if wants sim; then targets+=(kembar-mutants kembar-model); fi
     # The tests of S3 run two programs of unit tests against a real server.
     if wants e2e; then targets+=(kembar-bench unit_objects unit_chunks); fi
@@ -170,7 +204,9 @@ run_programs() {
   title "${wanted[*]}, with the preset $preset"
   build "$preset" "$dir" "${targets[@]}" || return 0
   if wants e2e; then work_ahead; fi
-  run_ctest "$dir" -L "^($(IFS='|'; echo "${wanted[*]}"))\$" "${tier[@]}"
+  if [ "$preset" = coverage ]; then tests/coverage.py prepare "$dir"; fi
+  # Most of these tests wait more than they compute. The others count twice (PROCESSORS in CMake).
+  run_ctest "$dir" -j $((jobs * 2)) -L "$(one_of "${wanted[@]}")" "${tier[@]}" "${of_subjects[@]}"
   sed -n 's/.*\(fresh seeds from [^<]*\).*/\1/p' "$reports"/*.xml
 }
 
@@ -179,8 +215,8 @@ run_units_in() { run_ctest "$1" -L '^unit$' -j $((jobs * 3)) "${@:2}"; }
 
 run_units() {
   title "unit"
-  build quickstart "$quickstart" units || return 0
-  run_units_in "$quickstart"
+  build "$first_preset" "$root/build-$first_preset" "${unit_targets[@]}" || return 0
+  run_units_in "$root/build-$first_preset" "${of_subjects[@]}"
 }
 
 # e2e under sanitizers is for what the nodes do, not for volume: fewer rounds, more patience.
@@ -215,10 +251,21 @@ run_lint() {  # check
   count_check "$1" in_turn "$quickstart/lint" tests/lint.py "$1" "$quickstart" "$jobs"
 }
 
-run_scripts_lint() {
-  title "lint: formatting and scripts"
-  count_check clang-format run_format
-  count_check "flake8, mypy and shellcheck" python3 -B tests/lint_scripts.py .
+run_cheap_checks() {
+  title "checks that need no build"
+  if wants unit; then
+    count_check structure python3 -B tests/structure.py .
+    count_check texts python3 -B tests/texts.py .
+  fi
+  if wants lint; then
+    count_check clang-format run_format
+    count_check "flake8, mypy and shellcheck" python3 -B tests/lint_scripts.py .
+  fi
+}
+
+run_coverage() {
+  title "functions that were never entered"
+  count_check coverage tests/coverage.py list "$root/build-coverage"
 }
 
 main() {
@@ -226,12 +273,17 @@ main() {
   reports=$(mktemp -d)
   trap 'stop_ahead; rm -rf "$reports"' EXIT
   local step steps=()
-  if wants sim || wants e2e; then steps+=(run_programs); fi
+  if wants unit || wants lint; then steps+=(run_cheap_checks); fi
   if wants unit; then steps+=(run_units); fi
+  if wants sim || wants e2e; then steps+=(run_programs); fi
   if wants sanitizer || wants fuzz; then steps+=(run_address_sanitizer); fi
   if $long && wants sanitizer; then steps+=(run_thread_sanitizer); fi
-  if wants lint; then steps+=(run_scripts_lint "run_lint tidy" "run_lint gcc"); fi
+  if wants lint; then steps+=("run_lint tidy" "run_lint gcc"); fi
   if wants alone; then steps+=("run_lint alone"); fi
+  if [ "$first_preset" = coverage ]; then
+    tests/coverage.py clear "$root/build-coverage"
+    steps+=(run_coverage)
+  fi
   stages=$((${#steps[@]} + 1))
   title "installing what is missing"
   deploy/install-deps.sh test

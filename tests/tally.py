@@ -3,14 +3,18 @@
 """Prints the end of a run of tests/run.sh: what was skipped and why, what failed, and the counts.
 
 A test of ctest is a program with many cases. The program counts as one that passed or failed. Each case that it
-skipped counts as one that was skipped, and a program that skipped all its cases has not passed.
+skipped counts as one that was skipped, and a program that skipped all its cases has not passed. A skip is also a
+failure, unless docs/internals/testing.md lists its reason.
 The exit status is 0 only if none failed and some passed.
 """
 import argparse
 import dataclasses
+import pathlib
 import re
 import sys
 from xml.etree import ElementTree
+
+MANUAL = "docs/internals/testing.md"
 
 
 @dataclasses.dataclass
@@ -35,6 +39,13 @@ def skipped_cases(output: str) -> list[str]:
     return [reason or "no reason is given" for reason in (reasons + [""] * count)[:count]]
 
 
+def allowed_reasons() -> list[str]:
+    """The words in backticks, from the first column of the manual's table of skips."""
+    manual = (pathlib.Path(__file__).resolve().parents[1] / MANUAL).read_text(encoding="utf-8")
+    section = manual.partition("\n## Skipped cases\n")[2].partition("\n## ")[0]
+    return re.findall(r"`([^`]+)`", " ".join(re.findall(r"^\|[^|]*", section, re.M)))
+
+
 def some_case_passed(output: str) -> bool:
     return bool(re.search(r"(^|\.\.\. )ok$|^\[  PASSED  \] [1-9]", output, re.M))
 
@@ -55,12 +66,15 @@ def add_report(tally: Tally, path: str) -> None:
         return
     if not tests:
         tally.failed.append("ctest found no test where some were expected")
+    allowed = allowed_reasons()
     for test in tests:
         name, output = test.get("name", ""), test.findtext("system-out", "")
         skipped = skipped_cases(output)
         tally.skipped += [f"{name}: {reason}" for reason in skipped]
         if test.get("status") != "run":  # also a program that is missing or disabled
             tally.failed.append("\n  ".join([name, *why_failed(output)]))
+        elif unlisted := [reason for reason in skipped if not any(words in reason for words in allowed)]:
+            tally.failed.append(f"{name}: {MANUAL} does not list this reason for a skip: {unlisted[0]}")
         elif not skipped or some_case_passed(output):
             tally.passed += 1
 

@@ -42,6 +42,15 @@ TEST(Disk, Skips) { GTEST_SKIP() << "may not mount"; }
 TEST(Disk, Fails) { EXPECT_EQ(1, 2) << "the sum is wrong"; }
 """
 
+MANUAL = """
+## Skipped cases
+| `root's right`, `may not mount` | This is no reason: `no download`. |
+| `no server`, `rounds` | |
+
+## Another section
+| `no download` | |
+"""
+
 HEAD = "import os, unittest, harness\nclass Case(unittest.TestCase):\n"
 PASSES = "    def test_passes(self): print('noise ' * 1000, flush=True)\n"
 SKIPS = "    def test_skips(self): print('noise', flush=True); self.skipTest(\"root's right is missing\")\n"
@@ -55,6 +64,7 @@ SCRIPTS = {
     "e2e/slow_long_test.py": PASSES,
     "office/plain_test.py": PASSES,
     "office/slow_long_test.py": PASSES,
+    "life/unlisted_long_test.py": PASSES + "    def test_skips(self): self.skipTest('no download')\n",
     "formats/plain_test.py": PASSES,
     "formats/slow_long_test.py": SKIPS + "    def test_fails(self): self.fail('a row is lost')\n",
 }
@@ -72,6 +82,7 @@ class Run(unittest.TestCase):
             "google.cc": GOOGLE,
             "deploy/install-deps.sh": "#!/bin/sh\n",
             "tests/harness/harness.py": "",
+            "docs/internals/testing.md": MANUAL,
             **{f"tests/{name}": f"{HEAD}{cases}unittest.main()\n" for name, cases in SCRIPTS.items()},
         }
         for name, text in files.items():
@@ -96,8 +107,15 @@ class Run(unittest.TestCase):
                    "SKIPPED: google: may not mount\n", "SKIPPED: e2e_kill_primary_test: rounds 5\n")
 
     def test_long_runs_the_second_tier_only(self):
-        self.check("--long -L e2e", 1, "4 passed, 1 failed, 2 skipped", "FAILED: formats_slow_long_test\n",
+        self.check("--long -L e2e", 1, "4 passed, 2 failed, 3 skipped", "FAILED: formats_slow_long_test\n",
                    "a row is lost", "SKIPPED: e2e_kill_primary_test_full: rounds all\n")
+
+    def test_a_skip_fails_unless_the_manual_lists_its_reason(self):
+        self.check("--long life", 1, "0 passed, 1 failed, 1 skipped", "this reason for a skip: no download\n")
+
+    def test_a_subject_is_a_folder_or_a_test(self):
+        self.check("nodes kill_primary", 0, "2 passed, 0 failed, 2 skipped")
+        self.check("nodes nothing", 2, "error: unknown subject 'nothing' in this tier (hint: see tests/run.sh --help)")
 
     def test_a_missing_program_has_failed(self):
         self.check("-L sim --long", 1, "0 passed, 2 failed, 0 skipped", "FAILED: missing", "the sum is wrong")

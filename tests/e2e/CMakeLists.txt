@@ -1,47 +1,55 @@
 # SPDX-License-Identifier: Apache-2.0
-# End-to-end tests: real kembard processes, driven by kembarctl. Every *_test.py below the folders e2e, office and
-# formats is one ctest test of label e2e. The label `long` puts a test into the second tier (tests/run.sh --long).
+# End-to-end tests: real kembard processes, driven by kembarctl. Every *_test.py below the folders e2e, office, formats
+# and life is one ctest test. Its labels are e2e, its folder and its name. The label `long` puts a test into the second
+# tier (tests/run.sh --long). Each promise keeps a case in the first tier (docs/internals/testing.md).
 
 # These belong to the second tier, and so does every *_long_test.py.
 set(long_tests bench_test committee_test documents_pair_test drill_test haproxy_test install_test main_job_test
-  package_test packs_test pg_attachments_test pg_audit_test pg_bad_input_test pg_committee_test pg_compare_test
-  pg_harm_test pg_hostile_names_test pg_incident_test pg_lost_test pg_reader_test pg_refused_test
-  pg_restore_package_test pg_roundtrip_test pg_schema_test pg_schemas_test pg_sink_test pg_snapshot_test pg_sync_test
+  package_test packs_test pg_attachments_test pg_bad_input_test pg_committee_test pg_compare_test
+  pg_hostile_names_test pg_reader_test pg_refused_test pg_roundtrip_test pg_schemas_test pg_sink_test pg_snapshot_test
   pg_versions_test pg_wide_test reload_test restart_test s3_test surroundings_test)
 
-# These guard against the loss of data, so they run in both tiers: in the first with this setting, and in the second
-# at their full length, as NAME_full.
+# These run in both tiers: in the first with these settings or only these cases, and in the second at their full
+# length, as NAME_full.
 set(short_chaos_test KEMBAR_CHAOS_SECONDS=20)
 set(short_documents_sink_test KEMBAR_KILLS=10)
 set(short_documents_test KEMBAR_DOCUMENTS_KILLS=4)
 set(short_kill_primary_test KEMBAR_ROUNDS=5)
 set(short_migrate_test KEMBAR_KILL_EVERY=4)
+set(short_pg_audit_test Audit.test_a_repair_and_an_unlogged_table_are_told)
 set(short_pg_chaos_test KEMBAR_ROUNDS=6)  # each kind of fault once
+set(short_pg_harm_test Harm.test_dump_and_reload Harm.test_guard_while_the_agent_is_dead)
+set(short_pg_incident_test Incidents.test_ransomware)
+set(short_pg_lost_test Lost.test_dropped_slot Lost.test_server_set_back)
+set(short_pg_schema_test SchemaChanges.test_rewritten_rows)
+set(short_pg_sync_test KEMBAR_ROUNDS=1)
 set(short_rot_random_test KEMBAR_DAMAGES=8)
 
-# The tests wait more than they compute, so one of each lane runs at a time: "sources", "office", and the others.
-# The office has only tests of the second tier. The lanes have their own ports. Further arguments are more environment.
+# Two tests run on each processor, because most of them wait. These compute, and take one for themselves.
+set(busy_tests bench_test chaos_test documents_test documents_sink_test kill_primary_test life_test pg_chaos_test
+  pg_sync_test rot_random_test)
+
+# Further arguments are more environment, or the cases to run.
 function(kembar_e2e name script)
-  set(lane nodes)
-  set(first_port 15000)
-  if(name MATCHES "^office_")
-    set(lane office)
-    set(first_port 26000)
-  elseif(name MATCHES "^(e2e_pg|e2e_documents|e2e_takeover|e2e_archive|e2e_quickstart|formats)_"
-         AND NOT name MATCHES "^formats_.*_long_test$")
-    set(lane sources)
-    set(first_port 20500)
+  set(settings ${ARGN})
+  set(cases ${ARGN})
+  list(FILTER settings INCLUDE REGEX =)
+  list(FILTER cases EXCLUDE REGEX =)
+  string(REGEX MATCH "([^/]+)/([^/]+)_test\\.py$" _ ${script})
+  set(subject ${CMAKE_MATCH_1})
+  set(stem ${CMAKE_MATCH_2})
+  set(environment KEMBAR_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY} PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/harness ${settings})
+  add_test(NAME ${name} COMMAND ${Python3_EXECUTABLE} -B ${script} -v ${cases})  # -v prints why a case is skipped
+  set_tests_properties(${name} PROPERTIES LABELS "e2e;${subject};${stem}" TIMEOUT 900 ENVIRONMENT "${environment}")
+  if(${stem}_test IN_LIST busy_tests)
+    set_tests_properties(${name} PROPERTIES PROCESSORS 2 COST 100)
   endif()
-  set(environment KEMBAR_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY} KEMBAR_FIRST_PORT=${first_port}
-    PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/harness ${ARGN})
-  add_test(NAME ${name} COMMAND ${Python3_EXECUTABLE} -B ${script} -v)  # -v prints why a case is skipped
-  set_tests_properties(${name} PROPERTIES LABELS e2e TIMEOUT 600 RESOURCE_LOCK e2e_${lane} ENVIRONMENT "${environment}")
-  if(lane STREQUAL office)
-    set_tests_properties(${name} PROPERTIES COST 1000)  # the longest lane begins first
+  if(subject STREQUAL office)  # its servers have their disks in memory. These tests are the longest, and begin first
+    set_tests_properties(${name} PROPERTIES RESOURCE_LOCK office COST 1000)
   endif()
 endfunction()
 
-foreach(folder e2e office formats)
+foreach(folder e2e office formats life)
   file(GLOB_RECURSE scripts CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/tests/${folder}/*_test.py)
   foreach(script ${scripts})
     get_filename_component(name ${script} NAME_WE)

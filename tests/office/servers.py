@@ -150,6 +150,7 @@ class Server:
              "systemd-nspawn", "--boot", "--directory", os.path.join(self.folder.name, "root"), "--machine", self.name,
              "--register=no", "--keep-unit", "--console=passive", "--resolv-conf=off", "--link-journal=no",
              "--timezone=off", "--network-namespace-path=/proc/self/ns/net", *self.capabilities,
+             *(f"--bind={counters}" for counters in glob.glob("/dev/shm/kembar-coverage")),  # tests/coverage.py
              *(f"--bind-ro={outside}:{inside}" for inside, outside in self.shared.items())],
             stdin=subprocess.DEVNULL, stdout=self.console, stderr=self.console, preexec_fn=die_with_parent)
         wait_for(f"{self.name} to start", self._has_started, 60)

@@ -66,5 +66,5 @@ add_test(NAME sim_fresh COMMAND kembar-sim --fresh 3000)  # tests/run.sh shows i
 set(long_sims sim_seeds_full sim_documents_full sim_rot_full sim_determinism_full sim_documents_mutants sim_fresh
   sim_release_full)
 set_tests_properties(sim_seeds sim_documents sim_rot sim_rot_regressions sim_scenarios sim_determinism sim_release
-                     ${long_sims} PROPERTIES LABELS sim TIMEOUT 600)
+                     ${long_sims} PROPERTIES LABELS sim TIMEOUT 600 PROCESSORS 2)
 kembar_long(${long_sims})

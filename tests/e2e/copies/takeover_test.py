@@ -96,6 +96,16 @@ class TakeoverTest(TakeoverCase):
         self.assertEqual([read(path) for path in glob.glob(f"{tebo.dir}.before-*/paket/1/*")], [b"never recorded"])
         self.assertRegex(tebo.server.sql("postgres", "SELECT datname FROM pg_database"), f"{DATABASE}_before_")
 
+    def test_a_wrong_warm_copy_is_replaced(self):
+        self.start_warm_copies(self.jambi, "epns_siaga")
+        self.jambi.server.admin.sql("epns_siaga", "DELETE FROM paket WHERE id <= 20")
+        sums = self.tebo.sums()
+        self.lose(self.tebo)
+        done = self.take_over(self.jambi, "--without", "tebo")
+        self.assertIn("The warm copy differs from the log", done.err)
+        self.assertEqual(done.json()["warm"], {"database": False, "dir": True})
+        self.assert_has(self.jambi, sums)
+
     def forge(self, item, payload):
         self.cluster.ctl("append", "--package", "-", "--item", item, "--file", self.path("forged", json.dumps(payload)))
 

@@ -1,0 +1,57 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""The shortest way through the commands that need systemd: an office is protected, moves to a server whose PostgreSQL
+is as Debian installs it, leaves its old server, and removes Kembar."""
+from application import DATABASE, TENDER, UPLOADS, USER, file_sums, row_sums
+from cluster import main, wait_for
+from guide import Reader
+from office import DebianPostgres, OfficeTest
+from printed import INSTALL, RUNBOOK, printed
+from servers import Terminal
+
+SLOTS = "SELECT count(*) FROM pg_replication_slots"
+
+
+class FirstToLastTest(OfficeTest):
+    def sql(self, server, statement):
+        server.write("/tmp/statement.sql", statement)
+        return server.shell(f"psql -XAt -v ON_ERROR_STOP=1 -d {DATABASE} -f /tmp/statement.sql", "postgres").strip()
+
+    def sums(self, server):
+        return row_sums(server, "psql", DATABASE) + file_sums(server, UPLOADS)
+
+    def agree(self, server, line, word):
+        terminal = Terminal(server, line)
+        terminal.answer(f"Type {word} .*: ", word + "\n")
+        terminal.finish()
+        self.step(line)
+
+    def test_protect_take_over_leave_and_unprotect(self):
+        self.open_office(DebianPostgres(), {"tebo": "Debian 12", "jambi": "Debian 12"})
+        tebo, jambi = self.tebo, self.jambi
+        reader = Reader(self.servers, self.application)
+        reader.install(self.systems)
+        reader.set_up()
+        tebo.shell("systemctl stop kembar-agent")
+        self.assertIn("The first copy is finished", tebo.shell("kembarctl --yes protect"))
+        self.application.stop()
+        self.step("the office is protected")
+
+        jambi.shell(f"useradd --create-home {USER}")  # as the installation of SPSE does
+        self.assertEqual(jambi.shell("psql -XAt -c 'SHOW wal_level'", "postgres"), "replica\n")
+        self.agree(jambi, "kembarctl takeover --to jambi", "jambi")
+        self.assertEqual(self.sums(jambi), self.sums(tebo))
+        self.sql(jambi, TENDER)
+        wait_for("Tebo to hold Jambi's tender", lambda: jambi.try_shell(
+            f"kembarctl compare postgres --at tebo --dsn dbname={DATABASE}").code == 0, poll_s=1)
+
+        self.agree(tebo, printed(RUNBOOK, "kembarctl source leave"), "leave")
+        self.assertEqual((self.sql(tebo, SLOTS), self.sql(jambi, SLOTS)), ("0", "1"))
+        sums = self.sums(jambi)
+        self.agree(jambi, printed(INSTALL, "kembarctl unprotect"), "unprotect")
+        self.assertEqual(self.sql(jambi, SLOTS + "; SELECT count(*) FROM pg_publication"), "0\n0")
+        self.assertEqual(self.sums(jambi), sums)
+
+
+if __name__ == "__main__":
+    main()
