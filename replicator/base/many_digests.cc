@@ -22,19 +22,27 @@ constexpr size_t kSideBySideTextsMin = 8;
 // A longer text would hold its lane long after the others have ended.
 constexpr size_t kLaneBytesMax = size_t{8} << 10;
 
+// These are what the processor names. The library does not ask whether the system has switched the
+// wide registers on, but __builtin_cpu_supports does.
 uint64_t ProcessorFeatures() {
   static const uint64_t features = imb_get_feature_flags();
   return features;
 }
 
-bool HasShaInstructions() { return (ProcessorFeatures() & IMB_FEATURE_SHANI) != 0; }
+bool NamesFeatures(uint64_t all) { return (ProcessorFeatures() & all) == all; }
+
+bool HasShaInstructions() { return NamesFeatures(IMB_FEATURE_SHANI); }
 
 // The lanes of one thread. They take 200 KiB.
 class HashLanes {
  public:
   HashLanes() {
     CHECK_MSG(manager_ != nullptr, "there is memory to hash");
-    init_mb_mgr_auto(manager_.get(), nullptr);
+    if (__builtin_cpu_supports("avx512f") && NamesFeatures(IMB_CPUFLAGS_AVX512)) {
+      init_mb_mgr_avx512(manager_.get());
+    } else {
+      init_mb_mgr_avx2(manager_.get());
+    }
     CHECK_MSG(imb_get_errno(manager_.get()) == 0, "the processor can hash side by side");
   }
 
@@ -97,7 +105,9 @@ std::vector<Digest> Sha256Each(std::string_view prefix, std::span<const std::str
 
 #ifdef __x86_64__
 
-bool CanHashSideBySide() { return (ProcessorFeatures() & IMB_CPUFLAGS_AVX2) == IMB_CPUFLAGS_AVX2; }
+bool CanHashSideBySide() {
+  return __builtin_cpu_supports("avx2") && NamesFeatures(IMB_CPUFLAGS_AVX2);
+}
 
 std::vector<Digest> Sha256SideBySide(std::string_view prefix,
                                      std::span<const std::string_view> texts) {
