@@ -48,32 +48,32 @@ std::map<std::string, std::string> RefusedLogs(const DiskUse& space) {
   return refused;
 }
 
-FreeByDay::FreeByDay(std::string file) : file_(std::move(file)) {
+AmountByDay::AmountByDay(std::string file) : file_(std::move(file)) {
   std::istringstream in = ReadHistory(file_);
   int64_t day = 0;
-  uint64_t free = 0;
-  while (in >> day >> free) days_[day] = free;
+  uint64_t amount = 0;
+  while (in >> day >> amount) days_[day] = amount;
 }
 
-void FreeByDay::Note(int64_t wall_us, uint64_t free) {
-  if (!days_.emplace(wall_us / kDayUs, free).second) return;
+void AmountByDay::Note(int64_t wall_us, uint64_t amount) {
+  if (!days_.emplace(wall_us / kDayUs, amount).second) return;
   while (days_.size() > kDaysKept) days_.erase(days_.begin());
   Write();
 }
 
-void FreeByDay::Discount(uint64_t taken) {
-  for (auto& [day, free] : days_) free -= std::min(free, taken);
+void AmountByDay::Discount(uint64_t taken) {
+  for (auto& [day, amount] : days_) amount -= std::min(amount, taken);
   Write();
 }
 
-void FreeByDay::Write() const {
+void AmountByDay::Write() const {
   std::ostringstream out;
-  for (const auto& [day, free] : days_) out << day << ' ' << free << '\n';
+  for (const auto& [day, amount] : days_) out << day << ' ' << amount << '\n';
   WriteHistory(file_, out.str());
 }
 
 DiskWatch::DiskWatch(const std::string& dir)
-    : bytes_by_day_(dir + "/free-by-day"), inodes_by_day_(dir + "/inodes-by-day") {}
+    : dir_(dir), bytes_by_day_(dir + "/free-by-day"), inodes_by_day_(dir + "/used-inodes-by-day") {}
 
 bool DiskWatch::Look(const DiskLimits& limits, const Result<DiskRoom>& room, const Logs& logs) {
   const DiskUse before = Space();
@@ -106,9 +106,9 @@ bool DiskWatch::Look(const DiskLimits& limits, const Result<DiskRoom>& room, con
     now.full_us = DiskFullUs(bytes_by_day_.days(), disk.free_bytes, limits.reserve_bytes, wall_us);
   }
   if (disk.free_inodes != UINT64_MAX) {
-    inodes_by_day_.Note(wall_us, disk.free_inodes);
-    now.fill.inodes_full_us =
-        DiskFullUs(inodes_by_day_.days(), disk.free_inodes, kInodesReserve, wall_us);
+    if (inodes_by_day_.days().empty()) AdoptFreeInodes(disk.used_inodes + disk.free_inodes);
+    inodes_by_day_.Note(wall_us, disk.used_inodes);
+    now.fill.inodes_full_us = InodesFullUs(inodes_by_day_.days(), disk.free_inodes, wall_us);
   }
   const MutexLock lock(&mutex_);
   space_ = std::move(now);
@@ -126,6 +126,15 @@ void DiskWatch::DiscountFirstCopies(const std::map<std::string, uint64_t>& sizes
     if (logs.is_copying(log)) bytes_by_day_.Discount(bytes - asked_at);
     asked_at = bytes;
   }
+}
+
+// An older node has noted the free inodes. They tell the used ones, unless the disk had more inodes
+// then than it has in `all` today.
+void DiskWatch::AdoptFreeInodes(uint64_t all) {
+  const AmountByDay older(dir_ + "/inodes-by-day");
+  if (std::ranges::any_of(older.days(), [all](const auto& day) { return day.second > all; }))
+    return;
+  for (const auto& [day, free] : older.days()) inodes_by_day_.Note(day * kDayUs, all - free);
 }
 
 DiskUse DiskWatch::Space() const {

@@ -23,12 +23,12 @@ namespace kembar {
 // The logs that accept no new data, and why.
 std::map<std::string, std::string> RefusedLogs(const DiskUse& space);
 
-// What was free at the beginning of each of the last days: bytes, or inodes. Not thread-safe.
-class FreeByDay {
+// The free bytes, or the used inodes, at the beginning of each of the last days. Not thread-safe.
+class AmountByDay {
  public:
-  explicit FreeByDay(std::string file);
+  explicit AmountByDay(std::string file);
 
-  void Note(int64_t wall_us, uint64_t free);
+  void Note(int64_t wall_us, uint64_t amount);
   // This much was taken by something that happens only once, so it must not count as a pace.
   void Discount(uint64_t taken);
   const std::map<int64_t, uint64_t>& days() const { return days_; }
@@ -58,10 +58,12 @@ class DiskWatch {
 
  private:
   void DiscountFirstCopies(const std::map<std::string, uint64_t>& sizes, const Logs& logs);
+  void AdoptFreeInodes(uint64_t all);
 
+  const std::string dir_;
   int64_t measure_at_ms_ = 0;   // when to measure the logs; these five belong to Look's thread
   uint64_t measured_free_ = 0;  // what was free when the logs were measured
-  FreeByDay bytes_by_day_, inodes_by_day_;
+  AmountByDay bytes_by_day_, inodes_by_day_;
   std::map<std::string, uint64_t> asked_at_;  // the size of each log when `is_copying` was asked
   mutable Mutex mutex_;
   DiskUse space_ GUARDED_BY(mutex_);

@@ -95,4 +95,13 @@ int64_t DiskFullUs(const std::map<int64_t, uint64_t>& free_by_day, uint64_t free
   return days > kDaysMax ? 0 : now_us + static_cast<int64_t>(days * kDayUs);
 }
 
+int64_t InodesFullUs(const std::map<int64_t, uint64_t>& used_by_day, uint64_t free_inodes,
+                     int64_t now_us) {
+  uint64_t most = 0;
+  for (const auto& [day, used] : used_by_day) most = std::max(most, used);
+  std::map<int64_t, uint64_t> left_by_day;  // only their differences matter
+  for (const auto& [day, used] : used_by_day) left_by_day[day] = most - used;
+  return DiskFullUs(left_by_day, free_inodes, kInodesReserve, now_us);
+}
+
 }  // namespace kembar

@@ -65,8 +65,13 @@ void JudgeDisk(const DiskLimits& limits, const DiskUse& before, DiskUse* now);
 // Estimates when less than `reserve_bytes` will be free. `free_by_day` maps days since 1970 to the
 // free bytes on that day. The pace is that of all days without the fastest tenth, unless two of the
 // last three days were twice as fast. So one large copy is no pace. Returns 0 if the time is not
-// known, or is more than ten years away. It does the same for inodes.
+// known, or is more than ten years away.
 int64_t DiskFullUs(const std::map<int64_t, uint64_t>& free_by_day, uint64_t free_bytes,
                    uint64_t reserve_bytes, int64_t now_us);
+
+// The same for inodes. The pace is that of the used ones, because XFS computes its free inodes from
+// its free bytes.
+int64_t InodesFullUs(const std::map<int64_t, uint64_t>& used_by_day, uint64_t free_inodes,
+                     int64_t now_us);
 
 }  // namespace kembar

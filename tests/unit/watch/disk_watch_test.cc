@@ -37,8 +37,15 @@ class DiskWatchTest : public ::testing::Test {
     return watch.Space();
   }
 
+  DiskUse LookAtInodes(uint64_t used, uint64_t free) const {
+    DiskWatch watch(dir_);
+    watch.Look({}, DiskRoom{.free_bytes = kGiB, .used_inodes = used, .free_inodes = free},
+               {[] { return std::map<std::string, uint64_t>(); }, nullptr});
+    return watch.Space();
+  }
+
   uint64_t FreeOfFirstDay() const {
-    return FreeByDay(dir_ + "/free-by-day").days().begin()->second;
+    return AmountByDay(dir_ + "/free-by-day").days().begin()->second;
   }
 
   std::string dir_ = ::testing::TempDir() + "disk-watch-XXXXXX";
@@ -54,12 +61,23 @@ TEST_F(DiskWatchTest, WhatAFirstCopyTakesIsTakenFromEarlierDaysToo) {
 }
 
 TEST_F(DiskWatchTest, InodesHaveAForecastOfTheirOwn) {
+  WriteDays("/used-inodes-by-day", {1'000, 2'000, 3'000});
+  const DiskUse use = LookAtInodes(4'000, 5'064);
+  EXPECT_NEAR(static_cast<double>(use.fill.inodes_full_us - WallUs()) / kDayUs, 5, 0.1);
+  EXPECT_EQ(use.full_us, 0);
+}
+
+TEST_F(DiskWatchTest, TheFreeInodesThatAnOlderNodeHasNotedKeepTheirForecast) {
   WriteDays("/inodes-by-day", {8'064, 7'064, 6'064});
-  DiskWatch watch(dir_);
-  watch.Look({}, DiskRoom{.free_bytes = kGiB, .free_inodes = 5'064},
-             {[] { return std::map<std::string, uint64_t>(); }, nullptr});
-  EXPECT_NEAR(static_cast<double>(watch.Space().fill.inodes_full_us - WallUs()) / kDayUs, 5, 0.1);
-  EXPECT_EQ(watch.Space().full_us, 0);
+  const DiskUse use = LookAtInodes(4'000, 5'064);
+  EXPECT_NEAR(static_cast<double>(use.fill.inodes_full_us - WallUs()) / kDayUs, 5, 0.1);
+}
+
+TEST_F(DiskWatchTest, InodesThatShrinkWithTheFreeBytesDoNotRunOut) {
+  WriteDays("/inodes-by-day", {19'600'000, 19'200'000, 18'800'000});
+  EXPECT_EQ(LookAtInodes(56, 18'400'000).fill.inodes_full_us, 0);
+  WriteDays("/used-inodes-by-day", {53, 54, 55});
+  EXPECT_EQ(LookAtInodes(56, 18'400'000).fill.inodes_full_us, 0);
 }
 
 TEST_F(DiskWatchTest, FoldersOfOneDiskHaveOneId) {
