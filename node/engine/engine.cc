@@ -330,8 +330,9 @@ bool Engine::IsStranger(const std::string& peer, const std::string& log) const {
   return replica != nullptr && replica->IsStranger(peer);
 }
 
-void Engine::PeerMessage(const std::string& peer, const std::string& log, Message message) {
-  Post([this, peer, log, message = std::move(message)](Now now) mutable {
+void Engine::PeerMessage(const std::string& peer, const std::string& log, Message message,
+                         int64_t late_ms) {
+  Post([this, peer, log, late_ms, message = std::move(message)](Now now) mutable {
     if (pump_.Find(log) == nullptr) {
       // A node begins to mirror a log only when it receives a primary's heartbeat.
       if (!std::holds_alternative<Heartbeat>(message)) return;
@@ -343,7 +344,7 @@ void Engine::PeerMessage(const std::string& peer, const std::string& log, Messag
     // The primary sends again what is not acknowledged.
     const auto* const entries = std::get_if<Entries>(&message);
     if (entries && !HasRoom(log, entries->batch->bytes, entries->batch->frames.size())) return;
-    pump_.Step(log, Received{peer, std::move(message)}, now);
+    pump_.Step(log, Received{peer, std::move(message), late_ms}, now);
   });
 }
 

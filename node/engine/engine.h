@@ -72,7 +72,9 @@ class Engine final : public Commits, private PumpOwner {
 
   void PeerConnected(const std::string& peer) { SetConnected(peer, true); }
   void PeerDisconnected(const std::string& peer) { SetConnected(peer, false); }
-  void PeerMessage(const std::string& peer, const std::string& log, Message message);
+  // `late_ms`: see Received.
+  void PeerMessage(const std::string& peer, const std::string& log, Message message,
+                   int64_t late_ms = 0);
   // Whether this node holds `log`, and `peer` does not belong to it. For the loop's thread only.
   bool IsStranger(const std::string& peer, const std::string& log) const;
   // See Pump::SetRefused.

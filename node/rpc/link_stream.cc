@@ -90,7 +90,7 @@ void LinkStream::Open() {
 
 // An older peer's pings wait behind a large message, so the bytes of that message count instead.
 void LinkStream::ListenToLine() {
-  if (!line_) line_.emplace(dialled() ? dial_context_.peer() : context.peer());
+  lateness_.NoteRoundTrip(line_->RoundTripUs());
   const int64_t ping_ms = links_->options_.ping_ms;
   if (SilenceMs() >= ping_ms && line_->HasReceived()) heard_ms_ = MonoMs();
   if (SilenceMs() < ping_ms) line_->Mark();
@@ -99,7 +99,7 @@ void LinkStream::ListenToLine() {
 
 void LinkStream::OnTimer() {
   if (was_link()) ListenToLine();
-  if (reading_ && SilenceMs() > links_->options_.silence_ms) {
+  if (reading_ && SilenceMs() > links_->options_.silence_ms + lateness_.ms()) {
     Close({Code::kTimeout, Msg("nothing heard for {} ms", {SilenceMs()})});
     if (line_) line_->Break();
     return;
@@ -166,6 +166,8 @@ void LinkStream::BecomeLink(const v1::LinkHello& hello, std::shared_ptr<link::En
   peer_ = hello.node();
   hello_ = hello;
   endpoint_ = std::move(endpoint);
+  line_.emplace(dialled() ? dial_context_.peer() : context.peer());
+  lateness_.NoteRoundTrip(line_->RoundTripUs());
   dialled() ? WriteSoon() : SayHello();
 }
 
@@ -364,7 +366,7 @@ void LinkStream::Take(const v1::LinkMessage& message, Result<LinkPayload> read) 
     if (auto* position = std::get_if<Position>(std::get_if<Message>(&*read))) {
       position->overtook = endpoint_ && endpoint_->sender().Overtook(log);
     }
-    links_->OnMessage(peer_, log, *std::move(read));
+    links_->OnMessage(peer_, log, *std::move(read), lateness_.ms());
   }
 }
 

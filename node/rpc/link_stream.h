@@ -20,6 +20,7 @@
 #include "proto/wire/tcp_line.h"
 #include "replicator/core/send_queue.h"
 #include "replicator/link/endpoint.h"
+#include "replicator/link/lateness.h"
 #include "replicator/link/ping_pace.h"
 
 namespace kembar {
@@ -93,10 +94,11 @@ class LinkStream final : public Call {
   std::string peer_;
   std::optional<v1::LinkHello> hello_;
   int64_t opened_ms_ = 0, heard_ms_ = 0;
-  std::optional<TcpLine> line_;  // set at the first ping of a link
+  std::optional<TcpLine> line_;  // set when the stream becomes a link
   bool gathers_ = false;         // see TcpLine::Gather
   // How far each clock is at least ahead of the other, according to the last ping.
   int64_t peer_ahead_us_ = 0, own_ahead_us_ = 0;
+  link::Lateness lateness_;
   link::PingPace pings_{links_->options_.ping_ms};
 
   v1::LinkMessage in_;

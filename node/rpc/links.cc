@@ -118,14 +118,15 @@ Status Links::OnHello(const Stream& stream, const v1::LinkHello& hello) {
   return status;
 }
 
-void Links::OnMessage(const std::string& from, const std::string& log, LinkPayload payload) {
+void Links::OnMessage(const std::string& from, const std::string& log, LinkPayload payload,
+                      int64_t late_ms) {
   // A Holding is about the sender alone. It is accepted from a stranger too, because the sender
   // does not repeat it after it has become a member.
   const bool stranger = !std::holds_alternative<Holding>(payload) && engine_->IsStranger(from, log);
   if (stranger) ReportRefusal(Refused::kMessage, from, "it is not a node of log " + log);
   // The replica tells a stranger why it does not listen.
   if (auto* message = std::get_if<Message>(&payload)) {
-    return engine_->PeerMessage(from, log, std::move(*message));
+    return engine_->PeerMessage(from, log, std::move(*message), late_ms);
   }
   if (!stranger) options_.on_documents(from, log, std::move(payload));
 }

@@ -58,7 +58,7 @@ struct LinkOptions {
   std::function<void(const std::string& peer, const std::string& log, LinkPayload)> on_documents;
 
   int64_t ping_ms = 1'000;
-  int64_t silence_ms = 5'000;
+  int64_t silence_ms = 5'000;  // on a good line; see link::Lateness
   // While more of a peer's records than this wait here, nothing more is read from its link.
   size_t inbox_bytes_max = size_t{64} << 20;
 };
@@ -127,7 +127,8 @@ class Links final : public v1::Replication::AsyncService {
   bool SavesIdentity(const Stream& stream, const v1::LinkHello& hello,
                      std::function<void(const Status&)> then);
   Status OnHello(const Stream& stream, const v1::LinkHello& hello);
-  void OnMessage(const std::string& from, const std::string& log, LinkPayload payload);
+  void OnMessage(const std::string& from, const std::string& log, LinkPayload payload,
+                 int64_t late_ms);
   void OnEnd(const Stream& stream, const Status& why);
   // Whether the node with this certificate may speak about a log; empty: about any log.
   bool MayReplicate(const Identity& peer, const std::string& log) const;

@@ -135,6 +135,15 @@ bool TcpLine::IsSending() const {
   return sending;
 }
 
+int64_t TcpLine::RoundTripUs() const {
+  int64_t shortest = 0;
+  ForEach([&shortest](int fd) {
+    const int64_t us = FactsOfSocket(fd).value_or(LineFacts()).info.tcpi_rtt;
+    if (us != 0 && (shortest == 0 || us < shortest)) shortest = us;
+  });
+  return shortest;
+}
+
 // These two only save packets, so a failure does no harm.
 void TcpLine::Gather(bool on) const {
   const int value = on ? 1 : 0;

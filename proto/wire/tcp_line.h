@@ -26,6 +26,8 @@ class TcpLine {
   void Mark() { marked_bytes_ = BytesReceived(); }
   // Whether data waits to be sent, and the other end has taken some in the last seconds.
   bool IsSending() const;
+  // The smoothed round trip; of several connections, the shortest. 0: not known.
+  int64_t RoundTripUs() const;
   // While this is on, the kernel gathers small writes into one packet, for 200 ms at most.
   void Gather(bool on) const;
   // The next data is acknowledged together with its answer. Linux forgets this after each pause.

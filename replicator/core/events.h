@@ -43,6 +43,9 @@ struct Disconnected {
 struct Received {
   std::string peer;
   Message message;
+  // The peer's line is so long that it may be silent this much beyond ReplicaOptions::silence_ms.
+  // Nothing: as before.
+  std::optional<int64_t> late_ms = {};
 };
 // The oldest Persist that was not yet reported is durable, or has failed.
 struct Persisted {

@@ -69,7 +69,7 @@ void Replica::Step(Event event, Now now) {
                  [&](AppendRequest& e) { AnswerIfFailed(e.ticket, OnAppend(&e)); },
                  [&](Connected& e) { OnConnection(e.peer, true); },
                  [&](Disconnected& e) { OnConnection(e.peer, false); },
-                 [&](Received& e) { OnMessage(e.peer, std::move(e.message)); },
+                 [&](Received& e) { OnMessage(e); },
                  [&](Persisted& e) { OnPersisted(e); },
                  [&](ReadDone& e) { OnReadDone(e); },
                  [&](Tick&) { OnTick(); },
@@ -98,7 +98,7 @@ Actions Replica::Flush(Now now) {
 
 void Replica::OnConnection(const std::string& peer, bool connected) {
   links_.erase(peer);
-  if (connected) links_.insert(peer);
+  if (connected) links_[peer] = 0;
   // The primary may have restarted with an old disk: compare again.
   if (peer == following_.primary) following_.verified_index = 0;
   Peer* known = FindPeer(peer);
@@ -108,8 +108,10 @@ void Replica::OnConnection(const std::string& peer, bool connected) {
   if (connected) SendHeartbeat(known);
 }
 
-void Replica::OnMessage(const std::string& from, Message message) {
+void Replica::OnMessage(const Received& received) {
   if (!stopped_.ok()) return;  // the other nodes notice that this one is silent
+  const std::string& from = received.peer;
+  if (received.late_ms && links_.contains(from)) links_[from] = *received.late_ms;
   std::visit(
       Overloaded{
           [&](const Heartbeat& m) { OnHeartbeat(from, m); },
@@ -124,7 +126,7 @@ void Replica::OnMessage(const std::string& from, Message message) {
           [&](const Refusal& m) { OnRefusal(from, m); },
           [&](const Fetch& m) { OnFetch(from, m); },
       },
-      message);
+      received.message);
 }
 
 void Replica::OnTick() {
@@ -284,9 +286,11 @@ Witness Replica::MakeWitness() const {
 
 // ---- Status ------------------------------------------------------------------------------------
 
-// Whether at most ReplicaOptions::silence_ms have passed since `time_ms`. -1 means "never".
-bool Replica::IsRecent(int64_t time_ms, Now now) const {
-  return time_ms >= 0 && now.mono_ms - time_ms <= options_.silence_ms;
+// Whether this peer may have been silent since `time_ms`. -1 means "never".
+bool Replica::IsRecent(const std::string& peer, int64_t time_ms, Now now) const {
+  const auto linked = links_.find(peer);
+  const int64_t late_ms = linked == links_.end() ? 0 : linked->second;
+  return time_ms >= 0 && now.mono_ms - time_ms <= options_.silence_ms + late_ms;
 }
 
 ReplicaStatus Replica::status(Now now) const {

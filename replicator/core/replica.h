@@ -98,7 +98,7 @@ struct ReplicaOptions {
 
   // The interval between the ticks, and so between the heartbeats, of an idle log. These are most
   // of the packets on an idle line. So they may be rarer than three in `silence_ms`, as long as one
-  // may be late by two of TCP's timeouts, and they spare the link its pings.
+  // may be late by two of TCP's timeouts on a good line, and they spare the link its pings.
   int64_t rest_ms() const {
     constexpr int64_t kLateMs = 1'100, kBelowPingMs = 900;
     return std::max({heartbeat_ms, silence_ms / 3, std::min(silence_ms - kLateMs, kBelowPingMs)});
@@ -214,10 +214,10 @@ class Replica {
   void ApplyRecord(std::string_view frame, const RecordView& record);
   void SetCommit(uint64_t limit);
   std::optional<Digest> OwnRoot(uint64_t index) const;
-  void OnMessage(const std::string& from, Message message);
+  void OnMessage(const Received& received);
   void OnTick();
   Witness MakeWitness() const;
-  bool IsRecent(int64_t time_ms, Now now) const;
+  bool IsRecent(const std::string& peer, int64_t time_ms, Now now) const;
   void Tell(const std::string& peer, Message message);
   void AnswerIfFailed(Ticket ticket, Status status);
 
@@ -342,10 +342,10 @@ class Replica {
   bool recovering_ = false;  // a truncation was ordered, and its Persisted has not come yet
 
   // The node's situation.
-  bool resume_ = true;           // the replica has just started, and must still call Resume
-  Status stopped_;               // not OK: a write has failed, and this replica does nothing more
-  std::string no_room_;          // why new records are refused; empty: there is room
-  std::set<std::string> links_;  // the nodes that are connected
+  bool resume_ = true;   // the replica has just started, and must still call Resume
+  Status stopped_;       // not OK: a write has failed, and this replica does nothing more
+  std::string no_room_;  // why new records are refused; empty: there is room
+  std::map<std::string, int64_t> links_;  // the connected nodes, with Received::late_ms
   std::string trouble_;
   uint64_t met_records_ = 0;  // records written or read since the start; see LagBytes
   uint64_t met_bytes_ = 0;

@@ -332,13 +332,14 @@ void Replica::RaiseAlarm(const std::string& text, uint64_t first_differing) {
 }
 
 bool Replica::HearsPrimary(Now now) const {
-  return following_.epoch != 0 && IsRecent(following_.contact_ms, now);
+  return following_.epoch != 0 && IsRecent(following_.primary, following_.contact_ms, now);
 }
 
 LogState Replica::MirrorState(Now now) const {
   if (!stopped_.ok() || !hard_.alarm.empty()) return LogState::kStalled;
   if (!HearsPrimary(now) || following_.epoch < hard_.promised_epoch) return LogState::kNoPrimary;
-  if (!IsRecent(following_.in_sync_ms, now) || recovering_) return LogState::kCatchingUp;
+  if (!IsRecent(following_.primary, following_.in_sync_ms, now) || recovering_)
+    return LogState::kCatchingUp;
   const Config& config = control_.config;
   if (config.members.size() == 1 || !config.HasMember(options_.self)) return LogState::kSolo;
   const bool counts = config.Find(options_.self)->directory == directory_;

@@ -200,7 +200,7 @@ void Replica::AdvanceCommit() {
 }
 
 bool Replica::InSync(const Peer& peer, Now now) const {
-  return peer.connected && IsRecent(peer.progress.in_sync_ms(), now);
+  return peer.connected && IsRecent(peer.name, peer.progress.in_sync_ms(), now);
 }
 
 bool Replica::Rests(Now now) const {
@@ -233,7 +233,8 @@ LogState Replica::PrimaryState(Now now) const {
   uint32_t answering = 0;
   for (const auto& [name, peer] : primary_->peers) {
     const bool diverged = peer.progress.state() == Progress::State::kDiverged;
-    if (Counts(peer) && peer.connected && IsRecent(peer.contact_ms, now) && !diverged) ++answering;
+    if (Counts(peer) && peer.connected && IsRecent(peer.name, peer.contact_ms, now) && !diverged)
+      ++answering;
   }
   if (MirrorsInSync(now) >= wanted) return LogState::kProtected;
   if (answering >= wanted) return LogState::kCatchingUp;

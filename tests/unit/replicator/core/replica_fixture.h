@@ -74,7 +74,8 @@ class ReplicaTest : public ::testing::Test {
     Owner(ReplicaTest* test, std::string name) : test_(test), name_(std::move(name)) {}
     void OnSend(const std::string& /*log*/, Send send) override {
       if (test_->cut_.contains({name_, send.peer})) return;
-      test_->queue_.emplace_back(send.peer, Received{name_, std::move(send.message)});
+      test_->queue_.emplace_back(send.peer,
+                                 Received{name_, std::move(send.message), test_->late_ms_});
     }
     void OnWrites(std::vector<LogWrite> writes) override {
       test_->nodes_[name_].writes_.Add(std::move(writes));
@@ -147,6 +148,7 @@ class ReplicaTest : public ::testing::Test {
     return nodes_[name].pump_->Find(kLog)->status(now_);
   }
 
+  int64_t late_ms_ = 0;  // of all lines
   Now now_{1'000, 1'700'000'000'000'000};
   std::map<std::string, ReplicaNode> nodes_;
   std::deque<std::pair<std::string, kembar::Event>> queue_;

@@ -316,5 +316,34 @@ TEST(Invariants, APromiseThatGoesBackEndsTheProcess) {
   EXPECT_DEATH(invariants.Check(with_promise(kFirstEpoch)), "promised_epoch >= promised_epoch_");
 }
 
+TEST_F(ReplicaTest, OnlyALongLineMayBeSilentForLonger) {
+  Start("tebo");
+  Start("jambi");
+  Create("tebo", MakeConfig({"tebo", "jambi"}));
+  for (const int64_t late_ms : {6'000, 0}) {
+    late_ms_ = late_ms;
+    cut_.clear();
+    Pass(1'000);
+    cut_ = {{"tebo", "jambi"}, {"jambi", "tebo"}};
+    Pass(kDefaultSilenceMs + late_ms - kDefaultHeartbeatMs);
+    EXPECT_EQ(Status_("tebo").state, LogState::kProtected);
+    EXPECT_EQ(Status_("jambi").state, LogState::kProtected);
+    Pass(2 * kDefaultHeartbeatMs);
+    EXPECT_EQ(Status_("tebo").state, LogState::kStalled);
+    EXPECT_EQ(Status_("jambi").state, LogState::kNoPrimary);
+  }
+}
+
+TEST_F(ReplicaTest, ALinkThatHasEndedExcusesNoSilence) {
+  late_ms_ = 6'000;
+  Start("tebo");
+  Start("jambi");
+  Create("tebo", MakeConfig({"tebo", "jambi"}));
+  Pass(1'000);
+  Kill("tebo");
+  Pass(kDefaultSilenceMs + kDefaultHeartbeatMs);
+  EXPECT_EQ(Status_("jambi").state, LogState::kNoPrimary);
+}
+
 }  // namespace
 }  // namespace kembar
