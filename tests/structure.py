@@ -43,7 +43,7 @@ LAYERS = {
     "replicator/core": ["replicator/base", "replicator/log"],
     "replicator/failover": [*RECORDS, "replicator/core"],
     "replicator/link": [*RECORDS, "replicator/core"],
-    "replicator/content": [*RECORDS, "replicator/core", "replicator/link"],
+    "replicator/content": [*RECORDS, "replicator/core", "replicator/link", "replicator/health"],
     "replicator/health": [*RECORDS, "replicator/core", "replicator/text"],
     "replicator/proof": RECORDS,
     "replicator/release": [*RECORDS, "replicator/core", "replicator/content", "replicator/health"],

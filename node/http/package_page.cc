@@ -51,8 +51,8 @@ class PackagePage : HtmlPage {
       Paragraph(Say(Words("Kembar keeps what it held. The IT staff can bring it back.")));
     } else {
       Flaws();
-      Paragraph(
-          SiteName(TextIn(language, CaveatMsg(tender_.assignment, tender_.unchecked_documents))));
+      Paragraph(SiteName(TextIn(language, CaveatMsg(tender_.assignment, tender_.unchecked_documents,
+                                                    tender_.awaits_first_copy))));
       Paragraph(Say(
           Words("Stored: {} and {}. The last change came at {}."),
           {Documents(tender_.documents), Rows(tender_.items), DatedMoment(tender_.last_time_us)}));

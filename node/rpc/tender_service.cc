@@ -42,6 +42,7 @@ void ToProto(const PackageInfo& in, v1::Package* out) {
   out->set_state(ToProtoEnum<v1::PackageState>(in.state));
   out->set_assignment(ToProtoEnum<v1::Assignment>(in.assignment));
   out->set_unchecked_documents(in.unchecked_documents);
+  out->set_awaits_first_copy(in.awaits_first_copy);
   out->set_arriving_documents(in.arriving_documents);
 }
 

@@ -288,6 +288,11 @@ Result<bool> PackageCounter::Count(const std::string& name, ReplicaStatus status
                      AssignmentOfLog(*engine_->store(), name, scope.as_of));
     if (std::exchange(log->assignment, assignment) != assignment) changes.all = true;
   }
+  if (changes.all || scope.as_of != log->judged.as_of) {
+    ASSIGN_OR_RETURN(const FirstCopies unfinished,
+                     UnfinishedFirstCopies(*engine_->store(), name, scope.as_of));
+    if (std::exchange(log->unfinished, unfinished) != unfinished) changes.all = true;
+  }
   ASSIGN_OR_RETURN(const bool read, ReadAgain(changes, scope, log));
   log->loose_changed = log->loose_changed || changes.loose || read;
   if (read || log->flawed || !log->arriving.empty() ||

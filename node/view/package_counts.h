@@ -29,6 +29,7 @@
 #include "node/engine/engine.h"
 #include "node/service/mutex.h"
 #include "node/service/workers.h"
+#include "replicator/content/first_copies.h"
 #include "replicator/content/inventory.h"
 #include "replicator/health/alarms.h"
 #include "replicator/log/fold.h"
@@ -97,6 +98,7 @@ class PackageCounter final : public Fold {
     uint64_t needs_to = 0;  // no package needs a later record
     bool flawed = false;    // one of them may be flawed
     Assignment assignment = Assignment::kNotNeeded;
+    FirstCopies unfinished;
     uint64_t first_end = UINT64_MAX;  // its end at the start; a count of less is not enough
     PackageNames arriving;            // time alone can make these incomplete
     uint64_t numbered_rows = 0;  // rows of tables of files, which belong to packages by numbers

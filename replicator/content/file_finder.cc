@@ -58,6 +58,19 @@ Result<bool> HasPlacedDocument(const Store& store, const std::string& log, uint6
   return found;
 }
 
+// Empty if the log has none.
+Result<std::string> NewestMappingText(const Store& store, const std::string& log, uint64_t as_of) {
+  uint64_t newest = 0;
+  const ItemRange range{
+      .package = kNoPackage, .item_prefix = kMappingPrefix, .as_of = as_of, .brief = true};
+  RETURN_IF_ERROR(store.VisitItems(log, range, [&newest](const ItemVersion& version) {
+    if (version.kind == RecordKind::kPut) newest = std::max(newest, version.index);
+    return Visit::kNextItem;
+  }));
+  if (newest == 0) return std::string();
+  return PayloadOrNothing(store, log, newest);
+}
+
 }  // namespace
 
 // Sorts `listed` by record.
@@ -258,18 +271,8 @@ Result<FilesOfPackage> FileFinder::Follow(const std::string& package) {
 }
 
 Result<Assignment> AssignmentOfLog(const Store& store, const std::string& log, uint64_t as_of) {
-  uint64_t newest = 0;
-  const ItemRange range{
-      .package = kNoPackage, .item_prefix = kMappingPrefix, .as_of = as_of, .brief = true};
-  RETURN_IF_ERROR(store.VisitItems(log, range, [&newest](const ItemVersion& version) {
-    if (version.kind == RecordKind::kPut) newest = std::max(newest, version.index);
-    return Visit::kNextItem;
-  }));
-  Assignment assignment = Assignment::kNone;
-  if (newest != 0) {
-    ASSIGN_OR_RETURN(const std::string mapping, PayloadOrNothing(store, log, newest));
-    assignment = AssignmentOfMapping(mapping);
-  }
+  ASSIGN_OR_RETURN(const std::string mapping, NewestMappingText(store, log, as_of));
+  const Assignment assignment = AssignmentOfMapping(mapping);
   if (assignment == Assignment::kByRows) return assignment;
   // The source of documents may have a mapping of its own, which the log does not hold.
   ASSIGN_OR_RETURN(const bool placed, HasPlacedDocument(store, log, as_of));
@@ -280,6 +283,13 @@ Result<Assignment> AssignmentOfLog(const Store& store, const std::string& log, u
     if (captured) return assignment;
   }
   return Assignment::kNotNeeded;
+}
+
+Result<bool> PathsMayAssign(const Store& store, const std::string& log, uint64_t as_of) {
+  ASSIGN_OR_RETURN(const std::string mapping, NewestMappingText(store, log, as_of));
+  if (AssignmentOfMapping(mapping) != Assignment::kByRows || MappingHasRule(mapping, "document"))
+    return true;
+  return HasPlacedDocument(store, log, as_of);
 }
 
 }  // namespace kembar

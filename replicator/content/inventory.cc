@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "replicator/content/file_finder.h"
+#include "replicator/content/first_copies.h"
 #include "replicator/log/items.h"
 #include "replicator/log/record_time.h"
 #include "replicator/schema/items.h"
@@ -206,7 +207,12 @@ class InventoryReader {
       if (IsLack(end.flaw)) ++package->missing_documents;
       if (end.flaw == Flaw::kUnchecked) ++package->unchecked_documents;
     }
-    if (package->assignment == Assignment::kNone) needed.unproven = true;
+    if (!unfinished_) {
+      ASSIGN_OR_RETURN(unfinished_, UnfinishedFirstCopies(store_, scope_.log, scope_.as_of));
+    }
+    package->awaits_first_copy = unfinished_->by_paths || (captured_ && unfinished_->of_rows);
+    if (package->assignment == Assignment::kNone || package->awaits_first_copy)
+      needed.unproven = true;
     package->state =
         WithDamage(scope_, package->package, Judge(scope_, package->last_index, needed));
     return {};
@@ -294,7 +300,8 @@ class InventoryReader {
   const Store& store_;
   const InventoryScope& scope_;
   FileFinder finder_;
-  std::optional<Assignment> assignment_;  // that of the log; read when a package first needs it
+  std::optional<Assignment> assignment_;   // that of the log; read when a package first needs it
+  std::optional<FirstCopies> unfinished_;  // the same
   // The log as of scope_.arriving_after; made when a package first needs it.
   InventoryScope earlier_scope_;
   std::unique_ptr<InventoryReader> earlier_;

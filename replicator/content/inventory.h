@@ -78,6 +78,7 @@ struct PackageInfo {
   // With InventoryScope::mark_lacks: a number for each document that the log lacks, or that
   // differs. It is the same at all sites, and changes if the file comes back and is lost again.
   std::vector<NameId> lacks = {};
+  bool awaits_first_copy = false;  // it may get more than its records tell; see first_copies.h
 };
 
 // The latest version of one item, and how many there are.

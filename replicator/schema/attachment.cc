@@ -166,9 +166,7 @@ Flaw CompareWithStated(const Document& document, const StatedFile& stated) {
   return CompareWithStated(MarksOf(document), MarksOf(stated));
 }
 
-Assignment AssignmentOfMapping(std::string_view stored) {
-  const bool leads_nowhere = stored.find(kNoRowLeadsToFiles) != std::string_view::npos;
-  bool by_rows = false, by_path = false;
+bool MappingHasRule(std::string_view stored, const std::string& name) {
   while (!stored.empty()) {
     const size_t end = std::min(stored.find('\n'), stored.size());
     std::string_view rest = stored.substr(0, end);
@@ -177,11 +175,16 @@ Assignment AssignmentOfMapping(std::string_view stored) {
       rest.remove_prefix(kHiddenRule.size());
     std::string line(rest.substr(0, rest.find('#')));
     std::erase_if(line, [](char c) { return c <= ' ' || c == '"' || c == '\''; });
-    by_rows = by_rows || BeginsRule(line, "document_column") || BeginsRule(line, "files");
-    by_path = by_path || BeginsRule(line, "document");
+    if (BeginsRule(line, name)) return true;
   }
+  return false;
+}
+
+Assignment AssignmentOfMapping(std::string_view stored) {
+  const bool leads_nowhere = stored.find(kNoRowLeadsToFiles) != std::string_view::npos;
+  const bool by_rows = MappingHasRule(stored, "document_column") || MappingHasRule(stored, "files");
   if (by_rows && !leads_nowhere) return Assignment::kByRows;
-  return by_path ? Assignment::kByPath : Assignment::kNone;
+  return MappingHasRule(stored, "document") ? Assignment::kByPath : Assignment::kNone;
 }
 
 }  // namespace kembar

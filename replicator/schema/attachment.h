@@ -112,5 +112,7 @@ inline constexpr std::string_view kLaterRule = "#* ";
 inline constexpr std::string_view kNoRowLeadsToFiles = "\n# No row of a package leads to a file.\n";
 // Takes the payload of that item, of any release. Never returns kNotNeeded.
 Assignment AssignmentOfMapping(std::string_view stored);
+// Whether that mapping has a rule of this name, such as "document".
+bool MappingHasRule(std::string_view stored, const std::string& name);
 
 }  // namespace kembar

@@ -54,7 +54,11 @@ Msg FlawMsg(const NeededDocument& document) {
   return {};
 }
 
-Msg CaveatMsg(Assignment assignment, uint64_t unchecked_documents) {
+Msg CaveatMsg(Assignment assignment, uint64_t unchecked_documents, bool awaits_first_copy) {
+  if (awaits_first_copy) {
+    return Msg(
+        "The first copy is not finished, so this package may have more files than are stored.");
+  }
   if (assignment == Assignment::kNone) {
     return Msg("rows complete, files not assigned") + ". " +
            Msg("The mapping has no rule for documents, so nobody can tell whether the files "

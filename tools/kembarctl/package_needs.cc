@@ -43,8 +43,9 @@ std::vector<std::string> NotStored(const v1::ShowPackageResponse& shown) {
 
 void AddNeededDocuments(const v1::ShowPackageResponse& shown, Json* json) {
   const v1::Package& package = shown.package();
-  (*json)["caveat"] =
-      CaveatMsg(client::AssignmentOf(package), package.unchecked_documents()).English();
+  (*json)["caveat"] = CaveatMsg(client::AssignmentOf(package), package.unchecked_documents(),
+                                package.awaits_first_copy())
+                          .English();
   (*json)["flaws"] = Json::array();
   Json& items = (*json)["items"];
   std::map<std::string, size_t> places;
@@ -81,7 +82,8 @@ void AddNeededDocuments(const v1::ShowPackageResponse& shown, Json* json) {
 
 std::string CaveatOf(const v1::Package& package) {
   return TextIn(ReaderLanguage(),
-                CaveatMsg(client::AssignmentOf(package), package.unchecked_documents()));
+                CaveatMsg(client::AssignmentOf(package), package.unchecked_documents(),
+                          package.awaits_first_copy()));
 }
 
 std::string FlawLines(const v1::ShowPackageResponse& shown) {

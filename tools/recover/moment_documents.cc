@@ -54,8 +54,11 @@ Status WarnOfUnassigned(client::NodeStubs* node, const std::string& log, const v
                                          package = first.package();
                                          return false;
                                        }));
+    if (package.awaits_first_copy()) {
+      audience->Note(Msg("Unproven: {}", {CaveatMsg(client::AssignmentOf(package), 0, true)}));
+    }
     if (package.assignment() != v1::ASSIGNMENT_NONE) continue;
-    audience->Note(Msg("Unproven: {}", {CaveatMsg(Assignment::kNone, 0)}));
+    audience->Note(Msg("Unproven: {}", {CaveatMsg(Assignment::kNone, 0, false)}));
     audience->Note(Msg("Without --package, all files count."));
     break;
   }

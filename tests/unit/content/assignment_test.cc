@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "replicator/content/inventory.h"
+#include "replicator/health/reports.h"
 #include "replicator/schema/items.h"
 #include "tests/unit/node/memory_log.h"
 
@@ -23,6 +24,10 @@ class AssignmentTest : public ::testing::Test, protected MemoryLog {
         EncodeAttachment({"row/s.paket/1", "paket/1", {{"s.blob", "7"}}}));
     Put(kNoPackage, FileRowItem(),
         EncodeAttachment({"row/s.blob/7", kNoPackage, {}, "document/a", {0, HashKind::kMd5, md5}}));
+  }
+  void ReportFiles(int64_t until_us, const std::string& name = "files") {
+    Put(kNoPackage, "progress/documents/" + name, EncodeCaptureReport({.until_us = until_us}),
+        "agent/spse");
   }
   static std::string FileRowItem() { return AttachmentItem({HolderOfNumber("s.blob", "7"), 1}); }
 
@@ -73,6 +78,40 @@ TEST_F(AssignmentTest, AnAttachmentThatCannotBeReadMakesItsPackageIncomplete) {
   EXPECT_EQ(Shown().state, PackageState::kComplete);
   Put(kNoPackage, FileRowItem(), "{");
   EXPECT_EQ(Shown().state, PackageState::kIncomplete);
+}
+
+TEST_F(AssignmentTest, APackageIsUnprovenUntilEachDirectoryIsCopiedOrRetired) {
+  Put(kNoPackage, "mapping/postgres/db", "[[document]]\n");
+  Put(kNoPackage, "writer/documents/files/claim", {}, "documents/files");
+  EXPECT_TRUE(Shown().awaits_first_copy);
+  ReportFiles(0);
+  Put("paket/2", "document/2/a.pdf", {}, "documents/files");
+  EXPECT_EQ(SaidNow(), Said(PackageState::kUnproven, Assignment::kByPath));
+  EXPECT_EQ(Shown(UINT64_MAX, "paket/2").state, PackageState::kUnproven);
+  ReportFiles(kSecond);
+  EXPECT_EQ(Shown().state, PackageState::kComplete);
+  Put(kNoPackage, "trouble/documents/second", {}, "agent/spse");
+  EXPECT_EQ(Shown().state, PackageState::kUnproven);
+  ReportFiles(0, "second");
+  EXPECT_EQ(Shown().state, PackageState::kUnproven);
+  Put(kNoPackage, "retired/documents/second", {}, "kembarctl/uji");
+  EXPECT_EQ(Shown().state, PackageState::kComplete);
+}
+
+TEST_F(AssignmentTest, APackageWhoseRowsNameAllItsFilesDoesNotAwaitTheOthers) {
+  ReportFiles(0);
+  Put(kNoPackage, "mapping/postgres/db", "[[document_column]]\n");
+  EXPECT_EQ(Shown().state, PackageState::kComplete);
+  Put(kNoPackage, "mapping/postgres/db", "[[document_column]]\n[[document]]\n");
+  EXPECT_EQ(SaidNow(), Said(PackageState::kUnproven, Assignment::kByRows));
+}
+
+TEST_F(AssignmentTest, TheFirstCopyOfADatabaseMayStillBringRowsThatNameFiles) {
+  Put(kNoPackage, "transaction-part/postgres/db");
+  EXPECT_EQ(Shown().state, PackageState::kUnproven);
+  Put(kNoPackage, "transaction/postgres/db");
+  Put(kNoPackage, "transaction-part/postgres/db");
+  EXPECT_EQ(Shown().state, PackageState::kComplete);
 }
 
 }  // namespace

@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: Apache-2.0
+// first_copies.h — which first copies of a log are unfinished, so that a package may lack something
+// that no record tells of.
+//
+// Thread-safety: a pure function over a Store, which may be read from any thread.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "replicator/base/status.h"
+#include "replicator/log/store.h"
+
+namespace kembar {
+
+struct FirstCopies {
+  bool of_rows = false;   // a database has not ended its first transaction
+  bool of_files = false;  // a directory has not named a moment
+  bool by_paths = false;  // and its files may belong to a package whose rows do not name them
+  bool operator==(const FirstCopies&) const = default;
+};
+
+// A capture that has stopped or is lost stays unfinished. One that is retired does not count.
+Result<FirstCopies> UnfinishedFirstCopies(const Store& store, const std::string& log,
+                                          uint64_t as_of);
+
+}  // namespace kembar
