@@ -207,9 +207,6 @@ whole = len(nodes) == 2 and all(n["reachable"] for n in nodes)
 sys.exit(0 if status["state"] == "protected" and same and whole else 1)'
 }
 
-# A node counts its packages anew some two seconds after the other site has them.
-is_counted() { [[ $(ctl --output json status) != *'"at_risk": '[1-9]* ]]; }
-
 start_both() {
   pick_port 7401; tebo_port=$picked
   pick_port 7402; jambi_port=$picked
@@ -252,7 +249,6 @@ main() {
   start_site tebo "$tebo_port"
   wait_until "the return of tebo" is_level
   tell "tebo has copied everything from jambi and is a member again, after $(since "$begin")"
-  wait_until "the count of packages that are complete at both sites" is_counted
   [ ${#data[@]} -gt 0 ] || wait_until 'that the status is "Safe" again' is_safe
   echo
   ctl --output table status

@@ -81,8 +81,9 @@ NodeFacts Parts::Facts(Engine::Statuses logs) const {
   facts.node_uuid = store->node_uuid();
   facts.wall_us = WallUs();
   spot_checks->AddTroubles(&logs);
-  const std::set<std::string> uncounted = package_counter->Uncounted();
-  const std::map<std::string, PackageCounts> counts = package_counter->Counts();
+  std::set<std::string> uncounted = package_counter->Uncounted();
+  const std::map<std::string, PackageCounts> counts = package_counter->CountsNow(logs);
+  uncounted.merge(package_counter->Uncounted());  // a count may have failed meanwhile
   const DiskUse space = disk->Space();
   for (auto& [log, status] : logs) {
     LogFacts& known = facts.logs[log] = FactsOf(log, std::move(status), &facts.unreadable);

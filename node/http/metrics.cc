@@ -188,6 +188,8 @@ void AddContents(const MetricGroup& m, const LogFacts& log, int64_t now_us) {
     m.With("state", "unproven").Gauge("packages", help, counts->unproven);
     m.With("state", "arriving").Gauge("packages", help, counts->arriving);
     m.Gauge("packages_counted_index", "Packages are counted up to this record.", counts->as_of);
+    m.Gauge("packages_outdated", "1 if the count of packages is out of date.",
+            counts->outdated ? 1 : 0);
   }
   for (const SourceSeen& source : log.sources) {
     if (source.retired) continue;

@@ -16,7 +16,6 @@ namespace {
 
 constexpr size_t kPackagesAtFirst = 10;
 constexpr size_t kPackagesOfPage = 50;
-constexpr int64_t kListIsOldUs = 5'000'000;
 
 // The values of the parameter `state`.
 constexpr std::pair<std::string_view, Words> kStateTabs[] = {
@@ -256,7 +255,8 @@ std::string PackagesSummary(const LogAccess& access, const LogAccess::Seen& seen
     }
     text = wording.Say(Words("Your work units: {}. "), {units}) + text;
   }
-  if (wording.now_us - seen.list->read_us < kListIsOldUs) return text;
+  // A slow list is kept for a while, so it may be older than the verdict above it.
+  if (seen.list->read_us >= wording.now_us) return text;
   return text + wording.Say(Words(" This list is as of {}."), {wording.Moment(seen.list->read_us)});
 }
 

@@ -287,6 +287,7 @@ class StatusPage : HtmlPage {
       for (const auto& [count, words] : others) {
         if (count > 0) line += " · " + Say(words, {Number(count)});
       }
+      if (counts.outdated) line += " · " + Say(Words("this count is out of date"));
       Paragraph(line);
     }
     Paragraph(Say(FailureWords(access_.status())));

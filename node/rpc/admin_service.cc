@@ -63,6 +63,7 @@ void AddFacts(const LogFacts& in, v1::LogStatus* out) {
   totals->set_at_risk(in.packages->at_risk);
   totals->set_unproven(in.packages->unproven);
   totals->set_arriving(in.packages->arriving);
+  totals->set_outdated(in.packages->outdated);
 }
 
 // The logs share the room for subjects, so that the answer of a hub stays small.

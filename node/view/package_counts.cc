@@ -23,6 +23,7 @@ namespace {
 // of an hour after that, so the pauses of a round grow beyond this only by the smaller factor.
 constexpr int64_t kRestLongUs = 30'000'000;
 constexpr int64_t kLongRestFactor = 4;
+constexpr std::chrono::seconds kRestingLookEvery{2};
 constexpr int64_t kAwaitedPauseMs = 50;  // until the follower has looked at a log
 // The pause after a count of loose rows, as a multiple of its time: at least, and for each log.
 constexpr int64_t kLoosePauseFactor = 200;
@@ -36,30 +37,6 @@ constexpr std::chrono::seconds kSuspectsWait{2};
 // of the others, because the exact number no longer matters.
 constexpr uint64_t kLooseTimes = 20;
 constexpr size_t kChangedNamesMax = 100'000;  // after more changes, all packages are read again
-constexpr std::string_view kOwnRows = "row/kembar.";  // the canary of the agent
-
-bool IsCanaryDocument(std::string_view item) {
-  return IsDocument(item) && item == DocumentItem(kCanaryFile);
-}
-
-// Whether Judge says the same in both scopes of each package that needs no record after `last`.
-bool JudgesAlike(const InventoryScope& a, const InventoryScope& b, uint64_t last) {
-  const auto alike = [last](uint64_t x, uint64_t y) {
-    return std::min(x, last) == std::min(y, last);
-  };
-  const auto hold_alike = [&alike](const SiteHolds& x, const SiteHolds& y) {
-    if (!alike(x.records_to, y.records_to)) return false;
-    if (x.documents == nullptr || y.documents == nullptr) return x.documents == y.documents;
-    return alike(x.documents->known_to, y.documents->known_to) &&
-           x.documents->missing == y.documents->missing;
-  };
-  const DocumentsHere &was = a.documents, &is = b.documents;
-  const bool lack_alike =
-      was.missing == is.missing || (was.missing && is.missing && *was.missing == *is.missing);
-  return lack_alike && alike(was.checked_to, is.checked_to) && was.damaged == is.damaged &&
-         a.others.needed == b.others.needed &&
-         std::ranges::equal(a.others.sites, b.others.sites, hold_alike);
-}
 
 }  // namespace
 
@@ -79,7 +56,75 @@ void PackageCounter::Stop() {
 
 std::map<std::string, PackageCounts> PackageCounter::Counts() const {
   MutexLock lock(&mutex_);
-  return counts_;
+  std::map<std::string, PackageCounts> counts;
+  for (const auto& [name, last] : counts_) counts[name] = last.counts;
+  return counts;
+}
+
+std::map<std::string, PackageCounts> PackageCounter::CountsNow(const Engine::Statuses& logs) {
+  std::map<std::string, PackageCounts> counts;
+  std::map<std::string, Instant> awaited;
+  for (const auto& [name, status] : logs) {
+    const auto last = Review(name, status);
+    if (!last) continue;
+    if (last->second && !stopping_) {
+      awaited[name] = Hurry(name);
+    } else {
+      counts[name] = last->first;
+    }
+  }
+  for (const auto& [name, until] : awaited) {
+    MutexLock lock(&mutex_);
+    while (hurried_.contains(name) && hurry_ended_.WaitUntil(&lock, until)) {
+    }
+    lock.Unlock();
+    if (const auto last = Review(name, logs.at(name))) counts[name] = last->first;
+  }
+  return counts;
+}
+
+CountSight PackageCounter::SightOf(const std::string& name, const ReplicaStatus& status,
+                                   const Changes& changes) const {
+  return {.scope = {.log = name,
+                    .as_of = changes.applied.index,
+                    .others = OtherSitesOf(status, options_.told ? options_.told(name) : Told()),
+                    .documents = options_.documents ? options_.documents(name) : DocumentsHere(),
+                    .mark_lacks = true},
+          .marks = changes.marks,
+          .commit_index = status.commit_index,
+          .catches_up = status.role == Role::kMirror && status.state == LogState::kCatchingUp};
+}
+
+std::optional<std::pair<PackageCounts, bool>> PackageCounter::Review(
+    const std::string& name, const ReplicaStatus& status) const {
+  MutexLock lock(&mutex_);
+  if (!counts_.contains(name)) return std::nullopt;
+  LastCount last = counts_.at(name);
+  const Changes& pending = changes_.at(name);
+  const Changes place{.applied = pending.applied, .marks = pending.marks, .all = pending.all};
+  lock.Unlock();
+  const CountSight now = SightOf(name, status, place);
+  last.counts.outdated = place.all || last.basis->IsOutdated(now);
+  return std::pair(last.counts, last.basis->IsOvertaken(now));
+}
+
+PackageCounter::Instant PackageCounter::Hurry(const std::string& name) {
+  const Instant until = Instant::clock::now() + std::chrono::milliseconds(options_.wait_ms);
+  {
+    const MutexLock lock(&mutex_);
+    if (!hurried_.emplace(name, until).second) return hurried_.at(name);
+  }
+  thread_.Run([this, name] {
+    // This fails only if the log was removed, or the engine stops.
+    if (auto fresh = engine_->ReadStatus(name); fresh.ok() && !stopping_) {
+      round_.erase(name);  // that status is older
+      CountOrForget(name, std::move(fresh->at(name)), &logs_[name]);
+    }
+    const MutexLock lock(&mutex_);
+    hurried_.erase(name);
+    hurry_ended_.NotifyAll();
+  });
+  return until;
 }
 
 std::set<std::string> PackageCounter::Uncounted() const {
@@ -132,6 +177,7 @@ std::optional<PackageNames> PackageCounter::FindSuspects(const InventoryScope& s
 // ---- What the follower reports -----------------------------------------------------------------
 
 void PackageCounter::Changes::Add(const RecordView& record) {
+  marks.Add(record);
   if (record.index == 0) all = true;  // damaged, so its package is not known
   if (all || !IsItem(record.kind)) return;
   const std::string_view item = record.item;
@@ -140,14 +186,14 @@ void PackageCounter::Changes::Add(const RecordView& record) {
                 item.substr(sizeof kProgressPrefix - 1).starts_with(kDocumentsSources));
   if (record.package != kNoPackage) {
     if (!packages.contains(record.package)) packages.emplace(record.package);
-  } else if (item.starts_with(kOwnRows) || IsCanaryDocument(item)) {
+  } else if (IsCanaryOfAgent(item)) {
     return;
   }
   const std::optional<AttachmentName> attachment = ParseAttachmentItem(item);
   if (attachment) names.insert(attachment->holder);
   if (IsDocument(item)) names.insert(IdOfName(item));
   loose = loose || attachment || IsDocument(item) || item.starts_with(kRowPrefix);
-  if (names.size() > kChangedNamesMax) *this = {};
+  if (names.size() > kChangedNamesMax) *this = {.marks = marks};
 }
 
 Applied PackageCounter::applied(const std::string& log) const {
@@ -167,7 +213,7 @@ Status PackageCounter::Apply(const std::string& log, std::span<const RecordView>
 
 Status PackageCounter::Rewind(const std::string& log, const Applied& committed) {
   MutexLock lock(&mutex_);
-  changes_[log] = {.applied = committed};
+  changes_[log] = {.applied = committed, .marks = CountMarks::Unread(committed.index)};
   return {};
 }
 
@@ -216,7 +262,22 @@ void PackageCounter::Run() {
     const bool soon = std::ranges::any_of(Uncounted(), is_unread);
     rest_us += std::min(options_.pause_ms, soon ? kAwaitedPauseMs : INT64_MAX) * 1'000;
   }
-  thread_.At(EventLoop::Clock::now() + std::chrono::microseconds(rest_us), [this] { Run(); });
+  RestUntil(Instant::clock::now() + std::chrono::microseconds(rest_us));
+}
+
+void PackageCounter::RestUntil(Instant end) {
+  if (end <= Instant::clock::now() + kRestingLookEvery) {
+    thread_.At(end, [this] { Run(); });
+    return;
+  }
+  thread_.After(kRestingLookEvery, [this, end] {
+    if (const auto statuses = engine_->ReadStatus({}); statuses.ok()) {  // or the engine stops
+      for (const auto& [name, status] : *statuses) {
+        if (const auto last = Review(name, status); last && last->second) Hurry(name);
+      }
+    }
+    RestUntil(end);
+  });
 }
 
 void PackageCounter::CountAwaited() {
@@ -271,16 +332,17 @@ Result<bool> PackageCounter::Count(const std::string& name, ReplicaStatus status
     if (known == changes_.end()) return false;  // the follower has not looked at it yet
     const uint64_t due = std::min(log->first_end, status.commit_index);
     if (uncounted_.contains(name) && known->second.applied.index < due) return false;
-    changes = std::exchange(known->second, {.applied = known->second.applied, .all = false});
+    changes = std::exchange(
+        known->second,
+        {.applied = known->second.applied, .marks = known->second.marks, .all = false});
   }
   // An older status would not say yet that other sites hold what has changed.
   if (status.commit_index < changes.applied.index) {
     ASSIGN_OR_RETURN(auto fresh, engine_->ReadStatus(name));
     status = std::move(fresh.at(name));
   }
-  InventoryScope scope{.log = name, .as_of = changes.applied.index, .mark_lacks = true};
-  scope.others = OtherSitesOf(status, options_.told ? options_.told(name) : Told());
-  if (options_.documents) scope.documents = options_.documents(name);
+  const CountSight sight = SightOf(name, status, changes);
+  const InventoryScope& scope = sight.scope;
   const bool loose_due = log->loose_changed && MonoUs() >= log->loose_next_us;
   if (!changes.all && scope == log->judged && log->arriving.empty() && !loose_due) return false;
   if (changes.all || changes.assignment) {
@@ -303,9 +365,11 @@ Result<bool> PackageCounter::Count(const std::string& name, ReplicaStatus status
   PackageCounts counts = log->states;
   counts.as_of = scope.as_of;
   RETURN_IF_ERROR(AddLoose(name, log, &counts));
-  log->judged = std::move(scope);
+  log->judged = scope;
+  const auto basis =
+      std::make_shared<const CountBasis>(CountBasis{sight, log->unfinished, log->needs_to});
   const MutexLock lock(&mutex_);
-  if (changes_.contains(name)) counts_[name] = counts;  // otherwise the log was removed meanwhile
+  if (changes_.contains(name)) counts_[name] = {counts, basis};  // or it was removed meanwhile
   if (counts.as_of >= log->first_end) uncounted_.erase(name);
   return true;
 }
@@ -398,7 +462,7 @@ Status PackageCounter::CountLoose(const std::string& name, const PackageCounts& 
     return ParseAttachmentItem(item.item).value_or(AttachmentName()).ByNumber();
   };
   RETURN_IF_ERROR(count(kAttachmentPrefix, UINT64_MAX, numbered, &log->numbered_rows));
-  const auto foreign = [](const ItemVersion& item) { return !item.item.starts_with(kOwnRows); };
+  const auto foreign = [](const ItemVersion& item) { return !IsCanaryOfAgent(item.item); };
   const uint64_t rows_most = kLooseTimes * (counts.rows + log->numbered_rows) + log->numbered_rows;
   RETURN_IF_ERROR(count(kRowPrefix, rows_most, foreign, &log->loose_rows));
   log->numbered_rows = std::min(log->numbered_rows, log->loose_rows);

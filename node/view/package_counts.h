@@ -8,17 +8,21 @@
 // The first count after a start or a truncation reads the living items of the whole log. Verdicts
 // wait for the counts after a start, so several threads make them without a pause. A pause after
 // every other count keeps the load small. The pauses of one round over all logs share one budget.
+// When a catch-up or a first copy ends, its log is counted at once. That follows only a count that
+// was made before that end, so it at most doubles the load.
 //
 // Memory: about 150 bytes for each package and 24 for each document that it needs.
 //
-// Thread-safety: Counts and MayLack may be called from any thread, Start and Stop from one. The
-// follower calls the methods of Fold.
+// Thread-safety: Counts, CountsNow and MayLack may be called from any thread, Start and Stop from
+// one. The follower calls the methods of Fold.
 #pragma once
 
 #include <atomic>
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -29,6 +33,7 @@
 #include "node/engine/engine.h"
 #include "node/service/mutex.h"
 #include "node/service/workers.h"
+#include "node/view/count_basis.h"
 #include "replicator/content/first_copies.h"
 #include "replicator/content/inventory.h"
 #include "replicator/health/alarms.h"
@@ -43,6 +48,7 @@ struct PackageCounterOptions {
   int64_t pause_ms = 1'000;  // the pause between two rounds over all logs
   // The pause after any count, as a multiple of the time that the count took.
   int64_t pause_factor = 50;
+  int64_t wait_ms = 500;     // how long after the end of a catch-up CountsNow waits for the count
   size_t first_threads = 1;  // how many logs are counted at once after a start
 };
 
@@ -58,6 +64,9 @@ class PackageCounter final : public Fold {
 
   // Logs that have not been counted yet are left out.
   std::map<std::string, PackageCounts> Counts() const;
+  // The same for these logs, and each count says whether it is out of date. If a catch-up has just
+  // ended, this call waits a moment, so that the count changes together with the verdict.
+  std::map<std::string, PackageCounts> CountsNow(const Engine::Statuses& logs);
   // The logs that were there at the start and have not been counted up to their end, and those
   // whose count has failed. A log that is created later begins empty, so it is not among these.
   std::set<std::string> Uncounted() const;
@@ -75,7 +84,8 @@ class PackageCounter final : public Fold {
   // What has changed in a log since it was counted.
   struct Changes {
     Applied applied;
-    bool all = true;  // nothing has been counted yet, or the log was truncated
+    CountMarks marks;  // they outlast a count
+    bool all = true;   // nothing has been counted yet, or the log was truncated
     PackageNames packages;
     std::unordered_set<NameId> names;  // documents and holders; any package may lead to them
     bool assignment = false;           // the way in which documents are assigned may be another
@@ -108,8 +118,23 @@ class PackageCounter final : public Fold {
     std::string told;                              // the error that was logged last
   };
 
+  struct LastCount {
+    PackageCounts counts;
+    std::shared_ptr<const CountBasis> basis;
+  };
+  using Instant = std::chrono::steady_clock::time_point;
+
+  CountSight SightOf(const std::string& name, const ReplicaStatus& status,
+                     const Changes& changes) const;
+  // The last count of a log, and whether it is overtaken. Nothing: there is none.
+  std::optional<std::pair<PackageCounts, bool>> Review(const std::string& name,
+                                                       const ReplicaStatus& status) const;
+  // Has the log counted without a pause. Returns until when a caller may wait for that.
+  Instant Hurry(const std::string& name);
   // Counts the next log of this round that has changed, then pauses.
   void Run();
+  // Pauses until then. A long pause still looks whether a catch-up has ended.
+  void RestUntil(Instant end);
   // Counts the logs of this round for which a verdict waits.
   void CountAwaited();
   // Counts one log, and deals with a failure. False: there was nothing to do.
@@ -144,7 +169,9 @@ class PackageCounter final : public Fold {
 
   mutable Mutex mutex_;
   std::map<std::string, Changes> changes_ GUARDED_BY(mutex_);
-  std::map<std::string, PackageCounts> counts_ GUARDED_BY(mutex_);
+  std::map<std::string, LastCount> counts_ GUARDED_BY(mutex_);
+  std::map<std::string, Instant> hurried_ GUARDED_BY(mutex_);  // see Hurry
+  CondVar hurry_ended_;
   std::set<std::string> uncounted_ GUARDED_BY(mutex_);
   EventLoop thread_{"kembar-packages"};
 };

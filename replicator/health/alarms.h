@@ -52,6 +52,7 @@ struct PackageCounts {
   // A subject (gaps.h) for each thing that an incomplete package lacks, the newest first. May be
   // null.
   std::shared_ptr<const std::vector<std::string>> lacks = {};
+  bool outdated = false;  // records, documents or sites have changed since the count
 
   uint64_t all() const { return complete + incomplete + at_risk + unproven + arriving; }
 };

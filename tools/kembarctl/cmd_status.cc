@@ -98,7 +98,8 @@ Json HubJson(const std::vector<HubLog>& logs) {
             {"since", TimeOrNull(alarm.since_us())},
             {"packages", count.complete() + count.incomplete() + count.at_risk() +
                              count.unproven() + count.arriving()},
-            {"incomplete", count.incomplete()}};
+            {"incomplete", count.incomplete()},
+            {"count_outdated", count.outdated()}};
   });
 }
 
@@ -134,6 +135,8 @@ Result<Answer> RunLogList(Context* context) {
       HubJson(logs),
       Stack({Rows("LOG {log} | PRIMARY SITE {primary} | STATE {severity} | PACKAGES {packages} | "
                   "SAFE UNTIL {safe_until:time}"),
+             Each("",
+                  If("count_outdated", Line("The count of packages of log {log} is out of date."))),
              Line("{:size} {log|logs}")})};
 }
 

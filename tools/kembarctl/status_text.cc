@@ -204,6 +204,51 @@ std::string FeaturesOff(const LogView& view) {
   return text;
 }
 
+// The site whose count is shown: the primary, or else the mirror with the most records. But a
+// mirror knows a moment earlier that it has caught up, and the verdict takes its word, too.
+const NodeRow* CountingSite(const LogView& view) {
+  const NodeRow* const primary = FindRow(view, view.primary);
+  const NodeRow* const mirror = BestMirror(view);
+  if (primary == nullptr || !primary->packages) return mirror;
+  if (mirror == nullptr || !mirror->packages || !view.verdict.safe) return primary;
+  const bool speaks_for_both = view.config.sync_mirrors() <= 1 && mirror->counts &&
+                               mirror->commit_index == primary->commit_index;
+  const v1::PackageTotals &first = *primary->packages, &second = *mirror->packages;
+  const bool confirms = !second.outdated() && first.at_risk() > 0 && second.at_risk() == 0 &&
+                        second.incomplete() == first.incomplete() &&
+                        second.complete() + second.unproven() ==
+                            first.complete() + first.unproven() + first.at_risk();
+  return speaks_for_both && confirms ? mirror : primary;
+}
+
+Cells PackageCountCells(const std::string& title, const v1::PackageTotals& count) {
+  std::vector<std::string> others;
+  const auto add = [&others](uint64_t number, Words text) {
+    if (number > 0) others.push_back(Say(Msg(text, {CountMsg(number)})));
+  };
+  add(count.incomplete(), Words("{} incomplete"));
+  add(count.at_risk(), Words("{} perhaps at one site only"));
+  add(count.unproven(), Words("{} unproven"));
+  add(count.arriving(), Words("{} arriving"));
+  return {title, Say("{} complete", {CountMsg(count.complete())}), absl::StrJoin(others, ", "), ""};
+}
+
+// A site that counts more incomplete packages raises its alarm by that number, so it is shown too.
+void AddPackageCounts(const LogView& view, std::vector<Cells>* table) {
+  const NodeRow* const counter = CountingSite(view);
+  if (counter == nullptr || !counter->packages) return;
+  const auto add = [table](const std::string& title, const v1::PackageTotals& count) {
+    table->push_back(PackageCountCells(title, count));
+    if (count.outdated()) table->push_back({"", "", Say("this count is out of date"), ""});
+  };
+  add(Say("Packages"), *counter->packages);
+  for (const NodeRow& row : view.nodes) {
+    if (row.packages && row.packages->incomplete() > counter->packages->incomplete()) {
+      add(Say("Packages in {}", {SiteName(row.name)}), *row.packages);
+    }
+  }
+}
+
 // The sites, the captures, the packages and the last drill, in four columns.
 std::vector<Cells> Facts(const LogView& view) {
   static constexpr Words kRoles[] = {Words("unknown"), Words("primary site"), Words("mirror site"),
@@ -229,21 +274,7 @@ std::vector<Cells> Facts(const LogView& view) {
     table.push_back({Say("Warm copy"), Printable(one.name.substr(sizeof kStandbyPrefix - 1)),
                      Say(one.ok ? Msg("works") : Msg("does not work")), ""});
   }
-  // Take the counts of packages from the primary, or else from the mirror with the most records.
-  const NodeRow* counter = FindRow(view, view.primary);
-  if (counter == nullptr || !counter->packages) counter = BestMirror(view);
-  if (counter != nullptr && counter->packages) {
-    std::vector<std::string> others;
-    const auto add = [&others](uint64_t number, Words text) {
-      if (number > 0) others.push_back(Say(Msg(text, {CountMsg(number)})));
-    };
-    add(counter->packages->incomplete(), Words("{} incomplete"));
-    add(counter->packages->at_risk(), Words("{} perhaps at one site only"));
-    add(counter->packages->unproven(), Words("{} unproven"));
-    add(counter->packages->arriving(), Words("{} arriving"));
-    table.push_back({Say("Packages"), Say("{} complete", {CountMsg(counter->packages->complete())}),
-                     absl::StrJoin(others, ", "), ""});
-  }
+  AddPackageCounts(view, &table);
   if (const Drill& last = view.drills.last; last.time_us != 0) {
     const std::string age = DurationText((WallUs() - last.time_us) / 1'000, ReaderLanguage());
     table.push_back({Say("Restore drill"), Say(Msg::Finished(DrillWord(last.result))),

@@ -337,11 +337,9 @@ void SetSources(const std::vector<NodeReport>& reports, LogView* view) {
 
 Json PackagesJson(const std::optional<v1::PackageTotals>& packages) {
   if (!packages) return nullptr;
-  return {{"complete", packages->complete()},
-          {"incomplete", packages->incomplete()},
-          {"at_risk", packages->at_risk()},
-          {"unproven", packages->unproven()},
-          {"arriving", packages->arriving()}};
+  return {{"complete", packages->complete()}, {"incomplete", packages->incomplete()},
+          {"at_risk", packages->at_risk()},   {"unproven", packages->unproven()},
+          {"arriving", packages->arriving()}, {"outdated", packages->outdated()}};
 }
 
 Json ProtocolsJson(const std::optional<Release>& release) {

@@ -136,6 +136,28 @@ TEST_F(PackageCountsTest, FollowRowsWithoutAPackage) {
   EXPECT_TRUE(Become(0, 1));
 }
 
+TEST_F(PackageCountsTest, TheEndOfAFirstCopyIsCountedDuringAPause) {
+  PackageCounter resting(node_.engine.get(), {.pause_ms = 3'600'000, .wait_ms = 3'600'000});
+  Follower follower(node_.engine.get(), {&resting});
+  follower.Start();
+  const auto append = [&](const char* package, const char* item) {
+    const uint64_t index = Append(package, item);
+    ASSERT_TRUE(WaitUntil([&] { return resting.applied("tebo").index == index; }));
+  };
+  const auto shown = [&] {
+    const PackageCounts counts = resting.CountsNow(*node_.engine->ReadStatus({})).at("tebo");
+    return std::pair(counts.all(), counts.outdated);
+  };
+  append("-", "transaction-part/postgres/db");
+  resting.Start();
+  ASSERT_TRUE(WaitUntil([&] { return resting.Uncounted().empty(); }));
+  append("paket/1", "row/a");
+  EXPECT_EQ(shown(), std::pair(uint64_t{0}, true));
+  append("-", "transaction/postgres/db");
+  EXPECT_EQ(shown(), std::pair(uint64_t{1}, false));
+  follower.Stop();
+}
+
 // Each of the first counts ends only when all have begun.
 TEST(PackageCounter, CountsSeveralLogsAtOnceAfterAStart) {
   TestNode node("tebo", nullptr);

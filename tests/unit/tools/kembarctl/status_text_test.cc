@@ -67,6 +67,27 @@ TEST_F(StatusTextTest, CountsThePackagesOfEachState) {
   EXPECT_THAT(Text(nodes), HasSubstr("\nPackages  1,412 complete  40 unproven, 2 arriving\n"));
 }
 
+TEST_F(StatusTextTest, ShowsTheOldCountBehindTheAlarmOfAMirror) {
+  std::vector<client::NodeView> nodes = Well();
+  v1::PackageTotals* const jambi = LogOf(&nodes[0])->mutable_packages();
+  jambi->set_complete(12);
+  jambi->set_incomplete(400);
+  jambi->set_outdated(true);
+  EXPECT_THAT(Text(nodes),
+              ::testing::ContainsRegex("\nPackages +1,412 complete\nPackages in Jambi +12 complete "
+                                       "+400 incomplete\n +this count is out of date\n"));
+}
+
+TEST_F(StatusTextTest, TakesTheWordOfAMirrorThatHasJustCaughtUp) {
+  std::vector<client::NodeView> nodes = Well();
+  v1::PackageTotals* const tebo = LogOf(&nodes[1])->mutable_packages();
+  tebo->set_complete(0);
+  tebo->set_at_risk(1'412);
+  EXPECT_THAT(Text(nodes), HasSubstr("\nPackages  1,412 complete\n"));
+  LogOf(&nodes[0])->mutable_packages()->set_outdated(true);
+  EXPECT_THAT(Text(nodes), HasSubstr("1,412 perhaps at one site only"));
+}
+
 TEST_F(StatusTextTest, ThePrimarySiteIsAway) {
   std::vector<client::NodeView> nodes = Well();
   nodes[1] = Silent("tebo");

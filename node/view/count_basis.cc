@@ -1,0 +1,98 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "node/view/count_basis.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "replicator/health/reports.h"
+#include "replicator/schema/items.h"
+
+namespace kembar {
+namespace {
+
+// The follower is always a moment behind the commits. Beyond this, it has a backlog.
+constexpr uint64_t kUnfollowedRecordsMax = 1'000;
+
+bool FollowerLags(const CountSight& sight) {
+  return sight.commit_index > sight.scope.as_of + kUnfollowedRecordsMax;
+}
+
+bool FirstCopyMayHaveEnded(const CountBasis& basis, const CountMarks& now) {
+  const uint64_t counted = basis.sight.scope.as_of;
+  return (basis.unfinished.of_rows && now.rows_copied > counted) ||
+         (basis.unfinished.of_files && now.files_copied > counted);
+}
+
+}  // namespace
+
+bool IsCanaryOfAgent(std::string_view item) {
+  return item.starts_with("row/kembar.") || (IsDocument(item) && item == DocumentItem(kCanaryFile));
+}
+
+bool JudgesAlike(const InventoryScope& a, const InventoryScope& b, uint64_t last) {
+  const auto alike = [last](uint64_t x, uint64_t y) {
+    return std::min(x, last) == std::min(y, last);
+  };
+  const auto hold_alike = [&alike](const SiteHolds& x, const SiteHolds& y) {
+    if (!alike(x.records_to, y.records_to)) return false;
+    if (x.documents == nullptr || y.documents == nullptr) return x.documents == y.documents;
+    return alike(x.documents->known_to, y.documents->known_to) &&
+           x.documents->missing == y.documents->missing;
+  };
+  const DocumentsHere &was = a.documents, &is = b.documents;
+  const bool lack_alike =
+      was.missing == is.missing || (was.missing && is.missing && *was.missing == *is.missing);
+  return lack_alike && alike(was.checked_to, is.checked_to) && was.damaged == is.damaged &&
+         a.others.needed == b.others.needed &&
+         std::ranges::equal(a.others.sites, b.others.sites, hold_alike);
+}
+
+void CountMarks::Add(const RecordView& record) {
+  if (record.index == 0 || !IsItem(record.kind)) return;
+  const std::string_view item = record.item;
+  const bool loose = record.package == kNoPackage;
+  if (loose && IsCanaryOfAgent(item)) return;
+  if (IsDocument(item)) {
+    package = document = record.index;
+  } else if (!loose || item.starts_with(kAttachmentPrefix) || item.starts_with(kMappingPrefix)) {
+    package = record.index;
+  } else if (item.starts_with(kTransactionPrefix)) {
+    rows_copied = record.index;
+  } else if (item.starts_with(kRetiredPrefix)) {
+    rows_copied = files_copied = record.index;
+  } else if (item.starts_with(kProgressPrefix) &&
+             item.substr(sizeof kProgressPrefix - 1).starts_with(kDocumentsSources)) {
+    const auto report = DecodeCaptureReport(record.payload);
+    if (!report || report->until_us != 0) files_copied = record.index;
+  }
+}
+
+bool CountSight::IsLevel() const {
+  const DocumentsHere& here = scope.documents;
+  if (catches_up || FollowerLags(*this) || here.checked_to < marks.document) return false;
+  if (here.missing != nullptr && !here.missing->empty()) return false;
+  const auto holds_all = [this](const SiteHolds& site) {
+    if (site.records_to < marks.package) return false;
+    if (site.documents == nullptr) return marks.document == 0;
+    return site.documents->known_to >= marks.document && site.documents->missing.empty();
+  };
+  return std::cmp_greater_equal(std::ranges::count_if(scope.others.sites, holds_all),
+                                scope.others.needed);
+}
+
+bool CountBasis::IsOutdated(const CountSight& now) const {
+  const InventoryScope& then = sight.scope;
+  if (now.marks.package > then.as_of || now.scope.as_of < then.as_of) return true;
+  if (FollowerLags(now) || FirstCopyMayHaveEnded(*this, now.marks)) return true;
+  if (sight.IsLevel() && now.IsLevel())
+    return then.documents.damaged != now.scope.documents.damaged;
+  return !JudgesAlike(then, now.scope, needs_to);
+}
+
+bool CountBasis::IsOvertaken(const CountSight& now) const {
+  if (now.catches_up || FollowerLags(now)) return false;
+  return FirstCopyMayHaveEnded(*this, now.marks) ||
+         (!sight.IsLevel() && now.IsLevel() && IsOutdated(now));
+}
+
+}  // namespace kembar

@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+// count_basis.h — whether a count of packages is out of date, and whether it must be made again at
+// once.
+//
+// Pure.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+#include "replicator/content/first_copies.h"
+#include "replicator/content/inventory.h"
+#include "replicator/log/record.h"
+
+namespace kembar {
+
+// Whether this item of "-" is a row or a file that the agent writes to prove that it works.
+bool IsCanaryOfAgent(std::string_view item);
+
+// Whether Judge says the same in both scopes of each package that needs no record after `last`.
+bool JudgesAlike(const InventoryScope& a, const InventoryScope& b, uint64_t last);
+
+// The newest records that matter to a count.
+struct CountMarks {
+  uint64_t package = 0;  // it may change a package
+  uint64_t document = 0;
+  uint64_t rows_copied = 0, files_copied = 0;  // they may end a first copy
+
+  // Nothing is known about the records up to this one.
+  static CountMarks Unread(uint64_t index) { return {index, index, index, index}; }
+  void Add(const RecordView& record);
+};
+
+// A log at one instant.
+struct CountSight {
+  InventoryScope scope;  // as of the last record that the counter was given
+  CountMarks marks;
+  uint64_t commit_index = 0;
+  bool catches_up = false;  // this node is a mirror that fetches records
+
+  // Whether this site and enough others hold all records and documents that matter.
+  bool IsLevel() const;
+};
+
+// What a count was made from.
+struct CountBasis {
+  CountSight sight;
+  FirstCopies unfinished = {};
+  uint64_t needs_to = 0;  // no package needs a later record
+
+  // Whether a new count may give other numbers.
+  bool IsOutdated(const CountSight& now) const;
+  // Whether a catch-up or a first copy has ended since. The verdict may turn "Safe" then.
+  bool IsOvertaken(const CountSight& now) const;
+};
+
+}  // namespace kembar

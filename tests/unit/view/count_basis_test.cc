@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: Apache-2.0
+// count_basis_test.cc — when a count of packages is out of date, and when it cannot wait.
+#include "node/view/count_basis.h"
+
+#include <gtest/gtest.h>
+
+#include <memory>
+#include <set>
+#include <string>
+
+#include "replicator/health/reports.h"
+#include "replicator/schema/items.h"
+
+namespace kembar {
+namespace {
+
+class CountBasisTest : public ::testing::Test {
+ protected:
+  CountBasisTest() { Add("paket/1", "document/a"); }
+
+  // Both sites get the record at once.
+  void Add(const char* package, const char* item, const std::string& payload = {}) {
+    RecordView record;
+    record.index = now_.commit_index = now_.scope.documents.checked_to = ++now_.scope.as_of;
+    record.kind = RecordKind::kPut;
+    record.package = package;
+    record.item = item;
+    record.payload = payload;
+    now_.marks.Add(record);
+    MirrorSays({.known_to = record.index});
+  }
+  void MirrorSays(const Holding& holding) {
+    now_.scope.others.sites = {{now_.scope.as_of, std::make_shared<const Holding>(holding)}};
+  }
+  CountBasis Count(FirstCopies unfinished = {}) const {
+    return {now_, unfinished, now_.marks.package};
+  }
+
+  CountSight now_;
+};
+
+TEST_F(CountBasisTest, AnIdleOfficeKeepsItsCountAndDailyWorkWaitsForThePause) {
+  const CountBasis count = Count();
+  Add(kNoPackage, "document/.kembar-canary");
+  Add(kNoPackage, "row/kembar.canary/1");
+  Add(kNoPackage, "transaction/postgres/db");
+  EXPECT_FALSE(count.IsOutdated(now_));
+  Add("paket/2", "row/s.t/2");
+  EXPECT_TRUE(count.IsOutdated(now_));
+  EXPECT_FALSE(count.IsOvertaken(now_));
+}
+
+TEST_F(CountBasisTest, OnlyTheEndOfACatchUpCannotWait) {
+  Add("paket/2", "document/b");
+  MirrorSays({.known_to = 2, .missing = {1, 2}});
+  const CountBasis count = Count();
+  EXPECT_FALSE(count.IsOutdated(now_));
+  MirrorSays({.known_to = 2, .missing = {2}});
+  EXPECT_TRUE(count.IsOutdated(now_));
+  EXPECT_FALSE(count.IsOvertaken(now_));
+  MirrorSays({.known_to = 2});
+  EXPECT_TRUE(count.IsOvertaken(now_));
+  EXPECT_FALSE(Count().IsOvertaken(now_));
+}
+
+TEST_F(CountBasisTest, ANewMirrorCatchesUpUntilItHasReadAllRecordsAndHasAllFiles) {
+  now_.commit_index = 50'000;
+  const CountBasis count = Count();
+  EXPECT_TRUE(count.IsOutdated(now_));
+  EXPECT_FALSE(count.IsOvertaken(now_));
+  now_.scope.as_of = 49'999;
+  Add("paket/2", "document/b");
+  now_.scope.documents.missing =
+      std::make_shared<const std::set<uint64_t>>(std::set{now_.scope.as_of});
+  EXPECT_FALSE(count.IsOvertaken(now_));
+  now_.scope.documents.missing = nullptr;
+  EXPECT_TRUE(count.IsOvertaken(now_));
+}
+
+TEST_F(CountBasisTest, TheEndOfAFirstCopyCannotWait) {
+  const CountBasis rows = Count({.of_rows = true}), files = Count({.of_files = true});
+  Add(kNoPackage, "progress/documents/d", EncodeCaptureReport({.copied = 1}));
+  EXPECT_FALSE(rows.IsOvertaken(now_));
+  Add(kNoPackage, "transaction/postgres/db");
+  EXPECT_TRUE(rows.IsOvertaken(now_));
+  EXPECT_FALSE(files.IsOvertaken(now_));
+  Add(kNoPackage, "progress/documents/d", EncodeCaptureReport({.until_us = 1'000'000}));
+  EXPECT_TRUE(files.IsOvertaken(now_));
+}
+
+}  // namespace
+}  // namespace kembar
