@@ -18,7 +18,7 @@ build_packages=(
 [ "$(uname -m)" != x86_64 ] || build_packages+=(libipsec-mb-dev)
 package_packages=(debhelper help2man openssl patchelf rpm)
 test_packages=("${package_packages[@]}" clang clang-format clang-tidy libclang-rt-14-dev iproute2 curl faketime bindfs haproxy postgresql-15
-  llvm vde-wirefilter rsync restic pgbouncer
+  llvm vde-wirefilter rsync restic pgbouncer qemu-user xfsprogs
   golang-1.19-go golang-golang-x-mod-dev
   python3-xlsxwriter strace time prometheus chromium busybox-static debootstrap systemd-container libcap2-bin gettext flake8 mypy shellcheck)
 

@@ -1,0 +1,43 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""The count of packages agrees with the verdict above it: in a first copy, after it, and after a catch-up."""
+from cluster import main, wait_for
+from documents_case import DocumentsCase
+
+PACKAGES = 12
+
+
+class PackageCountTest(DocumentsCase):
+    def first_safe_screen(self, cluster):
+        def screen():
+            text = cluster.try_ctl("--output", "table", "status").out
+            return text.startswith("Safe") and text
+
+        return wait_for("the verdict", screen)
+
+    def test_a_first_copy_and_a_new_mirror(self):
+        cluster = self.start_cluster("tebo", "jambi")
+        for number in range(PACKAGES):
+            self.write(f"paket/{number}/a.pdf", self.content(100))
+        self.write("paket/1/large.pdf", self.content(8 << 20))
+        agent = self.start_agent(cluster, 'upload_limit = "64KiB"')
+        wait_for("the small files", lambda: [one["state"] for one in cluster.packages()] == ["unproven"] * PACKAGES)
+        agent.kill9()
+        self.assertIn("first copy is not finished", cluster.ctl_json("package", "show", "paket/1")["caveat"])
+        self.assertIn("first copy is not finished", cluster["jambi"].get("/package?package=paket/1&lang=en")[1])
+        wait_for("the count", lambda: cluster["tebo"].metric("kembar_log_packages", state="unproven") == PACKAGES)
+
+        # On a machine that is too busy for the count, the screen must say so.
+        agrees = rf"\nPackages +{PACKAGES} complete\n|this count is out of date"
+        agent.write_config(cluster, self.uploads).start()
+        self.assertRegex(self.first_safe_screen(cluster), agrees)
+        cluster["jambi"].kill9()
+        cluster.failover("tebo", "jambi")
+        wait_for("the count", lambda: cluster["tebo"].metric("kembar_log_packages", state="at-risk") == PACKAGES)
+        cluster["jambi"].wipe()
+        cluster.start("jambi")
+        self.assertRegex(self.first_safe_screen(cluster), agrees)
+
+
+if __name__ == "__main__":
+    main()
