@@ -49,6 +49,86 @@ bool IsWholeNumber(std::string_view text) {
   return text.size() <= 20 && IsDigits(text);
 }
 
+uint32_t SmallNumber(const Json& json) {
+  return static_cast<uint32_t>(json.get_ref<const uint64_t&>());
+}
+
+Json TableIdentityJson(const TableIdentity& table) {
+  Json json = {{"database", table.database},   {"table", table.table},
+               {"file", table.file},           {"width", table.width},
+               {"published", table.published}, {"columns", Json::array()}};
+  for (const ColumnIdentity& column : table.columns) {
+    Json& entry = json["columns"].emplace_back();
+    entry = {{"number", column.number}, {"type", column.type}, {"altered_by", column.altered_by}};
+    if (column.modifier != -1) entry["modifier"] = static_cast<uint32_t>(column.modifier);
+    if (column.required) entry["required"] = true;
+    if (column.fill) entry["fill"] = *column.fill;
+    if (!column.labels.empty()) entry["labels"] = column.labels;
+  }
+  if (table.missed) json["missed"] = true;
+  return json;
+}
+
+TableIdentity TableIdentityOf(const Json& json) {
+  TableIdentity table{.database = json.at("database"),
+                      .table = SmallNumber(json.at("table")),
+                      .file = SmallNumber(json.at("file")),
+                      .width = SmallNumber(json.at("width")),
+                      .published = json.at("published"),
+                      .missed = json.value("missed", false)};
+  for (const Json& entry : json.at("columns").get_ref<const Json::array_t&>()) {
+    ColumnIdentity& column = table.columns.emplace_back();
+    column = {.number = SmallNumber(entry.at("number")),
+              .type = SmallNumber(entry.at("type")),
+              .altered_by = SmallNumber(entry.at("altered_by")),
+              .required = entry.value("required", false),
+              .labels = entry.value("labels", "")};
+    if (entry.contains("modifier"))
+      column.modifier = static_cast<int32_t>(SmallNumber(entry["modifier"]));
+    if (entry.contains("fill")) column.fill = entry["fill"].get<std::string>();
+  }
+  return table;
+}
+
+Json ShapeJson(const TableShape& table) {
+  Json json = NameJson(table.name);
+  if (table.root != table.name) json["root"] = NameJson(table.root);
+  json["columns"] = Json::array();
+  for (const Column& column : table.columns) {
+    Json& entry = json["columns"].emplace_back();
+    entry = {{"name", column.name}, {"type", column.type}};
+    if (column.generated) entry["generated"] = true;
+  }
+  json["key"] = table.key;
+  if (!table.storage.empty()) json["storage"] = table.storage;
+  for (const TableName& above : table.inherits) json["inherits"].push_back(NameJson(above));
+  if (table.identity.table != 0) json["identity"] = TableIdentityJson(table.identity);
+  return json;
+}
+
+Result<TableShape> ShapeOfJson(const Json& json) {
+  TableShape table{.name = NameOf(json), .root = NameOf(json), .columns = {}, .key = {}};
+  if (json.contains("root")) table.root = NameOf(json["root"]);
+  for (const Json& column : json.at("columns").get_ref<const Json::array_t&>()) {
+    const bool generated = column.contains("generated") && column["generated"].get<bool>();
+    table.columns.push_back({column.at("name"), column.at("type"), generated});
+  }
+  for (const Json& column : json.at("key").get_ref<const Json::array_t&>()) {
+    table.key.push_back(column);
+  }
+  if (json.contains("storage")) table.storage = json["storage"];
+  if (json.contains("identity")) {
+    table.identity = TableIdentityOf(json["identity"]);
+    if (table.identity.table == 0 || table.identity.columns.size() != table.columns.size())
+      return Odd("identity");
+  }
+  if (!json.contains("inherits")) return table;
+  for (const Json& above : json["inherits"].get_ref<const Json::array_t&>()) {
+    table.inherits.push_back(NameOf(above));
+  }
+  return table;
+}
+
 }  // namespace
 
 std::string FormatLsn(Lsn lsn) {
@@ -70,38 +150,30 @@ Result<Lsn> ParseLsn(std::string_view text) {
                 Msg("write e.g. 0/16B3748"));
 }
 
-std::string EncodeTable(const TableShape& table) {
-  Json json = NameJson(table.name);
-  if (table.root != table.name) json["root"] = NameJson(table.root);
-  json["columns"] = Json::array();
-  for (const Column& column : table.columns) {
-    Json& entry = json["columns"].emplace_back();
-    entry = {{"name", column.name}, {"type", column.type}};
-    if (column.generated) entry["generated"] = true;
-  }
-  json["key"] = table.key;
-  if (!table.storage.empty()) json["storage"] = table.storage;
-  for (const TableName& above : table.inherits) json["inherits"].push_back(NameJson(above));
-  return Dump(json);
-}
+std::string EncodeTable(const TableShape& table) { return Dump(ShapeJson(table)); }
 
 Result<TableShape> DecodeTable(std::string_view payload) {
-  return Decode(Msg("table"), payload, [](const Json& json) -> Result<TableShape> {
-    TableShape table{.name = NameOf(json), .root = NameOf(json), .columns = {}, .key = {}};
-    if (json.contains("root")) table.root = NameOf(json["root"]);
-    for (const Json& column : json.at("columns").get_ref<const Json::array_t&>()) {
-      const bool generated = column.contains("generated") && column["generated"].get<bool>();
-      table.columns.push_back({column.at("name"), column.at("type"), generated});
+  return Decode(Msg("table"), payload, ShapeOfJson);
+}
+
+std::string EncodeSqlTables(const SqlTables& tables) {
+  Json changed = Json::array();
+  for (const TableShape& table : tables.changed) changed.push_back(ShapeJson(table));
+  return Dump({{"sql", tables.sql},
+               {"database", tables.database},
+               {"tables", tables.tables},
+               {"changed", changed}});
+}
+
+Result<SqlTables> DecodeSqlTables(std::string_view payload) {
+  return Decode(Msg("table"), payload, [](const Json& json) -> Result<SqlTables> {
+    SqlTables tables{json.at("sql"), json.at("database"), {}, {}};
+    for (const Json& oid : json.at("tables").get_ref<const Json::array_t&>())
+      tables.tables.push_back(SmallNumber(oid));
+    for (const Json& table : json.at("changed").get_ref<const Json::array_t&>()) {
+      ASSIGN_OR_RETURN(tables.changed.emplace_back(), ShapeOfJson(table));
     }
-    for (const Json& column : json.at("key").get_ref<const Json::array_t&>()) {
-      table.key.push_back(column);
-    }
-    if (json.contains("storage")) table.storage = json["storage"];
-    if (!json.contains("inherits")) return table;
-    for (const Json& above : json["inherits"].get_ref<const Json::array_t&>()) {
-      table.inherits.push_back(NameOf(above));
-    }
-    return table;
+    return tables;
   });
 }
 

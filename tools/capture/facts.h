@@ -8,6 +8,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -29,6 +30,33 @@ struct Column {
   bool operator==(const Column&) const = default;
 };
 
+// What stays when a column gets another name, and what tells whether its values have changed.
+struct ColumnIdentity {
+  uint32_t number = 0;  // attnum; 0: not known
+  uint32_t type = 0;    // the OID of the type
+  int32_t modifier = -1;
+  uint32_t altered_by = 0;  // the transaction that has last changed the column's definition
+  bool required = false;    // NOT NULL
+  // The value in rows that are older than the column. A rewrite of the table forgets it.
+  std::optional<std::string> fill = {};
+  std::string labels = {};  // a fingerprint of the names that its values may show, as in an enum
+  bool operator==(const ColumnIdentity&) const = default;
+};
+
+// The numbers by which one database knows a table. They mean nothing in another database.
+struct TableIdentity {
+  std::string database = {};
+  uint32_t table = 0;  // the OID; 0: the whole identity is not known
+  uint32_t file = 0;   // it changes when the table is rewritten or truncated
+  // The highest number that a column has ever had. 0: only the stream has described the table, so
+  // nothing is known except its OID and the types.
+  uint32_t width = 0;
+  std::string published = {};  // it changes when the server may have stopped sending changes
+  bool missed = false;         // the agent could not record a change of a row
+  std::vector<ColumnIdentity> columns = {};  // one for each column of the shape
+  bool operator==(const TableIdentity&) const = default;
+};
+
 // What a reader must know of a table to write its rows. The full DDL is in schema/pre-data.
 struct TableShape {
   TableName name;
@@ -43,15 +71,30 @@ struct TableShape {
   std::string storage = {};
   // The tables from which it inherits with INHERITS, the nearest first.
   std::vector<TableName> inherits = {};
+  TableIdentity identity = {};
 
-  bool operator==(const TableShape&) const = default;
-  // Compares everything except `storage` and `inherits`.
+  // `identity` does not count, because it also changes when all rows stay as they are.
+  bool operator==(const TableShape& other) const {
+    return HasFormOf(other) && storage == other.storage && inherits == other.inherits;
+  }
+  // Compares everything except `storage`, `inherits` and `identity`.
   bool HasFormOf(const TableShape& other) const {
     return name == other.name && root == other.root && columns == other.columns && key == other.key;
   }
 };
 std::string EncodeTable(const TableShape& table);
 Result<TableShape> DecodeTable(std::string_view payload);
+
+// Says which tables the SQL of schema/pre-data creates. The SQL itself has only their names.
+inline constexpr char kSqlTablesItem[] = "schema/tables";
+struct SqlTables {
+  std::string sql;  // the SHA-256 of that SQL, in hex
+  std::string database;
+  std::vector<uint32_t> tables;     // the OIDs of all of them
+  std::vector<TableShape> changed;  // those that are not as the log has last had them completely
+};
+std::string EncodeSqlTables(const SqlTables& tables);
+Result<SqlTables> DecodeSqlTables(std::string_view payload);
 
 // The payload of the last record of each batch. It says which transaction the batch belongs to.
 struct Marker {

@@ -55,6 +55,7 @@ struct ListedTable {
   std::vector<std::string> above;  // the OIDs of the tables that it names in INHERITS
   bool own_types = false;          // some column's type is not the system's
   bool points_to_names = false;    // regclass, regprocedure and the like
+  std::vector<size_t> labelled;    // the columns of these two kinds
   bool has_primary_key = false;
 };
 using ListedTables = std::map<std::string, ListedTable>;  // by OID
@@ -62,7 +63,13 @@ using ListedTables = std::map<std::string, ListedTable>;  // by OID
 Status ReadTables(Connection* connection, ListedTables* tables) {
   const std::string select =
       "SELECT c.oid, nspname, relname, relkind, relpersistence, relreplident, relfilenode,"
-      " (SELECT inhparent FROM pg_inherits WHERE inhrelid = c.oid AND relispartition)";
+      " (SELECT inhparent FROM pg_inherits WHERE inhrelid = c.oid AND relispartition),"
+      " (SELECT system_identifier::text || '/' || d.oid::text"
+      " FROM pg_control_system(), pg_database d"
+      " WHERE datname = current_database()),"
+      " (SELECT string_agg(r.oid::text || '-' || p.xmin::text, ',' ORDER BY r.oid)"
+      " FROM pg_publication_rel r"
+      " JOIN pg_publication p ON p.oid = prpubid WHERE prrelid = c.oid)";
   ASSIGN_OR_RETURN(const Rows rows,
                    connection->Query(select + FromOurRelations() + " AND relkind IN ('r', 'p')"));
   for (const auto& row : rows) {
@@ -74,6 +81,8 @@ Status ReadTables(Connection* connection, ListedTables* tables) {
     table.info.replica_identity = Text(row[5])[0];
     table.info.shape.storage = Text(row[0]) + "/" + Text(row[6]) + "/";
     table.parent = Text(row[7]);
+    table.info.shape.identity = {
+        .database = Text(row[8]), .table = table.info.oid, .published = Text(row[9])};
   }
   ASSIGN_OR_RETURN(
       const Rows heirs,
@@ -88,9 +97,15 @@ Status ReadTables(Connection* connection, ListedTables* tables) {
 
 Status ReadColumns(Connection* connection, ListedTables* tables) {
   const std::string generated = connection->server_version() >= 120000 ? "attgenerated" : "''";
+  const std::string fill =
+      connection->server_version() >= 110000
+          ? "CASE WHEN atthasmissing THEN pg_catalog.array_to_string(attmissingval, '') END"
+          : "NULL";
   const std::string sql =
       "SELECT attrelid, attname, format_type(atttypid, atttypmod), " + generated +
-      " <> '', attnum, typnamespace <> 'pg_catalog'::regnamespace, typname ~ '^_?reg'"
+      " <> '', attnum, typnamespace <> 'pg_catalog'::regnamespace, typname ~ '^_?reg',"
+      " relfilenode, relnatts, atttypid, atttypmod, pg_attribute.xmin, attnotnull, " +
+      fill +
       " FROM pg_attribute JOIN pg_type t ON t.oid = atttypid JOIN pg_class c ON c.oid = attrelid"
       " WHERE attnum > 0 AND NOT attisdropped AND relkind IN ('r', 'p') AND c.oid >= 16384"
       " ORDER BY attrelid, attnum";
@@ -102,6 +117,18 @@ Status ReadColumns(Connection* connection, ListedTables* tables) {
     table.info.shape.storage += Text(row[4]) + ",";
     if (row[5] == "t") table.own_types = true;
     if (row[6] == "t") table.points_to_names = true;
+    if (row[5] == "t" || row[6] == "t")
+      table.labelled.push_back(table.info.shape.columns.size() - 1);
+    // The file comes from this query, so that it belongs to the same moment as the columns.
+    capture::TableIdentity& identity = table.info.shape.identity;
+    identity.file = Number<uint32_t>(row[7]);
+    identity.width = Number<uint32_t>(row[8]);
+    identity.columns.push_back({.number = Number<uint32_t>(row[4]),
+                                .type = Number<uint32_t>(row[9]),
+                                .modifier = Number<int32_t>(row[10]),
+                                .altered_by = Number<uint32_t>(row[11]),
+                                .required = row[12] == "t",
+                                .fill = row[13]});
   }
   return {};
 }
@@ -167,6 +194,9 @@ Result<std::vector<TableInfo>> ListTables(Connection* connection) {
     capture::TableShape& shape = tables.emplace_back(table.info).shape;
     if (table.own_types) shape.storage += types;
     if (table.points_to_names) shape.storage += objects;
+    for (const size_t column : table.labelled) {
+      shape.identity.columns[column].labels = table.points_to_names ? types + objects : types;
+    }
     const ListedTable* root = &table;
     while (found.contains(root->parent)) root = &found.at(root->parent);
     shape.root = root->info.shape.name;
@@ -226,6 +256,19 @@ Result<std::set<uint32_t>> ListRewritten(Connection* connection) {
   std::set<uint32_t> rewritten;
   for (const auto& row : rows) rewritten.insert(Number<uint32_t>(row[0]));
   return rewritten;
+}
+
+Result<bool> HasOtherNames(Connection* connection, const TableInfo& table) {
+  // The function returns the current names; the catalog shows those in the snapshot.
+  ASSIGN_OR_RETURN(
+      const Value other,
+      connection->QueryValue(
+          "SELECT 1 FROM pg_attribute WHERE attrelid = $1::oid AND attnum > 0 AND NOT attisdropped"
+          " AND (pg_identify_object_as_address('pg_class'::regclass, attrelid, "
+          "attnum)).object_names"
+          " IS DISTINCT FROM ARRAY[$2, $3, attname::text] LIMIT 1",
+          {std::to_string(table.oid), table.shape.name.schema, table.shape.name.table}));
+  return other.has_value();
 }
 
 }  // namespace kembar::postgres

@@ -48,6 +48,9 @@ Result<Sequences> ListSequences(Connection* connection,
 // Lists the tables that were truncated, rewritten or dropped after the transaction's snapshot. They
 // look empty in that snapshot. The answer stays valid for tables that the caller has locked.
 Result<std::set<uint32_t>> ListRewritten(Connection* connection);
+// Whether the table or one of its columns has lost its name after the transaction's snapshot. A
+// statement would then read whatever has that name now.
+Result<bool> HasOtherNames(Connection* connection, const TableInfo& table);
 
 // These settings of ALTER DATABASE and ALTER ROLE are captured, because they change how an
 // application reads and writes its data. Others may hold secrets, or belong to the server.
@@ -59,7 +62,9 @@ struct SchemaTexts {
   // The SQL that comes before the rows. It begins with the roles that it needs and with
   // kCapturedSettings, in which the database is called "current".
   std::string pre_data;
-  std::string post_data;  // the SQL that comes after the rows
+  std::string post_data;               // the SQL that comes after the rows
+  std::vector<TableInfo> tables = {};  // as they were in the snapshot of the SQL
+  capture::Lsn lsn = 0;                // the end of the server's WAL after the dump
 };
 // Returns a pg_dump that knows a server of this version, such as 100023: the one in PATH if it is
 // new enough, and otherwise the newest that is installed.

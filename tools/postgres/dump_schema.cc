@@ -3,6 +3,7 @@
 #include <libpq-fe.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "node/service/host.h"
 #include "node/service/program.h"
@@ -156,10 +157,16 @@ Result<std::string> FindPgDump(int server_version) {
 // other lacks, and a restore would fail.
 Result<SchemaTexts> DumpSchema(const std::string& dsn, std::string snapshot) {
   ASSIGN_OR_RETURN(const auto connection, Connection::Open({dsn, "kembar-agent schema"}));
+  RETURN_IF_ERROR(connection->Execute("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY"));
+  std::vector<TableInfo> tables;
   if (snapshot.empty()) {
-    RETURN_IF_ERROR(connection->Execute("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY"));
     ASSIGN_OR_RETURN(const Value exported, connection->QueryValue("SELECT pg_export_snapshot()"));
     snapshot = Text(exported);
+    ASSIGN_OR_RETURN(tables, ListTables(connection.get()));
+  } else {
+    RETURN_IF_ERROR(connection->Execute("SET TRANSACTION SNAPSHOT " + QuoteLiteral(snapshot)));
+    ASSIGN_OR_RETURN(tables, ListTables(connection.get()));
+    RETURN_IF_ERROR(connection->Execute("COMMIT"));
   }
   ASSIGN_OR_RETURN(const std::string pg_dump, FindPgDump(connection->server_version()));
   Program dump{.words = {pg_dump, "--schema-only", "--no-publications", "--no-subscriptions",
@@ -184,7 +191,9 @@ Result<SchemaTexts> DumpSchema(const std::string& dsn, std::string snapshot) {
   ASSIGN_OR_RETURN(const std::string roles, DumpRolesAndSettings(connection.get()));
   ASSIGN_OR_RETURN(const std::string pre_data, DumpSection(dump, "pre-data"));
   ASSIGN_OR_RETURN(const std::string post_data, DumpSection(dump, "post-data"));
-  return SchemaTexts{roles + pre_data, post_data};
+  ASSIGN_OR_RETURN(const Value end, connection->QueryValue("SELECT pg_current_wal_flush_lsn()"));
+  ASSIGN_OR_RETURN(const capture::Lsn lsn, capture::ParseLsn(Text(end)));
+  return SchemaTexts{roles + pre_data, post_data, std::move(tables), lsn};
 }
 
 }  // namespace kembar::postgres

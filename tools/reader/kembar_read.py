@@ -385,7 +385,7 @@ def write_database(export: Export, as_of: int, target: str) -> Tuple[int, int]:
                     count += 1
     for folder, ending in (("schema", ".sql"), ("table", ".json"), ("sequence", ".json")):
         for record in state(folder + "/", boundary):
-            name = file_name(second_part(record), ending)
+            name = file_name(second_part(record), ".json" if record.item == "schema/tables" else ending)
             with export.going_on(named(record)), created(target, [raw(folder), name]) as file:
                 file.write(export.payload(record))
                 if folder == "table" and "storage" not in json.loads(record.payload):

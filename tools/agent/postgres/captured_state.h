@@ -11,6 +11,7 @@
 #include <string>
 #include <unordered_map>
 #include <utility>
+#include <vector>
 
 #include "replicator/base/bytes.h"
 #include "replicator/base/digest.h"
@@ -99,13 +100,19 @@ struct CapturedState {
   Orphans orphans;
   std::map<TableName, RowCounts> keyless;
   WideRows wide;
-  std::map<TableName, TableShape> tables;  // as recorded by table/ items
-  std::set<TableName> pending;             // these tables must be reconciled
+  std::map<TableName, TableShape> tables;               // as recorded by table/ items
+  std::set<TableName> pending;                          // these tables must be reconciled
+  std::map<TableName, std::vector<TableShape>> former;  // other shapes that their rows may have
 
   // Remembers the shape that will be written to the log. False: the log already has this shape.
   bool Record(const TableShape& table) {
     TableShape& known = tables[table.name];
-    if (known == table) return false;
+    if (known == table && known.identity == table.identity) return false;
+    if (!table.storage.empty()) {
+      former.erase(table.name);
+    } else if (known.columns != table.columns) {
+      former[table.name].push_back(known);
+    }
     known = table;
     return true;
   }

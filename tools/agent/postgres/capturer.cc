@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "tools/capture/fit.h"
 #include "tools/capture/row.h"
 #include "tools/client/follower.h"
 #include "tools/restore/sql.h"
@@ -27,10 +28,11 @@ bool SameKey(const std::vector<std::string>& key, const RelationMessage& relatio
   return flagged == key.size();
 }
 
-// Builds a shape from the message. Only `base` knows the root and the order of the key. The types
-// stay unknown until the table is reconciled.
+// Builds a shape from the message. Only `base` knows the root and the order of the key. The names
+// of the types and the numbers of the columns stay unknown.
 TableShape ShapeFrom(const RelationMessage& relation, const TableShape* base) {
-  TableShape shape{.name = relation.name, .root = relation.name};
+  TableShape shape{
+      .name = relation.name, .root = relation.name, .identity = {.table = relation.id}};
   if (base != nullptr) {
     shape.root = base->root;
     shape.inherits = base->inherits;
@@ -39,6 +41,7 @@ TableShape ShapeFrom(const RelationMessage& relation, const TableShape* base) {
   if (same_key) shape.key = base->key;
   for (const RelationColumn& column : relation.columns) {
     shape.columns.push_back({column.name, "", false});
+    shape.identity.columns.push_back({.type = column.type_oid, .modifier = column.type_modifier});
     const bool key = column.key && relation.replica_identity != 'f';
     if (key && !same_key) shape.key.push_back(column.name);
   }
@@ -204,7 +207,6 @@ Status Capturer::OnCommit(const postgres::CommitMessage& commit) {
 
 void Capturer::OnRelation(const RelationMessage& message) {
   Relation& relation = relations_[message.id];
-  if (relation.checked && relation.message == message) return;
   // A changed column type may have rewritten rows, and the stream does not show that.
   const bool altered = relation.checked && relation.message.columns != message.columns;
   relation = {.message = message, .altered = altered, .captured = Captures(config_, message.name)};
@@ -226,20 +228,38 @@ Status Capturer::OnChange(uint32_t id, const postgres::ChangeMessage& change) {
   if (status.code() != Code::kCorrupt) return status;
   // An unusable change must not stop the following ones. Its table is reconciled instead.
   ++counts_->incomplete;
+  relation.shape.identity.missed = true;
   MarkPending(relation.shape);
   return {};
+}
+
+// A column may be dropped and added again, or converted, and look the same in the stream.
+Result<bool> Capturer::HasOtherValues(const TableShape& known) {
+  if (known.identity.width == 0) return false;
+  ASSIGN_OR_RETURN(const bool may_differ, host_->MayDiffer(known.identity));
+  if (!may_differ) return false;
+  ASSIGN_OR_RETURN(const std::optional<TableShape> now, host_->VisibleShape(known.identity.table));
+  return now && capture::LookAlike(known, *now) && !capture::RowFit(known, *now).ChangesNothing();
 }
 
 // Compares a relation with its table's record in the log. This happens at its first change that is
 // not skipped, because skipped changes may be older than the record.
 Status Capturer::Check(Relation* relation) {
   const RelationMessage& message = relation->message;
+  const TableShape streamed = ShapeFrom(message, nullptr);
   const auto fits = [&](const TableShape& shape) {
-    return restore::PayloadColumns(shape) == relation->columns && SameKey(shape.key, message);
+    const bool same_table = shape.identity.table == 0 || shape.identity.table == message.id;
+    return same_table && capture::LookAlike(shape, streamed) && SameKey(shape.key, message);
   };
   const auto recorded = state_->tables.find(message.name);
   const TableShape* known = recorded == state_->tables.end() ? nullptr : &recorded->second;
-  if (known != nullptr && fits(*known) && !relation->altered) {
+  // A record with an identity has the types, so it tells by itself whether one has changed.
+  bool changed =
+      known == nullptr || !fits(*known) || (relation->altered && known->identity.table == 0);
+  if (std::exchange(relation->described, false) && !changed) {
+    ASSIGN_OR_RETURN(changed, HasOtherValues(*known));
+  }
+  if (!changed) {
     relation->shape = *known;
   } else {
     ASSIGN_OR_RETURN(const std::optional<TableShape> shape, host_->VisibleShape(message.id));
@@ -321,12 +341,29 @@ Status Capturer::Update(const Relation& relation, const postgres::ChangeMessage&
       continue;
     }
     if (logged.columns.empty()) {
-      ASSIGN_OR_RETURN(logged, RowBefore(was));
+      ASSIGN_OR_RETURN(logged, FittedRowBefore(relation, was));
     }
     row[i] = logged.Text(relation.columns[i]);
     if (!row[i]) return Unusable();  // a large value cannot be NULL
   }
   return PutRow(relation, was, row);
+}
+
+// The log may have the row with the columns of an earlier shape.
+Result<capture::Row> Capturer::FittedRowBefore(const Relation& relation, const std::string& item) {
+  ASSIGN_OR_RETURN(capture::Row row, RowBefore(item));
+  if (row.columns == relation.columns) return row;
+  TableShape then;
+  for (const std::string& column : row.columns) then.columns.push_back({column, "", false});
+  for (const TableShape& shape : state_->former[relation.message.name]) {
+    if (restore::PayloadColumns(shape) == row.columns) then = shape;
+  }
+  capture::FitNotes notes;
+  row = capture::RowFit(then, relation.shape).Apply(row, &notes);
+  for (size_t i = 0; i < row.columns.size(); ++i) {
+    if (notes.unknown.contains(row.columns[i])) row.values[i].reset();
+  }
+  return row;
 }
 
 // Looks for the newest version of a row in the cache, in the open batch, and in the log.

@@ -56,6 +56,8 @@ class CaptureHost {
   virtual Status List(restore::ListQuery query, const restore::LogReader::EachVersion& each) = 0;
   // Returns the table as the catalog shows it now; nullopt: it is not visible there.
   virtual Result<std::optional<TableShape>> VisibleShape(uint32_t oid) = 0;
+  // False: the table still has this file and this width, so VisibleShape need not be asked.
+  virtual Result<bool> MayDiffer(const capture::TableIdentity&) { return true; }
 };
 
 // Cuts all records of a source into batches, and ends each batch with a marker. A transaction that
@@ -135,6 +137,7 @@ class Capturer {
     std::vector<size_t> key;  // indexes of the key's columns; empty: the table has no key
     bool altered = false;     // its columns differ from the previous description
     bool checked = false;     // it was compared with its record in the log
+    bool described = true;    // the server has described it since then, as it does after any DDL
     bool captured = false;
   };
   using Values = std::vector<capture::ValueView>;
@@ -144,6 +147,7 @@ class Capturer {
   void OnRelation(const postgres::RelationMessage& message);
   Status OnChange(uint32_t id, const postgres::ChangeMessage& change);
   Status Check(Relation* relation);
+  Result<bool> HasOtherValues(const TableShape& known);
   void MarkPending(const TableShape& table);
 
   // These return kCorrupt if the change does not fit its relation, or the log lacks its row.
@@ -153,6 +157,7 @@ class Capturer {
                                   const postgres::Tuple& row);
   Status Update(const Relation& relation, const postgres::ChangeMessage& update);
   Result<capture::Row> RowBefore(const std::string& item);
+  Result<capture::Row> FittedRowBefore(const Relation& relation, const std::string& item);
   Status PutRow(const Relation& relation, const std::string& was, const Values& row);
   Status MoveDescendants(const std::string& from);
   Status AdoptChildren(const TableShape& table, const std::string& item);

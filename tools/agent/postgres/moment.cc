@@ -12,10 +12,14 @@ Result<TableOutline> ReadTableOutline(postgres::Connection* connection) {
   ASSIGN_OR_RETURN(
       const postgres::Rows rows,
       connection->Query("SELECT count(*) || '/' || coalesce(sum(relfilenode::bigint), 0) || '/' ||"
-                        " coalesce(sum(relnatts), 0),"
+                        " coalesce(sum(relnatts), 0) || '/' || coalesce(sum(hashtext(concat("
+                        " oid, oid::regclass, ARRAY(SELECT (attname, atttypid, atttypmod)"
+                        " FROM pg_catalog.pg_attribute WHERE attrelid = c.oid AND attnum > 0"
+                        " ORDER BY attnum), (SELECT min(indkey::text) FROM pg_catalog.pg_index"
+                        " WHERE indrelid = c.oid AND indisprimary)))), 0),"
                         " coalesce(sum(greatest(reltuples, 0)::bigint), 0),"
                         " EXISTS (SELECT FROM pg_catalog.pg_largeobject_metadata)"
-                        " FROM pg_catalog.pg_class WHERE relkind = 'r' AND relpersistence <> 't'"
+                        " FROM pg_catalog.pg_class c WHERE relkind = 'r' AND relpersistence <> 't'"
                         " AND oid >= 16384 AND " +  // lower numbers belong to the system
                         postgres::OutsideRepack("relnamespace")));
   const std::vector<postgres::Value>& row = rows.at(0);

@@ -17,7 +17,7 @@ namespace kembar::agent {
 
 // What a database holds beside its stream.
 struct TableOutline {
-  std::string fingerprint;  // changes when a table is created, dropped, widened or rewritten
+  std::string fingerprint;  // changes when a table is created, dropped, altered or rewritten
   uint64_t rows = 0;        // the server's estimate
   bool has_large_objects = false;
 };

@@ -124,8 +124,11 @@ class TableReconciler {
     const std::string name = postgres::QuoteTable(table.shape.name);
     RETURN_IF_ERROR(job_.snapshot->Execute("LOCK TABLE ONLY " + name + " IN ACCESS SHARE MODE"));
     ASSIGN_OR_RETURN(const std::set<uint32_t> rewritten, postgres::ListRewritten(job_.snapshot));
-    if (!rewritten.contains(table.oid)) return {};
-    return {Code::kUnavailable, Msg("it was rewritten after the snapshot")};
+    if (rewritten.contains(table.oid))
+      return {Code::kUnavailable, Msg("it was rewritten after the snapshot")};
+    ASSIGN_OR_RETURN(const bool renamed, postgres::HasOtherNames(job_.snapshot, table));
+    if (!renamed) return {};
+    return {Code::kUnavailable, Msg("it was changed after the snapshot")};
   }
 
   // Writes the row if the log lacks it or has it differently, and takes it from logged_.

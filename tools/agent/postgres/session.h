@@ -155,6 +155,7 @@ class Session : private CaptureHost {
                                                     const std::string& item) override;
   Status List(restore::ListQuery query, const restore::LogReader::EachVersion& each) override;
   Result<std::optional<TableShape>> VisibleShape(uint32_t oid) override;
+  Result<bool> MayDiffer(const capture::TableIdentity& table) override;
 
   // session_snapshot.cc
   Status PlanSnapshot();
@@ -198,6 +199,8 @@ class Session : private CaptureHost {
   std::vector<TableShape> Changed() const;
   Status TakeSchema();
   std::vector<v1::Draft> NewSchema(const Result<postgres::SchemaTexts>& dump);
+  std::optional<v1::Draft> NewSqlTables(const Result<postgres::SchemaTexts>& dump);
+  Status RecordUnread(const std::vector<TableDifference>& differences);
   Status LargeObjects();
   Status OneLargeObject(const std::string& oid, std::map<std::string, Digest>* known);
 
@@ -246,6 +249,7 @@ class Session : private CaptureHost {
   int dump_failures_ = 0;         // consecutive failures of pg_dump
   SchemaDump schema_dump_;        // a dump that runs between snapshots
   bool schema_outdated_ = false;  // the log has a newer schema than schema_dump_
+  std::string sql_tables_;        // the payload of schema/tables in the log
   std::map<TableName, TableName> refused_sequences_;  // unreadable sequence -> its table, or itself
   std::vector<std::string> refused_objects_;          // large objects that the role may not read
 

@@ -37,7 +37,8 @@ Status Session::Periodic() {
     schema_.done = Clock::now();
     RETURN_IF_ERROR(RecordOffice());
     RETURN_IF_ERROR(CheckSchema());
-    if (!snapshot_) schema_dump_ = BeginSchemaDump(postgres_.dsn, "");
+    // A snapshot brings its own dump, but an open transaction may keep it waiting for hours.
+    if (!snapshot_ || !snapshot_->slot) schema_dump_ = BeginSchemaDump(postgres_.dsn, "");
     schema_outdated_ = false;
   }
   return when_due(&large_objects_, &Session::LargeObjects);
@@ -209,6 +210,11 @@ Status Session::CheckSchema() {
   if (const size_t tables = batches_.open.drafts.size(); tables > 0) {
     LogInfo("source={} the schema changed: {} tables are reconciled", source_, tables);
   }
+  // An identity can change alone, as after SET DEFAULT. An older agent has recorded none.
+  for (const auto& [name, table] : inventory_.captured) {
+    const bool whole = !table.shape.storage.empty() && state_.tables.at(name) == table.shape;
+    if (whole && state_.Record(table.shape)) batches_.Add(TableDraft(table.shape));
+  }
   for (v1::Draft& table : MarkRefused()) batches_.Add(std::move(table));
   return batches_.Flush();
 }
@@ -221,6 +227,7 @@ std::vector<v1::Draft> Session::MarkRefused() {
     if (!shapes.contains(name)) continue;
     TableShape shape = shapes.at(name);
     shape.storage.clear();
+    if (!state_.tables.contains(name)) shape.identity = {};  // no copy of it is awaited
     if (state_.Record(shape)) drafts.push_back(TableDraft(shape));
   }
   return drafts;
@@ -283,13 +290,15 @@ std::vector<TableShape> Session::Changed() const {
 
 // Records the finished dump. Indexes, views and functions can change without any table's shape.
 Status Session::TakeSchema() {
+  // The SQL must not overtake the rows. It may lack a column whose values they carry to another.
+  if (schema_dump_.get().ok() && covered_ < schema_dump_.get()->lsn) return {};
   const SchemaDump dump = std::exchange(schema_dump_, {});
   NoteSchema(dump.get().status());
   if (schema_outdated_) return {};
   std::vector<v1::Draft> drafts = NewSchema(dump.get());
-  if (drafts.empty()) return {};
   // Mark changed tables as pending before their SQL reaches the log.
-  RETURN_IF_ERROR(CheckSchema());
+  if (!drafts.empty()) RETURN_IF_ERROR(CheckSchema());
+  if (auto tables = NewSqlTables(dump.get())) drafts.push_back(*std::move(tables));
   // The parts of a very large schema come first, so that both its sections appear in one batch.
   for (const v1::Draft& draft : drafts) RETURN_IF_ERROR(batches_.AddParts(draft.payload()));
   RETURN_IF_ERROR(batches_.Flush());

@@ -324,6 +324,7 @@ Status Session::WriteSnapshot(postgres::Connection* connection, const std::set<T
     }
   }
   for (v1::Draft& table : MarkRefused()) RETURN_IF_ERROR(batches_.AddChange(std::move(table)));
+  RETURN_IF_ERROR(RecordUnread(differences));
   if (std::exchange(rewrite_packages_, false)) {
     RETURN_IF_ERROR(
         batches_.AddChange(PutDraft(kMappingPrefix + source_, postgres_.mapping.stored())));
