@@ -13,6 +13,7 @@
 #include "tools/postgres/catalog.h"
 #include "tools/postgres/local_login.h"
 #include "tools/restore/float_text.h"
+#include "tools/restore/migration.h"
 #include "tools/restore/scratch.h"
 #include "tools/restore/standby.h"
 
@@ -50,11 +51,12 @@ struct ComparedTable {
 class Comparer {
  public:
   Comparer(postgres::Connection* connection, LogReader* log, const Captured& captured,
-           const capture::Mapping& mapping, const std::vector<std::string>& packages,
-           const OnProgress& progress)
+           const Migration& migration, const capture::Mapping& mapping,
+           const std::vector<std::string>& packages, const OnProgress& progress)
       : connection_(connection),
         log_(log),
         captured_(captured),
+        migration_(migration),
         mapping_(mapping),
         only_(packages.begin(), packages.end()),
         placer_(&mapping, &captured,
@@ -139,7 +141,7 @@ class Comparer {
     const ListQuery query{.item_prefix = kRowPrefix,
                           .as_of = AtIndex(captured_.boundary.index),
                           .in_log_order = with_payload};
-    return log_->List(query, [&](Version version) -> Status {
+    const auto take = [&](Version version) -> Status {
       const ItemName name = ParseItem(version.item);
       if (name.kind != ItemKind::kRow || IsOwn(name.table)) return {};
       if (with_payload) version.sha256 = capture::StoredDigest(version.payload);
@@ -147,7 +149,8 @@ class Comparer {
         version.item = KeylessRowItem(name.table, version.sha256, 1);
       }
       return each(version, name);
-    });
+    };
+    return ListFittedRows(log_, migration_, query, take).status();
   }
 
   // ---- Are there differences? ----
@@ -316,6 +319,7 @@ class Comparer {
     ASSIGN_OR_RETURN(const capture::Row found, capture::DecodeRow(payload));
     const std::vector<std::string> columns = DifferingColumns(logged, found, table.shape->columns);
     if (columns.empty()) return {};
+    table.finding.columns_differing.insert(columns.begin(), columns.end());
     --table.finding.identical;
     ASSIGN_OR_RETURN(const std::vector<std::string> owners, OwnersOf(version, name));
     if (!owners.empty()) ++table.finding.differing;
@@ -423,6 +427,7 @@ class Comparer {
   postgres::Connection* const connection_;
   LogReader* const log_;
   const Captured& captured_;
+  const Migration& migration_;
   const capture::Mapping& mapping_;
   const std::set<std::string> only_;  // packages that are reported; empty: all
   ExtraPlacer placer_;
@@ -520,11 +525,14 @@ Result<CompareReport> CompareDatabase(postgres::Connection* connection, LogReade
                                       const Boundary& boundary,
                                       const std::vector<std::string>& packages,
                                       const OnProgress& progress) {
-  ASSIGN_OR_RETURN(const Captured captured, ReadCaptured(log, boundary));
+  ASSIGN_OR_RETURN(Captured logged, ReadCaptured(log, boundary));
+  ASSIGN_OR_RETURN(const Migration migration, ReadMigration(log, logged));
+  const Captured captured = migration.Fitted(std::move(logged));
   ASSIGN_OR_RETURN(const capture::Mapping mapping,
                    capture::Mapping::Parse(captured.mapping, "the log's package mapping"));
-  ASSIGN_OR_RETURN(CompareReport report,
-                   Comparer(connection, log, captured, mapping, packages, progress).Run());
+  ASSIGN_OR_RETURN(
+      CompareReport report,
+      Comparer(connection, log, captured, migration, mapping, packages, progress).Run());
   // The sequences of a warm standby are raised when it is in sync, and when it is promoted.
   ASSIGN_OR_RETURN(const auto standby, ReadPosition(connection, boundary.source));
   if (packages.empty() && standby.index == 0) {

@@ -89,9 +89,10 @@ struct TableFinding {
   TableName name;
   uint64_t rows = 0;  // rows that the database has
   uint64_t identical = 0, differing = 0, missing = 0, extra = 0;
-  bool absent = false;                       // the database lacks the table or a key column
-  std::vector<std::string> columns_missing;  // only the log has these columns
-  std::vector<std::string> columns_extra;    // only the database has these columns
+  bool absent = false;                           // the database lacks the table or a key column
+  std::vector<std::string> columns_missing;      // only the log has these columns
+  std::vector<std::string> columns_extra;        // only the database has these columns
+  std::set<std::string> columns_differing = {};  // some row differs in each of these
   bool Equal() const {
     return differing == 0 && missing == 0 && extra == 0 && !absent && columns_missing.empty() &&
            columns_extra.empty();

@@ -32,6 +32,28 @@ std::string TextInColumn(const TableName& table, const std::string& column,
          QuoteIdent(column) + "))";
 }
 
+// format('%s') gives the text form, also of types that know no equality. This server must write
+// the text of both sides, because the source's version may write a number in another way.
+Result<int64_t> DeleteRowsLike(postgres::Connection* connection, const TableName& table,
+                               const std::string& payload, int64_t count) {
+  ASSIGN_OR_RETURN(const capture::Row row, capture::DecodeRow(payload));
+  std::string where = "true";
+  for (size_t i = 0; i < row.columns.size(); ++i) {
+    const std::string column = QuoteIdent(row.columns[i]);
+    const capture::Value& value = row.values[i];
+    // "IS NULL" would also take a composite value whose fields are all NULL.
+    where += " AND num_nulls(" + column + (value ? ") = 0" : ") = 1");
+    if (!value) continue;
+    where += " AND format('%s', " + column + ") = (SELECT " +
+             TextInColumn(table, row.columns[i], *value) + ")";
+  }
+  const std::string from = " FROM ONLY " + QuoteTable(table) + " WHERE ";
+  ASSIGN_OR_RETURN(const postgres::Rows deleted,
+                   connection->Query("DELETE" + from + "ctid = ANY (ARRAY(SELECT ctid" + from +
+                                     where + " LIMIT " + std::to_string(count) + ")) RETURNING 1"));
+  return std::ssize(deleted);
+}
+
 Result<FloatText> FloatText::Find(postgres::Connection* connection, const Captured& captured) {
   ASSIGN_OR_RETURN(const postgres::Rows rows, connection->Query(kColumnsWithFloats));
   FloatText found(connection, &captured);

@@ -23,6 +23,10 @@ namespace kembar::restore {
 std::string TextInColumn(const TableName& table, const std::string& column,
                          const std::string& value);
 
+// Deletes up to `count` rows that have the values of `payload`. Returns how many there were.
+Result<int64_t> DeleteRowsLike(postgres::Connection* connection, const TableName& table,
+                               const std::string& payload, int64_t count);
+
 class FloatText {
  public:
   // Finds the columns that can hold such numbers, and that have the same type in `captured`. Call

@@ -10,6 +10,7 @@
 #include "tools/postgres/local_login.h"
 #include "tools/restore/compare.h"
 #include "tools/restore/float_text.h"
+#include "tools/restore/migration.h"
 #include "tools/restore/objects.h"
 
 namespace kembar::restore {
@@ -120,6 +121,7 @@ class Repairer {
     RETURN_IF_ERROR(FindNames(connection_));
     ASSIGN_OR_RETURN(const auto tables, postgres::ListTables(connection_));
     for (const postgres::TableInfo& table : tables) tables_[table.shape.name] = table;
+    ASSIGN_OR_RETURN(shapes_, ReadShapeRecords(log_, captured_.boundary.index));
     ASSIGN_OR_RETURN(Plan logged, DecodeAndLock(rows));
     RETURN_IF_ERROR(Judge(rows, std::move(logged)));
     if (!report_.refused.empty() && !rules_.keep_refused) return std::move(report_);
@@ -135,18 +137,22 @@ class Repairer {
  private:
   // ---- What must be written ----
 
-  Result<PlannedRow> Decode(const Version& logged) const {
+  Result<PlannedRow> Decode(const Version& logged, bool deleted = false) const {
     const TableName name = ParseItem(logged.item).table;
     if (!captured_.tables.contains(name)) {
       return Status(Code::kCorrupt, Msg("the log does not describe table {}", {name.Display()}));
     }
     Version put = logged;
+    if (!deleted && tables_.contains(name)) {
+      ASSIGN_OR_RETURN(put, WithNamesOf(tables_.at(name).shape, shapes_, std::move(put)));
+    }
     RETURN_IF_ERROR(floats_.Rewrite({&put, 1}));
     PlannedRow planned{.table = &captured_.tables.at(name),
                        .package = put.package,
                        .item = logged.item,
                        .found_as = put.item,
-                       .sha256 = capture::StoredDigest(put.payload)};
+                       .sha256 = capture::StoredDigest(put.payload),
+                       .deleted = deleted};
     ASSIGN_OR_RETURN(planned.row, capture::DecodeRow(put.payload));
     ASSIGN_OR_RETURN(planned.key, KeyOf(planned.row, planned.table->key));
     return planned;
@@ -161,8 +167,8 @@ class Repairer {
       // A table that has only deleted rows need not exist.
       const bool exists = captured_.tables.contains(table) && tables_.contains(table);
       if (history.put.index == 0 || (history.deleted() && !exists)) continue;
-      ASSIGN_OR_RETURN(logged.emplace_back(), Decode(history.put).Prepend(history.put.Which()));
-      logged.back().deleted = history.deleted();
+      ASSIGN_OR_RETURN(logged.emplace_back(),
+                       Decode(history.put, history.deleted()).Prepend(history.put.Which()));
       if (!exists) {
         return Status(Code::kNotFound,
                       Msg("{} has no table {}", {connection_->where(), table.Display()}),
@@ -466,6 +472,7 @@ class Repairer {
   const FloatText& floats_;
   const RowRules& rules_;
   std::map<TableName, postgres::TableInfo> tables_;  // the tables of the database
+  std::vector<ShapeRecord> shapes_;
   Plan plan_;
   RepairReport report_;
 };

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/restore/restore.h"
 
+#include "tools/restore/migration.h"
 #include "tools/restore/sequences.h"
 
 namespace kembar::restore {
@@ -14,7 +15,8 @@ Result<RowCounts> WriteAllRows(postgres::Connection* connection, LogReader* log,
   std::erase_if(tables, [&](const postgres::TableInfo& table) {
     return IsOwn(table.shape.name) && !captured.tables.contains(table.shape.name);
   });
-  RowWriter writer(connection, tables, captured, on_refused);
+  ASSIGN_OR_RETURN(const Migration migration, ReadMigration(log, captured));
+  RowWriter writer(connection, tables, migration.Fitted(captured), on_refused);
   const ListQuery query{.item_prefix = kRowPrefix,
                         .as_of = AtIndex(captured.boundary.index),
                         .in_log_order = true,
@@ -22,7 +24,7 @@ Result<RowCounts> WriteAllRows(postgres::Connection* connection, LogReader* log,
   // Most rows belong to the same table as the previous row, so its name is not parsed again.
   TableName current;
   std::string prefix;
-  RETURN_IF_ERROR(log->List(query, [&](const Version& version) -> Status {
+  const auto add = [&](const Version& version) -> Status {
     if (prefix.empty() || !version.item.starts_with(prefix)) {
       ItemName name = ParseItem(version.item);
       if (name.kind != ItemKind::kRow) return {};
@@ -31,9 +33,13 @@ Result<RowCounts> WriteAllRows(postgres::Connection* connection, LogReader* log,
     }
     const Status added = writer.Add(current, version.payload);
     return added.ok() ? added : added.Prepend(version.Which());
-  }));
+  };
+  ASSIGN_OR_RETURN(FitReport fitted, ListFittedRows(log, migration, query, add));
   RETURN_IF_ERROR(writer.Flush());
-  return writer.counts();
+  RowCounts counts = writer.counts();
+  counts.left_out_columns.merge(fitted.dropped);
+  counts.left_out_tables.merge(fitted.left_out);
+  return counts;
 }
 
 }  // namespace

@@ -36,7 +36,7 @@ Status RowWriter::Add(const TableName& name, std::string_view payload) {
   Table& table = found->second;
   size_t before = table.data.size();
   if (!capture::AppendCopyLine(payload, table.keys, &table.data)) {
-    ASSIGN_OR_RETURN(const std::string fitting, Fit(name, payload, &table));
+    ASSIGN_OR_RETURN(const std::string fitting, KeepKnown(name, payload, &table));
     before = table.data.size();
     CHECK(capture::AppendCopyLine(fitting, table.keys, &table.data));
   }
@@ -48,7 +48,8 @@ Status RowWriter::Add(const TableName& name, std::string_view payload) {
 
 // Returns the payload without the columns that the table lacks, and prepares `table` for the
 // others.
-Result<std::string> RowWriter::Fit(const TableName& name, std::string_view payload, Table* table) {
+Result<std::string> RowWriter::KeepKnown(const TableName& name, std::string_view payload,
+                                         Table* table) {
   ASSIGN_OR_RETURN(const capture::Row row, capture::DecodeRow(payload));
   std::vector<std::string> columns;
   std::vector<capture::ValueView> values;

@@ -4,9 +4,10 @@
 // A log returns rows package by package, so the tables are mixed. The writer collects rows for each
 // table, and sends them as one COPY when they reach 4 MiB.
 //
-// Columns are matched by name. A column that the table lacks is left out and counted. A column that
-// a payload lacks gets the table's default. Rows that the server refuses are reported one by one,
-// with the COPY that would write them. So are the rows of a table that could not be created.
+// The rows are fitted already (migration.h), so columns are matched by name. A column that the
+// table lacks is left out and counted. A column that a payload lacks gets the table's default. Rows
+// that the server refuses are reported one by one, with the COPY that would write them. So are the
+// rows of a table that could not be created.
 //
 // The next rows are decoded while a COPY runs. So only the writer may use the connection between
 // the first Add and the end of Flush.
@@ -54,7 +55,7 @@ class RowWriter {
     uint64_t rows = 0;                 // how many rows were collected
   };
 
-  Result<std::string> Fit(const TableName& name, std::string_view payload, Table* table);
+  Result<std::string> KeepKnown(const TableName& name, std::string_view payload, Table* table);
   Status StartCopy(const TableName& name, Table* table);
   Status Wait() { return writing_.valid() ? writing_.get() : Status::Ok(); }
   Status Write(const TableName& name, const std::string& copy, std::string_view rows);

@@ -13,6 +13,7 @@
 #include "replicator/base/time.h"
 #include "tools/restore/compare.h"
 #include "tools/restore/float_text.h"
+#include "tools/restore/migration.h"
 #include "tools/restore/restore.h"
 #include "tools/restore/sequences.h"
 #include "tools/restore/standby.h"
@@ -55,11 +56,12 @@ int64_t NightNumber() {
 class Sink::Applier {
  public:
   // `captured` is what the database was filled from. Records are compared with its schema.
-  Applier(postgres::Connection* connection, LogReader* log, Captured captured,
+  Applier(postgres::Connection* connection, LogReader* log, Captured captured, Migration migration,
           const std::vector<postgres::TableInfo>& tables)
       : connection_(connection),
         log_(log),
         captured_(std::move(captured)),
+        migration_(std::move(migration)),
         writer_(connection, tables, captured_, [this](const RefusedPart& refused) {
           refused_ = refused.sqlstate;
           return Status(Code::kInvalid,
@@ -75,13 +77,17 @@ class Sink::Applier {
     const bool put = !record.deleted;
     // SQL counts only if the capture itself has appended it.
     const bool sql = put && record.source == captured_.boundary.source;
+    // Only a filling fits rows. The copy that ends a migration also deletes rows by former names.
+    const bool moved = migration_.moved.contains(name.table);
     switch (name.kind) {
       case ItemKind::kRow:
+        if (moved && (!put || !migration_.current.contains(name.table))) return true;
         if (!captured_.tables.contains(name.table)) return put;
         // A table that the server refused is missing until the database is filled again.
         if (made_.contains(name.table)) RETURN_IF_ERROR(Gather(record, name));
         return false;
       case ItemKind::kTable:
+        if (moved) return true;
         return put ? ChangeTable(name.table, record.payload)
                    : captured_.tables.contains(name.table);
       case ItemKind::kPreData:
@@ -161,11 +167,14 @@ class Sink::Applier {
     const auto has = [&](const std::map<TableName, capture::TableShape>& tables) {
       return tables.contains(name) && tables.at(name).HasFormOf(*shape);
     };
+    const auto moves = [&](const auto& known) { return MovesRows(known.second, *shape); };
+    if (std::ranges::any_of(captured_.tables, moves)) return true;
     // The agent has not read this new table yet. Its SQL comes with the rows.
     const bool unread = shape->storage.empty() && !captured_.tables.contains(name);
     // The SQL may have come first, and the database was filled from it.
     if (!unread && !has(captured_.tables) && !has(made_)) return true;
     captured_.tables[name] = *shape;
+    if (!shape->storage.empty()) captured_.incomplete.erase(name);
     return false;
   }
 
@@ -212,34 +221,18 @@ class Sink::Applier {
     return KeyOf(row, captured_.tables.at(table).key);
   }
 
-  // format('%s') gives the text form, also of types that know no equality. This server must write
-  // the text of both sides, because the source's version may write a number in another way.
   Status DeleteEqualRows(const TableName& table, const std::string& payload, int64_t count) {
-    ASSIGN_OR_RETURN(const capture::Row row, capture::DecodeRow(payload));
-    std::string where = "true";
-    for (size_t i = 0; i < row.columns.size(); ++i) {
-      const std::string column = QuoteIdent(row.columns[i]);
-      const capture::Value& value = row.values[i];
-      // "IS NULL" would also take a composite value whose fields are all NULL.
-      where += " AND num_nulls(" + column + (value ? ") = 0" : ") = 1");
-      if (!value) continue;
-      where += " AND format('%s', " + column + ") = (SELECT " +
-               TextInColumn(table, row.columns[i], *value) + ")";
-    }
-    const std::string from = " FROM ONLY " + QuoteTable(table) + " WHERE ";
-    ASSIGN_OR_RETURN(
-        const postgres::Rows deleted,
-        connection_->Query("DELETE" + from + "ctid = ANY (ARRAY(SELECT ctid" + from + where +
-                           " LIMIT " + std::to_string(count) + ")) RETURNING 1"));
-    if (std::ssize(deleted) == count) return {};
+    ASSIGN_OR_RETURN(const int64_t deleted, DeleteRowsLike(connection_, table, payload, count));
+    if (deleted == count) return {};
     refused_ = kRowNotFound;
     return {Code::kDiverged, Msg("table {} has only {} of {} rows that the log deletes",
-                                 {table.Display(), deleted.size(), count})};
+                                 {table.Display(), deleted, count})};
   }
 
   postgres::Connection* const connection_;
   LogReader* const log_;
   Captured captured_;
+  const Migration migration_;                      // at the boundary of captured_
   std::map<TableName, capture::TableShape> made_;  // the tables that the database has
   std::string refused_;                            // SQLSTATE of the rows that the server refused
   RowWriter writer_;
@@ -373,7 +366,8 @@ class Sink::Session {
     ASSIGN_OR_RETURN(auto sequences, postgres::ListSequences(connection_.get(), all));
     captured.sequences.merge(sequences.readable);
     const Boundary boundary = captured.boundary;
-    applier_.emplace(connection_.get(), log_.get(), std::move(captured), tables);
+    ASSIGN_OR_RETURN(const Migration migration, ReadMigration(log_.get(), captured));
+    applier_.emplace(connection_.get(), log_.get(), std::move(captured), migration, tables);
     ASSIGN_OR_RETURN(const std::vector<RefusedPart> left_out, ReadLeftOut(connection_.get()));
     facts_.refused = left_out.size();
     facts_.why_refused = left_out.empty() ? "" : left_out[0].What() + ": " + left_out[0].reason;
@@ -550,8 +544,14 @@ class Sink::Session {
       if (newest.index < change.index) continue;
       ASSIGN_OR_RETURN(const Captured captured, ReadCaptured(log_.get(), newest));
       const Captured& before = applier_->captured();
+      // The copy of a table comes with its SQL, which may be the same as before.
+      const auto is_copied = [&](const TableName& name) {
+        return !captured.incomplete.contains(name);
+      };
+      const bool copied = std::ranges::any_of(before.incomplete, is_copied) ||
+                          (captured.incomplete.empty() && captured.tables != before.tables);
       const bool sql_came =
-          captured.pre_data != before.pre_data || captured.post_data != before.post_data;
+          copied || captured.pre_data != before.pre_data || captured.post_data != before.post_data;
       // After an incident, a restore may have undone the change, and then no other SQL comes.
       const bool waits = change.sql_to_come && change.index > held_until_;
       if (sql_came || !waits || patience.expired()) return Fill(captured, &before);

@@ -1,0 +1,358 @@
+// SPDX-License-Identifier: Apache-2.0
+// migration.cc — see migration.h: finds out from the records of the tables what must be fitted.
+#include "tools/restore/migration.h"
+
+#include <absl/strings/str_split.h>
+
+#include <algorithm>
+
+#include "replicator/log/record.h"
+#include "tools/capture/fit.h"
+#include "tools/restore/objects.h"
+
+namespace kembar::restore {
+namespace {
+
+using capture::TableShape;
+using TableNumber = std::pair<std::string, uint32_t>;  // the database and the OID
+
+// A table that is dropped later than this after another was created has not moved its rows there.
+constexpr int64_t kOneMigrationUs = int64_t{3'600} * 1'000'000;
+
+TableNumber TableNumberOf(const TableShape& shape) {
+  return {shape.identity.database, shape.identity.table};
+}
+
+// What the records of all tables add up to.
+struct ShapeHistory {
+  ShapeHistory(const std::vector<ShapeRecord>& records, uint64_t index) {
+    for (const ShapeRecord& record : records) Take(record, index);
+  }
+
+  std::map<TableName, std::vector<Stretch>> stretches;  // since each name was last complete
+  std::map<TableName, uint64_t> since;                  // of the names that are incomplete
+  std::map<TableNumber, ShapeRecord> last_whole;
+  std::set<TableNumber> missed;
+  std::map<TableName, ShapeRecord> deleted;
+  std::string database;
+
+ private:
+  void Take(const ShapeRecord& record, uint64_t index) {
+    if (!record.shape || !record.shape->storage.empty()) {
+      stretches.erase(record.name);
+      since.erase(record.name);
+    }
+    if (!record.shape) {
+      deleted[record.name] = record;
+      return;
+    }
+    Stretch next{*record.shape, record.index,  index, !record.shape->storage.empty(),
+                 record.index,  record.time_us};
+    next.shape.name = record.name;
+    capture::TableIdentity& identity = next.shape.identity;
+    // The stream does not name its database.
+    if (identity.table != 0 && identity.database.empty()) identity.database = database;
+    if (identity.table != 0) database = identity.database;
+    const TableNumber number = TableNumberOf(next.shape);
+    if (std::exchange(identity.missed, false)) missed.insert(number);
+    if (next.whole) {
+      missed.erase(number);
+      last_whole[number] = record;
+    } else {
+      since.emplace(record.name, record.index);
+    }
+    std::vector<Stretch>& own = stretches[record.name];
+    if (own.empty()) {
+      // A copy writes its rows ahead of the table's record, and leaves equal rows as they are.
+      next.after = next.whole ? 0 : deleted[record.name].index;
+    } else if (own.back().shape.HasFormOf(next.shape) && own.back().shape.identity == identity) {
+      return;
+    } else {
+      own.back().until = record.index;
+    }
+    own.push_back(std::move(next));
+  }
+};
+
+class MigrationPlanner {
+ public:
+  MigrationPlanner(const std::vector<ShapeRecord>& records, const capture::SqlTables& sql,
+                   uint64_t index)
+      : history_(records, index) {
+    for (const uint32_t oid : sql.tables) {
+      const auto whole = history_.last_whole.find({sql.database, oid});
+      if (whole != history_.last_whole.end()) targets_[whole->first] = *whole->second.shape;
+    }
+    for (const TableShape& shape : sql.changed) targets_[TableNumberOf(shape)] = shape;
+  }
+
+  Migration Run() {
+    plan_.since = history_.since;
+    std::vector<ChangingTable> tables = Gather();
+    for (ChangingTable& table : tables) Examine(&table);
+    // Two tables may have had the same name. If one of them is fitted, both are.
+    const auto is_moved = [this](const Stretch& one) {
+      return plan_.moved.contains(one.shape.name);
+    };
+    for (size_t known = 0; std::exchange(known, plan_.moved.size()) != plan_.moved.size();) {
+      for (const ChangingTable& table : tables) {
+        if (std::ranges::any_of(table.stretches, is_moved)) Move(table);
+      }
+    }
+    for (ChangingTable& table : tables) {
+      if (is_moved(table.stretches.front())) plan_.tables.push_back(std::move(table));
+    }
+    return std::move(plan_);
+  }
+
+ private:
+  // Rows whose table has ended belong to a table that has taken its name and is not copied yet.
+  TableNumber OwnerOf(const TableShape& shape) const {
+    if (targets_.contains(TableNumberOf(shape))) return TableNumberOf(shape);
+    for (const auto& [number, target] : targets_) {
+      if (target.name == shape.name && !history_.last_whole.contains(number)) return number;
+    }
+    return shape.identity.table != 0 ? TableNumberOf(shape) : TableNumber(shape.name.Encoded(), 0);
+  }
+
+  std::vector<ChangingTable> Gather() {
+    std::map<TableNumber, ChangingTable> found;
+    for (const auto& [name, stretches] : history_.stretches) {
+      for (const Stretch& stretch : stretches) {
+        // The table has been copied under its new name, and the rows of the old one are left over.
+        const auto whole = history_.last_whole.find(TableNumberOf(stretch.shape));
+        if (stretch.shape.identity.table != 0 && whole != history_.last_whole.end() &&
+            whole->second.index > stretch.recorded) {
+          plan_.moved.insert(name);
+          continue;
+        }
+        ChangingTable& table = found[OwnerOf(stretch.shape)];
+        table.stretches.push_back(stretch);
+        if (history_.missed.contains(TableNumberOf(stretch.shape))) table.missed = true;
+      }
+    }
+    std::vector<ChangingTable> tables;
+    for (auto& [number, table] : found) {
+      std::ranges::stable_sort(table.stretches, {}, &Stretch::recorded);
+      if (targets_.contains(number)) table.target = targets_.at(number);
+      tables.push_back(std::move(table));
+    }
+    return tables;
+  }
+
+  void Move(const ChangingTable& table) {
+    for (const Stretch& stretch : table.stretches) plan_.moved.insert(stretch.shape.name);
+    if (table.target) plan_.moved.insert(table.target->name);
+  }
+
+  void Examine(ChangingTable* table) {
+    uint64_t since = UINT64_MAX;
+    for (const Stretch& stretch : table->stretches) {
+      const auto found = history_.since.find(stretch.shape.name);
+      if (found != history_.since.end()) since = std::min(since, found->second);
+    }
+    if (since == UINT64_MAX) return;
+    const Stretch& first = table->stretches.front();
+    const TableName name = table->target ? table->target->name : first.shape.name;
+    plan_.since[name] = table->since = since;
+    if (table->missed) plan_.drops_are_doubtful = true;
+    if (!first.whole && first.shape.identity.table != 0) NoteUnread(*table, name);
+    if (!table->target) return Move(*table);
+    const TableShape& target = *table->target;
+    FindNumbers(table);
+    for (const Stretch& stretch : table->stretches) {
+      const capture::RowFit fit(stretch.shape, target, table->missed);
+      if (fit.by_name() && first.whole) plan_.by_name.insert(name);
+      if (!fit.ChangesNothing() || stretch.shape.name != name || stretch.shape.key != target.key) {
+        Move(*table);
+      } else if (stretch.until == history_.stretches.at(name).back().until) {
+        plan_.current.insert(name);
+      }
+    }
+  }
+
+  // The log has no complete copy of this table. It may be the new home of rows that the log had.
+  void NoteUnread(const ChangingTable& table, const TableName& name) {
+    plan_.drops_are_doubtful = true;
+    if (!table.target) return;
+    const bool was_whole = history_.last_whole.contains(TableNumberOf(*table.target));
+    const auto is_later = [&table](const auto& deleted) {
+      return deleted.second.index > table.since &&
+             deleted.second.time_us < table.stretches.front().time_us + kOneMigrationUs;
+    };
+    if (was_whole || std::ranges::any_of(history_.deleted, is_later))
+      plan_.unknown[name].insert("");
+  }
+
+  static void FindNumbers(ChangingTable* table) {
+    std::vector<Stretch>& all = table->stretches;
+    const auto has_numbers = [](const Stretch& one) { return one.shape.identity.width != 0; };
+    const TableShape* before = &*table->target;
+    for (auto one = all.begin(); one != all.end(); ++one) {
+      if (has_numbers(*one)) {
+        before = &one->shape;
+        continue;
+      }
+      const auto after = std::find_if(one, all.end(), has_numbers);
+      one->shape = capture::WithNumbers(one->shape, *before,
+                                        after == all.end() ? *table->target : after->shape);
+    }
+  }
+
+  const ShapeHistory history_;
+  std::map<TableNumber, TableShape> targets_;
+  Migration plan_;
+};
+
+// ---- A log that does not tell the identities of the tables in its SQL ----
+
+// The definitions of the columns, by the table's name. pg_dump writes each on a line.
+using DumpedColumns = std::map<std::string, std::vector<std::string>>;
+DumpedColumns ColumnsInDump(const std::string& dump) {
+  constexpr std::string_view kIndent = "    ";
+  DumpedColumns tables;
+  for (const SchemaObject& object : SplitSchema(dump).objects) {
+    if (object.type != "TABLE") continue;
+    std::vector<std::string>& columns = tables[object.name];
+    for (const auto piece : absl::StrSplit(object.sql, '\n')) {
+      std::string line(piece);
+      if (!line.starts_with(kIndent) || line.starts_with("    CONSTRAINT ")) continue;
+      if (line.ends_with(',')) line.pop_back();
+      columns.push_back(line.substr(kIndent.size()));
+    }
+  }
+  return tables;
+}
+
+// Shows a definition as a column whose type is all that follows its name.
+TableShape ShapeInDump(const std::vector<std::string>& lines) {
+  TableShape shape;
+  for (const std::string& line : lines) {
+    const bool quoted = line.starts_with('"');
+    shape.columns.push_back(
+        {quoted ? line.substr(1, line.find("\" ") - 1) : line.substr(0, line.find(' ')), line});
+  }
+  return shape;
+}
+
+void NameOtherColumns(const TableShape& from, const TableShape& to, capture::FitNotes* notes) {
+  capture::Row any{PayloadColumns(from), {}};
+  any.values.resize(any.columns.size(), "");
+  capture::RowFit(from, to).Apply(any, notes);
+}
+
+// The rows stay as they are. Each column that has changed since its table was complete is unknown.
+Result<Migration> ReadMigrationByName(LogReader* log, const Captured& captured,
+                                      const ShapeHistory& history) {
+  Migration plan{.since = history.since};
+  const DumpedColumns now = ColumnsInDump(captured.pre_data);
+  std::map<uint64_t, DumpedColumns> earlier;  // by boundary
+  for (const auto& [name, since] : history.since) {
+    const std::vector<Stretch>& stretches = history.stretches.at(name);
+    const Stretch& first = stretches.front();
+    if (!now.contains(name.Display())) {
+      plan.tables.push_back({stretches, std::nullopt});
+      plan.moved.insert(name);
+      plan.drops_are_doubtful = true;  // it may have been renamed
+      continue;
+    }
+    if (!first.whole) continue;
+    plan.by_name.insert(name);
+    const Result<Boundary> before = FindBoundary(log, AtIndex(since - 1), "");
+    if (before.status().code() == Code::kNotFound) continue;
+    RETURN_IF_ERROR(before.status());
+    if (!earlier.contains(before->index)) {
+      ASSIGN_OR_RETURN(const Captured then, ReadCaptured(log, *before));
+      earlier[before->index] = ColumnsInDump(then.pre_data);
+    }
+    capture::FitNotes notes;
+    NameOtherColumns(ShapeInDump(earlier[before->index][name.Display()]),
+                     ShapeInDump(now.at(name.Display())), &notes);
+    for (const Stretch& stretch : stretches) {
+      NameOtherColumns(first.shape, stretch.shape, &notes);
+      if (stretch.shape.key != first.shape.key) notes.unknown.insert("");
+    }
+    if (!notes.unknown.empty()) plan.unknown[name] = std::move(notes.unknown);
+  }
+  return plan;
+}
+
+}  // namespace
+
+Result<std::vector<ShapeRecord>> ReadShapeRecords(LogReader* log, uint64_t index) {
+  const ListQuery query{.package = kNoPackage,
+                        .item_prefix = kTablePrefix,
+                        .as_of = AtIndex(index),
+                        .versions_max = kAllVersions,
+                        .with_payload = true,
+                        .deleted = true};
+  std::vector<ShapeRecord> records;
+  RETURN_IF_ERROR(log->List(query, [&records](const Version& version) -> Status {
+    const ItemName name = ParseItem(version.item);
+    if (name.kind != ItemKind::kTable) return {};
+    records.push_back({version.index, name.table, std::nullopt, version.time_us});
+    if (version.deleted) return {};
+    ASSIGN_OR_RETURN(records.back().shape,
+                     capture::DecodeTable(version.payload).Prepend(version.Which()));
+    return {};
+  }));
+  std::ranges::sort(records, {}, &ShapeRecord::index);
+  return records;
+}
+
+std::vector<std::string> ColumnNames(const ColumnsByTable& columns) {
+  std::vector<std::string> names;
+  for (const auto& [table, own] : columns) {
+    for (const std::string& column : own)
+      names.push_back(table.Display() + (column.empty() ? "" : "." + column));
+  }
+  return names;
+}
+
+Captured Migration::Fitted(Captured captured) const {
+  for (const TableName& name : moved) captured.tables.erase(name);
+  for (const ChangingTable& table : tables) {
+    if (table.target) captured.tables[table.target->name] = *table.target;
+  }
+  return captured;
+}
+
+bool MovesRows(const TableShape& known, const TableShape& next) {
+  if (!next.storage.empty() || next.identity.table == 0 ||
+      next.identity.table != known.identity.table)
+    return false;
+  return known.name != next.name || !capture::RowFit(known, next).ChangesNothing();
+}
+
+Migration PlanMigration(const std::vector<ShapeRecord>& records, const capture::SqlTables& sql,
+                        uint64_t index) {
+  return MigrationPlanner(records, sql, index).Run();
+}
+
+Result<Migration> ReadMigration(LogReader* log, const Captured& captured) {
+  if (captured.incomplete.empty() || captured.pre_data.empty()) return Migration();
+  const uint64_t index = captured.boundary.index;
+  ASSIGN_OR_RETURN(const auto records, ReadShapeRecords(log, index));
+  capture::SqlTables sql;
+  const ListQuery query{.package = kNoPackage,
+                        .item_prefix = capture::kSqlTablesItem,
+                        .as_of = AtIndex(index),
+                        .in_log_order = true};
+  RETURN_IF_ERROR(log->List(query, [&](const Version& version) -> Status {
+    if (version.item != query.item_prefix || version.source != captured.boundary.source) return {};
+    ASSIGN_OR_RETURN(sql, capture::DecodeSqlTables(version.payload).Prepend(version.Which()));
+    return {};
+  }));
+  // An older agent records SQL and tables without their identities, and leaves this item as it is.
+  const auto is_of_older_agent = [&sql](const auto& table) {
+    return table.second.identity.table == 0 &&
+           std::ranges::count(sql.changed, table.first, &TableShape::name) == 0;
+  };
+  if (sql.sql != ToHex(Sha256({captured.pre_data})) ||
+      std::ranges::any_of(captured.tables, is_of_older_agent)) {
+    return ReadMigrationByName(log, captured, ShapeHistory(records, index));
+  }
+  return PlanMigration(records, sql, index);
+}
+
+}  // namespace kembar::restore
