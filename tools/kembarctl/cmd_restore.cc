@@ -11,6 +11,7 @@
 #include "tools/documents/fetch.h"
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/deletions.h"
+#include "tools/kembarctl/unknowns.h"
 #include "tools/read/log_reader.h"
 #include "tools/recover/cut.h"
 #include "tools/recover/incidents.h"
@@ -192,6 +193,7 @@ Result<Answer> RestoreDatabase(Context* context, const TargetOptions& options,
                "yet at that moment")),
        Each("not_valid", Line("warning: rows violate {name}: it is restored as NOT VALID"))});
   NoteText(warnings(answer.json));
+  RETURN_IF_ERROR(WarnOfUnknowns(log.get(), restored.boundary, &answer.json));
   answer.json["documents_as_of"] = NameDocuments(context, log.get(), as_of, restored.boundary);
   return answer;
 }
@@ -478,8 +480,9 @@ Result<Answer> PromoteDatabase(Context* context, const TargetOptions& options) {
       "writes to it any more.\nNow give its roles passwords, point the application at it, and "
       "capture it: kembar-agent with [postgres]\nand --accept-new-database, under the name of "
       "{source}");
-  return left_out.AddTo({WithBoundary(promoted.boundary, {{"sequences", promoted.sequences}}),
-                         Stack({ShowLeftOut(), next})});
+  Json json = WithBoundary(promoted.boundary, {{"sequences", promoted.sequences}});
+  RETURN_IF_ERROR(WarnOfUnknowns(log.get(), promoted.boundary, &json));
+  return left_out.AddTo({std::move(json), Stack({ShowLeftOut(), next})});
 }
 
 Result<Json> PromoteDirectory(Context* context, const TargetOptions& options) {

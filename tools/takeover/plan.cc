@@ -7,6 +7,7 @@
 
 #include "node/service/language.h"
 #include "replicator/base/escape.h"
+#include "tools/takeover/unknown_values.h"
 
 namespace kembar::admin {
 namespace {
@@ -156,7 +157,7 @@ void JudgeContents(const DatabaseFacts& database, TakeoverPlan* plan) {
   plan->warnings.push_back(
       Msg("Rows may be missing in {}: the agent had not read these tables completely.",
           {FirstNames(database.incomplete)}));
-  if (database.complete_at == 0) return;
+  if (database.complete_at == 0 || !database.unknowns.values.empty()) return;
   plan->warnings.push_back(
       Msg("With --as-of {}, all tables are complete, but all later data is left out.",
           {database.complete_at}));
@@ -166,6 +167,7 @@ void JudgeDatabase(const TakeoverFacts& facts, TakeoverPlan* plan) {
   const DatabaseFacts& database = *facts.database;
   if (!database.trouble.ok()) return plan->lacks.push_back({kDatabaseStep, database.trouble});
   JudgeVersion(facts, plan);
+  JudgeUnknownValues(database.unknowns, facts.accept_loss, plan);
   if (!database.can_be_recorded && !database.can_be_restarted) {
     AddLack(plan, !facts.no_start,
             Msg("PostgreSQL needs wal_level = logical, two free slots and two free senders"),

@@ -13,6 +13,7 @@
 
 #include "node/service/finding.h"
 #include "replicator/base/status.h"
+#include "tools/restore/migration.h"
 
 namespace kembar::admin {
 
@@ -43,6 +44,7 @@ struct DatabaseFacts {
   uint64_t bytes = 0;                          // an estimate; 0: not known
   std::vector<std::string> incomplete = {};    // tables that the agent had not read completely
   uint64_t complete_at = 0;                    // a record at which it had; 0: none
+  restore::Unknowns unknowns = {};
 
   Status trouble = {};  // why the server cannot be used at all; then the rest is not known
   int version = 0;

@@ -13,6 +13,7 @@
 #include "tools/recover/incidents.h"
 #include "tools/site/local_postgres.h"
 #include "tools/site/this_server.h"
+#include "tools/takeover/unknown_values.h"
 
 namespace kembar::admin {
 namespace {
@@ -55,6 +56,7 @@ void PreviewSwitch(const TakeoverSetting& setting, const Survey& survey, Takeove
 
 Json DryRunJson(const Survey& survey, const TakeoverPlan& plan, int64_t safe_until_us) {
   const TakeoverFacts& facts = survey.facts;
+  const auto unknowns = facts.database ? facts.database->unknowns : restore::Unknowns();
   const auto step_json = [](const PlannedStep& step) -> Json {
     return {{"name", step.name}, {"result", step.text.empty() ? "skipped" : "planned"}};
   };
@@ -66,6 +68,9 @@ Json DryRunJson(const Survey& survey, const TakeoverPlan& plan, int64_t safe_unt
           {"dir", facts.directory ? Json(facts.directory->dir) : Json()},
           {"safe_until", TimeOrNull(safe_until_us)},
           {"steps", ListOf(plan.steps, step_json)},
+          {"unknown_values", restore::ColumnNames(unknowns.values)},
+          {"whole_as_of", OrNull(unknowns.whole_at != 0, unknowns.whole_at)},
+          {"fitted_by_name", ListOf(unknowns.by_name, &TableName::Display)},
           {"ready", plan.lacks.empty()},
           {"lacks", ListOf(plan.lacks, lack_json)},
           {"warnings", plan.warnings}};
@@ -103,7 +108,9 @@ Result<Readiness> CheckReadiness(const client::LogHandle& given, const TakeoverO
   }
   std::vector<std::string> lacks;
   lacks.reserve(plan.lacks.size());
-  for (const Check& lack : plan.lacks) lacks.push_back(lack.result.message());
+  for (const Check& lack : plan.lacks) {
+    if (lack.what != kMigrationLack) lacks.push_back(lack.result.message());
+  }
   // Another place, or another user, says nothing about the takeover that this site was set up for.
   const bool as_set_up = options.remember || (options.dir.empty() && options.database.empty() &&
                                               options.owner.empty() && options.set_aside.empty() &&

@@ -16,6 +16,7 @@
 #include "tools/site/first_copy.h"
 #include "tools/site/this_server.h"
 #include "tools/takeover/directory_builder.h"
+#include "tools/takeover/unknown_values.h"
 
 namespace kembar::admin {
 namespace {
@@ -128,7 +129,19 @@ Result<bool> TakeoverSteps::PromoteStandby(DatabaseBuilder* builder) {
   return true;
 }
 
+// More records may have arrived since the plan was shown. The next run shows its plan for them.
+Status TakeoverSteps::CheckUnknownValues() {
+  ASSIGN_OR_RETURN(const restore::Unknowns now,
+                   restore::FindUnknowns(log_.get(), survey_->copy.database->captured));
+  if (now.values.empty()) return {};
+  const Msg what = UnknownValuesText(now.values);
+  if (now.values != survey_->facts.database->unknowns.values) return {Code::kPrecondition, what};
+  Remark(Msg("This loss was accepted: {}.", {what}));
+  return {};
+}
+
 Status TakeoverSteps::MakeDatabase() {
+  RETURN_IF_ERROR(CheckUnknownValues());
   if (survey_->server->local())
     RETURN_IF_ERROR(survey_->server->PrepareSettings(handle_.audience()));
   // During an incident the warm copies stand still.
@@ -213,8 +226,7 @@ Result<Msg> TakeoverSteps::CompareRows() {
   }
   std::vector<std::string> differing;
   for (const restore::TableFinding& table : report->tables) {
-    if (!table.Equal() && !incomplete.contains(table.name))
-      differing.push_back(table.name.Display());
+    if (!IsExcused(table, *survey_->facts.database)) differing.push_back(table.name.Display());
   }
   if (!differing.empty()) {
     const Msg what =

@@ -26,6 +26,7 @@ class TakeoverSteps {
   Status Run(const std::string& step);
 
  private:
+  Status CheckUnknownValues();
   Status MakeDatabase();
   Result<bool> PromoteStandby(DatabaseBuilder* builder);
   Status MakeFiles();

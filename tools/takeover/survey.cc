@@ -161,6 +161,7 @@ Status SurveyDatabase(restore::LogReader* log, const TakeoverSetting& setting, b
     facts.incomplete.push_back(table.Display());
   ASSIGN_OR_RETURN(const auto complete, MomentBeforeMigration(log, copy.captured));
   if (complete) facts.complete_at = complete->index;
+  ASSIGN_OR_RETURN(facts.unknowns, restore::FindUnknowns(log, copy.captured));
   survey->facts.database = std::move(facts);
   Status looked = LookAtServer(log, setting, resumed, survey);
   survey->facts.database->trouble = std::move(looked);

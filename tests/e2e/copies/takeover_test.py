@@ -193,8 +193,9 @@ class TakeoverTest(TakeoverCase):
             print("BEGIN; INSERT INTO sesi VALUES ('a'); SELECT 'open';", file=session.stdin, flush=True)
             self.assertEqual(session.stdout.readline(), "open\n")
             tebo.server.sql(DATABASE, "ALTER TABLE paket ADD tahun float DEFAULT random()")
-            wait_for("the dry run to name the table", lambda: any(
-                "public.paket" in warning for warning in self.take_over(jambi, "--dry-run").json()["warnings"]))
+            wait_for("the dry run to name the column", lambda: self.take_over(
+                jambi, "--dry-run", "--accept-loss").json()["unknown_values"] == ["public.paket.tahun"])
+            self.assertIn("--as-of", self.take_over(jambi, "--dry-run", code=1).out)
             drill = self.cluster.ctl("--output", "json", "drill", "run", "--dir", self.folder, seconds=120)
         self.assertIn("the moment before", drill.err)
         self.assertEqual(drill.json()["rows"], 50)

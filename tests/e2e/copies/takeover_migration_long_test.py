@@ -1,0 +1,161 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""The site is lost in the middle of a migration. An open transaction keeps the agent from copying the tables again."""
+import re
+import subprocess
+
+from cluster import main, wait_for
+from pg_case import DATABASE
+from pg_releases import fetch
+from takeover_case import TakeoverCase
+
+SWAP = "ALTER TABLE {0} RENAME a TO x; ALTER TABLE {0} RENAME b TO a; ALTER TABLE {0} RENAME x TO b"
+# The log knows all values after these. Each has a table of its own.
+KNOWN = {
+    "kolom": "ALTER TABLE {0} RENAME a TO nilai",
+    "tukar": SWAP,
+    "ulang": "ALTER TABLE {0} DROP b; ALTER TABLE {0} ADD b text",
+    "bawaan": "ALTER TABLE {0} ADD c int[] NOT NULL DEFAULT '{{7}}'; ALTER TABLE {0} ALTER c SET DEFAULT '{{8}}'",
+    "lebar": "ALTER TABLE {0} ALTER kode TYPE text",
+    "kunci": "BEGIN; ALTER TABLE {0} DROP CONSTRAINT {0}_pkey; ALTER TABLE {0} ADD PRIMARY KEY (kode); COMMIT",
+    "pindah": "BEGIN; ALTER TABLE {0} ADD c text; UPDATE {0} SET c = upper(b); ALTER TABLE {0} DROP b;"
+              "ALTER TABLE {0} RENAME c TO b; COMMIT",
+    "padat": "VACUUM FULL {0}",
+    "lama": "ALTER TABLE {0} RENAME TO baru",
+    "kiri": "BEGIN; ALTER TABLE {0} RENAME TO x; ALTER TABLE kanan RENAME TO {0}; ALTER TABLE x RENAME TO kanan;COMMIT",
+    "kanan": "SELECT 1",
+}
+UNKNOWN = {
+    "sama": "ALTER TABLE {0} ALTER a TYPE text USING upper(a)",
+    "besar": "ALTER TABLE {0} ALTER id TYPE bigint",
+    "acak": "ALTER TABLE {0} ADD c float DEFAULT random()",
+}
+NAMED = ["public.acak.c", "public.besar.id", "public.sama.a"]
+
+
+class MigrationCase(TakeoverCase):
+    def sql(self, text):
+        return self.tebo.server.sql(DATABASE, text)
+
+    def make_tables(self, tables):
+        for table in tables:
+            self.sql(f"CREATE TABLE {table} (id int PRIMARY KEY, kode varchar(9) NOT NULL, a text, b text);"
+                     f"INSERT INTO {table} SELECT n, 10 - n, '{table}' || n, 'b' || n FROM generate_series(1, 9) n")
+        if "tukar" in tables:  # the server does not send such a value again in an update
+            self.sql("ALTER TABLE tukar ALTER b SET STORAGE EXTERNAL; UPDATE tukar SET b = repeat(b, 9000)")
+        self.wait_copied(tables)
+
+    def wait_copied(self, tables):
+        tail = self.tebo.agent.tail
+        for table in tables:
+            wait_for(f"the copy of {table}", lambda: "storage" in (tail.update().json(f"table/public.{table}") or {}))
+        self.wait_recorded(self.tebo)
+
+    def migrate(self, steps):
+        """Also changes some rows afterwards. Returns the new names of the tables."""
+        self.session = self.enterContext(subprocess.Popen(
+            self.tebo.server.psql_args(DATABASE), stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True))
+        print("BEGIN; INSERT INTO sesi VALUES ('a'); SELECT 'open';", file=self.session.stdin, flush=True)
+        self.assertEqual(self.session.stdout.readline(), "open\n")
+        tables = [table.replace("lama", "baru") for table in steps]
+        for (old, step), table in zip(steps.items(), tables):
+            self.sql(step.format(old) + f"; UPDATE {table} SET b = 'diubah' WHERE id = 1;"
+                     f"DELETE FROM {table} WHERE id = 2; INSERT INTO {table} VALUES (20, 'k', 'x', 'y')")
+        self.sql("CREATE VIEW selesai AS SELECT 1 AS n")
+        wait_for("the new SQL", lambda: b"selesai" in self.tebo.agent.tail.update().latest["schema/pre-data"], 60)
+        self.cluster.wait_level()
+        return tables
+
+    def rows(self, site, tables, database=DATABASE):
+        query = "".join(f"SELECT '{table}', md5(to_json(t)::text), id FROM {table} t ORDER BY id;" for table in tables)
+        return site.server.admin.try_sql(database, query).out.splitlines()
+
+    def wait_warm(self, tables):
+        wanted = self.rows(self.tebo, tables)
+        wait_for("the warm copy to be equal", lambda: self.rows(self.jambi, tables, "siaga") == wanted, 60)
+
+    def lose_and_compare(self, tables):
+        self.lose(self.tebo)
+        done = self.take_over(self.jambi, "--without", "tebo").json()
+        found = self.rows(self.jambi, tables)
+        self.assertEqual(len(found), 9 * len(tables))
+        self.assertEqual(found, self.rows(self.tebo, tables))
+        return done
+
+
+class InMigration(MigrationCase):
+    def test_cold(self):
+        self.make_tables(KNOWN)
+        self.lose_and_compare(self.migrate(KNOWN))
+
+    def test_warm(self):
+        self.make_tables(KNOWN)
+        self.start_warm_copies(self.jambi, "siaga")
+        tables = self.migrate(KNOWN)
+        self.wait_warm(tables)
+        self.assertTrue(self.lose_and_compare(tables)["warm"]["database"])
+
+    def test_each_moment_and_the_end(self):
+        self.make_tables(KNOWN)
+        self.start_warm_copies(self.jambi, "siaga")
+        first = self.cluster.status()["last_index"]
+        tables = self.migrate(KNOWN)
+        self.session.communicate("COMMIT;\n")
+        self.wait_copied(tables)
+        self.sql("DELETE FROM kunci WHERE id = 3")
+        self.wait_warm(tables)
+        moments, changed = [], False
+        for record in self.cluster.records():
+            changed = changed or record["index"] > first and record["item"].startswith(("table/", "schema/"))
+            if changed and record["item"].startswith("transaction/"):
+                moments.append(str(record["index"]))
+                changed = False
+        self.assertGreater(len(moments), 5)
+        server = self.jambi.server
+        for moment in moments:
+            where = "postgres", "--dsn", server.create_database(f"m{moment}"), "--as-of", moment
+            if self.cluster.ctl("--output", "json", "restore", *where, "--trust-schema").json()["unknown_values"]:
+                continue
+            self.cluster.ctl("compare", *where)
+            names = server.sql(f"m{moment}", "SELECT attrelid::regclass FROM pg_attribute JOIN pg_class c"
+                                             " ON c.oid = attrelid WHERE attname = 'kode' AND relkind = 'r'").split()
+            rows = server.sql(f"m{moment}", "".join(f"SELECT t FROM {name} t WHERE id = 5;" for name in names))
+            self.assertCountEqual(re.findall(r"\(5,5,(\w+)5", rows), KNOWN, f"as of {moment}")
+
+    def test_unknown_values_need_a_choice(self):
+        self.make_tables(UNKNOWN)
+        before = self.rows(self.tebo, UNKNOWN)
+        self.migrate(UNKNOWN)
+        self.assertEqual(self.take_over(self.jambi, "--dry-run", code=1).json()["unknown_values"], NAMED)
+        self.lose(self.tebo)
+        refusal = self.take_over(self.jambi, "--without", "tebo", code=1).err
+        self.assertIn(", ".join(NAMED), refusal)
+        self.assertEqual(self.cluster.status()["primary"], "tebo")
+        self.take_over(self.jambi, "--without", "tebo", *re.search(r"--as-of \d+", refusal)[0].split())
+        self.assertEqual((len(before), self.rows(self.jambi, UNKNOWN)), (27, before))
+
+    def test_accepted_loss_keeps_the_later_rows(self):
+        self.make_tables(UNKNOWN)
+        self.migrate(UNKNOWN)
+        self.lose(self.tebo)
+        done = self.take_over(self.jambi, "--without", "tebo", "--accept-loss").json()
+        self.assertIn(", ".join(NAMED), "".join(done["remarks"]))
+        values = self.jambi.server.admin.sql(DATABASE, "SELECT a FROM sama WHERE id IN (1, 2, 3, 20) ORDER BY id")
+        self.assertEqual(values.split(), ["SAMA1", "sama3", "x"])
+
+
+class OnVersion10(MigrationCase):
+    def setUp(self):
+        self.TEBO_PROGRAMS = fetch("10.6")
+        if self.TEBO_PROGRAMS is None:
+            self.skipTest("PostgreSQL 10 cannot be fetched")
+        super().setUp()
+
+    def test_cold(self):
+        steps = {table: step for table, step in KNOWN.items() if table != "bawaan"}  # that is a rewrite here
+        self.make_tables(steps)
+        self.lose_and_compare(self.migrate(steps))
+
+
+if __name__ == "__main__":
+    main()
