@@ -4,6 +4,7 @@
 #include <map>
 #include <utility>
 
+#include "replicator/base/check.h"
 #include "replicator/log/record.h"
 #include "replicator/schema/authors.h"
 #include "replicator/schema/percent.h"
@@ -39,8 +40,8 @@ Status CheckKnown(client::NodeStubs* node, const std::string& log, const v1::AsO
 }
 
 bool IsBefore(const v1::AsOf& as_of, const v1::ItemVersion& version) {
-  if (as_of.has_index()) return version.index() <= as_of.index();
-  return !as_of.has_time_us() || version.time_us() <= as_of.time_us();
+  CHECK(!as_of.has_time_us());  // ChooseMoment gives an index
+  return !as_of.has_index() || version.index() <= as_of.index();
 }
 
 // A document that a row refers to, and the best of its versions that was found so far.

@@ -10,6 +10,7 @@
 #include "node/service/language.h"
 #include "replicator/base/decimal.h"
 #include "replicator/base/time.h"
+#include "replicator/log/time_search.h"
 #include "tools/recover/cut.h"
 #include "tools/recover/incidents.h"
 
@@ -39,6 +40,34 @@ std::string StandardTime(std::string text, int64_t now_us) {
   if (text.size() < 5 || (text[2] != ':' && text[2] != '.')) return text;
   std::ranges::replace(text, '.', ':');
   return date + text;
+}
+
+// The times of records do not tell their order after a clock was wrong. So a time becomes an index
+// here, and no reader compares times.
+Result<v1::AsOf> MomentAtTime(const client::LogHandle& handle, int64_t time_us) {
+  ASSIGN_OR_RETURN(const auto node, handle.Reader());
+  const auto ask = [&](uint64_t index) {
+    auto request = client::RequestFor<v1::ReadRequest>(handle.log());
+    request.set_from(index);
+    request.set_to(index);
+    request.set_past_damage(true);
+    return client::ReadWhole(node->log, &v1::Log::Stub::Read, request);
+  };
+  const auto read = [&](uint64_t index) -> Result<Record> {
+    ASSIGN_OR_RETURN(const v1::ReadResponse answer, ask(index));
+    if (!answer.lost().empty()) return Status(Code::kCorrupt, Msg("its record cannot be read"));
+    if (answer.records().empty()) {
+      return Status(Code::kUnavailable,
+                    Msg("{} has not committed record {}", {node->address, index}));
+    }
+    Record record;
+    record.time_us = answer.records(0).time_us();
+    record.clock_us = answer.records(0).clock_us();
+    return record;
+  };
+  ASSIGN_OR_RETURN(const v1::ReadResponse first, ask(1));
+  ASSIGN_OR_RETURN(const uint64_t index, SearchTime(read, first.commit_index(), time_us));
+  return restore::AtIndex(index);
 }
 
 }  // namespace
@@ -89,7 +118,11 @@ Result<v1::AsOf> ChooseMoment(const client::LogHandle& handle, const std::string
     handle.audience()->Note(Msg("as of the last good moment, record {}", {index}));
     return ParseAsOf(std::to_string(index), WallUs());
   }
-  if (text != "cut") return ParseAsOf(text, WallUs());
+  if (text != "cut") {
+    ASSIGN_OR_RETURN(v1::AsOf typed, ParseAsOf(text, WallUs()));
+    if (typed.has_time_us()) return MomentAtTime(handle, typed.time_us());
+    return typed;
+  }
   ASSIGN_OR_RETURN(const std::vector<Cut> cuts, FindCuts(handle, source));
   const auto whole = std::ranges::find(cuts, uint64_t{0}, &Cut::missing_documents);
   if (whole == cuts.end()) {

@@ -18,7 +18,8 @@ Result<v1::AsOf> ParseAsOf(const std::string& text, int64_t now_us);
 Result<Msg> CheckAsOf(const std::string& text, int64_t now_us);
 
 // Reads an index, a time, "cut", "last-good", "newest", or nothing. `source` is as for FindCuts.
-// kNotFound: no cut is whole.
+// The result is an index, or unset for the newest state. A time before the first record gives the
+// index 0. kNotFound: no cut is whole.
 Result<v1::AsOf> ChooseMoment(const client::LogHandle& handle, const std::string& text,
                               const std::string& source);
 

@@ -114,9 +114,7 @@ Result<uint64_t> CountNewerDocuments(const client::LogHandle& handle,
   std::set<uint64_t> taken;
   for (const auto& placed : found.referenced.documents) taken.insert(placed.index);
   const auto count = [&](const restore::Version& version) {
-    const bool later =
-        as_of.has_index() ? version.index > as_of.index() : version.time_us > as_of.time_us();
-    if (later && !taken.contains(version.index) &&
+    if (version.index > as_of.index() && !taken.contains(version.index) &&
         !documents::IsOwnFile(ParseItem(version.item).key)) {
       ++newer;
     }

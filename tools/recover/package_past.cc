@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "node/service/language.h"
+#include "replicator/base/check.h"
 #include "replicator/base/escape.h"
 #include "replicator/log/record.h"
 #include "replicator/schema/attachment.h"
@@ -30,8 +31,8 @@ using restore::AtIndex, restore::Version;
 using Versions = std::vector<Version>;  // of one item, the newest first
 
 bool IsAtOrBefore(const Version& version, const v1::AsOf& as_of) {
-  if (as_of.has_index()) return version.index <= as_of.index();
-  return !as_of.has_time_us() || version.time_us <= as_of.time_us();
+  CHECK(!as_of.has_time_us());  // ChooseMoment gives an index
+  return !as_of.has_index() || version.index <= as_of.index();
 }
 
 const Version* NewestPut(const Versions& versions, const v1::AsOf& as_of) {

@@ -121,14 +121,16 @@ Result<uint64_t> ChosenMoment(const client::LogHandle& handle, const std::string
   ASSIGN_OR_RETURN(const Msg zone, CheckAsOf(text, WallUs()));
   handle.audience()->Note(zone);
   ASSIGN_OR_RETURN(const v1::AsOf as_of, ChooseMoment(handle, text, ""));
-  if (!as_of.has_time_us()) return as_of.index();
+  const Result<v1::AsOf> typed = ParseAsOf(text, WallUs());
+  if (!typed.ok() || !typed->has_time_us()) return as_of.index();
+  // A time is refused if the log had nothing of the office then.
   ASSIGN_OR_RETURN(const auto log, restore::OpenLog(handle));
   const Result<restore::Boundary> boundary = restore::FindBoundary(log.get(), as_of, "");
   if (boundary.status().code() != Code::kNotFound) RETURN_IF_ERROR(boundary.status());
   ASSIGN_OR_RETURN(
       const uint64_t index,
       IndexOfDocuments(log.get(), as_of, boundary.ok() ? *boundary : restore::Boundary()));
-  return index != 0 ? Result<uint64_t>(index) : boundary.status();
+  return index != 0 ? Result<uint64_t>(as_of.index()) : boundary.status();
 }
 
 Result<OfficeCopy> ReadOfficeCopy(const client::LogHandle& handle, uint64_t index) {
