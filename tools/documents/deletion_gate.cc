@@ -7,6 +7,7 @@
 #include "replicator/base/msg.h"
 #include "replicator/schema/incident.h"
 #include "replicator/schema/percent.h"
+#include "tools/documents/canary.h"
 
 namespace kembar::documents {
 
@@ -14,7 +15,7 @@ DeletionDesk::Leave DeletionGate::Leave() const {
   return (desk_ == nullptr ? std::nullopt : desk_->leave()).value_or(DeletionDesk::Leave());
 }
 
-void DeletionGate::NoteScan(const Tree& tree, const TreeScan& scan) {
+Status DeletionGate::NoteScan(const Tree& tree, const TreeScan& scan) {
   const std::optional<Tree::Id> before = std::exchange(root_, tree.id());
   for (const auto& entry : missing_) {
     const std::string& path = entry.first;
@@ -26,6 +27,36 @@ void DeletionGate::NoteScan(const Tree& tree, const TreeScan& scan) {
       covered_.insert(path);
     }
   }
+  return NoteMounts(scan);
+}
+
+// Finds directories that are no longer mounted: all their files seem to be deleted. The log
+// remembers what was mounted, because a disk can be missing after a restart. A directory that has
+// all its files without a mount needs none any more, for example at the other site.
+Status DeletionGate::NoteMounts(const TreeScan& scan) {
+  unmounted_ = Unmounted(recorder_.mounts(), recorder_.known(), scan);
+  std::set<std::string> mounts = scan.mounts;
+  mounts.insert(unmounted_.begin(), unmounted_.end());
+  return mounts == recorder_.mounts() ? Status() : recorder_.RecordMounts(std::move(mounts));
+}
+
+std::string DeletionGate::WhyOtherTree(const Tree& tree, bool other_root) const {
+  if (other_root) {
+    return Msg("{} is not the directory that was there when the agent started: is it mounted?",
+               {options_.dir})
+        .English();
+  }
+  if (LookAtCanary(tree, recorder_.known()) == Canary::kGone) {
+    return Msg("the canary file is gone: is another directory mounted at {}?", {options_.dir})
+        .English();
+  }
+  for (const std::string& mount : unmounted_) {
+    const auto is_below = [&mount](const auto& entry) { return IsBelow(entry.first, mount); };
+    if (std::ranges::any_of(missing_, is_below)) {
+      return Msg("the file system at {} is not mounted", {EncodePath(mount)}).English();
+    }
+  }
+  return {};
 }
 
 bool DeletionGate::IsReleased(uint64_t held) {
@@ -49,17 +80,20 @@ std::string DeletionGate::WhyCovered(const std::vector<std::string>& paths) cons
       .English();
 }
 
+// The files that are lost since CountAnew, if these are deleted too.
+uint64_t DeletionGate::CountLost(const std::vector<std::string>& paths) const {
+  const uint64_t lost = lost_lately_ + paths.size();
+  return lost >= options_.mass_delete.min ? lost - CountMoved(recorder_.known(), paths) : lost;
+}
+
 std::string DeletionGate::WhyTooMany(const std::vector<std::string>& paths, bool settled) {
   const KnownFiles& known = recorder_.known();
-  lost_ = 0;
   if (Leave().expected) return {};
   if (!too_many_.empty()) return too_many_;
-  lost_ = lost_lately_ + paths.size();
-  if (lost_ >= options_.mass_delete.min) lost_ -= CountMoved(known, paths);
   std::string why;
   if (known.size() > 1 && paths.size() >= known.size()) {
     why = Msg("everything in {} is gone: is it mounted?", {options_.dir}).English();
-  } else if (options_.mass_delete.IsExceeded(lost_, known.size())) {
+  } else if (options_.mass_delete.IsExceeded(CountLost(paths), known.size())) {
     why = Msg("more than {} % of all files vanished at once", {options_.mass_delete.percent})
               .English();
   }
@@ -101,8 +135,10 @@ Status DeletionGate::Delete(const std::vector<std::string>& paths, bool confirme
   if (desk_ != nullptr && (confirmed || expected)) {
     RETURN_IF_ERROR(Accept(paths.size(), released_ || expected));
   }
+  const uint64_t lost = confirmed || expected ? 0 : CountLost(paths);
   RETURN_IF_ERROR(recorder_.Delete(paths));
-  lost_lately_ = confirmed ? 0 : lost_;
+  lost_lately_ = lost;
+  if (confirmed) unmounted_.clear();
   too_many_.clear();
   if (desk_ != nullptr) desk_->Tell({});
   return {};

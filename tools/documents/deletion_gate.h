@@ -26,8 +26,12 @@ class DeletionGate {
                DeletionDesk* desk)
       : options_(*options), recorder_(*recorder), missing_(*missing), desk_(desk) {}
 
-  // Call it after each scan of the whole tree, before its mounts are recorded.
-  void NoteScan(const Tree& tree, const TreeScan& scan);
+  // Call it after each scan of the whole tree. It records the mounts.
+  Status NoteScan(const Tree& tree, const TreeScan& scan);
+  bool lacks_mount() const { return !unmounted_.empty(); }
+  // Says why this may be the wrong directory. Empty: it is the right one. `other_root`: it is not
+  // the one with which the capture began.
+  std::string WhyOtherTree(const Tree& tree, bool other_root) const;
   // From now on, earlier deletions do not count towards the limit.
   void CountAnew() { lost_lately_ = 0; }
 
@@ -55,6 +59,8 @@ class DeletionGate {
 
  private:
   DeletionDesk::Leave Leave() const;
+  Status NoteMounts(const TreeScan& scan);
+  uint64_t CountLost(const std::vector<std::string>& paths) const;
   Status Accept(uint64_t deletions, bool everywhere);
 
   const SourceOptions& options_;
@@ -65,7 +71,7 @@ class DeletionGate {
   std::set<std::string> covered_;       // files that vanished when another file system came
   std::set<std::string> at_start_;      // files that were missing at the first scan
   uint64_t lost_lately_ = 0;            // files deleted since CountAnew, without moved ones
-  uint64_t lost_ = 0;                   // the same, with the files that WhyTooMany has seen last
+  std::set<std::string> unmounted_;     // directories where a file system was mounted before
   std::string too_many_;                // why deletions need an operator; empty: they do not
   std::optional<uint64_t> back_among_;  // Candidates::added when the last path came back
   bool told_none_ = false;              // the desk knows that nothing is held

@@ -1,65 +1,83 @@
 // SPDX-License-Identifier: Apache-2.0
-// horizon.h — the moment up to which the log has every file of a directory.
+// horizon.h — the moment up to which the log has every file of a directory, and the deletions that
+// may be recorded (docs/more/documents.md, "Files that are moved or converted").
 //
-// A moment is reached when all changes that were known then are recorded. So a file that has not
-// settled holds it back, but files that came later do not.
+// Both wait until the contents that were there at some time are recorded, under whatever name. So
+// a file that has not settled holds them back, but files that came later usually do not.
 //
 // Pure.
 #pragma once
 
-#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "tools/documents/plan.h"
 
 namespace kembar::documents {
 
+// The candidates that may hold the contents which waited at one time.
+//
+// If one of them vanishes, any file that waits then may be its copy, and is awaited too. That is
+// one step. Temporary files that overlap look just like this, so the steps are limited.
+class AwaitedFiles {
+ public:
+  explicit AwaitedFiles(const Candidates& candidates) : counts_{candidates.added()} {}
+
+  // Takes the result of Candidates::TakeDepartures.
+  void Follow(const std::vector<Departure>& departures, const Candidates& candidates);
+  // Whether one of these files has vanished, and its copy may not have been noticed yet.
+  bool IsSearching(const Candidates& candidates) const;
+  // The first so many candidates are awaited (Candidates::HasOneOfFirst).
+  uint64_t count() const;
+
+ private:
+  // The step that this departure causes; 0: none.
+  size_t StepAfter(const Departure& departure) const;
+
+  std::vector<uint64_t> counts_;  // Candidates::added at the beginning, and at each step
+};
+
 class Horizon {
  public:
-  // Every change before `seen_us` is recorded, or is among `candidates` or `vanished`. `vanished`
-  // says by the steady clock when each file was missed, and `now_ns` is that clock. `seen_us` is 0
-  // if files may be hidden or unreadable. Returns the moment; 0: none was reached yet.
+  // By the steady clock, when each recorded file was missed.
+  using Missed = std::map<std::string, int64_t>;
+
+  // Call it in each turn, before the functions below. Every change before the steady time `seen_ns`
+  // has been noticed.
+  void Follow(int64_t seen_ns, Candidates* candidates);
+
+  // Every change before `seen_us` is recorded, or is among `candidates` or `vanished`. `now_ns` is
+  // the steady clock. `seen_us` is 0 if files may be hidden or unreadable. Returns the moment; 0:
+  // none was reached yet.
   int64_t Advance(int64_t seen_us, int64_t now_ns, const Candidates& candidates,
-                  const std::map<std::string, int64_t>& vanished) {
-    const auto reach = [&] {
-      const auto is_earlier = [this](const auto& gone) { return gone.second <= target_->now_ns; };
-      if (!target_ || candidates.HasOneOfFirst(target_->candidates)) return;
-      if (std::ranges::any_of(vanished, is_earlier)) return;
-      reached_us_ = target_->seen_us;
-      target_.reset();
-    };
-    if (seen_us == 0) target_.reset();
-    reach();
-    if (target_ || seen_us == 0) return reached_us_;
-    target_ = Target{seen_us, now_ns, candidates.added()};
-    reach();
-    return reached_us_;
-  }
+                  const Missed& vanished);
+
+  // Returns a steady time. If a file that was missed until then has a copy, that is in the log, so
+  // its deletion may be recorded. A copy appears at most `settle_ns` after its file has vanished.
+  int64_t AdvanceDeletions(int64_t settle_ns, const Candidates& candidates, const Missed& vanished);
 
   // The largest file that has held the moment back for ten seconds; empty: none has. The search
   // takes long during a first copy, so its answer is kept for two seconds.
-  const std::string& WaitsFor(const Candidates& candidates, int64_t now_ns) {
-    constexpr int64_t kHoldsNs = 10'000'000'000, kKeptNs = 2'000'000'000;
-    if (!target_ || now_ns - target_->now_ns < kHoldsNs) {
-      waits_for_.clear();
-    } else if (now_ns >= search_at_ns_) {
-      waits_for_ = candidates.LargestOfFirst(target_->candidates);
-      search_at_ns_ = now_ns + kKeptNs;
-    }
-    return waits_for_;
-  }
+  const std::string& WaitsFor(const Candidates& candidates, int64_t now_ns);
 
  private:
   struct Target {
     int64_t seen_us;
     int64_t now_ns;
-    uint64_t candidates;  // how many had been added
+    AwaitedFiles files;
   };
+  struct Deletions {
+    int64_t missed_ns;
+    AwaitedFiles copies;
+  };
+  int64_t seen_ns_ = 0;
   std::optional<Target> target_;
   int64_t reached_us_ = 0;
+  std::optional<Deletions> deletions_;
+  int64_t deletable_ns_ = 0;
   std::string waits_for_;
   int64_t search_at_ns_ = 0;
 };

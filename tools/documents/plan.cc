@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <iterator>
 #include <set>
 
 #include "node/service/clock.h"
@@ -142,6 +143,18 @@ bool Candidates::HasOneOfFirst(uint64_t count) const {
   return std::ranges::any_of(settling_, is_one) || std::ranges::any_of(ready_, is_one);
 }
 
+bool Candidates::HasCalmOneOfFirst(uint64_t count) const {
+  constexpr int64_t kOnAndOnNs = 25 * kSecondNs;
+  const auto is_one = [count](const auto& file) {
+    return file.second.number < count && file.first != kCanaryFile;
+  };
+  const auto is_calm_one = [&](const auto& file) {
+    return is_one(file) && !restless_.contains(file.first) &&
+           (file.second.settled || file.second.settling.changing_ns() < kOnAndOnNs);
+  };
+  return std::ranges::any_of(ready_, is_one) || std::ranges::any_of(settling_, is_calm_one);
+}
+
 std::string Candidates::LargestOfFirst(uint64_t count) const {
   const Entries::value_type* largest = nullptr;
   for (const Entries* entries : {&settling_, &ready_}) {
@@ -167,6 +180,33 @@ void Candidates::Erase(const std::string& path) {
   settling_.erase(path);
   restless_.erase(path);
   if (const auto ready = ready_.extract(path)) order_.erase(ready.mapped().place);
+}
+
+void Candidates::Move(const std::string& from, const std::string& to) {
+  Entries moved;
+  for (const Entries* entries : {&settling_, &ready_}) {
+    for (auto at = entries->lower_bound(from); at != entries->end() && at->first.starts_with(from);
+         ++at) {
+      if (IsBelow(at->first, from)) moved.insert(*at);
+    }
+  }
+  for (const auto& [old_path, old] : moved) {
+    const std::string path = to + old_path.substr(from.size());
+    Erase(old_path);
+    Touch(path);
+    Entry& entry = settling_.at(path);
+    entry.number = std::min(entry.number, old.number);
+    entry.settled = entry.settled || old.settled;
+    entry.added_at_read = 0;  // what was read under this path is another file
+  }
+}
+
+std::vector<Departure> Candidates::TakeDepartures(int64_t seen_ns) {
+  const auto is_due = [seen_ns](const Departure& one) { return one.due_ns <= seen_ns; };
+  std::vector<Departure> taken;
+  std::ranges::copy_if(departures_, std::back_inserter(taken), is_due);
+  std::erase_if(departures_, is_due);
+  return taken;
 }
 
 void Candidates::NoteRest(const std::string& path, uint64_t bytes) {
@@ -200,8 +240,15 @@ void Candidates::Judge(const JudgeFn& judge) {
     const Verdict verdict = judge(entry->first, &entry->second.settling);
     if (verdict == Verdict::kWait && entry->second.settling.IsRestless(MonoNs()))
       restless_.insert(entry->first);
-    if (verdict == Verdict::kDrop) Erase(std::string(entry->first));
+    if (verdict == Verdict::kGone && entry->first != kCanaryFile) {
+      // A program may delete a file just before it writes the converted one.
+      const Entry& gone = entry->second;
+      const int64_t due_ns = MonoNs() + (gone.settled ? settle_ns_ : settle_ns_ / 4);
+      departures_.push_back({gone.number, due_ns, gone.settled, gone.settling.changing_ns()});
+    }
+    if (verdict == Verdict::kDrop || verdict == Verdict::kGone) Erase(std::string(entry->first));
     if (verdict != Verdict::kReady) continue;
+    entry->second.settled = true;
     entry->second.bytes = entry->second.settling.size();
     settled.push_back(ready_.insert(settling_.extract(entry)).position);
   }

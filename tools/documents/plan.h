@@ -106,6 +106,8 @@ class Settling {
   // old.
   bool IsRestless(int64_t now_ns) const;
   uint64_t size() const { return seen_.size; }
+  // How long the file was seen to change.
+  int64_t changing_ns() const { return since_ns_ - first_ns_; }
 
  private:
   const int64_t settle_ns_;
@@ -123,6 +125,14 @@ struct ReadyFile {
   bool urgent = false;
 };
 
+// A candidate that vanished before it was recorded. Its content may live on in another file.
+struct Departure {
+  uint64_t number = 0;      // how many files had become candidates before it
+  int64_t due_ns = 0;       // by this steady time, that other file is there
+  bool settled = false;     // it had been ready, so it hardly was a temporary file
+  int64_t changing_ns = 0;  // as in Settling
+};
+
 // The files that may have changed. A file first settles (it must not change for some time); then it
 // is ready to be recorded. It goes to the front, so that a new bid does not wait behind a backlog
 // of weeks. But it leaves as many bytes before it as it has itself, so that a large file does not
@@ -136,11 +146,20 @@ class Candidates {
   // Adds a file that was just changed. If it was ready, it must settle again.
   void Touch(const std::string& path);
   void Erase(const std::string& path);
+  // A file or a directory was renamed. Its candidates count as added when they were before.
+  void Move(const std::string& from, const std::string& to);
 
-  enum class Verdict : uint8_t { kDrop, kWait, kReady };
+  // kDrop: the file needs no record. kGone: it is not there any more, which is a Departure.
+  enum class Verdict : uint8_t { kDrop, kGone, kWait, kReady };
   using JudgeFn = std::function<Verdict(const std::string& path, Settling* settling)>;
   // Calls `judge` for each file that is not ready yet.
   void Judge(const JudgeFn& judge);
+  // A scan has ended. It has missed a file that was moved meanwhile, so it counts as a Departure.
+  void NoteScan(int64_t now_ns) { departures_.push_back({added_++, now_ns}); }
+  // Removes and returns the departures whose contents are candidates now, if they still exist.
+  // Every change before the steady time `seen_ns` has been noticed.
+  std::vector<Departure> TakeDepartures(int64_t seen_ns);
+  const std::vector<Departure>& departures() const { return departures_; }
   // Returns the next ready files, at most `most`.
   std::vector<std::string> Next(size_t most) const;
   std::vector<ReadyFile> NextFiles(size_t most) const;
@@ -156,6 +175,8 @@ class Candidates {
   // The canary is no data, and does not count.
   uint64_t added() const { return added_; }
   bool HasOneOfFirst(uint64_t count) const;
+  // The same without files that are written on and on, such as the application's own log.
+  bool HasCalmOneOfFirst(uint64_t count) const;
   // The path of the largest one of these; empty: there is none.
   std::string LargestOfFirst(uint64_t count) const;
 
@@ -175,6 +196,7 @@ class Candidates {
     bool urgent = false;
     uint64_t added_at_read = 0;  // added() when it was read to its end; 0: it was not
     bool noticed_again = false;  // since then
+    bool settled = false;        // as in Departure
   };
   using Entries = std::map<std::string, Entry>;
 
@@ -185,6 +207,7 @@ class Candidates {
   Entries settling_, ready_;
   std::list<std::string> order_;  // the paths of ready_; the first is recorded next
   std::set<std::string> restless_;
+  std::vector<Departure> departures_;
 };
 
 }  // namespace kembar::documents

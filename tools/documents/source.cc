@@ -25,7 +25,7 @@ namespace kembar::documents {
 namespace {
 
 constexpr int64_t kRetryMs = 1'000;
-// After this time, deletions no longer wait for files that do not settle.
+// After this time, deletions are judged although files still wait.
 constexpr int64_t kLateNs = 30 * kSecondNs;
 // An idle source still takes a turn this often. New rows are safe only when its moment has moved.
 constexpr int64_t kIdleNs = 2 * kSecondNs;
@@ -68,7 +68,7 @@ class DocumentsSource::Capture {
     }
     RETURN_IF_ERROR(auditor_.Load());
     RETURN_IF_ERROR(places_.Load(source_->description));
-    const int64_t began_us = WallUs();
+    const int64_t began_us = WallUs(), began_ns = MonoNs();
     watcher_.Wait(0, &hints_);  // so that this turn knows of every change before `began_us`
     Result<Tree> opened = source_->directory_.Open();
     facts_.needs_operator = opened.status().code() == Code::kDenied;
@@ -88,7 +88,13 @@ class DocumentsSource::Capture {
       return room;
     }
     RETURN_IF_ERROR(RecordReady(tree));
+    horizon_.Follow(HearsAll() ? began_ns : scan_began_ns_, &candidates_);
     RETURN_IF_ERROR(DeleteVanished(tree));
+    // Without events, only the next scan shows where a file has gone.
+    if (!HearsAll() && facts_.held.empty() &&
+        !(vanished_.empty() && candidates_.departures().empty())) {
+      reconcile_at_ns_ = std::min(reconcile_at_ns_, rested_at_ns_);
+    }
     if (!other_root_) RETURN_IF_ERROR(Audit(tree));
     for (const std::string& path : rereader_.Continue(tree)) {
       rewritten_.insert(path);
@@ -96,11 +102,9 @@ class DocumentsSource::Capture {
     }
     // Removes an unused confirmation. Otherwise it would confirm the next loss.
     if (confirmed_ && vanished_.empty() && MonoNs() < reconcile_at_ns_) SpendConfirmation(tree);
-    if (candidates_.empty() && vanished_.empty() && !places_.pending()) {
-      facts_.caught_up_us = facts_.remote ? scan_began_us_ : WallUs();
-    }
+    if (IsCaughtUp()) facts_.caught_up_us = facts_.remote ? scan_began_us_ : WallUs();
     const bool blind = other_root_ || !facts_.held.empty() || !unreadable_.empty();
-    const int64_t seen_us = facts_.remote || watcher_.unwatched() > 0 ? scan_began_us_ : began_us;
+    const int64_t seen_us = HearsAll() ? began_us : scan_began_us_;
     facts_.captured_us = horizon_.Advance(blind ? 0 : seen_us, MonoNs(), candidates_, vanished_);
     const std::string& holder = horizon_.WaitsFor(candidates_, MonoNs());
     facts_.waits_for = IsPlainPath(holder) ? EncodePath(holder) : std::string();
@@ -109,6 +113,10 @@ class DocumentsSource::Capture {
       reconcile_at_ns_ = 0;
     return {};
   }
+
+  bool IsCaughtUp() const { return candidates_.empty() && vanished_.empty() && !places_.pending(); }
+  // Whether events tell of every change.
+  bool HearsAll() const { return !facts_.remote && watcher_.unwatched() == 0; }
 
   Status Audit(const Tree& tree) {
     if (!auditor_.running() && (source_->audit_asked_ || MonoNs() >= auditor_.due_ns())) {
@@ -129,7 +137,7 @@ class DocumentsSource::Capture {
     const int64_t again_ns = MonoNs() + 2 * kSecondNs;  // for a moment after the newest files
     if (facts_.captured_us < facts_.recorded_us) until_ns = std::min(until_ns, again_ns);
     const int64_t wait_ms = std::max<int64_t>((until_ns - MonoNs()) / kMsNs, 0) + 1;
-    if (candidates_.empty() && vanished_.empty() && !places_.pending()) return wait_ms;
+    if (IsCaughtUp() && candidates_.departures().empty()) return wait_ms;
     return std::min(wait_ms, std::clamp<int64_t>(options_.settle_ms / 4, 20, 500));
   }
 
@@ -208,6 +216,7 @@ class DocumentsSource::Capture {
       reconcile_at_ns_ = 0;
       ++facts_.events_lost;
     }
+    for (const auto& [from, to] : hints.moves) candidates_.Move(from, to);
     for (const std::string& path : hints.files) {
       if (Skips(path)) continue;
       places_.Consider(path);
@@ -244,10 +253,16 @@ class DocumentsSource::Capture {
   // that were noticed before keep their time, so that a file that never settles cannot delay
   // deletions for ever.
   TreeScan Scan(const Tree& tree, const std::string& directory) {
-    TreeScan scan = tree.Scan(
-        directory,
-        {.skip = [this](const std::string& path) { return Skips(path); },
-         .entered = [this](const std::string& path, int fd) { watcher_.Watch(path, fd); }});
+    const Tree::Visitor visitor{
+        .skip = [this](const std::string& path) { return Skips(path); },
+        .entered = [this](const std::string& path, int fd) { watcher_.Watch(path, fd); }};
+    TreeScan scan = tree.Scan(directory, visitor);
+    // A file that is moved during a scan may be missed under both names.
+    if (scan.remote || watcher_.unwatched() > 0) {
+      tree.ScanChanged(visitor, &scan);
+    } else {
+      candidates_.NoteScan(MonoNs());
+    }
     for (const auto& [path, facts] : scan.files) {
       if (Differs(path, facts) || WasRecordedOpen(path)) {
         candidates_.Add(path);
@@ -270,7 +285,7 @@ class DocumentsSource::Capture {
   Status Reconcile(const Tree& tree) {
     RETURN_IF_ERROR(watcher_.Reset());
     Publish("reconciling");
-    const int64_t began_ns = MonoNs();
+    const int64_t began_ns = scan_began_ns_ = MonoNs();
     scan_began_us_ = WallUs();
     if (vanished_.empty() && (!facts_.remote || began_ns >= count_anew_at_ns_)) {
       deletions_.CountAnew();
@@ -291,13 +306,14 @@ class DocumentsSource::Capture {
     facts_.reconciled_us = WallUs();
     facts_.symlinks = scan.symlinks;
     facts_.special = scan.special;
-    deletions_.NoteScan(tree, scan);
-    return NoteMounts(scan);
+    return deletions_.NoteScan(tree, scan);
   }
 
   void PlanReconciliation(bool remote, int64_t took_ns) {
     int64_t pause_ns = options_.reconcile_every_s * kSecondNs;
-    if (remote) pause_ns = std::min(pause_ns, std::max(kRemoteScanNs, kRestsPerScan * took_ns));
+    const int64_t rest_ns = std::max(kRemoteScanNs, kRestsPerScan * took_ns);
+    rested_at_ns_ = MonoNs() + rest_ns;
+    if (remote) pause_ns = std::min(pause_ns, rest_ns);
     reconcile_at_ns_ = MonoNs() + pause_ns;
     if (std::exchange(facts_.remote, remote) || !remote) return;
     source_->on_note(
@@ -305,21 +321,12 @@ class DocumentsSource::Capture {
                   std::to_string(pause_ns / kSecondNs) + " s");
   }
 
-  // Finds directories that are no longer mounted: all their files seem to be deleted. The log
-  // remembers what was mounted, because a disk can be missing after a restart. A directory that has
-  // all its files without a mount needs none any more, for example at the other site.
-  Status NoteMounts(const TreeScan& scan) {
-    unmounted_ = Unmounted(recorder_.mounts(), known_, scan);
-    std::set<std::string> mounts = scan.mounts;
-    mounts.insert(unmounted_.begin(), unmounted_.end());
-    return mounts == recorder_.mounts() ? Status() : recorder_.RecordMounts(std::move(mounts));
-  }
-
   // ---- Recording files --------------------------------------------------------------------------
 
   // Decides whether a file that may have changed is ready to be recorded.
   Candidates::Verdict Judge(const Tree& tree, const std::string& path, Settling* settling) {
     using Verdict = Candidates::Verdict;
+    if (Skips(path) || !IsPlainPath(path)) return Verdict::kGone;  // it was moved there
     const int64_t now = MonoNs();
     const Result<FileFacts> facts = tree.Stat(path);
     if (!facts.ok()) {
@@ -331,7 +338,7 @@ class DocumentsSource::Capture {
         auditor_.differing.erase(path);
         rewritten_.erase(path);
       }
-      return Verdict::kDrop;
+      return Verdict::kGone;
     }
     // Never record the canary of a wrong directory, which would then look like the right one.
     if (other_root_ && path == kCanaryFile) return Verdict::kDrop;
@@ -348,8 +355,8 @@ class DocumentsSource::Capture {
     return Verdict::kReady;
   }
 
-  // Sends one slice of the ready files. The next turn sends the next one, so that events, the
-  // canary and deletions wait neither behind a long backlog nor behind a large file.
+  // Sends one slice of the ready files. The next turn sends the next one, so that events and the
+  // canary wait neither behind a long backlog nor behind a large file.
   Status RecordReady(const Tree& tree) {
     candidates_.Judge(
         [&](const std::string& path, Settling* settling) { return Judge(tree, path, settling); });
@@ -397,8 +404,10 @@ class DocumentsSource::Capture {
 
   Status DeleteVanished(const Tree& tree) {
     const std::vector<std::string> paths = SurelyVanished(tree);
+    const int64_t deletable_ns =
+        horizon_.AdvanceDeletions(options_.settle_ms * kMsNs, candidates_, vanished_);
     if (vanished_.empty()) {
-      NoteHeld(other_root_ ? WhyOtherTree(tree) : "", 0);
+      NoteHeld(other_root_ ? deletions_.WhyOtherTree(tree, true) : "", 0);
       return deletions_.NoteNoneMissing(candidates_, rereader_.due_ns() != INT64_MAX);
     }
     // Record renamed files under their new names first, so that they do not count as lost. But do
@@ -408,7 +417,7 @@ class DocumentsSource::Capture {
     });
     if (paths.empty() || (!candidates_.empty() && !late) || !deletions_.IsReady()) return {};
     if (deletions_.LooksMoved(tree, candidates_.Next(kOfferedFiles))) return {};
-    return DeleteOrHold(tree, paths);
+    return DeleteOrHold(tree, paths, deletable_ns);
   }
 
   // Returns the files that have been missing for long enough. Removes files from vanished_ that
@@ -432,11 +441,11 @@ class DocumentsSource::Capture {
 
   // If too many files vanished, the deletions are held back until an operator confirms them. In a
   // wrong directory, they are held back only until the right one returns.
-  Status DeleteOrHold(const Tree& tree, const std::vector<std::string>& paths) {
-    std::string why = confirmed_ ? "" : WhyOtherTree(tree);
+  Status DeleteOrHold(const Tree& tree, std::vector<std::string> paths, int64_t deletable_ns) {
+    std::string why = confirmed_ ? "" : deletions_.WhyOtherTree(tree, other_root_);
     // A missing canary alone may have been cleaned away.
-    bool hidden =
-        !why.empty() && (other_root_ || !unmounted_.empty() || 2 * paths.size() > known_.size());
+    bool hidden = !why.empty() &&
+                  (other_root_ || deletions_.lacks_mount() || 2 * paths.size() > known_.size());
     if (why.empty() && !confirmed_) {
       why = deletions_.WhyCovered(paths);
       hidden = !why.empty();
@@ -447,6 +456,10 @@ class DocumentsSource::Capture {
       deletions_.Hold(paths, hidden);
       return {};
     }
+    // The log keeps a file for as long as its only copy may still be on its way.
+    std::erase_if(
+        paths, [&](const auto& path) { return !confirmed_ && vanished_.at(path) > deletable_ns; });
+    if (paths.empty()) return {};
     RETURN_IF_ERROR(deletions_.Delete(paths, confirmed_));
     facts_.deleted += paths.size();
     for (const std::string& path : paths) {
@@ -455,30 +468,7 @@ class DocumentsSource::Capture {
       rewritten_.erase(path);
     }
     NoteHeld("", 0);
-    if (confirmed_) {
-      unmounted_.clear();
-      SpendConfirmation(tree);
-    }
-    return {};
-  }
-
-  // Says why this may be the wrong directory. Empty: it is the right one.
-  std::string WhyOtherTree(const Tree& tree) const {
-    if (other_root_) {
-      return Msg("{} is not the directory that was there when the agent started: is it mounted?",
-                 {options_.dir})
-          .English();
-    }
-    if (LookAtCanary(tree, known_) == Canary::kGone) {
-      return Msg("the canary file is gone: is another directory mounted at {}?", {options_.dir})
-          .English();
-    }
-    for (const std::string& mount : unmounted_) {
-      const auto is_below = [&mount](const auto& entry) { return IsBelow(entry.first, mount); };
-      if (std::ranges::any_of(vanished_, is_below)) {
-        return Msg("the file system at {} is not mounted", {EncodePath(mount)}).English();
-      }
-    }
+    if (confirmed_) SpendConfirmation(tree);
     return {};
   }
 
@@ -556,12 +546,13 @@ class DocumentsSource::Capture {
   std::optional<Tree::Id> last_root_;  // the last turn's directory; unset: scan again
   std::set<std::string> last_mounts_;  // what was mounted below it
   bool other_root_ = false;            // the path leads to a directory other than root_
-  std::set<std::string> unmounted_;    // directories where a file system was mounted before
   ConfirmationFile confirmation_;
   bool confirmed_ = false;  // an operator has created a new confirmation file
   Horizon horizon_;
   int64_t scan_began_us_ = 0;
-  int64_t reconcile_at_ns_ = 0;   // these three times are by the steady clock
+  int64_t scan_began_ns_ = 0;  // this time and the next ones are by the steady clock
+  int64_t rested_at_ns_ = 0;   // another scan is no burden from then on
+  int64_t reconcile_at_ns_ = 0;
   int64_t count_anew_at_ns_ = 0;  // a remote tree's frequent scans keep the count of deletions
   int64_t canary_at_ns_ = 0;
   std::string canary_trouble_;

@@ -198,6 +198,17 @@ TreeScan Tree::Scan(const std::string& path, const Visitor& visitor) const {
   return scan;
 }
 
+void Tree::ScanChanged(const Visitor& visitor, TreeScan* scan) const {
+  const auto skip = [&](const std::string& path) {
+    return scan->directories.contains(path) || scan->files.contains(path) ||
+           (visitor.skip && visitor.skip(path));
+  };
+  for (const auto& [path, then] : scan->directories) {
+    const Result<FileFacts> now = StatDirectory(path);
+    if (now.ok() && *now != then) scan->files.merge(Scan(path, {.skip = skip}).files);
+  }
+}
+
 Result<FileFacts> Tree::Stat(const std::string& path) const {
   ASSIGN_OR_RETURN(const Fd parent, OpenParent(path));
   return StatFile(parent.get(), FileName(path), path);

@@ -96,6 +96,8 @@ class Tree {
 
   // Lists everything below `path`. Finds nothing if `path` does not exist or is not a directory.
   TreeScan Scan(const std::string& path, const Visitor& visitor) const;
+  // Adds the files that have come into the directories of `scan` since these were read.
+  void ScanChanged(const Visitor& visitor, TreeScan* scan) const;
   // kNotFound: the path does not exist. kInvalid: it is not a regular file.
   Result<FileFacts> Stat(const std::string& path) const;
   // The same for a directory; "" is the root. kNotFound: there is no such directory.

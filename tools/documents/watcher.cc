@@ -75,10 +75,6 @@ Writer Watcher::WriterOf(const std::string& path) const {
 }
 
 void Watcher::NoteWriter(const inotify_event& event, const std::string& path) {
-  if ((event.mask & IN_MOVED_FROM) != 0) {
-    move_ = event.cookie;
-    moved_ = WriterOf(path);
-  }
   // A new name may be a hard link, which nobody closes.
   if ((event.mask & (IN_CREATE | kLeaves)) != 0) {
     writers_.erase(path);
@@ -102,6 +98,12 @@ void Watcher::Handle(const inotify_event& event, Hints* hints) {
   if (is(IN_UNMOUNT) || (is(kSelfLeaves) && directory.empty())) hints->lost = true;
   if (event.len == 0) return;
   const std::string path = (directory.empty() ? "" : directory + "/") + std::string(event.name);
+  if (is(IN_MOVED_FROM)) {
+    move_ = event.cookie;
+    moved_from_ = path;
+    moved_ = WriterOf(path);
+  }
+  if (is(IN_MOVED_TO) && event.cookie == move_) hints->moves.emplace_back(moved_from_, path);
   if (!is(IN_ISDIR)) {
     hints->files.insert(path);
     NoteWriter(event, path);

@@ -12,6 +12,8 @@
 #include <set>
 #include <string>
 #include <unordered_map>
+#include <utility>
+#include <vector>
 
 #include "node/service/fd.h"
 #include "replicator/base/status.h"
@@ -27,6 +29,8 @@ struct Hints {
   std::set<std::string> directories;
   // Scan the whole tree: events were lost, or the root was moved, deleted or unmounted.
   bool lost = false;
+  // The old and the new path of each file or directory that was renamed, in the order of events.
+  std::vector<std::pair<std::string, std::string>> moves = {};
 };
 
 class Watcher {
@@ -58,7 +62,8 @@ class Watcher {
   uint64_t unwatched_ = 0;
   std::unordered_map<std::string, Writer> writers_;  // by path, from the events since Reset
   std::set<std::string> closed_before_;              // files that were closed before that Reset
-  uint32_t move_ = 0;                                // the cookie of the last file that left
+  uint32_t move_ = 0;                                // the cookie of the last path that left
+  std::string moved_from_;                           // that path
   Writer moved_ = Writer::kUnknown;                  // what was known of that file
 };
 
