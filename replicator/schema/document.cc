@@ -78,6 +78,9 @@ class Reader final : public nlohmann::json_sax<nlohmann::json> {
     if (int64_t time_us = 0; key_ == "received_us" && ReadNumber(value, &time_us)) {
       document.received_us = time_us;
     }
+    if (int64_t time_ns = 0; key_ == "ctime_ns" && ReadNumber(value, &time_ns)) {
+      document.ctime_ns = time_ns;
+    }
   }
   bool Text(const std::string& value) {
     if (field_ == "path") {
@@ -162,6 +165,7 @@ std::string EncodeDocument(const Document& document) {
   if (document.received_us != 0) {
     out += ",\"received_us\":\"" + std::to_string(document.received_us) + '"';
   }
+  if (document.ctime_ns != 0) out += ",\"ctime_ns\":\"" + std::to_string(document.ctime_ns) + '"';
   return out + (document.open ? ",\"open\":true}" : "}");
 }
 

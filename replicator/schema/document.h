@@ -32,6 +32,7 @@ struct Document {
   // When the log first got this content under this path, in microseconds since 1970 UTC. It is set
   // when an unchanged file is recorded again. 0: at the time of this record.
   int64_t received_us = 0;
+  int64_t ctime_ns = 0;  // the file's ctime when it was read; 0: not known
 
   int64_t ReceivedUs(int64_t record_us) const { return received_us != 0 ? received_us : record_us; }
   uint64_t ChunkBytes(size_t number) const;  // the size of `chunks[number]`

@@ -148,7 +148,7 @@ Status Auditor::Begin(const Tree& tree) {
 }
 
 Status Auditor::Continue(const Tree& tree, const IsHeldFn& is_held) {
-  if (running_ && MonoNs() >= due_ns_) ReadSlice(tree, is_held);
+  if (running_ && MonoNs() >= due_ns_) RETURN_IF_ERROR(ReadSlice(tree, is_held));
   // When everything that differed is recorded again, the log is equal to the directory.
   const auto repaired = std::erase_if(last_.troubles, [this](const Difference& trouble) {
     return trouble.why != kCannotBeRead && !differing.contains(trouble.path);
@@ -189,11 +189,14 @@ void Auditor::AddTrouble(Difference trouble) {
 }
 
 // Continues where the last turn stopped. The pause before the next slice enforces audit_limit.
-void Auditor::ReadSlice(const Tree& tree, const IsHeldFn& is_held) {
+Status Auditor::ReadSlice(const Tree& tree, const IsHeldFn& is_held) {
   uint64_t bytes = 0;
   while (bytes < kSliceBytes) {
     const auto file = recorder_->known().lower_bound(next_);
-    if (file == recorder_->known().end()) return Finish();
+    if (file == recorder_->known().end()) {
+      Finish();
+      return {};
+    }
     // The file that was being read may be gone.
     if (!reader_ || file->first != next_) reader_.emplace(tree, file->first);
     next_ = file->first;
@@ -202,23 +205,26 @@ void Auditor::ReadSlice(const Tree& tree, const IsHeldFn& is_held) {
       bytes += chunk->size();
       continue;
     }
-    Compare(tree, chunk.status(), file->second, is_held(next_));
+    const Status compared = Compare(tree, chunk.status(), file->second, is_held(next_));
     reader_.reset();
+    RETURN_IF_ERROR(compared);
     next_ += '\0';
     bytes += kOpenBytes;
   }
   due_ns_ = MonoNs() + PauseNs(bytes, options_.audit_limit);
+  return {};
 }
 
 // Compares the file next_ with the log. `read` says how reading it has ended.
-void Auditor::Compare(const Tree& tree, const Status& read, const Known& known, bool is_held) {
-  if (IsOwnFile(next_) || differing.contains(next_)) return;
-  ++running_->files;
-  if (read.ok() && IsAsKnown(known, reader_->facts())) {
-    if (reader_->Finish() == known.sha256) {
+Status Auditor::Compare(const Tree& tree, const Status& read, const Known& known, bool is_held) {
+  if (IsOwnFile(next_) || differing.contains(next_)) return {};
+  if (read.ok() && IsAsKnown(known, reader_->facts()) && !WentBack(known, reader_->facts())) {
+    const Digest sha256 = reader_->Finish();
+    ASSIGN_OR_RETURN(const bool damaged, recorder_->IsDamaged(next_, sha256, reader_->facts()));
+    if (!damaged && damaged_.erase(next_) > 0) unwritten_ = true;
+    if (sha256 == known.sha256) {
       recorder_->SetUntil(next_, reader_->facts().ctime_ns);
-      if (damaged_.erase(next_) > 0) unwritten_ = true;
-    } else if (IsUntouched(known, reader_->facts())) {
+    } else if (damaged) {
       AddDamaged(next_, reader_->facts().ctime_ns);
     } else {
       AddTrouble({known.package, next_, "content"});
@@ -228,6 +234,8 @@ void Auditor::Compare(const Tree& tree, const Status& read, const Known& known, 
   } else {
     ++running_->unsettled;  // it is changing, and will be recorded
   }
+  ++running_->files;
+  return {};
 }
 
 void Auditor::Finish() {

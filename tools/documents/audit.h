@@ -35,7 +35,7 @@ struct AuditReport {
   uint64_t files = 0;      // files that were compared
   uint64_t unsettled = 0;  // files that were changing, so that they could not be compared
   std::vector<Difference> troubles;
-  // The troubles that are damage (IsUntouched), each path with its ctime.
+  // The troubles that are damage (Recorder::IsDamaged), each path with its ctime.
   std::map<std::string, int64_t> damaged = {};
   // Each other file with a ctime up to this time has had the log's content. 0: that is not known.
   int64_t verified_us = 0;
@@ -77,8 +77,8 @@ class Auditor {
 
  private:
   void AddTrouble(Difference trouble);
-  void ReadSlice(const Tree& tree, const IsHeldFn& is_held);
-  void Compare(const Tree& tree, const Status& read, const Known& known, bool is_held);
+  Status ReadSlice(const Tree& tree, const IsHeldFn& is_held);
+  Status Compare(const Tree& tree, const Status& read, const Known& known, bool is_held);
   void AddDamaged(const std::string& path, int64_t ctime_ns);
   void ForgetMended(const Tree& tree);
   Status Write();

@@ -11,6 +11,16 @@
 
 namespace kembar::documents {
 
+std::set<std::string> MayHaveGoneBack(const Tree& tree, const KnownFiles& known) {
+  std::set<std::string> paths;
+  const Result<FileFacts> canary = tree.Stat(kCanaryFile);
+  if (!canary.ok() || LookAtCanary(tree, known) != Canary::kOlder) return paths;
+  for (const auto& [path, file] : known) {
+    if (file.ctime_ns == 0 && file.received_us >= canary->mtime_ns / 1'000) paths.insert(path);
+  }
+  return paths;
+}
+
 Result<bool> PutCanary(const Tree& tree, const std::string& source) {
   constexpr char kTemporary[] = ".kembar-canary.tmp";
   unlinkat(tree.root(), kTemporary, 0);

@@ -5,6 +5,8 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
+#include <string>
 
 #include "node/service/clock.h"
 #include "replicator/schema/items.h"
@@ -26,6 +28,10 @@ inline Canary LookAtCanary(const Tree& tree, const KnownFiles& known) {
   const bool same = file->size == in_log->second.size && file->mtime_ns == in_log->second.mtime_ns;
   return same ? Canary::kSame : Canary::kOther;
 }
+
+// If the directory is an old copy, returns the files that the log got after its canary, and whose
+// records have no ctime. Only their contents can tell whether they went back.
+std::set<std::string> MayHaveGoneBack(const Tree& tree, const KnownFiles& known);
 
 // Writes a new canary. False: the directory belongs to the application, which need not let the
 // agent write there.

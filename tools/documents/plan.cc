@@ -19,10 +19,12 @@ Known KnownFrom(const std::string& package, const Document& document, int64_t un
           document.mtime_ns,
           document.sha256,
           document.open,
-          until_ns,
+          document.ctime_ns != 0 ? document.ctime_ns : until_ns,
           document.received_us,
           !document.md5.empty(),
-          !document.sha1.empty()};
+          !document.sha1.empty(),
+          /*listed_at=*/0,
+          document.ctime_ns};
 }
 
 bool IsAsKnown(const Known& known, const FileFacts& facts) {
@@ -33,9 +35,13 @@ bool MayBeRewritten(const Known& known, const FileFacts& facts) {
   return known.until_ns != 0 && facts.ctime_ns > known.until_ns && IsAsKnown(known, facts);
 }
 
+bool WentBack(const Known& known, const FileFacts& facts) {
+  return known.ctime_ns != 0 && facts.ctime_ns < known.ctime_ns;
+}
+
 bool IsUntouched(const Known& known, const FileFacts& facts) {
   return known.until_ns != 0 && facts.ctime_ns <= known.until_ns && !known.open &&
-         IsAsKnown(known, facts);
+         !WentBack(known, facts) && IsAsKnown(known, facts);
 }
 
 int64_t PauseNs(uint64_t bytes, uint64_t bytes_per_s) {

@@ -29,12 +29,14 @@ struct Known {
   int64_t received_us = 0;  // as in Document, but 0: not known
   bool md5 = false, sha1 = false;  // its record has these hashes
   uint64_t listed_at = 0;          // the index of its record, if the last listing of the log had it
+  int64_t ctime_ns = 0;            // as in Document
 
   bool IsSameVersion(const Known& other) const {
     return package == other.package && size == other.size && mode == other.mode &&
            mtime_ns == other.mtime_ns && sha256 == other.sha256;
   }
 };
+// `until_ns` is used only if the document has no ctime.
 Known KnownFrom(const std::string& package, const Document& document, int64_t until_ns = 0);
 // Sorted by path, so the files of a directory are neighbours.
 using KnownFiles = std::map<std::string, Known>;
@@ -43,6 +45,9 @@ using KnownFiles = std::map<std::string, Known>;
 bool IsAsKnown(const Known& known, const FileFacts& facts);
 // Whether the file looks as in the log, although something has changed it since it was recorded.
 bool MayBeRewritten(const Known& known, const FileFacts& facts);
+// Whether the file's ctime is older than that of the log's version, as after a volume was rolled
+// back or a clock was set back. Its size and time then say nothing about its content.
+bool WentBack(const Known& known, const FileFacts& facts);
 // Whether no program has changed the file since it had the log's content. Another content is then
 // damage. A file that was open may have been changed through a mapping of memory.
 bool IsUntouched(const Known& known, const FileFacts& facts);

@@ -16,6 +16,7 @@ namespace kembar::documents {
 namespace {
 
 constexpr size_t kAppendFiles = 256;
+constexpr uint32_t kVersionsLookedAt = 1'000;
 constexpr client::Millis kPatience(5'000);  // one attempt is short, to notice a stop
 
 v1::Draft DeletionOf(const std::string& path, const Known& known) {
@@ -204,6 +205,44 @@ bool Recorder::IsOutdated(const std::string& path, const Known& known) const {
          (!known.sha1 && rules.Uses(HashKind::kSha1));
 }
 
+Result<std::vector<Document>> Recorder::ReadVersions(const std::string& package,
+                                                     const std::string& path) {
+  const std::string item = DocumentItem(EncodePath(path));
+  v1::ListItemsRequest request = client::ItemsRequest(follower_.log(), {}, package, item);
+  request.set_versions_max(kVersionsLookedAt);
+  request.set_with_payload(true);
+  std::vector<Document> versions;
+  const auto take = [&](const v1::ItemVersion& version) {
+    if (version.item() != item) return false;  // the shortest name comes first
+    if (version.kind() != v1::RECORD_KIND_PUT) {
+      versions.emplace_back();
+    } else if (Result<Document> document = DecodeDocument(version.payload()); document.ok()) {
+      document->received_us = document->ReceivedUs(version.time_us());
+      versions.push_back(*std::move(document));
+    }
+    return true;
+  };
+  RETURN_IF_ERROR(ReadLog([&](client::NodeStubs* node) {
+    versions.clear();
+    return client::ListItems(node, request, take);
+  }));
+  return versions;
+}
+
+Result<bool> Recorder::IsDamaged(const std::string& path, const Digest& sha256,
+                                 const FileFacts& facts) {
+  const auto known = known_.find(path);
+  if (known == known_.end() || known->second.sha256 == sha256 ||
+      !IsUntouched(known->second, facts)) {
+    return false;
+  }
+  ASSIGN_OR_RETURN(const std::vector<Document> versions, ReadVersions(known->second.package, path));
+  // An old content under a newer time is damage: the disk has lost a write.
+  return std::ranges::none_of(versions, [&](const Document& version) {
+    return version.sha256 == sha256 && version.mtime_ns == facts.mtime_ns;
+  });
+}
+
 // When the log got this content under this path; 0: its newest version has another content.
 Result<int64_t> Recorder::ReceivedBefore(const Document& document) {
   const auto known = known_.find(document.path);
@@ -220,7 +259,7 @@ Result<int64_t> Recorder::ReceivedBefore(const Document& document) {
   return received_us;
 }
 
-void Recorder::Put(const Document& document, int64_t ctime_ns, Batch* batch) const {
+void Recorder::Put(const Document& document, Batch* batch) const {
   const std::string package = PackageOf(document.path);
   const auto known = known_.find(document.path);
   if (known != known_.end() && known->second.package != package) {
@@ -229,7 +268,7 @@ void Recorder::Put(const Document& document, int64_t ctime_ns, Batch* batch) con
   *batch->request.add_drafts() =
       client::MakeDraft(v1::RECORD_KIND_PUT, package, DocumentItem(EncodePath(document.path)),
                         EncodeDocument(document));
-  batch->changes.emplace_back(document.path, KnownFrom(package, document, ctime_ns));
+  batch->changes.emplace_back(document.path, KnownFrom(package, document));
 }
 
 Result<Outcomes> Recorder::Record(const Tree& tree, Candidates* candidates,
@@ -246,15 +285,15 @@ Result<Outcomes> Recorder::Record(const Tree& tree, Candidates* candidates,
                    transfers_.Continue(tree, candidates, {admit, is_open}, &outcomes));
   Batch batch;
   for (auto& [document, facts] : arrived) {
-    const auto known = known_.find(document.path);
-    if (known != known_.end() && known->second.sha256 != document.sha256 &&
-        IsUntouched(known->second, facts)) {
+    ASSIGN_OR_RETURN(const bool damaged, IsDamaged(document.path, document.sha256, facts));
+    if (damaged) {
       outcomes.emplace_back(document.path, Status(Code::kCorrupt, Msg("the disk has damaged it")));
       continue;
     }
     ASSIGN_OR_RETURN(document.received_us, ReceivedBefore(document));
     document.source = source_;
-    Put(document, facts.ctime_ns, &batch);
+    document.ctime_ns = facts.ctime_ns;
+    Put(document, &batch);
     outcomes.emplace_back(document.path, Status());
   }
   if (!batch.changes.empty()) RETURN_IF_ERROR(Append(std::move(batch)));

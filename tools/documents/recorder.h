@@ -50,13 +50,17 @@ class Recorder {
   // another package, or compares it by a hash that its record lacks.
   bool IsOutdated(const std::string& path, const Known& known) const;
 
+  // Whether the disk has damaged a file that has this content now: it is not the log's, although
+  // the file IsUntouched. An earlier version that has come back is no damage.
+  Result<bool> IsDamaged(const std::string& path, const Digest& sha256, const FileFacts& facts);
+
   // Sends one slice of the ready `candidates`, and records the files of one slice that has arrived.
   // It takes a second or two. `is_open` says which files get Document::open.
   //
   // Returns the results of the files that are done with. kOk: it is recorded. kNotFound: it does
   // not exist any more. kUnavailable: it changed while it was read; try again. kIo, kInvalid: it
   // cannot be read, for example because of permissions or a bad disk, or because it is too large.
-  // kCorrupt: it is damaged (IsUntouched). kExists: another directory has another file under this
+  // kCorrupt: it is damaged (IsDamaged). kExists: another directory has another file under this
   // path. After an error, no file is done with.
   using IsOpenFn = std::function<bool(const std::string& path)>;
   Result<Outcomes> Record(const Tree& tree, Candidates* candidates, const IsOpenFn& is_open);
@@ -86,11 +90,13 @@ class Recorder {
   Status ReadLog(const std::function<Status(client::NodeStubs*)>& read);
   Status ForEachLiving(const v1::AsOf& as_of, const std::string& package, const std::string& prefix,
                        const std::function<Status(const v1::ItemVersion&)>& each);
+  // The newest versions of a document, the newest first. A deletion is a Document without a path.
+  Result<std::vector<Document>> ReadVersions(const std::string& package, const std::string& path);
   void Adopt(KnownFiles listed, const DiffersFn& differs);
   Status FindOtherDirectories();
   Result<std::optional<Document>> OfOtherDirectory(const std::string& path);
   Result<int64_t> ReceivedBefore(const Document& document);
-  void Put(const Document& document, int64_t ctime_ns, Batch* batch) const;
+  void Put(const Document& document, Batch* batch) const;
   Status Append(Batch batch);
 
   const std::string source_;

@@ -8,6 +8,9 @@ namespace {
 
 // After a start, the files that are plainly new go first.
 constexpr int64_t kRereadAfterStartNs = 5 * kSecondNs;
+// After a restore or `chown -R`, the moment must not stand still for hours.
+constexpr uint64_t kAwaitedBytes = uint64_t{256} << 20;
+constexpr int64_t kAwaitedNs = 8 * kSecondNs;
 
 }  // namespace
 
@@ -21,8 +24,17 @@ bool Rereader::IsSuspect(const std::string& path, const FileFacts& facts) const 
   return read == read_.end() || read->second != facts.ctime_ns;
 }
 
-void Rereader::Consider(const std::string& path, const FileFacts& facts, FoundBy by) {
-  if (IsSuspect(path, facts)) (by == FoundBy::kEvent ? first_ : later_).insert(path);
+bool Rereader::Consider(const std::string& path, const FileFacts& facts, bool written) {
+  if (!IsSuspect(path, facts)) return false;
+  if (first_.contains(path) || (reader_ && reads_first_ && path == path_)) return true;
+  const uint64_t bytes = first_bytes_ + facts.size + kOpenBytes;
+  if (!written && (bytes > kAwaitedBytes || PauseNs(bytes, bytes_per_s_) > kAwaitedNs)) {
+    later_.insert(path);
+    return false;
+  }
+  first_bytes_ = bytes;
+  first_.insert(path);
+  return true;
 }
 
 int64_t Rereader::due_ns() const {
@@ -30,12 +42,15 @@ int64_t Rereader::due_ns() const {
 }
 
 // False: the next file need not be read any more.
-bool Rereader::OpenNext(const Tree& tree) {
-  std::set<std::string>& queue = first_.empty() ? later_ : first_;
+bool Rereader::OpenNext(const Tree& tree, std::vector<std::string>* unreadable) {
+  reads_first_ = !first_.empty();
+  std::set<std::string>& queue = reads_first_ ? first_ : later_;
   path_ = std::move(queue.extract(queue.begin()).value());
   reader_.emplace(tree, path_);
-  if (!IsSuspect(path_, reader_->facts())) reader_.reset();
-  return reader_.has_value();
+  if (IsSuspect(path_, reader_->facts())) return true;
+  reader_.reset();
+  if (tree.OpenFile(path_).status().code() == Code::kIo) unreadable->push_back(path_);
+  return false;
 }
 
 std::vector<std::string> Rereader::Continue(const Tree& tree) {
@@ -45,7 +60,7 @@ std::vector<std::string> Rereader::Continue(const Tree& tree) {
   while (bytes < kSliceBytes && due_ns() != INT64_MAX) {
     if (!reader_) {
       bytes += kOpenBytes;
-      if (!OpenNext(tree)) continue;
+      if (!OpenNext(tree, &rewritten)) continue;
     }
     const Result<std::string> chunk = reader_->Next();
     if (chunk.ok() && !chunk->empty()) {
@@ -65,6 +80,7 @@ std::vector<std::string> Rereader::Continue(const Tree& tree) {
   }
   due_ns_ = MonoNs() + PauseNs(bytes, bytes_per_s_);
   if (due_ns() == INT64_MAX) {
+    first_bytes_ = 0;
     std::erase_if(read_, [this](const auto& file) { return !known_.contains(file.first); });
   }
   return rewritten;

@@ -26,10 +26,10 @@ class Rereader {
   // `known` outlives the rereader. `bytes_per_s` may be 0: no limit.
   Rereader(const KnownFiles* known, uint64_t bytes_per_s);
 
-  // Takes a file that looks as the log knows it, and queues it if its ctime is newer. Files of
-  // which an event has just told are read before those that a scan has found.
-  enum class FoundBy : uint8_t { kEvent, kScan };
-  void Consider(const std::string& path, const FileFacts& facts, FoundBy by);
+  // Takes a file that looks as the log knows it, and queues it if its ctime is newer. `written`: an
+  // event has told that it was written or moved. True: it is read first, and the moment must wait
+  // for that. This holds for written files, and for as many others as are read in a moment.
+  bool Consider(const std::string& path, const FileFacts& facts, bool written);
   // When Continue has something to do, by the steady clock.
   int64_t due_ns() const;
   // Reads the next slice if it is due. Returns the files whose content is not that of the log.
@@ -40,12 +40,14 @@ class Rereader {
 
  private:
   bool IsSuspect(const std::string& path, const FileFacts& facts) const;
-  bool OpenNext(const Tree& tree);
+  bool OpenNext(const Tree& tree, std::vector<std::string>* unreadable);
 
   const KnownFiles& known_;
   const uint64_t bytes_per_s_;
   int64_t due_ns_;
   std::set<std::string> first_, later_;
+  uint64_t first_bytes_ = 0;             // what has come into first_ since nothing was left to read
+  bool reads_first_ = false;             // path_ is from first_
   std::string path_;                     // the file that reader_ reads
   std::optional<ContentReader> reader_;  // unset: no file is being read
   std::map<std::string, int64_t> read_;  // the ctime with which each file was read here

@@ -197,8 +197,8 @@ class DocumentsSource::Capture {
   bool Differs(const std::string& path, const FileFacts& facts) const {
     const auto known = known_.find(path);
     return known == known_.end() || !IsAsKnown(known->second, facts) ||
-           recorder_.IsOutdated(path, known->second) || auditor_.differing.contains(path) ||
-           rewritten_.contains(path);
+           WentBack(known->second, facts) || recorder_.IsOutdated(path, known->second) ||
+           auditor_.differing.contains(path) || rewritten_.contains(path);
   }
 
   bool WasRecordedOpen(const std::string& path) const {
@@ -264,11 +264,10 @@ class DocumentsSource::Capture {
       candidates_.NoteScan(MonoNs());
     }
     for (const auto& [path, facts] : scan.files) {
-      if (Differs(path, facts) || WasRecordedOpen(path)) {
+      if (Differs(path, facts) || WasRecordedOpen(path) || rereader_.Consider(path, facts, false)) {
         candidates_.Add(path);
       } else {
         candidates_.Erase(path);
-        rereader_.Consider(path, facts, Rereader::FoundBy::kScan);
       }
     }
     for (const std::string& path : Vanished(known_, directory, scan)) {
@@ -291,6 +290,7 @@ class DocumentsSource::Capture {
       deletions_.CountAnew();
       count_anew_at_ns_ = began_ns + options_.reconcile_every_s * kSecondNs;
     }
+    rewritten_.merge(MayHaveGoneBack(tree, known_));
     const TreeScan scan = Scan(tree, "");
     std::erase_if(vanished_, [&](const auto& entry) {
       return !known_.contains(entry.first) || !HasVanished(entry.first, scan);
@@ -345,8 +345,8 @@ class DocumentsSource::Capture {
     const bool closed_since = WasRecordedOpen(path) && WriterOf(tree, path) == Writer::kNone;
     if (!Differs(path, *facts) && !closed_since) {
       unreadable_.erase(path);
-      rereader_.Consider(path, *facts, Rereader::FoundBy::kEvent);
-      return Verdict::kDrop;
+      const bool written = watcher_.WriterOf(path) != Writer::kUnknown;
+      return rereader_.Consider(path, *facts, written) ? Verdict::kWait : Verdict::kDrop;
     }
     if (!settling->IsStable(*facts, now, WallNs())) return Verdict::kWait;
     if (!settling->IsLongStable(now, WallNs()) && WriterOf(tree, path) != Writer::kNone) {
@@ -537,7 +537,7 @@ class DocumentsSource::Capture {
   Candidates candidates_{options_.settle_ms * kMsNs};
   Auditor auditor_{options_, source_->on_note, &recorder_, &candidates_, &facts_};
   Rereader rereader_{&known_, options_.audit_limit};
-  std::set<std::string> rewritten_;  // they look as in the log, but have another content
+  std::set<std::string> rewritten_;  // they look as in the log, but may have another content
   Hints hints_;
   std::map<std::string, int64_t> vanished_;  // when each was noticed, by the steady clock
   DeletionGate deletions_{&options_, &recorder_, &vanished_, source_->desk.get()};

@@ -115,6 +115,13 @@ class SourceCase : public ::testing::Test {
              LivingDocuments() == files;
     });
   }
+  // Appends the newest record of a file without a package again, with another ctime; 0: with none.
+  std::string PutWithCtime(const std::string& path, int64_t ctime_ns) {
+    Document document = *DecodeDocument(node_.Living().at("- document/" + path));
+    document.ctime_ns = ctime_ns;
+    node_.Put("-", "document/" + path, EncodeDocument(document));
+    return EncodeDocument(document);
+  }
   Result<std::vector<PlacedDocument>> List() {
     auto stubs = channels_.Get(node_.address());
     return ListDocuments(stubs.get(), "tebo", {}, {});

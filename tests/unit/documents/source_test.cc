@@ -483,8 +483,8 @@ TEST_F(SourceTest, AnAuditFindsWhatChangedUnseenAndRecordsItAgain) {
   Write("b", "1");
   Start();
   ASSERT_TRUE(CaughtUp(2));
-  const std::string before = node_.Living()["- document/b"];
   Stop();
+  const std::string before = PutWithCtime("b", 0);  // so that only an audit can find the change
   const auto time = fs::last_write_time(root_ / "b");
   Write("b", "2");
   fs::last_write_time(root_ / "b", time);
