@@ -75,6 +75,7 @@ class Reader final : public nlohmann::json_sax<nlohmann::json> {
     const bool hex = value.find_first_not_of("0123456789abcdef") == std::string::npos;
     if (key_ == "md5" && hex && value.size() == 32) document.md5 = value;
     if (key_ == "sha1" && hex && value.size() == 40) document.sha1 = value;
+    if (key_ == "left_by" && value.size() <= kNameBytesMax) document.left_by = value;
     if (int64_t time_us = 0; key_ == "received_us" && ReadNumber(value, &time_us)) {
       document.received_us = time_us;
     }
@@ -166,6 +167,10 @@ std::string EncodeDocument(const Document& document) {
     out += ",\"received_us\":\"" + std::to_string(document.received_us) + '"';
   }
   if (document.ctime_ns != 0) out += ",\"ctime_ns\":\"" + std::to_string(document.ctime_ns) + '"';
+  if (!document.left_by.empty()) {
+    out += ",\"left_by\":";
+    AppendJsonText(document.left_by, &out);
+  }
   return out + (document.open ? ",\"open\":true}" : "}");
 }
 

@@ -33,6 +33,9 @@ struct Document {
   // when an unchanged file is recorded again. 0: at the time of this record.
   int64_t received_us = 0;
   int64_t ctime_ns = 0;  // the file's ctime when it was read; 0: not known
+  // Another source had this path too, and has deleted its file. It wrote this record instead of a
+  // deletion.
+  std::string left_by = {};
 
   int64_t ReceivedUs(int64_t record_us) const { return received_us != 0 ? received_us : record_us; }
   uint64_t ChunkBytes(size_t number) const;  // the size of `chunks[number]`

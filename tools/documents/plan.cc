@@ -99,6 +99,16 @@ uint64_t CountMoved(const KnownFiles& known, const std::vector<std::string>& van
   return gone.size() - contents.size();
 }
 
+const Document* StillHeld(const std::vector<Document>& versions, std::set<std::string> others) {
+  for (const Document& version : versions) {
+    if (version.path.empty()) break;
+    // Only a directory's own record says that it has the file.
+    if (version.left_by.empty() && others.contains(version.source)) return &version;
+    others.erase(version.left_by);
+  }
+  return nullptr;
+}
+
 std::vector<std::string> FirstPaths(const std::vector<const std::set<std::string>*>& sets) {
   std::vector<std::string> paths;
   for (const std::set<std::string>* set : sets) {

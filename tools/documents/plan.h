@@ -80,6 +80,10 @@ std::set<std::string> Unmounted(std::set<std::string> mounts, const KnownFiles& 
 // name. This is slow if there are many files.
 uint64_t CountMoved(const KnownFiles& known, const std::vector<std::string>& vanished);
 
+// Returns the version that one of the directories `others` still has; null: none has. `versions`
+// are those of one path, the newest first. A deletion is a Document without a path.
+const Document* StillHeld(const std::vector<Document>& versions, std::set<std::string> others);
+
 // The first fifty paths of each set, percent-encoded. An alarm names them.
 std::vector<std::string> FirstPaths(const std::vector<const std::set<std::string>*>& sets);
 

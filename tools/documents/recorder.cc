@@ -300,11 +300,34 @@ Result<Outcomes> Recorder::Record(const Tree& tree, Candidates* candidates,
   return outcomes;
 }
 
+// If another directory still has this path, makes its version the newest one, and returns true.
+Result<bool> Recorder::LeaveToOther(const std::string& package, const std::string& path) {
+  if (others_.empty() || IsOwnFile(path)) return false;
+  ASSIGN_OR_RETURN(const std::vector<Document> before, ReadVersions(package, path));
+  const Document* const held = StillHeld(before, others_);
+  if (held == nullptr) return false;
+  Document kept = *held;
+  kept.left_by = source_;
+  Batch batch;
+  *batch.request.add_drafts() = client::MakeDraft(
+      v1::RECORD_KIND_PUT, package, DocumentItem(EncodePath(path)), EncodeDocument(kept));
+  RETURN_IF_ERROR(Append(std::move(batch)));
+  // The other directory may have left the path to this one at the same time.
+  ASSIGN_OR_RETURN(const std::vector<Document> after, ReadVersions(package, path));
+  return StillHeld(after, others_) != nullptr;
+}
+
 Status Recorder::Delete(const std::vector<std::string>& paths) {
+  RETURN_IF_ERROR(FindOtherDirectories());
   Batch batch;
   for (const std::string& path : paths) {
     const auto known = known_.find(path);
     if (known == known_.end()) continue;
+    ASSIGN_OR_RETURN(const bool stays, LeaveToOther(known->second.package, path));
+    if (stays) {
+      known_.erase(known);
+      continue;
+    }
     *batch.request.add_drafts() = DeletionOf(path, known->second);
     batch.changes.emplace_back(path, std::nullopt);
     if (batch.changes.size() == kAppendFiles) RETURN_IF_ERROR(Append(std::exchange(batch, {})));

@@ -65,7 +65,7 @@ class Recorder {
   using IsOpenFn = std::function<bool(const std::string& path)>;
   Result<Outcomes> Record(const Tree& tree, Candidates* candidates, const IsOpenFn& is_open);
   const Transfers& transfers() const { return transfers_; }
-  // Records that these known files were deleted.
+  // Records that these known files were deleted. A file that another directory still has stays.
   Status Delete(const std::vector<std::string>& paths);
 
   // Records an item that belongs to no package, such as the result of an audit.
@@ -95,6 +95,7 @@ class Recorder {
   void Adopt(KnownFiles listed, const DiffersFn& differs);
   Status FindOtherDirectories();
   Result<std::optional<Document>> OfOtherDirectory(const std::string& path);
+  Result<bool> LeaveToOther(const std::string& package, const std::string& path);
   Result<int64_t> ReceivedBefore(const Document& document);
   void Put(const Document& document, Batch* batch) const;
   Status Append(Batch batch);

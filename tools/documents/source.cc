@@ -427,6 +427,7 @@ class DocumentsSource::Capture {
     std::vector<std::string> paths;
     std::erase_if(vanished_, [&](const auto& entry) {
       const std::string& path = entry.first;
+      if (!known_.contains(path)) return true;  // a turn that failed has recorded its deletion
       const Status there = tree.Stat(path).status();
       const std::string link = there.ok() ? "" : tree.LinkOnTheWayTo(path);
       if (there.ok()) candidates_.Add(path);

@@ -39,5 +39,55 @@ TEST(Recorder, KeepsTheKnownMountsWhenTheLogCannotBeReadAgain) {
   EXPECT_THAT(recorder.mounts(), Contains("arsip"));
 }
 
+// Two directories have recorded an equal file.
+class TwoFoldersTest : public SourceCase {
+ protected:
+  void SetUp() override {
+    Write("bid", "equal");
+    for (const std::string name : {"first", "second"}) {
+      options_.name = name;
+      node_.Put("-", kProgressPrefix + options_.Source(), "{}");
+      Start();
+      ASSERT_TRUE(CaughtUp(1));
+      Stop();
+      Recorder& recorder = name == "first" ? first_ : second_;
+      recorder.on_waiting = [](const Status&) {};
+      ASSERT_TRUE(recorder.Load().ok());
+    }
+  }
+  std::string HolderAfterDeletionBy(Recorder* recorder) {
+    EXPECT_TRUE(recorder->Delete({"bid"}).ok());
+    EXPECT_TRUE(recorder->known().empty());
+    return LivingDocuments() == 0 ? "nobody" : List()->front().document.source;
+  }
+
+  const capture::Mapping rules_ = *capture::Mapping::Parse(kSourceMapping, "m");
+  Recorder first_{{node_.address()}, "", "documents/first", {}, &rules_, {}};
+  Recorder second_{{node_.address()}, "", "documents/second", {}, &rules_, {}};
+};
+
+TEST_F(TwoFoldersTest, TheFirstKeepsWhatTheSecondDeletes) {
+  EXPECT_EQ(HolderAfterDeletionBy(&second_), "documents/first");
+  EXPECT_EQ(HolderAfterDeletionBy(&first_), "nobody");
+}
+
+TEST_F(TwoFoldersTest, TheSecondKeepsWhatTheFirstDeletes) {
+  EXPECT_EQ(HolderAfterDeletionBy(&first_), "documents/second");
+  EXPECT_EQ(HolderAfterDeletionBy(&second_), "nobody");
+}
+
+TEST_F(TwoFoldersTest, ARetiredOneKeepsNothing) {
+  node_.Put("-", kRetiredPrefix + std::string("documents/first"), "{}");
+  EXPECT_EQ(HolderAfterDeletionBy(&second_), "nobody");
+}
+
+TEST(Recorder, NobodyHoldsAPathThatBothLeftOrThatWasDeleted) {
+  const Document of_a{.path = "p", .source = "a"}, of_b{.path = "p", .source = "b"};
+  const Document to_a{.path = "p", .source = "a", .left_by = "b"};
+  const Document to_b{.path = "p", .source = "b", .left_by = "a"};
+  EXPECT_EQ(StillHeld({to_a, to_b, of_b, of_a}, {"a"}), nullptr);
+  EXPECT_EQ(StillHeld({of_b, Document(), of_a}, {"a"}), nullptr);
+}
+
 }  // namespace
 }  // namespace kembar::documents
