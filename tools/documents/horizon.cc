@@ -55,13 +55,21 @@ int64_t Horizon::Advance(int64_t seen_us, int64_t now_ns, const Candidates& cand
     if (!target_ || candidates.HasOneOfFirst(target_->files.count())) return;
     if (target_->files.IsSearching(candidates) || std::ranges::any_of(vanished, is_earlier)) return;
     reached_us_ = target_->seen_us;
+    reached_ns_ = target_->seen_ns;
     target_.reset();
   };
   if (seen_us == 0) target_.reset();
   reach();
   if (target_ || seen_us == 0) return reached_us_;
-  target_ = Target{seen_us, now_ns, AwaitedFiles(candidates)};
+  target_ = Target{seen_us, seen_ns_, now_ns, AwaitedFiles(candidates)};
   reach();
+  return reached_us_;
+}
+
+int64_t Horizon::Moment(int64_t now_ns, int64_t wall_us) {
+  constexpr int64_t kJitterUs = 10'000;
+  const int64_t by_age_us = wall_us - (now_ns - reached_ns_) / 1'000;
+  if (reached_us_ != 0 && reached_us_ > by_age_us + kJitterUs) reached_us_ = by_age_us;
   return reached_us_;
 }
 

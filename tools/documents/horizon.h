@@ -55,6 +55,10 @@ class Horizon {
   int64_t Advance(int64_t seen_us, int64_t now_ns, const Candidates& candidates,
                   const Missed& vanished);
 
+  // Returns the moment that was reached, by the clock that shows `wall_us` at the steady time
+  // `now_ns`. If that clock was set back meanwhile, the moment goes back with it.
+  int64_t Moment(int64_t now_ns, int64_t wall_us);
+
   // Returns a steady time. If a file that was missed until then has a copy, that is in the log, so
   // its deletion may be recorded. A copy appears at most `settle_ns` after its file has vanished.
   int64_t AdvanceDeletions(int64_t settle_ns, const Candidates& candidates, const Missed& vanished);
@@ -65,7 +69,7 @@ class Horizon {
 
  private:
   struct Target {
-    int64_t seen_us;
+    int64_t seen_us, seen_ns;
     int64_t now_ns;
     AwaitedFiles files;
   };
@@ -75,7 +79,7 @@ class Horizon {
   };
   int64_t seen_ns_ = 0;
   std::optional<Target> target_;
-  int64_t reached_us_ = 0;
+  int64_t reached_us_ = 0, reached_ns_ = 0;
   std::optional<Deletions> deletions_;
   int64_t deletable_ns_ = 0;
   std::string waits_for_;

@@ -284,8 +284,8 @@ class DocumentsSource::Capture {
   Status Reconcile(const Tree& tree) {
     RETURN_IF_ERROR(watcher_.Reset());
     Publish("reconciling");
-    const int64_t began_ns = scan_began_ns_ = MonoNs();
     scan_began_us_ = WallUs();
+    const int64_t began_ns = scan_began_ns_ = MonoNs();
     if (vanished_.empty() && (!facts_.remote || began_ns >= count_anew_at_ns_)) {
       deletions_.CountAnew();
       count_anew_at_ns_ = began_ns + options_.reconcile_every_s * kSecondNs;
@@ -511,6 +511,8 @@ class DocumentsSource::Capture {
 
   void Publish(const char* state) {
     facts_.state = state;
+    const int64_t now_ns = MonoNs();
+    facts_.captured_us = horizon_.Moment(now_ns, WallUs());
     facts_.files = known_.size();
     facts_.pending = candidates_.size();
     facts_.upload = recorder_.transfers().totals();

@@ -114,6 +114,15 @@ TEST_F(FollowingTest, ADeletionDoesNotWaitForAFileThatIsWrittenOnAndOn) {
   EXPECT_TRUE(files_.HasCalmOneOfFirst(1)) << "it was only a slow conversion";
 }
 
+TEST(Horizon, TheMomentGoesBackWithTheClock) {
+  Candidates files(0);
+  Horizon horizon;
+  horizon.Follow(kSecondNs, &files);
+  ASSERT_EQ(horizon.Advance(100'000'000, kSecondNs, files, {}), 100'000'000);
+  EXPECT_EQ(horizon.Moment(41 * kSecondNs, 900'000'000), 100'000'000);
+  EXPECT_EQ(horizon.Moment(41 * kSecondNs, 110'000'000), 70'000'000);
+}
+
 using MovedInScanTest = SourceCase;
 
 TEST_F(MovedInScanTest, ASecondLookFindsTheFile) {
