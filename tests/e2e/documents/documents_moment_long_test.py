@@ -1,0 +1,104 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""A moment has its files, also if they are moved or converted on a thin line, and after a clock was ahead."""
+import datetime
+import itertools
+import os
+import time
+
+from chaos_faults import FAKETIME
+from cluster import main, wait_for
+from documents_case import DocumentsCase, read
+
+MIB = 1 << 20
+THIN = 'canary_every_s = 2\nupload_limit = "512KiB"'
+
+
+class Moment(DocumentsCase):
+    def setUp(self):
+        super().setUp()
+        self.cluster = self.start_cluster("tebo", "jambi")
+        self.first = self.write("paket/1/a.pdf", b"pertama")
+        self.agent = self.start_agent(self.cluster, THIN)
+        self.wait_moment(time.time())
+
+    def wait_moment(self, after, meanwhile=lambda: None):
+        def passed():
+            meanwhile()
+            until = self.cluster.status()["safe_until"]
+            return until and datetime.datetime.fromisoformat(until).timestamp() > after
+
+        wait_for("the moment", passed, 120)
+
+    def check_waiting_bid(self, change):
+        """`change` takes a bid that is on its way, and returns what it has left as paket/2/b.rhs."""
+        self.agent.terminate()
+        path = self.write("paket/2/masuk/b.rhs", self.content(12 * MIB))
+        accepted = time.time()
+        self.agent.start()
+        wait_for("its first chunks", lambda: (self.agent.documents("bytes_sent_total") or 0) >= 2 * MIB)
+        content = change(path)
+        self.wait_moment(accepted)
+        target, _ = self.restore_documents(self.cluster, "--at", "jambi")
+        self.assertTrue(read(os.path.join(target, "paket/2/b.rhs")) == content)
+
+    def test_a_waiting_bid_is_moved(self):
+        def move(path):
+            content = read(path)
+            os.rename(path, os.path.join(self.uploads, "paket/2/b.rhs"))
+            return content
+
+        self.check_waiting_bid(move)
+
+    def test_a_waiting_bid_is_converted(self):
+        def convert(path):
+            converted = self.write("paket/2/b.rhs", read(path)[::-1])
+            os.remove(path)
+            return read(converted)
+
+        self.check_waiting_bid(convert)
+
+    def test_a_recorded_bid_is_deleted_after_its_copy_is_recorded(self):
+        self.write("paket/1/a.zip", self.content(22 * MIB))
+        os.remove(self.first)
+        self.identical(self.cluster, 180)
+        items = [one["item"] for one in self.cluster.records() if one["package"] == "paket/1"]
+        self.assertEqual([os.path.basename(item) for item in items], ["a.pdf", "a.zip", "a.pdf"])
+
+    def test_temporary_files_do_not_stop_the_moment(self):
+        numbers, files = itertools.count(), []
+
+        def overlap():
+            files.append(open(os.path.join(self.uploads, f"sementara{next(numbers)}"), "wb", buffering=0))
+            self.addCleanup(files[-1].close)
+            files[-1].write(b"x")
+            if len(files) > 2:
+                os.remove(files[0].name)
+                files.pop(0).close()
+
+        overlap()
+        self.wait_moment(time.time() + 2, overlap)
+
+    def test_a_time_after_a_clock_was_ahead(self):
+        def restart(env):
+            self.cluster["tebo"].terminate()
+            self.cluster["tebo"].start(env=env)
+
+        restart({"LD_PRELOAD": FAKETIME, "FAKETIME": "+7h", "FAKETIME_DONT_FAKE_MONOTONIC": "1",
+                 "ASAN_OPTIONS": "verify_asan_link_order=0"})
+        self.write("paket/1/a.pdf", b"pengganti")
+        self.identical(self.cluster)
+        restart(None)
+        self.write("paket/2/a.pdf", b"lain")
+        self.identical(self.cluster)
+        then = datetime.datetime.now(datetime.timezone.utc).isoformat()
+        self.write("paket/1/a.pdf", b"terlambat")
+        self.identical(self.cluster)
+        target = self.path("paket")
+        os.mkdir(target)
+        self.cluster.ctl("--yes", "restore", "package", "paket/1", "--as-of", then, "--dir", target)
+        self.assertEqual(read(os.path.join(target, "paket/1/a.pdf")), b"pengganti")
+
+
+if __name__ == "__main__":
+    main()
