@@ -18,7 +18,7 @@ namespace {
 constexpr size_t kRebuildBytes = size_t{4} << 20;  // how many bytes of records are read at once
 constexpr uint64_t kRecordsBetweenReports = 1'000'000;
 // If this changes, the index is rebuilt from the log.
-constexpr char kIndexFormat[] = "9";
+constexpr char kIndexFormat[] = "10";
 // The index gets 1/kIndexPart of the memory for writes.
 constexpr size_t kIndexPart = 4;
 

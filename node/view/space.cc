@@ -11,6 +11,7 @@
 #include "replicator/log/record_time.h"
 #include "replicator/schema/document.h"
 #include "replicator/schema/items.h"
+#include "replicator/schema/other_data.h"
 
 namespace kembar {
 namespace {
@@ -51,7 +52,8 @@ Status SpaceTally::Add(const RecordView& record, size_t frame_bytes) {
   const int64_t time_us = RecordTime(record);
   Origin& origin = EntryNamed(&sources_, record.source);
   if (origin.began_us == 0) origin.began_us = time_us;
-  const std::string_view item = record.item;
+  // The name of other data says nothing.
+  const std::string_view item = IsOtherData(record.package, record.item) ? "" : record.item;
   if (item.starts_with(kRowPrefix)) {
     origin.has_rows = true;
     const std::string_view table = item.substr(0, item.find('/', std::strlen(kRowPrefix)));

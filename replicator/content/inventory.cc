@@ -14,6 +14,7 @@
 #include "replicator/log/items.h"
 #include "replicator/log/record_time.h"
 #include "replicator/schema/items.h"
+#include "replicator/schema/other_data.h"
 
 namespace kembar {
 namespace {
@@ -139,6 +140,7 @@ class InventoryReader {
     if (package.gone || (had_rows_ && !captured_ && package.items == 0)) return true;
     if (!had_namesake_) return false;
     ASSIGN_OR_RETURN(const Record titled, RecordOrEmpty(titled_by_));
+    if (!IsRowItem(titled.item)) return false;
     if (NameOfDeletion(package.package, titled.item) != kDeletedNamesakeItem) return false;
     ASSIGN_OR_RETURN(const ItemVersion own,
                      FindItem(store_, scope_.log, scope_.as_of, package.package, titled.item));

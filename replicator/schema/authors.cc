@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "replicator/schema/items.h"
+#include "replicator/schema/other_data.h"
 #include "replicator/schema/release_order.h"
 #include "replicator/schema/writer.h"
 
@@ -28,19 +29,23 @@ constexpr Words kWhoPerson("a person");
 constexpr Words kWhoReporter("a person, a drill or an archive");
 constexpr Words kWhoBringsData("a capture, an import, a person or another program");
 
+// A capture puts only rows and documents into packages, so only their rules hold `anywhere`.
+// An index knows what counts. So a table that lets more count needs a new format of the index, too.
 std::vector<ItemRule> RulesOfData() {
   return {{.name = "rows",
-           .prefixes = {kRowPrefix, kTablePrefix, kSequencePrefix, kLargeObjectPrefix,
-                        kPayloadPartPrefix},
+           .prefixes = {kRowPrefix},
            .authors = kByDatabase | kByRepeater,
            .who = kWhoDatabase,
            .anywhere = true},
+          {.name = "other parts of a database",
+           .prefixes = {kTablePrefix, kSequencePrefix, kLargeObjectPrefix, kPayloadPartPrefix},
+           .authors = kByDatabase | kByRepeater,
+           .who = kWhoDatabase},
           {.name = "transactions",
            .prefixes = {kTransactionPrefix, kTransactionPartPrefix},
            .authors = kByDatabase | kByRepeater,
            .who = kWhoCapture,
-           .about = About::kRest,
-           .anywhere = true},
+           .about = About::kRest},
           {.name = "attachments",
            .prefixes = {kAttachmentPrefix},
            .authors = kByDatabase | kByRepeater,
@@ -48,8 +53,7 @@ std::vector<ItemRule> RulesOfData() {
           {.name = "SQL of the schema",
            .prefixes = {kSchemaPrefix},
            .authors = kByDatabase,
-           .who = kWhoDatabase,
-           .anywhere = true},
+           .who = kWhoDatabase},
           // A path that is too long has only its hash in the name.
           {.name = "files of contracts",
            .prefixes = {"document/manual/", "document/~"},
@@ -186,11 +190,13 @@ std::vector<ItemRule> RulesOfOrdersAndReports() {
       {.name = "other items", .prefixes = {}, .authors = kByAnybody, .needs = WriteNeeds::kAppend}};
 }
 
-// "row/" begins a row only if SCHEMA.TABLE and a key follow.
-bool OnlyLooksLikeRow(std::string_view item) {
-  if (!item.starts_with(kRowPrefix)) return false;
-  const size_t slash = item.find('/', sizeof kRowPrefix - 1);
-  return slash == item.npos || item.find('.') > slash;
+// These three prefixes mean something only before the name of a table. The others are claimed
+// whole, because released programs take what a node lists under them: any "transaction/…" outside
+// packages would be a marker for them.
+bool LacksItsTableName(std::string_view item) {
+  if (item.starts_with(kRowPrefix)) return !IsRowItem(item);
+  return (item.starts_with(kTablePrefix) || item.starts_with(kSequencePrefix)) &&
+         !HasFormOfTableName(item.substr(item.find('/') + 1));
 }
 
 // Whether `part` is one or more whole parts of `path`.
@@ -309,7 +315,7 @@ const ItemRule& RuleOf(std::string_view package, std::string_view item) {
   const std::span<const ItemRule> rules = ItemRules();
   const bool outside = package == kOutsidePackages;
   const ItemRule& other = rules[rules.size() - (outside ? 1 : 2)];
-  if (OnlyLooksLikeRow(item)) return other;
+  if (LacksItsTableName(item)) return other;
   for (const ItemRule& rule : rules) {
     if (!outside && !rule.anywhere) continue;
     for (const std::string_view prefix : rule.prefixes) {

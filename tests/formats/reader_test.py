@@ -124,6 +124,20 @@ class ReaderTest(ClusterTest):
         self.assertEqual(json_lines(self.path("out/rows/s.t.jsonl")), [{"a": "1"}])
         self.assertIn("no transaction is whole", read_export(export, "--to", self.path("early"), "--as-of", 1).err)
 
+    def test_items_of_a_program_are_no_part_of_the_database(self):
+        row = b'{"a":"1"}'
+        parts = f"payload-part/{hashlib.sha256(row).hexdigest()}/"
+        own = [(item, b"lunas", "p/1", "keuangan")
+               for item in (parts + "0", "table/s.t", "large-object/7/0", "schema/pre-data", "row/no. 7/1")]
+        own.append(("sequence/1", b"lunas", "-", "keuangan"))
+        export = self.make_export((parts + "0", row), ("row/s.t/", parts.encode() + b"1"), *own, MARKER)
+        done = read_export(export, "--to", self.path("out"))
+        self.assertEqual(done.code, 0, str(done))
+        self.assertCountEqual(os.listdir(self.path("out")), ["rows", "items.jsonl"])
+        self.assertEqual(json_lines(self.path("out/rows/s.t.jsonl")), [{"a": "1"}], "its key is an empty text")
+        self.assertCountEqual([one["item"] for one in json_lines(self.path("out/items.jsonl"))],
+                              [one[0] for one in own])
+
     def test_paths_stay_in_the_directory_and_text_stays_text(self):
         outside = self.path("outside")
         paths = ["../../outside", outside, "%2E%2E/%2E%2E/outside", "..%2F..%2Foutside", "a%00", "a//b", "\x1b[2J/.."]

@@ -10,6 +10,7 @@
 #include "replicator/log/record_time.h"
 #include "replicator/schema/document.h"
 #include "replicator/schema/items.h"
+#include "replicator/schema/other_data.h"
 #include "tools/capture/facts.h"
 #include "tools/client/ignored.h"
 
@@ -73,7 +74,7 @@ std::vector<std::string> Judge::Prefixes() const {
 
 void Judge::Know(const v1::ItemVersion& version) {
   const std::string& item = version.item();
-  if (version.kind() != v1::RECORD_KIND_PUT) return;
+  if (version.kind() != v1::RECORD_KIND_PUT || IsOtherData(version.package(), item)) return;
   if (const std::string_view table = TableOfItem(item); !table.empty()) {
     ledger_.Know({item, version.package(), table, ContentNumber(version.payload_sha256())});
   } else if (item.starts_with(kTablePrefix)) {
@@ -161,6 +162,7 @@ void Judge::TakeTable(const v1::Record& record, const std::string& table) {
 
 void Judge::TakeOfDatabase(const v1::Record& record) {
   const std::string& item = record.item();
+  if (IsOtherData(record.package(), item)) return;
   if (const std::string_view table = TableOfItem(item); !table.empty()) {
     if (record.kind() == v1::RECORD_KIND_PUT) {
       const uint32_t content = ContentNumber(AsBytes(Sha256({record.payload()})));

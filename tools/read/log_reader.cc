@@ -6,6 +6,7 @@
 
 #include "replicator/log/record.h"
 #include "replicator/log/record_time.h"
+#include "replicator/schema/other_data.h"
 #include "tools/capture/row.h"
 #include "tools/client/ignored.h"
 #include "tools/client/losses.h"
@@ -125,7 +126,7 @@ Status LogReader::Watch(uint64_t from, const client::Deadline& deadline,
   Result<bool> more = true;
   const auto take = [&](const v1::Record& record) {
     Version version = VersionOf(record, RecordTime(record));
-    if (!client::IsCountedItem(record)) {
+    if (!client::IsCountedItem(record) || IsOtherData(record.package(), record.item())) {
       version = {.index = version.index, .time_us = version.time_us};
     }
     version.source = record.source();
@@ -144,6 +145,7 @@ bool LogReader::IsLost(const std::string& package, const std::string& item) cons
 
 Status LogReader::MakeWhole(Version* version) {
   if (!capture::IsReference(version->payload)) return {};
+  if (IsOtherData(version->package, version->item)) return {};  // its payload may be any text
   const auto get = [&](const std::string& item) -> Result<std::string> {
     ASSIGN_OR_RETURN(std::optional<Version> part, Get(kNoPackage, item, AtIndex(version->index)));
     if (part) return std::move(part->payload);

@@ -80,8 +80,8 @@ class LogReader {
     return client::FindNeeds(node_.get(), log_, as_of, packages);
   }
   // Passes the records from index `from` on to `each` as they are committed, until `deadline`, or
-  // until `each` returns false or an error. Control records, and records that do not
-  // count, are passed without an item.
+  // until `each` returns false or an error. Control records, records that do not count, and other
+  // data (replicator/schema/other_data.h) are passed without an item.
   Status Watch(uint64_t from, const client::Deadline& deadline,
                const std::function<Result<bool>(const Version&)>& each);
 

@@ -22,8 +22,9 @@ from urllib.parse import unquote_to_bytes
 PUT, DELETE = 1, 2
 CHUNK_BYTES_MAX = 1 << 20
 FRAME_BYTES_MAX = 17 << 20
-ROW = re.compile(r"row/[^/.]+\.[^/.]+/.+")
-BESIDE_ROWS = ("table/", "schema/", "sequence/", "large-object/", "payload-part/", "transaction/")
+TABLE = r"{0}\.{0}".format(r"[-%\w\x80-\U0010ffff]+")
+ROW = f"row/{TABLE}/.*"
+BESIDE_ROWS = f"(?:table|sequence)/{TABLE}|(?:large-object|payload-part)/.*"
 
 # Who may write what (security.md). The first line that fits an item decides. It has the item's name, whether it holds
 # in packages too, and the sources from which the item counts. {} stands for the group in the name.
@@ -32,11 +33,11 @@ PEOPLE = f"(?:import/)?(?:{PERSON})"
 AGAIN = PEOPLE + "|quarantine/.*"
 CAPTURE, ITS_AGENT = "(?=postgres/|documents/){}", "agent/(?:.*/)?{}(?:/.*)?"
 AUTHORS = (
-    (r"row/[^/]*\.[^/]*/.*", True, "postgres/.*|documents/.*|" + AGAIN),
-    (r"(?:table|sequence|large-object|payload-part)/.*", True, "postgres/.*|" + AGAIN),
-    (r"transaction(?:-part)?/(.*)", True, "(?=postgres/){}|" + AGAIN),
+    (ROW, True, "postgres/.*|documents/.*|" + AGAIN),
+    (BESIDE_ROWS, False, "postgres/.*|" + AGAIN),
+    (r"transaction(?:-part)?/(.*)", False, "(?=postgres/){}|" + AGAIN),
     (r"attachment/.*", False, "postgres/.*|" + AGAIN),
-    (r"schema/.*", True, "postgres/.*"),
+    (r"schema/.*", False, "postgres/.*"),
     (r"document/(?:manual/|~).*", True, "documents/.*|import/(?!kembarctl/).*|manual/.*|" + AGAIN),
     (r"document/.*", True, "documents/.*|" + AGAIN),
     (r"(?:source|mapping|mounts|audit)/(.*)", False, f"{CAPTURE}|{AGAIN}"),
@@ -297,7 +298,8 @@ class Export:
         parts = re.fullmatch(rb"(payload-part/([0-9a-f]{64})/)\d+", record.payload)
         if not parts:
             return record.payload
-        found = {int(part.item.split("/")[2]): part.payload for part in self.puts(parts.group(1).decode())}
+        found = {int(part.item.split("/")[2]): part.payload for part in self.puts(parts.group(1).decode())
+                 if of_the_database(part)}
         whole = b"".join(found[number] for number in sorted(found))
         if hashlib.sha256(whole).hexdigest() != parts.group(2).decode():
             raise Damage("a part of its payload is missing or damaged")
@@ -322,7 +324,8 @@ def named(record: Record) -> str:
 
 def of_the_database(record: Record) -> bool:
     """People may append items with similar names. Those are no part of the database."""
-    return bool(ROW.fullmatch(record.item)) or record.package == "-" and record.item.startswith(BESIDE_ROWS)
+    names = f"{ROW}|{BESIDE_ROWS}|(?:schema|transaction)/.*" if record.package == "-" else ROW
+    return bool(re.fullmatch(names, record.item, re.S))
 
 
 @contextmanager

@@ -8,6 +8,7 @@
 #include "node/service/language.h"
 #include "replicator/health/incident_alarms.h"
 #include "replicator/log/record.h"
+#include "replicator/schema/other_data.h"
 #include "tools/client/incident_book.h"
 #include "tools/incidents/inquiry.h"
 #include "tools/read/log_reader.h"
@@ -38,8 +39,8 @@ Result<Msg> LeftOutAfter(const client::LogHandle& handle, uint64_t index) {
   uint64_t rows = 0, files = 0;
   std::set<std::string> packages;
   const auto count = [&](const restore::Version& version) {
-    if (version.index <= index || version.item.starts_with("row/kembar.") ||
-        version.item.starts_with("document/.kembar-")) {
+    if (version.index <= index || IsOtherData(version.package, version.item) ||
+        version.item.starts_with("row/kembar.") || version.item.starts_with("document/.kembar-")) {
       return Status::Ok();
     }
     ++(IsDocument(version.item) ? files : rows);

@@ -5,7 +5,9 @@
 #include <utility>
 
 #include "replicator/log/record.h"
+#include "replicator/schema/other_data.h"
 #include "tools/capture/row.h"
+#include "tools/client/ignored.h"
 #include "tools/client/reader.h"
 #include "tools/restore/deleted_along.h"
 
@@ -39,6 +41,7 @@ Status ReadAround(client::NodeStubs* node, const std::string& log_name, restore:
   request.set_from(std::min(own, near));
   Status failed;
   const auto take = [&](const v1::Record& record) {
+    if (!client::IsCountedItem(record) || IsOtherData(record.package(), record.item())) return true;
     const bool late =
         record.index() > last.index && record.time_us() > last.time_us + kStepsApartUs;
     if (record.item() == kTransactionPrefix + source) {

@@ -12,6 +12,7 @@
 #include "replicator/base/escape.h"
 #include "replicator/log/record.h"
 #include "replicator/schema/attachment.h"
+#include "replicator/schema/other_data.h"
 #include "replicator/schema/percent.h"
 #include "replicator/text/texts.h"
 #include "tools/capture/mapping.h"
@@ -126,7 +127,7 @@ class PastReader {
     std::vector<restore::ItemChange> changes;
     std::map<uint64_t, std::string> deleted;
     for (const auto& [item, versions] : items) {
-      if (!IsDocument(item) && !item.starts_with(kRowPrefix)) continue;
+      if (!IsDocument(item) && !IsRowItem(item)) continue;
       if (versions.front().deleted) deleted[versions.front().index] = item;
       for (const Version& version : versions) {
         if (!version.deleted) changes.push_back({item, version.index, version.time_us, false});
@@ -298,7 +299,7 @@ class WantedFinder {
  private:
   Status AddOwn(const std::string& item) {
     if (IsDocument(item)) documents_.try_emplace(item);
-    if (item.starts_with(kRowPrefix) && wanted_.captured) AddRow(item, own_.at(item));
+    if (IsRowItem(item) && wanted_.captured) AddRow(item, own_.at(item));
     return {};
   }
 

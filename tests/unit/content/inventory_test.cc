@@ -123,6 +123,13 @@ TEST_F(InventoryTest, CallsAPackageDeletedWhateverItLeavesBehind) {
   EXPECT_EQ(state("paket/5"), PackageState::kDeleted) << "nothing is left";
 }
 
+TEST_F(InventoryTest, AnItemThatOnlyLooksLikeItsRowDeletesNoPackage) {
+  Put("paket/4", "row/s.paket/4");
+  Put("paket/4", "row/4", "Jalan");
+  Delete("paket/4", "row/4");
+  EXPECT_EQ(FindPackage(store_, Now(), "paket/4")->state, PackageState::kComplete);
+}
+
 TEST_F(InventoryTest, TakesTheLatestTitleByIndexWhateverTheItem) {
   Put("p", "z", "old");
   Put("p", "a", "new");

@@ -108,6 +108,15 @@ TEST(FrozenBytes, TheLogAndItsIndex) {
     ASSERT_OK(store->SavePeer("jambi", {"other", 12, "jambi.go.id"}));
   }
   ExpectFrozen(std::string("log-") + kLogFormat, AllKeysOf(options.dir));
+  // The index also depends on the table of authors. The last two of these records are ignored.
+  const LogWrite of_program =
+      TestLog("own").Append({Control(RecordKind::kEpochStart, Reign("tebo")),
+                             From("keuangan", 1, Put("paket/1", "transaction/17")),
+                             From("keuangan", 2, Put("paket/1", "table/s.t")),
+                             From("keuangan", 3, Put("-", "sequence/1")),
+                             From("keuangan", 4, Put("paket/1", "row/s.t/1")),
+                             From("keuangan", 5, Put("-", "transaction/17"))});
+  ASSERT_OK(MustOpen(options)->Write({&of_program, 1}));
   std::string index_format;
   Tamper(options.dir + "/index", [&](rocksdb::DB* db, const auto& family) {
     EXPECT_TRUE(db->Get({}, family("positions"), keys::NodeKey("format"), &index_format).ok());

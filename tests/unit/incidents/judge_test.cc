@@ -83,6 +83,15 @@ TEST_F(JudgeTest, ALossThatLastsIsAnIncident) {
   EXPECT_EQ(Newest().loss.lost, 600U);
 }
 
+TEST_F(JudgeTest, ItemsThatOnlyLookLikeRowsAreNoTable) {
+  for (const bool put : {true, false}) {
+    for (int n = 0; n < 600; ++n) Append("row/kas/" + std::to_string(n), "", put, false);
+    Commit();
+    Pass(12);
+  }
+  EXPECT_TRUE(judge_.findings().empty());
+}
+
 TEST_F(JudgeTest, ATableThatIsFilledAgainWithinTenSecondsIsNone) {
   Rows(0, 600, "");
   Commit();

@@ -16,6 +16,7 @@
 #include <sstream>
 
 #include "replicator/schema/incident.h"
+#include "replicator/schema/other_data.h"
 
 namespace kembar {
 namespace {
@@ -137,12 +138,37 @@ TEST_F(AuthorsTest, EachKindOfItemHasARow) {
     const std::string text = TextOfTree(file.path().string());
     for (std::sregex_iterator at(text.begin(), text.end(), constant), end; at != end; ++at) {
       const std::string name = (*at)[3];
-      const std::string item = name.ends_with('/') ? name + "a.b/c" : name;
+      const std::string item =
+          name.ends_with('/') ? name + (name == kRowPrefix ? "a.b/c" : "a.b") : name;
       EXPECT_FALSE(RuleOf("-", item).prefixes.empty()) << name << " has no row in authors.cc";
       ++kinds;
     }
   }
   EXPECT_GE(kinds, 36U);
+}
+
+TEST_F(AuthorsTest, InAPackageOnlyRowsAndDocumentsAreClaimed) {
+  for (const AuthorsLine& line : items_) {
+    const std::string& item = line[2];
+    const bool claimed = ParseItem(item).kind == ItemKind::kRow || IsDocument(item);
+    EXPECT_EQ(CountsFrom("keuangan", "paket/1", item), !claimed) << item;
+    EXPECT_EQ(IsOtherData("paket/1", item), !claimed) << item;
+  }
+}
+
+TEST_F(AuthorsTest, EachNameThatATableCanHaveIsClaimed) {
+  for (int byte = 0; byte < 256; ++byte) {
+    const TableName table{std::string(1, static_cast<char>(byte)), "é"};
+    for (const std::string& item : {RowPrefix(table), TableItem(table), SequenceItem(table)}) {
+      EXPECT_FALSE(CountsFrom("keuangan", "-", item)) << item;
+      EXPECT_FALSE(IsOtherData("-", item)) << item;
+    }
+  }
+  for (const char* item :
+       {"row/", "row/a.b", "row/.b/1", "row/a./1", "row/no. 7/1", "table/a.b/c"}) {
+    EXPECT_EQ(ParseItem(item).kind, ItemKind::kOther) << item;
+    EXPECT_TRUE(CountsFrom("keuangan", "-", item)) << item;
+  }
 }
 
 TEST_F(AuthorsTest, NothingGainsAuthorityWhenItIsAppendedAgain) {

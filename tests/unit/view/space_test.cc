@@ -21,8 +21,9 @@ class SpaceTallyTest : public ::testing::Test {
   static constexpr uint64_t kRecord = 1'000;  // what each record of this test takes
 
   void Add(int64_t day, const std::string& source, const std::string& item,
-           const std::string& payload = "") {
+           const std::string& payload = "", const std::string& package = "-") {
     RecordView record;
+    record.package = package;
     record.time_us = day * kDayUs;
     record.source = source;
     record.item = item;
@@ -89,6 +90,13 @@ TEST_F(SpaceTallyTest, TablesHaveAllTheirVersionsAndGrowAfterTheFirstCopy) {
   EXPECT_EQ(ADay("public.paket"), 0U);
   EXPECT_EQ(ADay("public.akses log"), kRecord);
   EXPECT_EQ(Size("other records"), 2 * kRecord);
+}
+
+TEST_F(SpaceTallyTest, OtherDataOfAPackageIsNoPartOfTheDatabase) {
+  for (const char* item : {"large-object/7/0", "row/17", "payload-part/1"}) {
+    Add(90, "keuangan", item, "", "paket/1");
+  }
+  EXPECT_EQ(Size("other records"), 3 * kRecord);
 }
 
 TEST_F(SpaceTallyTest, RecordsOfALargeLogCountAsTheyAreCompressed) {

@@ -8,6 +8,7 @@
 #include "node/service/clock.h"
 #include "node/service/log.h"
 #include "replicator/health/incident_alarms.h"
+#include "replicator/schema/other_data.h"
 #include "tools/agent/incident_watcher.h"
 #include "tools/agent/postgres/session.h"
 #include "tools/client/incident_book.h"
@@ -42,6 +43,7 @@ Result<LackingRows> FindLackingRows(const incidents::Inquiry& inquiry, const Pos
   LogWarning("source={} the database cannot be compared with the log: {}", config.Source(),
              report.status().ToString());
   RETURN_IF_ERROR(log.List({.item_prefix = kRowPrefix}, [&lacking](const restore::Version& row) {
+    if (!IsRowItem(row.item)) return Status::Ok();
     ++lacking.rows;
     lacking.packages.insert(row.package);
     return Status::Ok();
