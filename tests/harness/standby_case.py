@@ -10,12 +10,12 @@ STANDBY = "siaga"
 
 
 class StandbyCase(PgTest):
-    def follow(self, source, standby, schema):
+    def follow(self, source, standby, schema, mapping=""):
         self.source, self.standby = source, standby
         source.create_database(DATABASE)
         source.sql(DATABASE, schema)
         self.cluster = self.start_cluster("tebo", "jambi")
-        self.agent = self.start_agent(self.cluster, source, mapping="")
+        self.agent = self.start_agent(self.cluster, source, mapping=mapping)
         self.wait_captured(self.agent)
         self.sink = SinkAgent("siaga", os.path.join(self.folder, "sink"))
         self.agents.append(self.sink)

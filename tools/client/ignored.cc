@@ -80,14 +80,15 @@ std::vector<v1::Record> IgnoredRecords::list() const {
   return all;
 }
 
-Status AskForIgnored(NodeStubs* node, const std::string& log, IgnoredRecords* ignored) {
+Status ForEachIgnored(NodeStubs* node, const std::string& log, const v1::AsOf& as_of,
+                      const std::function<void(const v1::Record&)>& each) {
   // An older node does not know the question, and finds no item with this name.
-  v1::ListItemsRequest request = ItemsRequest(log, {}, kNoPackage, kIgnoredItem);
+  v1::ListItemsRequest request = ItemsRequest(log, as_of, kNoPackage, kIgnoredItem);
   request.set_ignored(true);
   request.set_past_damage(true);
   return ReadStream(node->tender, &v1::Tender::Stub::ListItems, request,
-                    [ignored](const v1::ListItemsResponse& answer) {
-                      for (const v1::Record& record : answer.ignored()) ignored->Add(record);
+                    [&each](const v1::ListItemsResponse& answer) {
+                      for (const v1::Record& record : answer.ignored()) each(record);
                       return true;
                     });
 }

@@ -9,6 +9,7 @@
 // Thread-safety: OlderListing is used by one thread, and the rest by any.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <mutex>
 #include <optional>
@@ -35,8 +36,10 @@ class IgnoredRecords {
   std::map<uint64_t, v1::Record> records_;
 };
 
-// Adds all records of the log that this node ignores. An older node names none.
-Status AskForIgnored(NodeStubs* node, const std::string& log, IgnoredRecords* ignored);
+// Gives all records of the log that this node ignores, without their payloads. A damaged one has
+// only its index. An older node names none.
+Status ForEachIgnored(NodeStubs* node, const std::string& log, const v1::AsOf& as_of,
+                      const std::function<void(const v1::Record&)>& each);
 
 // Corrects the answers of an older node to one request. `node` and `request` must outlive it.
 class OlderListing {

@@ -12,6 +12,7 @@
 #include "replicator/base/escape.h"
 #include "replicator/base/utf8.h"
 #include "replicator/schema/items.h"
+#include "replicator/schema/other_data.h"
 #include "replicator/schema/percent.h"
 #include "replicator/text/package_texts.h"
 #include "tools/capture/row.h"
@@ -22,6 +23,7 @@
 #include "tools/kembarctl/package_needs.h"
 #include "tools/read/log_reader.h"
 #include "tools/recover/cut.h"
+#include "tools/recover/package_history.h"
 #include "tools/recover/package_names.h"
 #include "tools/recover/package_past.h"
 
@@ -75,10 +77,9 @@ Json ItemJson(const v1::ItemVersion& item, bool with_payload) {
 }
 
 // Creates a request for the package that the operator has typed, at the moment of --as-of.
-template <class Request>
-Result<Request> Prepare(Context* context, const std::string& typed) {
+Result<v1::ShowPackageRequest> Prepare(Context* context, const std::string& typed) {
   RETURN_IF_ERROR(context->handle.Open());
-  auto request = client::RequestFor<Request>(context->handle.log());
+  auto request = client::RequestFor<v1::ShowPackageRequest>(context->handle.log());
   ASSIGN_OR_RETURN(*request.mutable_package(), CompletePackage(context->handle, typed));
   ASSIGN_OR_RETURN(*request.mutable_as_of(), context->AsOf());
   return request;
@@ -145,6 +146,7 @@ Result<FoundInside> FindInside(Context* context, const std::string& text) {
   RETURN_IF_ERROR(
       client::ListItems(node.get(), client::ItemsRequest(log, as_of, kNoPackage, kTablePrefix),
                         [&tables](const v1::ItemVersion& table) {
+                          if (IsOtherData(kNoPackage, table.item())) return true;
                           tables.insert(table.item().substr(std::size(kTablePrefix) - 1));
                           return true;
                         }));
@@ -369,7 +371,7 @@ std::string ShowText(const Json& json, const std::string& caveat, const std::str
 }
 
 Result<Answer> RunPackageShow(Context* context, const ShowOptions& options) {
-  ASSIGN_OR_RETURN(auto request, Prepare<v1::ShowPackageRequest>(context, options.package));
+  ASSIGN_OR_RETURN(auto request, Prepare(context, options.package));
   request.set_with_payload(options.payload);
   request.set_with_arriving(true);
   ASSIGN_OR_RETURN(const auto node, context->handle.Reader());
@@ -399,15 +401,36 @@ Result<Answer> RunPackageShow(Context* context, const ShowOptions& options) {
                        Each("items", If("payload", Line("\n{item}:\n{payload}")))})};
 }
 
+// ---- package history ---------------------------------------------------------------------------
+
+std::string PackageHistoryText(Json records) {
+  bool any_ignored = false;
+  for (Json& record : records) {
+    if (record["ignored"] == false) continue;
+    any_ignored = true;
+    record["kind"] = Say("{} (ignored)", {record["kind"].get<std::string>()});
+  }
+  std::string text = Rows(
+      "RECORD {index:plain} | TIME {time:time} | KIND {kind} | ITEM {item} | "
+      "SOURCE {source}")(records);
+  if (!any_ignored) return text;
+  return text + "\n" +
+         Say("A record is ignored if its source may not write that item. It stays in the log, but "
+             "it is not listed or restored. To read its content, add --output json to this "
+             "command.") +
+         "\n";
+}
+
 Result<Answer> RunPackageHistory(Context* context, const ShowOptions& options) {
-  ASSIGN_OR_RETURN(auto request, Prepare<v1::PackageHistoryRequest>(context, options.package));
-  ASSIGN_OR_RETURN(const auto node, context->handle.Reader());
-  ASSIGN_OR_RETURN(const auto history,
-                   client::ReadWhole(node->tender, &v1::Tender::Stub::PackageHistory, request)
-                       .Prepend(Msg("history of package {}", {request.package()})));
-  return Answer{ListOf(history.records(), RecordJson),
-                Rows("RECORD {index:plain} | TIME {time:time} | KIND {kind} | ITEM {item} | "
-                     "SOURCE {source}")};
+  RETURN_IF_ERROR(context->handle.Open());
+  ASSIGN_OR_RETURN(const v1::AsOf as_of, context->AsOf());
+  ASSIGN_OR_RETURN(const auto history, ReadPackageHistory(context->handle, options.package, as_of));
+  const auto marked = [](const RecordOfHistory& one) {
+    Json json = RecordJson(one.record);
+    json["ignored"] = one.ignored;
+    return json;
+  };
+  return Answer{ListOf(history, marked), PackageHistoryText};
 }
 
 }  // namespace

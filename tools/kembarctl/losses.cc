@@ -76,8 +76,9 @@ void NameIgnored(const client::LogHandle& handle, client::IgnoredRecords* ignore
   // A command may have answered without a log, such as a takeover that is not due.
   if (handle.log().empty() || !answer->json.is_object()) return;
   const auto node = handle.Reader();
+  const auto add = [ignored](const v1::Record& record) { ignored->Add(record); };
   const Status asked =
-      node.ok() ? client::AskForIgnored(node->get(), handle.log(), ignored) : node.status();
+      node.ok() ? client::ForEachIgnored(node->get(), handle.log(), {}, add) : node.status();
   // All is restored already, so the command must not fail.
   if (!asked.ok()) Note(Msg("warning: the ignored records cannot be listed: {}", {asked.what()}));
   const std::vector<v1::Record> records = ignored->list();

@@ -9,7 +9,12 @@
 
 namespace kembar::admin {
 
-Result<std::string> CompletePackage(const client::LogHandle& handle, const std::string& name) {
+bool IsNameOrCodeOf(const std::string& package, const std::string& typed) {
+  return package == typed || package.ends_with("/" + typed);
+}
+
+Result<std::string> CompletePackage(const client::LogHandle& handle, const std::string& name,
+                                    const std::set<std::string>& unlisted) {
   if (name == kNoPackage || name.find('/') != std::string::npos) return name;
   ASSIGN_OR_RETURN(const auto log, restore::OpenLog(handle));
   std::vector<std::string> found;
@@ -21,9 +26,10 @@ Result<std::string> CompletePackage(const client::LogHandle& handle, const std::
     ASSIGN_OR_RETURN(const std::vector<v1::Package> packages, log->Packages({}, search));
     for (const v1::Package& package : packages) {
       const std::string& full = package.package();
-      if (full == name || full.ends_with("/" + name)) found.push_back(full);
+      if (IsNameOrCodeOf(full, name)) found.push_back(full);
     }
   }
+  if (found.empty()) found.assign(unlisted.begin(), unlisted.end());
   if (found.empty()) {
     return Status(Code::kNotFound, Msg("there is no package {}", {name}),
                   Msg("kembarctl package find WORD"));

@@ -4,13 +4,18 @@
 // Thread-safety: none.
 #pragma once
 
+#include <set>
 #include <string>
 
 #include "tools/client/log_handle.h"
 
 namespace kembar::admin {
 
+bool IsNameOrCodeOf(const std::string& package, const std::string& typed);
+
 // Completes "10074391000" to "paket/10074391000". kNotFound: no match. kInvalid: several.
-Result<std::string> CompletePackage(const client::LogHandle& handle, const std::string& name);
+// `unlisted` are the matches that count if the node lists none.
+Result<std::string> CompletePackage(const client::LogHandle& handle, const std::string& name,
+                                    const std::set<std::string>& unlisted = {});
 
 }  // namespace kembar::admin
