@@ -1,0 +1,424 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "replicator/health/shortfall.h"
+
+#include <algorithm>
+#include <functional>
+#include <map>
+#include <set>
+#include <unordered_set>
+#include <utility>
+
+#include "replicator/log/record.h"
+#include "replicator/schema/attachment.h"
+#include "replicator/schema/document.h"
+#include "replicator/schema/items.h"
+#include "replicator/schema/percent.h"
+
+namespace kembar {
+namespace {
+
+// For more files than this, one listing of all names is faster than a question for each.
+constexpr size_t kPastFilesAskedMax = 1'000;
+constexpr size_t kPathsOfCommandMax = 20;
+
+std::string NameOfNeeded(const NeededDocument& document) {
+  if (document.item.empty()) return kAttachmentPrefix + document.table + "/" + document.number;
+  return ParseItem(document.item).key;
+}
+
+// One content that a path has had, from the record `index` up to the record `until`.
+struct PastContent {
+  uint64_t index = 0, until = 0;
+  Document document;
+};
+using PastContents = std::vector<PastContent>;  // the newest first
+
+// Finds the contents of files, and collects the commands that bring them back.
+class PastFiles {
+ public:
+  PastFiles(LogPast* log, uint64_t last) : log_(log), last_(last) {}
+
+  Result<PastContents> Of(const std::string& item) {
+    PastContents contents;
+    if (item.empty()) return contents;
+    if (++asked_ == kPastFilesAskedMax) {
+      RETURN_IF_ERROR(log_->Versions({"", kDocumentPrefix, last_}, [this](const PastVersion& one) {
+        names_.insert(IdOfName(one.item));
+        return true;
+      }));
+    }
+    if (asked_ >= kPastFilesAskedMax && !names_.contains(IdOfName(item))) return contents;
+    std::map<uint64_t, std::string, std::greater<>> payloads;
+    const PastQuery query{"", item, last_, /*older=*/true, /*with_payload=*/true};
+    RETURN_IF_ERROR(log_->Versions(query, [&](const PastVersion& one) {
+      if (one.item == item) payloads[one.index] = one.payload;
+      return true;
+    }));
+    uint64_t until = last_;
+    for (const auto& [index, payload] : payloads) {
+      Result<Document> document = DecodeDocument(payload);  // a deletion has none
+      if (document.ok()) contents.push_back({index, until, *std::move(document)});
+      until = index - 1;
+    }
+    return contents;
+  }
+
+  // Files of a package share a command if one record has them all.
+  void BringBack(Spoiled::Kind kind, const std::string& package, const PastContent& content) {
+    const bool joins =
+        !spoiled_.empty() && spoiled_.back().kind == kind && spoiled_.back().package == package &&
+        spoiled_.back().files.size() < kPathsOfCommandMax &&
+        content.index <= spoiled_.back().as_of && spoiled_.back().as_of <= content.until;
+    if (!joins) spoiled_.push_back({.kind = kind, .package = package, .as_of = content.until});
+    spoiled_.back().files.push_back(EncodePath(content.document.path));
+  }
+  const std::vector<Spoiled>& spoiled() const { return spoiled_; }
+
+ private:
+  LogPast* const log_;
+  const uint64_t last_;
+  size_t asked_ = 0;
+  std::unordered_set<NameId> names_;
+  std::vector<Spoiled> spoiled_;
+};
+
+// Judges one package. A document is "lost" if no content in the log fits it, not even a later one.
+class SpoilFinder {
+ public:
+  // What was lost already at the record `safe` was not whole at the moment.
+  SpoilFinder(LogPast* log, PastFiles* files, const std::string& package,
+              const ShortfallScope& scope, uint64_t safe)
+      : log_(log), files_(files), scope_(scope), safe_(safe), rows_{.package = package} {}
+
+  // `named` gets the items of the documents that the package needs and lacks.
+  Status Run(Shortfall* found, std::set<std::string>* named) {
+    ASSIGN_OR_RETURN(now_, At(scope_.as_of));
+    LackedFiles lacked{package()};
+    for (const auto& [name, document] : *now_) {
+      if (document.flaw == Flaw::kNotWhole) broken_.insert(document.index);
+    }
+    for (const auto& [name, document] : *now_) {
+      if (!IsLack(document.flaw)) continue;
+      named->insert(document.item);
+      if (document.flaw == Flaw::kReleased) {
+        found->released.push_back({package(), name, document.release});
+        continue;
+      }
+      ASSIGN_OR_RETURN(const bool helped, FindHelp(document));
+      if (!helped) lacked.files.push_back(name);
+    }
+    if (!lacked.files.empty()) found->incomplete.push_back(std::move(lacked));
+    if (rows_.files.empty()) return {};
+    RETURN_IF_ERROR(FindKept());
+    found->spoiled.push_back(rows_);
+    return {};
+  }
+
+ private:
+  using Needed = std::map<std::string, NeededDocument>;  // by NameOfNeeded
+  using Rows = std::map<std::string, PastVersion>;       // the living ones, by item
+
+  const std::string& package() const { return rows_.package; }
+
+  Result<const Needed*> At(uint64_t index) {
+    constexpr size_t kStatesKept = 256;
+    if (states_.size() >= kStatesKept) {
+      std::erase_if(states_, [this](const auto& state) { return &state.second != now_; });
+    }
+    const auto [state, is_new] = states_.try_emplace(index);
+    if (is_new && index != 0) {
+      ASSIGN_OR_RETURN(const auto documents, log_->Documents(package(), index));
+      for (const NeededDocument& one : documents) state->second[NameOfNeeded(one)] = one;
+    }
+    return &state->second;  // only now_ stays valid after the next call
+  }
+
+  Result<Rows> RowsAt(const std::string& home, const std::string& prefix, uint64_t index) const {
+    Rows rows;
+    RETURN_IF_ERROR(log_->Versions({home, prefix, index}, [&rows](const PastVersion& one) {
+      if (!one.deleted) rows[one.item] = one;
+      return true;
+    }));
+    return rows;
+  }
+
+  // The rows of the table of files that name the document.
+  Result<std::vector<Attachment>> RowsOfFile(const NeededDocument& document, uint64_t index) const {
+    std::vector<Attachment> rows;
+    if (document.table.empty()) return rows;
+    const PastQuery query{.package = kNoPackage,
+                          .prefix = AttachmentsOf(HolderOfNumber(document.table, document.number)),
+                          .as_of = index,
+                          .with_payload = true};
+    RETURN_IF_ERROR(log_->Versions(query, [&](const PastVersion& one) {
+      const Result<Attachment> row = DecodeAttachment(one.payload);  // a deletion has none
+      if (row.ok() && row->document == document.item) rows.push_back(*row);
+      return true;
+    }));
+    return rows;
+  }
+
+  // Leaves the contents that are whole, and are what the rows state at this record.
+  Result<PastContents> Fitting(PastContents contents, const NeededDocument& document,
+                               uint64_t index) const {
+    if (contents.empty()) return contents;
+    ASSIGN_OR_RETURN(const std::vector<Attachment> rows, RowsOfFile(document, index));
+    std::erase_if(contents, [&](const PastContent& content) {
+      const auto differs = [&content](const Attachment& row) {
+        return IsLack(CompareWithStated(content.document, row.stated));
+      };
+      return broken_.contains(content.index) || std::ranges::any_of(rows, differs);
+    });
+    return contents;
+  }
+
+  Result<bool> IsLost(const NeededDocument& document, uint64_t index) const {
+    if (!IsLack(document.flaw)) return false;
+    if (document.flaw == Flaw::kReleased) return true;
+    ASSIGN_OR_RETURN(PastContents contents, files_->Of(document.item));
+    ASSIGN_OR_RETURN(contents, Fitting(std::move(contents), document, index));
+    return contents.empty();
+  }
+  Result<bool> IsLostAt(const std::string& name, uint64_t index) {
+    ASSIGN_OR_RETURN(const Needed* const needed, At(index));
+    return needed->contains(name) ? IsLost(needed->at(name), index) : Result<bool>(false);
+  }
+
+  // False: neither the restore nor a command after it makes up for the document.
+  Result<bool> FindHelp(const NeededDocument& document) {
+    ASSIGN_OR_RETURN(const PastContents all, files_->Of(document.item));
+    ASSIGN_OR_RETURN(const PastContents fitting, Fitting(all, document, scope_.as_of));
+    if (fitting.empty()) return FindEarlierRows(document);
+    // A restore takes the newest content until its moment, or else the first one after it.
+    const auto until_then = std::ranges::find_if(
+        all, [this](const PastContent& one) { return one.index <= scope_.as_of; });
+    const uint64_t restored = until_then == all.end() ? all.back().index : until_then->index;
+    if (std::ranges::count(fitting, restored, &PastContent::index) != 0) return true;
+    // The file had this content before the moment, so that is what was promised.
+    if (restored <= safe_ && fitting.front().index < restored) return false;
+    files_->BringBack(Spoiled::Kind::kReplaced, package(), fitting.front());
+    return true;
+  }
+
+  // The end of the last transaction before the document was lost. It is lost at the record `lost`.
+  // 0: there is none, or it was lost at the moment already.
+  Result<uint64_t> BeforeLoss(const std::string& name, uint64_t lost) {
+    if (lost <= safe_) return uint64_t{0};
+    ASSIGN_OR_RETURN(const bool always, IsLostAt(name, safe_));
+    if (always) return uint64_t{0};
+    uint64_t whole = safe_;
+    while (whole + 1 < lost) {
+      const uint64_t middle = whole + (lost - whole) / 2;
+      ASSIGN_OR_RETURN(const bool is_lost, IsLostAt(name, middle));
+      (is_lost ? lost : whole) = middle;
+    }
+    uint64_t end = 0;
+    if (whole == 0) return end;
+    ASSIGN_OR_RETURN(const Rows markers, RowsAt(kNoPackage, kTransactionPrefix, whole));
+    for (const auto& [item, marker] : markers) end = std::max(end, marker.index);
+    return end;
+  }
+
+  // A file may have been moved several times, and none of its names has arrived.
+  Result<uint64_t> BeforeAllLosses(const NeededDocument& document) {
+    uint64_t before = scope_.as_of;
+    for (std::string lost = NameOfNeeded(document); !lost.empty() && before != 0;) {
+      ASSIGN_OR_RETURN(before, BeforeLoss(std::exchange(lost, {}), before));
+      ASSIGN_OR_RETURN(const Needed* const then, At(before));
+      for (const auto& [name, earlier] : *then) {
+        if (earlier.row != document.row || now_->contains(name)) continue;
+        ASSIGN_OR_RETURN(const bool is_lost, IsLost(earlier, before));
+        if (is_lost) lost = name;
+      }
+    }
+    return before;
+  }
+
+  // Whether the document may stand for something that the package had at the record `before`. If
+  // not, it is a new upload. A row that has given its content to a new row has become shorter.
+  Result<bool> HasDisplaced(const NeededDocument& document, uint64_t before) {
+    ASSIGN_OR_RETURN(const Needed* const needed, At(before));
+    for (const auto& [name, earlier] : *needed) {
+      if (!earlier.row.empty() && earlier.row == document.row && !now_->contains(name)) return true;
+    }
+    ASSIGN_OR_RETURN(const Rows then, RowsAt(package(), kRowPrefix, before));
+    ASSIGN_OR_RETURN(const Rows now, RowsAt(package(), kRowPrefix, scope_.as_of));
+    for (const auto& [item, row] : then) {
+      const auto later = now.find(item);
+      if (later == now.end() || later->second.bytes < row.bytes) return true;
+      if (item == document.row && later->second.sha256 != row.sha256) return true;
+    }
+    ASSIGN_OR_RETURN(const std::vector<Attachment> outside, RowsOfFile(document, scope_.as_of));
+    for (const Attachment& one : outside) {
+      ASSIGN_OR_RETURN(Rows was, RowsAt(one.package, one.row, before));
+      ASSIGN_OR_RETURN(Rows is, RowsAt(one.package, one.row, scope_.as_of));
+      const bool changed = was.contains(one.row) && was[one.row].sha256 != is[one.row].sha256;
+      if (changed && then.contains(document.row)) return true;
+    }
+    return false;
+  }
+
+  Result<bool> FindEarlierRows(const NeededDocument& document) {
+    ASSIGN_OR_RETURN(const uint64_t before, BeforeAllLosses(document));
+    if (before == 0) return false;
+    ASSIGN_OR_RETURN(const bool displaced, HasDisplaced(document, before));
+    if (!displaced) return false;
+    rows_.as_of = rows_.files.empty() ? before : std::min(rows_.as_of, before);
+    rows_.files.push_back(NameOfNeeded(document));
+    return true;
+  }
+
+  // Going back must not spoil something else. A file from before the moment may be recorded after
+  // that record, and a row may have left a file since that never arrived.
+  Status FindKept() {
+    ASSIGN_OR_RETURN(const Needed* const then, At(rows_.as_of));
+    std::set<std::string> keep, spoiled_rows;
+    for (const std::string& name : rows_.files) spoiled_rows.insert(now_->at(name).row);
+    for (const auto& [name, document] : *then) {
+      const auto now = now_->find(name);
+      const bool is_whole_now = now != now_->end() && !IsLack(now->second.flaw);
+      if (is_whole_now && !IsLack(document.flaw) && now->second.index == document.index) continue;
+      ASSIGN_OR_RETURN(PastContents fitting, files_->Of(document.item));
+      ASSIGN_OR_RETURN(fitting, Fitting(std::move(fitting), document, rows_.as_of));
+      if (fitting.size() > 1 && fitting.front().index > rows_.as_of) {
+        keep.insert(document.item);
+        const bool is_restored =
+            fitting.front().index <= scope_.as_of && scope_.as_of <= fitting.front().until;
+        if (!is_restored) files_->BringBack(Spoiled::Kind::kReplaced, package(), fitting.front());
+      } else if (fitting.empty() && (is_whole_now || now == now_->end()) &&
+                 !spoiled_rows.contains(document.row)) {
+        keep.insert({document.item, document.row});
+        ASSIGN_OR_RETURN(const auto outside, RowsOfFile(document, rows_.as_of));
+        for (const Attachment& one : outside) keep.insert(one.row);
+      }
+    }
+    keep.erase("");
+    rows_.keep.assign(keep.begin(), keep.end());
+    return {};
+  }
+
+  LogPast* const log_;
+  PastFiles* const files_;
+  const ShortfallScope& scope_;
+  const uint64_t safe_;
+  Spoiled rows_;
+  std::map<uint64_t, Needed> states_;  // by record
+  const Needed* now_ = nullptr;
+  std::set<uint64_t> broken_;  // the records of contents of which this site lacks a part
+};
+
+// What the records after the moment have done.
+struct LateChanges {
+  std::map<std::string, PastVersion> deleted;  // documents, by item
+  std::map<std::string, Digest> written;       // the same
+  // The package and the prefix of changed items that can name documents.
+  std::set<std::pair<std::string, std::string>> naming;
+
+  void Take(const PastVersion& record) {
+    if (record.item.starts_with(kAttachmentPrefix)) naming.emplace(kNoPackage, record.item);
+    if (record.item.starts_with(kRowPrefix) && record.package != kNoPackage) {
+      naming.emplace(record.package, kRowPrefix);
+    }
+    if (!IsDocument(record.item) || !record.source.starts_with(kDocumentsSources)) return;
+    deleted.erase(record.item);
+    written.erase(record.item);
+    if (record.deleted) {
+      deleted[record.item] = record;
+    } else if (const Result<Document> document = DecodeDocument(record.payload); document.ok()) {
+      written[record.item] = document->sha256;
+    }
+  }
+};
+
+// If a row has stopped naming a file, both halves of the deletion have arrived.
+Status ForgetLeftByRows(LogPast* log, uint64_t safe, uint64_t as_of, LateChanges* changes) {
+  for (const auto& [package, prefix] : changes->naming) {
+    if (changes->deleted.empty()) break;
+    std::string ended;  // the item whose version of the moment has come
+    const PastQuery query{package, prefix, as_of, /*older=*/true, prefix != kRowPrefix};
+    RETURN_IF_ERROR(log->Versions(query, [&](const PastVersion& one) {
+      if (one.item == ended) return true;
+      if (one.index <= safe) ended = one.item;
+      for (const std::string& item : one.documents) changes->deleted.erase(item);
+      if (one.payload.empty()) return true;
+      const Result<Attachment> row = DecodeAttachment(one.payload);
+      if (row.ok() && row->document) changes->deleted.erase(*row->document);
+      return true;
+    }));
+  }
+  return {};
+}
+
+// Where no row names a file, nothing tells its deletion from the first half of a conversion.
+Status FindLateDeletions(LogPast* log, uint64_t safe, uint64_t as_of,
+                         const std::set<std::string>& named, PastFiles* files) {
+  LateChanges changes;
+  RETURN_IF_ERROR(log->Records(safe, as_of, [&changes](const PastVersion& record) {
+    changes.Take(record);
+    return true;
+  }));
+  changes.deleted.erase(DocumentItem(kCanaryFile));
+  std::erase_if(changes.deleted, [&named](const auto& one) { return named.contains(one.first); });
+  RETURN_IF_ERROR(ForgetLeftByRows(log, safe, as_of, &changes));
+  std::set<Digest> moved;
+  for (const auto& [item, sha256] : changes.written) moved.insert(sha256);
+  std::map<std::pair<std::string, uint64_t>, std::string> in_order;
+  for (const auto& [item, one] : changes.deleted) in_order[{one.package, one.index}] = item;
+  for (const auto& [place, item] : in_order) {
+    ASSIGN_OR_RETURN(const PastContents contents, files->Of(item));
+    const auto last = std::ranges::find(contents, place.second - 1, &PastContent::until);
+    if (last == contents.end() || moved.contains(last->document.sha256)) continue;
+    files->BringBack(Spoiled::Kind::kDeleted, place.first, *last);
+  }
+  return {};
+}
+
+Status FindInPackages(LogPast* log, const ShortfallScope& scope, const FirstCopies& copies,
+                      Shortfall* found) {
+  // What happened after the moment was recorded after it. The report limits a wrong clock's harm.
+  const int64_t moment_us = scope.safe_until_us != 0 ? scope.safe_until_us : copies.until_us;
+  uint64_t safe = copies.folders_reported_at != 0 ? copies.folders_reported_at : scope.as_of;
+  if (copies.until_us != 0) {
+    ASSIGN_OR_RETURN(safe, log->IndexAt(moment_us, safe));
+  }
+  PastFiles files(log, scope.last);
+  std::set<std::string> named;
+  // One package that cannot be read must not hide the others.
+  Status failed;
+  for (const std::string& package : scope.lacking) {
+    const Status judged = SpoilFinder(log, &files, package, scope, safe).Run(found, &named);
+    if (judged.code() != Code::kCorrupt) RETURN_IF_ERROR(judged);
+    if (failed.ok()) failed = judged;
+  }
+  const Status deletions = FindLateDeletions(log, safe, scope.as_of, named, &files);
+  found->spoiled.insert(found->spoiled.begin(), files.spoiled().begin(), files.spoiled().end());
+  return failed.ok() ? deletions : failed;
+}
+
+}  // namespace
+
+Shortfall FindShortfall(LogPast* log, const ShortfallScope& scope, const FirstCopies& copies) {
+  Shortfall found{.unfinished = copies.unfinished};
+  // Nothing was promised yet, and nearly all files may be missing.
+  if (!copies.unfinished.empty() && copies.folders_reported_at == 0) return found;
+  const Status searched = FindInPackages(log, scope, copies, &found);
+  if (!searched.ok()) found.unknown = searched.what();
+  return found;
+}
+
+Result<std::optional<Spoiled>> FindSpoiledRows(LogPast* log, const std::string& package,
+                                               const ShortfallScope& scope) {
+  PastFiles files(log, scope.last);
+  Shortfall found;
+  std::set<std::string> named;
+  RETURN_IF_ERROR(SpoilFinder(log, &files, package, scope, /*safe=*/0).Run(&found, &named));
+  if (found.spoiled.empty()) return std::optional<Spoiled>();
+  // No other command brings these files.
+  Spoiled& rows = found.spoiled.front();
+  for (const Spoiled& other : files.spoiled()) {
+    for (const std::string& path : other.files) std::erase(rows.keep, DocumentItem(path));
+  }
+  return std::optional(std::move(rows));
+}
+
+}  // namespace kembar

@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: Apache-2.0
+// The sentences and commands of shortfall.h, which a takeover and the statement share.
+#include <map>
+#include <set>
+
+#include "replicator/base/escape.h"
+#include "replicator/health/shortfall.h"
+#include "replicator/log/record.h"
+#include "replicator/schema/items.h"
+#include "replicator/text/texts.h"
+
+namespace kembar {
+namespace {
+
+Msg SomePackagesMsg(const std::set<std::string>& packages) {
+  constexpr size_t kNamed = 20;
+  std::vector<Msg> names;
+  for (const std::string& package : packages) {
+    if (names.size() < kNamed) names.push_back(Msg::Plain(package));
+  }
+  if (packages.size() <= kNamed) return Msg::Join(names, ", ");
+  return Msg("{} and {} {other|others}",
+             {Msg::Join(names, ", "), CountMsg(packages.size() - kNamed)});
+}
+
+}  // namespace
+
+Msg Spoiled::What() const {
+  const Msg where = package == kNoPackage ? Msg("the uploads") : Msg::Plain(package);
+  const Msg count = CountMsg(files.size());
+  if (kind == Kind::kDeleted) {
+    return Msg("In {}, {} {file was|files were} deleted, and a replacement may not have arrived.",
+               {where, count});
+  }
+  if (kind == Kind::kReplaced) {
+    return Msg("In {}, {} {file was|files were} changed, and only a part of that has arrived.",
+               {where, count});
+  }
+  return Msg("In {}, changed rows lead to {} {file that has|files that have} not arrived.",
+             {where, count});
+}
+
+std::string Spoiled::Command() const {
+  const std::string moment = " --as-of " + std::to_string(as_of) + " --overwrite";
+  if (kind == Kind::kRows) {
+    std::string command = "restore package " + ShellWord(package) + moment;
+    for (const std::string& item : keep) command += " --keep " + ShellWord(item);
+    return command;
+  }
+  std::string command = "restore documents";
+  for (const std::string& path : files) {
+    // A path must not look like an option, and --path takes the name of an item too.
+    const bool misleads = path.starts_with('-') || path.starts_with(kDocumentPrefix);
+    command += " --path " + ShellWord(misleads ? kDocumentPrefix + path : path);
+  }
+  return command + moment;
+}
+
+std::vector<Msg> ShortfallSentences(const Shortfall& found) {
+  std::vector<Msg> sentences;
+  sentences.reserve(found.unfinished.size());
+  for (const std::string& source : found.unfinished) {
+    sentences.push_back(
+        source.starts_with(kDatabaseSources)
+            ? Msg("The first copy of {} was not finished. The database is missing.", {source})
+            : Msg("The first copy of {} was not finished. Any package may lack files of any age.",
+                  {source}));
+  }
+  std::map<std::string, uint64_t> orders;
+  for (const ReleasedFile& one : found.released) ++orders[one.order];
+  for (const auto& [order, files] : orders) {
+    sentences.push_back(Msg("The sites have released the contents of {} {file|files} (order {}).",
+                            {CountMsg(files), order}));
+  }
+  std::set<std::string> packages;
+  for (const LackedFiles& one : found.incomplete) packages.insert(one.package);
+  if (!packages.empty()) {
+    sentences.push_back(
+        Msg("These packages need files that have not arrived, or that differ from their rows: {}.",
+            {SomePackagesMsg(packages)}));
+  }
+  if (!found.unknown.empty()) {
+    sentences.push_back(Msg("It is not known which packages lack files: {}", {found.unknown}));
+  }
+  return sentences;
+}
+
+}  // namespace kembar

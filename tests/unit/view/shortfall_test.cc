@@ -1,0 +1,194 @@
+// SPDX-License-Identifier: Apache-2.0
+// shortfall_test.cc — which half of a change spoils a package, and what brings it back.
+#include "replicator/health/shortfall.h"
+
+#include <gtest/gtest.h>
+
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "node/view/stored_past.h"
+#include "replicator/health/reports.h"
+#include "replicator/schema/items.h"
+#include "tests/unit/node/memory_log.h"
+
+namespace kembar {
+namespace {
+
+class ShortfallTest : public ::testing::Test, protected MemoryLog {
+ protected:
+  using Said = std::vector<std::string>;
+  static constexpr char kRows[] = "postgres/db", kFiles[] = "documents/files", kTender[] = "p/1";
+
+  void Put(const std::string& source, const std::string& item, const std::string& payload = {}) {
+    AppendRecord({.source = source, .package = kNoPackage, .item = item, .payload = payload});
+  }
+  // Both are one transaction, and return its end.
+  uint64_t Row(const std::string& key, const std::string& content, const std::string& path = {}) {
+    Record row{
+        .source = kRows, .package = kTender, .item = "row/s.bid/" + key, .payload = content + path};
+    if (!path.empty()) row.documents = {DocumentItem(path)};
+    AppendRecord(row);
+    Put(kRows, TransactionItem(kRows, true));
+    return last_;
+  }
+  uint64_t RowOfFile(const std::string& path, uint64_t size) {
+    Put(kRows, "row/s.blob/7", path + std::to_string(size));
+    Put(kRows, AttachmentItem({HolderOfPackage(kTender), 2}),
+        EncodeAttachment({"row/s.bid/7", kTender, {{"s.blob", "7"}}}));
+    Put(kRows, AttachmentItem({HolderOfNumber("s.blob", "7"), 1}),
+        EncodeAttachment({"row/s.blob/7", kNoPackage, {}, DocumentItem(path), {size}}));
+    return Row("7", "7");
+  }
+  void File(const std::string& path, const std::string& content) {
+    const Digest hash = Sha256({content});
+    Put(kFiles, DocumentItem(path),
+        EncodeDocument({.path = path, .size = content.size(), .sha256 = hash, .chunks = {hash}}));
+  }
+  void Delete(const std::string& path) {
+    Record record{.source = kFiles, .package = kNoPackage, .item = DocumentItem(path)};
+    record.kind = RecordKind::kDelete;
+    AppendRecord(record);
+  }
+  void Report(int64_t until_us) {
+    Put("agent/spse", kProgressPrefix + std::string(kFiles),
+        EncodeCaptureReport({.until_us = until_us}));
+  }
+  void Safe() { Report(time_us_); }
+
+  Said Unfinished(uint64_t as_of) {
+    StoredPast past(&store_, {.log = kLog});
+    return FindFirstCopies(&past, as_of, last_)->unfinished;
+  }
+  // The commands, and then the files for which there is none.
+  Said Found(const DocumentsHere& here = {}) {
+    StoredPast past(&store_, {.log = kLog, .documents = here});
+    const Shortfall found =
+        FindShortfall(&past, {last_, last_, 0, {kTender}}, *FindFirstCopies(&past, last_, last_));
+    EXPECT_EQ(found.unknown.English(), "");
+    Said said;
+    for (const Spoiled& one : found.spoiled) said.push_back(one.Command());
+    for (const LackedFiles& one : found.incomplete)
+      said.insert(said.end(), one.files.begin(), one.files.end());
+    return said;
+  }
+  static std::string RowsBack(uint64_t index) {
+    return "restore package p/1 --as-of " + std::to_string(index) + " --overwrite";
+  }
+  static std::string FileBack(const std::string& path, uint64_t index) {
+    return "restore documents --path " + path + " --as-of " + std::to_string(index) +
+           " --overwrite";
+  }
+};
+
+TEST_F(ShortfallTest, AFirstCopyEndsWithItsLastFileOnceAReportSaysSo) {
+  Put(kFiles, "writer/documents/files/claim");
+  EXPECT_EQ(Unfinished(last_), Said{kFiles});
+  Report(0);
+  File("a", "1");
+  File("b", "2");
+  const uint64_t copied = last_;
+  EXPECT_EQ(Unfinished(copied), Said{kFiles});
+  Safe();
+  EXPECT_EQ(Unfinished(copied - 1), Said{kFiles});
+  EXPECT_EQ(Unfinished(copied), Said());
+  Report(0);  // an agent that starts with a wrong clock knows no moment
+  EXPECT_EQ(Unfinished(last_), Said());
+}
+
+TEST_F(ShortfallTest, ARetiredFolderNeedsNoFirstCopy) {
+  Report(0);
+  Put("kembarctl/siti", "retired/documents/files");
+  EXPECT_EQ(Unfinished(last_), Said());
+}
+
+TEST_F(ShortfallTest, RowsGoBackOnlyToJustBeforeTheChangeThatSpoils) {
+  Row("1", "bid");
+  Safe();
+  const uint64_t late = Row("2", "accepted before the moment, and recorded after it");
+  Row("1", "", "a.tmp");
+  Row("1", "", "a.pdf");
+  EXPECT_EQ(Found(), Said{RowsBack(late)});
+  File("a.pdf", "bid");
+  EXPECT_EQ(Found(), Said());
+}
+
+TEST_F(ShortfallTest, ANewUploadAndAnOldGapSpoilNothing) {
+  Row("1", "bid");
+  Row("1", "", "old.pdf");
+  Row("3", "one bid");
+  Safe();
+  Row("2", "", "new.pdf");
+  Row("3", "two bids");
+  EXPECT_EQ(Found(), (Said{"new.pdf", "old.pdf"}));
+}
+
+TEST_F(ShortfallTest, AContentMayLeaveForTheFileOfANewRow) {
+  const uint64_t whole = Row("1", "bid");
+  Safe();
+  Row("2", "", "a.pdf");
+  Row("1", "");
+  EXPECT_EQ(Found(), Said{RowsBack(whole)});
+}
+
+TEST_F(ShortfallTest, ARenamedFileNeedsACommandOnlyIfItsRowIsAhead) {
+  File("a", "bid");
+  const uint64_t whole = Row("1", "", "a");
+  Safe();
+  Delete("a");
+  EXPECT_EQ(Found(), Said());
+  Row("1", "", "b");
+  EXPECT_EQ(Found(), Said{RowsBack(whole)});
+  File("b", "converted");
+  EXPECT_EQ(Found(), Said());
+}
+
+TEST_F(ShortfallTest, EitherHalfOfAConversionInPlaceSpoils) {
+  File("a", "bid");
+  RowOfFile("a", 3);
+  Safe();
+  File("a", "larger");
+  EXPECT_EQ(Found(), Said{FileBack("a", last_ - 1)});
+  const uint64_t whole = RowOfFile("a", 6);
+  EXPECT_EQ(Found(), Said());
+  RowOfFile("a", 9);
+  EXPECT_EQ(Found(), Said{RowsBack(whole)});
+}
+
+TEST_F(ShortfallTest, GoingBackKeepsWhatHasBecomeRightSince) {
+  File("b", "withdrawn");
+  Row("1", "bid");
+  Row("2", "", "b");
+  Safe();
+  const uint64_t whole = Row("3", "", "c.tmp");
+  Row("1", "", "a");
+  File("b", "valid");
+  File("c", "moved");
+  Row("3", "", "c");
+  EXPECT_EQ(Found(),
+            Said{RowsBack(whole) + " --keep document/b --keep document/c.tmp --keep row/s.bid/3"});
+}
+
+TEST_F(ShortfallTest, ALateDeletionIsNamedUnlessTheContentHasAnotherName) {
+  for (const char* path : {"early", "-a", "b", "moved"}) File(path, path);
+  Delete("early");
+  Safe();
+  const uint64_t whole = last_;
+  for (const char* path : {"-a", "b", "moved"}) Delete(path);
+  File("elsewhere", "moved");
+  EXPECT_EQ(Found(), Said{FileBack("document/-a --path b", whole)});
+}
+
+TEST_F(ShortfallTest, AVersionWithoutItsContentHidesTheOneBefore) {
+  File("a", "bid");
+  Row("1", "", "a");
+  Safe();
+  File("a", "signed");
+  const DocumentsHere here{.missing = std::make_shared<std::set<uint64_t>>(std::set{last_})};
+  EXPECT_EQ(Found(here), Said{FileBack("a", last_ - 1)});
+}
+
+}  // namespace
+}  // namespace kembar
