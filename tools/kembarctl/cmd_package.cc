@@ -366,6 +366,7 @@ std::string ShowText(const Json& json, const std::string& caveat, const std::str
       return DeletionText(deleted) + text + "\n" + DeletionAdvice(deleted);
     text += "\n" + DeletionText(deleted) + DeletionAdvice(deleted);
   }
+  if (!json["earlier"].is_null()) return text + "\n" + EarlierAdvice(json["earlier"]);
   if (nowhere.empty()) return text;
   return text + "\n" + NextText(Say("ask the committee to upload {} again in SPSE.", {nowhere}));
 }
@@ -394,6 +395,8 @@ Result<Answer> RunPackageShow(Context* context, const ShowOptions& options) {
   const Result<Json> deleted = DeletionJson(context->handle, request.package(), request.as_of());
   if (!deleted.ok()) Note(Msg("warning: {}", {deleted.status().what()}));
   json["deleted"] = deleted.ok() ? *deleted : Json();
+  const bool lacks = shown.package().missing_documents() > 0;
+  json["earlier"] = lacks ? EarlierJson(*context, request.package(), request.as_of()) : Json();
   const auto text = [caveat = CaveatOf(shown.package()), flaws = FlawLines(shown)](
                         const Json& all) { return ShowText(all, caveat, flaws); };
   return Answer{std::move(json),

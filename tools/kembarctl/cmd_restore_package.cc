@@ -7,6 +7,7 @@
 // transaction that writes the rows, and lose them again if that fails.
 #include <unistd.h>
 
+#include <algorithm>
 #include <map>
 #include <set>
 
@@ -29,7 +30,7 @@ namespace {
 
 struct PackageRestoreOptions : Application {
   std::string package, owner;
-  std::vector<std::string> also;
+  std::vector<std::string> also, keep;
   bool dry_run = false, overwrite = false, keep_newer = false;
 };
 
@@ -73,6 +74,7 @@ class PackageRestorer {
       ASSIGN_OR_RETURN(TableName table, ParseTableName(name));
       wish.also.insert(std::move(table));
     }
+    wish.keep = {options_.keep.begin(), options_.keep.end()};
     if (!options_.dsn.empty()) {
       ASSIGN_OR_RETURN(connection_, postgres::OpenForOperator(options_.dsn));
       // The application would have to queue behind a lock that this command waits for.
@@ -89,6 +91,7 @@ class PackageRestorer {
       return {Code::kNotFound, Msg("the log has nothing of package {} at that moment", {package_}),
               Msg("kembarctl package show {}", {ShellWord(package_)})};
     }
+    if (!wanted_.lost.empty()) FindEarlier(as_of);
     if (!wanted_.rows.empty() && connection_ == nullptr) {
       return WrongUsage(Msg("--dsn is missing"), Msg("name SPSE's database"));
     }
@@ -106,6 +109,21 @@ class PackageRestorer {
     ASSIGN_OR_RETURN(ownership_.places, documents::ListPlaces(node.get(), context_->handle.log(),
                                                               wanted_.before_files));
     return {};
+  }
+
+  // The content of a missing file may be in an earlier version of its row, or in an earlier file.
+  void FindEarlier(const v1::AsOf& as_of) {
+    earlier_ = EarlierJson(*context_, package_, as_of);
+    never_had_ = wanted_.lost.size();
+    if (earlier_.is_null()) return;
+    const auto files = earlier_["files"].get<std::set<std::string>>();
+    for (documents::Trouble& lost : wanted_.lost) {
+      std::string number = kAttachmentPrefix + lost.path;  // if that is "TABLE NUMBER"
+      std::ranges::replace(number, ' ', '/');
+      if (!files.contains(JsonPath(lost.path)) && !files.contains(number)) continue;
+      lost.why = Msg("it has not arrived, but the log has what was there before");
+      --never_had_;
+    }
   }
 
   Status CompareFiles() {
@@ -247,6 +265,7 @@ class PackageRestorer {
             {"newer_rows", newer_rows},
             {"newer_files", files_.newer},
             {"missing", missing},
+            {"earlier", earlier_},
             {"released", ReleasedJson(released_)},
             {"left_tables", OrNull(wanted_.left.ok(), left_tables)},
             {"left_packages", wanted_.left.ok() ? Json(wanted_.left->packages) : Json()},
@@ -267,7 +286,8 @@ class PackageRestorer {
     }
     const bool nothing = rows_.Written() == 0 && files_.write.empty();
     const Layout summary =
-        nothing ? Line("Nothing was restored: SPSE lacks nothing that the log has of {package}.")
+        nothing && !earlier_.is_null() ? Line("Nothing was restored.")
+        : nothing ? Line("Nothing was restored: SPSE lacks nothing that the log has of {package}.")
         : options_.dry_run
             ? Line(
                   "Nothing was changed. Without --dry-run, {package} gets back {rows} {row|rows} "
@@ -293,8 +313,12 @@ class PackageRestorer {
     if (wanted_.lost.empty()) {
       return {Facts(), Stack(std::move(parts)), released_.empty() ? kExitOk : kExitFailed};
     }
-    parts.push_back(Line("Warning: the log never had {missing:size} of its files."));
-    parts.push_back(Fixed(NextText(Say("ask the committee to upload them again in SPSE."))));
+    if (never_had_ > 0) {
+      parts.push_back(
+          Fixed(Msg("Warning: the log never had {} of its files.", {CountMsg(never_had_)}) + "\n"));
+      parts.push_back(Fixed(NextText(Say("ask the committee to upload them again in SPSE."))));
+    }
+    parts.push_back(Fixed(EarlierAdvice(earlier_)));
     return {Facts(), Stack(std::move(parts)), kExitFailed};
   }
 
@@ -308,6 +332,8 @@ class PackageRestorer {
   std::unique_ptr<postgres::Connection> connection_;
   std::optional<documents::Tree> tree_;
   WantedPackage wanted_;
+  Json earlier_;
+  size_t never_had_ = 0;  // the missing files for which earlier_ has nothing
   PackageFiles files_;
   restore::RepairReport rows_;
 };
@@ -338,6 +364,9 @@ void AddRestorePackageCommand(CommandLine* line) {
       .Option("--keep-newer", &o->keep_newer,
               Msg("Bring back what is missing, and keep the rows and files that have changed"),
               {.excludes = "--overwrite"})
+      .Option("--keep", &o->keep,
+              Msg("Leave this item as it is, such as document/PATH; may be repeated"),
+              {.one_value = true})
       .Option("--also", &o->also,
               Msg("Also the rows of this SCHEMA.TABLE that were deleted with it; may be repeated"),
               {.one_value = true})

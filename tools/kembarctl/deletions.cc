@@ -5,6 +5,7 @@
 #include <span>
 
 #include "replicator/log/record.h"
+#include "tools/recover/asked_past.h"
 #include "tools/recover/package_past.h"
 #include "tools/restore/sql.h"
 #include "tools/terminal/layout.h"
@@ -43,6 +44,26 @@ void NoteDeletions(const Context& context, const std::vector<std::string>& packa
     NoteText(deleted.ok() ? DeletionText(*deleted) + DeletionAdvice(*deleted)
                           : Say("warning: {}", {deleted.status().what()}));
   }
+}
+
+Json EarlierJson(const Context& context, const std::string& package, const v1::AsOf& as_of) {
+  const auto found = FindEarlierRows(context.handle, package, as_of);
+  if (!found.ok()) Note(Msg("warning: {}", {found.status().what()}));
+  if (!found.ok() || !found->has_value()) return {};
+  const EarlierRows& earlier = **found;
+  return {{"time", JsonTime(earlier.time_us)},
+          {"as_of", earlier.spoiled.as_of},
+          {"files", earlier.spoiled.files},
+          {"command", earlier.command}};
+}
+
+std::string EarlierAdvice(const Json& earlier) {
+  if (earlier.is_null()) return {};
+  return Line(
+             "Changed rows lead to {files:size} {file that has|files that have} not arrived. The "
+             "log has the package as it was before, at {time:time}. This command brings that back, "
+             "and undoes all later changes of the package. Try it with --dry-run first.")(earlier) +
+         NextText(earlier["command"].get<std::string>());
 }
 
 }  // namespace kembar::admin

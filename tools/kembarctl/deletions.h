@@ -21,4 +21,10 @@ std::string DeletionAdvice(const Json& deleted);
 // chosen a moment.
 void NoteDeletions(const Context& context, const std::vector<std::string>& packages);
 
+// The "earlier" of a package whose rows lead to files that the log lacks: {time, as_of, files,
+// command}. Null: the log has no earlier version of these rows. A failure is only a warning.
+Json EarlierJson(const Context& context, const std::string& package, const v1::AsOf& as_of);
+// The last lines of an answer; nothing for null.
+std::string EarlierAdvice(const Json& earlier);
+
 }  // namespace kembar::admin

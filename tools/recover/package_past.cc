@@ -290,6 +290,10 @@ class WantedFinder {
       RETURN_IF_ERROR(AddDependents(wish));
       RETURN_IF_ERROR(AddLeft(wish.also));
     }
+    for (const std::string& item : wish.keep) {
+      if (wanted_.rows.erase(item) + documents_.erase(item) > 0) continue;
+      return WrongUsage(Msg("--keep: {} has no item {} at that moment", {package_, item}), Msg());
+    }
     for (const auto& [item, stated] : documents_) RETURN_IF_ERROR(AddDocument(item, stated));
     const bool deleted = first_deleted_ != UINT64_MAX && as_of_.at_case() == v1::AsOf::AT_NOT_SET;
     wanted_.before_files = deleted ? AtIndex(first_deleted_ - 1) : as_of_;
