@@ -2,12 +2,16 @@
 // What the two statements say, for kembarctl and for the page, and the page that prints them.
 #include <algorithm>
 #include <nlohmann/json.hpp>
+#include <set>
 #include <utility>
 
 #include "node/http/https_server.h"
 #include "node/http/log_pages.h"
 #include "node/view/disturbance.h"
+#include "node/view/stored_past.h"
+#include "replicator/base/escape.h"
 #include "replicator/base/time.h"
+#include "replicator/health/shortfall.h"
 #include "replicator/log/control.h"
 #include "replicator/log/items.h"
 #include "replicator/text/package_texts.h"
@@ -193,8 +197,72 @@ class StatementWriter : Wording {
                                                      ? verdict_.mirrors
                                                      : std::vector{outage.successor})};
     out_.parts = {std::move(what)};
+    facts_["shortfall"] = nullptr;
+    std::optional<Outage> recorded = found;
+    if (outage.cause == OutageCause::kStated) {
+      ASSIGN_OR_RETURN(recorded, FindLatestOutage(*access_.sight.store, *access_.node,
+                                                  access_.log(), outage.start_us));
+    }
+    if (recorded && recorded->left_at != 0 && recorded->start_us <= outage.end_us) {
+      RETURN_IF_ERROR(ShortfallPart(*recorded));
+    }
     RETURN_IF_ERROR(TendersParts(outage));
     return PresentPart();
+  }
+
+  // Only of the packages that the reader may see.
+  Result<Shortfall> ShortfallOf(const Outage& outage) const {
+    ASSIGN_OR_RETURN(const LogAccess::Seen seen, access_.Tenders(outage.left_at));
+    // The moment of an incident is earlier than the one up to which the log has everything.
+    ShortfallScope scope{outage.left_at, outage.left_at,
+                         outage.cause == OutageCause::kIncident ? 0 : outage.safe_until_us};
+    for (const TenderInfo& tender : seen.list->tenders) {
+      if (tender.missing_documents > 0) scope.lacking.push_back(tender.package);
+    }
+    StoredPast past(access_.sight.store, access_.sight.scope);
+    const Result<FirstCopies> copies = FindFirstCopies(&past, scope.as_of, scope.last);
+    Shortfall found = copies.ok() ? FindShortfall(&past, scope, *copies)
+                                  : Shortfall{.unknown = copies.status().what()};
+    if (!found.unknown.empty() && !access_.SeesDetails())
+      found.unknown = Msg("the log cannot be read");
+    if (access_.reader.SeesAll()) return found;
+    std::set<std::string> allowed;
+    for (const TenderInfo* tender : seen.tenders) allowed.insert(tender->package);
+    const auto is_hidden = [&allowed](const auto& one) { return !allowed.contains(one.package); };
+    std::erase_if(found.released, is_hidden);
+    std::erase_if(found.spoiled, is_hidden);
+    std::erase_if(found.incomplete, is_hidden);
+    return found;
+  }
+
+  // It says what the plan of a takeover says. Commands and facts name files, so they are details.
+  Status ShortfallPart(const Outage& outage) {
+    ASSIGN_OR_RETURN(const Shortfall found, ShortfallOf(outage));
+    const auto command_of = [this](const Spoiled& one) {
+      return "sudo kembarctl " + one.Command() +
+             (one.kind == Spoiled::Kind::kRows ? "" : " --to DIR") + " --log " +
+             ShellWord(access_.log());
+    };
+    const bool details = access_.SeesDetails();
+    if (details) facts_["shortfall"] = ShortfallJson<StatedFacts>(found, command_of);
+    StatementPart part{
+        .heading = Say(Words("What a takeover does not bring")),
+        .columns = {Say(Words("What is spoiled")), Say(Words("Command that brings it back"))}};
+    for (const Msg& sentence : ShortfallSentences(found)) {
+      part.paragraphs.push_back(TextIn(language, sentence));
+    }
+    for (const Spoiled& one : found.spoiled) {
+      part.rows.push_back({TextIn(language, one.What()), details ? command_of(one) : ""});
+    }
+    if (!part.rows.empty()) {
+      part.paragraphs.push_back(
+          Say(Words("Later changes have spoiled what was whole before. The IT staff can bring it "
+                    "back. That undoes all later changes of these packages or files. This list "
+                    "does not show whether it was done.")));
+    }
+    DropEmptyColumns(&part);
+    if (!part.paragraphs.empty()) out_.parts.push_back(std::move(part));
+    return {};
   }
 
   std::vector<std::pair<std::string, std::string>> OutageFacts(const Outage& outage) const {

@@ -77,12 +77,15 @@ class OutageFinder {
   Outage Latest() {
     std::ranges::stable_sort(found_, std::greater<>(), &Outage::end_us);
     Outage lead = found_.front(), first = lead;
+    uint64_t left_at = 0;
     for (const Outage& one : found_) {
       if (one.end_us < first.start_us) break;
       const bool earlier = one.cause == lead.cause && one.start_us < lead.start_us;
       if (one.cause > lead.cause || earlier) lead = one;
       if (one.start_us < first.start_us) first = one;
+      left_at = std::max(left_at, one.left_at);
     }
+    if (lead.left_at == 0) lead.left_at = left_at;
     lead.end_us = found_.front().end_us;
     if (first.start_us < lead.start_us - gap_us_) {
       lead.start_us = first.start_us;
@@ -115,7 +118,8 @@ class OutageFinder {
                         .safe_until_us = MomentInAccount(now.known),
                         .site = old.primary,
                         .successor = now.primary,
-                        .taken_over_us = RecordTime(first)});
+                        .taken_over_us = RecordTime(first),
+                        .left_at = last.index});
     }
     return {};
   }
@@ -204,6 +208,7 @@ class OutageFinder {
     if (facts_.role == Role::kMirror && facts_.state == LogState::kNoPrimary) {
       outage.cause = OutageCause::kPrimarySilent;
       outage.site = facts_.primary.empty() ? facts_.control.primary : facts_.primary;
+      outage.left_at = facts_.commit_index;
       silent_ms = facts_.primary_contact_ms_ago;
     }
     for (const PeerStatus& peer : facts_.peers) {

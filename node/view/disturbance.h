@@ -36,6 +36,8 @@ struct Outage {
   std::string site = {};       // the site that was silent or lost
   std::string successor = {};  // the site that took over
   int64_t taken_over_us = 0;   // and when it did
+  // The last record that a lost or silent primary has left to this site; 0: none is lost.
+  uint64_t left_at = 0;
 };
 
 // Nothing: no disturbance has ended after `since_us`. `node` has the facts of `log`.

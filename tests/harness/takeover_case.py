@@ -118,6 +118,7 @@ class TakeoverCase(PgTest):
         self.wait_captured(agent.start())
         for item in ("large-object/7003/0", "place/documents/file_prod/kosong/dalam"):
             wait_for(f"{item} to be recorded", lambda: agent.tail.update().latest.get(item))
+        wait_for("the first copy to end", lambda: self.cluster.node_status("jambi")["data_until"], 60)
         self.wait_recorded(site)
 
     def store_bid(self, site):

@@ -46,6 +46,10 @@ void ForEachOptionalField(Journal* j, const Each& each) {
   each("may_lose_files", j->may_lose_files);
   each("shown_losses", j->shown_losses);
   each("former_host", j->former_host);
+  // That of version 0.3.0 lacks these.
+  each("shortfall", j->not_brought.json);
+  each("losses", j->not_brought.losses);
+  each("repairs", j->not_brought.repairs);
 }
 
 }  // namespace

@@ -11,14 +11,23 @@
 #include <cstdint>
 #include <map>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "replicator/base/status.h"
 #include "replicator/schema/writer.h"
+#include "tools/json/json.h"
 
 namespace kembar::admin {
 
 inline constexpr char kStepDone[] = "done", kStepSkipped[] = "skipped";
+
+// What a takeover does not bring (not_brought.h).
+struct NotBrought {
+  Json json = nullptr;  // null: an earlier release has begun this takeover
+  std::vector<Msg> losses = {};
+  std::vector<std::pair<Msg, std::string>> repairs = {};  // what is spoiled, and its command
+};
 
 struct TakeoverJournal {
   std::string log, site;  // empty: there is no journal
@@ -43,6 +52,7 @@ struct TakeoverJournal {
   bool may_lose_rows = false, may_lose_files = false;
   std::vector<std::string> shown_losses;
   std::string former_host;  // where the old agent runs; empty: here, or not known
+  NotBrought not_brought;
 };
 
 Result<TakeoverJournal> ReadJournal(const std::string& config_dir);

@@ -7,6 +7,7 @@
 
 #include "node/service/language.h"
 #include "replicator/base/escape.h"
+#include "replicator/schema/items.h"
 #include "tools/takeover/unknown_values.h"
 
 namespace kembar::admin {
@@ -26,6 +27,19 @@ std::string FirstNames(std::vector<std::string> names) {
 void AddLack(TakeoverPlan* plan, bool blocks, const Msg& what, const Msg& hint) {
   plan->lacks.push_back(
       {.what = "takeover", .result = {Code::kPrecondition, what, hint}, .blocks = blocks});
+}
+
+void JudgeFirstCopies(const TakeoverFacts& facts, TakeoverPlan* plan) {
+  for (const std::string& source : facts.unfinished_sources) {
+    const bool of_files = source.starts_with(kDocumentsSources);
+    AddLack(
+        plan, !facts.accept_loss, Msg("the first copy of {} is not finished", {source}),
+        of_files
+            ? Msg("wait for it; if that site is lost, --accept-loss goes on without the files that "
+                  "were not copied")
+            : Msg("wait for it; if that site is lost, --accept-loss goes on without the database"));
+    if (of_files) plan->lacks.back().what = kFirstCopyOfFiles;
+  }
 }
 
 void JudgeVersion(const TakeoverFacts& facts, TakeoverPlan* plan) {
@@ -281,11 +295,7 @@ Msg FilesStepText(const DirectoryFacts& directory) {
 
 TakeoverPlan PlanTakeover(const TakeoverFacts& facts) {
   TakeoverPlan plan;
-  if (!facts.unfinished_source.empty()) {
-    AddLack(&plan, !facts.accept_loss,
-            Msg("the first copy of {} is not finished", {facts.unfinished_source}),
-            Msg("wait for it; if that site is lost, --accept-loss goes on without the database"));
-  }
+  JudgeFirstCopies(facts, &plan);
   if (facts.database) JudgeDatabase(facts, &plan);
   if (facts.directory) JudgeDirectory(facts, &plan);
   const bool any = facts.database || facts.directory;

@@ -91,7 +91,7 @@ struct TakeoverFacts {
   bool lacks_notifier = false;
   // The command that writes the options which follow it into takeover.toml, and checks again.
   std::string remember = "kembarctl takeover --dry-run --remember";
-  std::string unfinished_source = {};  // a database whose first copy is not finished
+  std::vector<std::string> unfinished_sources = {};  // their first copy is not finished
   std::optional<DatabaseFacts> database = {};
   std::optional<DirectoryFacts> directory = {};
   std::vector<Status> agent_lacks = {};  // why no agent could record here
@@ -115,6 +115,9 @@ inline constexpr char kFailoverStep[] = "failover", kDatabaseStep[] = "database"
                       kFilesStep[] = "files", kCompareStep[] = "compare",
                       kConfigurationStep[] = "configuration", kSourcesStep[] = "sources",
                       kAgentStep[] = "agent";
+
+// The name of the lack that the first copy of a folder is not finished.
+inline constexpr char kFirstCopyOfFiles[] = "first-copy";
 
 TakeoverPlan PlanTakeover(const TakeoverFacts& facts);
 

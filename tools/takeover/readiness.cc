@@ -13,6 +13,7 @@
 #include "tools/recover/incidents.h"
 #include "tools/site/local_postgres.h"
 #include "tools/site/this_server.h"
+#include "tools/takeover/not_brought.h"
 #include "tools/takeover/unknown_values.h"
 
 namespace kembar::admin {
@@ -109,7 +110,9 @@ Result<Readiness> CheckReadiness(const client::LogHandle& given, const TakeoverO
   std::vector<std::string> lacks;
   lacks.reserve(plan.lacks.size());
   for (const Check& lack : plan.lacks) {
-    if (lack.what != kMigrationLack) lacks.push_back(lack.result.message());
+    // The verdict tells of these, and a recorded lack would outlast them until the next night.
+    if (lack.what != kFirstCopyOfFiles && lack.what != kMigrationLack)
+      lacks.push_back(lack.result.message());
   }
   // Another place, or another user, says nothing about the takeover that this site was set up for.
   const bool as_set_up = options.remember || (options.dir.empty() && options.database.empty() &&
@@ -127,11 +130,17 @@ Result<Readiness> CheckReadiness(const client::LogHandle& given, const TakeoverO
   if (!options.without.empty() || (!options.due && view.primary_reachable))
     PreviewSwitch(setting, survey, &plan);
   Json json = DryRunJson(survey, plan, view.verdict.UntilAt(site));
+  const bool lives = index == 0 && options.without.empty() && !survey.facts.leaving.empty();
+  const NotBrought not_brought =
+      FindNotBrought(setting, survey, view.verdict.UntilAt(site),
+                     lives || options.due || (survey.runs_here && index == 0));
+  json["shortfall"] = not_brought.json;
   json["seconds"] = SecondsSince(start_ns);
   const std::string name = SiteName(site);
-  Msg text = TakeoverPlanText(plan, {});
+  Msg text = TakeoverPlanText(plan, {}) + NotBroughtText(not_brought);
   if (survey.runs_here && plan.lacks.empty()) {
     text = Msg("SPSE is recorded on this server already.") + "\n";
+    if (index != 0) text += NotBroughtText(not_brought);
   } else if (plan.lacks.empty()) {
     text += (options.remember ? Msg("{} could take over. Your choice is in {}.",
                                     {name, setting.options.config_dir + "/" + kTakeoverFile})

@@ -164,10 +164,14 @@ Result<bool> TargetServer::OthersNeedAgentPassword(const std::string& database) 
   return needed.has_value();
 }
 
+std::string TargetServer::AgentDsn(const std::string& database) const {
+  return DsnWith(kServiceUserName, "", database);
+}
+
 Result<TargetServer::AgentLogin> TargetServer::LogInAgent(const std::string& database,
                                                           const std::string& earlier_dsn) const {
   const std::string role = kServiceUserName;
-  const std::string plain = DsnWith(role, "", database);
+  const std::string plain = AgentDsn(database);
   if (local() || postgres::Connection::Open({plain}).ok()) return AgentLogin{plain};
   // That of another role may be the superuser's.
   if (auto earlier = postgres::KeywordsOf(earlier_dsn); earlier["user"] == role) {

@@ -42,6 +42,8 @@ class TargetServer {
     Msg remark = {};
   };
   Result<AgentLogin> LogInAgent(const std::string& database, const std::string& earlier_dsn) const;
+  // The same without a password, so it may be shown.
+  std::string AgentDsn(const std::string& database) const;
   // kPrecondition: the agent's role exists here, and is a superuser or can become one.
   Status CheckAgentRole() const;
 

@@ -12,6 +12,7 @@
 #include "replicator/log/record.h"
 #include "replicator/schema/percent.h"
 #include "tools/postgres/catalog.h"
+#include "tools/recover/asked_past.h"
 #include "tools/site/site_files.h"
 #include "tools/takeover/directory_builder.h"
 #include "tools/takeover/extensions.h"
@@ -381,6 +382,10 @@ Status ReadCopyAgain(const client::LogHandle& handle, uint64_t index, Survey* su
   });
   const std::optional<DatabaseCopy>& database = survey->copy.database;
   if (database && database->captured.post_data.empty()) survey->copy.database.reset();
+  ASSIGN_OR_RETURN(const uint64_t last, NewestIndexAt(handle, handle.at()));
+  AskedPast past(survey->copy.files.found.node, handle.log());
+  ASSIGN_OR_RETURN(survey->first_copies, FindFirstCopies(&past, index, last));
+  survey->facts.unfinished_sources = survey->first_copies.unfinished;
   return {};
 }
 
@@ -402,7 +407,10 @@ Result<Survey> MakeSurvey(const TakeoverSetting& setting, uint64_t index, bool r
   }
   for (const auto& [source, items] : writers) {
     const bool is_database = source.starts_with(kDatabaseSources);
-    if (is_database && !survey.copy.database) facts.unfinished_source = source;
+    if (is_database && !survey.copy.database &&
+        std::ranges::count(facts.unfinished_sources, source) == 0) {
+      facts.unfinished_sources.push_back(source);
+    }
     if (!items.claim || is_database != survey.copy.database.has_value()) continue;
     // A clone has the same system identifier, and two sites may have the same paths.
     const Seat& seat = items.claim->seat;

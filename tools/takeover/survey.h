@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "replicator/health/first_copies.h"
 #include "replicator/schema/writer.h"
 #include "tools/recover/failover.h"
 #include "tools/status/log_view.h"
@@ -53,6 +54,7 @@ Result<uint64_t> NewestIndexAt(const client::LogHandle& handle, const std::strin
 
 struct Survey {
   OfficeCopy copy = {};  // without the attachments of imports
+  FirstCopies first_copies = {};
   std::optional<TargetServer> server = {};
   TakeoverFacts facts = {};
   bool runs_here = false;  // the agent of this server has recorded the office last
@@ -67,7 +69,7 @@ struct PlannedSwitch {
 // Asks the nodes whether the primary could change, and what that could lose.
 Result<PlannedSwitch> PlanSwitch(const TakeoverSetting& setting, const TakeoverFacts& facts);
 
-// Reads the log again, as of another moment.
+// Reads the log again, as of another moment. `handle` reads at the site that takes over.
 Status ReadCopyAgain(const client::LogHandle& handle, uint64_t index, Survey* survey);
 
 // Who gets the files of the directory `dir`.

@@ -17,6 +17,7 @@
 #include "tools/recover/incidents.h"
 #include "tools/restore/left_out.h"
 #include "tools/site/this_server.h"
+#include "tools/takeover/not_brought.h"
 #include "tools/takeover/readiness.h"
 #include "tools/takeover/steps.h"
 
@@ -56,6 +57,7 @@ Msg RestForPeople(const TakeoverJournal& journal, const std::string& config_dir)
     tasks.push_back(Msg("On {}, where SPSE was:", {journal.former_host}) +
                     "\n  kembarctl source leave\n");
   }
+  if (!journal.not_brought.repairs.empty()) tasks.push_back(RepairsText(journal.not_brought));
   tasks.push_back(Msg("Start SPSE. Let the committees check the tenders before it is opened.") +
                   "\n");
   if (journal.site_lost || !journal.newest) {
@@ -95,6 +97,7 @@ class TakeoverRun {
       journal_.may_lose_files = switch_.foreseen.lacks_documents;
       journal_.may_lose_rows = switch_.foreseen.lacks_records;
     }
+    if (journal_.not_brought.json.is_null()) LookForShortfall(!resumed && survey_.facts.waits);
     RETURN_IF_ERROR(Agree(resumed));
     const Status done = RunSteps();
     if (done.ok()) return End();
@@ -187,6 +190,22 @@ class TakeoverRun {
     return {};
   }
 
+  void LookForShortfall(bool other_site_lives) {
+    journal_.not_brought =
+        FindNotBrought(setting_, survey_, journal_.safe_until_us, other_site_lives);
+  }
+
+  // The switch may have brought records that the plan has not seen. It was made at `planned`.
+  Status UpdateShortfall(uint64_t planned) {
+    if (survey_.facts.waits) {
+      LookForShortfall(/*other_site_lives=*/handed_over_all_);
+      return {};
+    }
+    ASSIGN_OR_RETURN(const bool more, HasCapturedBetween(handle_, planned, journal_.index));
+    if (more) LookForShortfall(/*other_site_lives=*/false);
+    return {};
+  }
+
   void SayDoubts() const {
     if (!switch_.request.accept_loss) return;
     handle_.audience()->Note(Msg("Warning: you accept that data may be lost. This is known:"));
@@ -201,9 +220,12 @@ class TakeoverRun {
         journal_.safe_until_us = until_us;
       }
     }
+    const bool copied = survey_.facts.unfinished_sources.empty();
+    if (!copied) journal_.safe_until_us = 0;
     if (survey_.facts.waits) {
       handle_.audience()->Note(
-          Msg("Stop SPSE at the other site before you go on. Then nothing is lost."));
+          copied ? Msg("Stop SPSE at the other site before you go on. Then nothing is lost.")
+                 : Msg("Stop SPSE at the other site before you go on."));
       if (options().accept_loss) {
         handle_.audience()->Note(
             Msg("Warning: if its agent does not answer, you accept the loss of what it has not "
@@ -232,6 +254,7 @@ class TakeoverRun {
     handle_.audience()->Note(TakeoverPlanText(plan_, journal_.results));
     handle_.audience()->Note(LacksText(plan_.lacks));
     if (!resumed) SayWhatCanBeLost();
+    handle_.audience()->Note(NotBroughtText(journal_.not_brought));
     return handle_.audience()->Confirm(Msg("Type {} to continue:", {options().to}), options().to);
   }
 
@@ -249,6 +272,7 @@ class TakeoverRun {
     Status handed;
     for (const AwaitedSource& one : sources) {
       if (one.why_not.empty()) continue;
+      handed_over_all_ = false;
       const Msg what =
           Msg("the newest data of {} may not be in the log: {}", {one.source, one.why_not});
       journal_.remarks.push_back(Msg("This loss was accepted: {}.", {what}));
@@ -267,6 +291,7 @@ class TakeoverRun {
   // Afterwards no agent adds anything to the log, and the journal has the moment.
   Status StopAndSwitch() {
     const bool waits = survey_.facts.waits;
+    const uint64_t planned = journal_.index;
     // Only a primary can take the order to stop. If there is none, the switch comes first.
     if (!waits || survey_.facts.leaving.empty()) RETURN_IF_ERROR(Switch());
     RETURN_IF_ERROR(RemoveJournal(options().config_dir));
@@ -284,6 +309,7 @@ class TakeoverRun {
         survey_.copy.files.sources.empty() == facts.directory.has_value()) {
       return {Code::kUnavailable, Msg("the sources of the log have changed meanwhile")};
     }
+    RETURN_IF_ERROR(UpdateShortfall(planned));
     ASSIGN_OR_RETURN(const auto writers, ReadWriters(handle_));
     for (const auto& [source, items] : writers) {
       if (items.claim && items.claim->seat.host != client::HostName())
@@ -332,7 +358,8 @@ class TakeoverRun {
             {"seconds", SecondsSince(start_ns_)},
             {"as_of", journal_.index},
             {"warm", {{"database", journal_.warm_database}, {"dir", journal_.warm_dir}}},
-            {"remarks", journal_.remarks}};
+            {"remarks", journal_.remarks},
+            {"shortfall", journal_.not_brought.json}};
   }
 
   TakenOver End() const {
@@ -340,6 +367,7 @@ class TakeoverRun {
     if (!journal_.database.empty()) text += Msg("SPSE's database: {}", {journal_.database}) + "\n";
     if (!journal_.dir.empty()) text += Msg("SPSE's uploads: {}", {journal_.dir}) + "\n";
     for (const Msg& remark : journal_.remarks) text += Msg("Note: {}", {remark}) + "\n";
+    for (const Msg& loss : journal_.not_brought.losses) text += Msg("Note: {}", {loss}) + "\n";
     if (!journal_.database.empty() || !journal_.dir.empty()) {
       text += RestForPeople(journal_, options().config_dir);
     }
@@ -407,7 +435,8 @@ class TakeoverRun {
   Survey survey_;
   TakeoverPlan plan_;
   PlannedSwitch switch_;
-  Msg choices_;  // what the two choices of an open incident leave out
+  bool handed_over_all_ = true;  // no agent was waited for in vain
+  Msg choices_;                  // what the two choices of an open incident leave out
 };
 
 }  // namespace

@@ -5,6 +5,7 @@
 //   takeover.*   asks, fails over, and runs the steps      journal.*  how far it has come
 //   steps.*      the steps, on database_builder.* and directory_builder.*
 //   readiness.*  the dry run, and what a site prepares before the day
+//   not_brought.*  what will be missing afterwards, and the commands that bring it back
 //   drill.*      a trial with office_copy.* and the two builders
 //
 // Thread-safety: none.

@@ -82,6 +82,17 @@ class Guards(ReleaseCase):
         self.assertEqual(cluster.ctl_json("export", "--to", self.path("copy"))["released"], 0)
         self.assertNotIn("RELEASED", read_export(self.path("copy")).out)
 
+    def test_the_plan_of_a_takeover_names_released_files(self):
+        self.start()
+        order = self.order()["id"]
+        self.sign_at_both(order)
+        self.wait_done(order)
+        words = ["takeover", "--dry-run", "--to", "jambi", "--dir", self.path("here"), "--config-dir", self.path("etc")]
+        for moment, released in ((self.then, [{"package": "paket/1", "path": DUMP, "order": order}]), ("newest", [])):
+            planned = self.cluster.try_ctl("--output", "json", *words, "--as-of", moment).json()
+            self.assertEqual(planned["shortfall"]["released"], released)
+        self.assertIn(f"1 file (order {order})", self.cluster.try_ctl(*words, "--as-of", self.then).out)
+
     def test_a_content_that_another_path_has_stays(self):
         self.fill(self.start_cluster("tebo", "jambi", node=SHORT_WAIT))
         self.write("paket/2/salinan.sql", self.dump)

@@ -68,7 +68,8 @@ TEST(TakeoverPlan, NamesEachLackAndWhetherItStopsTheTakeover) {
       {[](TakeoverFacts* f) { f->database->sessions = 1; }, "a program uses", true},
       {[](TakeoverFacts* f) { f->directory->disks[0].free_bytes = 99; }, "the files need", true},
       {[](TakeoverFacts* f) { f->directory->missing_user = "app"; }, "no user app", true},
-      {[](TakeoverFacts* f) { f->unfinished_source = "postgres/x"; }, "first copy", true},
+      {[](TakeoverFacts* f) { f->unfinished_sources = {"postgres/x"}; }, "first copy", true},
+      {[](TakeoverFacts* f) { f->unfinished_sources = {"documents/x"}; }, "first copy", true},
       {[](TakeoverFacts* f) { f->agent_lacks.emplace_back(Code::kIo, Msg("no agent")); }, "agent",
        true}};
   for (const Case& one : cases) {

@@ -1,0 +1,43 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""What `takeover` will not bring: with warm copies, when files have passed their rows, and during the first copy."""
+import os
+
+from cluster import main, wait_for
+from shortfall_case import ShortfallCase
+from takeover_case import USER, tree
+
+
+class ShortfallLongTest(ShortfallCase):
+    def check(self, **how):
+        self.type_all(self.lose_during_job(**how))
+        self.assertEqual(self.unreadable(), [])
+        self.assertEqual({facts[0] for facts in tree(self.jambi.dir).values()}, {USER})
+
+    def test_rows_ahead_warm(self):
+        self.check(rows_ahead=True, warm=True)
+
+    def test_files_ahead_cold(self):
+        self.check(rows_ahead=False, warm=False)
+
+    def test_files_ahead_warm(self):
+        self.check(rows_ahead=False, warm=True)
+
+    def test_during_the_first_copy(self):
+        self.tebo.upload("paket/1/gambar.zip", self.random.randbytes(60_000_000))
+        self.start_agents('upload_limit = "200KiB"\n')
+        self.wait_equal("postgres")
+        wait_for("the small files", lambda: (self.of_files.metric("kembar_agent_documents_files") or 0) >= 5, 60)
+        self.lose_tebo()
+        lost = ["--without", "tebo"]
+        planned = self.take_over(self.jambi, *lost, "--dry-run", code=1).json()
+        self.assertIn("documents/file_prod", planned["shortfall"]["unfinished"])
+        self.assertIn("--accept-loss", self.take_over(self.jambi, *lost, code=1).err)
+        self.assertEqual((self.cluster.status()["primary"], os.path.exists(self.jambi.dir)), ("tebo", False))
+        done = self.cluster.ctl("--yes", *self.words(self.jambi, *lost, "--accept-loss"), seconds=120)
+        for text in (done.err, done.out, self.cluster.try_ctl("report").out):
+            self.assertIn("The first copy of documents/file_prod was not finished.", text)
+
+
+if __name__ == "__main__":
+    main()

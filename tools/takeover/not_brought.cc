@@ -1,0 +1,127 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/takeover/not_brought.h"
+
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "replicator/base/escape.h"
+#include "tools/recover/asked_past.h"
+#include "tools/settings/saved_sites.h"
+
+namespace kembar::admin {
+namespace {
+
+// The command logs in as the agent does, because a superuser must not run the functions of a log.
+std::string CommandAfterTakeover(const TakeoverSetting& setting, const Survey& survey,
+                                 const Spoiled& spoiled) {
+  const TakeoverFacts& facts = survey.facts;
+  const bool installed = setting.options.config_dir == kConfigDir;
+  const std::string dir = facts.directory ? ShellWord(facts.directory->dir) : "DIR";
+  std::string command = (installed ? "sudo kembarctl " : "kembarctl ") + spoiled.Command();
+  if (spoiled.kind != Spoiled::Kind::kRows) {
+    command += " --to " + dir;
+  } else if (!installed) {
+    const bool known = survey.server && facts.database;
+    command +=
+        " --dsn " + (known ? ShellWord(survey.server->AgentDsn(facts.database->name)) : "DSN");
+    if (facts.directory) command += " --dir " + dir;
+  }
+  if (setting.owner) command += " --owner " + ShellWord(setting.options.owner);
+  if (!setting.handle.options().log.empty()) command += " --log " + ShellWord(setting.handle.log());
+  return command;
+}
+
+// The survey has followed all rows to their files. So the node is asked only if one is amiss.
+Result<std::vector<std::string>> PackagesThatLack(const TakeoverSetting& setting,
+                                                  const OfficeCopy& copy) {
+  const client::LogHandle& handle = setting.handle;
+  const documents::Referenced& referenced = copy.files.found.referenced;
+  const auto lacks_contents = [&setting](const SiteProof& site) {
+    return site.name == setting.options.to && site.missing_documents > 0;
+  };
+  const LogView view = MakeLogView(handle.cluster()->nodes(), handle.log());
+  std::vector<std::string> names;
+  if (referenced.documents.empty() && referenced.dangling.empty() && referenced.differing.empty() &&
+      std::ranges::none_of(view.verdict.sites, lacks_contents)) {
+    return names;
+  }
+  ASSIGN_OR_RETURN(const auto log, restore::OpenLog(handle));
+  v1::ListPackagesRequest search;
+  search.set_lacking(true);
+  ASSIGN_OR_RETURN(const auto packages, log->Packages(restore::AtIndex(copy.index), search));
+  for (const v1::Package& package : packages) {
+    if (package.missing_documents() > 0) names.push_back(package.package());
+  }
+  return names;
+}
+
+Result<Shortfall> ShortfallOfSurvey(const TakeoverSetting& setting, const Survey& survey,
+                                    int64_t safe_until_us) {
+  ShortfallScope scope{.as_of = survey.copy.index, .safe_until_us = safe_until_us};
+  ASSIGN_OR_RETURN(scope.last, NewestIndexAt(setting.handle, setting.options.to));
+  ASSIGN_OR_RETURN(scope.lacking, PackagesThatLack(setting, survey.copy));
+  AskedPast past(survey.copy.files.found.node, setting.handle.log());
+  return FindShortfall(&past, scope, survey.first_copies);
+}
+
+}  // namespace
+
+NotBrought FindNotBrought(const TakeoverSetting& setting, const Survey& survey,
+                          int64_t safe_until_us, bool other_site_lives) {
+  Shortfall found;
+  if (!other_site_lives) {
+    const Result<Shortfall> searched = ShortfallOfSurvey(setting, survey, safe_until_us);
+    found = searched.ok() ? *searched : Shortfall{.unknown = searched.status().what()};
+  }
+  found.unfinished = survey.facts.unfinished_sources;
+  found.released.clear();  // the survey also knows those that no package needs
+  for (const ReleasedDocument& one : survey.copy.files.found.released) {
+    found.released.push_back({one.placed.package, JsonPath(one.placed.document.path), one.order});
+  }
+  const auto command_of = [&](const Spoiled& one) {
+    return CommandAfterTakeover(setting, survey, one);
+  };
+  NotBrought said{.json = ShortfallJson<Json>(found, command_of),
+                  .losses = ShortfallSentences(found)};
+  if (!found.released.empty()) {
+    said.losses.push_back(Msg("One of the released files is {}. --output json lists all.",
+                              {found.released.front().path}));
+  }
+  for (const Spoiled& one : found.spoiled) said.repairs.emplace_back(one.What(), command_of(one));
+  return said;
+}
+
+Result<bool> HasCapturedBetween(const client::LogHandle& handle, uint64_t after, uint64_t to) {
+  ASSIGN_OR_RETURN(const auto node, handle.Reader());
+  bool captured = false;
+  RETURN_IF_ERROR(AskedPast(node, handle.log()).Records(after, to, [&](const PastVersion& record) {
+    captured = record.source.starts_with(kDatabaseSources) ||
+               record.source.starts_with(kDocumentsSources) ||
+               record.item.starts_with(kProgressPrefix);
+    return !captured;
+  }));
+  return captured;
+}
+
+Msg RepairsText(const NotBrought& found) {
+  if (found.repairs.empty()) return {};
+  const Msg text = Msg("Bring back what later changes have spoiled. Type these commands after the "
+                       "takeover, and before SPSE starts. Each undoes the later changes of what it "
+                       "names.") +
+                   "\n";
+  std::vector<Msg> lines;
+  lines.reserve(found.repairs.size());
+  for (const auto& [what, command] : found.repairs)
+    lines.push_back(what + "\n  " + Msg::Plain(command));
+  return text + Msg::Join(lines, "\n") + "\n";
+}
+
+Msg NotBroughtText(const NotBrought& found) {
+  if (found.losses.empty() && found.repairs.empty()) return {};
+  Msg text = Msg("The takeover will not bring everything:") + "\n";
+  for (const Msg& loss : found.losses) text += loss + "\n";
+  return text + RepairsText(found);
+}
+
+}  // namespace kembar::admin
