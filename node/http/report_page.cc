@@ -220,7 +220,7 @@ class StatementWriter : Wording {
       if (tender.missing_documents > 0) scope.lacking.push_back(tender.package);
     }
     StoredPast past(access_.sight.store, access_.sight.scope);
-    const Result<FirstCopies> copies = FindFirstCopies(&past, scope.as_of, scope.last);
+    const Result<PastCaptures> copies = FindPastCaptures(&past, scope.as_of, scope.last);
     Shortfall found = copies.ok() ? FindShortfall(&past, scope, *copies)
                                   : Shortfall{.unknown = copies.status().what()};
     if (!found.unknown.empty() && !access_.SeesDetails())

@@ -373,7 +373,7 @@ Status FindLateDeletions(LogPast* log, uint64_t safe, uint64_t as_of,
   return {};
 }
 
-Status FindInPackages(LogPast* log, const ShortfallScope& scope, const FirstCopies& copies,
+Status FindInPackages(LogPast* log, const ShortfallScope& scope, const PastCaptures& copies,
                       Shortfall* found) {
   // What happened after the moment was recorded after it. The report limits a wrong clock's harm.
   const int64_t moment_us = scope.safe_until_us != 0 ? scope.safe_until_us : copies.until_us;
@@ -397,7 +397,7 @@ Status FindInPackages(LogPast* log, const ShortfallScope& scope, const FirstCopi
 
 }  // namespace
 
-Shortfall FindShortfall(LogPast* log, const ShortfallScope& scope, const FirstCopies& copies) {
+Shortfall FindShortfall(LogPast* log, const ShortfallScope& scope, const PastCaptures& copies) {
   Shortfall found{.unfinished = copies.unfinished};
   // Nothing was promised yet, and nearly all files may be missing.
   if (!copies.unfinished.empty() && copies.folders_reported_at == 0) return found;

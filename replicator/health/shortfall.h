@@ -15,8 +15,8 @@
 #include <string>
 #include <vector>
 
-#include "replicator/health/first_copies.h"
 #include "replicator/health/log_past.h"
+#include "replicator/health/past_captures.h"
 
 namespace kembar {
 
@@ -48,7 +48,7 @@ struct ReleasedFile {
 };
 
 struct Shortfall {
-  std::vector<std::string> unfinished = {};  // as in FirstCopies
+  std::vector<std::string> unfinished = {};  // as in PastCaptures
   std::vector<ReleasedFile> released = {};
   std::vector<Spoiled> spoiled = {};         // in the order in which the commands are typed
   std::vector<LackedFiles> incomplete = {};  // no earlier version makes up for these
@@ -62,7 +62,7 @@ struct ShortfallScope {
   std::vector<std::string> lacking = {};  // the packages that lack a document at `as_of`
 };
 // It never fails, because a damaged record must not prevent a takeover.
-Shortfall FindShortfall(LogPast* log, const ShortfallScope& scope, const FirstCopies& copies);
+Shortfall FindShortfall(LogPast* log, const ShortfallScope& scope, const PastCaptures& copies);
 
 // The kRows of one package, however long ago its rows have changed.
 Result<std::optional<Spoiled>> FindSpoiledRows(LogPast* log, const std::string& package,

@@ -62,7 +62,7 @@ Result<Shortfall> ShortfallOfSurvey(const TakeoverSetting& setting, const Survey
   ASSIGN_OR_RETURN(scope.last, NewestIndexAt(setting.handle, setting.options.to));
   ASSIGN_OR_RETURN(scope.lacking, PackagesThatLack(setting, survey.copy));
   AskedPast past(survey.copy.files.found.node, setting.handle.log());
-  return FindShortfall(&past, scope, survey.first_copies);
+  return FindShortfall(&past, scope, survey.past_captures);
 }
 
 }  // namespace

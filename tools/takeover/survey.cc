@@ -384,8 +384,8 @@ Status ReadCopyAgain(const client::LogHandle& handle, uint64_t index, Survey* su
   if (database && database->captured.post_data.empty()) survey->copy.database.reset();
   ASSIGN_OR_RETURN(const uint64_t last, NewestIndexAt(handle, handle.at()));
   AskedPast past(survey->copy.files.found.node, handle.log());
-  ASSIGN_OR_RETURN(survey->first_copies, FindFirstCopies(&past, index, last));
-  survey->facts.unfinished_sources = survey->first_copies.unfinished;
+  ASSIGN_OR_RETURN(survey->past_captures, FindPastCaptures(&past, index, last));
+  survey->facts.unfinished_sources = survey->past_captures.unfinished;
   return {};
 }
 

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "replicator/health/first_copies.h"
+#include "replicator/health/past_captures.h"
 #include "replicator/schema/writer.h"
 #include "tools/recover/failover.h"
 #include "tools/status/log_view.h"
@@ -54,7 +54,7 @@ Result<uint64_t> NewestIndexAt(const client::LogHandle& handle, const std::strin
 
 struct Survey {
   OfficeCopy copy = {};  // without the attachments of imports
-  FirstCopies first_copies = {};
+  PastCaptures past_captures = {};
   std::optional<TargetServer> server = {};
   TakeoverFacts facts = {};
   bool runs_here = false;  // the agent of this server has recorded the office last

@@ -60,13 +60,13 @@ class ShortfallTest : public ::testing::Test, protected MemoryLog {
 
   Said Unfinished(uint64_t as_of) {
     StoredPast past(&store_, {.log = kLog});
-    return FindFirstCopies(&past, as_of, last_)->unfinished;
+    return FindPastCaptures(&past, as_of, last_)->unfinished;
   }
   // The commands, and then the files for which there is none.
   Said Found(const DocumentsHere& here = {}) {
     StoredPast past(&store_, {.log = kLog, .documents = here});
     const Shortfall found =
-        FindShortfall(&past, {last_, last_, 0, {kTender}}, *FindFirstCopies(&past, last_, last_));
+        FindShortfall(&past, {last_, last_, 0, {kTender}}, *FindPastCaptures(&past, last_, last_));
     EXPECT_EQ(found.unknown.English(), "");
     Said said;
     for (const Spoiled& one : found.spoiled) said.push_back(one.Command());

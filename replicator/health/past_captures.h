@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// first_copies.h — which captures had finished their first copy at some record of a log.
+// past_captures.h — which captures had finished their first copy at some record of a log.
 //
 // Pure.
 #pragma once
@@ -12,7 +12,7 @@
 
 namespace kembar {
 
-struct FirstCopies {
+struct PastCaptures {
   std::vector<std::string> unfinished = {};  // the names of the sources
   // Of the newest reports with a moment, one for each capture: the earliest moment, and the
   // earliest record of a folder's report. 0: there is none.
@@ -21,6 +21,6 @@ struct FirstCopies {
 };
 
 // Judges the records up to `as_of`. Those up to `last` tell which captures the office has.
-Result<FirstCopies> FindFirstCopies(LogPast* log, uint64_t as_of, uint64_t last);
+Result<PastCaptures> FindPastCaptures(LogPast* log, uint64_t as_of, uint64_t last);
 
 }  // namespace kembar

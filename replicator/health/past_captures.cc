@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "replicator/health/first_copies.h"
+#include "replicator/health/past_captures.h"
 
 #include <algorithm>
 #include <map>
@@ -21,15 +21,21 @@ int64_t MomentOfPastReport(const PastVersion& version) {
   return std::min(report->until_us, version.time_us - report->behind_ms * 1'000);
 }
 
-// A capture claims its source before it records anything, and reports only later.
+// A capture claims its source before it records anything, and reports only later. But `status`
+// does not show one that has left nothing else, so a claim does not count beside a known capture.
 Result<std::vector<std::string>> CapturesNotRetired(LogPast* log, uint64_t last) {
   std::map<std::string, uint64_t> reported;
   for (const std::string prefix :
-       {kWriterPrefix, kTroublePrefix, kProgressPrefix, kRetiredPrefix}) {
+       {kTroublePrefix, kProgressPrefix, kWriterPrefix, kRetiredPrefix}) {
     RETURN_IF_ERROR(log->Versions({kNoPackage, prefix, last}, [&](const PastVersion& version) {
       std::string source = version.item.substr(prefix.size());
       if (version.deleted || (prefix == kWriterPrefix && !source.ends_with("/claim"))) return true;
-      if (prefix == kWriterPrefix) source.resize(source.rfind('/'));
+      if (prefix == kWriterPrefix) {
+        source.resize(source.rfind('/'));
+        const std::string kind = source.substr(0, source.find('/') + 1);
+        const auto known = reported.lower_bound(kind);
+        if (known != reported.end() && known->first.starts_with(kind)) return true;
+      }
       uint64_t& index = reported[source];
       if (prefix == kProgressPrefix) index = version.index;
       if (prefix == kRetiredPrefix && index < version.index) reported.erase(source);
@@ -60,7 +66,7 @@ Result<bool> OnlyItsReportFollows(LogPast* log, const std::string& source, uint6
 
 }  // namespace
 
-Result<FirstCopies> FindFirstCopies(LogPast* log, uint64_t as_of, uint64_t last) {
+Result<PastCaptures> FindPastCaptures(LogPast* log, uint64_t as_of, uint64_t last) {
   const auto lower = [](auto* least, auto value) {
     if (*least == 0 || value < *least) *least = value;
   };
@@ -69,7 +75,7 @@ Result<FirstCopies> FindFirstCopies(LogPast* log, uint64_t as_of, uint64_t last)
     has_schema = !one.deleted;
     return false;
   }));
-  FirstCopies copies;
+  PastCaptures copies;
   ASSIGN_OR_RETURN(const std::vector<std::string> sources, CapturesNotRetired(log, last));
   for (const std::string& source : sources) {
     const bool is_folder = source.starts_with(kDocumentsSources);
