@@ -3,18 +3,17 @@
 
 #include <algorithm>
 #include <functional>
-#include <nlohmann/json.hpp>
 #include <set>
 #include <utility>
 
 #include "node/view/moments.h"
 #include "node/view/newest_report.h"
-#include "replicator/base/json.h"
 #include "replicator/base/time.h"
 #include "replicator/health/verdict.h"
 #include "replicator/log/control.h"
 #include "replicator/log/items.h"
 #include "replicator/log/record_time.h"
+#include "replicator/schema/audit_result.h"
 #include "replicator/schema/incident.h"
 #include "replicator/schema/items.h"
 
@@ -233,17 +232,6 @@ class OutageFinder {
   std::vector<Outage> found_;
 };
 
-// An audit has passed if it says of every table, or of the files, that they are equal.
-bool HasAuditPassed(const std::string& payload) {
-  const auto audit = ParseJson(payload);
-  const auto is_equal = [](const nlohmann::json& part) {
-    return part.contains("equal") && part["equal"] == true;
-  };
-  if (audit.contains("files")) return is_equal(audit["files"]);
-  return audit.contains("tables") && audit["tables"].is_array() &&
-         std::all_of(audit["tables"].begin(), audit["tables"].end(), is_equal);
-}
-
 }  // namespace
 
 Result<std::optional<Outage>> FindLatestOutage(const Store& store, const NodeFacts& node,
@@ -279,7 +267,7 @@ Result<std::vector<PastCheck>> ReadPastChecks(const Store& store, const std::str
     const bool passed =
         prefix == kDrillPrefix
             ? DecodeDrill(record.payload, RecordTime(record)).result == DrillResult::kPassed
-            : HasAuditPassed(record.payload);
+            : DecodeAuditResult(ParseItem(record.item).key, record.payload).Passed();
     checks.push_back({RecordTime(record), passed});
   }
   return checks;

@@ -30,7 +30,7 @@ struct AuditFindings {
   Json json = {{"tables", Json::array()}, {"files", Json::object()}, {"sources", Json::array()}};
   std::vector<Status> troubles;
 
-  void Add(const std::string& source, uint64_t index, int64_t time_us, const Json& payload,
+  void Add(const std::string& source, uint64_t index, int64_t time_us, const std::string& text,
            double max_age_h) {
     const double age_s = static_cast<double>(WallUs() - time_us) / 1e6;
     json["sources"].push_back({{"source", source},
@@ -42,13 +42,16 @@ struct AuditFindings {
                             Msg("the audit of {} is {} old",
                                 {source, DurationMsg(static_cast<int64_t>(age_s * 1000))}));
     }
+    // The answer shows all keys as they were recorded, also those of a later release.
+    const Json payload = ParseJson<Json>(text, kOwnJson);
     const auto tables = payload.find("tables");
     if (tables != payload.end() && tables->is_array()) {
       for (const Json& table : *tables) json["tables"].push_back(table);
     }
     const auto files = payload.find("files");
     if (files != payload.end() && files->is_object()) MergeFiles(*files, &json["files"]);
-    for (Status& trouble : TroublesOf(source, payload)) troubles.push_back(std::move(trouble));
+    for (Status& trouble : TroublesOf(source, DecodeAuditResult(source, text)))
+      troubles.push_back(std::move(trouble));
   }
 
   // Reports a source that was never audited.
@@ -114,8 +117,7 @@ Result<Answer> ShowRecorded(Context* context, const AuditOptions& options) {
     const std::string source = ParseItem(audit.item).key;
     unaudited.erase(source);
     if (only.empty() ? retired.contains(source) : source != only) continue;
-    findings.Add(source, audit.index, audit.time_us, ParseJson<Json>(audit.payload),
-                 options.max_age_h);
+    findings.Add(source, audit.index, audit.time_us, audit.payload, options.max_age_h);
   }
   for (const std::string& source : unaudited) {
     if (!retired.contains(source) && (only.empty() || source == only)) findings.AddNever(source);
@@ -177,8 +179,7 @@ Status AuditDirectory(Context* context, const AuditOptions& options, AuditFindin
   for (const documents::FileFinding& file : files) {
     if (!exclude.Covers(file.path)) Judge(file, &report);
   }
-  findings->Add(source, index, report.time_us,
-                ParseJson<Json>(EncodeAudit(report, SIZE_MAX), kOwnJson), options.max_age_h);
+  findings->Add(source, index, report.time_us, EncodeAudit(report, SIZE_MAX), options.max_age_h);
   return {};
 }
 
@@ -197,7 +198,7 @@ Status AuditDatabase(Context* context, const AuditOptions& options, AuditFinding
     return {{"name", table.name.Display()}, {"rows", table.rows},   {"equal", table.Equal()},
             {"missing", table.missing},     {"extra", table.extra}, {"differing", table.differing}};
   });
-  findings->Add(boundary.source, boundary.index, WallUs(), {{"tables", std::move(tables)}},
+  findings->Add(boundary.source, boundary.index, WallUs(), Dump({{"tables", std::move(tables)}}),
                 options.max_age_h);
   return Status::Ok();
 }

@@ -8,12 +8,13 @@
 #include <vector>
 
 #include "replicator/base/status.h"
+#include "replicator/schema/audit_result.h"
 #include "tools/json/json.h"
 
 namespace kembar::admin {
 
-// Returns the problems that an audit shows, each with its hint. A missing field is a problem, too.
-std::vector<Status> TroublesOf(const std::string& source, const Json& payload);
+// Returns the problems that an audit shows, each with its hint.
+std::vector<Status> TroublesOf(const std::string& source, const AuditResult& audit);
 // Adds the "files" object of one audit to `all`: sums the counts and appends the troubles. "equal"
 // stays true only if it is true in every audit.
 void MergeFiles(const Json& files, Json* all);

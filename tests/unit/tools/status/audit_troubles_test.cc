@@ -13,8 +13,9 @@ using ::testing::IsEmpty;
 
 std::vector<std::string> TroublesIn(const std::string& source, const std::string& payload) {
   std::vector<std::string> texts;
-  for (const Status& trouble : TroublesOf(source, Json::parse(payload, nullptr, false)))
-    texts.push_back(trouble.message());
+  const AuditResult audit = DecodeAuditResult(source, payload);
+  for (const Status& trouble : TroublesOf(source, audit)) texts.push_back(trouble.message());
+  EXPECT_EQ(audit.Passed(), texts.empty()) << "the page and the command must agree: " << payload;
   return texts;
 }
 
