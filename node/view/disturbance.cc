@@ -192,6 +192,7 @@ class OutageFinder {
       return true;
     }));
     for (const Incident& incident : book.All()) {
+      if (!SpoilsNewest(incident)) continue;  // nobody knows when these rows have vanished
       found_.push_back({.cause = OutageCause::kIncident,
                         .start_us = incident.last_good_time_us,
                         .end_us = incident.end ? incident.end->time_us : kOutageLasts,

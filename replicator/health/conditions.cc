@@ -91,6 +91,13 @@ bool IsNote(const Alarm& alarm) {
 }
 
 Msg AdviceOf(const Alarm& alarm) {
+  // The last two values of this alarm are the table and its database.
+  if (const size_t count = alarm.values.size();
+      alarm.condition == Condition::kRowsVanished && count >= 2) {
+    return Msg("stop SPSE, and type this on its server: {}",
+               {"kembarctl restore postgres --dsn " + ShellWord(alarm.values[count - 1]) +
+                " --table " + ShellWord(alarm.values[count - 2]) + " --as-of newest"});
+  }
   if (alarm.command.empty()) return InfoOf(alarm.condition).advice;
   return Msg("call that site; only if it is lost: {}", {alarm.command});
 }
@@ -139,7 +146,8 @@ Msg AlarmMsg(const Alarm& alarm) {
       std::erase(value, ',');
       values.push_back(RupiahMsg(value.substr(3)));
     } else {
-      const bool plain = value.find(' ') == value.npos || value.starts_with("exclude = [");
+      const bool plain = value.find(' ') == value.npos || value.starts_with("exclude = [") ||
+                         (alarm.condition == Condition::kRowsVanished && values.size() > 3);
       values.push_back(plain ? Msg::Plain(value) : Msg::Finished(value));
     }
   }

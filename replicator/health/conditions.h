@@ -98,6 +98,7 @@ enum class Condition : uint8_t {
   kFilesLost,
   kRowsLost,
   kDirectoryHidden,
+  kRowsVanished,
   kDatabaseSetBack,
   kDatabaseMadeAnew,
   kPaused,

@@ -52,7 +52,8 @@ constexpr ConditionInfo kAgentRows[] = {
                          "kembar-agent. If each version must be kept: kembarctl acknowledge"))),
     Acceptable(Row(kTablesNotCaptured, "tables-not-captured", kCritical, 0,
                    Words("tables are not captured: {}"),
-                   Words("remove the cause, or exclude the table; it is tried again"))),
+                   Words("remove the cause; the table is tried again. For a damaged table, see "
+                         "page 10 of the guide"))),
     Row(kSchemaNotCaptured, "schema-not-captured", kCritical, 0,
         Words("the schema is not captured: {}"),
         Words("remove the cause: without the schema, new tables cannot be restored")),

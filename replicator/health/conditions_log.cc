@@ -138,6 +138,11 @@ constexpr ConditionInfo kLogRows[] = {
             "It concerns {} {package|packages} worth {}. The last good moment is {}, record {}"),
         Words("mount the right disk; bring back what it hides with: kembarctl restore documents "
               "--as-of newest")),
+    Row(kRowsVanished, "rows-vanished", kCritical, 14,
+        Words("incident {}: the database is damaged, and has lost {} {row|rows} that nobody "
+              "deleted. It concerns {} {package|packages} worth {} ({}). The log keeps what is "
+              "missing in table {} of the database {}"),
+        Words("stop SPSE, and type the command that kembarctl incident list shows")),
     Row(kDatabaseSetBack, "database-set-back", kCritical, 14,
         Words("incident {}: the database was set back to an older state, and lacks {} {row|rows}. "
               "It concerns {} {package|packages} worth {}. The last good moment is {}, record {}"),

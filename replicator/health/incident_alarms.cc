@@ -2,26 +2,36 @@
 #include "replicator/health/incident_alarms.h"
 
 #include "replicator/base/decimal.h"
+#include "replicator/base/join.h"
 #include "replicator/base/time.h"
 
 namespace kembar {
 
 Alarm IncidentAlarm(const Incident& incident) {
-  constexpr Condition kOfKind[] = {Condition::kFilesLost, Condition::kRowsLost,
-                                   Condition::kDirectoryHidden, Condition::kDatabaseSetBack,
-                                   Condition::kDatabaseMadeAnew};
+  constexpr Condition kOfKind[] = {Condition::kFilesLost,       Condition::kRowsLost,
+                                   Condition::kDirectoryHidden, Condition::kRowsLost,
+                                   Condition::kDatabaseSetBack, Condition::kDatabaseMadeAnew};
   // The id makes a second incident news, also when it is about the same things.
   std::vector<std::string> subjects = incident.subjects;
   subjects.push_back("incident/" + incident.id);
   const bool known = IsDecimal(incident.value) && CompareDecimals(incident.value, "0") != 0;
   const Msg worth = known ? RupiahMsg(incident.value) : Msg("an unknown amount");
-  return {.condition = kOfKind[static_cast<size_t>(incident.kind)],
-          .values = {incident.id, std::to_string(incident.lost), std::to_string(incident.packages),
-                     worth.English(), FormatTime(incident.last_good_time_us),
-                     std::to_string(incident.last_good_index)},
-          .source = incident.source,
-          .since_us = incident.time_us,
-          .subjects = std::move(subjects)};
+  Alarm alarm{
+      .condition = kOfKind[static_cast<size_t>(incident.kind)],
+      .values = {incident.id, std::to_string(incident.lost), std::to_string(incident.packages),
+                 worth.English(), FormatTime(incident.last_good_time_us),
+                 std::to_string(incident.last_good_index)},
+      .source = incident.source,
+      .since_us = incident.time_us,
+      .subjects = std::move(subjects)};
+  if (SpoilsNewest(incident)) return alarm;
+  // The log has lost nothing, so the alarm names the rows' place instead of a last good moment.
+  alarm.condition = Condition::kRowsVanished;
+  std::string packages = incident.examples.empty() ? "-" : Join(incident.examples, ", ");
+  if (incident.packages > incident.examples.size()) packages += ", …";
+  alarm.values.resize(4);
+  alarm.values.insert(alarm.values.end(), {packages, Join(incident.tables, ", "), incident.dsn});
+  return alarm;
 }
 
 std::vector<Alarm> IncidentAlarms(const IncidentBook& book) {

@@ -158,6 +158,8 @@ constexpr Meaning kRows[] = {
     {kLossAccepted},
     {kLossByOnePerson, Words("The primary site was changed although the new one may lack confirmed "
                              "data. Somebody must find out which tenders that concerns.")},
+    {kRowsVanished, Words("A power cut or a failing disk has damaged a table of SPSE. The log "
+                          "still has these rows, and a restore or a takeover brings them.")},
     {kFilesLost},
     {kRowsLost},
     {kDirectoryHidden},

@@ -16,7 +16,8 @@ namespace {
 
 using IncidentJson = nlohmann::ordered_json;
 
-constexpr std::string_view kIncidentKindNames[] = {"files-lost", "rows-lost", "directory-hidden",
+constexpr std::string_view kIncidentKindNames[] = {"files-lost",        "rows-lost",
+                                                   "directory-hidden",  "rows-vanished",
                                                    "database-set-back", "database-made-anew"};
 constexpr char kEverySource[] = "all";
 constexpr size_t kBookEntriesMax = 1'000;
@@ -80,6 +81,12 @@ Incident DecodeIncident(const std::string& name, const IncidentJson& json, int64
   incident.examples = IncidentTexts(json, "examples");
   incident.tables = IncidentTexts(json, "tables");
   incident.subjects = IncidentTexts(json, "subjects");
+  incident.dsn = IncidentText(json, "dsn");
+  if (const auto rows = json.find("rows"); rows != json.end()) {
+    for (const IncidentJson& row : *rows) {
+      if (row.is_number_unsigned()) incident.rows.insert(row.get<uint64_t>());
+    }
+  }
   return incident;
 }
 
@@ -94,17 +101,22 @@ std::string IncidentItem(const Incident& incident) {
 }
 
 std::string EncodeIncident(const Incident& incident) {
-  return IncidentPayload({{"kind", IncidentKindName(incident.kind)},
-                          {"time", JsonTime(incident.time_us)},
-                          {"last_good_index", incident.last_good_index},
-                          {"last_good_time", JsonTime(incident.last_good_time_us)},
-                          {"lost", incident.lost},
-                          {"packages", incident.packages},
-                          {"value", incident.value},
-                          {"examples", incident.examples},
-                          {"held", incident.held},
-                          {"tables", incident.tables},
-                          {"subjects", incident.subjects}});
+  IncidentJson json = {{"kind", IncidentKindName(incident.kind)},
+                       {"time", JsonTime(incident.time_us)},
+                       {"last_good_index", incident.last_good_index},
+                       {"last_good_time", JsonTime(incident.last_good_time_us)},
+                       {"lost", incident.lost},
+                       {"packages", incident.packages},
+                       {"value", incident.value},
+                       {"examples", incident.examples},
+                       {"held", incident.held},
+                       {"tables", incident.tables},
+                       {"subjects", incident.subjects}};
+  if (incident.kind == IncidentKind::kRowsVanished) {
+    json["dsn"] = incident.dsn;
+    json["rows"] = incident.rows;
+  }
+  return IncidentPayload(json);
 }
 
 std::string IncidentEndItem(const Incident& incident) {
@@ -217,7 +229,9 @@ const Incident* EarliestIncident(const std::vector<Incident>& incidents) {
 }
 
 uint64_t LastGoodIndex(const std::vector<Incident>& open) {
-  const Incident* const earliest = EarliestIncident(open);
+  std::vector<Incident> spoiling;
+  std::ranges::copy_if(open, std::back_inserter(spoiling), SpoilsNewest);
+  const Incident* const earliest = EarliestIncident(spoiling);
   return earliest == nullptr ? 0 : earliest->last_good_index;
 }
 

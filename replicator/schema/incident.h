@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -19,10 +20,19 @@
 
 namespace kembar {
 
-enum class IncidentKind : uint8_t { kFilesLost, kRowsLost, kHidden, kSetBack, kMadeAnew };
+enum class IncidentKind : uint8_t {
+  kFilesLost,
+  kRowsLost,
+  kHidden,
+  kRowsVanished,
+  kSetBack,
+  kMadeAnew
+};
 std::string_view IncidentKindName(IncidentKind kind);  // such as "rows-lost"
 // Whether the capture records nothing while such an incident is open.
 inline bool StopsCapture(IncidentKind kind) { return kind >= IncidentKind::kSetBack; }
+// Whether the capture opens and ends such an incident. The others show in the records of the log.
+inline bool IsFoundByCapture(IncidentKind kind) { return kind >= IncidentKind::kRowsVanished; }
 
 struct IncidentEnd {
   std::string by = {};  // a person; empty: the agent saw that nothing is missing any more
@@ -46,10 +56,22 @@ struct Incident {
   std::vector<std::string> tables = {};    // the tables that have lost much
   // The tables or packages by which it was first told. They stay the same while the loss grows.
   std::vector<std::string> subjects = {};
+  // Only for kRowsVanished: how to reach the database, without a password; and the IdOfName of the
+  // `held` rows, or of kIncidentRowsMax of them. There are none once the log has let them go.
+  std::string dsn = {};
+  std::set<uint64_t> rows = {};
   // These two are not in the payload.
   uint64_t index = 0;  // of its newest record; 0: the log does not have it yet
   std::optional<IncidentEnd> end = {};
 };
+
+inline constexpr size_t kIncidentRowsMax = 400;
+
+// False: the newest state of the log has all that the source has lost, and recording goes on. Then
+// no warm copy must stand still, and no restore needs a choice.
+inline bool SpoilsNewest(const Incident& incident) {
+  return incident.kind != IncidentKind::kRowsVanished || incident.held < incident.lost;
+}
 
 std::string IncidentItem(const Incident& incident);
 std::string EncodeIncident(const Incident& incident);
@@ -111,7 +133,7 @@ class IncidentBook {
 
 // Returns the incident with the earliest last good moment; null if `incidents` is empty.
 const Incident* EarliestIncident(const std::vector<Incident>& incidents);
-// The last good record of a log with these open incidents; 0 if there is none.
+// The last good record of a log with these open incidents; 0 if none spoils its newest state.
 uint64_t LastGoodIndex(const std::vector<Incident>& open);
 
 }  // namespace kembar

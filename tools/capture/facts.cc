@@ -101,6 +101,7 @@ Json ShapeJson(const TableShape& table) {
   }
   json["key"] = table.key;
   if (!table.storage.empty()) json["storage"] = table.storage;
+  if (table.gap) json["gap"] = true;
   for (const TableName& above : table.inherits) json["inherits"].push_back(NameJson(above));
   if (table.identity.table != 0) json["identity"] = TableIdentityJson(table.identity);
   return json;
@@ -117,6 +118,7 @@ Result<TableShape> ShapeOfJson(const Json& json) {
     table.key.push_back(column);
   }
   if (json.contains("storage")) table.storage = json["storage"];
+  table.gap = json.contains("gap") && json["gap"] == true;
   if (json.contains("identity")) {
     table.identity = TableIdentityOf(json["identity"]);
     if (table.identity.table == 0 || table.identity.columns.size() != table.columns.size())

@@ -72,12 +72,15 @@ struct TableShape {
   // The tables from which it inherits with INHERITS, the nearest first.
   std::vector<TableName> inherits = {};
   TableIdentity identity = {};
+  // Only without `storage`: the stream may have missed deletions in this table.
+  bool gap = false;
 
   // `identity` does not count, because it also changes when all rows stay as they are.
   bool operator==(const TableShape& other) const {
-    return HasFormOf(other) && storage == other.storage && inherits == other.inherits;
+    return HasFormOf(other) && storage == other.storage && inherits == other.inherits &&
+           gap == other.gap;
   }
-  // Compares everything except `storage`, `inherits` and `identity`.
+  // Compares everything except `storage`, `inherits`, `identity` and `gap`.
   bool HasFormOf(const TableShape& other) const {
     return name == other.name && root == other.root && columns == other.columns && key == other.key;
   }

@@ -50,6 +50,7 @@ Result<std::map<std::string, uint64_t>> CountLastChanges(const Inquiry& inquiry,
   request.set_to(newest);
   std::map<std::string, uint64_t> counts, written;
   for (const Incident& incident : book.Open()) {
+    if (incident.kind == IncidentKind::kRowsVanished) continue;
     written[incident.source] = std::max(written[incident.source], incident.index);
   }
   const auto count = [&](const v1::Record& record) {
@@ -89,7 +90,7 @@ Result<std::unique_ptr<Judge>> Inquiry::Prepare(const std::string& source, const
   // No incident may be cut in two. The newest comes first, because it may reach into an older one.
   std::vector<Incident> all = book.All(source);
   for (auto incident = all.rbegin(); incident != all.rend(); ++incident) {
-    if (StopsCapture(incident->kind)) continue;
+    if (IsFoundByCapture(incident->kind)) continue;
     const uint64_t last = std::max(incident->index, incident->end ? incident->end->index : 0);
     start.quiet_until = std::max(start.quiet_until, last);
     if (!incident->end || last > from) from = std::min(from, incident->last_good_index);

@@ -128,7 +128,7 @@ void Judge::TakeOwnItem(const v1::Record& record) {
     changed_ = true;
   }
   for (const Incident& incident : book_.All(source_)) {
-    if (StopsCapture(incident.kind)) continue;
+    if (IsFoundByCapture(incident.kind)) continue;
     const auto found = std::ranges::find(findings_, incident.id,
                                          [](const Finding& one) { return one.incident.id; });
     if (incident.end && incident.end->index == record.index() && found != findings_.end()) {

@@ -69,7 +69,10 @@ Result<Answer> RunIncidentList(Context* context) {
   });
   std::string text = all.empty() ? Say("This log has had no incident.") + "\n" : "";
   for (const Incident& incident : all) text += TextOfIncident(incident);
-  if (std::ranges::any_of(all, [](const Incident& incident) { return !incident.end; })) {
+  for (const Incident& one : all) {
+    if (!one.end && !SpoilsNewest(one)) text += NextText(Say(AdviceOf(IncidentAlarm(one))));
+  }
+  if (std::ranges::any_of(all, [](const Incident& one) { return !one.end && SpoilsNewest(one); })) {
     text += NextText(Say("restore with --as-of last-good, or: kembarctl incident close ID"));
   }
   return Answer{ListOf(all, JsonOfIncident), Fixed(text)};

@@ -281,6 +281,7 @@ Result<Answer> RunRestorePostgres(Context* context, const TargetOptions& options
   RETURN_IF_ERROR(RequireChoice(context->handle, context->selected.as_of));
   ASSIGN_OR_RETURN(const v1::AsOf as_of, context->AsOf());
   if (whole) return RestoreDatabase(context, options, as_of);
+  RETURN_IF_ERROR(RebuildDamagedIndexes(context->handle, options.dsn, tables));
   return RepairDatabase(context, {.dsn = options.dsn,
                                   .as_of = as_of,
                                   .source = selected.source,

@@ -2,6 +2,7 @@
 #include "tools/recover/incidents.h"
 
 #include <algorithm>
+#include <functional>
 #include <set>
 
 #include "node/service/clock.h"
@@ -11,7 +12,9 @@
 #include "replicator/schema/other_data.h"
 #include "tools/client/incident_book.h"
 #include "tools/incidents/inquiry.h"
+#include "tools/postgres/local_login.h"
 #include "tools/read/log_reader.h"
+#include "tools/restore/objects.h"
 
 namespace kembar::admin {
 namespace {
@@ -90,7 +93,8 @@ Result<std::vector<Incident>> AllIncidents(const client::LogHandle& handle) {
 
 Result<std::vector<Incident>> OpenIncidents(const client::LogHandle& handle) {
   ASSIGN_OR_RETURN(std::vector<Incident> all, AllIncidents(handle));
-  std::erase_if(all, [](const Incident& incident) { return incident.end.has_value(); });
+  std::erase_if(all,
+                [](const Incident& incident) { return incident.end || !SpoilsNewest(incident); });
   return all;
 }
 
@@ -102,17 +106,22 @@ Result<uint64_t> FindLastGood(const client::LogHandle& handle) {
                   Msg("this log has had no incident, so it has no last good moment"),
                   Msg("for the newest state, leave --as-of out"));
   }
+  // An incident whose rows the log keeps may be open for weeks. It must not set another one back.
+  const auto harms = [](const Incident& one) { return !one.end && SpoilsNewest(one); };
+  if (std::ranges::any_of(all, harms)) std::erase_if(all, std::not_fn(harms));
   const auto ended = [](const Incident& incident) {
     return incident.end ? incident.end->index : UINT64_MAX;
   };
   const Incident last = std::ranges::max(all, {}, ended);
-  std::erase_if(all, [&](const Incident& incident) { return ended(incident) < last.index; });
+  std::erase_if(all, [&](const Incident& incident) {
+    return ended(incident) < std::min(last.index, ended(last));
+  });
   if (last.end) {
     RETURN_IF_ERROR(ConfirmOldMoment(handle, *EarliestIncident(all)));
   } else {
     std::erase_if(all, [](const Incident& incident) { return incident.end.has_value(); });
   }
-  return LastGoodIndex(all);
+  return EarliestIncident(all)->last_good_index;
 }
 
 Result<Msg> DescribeChoices(const client::LogHandle& handle, const std::vector<Incident>& open) {
@@ -151,6 +160,27 @@ Status CheckPromotion(const client::LogHandle& handle, const std::string& as_of)
   }
   return {Code::kPrecondition, Msg("no incident holds the warm copies at a last good moment"),
           Msg("restore into a new database and directory with --as-of last-good")};
+}
+
+Status RebuildDamagedIndexes(const client::LogHandle& handle, const std::string& dsn,
+                             const std::set<TableName>& tables) {
+  if (tables.empty()) return {};
+  ASSIGN_OR_RETURN(const std::shared_ptr<client::NodeStubs> node, handle.Reader());
+  ASSIGN_OR_RETURN(const IncidentBook book, client::ReadIncidentBook(node.get(), handle.log(), {}));
+  std::set<std::string> damaged;
+  for (const Incident& incident : book.Open()) {
+    if (incident.kind != IncidentKind::kRowsVanished) continue;
+    damaged.insert(incident.tables.begin(), incident.tables.end());
+  }
+  for (const TableName& table : tables) {
+    if (!damaged.contains(table.Display())) continue;
+    ASSIGN_OR_RETURN(const auto connection, postgres::OpenForOperator(dsn));
+    RETURN_IF_ERROR(restore::FindNames(connection.get()));
+    RETURN_IF_ERROR(connection->Execute("REINDEX TABLE " + postgres::QuoteTable(table)));
+    handle.audience()->Note(
+        Msg("The indexes of the damaged table {} were rebuilt.", {table.Display()}));
+  }
+  return {};
 }
 
 Status EndIncident(const client::LogHandle& handle, const Incident& incident,

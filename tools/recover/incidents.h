@@ -5,10 +5,12 @@
 // Thread-safety: none.
 #pragma once
 
+#include <set>
 #include <string>
 #include <vector>
 
 #include "replicator/schema/incident.h"
+#include "replicator/schema/items.h"
 #include "tools/client/log_handle.h"
 
 namespace kembar::admin {
@@ -19,6 +21,7 @@ inline constexpr char kNewest[] = "newest";
 // Returns the incidents of the log, the oldest first. It includes a loss at the end of the log that
 // the agent has not written an incident for; the `index` of that one is 0.
 Result<std::vector<Incident>> AllIncidents(const client::LogHandle& handle);
+// Only those that spoil the newest state (SpoilsNewest).
 Result<std::vector<Incident>> OpenIncidents(const client::LogHandle& handle);
 
 // Returns the last good record of the open incidents. If none is open, returns that of the
@@ -33,6 +36,11 @@ Result<Msg> DescribeChoices(const client::LogHandle& handle, const std::vector<I
 Status RequireChoice(const client::LogHandle& handle, const std::string& as_of);
 // The same for warm copies. They can only be promoted at the moment at which they are held.
 Status CheckPromotion(const client::LogHandle& handle, const std::string& as_of);
+
+// Rebuilds the indexes of those `tables` from which rows have vanished. They still point to the
+// lost rows, so they would refuse these keys, or find other rows for them.
+Status RebuildDamagedIndexes(const client::LogHandle& handle, const std::string& dsn,
+                             const std::set<TableName>& tables);
 
 // Closes incidents in the operator's name. Both need a primary.
 Status EndIncident(const client::LogHandle& handle, const Incident& incident,

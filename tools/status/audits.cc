@@ -13,7 +13,8 @@ std::vector<Status> TroublesOf(const std::string& source, const AuditResult& aud
       troubles.emplace_back(
           Code::kDiverged,
           Msg("not captured: {} ({})", {table.name, Msg::Finished(table.not_captured)}),
-          Msg("kembar-agent --check says what to do; or list the table in postgres.exclude"));
+          Msg("kembar-agent --check says what to do. For a damaged table, see page 10 of the "
+              "guide"));
     } else {
       troubles.emplace_back(
           Code::kDiverged, Msg("table {} is not equal", {table.name}),

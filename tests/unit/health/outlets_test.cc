@@ -310,9 +310,9 @@ const std::map<Condition, IncidentKind> kIncidentCauses = {
     {Condition::kFilesLost, IncidentKind::kFilesLost},
     {Condition::kRowsLost, IncidentKind::kRowsLost},
     {Condition::kDirectoryHidden, IncidentKind::kHidden},
+    {Condition::kRowsVanished, IncidentKind::kRowsVanished},
     {Condition::kDatabaseSetBack, IncidentKind::kSetBack},
     {Condition::kDatabaseMadeAnew, IncidentKind::kMadeAnew}};
-
 NodeCause IncidentCause(IncidentKind kind) {
   return [kind](NodeFacts* node, ReplicaStatus*) {
     node->logs[kLogId].incidents = {

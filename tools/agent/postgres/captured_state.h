@@ -103,6 +103,15 @@ struct CapturedState {
   std::map<TableName, TableShape> tables;               // as recorded by table/ items
   std::set<TableName> pending;                          // these tables must be reconciled
   std::map<TableName, std::vector<TableShape>> former;  // other shapes that their rows may have
+  std::map<TableName, uint32_t> oids;  // of each table, when the log last had all its rows
+  std::set<NameId> vanished;           // Incident::rows of all open incidents
+
+  // The stream has changed this row. If it had vanished, a reconciliation must look at its
+  // incident.
+  void NoteChange(const std::string& item) {
+    if (!vanished.empty() && vanished.contains(IdOfName(item)))
+      pending.insert(ParseItem(item).table);
+  }
 
   // Remembers the shape that will be written to the log. False: the log already has this shape.
   bool Record(const TableShape& table) {

@@ -224,12 +224,19 @@ Status Capturer::OnChange(uint32_t id, const postgres::ChangeMessage& change) {
   // End a full batch before a change and not after it, so that the last batch is never empty.
   RETURN_IF_ERROR(batches_->MakeRoom());
   if (!relation.checked) RETURN_IF_ERROR(Check(&relation));
+  const bool takes_row = change.kind == postgres::ChangeMessage::Kind::kTruncate ||
+                         change.old_row != postgres::OldRow::kNone;
+  if (takes_row) {
+    for (const TableName& name : std::exchange(relation.former, {})) {
+      if (!state_->tables.at(name).gap) MarkGap(state_->tables.at(name));
+    }
+  }
   Status status = WriteChange(relation, change);
   if (status.code() != Code::kCorrupt) return status;
   // An unusable change must not stop the following ones. Its table is reconciled instead.
   ++counts_->incomplete;
   relation.shape.identity.missed = true;
-  MarkPending(relation.shape);
+  takes_row ? MarkGap(relation.shape) : MarkPending(relation.shape);
   return {};
 }
 
@@ -278,6 +285,10 @@ Status Capturer::Check(Relation* relation) {
     relation->key.push_back(static_cast<size_t>(at - relation->columns.begin()));
   }
   state_->packages.Learn(relation->shape);
+  relation->former.clear();
+  for (const auto& [name, oid] : state_->oids) {
+    if (oid == message.id && name != message.name) relation->former.push_back(name);
+  }
   relation->checked = true;
   return {};
 }
@@ -285,6 +296,11 @@ Status Capturer::Check(Relation* relation) {
 void Capturer::MarkPending(const TableShape& table) {
   if (touches_ != nullptr) touches_->Pending(table.name, current_.lsn);
   if (state_->MarkPending(table)) batches_->Add(TableDraft(state_->tables.at(table.name)));
+}
+
+void Capturer::MarkGap(TableShape table) {
+  table.gap = true;
+  MarkPending(table);
 }
 
 Status Capturer::WriteChange(const Relation& relation, const postgres::ChangeMessage& change) {
@@ -487,6 +503,7 @@ void Capturer::WriteRow(const std::string& item, std::string payload,
                         const capture::Placement& place) {
   state_->packages.Set(item, place.package);
   state_->wide.Put(item, payload);
+  state_->NoteChange(item);
   if (touches_ != nullptr) touches_->Row(item, current_.lsn);
   batches_->Add(PutDraft(item, std::move(payload), place));
   for (v1::Draft& draft : state_->attachments.Change(item, place)) batches_->Add(std::move(draft));
@@ -501,6 +518,7 @@ void Capturer::DropAttachments(const std::string& item) {
 void Capturer::DeleteRow(const std::string& item, const std::string& package) {
   state_->packages.Set(item, kNoPackage);
   state_->wide.Forget(item);
+  state_->NoteChange(item);
   if (touches_ != nullptr) touches_->Row(item, current_.lsn);
   batches_->Add(DeleteDraft(item, package));
   ++counts_->rows;

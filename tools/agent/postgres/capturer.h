@@ -139,6 +139,7 @@ class Capturer {
     bool checked = false;     // it was compared with its record in the log
     bool described = true;    // the server has described it since then, as it does after any DDL
     bool captured = false;
+    std::vector<TableName> former = {};  // other names under which the log has its rows
   };
   using Values = std::vector<capture::ValueView>;
 
@@ -149,6 +150,8 @@ class Capturer {
   Status Check(Relation* relation);
   Result<bool> HasOtherValues(const TableShape& known);
   void MarkPending(const TableShape& table);
+  // The same for a table in which the log may now have rows that were deleted.
+  void MarkGap(TableShape table);
 
   // These return kCorrupt if the change does not fit its relation, or the log lacks its row.
   Status WriteChange(const Relation& relation, const postgres::ChangeMessage& change);

@@ -93,6 +93,8 @@ Status LoggedRows::Find(const std::string& item) {
 Result<std::optional<LoggedRows::Row>> LoggedRows::Take(const std::string& item,
                                                         const std::string& package) {
   RETURN_IF_ERROR(Find(item));
+  was_taken_before_ =
+      std::ranges::any_of(found_, [this](const Found& one) -> bool { return taken_[one.place]; });
   const Found* best = nullptr;
   for (const Found& one : found_) {
     if (taken_[one.place]) continue;

@@ -48,6 +48,8 @@ class LoggedRows {
 
   // Returns a row that was not taken yet. If several packages have it, `package` is preferred.
   Result<std::optional<Row>> Take(const std::string& item, const std::string& package);
+  // Whether the item of the last Take had been taken already, from any package.
+  bool was_taken_before() const { return was_taken_before_; }
   // kTaken also: the row was never added. kTwin: it was taken from another package.
   enum class Left : uint8_t { kTaken, kTwin, kAlone };
   Result<Left> IsLeft(const std::string& item, const std::string& package);
@@ -79,6 +81,7 @@ class LoggedRows {
   std::vector<std::string> packages_;
   std::unordered_map<std::string, uint32_t> package_numbers_;
   std::vector<Found> found_;
+  bool was_taken_before_ = false;
 };
 
 }  // namespace kembar::agent

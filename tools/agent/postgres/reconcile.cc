@@ -6,6 +6,7 @@
 
 #include "node/service/log.h"
 #include "tools/agent/postgres/logged_rows.h"
+#include "tools/agent/postgres/vanished_rows.h"
 #include "tools/restore/sql.h"
 
 namespace kembar::agent {
@@ -63,6 +64,7 @@ class TableReconciler {
   // `table` is null if the database no longer has it. An error stops all tables.
   Result<TableDifference> Run(const postgres::TableInfo* table) {
     if (table != nullptr) RETURN_IF_ERROR(ReadDatabase(*table));
+    if (difference_.failure.ok()) RETURN_IF_ERROR(FindKeptRows());
     if (difference_.failure.ok() && left_ > 0) RETURN_IF_ERROR(DeleteExtraRows());
     if (writes() && table != nullptr && table->shape.key.empty()) CountKeyless();
     return difference_;
@@ -95,40 +97,46 @@ class TableReconciler {
     return before != nullptr && job_.mapping->LeadsAlike(*before, root);
   }
 
-  // Reads inside a savepoint. Rolling back to it releases the table's lock, and keeps the snapshot
-  // usable if the server could not read the table.
   Status ReadDatabase(const postgres::TableInfo& table) {
-    RETURN_IF_ERROR(job_.snapshot->Execute("SAVEPOINT one_table"));
     // A comparison needs the packages of parents only.
     remembers_ = writes() || job_.mapping->IsParent(table.shape);
     const std::vector<std::string> columns = restore::PayloadColumns(table.shape);
-    Status written;
     const auto compare = [&](restore::FoundRow row) {
-      written = CompareRow(table.shape, columns, std::move(row));
-      return written;
+      return CompareRow(table.shape, columns, std::move(row));
     };
-    difference_.failure = Lock(table);
-    if (difference_.failure.ok()) {
-      difference_.failure = restore::ReadRows(job_.snapshot, table.shape, columns, "", compare);
-    }
-    RETURN_IF_ERROR(written);
-    // A migration after the snapshot has dropped or renamed the table, a column or the schema.
-    const std::string& sqlstate = job_.snapshot->sqlstate();
-    if (sqlstate == "42P01" || sqlstate == "42703" || sqlstate == "3F000") {
-      difference_.failure = {Code::kUnavailable, Msg("it was changed after the snapshot")};
-    }
-    return job_.snapshot->Execute("ROLLBACK TO SAVEPOINT one_table; RELEASE SAVEPOINT one_table");
+    RETURN_IF_ERROR(ReadSnapshotTable(job_.snapshot, table, compare, &difference_.failure));
+    if (duplicates_ == 0 || !difference_.failure.ok()) return {};
+    difference_.failure = {
+        Code::kDiverged,
+        Msg("its index is damaged: it has {} {duplicate key|duplicate keys}, such as {}",
+            {duplicates_, first_duplicate_})};
+    return {};
   }
 
-  Status Lock(const postgres::TableInfo& table) const {
-    const std::string name = postgres::QuoteTable(table.shape.name);
-    RETURN_IF_ERROR(job_.snapshot->Execute("LOCK TABLE ONLY " + name + " IN ACCESS SHARE MODE"));
-    ASSIGN_OR_RETURN(const std::set<uint32_t> rewritten, postgres::ListRewritten(job_.snapshot));
-    if (rewritten.contains(table.oid))
-      return {Code::kUnavailable, Msg("it was rewritten after the snapshot")};
-    ASSIGN_OR_RETURN(const bool renamed, postgres::HasOtherNames(job_.snapshot, table));
-    if (!renamed) return {};
-    return {Code::kUnavailable, Msg("it was changed after the snapshot")};
+  Status FindKeptRows() {
+    const std::string name = difference_.table.Display();
+    if (job_.damage == nullptr || difference_.table == kCanaryTable) return {};
+    if (left_ == 0 && !job_.damage->incidents->contains(name)) return {};
+    ASSIGN_OR_RETURN(kept_, FindVanishedRows(job_, difference_, &logged_));
+    difference_.failure = kept_.failure;
+    if (kept_.failure.ok()) job_.damage->found[name] = kept_.summary;
+    return {};
+  }
+
+  // Gives a kept row the shape, the name and the package that the other rows of its table have now.
+  Status WriteKeptRow(const restore::Version& old, const capture::Row& row) {
+    const TableShape& table = *kept_.table;
+    const std::string item = RowPrefix(table.name) + ParseItem(old.item).key;
+    job_.state->packages.Learn(table);
+    capture::Placement place = job_.state->packages.Place(table, item, row);
+    if (!place.awaits.empty()) place.package = old.package;
+    job_.state->packages.Set(item, place.package);
+    job_.state->wide.Forget(item);
+    const std::vector<capture::ValueView> values(row.values.begin(), row.values.end());
+    const bool moved = item == old.item && place.package != old.package;
+    RETURN_IF_ERROR(Write(PutDraft(item, capture::EncodeRow(row.columns, values), place),
+                          moved ? &old.package : nullptr));
+    return Attach(item, place);
   }
 
   // Writes the row if the log lacks it or has it differently, and takes it from logged_.
@@ -149,6 +157,10 @@ class TableReconciler {
     capture::Placement place = job_.state->packages.Place(table, item, columns, row.values);
     ASSIGN_OR_RETURN(const std::optional<LoggedRows::Row> known, logged_.Take(item, place.package));
     if (known) --left_;
+    if (logged_.was_taken_before()) {  // the log can hold only one row for each key
+      if (duplicates_++ == 0) first_duplicate_ = ParseItem(item).key;
+      return {};
+    }
     const auto content =
         known ? LoggedRows::Content::Of(row.Sha256(), place.documents) : LoggedRows::Content{};
     const bool same = known && known->content.payload == content.payload;
@@ -180,7 +192,13 @@ class TableReconciler {
       ASSIGN_OR_RETURN(const LoggedRows::Left left, logged_.IsLeft(row.item, row.package));
       if (left == LoggedRows::Left::kTaken) return {};
       Count(&difference_.extra, row.package);
+      const auto kept = kept_.rows.find(row.item);
+      if (kept != kept_.rows.end()) ++difference_.vanished;
       if (!repairs_) return {};
+      if (kept != kept_.rows.end()) {
+        if (kept->second) RETURN_IF_ERROR(WriteKeptRow(row, *kept->second));
+        if (kept_.table->name == difference_.table) return {};
+      }
       RETURN_IF_ERROR(Write(DeleteDraft(row.item, row.package)));
       if (left == LoggedRows::Left::kTwin) return {};
       job_.state->packages.Set(row.item, kNoPackage);
@@ -208,6 +226,9 @@ class TableReconciler {
   uint64_t left_;          // the table's rows in the log that the database has not shown yet
   bool remembers_ = true;  // the packages of its rows
   RowCounts equal_rows_;
+  uint64_t duplicates_ = 0;
+  std::string first_duplicate_;
+  KeptRows kept_;
 };
 
 // The captured ones of `tables`, parents before their children.
@@ -232,7 +253,51 @@ Result<TableDifference> ReconcileTable(const Reconciliation& job, const TableNam
       .Prepend(Msg("reconcile {}", {name.Display()}));
 }
 
+Status LockAsInSnapshot(postgres::Connection* snapshot, const postgres::TableInfo& table) {
+  const std::string name = postgres::QuoteTable(table.shape.name);
+  RETURN_IF_ERROR(snapshot->Execute("LOCK TABLE ONLY " + name + " IN ACCESS SHARE MODE"));
+  ASSIGN_OR_RETURN(const std::set<uint32_t> rewritten, postgres::ListRewritten(snapshot));
+  if (rewritten.contains(table.oid))
+    return {Code::kUnavailable, Msg("it was rewritten after the snapshot")};
+  ASSIGN_OR_RETURN(const bool renamed, postgres::HasOtherNames(snapshot, table));
+  if (!renamed) return {};
+  return {Code::kUnavailable, Msg("it was changed after the snapshot")};
+}
+
+// A later attempt must know that the stream was broken. But where the server reports damage, it is
+// better to keep some deleted rows than to delete the lost ones.
+Status MarkUnread(const Reconciliation& job, TableShape shape, const Status& why) {
+  shape.gap = !job.damage->stream_unbroken && why.code() != Code::kCorrupt;
+  if (!job.state->MarkPending(shape)) return {};
+  return job.batches->AddChange(TableDraft(job.state->tables.at(shape.name)));
+}
+
 }  // namespace
+
+// Rolling back to the savepoint also releases the table's lock.
+Status ReadSnapshotTable(postgres::Connection* snapshot, const postgres::TableInfo& table,
+                         const std::function<Status(restore::FoundRow)>& each, Status* failure) {
+  RETURN_IF_ERROR(snapshot->Execute("SAVEPOINT one_table"));
+  Status taken;
+  const auto take = [&](restore::FoundRow row) {
+    taken = each(std::move(row));
+    return taken;
+  };
+  *failure = LockAsInSnapshot(snapshot, table);
+  if (failure->ok()) {
+    *failure =
+        restore::ReadRows(snapshot, table.shape, restore::PayloadColumns(table.shape), "", take);
+  }
+  RETURN_IF_ERROR(taken);
+  // A migration after the snapshot has dropped or renamed the table, a column or the schema.
+  const std::string& sqlstate = snapshot->sqlstate();
+  if (sqlstate == "42P01" || sqlstate == "42703" || sqlstate == "3F000") {
+    *failure = {Code::kUnavailable, Msg("it was changed after the snapshot")};
+  } else if (sqlstate.starts_with("XX")) {
+    *failure = {Code::kCorrupt, Msg("it is damaged: {}", {failure->what()})};
+  }
+  return snapshot->Execute("ROLLBACK TO SAVEPOINT one_table; RELEASE SAVEPOINT one_table");
+}
 
 Result<std::vector<TableDifference>> Reconcile(const Reconciliation& job,
                                                const std::set<TableName>& tables) {
@@ -241,7 +306,9 @@ Result<std::vector<TableDifference>> Reconcile(const Reconciliation& job,
   for (const TableName& name : tables) {
     if (job.touches->IsPending(name, job.lsn)) continue;
     job.state->pending.erase(name);
-    if (!job.inventory->Has(name) && job.state->tables.contains(name)) ended.push_back(name);
+    const bool known =
+        job.state->tables.contains(name) || job.damage->incidents->contains(name.Display());
+    if (!job.inventory->Has(name) && known) ended.push_back(name);
   }
   std::vector<TableName> all = ranked;
   all.insert(all.end(), ended.begin(), ended.end());
@@ -254,12 +321,21 @@ Result<std::vector<TableDifference>> Reconcile(const Reconciliation& job,
   for (const TableName& name : ranked) {
     ASSIGN_OR_RETURN(differences.emplace_back(), ReconcileTable(job, name, &listed));
     const TableShape& shape = job.inventory->captured.at(name).shape;
-    const bool changed =
-        differences.back().failure.ok() ? job.state->Record(shape) : job.state->MarkPending(shape);
-    if (changed) RETURN_IF_ERROR(job.batches->AddChange(TableDraft(job.state->tables.at(name))));
+    if (!differences.back().failure.ok()) {
+      RETURN_IF_ERROR(MarkUnread(job, shape, differences.back().failure));
+      continue;
+    }
+    job.state->oids[name] = job.inventory->captured.at(name).oid;
+    if (job.state->Record(shape)) RETURN_IF_ERROR(job.batches->AddChange(TableDraft(shape)));
   }
   for (const TableName& name : ended) {
-    RETURN_IF_ERROR(TableReconciler(job, name, &listed).Run(nullptr).status());
+    ASSIGN_OR_RETURN(const TableDifference last, TableReconciler(job, name, &listed).Run(nullptr));
+    if (!last.failure.ok()) {  // the rows stay until the table can be read under its new name
+      differences.push_back(last);
+      RETURN_IF_ERROR(MarkUnread(job, job.state->tables.at(name), last.failure));
+      continue;
+    }
+    job.state->oids.erase(name);
     job.state->keyless.erase(name);
     job.state->tables.erase(name);
     RETURN_IF_ERROR(job.batches->AddChange(DeleteDraft(TableItem(name))));

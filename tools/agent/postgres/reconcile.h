@@ -6,18 +6,21 @@
 // that are newer in the log than in the snapshot are skipped (see Touches). Each table is read
 // separately and is locked only during that time. An unreadable table does not stop the others. The
 // log's rows are listed once (logged_rows.h), and each table is read once. Only a table with rows
-// that must be deleted is listed again, for their names.
+// that must be deleted is listed again, for their names. Rows that have vanished are not deleted.
 //
 // Thread-safety: none; all that a job points to belongs to the calling thread.
 #pragma once
 
 #include <functional>
+#include <map>
 #include <set>
 #include <string>
 #include <vector>
 
 #include "tools/agent/postgres/database.h"
 #include "tools/agent/postgres/log_client.h"
+#include "tools/agent/postgres/vanished_incident.h"
+#include "tools/restore/sql.h"
 
 namespace kembar::agent {
 
@@ -28,11 +31,23 @@ struct TableDifference {
   uint64_t rows = 0;       // how many rows the database has
   uint64_t missing = 0;    // rows that are in the database, but not in the log
   uint64_t extra = 0;      // rows that are in the log, but not in the database
+  uint64_t vanished = 0;   // those of the extra rows that the log keeps
   uint64_t differing = 0;  // rows whose content or package differs
   uint64_t records = 0;    // how many correct the log, also where only a row's details differ
   std::set<std::string> packages;  // the first few packages that have differences
 
   uint64_t differences() const { return missing + extra + differing; }
+  // Those that a repair takes away.
+  uint64_t corrections() const { return differences() - vanished; }
+};
+
+// What tells damage from ordinary work (vanished_rows.h), and the damage that was found.
+struct DamageWatch {
+  bool stream_unbroken;
+  bool streams_truncate;
+  bool marks_in_time;  // a table is marked before the log gets any row that follows its TRUNCATE
+  const KeepingIncidents* incidents;
+  std::map<std::string, VanishedRows> found = {};  // by the name that the table had in the log
 };
 
 struct Reconciliation {
@@ -50,7 +65,13 @@ struct Reconciliation {
   bool rewrite_packages;
   const std::set<TableName>* unrepaired;  // their differences are counted, but not corrected
   std::function<Status()> tick;           // called for each row, to keep the stream alive
+  DamageWatch* damage = nullptr;          // null for CompareTables
 };
+
+// Passes each row of the table to `each`, and returns its error. If the server cannot read the
+// table, that goes to `failure`, and the snapshot stays usable.
+Status ReadSnapshotTable(postgres::Connection* snapshot, const postgres::TableInfo& table,
+                         const std::function<Status(restore::FoundRow)>& each, Status* failure);
 
 // Reconciles the tables, parents before their children, and returns the differences of those that
 // are captured. A table that the database no longer has is deleted in the log. A table stays

@@ -134,6 +134,10 @@ class Session : private CaptureHost {
   Result<bool> MayContinueLog();
   Status EndSetBack();
   Status NoticeNewServer(const postgres::SystemIdentity& server, const std::string& recorded);
+  Status LoadVanished();
+  Status ReadVanished();
+  Status PollVanished();
+  Status RecordVanished(const DamageWatch& damage);
 
   // session.cc
   Status Loop();
@@ -174,6 +178,7 @@ class Session : private CaptureHost {
   Result<std::optional<capture::Mapping>> BeginNewMapping();
   Status WriteSnapshot(postgres::Connection* connection, const std::set<TableName>& tables,
                        const std::set<TableName>& unrepaired);
+  Status EndSnapshot(const DamageWatch& damage);
   void LeaveOut(const TableName& table, const Status& why);
   Status PutAudit(std::vector<TableDifference> differences, uint64_t repaired);
 
@@ -244,6 +249,7 @@ class Session : private CaptureHost {
   int compare_failures_ = 0;          // in a row
   std::optional<Compared> compared_;  // set until the audit is recorded
   std::map<TableName, Failure> failures_;
+  KeepingIncidents keeping_;
   std::future<Result<bool>> publishing_;  // an attempt to publish tables that are in use
   size_t publish_attempts_ = 0;
   int dump_failures_ = 0;         // consecutive failures of pg_dump
@@ -256,6 +262,7 @@ class Session : private CaptureHost {
   // The first check of the schema and the first audit are a whole period after the start, because
   // the start has just compared everything.
   Period poll_{2};
+  Period closing_{2};
   Period publish_{3};
   Period canary_{postgres_.canary_every_s};
   Period sequences_{postgres_.sequences_every_s};

@@ -1,16 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 // session_incident.cc — see session.h: a database that was set back or made anew waits for a
-// person, so that it does not replace the newer rows of the log (docs/more/incidents.md).
+// person, so that it does not replace the newer rows of the log (docs/more/incidents.md). Rows that
+// have vanished from a table are an incident too.
 
 #include <algorithm>
 #include <array>
 
 #include "node/service/clock.h"
 #include "node/service/log.h"
+#include "replicator/base/escape.h"
 #include "replicator/health/incident_alarms.h"
+#include "replicator/log/record_time.h"
 #include "replicator/schema/other_data.h"
 #include "tools/agent/incident_watcher.h"
 #include "tools/agent/postgres/session.h"
+#include "tools/agent/postgres/vanished_rows.h"
 #include "tools/client/incident_book.h"
 #include "tools/incidents/inquiry.h"
 #include "tools/restore/compare.h"
@@ -106,6 +110,59 @@ struct IncidentRecords {
   std::optional<Incident> open;              // the incident that stops the capture
   uint64_t closed = 0;                       // the record in which a person last closed one
 };
+
+// `shown` is a TableName::Display, in which a dot may also belong to the schema.
+void MakePending(const std::string& shown, CapturedState* state) {
+  const auto known =
+      std::ranges::find(state->tables, shown, [](const auto& one) { return one.first.Display(); });
+  if (known != state->tables.end()) {
+    state->pending.insert(known->first);
+  } else if (const Result<TableName> ended = ParseTableName(shown); ended.ok()) {
+    state->pending.insert(*ended);
+  }
+}
+
+// What a person needs to reach the database. The log and its alarms must not have a password.
+std::string DsnForPeople(const std::string& dsn) {
+  const std::map<std::string, std::string> keywords = postgres::KeywordsOf(dsn);
+  std::string shown;
+  for (const std::string keyword : {"service", "host", "hostaddr", "port", "dbname", "user"}) {
+    if (!keywords.contains(keyword)) continue;
+    const std::string& value = keywords.at(keyword);
+    if (ShellWord(value) == value) {
+      shown.append(" ").append(keyword).append("=").append(value);
+    } else {
+      postgres::AppendOption(keyword, value, &shown);
+    }
+  }
+  return shown.erase(0, 1);
+}
+
+// Appends an incident of vanished rows, or its end. A new one has no id yet.
+Status AppendVanished(Incident incident, const VanishedRows& found, IncidentRecords* records) {
+  const std::vector<Incident> all = records->book.All(incident.source);
+  // If a person has just closed it, the next reconciliation decides about the rows.
+  const auto logged = std::ranges::find(all, incident.id, &Incident::id);
+  if (logged != all.end() && logged->end) return {};
+  if (incident.lost == 0) {
+    const IncidentEnd end{.reason = "nothing is missing any more"};
+    LogInfo("source={} incident {} has ended: {}", incident.source, incident.id, end.reason);
+    return records->Append({PutDraft(IncidentEndItem(incident), EncodeIncidentEnd(end))});
+  }
+  // The watcher names its incidents by a record that deletes. This one is a marker or a report.
+  for (uint64_t id = incident.last_good_index; incident.id.empty(); ++id) {
+    if (std::ranges::count(all, std::to_string(id), &Incident::id) == 0)
+      incident.id = std::to_string(id);
+  }
+  ASSIGN_OR_RETURN(const v1::Record good, records->inquiry.RecordAt(incident.last_good_index));
+  incident.last_good_time_us = RecordTime(good);
+  if (!found.packages.empty()) {
+    RETURN_IF_ERROR(
+        incidents::Appraiser().Describe(records->inquiry, found.packages, {}, &incident));
+  }
+  LogError("{}", AlarmText(IncidentAlarm(incident)));
+  return records->Append({PutDraft(IncidentItem(incident), EncodeIncident(incident))});
+}
 
 }  // namespace
 
@@ -203,6 +260,75 @@ Status Session::NoticeNewServer(const postgres::SystemIdentity& server,
     same = CheckIdentity(server, recorded);  // a person may have accepted it
   }
   return NoteWrongSetup(std::move(same));
+}
+
+// The rows may have come back while no agent ran. So each table with an incident is read again.
+Status Session::LoadVanished() {
+  for (const auto& [name, shape] : state_.tables) {
+    TablePast past{.whole = shape};
+    if (shape.storage.empty()) {
+      ASSIGN_OR_RETURN(past, ReadTablePast(&log_, name));
+    }
+    state_.oids[name] = postgres::Number<uint32_t>(StorageParts::Of(past.whole).oid);
+  }
+  RETURN_IF_ERROR(ReadVanished());
+  for (const auto& [table, incident] : keeping_) MakePending(table, &state_);
+  return {};
+}
+
+Status Session::ReadVanished() {
+  IncidentBook book;
+  const auto take = [&book](const restore::Version& one) {
+    book.Take(one.item, one.payload, one.index, one.time_us, one.source);
+    return Status();
+  };
+  RETURN_IF_ERROR(log_.List(
+      {.package = kNoPackage, .item_prefix = kIncidentItems, .in_log_order = true}, take));
+  const KeepingIncidents before = std::exchange(keeping_, FindKeepingIncidents(book, source_));
+  state_.vanished.clear();
+  for (const auto& [table, incident] : keeping_) {
+    state_.vanished.insert(incident.rows.begin(), incident.rows.end());
+    if (incident.end && !(before.contains(table) && before.at(table).end))
+      MakePending(table, &state_);
+  }
+  return {};
+}
+
+// Notices that a person has closed an incident.
+Status Session::PollVanished() {
+  if (keeping_.empty()) return {};
+  const Result<v1::StatusResponse> primary = log_.PrimaryStatus();
+  if (!primary.ok()) return {};  // the writer reports that, and the next period asks again
+  log_.ReadAsOf(primary->logs(0).commit_index());
+  return ReadVanished();
+}
+
+Status Session::RecordVanished(const DamageWatch& damage) {
+  std::optional<IncidentRecords> records;
+  for (const auto& [table, found] : damage.found) {
+    Incident incident{.source = source_, .kind = IncidentKind::kRowsVanished, .time_us = WallUs()};
+    std::vector<v1::Draft> closed;
+    if (const auto known = keeping_.find(table); known != keeping_.end() && known->second.end) {
+      known->second.rows.clear();
+      closed.push_back(PutDraft(IncidentItem(known->second), EncodeIncident(known->second)));
+    } else if (known != keeping_.end()) {
+      incident = known->second;
+    }
+    incident.dsn = DsnForPeople(postgres_.dsn);
+    const std::optional<Incident> next = WithVanished(incident, found);
+    if (!next && closed.empty()) continue;
+    // The newest audit in the log must not name a difference that is gone.
+    if (!closed.empty() || (next && next->lost == 0)) context_->audit_wanted = true;
+    RETURN_IF_ERROR(Tick());
+    records.emplace(context_->config, source_);
+    RETURN_IF_ERROR(records->Read(log_.log(), source_));
+    RETURN_IF_ERROR(records->Append(std::move(closed)));
+    if (next) RETURN_IF_ERROR(AppendVanished(*next, found, &*records));
+  }
+  if (!records) return {};
+  RETURN_IF_ERROR(records->Read(log_.log(), source_));
+  log_.ReadAsOf(records->newest);
+  return ReadVanished();
 }
 
 }  // namespace kembar::agent

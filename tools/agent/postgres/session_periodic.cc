@@ -28,6 +28,7 @@ Status Session::Periodic() {
   if (ends_set_back_) return {};  // this server may still turn out to be an old copy
   // Do not wait for an idle moment: under load, none comes. Wait only for room in the writer.
   if (!writer_->progress().HasRoom()) return {};
+  RETURN_IF_ERROR(when_due(&closing_, &Session::PollVanished));
   RETURN_IF_ERROR(when_due(&sequences_, &Session::Sequences));
   if (IsDone(schema_dump_)) RETURN_IF_ERROR(TakeSchema());
   RETURN_IF_ERROR(Flush());

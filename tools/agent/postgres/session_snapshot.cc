@@ -37,6 +37,7 @@ std::string EncodeAudit(Lsn lsn, int64_t time_us, const std::vector<TableDiffere
                     {"extra", table.extra},
                     {"differing", table.differing},
                     {"packages", table.packages}});
+    if (table.vanished > 0) list.back()["vanished"] = table.vanished;
   }
   for (const auto& [name, table] : not_captured) {
     if (table.passes) continue;
@@ -223,7 +224,8 @@ void Session::EndComparing() {
   }
   compare_failures_ = 0;
   std::erase_if(*differences, [this](const TableDifference& table) {
-    return !table.failure.ok() || (table.records > 0 && postgres_.audit_repair);
+    return !table.failure.ok() || (table.records > 0 && postgres_.audit_repair) ||
+           table.extra > 0 || keeping_.contains(table.table.Display());
   });
   compared_ = Compared{audit->lsn(), *std::move(differences)};
 }
@@ -296,6 +298,10 @@ Status Session::WriteSnapshot(postgres::Connection* connection, const std::set<T
   }
   schema_outdated_ = true;
   ASSIGN_OR_RETURN(const std::optional<capture::Mapping> before, BeginNewMapping());
+  DamageWatch damage{.stream_unbroken = complete_,
+                     .streams_truncate = database_.StreamsTruncate(),
+                     .marks_in_time = !stats_.slot.synchronous,
+                     .incidents = &keeping_};
   const Reconciliation job{.snapshot = connection,
                            .lsn = snapshot_lsn,
                            .inventory = &inventory_,
@@ -307,7 +313,8 @@ Status Session::WriteSnapshot(postgres::Connection* connection, const std::set<T
                            .before = before ? &*before : nullptr,
                            .rewrite_packages = rewrite_packages_,
                            .unrepaired = &unrepaired,
-                           .tick = [this] { return CopyTick(); }};
+                           .tick = [this] { return CopyTick(); },
+                           .damage = &damage};
   ASSIGN_OR_RETURN(const std::vector<TableDifference> differences, Reconcile(job, tables));
   std::erase_if(failures_,
                 [this](const auto& entry) { return !state_.pending.contains(entry.first); });
@@ -318,7 +325,7 @@ Status Session::WriteSnapshot(postgres::Connection* connection, const std::set<T
     if (difference.failure.ok()) {
       rows += difference.rows;
       changed += difference.differences();
-      if (!unrepaired.contains(difference.table)) repaired += difference.differences();
+      if (!unrepaired.contains(difference.table)) repaired += difference.corrections();
     } else {
       LeaveOut(difference.table, difference.failure);
     }
@@ -330,7 +337,7 @@ Status Session::WriteSnapshot(postgres::Connection* connection, const std::set<T
         batches_.AddChange(PutDraft(kMappingPrefix + source_, postgres_.mapping.stored())));
   }
   if (snapshot_->purpose == Purpose::kEndAudit) RETURN_IF_ERROR(PutAudit(differences, repaired));
-  RETURN_IF_ERROR(batches_.End(true));
+  RETURN_IF_ERROR(EndSnapshot(damage));
   capturer_.Recheck();
   complete_ = true;
   LogInfo("source={} reconciled tables={} rows={} differing={} records={} lsn={} ms={}", source_,
@@ -345,6 +352,18 @@ Status Session::WriteSnapshot(postgres::Connection* connection, const std::set<T
   return {};
 }
 
+// Ends the transaction of a reconciliation, and records its incidents.
+Status Session::EndSnapshot(const DamageWatch& damage) {
+  // A person has given these rows up, so their deletion must not open another incident.
+  if (std::ranges::any_of(damage.found, [](const auto& one) { return one.second.released; })) {
+    RETURN_IF_ERROR(
+        batches_.AddChange(PutDraft(kIncidentAcceptPrefix + source_, EncodeAcceptance({}))));
+  }
+  // The incident comes first. After the end, nothing would lead the next session to this table.
+  RETURN_IF_ERROR(RecordVanished(damage));
+  return batches_.End(true);
+}
+
 // An audit is a reconciliation that also records its result. If it has corrected the log, a second
 // audit follows, so that the newest record shows the corrected state. A damaged row of the server
 // may have replaced a good one in that way. So the second audit does not end the alarm about it.
@@ -354,9 +373,9 @@ Status Session::PutAudit(std::vector<TableDifference> differences, uint64_t repa
   if (!audit_follows_up_) stats_.audit_replaced.clear();
   uint64_t found = 0;
   for (const TableDifference& difference : differences) {
-    if (difference.failure.ok()) found += difference.differences();
+    if (difference.failure.ok()) found += difference.corrections();
     if (difference.differences() == 0) continue;
-    if (const uint64_t rows = difference.extra + difference.differing; rows > 0) {
+    if (const uint64_t rows = difference.corrections() - difference.missing; rows > 0) {
       stats_.audit_replaced[difference.table.Display()] = rows;
     }
     LogError("source={} audit: {} missing={} extra={} differing={} of {}", source_,

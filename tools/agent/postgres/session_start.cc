@@ -132,6 +132,7 @@ Status Session::Run() {
   context_->writer->Claimed();
   RETURN_IF_ERROR(PrepareServer(standing.marker));
   RETURN_IF_ERROR(LoadLog());
+  RETURN_IF_ERROR(LoadVanished());
   RETURN_IF_ERROR(StartStream(standing));
   Status ended = Loop();
   stream_.reset();  // the server must not wait until the other parts have ended

@@ -1,0 +1,176 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Rows that a damaged database has lost stay in the log, whatever follows. Ordinary work is not taken for damage."""
+import signal
+
+from cluster import main, wait_for
+from incident_case import MAPPING, STANDBY
+from pg_case import DATABASE, PUBLICATION, SLOT
+from pg_releases import fetch
+from takeover_case import TakeoverCase
+from vanished_case import VanishedCase, spoil
+
+COUNT = "SELECT count(*) FROM tawaran"
+KEYLESS = "CREATE TABLE jejak AS SELECT n FROM generate_series(1, 900) n;"
+ORDINARY = [
+    "DELETE FROM tawaran WHERE id = 400; UPDATE tawaran SET id = 4000 WHERE id = 401; VACUUM FULL",
+    "TRUNCATE jejak; INSERT INTO jejak VALUES (1), (2), (3); ALTER TABLE tawaran ALTER id TYPE int USING id + 10000",
+    "ALTER TABLE jejak ADD x int; DELETE FROM jejak WHERE n = 1;"
+    "ALTER TABLE tawaran ALTER id TYPE int USING -id; UPDATE tawaran SET harga = harga + 1",
+    "ALTER TABLE tawaran RENAME TO lain; DELETE FROM lain WHERE harga = 410; ALTER TABLE lain RENAME TO tawaran",
+    "ALTER TABLE tawaran DROP CONSTRAINT tawaran_pkey, ADD PRIMARY KEY (id, harga); ALTER TABLE jejak RENAME TO bekas",
+    f"ALTER PUBLICATION {PUBLICATION} DROP TABLE tawaran; DELETE FROM tawaran WHERE harga = 411",
+    "CREATE TEMP TABLE t AS SELECT * FROM tawaran LIMIT 9; TRUNCATE tawaran; INSERT INTO tawaran SELECT * FROM t",
+]
+
+
+class Vanished(VanishedCase):
+    def old_programs(self):
+        return fetch("10.6") or self.skipTest("PostgreSQL 10.6 cannot be fetched")
+
+    def unwatched(self, sql, lose_slot=False):
+        """The agent sees only the end of these statements."""
+        self.agent.stop()
+        self.sql(sql)
+        if lose_slot:
+            wait_for("the slot to be dropped", lambda: self.server.admin.try_sql(
+                DATABASE, f"SELECT pg_drop_replication_slot('{SLOT}')").code == 0)
+        self.agent.start()
+        self.audit()
+
+    def check_garbage(self, programs):
+        self.capture(programs=programs)
+        good = self.rows(self.server, DATABASE)
+        lost = self.damage(pages=[0], fill=b"\xa5")
+        self.audit()
+        alarm = self.alarm("tables-not-captured")
+        self.assertIn("it is damaged", alarm["text"])
+        self.assertNotIn("exclude", alarm["advice"] + self.cluster.try_ctl("audit").err)
+        self.agent.stop()
+        self.server.admin.sql(DATABASE, "SET zero_damaged_pages = on; VACUUM FULL tawaran;")
+        self.agent.start()
+        self.wait_open("rows-vanished", lost)
+        self.assertEqual(self.at_mirror(COUNT), "450")
+        self.type_advice()
+        self.assertEqual(self.rows(self.server, DATABASE), good)
+
+    def test_garbage(self):
+        self.check_garbage(None)
+
+    def test_garbage_on_postgres_10(self):
+        self.check_garbage(self.old_programs())
+
+    def check_ordinary_work(self, programs):
+        self.capture(KEYLESS, programs)
+        self.cluster.ctl("incident", "expect", "--for", "1h")  # it excuses large deletions, and no damage
+        self.audit(meanwhile="DELETE FROM tawaran WHERE id = (SELECT min(id) FROM tawaran WHERE id < 300)")
+        self.unwatched("DELETE FROM tawaran WHERE id = 399", lose_slot=True)
+        self.path("mapping.toml", MAPPING.replace('"paket/', '"tender/'))
+        for sql in ORDINARY:
+            self.unwatched(sql)
+            self.assertEqual(self.incidents(), [], sql)
+        self.assertEqual(self.at_mirror(COUNT), "9")
+        lost = self.damage(pages=[0])
+        self.audit()
+        self.wait_open("rows-vanished", lost)
+
+    def test_ordinary_work(self):
+        self.check_ordinary_work(None)
+
+    def test_ordinary_work_on_postgres_10(self):
+        self.check_ordinary_work(self.old_programs())
+
+    def test_migrations_and_a_lost_slot(self):
+        self.capture()
+        lost = self.damage()
+        self.unwatched("ALTER TABLE tawaran ALTER id TYPE bigint, ALTER harga TYPE numeric(22, 2),"
+                       " ADD tahun int NOT NULL DEFAULT 2026; ALTER TABLE tawaran RENAME harga TO nilai")
+        self.wait_open("rows-vanished", lost)
+        self.unwatched("DELETE FROM tawaran WHERE id = 450", lose_slot=True)
+        self.unwatched("ALTER TABLE tawaran RENAME TO baru; DELETE FROM baru WHERE id = 449")
+        self.assertEqual([(one["lost"], one["tables"]) for one in self.incidents()], [(lost, ["public.baru"])])
+        right = "SELECT count(*) FROM baru WHERE nilai = id AND tahun = 2026"
+        self.assertEqual(self.at_mirror(right), "448")
+        self.type_advice()
+        self.assertEqual(self.sql(right), "448")
+
+    def check_rows_leave(self, sql):
+        self.capture()
+        lost = self.damage()
+        self.audit()
+        self.cluster.ctl("incident", "expect", "--for", "1h")
+        self.unwatched(sql)
+        self.audit()
+        self.assertIn(f"{lost} rows", self.alarm("rows-lost")["text"])
+        self.assertEqual(self.at_mirror(COUNT + " WHERE harga = id", "--as-of", "last-good"), "450")
+
+    def test_computed_values_are_not_guessed(self):
+        self.check_rows_leave("ALTER TABLE tawaran ALTER harga TYPE numeric USING harga * 100")
+
+    def test_a_refilled_table_does_not_end_the_incident(self):
+        self.check_rows_leave("CREATE TEMP TABLE t AS TABLE tawaran; TRUNCATE tawaran; INSERT INTO tawaran TABLE t")
+
+    def test_the_warm_copy_follows_and_a_person_closes(self):
+        self.open_office(files=False)
+        lost = self.damage()
+        self.audit()
+        incident = self.wait_open("rows-vanished", lost)
+        self.sql("INSERT INTO tawaran (paket_id) VALUES (1)")
+        wait_for("old and new bids in the warm copy", lambda: self.there.sql(STANDBY, COUNT) == "451")
+        self.close(incident)
+        self.wait_standby(self.rows(self.server, DATABASE))
+        wait_for("an audit without a difference", lambda: self.cluster.try_ctl("audit").code == 0)
+        self.assertEqual(self.at_mirror(COUNT), str(451 - lost), "a restore looks for further incidents")
+
+    def test_many_rows_without_a_key_come_back_while_no_agent_runs(self):
+        self.capture(KEYLESS)
+        lost = self.damage("jejak", [0, 2])
+        self.audit()
+        self.wait_open("rows-vanished", lost)
+        self.agent.stop()
+        self.cluster.ctl("restore", "postgres", "--dsn", self.agent.dsn, "--table", "public.jejak")
+        self.agent.start()
+        self.wait_none_open()
+        self.assertEqual(self.at_mirror("SELECT count(*), sum(n) FROM jejak"), "900|405450")
+
+    def test_duplicate_keys(self):
+        self.capture()
+        unique = "UPDATE pg_index SET indisunique = {} WHERE indrelid = 'tawaran'::regclass;"
+        self.server.admin.sql(DATABASE, "BEGIN;" + unique.format(False) + "INSERT INTO tawaran VALUES (7, 8, -1);" +
+                              unique.format(True) + "COMMIT")
+        self.audit()
+        self.assertIn("1 duplicate key, such as 7", self.alarm("tables-not-captured")["text"])
+        self.sql("UPDATE tawaran SET id = 7000 WHERE harga = -1; REINDEX TABLE tawaran;")
+        wait_for("the alarm to end", lambda: "tables-not-captured" not in self.alarms(), 120)
+        self.assertEqual((self.at_mirror(COUNT), self.incidents()), ("451", []))
+
+
+class Takeover(TakeoverCase):
+    def open_kinds(self):
+        return [one["kind"] for one in self.cluster.ctl_json("incident", "list", node="jambi") if one["open"]]
+
+    def check_takeover(self, lost):
+        server, agent = self.tebo.server, self.tebo.agent
+        spoil(server, "paket", [0])
+        self.wait_captured(agent)
+        agent.process.send_signal(signal.SIGUSR1)
+        wait_for("the incident", lambda: self.open_kinds() == ["rows-vanished"], 60)
+        self.assertNotIn("rahasia", self.cluster.try_ctl("incident", "list").out)
+        server.sql(DATABASE, "INSERT INTO paket (nama) VALUES ('sesudahnya')")
+        self.wait_captured(agent)
+        if lost:
+            self.lose(self.tebo)
+        self.take_over(self.jambi, *(["--without", "tebo"] if lost else []))
+        self.assertEqual(self.jambi.server.sql(DATABASE, "SELECT count(*) FROM paket"), "51")
+        self.start_agent_of(self.jambi)
+        wait_for("the incident to end", lambda: not self.open_kinds(), 60)
+
+    def test_the_site_is_lost(self):
+        self.check_takeover(lost=True)
+
+    def test_the_office_leaves_the_failing_server(self):
+        self.check_takeover(lost=False)
+
+
+if __name__ == "__main__":
+    main()

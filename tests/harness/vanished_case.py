@@ -1,0 +1,70 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Common parts of the tests about a database whose disk damages a table."""
+import os
+import shlex
+import signal
+
+from cluster import wait_for
+from incident_case import MAPPING, TABLES, IncidentCase
+from pg_case import DATABASE
+
+PAGE = 8192
+
+
+def spoil(server, table, pages=(1,), fill=b"\0"):
+    """Overwrites pages of the table while the server is stopped."""
+    path = os.path.join(server.data, server.sql(DATABASE, f"SELECT pg_relation_filepath('{table}')"))
+    server.stop()
+    with open(path, "r+b") as file:
+        for page in pages:
+            file.seek(page * PAGE)
+            file.write(fill * PAGE)
+    server.start()
+
+
+class VanishedCase(IncidentCase):
+    def capture(self, more="", programs=None):
+        """An office without warm copies."""
+        self.cluster = self.start_cluster("tebo", "jambi")
+        self.server = self.start_server(programs=programs)
+        self.server.create_database(DATABASE)
+        self.sql(TABLES + more)
+        self.agent = self.start_agent(self.cluster, self.server, mapping=self.path("mapping.toml", MAPPING))
+        self.wait_captured(self.agent)
+
+    def damage(self, table="tawaran", pages=(1,), fill=b"\0"):
+        """Returns how many rows the pages had."""
+        lost = int(self.sql(f"SELECT count(*) FROM {table} WHERE (ctid::text::point)[0] = ANY (ARRAY{list(pages)})"))
+        self.assertGreater(lost, 0)
+        spoil(self.server, table, pages, fill)
+        self.wait_captured(self.agent)
+        return lost
+
+    def audit(self, meanwhile=None):
+        """Waits for the next audit, and runs the statement `meanwhile` again and again."""
+        def newest():
+            if meanwhile:
+                self.sql(meanwhile)
+            return self.agent.tail.update().json("audit/postgres/epns")
+
+        before = newest()
+        self.agent.process.send_signal(signal.SIGUSR1)
+        wait_for("the audit", lambda: newest() != before, 60)
+        self.cluster.wait_level()
+
+    def alarms(self):
+        return {one["id"]: one for one in self.cluster.try_ctl("--output", "json", "status").json()["alarms"]}
+
+    def alarm(self, name):
+        return wait_for(f"the alarm {name}", lambda: self.alarms().get(name), 60)
+
+    def type_advice(self):
+        self.cluster.ctl(*shlex.split(self.alarm("rows-vanished")["advice"].split(": kembarctl ")[1]))
+        self.wait_none_open()
+
+    def at_mirror(self, query, *options):
+        """Asks a database that is restored from the mirror."""
+        self.wait_captured(self.agent)
+        self.server.sql("postgres", "DROP DATABASE IF EXISTS pulih")
+        self.restore(self.cluster, "jambi", self.server, "pulih", *options)
+        return self.server.sql("pulih", query)
