@@ -19,12 +19,15 @@ class Vanished : public ::testing::Test {
             .root = {"public", "bid"},
             .columns = {{"id", "integer"}, {"price", "numeric"}},
             .key = {"id"},
-            .storage = storage};
+            .storage = storage,
+            .identity = {
+                .table = 7, .file = 70, .width = 2, .columns = {{.number = 1}, {.number = 2}}}};
   }
   bool Explains(const capture::TableShape& now) const { return IsExplained(past_, now, absence_); }
   RowMigration MigrationTo(const capture::TableShape& now) const {
-    return {past_, now, [](const std::string& text, const std::string&) -> Result<capture::Value> {
-              return text == "NaN" ? capture::Value() : text + ".00";
+    return {past_.whole, now,
+            [](const std::string& text, const std::string& type) -> Result<capture::Value> {
+              return text == "NaN" ? capture::Value() : text + (type == "text" ? "" : ".00");
             }};
   }
   static capture::Row Old(const char* id, const char* price) {
@@ -83,7 +86,7 @@ TEST_F(Vanished, AKeyIsKnownByItsColumnsAndValues) {
   now.key = {"price"};
   EXPECT_TRUE(Explains(now));
   now.key[0] = now.columns[0].name = "number";
-  absence_.key_altered = true;
+  now.identity.columns[0].altered_by = 44;
   EXPECT_FALSE(Explains(now));
   absence_.unknown = 1;
   EXPECT_TRUE(Explains(now));
@@ -92,6 +95,10 @@ TEST_F(Vanished, AKeyIsKnownByItsColumnsAndValues) {
 TEST_F(Vanished, ARowFollowsTheExamplesThroughAMigration) {
   capture::TableShape now = Bids("7/71/1,2,3,/9-90");
   now.columns = {{"id", "integer"}, {"amount", "numeric(9,2)"}, {"price", "text"}};
+  now.identity = {.table = 7,
+                  .file = 71,
+                  .width = 3,
+                  .columns = {{.number = 1}, {.number = 2, .altered_by = 44}, {.number = 3}}};
   const std::vector<std::string> columns = {"id", "amount", "price"};
   const RowMigration::Example first{Old("1", "5"), {columns, {"1", "5.00", "low"}}};
   RowMigration migration = MigrationTo(now);

@@ -1,59 +1,58 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/agent/postgres/row_migration.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "tools/restore/sql.h"
 
 namespace kembar::agent {
 
-RowMigration::RowMigration(const TablePast& past, const capture::TableShape& now, Cast cast)
-    : old_columns_(restore::PayloadColumns(past.whole)), cast_(std::move(cast)) {
-  for (const capture::Column& column : now.columns) {
-    if (column.generated) continue;
-    Target target{column.name, past.FormerName(now, column.name), ""};
-    for (const capture::Column& old : past.whole.columns) {
-      if (old.name == target.former && old.type != column.type) target.new_type = column.type;
-    }
-    targets_.push_back(std::move(target));
-  }
-}
+RowMigration::RowMigration(capture::TableShape was, capture::TableShape now, Cast cast)
+    : was_(std::move(was)), now_(std::move(now)), cast_(std::move(cast)) {}
 
-const capture::Value* RowMigration::ValueFor(const Target& target, const capture::Row& row) const {
-  // The stream may have brought the row after the migration, or in its middle.
-  const capture::Value* const newer = row.columns == old_columns_ ? nullptr : row.Find(target.name);
-  return newer != nullptr || !target.former ? newer : row.Find(*target.former);
+capture::Row RowMigration::Fit(const capture::Row& row, capture::FitNotes* notes) const {
+  if (row.columns == restore::PayloadColumns(was_))
+    return capture::RowFit(was_, now_).Apply(row, notes);
+  // The stream has brought the row after the migration, or in its middle.
+  capture::TableShape then;
+  for (const std::string& column : row.columns) then.columns.push_back({column, "", false});
+  return capture::RowFit(then, now_).Apply(row, notes);
 }
 
 Result<bool> RowMigration::Learn(const std::vector<Example>& examples) {
-  size_t wrong = 0;
   for (const Example& example : examples) {
-    for (const Target& target : targets_) {
-      const capture::Value* const value = example.now.Find(target.name);
-      if (value == nullptr || ValueFor(target, example.logged) != nullptr) continue;
-      if (added_.try_emplace(target.name, *value).first->second != *value) return false;
+    capture::FitNotes notes;
+    const capture::Row fitted = Fit(example.logged, &notes);
+    for (const std::string& column : notes.unknown) {
+      const capture::Value* const value = example.now.Find(column);
+      if (value == nullptr || fitted.Find(column) != nullptr) continue;
+      if (added_.try_emplace(column, *value).first->second != *value) return false;
     }
     ASSIGN_OR_RETURN(const std::optional<capture::Row> migrated, Apply(example.logged));
-    if (migrated != example.now) ++wrong;
+    const auto differs = [&](const std::string& column) {
+      return !migrated || migrated->Text(column) != example.now.Text(column);
+    };
+    if (std::ranges::any_of(notes.unknown, differs)) return false;
   }
-  // The application may have updated a few of them under a new name of the table.
-  return 2 * wrong <= examples.size();
+  return true;
 }
 
 Result<std::optional<capture::Row>> RowMigration::Apply(const capture::Row& row) const {
+  capture::FitNotes notes;
+  const capture::Row fitted = Fit(row, &notes);
   capture::Row migrated;
-  for (const Target& target : targets_) {
-    migrated.columns.push_back(target.name);
-    capture::Value& value = migrated.values.emplace_back();
-    const capture::Value* const old = ValueFor(target, row);
-    if (old == nullptr) {
-      if (added_.contains(target.name)) value = added_.at(target.name);
-    } else if (*old && !target.new_type.empty()) {
-      ASSIGN_OR_RETURN(value, cast_(**old, target.new_type));
+  for (const capture::Column& column : now_.columns) {
+    if (column.generated) continue;
+    const capture::Value* const old = fitted.Find(column.name);
+    if (old == nullptr && !added_.contains(column.name)) return std::optional<capture::Row>();
+    capture::Value value = old != nullptr ? *old : added_.at(column.name);
+    if (value && notes.unknown.contains(column.name)) {
+      ASSIGN_OR_RETURN(value, cast_(*value, column.type));
       if (!value) return std::optional<capture::Row>();
-    } else {
-      value = *old;
     }
+    migrated.columns.push_back(column.name);
+    migrated.values.push_back(std::move(value));
   }
   return std::optional(std::move(migrated));
 }

@@ -16,6 +16,20 @@ bool KeyShowsNames(const capture::TableShape& table) {
   });
 }
 
+// Whether DDL has touched a column that names the rows. A record without an identity cannot deny
+// it.
+bool WasKeyAltered(const capture::TableShape& was, const capture::TableShape& now) {
+  for (size_t i = 0; i < now.columns.size(); ++i) {
+    if (!now.key.empty() && std::ranges::count(now.key, now.columns[i].name) == 0) continue;
+    if (i >= now.identity.columns.size()) return true;
+    const capture::ColumnIdentity& is = now.identity.columns[i];
+    const auto old =
+        std::ranges::find(was.identity.columns, is.number, &capture::ColumnIdentity::number);
+    if (old == was.identity.columns.end() || old->altered_by != is.altered_by) return true;
+  }
+  return false;
+}
+
 }  // namespace
 
 // The text is OID/FILE/NUMBERS/MEMBERSHIP-OPTIONS, with up to two hashes before its last part.
@@ -81,7 +95,8 @@ bool TablePast::WasRewritten(const capture::TableShape& now) const {
 
 bool MayBeRenamed(const TablePast& past, const capture::TableShape& now, const Absence& absence) {
   if (!past.HasKeyOf(now)) return true;
-  if (!past.IsTable(now) || !past.WasRewritten(now) || !absence.key_altered) return false;
+  if (!past.IsTable(now) || !past.WasRewritten(now) || !WasKeyAltered(past.whole, now))
+    return false;
   // The stream may have brought or deleted the renamed rows already. Then none of them is unknown.
   return absence.unknown > 0 || (absence.absent > 0 && !absence.older_present);
 }

@@ -50,7 +50,6 @@ struct TablePast {
 struct Absence {
   bool stream_unbroken = true;
   bool streams_truncate = true;
-  bool key_altered = false;    // DDL has touched a column of the key since the table was published
   uint64_t absent = 0;         // rows that only the log has
   uint64_t unknown = 0;        // rows that only the database has
   uint64_t old_rows = 0;       // rows that the log surely had before the table was rewritten

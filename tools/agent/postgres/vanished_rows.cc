@@ -37,7 +37,6 @@ class VanishedSearch {
     if (now_ == nullptr) return DropAll();
     if (IsRenamed()) RETURN_IF_ERROR(ReadKeysUnderNewName());
     if (!found_.failure.ok()) return std::move(found_);
-    RETURN_IF_ERROR(ReadColumnFacts());
     RETURN_IF_ERROR(CountRows());
     if (MayBeRenamed(past_, now_->shape, absence_)) return DropAll();
     explained_ = IsExplained(past_, now_->shape, absence_);
@@ -76,24 +75,6 @@ class VanishedSearch {
     };
     RETURN_IF_ERROR(ReadSnapshotTable(job_.snapshot, *now_, take, &found_.failure));
     std::ranges::sort(renamed_keys_);
-    return {};
-  }
-
-  Status ReadColumnFacts() {
-    ASSIGN_OR_RETURN(
-        const postgres::Rows columns,
-        job_.snapshot->Query(
-            "SELECT attname, attnotnull, EXISTS (SELECT FROM pg_publication_rel r"
-            " WHERE prrelid = attrelid AND age(a.xmin) <= age(r.xmin)) FROM pg_attribute a"
-            " WHERE attrelid = $1::oid AND attnum > 0 AND NOT attisdropped",
-            {std::to_string(now_->oid)}));
-    const std::vector<std::string>& key = now_->shape.key;
-    for (const auto& column : columns) {
-      const std::string name = postgres::Text(column[0]);
-      if (column[1] == "t") required_.push_back(name);
-      if (column[2] == "t" && (key.empty() || restore::Contains(key, name)))
-        absence_.key_altered = true;
-    }
     return {};
   }
 
@@ -153,7 +134,7 @@ class VanishedSearch {
 
   Status Collect() {
     const bool changed = past_.whole != now_->shape;
-    RowMigration migration(past_, now_->shape, std::bind_front(&VanishedSearch::Cast, this));
+    RowMigration migration(past_.whole, now_->shape, std::bind_front(&VanishedSearch::Cast, this));
     bool known = true;
     if (changed && !now_->shape.key.empty()) {
       ASSIGN_OR_RETURN(const auto examples, ReadExamples());
@@ -167,7 +148,7 @@ class VanishedSearch {
       summary.packages.insert(version.package);
       ASSIGN_OR_RETURN(const capture::Row row, capture::DecodeRow(version.payload));
       ASSIGN_OR_RETURN(std::optional<capture::Row> migrated, migration.Apply(row));
-      if (!known || !migrated || LacksRequired(*migrated)) {
+      if (!known || !migrated) {
         ++summary.dropped;
         return {};
       }
@@ -177,12 +158,6 @@ class VanishedSearch {
       return {};
     };
     return job_.log->List({.item_prefix = prefix_, .in_log_order = true}, take);
-  }
-
-  bool LacksRequired(const capture::Row& row) const {
-    return std::ranges::any_of(required_, [&row](const std::string& column) {
-      return row.Find(column) != nullptr && !row.Text(column);
-    });
   }
 
   // Takes the oldest rows. It reads the whole table, because its indexes may be damaged too.
@@ -237,7 +212,6 @@ class VanishedSearch {
   TablePast past_;
   const postgres::TableInfo* now_ = nullptr;
   std::vector<uint64_t> renamed_keys_;  // the sorted ids of the keys, if the table has a new name
-  std::vector<std::string> required_;   // the columns that cannot be NULL
   bool explained_ = false;
   KeptRows found_;
 };
