@@ -103,10 +103,7 @@ class Driller {
     const LogView view = MakeLogView(handle_.cluster()->nodes(), name);
     ASSIGN_OR_RETURN(log_, restore::OpenLog(handle_));
     // Restore rows and documents as of the same index, even if new records arrive meanwhile.
-    RETURN_IF_ERROR(ReadCopy(status->commit_index()));
-    for (const NodeRow& row : view.nodes) {
-      if (row.name == drill_.site) moment_us_ = row.data_to_us.value_or(drill_.time_us);
-    }
+    RETURN_IF_ERROR(ReadCopy(status->commit_index(), view.verdict));
     const DrillRoom needed = RoomOfRestored(copy_);
     ASSIGN_OR_RETURN(const DrillRoom free, MeasureRoom(options_.directory));
     RETURN_IF_ERROR(CheckDrillRoom(options_.directory, free, needed, reserve));
@@ -145,8 +142,9 @@ class Driller {
   }
 
   // Steps back if the agent is still reading the tables of a migration.
-  Status ReadCopy(uint64_t newest) {
+  Status ReadCopy(uint64_t newest, const LogVerdict& verdict) {
     ASSIGN_OR_RETURN(copy_, ReadOfficeCopy(handle_, newest));
+    std::optional<DrilledRows> rows;
     if (copy_.database) {
       ASSIGN_OR_RETURN(const auto earlier,
                        MomentBeforeMigration(log_.get(), copy_.database->captured));
@@ -156,8 +154,11 @@ class Driller {
                 {MomentMsg(earlier->time_us)}));
         ASSIGN_OR_RETURN(copy_, ReadOfficeCopy(handle_, earlier->index));
       }
+      rows = DrilledRows{.committed_us = copy_.database->captured.boundary.time_us,
+                         .stepped_back = earlier.has_value()};
     }
     drill_.as_of = copy_.index;
+    moment_us_ = DrilledMoment(verdict, drill_.site, rows).value_or(drill_.time_us);
     return {};
   }
 
@@ -172,7 +173,6 @@ class Driller {
 
   Status RestoreRows() {
     const DatabaseCopy& copy = *copy_.database;
-    moment_us_ = std::min(moment_us_, copy.captured.boundary.time_us);
     ASSIGN_OR_RETURN(
         const TargetServer server,
         TargetServer::Open(scratch_->Dsn(postgres::Scratch::kSuperuser, "postgres"), ""));

@@ -81,6 +81,13 @@ int64_t DrillSeconds(int64_t configured, const DrillRoom& restored) {
   return static_cast<int64_t>(std::min(2 * kHourSeconds + work, 20 * kHourSeconds));
 }
 
+std::optional<int64_t> DrilledMoment(const LogVerdict& verdict, const std::string& site,
+                                     const std::optional<DrilledRows>& rows) {
+  const int64_t proven_us = verdict.UntilAt(site);
+  if (proven_us == 0) return rows ? std::optional(rows->committed_us) : std::nullopt;
+  return rows && rows->stepped_back ? std::min(proven_us, rows->committed_us) : proven_us;
+}
+
 DrillWatch::DrillWatch(Limits limits, std::function<void()> on_stop)
     : limits_(std::move(limits)),
       on_stop_(std::move(on_stop)),

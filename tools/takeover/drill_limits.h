@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-// drill_limits.h — the room and the time that a drill may take. The log that it restores is foreign
-// input, and the disk may be that of the node. So a drill is measured before it begins, and watched
-// while it runs.
+// drill_limits.h — the room and the time that a drill may take, and the age of what it restores.
+// The log is foreign input, and the disk may be that of the node. So a drill is measured before it
+// begins, and watched while it runs.
 //
 // Thread-safety: the functions are pure, except MeasureRoom. Any thread may use a DrillWatch.
 #pragma once
@@ -9,10 +9,12 @@
 #include <cstdint>
 #include <functional>
 #include <mutex>
+#include <optional>
 #include <stop_token>
 #include <string>
 #include <thread>
 
+#include "replicator/health/verdict.h"
 #include "tools/client/deadline.h"
 #include "tools/takeover/office_copy.h"
 
@@ -35,6 +37,16 @@ Status CheckDrillRoom(const std::string& directory, const DrillRoom& free, const
                       const DrillRoom& reserve);
 // After how many seconds a drill is stopped. `configured` is drill.seconds_max.
 int64_t DrillSeconds(int64_t configured, const DrillRoom& restored);
+
+// The database that a drill restores.
+struct DrilledRows {
+  int64_t committed_us = 0;   // the time of its last transaction
+  bool stepped_back = false;  // the site holds later transactions, which the drill leaves out
+};
+// A restore from `site` gives all that SPSE had accepted at this time. In an idle office, that is
+// minutes after the last transaction. nullopt: nothing names a time.
+std::optional<int64_t> DrilledMoment(const LogVerdict& verdict, const std::string& site,
+                                     const std::optional<DrilledRows>& rows);
 
 // Stops a drill at its deadline, or when its disk is down to the reserve.
 class DrillWatch {

@@ -48,6 +48,27 @@ TEST(DrillLimits, ThereIsADeadlineByDefault) {
   EXPECT_EQ(DrillSeconds(0, {UINT64_MAX, UINT64_MAX}), 20 * 3'600);
 }
 
+LogVerdict VerdictWithJambiAt(int64_t until_us) {
+  LogVerdict verdict;
+  verdict.sites = {{.name = "tebo", .until_us = 900}, {.name = "jambi", .until_us = until_us}};
+  return verdict;
+}
+
+TEST(DrillLimits, AnIdleOfficeIsRestoredUpToTheMomentOfTheSite) {
+  const LogVerdict verdict = VerdictWithJambiAt(800);
+  EXPECT_EQ(DrilledMoment(verdict, "jambi", DrilledRows{500}), 800);
+  EXPECT_EQ(DrilledMoment(verdict, "jambi", DrilledRows{850}), 800);
+  EXPECT_EQ(DrilledMoment(verdict, "jambi", std::nullopt), 800);
+}
+
+TEST(DrillLimits, RowsThatTheVerdictDoesNotCoverAreAsOldAsTheirLastTransaction) {
+  const LogVerdict verdict = VerdictWithJambiAt(800), unproven = VerdictWithJambiAt(0);
+  const DrilledRows before_migration{500, /*stepped_back=*/true};
+  EXPECT_EQ(DrilledMoment(verdict, "jambi", before_migration), 500);
+  EXPECT_EQ(DrilledMoment(unproven, "jambi", DrilledRows{500}), 500);
+  EXPECT_EQ(DrilledMoment(unproven, "jambi", std::nullopt), std::nullopt);
+}
+
 TEST(DrillLimits, TheWatchStopsAtTheDeadlineAndAtTheReserve) {
   const auto reason_of = [](const DrillRoom& reserve, const client::Deadline& deadline) {
     std::promise<void> stopped;
