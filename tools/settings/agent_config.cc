@@ -192,7 +192,7 @@ std::vector<ConfigKey> SinkKeys(SinkConfig* c) {
       {"lag_warn_s", &c->lag_warn_s, kLag, kStandbyWarnMeaning},
       {"lag_critical_s", &c->lag_critical_s, kLag, "a critical alarm when it is this far behind"},
       {"quiet_warn_s", &c->quiet_warn_s, kPeriod,
-       "a warning when the log's newest transaction is this old; 0: no warning"},
+       "a note when the log's newest transaction is this old; 0: no note"},
   };
 }
 
