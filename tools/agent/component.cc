@@ -12,6 +12,7 @@
 #include <atomic>
 #include <cmath>
 #include <memory>
+#include <optional>
 #include <thread>
 #include <type_traits>
 
@@ -84,24 +85,35 @@ class LogFinder {
   std::string node_;  // the name of the chosen node
 };
 
+// `lag_s` is infinite until this process has seen the standby follow the log.
+std::optional<Alarm> StandbyLagAlarm(const client::StandbyStatus& status, double lag_s,
+                                     const StandbyConfig& config) {
+  if (status.last_good_index != 0) {
+    return Alarm{Condition::kStandbyAtLastGood, {std::to_string(status.last_good_index)}};
+  }
+  if (std::isinf(lag_s)) {
+    if (status.state == "starting" || status.state == "filling") {
+      return Alarm{Condition::kStandbyFilling};
+    }
+    if (status.role_refused) return std::nullopt;  // the error says all that is known
+    if (status.found_empty) return Alarm{Condition::kStandbyEmpty};
+    lag_s = status.tried_s;  // an earlier process may have filled it, but nothing has come since
+  }
+  if (lag_s < static_cast<double>(config.lag_warn_s)) return std::nullopt;
+  const bool late = lag_s >= static_cast<double>(config.lag_critical_s);
+  return Alarm{late ? Condition::kStandbyFarBehind : Condition::kStandbyBehind,
+               {WholeSeconds(lag_s)}};
+}
+
 // Builds the report of a standby, and adds the alarms that both kinds have: it fails, or it is too
-// far behind. `lag_s` is infinite while the standby is empty.
+// far behind.
 Report StandbyReport(const std::string& name, const auto& status, double lag_s,
                      const StandbyConfig& config, const std::vector<Alarm>& own_alarms,
                      const SourceMetrics& out) {
   std::vector<Alarm> alarms;
   if (status.state == "stopped") alarms.push_back({Condition::kSinkStopped, {status.error}});
   if (status.state == "failing") alarms.push_back({Condition::kSinkFails, {status.error}});
-  if (status.last_good_index != 0) {
-    alarms.push_back({Condition::kStandbyAtLastGood, {std::to_string(status.last_good_index)}});
-  } else if (std::isinf(lag_s)) {
-    const bool begins = status.state == "starting" || status.state == "filling";
-    alarms.push_back({begins ? Condition::kStandbyFilling : Condition::kStandbyEmpty});
-  } else if (lag_s >= static_cast<double>(config.lag_warn_s)) {
-    const bool late = lag_s >= static_cast<double>(config.lag_critical_s);
-    alarms.push_back(
-        {late ? Condition::kStandbyFarBehind : Condition::kStandbyBehind, {WholeSeconds(lag_s)}});
-  }
+  if (const auto behind = StandbyLagAlarm(status, lag_s, config)) alarms.push_back(*behind);
   alarms.insert(alarms.end(), own_alarms.begin(), own_alarms.end());
   Report report{.component = status.source.empty() ? name : name + " " + status.source,
                 .state = status.state,

@@ -27,6 +27,9 @@ struct StandbyStatus {
   uint64_t last_good_index = 0;    // an incident holds the standby at this record; 0: none does
   uint64_t refused = 0;            // files or parts of the database that could not be written
   std::string why_refused;         // the first refused file or part, with the reason
+  bool found_empty = false;        // the sink has looked, and no sink had filled the standby
+  bool role_refused = false;       // it fails because its role has too many rights
+  double tried_s = 0;              // how long the sink had run when it last failed
 };
 
 // `Facts` is derived from StandbyStatus.
@@ -48,11 +51,15 @@ class StandbyKeeper {
 
   // Runs sessions until `stop`, or until one fails with an error that no retry can solve.
   Status KeepTrying(const std::stop_token& stop, const std::function<Status()>& session) {
+    const auto began = std::chrono::steady_clock::now();
     while (!stop.stop_requested()) {
       incurable_ = false;
+      facts_.role_refused = false;
       Status status = session();
       if (status.ok() || stop.stop_requested()) continue;
       facts_.state = incurable_ ? "stopped" : "failing";
+      facts_.tried_s =
+          std::chrono::duration<double>(std::chrono::steady_clock::now() - began).count();
       const std::string before = std::exchange(facts_.error, status.ToString());
       Publish();
       if (incurable_) return status;

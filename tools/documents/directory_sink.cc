@@ -230,6 +230,7 @@ class DirectorySink::Session {
       ASSIGN_OR_RETURN(const Claim claim, LockDirectory(tree));
       applied = claim.standing().index;
     }
+    facts_.found_empty = applied == 0;
     if (seen_ < applied) {  // otherwise newer files would seem to be deleted
       return {Code::kUnavailable,
               Msg("the directory is at record {}, but this node holds the log only up to {}",

@@ -253,9 +253,12 @@ class Sink::Session {
 
   Status Run() {
     ASSIGN_OR_RETURN(log_, MustBeValid(sink_->open_log_(stop_)));
-    ASSIGN_OR_RETURN(connection_, MustBeValid(ConnectStandby(sink_->dsn_)));
+    auto connected = MustBeValid(ConnectStandby(sink_->dsn_));
+    facts_.role_refused = connected.status().code() == Code::kDenied;
+    ASSIGN_OR_RETURN(connection_, std::move(connected));
     ASSIGN_OR_RETURN(const Boundary newest, AskNewest());
     ASSIGN_OR_RETURN(position_, ReadPosition(connection_.get(), facts_.source));
+    facts_.found_empty = position_.index == 0;
     RETURN_IF_ERROR(position_.index == 0 ? Begin(newest) : Resume(newest));
     while (!stop_.stop_requested()) RETURN_IF_ERROR(Follow());
     return {};

@@ -86,13 +86,25 @@ Status CheckUnattendedRole(postgres::Connection* connection) {
               {connection->where(), *role})};
 }
 
+// The role may have no right to look into the schema, so the catalog is asked.
+Result<bool> WasFilledBySink(postgres::Connection* connection) {
+  constexpr char kThere[] =
+      "SELECT 1 FROM pg_tables WHERE schemaname = 'kembar' AND tablename = 'sink_position'";
+  ASSIGN_OR_RETURN(const postgres::Value there, connection->QueryValue(kThere));
+  return there.has_value();
+}
+
 }  // namespace
 
 Status TakeSinkRole(postgres::Connection* connection) {
   const Status plain = CheckUnattendedRole(connection);
-  if (plain.code() == Code::kDenied)
-    return plain.WithHint(
-        Msg("give the warm copy a role of its own, as docs/more/warm-copies.md says"));
+  if (plain.code() == Code::kDenied) {
+    ASSIGN_OR_RETURN(const bool filled, WasFilledBySink(connection));
+    return {Code::kDenied, Msg("the warm database waits for another role: {}", {plain.what()}),
+            filled
+                ? Msg("give it a role of its own, as docs/more/upgrade.md says; it keeps its rows")
+                : Msg("give the warm copy a role of its own, as docs/more/warm-copies.md says")};
+  }
   RETURN_IF_ERROR(plain);
   const Status role = connection->Execute("SET session_replication_role = replica");
   if (role.ok()) return {};
@@ -115,11 +127,8 @@ Result<std::unique_ptr<postgres::Connection>> ConnectStandby(const std::string& 
 }
 
 Result<SinkPosition> ReadPosition(postgres::Connection* connection, const std::string& source) {
-  // The application's own role may not look into the schema, so the catalog is asked.
-  constexpr char kThere[] =
-      "SELECT 1 FROM pg_tables WHERE schemaname = 'kembar' AND tablename = 'sink_position'";
-  ASSIGN_OR_RETURN(const postgres::Value there, connection->QueryValue(kThere));
-  if (!there) return SinkPosition();
+  ASSIGN_OR_RETURN(const bool filled, WasFilledBySink(connection));
+  if (!filled) return SinkPosition();
   constexpr char kRead[] = "SELECT log_index, lsn FROM kembar.sink_position WHERE source = $1";
   ASSIGN_OR_RETURN(const postgres::Rows rows, connection->Query(kRead, {source}));
   if (rows.empty()) return SinkPosition();

@@ -28,7 +28,7 @@ struct SinkPosition {
 };
 
 // Connects with triggers and foreign keys switched off, and locks other sinks out of this database.
-// kInvalid: the DSN is wrong.
+// kInvalid: the DSN is wrong. kDenied: its role has too many rights.
 Result<std::unique_ptr<postgres::Connection>> ConnectStandby(const std::string& dsn);
 // Switches triggers off for this connection. Fails if its role has too few rights, or too many.
 Status TakeSinkRole(postgres::Connection* connection);

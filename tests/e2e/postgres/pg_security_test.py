@@ -113,7 +113,7 @@ class PgSecurityTest(PgTest):
             self.assertIn("the role is a superuser", self.restore_as(dsn).err)
             self.assertIn("the role is a superuser", self.cluster.try_ctl("sink", "promote", "--dsn", dsn).err)
         sink = self.sink("kuat", self.server.dsn("milik_postgres"))
-        self.assertIn("the role is a superuser", str(self.check(sink)))
+        self.assertRegex(str(self.check(sink)), "the role is a superuser.*docs/more/warm-copies.md")
         sink.start(wait=False)
         wait_for("the sink to refuse its role", lambda: "the role is a superuser" in sink.log_tail())
         self.database("milik_aplikasi", "aplikasi")
@@ -134,7 +134,13 @@ class PgSecurityTest(PgTest):
                                     "ALTER ROLE kembar LOGIN REPLICATION")
         self.agents[-1].stop()
         self.server.sql("siaga", "REASSIGN OWNED BY pemilik TO kembar")
-        self.assertIn("docs/more/warm-copies.md", str(self.check(self.sink("lama", self.server.dsn("siaga", user="kembar")))))
+        old = self.sink("lama", self.server.dsn("siaga", user="kembar")).start()
+        wait_for("the sink to refuse its role", lambda: old.state() == "failing")
+        health = old.get("/healthz")[1]
+        self.assertEqual(re.findall(r"\b(warning|critical): ", health.lower()), ["warning"], health)
+        for said in (health, self.check(old).out):
+            self.assertRegex(" ".join(said.split()), "waits for another role.*docs/more/upgrade.md")
+        old.stop()
         with open(os.path.join(SOURCE, "docs", "more", "upgrade.md"), encoding="utf-8") as page:
             self.server.sql("siaga", re.search(r"(?s)```sql\n(CREATE ROLE kembar_standby.*?)```", page.read())[1])
         sink = self.sink("baru", self.server.dsn("siaga", user="kembar_standby")).start()

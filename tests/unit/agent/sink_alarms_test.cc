@@ -47,7 +47,27 @@ TEST(SinkAlarms, NeverFilledIsInfinite) {
   ASSERT_EQ(SinkAlarms(status, {}, kNow).size(), 1u);
   EXPECT_EQ(SeverityOf(SinkAlarms(status, {}, kNow)[0]), Severity::kWarning) << "it has just begun";
   status.state = "failing";
+  status.found_empty = true;
+  EXPECT_EQ(SinkAlarms(status, {}, kNow)[0].condition, Condition::kStandbyEmpty);
   EXPECT_EQ(SeverityOf(SinkAlarms(status, {}, kNow)[0]), Severity::kCritical);
+}
+
+TEST(SinkAlarms, ACopyThatWasNotSeenFallsBehindButIsNotCalledEmpty) {
+  SinkStatus status;
+  status.state = "failing";
+  ASSERT_EQ(SinkAlarms(status, {}, kNow).size(), 1u);
+  EXPECT_EQ(SinkAlarms(status, {}, kNow)[0].condition, Condition::kSinkFails);
+  status.tried_s = 400;
+  EXPECT_EQ(SinkAlarms(status, {}, kNow)[0].condition, Condition::kStandbyFarBehind);
+}
+
+TEST(SinkAlarms, ACopyThatWaitsForAnotherRoleSaysJustThat) {
+  SinkStatus status;
+  status.state = "failing";
+  status.role_refused = true;
+  status.tried_s = 400;
+  ASSERT_EQ(SinkAlarms(status, {}, kNow).size(), 1u);
+  EXPECT_EQ(SinkAlarms(status, {}, kNow)[0].condition, Condition::kSinkFails);
 }
 
 TEST(SinkAlarms, BehindAndFailing) {

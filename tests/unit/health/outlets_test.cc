@@ -440,8 +440,7 @@ std::vector<Alarm> OfPostgres(const std::function<void(agent::SourceStats*)>& ca
 }
 
 std::vector<Alarm> OfSink(const std::function<void(restore::SinkStatus*)>& cause) {
-  restore::SinkStatus status;
-  status.state = "following";
+  restore::SinkStatus status{{.state = "following"}};
   status.applied_index = status.newest_index = 9;
   status.applied_time_us = status.newest_time_us = status.in_sync_us = kNow;
   cause(&status);
@@ -516,7 +515,8 @@ std::map<Condition, std::vector<Alarm>> AgentAlarms() {
       {Condition::kStandbyBehind,
        OfSink([](auto* s) { s->applied_time_us = s->in_sync_us = Ago(70); })},
       {Condition::kStandbyFilling, OfSink([](auto* s) { *s = {{.state = "filling"}}; })},
-      {Condition::kStandbyEmpty, OfSink([](auto* s) { *s = {{.state = "following"}}; })},
+      {Condition::kStandbyEmpty,
+       OfSink([](auto* s) { *s = {{.state = "following", .found_empty = true}}; })},
       {Condition::kStandbyHeld, OfDocumentsSink([](auto* s) { s->held = 120; })},
       {Condition::kStandbyAtLastGood, OfSink([](auto* s) { s->last_good_index = 7; })},
       {Condition::kStandbyIncomplete, OfDocumentsSink([](auto* s) {
