@@ -55,7 +55,8 @@ Msg RestForPeople(const TakeoverJournal& journal, const std::string& config_dir)
   }
   if (!journal.site_lost && !journal.former_host.empty()) {
     tasks.push_back(Msg("On {}, where SPSE was:", {journal.former_host}) +
-                    "\n  kembarctl source leave\n");
+                    "\n  kembarctl source leave\n" +
+                    Msg("If its Kembar is older than 0.3.0, upgrade it first.") + "\n");
   }
   if (!journal.not_brought.repairs.empty()) tasks.push_back(RepairsText(journal.not_brought));
   tasks.push_back(Msg("Start SPSE. Let the committees check the tenders before it is opened.") +
