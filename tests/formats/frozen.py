@@ -11,11 +11,15 @@ from freeze import FOLDER, HERE
 
 
 def unpack(test, commit):
-    """Returns the cluster, which does not run yet, and what the release said about it. The configurations stay as
-    the release read them, except for the folder and the ports."""
+    """Returns the cluster, which does not run yet, and what the release said about it."""
+    return unpack_sites(test, commit), json.loads(read(os.path.join(HERE, f"{commit}.json")))
+
+
+def unpack_sites(test, name):
+    """The configurations stay as the release read them, except for the folder and the ports."""
     cluster = Cluster(os.path.join(test.folder, f"example{len(test.clusters)}"), ("tebo", "jambi"))
     test.clusters.append(cluster)
-    with tarfile.open(os.path.join(HERE, f"{commit}.tar.xz")) as archive:
+    with tarfile.open(os.path.join(HERE, f"{name}.tar.xz")) as archive:
         archive.extractall(cluster.folder)
     ports = {}
     for node in cluster:
@@ -25,7 +29,16 @@ def unpack(test, commit):
         text = re.sub(r"(?<=127\.0\.0\.1:)\d+", lambda old: str(ports.setdefault(old[0], free_port())), read(path))
         with open(path, "w", encoding="utf-8") as file:
             file.write(text.replace(FOLDER, cluster.folder))
-    return cluster, json.loads(read(os.path.join(HERE, f"{commit}.json")))
+    return cluster
+
+
+def without_new_keys(now, then):
+    """A later release may add keys to an answer, at any depth."""
+    if isinstance(now, dict) and isinstance(then, dict):
+        return {key: without_new_keys(now[key], then[key]) for key in now if key in then}
+    if isinstance(now, list) and isinstance(then, list) and len(now) == len(then):
+        return list(map(without_new_keys, now, then))
+    return now
 
 
 def configurations(cluster):

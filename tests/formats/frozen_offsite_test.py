@@ -1,120 +1,55 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""What a release has stored beside a log opens with today's programs: an archive, a proof, an account, and the packs
-of a hub in a bucket.
-
-COMMIT-offsite.tar.xz was made by that release's programs: frozen_offsite_test.py Freeze.freeze, with
-KEMBAR_FREEZE=COMMIT."""
+"""What a release has stored beside a log opens with today's programs: an archive, a proof and an account.
+frozen_bucket_long_test.py makes these examples, and opens the part of them that needs an S3 server."""
 import json
 import os
 import shutil
 import tarfile
-import urllib.parse
 
 from archive_case import Archive
 from cluster import main
-from documents_case import read, snapshot
+from documents_case import read
 from freeze import HERE
-from hub_case import bytes_in, set_blobs, wait_all_sent
+from frozen import without_new_keys
+from hub_case import set_refusing_bucket
 from page_case import Visitor, add_page
 from proof_case import ProofCase
-from releases import programs_of, using
-from s3_servers import start_s3
+from releases import PACKAGED
 
 BID, PASSWORD = b"penawaran\n" * 1000, "sandi panitia 2019"
 
 
-def files_of(folder):
-    return {path.decode(): list(facts) for path, facts in snapshot(folder).items()}
-
-
-def without_new_keys(now, then):
-    """A later release may add keys to an answer, at any depth."""
-    if isinstance(now, dict) and isinstance(then, dict):
-        return {key: without_new_keys(now[key], then[key]) for key in now if key in then}
-    if isinstance(now, list) and isinstance(then, list) and len(now) == len(then):
-        return list(map(without_new_keys, now, then))
-    return now
-
-
 class OffsiteCase(ProofCase):
-    def make_hub(self):
-        """The mirror keeps its packs in the bucket "hub". The nodes do not run yet."""
-        self.s3 = start_s3(self)
-        self.s3.make_bucket("hub")
-        cluster = self.make_cluster("tebo", "jambi")
-        set_blobs(cluster["jambi"], 'store = "s3"\nupload_after_s = 1\n' + self.s3.toml("hub"))
-        return cluster
+    def unpack(self, commit):
+        """Returns the archive, whose folder has the whole example, and what the release said about it."""
+        archive = Archive(self.path(commit), 'directory = "disk"\n')
+        with tarfile.open(os.path.join(HERE, f"{commit}-offsite.tar.xz")) as example:
+            example.extractall(archive.folder)
+        return archive, json.loads(read(f"{archive.folder}/said.json"))
 
 
 class FrozenOffsiteTest(OffsiteCase):
-    def test_8300af15(self):
-        archive = Archive(self.path("frozen"), 'directory = "disk"\n')
-        with tarfile.open(os.path.join(HERE, "8300af15-offsite.tar.xz")) as example:
-            example.extractall(archive.folder)
-        said = json.loads(read(f"{archive.folder}/said.json"))
+    def test_each_release(self):
+        for commit in PACKAGED:
+            with self.subTest(commit):
+                self.check(*self.unpack(commit))
+
+    def check(self, archive, said):
         self.assertTrue(archive.type("verify").json()["logs"][0]["intact"])
-        self.assertEqual(archive.type("restore", "--to", self.path("copy")).json()["root"], said["root"])
+        self.assertEqual(archive.type("restore", "--to", f"{archive.folder}/copy").json()["root"], said["root"])
 
         shutil.copy(f"{archive.folder}/keys.txt", self.folder)
         now = self.verified(f"{archive.folder}/paket.proof")
         self.assertEqual(without_new_keys(now, said["proof"]), said["proof"])
         self.assertTrue(self.has(f"{archive.folder}/paket.proof", BID))
 
-        cluster = self.make_hub()
-        for name in os.listdir(f"{archive.folder}/bucket"):
-            body = read(f"{archive.folder}/bucket/{name}")
-            self.assertEqual(self.s3.request("PUT", f"hub/{urllib.parse.unquote(name)}", body=body)[0], 200)
-        hub = cluster["jambi"]
+        hub = self.make_cluster("tebo", "jambi")["jambi"]
+        set_refusing_bucket(self, hub)
         shutil.copytree(f"{archive.folder}/hub", hub.data, dirs_exist_ok=True)
-        self.assertEqual(bytes_in(hub, "blobs/**/*.pack"), 0)
         add_page(hub)
-        cluster.start("jambi")
-        self.assertEqual(files_of(self.restore_documents(cluster, "--at", "jambi")[0]), said["files"])
+        hub.start()
         self.assertEqual([Visitor(hub).log_in("siti", word) == 303 for word in (PASSWORD, "salah")], [True, False])
-
-
-class Freeze(OffsiteCase):
-    def upload(self, cluster):
-        self.start_agent(cluster)
-        self.write("paket/1/penawaran.pdf", BID)
-        self.identical(cluster)
-
-    def freeze(self):
-        commit = os.environ["KEMBAR_FREEZE"]
-        self.enterContext(using(programs_of(commit)))
-        archive = Archive(self.path("frozen"), 'directory = "disk"\n').make_key()
-        for name in ("disk", "bucket"):
-            os.mkdir(f"{archive.folder}/{name}")
-        cluster = self.make_hub()
-        cluster.start()
-        cluster.create_log("tebo")
-        self.upload(cluster)
-        cluster.ctl("account", "add", "siti", "--all", "--password-file", self.path("password", PASSWORD + "\n"))
-        said = {"root": archive.run(cluster)["root"], "files": files_of(self.uploads)}
-        self.agents[-1].stop()
-        cluster.wait_level()
-        wait_all_sent(cluster["jambi"])
-        cluster["jambi"].terminate()
-        cluster.stop()
-        shutil.copytree(cluster["jambi"].data, f"{archive.folder}/hub")
-        for key in self.s3.objects("hub"):
-            self.path(f"frozen/bucket/{urllib.parse.quote(key, safe='')}", self.s3.request("GET", f"hub/{key}")[1])
-
-        shutil.rmtree(self.uploads)
-        os.mkdir(self.uploads)
-        self.upload(self.start_institutions())
-        said["proof"] = self.verified(self.prove("paket/1", name="frozen/paket.proof"))
-        shutil.copy(self.path("keys.txt"), archive.folder)
-        self.path("frozen/said.json", json.dumps(said, indent=1))
-        os.unlink(archive.config)
-
-        def plain(entry):
-            entry.uid, entry.gid, entry.uname, entry.gname = 0, 0, "", ""
-            return None if os.path.basename(entry.name).startswith("LOG") else entry
-
-        with tarfile.open(os.path.join(HERE, f"{commit}-offsite.tar.xz"), "w:xz") as out:
-            out.add(archive.folder, arcname=".", filter=plain)
 
 
 if __name__ == "__main__":

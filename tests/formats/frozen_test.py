@@ -81,7 +81,11 @@ class FrozenTest(PgTest):
         self.check_moment(cluster, "jambi", newest, self.start_server(), "pulih")
 
     def test_the_warm_directory_of_a_release_goes_on(self):
-        cluster, said = self.open_example("b027521b")
+        for commit in (RELEASES[1], RELEASES[-1]):  # the first release had none
+            with self.subTest(commit):
+                self.check_warm_directory(*self.open_example(commit))
+
+    def check_warm_directory(self, cluster, said):
         sink = Agent("siaga", os.path.join(cluster.folder, "sink"))
         sink.http = "http://" + re.search(r'^http = "(.*)"', read(sink.config_path), re.M)[1]
         self.agents.append(sink.start())

@@ -17,8 +17,9 @@ from unittest import mock
 
 import cluster
 
-RELEASES = ("0b13305", "b027521b", "8300af15")
-COMMITS = {"0.1.0": "b027521b", "0.2.0": "8300af15"}  # by version
+RELEASES = ("0b13305", "b027521b", "8300af15", "5898c7f1")
+COMMITS = {"0.1.0": "b027521b", "0.2.0": "8300af15", "0.3.0": "5898c7f1"}  # by version
+PACKAGED = RELEASES[2:]  # tests make the installers of these, and have their examples of archives and hubs
 CACHE = os.environ.get("KEMBAR_RELEASES", "/var/tmp/kembar-releases")
 DAEMONS = ("kembard", "kembar-agent")
 PROGRAMS = (*DAEMONS, "kembarctl")
@@ -44,17 +45,23 @@ def programs_of(commit, optimised=False):
     return programs
 
 
-def _build(commit, optimised, home):
+def unpack_source(commit, folder):
     if cluster.run("git", "-C", cluster.SOURCE, "cat-file", "-e", commit).code != 0:
         raise unittest.SkipTest(f"this copy of the source has no history with commit {commit}")
+    os.makedirs(folder, exist_ok=True)
+    _step("tar", "-x", "-C", folder, input=_step("git", "-C", cluster.SOURCE, "archive", commit))
+
+
+def _build(commit, optimised, home):
     print(f"building commit {commit} in {home}, once; this takes some minutes", file=sys.stderr)
     source = os.path.join(home, "source")
     shutil.rmtree(home, ignore_errors=True)
-    os.makedirs(source)
-    _step("tar", "-x", "-C", source, input=_step("git", "-C", cluster.SOURCE, "archive", commit))
+    unpack_source(commit, source)
     _step("deploy/install-deps.sh", cwd=source)
     _step("cmake", "--preset", "release", *([] if optimised else UNOPTIMISED), cwd=source)
     targets = DAEMONS if optimised else PROGRAMS
+    if commit in PACKAGED and not optimised:
+        targets += ("kembar-notify",)
     _step("cmake", "--build", "build", "-j", str(os.cpu_count()), "--target", *targets, cwd=source)
     os.rename(os.path.join(source, "build", "bin"), os.path.join(home, "bin"))  # only a whole build gets this name
     shutil.rmtree(source)

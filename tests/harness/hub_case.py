@@ -2,11 +2,12 @@
 """Common parts of the tests and the benchmark of a hub that keeps its packs in a bucket."""
 import contextlib
 import glob
+import http.server
 import os
 import re
 import threading
 
-from cluster import wait_for
+from cluster import free_port, wait_for
 
 
 def set_blobs(node, lines):
@@ -15,6 +16,24 @@ def set_blobs(node, lines):
         text = file.read().split("\n[blobs]\n")[0]
     with open(node.config_path, "w", encoding="utf-8") as file:
         file.write(f"{text}\n[blobs]\n{lines}")
+
+
+class _Refuser(http.server.BaseHTTPRequestHandler):
+    """It knows no method, so each request gets an error."""
+
+    def log_message(self, *_):
+        pass
+
+
+def set_refusing_bucket(test, node):
+    """Makes the node a hub whose bucket cannot be used. That needs no S3 server."""
+    server = test.enterContext(http.server.ThreadingHTTPServer(("127.0.0.1", free_port()), _Refuser))
+    threading.Thread(target=server.serve_forever, args=(0.05,)).start()
+    test.addCleanup(server.shutdown)
+    secret = test.path("bucket-secret", "rahasia")
+    os.chmod(secret, 0o600)
+    set_blobs(node, f'store = "s3"\nendpoint = "http://127.0.0.1:{server.server_port}"\nbucket = "hub"\n'
+                    f'access_key = "kunci"\nsecret_key_file = "{secret}"\n')
 
 
 def alarms_of(node):

@@ -1,0 +1,147 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Two sites of an earlier version have released one content, and wait to release another. With today's programs the
+first stays gone, and the second stays until its wait is over. Their archive, export and proof know both orders.
+
+The example has no certificates, and a wait counts only running time. So it does not grow old.
+COMMIT-contents.tar.xz was made by that commit's programs: frozen_contents_test.py Freeze.freeze, with
+KEMBAR_FREEZE=COMMIT."""
+import json
+import os
+import shutil
+
+from archive_case import Archive, start_from_copy
+from cluster import main, wait_for
+from documents_case import read
+from freeze import HERE, pack
+from frozen import unpack_sites, without_new_keys
+from history import files_of
+from reader_case import read_export
+from release_case import DUMP, SHORT_WAIT, ReleaseCase
+from releases import programs_of, using
+
+SCAN, BID = "paket/1/ktp.pdf", "paket/1/penawaran.pdf"
+PLACE = 'directory = "disk"\n'
+WAIT_S, WAITED_S = 14 * 86_400, 120  # the usual wait, and how much of it has passed in the example
+
+
+class ContentsCase(ReleaseCase):
+    def orders(self, site):
+        """Without the sites, whose waits go on."""
+        return [{key: value for key, value in one.items() if key != "sites"}
+                for one in self.release("list", "--at", site)]
+
+    def waited(self, order):
+        """The seconds that each site has counted."""
+        return [WAIT_S - site["wait_left_s"] for site in self.listed(order)["sites"]]
+
+    def restart(self, **options):
+        for node in self.cluster:
+            node.terminate()
+        self.cluster.configure(**options)
+        self.cluster.start()
+        self.cluster.wait_level()
+
+
+class FrozenContentsTest(ContentsCase):
+    def setUp(self):
+        super().setUp()
+        self.cluster = unpack_sites(self, "5898c7f1-contents")
+        self.example = self.cluster.folder
+        self.said = json.loads(read(f"{self.example}/said.json"))
+        self.archive = Archive(self.path("archive"), PLACE)
+        shutil.copytree(f"{self.example}/archive", self.archive.folder, dirs_exist_ok=True)
+
+    def files_without(self, released):
+        return {path: facts for path, facts in self.said["files"].items() if path not in released}
+
+    def assert_past(self, site, *released):
+        """A restore of the moment with all three files names the released ones, and gives the others."""
+        name = f"{site}-{len(released)}"
+        told = self.try_restore("--as-of", self.said["then"], "--at", site, name=name).json()
+        self.assertEqual({one["path"]: one["order"] for one in told["released"]},
+                         {path: self.said["ids"][path] for path in released})
+        self.assertEqual((told["missing"], files_of(self.path(name))), ([], self.files_without(released)))
+
+    def test_the_sites_go_on_with_both_orders(self):
+        cluster, orders, waiting = self.cluster, self.said["orders"], self.said["ids"][SCAN]
+        cluster.start()
+        cluster.wait_level()
+        self.assertCountEqual([one["state"] for one in orders], ["done", "waiting"])
+        for site in cluster.nodes:
+            self.assertEqual(without_new_keys(self.orders(site), orders), orders)
+            self.assert_past(site, DUMP)
+        self.assertGreaterEqual(min(self.waited(waiting)), WAITED_S)
+        self.assertEqual([node["errors"] for node in cluster.ctl_json("verify")["nodes"]], [[], []])
+        later = self.archive.run(cluster)
+        self.assertEqual(later["records"] - later["new_records"], self.said["run"]["records"])
+
+        scan = read(self.path(f"tebo-1/{SCAN}"))
+        self.assertTrue(all(self.stores(node, scan) for node in cluster))
+        self.restart(node=f"release_wait_s = {WAITED_S}")  # nobody signs again
+        self.wait_done(waiting)
+        self.wait_erased(scan)
+        self.wait_recorded(waiting)
+        cluster.wait_level()
+        for site in cluster.nodes:
+            self.assert_past(site, DUMP, SCAN)
+
+    def test_the_archive_of_format_2_fills_a_site(self):
+        heads = [name for name in files_of(f"{self.archive.folder}/disk") if "heads" in name]
+        self.assertEqual({name.split("_")[0] for name in heads}, {"kembar"})
+        [verified] = self.archive.type("verify").json()["logs"]
+        self.assertEqual((verified["intact"], verified["complete"]), (True, True))
+        restored = self.archive.type("restore", "--to", self.path("copy")).json()
+        self.assertEqual(restored["root"], self.said["run"]["root"])
+        self.cluster = start_from_copy(self, self.path("copy"))
+        self.assert_past("tebo", DUMP)
+
+    def test_the_export_and_the_proof_name_the_order(self):
+        named = f"RELEASED by the order {self.said['ids'][DUMP]}"
+        done = read_export(f"{self.example}/export", "--to", self.path("out"), "--as-of", self.said["then"])
+        self.assertEqual(done.code, 0, str(done))
+        self.assertIn(named, done.out)
+        self.assertEqual(files_of(self.path("out/files")), self.files_without([DUMP]))
+        shutil.copy(f"{self.example}/keys.txt", self.folder)
+        proof = f"{self.example}/paket.proof"
+        self.assertEqual(without_new_keys(self.verified(proof), self.said["proof"]), self.said["proof"])
+        self.assertIn(named, self.try_verify(proof).out)
+
+
+class Freeze(ContentsCase):
+    def freeze(self):
+        commit = os.environ["KEMBAR_FREEZE"]
+        self.enterContext(using(programs_of(commit)))
+        cluster = self.cluster = self.start_cluster("tebo", "jambi", node=SHORT_WAIT)
+        agent = self.start_agent(cluster)
+        contents = {path: self.content(900) for path in (DUMP, SCAN, BID)}
+        for path, content in contents.items():
+            self.write(path, content)
+        self.identical(cluster)
+        said = {"then": cluster.wait_level()["last_index"], "files": files_of(self.uploads)}
+        for path in (DUMP, SCAN):
+            self.remove(path)
+        done = self.carry_out(DUMP)
+        self.wait_erased(contents[DUMP])
+        self.restart()
+        waiting = self.order(SCAN)["id"]
+        self.sign_at_both(waiting)
+        wait_for("both signatures", lambda: self.listed(waiting)["state"] == "waiting")
+        wait_for("a part of the wait", lambda: min(self.waited(waiting)) > WAITED_S, 2 * WAITED_S, poll_s=5)
+        agent.terminate()
+
+        archive = Archive(f"{cluster.folder}/archive", PLACE).make_key()
+        os.mkdir(f"{archive.folder}/disk")
+        said.update(ids={DUMP: done, SCAN: waiting}, orders=self.orders("tebo"), run=archive.run(cluster),
+                    proof=self.verified(self.prove("paket/1", name=f"{cluster.folder}/paket.proof")))
+        shutil.copy(self.path("keys.txt"), cluster.folder)
+        cluster.ctl("export", "--to", f"{cluster.folder}/export")
+        cluster.wait_level()
+        for node in cluster:
+            node.terminate()
+        self.path(f"{cluster.folder}/said.json", json.dumps(said, indent=1))
+        pack(cluster.folder, os.path.join(HERE, f"{commit}-contents.tar.xz"))
+
+
+if __name__ == "__main__":
+    main()
