@@ -11,6 +11,7 @@ import subprocess
 import unittest
 
 from cluster import PATIENCE, ClusterTest, Daemon, die_with_parent, free_port, program, run, wait_for
+from interfaces import assert_keys_kept
 
 CODE = "7KQP-2MXD-9RTE"
 
@@ -88,6 +89,8 @@ class InitCase(ClusterTest):
         """Returns the waiting command, and the words that it tells the other server to type."""
         waiting = self.begin(server, "--output", "json", "invite", name, "--dir", server.folder, *options)
         shown = json.loads(waiting.stdout.readline() or self.finish(waiting))
+        if shown["logs"]:  # a hub shares none with a new office
+            assert_keys_kept("invite", "invite", shown)
         return waiting, [*shlex.split(shown["command"])[2:], "--code", shown["code"]]
 
     def join(self, host, guest, *options):

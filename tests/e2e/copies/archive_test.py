@@ -10,6 +10,7 @@ import signal
 from archive_case import Archive
 from cluster import main, program, run, wait_for
 from documents_case import DocumentsCase, read, snapshot
+from interfaces import assert_keys_kept
 from printed import RUNBOOK, printed
 
 # The program is killed when the head of its first step has got its name.
@@ -161,6 +162,7 @@ class DiskTest(DocumentsCase):
         refused = self.archive.type("restore", "--to", self.path("copy"), code=1).json()
         self.assertFalse(os.path.exists(self.path("copy")))
         because = {one["history"]: one["left_because"] for one in refused["histories"]}
+        assert_keys_kept("histories", "archive restore", refused)
         self.assertEqual(because.keys(), {old["history"], new["history"]})
         self.assertIn("banjir di Tebo", because[old["history"]])
         for one in (old, new):

@@ -8,6 +8,7 @@ import stat
 from unittest import mock
 
 from cluster import LOG, SOURCE, ClusterTest, main, run, wait_for
+from interfaces import assert_keys_kept
 
 ED25519_DER = bytes.fromhex("302a300506032b6570032100")
 TEBO, JAMBI = "tebo.go.id", "jambi.go.id"
@@ -141,6 +142,7 @@ class CheckpointTest(CheckpointCase):
         jambi.start()
         wait_for("the alarm after a restart", lambda: "two-histories" in self.alarms("jambi"))
         [found] = self.cluster.ctl_json("checkpoint", "--evidence")
+        assert_keys_kept("evidence", "checkpoint --evidence", [found])
         self.assertEqual((found["found_by"], found["primary"], found["first"]), ("jambi", "tebo", true))
         self.assertEqual(found["second"].split("\n")[:2], true.split("\n")[:2])
         self.assertNotEqual(found["second"].split("\n")[2], true.split("\n")[2])

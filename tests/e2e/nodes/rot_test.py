@@ -7,6 +7,7 @@ import os
 import time
 
 from cluster import main, wait_for
+from interfaces import assert_keys_kept
 from rot_case import RotCase, flip_where
 
 
@@ -89,6 +90,7 @@ class Rot(RotCase):
             done = self.cluster.try_ctl("--output", "json", "export", "--to", copy, "--at", node.name, node=node.name)
             self.assertEqual(done.code, 1, str(done))
             lost = done.json()["damaged"]
+            assert_keys_kept(f"damaged export of {node.name}", "export", {"damaged": lost})
             if node is self.jambi:
                 self.assertEqual([one["package"] for one in lost["packages"]], ["tender/1", "tender/4"])
             else:

@@ -7,6 +7,7 @@ import os
 import random
 
 from cluster import main
+from interfaces import assert_keys_kept
 from pg_case import DATABASE, CaptureTest
 from reader_case import json_lines, read_export
 
@@ -75,6 +76,7 @@ class LastCopy(CaptureTest):
         self.assertTrue(0 < len(missing) < BIDS / 4 and 0 < len(older) < BIDS / 4, (len(missing), len(older)))
         self.assertEqual({n: bids[n] for n in older}, {n: first[n] for n in older})
         damaged = done.json()["damaged"]
+        assert_keys_kept("damaged rows", "restore postgres", {"damaged": damaged})
         self.assertEqual(damaged["tables"], [{"table": "public.tawar", "missing": len(missing), "older": len(older)}])
         self.assertEqual({row["package"] for row in damaged["packages"]},
                          {f"paket/{n % 100 + 1}" for n in missing | older})

@@ -8,6 +8,7 @@ import os
 import shutil
 
 from cluster import BIN, main, wait_for
+from interfaces import assert_keys_kept
 from machine import Machine
 from pg_case import PgTest
 from pg_server import bin_dir
@@ -120,6 +121,11 @@ class ProtectMappingTest(PgTest):
         wait_for("database and log to be equal",
                  lambda: self.machine.try_shell('kembarctl compare postgres --dsn "dbname=epns_prod"').code == 0)
         self.wait_complete()
+
+    def test_the_answers_keep_their_keys(self):
+        for command in ("protect", "unprotect"):
+            done = self.machine.try_shell(f"kembarctl --yes --output json {command}")
+            assert_keys_kept(command, command, done.json())
 
 
 if __name__ == "__main__":

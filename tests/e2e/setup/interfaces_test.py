@@ -26,6 +26,7 @@ import urllib.request
 import interfaces
 import reference
 from cluster import LOG, SOURCE, Agent, ClusterTest, die_with_parent, free_port, main, program, run, wait_for
+from hub_case import set_refusing_bucket
 from pg_case import DATABASE, OFTEN, LogTail, PgTest
 
 UPDATE = "--update" in sys.argv
@@ -466,6 +467,14 @@ class Nodes(Finder):
         self.ask("acknowledge", "tebo")
 
 
+class Hub(Finder):
+    def test_bucket(self):
+        hub = self.make_cluster("jambi")["jambi"]
+        set_refusing_bucket(self, hub)
+        self.note_metrics(hub.start())
+        self.compare("hub")
+
+
 class Capture(Finder, PgTest):
     def test_capture(self):
         os.chmod(self.folder, 0o755)  # the server of a drill runs as postgres where we are root
@@ -569,6 +578,13 @@ class Capture(Finder, PgTest):
 
 class Rules(unittest.TestCase):
     LISTED = {"command k run", "option k run --to: text, required", "json k .a: number", "json k .b: null"}
+
+    def test_the_answer_of_each_command_is_listed(self):
+        lines = set().union(*interfaces.read_list()[1].values())
+        commands = {line.removeprefix("command ") for line in lines if line.startswith("command kembarctl ")}
+        groups = {command.rsplit(" ", 1)[0] for command in commands}
+        answering = {line.removeprefix("json ").split(" .")[0] for line in lines if line.startswith("json ")}
+        self.assertEqual(commands - groups - answering, {"kembarctl check", "kembarctl completion bash"})  # no JSON
 
     def test_what_goes_or_changes_is_a_breach(self):
         found = {"command k run", "option k run --at: text, required", "json k .a: text", "json k .b: null"}
