@@ -14,9 +14,9 @@ from archive_case import Archive
 from cluster import main
 from documents_case import read
 from freeze import HERE
-from frozen_offsite_test import BID, PASSWORD, OffsiteCase
 from history import files_of
 from hub_case import bytes_in, set_blobs, wait_all_sent
+from offsite_case import BID, PASSWORD, OffsiteCase
 from releases import PACKAGED, programs_of, using
 from s3_servers import start_s3
 

@@ -2,31 +2,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """What a release has stored beside a log opens with today's programs: an archive, a proof and an account.
 frozen_bucket_long_test.py makes these examples, and opens the part of them that needs an S3 server."""
-import json
-import os
 import shutil
-import tarfile
 
-from archive_case import Archive
 from cluster import main
-from documents_case import read
-from freeze import HERE
 from frozen import without_new_keys
 from hub_case import set_refusing_bucket
+from offsite_case import BID, PASSWORD, OffsiteCase
 from page_case import Visitor, add_page
-from proof_case import ProofCase
 from releases import PACKAGED
-
-BID, PASSWORD = b"penawaran\n" * 1000, "sandi panitia 2019"
-
-
-class OffsiteCase(ProofCase):
-    def unpack(self, commit):
-        """Returns the archive, whose folder has the whole example, and what the release said about it."""
-        archive = Archive(self.path(commit), 'directory = "disk"\n')
-        with tarfile.open(os.path.join(HERE, f"{commit}-offsite.tar.xz")) as example:
-            example.extractall(archive.folder)
-        return archive, json.loads(read(f"{archive.folder}/said.json"))
 
 
 class FrozenOffsiteTest(OffsiteCase):

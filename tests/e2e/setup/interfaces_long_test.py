@@ -5,7 +5,7 @@ import os
 import sys
 
 from cluster import main, wait_for
-from interfaces_test import Finder
+from interfaces_case import Finder
 from pg_case import DATABASE
 from takeover_case import TakeoverCase
 
