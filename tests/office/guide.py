@@ -82,7 +82,7 @@ class Reader:
                 continue
             if edited := re.match(r"vi (\S+)", line):
                 self.typed[site].append(line)
-                self._enter_address(self.servers[site], edited.group(1))
+                enter_address(self.servers[site], edited.group(1))
             else:
                 wait_for(f"`{line}` to succeed", lambda: self._succeeds(site, line), 60)
 
@@ -96,10 +96,11 @@ class Reader:
                 raise
         return (site, line) in self.shown
 
-    def _enter_address(self, server, path):
-        text, changes = re.subn(r"(?m)^to = .*", f'to = ["piket@{server.name}.example"]', server.shell(f"cat {path}"))
-        assert changes == 1, text
-        server.write(path, text)
+
+def enter_address(server, path):
+    text, changes = re.subn(r"(?m)^to = .*", f'to = ["piket@{server.name}.example"]', server.shell(f"cat {path}"))
+    assert changes == 1, text
+    server.write(path, text)
 
 
 def accept_site(terminal):

@@ -81,11 +81,11 @@ class OfficeTest(unittest.TestCase):
         self.addCleanup(thing.end)
         return thing
 
-    def make_packages(self, systems):
+    def make_packages(self, systems, source=SOURCE, programs=BIN):
         folder = self.enterContext(tempfile.TemporaryDirectory(prefix="kembar-packages-"))
         os.chmod(folder, 0o755)
-        made = run("env", "-C", SOURCE, "sh", "-c", printed(INSTALL, "deploy/package.sh *", DIR=folder), seconds=300,
-                   env={"KEMBAR_BIN": os.path.abspath(BIN), "KEMBAR_COMPRESSION": "fast",
+        made = run("env", "-C", source, "sh", "-c", printed(INSTALL, "deploy/package.sh *", DIR=folder), seconds=300,
+                   env={"KEMBAR_BIN": os.path.abspath(programs), "KEMBAR_COMPRESSION": "fast",
                         "KEMBAR_PACKAGES": " ".join({PACKAGES[system] for system in systems.values()})})
         self.assertEqual(made.code, 0, str(made))
         return folder

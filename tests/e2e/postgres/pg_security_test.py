@@ -7,8 +7,9 @@ import re
 import stat
 
 import sink_agent
-from cluster import SOURCE, Agent, main, payload_of, program, run, wait_for
+from cluster import Agent, main, payload_of, program, run, wait_for
 from pg_case import DATABASE, PgTest
+from printed import printed
 
 SECRET = "RAHASIA123"
 SCHEMA = f"""
@@ -141,8 +142,7 @@ class PgSecurityTest(PgTest):
         for said in (health, self.check(old).out):
             self.assertRegex(" ".join(said.split()), "waits for another role.*docs/more/upgrade.md")
         old.stop()
-        with open(os.path.join(SOURCE, "docs", "more", "upgrade.md"), encoding="utf-8") as page:
-            self.server.sql("siaga", re.search(r"(?s)```sql\n(CREATE ROLE kembar_standby.*?)```", page.read())[1])
+        self.server.sql("siaga", printed("docs/more/upgrade.md", "*CREATE ROLE kembar_standby *"))
         sink = self.sink("baru", self.server.dsn("siaga", user="kembar_standby")).start()
         end = self.end_transaction()
         wait_for("the sink to go on", lambda: sink.metric("kembar_agent_sink_applied_index") == end)
