@@ -69,9 +69,10 @@ class SqlError(AssertionError):
 class PgServer:
     """One server. `settings` are additional lines of postgresql.conf. `programs` is the directory of the
     server's programs, if it is not the installed server. `office` names a database that is set up as
-    the guide says: it belongs to the plain role epns, which also runs all SQL there."""
+    the guide says: it belongs to the plain role epns, which also runs all SQL there. `template` is a
+    stopped server, whose data this one begins with."""
 
-    def __init__(self, name="postgres", settings=None, programs=None, office=None):
+    def __init__(self, name="postgres", settings=None, programs=None, office=None, template=None):
         self.office = office
         self.name, self.port, self.programs = name, free_port(), programs or bin_dir()
         self.folder = tempfile.mkdtemp(prefix="kembar-pg-")
@@ -84,8 +85,11 @@ class PgServer:
             self._identity = {"user": account.pw_uid, "group": account.pw_gid, "extra_groups": []}
             os.chown(self.folder, account.pw_uid, account.pw_gid)
         os.chmod(self.folder, 0o755)
-        self._run(os.path.join(self.programs, "initdb"), "-D", self.data, "-U", "postgres", "--auth=trust", "--encoding=UTF8",
-                  "--locale=C.UTF-8", "--no-sync")
+        if template:
+            self._run(shutil.which("cp"), "-a", template.data, self.data)
+        else:
+            self._run(os.path.join(self.programs, "initdb"), "-D", self.data, "-U", "postgres", "--auth=trust",
+                      "--encoding=UTF8", "--locale=C.UTF-8", "--no-sync")
         self.set(**{**SETTINGS, "port": str(self.port), "unix_socket_directories": self.folder,
                     **(settings or {})})
 

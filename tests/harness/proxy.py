@@ -23,18 +23,19 @@ class Direction:
         self._open = threading.Event()
         self._open.set()
         self.delay_s = 0.0
-        self.bytes_per_s = 0  # 0: no limit; set it before the first connection
+        self.bytes_per_s = 0  # 0: no limit; only a connection that begins with a limit has small buffers
         self.bytes = 0
         self._free_at = 0.0
         self._turn = threading.Lock()
 
     def take_time(self, size):
         """Waits as long as a line of this rate needs for so many bytes, over all connections."""
-        if not self.bytes_per_s:
+        rate = self.bytes_per_s  # another thread may change it
+        if not rate:
             return
         with self._turn:
             now = time.monotonic()
-            self._free_at = max(self._free_at, now) + size / self.bytes_per_s
+            self._free_at = max(self._free_at, now) + size / rate
             wait = self._free_at - now
         if wait > 0:
             time.sleep(wait)  # the time of the line itself
