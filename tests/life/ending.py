@@ -1,0 +1,124 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The operator in Jambi takes over, and types what Kembar prints. Then the application looks at what it has got."""
+import datetime
+import math
+import os
+import pathlib
+import re
+import shlex
+import subprocess
+
+from cluster import payload_of, wait_for
+from diary import ROW_NAME, digest_of
+from judge import Hearing, Refusal, Table
+from libpq import Connection, Refused
+from uploads import USER
+from witness import metric
+from world import DATABASE
+
+# The cause of a refusal, the words that show it, and the option with which the operator goes on.
+WAYS_ON = (("first copy", "first copy", "--accept-loss"),
+           ("incident", "incident .* is open", "--as-of newest"),
+           ("migration", "changing its tables", r"--as-of \d+|--accept-loss"))
+COLUMNS = """SELECT relname, attname, format_type(atttypid, atttypmod) AS type FROM pg_class c
+  JOIN pg_attribute ON attrelid = c.oid AND attnum > 0 AND NOT attisdropped
+  WHERE relnamespace = 'public'::regnamespace AND relkind = 'r' ORDER BY attnum"""
+
+
+async def tables_of(connection):
+    tables = {}
+    for column in await connection.run(COLUMNS):
+        tables.setdefault(column["relname"], Table([], [])).columns.append((column["attname"], column["type"]))
+    for name, table in tables.items():
+        table.rows.extend(await connection.run(f"SELECT * FROM {name}"))
+    return tables
+
+
+class Ending:
+    def __init__(self, world, outcome, say):
+        self.world, self.outcome, self.say = world, outcome, say
+
+    def _type(self, *words):
+        done = self.world.cluster.try_ctl("--yes", "--output", "json", *words, node="jambi")
+        self.say(f"kembarctl {shlex.join(words)}\n{done.err}{done.out}ended with {done.code}")
+        return done
+
+    async def run(self):
+        jambi = self.world.cluster["jambi"]
+        wait_for("Jambi to answer", lambda: metric(jambi.get("/metrics")[1], "durable_index"))
+        answer = await self._take_over()
+        self._read_log()
+        if answer:
+            self.outcome.taken_over = True
+            if answer["safe_until"]:
+                moment = datetime.datetime.fromisoformat(answer["safe_until"]).timestamp()
+                self.outcome.hearings.append(Hearing(moment, math.inf, math.inf))
+            if "shortfall" in answer:
+                self._follow(answer["shortfall"])
+            if answer["database"]:
+                await self._use_database()
+            if answer["dir"]:
+                self._use_files()
+
+    async def _take_over(self):
+        """Returns the answer. None: Kembar refuses, and shows no way on."""
+        world, options = self.world, {}
+        while True:
+            done = self._type("takeover", "--to", "jambi", "--without", "tebo", "--dsn", world.there.dsn("postgres"),
+                              "--dir", world.restored, "--config-dir", world.warm.folder, "--no-start",
+                              *" ".join(options.values()).split())
+            if done.code == 0:
+                return done.json()
+            error = " ".join(done.err.rpartition("error:")[2].split())
+            cause, option = next(((cause, re.search(option, error)) for cause, words, option in WAYS_ON
+                                  if re.search(words, error)), ("other", None))
+            again = self.outcome.refused(cause)
+            self.outcome.refusals.append(Refusal(cause, error))
+            if again or not option:
+                return None
+            options[option[0].split()[0]] = option[0]
+            if cause == "incident":
+                await self._restore_last_good()
+
+    async def _restore_last_good(self):
+        dsn = self.world.there.create_database("lama")
+        self._type("restore", "postgres", "--at", "jambi", "--as-of", "last-good", "--dsn", dsn)
+        with Connection(dsn) as connection:
+            tables = await tables_of(connection)
+        self.outcome.last_good = {row[ROW_NAME] for table in tables.values() for row in table.rows}
+
+    def _read_log(self):
+        """Looks for marks and digests in the bytes of the records, so it needs to know no format."""
+        done = self.world.cluster.ctl("--output", "json", "log", "read", "--at", "jambi", node="jambi")
+        pathlib.Path(self.world.folder, "records.json").write_text(done.out, encoding="utf-8")
+        for record in done.json_lines():
+            if "payload" in record or "payload_base64" in record:
+                for mark in re.findall(rb"\b[0-9a-f]{9,64}\b", payload_of(record)):
+                    self.outcome.logged.setdefault(mark.decode(), record["index"])
+
+    def _follow(self, shortfall):
+        self.outcome.given_up = {path for package in shortfall["incomplete"] for path in package["files"]}
+        self.outcome.named = self.outcome.given_up | {path for one in shortfall["spoiled"] for path in one["files"]}
+        for package in shortfall["spoiled"]:
+            self._type(*shlex.split(package["command"])[1:])
+
+    async def _use_database(self):
+        try:
+            with Connection(self.world.there.dsn(DATABASE, user="epns")) as connection:
+                self.outcome.tables = await tables_of(connection)
+                for name, table in self.outcome.tables.items():
+                    columns = [column for column, _ in table.columns if column not in ("id", "paket_id")]
+                    (new,) = await connection.run(f"INSERT INTO {name} ({', '.join(columns)}) "
+                                                  f"VALUES ({', '.join('1' * len(columns))}) RETURNING id")
+                    if any(int(row["id"]) >= int(new["id"]) for row in table.rows):
+                        self.outcome.unusable.append(f"the sequence of {name} is behind its rows, at {new['id']}")
+        except Refused as error:
+            self.outcome.unusable.append(str(error))
+
+    def _use_files(self):
+        top = pathlib.Path(self.world.restored)
+        files = [path for path in top.rglob("*") if path.is_file() and not path.name.startswith(".kembar")]
+        self.outcome.files = {os.path.relpath(path, top): digest_of(path.read_bytes()) for path in files}
+        done = subprocess.run(["touch", top / "baru", *files, *{path.parent / "baru" for path in files}], user=USER,
+                              group=USER, capture_output=True, text=True, check=False)
+        self.outcome.unusable += done.stderr.splitlines()

@@ -1,0 +1,150 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Draws the plan of a life from a seed. Nothing here has input or output.
+
+A step names its table or its files by a number, which chooses among those that exist then. So each part of a plan is a
+plan too, and a life can be shortened.
+"""
+import dataclasses
+import json
+import random
+
+PICK = range(100)
+SHORT = (0, 0, 0, 0.5, 2)  # seconds
+LONG = (1, 3, 6, 12)
+SOME = (1, 3, 10)
+PROGRAMS = ("agent", "agent", "tebo", "jambi", "warm")
+
+# Each kind of step with the values of its arguments. A method of the same name carries it out.
+ROWS = {
+    "write": dict(table=PICK, how=("insert", "update", "delete", "mixed", "rekey"), rows=SOME, seconds=SHORT),
+    "keep_open": dict(table=PICK, seconds=(4, 8, 16), commit=(True, True, False)),
+}
+FILES = {
+    "upload": dict(files=SOME, kb=(1, 30, 200), where=("folder", "folder", "named", "row"), seconds=SHORT),
+    "replace": dict(files=SOME, how=("in place", "by rename", "same size and time"), seconds=SHORT),
+    "move": dict(files=(1, 10, 30), how=("rename", "rename", "link", "folder")),
+    "convert": dict(files=SOME),
+    "delete": dict(files=(1, 3)),
+    "row_to_file": dict(files=SOME),
+    "file_to_row": dict(files=SOME),
+}
+CHANGES = {
+    "add_table": dict(key=(True, True, False), seconds=SHORT),
+    "drop_table": dict(table=PICK, again=(False, True)),
+    "rename_table": dict(table=PICK, again=(False, False, True), seconds=SHORT),
+    "rebuild_table": dict(table=PICK),
+    "add_column": dict(table=PICK, how=("empty", "default", "computed", "filled"), seconds=SHORT),
+    "drop_column": dict(table=PICK, column=PICK, again=(False, True)),
+    "rename_column": dict(table=PICK, column=PICK, how=("plain", "plain", "swap", "again"), seconds=SHORT),
+    "retype_column": dict(table=PICK, column=PICK, how=("cast", "using"), seconds=SHORT),
+    "change_key": dict(table=PICK, key=("id", "nomor", "id, nomor", "")),
+    "change_sequence": dict(table=PICK, how=("jump", "rename", "replace")),
+    "truncate": dict(table=PICK, rows=(0, 5), restart=(False, True)),
+    "vacuum_full": dict(table=PICK),
+}
+TROUBLE = {
+    "remap": dict(members=(True, False), folders=(True, False)),
+    "thin_line": dict(kb_per_s=(30, 100, 300), seconds=(6, 12, 20)),
+    "cut_line": dict(how=("closed", "silent", "one way"), seconds=LONG),
+    "kill": dict(program=PROGRAMS, seconds=(0, 1, 4)),
+    "freeze": dict(program=PROGRAMS, seconds=(1, 3, 6)),
+    "wrong_clock": dict(program=PROGRAMS, by=("+7h", "-7h", "+90", "-90"), seconds=(3, 6, 12)),
+    "lose_slot": dict(),
+    "zero_page": dict(table=PICK, page=PICK, audit=(True, True, False)),
+    "audit": dict(),
+}
+KINDS = {**ROWS, **FILES, **CHANGES, **TROUBLE}
+# Kinds with many forms are drawn more often.
+WEIGHTS = dict(upload=2, move=3, add_column=2, rename_column=3, retype_column=2, kill=2)
+# Each sort of day: how many kinds it may have of FILES, of CHANGES and of TROUBLE, and what is going on from its start.
+DAYS = (
+    (((1, 2, 4), (1, 2, 4), (1, 2, 3)), {}),
+    (((0, 1, 3), (0, 1, 3), (0, 1, 2)), {}),
+    # A deadline: uploads wait for the line.
+    (((1, 2, 3), (0, 0, 1), (0, 0, 1)), dict(
+        thin_line=dict(kb_per_s=[100], seconds=[20]), upload=dict(files=[10], kb=[200], where=["folder", "named"]))),
+    # An upgrade while a job runs: PostgreSQL gives the agent no snapshot.
+    (((0, 0, 1), (1, 2, 3), (0, 0, 1)), dict(keep_open=dict(seconds=[8, 16]))),
+)
+
+
+@dataclasses.dataclass(frozen=True)
+class Step:
+    at: float  # seconds since the first step could begin
+    kind: str
+    arguments: dict
+    dice: int = 0  # the seed of all that the arguments leave open
+
+    def __str__(self):
+        return f"{self.at:5.1f} s  {self.kind} " + " ".join(f"{key}={value!r}" for key, value in self.arguments.items())
+
+
+@dataclasses.dataclass(frozen=True)
+class Plan:
+    steps: tuple
+    lost_at: float | None = None  # None: the site is lost when all steps have ended, and the office has come to rest
+    first_copy: bool = False  # the steps begin together with the agent, and not when a moment has been stated
+    warm: bool = False
+    schema_check_s: int = 2
+    batch_records: int = 4096
+    upload_kb_per_s: int = 0
+    postgres: str = ""  # the office's version; empty: the installed one
+    seed: int = 0
+
+    def __str__(self):
+        settings = [f"{key}={value!r}" for key, value in vars(self).items() if key not in ("steps", "lost_at")]
+        end = "at rest" if self.lost_at is None else f"{self.lost_at:5.1f} s"
+        return "\n".join([" ".join(settings), *map(str, self.steps), f"{end}  the site is lost"])
+
+    def to_json(self):
+        return json.dumps(dataclasses.asdict(self))
+
+    @staticmethod
+    def from_json(text):
+        fields = json.loads(text)
+        return Plan(**{**fields, "steps": tuple(Step(**step) for step in fields["steps"])})
+
+
+def draw_kinds(dice, counts):
+    """A life has only a few kinds of step. So these meet often, and no other kind hides what they do together."""
+    kinds = [kind for kind in ROWS if dice.random() < 0.5]
+    for family, choices in zip((FILES, CHANGES, TROUBLE), counts):
+        kinds += dice.choices(list(family), [WEIGHTS.get(kind, 1) for kind in family], k=dice.choice(choices))
+    # Without the stream, nobody can tell a row that has vanished from one that was deleted.
+    return [kind for kind in kinds if kind != "lose_slot" or "zero_page" not in kinds] or ["write"]
+
+
+def draw_step(dice, kind, latest, **narrowed):
+    arguments = {name: dice.choice(narrowed.get(name, values)) for name, values in KINDS[kind].items()}
+    return Step(round(dice.uniform(0, latest), 1), kind, arguments, dice.randrange(1 << 30))
+
+
+def draw(seed, postgres=""):
+    dice = random.Random(seed)
+    length = dice.uniform(4, 10)
+    tables = dice.sample(PICK, dice.choice((1, 2, 5)))
+    counts, background = dice.choice(DAYS)
+    steps = [draw_step(dice, kind, 1, **narrowed) for kind, narrowed in background.items()]
+    for kind in draw_kinds(dice, counts):
+        for _ in range(dice.randint(1, 8 if kind == "write" else 3 if kind in FILES else 2)):
+            steps.append(draw_step(dice, kind, length, table=tables))
+    steps.sort(key=lambda step: step.at)
+    first_copy, rests = dice.random() < 0.2, dice.random() < 0.35
+    lost_at = round(dice.uniform(0.5, length) if first_copy else steps[-1].at + dice.choice((0.3, 1, 2, 4, 6)), 1)
+    return Plan(steps=tuple(step for step in steps if rests or step.at < lost_at), lost_at=None if rests else lost_at,
+                first_copy=first_copy, warm=dice.random() < 0.3,
+                schema_check_s=dice.choice((2, 5) if rests or first_copy else (2, 2, 5, 60)),
+                batch_records=dice.choice((4096, 4096, 8)), upload_kb_per_s=dice.choice((0, 0, 300)),
+                postgres=postgres, seed=seed)
+
+
+def shorter(plan):
+    """Plans that lack a part of this one. Those that lack most come first."""
+    size = len(plan.steps)
+    while size:
+        for first in range(0, len(plan.steps), size):
+            yield dataclasses.replace(plan, steps=plan.steps[:first] + plan.steps[first + size:])
+        size //= 2
+    for name in ("warm", "first_copy", "batch_records", "upload_kb_per_s"):
+        if getattr(plan, name) != getattr(Plan, name):
+            yield dataclasses.replace(plan, **{name: getattr(Plan, name)})

@@ -1,0 +1,185 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The steps that work on documents. Each lies in its package's folder, in a file that a row names, or in a row."""
+import asyncio
+import contextlib
+import os
+import pathlib
+import shutil
+
+from diary import CONTENT, DOCUMENTS, PATH, ROW_NAME, Document, digest_of
+from spse import PACKAGES
+
+USER = "daemon" if os.geteuid() == 0 else None  # the application's user, if that is not our own
+
+
+def give_away(path):
+    if USER:
+        shutil.chown(path, USER, USER)
+
+
+class Uploads:
+    def __init__(self, spse, top):
+        self.spse, self.top, self.documents = spse, pathlib.Path(top), spse.diary.documents
+        self._contents = {}  # by digest
+        self._taken = set()  # the histories of the documents on which a step works
+
+    def _make_folder(self, folder):
+        if not folder.exists():
+            self._make_folder(folder.parent)
+            folder.mkdir()
+            give_away(folder)
+
+    def _renewed(self, dice, document, size=None):
+        """The document with another content."""
+        size = size or len(self._contents[document.digest])
+        content = self.spse.content(dice, size)[:size]
+        self._contents[digest_of(content)] = content
+        return document._replace(digest=digest_of(content), mark=content.split()[0].decode())
+
+    def _moved(self, document, folder):
+        """The document with another path."""
+        path = f"{'berkas' if document.row else 'paket'}/{document.package}/{folder}/{self.spse.name('dok')}.pdf"
+        self._make_folder((self.top / path).parent)
+        return document._replace(path=path)
+
+    async def _write(self, document, seconds=0, suffix=""):
+        content = self._contents[document.digest]
+        with open(self.top / (document.path + suffix), "wb", buffering=0) as file:
+            give_away(file.name)
+            file.write(content[:len(content) // 2])
+            await asyncio.sleep(seconds)
+            file.write(content[len(content) // 2:])
+
+    def _cells(self, document):
+        if document.path:
+            return {PATH: f"'{document.path}'", CONTENT: "NULL"}
+        return {PATH: "NULL", CONTENT: f"'{self._contents[document.digest].decode()}'"}
+
+    @contextlib.asynccontextmanager
+    async def _storing(self, dice, history, new):
+        """Makes `new` the document's version. If it has a row, this block runs just before the commit."""
+        old = history.newest
+        if not (new or old).row:
+            with self.spse.accepting({history: new}):
+                yield
+            return
+        async with self.spse.transaction(dice, DOCUMENTS) as work:
+            if not old:
+                await work.insert(1, **{ROW_NAME: new.row}, paket_id=new.package, **self._cells(new))
+            elif new:
+                await work.update(new.row, ", ".join(f"{key} = {value}" for key, value in self._cells(new).items()))
+            else:
+                await work.delete(old.row)
+            yield
+            work.notes[history] = new
+
+    async def _store(self, dice, history, new):
+        """Stores a version whose file is written, and then removes the file of the version before it."""
+        old = history.newest
+        async with self._storing(dice, history, new):
+            if old and not old.row:
+                os.remove(self.top / old.path)
+        if old and old.row and old.path:
+            os.remove(self.top / old.path)
+
+    @contextlib.contextmanager
+    def _holding(self, histories):
+        rows = {history.newest.row for history in histories if history.newest} - {None}
+        self._taken.update(histories)
+        self.spse.taken |= rows
+        try:
+            yield histories
+        finally:
+            self._taken.difference_update(histories)
+            self.spse.taken -= rows
+
+    def _some(self, dice, count, fits=lambda document: document.path):
+        """Mostly the newest documents, because these may still wait for the line."""
+        free = [history for history in self.documents.values() if history.newest and fits(history.newest)
+                and history not in self._taken and history.newest.row not in self.spse.taken]
+        if dice.random() < 0.3:
+            dice.shuffle(free)
+        return self._holding(free[-count:])
+
+    async def install(self, dice, kb):
+        for where, size in (("row", 1), ("named", 10), ("folder", kb), ("folder", kb)):
+            await self.upload(dice, 4, size, where, 0)
+
+    # -- steps
+
+    async def upload(self, dice, files, kb, where, seconds):
+        folder, package = self.spse.name("masuk"), dice.randint(1, PACKAGES)
+        with self._holding([self.documents[self.spse.name("document")] for _ in range(files)]) as histories:
+            for history in histories:
+                row = None if where == "folder" else self.spse.mark()
+                new = self._renewed(dice, Document(None, None, None, row, package),
+                                    1000 * (min(kb, 30) if where == "row" else kb) + dice.randrange(1000))
+                if where != "row":
+                    new = self._moved(new, folder)
+                    await self._write(new, seconds / files)
+                await self._store(dice, history, new)
+
+    async def replace(self, dice, files, how, seconds):
+        with self._some(dice, files) as histories:
+            for history in histories:
+                new = self._renewed(dice, history.newest)
+                path = self.top / new.path
+                before = path.stat()
+                with self.spse.accepting({history: new}):
+                    await self._write(new, seconds / files, ".baru" if how == "by rename" else "")
+                    if how == "by rename":
+                        os.rename(f"{path}.baru", path)
+                    elif how == "same size and time":
+                        os.utime(path, ns=(before.st_atime_ns, before.st_mtime_ns))
+
+    async def move(self, dice, files, how):
+        folder = self.spse.name("arsip")
+        if how == "folder":
+            return self._move_folder(dice, folder)
+        with self._some(dice, files) as histories:
+            for history in histories:
+                old, new = history.newest, self._moved(history.newest, folder)
+                if how == "link":
+                    os.link(self.top / old.path, self.top / new.path)
+                    await self._store(dice, history, new)
+                else:
+                    async with self._storing(dice, history, new):
+                        os.rename(self.top / old.path, self.top / new.path)
+
+    def _move_folder(self, dice, name):
+        with self._some(dice, 1, lambda document: not document.row) as histories:
+            folders = [os.path.dirname(history.newest.path) for history in histories]
+        for old in folders:
+            new = f"{os.path.dirname(old)}/{name}"
+            notes = {one: one.newest._replace(path=one.newest.path.replace(old, new))
+                     for one in self.documents.values() if one.newest and os.path.dirname(one.newest.path or "") == old}
+            if not self._taken & notes.keys() and len(notes) == len(os.listdir(self.top / old)):
+                with self.spse.accepting(notes):
+                    os.rename(self.top / old, self.top / new)
+
+    async def convert(self, dice, files):
+        """Only a row can say that two files with different names and contents are one document."""
+        with self._some(dice, files) as histories:
+            for history in histories:
+                new = self._moved(self._renewed(dice, history.newest), self.spse.name("hasil"))
+                await self._write(new)
+                if not new.row:
+                    await self._store(dice, self.documents[self.spse.name("document")], new)
+                await self._store(dice, history, new if new.row else None)
+
+    async def delete(self, dice, files):
+        with self._some(dice, files) as histories:
+            for history in histories:
+                await self._store(dice, history, None)
+
+    async def row_to_file(self, dice, files):
+        with self._some(dice, files, lambda document: not document.path) as histories:
+            for history in histories:
+                new = self._moved(history.newest, "luar")
+                await self._write(new)
+                await self._store(dice, history, new)
+
+    async def file_to_row(self, dice, files):
+        with self._some(dice, files, lambda document: document.path and document.row) as histories:
+            for history in histories:
+                await self._store(dice, history, history.newest._replace(path=None))

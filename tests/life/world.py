@@ -1,0 +1,112 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The two sites of a life: their nodes, agents and PostgreSQL servers, and the line between them."""
+import contextlib
+import os
+
+from cluster import Agent, Cluster, free_port, wait_for
+from diary import DOCUMENTS, PATH
+from libpq import Connection, Refused
+from pg_server import PgServer
+from proxy import Proxy
+
+DATABASE = "epns"
+# No life cuts the power of the machine, so PostgreSQL need not sync.
+SETTINGS = {"fsync": "off", "shared_buffers": "8MB", "autovacuum": "off"}
+
+
+def make_template(office, programs=None):
+    """A stopped server, of which each life takes a copy. It has the office's empty database, or a warm one."""
+    server = PgServer(settings=SETTINGS, programs=programs, office=DATABASE).start()
+    if office:
+        server.create_database(DATABASE)
+    else:
+        server.sql("postgres", "CREATE ROLE kembar_standby LOGIN; CREATE DATABASE siaga OWNER kembar_standby;"
+                               "GRANT SET ON PARAMETER session_replication_role TO kembar_standby")
+    server.stop()
+    return server
+
+
+def answers(server):
+    assert server.running(), server.log_tail()
+    try:
+        Connection(server.dsn("postgres")).close()
+        return True
+    except Refused:
+        return False
+
+
+class World(contextlib.ExitStack):
+    def __init__(self, folder, plan):
+        super().__init__()
+        self.folder, self.plan = folder, plan
+        self.uploads, self.restored = f"{folder}/tebo-uploads", f"{folder}/jambi-uploads"
+        self.cluster = Cluster(folder, ("tebo", "jambi"))
+        self.agent, self.warm = Agent("spse", f"{folder}/tebo-etc"), Agent("siaga", f"{folder}/jambi-etc")
+        self.warm.config_path = f"{self.warm.folder}/agent.toml"
+        self.programs = {**self.cluster.nodes, "agent": self.agent, **({"warm": self.warm} if plan.warm else {})}
+        self.office = self.there = self.line = None
+
+    def start(self, office_template, there_template):
+        self.office, self.there = self._copy("office", office_template), self._copy("there", there_template)
+        tebo, jambi = self.cluster
+        # Jambi dials, so the line carries Tebo's data backward.
+        self.line = Proxy(free_port(), tebo.address)
+        for thing in (self.line, *self.programs.values()):
+            self.callback(thing.stop)
+        for node, peer in ((tebo, ("jambi", "")), (jambi, ("tebo", self.line.address))):
+            node.write_config([peer], limits='write_buffer = "8MiB"', usual_times=True)
+            self.cluster.start(node.name)
+        self.cluster.create_log("tebo")
+        wait_for("PostgreSQL to answer", lambda: answers(self.office) and answers(self.there))
+
+    def _copy(self, name, template):
+        server = PgServer(name, SETTINGS, template.programs, template=template)
+        server.log_path = f"{self.folder}/{name}.log"
+        self.callback(server.destroy)
+        return server.start(wait=False)
+
+    def write_mapping(self, members, folders):
+        rules = ['[[package]]\ntable = "public.paket"\nprefix = "paket/"',
+                 f'[[document_column]]\ntable = "public.{DOCUMENTS}"\ncolumn = "{PATH}"']
+        rules += [f'[[member]]\ntable = "public.{table}"\ncolumn = "paket_id"\nparent = "public.paket"'
+                  for table in sorted({DOCUMENTS, *members})]
+        rules += ['[[document]]\npath = "paket/{key}/**"\npackage = "paket/{key}"'] * folders
+        with open(f"{self.agent.folder}/mapping.new", "w", encoding="utf-8") as file:
+            file.write("\n".join(rules) + "\n")
+        os.rename(file.name, f"{self.agent.folder}/mapping.toml")
+
+    def start_agents(self):
+        """The periods are short, because a life has seconds where an office has minutes."""
+        plan = self.plan
+        self.write_mapping(["penawaran"], folders=True)
+        self.agent.write_sections(self.cluster, f"""
+[postgres]
+name = "spse"
+dsn = "{self.office.dsn(DATABASE, user="kembar")}"
+mapping = "mapping.toml"
+set_replica_identity = true
+canary_every_s = 2
+schema_check_every_s = {plan.schema_check_s}
+transaction_records_max = {plan.batch_records}
+[documents]
+name = "uploads"
+dir = "{self.uploads}"
+canary_every_s = 2
+settle_ms = 500
+upload_limit = "{plan.upload_kb_per_s}KiB"
+""").start()
+        if plan.warm:
+            os.mkdir(self.restored)
+            self.warm.write_sections(self.cluster, f"""
+[sink]
+dsn = "{self.there.dsn("siaga", user="kembar_standby")}"
+at = "jambi"
+[documents_sink]
+dir = "{self.restored}"
+at = "jambi"
+""").start()
+
+    def lose_tebo(self):
+        self.line.cut()
+        self.cluster["tebo"].stop()
+        self.agent.stop()
