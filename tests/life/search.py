@@ -40,13 +40,13 @@ class Search(contextlib.ExitStack):
         tempfile.tempdir = self.enter_context(
             tempfile.TemporaryDirectory(prefix="kembar-life-", dir=IN_MEMORY if roomy else None))
         os.chmod(tempfile.tempdir, 0o755)
-        self._running = {}  # (process, lane), by the pipe for its result
+        self._running = {}  # each process, by the pipe for its result
         self.callback(self._end_all)
 
     def _end_all(self):
-        for process, _ in self._running.values():
+        for process in self._running.values():
             process.terminate()
-        for process, _ in self._running.values():
+        for process in self._running.values():
             process.join()
 
     def _template(self, office, version=""):
@@ -57,10 +57,8 @@ class Search(contextlib.ExitStack):
             self._templates[office, version] = make_template(office, programs)
         return self._templates[office, version]
 
-    def _live(self, plan, lane, templates, pipe):
+    def _live(self, plan, templates, pipe):
         cluster.die_with_parent()
-        cluster.PORTS //= self.jobs
-        cluster.FIRST_PORT += lane * cluster.PORTS
         with tempfile.TemporaryDirectory() as folder:
             os.chmod(folder, 0o755)
             try:
@@ -83,20 +81,18 @@ class Search(contextlib.ExitStack):
 
     def results(self, plans):
         """In the order in which the lives end."""
-        waiting, lanes = collections.deque(plans), list(range(self.jobs))
+        waiting = collections.deque(plans)
         while waiting or self._running:
-            while waiting and lanes:
-                plan, lane, (ours, theirs) = waiting.popleft(), lanes.pop(), multiprocessing.Pipe(duplex=False)
+            while waiting and len(self._running) < self.jobs:
+                plan, (ours, theirs) = waiting.popleft(), multiprocessing.Pipe(duplex=False)
                 templates = self._template(True, plan.postgres), self._template(False)
-                process = multiprocessing.get_context("fork").Process(target=self._live,
-                                                                      args=(plan, lane, templates, theirs))
+                process = multiprocessing.get_context("fork").Process(target=self._live, args=(plan, templates, theirs))
                 process.start()
                 theirs.close()
-                self._running[ours] = process, lane
+                self._running[ours] = process
             for pipe in multiprocessing.connection.wait(self._running):
-                result, (process, lane) = pipe.recv(), self._running.pop(pipe)
-                process.join()
-                lanes.append(lane)
+                result = pipe.recv()
+                self._running.pop(pipe).join()
                 yield result
 
     def shorten(self, result):

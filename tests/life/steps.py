@@ -97,7 +97,10 @@ class Plan:
         return "\n".join([" ".join(settings), *map(str, self.steps), f"{end}  the site is lost"])
 
     def to_json(self):
-        return json.dumps(dataclasses.asdict(self))
+        """With one line for each step."""
+        fields = dataclasses.asdict(self)
+        steps = ",".join("\n  " + json.dumps(step) for step in fields.pop("steps"))
+        return f'{json.dumps(fields)[:-1]}, "steps": [{steps}]}}\n'
 
     @staticmethod
     def from_json(text):

@@ -2,6 +2,7 @@
 """The steps that happen to the office, and those of its operator. Each trouble ends after its time."""
 import asyncio
 import contextlib
+import pathlib
 import signal
 
 from chaos_faults import FAKETIME
@@ -44,6 +45,8 @@ class Trouble:
         daemon.start(wait=False, env=env)
         self._killed.remove(daemon)
         self._environments[daemon] = env
+        for name in ("faketime_shm", "sem.faketime_sem") if env else ():  # a killed program leaves these behind
+            self.world.callback(pathlib.Path(f"/dev/shm/{name}_{daemon.process.pid}").unlink, missing_ok=True)
         while daemon.running() and not (await asyncio.to_thread(daemon.get, "/healthz"))[0]:
             await asyncio.sleep(0.1)
 

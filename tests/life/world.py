@@ -11,7 +11,7 @@ from proxy import Proxy
 
 DATABASE = "epns"
 # No life cuts the power of the machine, so PostgreSQL need not sync.
-SETTINGS = {"fsync": "off", "shared_buffers": "8MB", "autovacuum": "off"}
+SETTINGS = {"fsync": "off", "shared_buffers": "8MB", "autovacuum": "off", "dynamic_shared_memory_type": "mmap"}
 
 
 def make_template(office, programs=None):
