@@ -9,15 +9,16 @@ SCHEMA = """CREATE TABLE paket (id int PRIMARY KEY, nama text); INSERT INTO pake
             CREATE SEQUENCE nomor"""
 MAPPING = '[[package]]\ntable = "public.paket"\nprefix = "paket/"\ntitle = "nama"\n'
 NAMES = "SELECT string_agg(nama, ' ' ORDER BY id) FROM paket"
-BESIDE_ROWS = "SELECT last_value, (SELECT count(*) FROM pg_largeobject_metadata) FROM nomor"
+# A restore adds a margin to each sequence.
+BESIDE_ROWS = "SELECT last_value < 90000, (SELECT count(*) FROM pg_largeobject_metadata) FROM nomor"
 
 
 class OwnProgramTest(StandbyCase):
     def test_its_items_are_listed_and_reach_no_database(self):
         server = self.start_server()
-        self.follow(server, server, SCHEMA, MAPPING)
+        self.follow(server, server, SCHEMA, self.path("mapping.toml", MAPPING))
         cluster = self.cluster
-        items = {"sequence/public.nomor": '{"last_value":"900","is_called":true}', "large-object/7001/0": "kuitansi",
+        items = {"sequence/public.nomor": '{"last_value":"90000","is_called":true}', "large-object/7001/0": "kuitansi",
                  "table/public.paket": "harga satuan", "schema/pre-data": "bagan", "row/17": "baris",
                  f"transaction/postgres/{self.agent.name}": "lunas", "payload-part/1": "payload-part/2"}
         for item, payload in items.items():
@@ -30,7 +31,7 @@ class OwnProgramTest(StandbyCase):
         self.change("INSERT INTO paket VALUES (2, 'Jembatan')", NAMES)
         self.restore(cluster, "jambi", server, "pulih")
         for database in (STANDBY, "pulih"):
-            self.assertEqual(server.sql(database, BESIDE_ROWS), server.sql(DATABASE, BESIDE_ROWS), database)
+            self.assertEqual(server.sql(database, BESIDE_ROWS), "t|0", database)
 
         self.change("DELETE FROM paket WHERE id = 1", NAMES)
         done = cluster.ctl("--yes", "restore", "package", "paket/1", "--dsn", server.dsn(DATABASE))
