@@ -25,7 +25,7 @@ class PackageCountTest(DocumentsCase):
         agent.kill9()
         self.assertIn("first copy is not finished", cluster.ctl_json("package", "show", "paket/1")["caveat"])
         self.assertIn("first copy is not finished", cluster["jambi"].get("/package?package=paket/1&lang=en")[1])
-        wait_for("the count", lambda: cluster["tebo"].metric("kembar_log_packages", state="unproven") == PACKAGES)
+        wait_for("the count", lambda: (cluster.node_status("tebo")["packages"] or {}).get("unproven") == PACKAGES)
 
         # On a machine that is too busy for the count, the screen must say so.
         agrees = rf"\nPackages +{PACKAGES} complete\n|this count is out of date"
@@ -33,7 +33,7 @@ class PackageCountTest(DocumentsCase):
         self.assertRegex(self.first_safe_screen(cluster), agrees)
         cluster["jambi"].kill9()
         cluster.failover("tebo", "jambi")
-        wait_for("the count", lambda: cluster["tebo"].metric("kembar_log_packages", state="at-risk") == PACKAGES)
+        wait_for("the count", lambda: cluster.node_status("tebo")["packages"]["at_risk"] == PACKAGES)
         cluster["jambi"].wipe()
         cluster.start("jambi")
         self.assertRegex(self.first_safe_screen(cluster), agrees)
