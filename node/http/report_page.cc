@@ -23,7 +23,7 @@ using StatedFacts = nlohmann::ordered_json;
 
 // A package without a schedule may have been open if it changed so shortly before the disturbance.
 constexpr int64_t kRecentChangeUs = 30 * kDayUs;
-constexpr size_t kUnscheduledListed = 100;
+constexpr size_t kUnscheduledListed = 100, kSpoiledListed = 100;
 
 StatedFacts StatedTime(int64_t time_us) {
   return time_us == 0 || time_us == kOutageLasts ? StatedFacts() : StatedFacts(JsonTime(time_us));
@@ -253,6 +253,11 @@ class StatementWriter : Wording {
     }
     for (const Spoiled& one : found.spoiled) {
       part.rows.push_back({TextIn(language, one.What()), details ? command_of(one) : ""});
+    }
+    if (part.rows.size() > kSpoiledListed) {
+      part.rows.resize(kSpoiledListed);
+      part.paragraphs.push_back(Say(Words("The list has the first {} of {} entries."),
+                                    {Number(kSpoiledListed), Number(found.spoiled.size())}));
     }
     if (!part.rows.empty()) {
       part.paragraphs.push_back(

@@ -57,7 +57,8 @@ Result<bool> OnlyItsReportFollows(LogPast* log, const std::string& source, uint6
   const std::string report = kProgressPrefix + source, canary = DocumentItem(kCanaryFile);
   bool reported = false;
   RETURN_IF_ERROR(log->Records(as_of, last, [&](const PastVersion& record) {
-    reported = record.item == report && MomentOfPastReport(record) != 0;
+    reported =
+        record.package == kNoPackage && record.item == report && MomentOfPastReport(record) != 0;
     const bool copies = record.source == source && IsDocument(record.item) && record.item != canary;
     return !reported && !copies;
   }));

@@ -12,6 +12,7 @@
 #include "replicator/schema/attachment.h"
 #include "replicator/schema/document.h"
 #include "replicator/schema/items.h"
+#include "replicator/schema/other_data.h"
 #include "replicator/schema/percent.h"
 
 namespace kembar {
@@ -244,6 +245,7 @@ class SpoilFinder {
     ASSIGN_OR_RETURN(const Rows then, RowsAt(package(), kRowPrefix, before));
     ASSIGN_OR_RETURN(const Rows now, RowsAt(package(), kRowPrefix, scope_.as_of));
     for (const auto& [item, row] : then) {
+      if (!IsRowItem(item)) continue;
       const auto later = now.find(item);
       if (later == now.end() || later->second.bytes < row.bytes) return true;
       if (item == document.row && later->second.sha256 != row.sha256) return true;

@@ -29,8 +29,11 @@ Msg Spoiled::What() const {
   const Msg where = package == kNoPackage ? Msg("the uploads") : Msg::Plain(package);
   const Msg count = CountMsg(files.size());
   if (kind == Kind::kDeleted) {
-    return Msg("In {}, {} {file was|files were} deleted, and a replacement may not have arrived.",
-               {where, count});
+    return Msg(
+        "In {}, {} {file was|files were} deleted. That may be a conversion whose result has not "
+        "arrived, or a real deletion, such as a withdrawn bid. The committee decides what comes "
+        "back.",
+        {where, count});
   }
   if (kind == Kind::kReplaced) {
     return Msg("In {}, {} {file was|files were} changed, and only a part of that has arrived.",

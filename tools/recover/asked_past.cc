@@ -6,7 +6,9 @@
 #include "replicator/base/escape.h"
 #include "replicator/log/record.h"
 #include "replicator/log/record_time.h"
+#include "replicator/log/time_search.h"
 #include "tools/client/ignored.h"
+#include "tools/client/losses.h"
 #include "tools/client/needs.h"
 #include "tools/read/captured.h"
 #include "tools/settings/application.h"
@@ -18,7 +20,9 @@ Status AskedPast::Versions(const PastQuery& query, const Each& each) {
       client::ItemsRequest(log_, restore::AtIndex(query.as_of), query.package, query.prefix);
   request.set_versions_max(query.older ? restore::kAllVersions : 1);
   request.set_with_payload(query.with_payload);
-  return client::ListItems(node_.get(), request, [&each](const v1::ItemVersion& one) {
+  // A damaged version is skipped. It is no loss of the restore, which notes its own.
+  auto losses = std::exchange(node_->losses, std::make_shared<client::Losses>());
+  Status listed = client::ListItems(node_.get(), request, [&each](const v1::ItemVersion& one) {
     const std::string& hash = one.payload_sha256();
     return each({.package = one.package(),
                  .item = one.item(),
@@ -30,6 +34,8 @@ Status AskedPast::Versions(const PastQuery& query, const Each& each) {
                  .sha256 = hash.size() == Digest().size() ? DigestFromBytes(hash) : Digest(),
                  .documents = {one.documents().begin(), one.documents().end()}});
   });
+  node_->losses = std::move(losses);
+  return listed;
 }
 
 Status AskedPast::Records(uint64_t after, uint64_t to, const Each& each) {
@@ -37,6 +43,7 @@ Status AskedPast::Records(uint64_t after, uint64_t to, const Each& each) {
   auto request = client::RequestFor<v1::ReadRequest>(log_);
   request.set_from(after + 1);
   request.set_to(to);
+  request.set_past_damage(true);
   const auto take = [&each](const v1::Record& record) {
     if (!client::IsCountedItem(record)) return true;
     return each({.package = record.package(),
@@ -67,22 +74,28 @@ Result<std::vector<NeededDocument>> AskedPast::Documents(const std::string& pack
   return documents;
 }
 
-// The node finds the last report until that time. Only a few records lie between two reports.
 Result<uint64_t> AskedPast::IndexAt(int64_t time_us, uint64_t last) {
-  v1::AsOf as_of;
-  as_of.set_time_us(time_us);
-  uint64_t index = 0;
-  const auto take_report = [&index](const v1::ItemVersion& report) {
-    index = std::max(index, report.index());
-    return true;
+  const auto ask = [&](uint64_t index) {
+    auto request = client::RequestFor<v1::ReadRequest>(log_);
+    request.set_from(index);
+    request.set_to(index);
+    request.set_past_damage(true);
+    return client::ReadWhole(node_->log, &v1::Log::Stub::Read, request);
   };
-  RETURN_IF_ERROR(client::ListItems(
-      node_.get(), client::ItemsRequest(log_, as_of, kNoPackage, kProgressPrefix), take_report));
-  RETURN_IF_ERROR(Records(index, last, [&](const PastVersion& record) {
-    if (record.time_us <= time_us) index = record.index;
-    return record.time_us <= time_us;
-  }));
-  return std::min(index, last);
+  const auto read = [&](uint64_t index) -> Result<Record> {
+    ASSIGN_OR_RETURN(const v1::ReadResponse answer, ask(index));
+    if (!answer.lost().empty()) return Status(Code::kCorrupt, Msg("its record cannot be read"));
+    if (answer.records().empty()) {
+      return Status(Code::kUnavailable,
+                    Msg("{} has not committed record {}", {node_->address, index}));
+    }
+    Record record;
+    record.time_us = answer.records(0).time_us();
+    record.clock_us = answer.records(0).clock_us();
+    return record;
+  };
+  ASSIGN_OR_RETURN(const v1::ReadResponse first, ask(1));
+  return SearchTime(read, std::min(last, first.commit_index()), time_us);
 }
 
 Result<std::optional<EarlierRows>> FindEarlierRows(const client::LogHandle& handle,

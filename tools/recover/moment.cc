@@ -10,7 +10,7 @@
 #include "node/service/language.h"
 #include "replicator/base/decimal.h"
 #include "replicator/base/time.h"
-#include "replicator/log/time_search.h"
+#include "tools/recover/asked_past.h"
 #include "tools/recover/cut.h"
 #include "tools/recover/incidents.h"
 
@@ -46,27 +46,8 @@ std::string StandardTime(std::string text, int64_t now_us) {
 // here, and no reader compares times.
 Result<v1::AsOf> MomentAtTime(const client::LogHandle& handle, int64_t time_us) {
   ASSIGN_OR_RETURN(const auto node, handle.Reader());
-  const auto ask = [&](uint64_t index) {
-    auto request = client::RequestFor<v1::ReadRequest>(handle.log());
-    request.set_from(index);
-    request.set_to(index);
-    request.set_past_damage(true);
-    return client::ReadWhole(node->log, &v1::Log::Stub::Read, request);
-  };
-  const auto read = [&](uint64_t index) -> Result<Record> {
-    ASSIGN_OR_RETURN(const v1::ReadResponse answer, ask(index));
-    if (!answer.lost().empty()) return Status(Code::kCorrupt, Msg("its record cannot be read"));
-    if (answer.records().empty()) {
-      return Status(Code::kUnavailable,
-                    Msg("{} has not committed record {}", {node->address, index}));
-    }
-    Record record;
-    record.time_us = answer.records(0).time_us();
-    record.clock_us = answer.records(0).clock_us();
-    return record;
-  };
-  ASSIGN_OR_RETURN(const v1::ReadResponse first, ask(1));
-  ASSIGN_OR_RETURN(const uint64_t index, SearchTime(read, first.commit_index(), time_us));
+  ASSIGN_OR_RETURN(const uint64_t index,
+                   AskedPast(node, handle.log()).IndexAt(time_us, UINT64_MAX));
   return restore::AtIndex(index);
 }
 

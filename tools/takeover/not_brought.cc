@@ -12,6 +12,15 @@
 namespace kembar::admin {
 namespace {
 
+// Quotes within quotes are hard to type, and plain values need none.
+std::string DsnToType(std::string dsn) {
+  const auto is_plain = [](const auto& option) {
+    return ShellWord(option.second) == option.second;
+  };
+  if (std::ranges::all_of(postgres::KeywordsOf(dsn), is_plain)) std::erase(dsn, '\'');
+  return ShellWord(dsn);
+}
+
 // The command logs in as the agent does, because a superuser must not run the functions of a log.
 std::string CommandAfterTakeover(const TakeoverSetting& setting, const Survey& survey,
                                  const Spoiled& spoiled) {
@@ -24,7 +33,7 @@ std::string CommandAfterTakeover(const TakeoverSetting& setting, const Survey& s
   } else if (!installed) {
     const bool known = survey.server && facts.database;
     command +=
-        " --dsn " + (known ? ShellWord(survey.server->AgentDsn(facts.database->name)) : "DSN");
+        " --dsn " + (known ? DsnToType(survey.server->AgentDsn(facts.database->name)) : "DSN");
     if (facts.directory) command += " --dir " + dir;
   }
   if (setting.owner) command += " --owner " + ShellWord(setting.options.owner);
@@ -84,6 +93,10 @@ NotBrought FindNotBrought(const TakeoverSetting& setting, const Survey& survey,
   };
   NotBrought said{.json = ShortfallJson<Json>(found, command_of),
                   .losses = ShortfallSentences(found)};
+  // A capture that has not begun has left no trace.
+  if (survey.facts.directory && !survey.facts.database) {
+    said.losses.push_back(Msg("The log holds no database, so only files are restored."));
+  }
   if (!found.released.empty()) {
     said.losses.push_back(Msg("One of the released files is {}. --output json lists all.",
                               {found.released.front().path}));
@@ -98,7 +111,7 @@ Result<bool> HasCapturedBetween(const client::LogHandle& handle, uint64_t after,
   RETURN_IF_ERROR(AskedPast(node, handle.log()).Records(after, to, [&](const PastVersion& record) {
     captured = record.source.starts_with(kDatabaseSources) ||
                record.source.starts_with(kDocumentsSources) ||
-               record.item.starts_with(kProgressPrefix);
+               (record.package == kNoPackage && record.item.starts_with(kProgressPrefix));
     return !captured;
   }));
   return captured;
@@ -110,10 +123,15 @@ Msg RepairsText(const NotBrought& found) {
                        "takeover, and before SPSE starts. Each undoes the later changes of what it "
                        "names.") +
                    "\n";
+  constexpr size_t kPrinted = 100;
   std::vector<Msg> lines;
-  lines.reserve(found.repairs.size());
-  for (const auto& [what, command] : found.repairs)
-    lines.push_back(what + "\n  " + Msg::Plain(command));
+  for (const auto& [what, command] : found.repairs) {
+    if (lines.size() < kPrinted) lines.push_back(what + "\n  " + Msg::Plain(command));
+  }
+  if (found.repairs.size() > kPrinted) {
+    lines.push_back(Msg("These are {} of {} commands. --output json lists all.",
+                        {CountMsg(kPrinted), CountMsg(found.repairs.size())}));
+  }
   return text + Msg::Join(lines, "\n") + "\n";
 }
 

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "node/view/stored_past.h"
+#include "replicator/content/first_copies.h"
 #include "replicator/health/reports.h"
 #include "replicator/schema/items.h"
 #include "tests/unit/node/memory_log.h"
@@ -98,10 +99,23 @@ TEST_F(ShortfallTest, AFirstCopyEndsWithItsLastFileOnceAReportSaysSo) {
   EXPECT_EQ(Unfinished(last_), Said());
 }
 
-TEST_F(ShortfallTest, ARetiredFolderNeedsNoFirstCopy) {
+TEST_F(ShortfallTest, ThePlanAndThePackagesAgreeOnFirstCopies) {
+  const auto expect = [this](const Said& sources) {
+    EXPECT_EQ(Unfinished(last_), sources) << last_;
+    EXPECT_EQ(UnfinishedFirstCopies(store_, kLog, last_)->of_files, !sources.empty()) << last_;
+  };
+  Put(kFiles, "writer/documents/files/claim");
+  expect({kFiles});
   Report(0);
-  Put("kembarctl/siti", "retired/documents/files");
-  EXPECT_EQ(Unfinished(last_), Said());
+  expect({kFiles});
+  Safe();
+  expect({});
+  Put("documents/more", "writer/documents/more/claim");
+  expect({});
+  Put("agent/spse", "trouble/documents/more");
+  expect({"documents/more"});
+  Put("kembarctl/siti", "retired/documents/more");
+  expect({});
 }
 
 TEST_F(ShortfallTest, RowsGoBackOnlyToJustBeforeTheChangeThatSpoils) {
