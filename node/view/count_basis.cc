@@ -10,11 +10,12 @@
 namespace kembar {
 namespace {
 
-// The follower is always a moment behind the commits. Beyond this, it has a backlog.
-constexpr uint64_t kUnfollowedRecordsMax = 1'000;
+// The follower and the mirrors are always a moment behind. Beyond these, they have a backlog.
+constexpr uint64_t kRecordsUnderWayMax = 1'000;
+constexpr size_t kDocumentsUnderWayMax = 16;
 
 bool FollowerLags(const CountSight& sight) {
-  return sight.commit_index > sight.scope.as_of + kUnfollowedRecordsMax;
+  return sight.commit_index > sight.scope.as_of + kRecordsUnderWayMax;
 }
 
 bool FirstCopyMayHaveEnded(const CountBasis& basis, const CountMarks& now) {
@@ -80,6 +81,18 @@ bool CountSight::IsLevel() const {
                                 scope.others.needed);
 }
 
+bool CountSight::IsFarBehind() const {
+  const auto& missing = scope.documents.missing;
+  if (catches_up || FollowerLags(*this)) return true;
+  if (missing != nullptr && missing->size() > kDocumentsUnderWayMax) return true;
+  const auto keeps_up = [this](const SiteHolds& site) {
+    return site.records_to + kRecordsUnderWayMax >= commit_index &&
+           (site.documents == nullptr ? marks.document == 0
+                                      : site.documents->missing.size() <= kDocumentsUnderWayMax);
+  };
+  return std::cmp_less(std::ranges::count_if(scope.others.sites, keeps_up), scope.others.needed);
+}
+
 bool CountBasis::IsOutdated(const CountSight& now) const {
   const InventoryScope& then = sight.scope;
   if (now.marks.package > then.as_of || now.scope.as_of < then.as_of) return true;
@@ -89,10 +102,10 @@ bool CountBasis::IsOutdated(const CountSight& now) const {
   return !JudgesAlike(then, now.scope, needs_to);
 }
 
-bool CountBasis::IsOvertaken(const CountSight& now) const {
+bool CountBasis::IsOvertaken(const CountSight& now, bool fell_behind) const {
   if (now.catches_up || FollowerLags(now)) return false;
   return FirstCopyMayHaveEnded(*this, now.marks) ||
-         (!sight.IsLevel() && now.IsLevel() && IsOutdated(now));
+         ((fell_behind || !sight.IsLevel()) && now.IsLevel() && IsOutdated(now));
 }
 
 }  // namespace kembar

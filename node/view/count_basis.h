@@ -40,6 +40,8 @@ struct CountSight {
 
   // Whether this site and enough others hold all records and documents that matter.
   bool IsLevel() const;
+  // Whether one of them lacks more than what daily work has under way, or is no site of the log.
+  bool IsFarBehind() const;
 };
 
 // What a count was made from.
@@ -51,7 +53,8 @@ struct CountBasis {
   // Whether a new count may give other numbers.
   bool IsOutdated(const CountSight& now) const;
   // Whether a catch-up or a first copy has ended since. The verdict may turn "Safe" then.
-  bool IsOvertaken(const CountSight& now) const;
+  // `fell_behind`: the log was seen far behind after the count.
+  bool IsOvertaken(const CountSight& now, bool fell_behind = false) const;
 };
 
 }  // namespace kembar

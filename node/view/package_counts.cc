@@ -95,8 +95,8 @@ CountSight PackageCounter::SightOf(const std::string& name, const ReplicaStatus&
           .catches_up = status.role == Role::kMirror && status.state == LogState::kCatchingUp};
 }
 
-std::optional<std::pair<PackageCounts, bool>> PackageCounter::Review(
-    const std::string& name, const ReplicaStatus& status) const {
+std::optional<std::pair<PackageCounts, bool>> PackageCounter::Review(const std::string& name,
+                                                                     const ReplicaStatus& status) {
   MutexLock lock(&mutex_);
   if (!counts_.contains(name)) return std::nullopt;
   LastCount last = counts_.at(name);
@@ -104,8 +104,14 @@ std::optional<std::pair<PackageCounts, bool>> PackageCounter::Review(
   const Changes place{.applied = pending.applied, .marks = pending.marks, .all = pending.all};
   lock.Unlock();
   const CountSight now = SightOf(name, status, place);
-  last.counts.outdated = place.all || last.basis->IsOutdated(now);
-  return std::pair(last.counts, last.basis->IsOvertaken(now));
+  if (now.IsFarBehind()) {
+    const MutexLock again(&mutex_);
+    if (counts_.contains(name)) counts_.at(name).fell_behind = true;
+  }
+  // A new moment of the documents may pass the row of a file that has not come.
+  const bool overdue = last.counts.arriving > 0 && now.marks.files_copied > last.counts.as_of;
+  last.counts.outdated = place.all || overdue || last.basis->IsOutdated(now);
+  return std::pair(last.counts, last.basis->IsOvertaken(now, last.fell_behind));
 }
 
 PackageCounter::Instant PackageCounter::Hurry(const std::string& name) {

@@ -8,8 +8,8 @@
 // The first count after a start or a truncation reads the living items of the whole log. Verdicts
 // wait for the counts after a start, so several threads make them without a pause. A pause after
 // every other count keeps the load small. The pauses of one round over all logs share one budget.
-// When a catch-up or a first copy ends, its log is counted at once. That follows only a count that
-// was made before that end, so it at most doubles the load.
+// When a catch-up or a first copy ends, its log is counted at once. Daily work causes at most one
+// such count after each other one, so it at most doubles the load.
 //
 // Memory: about 150 bytes for each package and 24 for each document that it needs.
 //
@@ -121,6 +121,7 @@ class PackageCounter final : public Fold {
   struct LastCount {
     PackageCounts counts;
     std::shared_ptr<const CountBasis> basis;
+    bool fell_behind = false;  // see CountBasis::IsOvertaken
   };
   using Instant = std::chrono::steady_clock::time_point;
 
@@ -128,7 +129,7 @@ class PackageCounter final : public Fold {
                      const Changes& changes) const;
   // The last count of a log, and whether it is overtaken. Nothing: there is none.
   std::optional<std::pair<PackageCounts, bool>> Review(const std::string& name,
-                                                       const ReplicaStatus& status) const;
+                                                       const ReplicaStatus& status);
   // Has the log counted without a pause. Returns until when a caller may wait for that.
   Instant Hurry(const std::string& name);
   // Counts the next log of this round that has changed, then pauses.

@@ -88,5 +88,17 @@ TEST_F(CountBasisTest, TheEndOfAFirstCopyCannotWait) {
   EXPECT_TRUE(files.IsOvertaken(now_));
 }
 
+TEST_F(CountBasisTest, AWholeCatchUpMayFallIntoOnePause) {
+  const CountBasis count = Count();
+  Add("paket/2", "document/b");
+  MirrorSays({.known_to = 2, .missing = {2}});
+  EXPECT_FALSE(now_.IsFarBehind());
+  now_.scope.others.sites.clear();  // a failover has left the other site out
+  EXPECT_TRUE(now_.IsFarBehind());
+  EXPECT_FALSE(count.IsOvertaken(now_, /*fell_behind=*/true));
+  MirrorSays({.known_to = 2});
+  EXPECT_TRUE(count.IsOvertaken(now_, /*fell_behind=*/true));
+}
+
 }  // namespace
 }  // namespace kembar
