@@ -3,6 +3,7 @@
 #include <libpq-fe.h>
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "node/service/host.h"
@@ -124,6 +125,33 @@ Result<std::string> DumpSection(Program dump, const std::string& section) {
   return Tidy(end->output);
 }
 
+// The identity and the name of each object that a default, an index or a view may name.
+constexpr char kNamesInDump[] =
+    "WITH r AS (SELECT oid, relname, relnamespace FROM pg_class WHERE oid >= 16384"
+    " AND relpersistence <> 't' AND relkind IN ('r', 'p', 'S', 'v', 'm'))"
+    " SELECT concat('r', oid), relname, relnamespace FROM r"
+    " UNION ALL SELECT concat(attrelid, '.', attnum), attname, 0 FROM pg_attribute"
+    " JOIN r ON r.oid = attrelid WHERE attnum > 0"
+    " UNION ALL SELECT concat('t', oid), typname, typnamespace FROM pg_type"
+    " WHERE oid >= 16384 AND typtype IN ('d', 'e')"
+    " UNION ALL SELECT concat('p', oid), proname, pronamespace FROM pg_proc WHERE oid >= 16384"
+    " UNION ALL SELECT concat('n', oid), nspname, 0 FROM pg_namespace";
+
+// pg_dump takes the names of objects from its snapshot, but the server writes expressions with the
+// names of now. After a rename in between, the two do not fit together (kDiverged).
+Status CheckNamesStayed(Connection* connection, const Rows& before) {
+  ASSIGN_OR_RETURN(const Rows rows, connection->Query(kNamesInDump));
+  std::map<Value, std::vector<Value>> now;
+  for (const auto& row : rows) now[row[0]] = row;
+  for (const auto& row : before) {
+    const auto found = now.find(row[0]);
+    if (found == now.end() || found->second == row) continue;
+    return Status(Code::kDiverged, Msg("it was changed after the snapshot"))
+        .Prepend(Msg::Plain(Text(row[1])));
+  }
+  return {};
+}
+
 }  // namespace
 
 // Debian's pg_dump in PATH is a wrapper, which takes the version of the machine's default server.
@@ -158,16 +186,14 @@ Result<std::string> FindPgDump(int server_version) {
 Result<SchemaTexts> DumpSchema(const std::string& dsn, std::string snapshot) {
   ASSIGN_OR_RETURN(const auto connection, Connection::Open({dsn, "kembar-agent schema"}));
   RETURN_IF_ERROR(connection->Execute("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY"));
-  std::vector<TableInfo> tables;
   if (snapshot.empty()) {
     ASSIGN_OR_RETURN(const Value exported, connection->QueryValue("SELECT pg_export_snapshot()"));
     snapshot = Text(exported);
-    ASSIGN_OR_RETURN(tables, ListTables(connection.get()));
   } else {
     RETURN_IF_ERROR(connection->Execute("SET TRANSACTION SNAPSHOT " + QuoteLiteral(snapshot)));
-    ASSIGN_OR_RETURN(tables, ListTables(connection.get()));
-    RETURN_IF_ERROR(connection->Execute("COMMIT"));
   }
+  ASSIGN_OR_RETURN(std::vector<TableInfo> tables, ListTables(connection.get()));
+  ASSIGN_OR_RETURN(const Rows names, connection->Query(kNamesInDump));
   ASSIGN_OR_RETURN(const std::string pg_dump, FindPgDump(connection->server_version()));
   Program dump{.words = {pg_dump, "--schema-only", "--no-publications", "--no-subscriptions",
                          "--no-tablespaces", "--encoding=UTF8", "--no-password",
@@ -189,11 +215,14 @@ Result<SchemaTexts> DumpSchema(const std::string& dsn, std::string snapshot) {
       connection->QueryValue("SELECT 1 FROM pg_namespace n WHERE NOT " + OutsideRepack("n.oid")));
   if (repacks) dump.words.emplace_back("--exclude-schema=repack");
   ASSIGN_OR_RETURN(const std::string roles, DumpRolesAndSettings(connection.get()));
-  ASSIGN_OR_RETURN(const std::string pre_data, DumpSection(dump, "pre-data"));
-  ASSIGN_OR_RETURN(const std::string post_data, DumpSection(dump, "post-data"));
+  const Result<std::string> pre_data = DumpSection(dump, "pre-data");
+  const Result<std::string> post_data = pre_data.ok() ? DumpSection(dump, "post-data") : pre_data;
+  RETURN_IF_ERROR(connection->Execute("COMMIT"));
+  RETURN_IF_ERROR(CheckNamesStayed(connection.get(), names));
+  RETURN_IF_ERROR(post_data.status());
   ASSIGN_OR_RETURN(const Value end, connection->QueryValue("SELECT pg_current_wal_flush_lsn()"));
   ASSIGN_OR_RETURN(const capture::Lsn lsn, capture::ParseLsn(Text(end)));
-  return SchemaTexts{roles + pre_data, post_data, std::move(tables), lsn};
+  return SchemaTexts{roles + *pre_data, *post_data, std::move(tables), lsn};
 }
 
 }  // namespace kembar::postgres

@@ -122,6 +122,24 @@ class InMigration(MigrationCase):
             rows = server.sql(f"m{moment}", "".join(f"SELECT t FROM {name} t WHERE id = 5;" for name in names))
             self.assertCountEqual(re.findall(r"\(5,5,(\w+)5", rows), KNOWN, f"as of {moment}")
 
+    def test_a_rename_does_not_tear_the_sql(self):
+        first = self.cluster.status()["last_index"]
+        self.sql("""BEGIN; LOCK paket; DO $$ BEGIN
+            WHILE NOT EXISTS (SELECT FROM pg_locks WHERE relation = 'paket'::regclass AND NOT granted) LOOP
+              PERFORM pg_sleep(0.05);
+            END LOOP; END $$; ALTER SEQUENCE paket_id_seq RENAME TO nomor; COMMIT""")
+        wait_for("the SQL", lambda: b"SEQUENCE public.nomor" in self.tebo.agent.tail.update().latest["schema/pre-data"])
+        items = [record["item"] for record in self.cluster.records() if record["index"] > first]
+        self.assertEqual(items.count("schema/pre-data"), 1)
+
+    def test_a_repair_follows_swapped_names(self):
+        self.make_tables(["kolom"])
+        moment = str(self.cluster.status()["last_index"])
+        self.sql("DELETE FROM kolom WHERE id = 5;" + SWAP.format("kolom"))
+        dsn = self.tebo.server.dsn(DATABASE)
+        self.cluster.ctl("restore", "postgres", "--dsn", dsn, "--table", "public.kolom", "--as-of", moment)
+        self.assertEqual(self.sql("SELECT b FROM kolom WHERE id = 5"), "kolom5")
+
     def test_unknown_values_need_a_choice(self):
         self.make_tables(UNKNOWN)
         before = self.rows(self.tebo, UNKNOWN)

@@ -41,6 +41,10 @@ Status Session::Periodic() {
     // A snapshot brings its own dump, but an open transaction may keep it waiting for hours.
     if (!snapshot_ || !snapshot_->slot) schema_dump_ = BeginSchemaDump(postgres_.dsn, "");
     schema_outdated_ = false;
+  } else if (schema_.Due() && schema_.done && IsDone(schema_dump_)) {
+    // The dump waits for a stream that is far behind. New tables must be published all the same.
+    schema_.done = Clock::now();
+    RETURN_IF_ERROR(CheckSchema());
   }
   return when_due(&large_objects_, &Session::LargeObjects);
 }

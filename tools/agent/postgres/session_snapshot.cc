@@ -106,6 +106,11 @@ Result<std::optional<postgres::CreatedSlot>> Session::PollSlot(postgres::Replica
 // Notes the result of pg_dump. Returns false if it should run again, because the cause is
 // temporary, such as a lock. The first few such failures raise no alarm.
 bool Session::NoteSchema(const Status& status) {
+  // A migration has torn the dump. That is no fault, and rows must not be copied without their SQL.
+  if (status.code() == Code::kDiverged) {
+    LogInfo("source={} the dump is repeated: {}", source_, status.ToString());
+    return false;
+  }
   dump_failures_ = status.ok() ? 0 : dump_failures_ + 1;
   if (!status.ok()) LogWarning("source={} the dump failed: {}", source_, status.ToString());
   if (status.code() == Code::kUnavailable && dump_failures_ < kDumpsMax) return false;
