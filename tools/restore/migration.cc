@@ -277,6 +277,31 @@ Result<Migration> ReadMigrationByName(LogReader* log, const Captured& captured,
   return plan;
 }
 
+Result<Migration> ReadMigrationRecords(LogReader* log, const Captured& captured) {
+  const uint64_t index = captured.boundary.index;
+  ASSIGN_OR_RETURN(const auto records, ReadShapeRecords(log, index));
+  capture::SqlTables sql;
+  const ListQuery query{.package = kNoPackage,
+                        .item_prefix = capture::kSqlTablesItem,
+                        .as_of = AtIndex(index),
+                        .in_log_order = true};
+  RETURN_IF_ERROR(log->List(query, [&](const Version& version) -> Status {
+    if (version.item != query.item_prefix || version.source != captured.boundary.source) return {};
+    ASSIGN_OR_RETURN(sql, capture::DecodeSqlTables(version.payload).Prepend(version.Which()));
+    return {};
+  }));
+  // An older agent records SQL and tables without their identities, and leaves this item as it is.
+  const auto is_of_older_agent = [&sql](const auto& table) {
+    return table.second.identity.table == 0 &&
+           std::ranges::count(sql.changed, table.first, &TableShape::name) == 0;
+  };
+  if (sql.sql != ToHex(Sha256({captured.pre_data})) ||
+      std::ranges::any_of(captured.tables, is_of_older_agent)) {
+    return ReadMigrationByName(log, captured, ShapeHistory(records, index));
+  }
+  return PlanMigration(records, sql, index);
+}
+
 }  // namespace
 
 Result<std::vector<ShapeRecord>> ReadShapeRecords(LogReader* log, uint64_t index) {
@@ -331,28 +356,15 @@ Migration PlanMigration(const std::vector<ShapeRecord>& records, const capture::
 
 Result<Migration> ReadMigration(LogReader* log, const Captured& captured) {
   if (captured.incomplete.empty() || captured.pre_data.empty()) return Migration();
-  const uint64_t index = captured.boundary.index;
-  ASSIGN_OR_RETURN(const auto records, ReadShapeRecords(log, index));
-  capture::SqlTables sql;
-  const ListQuery query{.package = kNoPackage,
-                        .item_prefix = capture::kSqlTablesItem,
-                        .as_of = AtIndex(index),
-                        .in_log_order = true};
-  RETURN_IF_ERROR(log->List(query, [&](const Version& version) -> Status {
-    if (version.item != query.item_prefix || version.source != captured.boundary.source) return {};
-    ASSIGN_OR_RETURN(sql, capture::DecodeSqlTables(version.payload).Prepend(version.Which()));
-    return {};
-  }));
-  // An older agent records SQL and tables without their identities, and leaves this item as it is.
-  const auto is_of_older_agent = [&sql](const auto& table) {
-    return table.second.identity.table == 0 &&
-           std::ranges::count(sql.changed, table.first, &TableShape::name) == 0;
-  };
-  if (sql.sql != ToHex(Sha256({captured.pre_data})) ||
-      std::ranges::any_of(captured.tables, is_of_older_agent)) {
-    return ReadMigrationByName(log, captured, ShapeHistory(records, index));
+  Result<Migration> read = ReadMigrationRecords(log, captured);
+  if (read.status().code() != Code::kCorrupt) return read;
+  // An old record is damaged. The rows can still be restored by name, if a person accepts that.
+  Migration plan{.by_name = captured.incomplete};
+  for (const TableName& name : captured.incomplete) {
+    plan.unknown[name].insert("");
+    plan.since[name] = 1;  // no earlier moment is known to be whole
   }
-  return PlanMigration(records, sql, index);
+  return plan;
 }
 
 }  // namespace kembar::restore

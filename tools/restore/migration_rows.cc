@@ -85,15 +85,16 @@ class TableFitter {
                   const std::vector<capture::RowFit>& to_others, bool* doubt) const {
     for (size_t i = 0; i < written_.size(); ++i) {
       const Stretch& other = table_.stretches[i];
-      if (&other == &own || other.until < version.index || written_[i].empty()) continue;
+      if (&other == &own || other.until < version.index) continue;
       capture::FitNotes notes;
       const auto item = ItemByKey(other.shape, to_others[i].Apply(row, &notes));
       const auto found = written_[i].find(item.value_or(version.item));
       if (found != written_[i].end() && found->second > version.index) return true;
       // A TRUNCATE deletes no row that has a former name.
-      const bool may_be_truncated = item.value_or(version.item) != version.item &&
-                                    own.shape.identity.file != other.shape.identity.file;
-      if (may_be_truncated || (!item && !other.shape.key.empty())) *doubt = true;
+      const bool renamed = item ? *item != version.item : own.shape.name != other.shape.name;
+      const bool may_be_truncated = renamed && own.shape.identity.file != other.shape.identity.file;
+      const bool lacks_key = !item && !other.shape.key.empty() && !written_[i].empty();
+      if (may_be_truncated || lacks_key) *doubt = true;
     }
     return false;
   }

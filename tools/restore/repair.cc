@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <map>
+#include <optional>
 
 #include "tools/capture/row.h"
 #include "tools/postgres/catalog.h"
@@ -121,7 +122,6 @@ class Repairer {
     RETURN_IF_ERROR(FindNames(connection_));
     ASSIGN_OR_RETURN(const auto tables, postgres::ListTables(connection_));
     for (const postgres::TableInfo& table : tables) tables_[table.shape.name] = table;
-    ASSIGN_OR_RETURN(shapes_, ReadShapeRecords(log_, captured_.boundary.index));
     ASSIGN_OR_RETURN(Plan logged, DecodeAndLock(rows));
     RETURN_IF_ERROR(Judge(rows, std::move(logged)));
     if (!report_.refused.empty() && !rules_.keep_refused) return std::move(report_);
@@ -137,14 +137,26 @@ class Repairer {
  private:
   // ---- What must be written ----
 
-  Result<PlannedRow> Decode(const Version& logged, bool deleted = false) const {
+  // Old records of tables are read only for a row that needs them. If they are damaged, the row
+  // keeps its names.
+  Result<Version> WithPresentNames(const capture::TableShape& there, Version put) {
+    ASSIGN_OR_RETURN(const capture::Row row, capture::DecodeRow(put.payload));
+    const std::vector<std::string> columns = PayloadColumns(there);
+    if (row.columns == columns || row.columns.size() != columns.size()) return put;
+    if (!shapes_) shapes_.emplace(ReadShapeRecords(log_, captured_.boundary.index));
+    if (shapes_->status().code() == Code::kCorrupt) return put;
+    RETURN_IF_ERROR(shapes_->status());
+    return WithNamesOf(there, **shapes_, std::move(put));
+  }
+
+  Result<PlannedRow> Decode(const Version& logged, bool deleted = false) {
     const TableName name = ParseItem(logged.item).table;
     if (!captured_.tables.contains(name)) {
       return Status(Code::kCorrupt, Msg("the log does not describe table {}", {name.Display()}));
     }
     Version put = logged;
     if (!deleted && tables_.contains(name)) {
-      ASSIGN_OR_RETURN(put, WithNamesOf(tables_.at(name).shape, shapes_, std::move(put)));
+      ASSIGN_OR_RETURN(put, WithPresentNames(tables_.at(name).shape, std::move(put)));
     }
     RETURN_IF_ERROR(floats_.Rewrite({&put, 1}));
     PlannedRow planned{.table = &captured_.tables.at(name),
@@ -472,7 +484,7 @@ class Repairer {
   const FloatText& floats_;
   const RowRules& rules_;
   std::map<TableName, postgres::TableInfo> tables_;  // the tables of the database
-  std::vector<ShapeRecord> shapes_;
+  std::optional<Result<std::vector<ShapeRecord>>> shapes_;
   Plan plan_;
   RepairReport report_;
 };

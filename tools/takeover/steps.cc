@@ -135,7 +135,10 @@ Status TakeoverSteps::CheckUnknownValues() {
                    restore::FindUnknowns(log_.get(), survey_->copy.database->captured));
   if (now.values.empty()) return {};
   const Msg what = UnknownValuesText(now.values);
-  if (now.values != survey_->facts.database->unknowns.values) return {Code::kPrecondition, what};
+  if (now.values != survey_->facts.database->unknowns.values) {
+    return {Code::kPrecondition, what,
+            Msg("type the same command again: it shows what you can choose")};
+  }
   Remark(Msg("This loss was accepted: {}.", {what}));
   return {};
 }

@@ -200,6 +200,33 @@ TEST_F(RowsInMigration, WithoutIdentitiesEachChangedColumnIsNamed) {
   EXPECT_EQ(FindUnknowns(&log_, Now())->whole_at, whole_);
 }
 
+TEST_F(RowsInMigration, AnUnreadableOldRecordCostsNoRow) {
+  log_.Put("-", TableItem(old_.name), "damaged");
+  Record(old_);
+  EXPECT_THAT(Rows(), ElementsAre("t{id:1,a:a1,b:b1}", "t{id:2,a:a2,b:b2}"));
+  EXPECT_THAT(Unknown(), ElementsAre("s.t"));
+}
+
+TEST_F(RowsInMigration, ARowThatGetsAKeyDoesNotComeTwice) {
+  TableShape keyless = Shape("u", {"id", "a"}, 8);
+  keyless.key.clear();
+  log_.Put("-", KeylessRowItem(keyless.name, {}, 1), R"({"id":"1","a":"old"})");
+  Whole(keyless);
+  const TableShape keyed = Shape("u", {"id", "a"}, 8);
+  Record(keyed);
+  Put(keyed, {"1", "new"});
+  Sql({old_, keyless});
+  EXPECT_THAT(Rows(), ElementsAre("t{id:1,a:a1,b:b1}", "t{id:2,a:a2,b:b2}", "u{id:1,a:new}"));
+}
+
+TEST_F(RowsInMigration, ARenamedTableWithANewFileMayBeEmpty) {
+  TableShape next = Shape("u", {"id", "a", "b"});
+  ++next.identity.file;
+  Record(next);
+  Sql({next});
+  EXPECT_THAT(Unknown(), ElementsAre("s.u"));
+}
+
 TEST_F(RowsInMigration, ARepairGivesARowTheNamesOfToday) {
   const Version row{.item = "row/s.t/1", .payload = R"({"id":"1","a":"x","b":"y"})"};
   const std::vector<ShapeRecord> records = *ReadShapeRecords(&log_, whole_);
