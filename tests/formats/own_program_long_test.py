@@ -57,9 +57,13 @@ class OwnProgramTest(ProofCase):
         self.assertEqual(cluster.ctl("package", "history", "1").out.count("put (ignored)"), 3)
         self.put("paket/2", "transaction/19")
         self.assertNotIn("ignored", cluster.ctl("package", "history", "2").out)
-        cluster.ctl("verify")
         proven = self.verified(self.prove("paket/1"))
         self.assertCountEqual([one["item"] for one in proven["items"]], ["transaction/17", "table/harga.csv"])
+        # The index fits the log. Each record named like a document is checked as one, even if it is ignored.
+        verified = cluster.try_ctl("verify").out
+        for site in cluster.nodes:
+            self.assertRegex(verified, rf"(?m)^{site} +\d+ +0 +1$")
+            self.assertIn(f"{site}: log tebo package paket/1 document document/kuitansi.pdf", verified)
 
 
 if __name__ == "__main__":
