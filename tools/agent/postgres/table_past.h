@@ -14,7 +14,8 @@
 
 namespace kembar::agent {
 
-// The parts of TableShape::storage. All are empty if it is.
+// The parts of TableShape::storage. All are empty if it is. TableShape::identity has most of them
+// too, but the records of older agents have no identity.
 struct StorageParts {
   static StorageParts Of(const capture::TableShape& table);
 
