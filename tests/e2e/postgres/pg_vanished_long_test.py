@@ -133,6 +133,15 @@ class Vanished(VanishedCase):
         self.wait_none_open()
         self.assertEqual(self.at_mirror("SELECT count(*), sum(n) FROM jejak"), "900|405450")
 
+    def test_a_table_without_a_key_is_counted_after_a_migration(self):
+        self.capture(KEYLESS)
+        self.unwatched("ALTER TABLE jejak ADD x int; INSERT INTO jejak VALUES (1)")
+        self.assertEqual(self.incidents(), [])
+        lost = self.damage("jejak")
+        self.sql("ALTER TABLE jejak ADD y int")
+        self.wait_open("rows-vanished", lost)
+        self.assertEqual(self.at_mirror("SELECT count(*) FROM jejak", "--as-of", "last-good"), "901")
+
     def test_duplicate_keys(self):
         self.capture()
         unique = "UPDATE pg_index SET indisunique = {} WHERE indrelid = 'tawaran'::regclass;"

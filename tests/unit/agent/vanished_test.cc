@@ -109,6 +109,33 @@ TEST_F(Vanished, ARowFollowsTheExamplesThroughAMigration) {
   EXPECT_FALSE(*MigrationTo(now).Learn({first, {Old("3", "5"), {columns, {"3", "5.00", "high"}}}}));
 }
 
+TEST_F(Vanished, ARowDoesNotLoseAValueThatAnUpdateHasMovedInTheOthers) {
+  capture::TableShape now = Bids();
+  now.identity.width = now.identity.columns[1].number = 3;
+  const std::vector<std::string> both = {"id", "price", "copy"};
+  const RowMigration::Example first{{both, {"1", "5", "5"}}, Old("1", "5")};
+  EXPECT_FALSE(*MigrationTo(now).Learn({first, {{both, {"2", "6", "6"}}, Old("2", "6")}}));
+
+  // The agent has copied the table between the steps.
+  past_.whole.columns.push_back({"copy", "numeric"});
+  past_.whole.identity.columns.push_back({.number = 3});
+  past_.whole.identity.width = 3;
+  RowMigration migration = MigrationTo(now);
+  ASSERT_TRUE(*migration.Learn({first}));
+  EXPECT_EQ(*migration.Apply({both, {"2", "6", std::nullopt}}), std::nullopt);
+  EXPECT_EQ(*migration.Apply({both, {"2", "6", "6"}}), Old("2", "6"));
+}
+
+TEST_F(Vanished, OnlyRowsWithoutAKeyCanBeCountedAcrossAMigration) {
+  capture::TableShape now = rewritten_;
+  now.key.clear();
+  EXPECT_FALSE(KeepsCount(past_, now, absence_));
+  past_.whole.key.clear();
+  EXPECT_TRUE(KeepsCount(past_, now, absence_));
+  absence_.streams_truncate = false;
+  EXPECT_FALSE(KeepsCount(past_, now, absence_));
+}
+
 TEST_F(Vanished, KeptRowsHoldNothingBackAndDroppedRowsDo) {
   EXPECT_FALSE(WithVanished(none_, Found(0, 0, 10)));
   const Incident open = WithVanished(none_, Found(3, 0, 10)).value_or(none_);

@@ -236,7 +236,8 @@ Status Capturer::OnChange(uint32_t id, const postgres::ChangeMessage& change) {
   // An unusable change must not stop the following ones. Its table is reconciled instead.
   ++counts_->incomplete;
   relation.shape.identity.missed = true;
-  takes_row ? MarkGap(relation.shape) : MarkPending(relation.shape);
+  if (takes_row) relation.shape.gap = true;
+  MarkPending(relation.shape);
   return {};
 }
 

@@ -8,6 +8,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -39,6 +40,8 @@ class RowMigration {
   const capture::TableShape was_, now_;
   const Cast cast_;
   std::map<std::string, capture::Value> added_;  // by column
+  std::set<std::string> filled_;                 // the columns in which each example has a value
+  bool drops_column_ = false;
 };
 
 }  // namespace kembar::agent

@@ -30,6 +30,12 @@ bool WasKeyAltered(const capture::TableShape& was, const capture::TableShape& no
   return false;
 }
 
+bool WasStreamed(const TablePast& past, const capture::TableShape& now, const Absence& absence) {
+  return absence.stream_unbroken && past.IsTable(now) &&
+         StorageParts::Of(past.whole).options == StorageParts::Of(now).options &&
+         std::ranges::none_of(past.later, &capture::TableShape::gap);
+}
+
 }  // namespace
 
 // The text is OID/FILE/NUMBERS/MEMBERSHIP-OPTIONS, with up to two hashes before its last part.
@@ -101,11 +107,21 @@ bool MayBeRenamed(const TablePast& past, const capture::TableShape& now, const A
   return absence.unknown > 0 || (absence.absent > 0 && !absence.older_present);
 }
 
+// With a key, the stream may have written a row under its new name, beside the old one.
+bool KeepsCount(const TablePast& past, const capture::TableShape& now, const Absence& absence) {
+  const auto counts = [](const capture::TableShape& one) {
+    return one.key.empty() && !one.identity.missed;
+  };
+  return WasStreamed(past, now, absence) && counts(past.whole) && counts(now) &&
+         std::ranges::all_of(past.later, counts) &&
+         (absence.streams_truncate || !past.WasRewritten(now));
+}
+
 bool IsExplained(const TablePast& past, const capture::TableShape& now, const Absence& absence) {
   const StorageParts was = StorageParts::Of(past.whole), is = StorageParts::Of(now);
-  if (!absence.stream_unbroken || !past.IsTable(now) || was.options != is.options) return true;
+  if (!WasStreamed(past, now, absence)) return true;
   const auto hid_deletions = [&](const capture::TableShape& between) {
-    return between.gap || (between.key != past.whole.key && between.key != now.key) ||
+    return (between.key != past.whole.key && between.key != now.key) ||
            (now.key.empty() && between.columns != now.columns);
   };
   if (std::ranges::any_of(past.later, hid_deletions) || MayBeRenamed(past, now, absence))

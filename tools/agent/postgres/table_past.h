@@ -60,6 +60,8 @@ struct Absence {
 
 // Whether the rows may only have other names now, as after ALTER … USING on the key.
 bool MayBeRenamed(const TablePast& past, const capture::TableShape& now, const Absence& absence);
+// Whether the log and the table must have equally many rows, although these have other names.
+bool KeepsCount(const TablePast& past, const capture::TableShape& now, const Absence& absence);
 // False: the rows have vanished.
 bool IsExplained(const TablePast& past, const capture::TableShape& now, const Absence& absence);
 

@@ -22,6 +22,7 @@ class VanishedSearch {
       : job_(job),
         name_(difference.table),
         logged_(logged),
+        rows_(difference.rows),
         absence_{.stream_unbroken = job.damage->stream_unbroken,
                  .streams_truncate = job.damage->streams_truncate,
                  .unknown = difference.missing} {
@@ -38,7 +39,12 @@ class VanishedSearch {
     if (IsRenamed()) RETURN_IF_ERROR(ReadKeysUnderNewName());
     if (!found_.failure.ok()) return std::move(found_);
     RETURN_IF_ERROR(CountRows());
-    if (MayBeRenamed(past_, now_->shape, absence_)) return DropAll();
+    if (MayBeRenamed(past_, now_->shape, absence_)) {
+      const uint64_t rows = rows_ + renamed_keys_.size();
+      if (incident_ == nullptr && logged_count_ > rows && KeepsCount(past_, now_->shape, absence_))
+        found_.summary.dropped = logged_count_ - rows;
+      return DropAll();
+    }
     explained_ = IsExplained(past_, now_->shape, absence_);
     if (absence_.absent == 0 || (explained_ && incident_ == nullptr)) return std::move(found_);
     RETURN_IF_ERROR(Collect());
@@ -108,6 +114,7 @@ class VanishedSearch {
       return {};
     };
     RETURN_IF_ERROR(job_.log->List({.item_prefix = prefix_, .deleted = IsOpen()}, count));
+    logged_count_ = present + absence_.absent;
     absence_.older_present = oldest_present < newest_absent;
     if (renamed_keys_.size() > present) absence_.unknown = renamed_keys_.size() - present;
     // A row that was restored may be deleted like any other. A TRUNCATE takes all of them.
@@ -207,6 +214,8 @@ class VanishedSearch {
   const TableName name_;
   const std::string prefix_ = RowPrefix(name_);
   LoggedRows* const logged_;
+  const uint64_t rows_;  // how many the database has under this name
+  uint64_t logged_count_ = 0;
   Absence absence_;
   const Incident* incident_ = nullptr;
   TablePast past_;
