@@ -176,7 +176,8 @@ std::string Candidates::LargestOfFirst(uint64_t count) const {
   for (const Entries* entries : {&settling_, &ready_}) {
     for (const auto& file : *entries) {
       if (file.second.number >= count || file.first == kCanaryFile) continue;
-      if (largest == nullptr || file.second.settling.size() > largest->second.settling.size()) {
+      if (largest == nullptr ||
+          file.second.settling.seen().size > largest->second.settling.seen().size) {
         largest = &file;
       }
     }
@@ -265,7 +266,7 @@ void Candidates::Judge(const JudgeFn& judge) {
     if (verdict == Verdict::kDrop || verdict == Verdict::kGone) Erase(std::string(entry->first));
     if (verdict != Verdict::kReady) continue;
     entry->second.settled = true;
-    entry->second.bytes = entry->second.settling.size();
+    entry->second.bytes = entry->second.settling.seen().size;
     settled.push_back(ready_.insert(settling_.extract(entry)).position);
   }
   Enqueue(std::move(settled));

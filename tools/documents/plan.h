@@ -114,7 +114,7 @@ class Settling {
   // Whether the file has changed again and again, for so long that the moment of the capture is
   // old.
   bool IsRestless(int64_t now_ns) const;
-  uint64_t size() const { return seen_.size; }
+  const FileFacts& seen() const { return seen_; }
   // How long the file was seen to change.
   int64_t changing_ns() const { return since_ns_ - first_ns_; }
 
@@ -173,6 +173,10 @@ class Candidates {
   std::vector<std::string> Next(size_t most) const;
   std::vector<ReadyFile> NextFiles(size_t most) const;
 
+  // The version of a ready file that has settled.
+  const FileFacts& Settled(const std::string& path) const {
+    return ready_.at(path).settling.seen();
+  }
   // These tell of a ready file: that a part of it has travelled, and that it was read to its end.
   void NoteRest(const std::string& path, uint64_t bytes);
   void NoteRead(const std::string& path);

@@ -104,7 +104,9 @@ class Transfers::Filler {
     // Its name may belong to a different file by now.
     const Result<FileFacts> now = tree_.Stat(path);
     if (!now.ok()) return Fail(path, now.status());
-    if (!IsAsKnown(KnownFrom(kNoPackage, file.document), *now)) {
+    // A program may have begun to write it again after it had settled. Half a file is no version.
+    const bool settled = reading->reader.facts() == candidates_.Settled(path);
+    if (!settled || !IsAsKnown(KnownFrom(kNoPackage, file.document), *now)) {
       return Fail(path, Status(Code::kUnavailable, Msg("it changed while it was read")));
     }
     RETURN_IF_ERROR(reading->hashes.Finish(&file.document));

@@ -127,6 +127,16 @@ TEST_F(TransfersTest, AChangedFileBeginsAgain) {
   EXPECT_EQ(failed_[0].second.code(), Code::kUnavailable);
 }
 
+TEST_F(TransfersTest, AFileThatIsWrittenAgainJustBeforeItIsReadMustSettleAgain) {
+  Write("bid", "the first bid");
+  MakeReady("bid");
+  Write("bid", "the sec");
+  ASSERT_TRUE(Turn().ok());
+  ASSERT_EQ(failed_.size(), 1U);
+  EXPECT_EQ(failed_[0].second.code(), Code::kUnavailable);
+  EXPECT_TRUE(arrived_.empty());
+}
+
 // As when another node has become the primary.
 TEST_F(TransfersTest, AChunkOfAnEarlierSliceThatIsLostIsSentAgain) {
   line_.blocked = false;
