@@ -20,6 +20,8 @@ from world import DATABASE
 WAYS_ON = (("first copy", "first copy", "--accept-loss"),
            ("incident", "incident .* is open", "--as-of newest"),
            ("migration", "changing its tables", r"--as-of \d+|--accept-loss"))
+# No agent has reached the log. The plan says so, and only the primary site changes.
+EMPTY_LOG = "The log holds no database and no directory."
 COLUMNS = """SELECT relname, attname, format_type(atttypid, atttypmod) AS type FROM pg_class c
   JOIN pg_attribute ON attrelid = c.oid AND attnum > 0 AND NOT attisdropped
   WHERE relnamespace = 'public'::regnamespace AND relkind = 'r' ORDER BY attnum"""
@@ -67,6 +69,9 @@ class Ending:
             done = self._type("takeover", "--to", "jambi", "--without", "tebo", "--dsn", world.there.dsn("postgres"),
                               "--dir", world.restored, "--config-dir", world.warm.folder, "--no-start",
                               *" ".join(options.values()).split())
+            if done.code == 0 and EMPTY_LOG in done.err:
+                self.outcome.refusals.append(Refusal("first copy", EMPTY_LOG))
+                return None
             if done.code == 0:
                 return done.json()
             error = " ".join(done.err.rpartition("error:")[2].split())

@@ -24,7 +24,7 @@ class Life:
         self.diary, self.outcome = Diary(), Outcome()
         self.spse = Spse(world.office.dsn(DATABASE, user="epns"), self.diary)
         self.uploads, self.trouble = Uploads(self.spse, world.uploads), Trouble(world, self.spse)
-        self.actors = (self.spse, self.uploads, Migrations(self.spse), self.trouble)
+        self.actors = (self.spse, self.uploads, Migrations(self.spse, self.plan.packages_migrate), self.trouble)
         self.listener = Listener(world.cluster, self.outcome.hearings)
 
     def say(self, text):
@@ -72,10 +72,14 @@ class Life:
         act.accepted = time.time()
 
     async def _await_moment(self):
-        """Waits until the moment has passed all that was done."""
+        """Waits until the moment has passed all that was done. The wait goes on while files cross the line."""
         done = max((act.accepted for _, act in self.diary.steps), default=self.diary.opened)
-        with contextlib.suppress(TimeoutError):
-            await asyncio.wait_for(until(lambda: self.listener.moment > done), HANG_S * PATIENCE)
+        for _ in range(5):
+            carried = self.world.line.backward.bytes
+            with contextlib.suppress(TimeoutError):
+                await asyncio.wait_for(until(lambda: self.listener.moment > done), HANG_S * PATIENCE)
+            if self.world.line.backward.bytes < carried + 500_000:
+                break
         self.outcome.stalled |= self.listener.moment <= done
 
     async def _rest(self):

@@ -25,6 +25,10 @@ def free_columns(shape):
     return [column for column in shape.columns if column.name not in FIXED_COLUMNS]
 
 
+def is_member(shape):
+    return any(column.name == "paket_id" for column in shape.columns)
+
+
 class NothingToDo(Exception):
     """The step finds nothing to work on, or rolls its work back."""
 
@@ -79,7 +83,7 @@ class Transaction:
         rows = []
         for _ in range(count):
             row = {ROW_NAME: self.spse.mark(), **{one.name: self.value(one) for one in free_columns(self.shape)}}
-            if any(column.name == "paket_id" for column in self.shape.columns):
+            if is_member(self.shape):
                 row["paket_id"] = self.dice.randint(1, PACKAGES)
             rows.append({**row, **given})
         if rows:
@@ -117,13 +121,14 @@ class Spse:
     def content(self, dice, size):
         return (self.mark().encode() + b" " + base64.b64encode(dice.randbytes(size * 3 // 4))).strip()
 
-    def pick(self, number, lasting=True):
+    def pick(self, number, lasting=True, packages=True):
         tables = [table for table, shape in self.diary.tables.items()
                   if shape.newest and shape.versions[1][0].accepted <= time.time()
-                  and (lasting or table not in self.LASTING)]
+                  and (lasting or table not in self.LASTING)
+                  and (packages or table != "paket" and not is_member(shape.newest))]
         if not tables:
             raise NothingToDo
-        # A number mostly means the same table, whether or not the lasting ones may be chosen.
+        # A number mostly means the same table, whichever others may be chosen.
         wanted = list(self.diary.tables)[number % len(self.diary.tables)]
         return wanted if wanted in tables else tables[number % len(tables)]
 

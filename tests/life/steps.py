@@ -85,6 +85,7 @@ class Plan:
     lost_at: float | None = None  # None: the site is lost when all steps have ended, and the office has come to rest
     first_copy: bool = False  # the steps begin together with the agent, and not when a moment has been stated
     warm: bool = False
+    packages_migrate: bool = True  # False: migrations change only the tables outside the packages
     schema_check_s: int = 2
     batch_records: int = 4096
     upload_kb_per_s: int = 0
@@ -134,8 +135,10 @@ def draw(seed, postgres=""):
     steps.sort(key=lambda step: step.at)
     first_copy, rests = dice.random() < 0.2, dice.random() < 0.35
     lost_at = round(dice.uniform(0.5, length) if first_copy else steps[-1].at + dice.choice((0.3, 1, 2, 4, 6)), 1)
+    # Switched off: after these steps a takeover may print `restore package`, which cannot follow a migration.
+    spoils = not rests and any(step.kind in ("move", "convert", "row_to_file") for step in steps)
     return Plan(steps=tuple(step for step in steps if rests or step.at < lost_at), lost_at=None if rests else lost_at,
-                first_copy=first_copy, warm=dice.random() < 0.3,
+                first_copy=first_copy, warm=dice.random() < 0.3, packages_migrate=not spoils,
                 schema_check_s=dice.choice((2, 5) if rests or first_copy else (2, 2, 5, 60)),
                 batch_records=dice.choice((4096, 4096, 8)), upload_kb_per_s=dice.choice((0, 0, 300)),
                 postgres=postgres, seed=seed)

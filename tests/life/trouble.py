@@ -8,7 +8,7 @@ import signal
 from chaos_faults import FAKETIME
 from diary import ROW_NAME
 from libpq import Connection, Refused
-from spse import NothingToDo, until
+from spse import NothingToDo, is_member, until
 from world import DATABASE, answers
 
 PAGE = 8192
@@ -140,6 +140,5 @@ class Trouble:
     async def remap(self, dice, members, folders):
         async with self._program("agent") as agent:
             shapes = [table.newest for table in self.spse.diary.tables.values() if table.newest and members]
-            self.world.write_mapping([shape.name for shape in shapes
-                                      if any(column.name == "paket_id" for column in shape.columns)], folders)
+            self.world.write_mapping([shape.name for shape in shapes if is_member(shape)], folders)
             agent.process.send_signal(signal.SIGHUP)
