@@ -8,6 +8,7 @@
 #include <unordered_set>
 #include <utility>
 
+#include "replicator/health/reports.h"
 #include "replicator/log/record.h"
 #include "replicator/schema/attachment.h"
 #include "replicator/schema/document.h"
@@ -351,6 +352,23 @@ Status ForgetLeftByRows(LogPast* log, uint64_t safe, uint64_t as_of, LateChanges
   return {};
 }
 
+// The last record before which all rows have arrived. On a thin line that is long after the moment.
+Result<uint64_t> RowsArrivedTo(LogPast* log, uint64_t as_of) {
+  std::optional<int64_t> until_us;
+  const PastQuery query{kNoPackage, kProgressPrefix, as_of, /*older=*/false, /*with_payload=*/true};
+  RETURN_IF_ERROR(log->Versions(query, [&until_us](const PastVersion& one) {
+    CarriedReports reports = DecodeCarriedReports(one.item, one.payload);
+    reports[ParseItem(one.item).key] = DecodeCaptureReport(one.payload).value_or(CaptureReport());
+    for (const auto& [source, report] : reports) {
+      if (!source.starts_with(kDatabaseSources)) continue;
+      const int64_t its_us = std::min(report.until_us, one.time_us - report.behind_ms * 1'000);
+      until_us = std::max(until_us.value_or(0), its_us);
+    }
+    return true;
+  }));
+  return until_us ? log->IndexAt(*until_us, as_of) : Result<uint64_t>(as_of);
+}
+
 // Where no row names a file, nothing tells its deletion from the first half of a conversion.
 Status FindLateDeletions(LogPast* log, uint64_t safe, uint64_t as_of,
                          const std::set<std::string>& named, PastFiles* files) {
@@ -362,6 +380,8 @@ Status FindLateDeletions(LogPast* log, uint64_t safe, uint64_t as_of,
   changes.deleted.erase(DocumentItem(kCanaryFile));
   std::erase_if(changes.deleted, [&named](const auto& one) { return named.contains(one.first); });
   RETURN_IF_ERROR(ForgetLeftByRows(log, safe, as_of, &changes));
+  if (changes.deleted.empty()) return {};
+  ASSIGN_OR_RETURN(const uint64_t rows_to, RowsArrivedTo(log, as_of));
   std::set<Digest> moved;
   for (const auto& [item, sha256] : changes.written) moved.insert(sha256);
   std::map<std::pair<std::string, uint64_t>, std::string> in_order;
@@ -370,6 +390,8 @@ Status FindLateDeletions(LogPast* log, uint64_t safe, uint64_t as_of,
     ASSIGN_OR_RETURN(const PastContents contents, files->Of(item));
     const auto last = std::ranges::find(contents, place.second - 1, &PastContent::until);
     if (last == contents.end() || moved.contains(last->document.sha256)) continue;
+    // An agent that notes ctimes records a deletion only after all files that may be its copy.
+    if (last->document.ctime_ns != 0 && place.second <= rows_to) continue;
     files->BringBack(Spoiled::Kind::kDeleted, place.first, *last);
   }
   return {};

@@ -195,6 +195,19 @@ TEST_F(ShortfallTest, ALateDeletionIsNamedUnlessTheContentHasAnotherName) {
   EXPECT_EQ(Found(), Said{FileBack("document/-a --path b", whole)});
 }
 
+TEST_F(ShortfallTest, ADeletionThatHasWaitedForItsCopiesIsRealOnceTheRowsHavePassedIt) {
+  const auto report_rows = [this] {
+    Put("agent/spse", "progress/postgres/db", EncodeCaptureReport({.until_us = time_us_}));
+  };
+  Put(kFiles, "document/a", EncodeDocument({.path = "a", .ctime_ns = 1}));
+  report_rows();
+  Safe();
+  Delete("a");
+  EXPECT_EQ(Found(), Said{FileBack("a", last_ - 1)});
+  report_rows();
+  EXPECT_EQ(Found(), Said());
+}
+
 TEST_F(ShortfallTest, AVersionWithoutItsContentHidesTheOneBefore) {
   File("a", "bid");
   Row("1", "", "a");
