@@ -27,7 +27,8 @@ class Vanished : public ::testing::Test {
   RowMigration MigrationTo(const capture::TableShape& now) const {
     return {past_.whole, now,
             [](const std::string& text, const std::string& type) -> Result<capture::Value> {
-              return text == "NaN" ? capture::Value() : text + (type == "text" ? "" : ".00");
+              return text == "NaN" ? capture::Value()
+                                   : text + (type == "numeric(9,2)" ? ".00" : "");
             }};
   }
   static capture::Row Old(const char* id, const char* price) {
