@@ -151,7 +151,10 @@ void IncidentBook::Take(std::string_view item, std::string_view payload, uint64_
   payload = payload.substr(0, kIncidentBytesMax);
   const IncidentJson json = ParseJson<IncidentJson>(payload);
   if (item.starts_with(kIncidentPrefix)) {
-    (incidents_[name] = DecodeIncident(name, json, time_us)).index = index;
+    Incident& incident = incidents_[name] = DecodeIncident(name, json, time_us);
+    incident.index = index;
+    // Readers walk back from that record, so it must be one that the log has.
+    incident.last_good_index = std::min(incident.last_good_index, index);
   } else if (item.starts_with(kIncidentEndPrefix)) {
     const bool closed = !IncidentText(json, "by").empty();
     ends_[name] = {closed ? AuthorName(source) : "", IncidentText(json, "reason"), index, time_us};
