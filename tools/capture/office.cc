@@ -218,7 +218,7 @@ std::string EncodeObjectOwners(const ObjectOwners& owners) {
 }
 
 ObjectOwners DecodeObjectOwners(std::string_view payload) {
-  const OfficeJson json = ParseJson(payload);
+  const OfficeJson json = ParseJson(payload, kOwnJson);  // it may be stored in parts
   ObjectOwners owners{.usual = SqlNameIn(json, "usual")};
   const OfficeJson& others = FieldIn(json, "others");
   if (!others.is_object()) return owners;
