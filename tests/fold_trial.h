@@ -43,6 +43,10 @@ class FoldTrial {
       record.item = Cut(&line, '\t');
       record.payload = line;
       if (line.empty()) record.kind = RecordKind::kDelete;
+      if (line.empty() || record.package == kNoPackage || IsDocument(record.item)) continue;
+      record.title = "Jalan";
+      record.value = "1500.50";
+      record.documents = {"document/a.pdf"};
     }
     return records;
   }

@@ -65,7 +65,7 @@ def add_report(tally: Tally, path: str) -> None:
         tally.failed.append(f"ctest wrote no report: {error}")
         return
     if not tests:
-        tally.failed.append("ctest found no test where some were expected")
+        tally.failed.append("ctest found no test where some were expected (hint: the subject may need --long)")
     allowed = allowed_reasons()
     for test in tests:
         name, output = test.get("name", ""), test.findtext("system-out", "")

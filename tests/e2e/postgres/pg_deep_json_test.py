@@ -7,7 +7,7 @@ from pg_case import DATABASE, CaptureTest
 
 DEEP = '{"a":' + "[" * 150_000 + "]" * 150_000 + ',"b":1,"c":2}'
 READERS = ("status", "check", "recovery", "audit", "incident list", "source list", "release list", "account list",
-           "manual list", "package list", "package show paket/1", "package history paket/1", "space", "verify")
+           "manual list", "space", "verify")
 
 
 class DeepJsonTest(CaptureTest):
@@ -41,6 +41,8 @@ class DeepJsonTest(CaptureTest):
             done = cluster.try_ctl(*words.split())
             self.assertGreaterEqual(done.code, 0, str(done))
             self.assertNotRegex(done.err, "--help|json.exception")
+        for words in ("package list", "package show paket/1", "package history paket/1"):
+            self.assertIn("paket/1", cluster.ctl("--output", "json", *words.split()).out)
         for node in cluster:
             self.assertEqual([node.get(path)[0] for path in ("/", "/metrics")], [200, 200])
 
