@@ -46,6 +46,8 @@ class Life:
                 await self._rest()
             else:
                 await asyncio.sleep(self.plan.lost_at)
+                if self.plan.rows_copied:
+                    await asyncio.to_thread(self.world.await_copied_rows)
             self.outcome.ended = [f"{one.name}: {one.log_tail(2)}" for one in self.trouble.ended_programs()]
             self.world.lose_tebo()
             self.say("the site is lost")

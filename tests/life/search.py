@@ -72,7 +72,7 @@ class Search(contextlib.ExitStack):
 
     def _keep(self, plan, folder):
         os.makedirs(self.keep, exist_ok=True)
-        kept = pathlib.Path(tempfile.mkdtemp(prefix=f"{plan.seed}-", dir=self.keep))
+        kept = pathlib.Path(tempfile.mkdtemp(prefix=f"{plan.name}-", dir=self.keep))
         (kept / "plan.json").write_text(plan.to_json(), encoding="utf-8")
         for pattern in ("*.json", "*.log", "*/*.log"):
             for path in pathlib.Path(folder).glob(pattern):
@@ -106,7 +106,7 @@ class Search(contextlib.ExitStack):
 
 
 def show(result):
-    lines = [", ".join([f"life {result.plan.seed} {'FAILED' if result.faults else 'passed'}", *result.endings])]
+    lines = [", ".join([f"life {result.plan.name} {'FAILED' if result.faults else 'passed'}", *result.endings])]
     if result.faults:
         lines += str(result.plan).splitlines()
         for kind, count in kinds_of(result).items():
@@ -122,8 +122,8 @@ def sum_up(results):
     for ending, count in sorted(collections.Counter(one for result in results for one in result.endings).items()):
         print(f"    {count} in {ending}")
     for kind in sorted({kind for result in results for kind in kinds_of(result)}):
-        seeds = sorted(result.plan.seed for result in results if kind in kinds_of(result))
-        print(f"{len(seeds)} had the fault {kind}: {' '.join(map(str, seeds[:12]))}")
+        names = sorted(result.plan.name for result in results if kind in kinds_of(result))
+        print(f"{len(names)} had the fault {kind}: {' '.join(names[:12])}")
     print(f"{len(results) - failed} passed, {failed} failed")
     return 1 if failed else 0
 
@@ -169,7 +169,7 @@ def main():
             results.append(result)
         for result in results:
             if options.shorten and result.faults:
-                cluster.say(f"Life {result.plan.seed} is being shortened.")
+                cluster.say(f"Life {result.plan.name} is being shortened.")
                 show(search.shorten(result))
     return sum_up(results)
 

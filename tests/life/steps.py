@@ -84,6 +84,7 @@ class Plan:
     steps: tuple
     lost_at: float | None = None  # None: the site is lost when all steps have ended, and the office has come to rest
     first_copy: bool = False  # the steps begin together with the agent, and not when a moment has been stated
+    rows_copied: bool = False  # the loss waits for the first copy of the rows, however slow the machine is
     warm: bool = False
     packages_migrate: bool = True  # False: migrations change only the tables outside the packages
     schema_check_s: int = 2
@@ -91,9 +92,10 @@ class Plan:
     upload_kb_per_s: int = 0
     postgres: str = ""  # the office's version; empty: the installed one
     seed: int = 0
+    name: str = ""
 
     def __str__(self):
-        settings = [f"{key}={value!r}" for key, value in vars(self).items() if key not in ("steps", "lost_at")]
+        settings = [f"{key}={value!r}" for key, value in vars(self).items() if key not in ("steps", "lost_at", "name")]
         end = "at rest" if self.lost_at is None else f"{self.lost_at:5.1f} s"
         return "\n".join([" ".join(settings), *map(str, self.steps), f"{end}  the site is lost"])
 
@@ -141,7 +143,7 @@ def draw(seed, postgres=""):
                 first_copy=first_copy, warm=dice.random() < 0.3, packages_migrate=not spoils,
                 schema_check_s=dice.choice((2, 5) if rests or first_copy else (2, 2, 5, 60)),
                 batch_records=dice.choice((4096, 4096, 8)), upload_kb_per_s=dice.choice((0, 0, 300)),
-                postgres=postgres, seed=seed)
+                rows_copied=first_copy and dice.random() < 0.5, postgres=postgres, seed=seed, name=str(seed))
 
 
 def shorter(plan):

@@ -3,7 +3,7 @@
 import contextlib
 import os
 
-from cluster import Agent, Cluster, free_port, wait_for
+from cluster import RUN_S, Agent, Cluster, free_port, wait_for
 from diary import DOCUMENTS, PATH
 from libpq import Connection, Refused
 from pg_server import PgServer
@@ -105,6 +105,10 @@ at = "jambi"
 dir = "{self.restored}"
 at = "jambi"
 """).start()
+
+    def await_copied_rows(self):
+        wait_for("the first copy of the rows", lambda: self.agent.labelled("kembar_agent_state", state="streaming"),
+                 seconds=RUN_S, poll_s=0.5)
 
     def lose_tebo(self):
         self.line.cut()
