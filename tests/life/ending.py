@@ -18,6 +18,7 @@ from world import DATABASE
 
 # The cause of a refusal, the words that show it, and the option with which the operator goes on.
 WAYS_ON = (("first copy", "first copy", "--accept-loss"),
+           ("failover", "not provably complete", "--accept-loss"),
            ("incident", "incident .* is open", "--as-of newest"),
            ("migration", "changing its tables", r"--as-of \d+|--accept-loss"))
 # No agent has reached the log. The plan says so, and only the primary site changes.
@@ -62,28 +63,39 @@ class Ending:
             if answer["dir"]:
                 self._use_files()
 
+    def _type_takeover(self, *options):
+        world = self.world
+        return self._type("takeover", "--to", "jambi", "--without", "tebo", "--dsn", world.there.dsn("postgres"),
+                          "--dir", world.restored, "--config-dir", world.warm.folder, "--no-start", *options)
+
     async def _take_over(self):
         """Returns the answer. None: Kembar refuses, and shows no way on."""
-        world, options = self.world, {}
-        while True:
-            done = self._type("takeover", "--to", "jambi", "--without", "tebo", "--dsn", world.there.dsn("postgres"),
-                              "--dir", world.restored, "--config-dir", world.warm.folder, "--no-start",
-                              *" ".join(options.values()).split())
-            if done.code == 0 and EMPTY_LOG in done.err:
-                self.outcome.refusals.append(Refusal("first copy", EMPTY_LOG))
+        options = {}
+        while (done := self._type_takeover(*" ".join(options.values()).split())).code != 0:
+            cause = self._note_refusal(done.err.rpartition("error:")[2], options)
+            if not cause:
                 return None
-            if done.code == 0:
-                return done.json()
-            error = " ".join(done.err.rpartition("error:")[2].split())
-            cause, option = next(((cause, re.search(option, error)) for cause, words, option in WAYS_ON
-                                  if re.search(words, error)), ("other", None))
-            again = self.outcome.refused(cause)
-            self.outcome.refusals.append(Refusal(cause, error))
-            if again or not option:
-                return None
-            options[option[0].split()[0]] = option[0]
             if cause == "incident":
                 await self._restore_last_good()
+            if cause == "failover":  # --accept-loss would accept all other doubts too, so the operator reads them
+                for lack in self._type_takeover("--dry-run").json()["lacks"]:
+                    self._note_refusal(f"{lack['what']} {lack['hint']}", options)
+        if EMPTY_LOG in done.err:
+            self.outcome.refusals.append(Refusal("first copy", EMPTY_LOG))
+            return None
+        return done.json()
+
+    def _note_refusal(self, text, options):
+        """Adds the printed option, and returns the cause. None: the text shows no new way on."""
+        text = " ".join(text.split())
+        cause, option = next(((cause, re.search(option, text)) for cause, words, option in WAYS_ON
+                              if re.search(words, text)), ("other", None))
+        again = self.outcome.refused(cause)
+        self.outcome.refusals.append(Refusal(cause, text))
+        if again or not option:
+            return None
+        options[option[0].split()[0]] = option[0]
+        return cause
 
     async def _restore_last_good(self):
         dsn = self.world.there.create_database("lama")

@@ -15,7 +15,7 @@ Fault = collections.namedtuple("Fault", "kind text")
 Hearing = collections.namedtuple("Hearing", "moment heard held")
 # `columns`: [(name, type)]. `rows`: [{column: text}].
 Table = collections.namedtuple("Table", "columns rows")
-# `cause`: "first copy", "migration", "incident" or "other".
+# `cause`: "first copy", "migration", "incident", "failover" or "other".
 Refusal = collections.namedtuple("Refusal", "cause text")
 
 
@@ -187,6 +187,8 @@ class Judge:
         outcome = self.outcome
         causes = {"first copy": not outcome.hearings,
                   "migration": any(kind in CHANGES and act.accepted >= self.moment for kind, act in self.diary.steps),
+                  # The mirror may have heard of a restarted primary, but have none of its records yet.
+                  "failover": any(kind in ("kill", "wrong_clock") for kind, _ in self.diary.steps),
                   "incident": alarms_called_for(self.diary) & {"rows-lost", "files-lost"}}
         nothing_to_bring = not outcome.hearings and any(self.lacking_in_log(self.diary.opened))
         for refusal in outcome.refusals:

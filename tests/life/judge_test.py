@@ -121,7 +121,7 @@ class JudgeTest(unittest.TestCase):
         self.expect()
 
     def test_a_refusal_needs_a_cause_and_a_way_on(self):
-        for cause in ("first copy", "incident", "other", "migration"):
+        for cause in ("first copy", "incident", "failover", "other", "migration"):
             self.outcome.refusals = [Refusal(cause, "")]
             self.expect("needless-refusal")
         self.diary.steps.append(("retype_column", AFTER))
