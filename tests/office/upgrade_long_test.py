@@ -146,11 +146,11 @@ class OldOffice(OfficeTest):
                          "kembarctl checkpoint --keys >keys.txt")
         self.application.stop()  # a drill of 0.2.0 fails during a migration
         self.wait_warm_copies()
-        self.application.sql("UPDATE lelang_seleksi SET auditupdate = now() WHERE lls_id = 1")
+        self.application.sql("UPDATE lelang_seleksi SET auditupdate = now()")  # one of 0.3.0 fails in an idle office
         self.wait_moment()
         self.jambi.shell("kembarctl drill run")
-        self.application.start()
         self.said = self.answers()
+        self.application.start()
         self.assertCountEqual([one["item"] for one in self.said["jambi", SETTLED[2]]["items"]], own_items)
         self.step(f"the office is Safe with {self.VERSION}")
 
@@ -187,14 +187,15 @@ class OldOffice(OfficeTest):
             row_sums(self.jambi, "psql", WARM_DATABASE), file_sums(self.jambi, WARM_DIRECTORY)) == (rows, files))
 
     def answers(self):
-        self.wait_moment()
-        self.wait_safe()
         said = {}
-        for site, server in self.servers.items():
-            for command, keys in MOVING.items():
-                said[site, command] = only_values_of(keys, self.ask(server, command))
-            for command in SETTLED:
-                said[site, command] = self.ask(server, command.format(then=self.then, site=site))
+        with self.application.paused():  # each of its migrations holds the moment back
+            self.wait_moment()
+            self.wait_safe()
+            for site, server in self.servers.items():
+                for command, keys in MOVING.items():
+                    said[site, command] = only_values_of(keys, self.ask(server, command))
+                for command in SETTLED:
+                    said[site, command] = self.ask(server, command.format(then=self.then, site=site))
         return said
 
     def assert_safe_with_the_same_answers(self, server):
