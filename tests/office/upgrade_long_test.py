@@ -134,8 +134,9 @@ class OldOffice(OfficeTest):
         self.append("bayar/1", *own_items)
         self.append("bayar/2", own_items[0])
         self.append("paket/7", own_items[0])
-        self.tebo.write("manual.csv", CONTRACTS.format(value=15_000_000))
-        self.tebo.shell("echo surat >spk.pdf; kembarctl import manual manual.csv; kembarctl account add siti --all")
+        # Without a scan, so that a restore gives just the files of the application.
+        self.tebo.write("manual.csv", CONTRACTS.format(value=15_000_000).replace("spk.pdf", ""))
+        self.tebo.shell("kembarctl import manual manual.csv; kembarctl account add siti --all")
         self.wait_safe()
         self.then = self.status(self.tebo)["commit_index"]
         self.jambi.write("/etc/kembar/archive.toml", '[archive]\ndirectory = "/srv/arsip"\nkey_file = "archive.key"\n')
