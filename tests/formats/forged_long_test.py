@@ -9,6 +9,7 @@ import sys
 from authors_case import SOURCES, lines_of
 from cluster import SOURCE, main, run, wait_for
 from documents_case import DocumentsCase, read
+from interfaces import assert_keys_kept
 from pg_case import DATABASE, PgTest
 from releases import programs_of, using
 
@@ -62,6 +63,7 @@ class ForgedItemsTest(OldPrimary, DocumentsCase):
             self.assertEqual(read(os.path.join(target, "paket/1/a.pdf")), b"the bid", site)
             self.assertEqual([one["index"] for one in restored["ignored"]], forged, site)
             self.assertEqual(self.compare_documents(cluster, "--dir", self.uploads, "--at", site).code, 0, site)
+            assert_keys_kept("ignored", "restore documents", {"ignored": restored["ignored"]})
 
         cluster.ctl("export", "--to", self.path("export"))
         done = run(sys.executable, os.path.join(SOURCE, "tools/reader/kembar_read.py"), self.path("export"),

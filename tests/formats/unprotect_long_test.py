@@ -7,6 +7,7 @@ import os
 import shutil
 
 from cluster import main, program, run
+from interfaces import assert_keys_kept
 from pg_case import DATABASE, SLOT, CaptureTest
 from pg_server import bin_dir
 from releases import programs_of, using
@@ -37,6 +38,7 @@ class Unprotect(CaptureTest):
         self.assertEqual(done.code, 0, str(done))
         self.assertEqual([left["what"] for left in json.loads(done.out)["left"]],
                          ["public.penuh REPLICA IDENTITY FULL", "ROLE kembar, wal_level, pg_hba.conf"])
+        assert_keys_kept("what unprotect leaves", "unprotect", done.json())
         self.assertEqual((schema(), server.slot(SLOT)), (before, None))
 
 
