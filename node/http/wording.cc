@@ -51,14 +51,17 @@ bool TellsNothingOfPackages(const Alarm& alarm) {
 
 bool IsIncidentAlarm(const Alarm& alarm) {
   using enum Condition;
-  constexpr Condition kIncidents[] = {kFilesLost, kRowsLost, kDirectoryHidden, kDatabaseSetBack,
-                                      kDatabaseMadeAnew};
+  constexpr Condition kIncidents[] = {kFilesLost,    kRowsLost,        kDirectoryHidden,
+                                      kRowsVanished, kDatabaseSetBack, kDatabaseMadeAnew};
   return std::ranges::count(kIncidents, alarm.condition) > 0;
 }
 
 // The alarm of an incident has its id, what was lost, the packages, their value, and a time.
 std::string IncidentSentence(const Alarm& alarm, bool see_all, const Wording& wording) {
-  std::string text = wording.Say(Words("SPSE has lost much data at once."));
+  const bool vanished = alarm.condition == Condition::kRowsVanished;  // it has no such time
+  std::string text = wording.Say(
+      vanished ? Words("SPSE's database is damaged. Kembar keeps the rows that it has lost.")
+               : Words("SPSE has lost much data at once."));
   std::string value = alarm.values.at(3);
   std::erase_if(value, [](char c) { return c != '.' && (c < '0' || c > '9'); });
   if (uint64_t packages = 0; see_all && ReadNumber(alarm.values.at(2), &packages) && packages > 0) {
@@ -66,7 +69,7 @@ std::string IncidentSentence(const Alarm& alarm, bool see_all, const Wording& wo
                              wording.Packages(packages), {packages, value});
   }
   const Result<int64_t> good_us = ParseTime(alarm.values.at(4));
-  if (!good_us.ok()) return text;
+  if (vanished || !good_us.ok()) return text;
   return text + wording.Say(Words(" The last good moment is {}."), {wording.Moment(*good_us)});
 }
 
