@@ -146,6 +146,7 @@ in_turn() {  # directory, command...
 # nothing from them. What fails here is done again, and told, when its turn comes.
 ahead=""
 work_ahead() {
+  [ -z "$ahead" ] || return 0
   local idle=(nice -n 19)
   if chrt --idle 0 true 2>/dev/null; then idle=(chrt --idle 0); fi
   set -m  # a process group of its own, so that all of it can be stopped
@@ -186,7 +187,7 @@ build() {  # preset, directory, target...
 run_ctest() {  # directory, ctest arguments...
   local report=$reports/${#results[@]}.xml
   # The report must hold all output of a test that passed, because skipped cases are named there.
-  ctest --test-dir "$1" -j "$jobs" --output-on-failure --output-junit "$report" \
+  ctest --test-dir "$1" -j "$jobs" --output-on-failure --no-label-summary --output-junit "$report" \
     --test-output-size-passed 10000000 --test-output-size-failed 10000000 "${@:2}" || true
   results+=(--report "$report")
 }
@@ -216,6 +217,7 @@ run_units_in() { run_ctest "$1" -L '^unit$' -j $((jobs * 3)) "${@:2}"; }
 run_units() {
   title "unit"
   build "$first_preset" "$root/build-$first_preset" "${unit_targets[@]}" || return 0
+  work_ahead
   run_units_in "$root/build-$first_preset" "${of_subjects[@]}"
 }
 
