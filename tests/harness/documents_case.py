@@ -114,6 +114,11 @@ class DocumentsCase(ClusterTest):
         except AssertionError as error:
             raise AssertionError(f"{error}: {json.dumps(seen)[:1500]}") from error
 
+    def wait_first_copy(self, cluster):
+        """The agent's report of its end comes a moment after the last file. No package is complete before it."""
+        self.identical(cluster)
+        wait_for("the end of the first copy", lambda: all(one["state"] != "unproven" for one in cluster.packages()))
+
     def restore_documents(self, cluster, *options, name="restored"):
         target = self.path(name)
         done = cluster.try_ctl("--output", "json", "restore", "documents", "--to", target, *options,

@@ -33,7 +33,7 @@ class RotCase(DocumentsCase):
         for number in range(4):
             self.documents[number] = self.content(9_000)
             self.write(f"paket/{number}/dokumen.pdf", self.documents[number])
-        self.identical(self.cluster)
+        self.wait_first_copy(self.cluster)
         self.assertEqual(agent.terminate(), 0)
         for _ in range(records):
             self.append()

@@ -27,7 +27,7 @@ class DocumentsVerifyTest(DocumentsCase):
             contents = [self.content(size) for size in DOCUMENTS.values()]
             for name, content in zip(DOCUMENTS, contents):
                 self.write(f"paket/{harm}/{name}", content)
-            self.identical(self.cluster)
+            self.wait_first_copy(self.cluster)
             for node in self.cluster:
                 self.assertEqual(node.terminate(), 0)
                 pack, = (path for path in packs(node) if path.endswith(".open.pack"))
@@ -110,7 +110,7 @@ class DocumentsVerifyTest(DocumentsCase):
         for i in range(20):
             self.write(f"paket/{i}/dokumen.pdf", self.content(50_000))
         self.write("paket/0/kosong", b"")
-        self.identical(self.cluster)
+        self.wait_first_copy(self.cluster)
         for node in self.cluster:
             self.assertEqual(node.terminate(), 0)
             shutil.rmtree(os.path.join(node.data, "blobs"))
@@ -126,7 +126,7 @@ class DocumentsVerifyTest(DocumentsCase):
         """If both sites lack a document, it cannot be fetched until one site has it again."""
         self.write("paket/1/dokumen.pdf", self.content(10_000))
         self.write("paket/2/dokumen.pdf", self.content(10))
-        self.identical(self.cluster)
+        self.wait_first_copy(self.cluster)
         tebo, jambi = self.cluster
         for node in self.cluster:
             self.assertEqual(node.terminate(), 0)
