@@ -37,6 +37,7 @@ class FirstToLastTest(OfficeTest):
         self.application.stop()
         self.step("the office is protected")
 
+        DebianPostgres().install(jambi)
         jambi.shell(f"useradd --create-home {USER}")  # as the installation of SPSE does
         self.assertEqual(jambi.shell("psql -XAt -c 'SHOW wal_level'", "postgres"), "replica\n")
         self.agree(jambi, "kembarctl takeover --to jambi", "jambi")
