@@ -33,6 +33,7 @@ constexpr std::pair<size_t, std::string_view> kRunbookNumbers[] = {
     {14, "Much was lost at once"},
     {15, "Both sites are lost"},
     {15, "The archive raises an alarm"},
+    {16, "A table is damaged"},
 };
 
 // A section of the runbook, from the text of its heading on; empty: there is none. Place 0 has the

@@ -138,7 +138,7 @@ constexpr ConditionInfo kLogRows[] = {
             "It concerns {} {package|packages} worth {}. The last good moment is {}, record {}"),
         Words("mount the right disk; bring back what it hides with: kembarctl restore documents "
               "--as-of newest")),
-    Row(kRowsVanished, "rows-vanished", kCritical, 14,
+    Row(kRowsVanished, "rows-vanished", kCritical, 16,
         Words("incident {}: the database is damaged, and has lost {} {row|rows} that nobody "
               "deleted. It concerns {} {package|packages} worth {} ({}). The log keeps what is "
               "missing in table {} of the database {}"),
