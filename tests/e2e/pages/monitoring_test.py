@@ -68,7 +68,9 @@ class MonitoringTest(DocumentsCase):
         cluster = self.start_cluster("tebo", "jambi")
         agent = self.start_agent(cluster, "canary_every_s = 1")
         self.write("paket/1/a.pdf", self.content(100))
+        self.write("lain/b.pdf", self.content(100))
         self.identical(cluster)
+        wait_for("the note about a file without a package", lambda: cluster["tebo"].metric("kembar_note"))
         wait_for("the canary", lambda: cluster.ctl_json("source", "list"))
         wait_for("the packages to be counted", lambda: cluster["tebo"].metric("kembar_log_packages"))
         of_mirror = cluster["jambi"].get("/metrics")[1]
