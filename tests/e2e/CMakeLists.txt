@@ -17,7 +17,7 @@ set(short_documents_test KEMBAR_DOCUMENTS_KILLS=4)
 set(short_kill_primary_test KEMBAR_ROUNDS=5)
 set(short_migrate_test KEMBAR_KILL_EVERY=4)
 set(short_pg_audit_test Audit.test_a_repair_and_an_unlogged_table_are_told)
-set(short_pg_chaos_test KEMBAR_ROUNDS=6)  # each kind of fault once
+set(short_pg_chaos_test KEMBAR_ROUNDS=6 KEMBAR_PACKAGES=50)  # each kind of fault once
 set(short_pg_harm_test Harm.test_dump_and_reload Harm.test_guard_while_the_agent_is_dead)
 set(short_pg_incident_test Incidents.test_ransomware)
 set(short_pg_lost_test Lost.test_dropped_slot Lost.test_server_set_back)
