@@ -117,7 +117,7 @@ class DocumentsCase(ClusterTest):
     def wait_first_copy(self, cluster):
         """The agent's report of its end comes a moment after the last file. No package is complete before it."""
         self.identical(cluster)
-        wait_for("the end of the first copy", lambda: all(one["state"] != "unproven" for one in cluster.packages()))
+        wait_for("the end of the first copy", lambda: all(one["state"] == "complete" for one in cluster.packages()))
 
     def restore_documents(self, cluster, *options, name="restored"):
         target = self.path(name)
