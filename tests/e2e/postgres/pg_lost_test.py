@@ -104,6 +104,10 @@ class Lost(CaptureTest):
         agent.start()
         incident = wait_for("an incident", lambda: cluster.ctl_json("incident", "list"), 60)[0]
         self.assertEqual((incident["kind"], incident["open"]), ("database-set-back", True))
+        agent.terminate()
+        agent.start()
+        wait_for("a restarted agent to wait too", lambda: "because the database was set back" in
+                 agent.log_tail(200).rpartition("starting version")[2])
         self.restore(cluster, "jambi", server, "terbaru", "--as-of", "newest")
         self.assertEqual(pg_checksum.difference(newest, server.checksum("terbaru")), [], "the old copy was recorded")
         cluster.ctl("--yes", "incident", "close", incident["id"], "--reason", "salinan lama dipakai")
