@@ -175,7 +175,14 @@ Result<LogView> ViewOfLog(Context* context, Limits limits = {}) {
 }
 
 Result<Answer> ShowStatus(Context* context) {
-  ASSIGN_OR_RETURN(const LogView view, ViewOfLog(context));
+  ASSIGN_OR_RETURN(LogView view, ViewOfLog(context));
+  // The sites answer at different instants, and a catch-up may have ended between them.
+  const auto lags = [](const NodeRow& row) { return row.packages && row.packages->at_risk() > 0; };
+  if (view.verdict.safe && std::ranges::any_of(view.nodes, lags) &&
+      std::ranges::all_of(view.nodes, &NodeRow::reachable)) {
+    RETURN_IF_ERROR(context->handle.cluster()->Refresh());
+    ASSIGN_OR_RETURN(view, ViewOfLog(context));
+  }
   return Answer{StatusJson(view), Fixed(StatusText(view))};
 }
 

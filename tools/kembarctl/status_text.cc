@@ -237,9 +237,13 @@ Cells PackageCountCells(const std::string& title, const v1::PackageTotals& count
 void AddPackageCounts(const LogView& view, std::vector<Cells>* table) {
   const NodeRow* const counter = CountingSite(view);
   if (counter == nullptr || !counter->packages) return;
-  const auto add = [table](const std::string& title, const v1::PackageTotals& count) {
+  const auto add = [&](const std::string& title, const v1::PackageTotals& count) {
     table->push_back(PackageCountCells(title, count));
-    if (count.outdated()) table->push_back({"", "", Say("this count is out of date"), ""});
+    if (count.outdated()) {
+      table->push_back({"", "", Say("this count is out of date"), ""});
+    } else if (view.verdict.safe && count.at_risk() > 0) {  // that site may not know it yet
+      table->push_back({"", "", Say("this count is out of date, or has newer data"), ""});
+    }
   };
   add(Say("Packages"), *counter->packages);
   for (const NodeRow& row : view.nodes) {

@@ -86,6 +86,7 @@ TEST_F(StatusTextTest, TakesTheWordOfAMirrorThatHasJustCaughtUp) {
   EXPECT_THAT(Text(nodes), HasSubstr("\nPackages  1,412 complete\n"));
   LogOf(&nodes[0])->mutable_packages()->set_outdated(true);
   EXPECT_THAT(Text(nodes), HasSubstr("1,412 perhaps at one site only"));
+  EXPECT_THAT(Text(nodes), HasSubstr("this count is out of date, or has newer data"));
 }
 
 TEST_F(StatusTextTest, ThePrimarySiteIsAway) {
