@@ -36,7 +36,7 @@ struct Methods {
 const Methods kMethods[] = {
     {Right::kStatus, "/grpc.health.v1.Health/", {"Check", "Watch"}},
     {Right::kStatus, "/grpc.reflection.v1alpha.ServerReflection/", {"ServerReflectionInfo"}},
-    {Right::kStatus, "/kembar.v1.Admin/", {"Status"}},
+    {Right::kStatus, "/kembar.v1.Admin/", {"Status", "DialBack"}},
     {Right::kAppend, "/kembar.v1.Admin/", {"RaiseAlarms"}},
     {Right::kRead, "/kembar.v1.Admin/", {"ListQuarantine", "ReadQuarantine"}},
     {Right::kRead, "/kembar.v1.Log/", {"SourcePosition", "Read", "Watch"}},

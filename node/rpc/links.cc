@@ -91,7 +91,8 @@ PeerViews Links::Peers() const {
                      .linked = peer.link != nullptr,
                      .address = peer.link ? peer.link->hello().address() : "",
                      .clocks_apart_ms = peer.link ? peer.link->ClocksApartMs() : 0,
-                     .release = peer.release};
+                     .release = peer.release,
+                     .dialled_at = peer.listed ? peer.config.address : ""};
     }
   });
   return views;

@@ -71,6 +71,7 @@ struct PeerView {
   std::string address;                  // where clients reach it; empty without a link
   int64_t clocks_apart_ms = 0;          // the two clocks differ by at least this much
   std::optional<Release> release = {};  // at its last link; unset: none since this node started
+  std::string dialled_at = {};          // its address in the configuration; empty: it has none
 };
 using PeerViews = std::map<std::string, PeerView>;
 
