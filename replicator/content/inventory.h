@@ -71,6 +71,8 @@ struct PackageInfo {
   // It is gone, or all its rows are deleted, or its own row is. An application may leave files and
   // other rows behind.
   bool deleted = false;
+  bool regrouped = false;   // it is deleted only in the log: the mapping has put its rows elsewhere
+  bool whole_here = false;  // it would be complete if enough other sites held it too
   NeededDocuments needed;
   Assignment assignment = Assignment::kNotNeeded;
   uint64_t unchecked_documents = 0;  // needed documents with Flaw::kUnchecked

@@ -99,6 +99,7 @@ enum class Condition : uint8_t {
   kRowsLost,
   kDirectoryHidden,
   kRowsVanished,
+  kRowsExpired,
   kDatabaseSetBack,
   kDatabaseMadeAnew,
   kPaused,

@@ -166,6 +166,8 @@ constexpr Meaning kRows[] = {
     {kDatabaseSetBack},
     {kDatabaseMadeAnew, Words("SPSE has lost much at once, by a mistake, a broken disk or an "
                               "attack. The log still has everything as it was before.")},
+    {kRowsExpired, Words("A table outside the packages has lost its oldest rows, as when SPSE "
+                         "removes old logins. Restores and warm copies go on.")},
     {kPaused, Words("The sites are changing their roles as planned. Nothing can be lost by that.")},
     {kDrillFailed, Words("A trial restore did not bring back everything. A real one would probably "
                          "fail in the same way.")},

@@ -60,6 +60,10 @@ struct Incident {
   // `held` rows, or of kIncidentRowsMax of them. There are none once the log has let them go.
   std::string dsn = {};
   std::set<uint64_t> rows = {};
+  // It is the application's own clean-up, and harms nothing. Such a loss has items of its own, so
+  // that earlier releases do not take it for an incident.
+  bool expiry = false;
+  bool routine = false;  // an expiry that a person has accepted for good; nobody is told of it
   // These two are not in the payload.
   uint64_t index = 0;  // of its newest record; 0: the log does not have it yet
   std::optional<IncidentEnd> end = {};
@@ -70,6 +74,7 @@ inline constexpr size_t kIncidentRowsMax = 400;
 // False: the newest state of the log has all that the source has lost, and recording goes on. Then
 // no warm copy must stand still, and no restore needs a choice.
 inline bool SpoilsNewest(const Incident& incident) {
+  if (incident.expiry) return false;
   return incident.kind != IncidentKind::kRowsVanished || incident.held < incident.lost;
 }
 
@@ -81,6 +86,11 @@ std::string EncodeIncidentEnd(const IncidentEnd& end);
 // Announces that `source` (empty: every source) loses data on purpose, from the record's time on.
 std::string ExpectationItem(const std::string& source);
 std::string EncodeExpectation(int64_t for_s, const std::string& by, const std::string& reason);
+
+// A person accepts the clean-ups of a table ("public.sessions") or of a folder ("thumbs/") for
+// good, or takes that back.
+std::string RoutineItem(const std::string& place);
+std::string EncodeRoutine(bool accepted, const std::string& reason);
 
 // The capture says that a person wants the losses that follow. For a database these are all losses
 // up to the end of its next transaction.
@@ -112,6 +122,11 @@ class IncidentBook {
   // These two return the oldest first. An empty `source` means every source.
   std::vector<Incident> All(const std::string& source = {}) const;
   std::vector<Incident> Open(const std::string& source = {}) const;
+  // All and Open leave these out. An expiry that has grown into an incident is none any more.
+  std::vector<Incident> Expiries(const std::string& source = {}) const;
+  std::vector<Incident> AllAndExpiries(const std::string& source = {}) const;
+  // The tables and folders whose clean-ups are accepted for good.
+  const std::set<std::string>& routines() const { return routines_; }
   // Whether a person has announced that `source` loses data at this time.
   bool Expects(const std::string& source, int64_t time_us) const;
   Acceptance AcceptanceOf(const std::string& source) const;
@@ -129,6 +144,8 @@ class IncidentBook {
   std::map<std::string, Span> expected_;  // by source, as are the next two
   std::map<std::string, Acceptance> accepted_;
   std::map<std::string, WatchNote> watched_;
+  std::map<std::string, Incident> expiries_;  // by "ID/SOURCE"
+  std::set<std::string> routines_;
 };
 
 // Returns the incident with the earliest last good moment; null if `incidents` is empty.

@@ -67,6 +67,8 @@ inline constexpr char kIncidentEndPrefix[] = "incident-ended/";        // ID/SOU
 inline constexpr char kIncidentWatchPrefix[] = "incident-watch/";      // SOURCE follows
 inline constexpr char kIncidentAcceptPrefix[] = "incident-accepted/";  // SOURCE follows
 inline constexpr char kIncidentExpectPrefix[] = "incident-expected/";  // SOURCE or "all" follows
+inline constexpr char kExpiryPrefix[] = "incident-expiry/";            // ID/SOURCE follows
+inline constexpr char kRoutinePrefix[] = "incident-routine/";          // a table or folder follows
 // The result of a restore drill (replicator/health/drill.h). A node's name follows the prefix.
 inline constexpr char kDrillPrefix[] = "drill/";
 // Whether a site could take over (replicator/health/drill.h). A node's name follows the prefix.
