@@ -64,8 +64,10 @@ Json TableIdentityJson(const TableIdentity& table) {
     if (column.required) entry["required"] = true;
     if (column.fill) entry["fill"] = *column.fill;
     if (!column.labels.empty()) entry["labels"] = column.labels;
+    if (column.outdated) entry["outdated"] = true;
   }
   if (table.missed) json["missed"] = true;
+  if (table.unseen) json["unseen"] = true;
   return json;
 }
 
@@ -75,14 +77,16 @@ TableIdentity TableIdentityOf(const Json& json) {
                       .file = SmallNumber(json.at("file")),
                       .width = SmallNumber(json.at("width")),
                       .published = json.at("published"),
-                      .missed = json.value("missed", false)};
+                      .missed = json.value("missed", false),
+                      .unseen = json.value("unseen", false)};
   for (const Json& entry : json.at("columns").get_ref<const Json::array_t&>()) {
     ColumnIdentity& column = table.columns.emplace_back();
     column = {.number = SmallNumber(entry.at("number")),
               .type = SmallNumber(entry.at("type")),
               .altered_by = SmallNumber(entry.at("altered_by")),
               .required = entry.value("required", false),
-              .labels = entry.value("labels", "")};
+              .labels = entry.value("labels", ""),
+              .outdated = entry.value("outdated", false)};
     if (entry.contains("modifier"))
       column.modifier = static_cast<int32_t>(SmallNumber(entry["modifier"]));
     if (entry.contains("fill")) column.fill = entry["fill"].get<std::string>();
@@ -161,10 +165,14 @@ Result<TableShape> DecodeTable(std::string_view payload) {
 std::string EncodeSqlTables(const SqlTables& tables) {
   Json changed = Json::array();
   for (const TableShape& table : tables.changed) changed.push_back(ShapeJson(table));
+  Json sequences = Json::array();
+  for (const auto& [oid, name] : tables.sequences)
+    sequences.emplace_back(NameJson(name))["oid"] = oid;
   return Dump({{"sql", tables.sql},
                {"database", tables.database},
                {"tables", tables.tables},
-               {"changed", changed}});
+               {"changed", changed},
+               {"sequences", sequences}});
 }
 
 Result<SqlTables> DecodeSqlTables(std::string_view payload) {
@@ -175,6 +183,8 @@ Result<SqlTables> DecodeSqlTables(std::string_view payload) {
     for (const Json& table : json.at("changed").get_ref<const Json::array_t&>()) {
       ASSIGN_OR_RETURN(tables.changed.emplace_back(), ShapeOfJson(table));
     }
+    for (const Json& sequence : json.value("sequences", Json::array()))
+      tables.sequences[SmallNumber(sequence.at("oid"))] = NameOf(sequence);
     return tables;
   });
 }

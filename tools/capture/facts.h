@@ -8,6 +8,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -40,6 +41,7 @@ struct ColumnIdentity {
   // The value in rows that are older than the column. A rewrite of the table forgets it.
   std::optional<std::string> fill = {};
   std::string labels = {};  // a fingerprint of the names that its values may show, as in an enum
+  bool outdated = false;    // the source may have converted its values, in the same type
   bool operator==(const ColumnIdentity&) const = default;
 };
 
@@ -54,6 +56,8 @@ struct TableIdentity {
   std::string published = {};  // it changes when the server may have stopped sending changes
   bool missed = false;         // the agent could not record a change of a row
   std::vector<ColumnIdentity> columns = {};  // one for each column of the shape
+  // The next rows may have other numbers: the catalog did not show their transaction yet.
+  bool unseen = false;
   bool operator==(const TableIdentity&) const = default;
 };
 
@@ -95,6 +99,7 @@ struct SqlTables {
   std::string database;
   std::vector<uint32_t> tables;     // the OIDs of all of them
   std::vector<TableShape> changed;  // those that are not as the log has last had them completely
+  std::map<uint32_t, TableName> sequences = {};  // those that it creates, by OID
 };
 std::string EncodeSqlTables(const SqlTables& tables);
 Result<SqlTables> DecodeSqlTables(std::string_view payload);

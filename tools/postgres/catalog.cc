@@ -219,7 +219,7 @@ Result<Sequences> ListSequences(Connection* connection,
       " AND has_sequence_privilege(c.oid, 'SELECT'), coalesce((SELECT t.relname FROM pg_depend d"
       " JOIN pg_class t ON t.oid = d.refobjid WHERE d.classid = 'pg_class'::regclass"
       " AND d.objid = c.oid AND d.refclassid = d.classid AND d.deptype IN ('a', 'i') LIMIT 1),"
-      " c.relname)";
+      " c.relname), c.oid, (SELECT seqincrement < 0 FROM pg_sequence WHERE seqrelid = c.oid)";
   ASSIGN_OR_RETURN(const Rows rows,
                    connection->Query(select + FromOurRelations() + " AND c.relkind = 'S'"));
   Sequences sequences;
@@ -228,6 +228,8 @@ Result<Sequences> ListSequences(Connection* connection,
   for (const auto& row : rows) {
     const TableName name{Text(row[0]), Text(row[1])};
     if (!wanted(name)) continue;
+    sequences.oids[name] = Number<uint32_t>(row[4]);
+    if (row[5] == "t") sequences.descending.insert(name);
     if (row[2] != "t") {
       sequences.refused[name] = {name.schema, Text(row[3])};
       continue;

@@ -40,6 +40,8 @@ struct Sequences {
   std::map<TableName, capture::SequenceState> readable;  // with their current values
   // Sequences that this role may not read. Each maps to the table that owns it, or to itself.
   std::map<TableName, TableName> refused;
+  std::map<TableName, uint32_t> oids;  // of both kinds
+  std::set<TableName> descending;
 };
 // Reads only the sequences for which `wanted` returns true.
 Result<Sequences> ListSequences(Connection* connection,
@@ -62,9 +64,10 @@ struct SchemaTexts {
   // The SQL that comes before the rows. It begins with the roles that it needs and with
   // kCapturedSettings, in which the database is called "current".
   std::string pre_data;
-  std::string post_data;               // the SQL that comes after the rows
-  std::vector<TableInfo> tables = {};  // as they were in the snapshot of the SQL
-  capture::Lsn lsn = 0;                // the end of the server's WAL after the dump
+  std::string post_data;                         // the SQL that comes after the rows
+  std::vector<TableInfo> tables = {};            // as they were in the snapshot of the SQL
+  capture::Lsn lsn = 0;                          // the end of the server's WAL after the dump
+  std::map<uint32_t, TableName> sequences = {};  // their names in the SQL, by OID
 };
 // Returns a pg_dump that knows a server of this version, such as 100023: the one in PATH if it is
 // new enough, and otherwise the newest that is installed.

@@ -194,6 +194,10 @@ Result<SchemaTexts> DumpSchema(const std::string& dsn, std::string snapshot) {
   }
   ASSIGN_OR_RETURN(std::vector<TableInfo> tables, ListTables(connection.get()));
   ASSIGN_OR_RETURN(const Rows names, connection->Query(kNamesInDump));
+  ASSIGN_OR_RETURN(
+      const Rows sequences,
+      connection->Query("SELECT c.oid, nspname, relname FROM pg_class c JOIN pg_namespace n"
+                        " ON n.oid = relnamespace WHERE relkind = 'S' AND relpersistence <> 't'"));
   ASSIGN_OR_RETURN(const std::string pg_dump, FindPgDump(connection->server_version()));
   Program dump{.words = {pg_dump, "--schema-only", "--no-publications", "--no-subscriptions",
                          "--no-tablespaces", "--encoding=UTF8", "--no-password",
@@ -222,7 +226,10 @@ Result<SchemaTexts> DumpSchema(const std::string& dsn, std::string snapshot) {
   RETURN_IF_ERROR(post_data.status());
   ASSIGN_OR_RETURN(const Value end, connection->QueryValue("SELECT pg_current_wal_flush_lsn()"));
   ASSIGN_OR_RETURN(const capture::Lsn lsn, capture::ParseLsn(Text(end)));
-  return SchemaTexts{roles + *pre_data, *post_data, std::move(tables), lsn};
+  SchemaTexts texts{roles + *pre_data, *post_data, std::move(tables), lsn};
+  for (const auto& row : sequences)
+    texts.sequences[Number<uint32_t>(row[0])] = {Text(row[1]), Text(row[2])};
+  return texts;
 }
 
 }  // namespace kembar::postgres
