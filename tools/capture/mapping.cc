@@ -516,16 +516,13 @@ Placement PackageIndex::Place(const TableShape& table, const std::string& item,
 }
 
 std::string PackageIndex::Of(const std::string& item) const {
-  const auto at = packages_.find(item);
-  return at == packages_.end() ? kNoPackage : at->second;
+  return names_[packages_.Of(Sha256({item}))];
 }
 
 void PackageIndex::Set(const std::string& item, const std::string& package) {
-  if (package == kNoPackage) {
-    packages_.erase(item);
-  } else {
-    packages_.insert_or_assign(item, package);
-  }
+  const auto [known, is_new] = numbers_.try_emplace(package, static_cast<uint32_t>(names_.size()));
+  if (is_new) names_.push_back(package);
+  packages_.Set(Sha256({item}), known->second);
 }
 
 }  // namespace kembar::capture

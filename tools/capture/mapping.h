@@ -3,7 +3,7 @@
 //
 // Mapping is the configuration; it is constant. PackageIndex remembers the package of every row
 // that has one: a delete brings only the key, a child has only its parent's key, and a row that
-// changes its package must be deleted in the old one. It needs about 100 bytes for each such row.
+// changes its package must be deleted in the old one. It needs about 21 bytes for each such row.
 //
 // Thread-safety: a const Mapping may be read from many threads; a PackageIndex belongs to one.
 #pragma once
@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "node/service/config_file.h"
+#include "replicator/base/compact_table.h"
 #include "replicator/log/record.h"
 #include "tools/capture/attachment_rules.h"
 #include "tools/capture/facts.h"
@@ -193,10 +194,12 @@ class PackageIndex {
   std::string OfParent(const MemberTable& member, std::string_view value) const;
   std::string UnitOf(ValueView value) const;
 
-  const Mapping* const mapping_;
-  std::map<TableName, std::set<TableName>> partitions_;    // root table -> its partitions
-  std::unordered_map<std::string, std::string> packages_;  // item -> package
-  std::unordered_map<std::string, std::string> units_;     // item -> the work unit's name
+  const Mapping* mapping_;
+  std::map<TableName, std::set<TableName>> partitions_;  // root table -> its partitions
+  DigestNumbers packages_;  // item -> the place of its package in names_
+  std::vector<std::string> names_ = {kNoPackage};
+  std::unordered_map<std::string, uint32_t> numbers_ = {{kNoPackage, 0}};
+  std::unordered_map<std::string, std::string> units_;  // item -> the work unit's name
 };
 
 }  // namespace kembar::capture

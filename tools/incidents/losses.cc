@@ -301,10 +301,10 @@ void LossLedger::KeepMoved() {
   for (const Step& step : steps_) {
     for (const Gone& gone : step.gone) copies.try_emplace(gone.was.content);
   }
-  for (const LivingItems::Entry& entry : living_.slots()) {
-    const auto found = entry.name == 0 ? copies.end() : copies.find(entry.content);
-    if (found != copies.end()) ++found->second.living;
-  }
+  living_.ForEach([&copies](const LivingItems::Entry& entry) {
+    if (const auto found = copies.find(entry.content); found != copies.end())
+      ++found->second.living;
+  });
   for (const Gone& gone : held_.gone) --copies[gone.was.content].living;
   for (Step& step : steps_) {
     for (const Gain& gain : step.gains) {
