@@ -157,6 +157,7 @@ enum class Condition : uint8_t {
   kCommitsWait,
   kUpdatesFail,
   kHistoryGap,
+  kDeletionsUnseen,
   kAuditDifferences,
   kAuditLate,
   // kembar-agent raises these about a warm standby (a database or a directory).

@@ -247,6 +247,7 @@ constexpr Meaning kRows[] = {
                          "cannot report such a change without a key.")},
     {kHistoryGap, Words("The log has today's state of the database again. It lacks the steps in "
                         "between, so a moment in that time cannot be restored.")},
+    {kDeletionsUnseen},
     {kAuditDifferences},
     {kAuditLate,
      Words("Once a day, the agent compares all that SPSE has with the log, and corrects the log. "

@@ -102,6 +102,7 @@ Json ShapeJson(const TableShape& table) {
   json["key"] = table.key;
   if (!table.storage.empty()) json["storage"] = table.storage;
   if (table.gap) json["gap"] = true;
+  if (table.doubt) json["doubt"] = true;
   for (const TableName& above : table.inherits) json["inherits"].push_back(NameJson(above));
   if (table.identity.table != 0) json["identity"] = TableIdentityJson(table.identity);
   return json;
@@ -119,6 +120,7 @@ Result<TableShape> ShapeOfJson(const Json& json) {
   }
   if (json.contains("storage")) table.storage = json["storage"];
   table.gap = json.contains("gap") && json["gap"] == true;
+  table.doubt = json.contains("doubt") && json["doubt"] == true;
   if (json.contains("identity")) {
     table.identity = TableIdentityOf(json["identity"]);
     if (table.identity.table == 0 || table.identity.columns.size() != table.columns.size())
@@ -187,7 +189,9 @@ std::string EncodeMarker(const Marker& marker) {
   return R"({"lsn":")" + FormatLsn(marker.lsn) + R"(","xid":)" + std::to_string(marker.xid) +
          R"(,"committed":)" + (known ? '"' + committed + '"' : "null") + R"(,"changes":)" +
          std::to_string(marker.changes) + R"(,"part":)" + std::to_string(marker.part) +
-         R"(,"last":)" + (marker.last ? "true}" : "false}");
+         (marker.stream == Continuity::kUnbroken ? R"(,"stream":"unbroken")" : "") +
+         (marker.stream == Continuity::kDoubted ? R"(,"stream":"doubted")" : "") + R"(,"last":)" +
+         (marker.last ? "true}" : "false}");
 }
 
 Result<Marker> DecodeMarker(std::string_view payload) {
@@ -208,6 +212,9 @@ Result<Marker> DecodeMarker(std::string_view payload) {
     marker.changes = NumberOf(json, "changes");
     marker.part = NumberOf(json, "part");
     marker.last = json.at("last").get<bool>();
+    const std::string stream = json.value("stream", "");
+    if (stream == "unbroken") marker.stream = Continuity::kUnbroken;
+    if (stream == "doubted") marker.stream = Continuity::kDoubted;
     return marker;
   });
 }

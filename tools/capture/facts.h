@@ -74,13 +74,14 @@ struct TableShape {
   TableIdentity identity = {};
   // Only without `storage`: the stream may have missed deletions in this table.
   bool gap = false;
+  bool doubt = false;  // only with `gap`: the server may have lost commits meanwhile
 
   // `identity` does not count, because it also changes when all rows stay as they are.
   bool operator==(const TableShape& other) const {
     return HasFormOf(other) && storage == other.storage && inherits == other.inherits &&
-           gap == other.gap;
+           gap == other.gap && doubt == other.doubt;
   }
-  // Compares everything except `storage`, `inherits`, `identity` and `gap`.
+  // Compares everything except `storage`, `inherits`, `identity`, `gap` and `doubt`.
   bool HasFormOf(const TableShape& other) const {
     return name == other.name && root == other.root && columns == other.columns && key == other.key;
   }
@@ -99,6 +100,13 @@ struct SqlTables {
 std::string EncodeSqlTables(const SqlTables& tables);
 Result<SqlTables> DecodeSqlTables(std::string_view payload);
 
+// What has become of the stream before a reconciliation.
+enum class Continuity : uint8_t {
+  kBroken,    // changes are missing, and the database is taken as right
+  kUnbroken,  // the log has every change
+  kDoubted,   // changes are missing, and the server may have lost commits
+};
+
 // The payload of the last record of each batch. It says which transaction the batch belongs to.
 struct Marker {
   Lsn lsn = 0;       // where the commit record ends; for a reconciliation, the LSN of its snapshot
@@ -107,6 +115,7 @@ struct Marker {
   uint64_t changes = 0;      // how many changes of this transaction are in the log so far
   uint64_t part = 1;         // the number of this batch in its transaction, from 1
   bool last = true;          // this batch ends the transaction
+  Continuity stream = Continuity::kBroken;  // only in a reconciliation that has not ended
   bool operator==(const Marker&) const = default;
 };
 std::string EncodeMarker(const Marker& marker);
