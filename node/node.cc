@@ -297,7 +297,9 @@ void Parts::CheckDisk() {
   LogAt(refused.empty() && !space.full ? Loudness::kInfo : Loudness::kError,
         "disk_space full={} free_bytes={} refused_logs={}", space.full, space.free_bytes,
         refused.size());
-  engine->SetRefused(space.full ? kDiskNearlyFull : "", std::move(refused));
+  std::map<std::string, DiskSpace> rooms;
+  for (const auto& [log, why] : refused) rooms[log].refused = why;
+  engine->SetRefused({space.full ? kDiskNearlyFull : ""}, std::move(rooms));
 }
 
 // Measures the logs exactly at the start, and when one may have reached its quota.

@@ -89,7 +89,8 @@ struct Parts {
   std::optional<ListeningSocket> http_socket;
   std::shared_ptr<Access> access;  // null without TLS
   Quotas quotas;
-  std::optional<Quotas::Bytes> taken_before;  // at the last watch; all of it is written by now
+  std::optional<Quotas::Bytes> taken_before;    // at the last watch; all of it is written by now
+  std::map<std::string, DiskSpace> told_rooms;  // what the engine knows of the logs without room
   DataDirectory directory{config.data, config.name};
   std::unique_ptr<RocksStore> store;
   RpcServer server;

@@ -190,10 +190,10 @@ void BlobRunner::Finish(uint64_t id, Result<uint32_t> result) {
 // ---- Ensure ------------------------------------------------------------------------------------
 
 uint64_t BlobRunner::Ensure(const std::string& log, std::vector<Digest> digests, Done done,
-                            uint64_t urgency) {
+                            uint64_t urgency, const blob::UploadClaim& claim) {
   MutexLock lock(&mutex_);
   const uint64_t id = next_id_++;
-  waiting_[id] = {.log = log, .done = std::move(done)};
+  waiting_[id] = {.log = log, .done = std::move(done), .claim = claim};
   lock.Unlock();
   if (stopping_) Finish(id, RunnerStopped());
   workers_.Run([this, id, log, urgency, digests = std::move(digests)] {
@@ -204,13 +204,15 @@ uint64_t BlobRunner::Ensure(const std::string& log, std::vector<Digest> digests,
 }
 
 // Nobody waits for the answer. A mirror that has got the offer goes on fetching after GiveUp.
-void BlobRunner::OfferAhead(const std::string& log, std::vector<Digest> digests) {
+void BlobRunner::OfferAhead(const std::string& log, std::vector<Digest> digests,
+                            const blob::UploadClaim& claim) {
   {
     const MutexLock lock(&mutex_);
     if (fresh_.size() >= kFreshChunksMax) fresh_.clear();
     for (const Digest& digest : digests) fresh_.insert({log, digest});
   }
-  const uint64_t id = Ensure(log, std::move(digests), [](const Result<uint32_t>&) {});
+  const uint64_t id = Ensure(
+      log, std::move(digests), [](const Result<uint32_t>&) {}, 0, claim);
   loop_.After(kOfferAheadFor, [this, id] { GiveUp(id); });
 }
 

@@ -70,10 +70,11 @@ class BlobRunner {
   // Ensure returned; the message says which node lacks how many.
   using Done = std::function<void(Result<uint32_t>)>;
   uint64_t Ensure(const std::string& log, std::vector<Digest> digests, Done done,
-                  uint64_t urgency = 0);  // as in blob::Ensure
+                  uint64_t urgency = 0, const blob::UploadClaim& claim = {});  // as in blob::Ensure
   void GiveUp(uint64_t id);
   // Offers chunks that were just stored to the mirrors, so that they travel while more arrive.
-  void OfferAhead(const std::string& log, std::vector<Digest> digests);
+  void OfferAhead(const std::string& log, std::vector<Digest> digests,
+                  const blob::UploadClaim& claim = {});
 
   blob::ExchangeCounters counters() const;
 
@@ -82,6 +83,7 @@ class BlobRunner {
     std::string log;
     Done done;
     bool given_up = false;
+    blob::UploadClaim claim = {};
   };
 
   void Post(blob::Event event);
@@ -121,6 +123,9 @@ class BlobRunner {
   int64_t ticked_us_ = 0;        // when the last Tick came
   int64_t tick_us_ = INT64_MAX;  // when the next Tick is due
   uint64_t tick_timer_ = 0;
+  // By linked peer and by log: the claim and the epoch of each Abandon that the peer has got.
+  std::map<std::string, std::map<std::string, std::set<std::pair<blob::UploadClaim, uint64_t>>>>
+      passed_;
 
   std::string served_;  // the log whose chunks FetchMissing asked for last
   std::atomic<bool> stopping_ = false;

@@ -221,7 +221,7 @@ bool Engine::HasRoom(const std::string& log, uint64_t bytes, size_t records) {
   constexpr uint64_t kBytesBesideRecord =
       512;  // its names, its hashes and its entries in the index
   if (options_.quotas == nullptr || pump_.Find(log) == nullptr) return true;
-  return !pump_.WhyRefused(log).empty() ||
+  return !pump_.RoomOf(log).refused.empty() ||
          options_.quotas->Take(log, bytes + records * kBytesBesideRecord);
 }
 
@@ -312,7 +312,7 @@ Status Engine::CheckGone(const std::string& log, Now now) const {
   return {};
 }
 
-void Engine::SetRefused(std::string all, std::map<std::string, std::string> logs) {
+void Engine::SetRefused(DiskSpace all, std::map<std::string, DiskSpace> logs) {
   Post([this, all = std::move(all), logs = std::move(logs)](Now now) {
     pump_.SetRefused(all, logs, now);
   });

@@ -78,7 +78,7 @@ class Engine final : public Commits, private PumpOwner {
   // Whether this node holds `log`, and `peer` does not belong to it. For the loop's thread only.
   bool IsStranger(const std::string& peer, const std::string& log) const;
   // See Pump::SetRefused.
-  void SetRefused(std::string all, std::map<std::string, std::string> logs);
+  void SetRefused(DiskSpace all, std::map<std::string, DiskSpace> logs);
 
   // The present status of one log, or of all if `log` is empty. kNotFound for an unknown log.
   using Statuses = std::map<std::string, ReplicaStatus>;

@@ -65,6 +65,7 @@ class Releaser final : public Fold {
     bool changed = true;
     bool busy = true;
     std::vector<Alarm> alarms;
+    bool due = false;
   };
 
   Log& LogOf(const std::string& log) REQUIRES(mutex_);

@@ -48,6 +48,7 @@ void WriteEntries(const Entries& in, size_t compress_from, v1::Entries* out) {
   out->set_log_uuid(in.log_uuid);
   ToProto(in.history, out->mutable_history());
   out->set_commit_index(in.commit_index);
+  out->set_frees_to(in.frees_to);
   const FrameBatch& batch = *in.batch;
   out->set_first_index(batch.first_index);
   out->set_prev_root(BytesOf(batch.prev_root));
@@ -116,6 +117,7 @@ Status Read(v1::Entries* in, Entries* out) {
   out->primary = in->primary();
   out->log_uuid = in->log_uuid();
   out->commit_index = in->commit_index();
+  out->frees_to = in->frees_to();
   RETURN_IF_ERROR(CheckNames({&out->primary, &out->log_uuid}));
   RETURN_IF_ERROR(FromProto(in->history(), &out->history));
   auto batch = std::make_shared<FrameBatch>();
@@ -181,6 +183,7 @@ void Write(const Position& in, v1::Position* out) {
   out->set_probe_index(in.probe_index);
   out->set_probe_match(in.probe_match);
   out->set_busy(in.busy);
+  out->set_no_room(in.no_room);
 }
 
 Status Read(v1::Position* in, Position* out) {
@@ -194,6 +197,7 @@ Status Read(v1::Position* in, Position* out) {
   out->probe_index = in->probe_index();
   out->probe_match = in->probe_match();
   out->busy = in->busy();
+  out->no_room = ReadableText(in->no_room().substr(0, kNameBytesMax));
   RETURN_IF_ERROR(CheckNames({&out->log_uuid}));
   RETURN_IF_ERROR(FromProto(in->history(), &out->history));
   return ReadDigest(in->durable_root(), "durable_root", &out->durable_root);
@@ -219,6 +223,44 @@ Status Read(v1::Refusal* in, Refusal* out) {
 
 // ---- Documents ---------------------------------------------------------------------------------
 
+void WriteClaim(const blob::UploadClaim& in, v1::UploadClaim* out) {
+  out->set_uploader(in.uploader);
+  out->set_run(in.run);
+  out->set_round(in.round);
+}
+
+blob::UploadClaim ReadClaim(const v1::UploadClaim& in) {
+  return {in.uploader(), in.run(), in.round()};
+}
+
+void Write(const blob::Abandon& in, v1::LinkMessage* message) {
+  message->set_log(in.log);
+  v1::BlobAbandon* const out = message->mutable_blob_offer()->mutable_abandon();
+  WriteClaim(in.claim, out->mutable_claim());
+  for (const Digest& digest : in.kept) out->mutable_kept()->append(AsBytes(digest));
+  out->set_epoch(in.epoch);
+  out->set_last_index(in.last_index);
+}
+
+Status Read(v1::LinkMessage* message, blob::Abandon* out) {
+  const v1::BlobAbandon& in = message->blob_offer().abandon();
+  *out = {message->log(), ReadClaim(in.claim()), {}, in.epoch(), in.last_index()};
+  const std::string_view bytes = in.kept();
+  if (bytes.size() % sizeof(Digest) != 0 || bytes.size() > size_t{kDigestsMax} * sizeof(Digest)) {
+    return {Code::kInvalid, Msg("digests: {} bytes", {bytes.size()})};
+  }
+  for (size_t at = 0; at < bytes.size(); at += sizeof(Digest)) {
+    out->kept.push_back(DigestFromBytes(bytes.substr(at, sizeof(Digest))));
+  }
+  return {};
+}
+
+void Write(const blob::DiskFull& in, v1::LinkMessage* out) {
+  if (!in.log.empty()) out->set_log(in.log);
+  out->set_blob_disk_full(true);
+  out->set_no_room(in.why);
+}
+
 // Any of the messages that have a list of chunks.
 template <class List>
 void WriteList(const List& in, v1::LinkMessage* message, v1::BlobDigests* out) {
@@ -228,6 +270,9 @@ void WriteList(const List& in, v1::LinkMessage* message, v1::BlobDigests* out) {
   for (const Digest& digest : in.digests) bytes->append(AsBytes(digest));
   if constexpr (requires { in.offset; }) out->set_offset(in.offset);
   if constexpr (requires { in.urgent; }) out->set_urgent(in.urgent);
+  if constexpr (requires { in.claim; }) {
+    if (in.claim.uploader != 0) WriteClaim(in.claim, out->mutable_claim());
+  }
 }
 
 template <class List>
@@ -243,6 +288,7 @@ Result<LinkPayload> ReadList(const std::string& log, const v1::BlobDigests& in) 
   }
   if constexpr (requires { out.offset; }) out.offset = in.offset();
   if constexpr (requires { out.urgent; }) out.urgent = in.urgent();
+  if constexpr (requires { out.claim; }) out.claim = ReadClaim(in.claim());
   return LinkPayload(std::move(out));
 }
 
@@ -404,7 +450,8 @@ void ToProto(const std::string& log, LinkPayload payload, size_t compress_from,
         to->set_sent(m.sent);
       },
       [&](const blob::PieceAck& m) { out->set_blob_piece_ack(m.sent); },
-      [&](const blob::DiskFull&) { out->set_blob_disk_full(true); },
+      [&](const blob::DiskFull& m) { Write(m, out); },
+      [&](const blob::Abandon& m) { Write(m, out); },
       [&](const Holding& m) {
         v1::BlobHolding* to = out->mutable_blob_holding();
         to->set_known_to(m.known_to);
@@ -467,13 +514,16 @@ Result<LinkPayload> FromProto(v1::LinkMessage* in) {
     case Body::kAck: return ReadAs<Ack>(in->mutable_ack());
     case Body::kRefusal: return ReadAs<Refusal>(in->mutable_refusal());
     case Body::kFetch: return LinkPayload(Fetch{in->fetch().epoch(), in->fetch().first_index()});
-    case Body::kBlobOffer: return ReadList<blob::Offer>(log, in->blob_offer());
+    case Body::kBlobOffer:
+      if (in->blob_offer().has_abandon()) return ReadAs<blob::Abandon>(in);
+      return ReadList<blob::Offer>(log, in->blob_offer());
     case Body::kBlobRequest: return ReadList<blob::Request>(log, in->blob_request());
     case Body::kBlobNotHeld: return ReadList<blob::NotHeld>(log, in->blob_not_held());
     case Body::kBlobHeld: return ReadList<blob::Held>(log, in->blob_held());
     case Body::kBlobPiece: return ReadAs<blob::Piece>(in);
     case Body::kBlobPieceAck: return LinkPayload(blob::PieceAck{in->blob_piece_ack()});
-    case Body::kBlobDiskFull: return LinkPayload(blob::DiskFull{});
+    case Body::kBlobDiskFull:
+      return LinkPayload(blob::DiskFull{log, ReadableText(in->no_room().substr(0, kNameBytesMax))});
     case Body::kBlobHolding: return ReadAs<Holding>(in->mutable_blob_holding());
     case Body::kSpotCheck: return ReadAs<SpotCheck>(in->mutable_spot_check());
     case Body::kCheckpoint: return ReadAs<CheckpointMessage>(in->mutable_checkpoint());

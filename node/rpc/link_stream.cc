@@ -24,6 +24,7 @@ constexpr auto kLastWordWait = std::chrono::milliseconds(1'000);
 size_t AnswerBytes(const blob::Message& answer) {
   const auto digests = [](const auto& m) -> size_t {
     if constexpr (requires { m.digests; }) return m.digests.size();
+    if constexpr (requires { m.kept; }) return m.kept.size();
     return 0;
   };
   return sizeof answer + std::visit(digests, answer) * sizeof(Digest);

@@ -490,6 +490,7 @@ struct Exchange::Impl {
   }
 
   void Take(Peer* peer, DiskFull& /*message*/) { peer->disk_full = true; }
+  void Take(Peer* /*peer*/, Abandon& /*message*/) {}  // it concerns the store of chunks
 
   void On(GiveUp& event) {
     const auto it = pushes_.find(event.id);

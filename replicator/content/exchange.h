@@ -61,6 +61,7 @@ struct Looked {  // the answer to a Look; empty when this node does not know the
   std::string log;
   std::vector<Digest> held;
   std::vector<Digest> missing;
+  std::string no_room = {};  // why the missing ones are refused; empty: they are wanted
 };
 struct Loaded {  // the answer to a Load; null: the chunk is not held here, or cannot be read
   std::string peer;
@@ -90,6 +91,7 @@ struct Ensure {
   std::vector<std::string> mirrors;
   size_t need = 0;
   uint64_t urgency = 0;  // the chunks pass all that have a lower one
+  UploadClaim claim = {};
 };
 struct EnsureChanged {  // the log has other mirrors now, or needs fewer of them
   uint64_t id = 0;
@@ -116,6 +118,7 @@ struct Look {  // Which of these chunks are held here? Looked answers it.
   std::string peer;
   std::string log;
   std::vector<Digest> digests;
+  UploadClaim claim = {};
 };
 struct Load {  // Read this chunk. Loaded answers it.
   std::string peer;
@@ -131,7 +134,8 @@ struct Ensured {  // enough mirrors hold all chunks of this Ensure
 };
 struct GaveUp {  // the answer to a GiveUp
   uint64_t id = 0;
-  Msg lacking;  // which mirror lacks how many chunks, and why if that is known
+  Msg lacking;           // which mirror lacks how many chunks, and why if that is known
+  bool no_room = false;  // too few mirrors have room for them
 };
 
 using Action = std::variant<Send, Look, Load, Save, Ensured, GaveUp>;

@@ -35,10 +35,19 @@ struct ChunkId {
   auto operator<=>(const ChunkId&) const = default;
 };
 
+// Says who asks for a chunk. blob.proto explains the fields.
+struct UploadClaim {
+  uint64_t uploader = 0;  // 0: anybody, so nobody can give the chunk up
+  uint64_t run = 0;
+  uint64_t round = 0;
+  auto operator<=>(const UploadClaim&) const = default;
+};
+
 struct Offer {  // "I hold these; do you?" The answer is Held for some and Request for others.
   std::string log;
   std::vector<Digest> digests;
   bool urgent = false;  // "Ask for these before all others."
+  UploadClaim claim = {};
 };
 struct Request {  // "Send me these."
   std::string log;
@@ -65,8 +74,20 @@ struct Piece {
 struct PieceAck {  // the highest Piece::sent that has arrived
   uint64_t sent = 0;
 };
-struct DiskFull {};  // the sender refuses chunks, because its disk is nearly full
+struct DiskFull {  // the sender refuses chunks
+  // Both are set if this lasts until somebody makes room. An older node sets neither.
+  std::string log = {};
+  std::string why = {};
+};
+// From the primary: an uploader has given up what it asked for before `claim` (chunk_rule.h).
+struct Abandon {
+  std::string log;
+  UploadClaim claim;
+  std::vector<Digest> kept;  // it still needs these; ascending
+  uint64_t epoch = 0;        // the primary's epoch and its last record, when it heard of this
+  uint64_t last_index = 0;
+};
 
-using Message = std::variant<Offer, Request, NotHeld, Held, Piece, PieceAck, DiskFull>;
+using Message = std::variant<Offer, Request, NotHeld, Held, Piece, PieceAck, DiskFull, Abandon>;
 
 }  // namespace kembar::blob

@@ -62,7 +62,10 @@ struct ReadDone {
 struct Tick {};
 // Tells the replica whether there is room for more records of this log.
 struct DiskSpace {
-  std::string refused;  // why new records are refused; empty: there is room
+  std::string refused;       // why new records are refused; empty: there is room
+  uint64_t spare_bytes = 0;  // what frees room may take this much, from the refusal on
+  bool catches_up = false;   // this node will free room as soon as it holds all records
+  bool operator==(const DiskSpace&) const = default;
 };
 
 // Orders of an operator. Each is answered by a Reply with the same ticket.

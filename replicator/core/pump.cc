@@ -49,7 +49,7 @@ Result<std::unique_ptr<Pump::Slot>> Pump::MakeSlot(const std::string& log, Now n
   std::unique_ptr<Slot> slot(new Slot{
       .log = log, .replica = Replica(std::move(options), store_, *std::move(recovered), now)});
   for (const std::string& peer : connected_) slot->replica.Step(Connected{peer}, now);
-  slot->replica.Step(DiskSpace{WhyRefused(log)}, now);
+  slot->replica.Step(RoomOf(log), now);
   return slot;
 }
 
@@ -137,15 +137,15 @@ void Pump::SetConnected(const std::string& peer, bool connected, Now now) {
   }
 }
 
-std::string Pump::WhyRefused(const std::string& log) const {
+const DiskSpace& Pump::RoomOf(const std::string& log) const {
   const auto found = refused_.find(log);
   return found == refused_.end() ? all_refused_ : found->second;
 }
 
-void Pump::SetRefused(std::string all, std::map<std::string, std::string> logs, Now now) {
+void Pump::SetRefused(DiskSpace all, std::map<std::string, DiskSpace> logs, Now now) {
   all_refused_ = std::move(all);
   refused_ = std::move(logs);
-  for (auto& [log, slot] : slots_) StepSlot(slot.get(), DiskSpace{WhyRefused(log)}, now);
+  for (auto& [log, slot] : slots_) StepSlot(slot.get(), RoomOf(log), now);
 }
 
 int64_t Pump::next_tick_ms() const {

@@ -67,8 +67,8 @@ class Pump {
   void SetConnected(const std::string& peer, bool connected, Now now);
   // Sets the reason why each log refuses new records. `all` applies to the logs that are not in
   // `logs`. An empty reason means that the log accepts records.
-  void SetRefused(std::string all, std::map<std::string, std::string> logs, Now now);
-  std::string WhyRefused(const std::string& log) const;  // empty: there is room
+  void SetRefused(DiskSpace all, std::map<std::string, DiskSpace> logs, Now now);
+  const DiskSpace& RoomOf(const std::string& log) const;
   // Passes a Tick to the logs that are due. They take turns, so that many logs do not send
   // their heartbeats at once.
   void Tick(Now now);
@@ -110,8 +110,8 @@ class Pump {
   std::multimap<int64_t, Slot*> ticks_;  // by the time when they are due
   int64_t ticked_ms_ = 0;
   std::set<std::string> connected_;
-  std::string all_refused_;
-  std::map<std::string, std::string> refused_;
+  DiskSpace all_refused_;
+  std::map<std::string, DiskSpace> refused_;
 };
 
 }  // namespace kembar

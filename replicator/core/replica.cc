@@ -73,7 +73,7 @@ void Replica::Step(Event event, Now now) {
                  [&](Persisted& e) { OnPersisted(e); },
                  [&](ReadDone& e) { OnReadDone(e); },
                  [&](Tick&) { OnTick(); },
-                 [&](DiskSpace& e) { no_room_ = std::move(e.refused); },
+                 [&](DiskSpace& e) { room_ = std::move(e); },
                  [&](CreateLog& e) { AnswerIfFailed(e.ticket, OnCreate(&e)); },
                  [&](FenceRequest& e) { AnswerIfFailed(e.ticket, OnFence(e)); },
                  [&](PromoteRequest& e) { OnPromote(std::move(e)); },
@@ -317,8 +317,8 @@ ReplicaStatus Replica::status(Now now) const {
   s.paused = is_primary() && now.mono_ms < primary_->paused_until_ms;
   s.trouble = !stopped_.ok() ? stopped_.ToString() : trouble_;
   if (s.trouble.empty()) s.trouble = hard_.alarm;
-  if (s.trouble.empty() && !no_room_.empty())
-    s.trouble = Msg("{}: new records are refused", {no_room_}).English();
+  if (s.trouble.empty() && !room_.refused.empty())
+    s.trouble = Msg("{}: new records are refused", {room_.refused}).English();
   if (!primary_) return s;
   for (const auto& [name, peer] : primary_->peers) {
     const Member* member = control_.config.Find(name);

@@ -158,6 +158,7 @@ class Replica {
     int64_t fenced_ms = -1;  // since when it refuses us because it promised a later epoch
     std::string trouble;
     Progress progress;
+    std::string no_room = {};  // as in its last Position
   };
 
   struct Waiter {
@@ -342,9 +343,11 @@ class Replica {
   bool recovering_ = false;  // a truncation was ordered, and its Persisted has not come yet
 
   // The node's situation.
-  bool resume_ = true;   // the replica has just started, and must still call Resume
-  Status stopped_;       // not OK: a write has failed, and this replica does nothing more
-  std::string no_room_;  // why new records are refused; empty: there is room
+  bool resume_ = true;  // the replica has just started, and must still call Resume
+  Status stopped_;      // not OK: a write has failed, and this replica does nothing more
+  DiskSpace room_;
+  uint64_t spare_used_ = 0;               // how much of DiskSpace::spare_bytes is used
+  uint64_t frees_to_ = 0;                 // for Entries::frees_to
   std::map<std::string, int64_t> links_;  // the connected nodes, with Received::late_ms
   std::string trouble_;
   uint64_t met_records_ = 0;  // records written or read since the start; see LagBytes

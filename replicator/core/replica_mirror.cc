@@ -187,7 +187,7 @@ void Replica::OnEntries(const std::string& from, const Entries& entries) {
   const Sender sender{entries.epoch, entries.primary, entries.log_uuid};
   if (!Follow(from, sender, entries)) return;
   if (recovering_ || !hard_.alarm.empty()) return;  // the next heartbeat's answer says so
-  if (!no_room_.empty()) return Refuse(from, Refusal::Why::kStopped, no_room_);
+  if (!room_.refused.empty()) return Refuse(from, Refusal::Why::kStopped, room_.refused);
   const FrameBatch& batch = *entries.batch;
   const uint64_t prev = batch.first_index - 1;
   const uint64_t last = batch.last_index();

@@ -43,8 +43,8 @@ Status Replica::CheckAppend(const AppendRequest& request) const {
             {options_.log}),
         Msg("see kembarctl status; then kembarctl repair, or kembarctl failover --accept-loss")};
   }
-  if (!no_room_.empty()) {
-    return {Code::kFull, Msg("node {} takes nothing more: {}", {options_.self, no_room_}),
+  if (!room_.refused.empty()) {
+    return {Code::kFull, Msg("node {} takes nothing more: {}", {options_.self, room_.refused}),
             Msg("free some space there; appends are then accepted again")};
   }
   if (primary_->waiting_bytes >= options_.pending_bytes_max) {

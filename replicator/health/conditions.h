@@ -86,6 +86,8 @@ enum class Condition : uint8_t {
   kLeftOut,
   kPackagesIncomplete,
   kQuotaNear,
+  kQuotaFull,
+  kNoRoom,
   kNoPackages,
   kLooseRows,
   kLooseDocuments,

@@ -91,6 +91,11 @@ constexpr ConditionInfo kLogRows[] = {
     Row(kQuotaNear, "quota-near", kWarning, 4,
         Words("the log has used {} % of its quota of {} MiB"),
         Words("raise the quota, or tell the office: above the quota, new data is refused")),
+    Row(kQuotaFull, "quota-full", kCritical, 4,
+        Words("the log has used its quota of {} MiB, and no new documents are stored here"),
+        Words("raise the quota, or free room; see what takes it: kembarctl space")),
+    Row(kNoRoom, "no-room", kCritical, 4, Words("{} has no room for new records: {}"),
+        Words("make room at that site; see what takes it: kembarctl space")),
     AsNote(
         Row(kNoPackages, "no-packages", kWarning, 0,
             Words("data is recorded, but none of it belongs to a tender package"),

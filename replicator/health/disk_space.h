@@ -30,9 +30,11 @@ struct DiskLimits {
 };
 
 struct LogSpace {
-  uint64_t bytes = 0;        // the size of its records and documents
-  uint64_t quota_bytes = 0;  // 0: no quota
-  std::string refused = {};  // why new data is refused; empty: it is accepted
+  uint64_t bytes = 0;                 // the size of its records and documents
+  uint64_t quota_bytes = 0;           // 0: no quota
+  std::string refused = {};           // why new records are refused; empty: they are accepted
+  std::string contents_refused = {};  // the same for the contents of documents
+  uint64_t spare_bytes = 0;  // while records are refused, what frees room may take this much
 };
 
 // With fewer free inodes, every log is refused: a write that fails would close the store.

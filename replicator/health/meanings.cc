@@ -144,6 +144,11 @@ constexpr Meaning kRows[] = {
                                 "from what its row says. Often SPSE itself lacks that file.")},
     {kQuotaNear, Words("This site gives each office a fixed share of its disk, and this office has "
                        "used most of it.")},
+    {kQuotaFull,
+     Words("This office has used its share of this site's disk. New uploads get no second copy "
+           "until there is room again. Rows are still stored for some time.")},
+    {kNoRoom, Words("The site takes only what frees room, so new data of SPSE gets no second copy. "
+                    "What is stored stays intact. The site goes on by itself when there is room.")},
     {kNoPackages},
     {kLooseRows},
     {kLooseDocuments,

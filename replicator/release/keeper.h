@@ -35,6 +35,7 @@ struct ReleaseNews {
   // when the ledger reads them late or again, because the upload's own record is still to come.
   uint64_t ordered_to = 0;
   std::vector<Alarm> alarms;
+  bool due = false;  // the wait of an order is over, and its contents are still here
 };
 
 // The node around a keeper.

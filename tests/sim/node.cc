@@ -151,7 +151,7 @@ void Node::PostConnection(const std::string& peer, bool connected) {
 }
 
 void Node::PostDiskFull(bool full) {
-  Enqueue([this, full] { pump_->SetRefused(full ? "disk nearly full" : "", {}, now()); });
+  Enqueue([this, full] { pump_->SetRefused({full ? "disk nearly full" : ""}, {}, now()); });
 }
 
 void Node::PostQuery(std::function<void(const ReplicaStatus&)> answer, const std::string& log) {

@@ -25,9 +25,21 @@ static_assert(kEnsuredAtOnce <= kDigestsMax);
 
 Status Stopped() { return {Code::kCancelled, Msg("stopping")}; }
 
+v1::UploadClaim ClaimOfUpload(const UploadOptions& options) {
+  return options.claims == nullptr ? v1::UploadClaim() : options.claims->current();
+}
+
+template <class Request>
+Request ClaimedRequest(const std::string& log, const v1::UploadClaim& claim) {
+  auto request = client::RequestFor<Request>(log);
+  if (claim.uploader() != 0) *request.mutable_claim() = claim;
+  return request;
+}
+
 template <class Chunks>
-v1::ChunksRequest QuestionAbout(const std::string& log, const Chunks& window) {
-  auto asked = client::RequestFor<v1::ChunksRequest>(log);
+v1::ChunksRequest QuestionAbout(const std::string& log, const v1::UploadClaim& claim,
+                                const Chunks& window) {
+  auto asked = ClaimedRequest<v1::ChunksRequest>(log, claim);
   for (const auto& [digest, bytes] : window) asked.add_digests(digest);
   return asked;
 }
@@ -39,12 +51,12 @@ void KeepOnlyMissing(const v1::MissingResponse& answer, Chunks* window) {
 }
 
 std::deque<v1::ChunksRequest> EnsureRequests(const std::string& log,
-                                             const std::set<std::string>& digests,
-                                             uint64_t urgency) {
+                                             const std::set<std::string>& digests, uint64_t urgency,
+                                             const v1::UploadClaim& claim) {
   std::deque<v1::ChunksRequest> requests;
   for (const std::string& digest : digests) {
     if (requests.empty() || requests.back().digests_size() == kEnsuredAtOnce) {
-      requests.push_back(client::RequestFor<v1::ChunksRequest>(log));
+      requests.push_back(ClaimedRequest<v1::ChunksRequest>(log, claim));
       requests.back().set_urgency(urgency);
     }
     requests.back().add_digests(digest);
@@ -85,12 +97,12 @@ struct Uploader::Attempt {
     const client::Deadline quick_until = client::Deadline::After(kQuickWindow);
     v1::MissingResponse answer;
     const auto ask = [&](grpc::ClientContext* context) {
-      return node->blob->Missing(context, QuestionAbout(log, window), &answer);
+      return node->blob->Missing(context, QuestionAbout(log, claim, window), &answer);
     };
     if (!Once(ask, std::min(kAttempt, timeout)).ok()) return;
     KeepOnlyMissing(answer, &window);
     if (window.empty()) return;
-    auto request = client::RequestFor<v1::PutRequest>(log);
+    auto request = ClaimedRequest<v1::PutRequest>(log, claim);
     for (auto& [digest, bytes] : window) {
       sent_bytes += bytes.size();
       request.add_chunks(std::move(bytes));
@@ -121,6 +133,7 @@ struct Uploader::Attempt {
   }
 
   Window window;  // afterwards: what must be sent again
+  v1::UploadClaim claim;
   std::stop_token stop, abandon;
   Status timed_out;  // no time is left for another try
   uint64_t sent_chunks = 0, sent_bytes = 0;
@@ -178,6 +191,7 @@ Status Uploader::SendAhead() {
   if (!node.ok()) return Send(TakeWindow());  // it goes on searching
   auto attempt = std::make_shared<Attempt>();
   attempt->window = TakeWindow();
+  attempt->claim = ClaimOfUpload(options_);
   attempt->stop = stop_;
   attempt->abandon = abandon_.get_token();
   under_way_.push_back(std::async(
@@ -205,7 +219,7 @@ Status Uploader::Await(size_t most) {
 
 Status Uploader::Send(Window window) {
   if (window.empty()) return {};
-  const v1::ChunksRequest asked = QuestionAbout(follower_->log(), window);
+  const v1::ChunksRequest asked = QuestionAbout(follower_->log(), ClaimOfUpload(options_), window);
   v1::MissingResponse answer;
   const auto ask = [&](client::NodeStubs& node, grpc::ClientContext* context) {
     return node.blob->Missing(context, asked, &answer);
@@ -216,7 +230,7 @@ Status Uploader::Send(Window window) {
 }
 
 Status Uploader::Put(Window* window) {
-  auto request = client::RequestFor<v1::PutRequest>(follower_->log());
+  auto request = ClaimedRequest<v1::PutRequest>(follower_->log(), ClaimOfUpload(options_));
   uint64_t size = 0;
   for (auto& [digest, bytes] : *window) {
     size += bytes.size();
@@ -245,17 +259,18 @@ Status Uploader::Flush() {
 
 Status Uploader::Ensure() {
   RETURN_IF_ERROR(Flush());
-  std::deque<v1::ChunksRequest> requests = EnsureRequests(follower_->log(), given_, 0);
+  std::deque<v1::ChunksRequest> requests =
+      EnsureRequests(follower_->log(), given_, 0, ClaimOfUpload(options_));
   RETURN_IF_ERROR(EnsureEach(follower_, &requests, options_.timeout, stop_));
   Clear();
   return {};
 }
 
 Ensuring::Ensuring(const client::PrimaryFollower& follower, const std::set<std::string>& digests,
-                   uint64_t urgency, client::Millis timeout)
+                   uint64_t urgency, client::Millis timeout, const v1::UploadClaim& claim)
     : cluster_(follower.cluster()),
       follower_(follower.On(&cluster_)),
-      requests_(EnsureRequests(follower.log(), digests, urgency)),
+      requests_(EnsureRequests(follower.log(), digests, urgency, claim)),
       timeout_(timeout) {
   Repeat();
 }

@@ -23,6 +23,7 @@
 #include <utility>
 
 #include "replicator/base/digest.h"
+#include "tools/client/claims.h"
 #include "tools/client/follower.h"
 
 namespace kembar::documents {
@@ -30,6 +31,7 @@ namespace kembar::documents {
 struct UploadOptions {
   client::Millis timeout = client::Millis(30'000);  // the limit for one call, with its retries
   uint64_t bytes_per_s = 0;                         // 0: no limit
+  const client::Claims* claims = nullptr;           // null: no chunk can be given up
 };
 
 struct UploadTotals {
@@ -98,9 +100,10 @@ class Uploader {
 // line is no failure: it waits for as long as the mirrors are in sync.
 class Ensuring {
  public:
-  // `urgency` is as in ChunksRequest.
+  // `urgency` and `claim` are as in ChunksRequest. With a claim, kFull says that a mirror has no
+  // room.
   Ensuring(const client::PrimaryFollower& follower, const std::set<std::string>& digests,
-           uint64_t urgency, client::Millis timeout);
+           uint64_t urgency, client::Millis timeout, const v1::UploadClaim& claim = {});
   ~Ensuring() { abandon_.request_stop(); }
 
   // Waits at most this long. True: it has ended, and there is a result.

@@ -1,0 +1,44 @@
+// SPDX-License-Identifier: Apache-2.0
+// claims.h — lets an uploader give up chunks for which it will append no record (Blob.Abandon).
+//
+// The uploader names itself in each call about chunks. When a half-sent file is gone, it says which
+// chunks it still needs. The sites delete the others, unless somebody else needs them.
+//
+// Thread-safety: none; used by one thread.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <stop_token>
+#include <string>
+
+#include "kembar/v1/blob.pb.h"
+#include "tools/client/follower.h"
+
+namespace kembar::client {
+
+class Claims {
+ public:
+  // On one server, only one object at a time may upload for a `source`.
+  explicit Claims(const std::string& source);
+
+  // For the calls Missing, Put and Ensure.
+  const v1::UploadClaim& current() const { return request_.claim(); }
+  // Gives up all chunks that the source has sent from this server, also before a restart. `kept`
+  // has the digests that it still needs: those of the files on their way, and those of each record
+  // that is not acknowledged. A chunk that it asks for again later is safe again.
+  void GiveUpAllBut(const std::set<std::string>& kept);
+  // Call this often. It tells the primary what was given up, and repeats that now and then.
+  Status Tell(PrimaryFollower* follower, const std::stop_token& stop);
+
+ private:
+  v1::AbandonRequest request_;
+  std::optional<Deadline> tell_at_;  // nothing: no chunk was given up
+};
+
+// How many bytes of new contents fit at each member of the log, by the last Refresh of `cluster`.
+// Nothing: no member has told its room.
+std::optional<uint64_t> RoomForContents(const Cluster& cluster, const std::string& log);
+
+}  // namespace kembar::client
