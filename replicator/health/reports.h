@@ -29,6 +29,9 @@ struct CaptureReport {
   uint64_t copied = 0;         // rows or files of the first copy that are done
   uint64_t to_copy = 0;        // how many there are; 0: not known
   std::string waits_for = {};  // the file that holds the moment back, percent-encoded; or empty
+  // Contents may have left a directory unrecorded up to this time, into a row or another directory.
+  // So `until_us` counts for the whole log only when all other captures have come so far.
+  int64_t departed_us = 0;
 };
 // The report of a directory can carry that of a database, so that one record serves both. Such a
 // report counts only if the same agent has written the database's last own report.

@@ -85,6 +85,12 @@ struct ReleaseView {
   std::vector<ConcernedPackage> packages;
   std::set<std::string> other_paths;
   uint64_t shared_bytes = 0;
+  struct Staying {
+    std::string path;
+    uint64_t versions = 0;
+    Msg why;
+  };
+  std::vector<Staying> staying;
 };
 
 struct ReleasePlan {
@@ -109,9 +115,10 @@ class ReleaseKeeper {
   // Stores the running time. A crash loses a little of it, so the wait only gets longer.
   Status SaveWaits();
 
-  // These four are the calls of release.proto.
+  // These are the calls of release.proto.
   Result<ReleasePlan> Plan(const std::string& path, int64_t older_than_s, std::string reason);
   Result<std::vector<ReleaseView>> List(const std::string& id, bool details);
+  Status AddFiles(ReleaseView* view) const;  // to a view that List has just given without details
   Result<Draft> Sign(const std::string& id, const Digest& digest, ReleaseSeal seal);
   Result<Draft> Cancel(const std::string& id, const std::string& person, std::string_view reason);
 
@@ -158,6 +165,8 @@ class ReleaseKeeper {
                                    std::span<const uint64_t> puts) const;
   ReleaseView ViewOf(const ReleaseEntry& entry, const Order& order) const;
   Status AddDetails(const ReleaseOrder& order, const ReleaseSurvey& survey,
+                    ReleaseView* view) const;
+  Status AddStaying(const ReleaseOrder& order, const std::string& path, const Msg& why_old,
                     ReleaseView* view) const;
   Status Describe(const ReleaseEntry& entry, bool details, ReleaseView* view);
   Result<const ReleaseEntry*> Find(const std::string& id);

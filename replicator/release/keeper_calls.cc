@@ -12,7 +12,7 @@ namespace {
 
 Status NothingToRelease(const std::string& path, const VersionsOfPath& found) {
   const std::string name = PlainLine(path);
-  if (found.superseded.empty() && found.living == 0) {
+  if (found.superseded.empty() && found.living.empty()) {
     return {Code::kNotFound, Msg("the log has no file or folder {}", {name}),
             Msg("write it from the directory of the documents on, such as 2026/tender.pdf")};
   }

@@ -36,7 +36,7 @@ Status AddVersionsOf(const LogAsOf& log, ItemQuery query,
     if (version.package != package || version.item != item) newer = 0;
     package = version.package;
     item = version.item;
-    if (version.kind == RecordKind::kPut && newer == 0) ++found->living;
+    if (version.kind == RecordKind::kPut && newer == 0) found->living.push_back(version.index);
     if (version.kind == RecordKind::kPut && newer != 0) {
       found->superseded.push_back({version.index, newer});
     }
@@ -170,7 +170,7 @@ Result<VersionsOfPath> FindVersionsOfPath(const LogAsOf& log, std::string path) 
     RETURN_IF_ERROR(AddVersionsOf(
         log, {.item_prefix = file}, [&file](const std::string& item) { return item == file; },
         &found));
-    found.is_folder = found.living == 0 && found.superseded.empty();
+    found.is_folder = found.living.empty() && found.superseded.empty();
   }
   if (found.is_folder) {
     RETURN_IF_ERROR(AddVersionsOf(

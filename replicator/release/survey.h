@@ -26,8 +26,8 @@ struct VersionsOfPath {
     uint64_t index = 0;
     uint64_t superseded_at = 0;  // the record that has replaced or deleted it
   };
-  std::vector<Put> superseded;  // ascending
-  uint64_t living = 0;          // how many files are still there
+  std::vector<Put> superseded;   // ascending
+  std::vector<uint64_t> living;  // the newest puts of the files that are still there
   bool is_folder = false;
 };
 // `path` names a file, or else a folder. kInvalid: it is no plain path.

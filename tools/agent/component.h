@@ -37,6 +37,7 @@ struct Report {
   // Rows or files that the first copy has recorded, and how many there are (0: not known).
   uint64_t copied = 0, to_copy = 0;
   std::string waits_for = {};  // the file that holds `captured_us` back; percent-encoded
+  int64_t departed_us = 0;     // as in CaptureReport
   // Only a standby sets this, to "database" or "documents". It sets `every_s`, too.
   std::string standby = {};
   bool undecided = false;  // a capture that does not know yet whether it is its source's writer

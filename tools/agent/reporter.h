@@ -78,6 +78,7 @@ class ReportDiary {
   int64_t own_us_ = 0;                 // when the last progress was a record of its own
   // The newest moment, by the wall clock and by the steady one.
   int64_t until_us_ = 0, until_ms_ = 0;
+  int64_t departed_us_ = 0;  // as in CaptureReport
   CaptureReport written_;
   uint64_t work_ = 0;
   int64_t worked_us_ = 0;  // when data was last recorded that the next moment should cover

@@ -14,7 +14,7 @@
 #include <string>
 #include <vector>
 
-#include "tools/documents/plan.h"
+#include "tools/documents/candidates.h"
 
 namespace kembar::documents {
 

@@ -81,7 +81,8 @@ struct SourceStatus {
   int64_t reconciled_us = 0;
   int64_t caught_up_us = 0;  // at this time, no change was waiting
   int64_t captured_us = 0;   // the log has every file that was written before this time
-  std::string waits_for;     // the file that has kept that time from going on; percent-encoded
+  int64_t departed_us = 0;   // as in CaptureReport
+  std::string waits_for;     // the file that has kept captured_us back; percent-encoded
   int64_t canary_us = 0;     // when the newest canary of the log was written
   int64_t recorded_us = 0;   // when files were last recorded
   bool may_write = true;     // false: it has no right to write a canary into the directory

@@ -23,7 +23,7 @@
 #include <vector>
 
 #include "tools/capture/attachment_rules.h"
-#include "tools/documents/plan.h"
+#include "tools/documents/candidates.h"
 #include "tools/documents/upload.h"
 #include "tools/documents/weak_hashes.h"
 

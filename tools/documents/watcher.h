@@ -23,6 +23,21 @@ struct inotify_event;
 
 namespace kembar::documents {
 
+struct FileEvent {
+  enum class Kind : uint8_t {
+    kCreated,  // the name is new. It may be a hard link
+    kWritten,
+    kClosed,  // by a program that could write
+    kRead,
+    kRemoved,
+    kMoved,  // a file or a directory has come to `path`
+  };
+  Kind kind = Kind::kWritten;
+  std::string path;
+  std::string from = {};     // of kMoved; empty: a file has come from outside
+  bool hears_reads = false;  // each later reading of this file gives an event
+};
+
 struct Hints {
   std::set<std::string> files;  // relative paths: changed, created or deleted
   // Scan these again, with new watches. They may not exist any more. "" is the root.
@@ -31,6 +46,7 @@ struct Hints {
   bool lost = false;
   // The old and the new path of each file or directory that was renamed, in the order of events.
   std::vector<std::pair<std::string, std::string>> moves = {};
+  std::vector<FileEvent> events = {};  // in their order
 };
 
 class Watcher {
@@ -40,6 +56,9 @@ class Watcher {
   Status Reset();
   // Watches the open directory `fd`, whose path is `path`. Failures are counted by unwatched().
   void Watch(const std::string& path, int fd);
+  // Until Reset, this directory also tells when its files are read. Few directories should, because
+  // a backup program would fill the queue of events.
+  void HearReads(const std::string& path, int fd);
 
   // Waits up to `wait_ms` for events or Wake, then adds the events to `hints`.
   void Wait(int64_t wait_ms, Hints* hints);
@@ -54,11 +73,13 @@ class Watcher {
 
  private:
   void Handle(const inotify_event& event, Hints* hints);
+  void Drain(Hints* hints);
   void NoteWriter(const inotify_event& event, const std::string& path);
 
   Fd inotify_;
   const Fd wake_ = MakeSignal();
-  std::unordered_map<int, std::string> paths_;  // watch -> directory
+  std::unordered_map<int, std::string> paths_;    // watch -> directory
+  std::set<int> hears_reads_, hears_reads_soon_;  // watches; older events of the second may wait
   uint64_t unwatched_ = 0;
   std::unordered_map<std::string, Writer> writers_;  // by path, from the events since Reset
   std::set<std::string> closed_before_;              // files that were closed before that Reset

@@ -4,6 +4,7 @@
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include "tools/documents/candidates.h"
 
 namespace kembar::documents {
 namespace {
