@@ -51,8 +51,9 @@ class PackagePage : HtmlPage {
       Paragraph(Say(Words("Kembar keeps what it held. The IT staff can bring it back.")));
     } else {
       Flaws();
-      Paragraph(SiteName(TextIn(language, CaveatMsg(tender_.assignment, tender_.unchecked_documents,
-                                                    tender_.awaits_first_copy))));
+      Paragraph(SiteName(TextIn(
+          language, CaveatMsg(tender_.assignment, tender_.unchecked_documents,
+                              tender_.awaits_first_copy, tender_.unassigned_documents.size()))));
       Paragraph(Say(
           Words("Stored: {} and {}. The last change came at {}."),
           {Documents(tender_.documents), Rows(tender_.items), DatedMoment(tender_.last_time_us)}));

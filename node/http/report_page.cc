@@ -89,8 +89,9 @@ class StatementWriter : Wording {
     }
     about.paragraphs.insert(
         about.paragraphs.end(),
-        {SiteName(TextIn(language, CaveatMsg(tender.assignment, tender.unchecked_documents,
-                                             tender.awaits_first_copy))),
+        {SiteName(TextIn(language,
+                         CaveatMsg(tender.assignment, tender.unchecked_documents,
+                                   tender.awaits_first_copy, tender.unassigned_documents.size()))),
          Say(Words("Rows of the database that are stored: {}. The last change came at {}."),
              {Number(tender.items), DatedMoment(tender.last_time_us)}),
          SafeSentence(verdict_.safe_until_us, verdict_.mirrors), access_.SilentSitesText(*this)});

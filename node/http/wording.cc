@@ -210,7 +210,7 @@ std::string Wording::DocumentName(const ShownDocument& document) const {
 
 std::string Wording::FlawSentence(const ShownDocument& document) const {
   if (document.foreign || document.unnamed != 0) {
-    const bool differs = document.flaw == Flaw::kSizeDiffers || document.flaw == Flaw::kHashDiffers;
+    const bool differs = IsOtherContent(document.flaw);
     return Say(document.arriving ? Words("{} is on its way.")
                : differs         ? Words("{} differs from what SPSE states.")
                                  : Words("{} is missing."),
@@ -228,7 +228,7 @@ std::string Wording::WhereText(const NeededDocument& document,
   if (sites.empty()) {
     return IsLack(document.flaw) ? Say(Words("Missing")) : Say(Words("Not checked yet"));
   }
-  const bool differs = document.flaw == Flaw::kSizeDiffers || document.flaw == Flaw::kHashDiffers;
+  const bool differs = IsOtherContent(document.flaw);
   return Sites(sites) + (differs ? Say(Words(", but it differs")) : "");
 }
 

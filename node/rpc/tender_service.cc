@@ -27,7 +27,7 @@ constexpr size_t kAnswerBytes = size_t{512} << 10;  // approximate; one entry ma
 
 static_assert(ToProtoEnum<v1::PackageState>(PackageState::kDeleted) == v1::PACKAGE_STATE_DELETED);
 static_assert(ToProtoEnum<v1::Assignment>(Assignment::kByRows) == v1::ASSIGNMENT_BY_ROWS);
-static_assert(ToProtoEnum<v1::Flaw>(Flaw::kReleased) == v1::FLAW_RELEASED);
+static_assert(ToProtoEnum<v1::Flaw>(Flaw::kEmptied) == v1::FLAW_EMPTIED);
 
 void ToProto(const PackageInfo& in, v1::Package* out) {
   out->set_package(ReadableText(in.package));
@@ -44,6 +44,7 @@ void ToProto(const PackageInfo& in, v1::Package* out) {
   out->set_unchecked_documents(in.unchecked_documents);
   out->set_awaits_first_copy(in.awaits_first_copy);
   out->set_arriving_documents(in.arriving_documents);
+  for (const std::string& item : in.unassigned_documents) out->add_unassigned_documents(item);
 }
 
 void ToProto(const NeededDocument& in, v1::NeededDocument* out) {

@@ -198,6 +198,7 @@ void PackageCounter::Changes::Add(const RecordView& record) {
   const std::optional<AttachmentName> attachment = ParseAttachmentItem(item);
   if (attachment) names.insert(attachment->holder);
   if (IsDocument(item)) names.insert(IdOfName(item));
+  for (const std::string_view folder : FoldersOfDocument(item)) names.insert(IdOfName(folder));
   loose = loose || attachment || IsDocument(item) || item.starts_with(kRowPrefix);
   if (names.size() > kChangedNamesMax) *this = {.marks = marks};
 }
@@ -403,6 +404,7 @@ Status PackageCounter::FindArriving(const ReplicaStatus& status, InventoryScope 
 PackageCounts PackageCounter::CountStates(const InventoryScope& scope, const Log& log) {
   PackageCounts counts{.as_of = scope.as_of};
   std::multimap<uint64_t, std::string, std::greater<>> lacks;
+  std::vector<std::string> unassigned;
   for (const auto& [package, known] : log.packages) {
     counts.rows += known.items;
     counts.documents += known.documents;
@@ -415,6 +417,9 @@ PackageCounts PackageCounter::CountStates(const InventoryScope& scope, const Log
       case PackageState::kUnproven: ++counts.unproven; break;
       case PackageState::kArriving: ++counts.arriving; break;
       case PackageState::kDeleted: break;
+    }
+    if (known.needed.unassigned > 0 && state != PackageState::kDeleted) {
+      unassigned.push_back(MarkedSubject(package, std::to_string(known.needed.unassigned)));
     }
     if (state != PackageState::kIncomplete) continue;
     for (const NameId lack : known.lacks) {
@@ -432,6 +437,9 @@ PackageCounts PackageCounter::CountStates(const InventoryScope& scope, const Log
   subjects.reserve(lacks.size());
   for (auto& lack : lacks) subjects.push_back(std::move(lack.second));
   counts.lacks = std::make_shared<const std::vector<std::string>>(std::move(subjects));
+  if (!unassigned.empty()) {
+    counts.unassigned = std::make_shared<const std::vector<std::string>>(std::move(unassigned));
+  }
   return counts;
 }
 

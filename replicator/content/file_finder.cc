@@ -5,6 +5,7 @@
 #include <tuple>
 #include <utility>
 
+#include "replicator/content/file_versions.h"
 #include "replicator/log/items.h"
 #include "replicator/schema/items.h"
 
@@ -114,7 +115,17 @@ void FileFinder::AddSteps(const Listed& listed, const std::string_view* payload,
     const Step::Kind kind = one.optional ? Step::kOptionalNumber : Step::kNumber;
     add(kind, HolderOfNumber(one.table, one.number)).nth = nth++;
   }
-  if (!read->document) {
+  for (const AttachmentNumber& one : read->watched.numbers) {
+    add(Step::kWatchedNumber, HolderOfNumber(one.table, one.number));
+  }
+  for (const std::string& item : read->watched.documents) {
+    if (!IsDocument(item)) continue;
+    const NameId id = add(Step::kWatchedFile, IdOfName(item)).target;
+    if (!read_all_) items_.try_emplace(id, item);
+  }
+  if (!read->folder.empty()) {
+    folders_.try_emplace(add(Step::kFolder, IdOfName(read->folder)).target, read->folder);
+  } else if (!read->document) {
     if (nth == 0) add(Step::kNothing, 0);
   } else if (read->document->empty()) {
     add(Step::kNoPath, 0);
@@ -162,11 +173,7 @@ Status FileFinder::ReadAll() {
   const auto add = [&](size_t place, const std::string_view* payload) {
     all_documents_.push_back({listed[place].id, listed[place].record, MarksOfPayload(payload)});
   };
-  if (std::ranges::any_of(all_steps_, [](const Step& step) { return step.stated.SayAnything(); })) {
-    RETURN_IF_ERROR(ReadPayloads(&listed, add));
-  } else {
-    for (size_t place = 0; place < listed.size(); ++place) add(place, nullptr);
-  }
+  RETURN_IF_ERROR(ReadPayloads(&listed, add));
   std::ranges::sort(all_documents_, [](const Found& a, const Found& b) {
     return std::tie(a.id, b.index) < std::tie(b.id, a.index);
   });
@@ -215,16 +222,98 @@ Result<uint64_t> FileFinder::FindDocument(const std::string& item) {
   return found.index;
 }
 
-// `step` is no number and no kNothing.
+Result<bool> FileFinder::IsEmptied(const Found& found) const {
+  if (found.marks.size > 0 || found.marks.hashes.back() == 0) return false;
+  ASSIGN_OR_RETURN(const Record record, ReadRecord(store_, log_, found.index));
+  return HadContent(store_, log_, found.index, record.item);
+}
+
+Result<bool> FileFinder::IsEmptied(const std::string& item) {
+  const NameId id = IdOfName(item);
+  if (!read_all_) items_.try_emplace(id, item);
+  ASSIGN_OR_RETURN(const Found found, Find(id, true));
+  return IsEmptied(found);
+}
+
+Status FileFinder::EndInFolder(const Step& step, bool optional, FileEnd way,
+                               FilesOfPackage* files) {
+  const std::string folder = folders_.at(step.target);
+  files->names.push_back(step.target);
+  ASSIGN_OR_RETURN(auto inside, FilesInFolder(store_, log_, as_of_, folder, step.record));
+  if (inside.empty() && !optional) inside[folder] = 0;
+  way.last = step.record;
+  for (const auto& [item, index] : inside) {
+    way.item = item;
+    way.document = IdOfName(item);
+    way.index = index;
+    ASSIGN_OR_RETURN(const bool emptied, IsEmptied(item));
+    way.flaw = index == 0 ? Flaw::kNoFile : emptied ? Flaw::kEmptied : Flaw::kNone;
+    files->ends.push_back(way);
+  }
+  return {};
+}
+
+// Returns 0 if the document was never deleted.
+Result<uint64_t> FileFinder::NewestDeletion(NameId id) {
+  std::unordered_map<NameId, uint64_t> read;
+  if (!all_deletions_) {
+    const ItemRange range{
+        .item_prefix = read_all_ ? kDocumentPrefix : items_.at(id), .as_of = as_of_, .brief = true};
+    RETURN_IF_ERROR(store_.VisitItems(log_, range, [&read](const ItemVersion& version) {
+      if (version.kind == RecordKind::kDelete) {
+        uint64_t& newest = read[IdOfName(version.item)];
+        newest = std::max(newest, version.index);
+      }
+      return Visit::kNextItem;
+    }));
+    if (!read_all_) return read[id];
+    all_deletions_ = std::move(read);
+  }
+  const auto found = all_deletions_->find(id);
+  return found == all_deletions_->end() ? 0 : found->second;
+}
+
+Status FileFinder::Watch(const Step& step, FilesOfPackage* files) {
+  std::vector<Step> lasts = {step};
+  if (step.kind == Step::kWatchedNumber) {
+    files->names.push_back(step.target);
+    ASSIGN_OR_RETURN(lasts, StepsOf(step.target));
+  }
+  for (const Step& last : lasts) {
+    files->names.push_back(last.target);
+    if (last.kind == Step::kFolder) {
+      ASSIGN_OR_RETURN(const auto inside,
+                       FilesInFolder(store_, log_, as_of_, folders_.at(last.target), step.record));
+      for (const auto& file : inside) files->watched.insert(file.first);
+    }
+    if (last.kind != Step::kFile && last.kind != Step::kWatchedFile) continue;
+    ASSIGN_OR_RETURN(Found found, Find(last.target, false));
+    if (found.index == 0) {
+      ASSIGN_OR_RETURN(found.index, NewestDeletion(last.target));
+      if (found.index < step.record) continue;
+    }
+    const Result<Record> record = ReadRecord(store_, log_, found.index);
+    if (record.status().code() != Code::kCorrupt) RETURN_IF_ERROR(record.status());
+    files->watched.insert(record.ok() ? record->item : kDocumentPrefix + std::string("?"));
+  }
+  return {};
+}
+
+// `step` is kFile, kNoPath or kUnreadable.
 Result<FileEnd> FileFinder::EndAt(const Step& step, FileEnd way) {
   way.last = step.record;
   way.flaw = step.kind == Step::kUnreadable ? Flaw::kNotWhole : Flaw::kNoFile;
   if (step.kind != Step::kFile) return way;
   way.document = step.target;
-  ASSIGN_OR_RETURN(const Found found, Find(step.target, step.stated.SayAnything()));
+  ASSIGN_OR_RETURN(const Found found, Find(step.target, true));
   way.index = found.index;
   if (found.index == 0) return way;
-  const bool unreadable = step.stated.SayAnything() && found.marks.hashes.back() == 0;
+  if (!step.stated.SayAnything()) {
+    ASSIGN_OR_RETURN(const bool emptied, IsEmptied(found));
+    way.flaw = emptied ? Flaw::kEmptied : Flaw::kNone;
+    return way;
+  }
+  const bool unreadable = found.marks.hashes.back() == 0;
   way.flaw = unreadable ? Flaw::kNotWhole : CompareWithStated(found.marks, step.stated);
   return way;
 }
@@ -253,6 +342,14 @@ Result<FilesOfPackage> FileFinder::Follow(const std::string& package) {
       files.last_index = std::max(files.last_index, step.record);
       if (at.holder == files.holders.front()) at.way.first = step.record;
       if (step.kind == Step::kNothing) continue;
+      if (step.kind == Step::kFolder) {
+        RETURN_IF_ERROR(EndInFolder(step, at.optional, at.way, &files));
+        continue;
+      }
+      if (step.kind == Step::kWatchedNumber || step.kind == Step::kWatchedFile) {
+        RETURN_IF_ERROR(Watch(step, &files));
+        continue;
+      }
       if (step.kind != Step::kNumber && step.kind != Step::kOptionalNumber) {
         ASSIGN_OR_RETURN(files.ends.emplace_back(), EndAt(step, at.way));
         continue;

@@ -15,6 +15,7 @@
 #include <deque>
 #include <functional>
 #include <optional>
+#include <set>
 #include <string>
 #include <unordered_map>
 #include <utility>
@@ -40,12 +41,16 @@ struct FileEnd {
   uint64_t first = 0;       // the attachment of the package's own row, where the way begins
   AttachmentPlace number;   // the last number on the way
   uint64_t last = 0;        // the attachment of the row that has this number; 0: there is none
+  std::string item = {};  // set if that row names a folder: the document, or the folder without one
 };
 
 struct FilesOfPackage {
   std::vector<FileEnd> ends;
-  std::vector<NameId> holders;  // all that were looked for, also in vain
-  uint64_t last_index = 0;      // the newest attachment on the ways
+  std::vector<NameId> holders;     // all that were looked for, also in vain
+  uint64_t last_index = 0;         // the newest attachment on the ways
+  std::vector<NameId> names = {};  // of the folders, and of all that is watched
+  // The items of watched files that the log has, or has lost since their rows came.
+  std::set<std::string> watched = {};
 };
 
 class FileFinder {
@@ -59,11 +64,23 @@ class FileFinder {
   Result<FilesOfPackage> Follow(const std::string& package);
   // The newest record of this document in any package where it is not deleted; 0: there is none.
   Result<uint64_t> FindDocument(const std::string& item);
+  // Whether this document is empty, and has had a content before.
+  Result<bool> IsEmptied(const std::string& item);
 
  private:
   // One thing that the attachment of a row says.
   struct Step {
-    enum Kind : uint8_t { kNumber, kOptionalNumber, kFile, kNoPath, kNothing, kUnreadable };
+    enum Kind : uint8_t {
+      kNumber,
+      kOptionalNumber,
+      kFile,
+      kNoPath,
+      kNothing,
+      kUnreadable,
+      kFolder,
+      kWatchedNumber,
+      kWatchedFile
+    };
     NameId holder = 0;
     uint64_t record = 0;
     NameId target = 0;  // the holder of the number, or the id of the document's item
@@ -74,7 +91,7 @@ class FileFinder {
   struct Found {
     NameId id = 0;
     uint64_t index = 0;
-    FileMarks marks = {};  // set in all_documents_, if a step needs them
+    FileMarks marks = {};
   };
   struct Listed {
     uint64_t record = 0;
@@ -92,6 +109,10 @@ class FileFinder {
   Result<std::vector<Step>> StepsOf(NameId holder);
   Result<Found> Find(NameId id, bool with_marks);
   Result<FileEnd> EndAt(const Step& step, FileEnd way);
+  Result<bool> IsEmptied(const Found& found) const;
+  Status EndInFolder(const Step& step, bool optional, FileEnd way, FilesOfPackage* files);
+  Status Watch(const Step& step, FilesOfPackage* files);
+  Result<uint64_t> NewestDeletion(NameId id);
 
   const Store& store_;
   const std::string log_;
@@ -100,10 +121,12 @@ class FileFinder {
   std::optional<bool> has_attachments_;
 
   std::unordered_map<NameId, std::string> items_;  // for look-ups: the names of documents
+  std::unordered_map<NameId, std::string> folders_;
 
   bool read_all_ = false;
-  std::deque<Step> all_steps_;        // by holder
-  std::vector<Found> all_documents_;  // by id, the newest first
+  std::deque<Step> all_steps_;                                         // by holder
+  std::vector<Found> all_documents_;                                   // by id, the newest first
+  std::optional<std::unordered_map<NameId, uint64_t>> all_deletions_;  // read if a watch asks
 };
 
 // How the log's mapping assigns documents to its captured packages. It needs no item that the

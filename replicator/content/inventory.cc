@@ -45,6 +45,7 @@ struct PackageNeed {
   // Both are empty if a number leads to it. Then the attachments of `end` have them.
   std::string item = {}, row = {};
   bool arriving = false;
+  bool named = false;  // a row of the package has its path
 };
 
 // Reads packages, and finds the documents that they need.
@@ -126,6 +127,7 @@ class InventoryReader {
       }
       for (const std::string& document : version.documents) {
         Need({{.document = IdOfName(document)}, document, version.item});
+        needs_[places_.at(IdOfName(document))].named = true;
       }
     }
     if (version.index > package->last_index) {
@@ -160,17 +162,41 @@ class InventoryReader {
     needs_.push_back(std::move(need));
   }
 
+  // Looks for the documents whose paths stand in the package's rows.
+  Status FindNamed(NeededDocuments* needed) {
+    for (PackageNeed& need : needs_) {
+      if (!need.named) continue;
+      if (need.end.index == 0) {
+        ASSIGN_OR_RETURN(need.end.index, finder_.FindDocument(need.item));
+        needed->names.push_back(need.end.document);
+      }
+      if (need.end.index == 0) {
+        need.end.flaw = Flaw::kNoFile;
+        continue;
+      }
+      ASSIGN_OR_RETURN(const bool emptied, finder_.IsEmptied(need.item));
+      if (emptied) need.end.flaw = Flaw::kEmptied;
+    }
+    return {};
+  }
+
+  // Call it when all needs are known. Another rule may have assigned a watched file.
+  void NoteUnassigned(const FilesOfPackage& files, PackageInfo* package) const {
+    NeededDocuments& needed = package->needed;
+    needed.names.insert(needed.names.end(), files.names.begin(), files.names.end());
+    for (const std::string& item : files.watched) {
+      if (!places_.contains(IdOfName(item))) package->unassigned_documents.push_back(item);
+    }
+    needed.unassigned = package->unassigned_documents.size();
+    needed.unproven = needed.unproven || needed.unassigned > 0;
+  }
+
   // Finds the documents outside of the package, and judges it.
   Status Finish(PackageInfo* package) {
     NeededDocuments& needed = package->needed;
     ASSIGN_OR_RETURN(package->deleted, IsDeleted(*package));
     needed.deleted = package->deleted;
-    for (PackageNeed& need : needs_) {
-      if (need.end.index != 0) continue;
-      ASSIGN_OR_RETURN(need.end.index, finder_.FindDocument(need.item));
-      if (need.end.index == 0) need.end.flaw = Flaw::kNoFile;
-      needed.names.push_back(need.end.document);
-    }
+    RETURN_IF_ERROR(FindNamed(&needed));
     if (captured_) {
       ASSIGN_OR_RETURN(const FilesOfPackage files, finder_.Follow(package->package));
       needed.names.insert(needed.names.end(), files.holders.begin(), files.holders.end());
@@ -179,6 +205,7 @@ class InventoryReader {
         if (end.document != 0) needed.names.push_back(end.document);
         Need({end});
       }
+      NoteUnassigned(files, package);
       if (!assignment_) {
         ASSIGN_OR_RETURN(assignment_, AssignmentOfLog(store_, scope_.log, scope_.as_of));
       }
@@ -277,7 +304,7 @@ class InventoryReader {
     ASSIGN_OR_RETURN(const Attachment holding, AttachmentAt(end.number.record));
     ASSIGN_OR_RETURN(const Attachment last, AttachmentAt(end.last));
     NeededDocument out{.flaw = end.flaw,
-                       .item = last.document.value_or(need.item),
+                       .item = end.item.empty() ? last.document.value_or(need.item) : end.item,
                        .row = need.item.empty() ? first.row : need.row,
                        .index = end.index,
                        .algorithm = std::string(HashName(last.stated.algorithm)),

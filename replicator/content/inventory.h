@@ -54,6 +54,7 @@ struct NeededDocuments {
   bool unproven = false;        // see PackageState::kUnproven
   bool arriving = false;        // some files are on their way; they are not among `records`
   bool deleted = false;         // see PackageInfo::deleted
+  uint64_t unassigned = 0;      // the size of PackageInfo::unassigned_documents
 };
 
 struct PackageInfo {
@@ -79,6 +80,8 @@ struct PackageInfo {
   // differs. It is the same at all sites, and changes if the file comes back and is lost again.
   std::vector<NameId> lacks = {};
   bool awaits_first_copy = false;  // it may get more than its records tell; see first_copies.h
+  // The items of files that its rows lead to, although no rule assigns them to it.
+  std::vector<std::string> unassigned_documents = {};
 };
 
 // The latest version of one item, and how many there are.

@@ -171,6 +171,11 @@ class AlarmJudge {
       if (log.packages->lacks) alarm.subjects = *log.packages->lacks;
       RaiseAll({alarm});
     }
+    if (log.packages && log.packages->unassigned) {
+      Alarm alarm{Condition::kFilesUnassigned, {std::to_string(log.packages->unassigned->size())}};
+      alarm.subjects = *log.packages->unassigned;
+      RaiseAll({alarm});
+    }
     if (!log.began_empty.empty() && facts_.not_mounted.empty()) {
       RaiseUntilAcknowledged(log, Condition::kBeganEmpty, log.began_empty, facts_.node_uuid);
     }

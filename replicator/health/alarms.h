@@ -53,6 +53,8 @@ struct PackageCounts {
   // null.
   std::shared_ptr<const std::vector<std::string>> lacks = {};
   bool outdated = false;  // records, documents or sites have changed since the count
+  // A subject for each package whose rows lead to files that no rule assigns. Null: there is none.
+  std::shared_ptr<const std::vector<std::string>> unassigned = {};
 
   uint64_t all() const { return complete + incomplete + at_risk + unproven + arriving; }
 };

@@ -85,6 +85,7 @@ enum class Condition : uint8_t {
   kCatchingUp,
   kLeftOut,
   kPackagesIncomplete,
+  kFilesUnassigned,
   kQuotaNear,
   kNoPackages,
   kLooseRows,

@@ -88,6 +88,10 @@ constexpr ConditionInfo kLogRows[] = {
                    Words("{} {package is|packages are} incomplete"),
                    Words("see which: kembarctl package list --state incomplete. To accept an old "
                          "gap: kembarctl acknowledge SITE --id packages-incomplete"))),
+    Acceptable(
+        Row(kFilesUnassigned, "files-unassigned", kWarning, 0,
+            Words("{} {package has|packages have} files that no rule of the mapping assigns"),
+            Words("on SPSE's server, add the missing rules: sudo kembarctl mapping check"))),
     Row(kQuotaNear, "quota-near", kWarning, 4,
         Words("the log has used {} % of its quota of {} MiB"),
         Words("raise the quota, or tell the office: above the quota, new data is refused")),

@@ -18,6 +18,11 @@ constexpr char kMarkBegins = '\t';
 constexpr size_t kNamesInNote = 5;
 constexpr size_t kReasonBytesMax = 1'000;
 
+bool CountsPackages(const Alarm& alarm) {
+  return alarm.condition == Condition::kPackagesIncomplete ||
+         alarm.condition == Condition::kFilesUnassigned;
+}
+
 // An alarm without subjects has one gap. An older agent names its tables only in the values.
 std::vector<std::string> SubjectsOrWhole(const Alarm& alarm) {
   if (!alarm.subjects.empty()) return alarm.subjects;
@@ -39,7 +44,7 @@ std::string GapName(const Alarm& alarm, const std::string& subject) {
 Alarm WithOnly(Alarm alarm, std::vector<std::string> subjects) {
   if (alarm.subjects.size() <= subjects.size()) return alarm;
   alarm.subjects = std::move(subjects);
-  if (alarm.condition == Condition::kPackagesIncomplete) {
+  if (CountsPackages(alarm)) {
     alarm.values = {std::to_string(SubjectNames(alarm.subjects).size())};
   } else if (alarm.condition == Condition::kTablesNotCaptured) {
     alarm.values = {SubjectsMsg(alarm.subjects, kNamesInNote).English()};
@@ -89,7 +94,7 @@ std::vector<std::string> FewSubjects(const std::vector<std::string>& subjects, s
 
 Msg NoteMsg(const Alarm& note) {
   Msg text = AlarmMsg(note);
-  if (note.condition == Condition::kPackagesIncomplete && !note.subjects.empty()) {
+  if (CountsPackages(note) && !note.subjects.empty()) {
     text += ": " + SubjectsMsg(note.subjects, kNamesInNote);
   }
   if (note.accepted_by.empty()) return text;

@@ -142,6 +142,9 @@ constexpr Meaning kRows[] = {
                         "everything up to the moment that the status names, and no more.")},
     {kPackagesIncomplete, Words("A tender package needs a file that is missing, or that differs "
                                 "from what its row says. Often SPSE itself lacks that file.")},
+    {kFilesUnassigned,
+     Words("A row of a tender package leads to a file, but the mapping has no rule for it. The "
+           "file is copied. But a restore of this package would leave it out.")},
     {kQuotaNear, Words("This site gives each office a fixed share of its disk, and this office has "
                        "used most of it.")},
     {kNoPackages},

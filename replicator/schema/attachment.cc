@@ -39,6 +39,21 @@ Attachment AttachmentFrom(const nlohmann::json& json) {
     }
   }
   if (json.contains("document")) out.document = json["document"].get<std::string>();
+  out.folder = json.value("folder", "");
+  // A folder that is none must not lead to all documents.
+  if (!out.folder.empty() && std::ranges::count(FoldersOfDocument(out.folder), out.folder) == 0) {
+    out.folder.clear();
+    out.document = "";
+  }
+  if (const auto watched = json.find("watched"); watched != json.end()) {
+    for (const nlohmann::json& one : *watched) {
+      if (one.contains("document")) {
+        out.watched.documents.push_back(one.at("document"));
+      } else {
+        out.watched.numbers.push_back({one.at("table"), one.at("number")});
+      }
+    }
+  }
   out.name = OwnFileName(json.value("name", ""));
   if (json.contains("size")) out.stated.size = json["size"].get<uint64_t>();
   for (const HashKind kind : {HashKind::kMd5, HashKind::kSha1, HashKind::kSha256}) {
@@ -64,6 +79,15 @@ HashKind HashKindOf(std::string_view name) {
   const auto* const found = std::ranges::find(kHashNames, name);
   return found == std::end(kHashNames) ? HashKind::kNone
                                        : static_cast<HashKind>(found - std::begin(kHashNames));
+}
+
+std::vector<std::string_view> FoldersOfDocument(std::string_view item) {
+  std::vector<std::string_view> folders;
+  if (!item.starts_with(kDocumentPrefix)) return folders;
+  for (size_t at = std::size(kDocumentPrefix); at < item.size(); ++at) {
+    if (item[at] == '/') folders.push_back(item.substr(0, at + 1));
+  }
+  return folders;
 }
 
 std::string OwnFileName(std::string_view bytes) {
@@ -97,6 +121,20 @@ std::string EncodeAttachment(const Attachment& attachment) {
   }
   if (!attachment.numbers.empty()) out += ']';
   if (attachment.document) text(",\"document\":", *attachment.document);
+  if (!attachment.folder.empty()) text(",\"folder\":", attachment.folder);
+  if (!attachment.watched.empty()) {
+    out += ",\"watched\":[";
+    for (const AttachmentNumber& one : attachment.watched.numbers) {
+      text("{\"table\":", one.table);
+      text(",\"number\":", one.number);
+      out += "},";
+    }
+    for (const std::string& item : attachment.watched.documents) {
+      text("{\"document\":", item);
+      out += "},";
+    }
+    out.back() = ']';
+  }
   if (!attachment.name.empty()) text(",\"name\":", attachment.name);
   const StatedFile& stated = attachment.stated;
   if (stated.size) out += ",\"size\":" + std::to_string(*stated.size);
@@ -171,8 +209,9 @@ bool MappingHasRule(std::string_view stored, const std::string& name) {
     const size_t end = std::min(stored.find('\n'), stored.size());
     std::string_view rest = stored.substr(0, end);
     stored.remove_prefix(std::min(end + 1, stored.size()));
-    if (rest.starts_with(kHiddenRule) || rest.starts_with(kLaterRule))
-      rest.remove_prefix(kHiddenRule.size());
+    for (const std::string_view mark : {kHiddenRule, kLaterRule, kRuleOf04}) {
+      if (rest.starts_with(mark)) rest.remove_prefix(mark.size());
+    }
     std::string line(rest.substr(0, rest.find('#')));
     std::erase_if(line, [](char c) { return c <= ' ' || c == '"' || c == '\''; });
     if (BeginsRule(line, name)) return true;

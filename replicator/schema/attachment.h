@@ -41,6 +41,16 @@ struct AttachmentNumber {
   auto operator<=>(const AttachmentNumber&) const = default;
 };
 
+// What a row may lead to, although no rule says so. A package does not need such a file. But if the
+// log has it, the mapping lacks a rule.
+struct WatchedFiles {
+  std::vector<AttachmentNumber> numbers = {};
+  std::vector<std::string> documents = {};  // items
+
+  bool empty() const { return numbers.empty() && documents.empty(); }
+  bool operator==(const WatchedFiles&) const = default;
+};
+
 // The payload of an item.
 struct Attachment {
   std::string row;                             // the item of the row
@@ -50,8 +60,14 @@ struct Attachment {
   std::optional<std::string> document = {};
   StatedFile stated = {};
   std::string name = {};  // what the application calls the file; empty: not known
+  // Set in the place of `document` if the row names a folder: "document/PATH/". The row leads to
+  // each document whose item begins with this.
+  std::string folder = {};
+  WatchedFiles watched = {};
   bool operator==(const Attachment&) const = default;
 };
+// The folders in which a document lies, each as Attachment::folder. They point into `item`.
+std::vector<std::string_view> FoldersOfDocument(std::string_view item);
 // Makes the name of a file from any bytes: one line of UTF-8 with at most 255 bytes. It has no
 // character that turns the direction of the text, so "exe.pdf" is what it seems to be.
 std::string OwnFileName(std::string_view bytes);
@@ -108,6 +124,8 @@ Flaw CompareWithStated(const Document& document, const StatedFile& stated);
 inline constexpr std::string_view kHiddenRule = "#+ ";
 // Earlier releases read the lines behind kHiddenRule, and refuse keys that they do not know.
 inline constexpr std::string_view kLaterRule = "#* ";
+// 0.3.0 reads the lines behind both of these marks, and takes those behind this one for comments.
+inline constexpr std::string_view kRuleOf04 = "#[0.4] ";
 // That item ends with this if it has rules for files, but none of them begins at a package.
 inline constexpr std::string_view kNoRowLeadsToFiles = "\n# No row of a package leads to a file.\n";
 // Takes the payload of that item, of any release. Never returns kNotNeeded.

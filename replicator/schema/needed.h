@@ -29,9 +29,14 @@ enum class Flaw : uint8_t {
   kSizeDiffers,  // the application states another size
   kHashDiffers,  // the application states another hash
   kReleased,     // the sites have agreed to delete the content. Only a past moment shows this
+  kEmptied,      // the file had a content and is empty now, while its row states no size
 };
 // Whether a package with such a document is incomplete.
 constexpr bool IsLack(Flaw flaw) { return flaw > Flaw::kUnchecked; }
+// Whether the file is there, but is not the one that its row means.
+constexpr bool IsOtherContent(Flaw flaw) {
+  return flaw == Flaw::kSizeDiffers || flaw == Flaw::kHashDiffers || flaw == Flaw::kEmptied;
+}
 
 struct NeededDocument {
   Flaw flaw = Flaw::kNone;

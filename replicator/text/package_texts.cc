@@ -11,8 +11,8 @@ namespace kembar {
 
 std::string_view FlawName(Flaw flaw) {
   static constexpr std::string_view kNames[] = {
-      "",          "unchecked",    "no-row",       "no-file",
-      "not-whole", "size-differs", "hash-differs", "released"};
+      "",         "unchecked", "no-row", "no-file", "not-whole", "size-differs", "hash-differs",
+      "released", "emptied"};
   return kNames[static_cast<size_t>(flaw)];
 }
 
@@ -35,6 +35,8 @@ Msg FlawMsg(const NeededDocument& document) {
       return Msg("The attachment {} has no row in the table {}.",
                  {document.number, document.table});
     case Flaw::kNoFile:
+      if (path.ends_with('/'))
+        return Msg("The folder {} has no file, although a row names it.", {path});
       if (!path.empty()) return Msg("The file {} is missing, although a row names it.", {path});
       return Msg("The row of the attachment {} in the table {} names no file.",
                  {document.number, document.table});
@@ -50,14 +52,23 @@ Msg FlawMsg(const NeededDocument& document) {
     case Flaw::kReleased:
       return Msg("The content of the file {} was released by the order {}.",
                  {path, document.release});
+    case Flaw::kEmptied:
+      return Msg("The file {} is empty now, although it had a content and its row is still there.",
+                 {path});
   }
   return {};
 }
 
-Msg CaveatMsg(Assignment assignment, uint64_t unchecked_documents, bool awaits_first_copy) {
+Msg CaveatMsg(Assignment assignment, uint64_t unchecked_documents, bool awaits_first_copy,
+              size_t unassigned_documents) {
   if (awaits_first_copy) {
     return Msg(
         "The first copy is not finished, so this package may have more files than are stored.");
+  }
+  if (unassigned_documents > 0) {
+    return Msg(
+        "The rows of this package lead to {} {file|files} that no rule of the mapping assigns.",
+        {CountMsg(unassigned_documents)});
   }
   if (assignment == Assignment::kNone) {
     return Msg("rows complete, files not assigned") + ". " +

@@ -163,7 +163,16 @@ Status AttachmentRules::ReadTable(const ConfigSection& section, bool has_files) 
   std::string table, number, path, name, size, hash, algorithm, zone;
   std::vector<ConfigKey> keys = {{"table", &table, kRuleTable, {}, "public.content"},
                                  {"number", &number, kRowValue, {}, "ctn_id_content"}};
-  if (has_files) {
+  read.is_folder = has_files && !section.Json("folder").empty();
+  if (read.is_folder) {
+    for (const char* key : {"path", "name", "size", "hash", "algorithm"}) {
+      if (!section.Json(key).empty())
+        return section.Error(key, Msg("describes one file, so it does not go with folder"));
+    }
+    keys.insert(keys.end(), {{"folder", &path, kRowValue, {}, "pesan/{id}"},
+                             {"base", &read.base, kAnyText},
+                             {"zone", &zone, kZoneText}});
+  } else if (has_files) {
     keys.insert(keys.end(), {{"path", &path, kRowValue, {}, "blb_path"},
                              {"name", &name, kRowValue},
                              {"base", &read.base, kAnyText},
@@ -249,6 +258,10 @@ RowAttachments AttachmentRules::Of(const TableName& root, const Row& row) const 
   if (!own.empty()) found.holder = HolderOfNumber(root.Display(), own.front());
   if (!table->has_files) return found;
   const std::optional<std::string> path = table->PathOf(row);
+  if (path && table->is_folder) {
+    found.attachment.folder = DocumentItem(EncodePath(*path)) + "/";
+    return found;
+  }
   found.attachment.document = path ? DocumentItem(EncodePath(*path)) : "";
   found.attachment.stated = table->StatedBy(row);
   found.attachment.name = OwnFileName(table->name.Of(row).value_or(""));

@@ -41,7 +41,8 @@ struct NumberedTable {
   RowTemplate name;  // what the application calls the file
   std::string base;  // a prefix that is removed from the paths
   HashKind algorithm = HashKind::kNone;
-  int64_t zone_s = 0;  // in which zone the paths name days
+  int64_t zone_s = 0;      // in which zone the paths name days
+  bool is_folder = false;  // `path` is that of a folder, and the row names all files below it
 
   // The plain path below the uploads directory; nothing if the row has none.
   std::optional<std::string> PathOf(const Row& row) const;
@@ -66,6 +67,8 @@ struct AttachmentColumn {
 struct RowAttachments {
   Attachment attachment;
   std::optional<NameId> holder = {};  // that of its own number, if it has one
+  // For a row outside the packages: the package for which `attachment.watched` counts.
+  std::string watched_for = {};
 };
 
 // The numbers in a value: none, one, or those of an array. Each has one spelling, so that "12" of

@@ -83,6 +83,17 @@ bool HashesAValue(const ConfigFile& file) {
   return false;
 }
 
+// Whether a rule is one for folders, or cannot be read without such a rule.
+bool NeedsFolders(const Mapping& mapping, std::string_view kind, size_t nth) {
+  const AttachmentRules& rules = mapping.attachments();
+  if (kind == "files") return rules.tables()[nth].is_folder;
+  if (kind != "attachment") return false;
+  const AttachmentColumn& rule = rules.columns()[nth];
+  const bool in_package =
+      mapping.FindPackage(rule.table) != nullptr || mapping.FindMember(rule.table) != nullptr;
+  return rules.Find(rule.to)->is_folder || (!in_package && rules.Find(rule.table)->is_folder);
+}
+
 std::string ItemOf(const TableName& table, std::string_view key) {
   return RowItem(table, std::span(&key, 1));
 }
@@ -122,6 +133,11 @@ Result<Mapping> Mapping::Parse(std::string_view text, const std::string& name) {
 std::string Mapping::FromStored(std::string_view stored) {
   std::string text(stored);
   if (text.ends_with(kNoRowLeadsToFiles)) text.resize(text.size() - kNoRowLeadsToFiles.size());
+  // A takeover by 0.3.0 writes these lines into a file as they are, without the heading.
+  const std::string newest = "\n" + std::string(kRuleOf04);
+  for (size_t at = text.find(newest); at != std::string::npos; at = text.find(newest, at + 1)) {
+    text.erase(at + 1, kRuleOf04.size());
+  }
   if (!text.starts_with(kStoredHeading)) return text;
   std::istringstream lines(text.substr(kStoredHeading.size()));
   text = "\n";  // errors name the same lines as in `stored`
@@ -138,7 +154,7 @@ void Mapping::NameColumns(const ConfigFile& file) {
       const std::map<std::string, std::string> texts = section.Texts();
       if (!texts.contains("table")) continue;
       for (const char* key : {"title", "value", "category", "column", "unit", "name", "number",
-                              "path", "size", "hash", "where"}) {
+                              "path", "folder", "size", "hash", "where"}) {
         if (!texts.contains(key) || texts.at(key).empty()) continue;
         std::vector<std::string> columns = {texts.at(key)};
         const bool conditional = texts.contains("where") && !texts.at("where").empty() &&
@@ -165,18 +181,25 @@ void Mapping::Store(const ConfigFile& file) {
   const bool later_ways = members_.size() > member_ranks_.size() || has_key("member", "where") ||
                           has_key("attachment", "where");
   const bool hashes = HashesAValue(file);
-  if (!attachments_.tables().empty() || later_ways || has_key("member", "confirmed")) {
+  if (!attachments_.tables().empty() || later_ways || has_key("member", "confirmed") ||
+      has_key("member", "watch") || has_key("package", "watch")) {
     stored_ = kStoredHeading;
     for (size_t kind = 0; kind < std::size(kRuleKinds); ++kind) {
       const std::string_view name = kRuleKinds[kind];
       const bool later = (later_ways && (name == "member" || name == "attachment")) ||
                          (hashes && kind >= kFirstRuleKinds);
-      const std::string mark(later ? kLaterRule : kind < kFirstRuleKinds ? "" : kHiddenRule);
+      const std::string_view usual = later ? kLaterRule : kind < kFirstRuleKinds ? "" : kHiddenRule;
+      size_t nth = 0;
       for (const ConfigSection& section : file.All(name)) {
+        const bool folders = NeedsFolders(*this, name, nth++);
+        const std::string mark(folders ? kRuleOf04 : usual);
         stored_ += "\n" + mark + "[[" + kRuleKinds[kind] + "]]\n";
         for (const auto& [key, text] : section.Texts()) {
           const bool later_key = key == "confirmed" || (key == "name" && name == "files");
-          stored_.append(later_key ? kLaterRule : std::string_view(mark))
+          stored_
+              .append(folders || key == "watch" ? kRuleOf04
+                      : later_key               ? kLaterRule
+                                                : std::string_view(mark))
               .append(key)
               .append(" = ")
               .append(section.Json(key))
@@ -242,7 +265,8 @@ Status Mapping::ReadPackage(const ConfigSection& section) {
                              {"title", &package.title, kNameText},
                              {"value", &package.value, kNameText},
                              {"category", &package.category, kNameText},
-                             {"unit", &package.unit, kNameText}}));
+                             {"unit", &package.unit, kNameText},
+                             {"watch", &package.watch, {}}}));
   RETURN_IF_ERROR(CheckFirst(package.table, section));
   // Two tables with one prefix would put rows with the same key into one package.
   const auto other = std::ranges::find(packages_, package.prefix, &PackageTable::prefix);
@@ -261,7 +285,8 @@ Status Mapping::ReadMember(const ConfigSection& section) {
   keys.insert(keys.begin(), {{"column", &member.column, kNameText, {}, "lls_id"},
                              {"parent", &parent, kTableName, {}, "public.lelang_seleksi"},
                              {"unit", &member.unit, kNameText},
-                             {"confirmed", &member.confirmed, {}}});
+                             {"confirmed", &member.confirmed, {}},
+                             {"watch", &member.watch, {}}});
   RETURN_IF_ERROR(ReadTable(section, "public.peserta", &member.table, std::move(keys)));
   RETURN_IF_ERROR(member.only.Finish(section));
   if (!member.only.where.empty()) {
@@ -458,12 +483,12 @@ void PackageIndex::Learn(const TableShape& table) {
   for (const TableName& above : table.inherits) partitions_[above].insert(table.name);
 }
 
-std::string PackageIndex::OfParent(const MemberTable& member, std::string_view value) const {
-  if (const PackageTable* package = mapping_->FindPackage(member.parent)) {
-    return FittingName(package->prefix, ParseItem(ItemOf(member.parent, value)).key);
+std::string PackageIndex::OfParent(const TableName& parent, std::string_view value) const {
+  if (const PackageTable* package = mapping_->FindPackage(parent)) {
+    return FittingName(package->prefix, ParseItem(ItemOf(parent, value)).key);
   }
-  std::string direct = Of(ItemOf(member.parent, value));
-  const auto partitions = partitions_.find(member.parent);
+  std::string direct = Of(ItemOf(parent, value));
+  const auto partitions = partitions_.find(parent);
   if (direct != kNoPackage || partitions == partitions_.end()) return direct;
   for (const TableName& partition : partitions->second) {
     if (std::string found = Of(ItemOf(partition, value)); found != kNoPackage) return found;
@@ -501,10 +526,17 @@ Placement PackageIndex::Place(const TableShape& table, const std::string& item, 
     placement.unit = UnitOf(row.Text(package->unit));
   } else if (const MemberTable* member = mapping_->MemberFor(known, row)) {
     const std::string key = member->KeyIn(row).value_or("");
-    placement.package = OfParent(*member, key);
+    placement.package = OfParent(member->parent, key);
     if (placement.package == kNoPackage) placement.awaits = ItemOf(member->parent, key);
     if (placement.package != kNoPackage) placement.unit = UnitOf(row.Text(member->unit));
+  } else if (const auto owner = mapping_->UnruledOwner(known, row)) {
+    RowAttachments& says = placement.attachments;
+    says.watched_for = OfParent(owner->first, owner->second);
+    if (says.watched_for != kNoPackage)
+      says.attachment.watched = {says.attachment.numbers, placement.documents};
   }
+  if (placement.package != kNoPackage)
+    placement.attachments.attachment.watched = mapping_->WatchedIn(known, row);
   return placement;
 }
 

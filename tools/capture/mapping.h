@@ -15,6 +15,7 @@
 #include <string>
 #include <string_view>
 #include <unordered_map>
+#include <utility>
 #include <vector>
 
 #include "node/service/config_file.h"
@@ -33,7 +34,8 @@ struct PackageTable {
   std::string title;
   std::string value;  // this column holds a decimal
   std::string category;
-  std::string unit;  // this column names the work unit; see UnitTable
+  std::string unit;   // this column names the work unit; see UnitTable
+  bool watch = true;  // see Mapping::WatchedIn
 };
 struct MemberTable {
   TableName table;
@@ -43,6 +45,7 @@ struct MemberTable {
   RowCondition only = {};
   RowTemplate value = {};  // `column` as a value; only a rule with a condition has it
   bool confirmed = false;  // a person vouches for the rule
+  bool watch = true;       // see Mapping::WatchedIn
 
   // The key of the parent that this row names. Nothing: the rule does not hold for the row.
   Value KeyIn(const Row& row) const;
@@ -119,6 +122,11 @@ class Mapping {
   // Names the columns that these tables lack, and tables that are written with the wrong letter
   // case; see ConfigMistakes. A table that the database does not have at all is no mistake.
   Status CheckAgainst(const std::vector<const TableShape*>& tables) const;
+  // Returns what a row of a package may lead to, although no rule says so (file_watch.cc).
+  WatchedFiles WatchedIn(const TableName& root, const Row& row) const;
+  // For a row that no rule places: the table and the key of an owner of a kind that has no rule.
+  std::optional<std::pair<TableName, std::string>> UnruledOwner(const TableName& root,
+                                                                const Row& row) const;
   // The text that was parsed.
   const std::string& text() const { return text_; }
   // The payload of the item `mapping/SOURCE`: text(), if the first releases can read that.
@@ -190,7 +198,7 @@ class PackageIndex {
   size_t size() const { return packages_.size(); }
 
  private:
-  std::string OfParent(const MemberTable& member, std::string_view value) const;
+  std::string OfParent(const TableName& parent, std::string_view value) const;
   std::string UnitOf(ValueView value) const;
 
   const Mapping* const mapping_;

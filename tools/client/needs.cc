@@ -163,7 +163,7 @@ Result<Needs> FindNeeds(NodeStubs* node, const std::string& log, const v1::AsOf&
 
 NeededDocument NeededFrom(const v1::NeededDocument& in) {
   // A later release may know further flaws.
-  const bool known = in.flaw() >= v1::FLAW_NONE && in.flaw() <= v1::FLAW_RELEASED;
+  const bool known = in.flaw() >= v1::FLAW_NONE && in.flaw() <= v1::FLAW_EMPTIED;
   return {.flaw = known ? FromProtoEnum<Flaw>(in.flaw()) : Flaw::kNotWhole,
           .item = in.item(),
           .row = in.row(),

@@ -336,7 +336,8 @@ std::string ShowText(const Json& json, const std::string& caveat, const std::str
     file["digest"] = file["sha256"].get<std::string>().substr(0, 12);
     const auto sites = item["stored_in"].get<std::vector<std::string>>();
     file["sites"] = sites.empty() ? Say("nowhere") : ListSites(sites);
-    if (sites.size() == asked.size() && !file.value("flaw", "").ends_with("differs")) ++whole;
+    const std::string flaw = file.value("flaw", "");
+    if (sites.size() == asked.size() && !flaw.ends_with("differs") && flaw != "emptied") ++whole;
     if (sites.empty() && IsDocument(name)) nowhere = Printable(file["name"].get<std::string>());
   }
   const std::initializer_list<Msg::Value> counts = {CountMsg(whole), CountMsg(files.size()),

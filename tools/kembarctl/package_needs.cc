@@ -5,8 +5,10 @@
 #include <set>
 
 #include "proto/wire/convert.h"
+#include "replicator/base/bytes.h"
 #include "replicator/base/time.h"
 #include "replicator/log/record.h"
+#include "replicator/schema/items.h"
 #include "replicator/text/package_texts.h"
 #include "tools/client/follower.h"
 #include "tools/client/needs.h"
@@ -23,12 +25,18 @@ NeededDocument NeededOrArriving(const v1::NeededDocument& sent) {
   return one;
 }
 
+Msg CaveatMsgOf(const v1::Package& package) {
+  return CaveatMsg(client::AssignmentOf(package), package.unchecked_documents(),
+                   package.awaits_first_copy(),
+                   static_cast<size_t>(package.unassigned_documents_size()));
+}
+
 }  // namespace
 
 std::vector<std::string> NotStored(const v1::ShowPackageResponse& shown) {
   std::set<std::string> differing;
   for (const v1::NeededDocument& one : shown.documents()) {
-    if (one.flaw() == v1::FLAW_SIZE_DIFFERS || one.flaw() == v1::FLAW_HASH_DIFFERS) {
+    if (IsOtherContent(client::NeededFrom(one).flaw)) {
       differing.insert(one.item());
     }
   }
@@ -43,9 +51,9 @@ std::vector<std::string> NotStored(const v1::ShowPackageResponse& shown) {
 
 void AddNeededDocuments(const v1::ShowPackageResponse& shown, Json* json) {
   const v1::Package& package = shown.package();
-  (*json)["caveat"] = CaveatMsg(client::AssignmentOf(package), package.unchecked_documents(),
-                                package.awaits_first_copy())
-                          .English();
+  (*json)["caveat"] = CaveatMsgOf(package).English();
+  (*json)["unassigned_documents"] = std::vector<std::string>(package.unassigned_documents().begin(),
+                                                             package.unassigned_documents().end());
   (*json)["flaws"] = Json::array();
   Json& items = (*json)["items"];
   std::map<std::string, size_t> places;
@@ -81,9 +89,7 @@ void AddNeededDocuments(const v1::ShowPackageResponse& shown, Json* json) {
 }
 
 std::string CaveatOf(const v1::Package& package) {
-  return TextIn(ReaderLanguage(),
-                CaveatMsg(client::AssignmentOf(package), package.unchecked_documents(),
-                          package.awaits_first_copy()));
+  return TextIn(ReaderLanguage(), CaveatMsgOf(package));
 }
 
 std::string FlawLines(const v1::ShowPackageResponse& shown) {
@@ -92,7 +98,14 @@ std::string FlawLines(const v1::ShowPackageResponse& shown) {
     const NeededDocument one = NeededOrArriving(sent);
     if (IsLack(one.flaw)) lines += Printable(TextIn(ReaderLanguage(), FlawMsg(one))) + "\n";
   }
-  return lines;
+  if (shown.package().unassigned_documents().empty()) return lines;
+  for (const std::string& item : shown.package().unassigned_documents()) {
+    lines += Say("No rule assigns the file {}.", {Printable(PercentToBytes(ParseItem(item).key))}) +
+             "\n";
+  }
+  return lines +
+         Say("To add the missing rules, type on SPSE's server: sudo kembarctl mapping check") +
+         "\n";
 }
 
 }  // namespace kembar::admin

@@ -157,6 +157,11 @@ const std::map<Condition, NodeCause>& NodeCauses() {
   return *causes;
 }
 
+const auto kOneSubject = std::make_shared<const std::vector<std::string>>(1, "paket/7\t1");
+template <bool kSettled>
+void LoseEnd(NodeFacts* node, ReplicaStatus* /*log*/) {
+  node->logs[kLogId].lost_end = LostEnd{1, 7, kSettled};
+}
 const std::map<Condition, NodeCause>& LogCauses() {
   static const auto* const causes = new std::map<Condition, NodeCause>{
       {Condition::kLogStopped, [](auto*, auto* log) { log->hard.alarm = "record 7 differs"; }},
@@ -172,6 +177,8 @@ const std::map<Condition, NodeCause>& LogCauses() {
       {Condition::kLeftOut, LeaveOut},
       {Condition::kPackagesIncomplete,
        [](auto* node, auto*) { node->logs[kLogId].packages = {.incomplete = 2}; }},
+      {Condition::kFilesUnassigned,
+       [](auto* node, auto*) { node->logs[kLogId].packages = {.unassigned = kOneSubject}; }},
       {Condition::kQuotaNear,
        [](auto* node, auto*) {
          node->logs[kLogId].space = {.bytes = 81 << 20, .quota_bytes = 100 << 20};
@@ -189,14 +196,8 @@ const std::map<Condition, NodeCause>& LogCauses() {
       {Condition::kNoDocuments,
        [](auto* node, auto*) { Count(node, "postgres/epns", {.complete = 1, .rows = 1}); }},
       {Condition::kQuarantine, [](auto* node, auto*) { node->logs[kLogId].quarantines = 1; }},
-      {Condition::kEndLost,
-       [](NodeFacts* node, ReplicaStatus*) {
-         node->logs[kLogId].lost_end = LostEnd{1, 7, false};
-       }},
-      {Condition::kEndWasLost,
-       [](NodeFacts* node, ReplicaStatus*) {
-         node->logs[kLogId].lost_end = LostEnd{1, 7, true};
-       }},
+      {Condition::kEndLost, LoseEnd<false>},
+      {Condition::kEndWasLost, LoseEnd<true>},
       {Condition::kLossAccepted, AcceptLoss},
       {Condition::kLossByOnePerson,
        [](auto* node, auto* log) {
@@ -210,8 +211,7 @@ const std::map<Condition, NodeCause>& LogCauses() {
       {Condition::kDrillLate, [](auto* node, auto*) { MissDrill(node); }},
       {Condition::kNotReady,
        [](auto* node, auto*) { node->logs[kLogId].drills.unready["jambi"] = "no <agent>"; }},
-      {Condition::kArchiveDamaged,
-       [](NodeFacts* node, ReplicaStatus*) { OverdueArchive(node).damage = "step <7>"; }},
+      {Condition::kArchiveDamaged, [](auto* n, auto*) { OverdueArchive(n).damage = "step <7>"; }},
       {Condition::kArchiveLocksEnd,
        [](NodeFacts* node, ReplicaStatus*) { OverdueArchive(node).locked_until_us = kNow; }},
       {Condition::kArchiveFails,

@@ -39,12 +39,18 @@ std::vector<v1::Draft> AttachmentItems::Change(const std::string& row,
                                                const capture::Placement& place) {
   std::vector<v1::Draft> drafts;
   const capture::RowAttachments& says = place.attachments;
-  const bool for_package = place.package != kNoPackage && !says.attachment.numbers.empty();
+  const bool in_package = place.package != kNoPackage;
+  const std::string& package = in_package ? place.package : says.watched_for;
+  const bool for_package =
+      !says.attachment.watched.empty() || (in_package && !says.attachment.numbers.empty());
   if (!for_package && !says.holder && by_row_.empty()) return drafts;
-  Attachment attachment{.row = row, .package = place.package, .numbers = says.attachment.numbers};
-  Set(IdOfRow(row, false),
-      for_package ? std::optional(HolderOfPackage(place.package)) : std::nullopt, attachment,
-      &drafts);
+  Attachment attachment{.row = row, .package = place.package, .watched = says.attachment.watched};
+  if (in_package) attachment.numbers = says.attachment.numbers;
+  Set(IdOfRow(row, false), for_package ? std::optional(HolderOfPackage(package)) : std::nullopt,
+      attachment, &drafts);
+  attachment.numbers = says.attachment.numbers;
+  attachment.watched = {};
+  attachment.folder = says.attachment.folder;
   attachment.document = says.attachment.document;
   attachment.stated = says.attachment.stated;
   attachment.name = says.attachment.name;

@@ -1,0 +1,78 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "replicator/content/file_versions.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "replicator/log/items.h"
+#include "replicator/schema/document.h"
+
+namespace kembar {
+namespace {
+
+// Returns nothing if the record is damaged.
+Result<std::optional<Document>> FileVersionAt(const Store& store, const std::string& log,
+                                              uint64_t index) {
+  std::optional<Document> read;
+  const Result<Record> record = ReadRecord(store, log, index);
+  if (record.status().code() == Code::kCorrupt) return read;
+  RETURN_IF_ERROR(record.status());
+  if (Result<Document> document = DecodeDocument(record->payload); document.ok())
+    read = *std::move(document);
+  return read;
+}
+
+}  // namespace
+
+Result<std::map<std::string, uint64_t>> FilesInFolder(const Store& store, const std::string& log,
+                                                      uint64_t as_of, const std::string& folder,
+                                                      uint64_t since) {
+  std::map<std::string, uint64_t> files, deleted;  // each with its newest put
+  std::pair<std::string, std::string> gone;        // the package and item of the last deletion
+  const auto visit = [&](const ItemVersion& version) {
+    if (version.kind == RecordKind::kDelete) {
+      if (version.index < since) return Visit::kNextItem;
+      gone = {version.package, version.item};
+      return Visit::kNext;
+    }
+    const bool lives = gone.first != version.package || gone.second != version.item;
+    uint64_t& newest = (lives ? files : deleted)[version.item];
+    newest = std::max(newest, version.index);
+    return Visit::kNextItem;
+  };
+  RETURN_IF_ERROR(
+      store.VisitItems(log, {.item_prefix = folder, .as_of = as_of, .brief = true}, visit));
+  for (const auto& [item, index] : deleted) {
+    ASSIGN_OR_RETURN(const std::optional<Document> last, FileVersionAt(store, log, index));
+    bool lost = !last || !last->open;
+    // A file that gets another name is recorded again, and keeps its content and its time.
+    for (auto other = files.begin(); last && lost && other != files.end(); ++other) {
+      if (other->second < index) continue;
+      ASSIGN_OR_RETURN(const auto kept, FileVersionAt(store, log, other->second));
+      lost = !kept || kept->sha256 != last->sha256 || kept->mtime_ns != last->mtime_ns;
+    }
+    if (lost) files.try_emplace(item, 0);
+  }
+  return files;
+}
+
+Result<bool> HadContent(const Store& store, const std::string& log, uint64_t as_of,
+                        const std::string& item) {
+  std::vector<uint64_t> puts;
+  const auto visit = [&](const ItemVersion& version) {
+    if (version.item != item) return Visit::kNextPackage;  // the shortest name comes first
+    if (version.kind == RecordKind::kPut) puts.push_back(version.index);
+    return Visit::kNext;
+  };
+  RETURN_IF_ERROR(
+      store.VisitItems(log, {.item_prefix = item, .as_of = as_of, .brief = true}, visit));
+  for (const uint64_t index : puts) {
+    ASSIGN_OR_RETURN(const std::optional<Document> version, FileVersionAt(store, log, index));
+    if (!version || version->size > 0) return true;
+  }
+  return false;
+}
+
+}  // namespace kembar

@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+// file_versions.h — what the earlier versions of files tell where no row states anything: which
+// files a folder has lost, and whether an empty file once had a content.
+//
+// Thread-safety: pure functions over a Store, which may be read from any thread.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+
+#include "replicator/base/status.h"
+#include "replicator/log/store.h"
+
+namespace kembar {
+
+// Returns the items below a folder (Attachment::folder), each with its newest record. A file that
+// was deleted after the record `since` has the record 0. It is left out if it was never finished,
+// or if it has only got another name in the folder.
+Result<std::map<std::string, uint64_t>> FilesInFolder(const Store& store, const std::string& log,
+                                                      uint64_t as_of, const std::string& folder,
+                                                      uint64_t since);
+
+// Whether a version of this document up to `as_of` is not empty, or cannot be read.
+Result<bool> HadContent(const Store& store, const std::string& log, uint64_t as_of,
+                        const std::string& item);
+
+}  // namespace kembar

@@ -1,0 +1,164 @@
+// SPDX-License-Identifier: Apache-2.0
+// file_watch.cc — what a row may lead to, although no rule says so (docs/reference/mapping.md,
+// "Rules stay under watch"). It judges by the row alone. A node then looks whether the file exists,
+// so a wrong guess here costs only a few bytes.
+#include <algorithm>
+#include <cctype>
+#include <utility>
+
+#include "replicator/base/decimal.h"
+#include "replicator/schema/percent.h"
+#include "tools/capture/mapping.h"
+
+namespace kembar::capture {
+namespace {
+
+constexpr size_t kWatchedPerRowMax = 100;
+constexpr size_t kWatchedPathBytesMax = 1'024;
+constexpr size_t kMadeUpNameBytesMin = 24;  // a hash or a UUID in the place of a name
+
+std::string SmallLettersOf(std::string_view name) {
+  std::string letters;
+  for (const char c : name) {
+    if (c >= 'a' && c <= 'z') letters += c;
+    if (c >= 'A' && c <= 'Z') letters += static_cast<char>(c - 'A' + 'a');
+  }
+  return letters;
+}
+
+// The letters of a table's name, without the ending of a plural.
+std::string SingularOf(const TableName& table) {
+  std::string letters = SmallLettersOf(table.table);
+  if (letters.ends_with("ies")) return letters.substr(0, letters.size() - 3) + "y";
+  if (letters.ends_with('s')) letters.pop_back();
+  return letters;
+}
+
+bool MayBePathOfFile(std::string_view text) {
+  if (text.size() > kWatchedPathBytesMax || text.find_first_of("\n@") != text.npos ||
+      text.find("://") != text.npos)
+    return false;
+  const std::string_view name = text.substr(text.rfind('/') + 1);
+  const size_t dot = name.rfind('.');
+  if (dot == name.npos) {
+    return name.size() < text.size() && name.size() >= kMadeUpNameBytesMin &&
+           name.find(' ') == name.npos;
+  }
+  const std::string_view ending = name.substr(dot + 1);
+  const auto plain = [](unsigned char c) { return std::isalnum(c) != 0; };
+  return ending.size() >= 2 && ending.size() <= 5 && !IsDigits(ending) &&
+         std::ranges::all_of(ending, plain);
+}
+
+// Whether a name ends with the last two words of another one: "sgh_id_attachment" and
+// "dok_id_attachment". One word is too little, because "jumlah_berkas" only counts files.
+bool EndsLikeColumn(std::string_view name, std::string_view known) {
+  const size_t last = known.rfind('_');
+  if (last == known.npos || last == 0) return false;
+  const std::string_view end = known.substr(known.rfind('_', last - 1) + 1);
+  return name.ends_with(end) &&
+         (name.size() == end.size() || name[name.size() - end.size() - 1] == '_');
+}
+
+void WatchNumbers(const AttachmentColumn& rule, std::string_view value, WatchedFiles* watched) {
+  for (std::string& number : NumbersIn(value)) {
+    if (number != rule.none && watched->numbers.size() < kWatchedPerRowMax)
+      watched->numbers.push_back({rule.to.Display(), std::move(number)});
+  }
+}
+
+// In the rows that a condition leaves out, a plain number may mean another table.
+void WatchOtherKinds(const AttachmentColumn& rule, const Row& row, WatchedFiles* watched) {
+  const std::string value = rule.column.Of(row).value_or("");
+  const bool means_files =
+      rule.table == rule.to || !IsDigits(value) ||
+      SmallLettersOf(rule.written).find(SingularOf(rule.to)) != std::string::npos;
+  if (means_files) WatchNumbers(rule, value, watched);
+}
+
+void WatchPath(const Mapping& mapping, std::string_view text, WatchedFiles* watched) {
+  std::string_view base;
+  const auto try_base = [&](const std::string& one) {
+    if (one.size() > base.size() && text.starts_with(one)) base = one;
+  };
+  for (const NumberedTable& rule : mapping.attachments().tables()) try_base(rule.base);
+  for (const DocumentColumn& rule : mapping.document_columns()) try_base(rule.base);
+  const std::optional<std::string> path = CleanPath(text, base);
+  if (path && watched->documents.size() < kWatchedPerRowMax)
+    watched->documents.push_back(DocumentItem(EncodePath(*path)));
+}
+
+bool IsTableWatched(const Mapping& mapping, const TableName& root) {
+  const auto refuses = [&root](const auto& rule) { return !rule.watch && rule.table == root; };
+  return std::ranges::none_of(mapping.packages(), refuses) &&
+         std::ranges::none_of(mapping.members(), refuses);
+}
+
+}  // namespace
+
+WatchedFiles Mapping::WatchedIn(const TableName& root, const Row& row) const {
+  WatchedFiles watched;
+  // Without any rule for files, no package is complete anyway.
+  const bool has_rules =
+      !attachments_.columns().empty() || !document_columns_.empty() || !documents_.empty();
+  if (!has_rules || !IsTableWatched(*this, root)) return watched;
+  std::vector<const AttachmentColumn*> holders;
+  for (const AttachmentColumn& rule : attachments_.columns()) {
+    if (!attachments_.Find(rule.to)->has_files) continue;
+    if (rule.table == root && !rule.only.Holds(row)) WatchOtherKinds(rule, row, &watched);
+    if (rule.table != rule.to && !rule.optional && rule.only.where.empty())
+      holders.push_back(&rule);
+  }
+  // Beside the path of its file, a row often has the name that a person gave it.
+  const bool has_path = attachments_.Find(root) != nullptr ||
+                        std::ranges::count(document_columns_, root, &DocumentColumn::table) > 0;
+  for (size_t i = 0; i < row.columns.size(); ++i) {
+    const std::string& column = row.columns[i];
+    const Value& text = row.values[i];
+    if (!text) continue;
+    const auto namesake = std::ranges::find_if(holders, [&column](const AttachmentColumn* rule) {
+      return EndsLikeColumn(column, rule->written);
+    });
+    const bool path = MayBePathOfFile(*text) && (!has_path || text->find('/') != std::string::npos);
+    if (!path && namesake == holders.end()) continue;
+    const auto is_it = [&](const NamedColumn& one) {
+      return one.column == column && one.table == root;
+    };
+    if (std::ranges::any_of(named_, is_it)) continue;
+    if (path) WatchPath(*this, *text, &watched);
+    if (namesake != holders.end()) WatchNumbers(**namesake, *text, &watched);
+  }
+  return watched;
+}
+
+std::optional<std::pair<TableName, std::string>> Mapping::UnruledOwner(const TableName& root,
+                                                                       const Row& row) const {
+  const MemberTable* const rule = FindMember(root);
+  if (rule == nullptr || !IsTableWatched(*this, root)) return std::nullopt;
+  const std::vector<std::string> sorters = rule->only.value.Columns();
+  if (sorters.size() != 1) return std::nullopt;
+  std::string kind(row.Text(sorters[0]).value_or(""));
+  std::string key = rule->value.Of(row).value_or("");
+  if (rule->value.Columns() == sorters) {  // one column has both: "paket,12"
+    key = kind.substr(kind.find_last_of(",:/#") + 1);
+    kind.resize(kind.size() - std::min(kind.size(), key.size() + 1));
+  }
+  if (key.empty()) return std::nullopt;
+  const auto is_named = [](const TableName& table, const std::string& text) {
+    // The name of a class may begin with those of its modules.
+    const std::string said = SmallLettersOf(text.substr(text.find_last_of("\\:") + 1));
+    return !said.empty() && (said == SingularOf(table) || said == SmallLettersOf(table.table));
+  };
+  // A column that is named after its parent means that table in all kinds of rows.
+  if (SmallLettersOf(rule->column).find(SingularOf(rule->parent)) != std::string::npos)
+    return std::pair(rule->parent, key);
+  for (const PackageTable& one : packages_) {
+    if (is_named(one.table, kind)) return std::pair(one.table, key);
+  }
+  for (const MemberTable& one : members_) {
+    if (is_named(one.table, kind)) return std::pair(one.table, key);
+  }
+  return std::nullopt;
+}
+
+}  // namespace kembar::capture
