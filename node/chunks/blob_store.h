@@ -167,7 +167,7 @@ class BlobStore {
   Result<bool> RescueFiles();
 
   // SaveLedger makes one step of a log's ledger durable. LoadLedger returns all saved steps as one
-  // step, which lists only the documents and chunks that are missing here.
+  // step, which lists only the documents and chunks that are missing here, or has them `unread`.
   // The records up to `ordered_to` do not remove the marks of NoteAsked (see ReleaseNews).
   Status SaveLedger(const std::string& log, const LedgerStep& step, uint64_t ordered_to = 0);
   Result<LedgerStep> LoadLedger(const std::string& log) const;

@@ -48,6 +48,7 @@ Result<LedgerStep> Load(ChunkIndex* index, const std::string& log) {
   RETURN_IF_ERROR(index->Save());
   LedgerStep ledger;
   std::map<uint64_t, std::vector<Digest>> missing;
+  size_t references = 0;
   PrefixScan saved(index->db(), Family::kLedger, keys::LogPrefix(log));
   PrefixScan held(index->db(), Family::kChunkSizes, keys::LogPrefix(log));
   held.SeekToFirst();
@@ -62,10 +63,13 @@ Result<LedgerStep> Load(ChunkIndex* index, const std::string& log) {
     const std::string_view digest = saved.rest().substr(0, sizeof(Digest));
     while (held.Valid() && held.rest() < digest) held.Next();
     if (held.Valid() && held.rest() == digest) continue;
-    missing[saved.Number()].push_back(DigestFromBytes(digest));
+    ledger.unread.insert(saved.Number());
+    if (++references <= kOpenChunksMax) missing[saved.Number()].push_back(DigestFromBytes(digest));
   }
   RETURN_IF_ERROR(saved.status());
   RETURN_IF_ERROR(held.status());
+  if (references > kOpenChunksMax) return ledger;
+  ledger.unread = {};
   for (auto& [document, chunks] : missing) {
     ledger.documents.push_back({document, std::move(chunks)});
   }

@@ -18,6 +18,8 @@ namespace {
 // Steps without documents are saved only after this many records, which are quick to read again.
 constexpr uint64_t kRecordsBetweenSaves = 50'000;
 constexpr std::chrono::hours kCollectEvery{1};
+constexpr std::chrono::minutes kUnreadableRetriedEvery{1};
+constexpr size_t kBacklogReadTogether = 128;  // records
 
 }  // namespace
 
@@ -34,6 +36,11 @@ Status Ledgers::Start() {
     logs_[log].saved_to = saved.position.index;
   }
   thread_.Every(std::chrono::milliseconds(options_.turn_ms), [this] { SayWhatIsDue(); });
+  thread_.Run([this] { TendBacklogs(); });
+  thread_.Every(kUnreadableRetriedEvery, [this] {
+    const MutexLock lock(&mutex_);
+    for (auto& [log, own] : logs_) own.ledger.backlog().RetryUnreadable();
+  });
   thread_.Every(kCollectEvery, [this] { CollectUnnamed(WallUs()); });
   return {};
 }
@@ -89,10 +96,6 @@ Status Ledgers::Apply(const std::string& log, std::span<const RecordView> record
   if (ledger.position().index + records.size() != end.index) {
     return {Code::kUnavailable, Msg("the ledger of documents has begun again")};
   }
-  if (ledger.missing_chunks() >= options_.chunks_max) {
-    return {Code::kUnavailable, Msg("{} {chunk|chunks} of documents {is|are} missing already",
-                                    {ledger.missing_chunks()})};
-  }
   const LedgerPosition at = ledger.position();
   lock.Unlock();
   return Take(log, StepOf(at, records, end.root));
@@ -101,6 +104,7 @@ Status Ledgers::Apply(const std::string& log, std::span<const RecordView> record
 Status Ledgers::Rewind(const std::string& log, const Applied& /*committed*/) {
   const MutexLock stepping(&stepping_);
   MutexLock lock(&mutex_);
+  logs_[log].ledger.backlog().RetryUnreadable();
   const bool doubted = logs_[log].doubted;
   const LedgerPosition at = doubted ? LedgerPosition() : logs_[log].ledger.position();
   lock.Unlock();
@@ -219,6 +223,7 @@ Status Ledgers::Take(const std::string& log, LedgerStep step) {
     }
   }
   ledger.Apply(step, missing);
+  if (step.cut) ++logs_[log].cuts;
   logs_[log].saved_to = saved_to;
   return {};
 }
@@ -227,8 +232,22 @@ Status Ledgers::Take(const std::string& log, LedgerStep step) {
 
 void Ledgers::OnStored(const std::string& log, std::span<const Digest> digests) {
   MutexLock lock(&mutex_);
-  const auto own = logs_.find(log);
-  if (own != logs_.end()) own->second.ledger.Stored(digests);
+  auto own = logs_.find(log);
+  if (own == logs_.end()) return;
+  own->second.ledger.Stored(digests);
+  if (own->second.ledger.backlog().all_open()) return;
+  for (const Digest& digest : digests) {
+    lock.Unlock();
+    const Result<std::vector<uint64_t>> documents = blobs_->DocumentsWith(log, digest);
+    lock.Lock();
+    own = logs_.find(log);
+    if (own == logs_.end()) return;
+    if (!documents.ok()) {
+      LogError("ledger_unreadable log={} error=\"{}\"", log, documents.status().ToString());
+      return own->second.ledger.backlog().ReadAllAgain();
+    }
+    own->second.ledger.backlog().Touch(*documents);
+  }
 }
 
 void Ledgers::OnDamage(const std::string& log, const Digest& digest) {
@@ -240,21 +259,77 @@ void Ledgers::OnDamage(const std::string& log, const Digest& digest) {
   // The ledger can't be trusted now, so the log is read again from its beginning.
   LogError("ledger_unreadable log={} error=\"{}\"", log, documents.status().ToString());
   own->second.ledger.Apply({.cut = true}, {});
+  ++own->second.cuts;
 }
 
 std::vector<std::string> Ledgers::Lacking() const {
   MutexLock lock(&mutex_);
   std::vector<std::string> names;
   for (const auto& [log, own] : logs_) {
-    if (own.ledger.missing_chunks() > 0) names.push_back(log);
+    if (own.ledger.missing_documents() > 0) names.push_back(log);
   }
   return names;
 }
 
 std::vector<Digest> Ledgers::NextMissing(const std::string& log, size_t max) {
+  ReadForBacklog(log);
   const int64_t now_us = MonoUs();
   MutexLock lock(&mutex_);
   return logs_[log].ledger.NextMissing(max, now_us - options_.ask_again_ms * 1'000, now_us);
+}
+
+// The records are read without the lock. They count only if they are still those of the ledger.
+bool Ledgers::ReadForBacklog(const std::string& log) {
+  MutexLock lock(&mutex_);
+  auto own = logs_.find(log);
+  if (own == logs_.end()) return false;
+  const std::vector<uint64_t> wanted = own->second.ledger.backlog().ToRead(kBacklogReadTogether);
+  if (wanted.empty()) return false;
+  const uint64_t cuts = own->second.cuts;
+  LedgerStep read{.position = own->second.ledger.position()};
+  lock.Unlock();
+  read.documents = ReadDocumentChunks(*engine_->store(), log, wanted);
+  const Result<Digest> root = engine_->store()->RootAt(log, read.position.index);
+  if (!root.ok() || *root != read.position.root) return false;
+  lock.Lock();
+  own = logs_.find(log);
+  if (own == logs_.end() || own->second.cuts != cuts) return false;
+  const std::vector<Digest> chunks = read.Chunks();
+  const Result<std::vector<Digest>> missing = blobs_->Missing(log, chunks);  // locked, as in Take
+  if (!missing.ok()) {
+    LogError("chunks_unreadable error=\"{}\"", missing.status().ToString());
+    for (DocumentChunks& document : read.documents)
+      document = {document.index, {kUnreadableRecord}};
+  }
+  own->second.ledger.backlog().Review(read.documents, missing.ok() ? *missing : chunks);
+  return true;
+}
+
+void Ledgers::TendBacklogs() {
+  bool more = false;
+  for (const std::string& log : Lacking()) more = ReadForBacklog(log) || more;
+  thread_.After(std::chrono::milliseconds(more ? 0 : options_.turn_ms), [this] { TendBacklogs(); });
+}
+
+void Ledgers::NoteFetched(const std::string& log, uint64_t bytes) {
+  const MutexLock lock(&mutex_);
+  const auto own = logs_.find(log);
+  if (own == logs_.end()) return;
+  own->second.pace.Add(bytes, MonoUs());
+  if (own->second.ledger.missing_documents() == 0) own->second.pace = {};
+}
+
+Filling Ledgers::FillingOf(const std::string& log) const {
+  const bool has_room = blobs_->WhyRefused(log).empty();
+  const MutexLock lock(&mutex_);
+  const auto found = logs_.find(log);
+  if (found == logs_.end() || found->second.ledger.missing_documents() == 0) return {};
+  const Log& own = found->second;
+  Filling filling{.documents = own.ledger.missing_documents(),
+                  .bytes = own.ledger.backlog().missing_bytes(),
+                  .coming = has_room && own.ledger.CanBeFilledBy(linked_, own.agreed.get())};
+  if (filling.coming) filling.left_s = own.pace.SecondsFor(filling.bytes, MonoUs());
+  return filling;
 }
 
 // ---- What the nodes say to each other ----------------------------------------------------------

@@ -27,6 +27,8 @@
 #include "node/service/mutex.h"
 #include "node/service/workers.h"
 #include "replicator/content/ledger.h"
+#include "replicator/health/pace.h"
+#include "replicator/health/proof.h"
 #include "replicator/log/fold.h"
 
 namespace kembar {
@@ -40,8 +42,6 @@ struct LedgersOptions {
   int64_t pause_ms = 250;         // shortest time between two statements about a log
   int64_t listed_per_s = 4'000;   // documents that all statements together may list in a second
   int64_t ask_again_ms = 10'000;  // NextMissing returns a chunk again after this time
-  // While a log lacks this many chunks, Apply refuses its records with kUnavailable.
-  size_t chunks_max = 200'000;
   // A peer may speak about a log before this node holds it, but only about this many logs.
   size_t early_logs_max = 1'000;
 };
@@ -100,6 +100,9 @@ class Ledgers final : public Fold {
   std::vector<std::string> Lacking() const;
   // Returns up to `max` missing chunks of the log, except those returned within `ask_again_ms`.
   std::vector<Digest> NextMissing(const std::string& log, size_t max);
+  // Notes that so many bytes of chunks have come from another node.
+  void NoteFetched(const std::string& log, uint64_t bytes);
+  Filling FillingOf(const std::string& log) const;
 
  private:
   struct Log {
@@ -114,8 +117,13 @@ class Ledgers final : public Fold {
     std::shared_ptr<const std::set<uint64_t>> agreed;
     uint64_t ordered_to = 0;
     std::vector<std::string> cancelled;
+    uint64_t cuts = 0;  // how often the ledger has gone back
+    CopyPace pace;
   };
 
+  // Reads some records for the log's backlog. False: none was needed, or the log has changed.
+  bool ReadForBacklog(const std::string& log);
+  void TendBacklogs();
   void SayWhatIsDue();
   Status Take(const std::string& log, LedgerStep step) REQUIRES(stepping_);
   void Say(const std::string& log, size_t logs_lacking);

@@ -16,8 +16,9 @@ namespace {
 using std::chrono::milliseconds;
 
 // A peer from which fewer than kFetchBelow chunks are expected is asked for more, up to kFetchMax.
-constexpr size_t kFetchBelow = 128;
-constexpr size_t kFetchMax = 256;
+// They are few, because a newer file has to wait for them.
+constexpr size_t kFetchBelow = 64;
+constexpr size_t kFetchMax = 96;
 constexpr size_t kFetchShare = 32;  // chunks of one log, before the next log has its turn
 constexpr size_t kSavedTogetherBytes = size_t{8} << 20;
 constexpr size_t kFreshChunksMax = 4'096;
@@ -153,7 +154,8 @@ void BlobRunner::SaveWaiting(const std::string& log) {
   MutexLock lock(&mutex_);
   std::deque<blob::Save>& waiting = unsaved_.at(log);
   std::vector<blob::Save> saves;
-  for (size_t bytes = 0; !waiting.empty() && bytes < kSavedTogetherBytes; waiting.pop_front()) {
+  size_t bytes = 0;
+  for (; !waiting.empty() && bytes < kSavedTogetherBytes; waiting.pop_front()) {
     bytes += saves.emplace_back(std::move(waiting.front())).chunk->size();
   }
   lock.Unlock();
@@ -163,6 +165,10 @@ void BlobRunner::SaveWaiting(const std::string& log) {
   const Status saved = blobs_->PutHashed(log, chunks);
   if (!saved.ok()) LogWarning("chunk_not_saved log={} error=\"{}\"", log, saved.ToString());
   for (const blob::Save& save : saves) Post(blob::Saved{save.id, saved});
+  if (saved.ok()) {
+    ledgers_->NoteFetched(log, bytes);
+    FetchSoon();
+  }
   lock.Lock();
   if (waiting.empty()) {
     unsaved_.erase(log);
@@ -282,10 +288,21 @@ void BlobRunner::Refresh() {
 
 // ---- Missing chunks ----------------------------------------------------------------------------
 
+// Each chunk that arrives makes room for another one, so only the line and the disks set the pace.
+void BlobRunner::FetchSoon() {
+  if (fetch_due_.exchange(true)) return;
+  planner_.Run([this] {
+    fetch_due_ = false;
+    FetchMissing();
+  });
+}
+
 // Logs that share a source take turns, also from one pass to the next. So a log that lacks much
 // does not delay another one, and what one log does not use goes to the others.
 void BlobRunner::FetchMissing() {
   const std::vector<std::string> lacking = ledgers_->Lacking();  // sorted
+  std::erase_if(starts_,
+                [&](const auto& one) { return !std::ranges::binary_search(lacking, one.first); });
   // While the packs are read for the index, most of what seems to be missing is here.
   if (lacking.empty() || blobs_->recovering()) return;
   Room room;
@@ -317,16 +334,19 @@ bool BlobRunner::FetchSome(const std::string& log, Room* room) {
   }
   std::erase_if(sources, [room](const std::string& source) { return !room->contains(source); });
   if (sources.empty() || !blobs_->WhyRefused(log).empty()) return false;
+  const FetchStart::Records records{.at_primary = status.primary_last_index,
+                                    .here = status.durable_index,
+                                    .in_ledger = ledgers_->applied(log).index};
+  if (!starts_[log].MayFetch(records, MonoUs())) return false;
   const auto first = room->find(sources.front());
   const size_t share = std::min(kFetchShare, first->second);
   std::vector<Digest> digests = ledgers_->NextMissing(log, share);
   if (digests.empty()) return false;
-  const bool more = digests.size() == share;
   first->second -= digests.size();
   if (first->second == 0) room->erase(first);
   served_ = log;
   Post(blob::Fetch{log, std::move(digests), std::move(sources)});
-  return more;
+  return true;
 }
 
 blob::ExchangeCounters BlobRunner::counters() const {

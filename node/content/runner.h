@@ -27,6 +27,7 @@
 #include "node/service/mutex.h"
 #include "node/service/workers.h"
 #include "replicator/content/exchange.h"
+#include "replicator/content/fetch_order.h"
 
 namespace kembar {
 
@@ -37,7 +38,7 @@ struct BlobRunnerOptions {
   // How many bytes of chunks all links together may send in a second; 0: no limit. May be empty.
   std::function<uint64_t()> rate;
   int64_t refresh_ms = 1'000;   // how often the mirrors of a waiting Ensure are updated
-  int64_t fetch_ms = 250;       // how often missing chunks are looked for
+  int64_t fetch_ms = 250;       // how often missing chunks are looked for while none arrive
   int64_t recheck_ms = 60'000;  // pause before a failed check of the store is repeated
 };
 
@@ -101,6 +102,7 @@ class BlobRunner {
   Status BeginEnsure(uint64_t id, const std::string& log, const std::vector<Digest>& digests,
                      uint64_t urgency);
   void Refresh();
+  void FetchSoon();
   void FetchMissing();
   // How many more chunks each linked peer may be asked for. Peers without room are not listed.
   using Room = std::map<std::string, size_t>;
@@ -122,7 +124,11 @@ class BlobRunner {
   int64_t tick_us_ = INT64_MAX;  // when the next Tick is due
   uint64_t tick_timer_ = 0;
 
-  std::string served_;  // the log whose chunks FetchMissing asked for last
+  // Only the thread of `planner_` uses these two.
+  std::string served_;                        // the log whose chunks FetchMissing asked for last
+  std::map<std::string, FetchStart> starts_;  // of the logs that lack documents
+
+  std::atomic<bool> fetch_due_ = false;
   std::atomic<bool> stopping_ = false;
   mutable Mutex mutex_;
   uint64_t next_id_ GUARDED_BY(mutex_) = 1;

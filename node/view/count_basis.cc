@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "replicator/health/proof.h"
 #include "replicator/health/reports.h"
 #include "replicator/schema/items.h"
 
@@ -12,7 +13,6 @@ namespace {
 
 // The follower and the mirrors are always a moment behind. Beyond these, they have a backlog.
 constexpr uint64_t kRecordsUnderWayMax = 1'000;
-constexpr size_t kDocumentsUnderWayMax = 16;
 
 bool FollowerLags(const CountSight& sight) {
   return sight.commit_index > sight.scope.as_of + kRecordsUnderWayMax;

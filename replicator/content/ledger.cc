@@ -59,6 +59,32 @@ std::vector<Digest> LedgerStep::Chunks() const {
   return all;
 }
 
+DocumentChunks DocumentChunksOf(uint64_t index, const RecordView& record) {
+  Result<Document> document = DecodeDocument(record.payload);
+  if (!IsDocument(record.item) || !document.ok()) return {index, {kUnreadableRecord}};
+  // A file that is dated in the future must not stay the newest for ever.
+  return {index, std::move(document->chunks), document->size,
+          std::min(document->mtime_ns / 1'000, record.time_us)};
+}
+
+std::vector<DocumentChunks> ReadDocumentChunks(const Store& store, const std::string& log,
+                                               std::span<const uint64_t> documents) {
+  std::vector<DocumentChunks> read;
+  size_t chunks = 0;
+  for (const uint64_t index : documents) {
+    DocumentChunks document{index, {kUnreadableRecord}};
+    const Status picked = store.Pick(log, {&index, 1}, [&](uint64_t, std::string_view frame) {
+      const Result<RecordView> record = ViewRecord(frame);
+      if (record.ok()) document = DocumentChunksOf(index, *record);
+      return true;
+    });
+    if (!picked.ok()) document = {index, {kUnreadableRecord}};
+    chunks += read.emplace_back(std::move(document)).chunks.size();
+    if (chunks >= kOpenChunksMax / 2) break;
+  }
+  return read;
+}
+
 LedgerStep StepOf(const LedgerPosition& at, std::span<const RecordView> records,
                   const Digest& root) {
   LedgerStep step{.position = at};
@@ -71,9 +97,7 @@ LedgerStep StepOf(const LedgerPosition& at, std::span<const RecordView> records,
       if (position.unreadable == 0) position.unreadable = index;
       step.documents.push_back({index, {kUnreadableRecord}});
     } else if (record.kind == RecordKind::kPut && IsDocument(record.item)) {
-      Result<Document> document = DecodeDocument(record.payload);
-      step.documents.push_back({index, {kUnreadableRecord}});
-      if (document.ok()) step.documents.back().chunks = std::move(document->chunks);
+      step.documents.push_back(DocumentChunksOf(index, record));
     }
   }
   return step;
@@ -99,88 +123,23 @@ Result<LedgerStep> StepBack(const Store& store, const std::string& log, const Le
 
 // ---- The ledger --------------------------------------------------------------------------------
 
-void Ledger::Miss(uint64_t document, const Digest& digest) {
-  if (!chunks_[digest].documents.insert(document).second) return;
-  if (documents_[document]++ == 0) shown_.reset();
-}
-
-void Ledger::Release(uint64_t document) {
-  const auto it = documents_.find(document);
-  if (--it->second > 0) return;
-  documents_.erase(it);
-  shown_.reset();
-}
-
 void Ledger::Apply(const LedgerStep& step, std::span<const Digest> missing) {
-  for (auto it = chunks_.begin(); step.cut && it != chunks_.end();) {
-    std::set<uint64_t>& documents = it->second.documents;
-    while (!documents.empty() && *documents.rbegin() > step.position.index) {
-      Release(*documents.rbegin());
-      documents.erase(std::prev(documents.end()));
-    }
-    it = documents.empty() ? chunks_.erase(it) : std::next(it);
-  }
-  const std::set<Digest> not_held(missing.begin(), missing.end());
-  for (const DocumentChunks& document : step.documents) {
-    for (const Digest& digest : document.chunks) {
-      if (not_held.contains(digest)) Miss(document.index, digest);
-    }
-  }
+  if (step.cut) backlog_.CutAfter(step.position.index);
+  backlog_.Add(step.documents, missing);
+  backlog_.AddUnread(step.unread);
   position_ = step.position;
-}
-
-void Ledger::Stored(std::span<const Digest> digests) {
-  for (const Digest& digest : digests) {
-    const auto chunk = chunks_.find(digest);
-    if (chunk == chunks_.end()) continue;
-    for (const uint64_t document : chunk->second.documents) Release(document);
-    chunks_.erase(chunk);
-  }
 }
 
 void Ledger::Lost(const Digest& digest, std::span<const uint64_t> documents) {
   for (const uint64_t document : documents) {
     // Later ones have not been applied yet.
-    if (document <= position_.index) Miss(document, digest);
+    if (document <= position_.index) backlog_.Lost(digest, document);
   }
-}
-
-void Ledger::Drop(std::span<const DocumentChunks> documents) {
-  for (const DocumentChunks& document : documents) {
-    for (const Digest& digest : document.chunks) {
-      const auto chunk = chunks_.find(digest);
-      if (chunk == chunks_.end() || chunk->second.documents.erase(document.index) == 0) continue;
-      Release(document.index);
-      if (chunk->second.documents.empty()) chunks_.erase(chunk);
-    }
-  }
-}
-
-DocumentsHere Ledger::Documents() const {
-  if (shown_ == nullptr) {
-    std::set<uint64_t> missing;
-    for (const auto& [index, chunks] : documents_) missing.insert(missing.end(), index);
-    shown_ = std::make_shared<const std::set<uint64_t>>(std::move(missing));
-  }
-  return {position_.index, shown_};
-}
-
-std::vector<Digest> Ledger::NextMissing(size_t max, int64_t since_us, int64_t now_us) {
-  std::vector<Digest> digests;
-  auto it = chunks_.upper_bound(next_);
-  for (size_t seen = 0; seen < chunks_.size() && digests.size() < max; ++seen, ++it) {
-    if (it == chunks_.end()) it = chunks_.begin();
-    next_ = it->first;
-    if (it->first == kUnreadableRecord || it->second.given_us > since_us) continue;
-    it->second.given_us = now_us;
-    digests.push_back(it->first);
-  }
-  return digests;
 }
 
 Holding Ledger::Statement(size_t missing_max) const {
   Holding holding{.known_to = position_.index};
-  for (const auto& [index, chunks] : documents_) {
+  for (const uint64_t index : backlog_.missing()) {
     holding.missing.push_back(index);
     if (holding.missing.size() < missing_max) continue;
     holding.known_to = index;
@@ -201,6 +160,21 @@ Told Ledger::Others() const {
     if (common > 0 && holding->epoch == position_.epochs.EpochOf(common)) others[node] = holding;
   }
   return others;
+}
+
+// A node does not list a document as missing that it has released.
+bool Ledger::CanBeFilledBy(const std::set<std::string>& nodes,
+                           const std::set<uint64_t>* released) const {
+  for (const auto& [node, holding] : Others()) {
+    if (!nodes.contains(node)) continue;
+    for (const uint64_t document : backlog_.missing()) {
+      if (document > holding->known_to) break;
+      if (holding->Holds(document) && (released == nullptr || !released->contains(document))) {
+        return true;
+      }
+    }
+  }
+  return false;
 }
 
 }  // namespace kembar

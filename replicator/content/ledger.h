@@ -13,6 +13,8 @@
 // report may come between looking up the missing chunks of a step and applying the step. After a
 // start, the owner makes the ledger from what was saved, as one step from the beginning.
 //
+// If many documents are missing, the owner also reads records again for the backlog (backlog.h).
+//
 // Thread-safety: none.
 #pragma once
 
@@ -26,6 +28,8 @@
 
 #include "replicator/base/digest.h"
 #include "replicator/base/status.h"
+#include "replicator/content/backlog.h"
+#include "replicator/content/packed_indices.h"
 #include "replicator/log/epoch_history.h"
 #include "replicator/log/store.h"
 
@@ -33,8 +37,8 @@ namespace kembar {
 
 // The documents of one log at this node, at one moment.
 struct DocumentsHere {
-  uint64_t checked_to = 0;  // records up to this index were checked; 0: none
-  std::shared_ptr<const std::set<uint64_t>> missing;  // indices of documents that are not whole
+  uint64_t checked_to = 0;                       // records up to this index were checked; 0: none
+  std::shared_ptr<const PackedIndices> missing;  // indices of documents that are not whole
   // The packages of records that this node cannot read; null: there are none. The empty name says
   // that any package may be among them.
   std::shared_ptr<const std::set<std::string>> damaged = nullptr;
@@ -71,18 +75,19 @@ struct LedgerPosition {
 std::string EncodeLedgerPosition(const LedgerPosition& position);
 Result<LedgerPosition> DecodeLedgerPosition(std::string_view bytes);
 
-// A document whose record cannot be read refers to this chunk, which nobody holds.
-inline constexpr Digest kUnreadableRecord{};
-
-struct DocumentChunks {
-  uint64_t index = 0;  // the index of the document's record
-  std::vector<Digest> chunks;
-};
+// What the record at `index` names. If it is no readable document, that is kUnreadableRecord.
+DocumentChunks DocumentChunksOf(uint64_t index, const RecordView& record);
+// Reads the records that Backlog::ToRead has asked for. It leaves the last ones out if the first
+// have many chunks.
+std::vector<DocumentChunks> ReadDocumentChunks(const Store& store, const std::string& log,
+                                               std::span<const uint64_t> documents);
 
 struct LedgerStep {
   bool cut = false;         // goes back to `position` and forgets what came after it
   LedgerPosition position;  // the ledger's position after this step
   std::vector<DocumentChunks> documents;
+  PackedIndices unread =
+      {};  // only in a saved ledger: missing documents whose chunks are not listed
 
   std::vector<Digest> Chunks() const;  // returns the chunks of all its documents
 };
@@ -96,22 +101,28 @@ Result<LedgerStep> StepBack(const Store& store, const std::string& log, const Le
 
 class Ledger {
  public:
+  Ledger() : Ledger(kOpenChunksMax) {}
+  explicit Ledger(size_t open_max) : backlog_(open_max) {}
+
   const LedgerPosition& position() const { return position_; }
+  Backlog& backlog() { return backlog_; }
+  const Backlog& backlog() const { return backlog_; }
 
   // Applies a step. `missing` are the chunks of the step that this node does not hold.
   void Apply(const LedgerStep& step, std::span<const Digest> missing);
   // Notes that these chunks are durable here now.
-  void Stored(std::span<const Digest> digests);
+  void Stored(std::span<const Digest> digests) { backlog_.Stored(digests); }
   // Notes that this chunk is not held any more. `documents` are the records that refer to it.
   void Lost(const Digest& digest, std::span<const uint64_t> documents);
   // Notes that these documents do not need their chunks any more, because they are released.
-  void Drop(std::span<const DocumentChunks> documents);
+  void Drop(std::span<const DocumentChunks> documents) { backlog_.Drop(documents); }
 
-  DocumentsHere Documents() const;
-  size_t missing_documents() const { return documents_.size(); }
-  size_t missing_chunks() const { return chunks_.size(); }
+  DocumentsHere Documents() const { return {position_.index, backlog_.Shared()}; }
+  size_t missing_documents() const { return backlog_.missing().size(); }
   // Up to `max` missing chunks that this method has not returned since `since_us`.
-  std::vector<Digest> NextMissing(size_t max, int64_t since_us, int64_t now_us);
+  std::vector<Digest> NextMissing(size_t max, int64_t since_us, int64_t now_us) {
+    return backlog_.Next(max, since_us, now_us);
+  }
 
   // Returns this node's report to the other nodes. It lists the first `missing_max` missing
   // documents. If the list is full, it covers no records after the last one listed.
@@ -124,20 +135,12 @@ class Ledger {
   // with loss, an index can mean another record. Two logs are equal up to a record if both have a
   // record with its index and epoch (docs/internals/protocol.md).
   Told Others() const;
+  // Whether one of `nodes` holds a document that is missing here. `released` may be null.
+  bool CanBeFilledBy(const std::set<std::string>& nodes, const std::set<uint64_t>* released) const;
 
  private:
-  struct Chunk {
-    std::set<uint64_t> documents;  // the documents that refer to this chunk
-    int64_t given_us = INT64_MIN;
-  };
-  void Miss(uint64_t document, const Digest& digest);
-  void Release(uint64_t document);  // one of its chunks is no longer missing
-
   LedgerPosition position_;
-  std::map<Digest, Chunk> chunks_;        // the chunks that are missing
-  std::map<uint64_t, size_t> documents_;  // record → how many of its chunks are missing
-  Digest next_{};                         // where NextMissing continues
-  mutable std::shared_ptr<const std::set<uint64_t>> shown_;  // caches documents_; null: outdated
+  Backlog backlog_;
   Told told_;
 };
 

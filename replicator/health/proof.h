@@ -26,6 +26,19 @@ struct PartProof {
   std::vector<Alarm> alarms = {};
   // The file that holds a capture's time back. A status has it among the node's notes instead.
   std::string waits_for = {};
+  uint64_t left_bytes = 0;  // of the files that the first copy has not sent yet; 0: not known
+  int64_t left_s = 0;       // how long they need at the recent pace; 0: not known
+};
+
+// In daily work, a site may lack so many documents for a moment.
+inline constexpr uint64_t kDocumentsUnderWayMax = 16;
+
+// The documents of a log that one site lacks.
+struct Filling {
+  uint64_t documents = 0;
+  uint64_t bytes = 0;   // at most so much must still come; 0: not known
+  bool coming = false;  // a linked site holds some of them, and this site has room
+  int64_t left_s = 0;   // how long they need at the recent pace; 0: not known
 };
 
 struct SiteProof {

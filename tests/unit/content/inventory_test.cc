@@ -54,7 +54,7 @@ class InventoryTest : public ::testing::Test, protected MemoryLog {
   }
   static SharedHolding Whole() { return Lacks({}); }
   static DocumentsHere Here(uint64_t checked_to, std::set<uint64_t> missing = {}) {
-    return {checked_to, std::make_shared<const std::set<uint64_t>>(std::move(missing))};
+    return {checked_to, std::make_shared<const PackedIndices>(std::move(missing))};
   }
   InventoryScope Now() const { return Scope(last_); }
   static ItemQuery AllOfA(uint64_t as_of = UINT64_MAX) {

@@ -65,7 +65,10 @@ class LedgerTest : public ::testing::Test {
     held_.insert(digest);
     ledger_.Stored(std::span(&digest, 1));
   }
-  std::set<uint64_t> Missing() const { return *ledger_.Documents().missing; }
+  std::set<uint64_t> Missing() const {
+    const auto missing = ledger_.Documents().missing;
+    return {missing->begin(), missing->end()};
+  }
 
   MemoryStore store_{"uuid"};
   TestLog log_{"log"};
@@ -86,7 +89,7 @@ TEST_F(LedgerTest, KnowsWhichVersionsOfDocumentsAreNotWhole) {
   EXPECT_EQ(ledger_.position().index, log_.last());
   EXPECT_EQ(ledger_.position().root, log_.Root(log_.last()));
   EXPECT_THAT(Missing(), ElementsAre(b, c));
-  EXPECT_EQ(ledger_.missing_chunks(), 2u);
+  EXPECT_EQ(ledger_.backlog().open_chunks(), 2u);
   Store("two");
   EXPECT_THAT(Missing(), ElementsAre(c));
   Store("three");
@@ -136,7 +139,7 @@ TEST_F(LedgerTest, GoesBackToWhereTheLogWasCut) {
   Follow();
   EXPECT_EQ(steps_, 101);  // once back, once forth
   EXPECT_THAT(Missing(), ElementsAre(a));
-  EXPECT_EQ(ledger_.missing_chunks(), 1u);
+  EXPECT_EQ(ledger_.backlog().open_chunks(), 1u);
   EXPECT_EQ(ledger_.position().root, log_.Root(log_.last()));
   EXPECT_EQ(ledger_.position().epochs.EpochOf(cut + 1), 2u);
 }

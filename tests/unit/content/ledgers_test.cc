@@ -94,7 +94,8 @@ class LedgersTest : public ::testing::Test {
     return WaitUntil([&] { return ledgers_->Documents(log).checked_to >= index; });
   }
   std::set<uint64_t> Missing(const std::string& log = "log") {
-    return *ledgers_->Documents(log).missing;
+    const auto missing = ledgers_->Documents(log).missing;
+    return {missing->begin(), missing->end()};
   }
   bool Says(const std::string& peer_and_log, const std::vector<uint64_t>& missing) {
     return WaitUntil([&] {
@@ -182,17 +183,44 @@ TEST_F(LedgersTest, WithoutItsFilesTheStoreOfChunksClaimsNothingUntilItIsChecked
   EXPECT_THAT(Missing(), ElementsAre(a));
 }
 
-TEST_F(LedgersTest, ALogThatLacksMuchIsFollowedFurtherWhenChunksHaveCome) {
-  std::vector<uint64_t> indices;
-  for (int i = 0; i < 5; ++i) indices.push_back(Record(std::to_string(i), std::to_string(i)));
-  Start({.chunks_max = 5});
-  ASSERT_TRUE(Checked(indices.back()));
-  const uint64_t later = Record("later", "later");
-  const uint64_t other = Record("a", "one", "other");
-  ASSERT_TRUE(Checked(other, "other"));
-  EXPECT_EQ(ledgers_->Documents("log").checked_to, indices.back());
-  Put("0");
-  EXPECT_TRUE(Checked(later));
+TEST_F(LedgersTest, ALogThatLacksMuchNoticesChunksThatNobodyAskedForAlsoAfterARestart) {
+  constexpr size_t kFiles = kOpenChunksMax + 50;
+  std::vector<std::string> contents;
+  uint64_t last = 0;
+  for (size_t i = 0; i < kFiles; ++i) {
+    last = Record(std::to_string(i), contents.emplace_back(std::to_string(10'000 + i)));
+  }
+  const auto lacks = [this](size_t files) {
+    return WaitUntil([&] {
+      const Filling filling = ledgers_->FillingOf("log");
+      return filling.documents == files && filling.bytes == 5 * files;
+    });
+  };
+  Start();
+  ASSERT_TRUE(Checked(last) && lacks(kFiles));
+  Put(contents.back());
+  EXPECT_TRUE(lacks(kFiles - 1));
+  Restart([] {});
+  EXPECT_EQ(Missing().size(), kFiles - 1);
+  EXPECT_TRUE(lacks(kFiles - 1));
+  const std::vector<std::string_view> rest(contents.begin() + 1, contents.end());
+  ASSERT_TRUE(blobs_->Put("log", rest).ok());
+  EXPECT_TRUE(lacks(1));
+  EXPECT_THAT(ledgers_->NextMissing("log", 9), ElementsAre(Sha256({contents.front()})));
+}
+
+TEST_F(LedgersTest, DocumentsAreComingOnlyWhileALinkedSiteHoldsOne) {
+  Start();
+  const uint64_t last = Record("a", "one");
+  ASSERT_TRUE(Checked(last));
+  const uint64_t epoch = node_.StatusOf("log").epoch;
+  ledgers_->PeerConnected("jambi");
+  ledgers_->Receive("jambi", "log", {last, epoch, {last}});
+  EXPECT_FALSE(ledgers_->FillingOf("log").coming);
+  ledgers_->Receive("jambi", "log", {last, epoch, {}});
+  EXPECT_TRUE(ledgers_->FillingOf("log").coming);
+  ledgers_->PeerDisconnected("jambi");
+  EXPECT_FALSE(ledgers_->FillingOf("log").coming);
 }
 
 TEST_F(LedgersTest, TellsTheLogsNodesWhatHasChangedAndANewLinkEverything) {

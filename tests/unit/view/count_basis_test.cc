@@ -70,8 +70,7 @@ TEST_F(CountBasisTest, ANewMirrorCatchesUpUntilItHasReadAllRecordsAndHasAllFiles
   EXPECT_FALSE(count.IsOvertaken(now_));
   now_.scope.as_of = 49'999;
   Add("paket/2", "document/b");
-  now_.scope.documents.missing =
-      std::make_shared<const std::set<uint64_t>>(std::set{now_.scope.as_of});
+  now_.scope.documents.missing = std::make_shared<const PackedIndices>(std::set{now_.scope.as_of});
   EXPECT_FALSE(count.IsOvertaken(now_));
   now_.scope.documents.missing = nullptr;
   EXPECT_TRUE(count.IsOvertaken(now_));

@@ -80,12 +80,12 @@ TEST_F(PackageCountsTest, FollowRecordsAndDocuments) {
   const uint64_t document = Append("paket/2", "document/a.pdf");
   {
     std::lock_guard lock(mutex_);
-    here_ = {document, std::make_shared<const std::set<uint64_t>>(std::set{document})};
+    here_ = {document, std::make_shared<const PackedIndices>(std::set{document})};
   }
   EXPECT_TRUE(Become(1, 1));
   {
     std::lock_guard lock(mutex_);
-    here_ = {document, std::make_shared<const std::set<uint64_t>>()};
+    here_ = {document, std::make_shared<const PackedIndices>()};
   }
   EXPECT_TRUE(Become(0, 2));
   EXPECT_EQ(counter_->Counts().at("tebo").as_of, document);
@@ -95,7 +95,7 @@ TEST_F(PackageCountsTest, FollowDocumentsOfOtherPackagesAndDeletions) {
   const uint64_t last = Append("paket/1", "row/a.pdf");
   {
     std::lock_guard lock(mutex_);
-    here_ = {last + 100, std::make_shared<const std::set<uint64_t>>()};
+    here_ = {last + 100, std::make_shared<const PackedIndices>()};
   }
   EXPECT_TRUE(Become(1, 0));  // the log does not have that document
   Append("-", "document/a.pdf");
@@ -113,7 +113,7 @@ TEST_F(PackageCountsTest, NameThePackagesThatMayLackDocumentsAtAnotherMoment) {
   const uint64_t last = Append("-", "row/b");
   ASSERT_TRUE(Counted(last));
   const auto suspects = [this](uint64_t as_of, std::set<uint64_t> missing) {
-    const DocumentsHere here{as_of, std::make_shared<const std::set<uint64_t>>(std::move(missing))};
+    const DocumentsHere here{as_of, std::make_shared<const PackedIndices>(std::move(missing))};
     return counter_->MayLack({.log = "tebo", .as_of = as_of, .documents = here});
   };
   EXPECT_EQ(suspects(last, {}), PackageNames());

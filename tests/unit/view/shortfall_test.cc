@@ -213,7 +213,7 @@ TEST_F(ShortfallTest, AVersionWithoutItsContentHidesTheOneBefore) {
   Row("1", "", "a");
   Safe();
   File("a", "signed");
-  const DocumentsHere here{.missing = std::make_shared<std::set<uint64_t>>(std::set{last_})};
+  const DocumentsHere here{.missing = std::make_shared<const PackedIndices>(std::set{last_})};
   EXPECT_EQ(Found(here), Said{FileBack("a", last_ - 1)});
 }
 
