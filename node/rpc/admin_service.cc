@@ -178,6 +178,8 @@ class AdminService final : public v1::Admin::Service {
       ToProto(known.proof, to->mutable_proof());
       to->mutable_proof()->set_notified_us(facts.notified_us);
       FillDocuments(log, to->mutable_documents());
+      to->mutable_documents()->set_left_bytes(known.filling.bytes);
+      to->mutable_documents()->set_left_s(known.filling.left_s);
       if (!DescribeDamage(parts_, log, to->mutable_damage())) to->clear_damage();
       for (v1::PeerStatus& peer : *to->mutable_peers()) {
         const auto now = peers.find(peer.name());

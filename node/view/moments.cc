@@ -286,7 +286,9 @@ class Moments::Prover {
                                .fresh = until_us > 0 && (!stale || node_.source_silence_ms == 0),
                                .copied = report.copied,
                                .to_copy = report.to_copy,
-                               .waits_for = report.waits_for});
+                               .waits_for = report.waits_for,
+                               .left_bytes = report.left_bytes,
+                               .left_s = report.left_s});
     needed_ = std::max(needed_, source.index);
     return {};
   }

@@ -16,6 +16,8 @@ void PartsToProto(const std::vector<PartProof>& in, PartsField* out) {
     to->set_fresh(part.fresh);
     to->set_copied(part.copied);
     to->set_to_copy(part.to_copy);
+    to->set_left_bytes(part.left_bytes);
+    to->set_left_s(part.left_s);
   }
 }
 
@@ -23,6 +25,8 @@ std::vector<PartProof> PartsFromProto(const PartsField& in) {
   std::vector<PartProof> parts;
   for (const v1::LogProof::Part& part : in) {
     parts.push_back({part.name(), part.time_us(), part.fresh(), part.copied(), part.to_copy()});
+    parts.back().left_bytes = part.left_bytes();
+    parts.back().left_s = part.left_s();
   }
   return parts;
 }

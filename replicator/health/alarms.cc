@@ -27,6 +27,18 @@ std::string Mebibytes(uint64_t bytes) { return std::to_string(bytes >> 20); }
 
 uint64_t PercentOf(uint64_t part, uint64_t all) { return all == 0 ? 0 : part * 100 / all; }
 
+// A few new files on their way are daily work, and damage has an alarm of its own.
+bool IsBeingFilled(const std::string& node, const LogFacts& log) {
+  const auto site = std::ranges::find(log.proof.sites, node, &SiteProof::name);
+  if (site == log.proof.sites.end() || log.damage.documents > 0) return false;
+  const bool incomplete = log.packages && log.packages->incomplete > 0;
+  // A new mirror gets the rows long before the records of their files.
+  const bool gets_records = log.role == Role::kMirror && log.state == LogState::kCatchingUp;
+  if (site->until_us == 0) return log.filling.coming || (gets_records && incomplete);
+  return log.filling.coming &&
+         (!site->fresh || (incomplete && log.filling.documents > kDocumentsUnderWayMax));
+}
+
 class AlarmJudge {
  public:
   explicit AlarmJudge(const NodeFacts& facts) : facts_(facts) {}
@@ -166,7 +178,9 @@ class AlarmJudge {
       RaiseUntilAcknowledged(log, end->settled ? Condition::kEndWasLost : Condition::kEndLost,
                              std::to_string(end->last_index), std::to_string(end->found_us));
     }
-    if (log.packages && log.packages->incomplete > 0) {
+    if (IsBeingFilled(facts_.node, log)) {
+      Raise(Condition::kBeingFilled, {facts_.node});
+    } else if (log.packages && log.packages->incomplete > 0) {
       Alarm alarm{Condition::kPackagesIncomplete, {std::to_string(log.packages->incomplete)}};
       if (log.packages->lacks) alarm.subjects = *log.packages->lacks;
       RaiseAll({alarm});

@@ -76,6 +76,7 @@ struct LogFacts : ReplicaStatus {
   std::vector<ArchiveReport> archives = {};  // without those that were given up
   std::vector<Alarm> incidents = {};         // one alarm for each open incident
   LogSpace space = {};
+  Filling filling = {};
   std::optional<LostEnd> lost_end = {};
   LogDamage damage = {};
   SigningFacts signing = {};

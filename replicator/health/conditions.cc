@@ -98,6 +98,12 @@ Msg AdviceOf(const Alarm& alarm) {
                {"kembarctl restore postgres --dsn " + ShellWord(alarm.values[count - 1]) +
                 " --table " + ShellWord(alarm.values[count - 2]) + " --as-of newest"});
   }
+  if (alarm.condition == Condition::kPackagesIncomplete &&
+      std::ranges::any_of(alarm.subjects, IsLackedHere)) {
+    return Msg(
+        "see which: kembarctl package list --state incomplete. If no other site can send "
+        "their files, bring a copy of them: kembarctl import contents DIR --at SITE");
+  }
   if (alarm.command.empty()) return InfoOf(alarm.condition).advice;
   return Msg("call that site; only if it is lost: {}", {alarm.command});
 }

@@ -84,6 +84,7 @@ enum class Condition : uint8_t {
   kStandbySilent,
   kCatchingUp,
   kLeftOut,
+  kBeingFilled,
   kPackagesIncomplete,
   kQuotaNear,
   kNoPackages,

@@ -27,10 +27,6 @@ std::vector<std::string> SubjectsOrWhole(const Alarm& alarm) {
   return {MarkedSubject("", named ? Join(alarm.values, " ") : "")};
 }
 
-bool IsLackedHere(const std::string& subject) {
-  return subject.ends_with(MarkedSubject("", kLackedHere));
-}
-
 std::string GapName(const Alarm& alarm, const std::string& subject) {
   return std::string(InfoOf(alarm.condition).id) + " " + alarm.source + " " + ReadableText(subject);
 }
@@ -51,6 +47,10 @@ Alarm WithOnly(Alarm alarm, std::vector<std::string> subjects) {
 
 std::string MarkedSubject(std::string_view name, std::string_view mark) {
   return std::string(name) + kMarkBegins + std::string(mark);
+}
+
+bool IsLackedHere(const std::string& subject) {
+  return subject.ends_with(MarkedSubject("", kLackedHere));
 }
 
 std::vector<std::string> SubjectNames(const std::vector<std::string>& subjects) {

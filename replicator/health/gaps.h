@@ -26,6 +26,7 @@ namespace kembar {
 inline constexpr std::string_view kLackedHere = "here";
 
 std::string MarkedSubject(std::string_view name, std::string_view mark);
+bool IsLackedHere(const std::string& subject);
 // The names without their marks, each once, in the given order.
 std::vector<std::string> SubjectNames(const std::vector<std::string>& subjects);
 // "a, b and 7 more"

@@ -140,6 +140,8 @@ constexpr Meaning kRows[] = {
     {kBehind},
     {kLagUnknown, Words("The other site may lack the newest data. A takeover now would bring back "
                         "everything up to the moment that the status names, and no more.")},
+    {kBeingFilled, Words("A site is new, or was away. It fetches the files that it lacks from "
+                         "another site. Until they have come, it cannot restore them by itself.")},
     {kPackagesIncomplete, Words("A tender package needs a file that is missing, or that differs "
                                 "from what its row says. Often SPSE itself lacks that file.")},
     {kQuotaNear, Words("This site gives each office a fixed share of its disk, and this office has "

@@ -21,6 +21,8 @@ constexpr size_t kCarrierBytesMax = 4'096;
 
 nlohmann::ordered_json CaptureReportJson(const CaptureReport& report) {
   nlohmann::ordered_json json{{"copied", report.copied}, {"to_copy", report.to_copy}};
+  if (report.left_bytes != 0) json["left_bytes"] = report.left_bytes;
+  if (report.left_s != 0) json["left_s"] = report.left_s;
   if (report.until_us != 0) {
     json = {{"until", JsonTime(report.until_us)},
             {"behind_ms", report.behind_ms},
@@ -39,7 +41,10 @@ CaptureReport CaptureReportIn(const nlohmann::json& json) {
           .slack_s = std::clamp(json.value("slack_s", int64_t{0}), int64_t{0}, kReportedSlackMaxS),
           .copied = json.value("copied", uint64_t{0}),
           .to_copy = json.value("to_copy", uint64_t{0}),
-          .waits_for = ReadableText(json.value("waits_for", "").substr(0, kReportedPathMax))};
+          .waits_for = ReadableText(json.value("waits_for", "").substr(0, kReportedPathMax)),
+          .left_bytes = json.value("left_bytes", uint64_t{0}),
+          .left_s = std::clamp(json.value("left_s", int64_t{0}), int64_t{0},
+                               kReportedBehindMaxMs / 1'000)};
 }
 
 }  // namespace

@@ -29,6 +29,8 @@ struct CaptureReport {
   uint64_t copied = 0;         // rows or files of the first copy that are done
   uint64_t to_copy = 0;        // how many there are; 0: not known
   std::string waits_for = {};  // the file that holds the moment back, percent-encoded; or empty
+  uint64_t left_bytes = 0;     // of the files that the first copy has not sent yet; 0: not known
+  int64_t left_s = 0;          // how long they need at the recent pace; 0: not known
 };
 // The report of a directory can carry that of a database, so that one record serves both. Such a
 // report counts only if the same agent has written the database's last own report.

@@ -37,6 +37,8 @@ struct Report {
   // Rows or files that the first copy has recorded, and how many there are (0: not known).
   uint64_t copied = 0, to_copy = 0;
   std::string waits_for = {};  // the file that holds `captured_us` back; percent-encoded
+  uint64_t left_bytes = 0;     // of the files that the first copy has not sent yet; 0: not known
+  int64_t left_s = 0;          // how long they need at the recent pace; 0: not known
   // Only a standby sets this, to "database" or "documents". It sets `every_s`, too.
   std::string standby = {};
   bool undecided = false;  // a capture that does not know yet whether it is its source's writer

@@ -298,7 +298,10 @@ bool ReportDiary::IsProgressDue(const Report& report, LookTime now) const {
   // A capture that cannot begin is named by its alarm instead.
   if (!has_progress_) return report.state != "starting" && report.state != "waiting";
   if (report.waits_for != written_.waits_for && waited_ms >= kMomentSoonMs) return true;
-  if (until_us_ == 0) return report.copied > written_.copied && waited_ms >= kMomentSoonMs;
+  if (until_us_ == 0) {
+    const bool moved = report.copied > written_.copied || report.left_bytes != written_.left_bytes;
+    return moved && waited_ms >= kMomentSoonMs;
+  }
   if (until_us_ == written_.until_us) return false;
   // The first moment, or the first after a long time.
   if (std::abs(until_us_ - written_.until_us) >= 2 * kMomentEveryMs * 1'000) return true;
@@ -324,7 +327,9 @@ CaptureReport ReportDiary::NoteWritten(const Report& report, LookTime now) {
               .slack_s = report.slack_s,
               .copied = report.copied,
               .to_copy = report.to_copy,
-              .waits_for = report.waits_for};
+              .waits_for = report.waits_for,
+              .left_bytes = report.left_bytes,
+              .left_s = report.left_s};
   return written_;
 }
 

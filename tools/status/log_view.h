@@ -48,6 +48,7 @@ struct NodeRow {
   std::optional<Release> release;  // as the node says, or as its primary has heard it last
   std::optional<std::string> versions_differ;  // set if that is why it cannot be asked
   uint64_t quarantines = 0;
+  std::optional<v1::DocumentsHeld> documents = {};
 
   bool answers() const { return reachable || linked; }  // it answers us or another node
 };
@@ -95,7 +96,8 @@ struct LogView {
   std::vector<AlarmRow> alarms;  // why the log is not safe, the worst first
   DrillsSeen drills;
   LogVerdict verdict = {};
-  std::vector<AlarmRow> notes = {};  // they ask nobody to act
+  std::vector<AlarmRow> notes = {};          // they ask nobody to act
+  std::vector<PartProof> first_copies = {};  // the captures that tell how much is left
 };
 
 // What to do about an alarm; empty: this version does not know it.
