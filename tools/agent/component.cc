@@ -335,7 +335,9 @@ Report ReportOf(const documents::SourceStatus& s, const documents::SourceOptions
                 .work = s.recorded - s.canaries + s.deleted,
                 .copied = s.files,
                 .to_copy = s.files + s.pending,
-                .waits_for = s.waits_for.substr(0, kReportedPathMax)};
+                .waits_for = s.waits_for.substr(0, kReportedPathMax),
+                .left_bytes = s.left_bytes,
+                .left_s = s.left_s};
   const SourceMetrics out{"kembar_agent_documents_", s.source, now_us, page};
   out.Health(report, {"starting", "reconciling", "watching", "waiting", "stopped"});
   out.Gauge("files", "Files in the log that are not deleted.", s.files);

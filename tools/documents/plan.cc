@@ -9,6 +9,7 @@
 #include "node/service/clock.h"
 #include "replicator/schema/items.h"
 #include "replicator/schema/percent.h"
+#include "tools/documents/copy_order.h"
 
 namespace kembar::documents {
 
@@ -269,17 +270,26 @@ void Candidates::Judge(const JudgeFn& judge) {
     entry->second.bytes = entry->second.settling.seen().size;
     settled.push_back(ready_.insert(settling_.extract(entry)).position);
   }
-  Enqueue(std::move(settled));
+  Enqueue(settled);
 }
 
-// Files of one class keep the order of their paths, which a disk reads faster.
-void Candidates::Enqueue(std::vector<Entries::iterator> files) {
-  constexpr uint64_t kUrgentBytes = uint64_t{64} << 20;
-  std::ranges::stable_sort(files, {},
-                           [](const auto& file) { return SizeClass(file->second.bytes); });
+uint64_t Candidates::Bytes() const {
+  uint64_t bytes = 0;
+  for (const auto& [path, entry] : ready_) bytes += entry.bytes;
+  for (const auto& [path, entry] : settling_) bytes += entry.settling.seen().size;
+  return bytes;
+}
+
+void Candidates::Enqueue(const std::vector<Entries::iterator>& files) {
+  std::vector<FileToCopy> to_copy;
+  to_copy.reserve(files.size());
+  for (const Entries::iterator& file : files) {
+    to_copy.push_back({file->second.bytes, file->second.settling.seen().mtime_ns});
+  }
   auto place = order_.begin();
   uint64_t older = 0, together = 0;  // the bytes before `place`: of earlier files, and of these
-  for (const Entries::iterator& file : files) {
+  for (const size_t number : CopyOrder(to_copy, WallNs())) {
+    const Entries::iterator& file = files[number];
     Entry& entry = file->second;
     for (; place != order_.end(); ++place) {
       const uint64_t next = ready_.at(*place).bytes + kOpenBytes;

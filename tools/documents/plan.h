@@ -145,7 +145,7 @@ struct Departure {
 // The files that may have changed. A file first settles (it must not change for some time); then it
 // is ready to be recorded. It goes to the front, so that a new bid does not wait behind a backlog
 // of weeks. But it leaves as many bytes before it as it has itself, so that a large file does not
-// hold a bid back either. Of files that became ready together, small ones go first.
+// hold a bid back either. CopyOrder sorts the files that became ready together.
 class Candidates {
  public:
   explicit Candidates(int64_t settle_ns) : settle_ns_(settle_ns) {}
@@ -196,6 +196,7 @@ class Candidates {
   // The candidates that do not settle (Settling::IsRestless).
   const std::set<std::string>& restless() const { return restless_; }
 
+  uint64_t Bytes() const;  // how much of all candidates must still travel; slow if they are many
   bool has_ready() const { return !ready_.empty(); }
   size_t size() const { return settling_.size() + ready_.size(); }
   bool empty() const { return size() == 0; }
@@ -213,7 +214,7 @@ class Candidates {
   };
   using Entries = std::map<std::string, Entry>;
 
-  void Enqueue(std::vector<Entries::iterator> files);
+  void Enqueue(const std::vector<Entries::iterator>& files);
 
   const int64_t settle_ns_;
   uint64_t added_ = 0;

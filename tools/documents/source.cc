@@ -13,6 +13,7 @@
 #include "tools/documents/audit.h"
 #include "tools/documents/canary.h"
 #include "tools/documents/confirmation.h"
+#include "tools/documents/copy_order.h"
 #include "tools/documents/deletion_gate.h"
 #include "tools/documents/directory_writer.h"
 #include "tools/documents/file_system.h"
@@ -515,6 +516,9 @@ class DocumentsSource::Capture {
     facts_.captured_us = horizon_.Moment(now_ns, WallUs());
     facts_.files = known_.size();
     facts_.pending = candidates_.size();
+    if (facts_.captured_us == 0) rest_.Look(candidates_, MonoUs());
+    facts_.left_bytes = facts_.captured_us == 0 ? rest_.bytes() : 0;
+    facts_.left_s = rest_.Seconds(MonoUs());
     facts_.upload = recorder_.transfers().totals();
     facts_.unreadable = unreadable_.size();
     facts_.restless = candidates_.restless().size();
@@ -552,6 +556,7 @@ class DocumentsSource::Capture {
   ConfirmationFile confirmation_;
   bool confirmed_ = false;  // an operator has created a new confirmation file
   Horizon horizon_;
+  CopyRest rest_;
   int64_t scan_began_us_ = 0;
   int64_t scan_began_ns_ = 0;  // this time and the next ones are by the steady clock
   int64_t rested_at_ns_ = 0;   // another scan is no burden from then on
