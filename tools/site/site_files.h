@@ -33,6 +33,7 @@ struct Recorded {
 
 struct NewSite {
   std::string site, institution, address, log;
+  std::string listen;  // it differs from `address` behind a router
   Recorded recorded;
   std::string data = "/var/lib/kembar/data";
   std::string dir = kConfigDir;
