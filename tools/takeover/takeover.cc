@@ -106,6 +106,9 @@ class TakeoverRun {
                                : done;
   }
 
+  // Whether Run has ended because the switch brought records that ask for another plan.
+  bool outdated() const { return outdated_; }
+
  private:
   const TakeoverOptions& options() const { return setting_.options; }
   LogView View() const { return MakeLogView(handle_.cluster()->nodes(), handle_.log()); }
@@ -196,14 +199,33 @@ class TakeoverRun {
         FindNotBrought(setting_, survey_, journal_.safe_until_us, other_site_lives);
   }
 
-  // The switch may have brought records that the plan has not seen. It was made at `planned`.
-  Status UpdateShortfall(uint64_t planned) {
-    if (survey_.facts.waits) {
-      LookForShortfall(/*other_site_lives=*/handed_over_all_);
-      return {};
+  Result<bool> PlanStillHolds() const {
+    const TakeoverFacts& facts = survey_.facts;
+    const std::optional<DatabaseCopy>& database = survey_.copy.database;
+    if (database.has_value() != facts.database.has_value() ||
+        survey_.copy.files.sources.empty() == facts.directory.has_value()) {
+      return false;
     }
+    if (!database) return true;
+    if (!std::ranges::equal(database->captured.incomplete, facts.database->incomplete, {},
+                            &TableName::Display)) {
+      return false;
+    }
+    ASSIGN_OR_RETURN(const auto log, restore::OpenLog(handle_));
+    ASSIGN_OR_RETURN(const auto unknowns, restore::FindUnknowns(log.get(), database->captured));
+    return unknowns.values == facts.database->unknowns.values;
+  }
+
+  // A mirror shows its last records only when it has become the primary site. So the switch may
+  // bring records that the plan has not seen. That was made at the record `planned`.
+  Status CheckLastRecords(uint64_t planned) {
     ASSIGN_OR_RETURN(const bool more, HasCapturedBetween(handle_, planned, journal_.index));
-    if (more) LookForShortfall(/*other_site_lives=*/false);
+    ASSIGN_OR_RETURN(const bool holds, more ? PlanStillHolds() : Result<bool>(true));
+    ASSIGN_OR_RETURN(const std::vector<Incident> open, OpenIncidents(handle_));
+    outdated_ = !holds || (as_of_.empty() && !open.empty());
+    if (outdated_) return {Code::kUnavailable, Msg("the log has changed since the plan was made")};
+    const bool waits = survey_.facts.waits;
+    if (waits || more) LookForShortfall(/*other_site_lives=*/waits && handed_over_all_);
     return {};
   }
 
@@ -306,11 +328,7 @@ class TakeoverRun {
       journal_.safe_until_us =
           std::max(journal_.safe_until_us, View().verdict.UntilAt(options().to));
     const TakeoverFacts& facts = survey_.facts;
-    if (survey_.copy.database.has_value() != facts.database.has_value() ||
-        survey_.copy.files.sources.empty() == facts.directory.has_value()) {
-      return {Code::kUnavailable, Msg("the sources of the log have changed meanwhile")};
-    }
-    RETURN_IF_ERROR(UpdateShortfall(planned));
+    RETURN_IF_ERROR(CheckLastRecords(planned));
     ASSIGN_OR_RETURN(const auto writers, ReadWriters(handle_));
     for (const auto& [source, items] : writers) {
       if (items.claim && items.claim->seat.host != client::HostName())
@@ -436,6 +454,7 @@ class TakeoverRun {
   Survey survey_;
   TakeoverPlan plan_;
   PlannedSwitch switch_;
+  bool outdated_ = false;
   bool handed_over_all_ = true;  // no agent was waited for in vain
   Msg choices_;                  // what the two choices of an open incident leave out
 };
@@ -444,6 +463,13 @@ class TakeoverRun {
 
 Result<TakenOver> TakeOverOffice(const client::LogHandle& handle, const TakeoverOptions& options) {
   ASSIGN_OR_RETURN(TakeoverSetting setting, CompleteOptions(handle, options));
+  {
+    TakeoverRun first(setting);
+    Result<TakenOver> done = first.Run();
+    if (!first.outdated()) return done;
+  }
+  handle.audience()->Note(
+      Msg("The last records of the other site change the plan. Nothing is restored yet."));
   return TakeoverRun(std::move(setting)).Run();
 }
 
