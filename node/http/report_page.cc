@@ -239,8 +239,7 @@ class StatementWriter : Wording {
   Status ShortfallPart(const Outage& outage) {
     ASSIGN_OR_RETURN(const Shortfall found, ShortfallOf(outage));
     const auto command_of = [this](const Spoiled& one) {
-      return "sudo kembarctl " + one.Command() +
-             (one.kind == Spoiled::Kind::kRows ? "" : " --to DIR") + " --log " +
+      return "sudo kembarctl " + one.Command() + (one.IsOfRows() ? "" : " --to DIR") + " --log " +
              ShellWord(access_.log());
     };
     const bool details = access_.SeesDetails();

@@ -28,6 +28,18 @@ std::string NameOfNeeded(const NeededDocument& document) {
   return ParseItem(document.item).key;
 }
 
+// The end of the last transaction up to this record; 0: there is none.
+Result<uint64_t> TransactionEndUpTo(LogPast* log, uint64_t index) {
+  uint64_t end = 0;
+  if (index == 0) return end;
+  RETURN_IF_ERROR(
+      log->Versions({kNoPackage, kTransactionPrefix, index}, [&end](const PastVersion& one) {
+        if (!one.deleted) end = std::max(end, one.index);
+        return true;
+      }));
+  return end;
+}
+
 // One content that a path has had, from the record `index` up to the record `until`.
 struct PastContent {
   uint64_t index = 0, until = 0;
@@ -214,11 +226,7 @@ class SpoilFinder {
       ASSIGN_OR_RETURN(const bool is_lost, IsLostAt(name, middle));
       (is_lost ? lost : whole) = middle;
     }
-    uint64_t end = 0;
-    if (whole == 0) return end;
-    ASSIGN_OR_RETURN(const Rows markers, RowsAt(kNoPackage, kTransactionPrefix, whole));
-    for (const auto& [item, marker] : markers) end = std::max(end, marker.index);
-    return end;
+    return TransactionEndUpTo(log_, whole);
   }
 
   // A file may have been moved several times, and none of its names has arrived.
@@ -371,12 +379,8 @@ Result<uint64_t> RowsArrivedTo(LogPast* log, uint64_t as_of) {
 
 // Where no row names a file, nothing tells its deletion from the first half of a conversion.
 Status FindLateDeletions(LogPast* log, uint64_t safe, uint64_t as_of,
-                         const std::set<std::string>& named, PastFiles* files) {
-  LateChanges changes;
-  RETURN_IF_ERROR(log->Records(safe, as_of, [&changes](const PastVersion& record) {
-    changes.Take(record);
-    return true;
-  }));
+                         const std::set<std::string>& named, LateChanges changes,
+                         PastFiles* files) {
   changes.deleted.erase(DocumentItem(kCanaryFile));
   std::erase_if(changes.deleted, [&named](const auto& one) { return named.contains(one.first); });
   RETURN_IF_ERROR(ForgetLeftByRows(log, safe, as_of, &changes));
@@ -393,6 +397,39 @@ Status FindLateDeletions(LogPast* log, uint64_t safe, uint64_t as_of,
     // An agent that notes ctimes records a deletion only after all files that may be its copy.
     if (last->document.ctime_ns != 0 && place.second <= rows_to) continue;
     files->BringBack(Spoiled::Kind::kDeleted, place.first, *last);
+  }
+  return {};
+}
+
+// The first record after `safe` in which a row of the package that names no file has lost most of
+// its bytes; 0: there is none.
+Result<uint64_t> FirstShrunkRow(LogPast* log, const std::string& package, uint64_t safe,
+                                uint64_t as_of) {
+  constexpr uint64_t kDocumentBytesMin = 1'000;
+  uint64_t first = 0;
+  PastVersion later;
+  const PastQuery rows{package, kRowPrefix, as_of, /*older=*/true};
+  RETURN_IF_ERROR(log->Versions(rows, [&](const PastVersion& one) {
+    const bool shrunk = one.item == later.item && later.index > safe && !later.deleted &&
+                        later.documents.empty() &&
+                        one.bytes >= later.bytes + std::max(later.bytes, kDocumentBytesMin);
+    if (shrunk && (first == 0 || later.index < first)) first = later.index;
+    later = one;
+    return true;
+  }));
+  return first;
+}
+
+Status FindShrunkRows(LogPast* log, uint64_t safe, uint64_t as_of, const LateChanges& changes,
+                      Shortfall* found) {
+  std::set<std::string> going_back;
+  for (const Spoiled& one : found->spoiled) going_back.insert(one.package);
+  for (const auto& [package, prefix] : changes.naming) {
+    if (prefix != kRowPrefix || going_back.contains(package)) continue;
+    ASSIGN_OR_RETURN(const uint64_t shrunk, FirstShrunkRow(log, package, safe, as_of));
+    ASSIGN_OR_RETURN(const uint64_t whole, TransactionEndUpTo(log, shrunk));
+    if (whole == 0) continue;
+    found->spoiled.push_back({.kind = Spoiled::Kind::kShrunk, .package = package, .as_of = whole});
   }
   return {};
 }
@@ -414,9 +451,18 @@ Status FindInPackages(LogPast* log, const ShortfallScope& scope, const PastCaptu
     if (judged.code() != Code::kCorrupt) RETURN_IF_ERROR(judged);
     if (failed.ok()) failed = judged;
   }
-  const Status deletions = FindLateDeletions(log, safe, scope.as_of, named, &files);
+  LateChanges changes;
+  Status late = log->Records(safe, scope.as_of, [&changes](const PastVersion& record) {
+    changes.Take(record);
+    return true;
+  });
+  if (late.ok() && copies.folders_reported_at != 0) {
+    late = FindShrunkRows(log, safe, scope.as_of, changes, found);
+  }
+  if (late.ok())
+    late = FindLateDeletions(log, safe, scope.as_of, named, std::move(changes), &files);
   found->spoiled.insert(found->spoiled.begin(), files.spoiled().begin(), files.spoiled().end());
-  return failed.ok() ? deletions : failed;
+  return failed.ok() ? late : failed;
 }
 
 }  // namespace

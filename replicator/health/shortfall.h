@@ -26,6 +26,7 @@ struct Spoiled {
     kDeleted,   // the files are deleted, and nothing shows that their successors have arrived
     kReplaced,  // their newest versions are not whole, or are not those that the rows describe
     kRows,      // changed rows lead to these files, which the log lacks
+    kShrunk,    // a row has lost a large value, which may be in a file that no rule ties to it
   };
   Kind kind = Kind::kRows;
   std::string package;
@@ -33,6 +34,9 @@ struct Spoiled {
   uint64_t as_of = 0;                  // the record at which they were whole
   std::vector<std::string> keep = {};  // for kRows: the items that must not go back to that record
 
+  bool IsOfRows() const { return kind == Kind::kRows || kind == Kind::kShrunk; }
+  // The log cannot tell whether the change is whole, so a person decides whether it is undone.
+  bool IsDoubtful() const { return kind == Kind::kDeleted || kind == Kind::kShrunk; }
   // One sentence that names the package.
   Msg What() const;
   // The command that brings it back, without the program's name, the database and the folder.
@@ -79,6 +83,7 @@ Json ShortfallJson(const Shortfall& found, const CommandOf& command_of) {
     spoiled.push_back({{"package", one.package},
                        {"files", one.files},
                        {"as_of", one.as_of},
+                       {"doubtful", one.IsDoubtful()},
                        {"command", command_of(one)}});
   }
   for (const LackedFiles& one : found.incomplete) {

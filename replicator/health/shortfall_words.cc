@@ -35,6 +35,12 @@ Msg Spoiled::What() const {
         "back.",
         {where, count});
   }
+  if (kind == Kind::kShrunk) {
+    return Msg(
+        "In {}, a row has lost a large value. It may have moved into a file that has not arrived, "
+        "or it was really removed. The committee decides what comes back.",
+        {where});
+  }
   if (kind == Kind::kReplaced) {
     return Msg("In {}, {} {file was|files were} changed, and only a part of that has arrived.",
                {where, count});
@@ -45,7 +51,7 @@ Msg Spoiled::What() const {
 
 std::string Spoiled::Command() const {
   const std::string moment = " --as-of " + std::to_string(as_of) + " --overwrite";
-  if (kind == Kind::kRows) {
+  if (IsOfRows()) {
     std::string command = "restore package " + ShellWord(package) + moment;
     for (const std::string& item : keep) command += " --keep " + ShellWord(item);
     return command;

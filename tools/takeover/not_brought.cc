@@ -28,7 +28,7 @@ std::string CommandAfterTakeover(const TakeoverSetting& setting, const Survey& s
   const bool installed = setting.options.config_dir == kConfigDir;
   const std::string dir = facts.directory ? ShellWord(facts.directory->dir) : "DIR";
   std::string command = (installed ? "sudo kembarctl " : "kembarctl ") + spoiled.Command();
-  if (spoiled.kind != Spoiled::Kind::kRows) {
+  if (!spoiled.IsOfRows()) {
     command += " --to " + dir;
   } else if (!installed) {
     const bool known = survey.server && facts.database;
