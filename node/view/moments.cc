@@ -11,6 +11,7 @@
 #include "replicator/log/items.h"
 #include "replicator/log/record_time.h"
 #include "replicator/schema/items.h"
+#include "replicator/schema/writer.h"
 
 namespace kembar {
 namespace {
@@ -183,14 +184,17 @@ bool IsCaptureSource(std::string_view source) {
 
 Result<int64_t> CapturedUntil(const Store& store, const std::string& log, uint64_t as_of) {
   std::set<std::string> sources;
-  for (const std::string prefix : {kProgressPrefix, kTroublePrefix, kIdentityPrefix}) {
+  for (const std::string prefix :
+       {kProgressPrefix, kTroublePrefix, kIdentityPrefix, kWriterPrefix}) {
     const ItemRange range{
         .package = kNoPackage, .item_prefix = prefix, .as_of = as_of, .brief = true};
     RETURN_IF_ERROR(store.VisitItems(log, range, [&](const ItemVersion& version) {
-      sources.insert(version.item.substr(prefix.size()));
+      sources.insert(prefix == kWriterPrefix ? SourceOfWriterItem(version.item, WriterItem::kClaim)
+                                             : version.item.substr(prefix.size()));
       return Visit::kNextItem;
     }));
   }
+  sources.erase("");
   int64_t until_us = INT64_MAX;
   for (const std::string& source : sources) {
     ASSIGN_OR_RETURN(const uint64_t index, NewestReportOf(store, log, source, as_of));

@@ -15,6 +15,7 @@
 #include "replicator/log/record_time.h"
 #include "replicator/schema/identity.h"
 #include "replicator/schema/items.h"
+#include "replicator/schema/writer.h"
 
 namespace kembar {
 namespace {
@@ -37,7 +38,7 @@ static_assert(std::string_view(kCanaryItem).ends_with(kCanaryFile));
 constexpr const char* kPrefixes[] = {kProgressPrefix,     kStandbyPrefix,  kTroublePrefix,
                                      kRetiredPrefix,      kIdentityPrefix, kDrillPrefix,
                                      kAcknowledgedPrefix, kCanaryItem,     kReadinessPrefix,
-                                     kIncidentItems,      kArchivePrefix};
+                                     kIncidentItems,      kArchivePrefix,  kWriterPrefix};
 
 // The institution of the person who has appended as `source`. Empty: that is not a person.
 std::string InstitutionOfPerson(std::string_view source) {
@@ -230,6 +231,10 @@ void Sources::Take(const Record& record, Log* state) const {
   if (name.kind == ItemKind::kDocument) {
     if (record.item != kCanaryItem || !record.source.starts_with(kDocumentsSources)) return;
     name.key = record.source;
+  }
+  if (record.item.starts_with(kWriterPrefix)) {  // a capture may stop just after its claim
+    name.key = SourceOfWriterItem(record.item, WriterItem::kClaim);
+    if (name.key.empty() || record.kind != RecordKind::kPut) return;
   }
   if (name.kind == ItemKind::kDrill) {
     state->drills.last = DrillOf(record);

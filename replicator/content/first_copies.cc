@@ -2,11 +2,14 @@
 #include "replicator/content/first_copies.h"
 
 #include <algorithm>
+#include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string_view>
 
 #include "replicator/content/file_finder.h"
+#include "replicator/health/past_captures.h"
 #include "replicator/health/reports.h"
 #include "replicator/log/items.h"
 #include "replicator/schema/items.h"
@@ -21,13 +24,17 @@ class FirstCopyReader {
       : store_(store), log_(log), as_of_(as_of) {}
 
   Result<FirstCopies> Run() {
-    ASSIGN_OR_RETURN(retired_, Newest(kRetiredPrefix, ""));
+    for (const char* prefix : CaptureSigns::kPrefixes) {
+      ASSIGN_OR_RETURN(const Indices items, Newest(prefix, ""));
+      for (const auto& [name, index] : items) signs_.Add(prefix + name, index);
+    }
     FirstCopies unfinished;
     ASSIGN_OR_RETURN(unfinished.of_rows, OfRows());
     ASSIGN_OR_RETURN(unfinished.of_files, OfFiles());
     if (unfinished.of_files) {
       ASSIGN_OR_RETURN(unfinished.by_paths, PathsMayAssign(store_, log_, as_of_));
     }
+    ASSIGN_OR_RETURN(unfinished.lost_at, LostAt());
     return unfinished;
   }
 
@@ -49,42 +56,45 @@ class FirstCopyReader {
     return found;
   }
 
-  bool IsRetired(const std::string& source, uint64_t last_sign) const {
-    return retired_.contains(source) && retired_.at(source) > last_sign;
-  }
-
-  bool AnyIsUnended(const Indices& begun, const Indices& ended) const {
-    return std::ranges::any_of(begun, [&](const auto& one) {
-      return !ended.contains(one.first) && !IsRetired(one.first, one.second);
-    });
-  }
-
   Result<bool> OfRows() const {
     ASSIGN_OR_RETURN(const Indices begun, Newest(kTransactionPartPrefix, kDatabaseSources));
     ASSIGN_OR_RETURN(const Indices ended, Newest(kTransactionPrefix, kDatabaseSources));
-    return AnyIsUnended(begun, ended);
+    return std::ranges::any_of(begun, [&](const auto& one) {
+      return !ended.contains(one.first) && !signs_.IsRetired(one.first, one.second);
+    });
   }
 
   Result<bool> OfFiles() const {
-    ASSIGN_OR_RETURN(const Indices reports, Newest(kProgressPrefix, kDocumentsSources));
-    for (const auto& [source, index] : reports) {
-      if (IsRetired(source, index)) continue;
+    for (const auto& [source, index] : signs_.Reports()) {
+      if (!source.starts_with(kDocumentsSources)) continue;
       ASSIGN_OR_RETURN(const bool copies, ReportsFirstCopy(source, index));
       if (copies) return true;
     }
-    // A capture that cannot begin has only its alarm.
-    ASSIGN_OR_RETURN(Indices begun, Newest(kTroublePrefix, kDocumentsSources));
-    // Its claim comes a moment before both. But `status` does not show a capture that has left
-    // nothing else, so a claim must not count beside one that works.
-    if (reports.empty()) {
-      ASSIGN_OR_RETURN(const Indices items, Newest(kWriterPrefix, kDocumentsSources));
-      for (const auto& [name, index] : items) {
-        const std::string source = name.substr(0, name.rfind('/'));
-        if (kWriterPrefix + name == WriterItemName(source, WriterItem::kClaim))
-          begun.emplace(source, index);
-      }
+    return false;
+  }
+
+  Result<uint64_t> LostAt() const {
+    std::set<uint64_t, std::greater<>> moves;
+    const ItemRange range{.package = kNoPackage,
+                          .item_prefix = kWriterPrefix + std::string(kDocumentsSources),
+                          .as_of = as_of_,
+                          .brief = true};
+    RETURN_IF_ERROR(store_.VisitItems(log_, range, [&moves](const ItemVersion& version) {
+      if (SourceOfWriterItem(version.item, WriterItem::kMove).empty()) return Visit::kNextItem;
+      moves.insert(version.index);
+      return Visit::kNext;
+    }));
+    for (const uint64_t index : moves) {
+      const Result<Record> record = ReadRecord(store_, log_, index);
+      if (record.status().code() == Code::kCorrupt) return index;  // until it is repaired
+      RETURN_IF_ERROR(record.status());
+      WriterItems items;
+      items.Add(record->item, record->payload, index, 0);
+      if (!items.move || !items.move->first_copy_lost) continue;
+      ASSIGN_OR_RETURN(const bool by_paths, PathsMayAssign(store_, log_, index));
+      if (by_paths) return index;
     }
-    return AnyIsUnended(begun, reports);
+    return uint64_t{0};
   }
 
   // The newest report that is not damaged decides. An agent of version 0.1.0 does not say it.
@@ -105,7 +115,7 @@ class FirstCopyReader {
   const Store& store_;
   const std::string& log_;
   const uint64_t as_of_;
-  Indices retired_;
+  CaptureSigns signs_;
 };
 
 }  // namespace
@@ -113,6 +123,18 @@ class FirstCopyReader {
 Result<FirstCopies> UnfinishedFirstCopies(const Store& store, const std::string& log,
                                           uint64_t as_of) {
   return FirstCopyReader(store, log, as_of).Run();
+}
+
+Result<bool> MayHaveLostFiles(const Store& store, const std::string& log, const FirstCopies& copies,
+                              const std::string& package) {
+  bool existed = false;
+  if (copies.lost_at == 0) return existed;
+  const ItemRange then{.package = package, .as_of = copies.lost_at, .brief = true};
+  RETURN_IF_ERROR(store.VisitItems(log, then, [&existed](const ItemVersion&) {
+    existed = true;
+    return Visit::kStop;
+  }));
+  return existed;
 }
 
 }  // namespace kembar

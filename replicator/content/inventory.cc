@@ -212,7 +212,10 @@ class InventoryReader {
     if (!unfinished_) {
       ASSIGN_OR_RETURN(unfinished_, UnfinishedFirstCopies(store_, scope_.log, scope_.as_of));
     }
-    package->awaits_first_copy = unfinished_->by_paths || (captured_ && unfinished_->of_rows);
+    ASSIGN_OR_RETURN(const bool lost,
+                     MayHaveLostFiles(store_, scope_.log, *unfinished_, package->package));
+    package->awaits_first_copy =
+        lost || unfinished_->by_paths || (captured_ && unfinished_->of_rows);
     if (package->assignment == Assignment::kNone || package->awaits_first_copy)
       needed.unproven = true;
     package->state =

@@ -8,6 +8,7 @@
 #include "replicator/health/reports.h"
 #include "replicator/log/record.h"
 #include "replicator/schema/items.h"
+#include "replicator/schema/writer.h"
 
 namespace kembar {
 namespace {
@@ -21,34 +22,15 @@ int64_t MomentOfPastReport(const PastVersion& version) {
   return std::min(report->until_us, version.time_us - report->behind_ms * 1'000);
 }
 
-// A capture claims its source before it records anything, and reports only later. But `status`
-// does not show one that has left nothing else, so a claim does not count beside a known capture.
-Result<std::vector<std::string>> CapturesNotRetired(LogPast* log, uint64_t last) {
-  std::map<std::string, uint64_t> reported;
-  for (const std::string prefix :
-       {kTroublePrefix, kProgressPrefix, kWriterPrefix, kRetiredPrefix}) {
+Result<CaptureSigns> AskForSigns(LogPast* log, uint64_t last) {
+  CaptureSigns signs;
+  for (const char* prefix : CaptureSigns::kPrefixes) {
     RETURN_IF_ERROR(log->Versions({kNoPackage, prefix, last}, [&](const PastVersion& version) {
-      std::string source = version.item.substr(prefix.size());
-      if (version.deleted || (prefix == kWriterPrefix && !source.ends_with("/claim"))) return true;
-      if (prefix == kWriterPrefix) {
-        source.resize(source.rfind('/'));
-        const std::string kind = source.substr(0, source.find('/') + 1);
-        const auto known = reported.lower_bound(kind);
-        if (known != reported.end() && known->first.starts_with(kind)) return true;
-      }
-      uint64_t& index = reported[source];
-      if (prefix == kProgressPrefix) index = version.index;
-      if (prefix == kRetiredPrefix && index < version.index) reported.erase(source);
+      if (!version.deleted) signs.Add(version.item, version.index);
       return true;
     }));
   }
-  std::vector<std::string> sources;
-  for (const auto& [source, index] : reported) {
-    if (source.starts_with(kDatabaseSources) || source.starts_with(kDocumentsSources)) {
-      sources.push_back(source);
-    }
-  }
-  return sources;
+  return signs;
 }
 
 // The report that ends a first copy comes a little after its last file.
@@ -67,6 +49,29 @@ Result<bool> OnlyItsReportFollows(LogPast* log, const std::string& source, uint6
 
 }  // namespace
 
+void CaptureSigns::Add(const std::string& item, uint64_t index) {
+  const ItemName name = ParseItem(item);
+  const std::string source =
+      item.starts_with(kWriterPrefix) ? SourceOfWriterItem(item, WriterItem::kClaim) : name.key;
+  if (!source.starts_with(kDatabaseSources) && !source.starts_with(kDocumentsSources)) return;
+  Signs& signs = signs_[source];
+  uint64_t& newest = name.kind == ItemKind::kRetired ? signs.retired : signs.last;
+  newest = std::max(newest, index);
+  if (name.kind == ItemKind::kProgress) signs.report = index;
+}
+
+std::map<std::string, uint64_t> CaptureSigns::Reports() const {
+  std::map<std::string, uint64_t> reports;
+  for (const auto& [source, signs] : signs_) {
+    if (!IsRetired(source, signs.last)) reports[source] = signs.report;
+  }
+  return reports;
+}
+
+bool CaptureSigns::IsRetired(const std::string& source, uint64_t last_sign) const {
+  return signs_.contains(source) && signs_.at(source).retired > last_sign;
+}
+
 Result<PastCaptures> FindPastCaptures(LogPast* log, uint64_t as_of, uint64_t last) {
   const auto lower = [](auto* least, auto value) {
     if (*least == 0 || value < *least) *least = value;
@@ -77,8 +82,8 @@ Result<PastCaptures> FindPastCaptures(LogPast* log, uint64_t as_of, uint64_t las
     return false;
   }));
   PastCaptures copies;
-  ASSIGN_OR_RETURN(const std::vector<std::string> sources, CapturesNotRetired(log, last));
-  for (const std::string& source : sources) {
+  ASSIGN_OR_RETURN(const CaptureSigns signs, AskForSigns(log, last));
+  for (const auto& [source, newest_report] : signs.Reports()) {
     const bool is_folder = source.starts_with(kDocumentsSources);
     const PastQuery reports{kNoPackage, kProgressPrefix + source, as_of, /*older=*/true,
                             /*with_payload=*/true};

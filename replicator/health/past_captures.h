@@ -5,12 +5,33 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
 #include "replicator/health/log_past.h"
+#include "replicator/schema/items.h"
 
 namespace kembar {
+
+// Finds the captures of a log. A capture claims its source before it records anything. One that
+// cannot begin has only its alarm.
+class CaptureSigns {
+ public:
+  static constexpr const char* kPrefixes[] = {kWriterPrefix, kTroublePrefix, kProgressPrefix,
+                                              kRetiredPrefix};
+  // Takes the newest version of each living item with these prefixes.
+  void Add(const std::string& item, uint64_t index);
+  // The captures that are not retired, each with its newest report; 0: it has none.
+  std::map<std::string, uint64_t> Reports() const;
+  bool IsRetired(const std::string& source, uint64_t last_sign) const;
+
+ private:
+  struct Signs {
+    uint64_t last = 0, report = 0, retired = 0;
+  };
+  std::map<std::string, Signs> signs_;
+};
 
 struct PastCaptures {
   std::vector<std::string> unfinished = {};  // the names of the sources

@@ -63,6 +63,13 @@ std::string WriterItemName(std::string_view source, WriterItem what) {
   return WriterItemPrefix(source).append(kWriterItemWords[static_cast<size_t>(what)]);
 }
 
+std::string SourceOfWriterItem(std::string_view item, WriterItem what) {
+  if (!item.starts_with(kWriterPrefix) || item.starts_with(kRefusedPrefix)) return {};
+  const std::string_view rest = item.substr(sizeof kWriterPrefix - 1);
+  const std::string_view source = rest.substr(0, rest.rfind('/'));
+  return std::string(item == WriterItemName(source, what) ? source : "");
+}
+
 std::string EncodeClaim(const Claim& claim) {
   WriterJson json = {{"id", claim.id}, {"seat", SeatJson(claim.seat)}};
   if (!claim.former.machine.empty()) json["former"] = SeatJson(claim.former);
@@ -71,7 +78,9 @@ std::string EncodeClaim(const Claim& claim) {
 }
 
 std::string EncodeWriterOrder(const WriterOrder& order) {
-  return DumpWriterJson({{"of", order.of}, {"host", order.host}});
+  WriterJson json = {{"of", order.of}, {"host", order.host}};
+  if (order.first_copy_lost) json["first_copy_lost"] = true;
+  return DumpWriterJson(json);
 }
 
 std::string EncodeWriterReply(const WriterReply& reply) {
@@ -88,7 +97,8 @@ void WriterItems::Add(std::string_view item, std::string_view payload, uint64_t 
     return word == kWriterItemWords[static_cast<size_t>(what)];
   };
   const WriterJson json = ParseJson<WriterJson>(payload);
-  const WriterOrder order{WriterText(json, "of"), WriterText(json, "host"), time_us};
+  const WriterOrder order{WriterText(json, "of"), WriterText(json, "host"), time_us,
+                          json.contains("first_copy_lost")};
   if (is(WriterItem::kClaim)) {
     claim = Claim{WriterText(json, "id"), SeatIn(json, "seat"), SeatIn(json, "former"),
                   json.contains("astray")};

@@ -28,6 +28,8 @@ enum class WriterItem : uint8_t {
 // The names of all these items of a source begin with this.
 std::string WriterItemPrefix(std::string_view source);
 std::string WriterItemName(std::string_view source, WriterItem what);
+// The source about which `item` is this one of the items; empty: it is another item.
+std::string SourceOfWriterItem(std::string_view item, WriterItem what);
 
 // An agent that may not record says so in this item, again and again while it runs. The payload has
 // its alarm (EncodeTrouble). SOURCE/AGENT follows, where AGENT has no slash.
@@ -58,6 +60,8 @@ struct WriterOrder {
   std::string of;         // the id of the claim that it is about; empty: there was no claim
   std::string host = {};  // only for a move: the only machine that may take the source; empty: any
   int64_t time_us = 0;    // when it was appended; it is not in the payload
+  // Only for a move: the new place lacks the files that the first copy had not sent.
+  bool first_copy_lost = false;
 };
 
 // Each number is the index of the order or question that is answered.

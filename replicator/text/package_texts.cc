@@ -57,7 +57,8 @@ Msg FlawMsg(const NeededDocument& document) {
 Msg CaveatMsg(Assignment assignment, uint64_t unchecked_documents, bool awaits_first_copy) {
   if (awaits_first_copy) {
     return Msg(
-        "The first copy is not finished, so this package may have more files than are stored.");
+        "The first copy is not finished, or a takeover has ended it. So this package may have more "
+        "files than are stored.");
   }
   if (assignment == Assignment::kNone) {
     return Msg("rows complete, files not assigned") + ". " +

@@ -159,9 +159,10 @@ Result<std::vector<AwaitedSource>> StopSources(const client::LogHandle& handle, 
 }
 
 Status MoveSource(const client::LogHandle& handle, const std::string& source,
-                  const std::string& host) {
+                  const std::string& host, bool first_copy_lost) {
   ASSIGN_OR_RETURN(const WriterItems items, WriterItemsOf(handle, source));
-  return GiveOrder(handle, source, WriterItem::kMove, {items.id(), host}).status();
+  const WriterOrder move{.of = items.id(), .host = host, .first_copy_lost = first_copy_lost};
+  return GiveOrder(handle, source, WriterItem::kMove, move).status();
 }
 
 Status ResumeSource(const client::LogHandle& handle, const std::string& source) {

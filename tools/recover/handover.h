@@ -34,7 +34,7 @@ Result<std::vector<AwaitedSource>> StopSources(const client::LogHandle& handle, 
 // Lets the next other agent that comes under this name take the source. `host` is the name of the
 // only machine whose agent may do that (HostName); empty: any.
 Status MoveSource(const client::LogHandle& handle, const std::string& source,
-                  const std::string& host = "");
+                  const std::string& host = "", bool first_copy_lost = false);
 
 // Takes back StopSources and MoveSource, unless another agent has taken the source.
 Status ResumeSource(const client::LogHandle& handle, const std::string& source);

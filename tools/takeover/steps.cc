@@ -129,22 +129,10 @@ Result<bool> TakeoverSteps::PromoteStandby(DatabaseBuilder* builder) {
   return true;
 }
 
-// More records may have arrived since the plan was shown. The next run shows its plan for them.
-Status TakeoverSteps::CheckUnknownValues() {
-  ASSIGN_OR_RETURN(const restore::Unknowns now,
-                   restore::FindUnknowns(log_.get(), survey_->copy.database->captured));
-  if (now.values.empty()) return {};
-  const Msg what = UnknownValuesText(now.values);
-  if (now.values != survey_->facts.database->unknowns.values) {
-    return {Code::kPrecondition, what,
-            Msg("type the same command again: it shows what you can choose")};
-  }
-  Remark(Msg("This loss was accepted: {}.", {what}));
-  return {};
-}
-
 Status TakeoverSteps::MakeDatabase() {
-  RETURN_IF_ERROR(CheckUnknownValues());
+  if (const auto& unknown = survey_->facts.database->unknowns.values; !unknown.empty()) {
+    Remark(Msg("This loss was accepted: {}.", {UnknownValuesText(unknown)}));
+  }
   if (survey_->server->local())
     RETURN_IF_ERROR(survey_->server->PrepareSettings(handle_.audience()));
   // During an incident the warm copies stand still.
@@ -377,7 +365,10 @@ Status TakeoverSteps::MoveSources() {
     RETURN_IF_ERROR(MoveSource(handle_, database->source(), client::HostName()));
   }
   if (journal_->dir.empty()) return {};
-  return MoveSource(handle_, survey_->copy.files.sources.front(), client::HostName());
+  const bool lacks_files = std::ranges::any_of(survey_->facts.unfinished_sources, [](auto& one) {
+    return one.starts_with(kDocumentsSources);
+  });
+  return MoveSource(handle_, survey_->copy.files.sources.front(), client::HostName(), lacks_files);
 }
 
 Status TakeoverSteps::StartAgent() {

@@ -26,7 +26,6 @@ class TakeoverSteps {
   Status Run(const std::string& step);
 
  private:
-  Status CheckUnknownValues();
   Status MakeDatabase();
   Result<bool> PromoteStandby(DatabaseBuilder* builder);
   Status MakeFiles();

@@ -13,6 +13,7 @@
 #include "replicator/content/first_copies.h"
 #include "replicator/health/reports.h"
 #include "replicator/schema/items.h"
+#include "replicator/schema/writer.h"
 #include "tests/unit/node/memory_log.h"
 
 namespace kembar {
@@ -111,11 +112,44 @@ TEST_F(ShortfallTest, ThePlanAndThePackagesAgreeOnFirstCopies) {
   Safe();
   expect({});
   Put("documents/more", "writer/documents/more/claim");
+  expect({"documents/more"});
+  Put("kembarctl/siti", "retired/documents/more");
   expect({});
   Put("agent/spse", "trouble/documents/more");
   expect({"documents/more"});
   Put("kembarctl/siti", "retired/documents/more");
   expect({});
+}
+
+TEST_F(ShortfallTest, OnlyOlderPackagesMayLackTheFilesOfALostFirstCopy) {
+  const auto move = [this](bool lost) {
+    Put("kembarctl/siti", WriterItemName(kFiles, WriterItem::kMove),
+        EncodeWriterOrder({.first_copy_lost = lost}));
+    Safe();
+  };
+  const auto may_lack = [this](const char* package) {
+    return *MayHaveLostFiles(store_, kLog, *UnfinishedFirstCopies(store_, kLog, last_), package);
+  };
+  Row("1", "bid");
+  move(false);
+  EXPECT_FALSE(may_lack(kTender));
+  move(true);
+  AppendRecord({.source = kRows, .package = "p/2", .item = "row/s.bid/2"});
+  move(false);
+  EXPECT_TRUE(may_lack(kTender));
+  EXPECT_FALSE(may_lack("p/2"));
+}
+
+TEST_F(ShortfallTest, ALargeValueMayHaveLeftForAFileThatNoRuleKnows) {
+  Row("1", std::string(5'000, 'b'));
+  Row("2", "a short remark");
+  Safe();
+  const uint64_t whole = Row("2", "");
+  EXPECT_EQ(Found(), Said());
+  Row("1", "a.pdf");
+  EXPECT_EQ(Found(), Said{RowsBack(whole)});
+  Safe();
+  EXPECT_EQ(Found(), Said());
 }
 
 TEST_F(ShortfallTest, RowsGoBackOnlyToJustBeforeTheChangeThatSpoils) {

@@ -85,6 +85,13 @@ TEST_F(SourcesTest, OnlyProgressCounts) {
   EXPECT_EQ(Text(0), "");
 }
 
+TEST_F(SourcesTest, ACaptureThatHasLeftOnlyItsClaimIsShown) {
+  Put("documents/f", "writer/documents/f/claim");
+  Put("agent/spse", "writer/documents/g/question");
+  Put("agent/claim", "writer/refused/documents/f/claim");
+  EXPECT_EQ(Text(last_), "documents/f@1");
+}
+
 TEST_F(SourcesTest, ACarriedReportCountsOnlyFromTheAgentOfThatDatabase) {
   const std::string both =
       R"({"until":"1970-01-01T00:00:01.000000Z","behind_ms":9,"slack_s":0,"with":{"postgres/epns":)"
