@@ -30,7 +30,7 @@ uint64_t PercentOf(uint64_t part, uint64_t all) { return all == 0 ? 0 : part * 1
 // A few new files on their way are daily work, and damage has an alarm of its own.
 bool IsBeingFilled(const std::string& node, const LogFacts& log) {
   const auto site = std::ranges::find(log.proof.sites, node, &SiteProof::name);
-  if (site == log.proof.sites.end() || log.damage.documents > 0) return false;
+  if (site == log.proof.sites.end() || log.damage.here.documents > 0) return false;
   const bool incomplete = log.packages && log.packages->incomplete > 0;
   // A new mirror gets the rows long before the records of their files.
   const bool gets_records = log.role == Role::kMirror && log.state == LogState::kCatchingUp;
