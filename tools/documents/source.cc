@@ -216,7 +216,9 @@ class DocumentsSource::Capture {
       reconcile_at_ns_ = 0;
       ++facts_.events_lost;
     }
-    for (const auto& [from, to] : hints.moves) candidates_.Move(from, to);
+    for (const FileEvent& event : hints.events) {
+      if (!event.from.empty()) candidates_.Move(event.from, event.path);
+    }
     for (const std::string& path : hints.files) {
       if (Skips(path)) continue;
       places_.Consider(path);

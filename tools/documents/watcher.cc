@@ -8,6 +8,10 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <optional>
+#include <utility>
+
+#include "node/service/clock.h"
 
 namespace kembar::documents {
 namespace {
@@ -17,6 +21,27 @@ constexpr uint32_t kLeaves = IN_DELETE | IN_MOVED_FROM;
 constexpr uint32_t kSelfLeaves = IN_DELETE_SELF | IN_MOVE_SELF;
 constexpr uint32_t kMask =
     IN_CLOSE_WRITE | IN_MODIFY | IN_ATTRIB | kArrives | kLeaves | kSelfLeaves | IN_EXCL_UNLINK;
+constexpr uint32_t kReadEvents = IN_OPEN | IN_ACCESS;
+
+// It names the open directory, because its path may belong to another directory by now.
+int AddWatch(const Fd& inotify, int directory, uint32_t mask) {
+  const std::string name = "/proc/self/fd/" + std::to_string(directory);
+  return inotify_add_watch(inotify.get(), name.c_str(), mask | IN_MASK_ADD);
+}
+
+std::optional<FileEvent::Kind> KindOfEvent(uint32_t mask) {
+  using Kind = FileEvent::Kind;
+  if ((mask & IN_ISDIR) != 0)
+    return (mask & kArrives) != 0 ? std::optional(Kind::kFolder) : std::nullopt;
+  if ((mask & IN_CREATE) != 0) return Kind::kCreated;
+  if ((mask & IN_OPEN) != 0) return Kind::kOpened;
+  if ((mask & IN_MODIFY) != 0) return Kind::kWritten;
+  if ((mask & IN_CLOSE_WRITE) != 0) return Kind::kClosed;
+  if ((mask & IN_ACCESS) != 0) return Kind::kRead;
+  if ((mask & IN_DELETE) != 0) return Kind::kRemoved;
+  if ((mask & IN_MOVED_TO) != 0) return Kind::kMoved;
+  return std::nullopt;
+}
 
 }  // namespace
 
@@ -29,6 +54,8 @@ Status Watcher::Reset() {
   }
   inotify_ = std::move(fd);
   paths_.clear();
+  hears_reads_.clear();
+  hears_reads_soon_.clear();
   unwatched_ = 0;
   // The event that closes a file may be lost now, so no file is known to be open any more.
   closed_before_.clear();
@@ -40,9 +67,7 @@ Status Watcher::Reset() {
 }
 
 void Watcher::Watch(const std::string& path, int fd) {
-  // Watch the open directory, because its name may belong to another directory by now.
-  const std::string name = "/proc/self/fd/" + std::to_string(fd);
-  const int watch = inotify_add_watch(inotify_.get(), name.c_str(), kMask);
+  const int watch = AddWatch(inotify_, fd, kMask);
   if (watch < 0) {
     ++unwatched_;
   } else {
@@ -50,12 +75,34 @@ void Watcher::Watch(const std::string& path, int fd) {
   }
 }
 
+void Watcher::HearReads(const std::string& path, int fd) {
+  const auto watch = paths_.find(AddWatch(inotify_, fd, kMask | kReadEvents));
+  if (watch != paths_.end() && watch->second == path) hears_reads_soon_.insert(watch->first);
+}
+
+// To read a file changes nothing, so that does not end the wait.
 void Watcher::Wait(int64_t wait_ms, Hints* hints) {
-  std::array<pollfd, 2> fds = {{{.fd = inotify_.get(), .events = POLLIN, .revents = 0},
-                                {.fd = wake_.get(), .events = POLLIN, .revents = 0}}};
-  poll(fds.data(), fds.size(), static_cast<int>(std::clamp<int64_t>(wait_ms, 0, 3'600'000)));
-  eventfd_t count = 0;
-  if (fds[1].revents != 0) eventfd_read(wake_.get(), &count);
+  const int64_t until_ms = MonoMs() + std::clamp<int64_t>(wait_ms, 0, 3'600'000);
+  const auto has_news = [hints] {
+    return hints->lost || !hints->files.empty() || !hints->directories.empty();
+  };
+  eventfd_t wakes = 0;
+  do {
+    std::array<pollfd, 2> fds = {{{.fd = inotify_.get(), .events = POLLIN, .revents = 0},
+                                  {.fd = wake_.get(), .events = POLLIN, .revents = 0}}};
+    poll(fds.data(), fds.size(), static_cast<int>(std::max<int64_t>(until_ms - MonoMs(), 0)));
+    if (fds[1].revents != 0) eventfd_read(wake_.get(), &wakes);
+    Drain(hints);
+    hears_reads_.merge(std::exchange(hears_reads_soon_, {}));
+  } while (wakes == 0 && !has_news() && MonoMs() < until_ms);
+  // While the log cannot be reached, nobody takes the events.
+  constexpr size_t kEventsMax = 200'000;
+  if (hints->events.size() <= kEventsMax) return;
+  hints->events.clear();
+  hints->lost = true;
+}
+
+void Watcher::Drain(Hints* hints) {
   alignas(inotify_event) std::array<char, size_t{64} << 10> buffer;
   while (true) {
     const ssize_t size = TEMP_FAILURE_RETRY(read(inotify_.get(), buffer.data(), buffer.size()));
@@ -103,7 +150,13 @@ void Watcher::Handle(const inotify_event& event, Hints* hints) {
     moved_from_ = path;
     moved_ = WriterOf(path);
   }
-  if (is(IN_MOVED_TO) && event.cookie == move_) hints->moves.emplace_back(moved_from_, path);
+  const bool renamed = is(IN_MOVED_TO) && event.cookie == move_;
+  const bool hears = hears_reads_.contains(event.wd);
+  if (renamed) hints->events.push_back({FileEvent::Kind::kMoved, path, moved_from_, hears});
+  if (const auto kind = KindOfEvent(event.mask); kind && (!renamed || is(IN_ISDIR))) {
+    hints->events.push_back({*kind, path, "", hears});
+  }
+  if (is(kReadEvents)) return;
   if (!is(IN_ISDIR)) {
     hints->files.insert(path);
     NoteWriter(event, path);

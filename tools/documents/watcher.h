@@ -12,7 +12,6 @@
 #include <set>
 #include <string>
 #include <unordered_map>
-#include <utility>
 #include <vector>
 
 #include "node/service/fd.h"
@@ -26,11 +25,13 @@ namespace kembar::documents {
 struct FileEvent {
   enum class Kind : uint8_t {
     kCreated,  // the name is new. It may be a hard link
+    kOpened,
     kWritten,
     kClosed,  // by a program that could write
     kRead,
     kRemoved,
-    kMoved,  // a file or a directory has come to `path`
+    kMoved,   // a file or a directory has come to `path`
+    kFolder,  // a directory has come. Until it is scanned, its files give no events
   };
   Kind kind = Kind::kWritten;
   std::string path;
@@ -44,8 +45,6 @@ struct Hints {
   std::set<std::string> directories;
   // Scan the whole tree: events were lost, or the root was moved, deleted or unmounted.
   bool lost = false;
-  // The old and the new path of each file or directory that was renamed, in the order of events.
-  std::vector<std::pair<std::string, std::string>> moves = {};
   std::vector<FileEvent> events = {};  // in their order
 };
 
