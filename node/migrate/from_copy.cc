@@ -5,6 +5,7 @@
 #include <cerrno>
 #include <filesystem>
 #include <map>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -20,6 +21,7 @@
 #include "node/signing/checkpoint_files.h"
 #include "node/store/rocks_database.h"
 #include "node/store/rocks_store.h"
+#include "replicator/base/escape.h"
 #include "replicator/base/join.h"
 #include "replicator/base/time.h"
 
@@ -37,6 +39,8 @@ struct CopiedLog {
   uint64_t epoch = 0;    // its epoch, which began with `control`
   ControlState control = {};
   std::string checkpoints = {};  // the file LOG.checkpoints; empty: the copy has none
+  // Set if the node has more or fewer records of this log. It keeps them, and gets only contents.
+  std::optional<uint64_t> own_records = {};
 };
 
 Result<std::vector<std::string>> LogsOfCopy(const std::string& dir) {
@@ -94,32 +98,50 @@ Result<CopiedLog> OpenCopiedLog(const std::string& dir, const std::string& name)
   return log;
 }
 
-// Returns the tree of the records that the node holds already. They must be the whole log of the
-// copy, or its beginning that an interrupted restore has left.
+// Returns the tree of the records that the node holds already. One of the two logs must continue
+// the other. Sets `own_records`.
 Result<merkle::Frontier> HeldPart(const RestoreJob& job, const RocksStore& store, bool continues,
                                   CopiedLog* log) {
   ASSIGN_OR_RETURN(Recovered held, store.Recover(log->name));
   if (held.last_index == 0 && held.hard == HardState()) return merkle::Frontier();
+  const uint64_t common = std::min(held.last_index, log->records);
   merkle::Frontier copied;
   std::vector<merkle::Node> completed;
   RETURN_IF_ERROR(log->copy.ForEachRecord([&](std::string_view frame) {
     completed.clear();
-    if (copied.size() < held.last_index) copied.Append(merkle::HashLeaf(frame), &completed);
+    if (copied.size() < common) copied.Append(merkle::HashLeaf(frame), &completed);
     return Status();
   }));
-  const bool fits = continues ? held.last_index <= log->records : held.last_index == log->records;
-  if (fits && copied.Root() == held.frontier.Root()) return std::move(held.frontier);
-  return Status(
-      Code::kExists,
-      Msg("node {} has a log {} already, with {} {record|records}",
-          {job.node, log->name, held.last_index}),
-      Msg("a restore fills only an empty node; if you do not need what it holds, rename {}, and "
-          "type the command again",
-          {job.data}));
+  ASSIGN_OR_RETURN(const Digest root, store.RootAt(log->name, common));
+  const bool interrupted = continues && held.hard == HardState();
+  if (copied.Root() != root || (interrupted && held.last_index > common)) {
+    return Status(Code::kExists,
+                  Msg("node {} has a log {} already, with {} {record|records}",
+                      {job.node, log->name, held.last_index}),
+                  interrupted
+                      ? Msg("type the command again with the copy of that log")
+                      : Msg("the copy has another history. To take only its files, start "
+                            "the node, and type: kembarctl --log {} import contents {} --at {}",
+                            {log->name, ShellWord(job.from), job.node}));
+  }
+  // Such a node has given promises about its records, so only a primary may add to them.
+  if (!interrupted && held.last_index != log->records) log->own_records = held.last_index;
+  return std::move(held.frontier);
+}
+
+// The node's newer records may release contents that the copy still holds.
+Result<ReleasedPuts> LeaveOutReleasedSince(const RocksStore& store, CopiedLog* log) {
+  if (log->own_records.value_or(0) <= log->records) return ReleasedPuts();
+  ASSIGN_OR_RETURN(const ReleaseBook book,
+                   ReadReleaseBook(store, log->name, *log->own_records, {}));
+  ReleasedPuts released = book.Ordered();
+  RETURN_IF_ERROR(log->copy.LeaveOut(released));
+  return released;
 }
 
 Status FillFromCopy(RocksStore* store, BlobStore* chunks, merkle::Frontier held, CopiedLog* log) {
-  const uint64_t held_records = held.size();
+  const uint64_t held_records = log->own_records ? log->records : held.size();
+  ASSIGN_OR_RETURN(const ReleasedPuts released, LeaveOutReleasedSince(*store, log));
   const auto read = [log](const Digest& digest) -> Result<std::optional<std::string>> {
     Result<std::string> chunk = log->copy.ReadChunk(digest);
     if (chunk.status().code() == Code::kNotFound) return std::optional<std::string>();
@@ -129,7 +151,7 @@ Status FillFromCopy(RocksStore* store, BlobStore* chunks, merkle::Frontier held,
   LogFiller filler(log->name, store, chunks, read, std::move(held));
   const auto add = [&](std::string_view frame) -> Status {
     ASSIGN_OR_RETURN(const RecordView record, ViewRecord(frame));
-    if (record.index > log->records) return {};
+    if (record.index > log->records || released.contains(record.index)) return {};
     RETURN_IF_ERROR(filler.AddChunks(ChunksNamedBy(record.kind, record.item, record.payload)));
     return record.index <= held_records ? Status() : filler.AddFrame(std::string(frame));
   };
@@ -137,11 +159,26 @@ Status FillFromCopy(RocksStore* store, BlobStore* chunks, merkle::Frontier held,
   RETURN_IF_ERROR(filler.WriteChunks());
   ASSIGN_OR_RETURN(const Recovered before, store->Recover(log->name));
   // A node that has run with this log may have given promises since.
-  if (before.hard != HardState()) return {};
+  if (log->own_records || before.hard != HardState()) return {};
   return filler.WriteRecords(HardState{.promised_epoch = log->epoch,
                                        .promised_to = log->control.primary,
                                        .seen_epoch = log->epoch,
                                        .commit_index = log->records});
+}
+
+void SayContentsAdded(const RestoreJob& job, const CopiedLog& log, uint64_t own_records) {
+  job.say(
+      Msg("Log {} has got the contents of documents from the copy. The node keeps its own {} "
+          "{record|records}.",
+          {log.name, own_records}));
+  if (own_records < log.records) {
+    job.say(
+        Msg("The copy has {} more {record|records}, which the node must fetch from the primary "
+            "within a week. If all other sites are lost, restore into an empty data directory "
+            "instead.",
+            {log.records - own_records}));
+  }
+  job.say(Msg("Start the node."));
 }
 
 void SayRestored(const RestoreJob& job, const CopiedLog& log, const Digest& root) {
@@ -170,7 +207,8 @@ void SayRestored(const RestoreJob& job, const CopiedLog& log, const Digest& root
 
 // Adds to `lacks` what the copy could not give. Damaged signatures do not hold the data back.
 Status RestoreSignatures(const RestoreJob& job, const CopiedLog& log, std::vector<Msg>* lacks) {
-  if (log.checkpoints.empty()) return {};
+  // A node keeps no checkpoint of records that it lacks.
+  if (log.checkpoints.empty() || log.own_records.value_or(log.records) < log.records) return {};
   Status restored = RestoreCheckpoints(job.data, log.name, log.checkpoints);
   if (restored.code() != Code::kInvalid && restored.code() != Code::kCorrupt) return restored;
   lacks->push_back(Msg("the signed checkpoints of log {} ({})", {log.name, restored.what()}));
@@ -195,7 +233,10 @@ Result<std::vector<Msg>> RestoreLogs(const RestoreJob& job, std::vector<CopiedLo
                      HeldPart(job, *store, continues, &log).Prepend(Msg("nothing was restored")));
   }
   ASSIGN_OR_RETURN(const std::unique_ptr<BlobStore> chunks, job.open_chunks());
-  RETURN_IF_ERROR(WriteFile(marker, "kembard --restore has not ended.\n"));
+  // A node can start with a part of the contents.
+  const bool marks = continues || std::ranges::any_of(
+                                      *logs, [](const CopiedLog& log) { return !log.own_records; });
+  if (marks) RETURN_IF_ERROR(WriteFile(marker, "kembard --restore has not ended.\n"));
   std::vector<Msg> lacks;
   for (CopiedLog& log : *logs) {
     RETURN_IF_ERROR(
@@ -215,8 +256,12 @@ Result<std::vector<Msg>> RestoreLogs(const RestoreJob& job, std::vector<CopiedLo
     return Status(Code::kPrecondition, Msg("the restore of log {} has not ended", {name}),
                   Msg("type the command again with the copy of that log"));
   }
-  RETURN_IF_ERROR(DeleteDurably(marker));
+  if (marks) RETURN_IF_ERROR(DeleteDurably(marker));
   for (const CopiedLog& log : *logs) {
+    if (log.own_records) {
+      SayContentsAdded(job, log, *log.own_records);
+      continue;
+    }
     ASSIGN_OR_RETURN(const Digest root, store->RootAt(log.name, log.records));
     SayRestored(job, log, root);
   }

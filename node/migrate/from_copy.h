@@ -3,7 +3,8 @@
 //
 // The frames are stored as they are, so times, indices, Merkle roots and proofs stay valid. No
 // epoch of the log names the new data directory. So the node serves the records, but becomes the
-// primary only by an operator's failover. If the log still has a primary, the node follows it.
+// primary only by an operator's failover. If the log still has a primary, the node follows it. A
+// node that holds a longer or a shorter part of the same log gets only the contents of documents.
 //
 // While a restore is unfinished, the file DATA/restoring keeps the node from starting. The same
 // command then continues. Thread-safety: none.

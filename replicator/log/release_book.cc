@@ -112,6 +112,15 @@ ReleasedPuts ReleaseBook::MayBeGone() const {
   return puts;
 }
 
+ReleasedPuts ReleaseBook::Ordered() const {
+  ReleasedPuts puts;
+  for (const auto& [id, entry] : entries_) {
+    if (entry.cancelled.index != 0 && !entry.said_done) continue;
+    for (const uint64_t put : entry.order.puts) puts.emplace(put, id);
+  }
+  return puts;
+}
+
 Result<ReleaseBook> ReadReleaseBook(const Store& store, const std::string& log, uint64_t as_of,
                                     std::vector<NoteKey> keys, const std::string& id) {
   std::vector<uint64_t> records;

@@ -79,6 +79,9 @@ class ReleaseBook {
   // These, and the puts of orders that are Agreed and not cancelled. If one of their contents is
   // absent, it is gone on purpose.
   ReleasedPuts MayBeGone() const;
+  // The puts of all orders that were carried out or may still be, whoever has signed them. No disk
+  // brings their contents back. This needs no keys, which a new site may lack.
+  ReleasedPuts Ordered() const;
 
  private:
   // kDenied: no key that the book has for this site has signed.

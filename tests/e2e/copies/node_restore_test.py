@@ -70,7 +70,10 @@ class NodeRestoreTest(DocumentsCase):
             package["missing_documents"] for package in self.cluster.packages(at="tebo")))
         self.assert_holds_the_copy(self.tebo)
         self.jambi.kill9()
-        self.assert_one_line_error(self.restore(self.jambi), "nothing was restored", "has a log tebo already")
+        other = self.start_cluster("tebo", "jambi")
+        other.ctl("export", "--to", self.path("other"))
+        self.assert_one_line_error(self.restore(self.jambi, self.path("other")), "nothing was restored",
+                                   "has a log tebo already", "import contents")
 
     def test_a_new_mirror_begins_with_a_copy_from_a_disk(self):
         self.assertEqual(self.cluster.append("baru", "setelah salinan").code, 0)
