@@ -188,6 +188,32 @@ std::string NoteLines(const LogView& view) {
   return text;
 }
 
+std::string TimeLeftLine(int64_t left_s) {
+  if (left_s <= 0) return {};
+  const Msg time = DurationMsg(std::min(left_s, INT64_MAX / 1'000) * 1'000);
+  return Say("At the present pace, that takes about {}.", {time}) + "\n";
+}
+
+// What the first copies and the sites that are being filled still have to do.
+std::string LeftToCopyLines(const LogView& view) {
+  std::string text;
+  for (const PartProof& copy : view.first_copies) {
+    text += Printable(
+                Say("The first copy of {} has {} left.", {copy.name, BytesMsg(copy.left_bytes)})) +
+            "\n" + TimeLeftLine(copy.left_s);
+  }
+  for (const NodeRow& row : view.nodes) {
+    if (!row.documents || row.documents->left_bytes() == 0) continue;
+    const v1::DocumentsHeld& held = *row.documents;
+    if (view.verdict.safe && held.missing() <= kDocumentsUnderWayMax) continue;
+    text += Printable(
+                Say("{} still lacks {} {document|documents}, with up to {} left to copy.",
+                    {SiteName(row.name), CountMsg(held.missing()), BytesMsg(held.left_bytes())})) +
+            "\n" + TimeLeftLine(held.left_s());
+  }
+  return text;
+}
+
 // Names the sites that are known to keep features off. That is no alarm: the data is safe.
 std::string FeaturesOff(const LogView& view) {
   std::string text;
@@ -332,7 +358,7 @@ std::string StatusText(const LogView& view) {
   const Summary summary = Summarise(view);
   std::string text = SeverityWord(WorstOf(view), ReaderLanguage()) + ": " + summary.verdict + ".\n";
   for (const std::string& line : summary.lines) text += line + "\n";
-  text += OtherAlarms(view, summary) + NoteLines(view) + FeaturesOff(view);
+  text += OtherAlarms(view, summary) + LeftToCopyLines(view) + NoteLines(view) + FeaturesOff(view);
   text += "\n" + Say("Log {}, {}", {view.log, MomentText(WallUs(), 0, ReaderLanguage())}) + "\n" +
           FoldedTableText(Facts(view), TerminalWidth());
   if (!summary.next.empty()) text += "\n" + NextText(summary.next);

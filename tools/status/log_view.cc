@@ -7,6 +7,7 @@
 #include <tuple>
 
 #include "proto/wire/convert.h"
+#include "proto/wire/proof.h"
 #include "proto/wire/release.h"
 #include "proto/wire/rpc_status.h"
 #include "replicator/base/json.h"
@@ -85,6 +86,7 @@ void SetReported(const NodeReport* own, const v1::PeerStatus* peer, NodeRow* row
     row->commit_index = own->log->commit_index();
     row->quarantines = own->log->quarantines();
     if (own->log->has_packages()) row->packages = own->log->packages();
+    row->documents = own->log->documents();
     AddTrouble(own->log->trouble(), row);
     AddTrouble(own->log->hard().alarm(), row);
   }
@@ -335,6 +337,37 @@ void SetSources(const std::vector<NodeReport>& reports, LogView* view) {
   for (auto& [name, source] : sources) view->sources.push_back(std::move(source));
 }
 
+// The site with the most records has the newest reports.
+void SetFirstCopies(const std::vector<NodeReport>& reports, LogView* view) {
+  const auto best = std::ranges::max_element(
+      reports, {}, [](const NodeReport& one) { return one.log->commit_index(); });
+  if (best == reports.end()) return;
+  constexpr int64_t kPaceHoldsMs = 300'000;
+  for (PartProof& capture : FromProto(best->log->proof()).captures) {
+    if (capture.time_us != 0 || capture.left_bytes == 0) continue;
+    const auto source = std::ranges::find(view->sources, capture.name, &v1::SourceStatus::source);
+    const bool moves = view->state != v1::LOG_STATE_NO_PRIMARY &&
+                       view->state != v1::LOG_STATE_STALLED && source != view->sources.end() &&
+                       source->silent_ms() < kPaceHoldsMs;
+    if (!moves) capture.left_s = 0;
+    view->first_copies.push_back(std::move(capture));
+  }
+}
+
+Json DocumentsLeftJson(const std::optional<v1::DocumentsHeld>& documents) {
+  if (!documents) return nullptr;
+  const bool whole = documents->missing() == 0;
+  return {{"missing", documents->missing()},
+          {"left_bytes", OrNull(whole || documents->left_bytes() != 0, documents->left_bytes())},
+          {"left_seconds", OrNull(whole || documents->left_s() != 0, documents->left_s())}};
+}
+
+Json FirstCopyLeftJson(const PartProof& capture) {
+  return {{"source", capture.name},
+          {"left_bytes", capture.left_bytes},
+          {"left_seconds", OrNull(capture.left_s != 0, capture.left_s)}};
+}
+
 Json PackagesJson(const std::optional<v1::PackageTotals>& packages) {
   if (!packages) return nullptr;
   return {{"complete", packages->complete()}, {"incomplete", packages->incomplete()},
@@ -384,6 +417,7 @@ LogView MakeLogView(const std::vector<NodeView>& asked, const std::string& log,
   }
   if (!reports.empty()) Describe(reports, &view);
   SetSources(reports, &view);
+  SetFirstCopies(reports, &view);
   for (const NodeView& node : nodes) view.nodes.push_back(MakeRow(node, reports, view));
   AddNodeAlarms(nodes, &view);
   JudgeEpochs(reports, &view);
@@ -469,6 +503,7 @@ Json StatusJson(const LogView& view) {
             {"data_until", TimeOrNull(row.data_to_us.value_or(0))},
             {"last_contact", TimeOrNull(row.last_contact_us.value_or(0))},
             {"packages", PackagesJson(row.packages)},
+            {"documents", DocumentsLeftJson(row.documents)},
             {"trouble", row.trouble},
             {"quarantines", row.quarantines},
             {"version", row.version},
@@ -492,6 +527,7 @@ Json StatusJson(const LogView& view) {
                {"alarms", alarms},
                {"notes", notes},
                {"sources", SourcesJson(view)},
+               {"first_copies", ListOf(view.first_copies, FirstCopyLeftJson)},
                {"drill", OrNull(view.drills.last.time_us != 0, DrillJson(view.drills.last))},
                {"features", features},
                {"nodes", std::move(nodes)}};

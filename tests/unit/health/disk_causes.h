@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// disk_causes.h — what brings about each condition about the room on a node's disk.
+// disk_causes.h — what brings about each condition about what a node's disk holds, or has room for.
 #pragma once
 
 #include <functional>
@@ -14,6 +14,12 @@ namespace kembar {
 inline std::map<Condition, std::function<void(NodeFacts*, ReplicaStatus*)>> DiskCauses() {
   constexpr uint64_t kUsed = uint64_t{91} << 30;
   return {
+      {Condition::kBeingFilled,
+       [](NodeFacts* node, ReplicaStatus*) {
+         LogFacts& log = node->logs.begin()->second;
+         log.packages = {.incomplete = 2};
+         log.filling = {.documents = 40, .coming = true};
+       }},
       {Condition::kDiskFull, [](auto* node, auto*) { node->disk_full = true; }},
       {Condition::kDocumentsRefused, [](auto* node, auto*) { node->documents_refused = true; }},
       {Condition::kDiskFillsSoon,

@@ -65,6 +65,23 @@ TEST_F(GapsTest, NobodyAcceptsThatDataIsAtOneSiteOnly) {
   EXPECT_TRUE(NodeNotes(node_).empty());
 }
 
+TEST_F(GapsTest, ASiteThatIsBeingFilledSaysSoAndOffersNoAcceptance) {
+  Lack({MarkedSubject("paket/1", kLackedHere), MarkedSubject("paket/2", "a")});
+  log_.filling = {.documents = 400, .coming = true};
+  AcceptAll("no matter");
+  EXPECT_EQ(Said(), "alarm: site tebo is being filled with documents, the newest first\n");
+  log_.filling.coming = false;  // the line is cut
+  EXPECT_EQ(Said(), "alarm: 2 packages are incomplete: paket/1, paket/2\n");
+  EXPECT_EQ(AdviceOf(NodeAlarms(node_).at(0)).English().find("accept"), std::string::npos);
+}
+
+TEST_F(GapsTest, AFileOnItsWayIsNoFillingUntilItIsLate) {
+  log_.filling = {.documents = 1, .coming = true};
+  EXPECT_TRUE(IsSafe());
+  log_.proof.sites.front().fresh = false;
+  EXPECT_EQ(NodeAlarms(node_).at(0).condition, Condition::kBeingFilled);
+}
+
 TEST_F(GapsTest, TablesAreAcceptedByNameAndAlsoFromAnOlderAgent) {
   const auto report = [this](const std::string& text, const std::vector<std::string>& tables) {
     const Alarm alarm{

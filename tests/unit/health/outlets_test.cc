@@ -170,11 +170,6 @@ const std::map<Condition, NodeCause>& LogCauses() {
       {Condition::kSourceSilent, [](auto* node, auto*) { SetSilence(node, 1'800); }},
       {Condition::kSourceLate, [](auto* node, auto*) { SetSilence(node, 600); }},
       {Condition::kLeftOut, LeaveOut},
-      {Condition::kBeingFilled,
-       [](auto* node, auto*) {
-         node->logs[kLogId].packages = {.incomplete = 2};
-         node->logs[kLogId].filling = {.documents = 40, .coming = true};
-       }},
       {Condition::kPackagesIncomplete,
        [](auto* node, auto*) { node->logs[kLogId].packages = {.incomplete = 2}; }},
       {Condition::kQuotaNear,
