@@ -77,6 +77,13 @@ Status LogCopy::ReadParts(const File& file, uint64_t* at, const Part& each) {
   }
 }
 
+Status LogCopy::ForEachPart(Fd file, const std::string& path,
+                            const std::function<Status(std::string_view part)>& each) {
+  uint64_t at = 0;
+  return ReadParts({.path = path, .fd = std::move(file)}, &at,
+                   [&each](std::string_view part, uint64_t) { return each(part); });
+}
+
 Status LogCopy::AddPart(File* file, std::string_view part, const Digest& digest) {
   RETURN_IF_ERROR(Cut(file));
   std::string bytes;

@@ -101,6 +101,9 @@ class LogCopy {
   Status ForEachRecord(const std::function<Status(std::string_view frame)>& each);
   // kNotFound: the copy lacks the chunk. kCorrupt: the chunk has changed since Open.
   Result<std::string> ReadChunk(const Digest& digest) const;
+  // Reads one of the first two files by itself, and checks nothing. `path` is for messages.
+  static Status ForEachPart(Fd file, const std::string& path,
+                            const std::function<Status(std::string_view part)>& each);
 
  private:
   struct File {

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 // cmd_export.cc — `export` copies a log into files, `import export` appends such a copy to a log,
-// and `log remove` deletes a log from one node.
+// `import contents` takes files from a disk, and `log remove` deletes a log from one node.
 #include "replicator/base/bytes.h"
 #include "tools/copies/export.h"
+#include "tools/copies/import_contents.h"
 #include "tools/copies/import_copy.h"
 #include "tools/kembarctl/commands.h"
 
@@ -14,6 +15,7 @@ struct CopyOptions {
   std::string from;  // the log's name in the copy; empty: its current name
   bool incomplete = false;
   bool check_all = false;
+  std::vector<std::string> exclude;
 };
 
 Answer AnswerOf(const Exported& exported) {
@@ -91,6 +93,59 @@ Result<Answer> RunImportCopy(Context* context, const CopyOptions& options) {
       missing == 0 ? kExitOk : kExitFailed};
 }
 
+Layout LeftForTheLine(const ImportedContents& done) {
+  if (!done.left_bytes) {
+    return Line(
+        "Only what the disk lacks must still cross the line. The agent has not said yet "
+        "how much it has to send.");
+  }
+  if (done.first_copy) {
+    return Line(
+        "About {left_bytes:bytes} must still cross the line, or more if the disk has "
+        "outdated or foreign files.");
+  }
+  return *done.left_bytes == 0 ? Line("Nothing must still cross the line.")
+                               : Line("{left_bytes:bytes} must still cross the line.");
+}
+
+Result<Answer> RunImportContents(Context* context, const CopyOptions& options) {
+  const std::string &here = context->globals.here, &site = context->selected.at;
+  if (!here.empty() && !client::IsSame(here, site)) {
+    Note(
+        Msg("warning: this server is {}, so the files cross the line now. To spare the line, type "
+            "the command at {}.",
+            {here, site}));
+  }
+  ASSIGN_OR_RETURN(const ImportedContents done,
+                   ImportContents(context->handle, options.dir, options.exclude));
+  return Answer{
+      {{"log", context->handle.log()},
+       {"site", done.site},
+       {"first_copy", done.first_copy},
+       {"read_bytes", done.read_bytes},
+       {"stored_bytes", done.stored_bytes},
+       {"unnamed_bytes", done.unnamed_bytes},
+       {"foreign_bytes", done.foreign_bytes},
+       {"released_bytes", done.released_bytes},
+       {"no_room_bytes", done.no_room_bytes},
+       {"unread", done.unread},
+       {"left_bytes", OrNull(done.left_bytes)}},
+      Stack(
+          {Line("{site} has taken {stored_bytes:bytes} from the disk."),
+           If("foreign_bytes",
+              Line("{foreign_bytes:bytes} were left out, because no record names them.")),
+           If("released_bytes",
+              Line("{released_bytes:bytes} were left out, because a release names them.")),
+           If("no_room_bytes", Line("warning: {no_room_bytes:bytes} were left out, so that room "
+                                    "stays for bids. Use --exclude, or give the log more room.")),
+           If("unread",
+              Line("warning: {unread} {file or folder was|files or folders were} not read whole.")),
+           If("first_copy", Line("The first copy is not finished. What no record names within a "
+                                 "week is deleted again.")),
+           LeftForTheLine(done)}),
+      done.no_room_bytes == 0 ? kExitOk : kExitFailed};
+}
+
 }  // namespace
 
 void AddExportCommands(CommandLine* line) {
@@ -108,6 +163,14 @@ void AddExportCommands(CommandLine* line) {
       .Option("dir", &o->dir, Msg("Its directory"), kRequired)
       .Option("--from", &o->from, Msg("The name that the log had (default: the same)"))
       .Option("--incomplete", &o->incomplete, Msg("Import what is left of a damaged copy"));
+  line->Add("import contents", Msg("Files on a disk, so that they need not cross the line"),
+            RunImportContents, o)
+      .Footer(Msg(
+          "Type it at the site that lacks the files. It appends no record, and can be repeated."))
+      .Option("dir", &o->dir, Msg("Any plain copy of the uploads, or an export"), kRequired)
+      .Option("--at", &line->selected()->at, Msg("The site that takes the contents"), kRequired)
+      .Option("--exclude", &o->exclude,
+              Msg("Paths in it that the agent leaves out (documents.exclude)"));
   line->Add("log remove",
             Msg("Copy a log into files, check the copy, and delete the log from one site"),
             RunRemoveLog, o)

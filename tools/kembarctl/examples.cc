@@ -34,6 +34,7 @@ constexpr std::string_view kExamples[] = {
     "export --to /media/disk",
     "failover --to jambi --without tebo",
     "hub status",
+    "import contents /media/disk --at jambi",
     "import export /media/disk --from tebo",
     "import isb isb.json",
     "import manual pengadaan.xlsx",

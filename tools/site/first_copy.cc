@@ -10,11 +10,14 @@
 #include <cstdio>
 #include <map>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "node/service/clock.h"
 #include "replicator/text/texts.h"
 #include "tools/client/log_handle.h"
+#include "tools/settings/saved_sites.h"
+#include "tools/site/disk_advice.h"
 #include "tools/site/this_server.h"
 
 namespace kembar::admin {
@@ -38,6 +41,40 @@ std::map<std::string, double> MetricValues(const std::string& page) {
 double PartOf(uint64_t part, uint64_t whole) {
   return whole == 0 ? 0 : std::min(static_cast<double>(part) / static_cast<double>(whole), 1.0);
 }
+
+double ShareOfFiles(const CopyAmount& amount, const CopyState& state) {
+  if (state.files_finished) return 1;
+  // The sizes of files that an earlier process has recorded are not known, only their number.
+  const uint64_t earlier = state.files - std::min(state.new_files, state.files);
+  return std::min(PartOf(earlier, amount.files) + PartOf(state.new_bytes, amount.file_bytes), 1.0);
+}
+
+// Names the carried disk once: at the beginning, or when the line has proved slower than assumed.
+class DiskAdviser {
+ public:
+  void Look(const CopyAmount& amount, const CopyState& state, Audience* audience) {
+    if (advised_ || amount.in_log) return;
+    const double left = 1 - ShareOfFiles(amount, state);
+    std::optional<Msg> advice;
+    if (!std::exchange(looked_, true)) {
+      const auto bytes = static_cast<uint64_t>(left * static_cast<double>(amount.file_bytes));
+      advice = DiskAdviceForFirstCopy(bytes, kConfigDir);
+    } else if (first_left_) {
+      advice = DiskAdviceForPace(*first_left_ - left, left, MonoMs() - first_ms_);
+      if (advice) audience->Update({});
+    } else if (state.new_bytes > 0) {
+      first_left_ = left;
+      first_ms_ = MonoMs();
+    }
+    advised_ = advice.has_value();
+    if (advice) audience->Note(*advice);
+  }
+
+ private:
+  bool looked_ = false, advised_ = false;
+  std::optional<double> first_left_;  // the share that was left when the files began to travel
+  int64_t first_ms_ = 0;
+};
 
 }  // namespace
 
@@ -73,11 +110,7 @@ Result<CopyState> AskAgent(const std::string& http) {
 
 double ShareCopied(const CopyAmount& amount, const CopyState& state) {
   if (state.finished()) return 1;
-  // The sizes of files that an earlier process has recorded are not known, only their number.
-  const uint64_t earlier = state.files - std::min(state.new_files, state.files);
-  const double files_sent =
-      std::min(PartOf(earlier, amount.files) + PartOf(state.new_bytes, amount.file_bytes), 1.0);
-  const double files = state.files_finished ? 1 : files_sent;
+  const double files = ShareOfFiles(amount, state);
   const double rows = state.rows_finished ? 1 : PartOf(state.rows, amount.rows);
   const double weight = PartOf(amount.row_bytes, amount.row_bytes + amount.file_bytes);
   return std::min(weight * rows + (1 - weight) * files, 0.99);
@@ -107,6 +140,7 @@ Result<CopyState> WatchFirstCopy(const std::string& http, const CopyAmount& amou
   const int64_t begun_ms = MonoMs();
 
   std::optional<double> first_share;
+  DiskAdviser adviser;
   uint64_t reached = 0;
   auto stuck = client::Deadline::After(kCopyStuckAfter);
   while (true) {
@@ -117,6 +151,7 @@ Result<CopyState> WatchFirstCopy(const std::string& http, const CopyAmount& amou
         stuck = client::Deadline::After(kCopyStuckAfter);
       }
       if (!first_share) first_share = ShareCopied(amount, *state);
+      adviser.Look(amount, *state, audience);
       audience->Update(CopyProgressText(amount, *state, *first_share, MonoMs() - begun_ms));
     }
     const bool finished = state.ok() && state->finished();

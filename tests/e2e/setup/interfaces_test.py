@@ -309,6 +309,7 @@ class Nodes(Finder):
             self.ask(f"import {kind}", self.path(f"{kind}.json", json.dumps(rows)))
         self.ask("log read")
         self.ask("export", "--to", self.path("copy"))
+        self.ask("import contents", self.path("copy"), "--at", "jambi")
         self.ask("import export", self.path("copy"))
 
     def packages(self):

@@ -1,0 +1,109 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""What a carried disk must not bring, and `kembard --restore` at a node that has joined."""
+import os
+import shutil
+
+from carried_case import TRICKLE, CarriedCase
+from cluster import main, program, run, wait_for
+from documents_case import read
+from release_case import DUMP
+
+MIB = 1 << 20
+
+
+class CarriedDiskGuardsTest(CarriedCase):
+    def restore(self, node, copy):
+        node.stop()
+        done = run(program("kembard"), "--config", node.config_path, "--restore", copy)
+        self.assertEqual(done.code, 0, str(done))
+        return done.out
+
+    def export(self):
+        self.wait_first_copy(self.cluster)
+        self.cluster.ctl("export", "--to", self.path("export"))
+        return self.path("export")
+
+    def test_a_first_copy_leaves_room_for_bids(self):
+        self.limit(0, at_jambi='[[log]]\nid = "*"\nquota = "10MiB"\n')
+        wait_for("the quota", lambda: self.jambi.metric("kembar_log_quota_bytes"))
+        dump = self.content(12 * MIB)
+        self.put_on_disk("dump.sql", dump)
+        self.assertEqual(self.carry("jambi", code=1)["no_room_bytes"], len(dump))
+        for number in range(12):
+            self.put_on_disk(f"paket/{number}/old.pdf", self.content(MIB - 50_000))
+        self.assertEqual(self.carry("jambi", code=1)["stored_bytes"], 9 * (MIB - 50_000))
+        self.assertEqual(self.carry("jambi", code=1)["stored_bytes"], 0)
+        self.assertFalse(self.stores(self.jambi, dump))
+        self.start_agent(self.cluster)
+        self.write("paket/99/penawaran.pdf", self.content(500_000))
+        self.wait_first_copy(self.cluster)
+
+    def test_a_running_first_copy_tells_its_rest_and_ends_by_the_disk(self):
+        self.limit(TRICKLE)
+        for number in range(12):
+            self.write(f"paket/{number}/a.pdf", self.content(MIB))
+        self.copy_to_disk()
+        os.symlink(self.uploads, os.path.join(self.disk, "link"))
+        self.start_agent(self.cluster)
+        wait_for("the rest", lambda: "documents/uji has 12.6 MB left" in self.cluster.ctl("status").out, poll_s=0.5)
+        done = self.carry("jambi")
+        self.assertEqual((done["first_copy"], done["left_bytes"], done["unread"]), (True, 0, 1))
+        self.wait_first_copy(self.cluster)
+        self.assertLess(self.crossed(), MIB)
+
+    def test_no_disk_brings_released_contents_back(self):
+        self.write("paket/2/kontrak.pdf", contract := self.content(MIB))
+        self.fill(self.cluster)
+        export = self.export()
+        self.copy_to_disk()
+        self.remove()
+        self.write("paket/3/new.pdf", self.content(MIB))
+        self.identical(self.cluster)
+        self.carry_out()
+        self.wait_erased(self.dump)
+        self.limit(TRICKLE)
+        for disk in (self.disk, export):
+            self.give_new_disk(self.jambi)
+            done = self.carry("jambi", disk=disk)
+            self.assertEqual((done["released_bytes"], done["left_bytes"]), (len(self.dump), MIB))
+            self.assertEqual((self.stores(self.jambi, contract), self.stores(self.jambi, self.dump)), (True, False))
+        self.give_new_disk(self.jambi)
+        self.assertIn("keeps its own", self.restore(self.jambi, export))
+        self.assertEqual((self.stores(self.jambi, contract), self.stores(self.jambi, self.dump)), (True, False))
+
+    def test_a_node_with_fewer_records_takes_the_contents_of_an_export(self):
+        self.cluster.wait_level()
+        self.cluster.ctl("--yes", "log", "set", "--mode", "max-performance")
+        self.cluster.wait_level()
+        self.jambi.stop()
+        self.limit(TRICKLE)
+        self.start_agent(self.cluster)
+        self.write("paket/1/a.pdf", self.content(3 * MIB))
+        self.identical(self.cluster)
+        self.cluster.ctl("export", "--to", self.disk)
+        self.assertIn("must fetch from the primary", self.restore(self.jambi, self.disk))
+        self.jambi.start()
+        self.cluster.wait_level()
+        self.wait_filled("jambi")
+        self.assertLess(self.crossed(), MIB)
+
+    def test_an_export_gives_only_what_is_intact_and_not_excluded_and_of_this_log(self):
+        self.fill(self.cluster)
+        export = self.export()
+        self.limit(TRICKLE)
+        self.give_new_disk(self.jambi)
+        chunks = read(os.path.join(export, "tebo.chunks"))
+        shutil.copytree(export, self.disk)
+        self.put_on_disk("tebo.chunks", chunks.replace(self.dump[:16], bytes(16)) + b"\xff" * 9)
+        self.put_on_disk("bungo.chunks", chunks)
+        self.put_on_disk("bungo.records", b"")
+        self.assertEqual(self.carry("jambi", "--exclude", DUMP)["left_bytes"], len(self.dump))
+        done = self.carry("jambi")
+        self.assertEqual((done["left_bytes"], done["foreign_bytes"], done["unread"]), (MIB, MIB, 1))
+        os.mkdir(empty := self.path("empty"))
+        self.assert_one_line_error(self.cluster.try_ctl("import", "contents", empty, "--at", "jambi"), "mount the disk")
+
+
+if __name__ == "__main__":
+    main()
