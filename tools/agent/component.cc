@@ -336,6 +336,7 @@ Report ReportOf(const documents::SourceStatus& s, const documents::SourceOptions
                 .copied = s.files,
                 .to_copy = s.files + s.pending,
                 .waits_for = s.waits_for.substr(0, kReportedPathMax),
+                .departed_us = s.departed_us,
                 .left_bytes = s.left_bytes,
                 .left_s = s.left_s};
   const SourceMetrics out{"kembar_agent_documents_", s.source, now_us, page};

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "node/service/clock.h"
+#include "tools/documents/candidates.h"
 #include "tools/documents/plan.h"
 
 namespace kembar::documents {
