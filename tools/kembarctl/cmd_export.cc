@@ -165,12 +165,12 @@ void AddExportCommands(CommandLine* line) {
       .Option("--incomplete", &o->incomplete, Msg("Import what is left of a damaged copy"));
   line->Add("import contents", Msg("Files on a disk, so that they need not cross the line"),
             RunImportContents, o)
-      .Footer(Msg(
-          "Type it at the site that lacks the files. It appends no record, and can be repeated."))
       .Option("dir", &o->dir, Msg("Any plain copy of the uploads, or an export"), kRequired)
       .Option("--at", &line->selected()->at, Msg("The site that takes the contents"), kRequired)
       .Option("--exclude", &o->exclude,
-              Msg("Paths in it that the agent leaves out (documents.exclude)"));
+              Msg("Paths in it that the agent leaves out (documents.exclude)"))
+      .Footer(Msg(
+          "Type it at the site that lacks the files. It appends no record, and can be repeated."));
   line->Add("log remove",
             Msg("Copy a log into files, check the copy, and delete the log from one site"),
             RunRemoveLog, o)

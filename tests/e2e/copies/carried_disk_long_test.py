@@ -26,7 +26,7 @@ class CarriedDiskGuardsTest(CarriedCase):
 
     def test_a_first_copy_leaves_room_for_bids(self):
         self.limit(0, at_jambi='[[log]]\nid = "*"\nquota = "10MiB"\n')
-        wait_for("the quota", lambda: self.jambi.metric("kembar_log_quota_bytes"))
+        self.give_new_disk(self.jambi)
         dump = self.content(12 * MIB)
         self.put_on_disk("dump.sql", dump)
         self.assertEqual(self.carry("jambi", code=1)["no_room_bytes"], len(dump))
@@ -74,7 +74,7 @@ class CarriedDiskGuardsTest(CarriedCase):
 
     def test_a_node_with_fewer_records_takes_the_contents_of_an_export(self):
         self.cluster.wait_level()
-        self.cluster.ctl("--yes", "log", "set", "--mode", "max-performance")
+        self.cluster.ctl("--yes", "config", "set", "--mode", "max-performance")
         self.cluster.wait_level()
         self.jambi.stop()
         self.limit(TRICKLE)

@@ -19,7 +19,7 @@ class CarriedDiskTest(CarriedCase):
         self.assertEqual(self.carry("jambi", "--exclude", "backup")["stored_bytes"], FILES * SIZE)
         again = self.cluster.ctl("import", "contents", self.disk, "--at", "jambi", "--exclude", "backup")
         self.assertRegex(again.out, r"(?s)taken 0 B.*within a week")
-        self.assertRegex(again.err, "Read .* of 3.0 MB")
+        self.assertRegex(again.err, "Read .* of 3 MB")
         self.assertEqual(self.cluster.status()["last_index"], last)
         self.start_agent(self.cluster)
         self.wait_first_copy(self.cluster)
