@@ -87,17 +87,24 @@ RowFit::RowFit(const TableShape& from, const TableShape& to, bool missed)
 void RowFit::MatchNumbers(const TableShape& from, const TableShape& to, bool missed) {
   const std::vector<StoredColumn> had = StoredColumns(from), has = StoredColumns(to);
   const bool rewritten = from.identity.file != to.identity.file;
+  // The row's own transaction may have dropped the last columns, and added others like them.
+  const auto is_last = [&had](const StoredColumn& one) { return one.number == had.back().number; };
+  const bool may_be_newer = from.identity.unseen && to.identity.width > from.identity.width &&
+                            !had.empty() && std::ranges::none_of(has, is_last);
+  missed = missed || may_be_newer;
   for (const StoredColumn& column : has) {
     Wanted wanted{.name = column.name, .required = column.required};
     if (const auto old = std::ranges::find(had, column.number, &StoredColumn::number);
         old != had.end()) {
       wanted.source = old->name;
       // PostgreSQL keeps no trace of USING, and that may give any value, also in the same type.
-      const bool converted = rewritten && old->altered_by != column.altered_by;
+      const bool converted = rewritten ? old->altered_by != column.altered_by : column.outdated;
       wanted.known = !converted && TypeKeepsText(*old, column) && old->labels == column.labels;
     } else if (column.number > from.identity.width) {
       wanted.fill = column.fill;
       wanted.known = !rewritten && !missed;
+      if (may_be_newer && std::ranges::count(had, column.name, &StoredColumn::name) != 0)
+        wanted.source = column.name;
     } else {
       // The row is newer than the drop of this column, unless the column was generated then.
       wanted.known =
@@ -165,6 +172,11 @@ Row RowFit::Apply(const Row& row, FitNotes* notes) const {
   return fitted;
 }
 
+std::optional<std::string> RowFit::SourceOf(const std::string& column) const {
+  const auto found = std::ranges::find(wanted_, column, &Wanted::name);
+  return found == wanted_.end() ? std::nullopt : found->source;
+}
+
 bool RowFit::ChangesNothing() const {
   return spare_.empty() && std::ranges::all_of(wanted_, [](const Wanted& column) {
            return column.known && column.source == column.name;
@@ -176,6 +188,20 @@ bool LookAlike(const TableShape& a, const TableShape& b) {
     const bool same_type = x.type == y.type && x.modifier == y.modifier;
     return x.name == y.name && (same_type || x.type == 0 || y.type == 0);
   });
+}
+
+TableShape WithOutdated(TableShape known, const TableShape& now) {
+  if (!ShareNumbers(known.identity, now.identity)) return known;
+  const bool rewritten = known.identity.file != now.identity.file;
+  for (ColumnIdentity& column : known.identity.columns) {
+    const auto next =
+        std::ranges::find(now.identity.columns, column.number, &ColumnIdentity::number);
+    if (next == now.identity.columns.end()) continue;
+    if (next->type != column.type || next->modifier != column.modifier) continue;
+    if (next->outdated || (rewritten && next->altered_by != column.altered_by))
+      column.outdated = true;
+  }
+  return known;
 }
 
 TableShape WithNumbers(TableShape streamed, const TableShape& before, const TableShape& after) {

@@ -32,6 +32,8 @@ class RowFit {
   // An unknown column keeps its old text. If it has none, the fitted row lacks the column.
   Row Apply(const Row& row, FitNotes* notes) const;
 
+  // The name that a column of the second shape has in the first. Nothing: it is not there.
+  std::optional<std::string> SourceOf(const std::string& column) const;
   bool by_name() const { return by_name_; }
   // Whether each row stays as it is, and all its values are known.
   bool ChangesNothing() const;
@@ -61,6 +63,10 @@ class RowFit {
 
 // Whether the stream describes both shapes with the same columns. Unknown types count as equal.
 bool LookAlike(const TableShape& a, const TableShape& b);
+
+// Marks the columns of `known` that `now` shows as converted in their own type. No SQL differs
+// after that, so nothing else would tell a reader that the rows have old values.
+TableShape WithOutdated(TableShape known, const TableShape& now);
 
 // The stream does not tell the numbers of columns. This takes them from two shapes of the same
 // table, one before `streamed` and one after it. If they leave a doubt, the numbers stay unknown.

@@ -230,6 +230,10 @@ Status Mapping::CheckAgainst(const std::vector<const TableShape*>& tables) const
   return mistakes.status();
 }
 
+bool Mapping::Names(const TableName& root) const {
+  return Rank(root) != kUnmapped || std::ranges::count(named_, root, &NamedColumn::table) != 0;
+}
+
 Status Mapping::CheckFirst(const TableName& table, const ConfigSection& section) const {
   if (FindPackage(table) == nullptr && FindMember(table) == nullptr) return {};
   return section.Error("table", Msg("{} appears twice", {table.Display()}));

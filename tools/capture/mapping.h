@@ -108,6 +108,8 @@ class Mapping {
   // kUnmapped: the table is not in the mapping. For a partition, pass TableShape::root.
   static constexpr size_t kUnmapped = SIZE_MAX;
   size_t Rank(const TableName& root) const;
+  // Whether any rule is about this table.
+  bool Names(const TableName& root) const;
   bool IsUnitTable(const TableName& root) const { return unit_ && unit_->table == root; }
   // Whether rows of other tables find their package through the rows of this one.
   bool IsParent(const TableShape& table) const;

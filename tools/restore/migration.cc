@@ -16,7 +16,7 @@ namespace {
 using capture::TableShape;
 using TableNumber = std::pair<std::string, uint32_t>;  // the database and the OID
 
-// A table that is dropped later than this after another was created has not moved its rows there.
+// What is dropped later than this after a table was created has not moved its values there.
 constexpr int64_t kOneMigrationUs = int64_t{3'600} * 1'000'000;
 
 TableNumber TableNumberOf(const TableShape& shape) {
@@ -34,9 +34,19 @@ struct ShapeHistory {
   std::map<TableNumber, ShapeRecord> last_whole;
   std::set<TableNumber> missed;
   std::map<TableName, ShapeRecord> deleted;
+  // The copies that have dropped a column, each with its name.
+  std::vector<std::pair<ShapeRecord, std::string>> narrowed;
   std::string database;
 
  private:
+  void NoteDropped(const TableShape& was, const ShapeRecord& record) {
+    for (size_t i = 0; i < was.identity.columns.size(); ++i) {
+      if (std::ranges::count(record.shape->identity.columns, was.identity.columns[i].number,
+                             &capture::ColumnIdentity::number) == 0)
+        narrowed.emplace_back(record, was.columns[i].name);
+    }
+  }
+
   void Take(const ShapeRecord& record, uint64_t index) {
     if (!record.shape || !record.shape->storage.empty()) {
       stretches.erase(record.name);
@@ -57,6 +67,7 @@ struct ShapeHistory {
     if (std::exchange(identity.missed, false)) missed.insert(number);
     if (next.whole) {
       missed.erase(number);
+      if (last_whole.contains(number)) NoteDropped(*last_whole.at(number).shape, record);
       last_whole[number] = record;
     } else {
       since.emplace(record.name, record.index);
@@ -160,6 +171,7 @@ class MigrationPlanner {
     if (!table->target) return Move(*table);
     const TableShape& target = *table->target;
     FindNumbers(table);
+    FindOutdated(table);
     for (const Stretch& stretch : table->stretches) {
       const capture::RowFit fit(stretch.shape, target, table->missed);
       if (fit.by_name() && first.whole) plan_.by_name.insert(name);
@@ -176,12 +188,27 @@ class MigrationPlanner {
     plan_.drops_are_doubtful = true;
     if (!table.target) return;
     const bool was_whole = history_.last_whole.contains(TableNumberOf(*table.target));
-    const auto is_later = [&table](const auto& deleted) {
-      return deleted.second.index > table.since &&
-             deleted.second.time_us < table.stretches.front().time_us + kOneMigrationUs;
+    const auto is_later = [&table](const ShapeRecord& drop) {
+      return drop.index > table.since &&
+             drop.time_us < table.stretches.front().time_us + kOneMigrationUs;
     };
-    if (was_whole || std::ranges::any_of(history_.deleted, is_later))
-      plan_.unknown[name].insert("");
+    bool lacks = was_whole;
+    for (const auto& [other, drop] : history_.deleted) lacks = lacks || is_later(drop);
+    for (const auto& [copy, column] : history_.narrowed) {
+      if (!is_later(copy)) continue;
+      lacks = true;
+      plan_.unknown[copy.name].insert(column);
+    }
+    if (lacks) plan_.unknown[name].insert("");
+  }
+
+  // The SQL may be older than a conversion that a record shows.
+  static void FindOutdated(ChangingTable* table) {
+    bool reached = false;
+    for (const Stretch& stretch : table->stretches) {
+      reached = reached || stretch.shape.identity.file == table->target->identity.file;
+      if (reached) table->target = capture::WithOutdated(*table->target, stretch.shape);
+    }
   }
 
   static void FindNumbers(ChangingTable* table) {

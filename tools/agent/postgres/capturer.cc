@@ -264,6 +264,10 @@ Status Capturer::Check(Relation* relation) {
   // A record with an identity has the types, so it tells by itself whether one has changed.
   bool changed =
       known == nullptr || !fits(*known) || (relation->altered && known->identity.table == 0);
+  // A commit that waits for this agent is not visible yet. Ask this before the catalog is read.
+  ASSIGN_OR_RETURN(const bool unseen, relation->described
+                                          ? host_->IsHeldBy(message.id, current_.xid)
+                                          : Result<bool>(false));
   if (std::exchange(relation->described, false) && !changed) {
     ASSIGN_OR_RETURN(changed, HasOtherValues(*known));
   }
@@ -274,8 +278,10 @@ Status Capturer::Check(Relation* relation) {
     if (shape) known = &*shape;
     relation->shape = shape && fits(*shape) ? *shape : ShapeFrom(message, known);
     relation->shape.name = message.name;
-    MarkPending(relation->shape);
   }
+  if (unseen && relation->shape.identity.width != 0)
+    changed = relation->shape.identity.unseen = true;
+  if (changed) MarkPending(relation->shape);
   relation->key.clear();
   for (const std::string& column : relation->shape.key) {
     const auto at = std::ranges::find(relation->columns, column);

@@ -58,6 +58,8 @@ class CaptureHost {
   virtual Result<std::optional<TableShape>> VisibleShape(uint32_t oid) = 0;
   // False: the table still has this file and this width, so VisibleShape need not be asked.
   virtual Result<bool> MayDiffer(const capture::TableIdentity&) { return true; }
+  // Whether this transaction still has the lock of ALTER TABLE. The catalog then hides its changes.
+  virtual Result<bool> IsHeldBy(uint32_t /*oid*/, uint32_t /*xid*/) { return false; }
 };
 
 // Cuts all records of a source into batches, and ends each batch with a marker. A transaction that

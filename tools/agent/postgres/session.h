@@ -21,6 +21,7 @@
 #include "tools/agent/postgres/guard.h"
 #include "tools/agent/postgres/moment.h"
 #include "tools/agent/postgres/reconcile.h"
+#include "tools/agent/postgres/sequence_records.h"
 #include "tools/agent/postgres/stats.h"
 #include "tools/agent/postgres/table_audit.h"
 #include "tools/agent/writer_watch.h"
@@ -160,6 +161,7 @@ class Session : private CaptureHost {
   Status List(restore::ListQuery query, const restore::LogReader::EachVersion& each) override;
   Result<std::optional<TableShape>> VisibleShape(uint32_t oid) override;
   Result<bool> MayDiffer(const capture::TableIdentity& table) override;
+  Result<bool> IsHeldBy(uint32_t oid, uint32_t xid) override;
 
   // session_snapshot.cc
   Status PlanSnapshot();
@@ -182,6 +184,15 @@ class Session : private CaptureHost {
   void LeaveOut(const TableName& table, const Status& why);
   Status PutAudit(std::vector<TableDifference> differences, uint64_t repaired);
 
+  // session_shapes.cc
+  Status LoadShapes();
+  std::string MappingMistake();
+  Status Sequences();
+  Status AddSequences(bool repeat, std::vector<v1::Draft>* drafts);
+  Status AddSqlTables(const Result<postgres::SchemaTexts>& dump, std::vector<v1::Draft>* drafts);
+  Status MarkNewTables();
+  Status RecordUnread(const std::vector<TableDifference>& differences);
+
   // session_office.cc
   Status AddOffice(std::vector<v1::Draft>* drafts);
   Status RecordOffice();
@@ -196,7 +207,6 @@ class Session : private CaptureHost {
   void SetCanary(const Status& status);
   Status Canary();
   bool LogTakesRecords();
-  Status Sequences();
   Status CheckSchema();
   Status PublishBusyTables();
   std::vector<v1::Draft> MarkRefused();
@@ -204,8 +214,6 @@ class Session : private CaptureHost {
   std::vector<TableShape> Changed() const;
   Status TakeSchema();
   std::vector<v1::Draft> NewSchema(const Result<postgres::SchemaTexts>& dump);
-  std::optional<v1::Draft> NewSqlTables(const Result<postgres::SchemaTexts>& dump);
-  Status RecordUnread(const std::vector<TableDifference>& differences);
   Status LargeObjects();
   Status OneLargeObject(const std::string& oid, std::map<std::string, Digest>* known);
 
@@ -256,6 +264,8 @@ class Session : private CaptureHost {
   SchemaDump schema_dump_;        // a dump that runs between snapshots
   bool schema_outdated_ = false;  // the log has a newer schema than schema_dump_
   std::string sql_tables_;        // the payload of schema/tables in the log
+  SequenceRecords sequence_records_;
+  std::set<TableName> mapped_tables_;  // those of the mapping that the log has ever had
   std::map<TableName, TableName> refused_sequences_;  // unreadable sequence -> its table, or itself
   std::vector<std::string> refused_objects_;          // large objects that the role may not read
 

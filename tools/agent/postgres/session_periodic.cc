@@ -9,6 +9,7 @@
 #include "replicator/schema/limits.h"
 #include "tools/agent/postgres/publish.h"
 #include "tools/agent/postgres/session.h"
+#include "tools/capture/fit.h"
 #include "tools/restore/sql.h"
 
 namespace kembar::agent {
@@ -113,7 +114,7 @@ Status Session::AdvanceMoment(CaptureMoment::Look look) {
 // Lists in the statistics what is not in the log, with the reasons.
 void Session::ListNotCaptured() {
   const std::map<std::string, LeftOutTable> before = std::exchange(stats_.not_captured, {});
-  stats_.mapping_mistake = inventory_.mapping_mistake.message();
+  stats_.mapping_mistake = MappingMistake();
   // If a table has several reasons, the first one is kept.
   const auto add = [&](const std::string& name, const std::string& why, bool passes) {
     const int64_t since_us = before.contains(name) ? before.at(name).since_us : WallUs();
@@ -172,34 +173,6 @@ Status Session::Canary() {
   if (status.code() != Code::kDenied) return status;
   SetCanary(status);
   return {};
-}
-
-Status Session::Sequences() {
-  auto listed = postgres::ListSequences(
-      database_.connection(), [this](const TableName& name) { return Captures(postgres_, name); });
-  // A sequence is locked, was dropped, or has a new owner. The next period tries again.
-  const std::string& sqlstate = database_.connection()->sqlstate();
-  const bool passes = sqlstate == "55P03" || sqlstate == "42P01" || sqlstate == "42501";
-  if (!listed.ok() && passes) return {};
-  RETURN_IF_ERROR(listed.status());
-  std::map<TableName, capture::SequenceState>& logged = recorded_.sequences;
-  for (const auto& [name, state] : listed->readable) {
-    // A new sequence differs, too, because its value is never empty.
-    if (std::exchange(logged[name], state) == state) continue;
-    batches_.Add(PutDraft(SequenceItem(name), capture::EncodeSequence(state)));
-  }
-  // The log keeps the last known values of sequences that cannot be read.
-  std::erase_if(logged, [&](const auto& entry) {
-    if (listed->readable.contains(entry.first) || listed->refused.contains(entry.first)) {
-      return false;
-    }
-    batches_.Add(DeleteDraft(SequenceItem(entry.first)));
-    return true;
-  });
-  refused_sequences_ = std::move(listed->refused);
-  std::erase_if(refused_sequences_,
-                [this](const auto& entry) { return !Captures(postgres_, entry.second); });
-  return batches_.Flush();
 }
 
 // Finds new, changed and dropped tables. Updates the publication and marks them for reconciliation.
@@ -284,7 +257,7 @@ std::vector<TableShape> Session::Changed() const {
     if (recorded == state_.tables.end()) {
       changed.push_back(table.shape);
     } else if (recorded->second != table.shape || table.shape.storage.empty()) {
-      changed.push_back(recorded->second);
+      changed.push_back(capture::WithOutdated(recorded->second, table.shape));
     }
   }
   for (const auto& [name, shape] : state_.tables) {
@@ -303,7 +276,7 @@ Status Session::TakeSchema() {
   std::vector<v1::Draft> drafts = NewSchema(dump.get());
   // Mark changed tables as pending before their SQL reaches the log.
   if (!drafts.empty()) RETURN_IF_ERROR(CheckSchema());
-  if (auto tables = NewSqlTables(dump.get())) drafts.push_back(*std::move(tables));
+  RETURN_IF_ERROR(AddSqlTables(dump.get(), &drafts));
   // The parts of a very large schema come first, so that both its sections appear in one batch.
   for (const v1::Draft& draft : drafts) RETURN_IF_ERROR(batches_.AddParts(draft.payload()));
   RETURN_IF_ERROR(batches_.Flush());

@@ -1,12 +1,103 @@
 // SPDX-License-Identifier: Apache-2.0
 // session_shapes.cc — see session.h: records what a reader needs to fit rows to the log's SQL.
 
+#include <algorithm>
 #include <set>
 #include <utility>
 
 #include "tools/agent/postgres/session.h"
+#include "tools/restore/sql.h"
 
 namespace kembar::agent {
+namespace {
+
+void AddSequenceDrafts(const SequenceRecords::Changes& changes, std::vector<v1::Draft>* drafts) {
+  for (const auto& [name, state] : changes) {
+    drafts->push_back(state ? PutDraft(SequenceItem(name), capture::EncodeSequence(*state))
+                            : DeleteDraft(SequenceItem(name)));
+  }
+}
+
+}  // namespace
+
+Status Session::LoadShapes() {
+  ASSIGN_OR_RETURN(const auto payload, log_.Get(kNoPackage, capture::kSqlTablesItem));
+  sql_tables_ = payload.value_or("");
+  ASSIGN_OR_RETURN(
+      const postgres::Value database,
+      database_.connection()->QueryValue(
+          "SELECT system_identifier::text || '/' || d.oid::text"
+          " FROM pg_control_system(), pg_database d WHERE datname = current_database()"));
+  // Without a valid record of this database, sequences have their own names until the next dump.
+  const Result<capture::SqlTables> sql = capture::DecodeSqlTables(sql_tables_);
+  const bool valid =
+      sql.ok() && sql->database == database && sql->sql == ToHex(Sha256({recorded_.pre_data}));
+  sequence_records_ = {recorded_.sequences, valid ? sql->sequences : SequenceRecords::Names()};
+  return log_.List({.package = kNoPackage, .item_prefix = kTablePrefix, .deleted = true},
+                   [this](const restore::Version& table) {
+                     const TableName name = ParseItem(table.item).table;
+                     if (postgres_.mapping.Names(name)) mapped_tables_.insert(name);
+                     return Status::Ok();
+                   });
+}
+
+// A mapping may name tables that this SPSE never had. But a table that is gone has left its
+// packages.
+std::string Session::MappingMistake() {
+  for (const auto& [name, shape] : state_.tables) {
+    if (postgres_.mapping.Names(shape.root)) mapped_tables_.insert(shape.root);
+  }
+  std::set<TableName> missing = mapped_tables_;
+  for (const auto& [name, table] : inventory_.captured) missing.erase(table.shape.root);
+  for (const auto& [name, shape] : state_.tables) missing.erase(shape.root);
+  for (const TableName& name : inventory_.unlogged) missing.erase(name);
+  std::vector<std::string> gone;
+  for (const TableName& name : missing) {
+    if (Captures(postgres_, name) && !inventory_.Has(name)) gone.push_back(name.Display());
+  }
+  std::string other = inventory_.mapping_mistake.message();
+  if (gone.empty()) return other;
+  return Msg("these tables were dropped or renamed: {}", {restore::NamesText(gone)}).English() +
+         (other.empty() ? "" : "; " + other);
+}
+
+Status Session::Sequences() {
+  std::vector<v1::Draft> drafts;
+  RETURN_IF_ERROR(AddSequences(/*repeat=*/false, &drafts));
+  for (v1::Draft& draft : drafts) batches_.Add(std::move(draft));
+  return batches_.Flush();
+}
+
+Status Session::AddSequences(bool repeat, std::vector<v1::Draft>* drafts) {
+  if (postgres_.sequences_every_s == 0) return {};
+  postgres::Connection* const connection = database_.connection();
+  auto listed = postgres::ListSequences(
+      connection, [this](const TableName& name) { return Captures(postgres_, name); });
+  // A sequence is locked, was dropped, or has a new owner. The next period tries again.
+  const std::string& sqlstate = connection->sqlstate();
+  const bool passes = sqlstate == "55P03" || sqlstate == "42P01" || sqlstate == "42501";
+  if (!listed.ok() && passes) return {};
+  RETURN_IF_ERROR(listed.status());
+  refused_sequences_ = listed->refused;
+  std::erase_if(refused_sequences_,
+                [this](const auto& entry) { return !Captures(postgres_, entry.second); });
+  ASSIGN_OR_RETURN(const postgres::Value end,
+                   connection->QueryValue("SELECT pg_current_wal_flush_lsn()"));
+  ASSIGN_OR_RETURN(const Lsn written, capture::ParseLsn(postgres::Text(end)));
+  AddSequenceDrafts(sequence_records_.Take({*std::move(listed), written, covered_}, repeat),
+                    drafts);
+  return {};
+}
+
+Result<bool> Session::IsHeldBy(uint32_t oid, uint32_t xid) {
+  ASSIGN_OR_RETURN(const postgres::Value held,
+                   database_.connection()->QueryValue(
+                       "SELECT 1 FROM pg_locks WHERE granted GROUP BY virtualtransaction"
+                       " HAVING bool_or(relation = $1::oid AND mode = 'AccessExclusiveLock')"
+                       " AND bool_or(transactionid::text = $2)",
+                       {std::to_string(oid), std::to_string(xid)}));
+  return held.has_value();
+}
 
 Result<bool> Session::MayDiffer(const capture::TableIdentity& table) {
   ASSIGN_OR_RETURN(
@@ -18,9 +109,11 @@ Result<bool> Session::MayDiffer(const capture::TableIdentity& table) {
   return !same;
 }
 
-// Returns the record that tells the identities of the dump's tables, unless the log has it.
-std::optional<v1::Draft> Session::NewSqlTables(const Result<postgres::SchemaTexts>& dump) {
-  if (!dump.ok()) return std::nullopt;
+// Adds the record that tells the identities of the dump's tables, unless the log has it. The
+// sequences follow it under their names in that dump.
+Status Session::AddSqlTables(const Result<postgres::SchemaTexts>& dump,
+                             std::vector<v1::Draft>* drafts) {
+  if (!dump.ok()) return {};
   std::set<uint32_t> recorded;
   for (const auto& [name, shape] : state_.tables) recorded.insert(shape.identity.table);
   capture::SqlTables sql{.sql = ToHex(Sha256({dump->pre_data}))};
@@ -35,9 +128,26 @@ std::optional<v1::Draft> Session::NewSqlTables(const Result<postgres::SchemaText
                              known->second.identity == shape.identity;
     if (!as_recorded) sql.changed.emplace_back(shape).storage.clear();
   }
+  for (const auto& [oid, name] : dump->sequences) {
+    if (Captures(postgres_, name)) sql.sequences[oid] = name;
+  }
   std::string payload = capture::EncodeSqlTables(sql);
-  if (std::exchange(sql_tables_, payload) == payload) return std::nullopt;
-  return PutDraft(capture::kSqlTablesItem, std::move(payload));
+  if (std::exchange(sql_tables_, payload) == payload) return {};
+  drafts->push_back(PutDraft(capture::kSqlTablesItem, std::move(payload)));
+  AddSequenceDrafts(sequence_records_.TakeSql(std::move(sql.sequences)), drafts);
+  return AddSequences(/*repeat=*/true, drafts);
+}
+
+// Begins a reconciliation. It may drop a column whose values are now in a table that it cannot copy
+// yet. So the log must first know that this table is awaited.
+Status Session::MarkNewTables() {
+  const auto is_whole = [](const auto& table) { return !table.second.storage.empty(); };
+  if (!complete_ && std::ranges::none_of(state_.tables, is_whole)) return {};  // the first copy
+  for (const auto& [name, table] : inventory_.captured) {
+    if (state_.tables.contains(name) || !state_.MarkPending(table.shape)) continue;
+    RETURN_IF_ERROR(batches_.AddChange(TableDraft(state_.tables.at(name))));
+  }
+  return {};
 }
 
 // Ends a reconciliation. The log gets the snapshot's SQL also for tables that could not be read.
@@ -49,8 +159,14 @@ Status Session::RecordUnread(const std::vector<TableDifference>& differences) {
     shape.identity.missed = true;
     if (state_.Record(shape)) RETURN_IF_ERROR(batches_.AddChange(TableDraft(shape)));
   }
-  std::optional<v1::Draft> tables = NewSqlTables(snapshot_->dump.get());
-  return tables ? batches_.AddChange(*std::move(tables)) : Status::Ok();
+  // The last check may have seen a newer schema than this snapshot. So it proves no moment now.
+  moment_.NoteSchemaCheck({});
+  context_->schema_wanted = true;
+  std::vector<v1::Draft> drafts;
+  RETURN_IF_ERROR(AddSqlTables(snapshot_->dump.get(), &drafts));
+  if (drafts.empty()) RETURN_IF_ERROR(AddSequences(/*repeat=*/false, &drafts));
+  for (v1::Draft& draft : drafts) RETURN_IF_ERROR(batches_.AddChange(std::move(draft)));
+  return {};
 }
 
 }  // namespace kembar::agent

@@ -302,6 +302,7 @@ Status Session::WriteSnapshot(postgres::Connection* connection, const std::set<T
     RETURN_IF_ERROR(batches_.AddChange(std::move(text)));
   }
   schema_outdated_ = true;
+  RETURN_IF_ERROR(MarkNewTables());
   ASSIGN_OR_RETURN(const std::optional<capture::Mapping> before, BeginNewMapping());
   DamageWatch damage{.stream_unbroken = complete_,
                      .streams_truncate = database_.StreamsTruncate(),

@@ -215,8 +215,7 @@ Status Session::AwaitReload() {
 Status Session::LoadLog() {
   ASSIGN_OR_RETURN(recorded_, log_.ReadCaptured());
   state_.tables = std::move(recorded_.tables);
-  ASSIGN_OR_RETURN(const auto sql_tables, log_.Get(kNoPackage, capture::kSqlTablesItem));
-  sql_tables_ = sql_tables.value_or("");
+  RETURN_IF_ERROR(LoadShapes());
   rewrite_packages_ = recorded_.mapping != postgres_.mapping.stored();
   for (const auto& [name, shape] : state_.tables) state_.packages.Learn(shape);
   const auto note_attachment = [this](const restore::Version& version) {

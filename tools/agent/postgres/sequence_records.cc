@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/agent/postgres/sequence_records.h"
+
+#include <set>
+
+namespace kembar::agent {
+
+SequenceRecords::Changes SequenceRecords::TakeSql(Names in_sql) {
+  Changes changes;
+  for (const auto& [oid, name] : in_sql) {
+    const auto old = in_sql_.find(oid);
+    if (old == in_sql_.end() || old->second == name || !logged_.contains(old->second)) continue;
+    changes[name] = logged_.at(old->second);
+  }
+  for (const auto& [name, state] : changes) logged_[name] = *state;
+  in_sql_ = std::move(in_sql);
+  return changes;
+}
+
+// A sequence that begins anew must not overtake the deletion of the rows that have its numbers.
+bool SequenceRecords::MustWait(const TableName& name, const capture::SequenceState& state,
+                               bool descends, const Look& look) {
+  if (logged_.contains(name)) {
+    const auto was = postgres::Number<int64_t>(logged_.at(name).last_value);
+    const auto is = postgres::Number<int64_t>(state.last_value);
+    const bool behind = descends ? is > was : is < was;
+    if (behind && look.covered < set_back_.try_emplace(name, look.written).first->second)
+      return true;
+  }
+  set_back_.erase(name);
+  return false;
+}
+
+SequenceRecords::Changes SequenceRecords::Take(const Look& look, bool repeat) {
+  const postgres::Sequences& seen = look.sequences;
+  std::map<TableName, TableName> names;  // the name in the database, by that in the log
+  for (const auto& [name, oid] : seen.oids) {
+    if (in_sql_.contains(oid)) {
+      names[in_sql_.at(oid)] = name;
+    } else {
+      names.try_emplace(name, name);
+    }
+  }
+  Changes changes;
+  for (const auto& [name, there] : names) {
+    if (!seen.readable.contains(there)) continue;  // the log keeps its last value
+    const capture::SequenceState& state = seen.readable.at(there);
+    if (MustWait(name, state, seen.descending.contains(there), look)) continue;
+    // A new sequence differs, too, because its value is never empty.
+    if (std::exchange(logged_[name], state) != state || repeat) changes[name] = state;
+  }
+  std::set<TableName> created;
+  for (const auto& [oid, name] : in_sql_) created.insert(name);
+  std::erase_if(logged_, [&](const auto& entry) {
+    if (names.contains(entry.first) || created.contains(entry.first)) return false;
+    changes[entry.first] = std::nullopt;
+    return true;
+  });
+  return changes;
+}
+
+}  // namespace kembar::agent
