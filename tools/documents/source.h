@@ -63,6 +63,8 @@ struct SourceStatus {
   uint64_t pending = 0;   // changed files that are not recorded yet
   uint64_t recorded = 0;  // versions that this process recorded
   uint64_t deleted = 0;
+  uint64_t left_bytes = 0;  // of the files that the first copy has not sent yet; 0: not known
+  int64_t left_s = 0;       // how long they need at the recent pace; 0: not known
   UploadTotals upload;
   uint64_t symlinks = 0;    // links that the last reconciliation skipped
   uint64_t special = 0;     // pipes, sockets and devices that it skipped
@@ -81,7 +83,8 @@ struct SourceStatus {
   int64_t reconciled_us = 0;
   int64_t caught_up_us = 0;  // at this time, no change was waiting
   int64_t captured_us = 0;   // the log has every file that was written before this time
-  std::string waits_for;     // the file that has kept that time from going on; percent-encoded
+  int64_t departed_us = 0;   // as in CaptureReport
+  std::string waits_for;     // the file that has kept captured_us back; percent-encoded
   int64_t canary_us = 0;     // when the newest canary of the log was written
   int64_t recorded_us = 0;   // when files were last recorded
   bool may_write = true;     // false: it has no right to write a canary into the directory
