@@ -192,11 +192,15 @@ std::vector<std::string> WithoutContact(const std::vector<NodeFact>& nodes) {
 
 std::string SecondsAgo(int64_t ms) { return std::to_string(ms / 1000) + " s ago"; }
 
+// Logs keep these words, and AccountMisses reads them there.
+constexpr char kSilentInAccount[] = "does not answer";
+constexpr char kEmptyInAccount[] = "answers, but holds nothing of this log";
+
 std::string NodeLine(const NodeFact& node) {
   std::string line = node.name + " (" + node.address + "): ";
   if (!node.refusal.empty()) return line + "refuses you: " + node.refusal;
-  if (!node.reachable) return line + "does not answer";
-  if (node.held.durable_index == 0) return line + "answers, but holds nothing of this log";
+  if (!node.reachable) return line + kSilentInAccount;
+  if (node.held.durable_index == 0) return line + kEmptyInAccount;
   line += node.is_primary ? "primary" : "mirror";
   line += ", epoch " + EpochText(node.epoch) + ", durable " +
           std::to_string(node.held.durable_index) + ", committed " +
@@ -407,6 +411,13 @@ std::vector<std::string> AccountLines(const std::vector<NodeFact>& nodes, const 
   }
   AddConsequences(request, plan, &lines);
   return lines;
+}
+
+bool AccountMisses(const std::string& known, const std::string& node) {
+  const size_t begin = ("\n" + known).find("\n" + node + " (");
+  if (begin == known.npos) return false;
+  const std::string line = known.substr(begin, known.find('\n', begin) - begin);
+  return line.ends_with(std::string("): ") + kSilentInAccount) || line.ends_with(kEmptyInAccount);
 }
 
 }  // namespace kembar::failover

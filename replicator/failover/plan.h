@@ -128,5 +128,7 @@ std::string DiskAssuranceOf(const Plan& plan);
 // The account: a line for each node, then what is proven and what is in doubt.
 std::vector<std::string> AccountLines(const std::vector<NodeFact>& nodes, const Request& request,
                                       const Plan& plan);
+// Whether an account, as ControlState::known keeps it, says that this node was silent or empty.
+bool AccountMisses(const std::string& known, const std::string& node);
 
 }  // namespace kembar::failover

@@ -138,22 +138,25 @@ Result<std::vector<AwaitedSource>> AwaitSources(const client::LogHandle& handle)
   return ResultsOf(agents);
 }
 
-Result<std::vector<AwaitedSource>> StopSources(const client::LogHandle& handle, bool wait) {
+Result<std::vector<AwaitedSource>> StopSources(const client::LogHandle& handle,
+                                               const std::set<std::string>& lost) {
   ASSIGN_OR_RETURN(std::list<AwaitedAgent> agents, LivingAgents(handle));
-  if (wait) RETURN_IF_ERROR(FlushAgents(handle, &agents));
+  const auto is_lost = [&lost](const AwaitedAgent& one) {
+    return lost.contains(one.result.source);
+  };
+  for (AwaitedAgent& agent : agents) {
+    if (is_lost(agent)) agent.result.why_not = Msg("its agent does not answer");
+  }
+  RETURN_IF_ERROR(FlushAgents(handle, &agents));
   for (AwaitedAgent& agent : agents) {
     uint64_t order = agent.items.stop_index;
     if (!agent.items.IsStopped()) {
       ASSIGN_OR_RETURN(
           order, GiveOrder(handle, agent.result.source, WriterItem::kStop, {agent.items.id()}));
     }
-    if (!agent.result.why_not.empty()) continue;
-    if (wait) {
-      ExpectReply(order, &agent);
-    } else {
-      agent.result.why_not = Msg("its agent does not answer");
-    }
+    if (agent.result.why_not.empty()) ExpectReply(order, &agent);
   }
+  agents.remove_if(is_lost);
   RETURN_IF_ERROR(AwaitReplies(handle, WriterItem::kStop, &agents));
   return ResultsOf(agents);
 }

@@ -7,6 +7,7 @@
 // Thread-safety: none.
 #pragma once
 
+#include <set>
 #include <string>
 #include <vector>
 
@@ -27,9 +28,10 @@ struct AwaitedSource {
 Result<std::vector<AwaitedSource>> AwaitSources(const client::LogHandle& handle);
 
 // The same, and then each agent stops recording until MoveSource or ResumeSource. An agent that is
-// down stays stopped when it starts again. With `wait` false, it only gives the order: for a site
-// that is lost.
-Result<std::vector<AwaitedSource>> StopSources(const client::LogHandle& handle, bool wait = true);
+// down stays stopped when it starts again. The agents of the sources in `lost` only get the
+// order, and are not in the result.
+Result<std::vector<AwaitedSource>> StopSources(const client::LogHandle& handle,
+                                               const std::set<std::string>& lost);
 
 // Lets the next other agent that comes under this name take the source. `host` is the name of the
 // only machine whose agent may do that (HostName); empty: any.

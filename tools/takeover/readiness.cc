@@ -11,6 +11,7 @@
 #include "replicator/base/config_text.h"
 #include "replicator/log/record.h"
 #include "tools/recover/incidents.h"
+#include "tools/recover/lost_agents.h"
 #include "tools/site/local_postgres.h"
 #include "tools/site/this_server.h"
 #include "tools/takeover/not_brought.h"
@@ -130,7 +131,8 @@ Result<Readiness> CheckReadiness(const client::LogHandle& given, const TakeoverO
   if (!options.without.empty() || (!options.due && view.primary_reachable))
     PreviewSwitch(setting, survey, &plan);
   Json json = DryRunJson(survey, plan, view.verdict.UntilAt(site));
-  const bool lives = index == 0 && options.without.empty() && !survey.facts.leaving.empty();
+  const bool lives = index == 0 && options.without.empty() && !survey.facts.leaving.empty() &&
+                     (options.due || FindLostAgents(handle, site).empty());
   const NotBrought not_brought =
       FindNotBrought(setting, survey, view.verdict.UntilAt(site),
                      lives || options.due || (survey.runs_here && index == 0));

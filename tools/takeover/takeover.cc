@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <set>
 
 #include "node/service/clock.h"
 #include "node/service/host.h"
@@ -15,6 +16,7 @@
 #include "tools/recover/failover.h"
 #include "tools/recover/handover.h"
 #include "tools/recover/incidents.h"
+#include "tools/recover/lost_agents.h"
 #include "tools/restore/left_out.h"
 #include "tools/site/this_server.h"
 #include "tools/takeover/not_brought.h"
@@ -180,8 +182,9 @@ class TakeoverRun {
     journal_.as_of = as_of_;
     journal_.safe_until_us = view.verdict.UntilAt(options().to);
     const bool leads = view.primary == options().to;
-    journal_.site_lost = !options().without.empty() || (leads && view.config.left_out_size() > 0);
-    if (!journal_.site_lost && !leads && !view.primary.empty()) {
+    journal_.site_lost =
+        !options().without.empty() || !FindLostAgents(handle_, options().to).empty();
+    if (options().without.empty() && !leads && !view.primary.empty()) {
       const client::NodeView* const primary = handle_.cluster()->Find(view.primary);
       if (primary != nullptr && primary->reachable) return {};
       return {Code::kUnavailable, Msg("{} does not answer", {SiteName(view.primary)}),
@@ -267,12 +270,26 @@ class TakeoverRun {
     return handle_.cluster()->Refresh();
   }
 
-  // On the way home nothing may be lost. So if anything fails, the other site records on.
-  Status HandOver() {
-    ASSIGN_OR_RETURN(const std::vector<AwaitedSource> sources, StopSources(handle_));
+  // The sources whose agents are not waited for. It looks again, because an agent may have reported
+  // during the question.
+  Result<std::set<std::string>> SkippedSources() const {
+    if (survey_.facts.waits) return std::set<std::string>();
+    RETURN_IF_ERROR(handle_.cluster()->Refresh());
+    const bool just_left_out = !options().without.empty() && survey_.facts.switches;
+    if (journal_.newest && !just_left_out) return FindLostAgents(handle_, options().to);
+    std::set<std::string> all;
+    for (const v1::SourceStatus& source : View().sources) all.insert(source.source());
+    return all;
+  }
+
+  // Nothing of a living agent may be lost. So if anything fails, it records on. With --without, the
+  // operator has said that a silent one is lost.
+  Status HandOver(bool then_switch) {
+    ASSIGN_OR_RETURN(const std::set<std::string> skipped, SkippedSources());
+    ASSIGN_OR_RETURN(const std::vector<AwaitedSource> sources, StopSources(handle_, skipped));
     Status handed;
     for (const AwaitedSource& one : sources) {
-      if (one.why_not.empty()) continue;
+      if (one.why_not.empty() || !options().without.empty()) continue;
       handed_over_all_ = false;
       const Msg what =
           Msg("the newest data of {} may not be in the log: {}", {one.source, one.why_not});
@@ -280,7 +297,11 @@ class TakeoverRun {
       if (options().accept_loss) continue;
       handed = {Code::kUnavailable, what, Msg("start the agent there, or add --accept-loss")};
     }
-    if (handed.ok() && !survey_.facts.leaving.empty()) handed = Switch();
+    if (!handed_over_all_ && !journal_.site_lost && journal_.safe_until_us != 0) {
+      journal_.remarks.push_back(Msg("Ask the bidders to send again what they sent after {}.",
+                                     {MomentMsg(journal_.safe_until_us)}));
+    }
+    if (handed.ok() && then_switch) handed = Switch();
     if (handed.ok()) return {};
     for (const AwaitedSource& one : sources) {
       if (Status resumed = ResumeSource(handle_, one.source); !resumed.ok())
@@ -294,9 +315,10 @@ class TakeoverRun {
     const bool waits = survey_.facts.waits;
     const uint64_t planned = journal_.index;
     // Only a primary can take the order to stop. If there is none, the switch comes first.
-    if (!waits || survey_.facts.leaving.empty()) RETURN_IF_ERROR(Switch());
+    const bool stops_first = journal_.newest && !survey_.facts.leaving.empty();
+    if (!stops_first) RETURN_IF_ERROR(Switch());
     RETURN_IF_ERROR(RemoveJournal(options().config_dir));
-    RETURN_IF_ERROR(waits ? HandOver() : StopSources(handle_, /*wait=*/false).status());
+    RETURN_IF_ERROR(HandOver(/*then_switch=*/stops_first));
     if (journal_.newest) {
       RETURN_IF_ERROR(handle_.cluster()->Refresh());
       ASSIGN_OR_RETURN(journal_.index, NewestIndexAt(handle_, options().to));
