@@ -16,6 +16,7 @@
 #include "node/rpc/access.h"
 #include "node/service/clock.h"
 #include "node/service/listener.h"
+#include "node/service/own_address.h"
 #include "node/service/program.h"
 #include "node/store/rocks_database.h"
 #include "proto/wire/connection.h"
@@ -103,7 +104,12 @@ Status FindExcessRights(const NodeConfig& config) {
 Status CheckPort(const NodeConfig& config) {
   const Status free = ListeningSocket::Open(config.listen).status();
   if (free.ok()) return {};
-  const Result<v1::StatusResponse> user = Ask(config.address);
+  if (!IsOfThisMachine(config.listen)) {
+    return {Code::kPrecondition,
+            Msg("{} has {}, which is no address of this server", {"kembard.toml", config.listen}),
+            Msg("see page 9 of the guide, \"An address changes\"")};
+  }
+  const Result<v1::StatusResponse> user = Ask(LocalAddressOf(config.listen));
   if (user.ok() && user->node() == config.name) return {};
   const std::string port = config.listen.substr(config.listen.rfind(':') + 1);
   return {Code::kPrecondition, free.what(), Msg("sudo ss -ltnp 'sport = :{}'", {port})};

@@ -10,6 +10,7 @@
 
 #include "kembar/v1/admin.grpc.pb.h"
 #include "node/repair/verify.h"
+#include "node/rpc/dial_back.h"
 #include "node/rpc/lost_records.h"
 #include "node/rpc/own_people.h"
 #include "node/rpc/services.h"
@@ -189,6 +190,14 @@ class AdminService final : public v1::Admin::Service {
     }
     DescribeRoom(parts_, facts, response);
     return grpc::Status::OK;
+  }
+
+  grpc::Status DialBack(ServerContext* call, const v1::DialBackRequest* request,
+                        v1::DialBackResponse* response) override {
+    const auto slot = gate_.EnterStream(*call);
+    if (!slot.ok()) return ToGrpc(slot.status(), call);
+    const std::string institution = ForeignInstitution(*call);
+    return ToGrpc(DialPeerBack(parts_.peers(), request->node(), institution, response), call);
   }
 
   grpc::Status RaiseAlarms(ServerContext* call, const v1::RaiseAlarmsRequest* request,

@@ -47,11 +47,14 @@ class Server(Daemon):
         return run(program("kembarctl"), "--node", saved["node"], "--tls-cert", saved["tls-cert"], "--tls-ca",
                    saved["tls-ca"], "--yes", "--output", "json", *words)
 
+    def status(self, log):
+        done = self.ctl("--log", log, "status")
+        return done.json() if done.out.strip() else {"state": None}
+
     def sees(self, log, *sites):
         """Waits until these sites count, and all answer this server."""
         def whole():
-            done = self.ctl("--log", log, "status")
-            status = done.json() if done.out.strip() else {"state": None}
+            status = self.status(log)
             if status["state"] != "protected" or status["left_out"]:
                 return False
             # Nobody has entered receivers at these servers, and each of them says so.
@@ -60,6 +63,24 @@ class Server(Daemon):
             return {node["name"] for node in status["nodes"] if node["reachable"]} == set(sites)
 
         wait_for(f"{self.name} to see {sites}", whole, 60)
+
+
+def join_new_server(mirror, new):
+    """`invite` and `init --join` for the new server of a lost site. Starts its node, and returns what `invite` has
+    said. The third command is new.ctl("takeover", "--to", new.name, ...), which waits for the data."""
+    with mirror.type("--yes", "--output", "json", "invite", new.name, "--dir", mirror.folder) as invite:
+        try:
+            line = invite.stdout.readline()
+            assert '"code"' in line and '"command"' in line, line + invite.stderr.read()
+            shown = json.loads(line)
+            joined = run(program("kembarctl"), *shlex.split(shown["command"])[2:], "--code", shown["code"], *new.own)
+            assert joined.code == 0, str(joined)
+            new.boot()
+            said = invite.communicate(timeout=150 * PATIENCE)[1]
+            assert invite.returncode == 0, said
+            return said
+        finally:
+            invite.kill()
 
 
 @unittest.skipIf(os.path.exists("/run/systemd/system") or os.path.exists("/etc/kembar/kembarctl.toml"),

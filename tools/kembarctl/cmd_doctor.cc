@@ -12,6 +12,7 @@
 #include "replicator/health/alarms.h"
 #include "tools/kembarctl/cmd_archive.h"
 #include "tools/kembarctl/setup.h"
+#include "tools/site/addresses.h"
 #include "tools/site/first_copy.h"
 #include "tools/site/mappings.h"
 #include "tools/site/system_checks.h"
@@ -131,6 +132,7 @@ Result<Answer> RunDoctor(Context* context, const DoctorOptions& options) {
   for (Check& check : SystemChecks(options.dir)) checks.push_back(std::move(check));
   checks.push_back(
       {.what = "certificate", .result = CheckOwnCertificate(*context), .program = "kembarctl"});
+  AddAddressChecks(options.dir, &checks);
   return WithVerdict(context, FaultsOf(checks));
 }
 

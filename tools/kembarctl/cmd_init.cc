@@ -12,6 +12,7 @@
 
 #include "node/service/config_file.h"
 #include "node/service/host.h"
+#include "node/service/own_address.h"
 #include "replicator/base/config_text.h"
 #include "tools/kembarctl/page.h"
 #include "tools/kembarctl/setup.h"
@@ -78,6 +79,24 @@ Status AskCode(const Context& context, InitOptions* site) {
   return {};
 }
 
+// An address that this server does not have is that of a router.
+Status ChooseListen(InitOptions* site) {
+  ASSIGN_OR_RETURN(const HostPort announced, ParseHostPort(site->address));
+  if (site->listen.empty() && IsOfThisMachine(site->address)) site->listen = site->address;
+  if (site->listen.empty())
+    site->listen = announced.host.find(':') == std::string::npos ? "0.0.0.0" : "::";
+  if (!ParseHostPort(site->listen).ok()) site->listen = JoinHostPort(site->listen, announced.port);
+  if (!IsOfThisMachine(site->listen) || ParseHostPort(site->listen)->port == 0) {
+    return WrongUsage(
+        Msg("{} has {}, which is no address of this server", {"--listen", site->listen}),
+        Msg("name the router's address with --address"));
+  }
+  if (site->listen == site->address) return {};
+  Note(Msg("This server listens on {}. A router must forward {} to it.",
+           {site->listen, site->address}));
+  return {};
+}
+
 Status AskAll(Context* context, InitOptions* site) {
   const auto ask = [&](const Msg& question, const char* option, const std::string& proposal,
                        std::string* value) {
@@ -91,6 +110,7 @@ Status AskAll(Context* context, InitOptions* site) {
                       &site->address));
   if (!ParseHostPort(site->address).ok()) site->address = JoinHostPort(site->address, kPort);
   RETURN_IF_ERROR(ParseHostPort(site->address).status().Prepend(Msg("--address")));
+  RETURN_IF_ERROR(ChooseListen(site));
   return AskCode(*context, site);
 }
 
@@ -153,11 +173,17 @@ Result<Answer> RunInit(Context* context, const InitOptions& given) {
       {"site", site.site}, {"other", other.name()}, {"other_institution", institution},
       {"log", site.log},   {"dir", site.dir},       {"page", PageAddressIn(site.dir)}};
   const Layout joined =
-      Stack({Line("{site} and {other} are joined. Both hold the log {log}."),
+      Stack({Line("{site} and {other} are joined, for the log {log}."),
              Line("{other} belongs to the institution {other_institution}."),
              Line("The committee's page: {page}"),
              Line("A person gets an account with: sudo kembarctl account add NAME --all"),
              Line("Move {dir}/authority.key to a disk that you keep offline.")});
+  if (site.replaces) {
+    return Answer{
+        json,
+        Stack({joined, Line("{site} has no data yet. kembarctl status shows what has arrived."),
+               Line("If SPSE is to run here: sudo kembarctl takeover --to {site}")})};
+  }
   const bool may_protect = leads && site.dir == kConfigDir && CanProtect().ok() &&
                            (!LocalPostgresPorts().empty() || !site.recorded.documents.empty());
   if (!may_protect || !site.answered) {
@@ -166,7 +192,7 @@ Result<Answer> RunInit(Context* context, const InitOptions& given) {
   }
   Note(Msg("{} and {} are joined.", {site.site, other.name()}));
   Note(Msg("{} belongs to the institution {}.", {other.name(), institution}));
-  Answer answer = ProtectAfterJoin(context, given, site.address, json);
+  Answer answer = ProtectAfterJoin(context, given, LocalAddressOf(site.listen), json);
   answer.layout = Stack({joined, answer.layout});
   return answer;
 }
@@ -188,6 +214,8 @@ void AddInitCommands(CommandLine* line) {
       .Option("--site", &o->site, Msg("The name of this site, such as tebo"))
       .Option("--institution", &o->institution, Msg("Its institution's domain, such as tebo.go.id"))
       .Option("--address", &o->address, Msg("Where the other site reaches this server, HOST:PORT"))
+      .Option("--listen", &o->listen,
+              Msg("Behind a router: the HOST:PORT to which it forwards that address"))
       .Option("--id", &o->log, Msg("The new log's name (default: the site's)"))
       .Option("--database", &o->recorded.database, Msg("SPSE's database on this server"))
       .Option("--documents", &o->recorded.documents, Msg("The folder with SPSE's documents"))

@@ -4,14 +4,17 @@
 #include <absl/strings/str_join.h>
 
 #include <algorithm>
+#include <set>
 
 #include "node/service/config_file.h"
 #include "node/service/listener.h"
 #include "replicator/base/config_text.h"
 #include "tools/kembarctl/setup.h"
+#include "tools/site/addresses.h"
 #include "tools/site/invitation.h"
 #include "tools/site/join.h"
 #include "tools/site/running_site.h"
+#include "tools/takeover/new_server.h"
 
 namespace kembar::admin {
 namespace {
@@ -64,6 +67,30 @@ void ShowInvitation(const Context& context, const SiteFiles& site, const Invitat
   Note(Msg("Waiting for {}. The port of {} must be open for it.", {plan.name, address}));
 }
 
+// An office enters its own address in the logs that it `leads`, because a hub may not.
+Status EnterNewcomer(const client::LogHandle& own, const Invitation& settled, const v1::Site& other,
+                     const std::set<std::string>& leads) {
+  if (settled.kind == v1::Welcome::KIND_OFFICE) return {};  // the office leads its log
+  for (const std::string& log : settled.logs) {
+    if (!leads.contains(log)) RETURN_IF_ERROR(PutMember(own, log, other));
+  }
+  return {};
+}
+
+void TellOfNewcomer(const client::LogHandle& own, const v1::StatusResponse& here,
+                    const Invitation& settled, const v1::Site& other) {
+  Note(Msg("{} of {} has joined, for the log {}.",
+           {SiteName(other.name()), *InstitutionOf(other.authority()),
+            absl::StrJoin(settled.logs, ", ")}));
+  if (settled.kind != v1::Welcome::KIND_KNOWN_SITE) {
+    TellOtherSitesToInvite(OtherSitesOf(here, settled.logs.front(), other.name()), other.name());
+  }
+  if (const Status dialled = DialNewcomer(own, other); !dialled.ok()) {
+    Note(Msg("Warning: {}.", {dialled.what()}));
+    Note(Msg("hint: {}", {dialled.advice()}));
+  }
+}
+
 Result<Answer> RunInvite(Context* context, const InviteOptions& given) {
   InviteOptions options = given;
   options.log = context->globals.log;
@@ -75,36 +102,39 @@ Result<Answer> RunInvite(Context* context, const InviteOptions& given) {
   ASSIGN_OR_RETURN(const client::LogHandle own, OpenSite(context->handle, options.dir));
   ASSIGN_OR_RETURN(const v1::StatusResponse here, AskOwnNode(own));
   ASSIGN_OR_RETURN(const SiteFiles site, ReadSiteFiles(options.dir));
+  // A hub leads a log while it fills a new server. A new office must not get that log.
+  if (options.log.empty() && WasSetUpAsHub(options.dir)) options.office = true;
   ASSIGN_OR_RETURN(const Invitation plan, PlanInvitation(here, options));
   ASSIGN_OR_RETURN(const HostPort listen, ParseHostPort(site.listen));
   ASSIGN_OR_RETURN(const HostPort reached, ParseHostPort(site.address));
   ASSIGN_OR_RETURN(const uint16_t port, InvitePort(listen, options.port));
+  Succession succession(own, plan);
+  RETURN_IF_ERROR(succession.Agree());
   Invitation settled;
+  std::set<std::string> office_leads;
   JoinHost host{.self = site.Describe(site.name), .code = code};
   host.on_listening = [&] {
     ShowInvitation(*context, site, plan, JoinHostPort(reached.host, port), code);
   };
   host.admit = [&](const v1::Site& other, const v1::Candidacy& candidacy,
                    v1::Welcome* welcome) -> Result<std::string> {
+    const auto make_way = [&] { return succession.MakeWay(candidacy, context->globals.yes); };
     const Result<Invitation> taken =
-        TakeIn(own, options.dir, options.allowed, plan, other, candidacy, welcome);
+        TakeIn(own, options.dir, options.allowed, plan, other, candidacy, make_way, welcome);
     if (!taken.ok())
       Note(Msg("{} has come, but cannot join. The invitation stays.", {other.name()}));
     if (!taken.ok()) PrintError(taken.status());
     ASSIGN_OR_RETURN(settled, taken);
+    if (welcome->hub()) office_leads = {candidacy.logs().begin(), candidacy.logs().end()};
     return settled.logs.front();
   };
   ASSIGN_OR_RETURN(const v1::Site other,
                    WaitForSite(JoinHostPort(listen.host, port), host, std::chrono::hours(1)));
-  for (const std::string& log : settled.logs) {
-    if (settled.kind == v1::Welcome::KIND_OFFICE) break;  // the office leads its log
-    RETURN_IF_ERROR(PutMember(own, log, other));
-  }
-  Note(Msg("{} of {} has joined. Both sites hold the log {}.",
-           {SiteName(other.name()), *InstitutionOf(other.authority()),
-            absl::StrJoin(settled.logs, ", ")}));
-  if (settled.kind != v1::Welcome::KIND_KNOWN_SITE) {
-    TellOtherSitesToInvite(OtherSitesOf(here, settled.logs.front(), other.name()), other.name());
+  RETURN_IF_ERROR(EnterNewcomer(own, settled, other, office_leads));
+  TellOfNewcomer(own, here, settled, other);
+  if (succession.failed_over()) {
+    Note(Msg("Next, at the new server: sudo kembarctl takeover --to {}", {other.name()}));
+    return Answer{};
   }
   Note(Msg("Next: {}", {"kembarctl --log " + settled.logs.front() + " status"}));
   return Answer{};
@@ -128,14 +158,19 @@ Result<Answer> JoinFromRunningSite(Context* context, const std::string& dir,
                    JoinSite(address, code, site.Describe(site.name), candidacy));
   RETURN_IF_ERROR(CheckWelcome(here, candidacy, joined));
   RETURN_IF_ERROR(site.CheckNewcomer(joined.site, allowed));
+  ASSIGN_OR_RETURN(const bool hub, IsHubOf(dir, here, joined.site.name()));
   RETURN_IF_ERROR(TrustSite(
-      dir, joined.site,
-      {.log = joined.log, .administer = !joined.welcome.hub(), .ask_it = here.logs_size() <= 1}));
+      dir, joined.site, {.log = joined.log, .administer = !joined.welcome.hub(), .ask_it = !hub}));
   RETURN_IF_ERROR(ReloadNode(dir));
   const std::string& other = joined.site.name();
   if (joined.welcome.kind() == v1::Welcome::KIND_OFFICE) {
     RETURN_IF_ERROR(PutMember(own, joined.log, joined.site));
     TellOtherSitesToInvite(OtherSitesOf(here, joined.log, other), other);
+  } else if (joined.welcome.kind() == v1::Welcome::KIND_KNOWN_SITE &&
+             std::ranges::count(candidacy.logs(), joined.log) != 0) {
+    // Either address may have changed.
+    RETURN_IF_ERROR(PutMember(own, joined.log, site.Describe(site.name)));
+    RETURN_IF_ERROR(PutMember(own, joined.log, joined.site));
   }
   ASSIGN_OR_RETURN(const std::string institution, InstitutionOf(joined.site.authority()));
   return Answer{{{"site", site.name},
@@ -143,7 +178,7 @@ Result<Answer> JoinFromRunningSite(Context* context, const std::string& dir,
                  {"other_institution", institution},
                  {"log", joined.log},
                  {"dir", dir}},
-                Stack({Line("{site} and {other} are joined. Both hold the log {log}."),
+                Stack({Line("{site} and {other} are joined, for the log {log}."),
                        Line("{other} belongs to the institution {other_institution}."),
                        Fixed(NextText("kembarctl --log " + joined.log + " status"))})};
 }

@@ -77,7 +77,8 @@ Summary ExplainLostPrimary(const NodeRow& primary, const NodeRow& mirror, bool c
           Say("call the server room in {}.", {SiteName(primary.name)}) + "\n  " +
           Say("Only the line is cut:  wait. Nothing is lost.") + "\n  " +
           Say("The server is lost:    {}", {LostSiteCommand(primary.name, mirror.name, captures)}) +
-          (captures ? "\n  " + Say("The same without SPSE: {}", {failover}) : ""),
+          (captures ? "\n  " + Say("The same without SPSE: {}", {failover}) : "") + "\n  " +
+          Say("Its server is new: {}", {"kembarctl invite " + primary.name}),
       .covered = {Condition::kNoPrimary, Condition::kNeededNodeSilent, Condition::kNodeSilent,
                   Condition::kBehind, Condition::kFarBehind, Condition::kLagUnknown}};
   const std::string site = SiteName(mirror.name);

@@ -3,6 +3,7 @@
 
 #include <absl/strings/ascii.h>
 #include <absl/strings/str_join.h>
+#include <absl/strings/str_replace.h>
 #include <absl/strings/str_split.h>
 
 #include <algorithm>
@@ -78,6 +79,19 @@ std::string EntriesBeside(const std::set<std::string>& decided, const std::strin
          entry("Its node brings and copies this log, and no other.", "node/*", R"("replicate")");
 }
 
+// The entry for the people alone.
+std::string PeopleEntry(const std::string& institution, const std::string& log, bool administer) {
+  const std::string all = "spiffe://" + institution;
+  return EntriesBeside({all + "/agent/*", all + "/node/*"}, institution, log, administer).substr(1);
+}
+
+std::string PeopleEntryForNow(const std::string& institution, const std::string& log) {
+  const std::string entry = PeopleEntry(institution, log, /*administer=*/false);
+  return "# These rights hold until that site has joined this server, and has said whether it is a "
+         "hub." +
+         entry.substr(entry.find('\n'));
+}
+
 }  // namespace
 
 std::string WithPeer(const std::string& text, const std::string& name, const std::string& address,
@@ -135,6 +149,9 @@ std::string OwnDrillEntry(const std::string& institution) {
 
 std::string WithAccess(const std::string& text, const std::string& institution,
                        const std::string& log, bool administer) {
+  if (const std::string for_now = PeopleEntryForNow(institution, log);
+      text.find(for_now) != text.npos)
+    return absl::StrReplaceAll(text, {{for_now, PeopleEntry(institution, log, administer)}});
   TomlLines lines = absl::StrSplit(text, '\n');
   size_t everybody = lines.size();
   std::set<std::string> decided;
@@ -151,6 +168,14 @@ std::string WithAccess(const std::string& text, const std::string& institution,
   while (everybody > 0 && LineBegins(lines[everybody - 1], '#')) --everybody;
   lines.insert(lines.begin() + static_cast<ptrdiff_t>(everybody), entries.substr(1));
   return absl::StrJoin(lines, "\n");
+}
+
+std::string WithAccessForNow(const std::string& text, const std::string& institution,
+                             const std::string& log) {
+  const std::string of_hub = PeopleEntry(institution, log, /*administer=*/false);
+  if (text.find(of_hub) != text.npos) return text;
+  return absl::StrReplaceAll(WithAccess(text, institution, log, /*administer=*/false),
+                             {{of_hub, PeopleEntryForNow(institution, log)}});
 }
 
 std::vector<std::string> AuthoritiesOf(const std::string& pem, const std::string& institution) {

@@ -30,6 +30,10 @@ std::string OwnDrillEntry(const std::string& institution);
 // for this log already, its rights were decided by a person, and stay.
 std::string WithAccess(const std::string& text, const std::string& institution,
                        const std::string& log, bool administer);
+// The same for a site that may be a hub. Its people get the rights of a hub's people, until
+// WithAccess is called for it.
+std::string WithAccessForNow(const std::string& text, const std::string& institution,
+                             const std::string& log);
 
 // The certificates in `pem` that are authorities of this institution, each as PEM.
 std::vector<std::string> AuthoritiesOf(const std::string& pem, const std::string& institution);

@@ -87,6 +87,17 @@ Result<Invitation> SettleInvitation(const v1::StatusResponse& here, Invitation p
   return Invitation{v1::Welcome::KIND_OFFICE, name, {log}};
 }
 
+std::vector<std::string> LogsOfSilentPrimary(const v1::StatusResponse& here,
+                                             const Invitation& plan) {
+  std::vector<std::string> logs = plan.logs;
+  std::erase_if(logs, [&](const std::string& name) {
+    const v1::LogStatus* const log = HeldLog(here, name);
+    return log == nullptr || log->control().primary() != plan.name ||
+           log->state() != v1::LOG_STATE_NO_PRIMARY;
+  });
+  return logs;
+}
+
 std::vector<std::string> OtherSitesOf(const v1::StatusResponse& here, const std::string& log,
                                       const std::string& newcomer) {
   const v1::LogStatus* const held = HeldLog(here, log);

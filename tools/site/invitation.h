@@ -36,6 +36,10 @@ Result<Invitation> PlanInvitation(const v1::StatusResponse& here, const Invited&
 Result<Invitation> SettleInvitation(const v1::StatusResponse& here, Invitation plan,
                                     const std::string& name, const v1::Candidacy& candidacy);
 
+// The logs of the plan whose primary is the invited site, and is not heard here.
+std::vector<std::string> LogsOfSilentPrimary(const v1::StatusResponse& here,
+                                             const Invitation& plan);
+
 // The sites of the log, apart from this one and the newcomer.
 std::vector<std::string> OtherSitesOf(const v1::StatusResponse& here, const std::string& log,
                                       const std::string& newcomer);

@@ -28,6 +28,8 @@ static_assert(kLetters.size() == 32);
 constexpr size_t kCodeLetters = 12;
 constexpr size_t kGroupLetters = 4;
 constexpr auto kJoinAnswerWait = std::chrono::seconds(10);
+// The site that waits may have to fail over before it answers.
+constexpr auto kAdmissionWait = std::chrono::minutes(5);
 // With a wrong clock, certificates would appear to be not yet valid, or expired.
 constexpr int64_t kClocksApartUs = int64_t{60} * 1'000'000;
 
@@ -74,7 +76,11 @@ class Service final : public v1::Join::Service {
                         v1::JoinResponse* response) override {
     const std::lock_guard lock(mutex_);
     const Status joined = Admit(*request, response);
-    if (joined.ok()) site_.set_value(request->site());
+    // A site that has given up gets no answer, so it must be able to come again.
+    if (joined.ok() && !context->IsCancelled()) {
+      joined_ = true;
+      site_.set_value(request->site());
+    }
     return ToGrpc(joined, context);
   }
 
@@ -104,7 +110,6 @@ class Service final : public v1::Join::Service {
     if (joined_) return {Code::kExists, Msg("another site has joined already")};
     v1::Welcome welcome;
     ASSIGN_OR_RETURN(const std::string log, host_.admit(other, candidacy, &welcome));
-    joined_ = true;
     *response->mutable_site() = host_.self;
     response->mutable_site()->set_wall_us(WallUs());
     response->set_log(log);
@@ -125,9 +130,16 @@ class Service final : public v1::Join::Service {
 };
 
 Result<v1::JoinResponse> ExchangeAt(const std::string& address, const v1::JoinRequest& request) {
-  const auto join =
-      v1::Join::NewStub(grpc::CreateChannel(address, grpc::InsecureChannelCredentials()));
-  return client::Call(join.get(), &v1::Join::Stub::Exchange, request, kJoinAnswerWait,
+  const auto channel = grpc::CreateChannel(address, grpc::InsecureChannelCredentials());
+  const auto until = std::chrono::system_clock::now() + kJoinAnswerWait;
+  for (auto state = channel->GetState(/*try_to_connect=*/true);
+       state == GRPC_CHANNEL_IDLE || state == GRPC_CHANNEL_CONNECTING;
+       state = channel->GetState(/*try_to_connect=*/true)) {
+    if (!channel->WaitForStateChange(state, until))
+      return Status(Code::kTimeout, Msg("{} does not answer", {address}));
+  }
+  const auto join = v1::Join::NewStub(channel);
+  return client::Call(join.get(), &v1::Join::Stub::Exchange, request, kAdmissionWait,
                       Msg::Plain(address));
 }
 

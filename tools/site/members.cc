@@ -44,14 +44,16 @@ Status IdentifyMember(client::NodeStubs* node, const std::string& log, client::M
 }
 
 Result<v1::OrderResponse> CreateLog(const client::LogHandle& handle, const std::string& log,
-                                    const std::string& reason, Config* config) {
+                                    const std::string& reason, Config* config,
+                                    const std::string& primary_at) {
   const Member& primary = config->members.front();
   client::ChannelPool channels;
-  const auto node = channels.Get(primary.address);
+  const auto node = channels.Get(primary_at.empty() ? primary.address : primary_at);
   for (Member& member : config->members) {
     const bool mirror = &member != &primary;
     const client::Millis wait = mirror ? kMirrorWait : handle.timeout();
-    const Status status = IdentifyMember(channels.Get(member.address).get(), log, wait, &member);
+    const Status status =
+        IdentifyMember((mirror ? channels.Get(member.address) : node).get(), log, wait, &member);
     if (status.ok()) continue;
     if (!mirror || member.directory != 0) return status;
     // The primary records the mirror's data directory after the mirror has caught up.

@@ -21,7 +21,9 @@ Status IdentifyMember(client::NodeStubs* node, const std::string& log, client::M
                       Member* member);
 
 // The first member becomes the primary. The members get their names as they spell them.
+// `primary_at` is where this program reaches the first member; empty: at its address.
 Result<v1::OrderResponse> CreateLog(const client::LogHandle& handle, const std::string& log,
-                                    const std::string& reason, Config* config);
+                                    const std::string& reason, Config* config,
+                                    const std::string& primary_at = "");
 
 }  // namespace kembar::admin

@@ -14,12 +14,14 @@
 #include "node/service/config_file.h"
 #include "node/service/fd.h"
 #include "node/service/files.h"
+#include "node/service/own_address.h"
 #include "proto/wire/convert.h"
 #include "replicator/base/config_text.h"
 #include "replicator/base/utf8.h"
 #include "replicator/schema/limits.h"
 #include "tools/client/log_handle.h"
 #include "tools/settings/site_edits.h"
+#include "tools/settings/takeover_file.h"
 #include "tools/site/this_server.h"
 
 namespace kembar::admin {
@@ -162,6 +164,24 @@ Result<SiteFiles> ReadSiteFiles(const std::string& dir) {
   return site;
 }
 
+// In every release, only a hub's draft names no log.
+bool WasSetUpAsHub(const std::string& dir) {
+  const std::string draft = ContentOrNothing(dir + "/notify.draft.toml");
+  return draft.find("\nnodes = ") != draft.npos && draft.find("logs = ") == draft.npos;
+}
+
+Result<bool> IsHubOf(const std::string& dir, const v1::StatusResponse& here,
+                     const std::string& other) {
+  if (here.logs_size() > 1 || WasSetUpAsHub(dir)) return true;
+  // The draft may be gone. But a hub has never asked its office, and is not prepared to run SPSE.
+  ASSIGN_OR_RETURN(const SiteFiles site, ReadSiteFiles(dir));
+  ASSIGN_OR_RETURN(const SavedSites saved, ReadSavedSites(dir));
+  std::error_code error;
+  return site.peers.contains(other) && saved.nodes.find(',') == std::string::npos &&
+         !std::filesystem::exists(dir + "/agent.toml", error) &&
+         !std::filesystem::exists(dir + "/" + kTakeoverFile, error);
+}
+
 Status TrustSite(const std::string& dir, const v1::Site& other, const Sharing& sharing) {
   ASSIGN_OR_RETURN(const SiteFiles site, ReadSiteFiles(dir));
   ASSIGN_OR_RETURN(const std::string institution, InstitutionOf(other.authority()));
@@ -176,6 +196,7 @@ Status TrustSite(const std::string& dir, const v1::Site& other, const Sharing& s
   // The rights come before the authority, because a node that has no entry may copy every log.
   RETURN_IF_ERROR(changes.Edit(site.access_file, [&](const std::string& text) {
     if (institution == site.institution) return text;
+    if (sharing.may_be_hub) return WithAccessForNow(text, institution, sharing.log);
     return WithAccess(text, institution, sharing.log, sharing.administer);
   }));
   RETURN_IF_ERROR(changes.Edit(site.authorities_file, [&](std::string pem) {
@@ -219,7 +240,7 @@ Result<client::LogHandle> OpenSite(const client::LogHandle& handle, const std::s
   ASSIGN_OR_RETURN(const SiteFiles site, ReadSiteFiles(dir));
   ASSIGN_OR_RETURN(const SavedSites saved, ReadSavedSites(dir));
   if (dir != kConfigDir) RETURN_IF_ERROR(UseTls({saved.certificate, "", saved.authorities}));
-  return handle.OfNodes(site.address);
+  return handle.OfNodes(LocalAddressOf(site.listen));
 }
 
 Result<v1::StatusResponse> AskOwnNode(const client::LogHandle& handle) {
@@ -254,7 +275,8 @@ Status PutMember(const client::LogHandle& handle, const std::string& log, const 
 
 Result<Invitation> TakeIn(const client::LogHandle& own, const std::string& dir,
                           const std::string& allowed, const Invitation& plan, const v1::Site& other,
-                          const v1::Candidacy& candidacy, v1::Welcome* welcome) {
+                          const v1::Candidacy& candidacy, const std::function<Status()>& make_way,
+                          v1::Welcome* welcome) {
   ASSIGN_OR_RETURN(const v1::StatusResponse here, AskOwnNode(own));
   ASSIGN_OR_RETURN(const SiteFiles site, ReadSiteFiles(dir));
   ASSIGN_OR_RETURN(const Invitation settled, SettleInvitation(here, plan, other.name(), candidacy));
@@ -266,7 +288,9 @@ Result<Invitation> TakeIn(const client::LogHandle& own, const std::string& dir,
     RETURN_IF_ERROR(CheckWouldTrust(other, candidacy, third));
     *welcome->add_others() = third;
   }
-  const bool hub = settled.kind == v1::Welcome::KIND_OFFICE || here.logs_size() > 1;
+  ASSIGN_OR_RETURN(const bool was_hub, IsHubOf(dir, here, other.name()));
+  const bool hub = was_hub || settled.kind == v1::Welcome::KIND_OFFICE;
+  RETURN_IF_ERROR(make_way());
   for (const std::string& log : settled.logs) {
     RETURN_IF_ERROR(TrustSite(dir, other, {.log = log, .ask_it = !hub}));
   }

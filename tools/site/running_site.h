@@ -5,6 +5,7 @@
 // Thread-safety: none.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <string>
 #include <vector>
@@ -39,10 +40,17 @@ Result<SiteFiles> ReadSiteFiles(const std::string& dir);
 Status CheckWouldTrust(const v1::Site& newcomer, const v1::Candidacy& candidacy,
                        const v1::Site& known);
 
+// Whether `init --hub` has set this site up.
+bool WasSetUpAsHub(const std::string& dir);
+// Whether this site only keeps copies for its peer `other`, and so needs no rights there.
+Result<bool> IsHubOf(const std::string& dir, const v1::StatusResponse& here,
+                     const std::string& other);
+
 struct Sharing {
   std::string log;
-  bool administer = true;  // the other site's people may change the log's primary and sites here
-  bool ask_it = true;      // kembarctl asks that site, too. A hub does not ask all its offices.
+  bool administer = true;   // the other site's people may change the log's primary and sites here
+  bool ask_it = true;       // kembarctl asks that site, too. A hub does not ask all its offices.
+  bool may_be_hub = false;  // it has not said yet what it is, so `administer` waits for that
 };
 // Writes into the files that this site trusts `other`, and shares a log with it.
 Status TrustSite(const std::string& dir, const v1::Site& other, const Sharing& sharing);
@@ -58,9 +66,10 @@ std::vector<std::string> SitesOf(const v1::LogStatus& log);
 Status PutMember(const client::LogHandle& handle, const std::string& log, const v1::Site& site);
 
 // Changes the files of the site that `own` asks, before the `other` gets its answer. `allowed` is
-// as for CheckNewcomer.
+// as for CheckNewcomer. `make_way` is called after all checks, and before the first change.
 Result<Invitation> TakeIn(const client::LogHandle& own, const std::string& dir,
                           const std::string& allowed, const Invitation& plan, const v1::Site& other,
-                          const v1::Candidacy& candidacy, v1::Welcome* welcome);
+                          const v1::Candidacy& candidacy, const std::function<Status()>& make_way,
+                          v1::Welcome* welcome);
 
 }  // namespace kembar::admin

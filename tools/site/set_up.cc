@@ -4,6 +4,7 @@
 #include <filesystem>
 
 #include "node/service/config_file.h"
+#include "node/service/own_address.h"
 #include "proto/wire/credentials.h"
 #include "tools/site/join.h"
 #include "tools/site/members.h"
@@ -76,7 +77,7 @@ Result<Joined> MeetOtherSite(const SetUp& site, const v1::Site& self, Audience* 
     audience->Warn(admitted);
     return admitted;
   };
-  ASSIGN_OR_RETURN(const v1::Site other, WaitForSite(site.address, host, std::chrono::hours(1)));
+  ASSIGN_OR_RETURN(const v1::Site other, WaitForSite(site.listen, host, std::chrono::hours(1)));
   return Joined{other, log, {}};
 }
 
@@ -89,7 +90,8 @@ Status CreateFirstLog(const client::LogHandle& handle, const SetUp& site, const 
     Config config;
     config.members = {{.name = site.site, .address = site.address},
                       {.name = other.name(), .address = other.address()}};
-    const Result<v1::OrderResponse> made = CreateLog(handle, site.log, "created", &config);
+    const Result<v1::OrderResponse> made =
+        CreateLog(handle, site.log, "created", &config, LocalAddressOf(site.listen));
     if (made.ok() || !backoff.Wait(deadline)) {
       return made.status().WithHint(
           Msg("when both nodes run: kembarctl log create {} --primary {}={} --mirror {}={}",
@@ -104,7 +106,7 @@ Result<bool> SetUpSite(const client::LogHandle& handle, SetUp* site, v1::Site* o
   if (site->dir == kConfigDir)
     RETURN_IF_ERROR(CheckDataFolder(BesideFile(site->data, site->dir + "/kembard.toml")));
   // This comes first, because the other site cannot join through a closed port.
-  for (const Check& check : GuardChecks(site->address, PageListenOf(site->address))) {
+  for (const Check& check : GuardChecks(site->listen, PageListenOf(site->listen))) {
     handle.audience()->Note(
         Msg("Note: {}", {(check.result.ok() ? check.warning : check.result).Told()}));
   }
@@ -117,13 +119,14 @@ Result<bool> SetUpSite(const client::LogHandle& handle, SetUp* site, v1::Site* o
   ASSIGN_OR_RETURN(const Joined joined, MeetOtherSite(*site, self, handle.audience()));
   *other = joined.site;
   site->log = joined.log;
+  site->replaces = joined.welcome.kind() == v1::Welcome::KIND_REPLACEMENT;
   site->joins_hub = joined.welcome.hub();
   const bool leads = site->join.empty() ? !site->hub && !site->alone
                                         : joined.welcome.kind() == v1::Welcome::KIND_OFFICE;
   if (leads) FindUsualSources(&site->recorded);
   RETURN_IF_ERROR(WriteConfiguration(*site, self, *other, handle.audience()));
   for (const v1::Site& third : joined.welcome.others()) {
-    RETURN_IF_ERROR(TrustSite(site->dir, third, {.log = site->log}));
+    RETURN_IF_ERROR(TrustSite(site->dir, third, {.log = site->log, .may_be_hub = site->replaces}));
     ASSIGN_OR_RETURN(const std::string institution, InstitutionOf(third.authority()));
     handle.audience()->Note(
         Msg("This site also trusts {}, of the institution {}.", {third.name(), institution}));

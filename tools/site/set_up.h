@@ -16,7 +16,8 @@ struct SetUp : NewSite {
   std::string code;
   std::string allowed;  // another site may bring a second authority of this institution
   bool hub = false;
-  bool alone = false;  // no other site and no log: both were lost, and the log comes from a copy
+  bool replaces = false;  // the other site has said that this server takes the place of an old one
+  bool alone = false;     // no other site and no log: both were lost, and the log comes from a copy
 };
 
 // Makes the certificates, meets the `other` site, writes the configuration, and starts the node. It

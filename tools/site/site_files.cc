@@ -14,6 +14,7 @@
 #include "node/service/files.h"
 #include "node/service/host.h"
 #include "node/service/language.h"
+#include "node/service/own_address.h"
 #include "proto/wire/identity.h"
 #include "replicator/base/config_text.h"
 #include "replicator/text/texts.h"
@@ -42,9 +43,10 @@ void TellOfKept(const Certificates& certificates, Audience* audience) {
 }
 
 Status MakePageCertificate(const NewSite& site, Audience* audience) {
-  ASSIGN_OR_RETURN(const HostPort at, ParseHostPort(site.address));
+  ASSIGN_OR_RETURN(const HostPort at, ParseHostPort(site.listen));
   Certificates certificates(site.dir, site.institution);
-  const Result<std::string> fingerprint = certificates.MakeForPage(at.host);
+  const Result<std::string> fingerprint =
+      certificates.MakeForPage(IsWildcard(at.host) ? client::HostName() : at.host);
   TellOfKept(certificates, audience);
   RETURN_IF_ERROR(fingerprint.status());
   audience->Note(
@@ -71,20 +73,22 @@ Status WriteNode(const NewSite& site, const v1::Site& other, const std::string& 
   const std::string peer =
       other.name().empty() ? "" : WithPeer("", other.name(), other.address(), institution);
   const std::string logs = site.log.empty() ? "" : Quoted(site.log);
+  const std::string announced =
+      site.address == site.listen ? "" : "\naddress = " + Quoted(site.address);
   return WriteSiteFile(site.dir, "kembard.toml",
                        "# Written by kembarctl init. Every key: docs/reference/configuration.md\n"
                        "[node]\nname = " +
-                           Quoted(site.site) + "\nlisten = " + Quoted(site.address) +
+                           Quoted(site.site) + "\nlisten = " + Quoted(site.listen) + announced +
                            "\nhttp = \"127.0.0.1:7481\"\ndata = " + Quoted(site.data) +
                            "\ndisk_reserve = \"2GiB\"\n" + peer + "\n[mirror]\naccept_logs = [" +
-                           logs + "]\n\n[page]\nlisten = " + Quoted(PageListenOf(site.address)) +
+                           logs + "]\n\n[page]\nlisten = " + Quoted(PageListenOf(site.listen)) +
                            "\ncertificate = \"page.pem\"\n\n[tls]\ncertificate = " +
                            Quoted("node-" + site.site + ".pem") +
                            "\nauthorities = \"authorities.pem\"\naccess = \"access.toml\"\n");
 }
 
 std::string AddressesOf(const NewSite& site, const v1::Site& other) {
-  return other.name().empty() ? site.address : site.address + "," + other.address();
+  return LocalAddressOf(site.listen) + (other.name().empty() ? "" : "," + other.address());
 }
 
 // A node that finds its folder empty takes it for a mount point without its disk. And it
@@ -190,8 +194,9 @@ Status WriteConfiguration(const NewSite& site, const v1::Site& self, const v1::S
   RETURN_IF_ERROR(PrepareDataFolder(data));
   if (site.dir == kConfigDir) RETURN_IF_ERROR(OpenDataFolder(data));
   if (!site.recorded.empty()) {
-    RETURN_IF_ERROR(WriteAgent(site.dir, AgentSections(site.address, other.address(), site.log),
-                               site.recorded));
+    RETURN_IF_ERROR(
+        WriteAgent(site.dir, AgentSections(LocalAddressOf(site.listen), other.address(), site.log),
+                   site.recorded));
   }
   RETURN_IF_ERROR(WriteNotifyDraft(site, other));
   RETURN_IF_ERROR(WriteAccess(site, institution));

@@ -16,6 +16,7 @@
 #include "tools/site/site_files.h"
 #include "tools/takeover/directory_builder.h"
 #include "tools/takeover/extensions.h"
+#include "tools/takeover/new_server.h"
 
 namespace kembar::admin {
 namespace {
@@ -329,6 +330,10 @@ Result<TakeoverSetting> CompleteOptions(const client::LogHandle& given, Takeover
   if (o.to.empty() && o.dry_run) o.to = here;
   if (o.to.empty()) return WrongUsage(Msg("--to is missing"), Msg("name this site with --to"));
   RETURN_IF_ERROR(ChooseOwnerOfFiles(&setting));
+  if (!o.dry_run && o.without.empty()) {
+    const Status filled = AwaitFilling(handle, o.to);
+    if (filled.code() != Code::kTimeout || !o.accept_loss) RETURN_IF_ERROR(filled);
+  }
   ASSIGN_OR_RETURN(const client::NodeView* const node, handle.Site(o.to));
   o.to = node->name;
   setting.handle = handle.At(o.to);

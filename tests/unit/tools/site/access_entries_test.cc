@@ -28,5 +28,16 @@ TEST(AccessEntriesTest, WhatAPersonHasDecidedGetsNoSecondEntry) {
   EXPECT_THAT(added, HasSubstr("prov.go.id/node/*"));
 }
 
+TEST(AccessEntriesTest, AThirdSiteGetsItsRightsWhenItSaysWhatItIs) {
+  const std::string for_now = WithAccessForNow("", "prov.go.id", "tebo");
+  EXPECT_THAT(for_now, Not(HasSubstr("administer")));
+  for (const bool administer : {false, true}) {
+    const std::string settled = WithAccess(for_now, "prov.go.id", "tebo", administer);
+    EXPECT_EQ(settled, WithAccess("", "prov.go.id", "tebo", administer));
+    EXPECT_EQ(WithAccess(settled, "prov.go.id", "tebo", !administer), settled);
+    EXPECT_EQ(WithAccessForNow(settled, "prov.go.id", "tebo"), settled);
+  }
+}
+
 }  // namespace
 }  // namespace kembar::admin

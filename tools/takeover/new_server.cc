@@ -1,0 +1,165 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/takeover/new_server.h"
+
+#include <algorithm>
+#include <optional>
+
+#include "replicator/log/epoch_history.h"
+#include "replicator/text/texts.h"
+#include "tools/recover/lost_agents.h"
+#include "tools/site/running_site.h"
+
+namespace kembar::admin {
+namespace {
+
+constexpr client::Millis kFillingLookEvery{1'000};
+// As a multiple of --timeout. A thin line needs a while for one chunk.
+constexpr int kFillingTimeouts = 10;
+
+// What a site still lacks of the primary's log.
+struct StillToCome {
+  uint64_t records = 0, documents = 0, unchecked = 0;
+  uint64_t stored_bytes = 0;  // it grows while a large document arrives
+  bool counts = false;
+
+  bool IsNothing() const { return counts && records == 0 && documents == 0 && unchecked == 0; }
+  bool operator==(const StillToCome&) const = default;
+};
+
+// Unset: one of the two does not answer.
+std::optional<StillToCome> LookAtFilling(const client::LogHandle& handle, const std::string& site,
+                                         uint64_t until) {
+  const client::NodeView* const primary = handle.cluster()->Primary(handle.log());
+  const client::NodeView* const node = handle.cluster()->Find(site);
+  if (primary == nullptr || node == nullptr || !node->reachable) return std::nullopt;
+  const v1::LogStatus& all = *primary->Log(handle.log());
+  const v1::LogStatus* const held = node->Log(handle.log());
+  if (held == nullptr) return StillToCome{.records = until};
+  const auto more = [](uint64_t a, uint64_t b) { return a - std::min(a, b); };
+  const auto is_it = [node](const v1::Member& member) {
+    return member.name() == node->name &&
+           member.directory() == DirectoryOf(node->status.node_uuid());
+  };
+  return StillToCome{.records = more(until, held->commit_index()),
+                     .documents = more(held->documents().missing(), all.documents().missing()),
+                     .unchecked = more(until, held->documents().checked_to()),
+                     .stored_bytes = held->chunk_bytes(),
+                     .counts = std::ranges::any_of(held->control().config().members(), is_it)};
+}
+
+// The `invite` of an older site does not fail over.
+Status RefuseWithoutPrimary(const client::LogHandle& handle, const std::string& site) {
+  ASSIGN_OR_RETURN(const client::NodeView* const holder, handle.BestNode());
+  return {Code::kNotFound,
+          Msg("{} gets nothing, because the log has no primary site", {SiteName(site)}),
+          Msg("if the old server is lost: kembarctl --log {} failover --to {}",
+              {handle.log(), holder->name})};
+}
+
+}  // namespace
+
+Result<std::map<std::string, Succession::Needed>> Succession::FindNeeded() const {
+  ASSIGN_OR_RETURN(const v1::StatusResponse here, AskOwnNode(own_));
+  std::map<std::string, Needed> all;
+  for (const std::string& log : LogsOfSilentPrimary(here, plan_)) {
+    Needed needed{own_.OfLog(log),
+                  {.to = here.node(),
+                   .without = {plan_.name},
+                   .command = "--log " + log + " failover",
+                   .reason = "a new server replaces " + plan_.name,
+                   .actor = client::Actor()}};
+    RETURN_IF_ERROR(needed.handle.Open());
+    const client::NodeView* const primary = needed.handle.cluster()->Primary(log);
+    if (primary != nullptr && primary->name != plan_.name) continue;  // a third site has gone on
+    // A node that has lost only its data answers, and so cannot be left out.
+    const client::NodeView* const old = needed.handle.cluster()->Find(plan_.name);
+    if (old != nullptr && old->reachable) {
+      const v1::LogStatus* const held = old->Log(log);
+      if (held == nullptr || held->durable_index() == 0) needed.request.without.clear();
+    }
+    all.emplace(log, std::move(needed));
+  }
+  return all;
+}
+
+Status Succession::AgreeTo(const Needed& needed) {
+  const std::string& here = needed.request.to;
+  const Result<Foreseen> foreseen = PreviewFailover(needed.handle, needed.request);
+  RETURN_IF_ERROR(foreseen.status().Prepend(
+      Msg("{} must be the primary site before it can fill a new server", {SiteName(here)})));
+  Audience* const audience = own_.audience();
+  audience->Note(Msg("{} of log {} to {}: what is known", {"failover", needed.handle.log(), here}));
+  for (const Msg& line : foreseen->lines) audience->Note("  " + line);
+  audience->Note(
+      Msg("When a new server of {} comes with the code, {} becomes the primary site, and fills it. "
+          "Until then nothing is changed.",
+          {SiteName(plan_.name), SiteName(here)}));
+  RETURN_IF_ERROR(audience->Confirm(Msg("Type {} to continue:", {here}), here));
+  agreed_[needed.handle.log()] = *foreseen;
+  return {};
+}
+
+Status Succession::Agree() {
+  ASSIGN_OR_RETURN(const auto all, FindNeeded());
+  for (const auto& [log, needed] : all) {
+    // A site that answers with its log may join again. MakeWay refuses a new server in its place.
+    if (!needed.request.without.empty() && needed.handle.Site(plan_.name).ok()) continue;
+    RETURN_IF_ERROR(AgreeTo(needed));
+  }
+  return {};
+}
+
+Status Succession::MakeWay(const v1::Candidacy& candidacy, bool ask) {
+  ASSIGN_OR_RETURN(auto all, FindNeeded());
+  // A server that is set up may have the log, unless it was seen to be empty.
+  if (candidacy.set_up())
+    std::erase_if(all, [](const auto& one) { return !one.second.request.without.empty(); });
+  for (const auto& [log, needed] : all) {
+    if (agreed_.contains(log)) continue;
+    if (!ask) {
+      return {Code::kPrecondition,
+              Msg("{} still answered when it was invited, so nobody has agreed to a failover",
+                  {SiteName(plan_.name)}),
+              Msg("at {}, end the invitation with Ctrl-C, and type it again", {needed.request.to})};
+    }
+    RETURN_IF_ERROR(AgreeTo(needed));
+  }
+  for (const auto& [log, needed] : all) {
+    RETURN_IF_ERROR(FailOverAsAgreed(needed.handle, needed.request, agreed_.at(log)));
+    failed_over_ = true;
+    own_.audience()->Note(
+        Msg("{} is the primary site of the log {} now.", {SiteName(needed.request.to), log}));
+  }
+  return {};
+}
+
+Status AwaitFilling(const client::LogHandle& handle, const std::string& site) {
+  ASSIGN_OR_RETURN(const client::NodeView* const node, handle.Site(site));
+  const client::NodeView* const primary = handle.cluster()->Primary(handle.log());
+  if (primary == nullptr && node->Log(handle.log()) == nullptr)
+    return RefuseWithoutPrimary(handle, site);
+  if (primary == nullptr || primary == node) return {};
+  const uint64_t until = primary->Log(handle.log())->commit_index();
+  StillToCome left = LookAtFilling(handle, site, until).value_or(StillToCome());
+  if (left.IsNothing() || FindLostAgents(handle, site).empty()) return {};
+  Audience* const audience = handle.audience();
+  audience->Note(
+      Msg("{} is still fetching the data from {}. The takeover waits for that. You may press "
+          "Ctrl-C, and type the command again later.",
+          {SiteName(site), SiteName(primary->name)}));
+  const client::Millis patience = kFillingTimeouts * handle.timeout();
+  client::Deadline give_up = client::Deadline::After(patience);
+  while (!left.IsNothing() && client::Backoff(kFillingLookEvery, kFillingLookEvery).Wait(give_up)) {
+    RETURN_IF_ERROR(handle.cluster()->Refresh());
+    const StillToCome now = LookAtFilling(handle, site, until).value_or(left);
+    if (std::exchange(left, now) != now) give_up = client::Deadline::After(patience);
+    audience->Update(Msg("Still to come: {} {record|records}, {} {document|documents}",
+                         {CountMsg(left.records), CountMsg(left.documents)}));
+  }
+  audience->Update(Msg());
+  if (left.IsNothing()) return {};
+  return {Code::kTimeout, Msg("{} still lacks data, and nothing more arrives", {SiteName(site)}),
+          Msg("see kembarctl status, and then type the same command again")};
+}
+
+}  // namespace kembar::admin
