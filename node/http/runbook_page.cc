@@ -18,7 +18,11 @@ namespace {
 // The numbers by which addresses and alarms name sections. They stay when a section moves.
 constexpr std::pair<size_t, std::string_view> kRunbookNumbers[] = {
     {1, "The server room is lost"},
+    {20, "The mirror is a hub"},
     {2, "The server comes back"},
+    {21, "A planned move"},
+    {22, "An address changes"},
+    {23, "An office behind a router"},
     {3, "The line is down"},
     {4, "The disk is full"},
     {5, "A package is missing"},

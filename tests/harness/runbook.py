@@ -12,15 +12,15 @@ DISASTER, WAY_HOME = 8, 9
 TYPED_STEPS = {(DISASTER, 2), (DISASTER, 3), (WAY_HOME, 1), (WAY_HOME, 3), (WAY_HOME, 4), (WAY_HOME, 5), (WAY_HOME, 6)}
 
 
-def section(language, number):
-    """The first section of that page."""
-    return re.split(r"(?m)^## ", text_of(guide_page(number, language)))[1]
+def section(language, number, place=1):
+    """The section at this place of that page."""
+    return re.split(r"(?m)^## ", text_of(guide_page(number, language)))[place]
 
 
-def commands(language, number):
+def commands(language, number, place=1):
     """The commands of a section, each with the number of its step, and the site at which it is typed."""
     found = []
-    for step, text in re.findall(r"(?ms)^\*\*(\d)\. (.*?)(?=^\*\*\d\. |\Z)", section(language, number)):
+    for step, text in re.findall(r"(?ms)^\*\*(\d)\. (.*?)(?=^\*\*\d\. |\Z)", section(language, number, place)):
         for before, block in re.findall(r"(?s)(.*?)\n```sh\n(.*?)\n```", text):
             site = re.search(r"(?:In|Di)\s+(Tebo|Jambi):$", before)
             assert site, f"the runbook does not say where this is typed: {block}"

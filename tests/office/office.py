@@ -179,10 +179,11 @@ class OfficeTest(unittest.TestCase):
         self.assert_unharmed()
         return reader
 
-    def assign_documents(self):
+    def assign_documents(self, server=None):
         """Adds a rule for the uploads to the mapping, as the guide says. Without it, the log is never safe."""
-        self.tebo.shell("""printf '\\n[[document]]\\npath = "{key}/**"\\npackage = "paket/{key}"\\n'"""
-                        " >>/etc/kembar/spse-mapping.toml; systemctl try-restart kembar-agent")
+        server = server or self.tebo
+        server.shell("""printf '\\n[[document]]\\npath = "{key}/**"\\npackage = "paket/{key}"\\n'"""
+                     " >>/etc/kembar/spse-mapping.toml; systemctl try-restart kembar-agent")
 
     def let_it_work(self):
         """Waits until the application has done each kind of its work once more."""

@@ -107,6 +107,10 @@ class Network(Namespaces):
              "peer", "name", "line", "netns", server.place.holder.pid)
         must(*server.place.enter, "sh", "-ec", f"ip address add {server.address}/8 dev line; ip link set line up")
 
+    def readdress(self, server, address):
+        server.address = address
+        must(*server.place.enter, "sh", "-ec", f"ip address flush dev line; ip address add {address}/8 dev line")
+
     def make_thin(self, server, rate):
         """Its line carries only so much in each direction, such as "1mbit"."""
         for place, device in ((self, server.name), (server.place, "line")):
@@ -249,11 +253,17 @@ class Terminal:
         os.close(self.keyboard)
         self.process.wait()
 
-    def finish(self, code=0, seconds=240):
+    def finish(self, code=0, seconds=240, answers=None):
         """Waits for the end, and says yes if apt asks, or if Kembar asks about three packages.
-        Returns all that the command has shown. With the code None, it may end in any way."""
+        Returns all that the command has shown. With the code None, it may end in any way.
+        `answers` has the line to type for the pattern of each further question."""
         deadline = time.monotonic() + seconds * PATIENCE
         while self._read(deadline):
+            typed = [asked.expand(line) for pattern, line in (answers or {}).items()
+                     if (asked := re.search(pattern + r"\Z", self.shown))]
+            if typed:
+                os.write(self.keyboard, f"{typed[0]}\n".encode())
+                continue
             if self.shown.endswith("[Y/n] "):
                 os.write(self.keyboard, b"\n")
             if self.shown.endswith(("Type yes, no or later: ", "Ketik ya, tidak, atau nanti: ")):

@@ -1,0 +1,161 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Jambi is a hub with two offices, on a thin line. Tebo is destroyed, and a new server follows the printed page.
+
+Then that server changes its address, and Redmine moves to a third one. Bungo stays Safe.
+"""
+import contextlib
+import datetime
+import re
+import threading
+import time
+
+from application import Application, file_sums, row_sums
+from cluster import Awaited, main, say, wait_for
+from guide import Reader, install_command
+from office import DebianPostgres
+from printed import RUNBOOK, printed
+from redmine import DATABASE, UPLOADS, RedminePostgres, RedmineTest
+from runbook import DISASTER, commands
+from servers import Server, Terminal
+
+# What a reader types at each question. A group of the pattern is the word that is asked for.
+ANSWERS = {r"Type (\w+) to continue: ": r"\1", r"becomes\s+primary\s+to\s+continue: ": "jambi",
+           r"Type yes(, no or later| or no): ": "yes", r"uploads, or - for none: ": UPLOADS, r"\]: ": ""}
+
+
+class HubOfficeTest(RedmineTest):
+    def test_a_new_server_is_filled_from_the_hub(self):
+        self.open_hub()
+        with self.bungo_stays_safe():
+            self.replace_destroyed_server()
+        self.change_address()
+        self.move()
+
+    def type(self, server, line, code=0, more=None):
+        terminal = Terminal(server, f"export KEMBAR_LOG=tebo; {line}" if server is self.jambi else line)
+        shown = terminal.finish(code, answers={**(more or {}), **ANSWERS})
+        say(f"{server.name}# {line}\n{shown}")
+        return shown
+
+    def join(self, server, invite, join=None, asks=False):
+        hub = Terminal(self.jambi, invite)
+        if asks:
+            hub.answer(r"(?s)what is known.*Type jambi to continue: ", "jambi\n")
+        shown = hub.expect(r"sudo (kembarctl init --join .*)\n")[1]
+        self.assertEqual(shown, join or shown)
+        code = hub.expect(r"\b\w{4}-\w{4}-\w{4}\b")[0]
+        self.type(server, shown, more={"other site shows: ": code})
+        say(hub.finish())
+        self.assertNotIn("Warning", hub.shown)
+
+    def enter_receivers(self, server):
+        Reader({"tebo": server}, None).follow(3, only_at="tebo")
+
+    def wait_safe(self, server):
+        now = time.time()
+
+        def is_safe():
+            status = self.status(server)
+            return status["safe"] and datetime.datetime.fromisoformat(status["safe_until"]).timestamp() > now
+
+        with contextlib.suppress(Awaited):  # the next line shows why
+            wait_for(f"{server.name} to be safe", is_safe, 150, poll_s=3)
+        self.assertTrue(is_safe(), server.try_shell("kembarctl status").out)
+
+    def open_hub(self):
+        self.open_redmine()
+        self.application.stop()
+        for _ in range(10):
+            self.application.add_issue([400_000, 5000])
+        self.bungo = self.add_server(
+            "bungo", Server("bungo", "10.3.0.5", self.jambi.root, self.network, self.jambi.shared))
+        DebianPostgres().install(self.bungo)
+        Application(self.bungo, DebianPostgres.programs).install()
+        for server in self.servers.values():
+            Terminal(server, install_command("Debian 12")).finish()
+        self.type(self.jambi, "kembarctl init --hub")
+        self.network.make_thin(self.jambi, "5mbit")
+        for office in (self.tebo, self.bungo):
+            self.join(office, f"kembarctl invite {office.name}")
+        self.assign_documents(self.bungo)
+        for server in self.servers.values():
+            self.enter_receivers(server)
+        for office in (self.tebo, self.bungo):
+            self.wait_safe(office)
+        self.step("both offices are safe")
+
+    @contextlib.contextmanager
+    def bungo_stays_safe(self):
+        seen, stop = [], threading.Event()
+
+        def watch():
+            while not stop.wait(3):
+                seen.append(self.bungo.try_shell("kembarctl status").out)
+
+        watcher = threading.Thread(target=watch)
+        watcher.start()
+        try:
+            yield
+        finally:
+            stop.set()
+            watcher.join()
+        self.assertTrue(seen)
+        self.assertEqual([text for text in seen if not text.startswith("Safe")], [])
+
+    def take_over(self, line):
+        refused = " ".join(self.type(self.tebo, line, code=1).replace("\\\n", "").split())
+        self.type(self.tebo, re.search(rf"kembarctl takeover [^;]* --set-aside {DATABASE}", refused)[0])
+        return " ".join(self.type(self.tebo, line).split())
+
+    def replace_destroyed_server(self):
+        rights = self.tebo.shell("cat /etc/kembar/access.toml")
+        self.tebo.power_off()
+        self.replace_tebo(RedminePostgres())
+        self.invite, self.init, self.takeover = [line for _, _, line in commands("en", DISASTER, place=2)]
+        moment = re.search(r"Data up to (.*) is safe in Jambi", self.type(self.jambi, "kembarctl status", None))[1]
+        self.join(self.tebo, self.invite, self.init, asks=True)
+        self.assertIn(f"send again what they sent after {moment}", self.take_over(self.takeover))
+        self.assertEqual(self.tebo.shell("cat /etc/kembar/access.toml"), rights)
+        self.application.server = self.tebo
+        self.application.serve()
+        self.assertEqual(self.application.downloads(), self.application.bids)
+        self.enter_receivers(self.tebo)
+        self.wait_safe(self.tebo)
+        self.step("Redmine serves its old attachments on the new server")
+
+    def change_address(self):
+        self.network.readdress(self.tebo, "10.1.0.9")
+        self.assertRegex(self.type(self.tebo, "kembarctl doctor", code=1), r"toml has 10.1.0.5:7401, which is no")
+        self.type(self.tebo, printed(RUNBOOK, "sed -i *OLD*").replace("OLD", "10.1.0.5").replace("NEW", "10.1.0.9"))
+        for pattern in ("systemctl restart kembard", "systemctl try-restart kembar-agent"):
+            self.type(self.tebo, printed(RUNBOOK, pattern))
+        self.wait_safe(self.tebo)
+        self.join(self.tebo, self.invite, self.init)
+        self.wait_safe(self.tebo)
+        for server in (self.tebo, self.jambi):
+            self.type(server, "kembarctl doctor")
+        self.step("the address is changed")
+
+    def move(self):
+        old = self.tebo
+        for pattern in ("kembarctl switchover --to jambi", "systemctl disable --now kembard"):
+            self.type(old, printed(RUNBOOK, pattern))
+        self.type(self.jambi, printed(RUNBOOK, "kembarctl failover --to jambi --without tebo"))
+        self.tebo = self.add_server("tebo", Server("tebo3", "10.1.0.7", old.root, self.network, old.shared))
+        RedminePostgres().install(self.tebo)
+        Terminal(self.tebo, install_command("Debian 12")).finish()
+        self.join(self.tebo, self.invite, self.init)
+        self.enter_receivers(self.tebo)
+        self.wait_safe(self.tebo)
+        self.application.add_issue([1_500_000])  # the takeover must wait for it
+        self.application.shut_down()
+        self.assertIn("Then nothing is lost", self.take_over(self.takeover))
+        self.assertEqual(*(row_sums(one, "psql", DATABASE) + file_sums(one, UPLOADS) for one in (old, self.tebo)))
+        old.power_off()
+        self.wait_safe(self.tebo)
+        self.step("Redmine's data has moved")
+
+
+if __name__ == "__main__":
+    main()
