@@ -54,6 +54,7 @@ struct NeededDocuments {
   bool unproven = false;        // see PackageState::kUnproven
   bool arriving = false;        // some files are on their way; they are not among `records`
   bool deleted = false;         // see PackageInfo::deleted
+  uint64_t unassigned = 0;      // the size of PackageInfo::unassigned_documents
 };
 
 struct PackageInfo {
@@ -71,6 +72,8 @@ struct PackageInfo {
   // It is gone, or all its rows are deleted, or its own row is. An application may leave files and
   // other rows behind.
   bool deleted = false;
+  bool regrouped = false;   // it is deleted only in the log: the mapping has put its rows elsewhere
+  bool whole_here = false;  // it would be complete if enough other sites held it too
   NeededDocuments needed;
   Assignment assignment = Assignment::kNotNeeded;
   uint64_t unchecked_documents = 0;  // needed documents with Flaw::kUnchecked
@@ -79,6 +82,8 @@ struct PackageInfo {
   // differs. It is the same at all sites, and changes if the file comes back and is lost again.
   std::vector<NameId> lacks = {};
   bool awaits_first_copy = false;  // it may get more than its records tell; see first_copies.h
+  // The items of files that its rows lead to, although no rule assigns them to it.
+  std::vector<std::string> unassigned_documents = {};
 };
 
 // The latest version of one item, and how many there are.

@@ -84,13 +84,26 @@ constexpr ConditionInfo kLogRows[] = {
     Row(kLeftOut, "left-out", kWarning, 3, Words("{} is left out: new data does not wait for it"),
         Words("start that site, and it comes back by itself; if its server is new: kembarctl "
               "invite NAME")),
+    Row(kBeingFilled, "being-filled", kWarning, 5,
+        Words("site {} is being filled with documents, the newest first"),
+        Words("wait. If that takes days, bring the files on a disk: kembarctl import contents DIR "
+              "--at SITE")),
     Acceptable(Row(kPackagesIncomplete, "packages-incomplete", kWarning, 5,
                    Words("{} {package is|packages are} incomplete"),
                    Words("see which: kembarctl package list --state incomplete. To accept an old "
                          "gap: kembarctl acknowledge SITE --id packages-incomplete"))),
+    Acceptable(
+        Row(kFilesUnassigned, "files-unassigned", kWarning, 0,
+            Words("{} {package has|packages have} files that no rule of the mapping assigns"),
+            Words("on SPSE's server, add the missing rules: sudo kembarctl mapping check"))),
     Row(kQuotaNear, "quota-near", kWarning, 4,
         Words("the log has used {} % of its quota of {} MiB"),
         Words("raise the quota, or tell the office: above the quota, new data is refused")),
+    Row(kQuotaFull, "quota-full", kCritical, 4,
+        Words("the log has used its quota of {} MiB, and no new documents are stored here"),
+        Words("raise the quota, or free room; see what takes it: kembarctl space")),
+    Row(kNoRoom, "no-room", kCritical, 4, Words("{} has no room for new records: {}"),
+        Words("make room at that site; see what takes it: kembarctl space")),
     AsNote(
         Row(kNoPackages, "no-packages", kWarning, 0,
             Words("data is recorded, but none of it belongs to a tender package"),
@@ -143,6 +156,11 @@ constexpr ConditionInfo kLogRows[] = {
               "deleted. It concerns {} {package|packages} worth {} ({}). The log keeps what is "
               "missing in table {} of the database {}"),
         Words("stop SPSE, and type the command that kembarctl incident list shows")),
+    Row(kRowsExpired, "rows-expired", kWarning, 0,
+        Words("clean-up {}: the oldest {} {row was|rows were} deleted in {}, to which nothing "
+              "refers. The last good moment is {}, record {}"),
+        Words("if SPSE does that by itself, accept it for good with the command that kembarctl "
+              "incident list shows")),
     Row(kDatabaseSetBack, "database-set-back", kCritical, 14,
         Words("incident {}: the database was set back to an older state, and lacks {} {row|rows}. "
               "It concerns {} {package|packages} worth {}. The last good moment is {}, record {}"),

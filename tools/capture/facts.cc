@@ -64,8 +64,10 @@ Json TableIdentityJson(const TableIdentity& table) {
     if (column.required) entry["required"] = true;
     if (column.fill) entry["fill"] = *column.fill;
     if (!column.labels.empty()) entry["labels"] = column.labels;
+    if (column.outdated) entry["outdated"] = true;
   }
   if (table.missed) json["missed"] = true;
+  if (table.unseen) json["unseen"] = true;
   return json;
 }
 
@@ -75,14 +77,16 @@ TableIdentity TableIdentityOf(const Json& json) {
                       .file = SmallNumber(json.at("file")),
                       .width = SmallNumber(json.at("width")),
                       .published = json.at("published"),
-                      .missed = json.value("missed", false)};
+                      .missed = json.value("missed", false),
+                      .unseen = json.value("unseen", false)};
   for (const Json& entry : json.at("columns").get_ref<const Json::array_t&>()) {
     ColumnIdentity& column = table.columns.emplace_back();
     column = {.number = SmallNumber(entry.at("number")),
               .type = SmallNumber(entry.at("type")),
               .altered_by = SmallNumber(entry.at("altered_by")),
               .required = entry.value("required", false),
-              .labels = entry.value("labels", "")};
+              .labels = entry.value("labels", ""),
+              .outdated = entry.value("outdated", false)};
     if (entry.contains("modifier"))
       column.modifier = static_cast<int32_t>(SmallNumber(entry["modifier"]));
     if (entry.contains("fill")) column.fill = entry["fill"].get<std::string>();
@@ -102,6 +106,7 @@ Json ShapeJson(const TableShape& table) {
   json["key"] = table.key;
   if (!table.storage.empty()) json["storage"] = table.storage;
   if (table.gap) json["gap"] = true;
+  if (table.doubt) json["doubt"] = true;
   for (const TableName& above : table.inherits) json["inherits"].push_back(NameJson(above));
   if (table.identity.table != 0) json["identity"] = TableIdentityJson(table.identity);
   return json;
@@ -119,6 +124,7 @@ Result<TableShape> ShapeOfJson(const Json& json) {
   }
   if (json.contains("storage")) table.storage = json["storage"];
   table.gap = json.contains("gap") && json["gap"] == true;
+  table.doubt = json.contains("doubt") && json["doubt"] == true;
   if (json.contains("identity")) {
     table.identity = TableIdentityOf(json["identity"]);
     if (table.identity.table == 0 || table.identity.columns.size() != table.columns.size())
@@ -161,10 +167,14 @@ Result<TableShape> DecodeTable(std::string_view payload) {
 std::string EncodeSqlTables(const SqlTables& tables) {
   Json changed = Json::array();
   for (const TableShape& table : tables.changed) changed.push_back(ShapeJson(table));
+  Json sequences = Json::array();
+  for (const auto& [oid, name] : tables.sequences)
+    sequences.emplace_back(NameJson(name))["oid"] = oid;
   return Dump({{"sql", tables.sql},
                {"database", tables.database},
                {"tables", tables.tables},
-               {"changed", changed}});
+               {"changed", changed},
+               {"sequences", sequences}});
 }
 
 Result<SqlTables> DecodeSqlTables(std::string_view payload) {
@@ -175,6 +185,8 @@ Result<SqlTables> DecodeSqlTables(std::string_view payload) {
     for (const Json& table : json.at("changed").get_ref<const Json::array_t&>()) {
       ASSIGN_OR_RETURN(tables.changed.emplace_back(), ShapeOfJson(table));
     }
+    for (const Json& sequence : json.value("sequences", Json::array()))
+      tables.sequences[SmallNumber(sequence.at("oid"))] = NameOf(sequence);
     return tables;
   });
 }
@@ -187,7 +199,9 @@ std::string EncodeMarker(const Marker& marker) {
   return R"({"lsn":")" + FormatLsn(marker.lsn) + R"(","xid":)" + std::to_string(marker.xid) +
          R"(,"committed":)" + (known ? '"' + committed + '"' : "null") + R"(,"changes":)" +
          std::to_string(marker.changes) + R"(,"part":)" + std::to_string(marker.part) +
-         R"(,"last":)" + (marker.last ? "true}" : "false}");
+         (marker.stream == Continuity::kUnbroken ? R"(,"stream":"unbroken")" : "") +
+         (marker.stream == Continuity::kDoubted ? R"(,"stream":"doubted")" : "") + R"(,"last":)" +
+         (marker.last ? "true}" : "false}");
 }
 
 Result<Marker> DecodeMarker(std::string_view payload) {
@@ -208,6 +222,9 @@ Result<Marker> DecodeMarker(std::string_view payload) {
     marker.changes = NumberOf(json, "changes");
     marker.part = NumberOf(json, "part");
     marker.last = json.at("last").get<bool>();
+    const std::string stream = json.value("stream", "");
+    if (stream == "unbroken") marker.stream = Continuity::kUnbroken;
+    if (stream == "doubted") marker.stream = Continuity::kDoubted;
     return marker;
   });
 }
