@@ -35,7 +35,7 @@ class GuardsTest(NewServerCase):
 
     def test_a_loss_is_not_accepted(self):
         self.open_office()
-        self.assertEqual(self.old.ctl("mode", "set", "max-performance").code, 0)
+        self.assertEqual(self.old.ctl("config", "set", "--mode", "max-performance").code, 0)
         wait_for("the mode at the hub", lambda: "max-performance" in self.hub.ctl("log", "read", "--at", "hub").out)
         self.lose_node()
         command = "--log tebo failover --to hub --without tebo --accept-loss"
