@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """An office of a hub, whose agent records a folder, and the new server that takes its place."""
 import os
+import pathlib
 
 from cluster import Agent, wait_for
 from init_case import InitCase
@@ -13,9 +14,12 @@ class NewServerCase(InitCase):
         self.finish(self.begin(self.hub, "init", "--hub", "--site", "hub", *self.hub.own))
         self.hub.boot()
 
-    def open_office(self):
-        self.join(self.hub, self.old)
+    def open_office(self, *options):
+        """Returns what the commands have said. `init` may take this machine's PostgreSQL for that of SPSE."""
+        said = self.join(self.hub, self.old, *options)
+        pathlib.Path(self.old.folder, "agent.toml").unlink(missing_ok=True)
         self.old.sees("tebo", "tebo", "hub")
+        return said
 
     def record_uploads(self):
         os.makedirs(self.path("uploads"))
@@ -35,7 +39,7 @@ class NewServerCase(InitCase):
         return next(node["data_until"] for node in self.hub.status("tebo")["nodes"] if node["name"] == "hub")
 
     def lose_node(self):
-        self.old.kill()
+        self.old.kill9()
         wait_for("the hub to miss Tebo", lambda: "no-primary" in {
             alarm["id"] for alarm in self.hub.status("tebo")["alarms"]}, poll_s=0.3)
 

@@ -48,7 +48,7 @@ class GuardsTest(NewServerCase):
     def test_a_server_that_has_lost_only_its_data(self):
         self.open_office()
         self.record_uploads()
-        self.agent.kill()
+        self.agent.kill9()
         self.lose_node()
         shutil.rmtree(f"{self.old.folder}/data")
         self.old.start()
@@ -63,7 +63,7 @@ class GuardsTest(NewServerCase):
         self.assertEqual(self.hub.ctl("failover", "--to", "hub", "--without", "tebo").code, 0)
         self.path("uploads/second.pdf", "adendum")
         wait_for("the agent at the hub", lambda: "second.pdf" in self.hub.ctl("log", "read").out, 60, poll_s=0.5)
-        self.agent.kill()
+        self.agent.kill9()
         self.path("uploads/last.pdf", "kontrak")
         self.assertIn("start the agent there", self.take_over(self.hub).err)
         join_new_server(self.hub, self.new)
@@ -81,13 +81,21 @@ class AddressTest(NewServerCase):
         port = free_port()
         router = f"127.0.0.1:{port}"
         self.old.own[-1:] = [router, "--listen", self.old.address]
-        said = self.join(self.hub, self.old, "--timeout", "10")
+        said = self.open_office("--timeout", "10")
         for text in (said, self.faults(self.old), self.faults(self.hub)):
             self.assertRegex(text, f"Hub cannot dial Tebo at {router}.*cannot record a drill")
         self.addCleanup(Proxy(port, self.old.address).stop)
         for server in (self.old, self.hub):
             server.sees("tebo", "tebo", "hub")
             self.assertEqual(self.faults(server), "")
+
+    def test_an_address_of_another_machine_is_taken_for_a_router(self):
+        """The node is not started, so nobody listens or dials."""
+        words = [program("kembarctl"), "init", "--hub", "--site", "hub", *self.new.own[:-1], "203.0.113.7"]
+        self.assertIn("no address of this server", run(*words, "--listen", "203.0.113.7").err)
+        self.assertIn("A router must forward 203.0.113.7:7401", run(*words).err)
+        self.assertIn('listen = "0.0.0.0:7401"\naddress = "203.0.113.7:7401"', self.new.read("kembard.toml"))
+        self.assertIn('node = "127.0.0.1:7401"', self.new.read("kembarctl.toml"))
 
     def test_a_changed_address(self):
         self.open_office()

@@ -10,7 +10,7 @@ class NewServerTest(NewServerCase):
     def test_three_commands(self):
         self.open_office()
         self.record_uploads()
-        self.agent.kill()
+        self.agent.kill9()
         self.lose_node()
         moment = self.moment_at_hub()
         self.assertRegex(join_new_server(self.hub, self.new), "(?s)what is known.*complete:.*takeover --to tebo")
