@@ -244,46 +244,84 @@ class SpoilFinder {
     return before;
   }
 
+  enum class Displaced : uint8_t { kNothing, kPerhaps, kSurely };
+
   // Whether the document may stand for something that the package had at the record `before`. If
   // not, it is a new upload. A row that has given its content to a new row has become shorter.
-  Result<bool> HasDisplaced(const NeededDocument& document, uint64_t before) {
+  Result<Displaced> HasDisplaced(const NeededDocument& document, uint64_t before) {
     ASSIGN_OR_RETURN(const Needed* const needed, At(before));
     for (const auto& [name, earlier] : *needed) {
-      if (!earlier.row.empty() && earlier.row == document.row && !now_->contains(name)) return true;
+      if (!earlier.row.empty() && earlier.row == document.row && !now_->contains(name))
+        return Displaced::kSurely;
     }
     ASSIGN_OR_RETURN(const Rows then, RowsAt(package(), kRowPrefix, before));
     ASSIGN_OR_RETURN(const Rows now, RowsAt(package(), kRowPrefix, scope_.as_of));
+    Displaced displaced = Displaced::kNothing;
     for (const auto& [item, row] : then) {
       if (!IsRowItem(item)) continue;
       const auto later = now.find(item);
-      if (later == now.end() || later->second.bytes < row.bytes) return true;
-      if (item == document.row && later->second.sha256 != row.sha256) return true;
+      if (later == now.end() || later->second.bytes < row.bytes) displaced = Displaced::kPerhaps;
+      if (item == document.row && later != now.end() && later->second.sha256 != row.sha256)
+        return Displaced::kSurely;
     }
     ASSIGN_OR_RETURN(const std::vector<Attachment> outside, RowsOfFile(document, scope_.as_of));
     for (const Attachment& one : outside) {
       ASSIGN_OR_RETURN(Rows was, RowsAt(one.package, one.row, before));
       ASSIGN_OR_RETURN(Rows is, RowsAt(one.package, one.row, scope_.as_of));
       const bool changed = was.contains(one.row) && was[one.row].sha256 != is[one.row].sha256;
-      if (changed && then.contains(document.row)) return true;
+      if (changed && then.contains(document.row)) return Displaced::kSurely;
     }
-    return false;
+    return displaced;
   }
 
   Result<bool> FindEarlierRows(const NeededDocument& document) {
     ASSIGN_OR_RETURN(const uint64_t before, BeforeAllLosses(document));
     if (before == 0) return false;
-    ASSIGN_OR_RETURN(const bool displaced, HasDisplaced(document, before));
-    if (!displaced) return false;
+    ASSIGN_OR_RETURN(const Displaced displaced, HasDisplaced(document, before));
+    if (displaced == Displaced::kNothing) return false;
+    rows_.by_other_rows =
+        displaced == Displaced::kPerhaps && (rows_.files.empty() || rows_.by_other_rows);
     rows_.as_of = rows_.files.empty() ? before : std::min(rows_.as_of, before);
     rows_.files.push_back(NameOfNeeded(document));
     return true;
+  }
+
+  // A row that has only got another key would be there twice. In the log, its deletion stands
+  // beside a new row of its table that has nearly its size.
+  Result<std::set<std::string>> RekeyedRows() const {
+    constexpr uint64_t kKeyBytesMax = 16;
+    ASSIGN_OR_RETURN(const Rows then, RowsAt(package(), kRowPrefix, rows_.as_of));
+    std::map<uint64_t, PastVersion> deleted, added;  // `deleted` has the versions before
+    PastVersion later;
+    const PastQuery rows{package(), kRowPrefix, scope_.as_of, /*older=*/true};
+    RETURN_IF_ERROR(log_->Versions(rows, [&](const PastVersion& one) {
+      const bool was_there = then.contains(one.item);
+      if (was_there && later.item == one.item && later.deleted) deleted[later.index] = one;
+      if (!was_there && !one.deleted && one.index > rows_.as_of) added[one.index] = one;
+      later = one;
+      return true;
+    }));
+    std::set<std::string> rekeyed;
+    for (const auto& [index, row] : deleted) {
+      const auto next = added.find(index + 1);
+      if (next == added.end() || next->second.documents != row.documents) continue;
+      const auto [least, most] = std::minmax(row.bytes, next->second.bytes);
+      const bool same_table = ParseItem(row.item).table == ParseItem(next->second.item).table;
+      const auto leads_to_file = [&](const auto& one) {
+        return one.second.row == next->second.item && IsLack(one.second.flaw);
+      };
+      if (same_table && most - least <= kKeyBytesMax && std::ranges::none_of(*now_, leads_to_file))
+        rekeyed.insert(row.item);
+    }
+    return rekeyed;
   }
 
   // Going back must not spoil something else. A file from before the moment may be recorded after
   // that record, and a row may have left a file since that never arrived.
   Status FindKept() {
     ASSIGN_OR_RETURN(const Needed* const then, At(rows_.as_of));
-    std::set<std::string> keep, spoiled_rows;
+    ASSIGN_OR_RETURN(std::set<std::string> keep, RekeyedRows());
+    std::set<std::string> spoiled_rows;
     for (const std::string& name : rows_.files) spoiled_rows.insert(now_->at(name).row);
     for (const auto& [name, document] : *then) {
       const auto now = now_->find(name);

@@ -33,10 +33,13 @@ struct Spoiled {
   std::vector<std::string> files = {};
   uint64_t as_of = 0;                  // the record at which they were whole
   std::vector<std::string> keep = {};  // for kRows: the items that must not go back to that record
+  bool by_other_rows = false;  // for kRows: only other rows suggest that these are no new uploads
 
   bool IsOfRows() const { return kind == Kind::kRows || kind == Kind::kShrunk; }
   // The log cannot tell whether the change is whole, so a person decides whether it is undone.
-  bool IsDoubtful() const { return kind == Kind::kDeleted || kind == Kind::kShrunk; }
+  bool IsDoubtful() const {
+    return kind == Kind::kDeleted || kind == Kind::kShrunk || by_other_rows;
+  }
   // One sentence that names the package.
   Msg What() const;
   // The command that brings it back, without the program's name, the database and the folder.

@@ -45,6 +45,13 @@ Msg Spoiled::What() const {
     return Msg("In {}, {} {file was|files were} changed, and only a part of that has arrived.",
                {where, count});
   }
+  if (by_other_rows) {
+    return Msg(
+        "In {}, new rows lead to {} {file that has|files that have} not arrived, and other rows "
+        "were deleted or shortened. That may be a move of their contents, or new work. The "
+        "committee decides what comes back.",
+        {where, count});
+  }
   return Msg("In {}, changed rows lead to {} {file that has|files that have} not arrived.",
              {where, count});
 }

@@ -4,6 +4,7 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <memory>
 #include <set>
 #include <string>
@@ -70,6 +71,7 @@ class ShortfallTest : public ::testing::Test, protected MemoryLog {
     const Shortfall found =
         FindShortfall(&past, {last_, last_, 0, {kTender}}, *FindPastCaptures(&past, last_, last_));
     EXPECT_EQ(found.unknown.English(), "");
+    doubtful_ = std::ranges::any_of(found.spoiled, &Spoiled::IsDoubtful);
     Said said;
     for (const Spoiled& one : found.spoiled) said.push_back(one.Command());
     for (const LackedFiles& one : found.incomplete)
@@ -83,6 +85,8 @@ class ShortfallTest : public ::testing::Test, protected MemoryLog {
     return "restore documents --path " + path + " --as-of " + std::to_string(index) +
            " --overwrite";
   }
+
+  bool doubtful_ = false;  // of the last call of Found
 };
 
 TEST_F(ShortfallTest, AFirstCopyEndsWithItsLastFileOnceAReportSaysSo) {
@@ -163,6 +167,19 @@ TEST_F(ShortfallTest, RowsGoBackOnlyToJustBeforeTheChangeThatSpoils) {
   EXPECT_EQ(Found(), Said());
 }
 
+TEST_F(ShortfallTest, GoingBackDoesNotDoubleARowWithAnotherKey) {
+  Row("2", "price");
+  const uint64_t whole = Row("1", "bid");
+  Safe();
+  Row("1", "", "a.pdf");
+  Record gone{.source = kRows, .package = kTender, .item = "row/s.bid/2"};
+  gone.kind = RecordKind::kDelete;
+  AppendRecord(gone);
+  Row("3", "price");
+  EXPECT_EQ(Found(), Said{RowsBack(whole) + " --keep row/s.bid/2"});
+  EXPECT_FALSE(doubtful_);
+}
+
 TEST_F(ShortfallTest, ANewUploadAndAnOldGapSpoilNothing) {
   Row("1", "bid");
   Row("1", "", "old.pdf");
@@ -179,6 +196,7 @@ TEST_F(ShortfallTest, AContentMayLeaveForTheFileOfANewRow) {
   Row("2", "", "a.pdf");
   Row("1", "");
   EXPECT_EQ(Found(), Said{RowsBack(whole)});
+  EXPECT_TRUE(doubtful_);
 }
 
 TEST_F(ShortfallTest, ARenamedFileNeedsACommandOnlyIfItsRowIsAhead) {
