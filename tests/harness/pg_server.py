@@ -235,6 +235,9 @@ class PgServer:
         return self._run("pgbench", "-h", "127.0.0.1", "-p", str(self.port), "-U", self.user(database), *args,
                          database, seconds=seconds)
 
+    def reset_wal(self):
+        self._run(os.path.join(self.programs, "pg_resetwal"), "-f", self.data)
+
     def wal_position(self):
         """An LSN such that all transactions that a client saw committed are before it."""
         return self.sql("postgres", "SELECT pg_current_wal_flush_lsn()")

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The operator in Jambi takes over, and types what Kembar prints. Then the application looks at what it has got."""
+"""The operator takes over, and types what Kembar prints. Then the application looks at what it has got."""
 import datetime
 import math
 import os
@@ -8,9 +8,11 @@ import re
 import shlex
 import subprocess
 
+import sites
 from cluster import payload_of, wait_for
 from diary import ROW_NAME, digest_of
-from judge import Hearing, Refusal, Table
+from init_case import join_new_server
+from judge import Hearing, Refusal, Repair, Table
 from libpq import Connection, Refused
 from uploads import USER
 from witness import metric
@@ -38,17 +40,21 @@ async def tables_of(connection):
 
 
 class Ending:
-    def __init__(self, world, outcome, say):
-        self.world, self.outcome, self.say = world, outcome, say
+    def __init__(self, world, diary, outcome, say):
+        self.world, self.diary, self.outcome, self.say = world, diary, outcome, say
+        self.here = "jambi"  # where SPSE will run
 
     def _type(self, *words):
-        done = self.world.cluster.try_ctl("--yes", "--output", "json", *words, node="jambi")
+        done = self.world.cluster.try_ctl("--yes", "--output", "json", *words,
+                                          node="jambi" if self.here == "jambi" else None)
         self.say(f"kembarctl {shlex.join(words)}\n{done.err}{done.out}ended with {done.code}")
         return done
 
     async def run(self):
         jambi = self.world.cluster["jambi"]
         wait_for("Jambi to answer", lambda: metric(jambi.get("/metrics")[1], "durable_index"))
+        if self.world.plan.new_server:
+            self._join_new_server(jambi)
         answer = await self._take_over()
         self._read_log()
         if answer:
@@ -62,11 +68,30 @@ class Ending:
                 await self._use_database()
             if answer["dir"]:
                 self._use_files()
+            if answer["database"] and self.world.plan.repair:
+                await self._repair(self.world.plan.repair)
+
+    def _join_new_server(self, jambi):
+        new = sites.server("tebo", f"{self.world.folder}/tebo-new", 3)
+        self.world.callback(new.stop)
+        sites.sit_at(jambi)
+        try:
+            self.say(join_new_server(jambi, new))
+        except AssertionError as refusal:
+            if not (printed := re.search(r"kembarctl (failover [-\w ]*--accept-loss)", str(refusal))):
+                raise
+            self.outcome.refusals.append(Refusal("failover", str(refusal)))
+            self._type(*printed[1].split(), "--emergency", "--reason", "a fire")
+            self.say(join_new_server(jambi, new))
+        self.here, self.world.cluster.nodes["tebo"] = "tebo", new
+        sites.sit_at(new)
 
     def _type_takeover(self, *options):
         world = self.world
-        return self._type("takeover", "--to", "jambi", "--without", "tebo", "--dsn", world.there.dsn("postgres"),
-                          "--dir", world.restored, "--config-dir", world.warm.folder, "--no-start", *options)
+        where = (["--without", "tebo", "--config-dir", world.warm.folder] if self.here == "jambi" else
+                 ["--config-dir", world.cluster["tebo"].folder])
+        return self._type("takeover", "--to", self.here, *where, "--dsn", world.there.dsn("postgres"),
+                          "--dir", world.restored, "--no-start", *options)
 
     async def _take_over(self):
         """Returns the answer. None: Kembar refuses, and shows no way on."""
@@ -116,8 +141,29 @@ class Ending:
     def _follow(self, shortfall):
         self.outcome.given_up = {path for package in shortfall["incomplete"] for path in package["files"]}
         self.outcome.named = self.outcome.given_up | {path for one in shortfall["spoiled"] for path in one["files"]}
+        # Where Kembar leaves it to the committee, that asks for the documents which were changed and not withdrawn.
+        wanted = {one.path for history in self.diary.documents.values() if history.newest and len(history.versions) > 2
+                  for _, one in history.versions if one}
         for package in shortfall["spoiled"]:
-            self._type(*shlex.split(package["command"])[1:])
+            if not package.get("doubtful") or wanted.intersection(package["files"]):
+                self._type(*shlex.split(package["command"])[1:])
+
+    async def _repair(self, package):
+        """Deletes a tender by mistake, and brings it back from before all migrations."""
+        first = min(self.outcome.hearings, key=lambda hearing: hearing.held, default=None)
+        if not first or first.held == math.inf:
+            return
+        words = ["restore", "package", f"paket/{package}", "--as-of", str(first.held), "--overwrite", "--dsn",
+                 self.world.there.dsn(DATABASE, user="kembar"), "--dir", self.world.restored]
+        with Connection(self.world.there.dsn(DATABASE, user="epns")) as connection:
+            for name, table in self.outcome.tables.items():
+                if "paket_id" in dict(table.columns):
+                    await connection.run(f"DELETE FROM {name} WHERE paket_id = {package}")
+            await connection.run(f"DELETE FROM paket WHERE id = {package}")
+            before = await tables_of(connection)
+            tried, done = self._type(*words, "--dry-run"), self._type(*words)
+            self.outcome.repair = Repair(str(package), first, before, await tables_of(connection), tried.code == 0,
+                                         done.code == 0, done.err)
 
     async def _use_database(self):
         try:

@@ -5,7 +5,7 @@ import dataclasses
 import math
 
 from diary import CONTENT, DOCUMENTS, PATH, ROW_NAME, cells_of, digest_of
-from steps import CHANGES
+from steps import BREAK_THE_STREAM, CHANGES
 
 WAIT_MAX_S = 5
 INCIDENT_MIN = 100  # so many deleted rows or files may be an incident (docs/more/incidents.md)
@@ -17,6 +17,9 @@ Hearing = collections.namedtuple("Hearing", "moment heard held")
 Table = collections.namedtuple("Table", "columns rows")
 # `cause`: "first copy", "migration", "incident", "failover" or "other".
 Refusal = collections.namedtuple("Refusal", "cause text")
+# `restore package` as of this hearing, with the tables before and after it. `tried`, `done`: its dry run and the real
+# one have ended with 0.
+Repair = collections.namedtuple("Repair", "package hearing before after tried done said")
 
 
 @dataclasses.dataclass
@@ -36,6 +39,7 @@ class Outcome:
     files: dict = dataclasses.field(default_factory=dict)  # {path: digest}
     last_good: set = dataclasses.field(default_factory=set)  # the rows that an incident's last good moment restores
     unusable: list = dataclasses.field(default_factory=list)  # the errors of the next inserts and uploads
+    repair: Repair | None = None
 
     def refused(self, cause):
         return any(refusal.cause == cause for refusal in self.refusals)
@@ -46,6 +50,10 @@ def mark_in(cell):
     return mark if len(mark) >= 9 and mark.isdigit() else None
 
 
+def has_left_its_key(history):
+    return len({cells and cells.get(("id", 0)) for _, cells in history.versions[1:]}) > 1
+
+
 def alarms_called_for(diary):
     def gone(histories):
         return sum(value is None for history in histories for _, value in history.versions[1:])
@@ -53,13 +61,18 @@ def alarms_called_for(diary):
     called = set()
     if diary.vanished:
         called |= {"rows-vanished", "rows-lost"}
+    kinds = {kind for kind, _ in diary.steps}
+    histories = [history for rows in diary.rows.values() for history in rows.values()]
+    # A deletion that the stream had not brought yet looks like a row that the reset or the dump has lost.
+    if kinds & {"reset_wal", "reload_dump"} and any(map(has_left_its_key, histories)):
+        called |= {"rows-vanished", "rows-lost"}
     if sum(gone(rows.values()) for rows in diary.rows.values()) >= INCIDENT_MIN:
         called.add("rows-lost")
     if gone(diary.documents.values()) >= INCIDENT_MIN:
         called.add("files-lost")
     if called & {"rows-lost", "files-lost"}:
         called.add("standby-at-last-good")
-    if any(kind == "lose_slot" for kind, _ in diary.steps):
+    if kinds.intersection(BREAK_THE_STREAM):
         called.add("history-gap")
     return called
 
@@ -81,6 +94,8 @@ class Judge:
                 losses = [Fault("first-copy-taken-for-whole", loss.text) for loss in losses]
             found += [*losses, *self.wrongly_named()]
             found += [Fault("next-write-fails", text) for text in self.outcome.unusable]
+        if self.outcome.repair:
+            found += self.wrong_repair(self.outcome.repair)
         return found
 
     # -- Is all there that was accepted before each stated moment?
@@ -180,6 +195,42 @@ class Judge:
         paths = {one.path for history in self.diary.documents.values() for _, one in history.versions if one}
         yield from (Fault("file-torn", path) for path in sorted(paths & files.keys()) if files[path] not in written)
 
+    # -- Does an old tender fit today's tables?
+
+    def wrong_repair(self, repair):
+        if repair.tried != repair.done:
+            yield Fault("dry-run-differs", repair.said)
+        if not repair.done and not any(kind in CHANGES for kind, _ in self.diary.steps):
+            yield Fault("repair-fails", repair.said)
+        for name, table in repair.before.items():
+            if any(row not in repair.after[name].rows for row in table.rows):
+                yield Fault("repair-changes-other-rows", name)
+        for table in ("paket", "penawaran", DOCUMENTS):
+            shapes = self.diary.tables[table].since(self.moment)
+            readings = [list(self.faults_of_repair(table, shape, repair)) for shape in shapes
+                        if None not in shapes and shape.name in repair.after and
+                        repair.after[shape.name].columns == [(one.name, one.type) for one in shape.columns]]
+            yield from min(readings, key=len, default=[])
+
+    def faults_of_repair(self, table, shape, repair):
+        """Each value whose column still has its meaning must be back. Otherwise the command must name the table."""
+        rows = {row[ROW_NAME]: row for row in repair.after[shape.name].rows}
+        named = any(one.name in repair.said for _, one in self.diary.tables[table].versions if one)
+        for name, history in self.diary.rows[table].items():
+            versions = history.since(repair.hearing.moment, repair.hearing.heard)
+            if None in versions or versions[0].get(("paket_id", 0), versions[0]["id", 0]) != repair.package:
+                continue
+            if name not in rows:
+                if repair.done and not named and name not in self.never_read:
+                    yield Fault("repair-lacks-row", f"row {name} of {shape.name}")
+                continue
+            for key, value in cells_of(shape, rows[name]).items():
+                ever = {cells.get(key) for _, cells in history.versions if cells}
+                lasts = all(key in cells for cells in versions)
+                stale = any(value in cells.values() for cells in versions) and value is not None
+                if value not in ever and (lasts or stale) and not named:
+                    yield Fault("repair-gives-wrong-value", f"{shape.name}.{key[0]} of row {name} is {value}"[:100])
+
     # -- Was a refusal or a named loss right?
 
     def wrong_refusals(self):
@@ -188,7 +239,7 @@ class Judge:
         causes = {"first copy": not outcome.hearings,
                   "migration": any(kind in CHANGES and act.accepted >= self.moment for kind, act in self.diary.steps),
                   # The mirror may have heard of a restarted primary, but have none of its records yet.
-                  "failover": any(kind in ("kill", "wrong_clock") for kind, _ in self.diary.steps),
+                  "failover": any(kind in ("kill", "wrong_clock", "full_quota") for kind, _ in self.diary.steps),
                   "incident": alarms_called_for(self.diary) & {"rows-lost", "files-lost"}}
         nothing_to_bring = not outcome.hearings and any(self.lacking_in_log(self.diary.opened))
         for refusal in outcome.refusals:

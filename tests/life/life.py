@@ -12,6 +12,7 @@ from judge import Judge, Outcome, alarms_called_for
 from libpq import Refused
 from listener import Listener
 from migrations import Migrations
+from room import Room
 from spse import NothingToDo, Spse, until
 from trouble import Trouble
 from uploads import Uploads
@@ -24,7 +25,8 @@ class Life:
         self.diary, self.outcome = Diary(), Outcome()
         self.spse = Spse(world.office.dsn(DATABASE, user="epns"), self.diary)
         self.uploads, self.trouble = Uploads(self.spse, world.uploads), Trouble(world, self.spse)
-        self.actors = (self.spse, self.uploads, Migrations(self.spse, self.plan.packages_migrate), self.trouble)
+        self.actors = (self.spse, self.uploads, Migrations(self.spse), self.trouble,
+                       Room(world, self.trouble, self.uploads))
         self.listener = Listener(world.cluster, self.outcome.hearings)
 
     def say(self, text):
@@ -54,7 +56,7 @@ class Life:
             for task in listening + steps:
                 task.cancel()
         self.trouble.end_in_jambi()
-        await Ending(self.world, self.outcome, self.say).run()
+        await Ending(self.world, self.diary, self.outcome, self.say).run()
         self.say("moments, with the mirror's last record: " +
                  ", ".join(f"{one.moment - self.diary.opened:.2f} s ({one.held})" for one in self.outcome.hearings))
 

@@ -39,11 +39,11 @@ async def create_again(work, old):
 
 
 class Migrations:
-    def __init__(self, spse, packages):
-        self.spse, self.packages = spse, packages
+    def __init__(self, spse):
+        self.spse = spse
 
     def _migration(self, dice, table, lasting=True, seconds=0):
-        return self.spse.transaction(dice, self.spse.pick(table, lasting, self.packages), alone=True, seconds=seconds)
+        return self.spse.transaction(dice, self.spse.pick(table, lasting), alone=True, seconds=seconds)
 
     async def add_table(self, dice, key, seconds):
         async with self.spse.transaction(dice, "paket", seconds=seconds) as work:

@@ -156,8 +156,9 @@ def read_options():
 
 def main():
     options = read_options()
+    old = " 0.3." in cluster.run(cluster.program("kembarctl"), "--version").out
     plans = ([steps.Plan.from_json(file.read()) for file in options.replay] if options.replay else
-             [steps.draw(options.base + n, options.postgres) for n in range(options.seeds)])
+             [steps.draw(options.base + n, options.postgres, old) for n in range(options.seeds)])
     # Debian's pg_dump in PATH is a script that costs more than the dump.
     os.environ.update(PATH=f"{pg_server.bin_dir()}:{os.environ['PATH']}", LC_ALL="C.UTF-8")
     os.umask(0o022)

@@ -121,11 +121,10 @@ class Spse:
     def content(self, dice, size):
         return (self.mark().encode() + b" " + base64.b64encode(dice.randbytes(size * 3 // 4))).strip()
 
-    def pick(self, number, lasting=True, packages=True):
+    def pick(self, number, lasting=True):
         tables = [table for table, shape in self.diary.tables.items()
                   if shape.newest and shape.versions[1][0].accepted <= time.time()
-                  and (lasting or table not in self.LASTING)
-                  and (packages or table != "paket" and not is_member(shape.newest))]
+                  and (lasting or table not in self.LASTING)]
         if not tables:
             raise NothingToDo
         # A number mostly means the same table, whichever others may be chosen.

@@ -12,6 +12,7 @@ PICK = range(100)
 SHORT = (0, 0, 0, 0.5, 2)  # seconds
 LONG = (1, 3, 6, 12)
 SOME = (1, 3, 10)
+SITES = ("tebo", "jambi")
 PROGRAMS = ("agent", "agent", "tebo", "jambi", "warm")
 
 # Each kind of step with the values of its arguments. A method of the same name carries it out.
@@ -52,8 +53,14 @@ TROUBLE = {
     "lose_slot": dict(),
     "zero_page": dict(table=PICK, page=PICK, audit=(True, True, False)),
     "audit": dict(),
+    "reset_wal": dict(),
+    "reload_dump": dict(),
+    "full_disk": dict(site=SITES, free_mb=(12, 17), seconds=(3, 6, 12)),
+    "full_quota": dict(site=SITES, kb=(100, 1000), seconds=(3, 6)),
+    "release": dict(copy=(False, True)),
 }
 KINDS = {**ROWS, **FILES, **CHANGES, **TROUBLE}
+BREAK_THE_STREAM = ("lose_slot", "reset_wal", "reload_dump")
 # Kinds with many forms are drawn more often.
 WEIGHTS = dict(upload=2, move=3, add_column=2, rename_column=3, retype_column=2, kill=2)
 # Each sort of day: how many kinds it may have of FILES, of CHANGES and of TROUBLE, and what is going on from its start.
@@ -86,7 +93,8 @@ class Plan:
     first_copy: bool = False  # the steps begin together with the agent, and not when a moment has been stated
     rows_copied: bool = False  # the loss waits for the first copy of the rows, however slow the machine is
     warm: bool = False
-    packages_migrate: bool = True  # False: migrations change only the tables outside the packages
+    new_server: bool = False  # Jambi does not run SPSE, but fills a new server in Tebo
+    repair: int = 0  # after the takeover, this package is deleted, and brought back as it was at the first moment
     schema_check_s: int = 2
     batch_records: int = 4096
     upload_kb_per_s: int = 0
@@ -117,7 +125,7 @@ def draw_kinds(dice, counts):
     for family, choices in zip((FILES, CHANGES, TROUBLE), counts):
         kinds += dice.choices(list(family), [WEIGHTS.get(kind, 1) for kind in family], k=dice.choice(choices))
     # Without the stream, nobody can tell a row that has vanished from one that was deleted.
-    return [kind for kind in kinds if kind != "lose_slot" or "zero_page" not in kinds] or ["write"]
+    return [kind for kind in kinds if kind not in BREAK_THE_STREAM or "zero_page" not in kinds] or ["write"]
 
 
 def draw_step(dice, kind, latest, **narrowed):
@@ -125,7 +133,8 @@ def draw_step(dice, kind, latest, **narrowed):
     return Step(round(dice.uniform(0, latest), 1), kind, arguments, dice.randrange(1 << 30))
 
 
-def draw(seed, postgres=""):
+def draw(seed, postgres="", old_programs=False):
+    """`old_programs`: those of 0.3.0, which cannot fill a new server, or fit a package to other tables."""
     dice = random.Random(seed)
     length = dice.uniform(4, 10)
     tables = dice.sample(PICK, dice.choice((1, 2, 5)))
@@ -137,10 +146,12 @@ def draw(seed, postgres=""):
     steps.sort(key=lambda step: step.at)
     first_copy, rests = dice.random() < 0.2, dice.random() < 0.35
     lost_at = round(dice.uniform(0.5, length) if first_copy else steps[-1].at + dice.choice((0.3, 1, 2, 4, 6)), 1)
-    # Switched off: after these steps a takeover may print `restore package`, which cannot follow a migration.
-    spoils = not rests and any(step.kind in ("move", "convert", "row_to_file") for step in steps)
+    kinds, ending = {step.kind for step in steps}, dice.random()
+    # The sites of `init` keep their usual wait for a release, and their usual reserve.
+    new_server = ending > 0.85 and not kinds & {"release", "full_disk"} and not old_programs
+    repair = dice.randint(1, 8) * (dice.random() < 0.5 and bool(kinds & CHANGES.keys()) and not old_programs)
     return Plan(steps=tuple(step for step in steps if rests or step.at < lost_at), lost_at=None if rests else lost_at,
-                first_copy=first_copy, warm=dice.random() < 0.3, packages_migrate=not spoils,
+                first_copy=first_copy, warm=ending < 0.3, new_server=new_server, repair=repair,
                 schema_check_s=dice.choice((2, 5) if rests or first_copy else (2, 2, 5, 60)),
                 batch_records=dice.choice((4096, 4096, 8)), upload_kb_per_s=dice.choice((0, 0, 300)),
                 rows_copied=first_copy and dice.random() < 0.5, postgres=postgres, seed=seed, name=str(seed))
@@ -153,6 +164,6 @@ def shorter(plan):
         for first in range(0, len(plan.steps), size):
             yield dataclasses.replace(plan, steps=plan.steps[:first] + plan.steps[first + size:])
         size //= 2
-    for name in ("warm", "first_copy", "batch_records", "upload_kb_per_s"):
+    for name in ("warm", "new_server", "repair", "first_copy", "batch_records", "upload_kb_per_s"):
         if getattr(plan, name) != getattr(Plan, name):
             yield dataclasses.replace(plan, **{name: getattr(Plan, name)})

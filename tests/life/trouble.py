@@ -20,9 +20,10 @@ class Trouble:
         self.world, self.spse = world, spse
         self._troubled = set()
         self._killed, self._environments = set(), {}
+        self.misconfigured = set()  # the programs that run with a configuration that has been corrected since
 
     @contextlib.asynccontextmanager
-    async def _alone(self, thing):
+    async def alone(self, thing):
         """One thing has one trouble at a time."""
         await until(lambda: thing not in self._troubled)
         self._troubled.add(thing)
@@ -32,18 +33,19 @@ class Trouble:
             self._troubled.remove(thing)
 
     @contextlib.asynccontextmanager
-    async def _program(self, name):
-        async with self._alone(name):
+    async def program(self, name):
+        async with self.alone(name):
             if name not in self.world.programs or not self.world.programs[name].running():
                 raise NothingToDo
             yield self.world.programs[name]
 
-    async def _restart(self, daemon, seconds=0, env=None):
+    async def restart(self, daemon, seconds=0, env=None):
         daemon.stop()
         self._killed.add(daemon)
         await asyncio.sleep(seconds)
         daemon.start(wait=False, env=env)
         self._killed.remove(daemon)
+        self.misconfigured.discard(daemon)
         self._environments[daemon] = env
         for name in ("faketime_shm", "sem.faketime_sem") if env else ():  # a killed program leaves these behind
             self.world.callback(pathlib.Path(f"/dev/shm/{name}_{daemon.process.pid}").unlink, missing_ok=True)
@@ -57,7 +59,7 @@ class Trouble:
     def end_in_jambi(self):
         """Before a takeover, the operator sees to it that Jambi's programs run, with the right time."""
         for daemon in (self.world.cluster["jambi"], self.world.warm):
-            if daemon in self._killed or self._environments.get(daemon):
+            if daemon in self._killed | self.misconfigured or self._environments.get(daemon):
                 daemon.stop()
                 daemon.start()
             elif daemon.running():
@@ -66,14 +68,14 @@ class Trouble:
     # -- steps
 
     async def thin_line(self, dice, kb_per_s, seconds):
-        async with self._alone("rate"):
+        async with self.alone("rate"):
             self.world.line.backward.bytes_per_s = kb_per_s * 1000
             await asyncio.sleep(seconds)
             self.world.line.backward.bytes_per_s = 0
 
     async def cut_line(self, dice, how, seconds):
         line = self.world.line
-        async with self._alone("line"):
+        async with self.alone("line"):
             if how == "closed":
                 line.cut()
             else:
@@ -83,24 +85,24 @@ class Trouble:
             line.heal()
 
     async def kill(self, dice, program, seconds):
-        async with self._program(program) as daemon:
-            await self._restart(daemon, seconds)
+        async with self.program(program) as daemon:
+            await self.restart(daemon, seconds)
 
     async def freeze(self, dice, program, seconds):
-        async with self._program(program) as daemon:
+        async with self.program(program) as daemon:
             daemon.pause()
             await asyncio.sleep(seconds)
             daemon.resume()
 
     async def wrong_clock(self, dice, program, by, seconds):
-        async with self._alone("clock"), self._program(program) as daemon:
-            await self._restart(daemon, env={**FAKED, "FAKETIME": by})
+        async with self.alone("clock"), self.program(program) as daemon:
+            await self.restart(daemon, env={**FAKED, "FAKETIME": by})
             await asyncio.sleep(seconds)
-            await self._restart(daemon)
+            await self.restart(daemon)
 
     async def lose_slot(self, dice):
         slot = "FROM pg_replication_slots WHERE slot_name = 'kembar_spse'"
-        async with self._alone("postgres"):
+        async with self.alone("postgres"):
             with Connection(self.world.office.dsn(DATABASE)) as admin:
                 while await admin.run(f"SELECT pg_terminate_backend(active_pid) {slot}"):
                     await asyncio.sleep(0.02)
@@ -110,7 +112,7 @@ class Trouble:
     async def zero_page(self, dice, table, page, audit):
         """PostgreSQL crashes, and one page of a table is empty afterwards. It then silently lacks these rows."""
         server, diary = self.world.office, self.spse.diary
-        async with self._alone("postgres"), self.spse.closed():
+        async with self.alone("postgres"), self.spse.closed():
             name = diary.tables[self.spse.pick(table, lasting=False)].newest.name
             with Connection(server.dsn(DATABASE)) as admin:
                 rows = await admin.run(f"SELECT {ROW_NAME}, (ctid::text::point)[0] AS page, "
@@ -133,12 +135,30 @@ class Trouble:
         if audit:
             await self.audit(dice)
 
+    async def reset_wal(self, dice):
+        server = self.world.office
+        async with self.alone("postgres"), self.spse.closed():
+            with Connection(server.dsn(DATABASE)) as admin:
+                await admin.run("CHECKPOINT")
+            server.stop("immediate")
+            server.reset_wal()
+            server.start(wait=False)
+            await until(lambda: answers(server))
+
+    async def reload_dump(self, dice):
+        """The database is dumped, dropped, and made anew. The agent is stopped meanwhile, because of its slot."""
+        async with self.program("agent") as agent, self.alone("postgres"), self.spse.closed():
+            agent.stop()
+            self._killed.add(agent)
+            await asyncio.to_thread(self.world.reload_office)
+            await self.restart(agent)
+
     async def audit(self, dice):
-        async with self._program("agent") as agent:
+        async with self.program("agent") as agent:
             agent.process.send_signal(signal.SIGUSR1)
 
     async def remap(self, dice, members, folders):
-        async with self._program("agent") as agent:
+        async with self.program("agent") as agent:
             shapes = [table.newest for table in self.spse.diary.tables.values() if table.newest and members]
             self.world.write_mapping([shape.name for shape in shapes if is_member(shape)], folders)
             agent.process.send_signal(signal.SIGHUP)

@@ -105,6 +105,13 @@ class Uploads:
         for where, size in (("row", 1), ("named", 10), ("folder", kb), ("folder", kb)):
             await self.upload(dice, 4, size, where, 0)
 
+    def write_dump(self, dice, copy):
+        """A file that is no document. Returns its path."""
+        path = self.top / f"{self.spse.name('dump')}.sql"
+        path.write_bytes(dice.choice(list(self._contents.values())) if copy else dice.randbytes(100_000))
+        give_away(path)
+        return path
+
     # -- steps
 
     async def upload(self, dice, files, kb, where, seconds):

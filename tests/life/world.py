@@ -3,7 +3,8 @@
 import contextlib
 import os
 
-from cluster import RUN_S, Agent, Cluster, free_port, wait_for
+import sites
+from cluster import RUN_S, Agent, Cluster, free_port, run, wait_for
 from diary import DOCUMENTS, PATH
 from libpq import Connection, Refused
 from pg_server import PgServer
@@ -41,6 +42,10 @@ class World(contextlib.ExitStack):
         self.folder, self.plan = folder, plan
         self.uploads, self.restored = f"{folder}/tebo-uploads", f"{folder}/jambi-uploads"
         self.cluster = Cluster(folder, ("tebo", "jambi"))
+        if plan.new_server:
+            self.cluster.nodes = {node.name: sites.server(node.name, node.folder, number)
+                                  for number, node in enumerate(self.cluster, 1)}
+        self.disks = {}  # the mount points of the sites that have a disk of their own
         self.agent, self.warm = Agent("spse", f"{folder}/tebo-etc"), Agent("siaga", f"{folder}/jambi-etc")
         self.warm.config_path = f"{self.warm.folder}/agent.toml"
         self.programs = {**self.cluster.nodes, "agent": self.agent, **({"warm": self.warm} if plan.warm else {})}
@@ -48,16 +53,40 @@ class World(contextlib.ExitStack):
 
     def start(self, office_template, there_template):
         self.office, self.there = self._copy("office", office_template), self._copy("there", there_template)
-        tebo, jambi = self.cluster
         # Jambi dials, so the line carries Tebo's data backward.
-        self.line = Proxy(free_port(), tebo.address)
+        self.line = Proxy(free_port(), self.cluster["tebo"].address)
         for thing in (self.line, *self.programs.values()):
             self.callback(thing.stop)
-        for node, peer in ((tebo, ("jambi", "")), (jambi, ("tebo", self.line.address))):
-            node.write_config([peer], limits='write_buffer = "8MiB"', usual_times=True)
+        if self.plan.new_server:
+            sites.join(self.cluster, self.line)
+            self.cluster.start()
+        else:
+            self._start_plain_nodes()
+        wait_for("PostgreSQL to answer", lambda: answers(self.office) and answers(self.there))
+
+    def _start_plain_nodes(self):
+        for node, peer in zip(self.cluster, (("jambi", ""), ("tebo", self.line.address))):
+            if any(step.kind == "full_disk" and step.arguments["site"] == node.name for step in self.plan.steps):
+                self._give_disk(node)
+            node.write_config([peer], node="release_wait_s = 2", limits='write_buffer = "8MiB"', usual_times=True)
             self.cluster.start(node.name)
         self.cluster.create_log("tebo")
-        wait_for("PostgreSQL to answer", lambda: answers(self.office) and answers(self.there))
+
+    def _give_disk(self, node):
+        """Only root can do that. For other users, a step that fills the disk has no effect."""
+        os.mkdir(disk := f"{node.folder}/disk")
+        if run("mount", "-t", "tmpfs", "-o", "size=160m", "tmpfs", disk).code == 0:
+            self.callback(run, "umount", "-l", disk)
+            self.disks[node.name], node.data = disk, f"{disk}/data"
+
+    def reload_office(self):
+        dump = run(f"{self.office.programs}/pg_dump", self.office.dsn(DATABASE))
+        assert dump.code == 0, str(dump)
+        drop = (f"SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = '{DATABASE}';"
+                f"DROP DATABASE {DATABASE}")
+        wait_for("the database to be dropped", lambda: self.office.try_sql("postgres", drop).code == 0)
+        self.office.create_database(DATABASE)
+        self.office.admin.sql(DATABASE, dump.out)
 
     def _copy(self, name, template):
         server = PgServer(name, SETTINGS, template.programs, template=template)
