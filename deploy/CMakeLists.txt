@@ -84,7 +84,8 @@ kembar_install_program(tools kembar-certificates ${CMAKE_CURRENT_BINARY_DIR}/kem
 install(FILES completion/kembarctl DESTINATION share/bash-completion/completions COMPONENT tools)
 # What programs read is not below share/doc, because small systems leave that folder out.
 install(FILES config/spse-mapping.toml notify/notify.toml DESTINATION share/kembar COMPONENT tools)
-install(PROGRAMS ../tools/reader/kembar_read.py DESTINATION share/kembar COMPONENT tools)
+install(PROGRAMS ../tools/reader/kembar_read.py client/example.py DESTINATION share/kembar COMPONENT tools)
+install(DIRECTORY ../proto/kembar DESTINATION share/kembar/proto COMPONENT tools)
 install(SCRIPT manual.cmake COMPONENT tools)
 kembar_install_examples(tools config/thresholds.toml monitoring/alerts.yml monitoring/dashboard.json)
 
