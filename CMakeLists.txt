@@ -15,6 +15,8 @@ endif()
 
 set(KEMBAR_SANITIZE "" CACHE STRING "Value for -fsanitize=, e.g. address,undefined or thread")
 option(KEMBAR_GRPC "Build what needs gRPC too: the programs, and whatever speaks to a node" ON)
+option(KEMBAR_TESTS "Build the tests and the benchmarks too" ON)
+option(KEMBAR_WERROR "Take the compiler's warnings for errors" ON)
 option(KEMBAR_JOIN "Compile several libraries as one: half the time from nothing, but more for one change" OFF)
 option(KEMBAR_COVERAGE "Count how often each function of the product is entered (clang)" OFF)
 option(KEMBAR_FUZZERS "Build the fuzz targets with libFuzzer (clang)" OFF)
@@ -65,15 +67,14 @@ endif()
 
 # Warnings are errors on our own targets; generated and third-party code is not held to them.
 # Sanitizers make g++ 12 warn of what is not there; the other builds are the judge.
-set(KEMBAR_WERROR -Werror)
 if(KEMBAR_SANITIZE AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-  set(KEMBAR_WERROR)
+  set(KEMBAR_WERROR OFF)
 endif()
 add_library(kembar_warnings INTERFACE)
 target_compile_options(kembar_warnings INTERFACE
   -Wall -Wextra -Wpedantic -Wconversion -Wsign-conversion -Wnon-virtual-dtor
   -Woverloaded-virtual
-  ${KEMBAR_WERROR}
+  $<$<BOOL:${KEMBAR_WERROR}>:-Werror>
   # Designated initialisers leave members to their defaults on purpose.
   -Wno-missing-field-initializers
   # clang's -Wshadow also warns of the variable in RETURN_IF_ERROR.
@@ -89,7 +90,13 @@ target_compile_definitions(kembar_warnings INTERFACE KEMBAR_VERSION="${PROJECT_V
 find_package(Threads REQUIRED)
 find_package(OpenSSL REQUIRED)
 find_package(PkgConfig REQUIRED)
+# A node reads RocksDB's error texts and rewrites its damaged files, so the version matters.
+set(KEMBAR_TESTED_ROCKSDB 7.8)
 find_package(RocksDB REQUIRED)
+if(NOT "${RocksDB_VERSION_MAJOR}.${RocksDB_VERSION_MINOR}" IN_LIST KEMBAR_TESTED_ROCKSDB)
+  message(WARNING "Kembar is tested with RocksDB ${KEMBAR_TESTED_ROCKSDB}, and this is ${RocksDB_VERSION}. "
+    "Run tests/run.sh before you trust it with data.")
+endif()
 find_package(PostgreSQL REQUIRED)
 find_package(nlohmann_json REQUIRED)
 find_package(spdlog REQUIRED)
@@ -156,7 +163,7 @@ add_subdirectory(replicator)
 if(KEMBAR_GRPC)
   find_package(Protobuf REQUIRED)
   find_package(CLI11 REQUIRED)
-  pkg_check_modules(GRPC REQUIRED IMPORTED_TARGET grpc++)
+  pkg_check_modules(GRPC REQUIRED IMPORTED_TARGET grpc++ absl_strings absl_synchronization)
   pkg_check_modules(SYSTEMD REQUIRED IMPORTED_TARGET libsystemd)
   add_subdirectory(proto)
 endif()
@@ -166,7 +173,9 @@ if(KEMBAR_GRPC)
 else()
   add_subdirectory(tools EXCLUDE_FROM_ALL)
 endif()
-add_subdirectory(tests)
+if(KEMBAR_TESTS)
+  add_subdirectory(tests)
+endif()
 
 if(KEMBAR_GRPC)
   add_subdirectory(deploy)  # what `cmake --install build` installs

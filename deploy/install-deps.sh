@@ -1,32 +1,41 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Installs the Debian 12 packages that are needed to build, run and test Kembar.
+# Installs the packages of Debian 12 or 13 that are needed to build, run and test Kembar.
 # Usage: deploy/install-deps.sh [build|clang|server|quickstart|package|test|compare]
 #   clang: also the compiler of the unoptimised builds; server: only PostgreSQL; quickstart: these two;
 #   package: also what deploy/package.sh needs; test: also what only the tests need;
 #   compare: also the systems that kembar-bench compares Kembar with
+# With KEMBAR_OWN_PACKAGES=1 it does nothing: you have installed their counterparts on another system.
 set -euo pipefail
+[ -z "${KEMBAR_OWN_PACKAGES:-}" ] || exit 0
+
+system=$(. /etc/os-release 2>/dev/null && echo "${ID:-} ${VERSION_ID:-}") || system="this system"
+case $system in
+  "debian 12") postgres=-15 ;;
+  "debian 13") postgres=-17 ;;
+  *) postgres="" ;;
+esac
 
 build_packages=(
   build-essential cmake ninja-build pkg-config ccache mold python3
-  libgrpc++-dev grpc-proto protobuf-compiler protobuf-compiler-grpc libprotobuf-dev libabsl-dev
+  libgrpc++-dev protobuf-compiler protobuf-compiler-grpc libprotobuf-dev libabsl-dev
   librocksdb-dev libssl-dev libzstd-dev libspdlog-dev libfmt-dev libcli11-dev
   libtomlplusplus-dev nlohmann-json3-dev prometheus-cpp-dev libsystemd-dev
   libzip-dev libexpat1-dev libcurl4-openssl-dev libmicrohttpd-dev libmd4c-dev libmd4c-html0-dev
-  libgoogle-perftools-dev libpq-dev postgresql-client-15 libgtest-dev libgmock-dev
+  libgoogle-perftools-dev libpq-dev "postgresql-client$postgres" libgtest-dev libgmock-dev
 )
 [ "$(uname -m)" != x86_64 ] || build_packages+=(libipsec-mb-dev)
 package_packages=(debhelper help2man openssl patchelf rpm)
-test_packages=("${package_packages[@]}" clang clang-format clang-tidy libclang-rt-14-dev iproute2 curl faketime bindfs haproxy postgresql-15
+test_packages=("${package_packages[@]}" clang clang-format clang-tidy libclang-rt-dev iproute2 curl faketime bindfs haproxy "postgresql$postgres"
   llvm vde-wirefilter rsync restic pgbouncer qemu-user xfsprogs
-  golang-1.19-go golang-golang-x-mod-dev
+  golang-go golang-golang-x-mod-dev python3-grpcio python3-grpc-tools python3-protobuf
   python3-xlsxwriter strace time prometheus chromium busybox-static debootstrap systemd-container libcap2-bin gettext flake8 mypy shellcheck)
 
 packages=("${build_packages[@]}")
 case ${1:-build} in
   clang) packages+=(clang) ;;
-  server) packages=(postgresql-15) ;;
-  quickstart) packages+=(clang postgresql-15) ;;
+  server) packages=("postgresql$postgres") ;;
+  quickstart) packages+=(clang "postgresql$postgres") ;;
   package) packages+=("${package_packages[@]}") ;;
   test) packages+=("${test_packages[@]}") ;;
   compare) packages+=("${test_packages[@]}" etcd-server redis-server) ;;
@@ -37,6 +46,11 @@ for package in "${packages[@]}"; do
   dpkg-query -W -f='${Status}' "$package" 2>/dev/null | grep -q 'ok installed' || missing+=("$package")
 done
 [ ${#missing[@]} -eq 0 ] && exit 0
+if [ -z "$postgres" ]; then
+  echo "error: this script knows Debian 12 and 13, and not $system. By Debian's names, Kembar needs: ${missing[*]}" \
+    "(hint: install their counterparts, and type the command again with KEMBAR_OWN_PACKAGES=1 before it)" >&2
+  exit 1
+fi
 
 sudo=()
 if [ "$(id -u)" -ne 0 ]; then
@@ -45,7 +59,7 @@ if [ "$(id -u)" -ne 0 ]; then
 fi
 
 # Debian would make a cluster for the new server, and start it. The quickstart and the tests make their own.
-if [[ " ${missing[*]} " == *" postgresql-15 "* ]]; then
+if [[ " ${missing[*]} " == *" postgresql$postgres "* ]]; then
   no_cluster=/etc/postgresql-common/createcluster.d/kembar-install.conf
   trap '"${sudo[@]}" rm -f "$no_cluster"' EXIT
   "${sudo[@]}" install -D -m 644 /dev/stdin "$no_cluster" <<<"create_main_cluster = false"

@@ -10,6 +10,8 @@ else()
   target_compile_options(kembar_proto PRIVATE -w $<$<CONFIG:Release>:-O1>)
 endif()
 
+find_program(GRPC_CPP_PLUGIN grpc_cpp_plugin REQUIRED)
+
 # Generates the messages and services of these files, whose names are relative to `root`.
 function(kembar_generate root)
   list(TRANSFORM ARGN PREPEND ${root}/ OUTPUT_VARIABLE inputs)
@@ -20,13 +22,13 @@ function(kembar_generate root)
     set_source_files_properties(${stem}.pb.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)  # these share names
   endforeach()
   add_custom_command(OUTPUT ${outputs} DEPENDS ${inputs}
-    COMMAND protobuf::protoc -I ${root} --cpp_out=. --plugin=protoc-gen-grpc=/usr/bin/grpc_cpp_plugin
+    COMMAND protobuf::protoc -I ${root} --cpp_out=. --plugin=protoc-gen-grpc=${GRPC_CPP_PLUGIN}
             --grpc_out=additional_header_includes=proto/wire/bounded_parse.h:. ${inputs})
   target_sources(kembar_proto PRIVATE ${outputs})
 endfunction()
 file(GLOB KEMBAR_PROTOS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS kembar/v1/*.proto)
 kembar_generate(${CMAKE_CURRENT_SOURCE_DIR} ${KEMBAR_PROTOS})
-kembar_generate(/usr/share/grpc-proto grpc/health/v1/health.proto)  # from Debian's package grpc-proto
+kembar_generate(${CMAKE_CURRENT_SOURCE_DIR} grpc/health/v1/health.proto)
 
 # The headers of gRPC cost some 100,000 lines a file, so they are compiled once.
 kembar_pch(kembar_grpc_pch <grpcpp/grpcpp.h>

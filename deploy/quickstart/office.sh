@@ -2,14 +2,14 @@
 # shellcheck shell=bash disable=SC2154,SC2034
 # The main part of deploy/quickstart.sh: an office with a database and uploads loses its site, and jambi takes over.
 
-postgres_programs=/usr/lib/postgresql/15/bin
 declare -A postgres_port
 
 # PostgreSQL refuses to run as root, and its own user may not enter a folder such as /root. So it gets the folder
 # as an open descriptor. Its password keeps the other users of this machine out.
 prepare_postgres() {
+  postgres_programs=$(dirname "$(printf '%s\n' /usr/lib/postgresql/*/bin/postgres | sort -V | tail -n 1)")
   [ -x "$postgres_programs/postgres" ] ||
-    fail "PostgreSQL 15 is not installed (hint: as root, deploy/install-deps.sh quickstart)"
+    fail "PostgreSQL is not installed (hint: as root, deploy/install-deps.sh quickstart)"
   unset "${!PG@}"
   export PATH=$postgres_programs:$PATH PGPASSFILE=$dir/work/pgpass
   password=$(od -An -N16 -tx1 /dev/urandom | tr -d ' ')

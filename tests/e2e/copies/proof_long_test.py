@@ -17,7 +17,7 @@ from rot_case import RotCase, flip_where
 sys.path.append(os.path.join(SOURCE, "tests", "formats"))
 from releases import programs_of, using  # noqa: E402
 
-GO, GO_PACKAGES = "/usr/lib/go-1.19/bin/go", "/usr/share/gocode"
+GO, GO_PACKAGES = "/usr/lib/go/bin/go", "/usr/share/gocode"
 
 
 def encoded(raw):
