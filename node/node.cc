@@ -291,14 +291,21 @@ void Parts::CheckDisk() {
       {.reserve_bytes = at->disk_reserve_bytes, .shares = at->shares}, MeasureDisk(config.data),
       {[this] { return LogBytes(); }, std::bind_front(&Parts::GetsFirstCopy, this)});
   const DiskUse space = disk->Space();
-  std::map<std::string, std::string> refused = RefusedLogs(space);
+  const std::map<std::string, std::string> refused = RefusedLogs(space);
   blobs->SetLimits(kBlobReserves * at->disk_reserve_bytes, bucket.AddRefused(refused, *engine));
-  if (!changed) return;
-  LogAt(refused.empty() && !space.full ? Loudness::kInfo : Loudness::kError,
-        "disk_space full={} free_bytes={} refused_logs={}", space.full, space.free_bytes,
-        refused.size());
+  if (changed) {
+    LogAt(refused.empty() && !space.full ? Loudness::kInfo : Loudness::kError,
+          "disk_space full={} free_bytes={} refused_logs={}", space.full, space.free_bytes,
+          refused.size());
+  }
+  const std::set<std::string> given_up = blobs->LogsWithGivenUp();
   std::map<std::string, DiskSpace> rooms;
-  for (const auto& [log, why] : refused) rooms[log].refused = why;
+  for (const auto& [log, one] : space.logs) {
+    const bool releases = releaser->IsDue(log);
+    if (one.refused.empty() && !releases) continue;
+    rooms[log] = {one.refused, one.spare_bytes, releases || given_up.contains(log)};
+  }
+  if (std::exchange(told_rooms, rooms) == rooms && !changed) return;
   engine->SetRefused({space.full ? kDiskNearlyFull : ""}, std::move(rooms));
 }
 
@@ -309,9 +316,17 @@ void Parts::CheckQuotas(const NodeConfig& at) {
   const uint64_t others = own["*"];
   quotas.SetQuotas(std::move(own), others);
   const std::optional<Quotas::Bytes> written = std::exchange(taken_before, quotas.Taken());
-  const std::map<std::string, std::string> refused = RefusedLogs(disk->Space());
-  const auto is_refused = [&refused](const std::string& log) { return refused.contains(log); };
-  if (written && std::ranges::all_of(quotas.Full(), is_refused)) return;
+  DiskUse space = disk->Space();
+  const auto refuses_contents = [&space](const std::string& log) {
+    return !space.logs[log].contents_refused.empty();
+  };
+  const auto refuses_records = [&space](const std::string& log) {
+    return !space.logs[log].refused.empty();
+  };
+  if (written && std::ranges::all_of(quotas.Full(), refuses_contents) &&
+      std::ranges::all_of(quotas.FullOfRecords(), refuses_records)) {
+    return;
+  }
   const Status flushed = written ? store->Flush() : Status();
   const auto sizes = flushed.ok() ? LogBytes() : flushed;
   if (!sizes.ok()) return LogError("log_sizes_unknown error=\"{}\"", sizes.status().ToString());

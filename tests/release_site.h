@@ -1,18 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
-// release_site.h — a node in memory around the real ReleaseKeeper, for its unit tests and for the
-// simulator. Its ledger and its chunks behave as node/content and node/chunks do.
+// release_site.h — a node in memory around the real ReleaseKeeper and the real rule for chunks, for
+// unit tests and for the simulator. It only stores what these two decide.
 #pragma once
 
 #include <algorithm>
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "replicator/base/check.h"
+#include "replicator/content/chunk_rule.h"
 #include "replicator/log/merkle.h"
 #include "replicator/release/keeper.h"
 #include "replicator/schema/items.h"
@@ -33,10 +35,9 @@ inline Draft DraftOfFile(const std::string& path, const std::vector<Digest>& chu
           .payload = EncodeDocument(document)};
 }
 
-class ReleaseSite final : public ReleaseHost {
+class ReleaseSite final : public ReleaseHost, public ChunkShelf {
  public:
   static constexpr char kLog[] = "log";
-  enum class Mark : uint8_t { kStored, kAsked };
 
   ReleaseSite(std::string site, std::function<int64_t()> now_ms)
       : name(std::move(site)), now_ms_(std::move(now_ms)) {
@@ -101,12 +102,25 @@ class ReleaseSite final : public ReleaseHost {
     const FrameBatch more = *store.Read(kLog, ledger_.index + 1, commit, SIZE_MAX);
     Take(StepOf(ledger_, *ViewRecords(more), more.root));
   }
+  int64_t wall_us() const { return facts.wall_s * 1'000'000; }
   void Put(const Digest& chunk) {
-    if (chunks.insert(chunk).second) marks.emplace(chunk, Mark::kStored);
+    if (!chunks.insert(chunk).second) return;
+    SetMark(chunk, MarkOfStored(*MarkOf(chunk), uploads.FreshMark(chunk, wall_us())));
+    uploads.Stored(chunk);
   }
-  void Ask(const Digest& chunk) {
-    const bool is_known = chunks.contains(chunk) || !DocumentsWith(chunk)->empty();
-    if (news.notes_asks && is_known) marks[chunk] = Mark::kAsked;
+  void Ask(const Digest& chunk, const blob::UploadClaim& claim = {}) {
+    CHECK(uploads.HasAsked(chunk, claim) || uploads.Ask(this, chunk, claim, wall_us()).ok());
+  }
+  // Sweeps for the week, and for what was given up.
+  Status Collect() {
+    const std::string log = kLog;
+    const RecordsHere here{ledger_to(), commit, size(), size() == 0 ? 0 : At(size()).epoch};
+    const auto spare = [&](std::set<Digest>* some) {
+      return SpareOutsideLedger({store, log, here.ledger_to}, some);
+    };
+    using enum ChunkSweep::Cause;
+    if (here.KnowsCommitted()) RETURN_IF_ERROR(SweepMarked(this, {kWeek, wall_us()}, spare));
+    return SweepMarked(this, {kGivenUp, wall_us(), uploads.TakeDue(here, wall_us())}, spare);
   }
   std::set<Digest> Lacks() const {
     std::set<Digest> lacks;
@@ -120,6 +134,7 @@ class ReleaseSite final : public ReleaseHost {
 
   Status Start(bool damaged = false) {
     news = {};
+    uploads = {};
     changed_ = true;
     keeper = std::make_unique<ReleaseKeeper>(&store, kLog, this, NowMs());
     return keeper->Start(std::map(saved), damaged);
@@ -170,7 +185,10 @@ class ReleaseSite final : public ReleaseHost {
     saved[key] = std::move(value);
     return {};
   }
-  void Publish(const ReleaseNews& now) override { news = now; }
+  void Publish(const ReleaseNews& now) override {
+    news = now;
+    uploads.NoteAsks(now.notes_asks);
+  }
   void Append(Draft draft) override { outbox.push_back(std::move(draft)); }
   Result<std::vector<Digest>> Missing(std::span<const Digest> some) override {
     std::vector<Digest> missing(some.begin(), some.end());
@@ -199,15 +217,37 @@ class ReleaseSite final : public ReleaseHost {
   }
   Status Delete(std::span<const Digest> some, bool again, uint64_t ledger_index) override {
     if (ledger_.index < ledger_index) return {Code::kUnavailable, Msg::Plain("behind")};
+    using enum ChunkSweep::Cause;
+    return SweepThese(this, {again ? kReleaseAgain : kRelease}, some);
+  }
+
+  // ---- ChunkShelf ----
+
+  Status ForEachMark(const std::function<void(const Digest&, const ChunkMark&)>& visit) override {
+    for (const auto& [chunk, mark] : marks) visit(chunk, mark);
+    return {};
+  }
+  Status ChangeEach(std::span<const Digest> some,
+                    const std::function<Status(const Digest&)>& change) override {
     for (const Digest& chunk : some) {
       RETURN_IF_ERROR(before_write());
-      const auto mark = marks.find(chunk);
-      if (mark != marks.end() && (again || mark->second == Mark::kAsked)) continue;
-      marks.erase(chunk);
-      if (!DocumentsWith(chunk)->empty() || !chunks.contains(chunk)) continue;
-      on_delete(chunk);
-      chunks.erase(chunk);
+      RETURN_IF_ERROR(change(chunk));
     }
+    return {};
+  }
+  Result<std::optional<ChunkMark>> MarkOf(const Digest& chunk) override {
+    const auto mark = marks.find(chunk);
+    return mark == marks.end() ? std::nullopt : std::optional(mark->second);
+  }
+  Result<bool> IsHeld(const Digest& chunk) override { return chunks.contains(chunk); }
+  Result<bool> IsNamed(const Digest& chunk) override { return !DocumentsWith(chunk)->empty(); }
+  void SetMark(const Digest& chunk, const std::optional<ChunkMark>& mark) override {
+    marks.erase(chunk);
+    if (mark) marks[chunk] = DecodeChunkMark(EncodeChunkMark(*mark));
+  }
+  Status Erase(const Digest& chunk) override {
+    if (chunks.contains(chunk)) on_delete(chunk);
+    chunks.erase(chunk);
     return {};
   }
 
@@ -218,7 +258,7 @@ class ReleaseSite final : public ReleaseHost {
   uint64_t commit = 0;
   std::vector<OwnCosignature> cosignatures;
   std::set<Digest> chunks;
-  std::map<Digest, Mark> marks;
+  std::map<Digest, ChunkMark> marks;
   std::set<std::pair<Digest, uint64_t>> references;
   std::map<std::string, std::string> saved;
   std::unique_ptr<NoteSigner> signer;
@@ -227,6 +267,7 @@ class ReleaseSite final : public ReleaseHost {
   std::unique_ptr<ReleaseKeeper> keeper;  // null: the node is down
   ReleaseFacts facts;
   ReleaseNews news;
+  ChunkUploads uploads;
   std::vector<Draft> outbox;
   std::function<Status()> before_write = [] { return Status(); };
   std::function<void(const std::string&, const std::string&)> on_save = [](auto&, auto&) {};
@@ -241,7 +282,7 @@ class ReleaseSite final : public ReleaseHost {
       if (news.released != nullptr && news.released->contains(document.index)) continue;
       for (const Digest& chunk : document.chunks) {
         references.emplace(chunk, document.index);
-        if (document.index > news.ordered_to) marks.erase(chunk);
+        if (RecordEndsMarks(document.index, news.ordered_to)) marks.erase(chunk);
       }
     }
     ledger_ = step.position;

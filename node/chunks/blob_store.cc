@@ -31,6 +31,7 @@ using blob::ChunkId;
 // Open reads this many pieces of packs for the index. The rest is read while the node works.
 constexpr int kPiecesAtOpen = 64;
 constexpr int64_t kReplaceAgainMs = 10'000;
+constexpr uint64_t kLeftByMovesBytes = uint64_t{128} << 20;
 
 // The blob files with chunks and with evidence, by their paths.
 std::map<std::string, rocksdb::BlobMetaData> BlobFilesOf(const RocksDatabase& db) {
@@ -67,6 +68,15 @@ std::set<PackId> ShortPacks(const ChunkIndex& index, const PackStore& packs) {
              gone ? "is missing" : "has a wrong size");
   }
   return found;
+}
+
+std::vector<HashedChunk> HashEachChunk(std::span<const std::string_view> chunks,
+                                       std::vector<Digest>* digests) {
+  std::vector<HashedChunk> hashed;
+  hashed.reserve(chunks.size());
+  for (const std::string_view chunk : chunks)
+    hashed.push_back({digests->emplace_back(Sha256({chunk})), chunk});
+  return hashed;
 }
 
 }  // namespace
@@ -167,17 +177,21 @@ Status BlobStore::Parts::OpenPacks(const BlobStoreOptions& options, BlobStore* s
   recovery = std::make_unique<PackRecovery>(index.get(), packs.get(),
                                             [this, store](const std::string& log, auto digests) {
                                               checks->Mended(log, digests);
+                                              collector->NoteFound(log, digests);
                                               if (store->on_stored_)
                                                 store->on_stored_(log, digests);
                                             });
-  // Replacing a pack gives room back, so it may use half of the reserve.
+  // Replacing a pack gives room back, so it may use nearly all of the reserve.
   collector = std::make_unique<Collector>(Collector::Parts{
       .index = index.get(),
       .packs = packs.get(),
       .writer = writer.get(),
       .checks = checks.get(),
       .index_is_whole = [this] { return !rescued && doubts == 0 && !recovery->pending(); },
-      .check_room = [this](uint64_t bytes) { return CheckRoom(bytes, reserve_bytes / 2); }});
+      .check_room =
+          [this](uint64_t bytes) {
+            return CheckRoom(bytes, std::min(reserve_bytes / 16, kLeftByMovesBytes));
+          }});
 
   if (options.salvage && packs->has_remote()) {
     index->Add([this](rocksdb::WriteBatch* batch) { PackRecovery::MarkUnlisted(*db, batch); });
@@ -243,12 +257,17 @@ Result<std::vector<Digest>> BlobStore::Put(const std::string& log,
                                            std::span<const std::string_view> chunks,
                                            uint64_t* fresh) {
   std::vector<Digest> digests;
-  std::vector<HashedChunk> hashed;
-  for (const std::string_view chunk : chunks) {
-    digests.push_back(Sha256({chunk}));
-    hashed.push_back({digests.back(), chunk});
-  }
-  RETURN_IF_ERROR(PutHashed(log, hashed, fresh));
+  RETURN_IF_ERROR(PutHashed(log, HashEachChunk(chunks, &digests), fresh));
+  return digests;
+}
+
+Result<std::vector<Digest>> BlobStore::PutAsked(const std::string& log,
+                                                std::span<const std::string_view> chunks,
+                                                const blob::UploadClaim& claim) {
+  std::vector<Digest> digests;
+  const std::vector<HashedChunk> hashed = HashEachChunk(chunks, &digests);
+  RETURN_IF_ERROR(NoteAsked(log, digests, claim));
+  RETURN_IF_ERROR(PutHashed(log, hashed));
   return digests;
 }
 
@@ -279,7 +298,7 @@ Status BlobStore::PutHashed(const std::string& log, std::span<const HashedChunk>
   }
   if (!written.empty()) {
     RETURN_IF_ERROR(parts_->Admit(log, written.size(), bytes));
-    RETURN_IF_ERROR(parts_->writer->Write(log, written));
+    RETURN_IF_ERROR(parts_->collector->WriteNew(log, written));
     parts_->checks->Mended(log, digests);
   }
   {
@@ -390,7 +409,23 @@ Rescue& BlobStore::files() const { return *parts_->files; }
 void BlobStore::NoteAsks(const std::string& log, bool on) { parts_->collector->NoteAsks(log, on); }
 
 Status BlobStore::NoteAsked(const std::string& log, std::span<const Digest> digests) {
-  return parts_->collector->NoteAsked(log, digests);
+  return parts_->collector->NoteAsked(log, digests, {});
+}
+
+Status BlobStore::NoteAsked(const std::string& log, std::span<const Digest> digests,
+                            const blob::UploadClaim& claim) {
+  return parts_->collector->NoteAsked(log, digests, claim);
+}
+
+void BlobStore::Abandon(blob::Abandon abandon) { parts_->collector->Abandon(std::move(abandon)); }
+
+std::set<std::string> BlobStore::LogsWithGivenUp() const {
+  return parts_->collector->LogsWithGivenUp();
+}
+
+Status BlobStore::CollectGivenUp(const std::string& log, const RecordsHere& here, int64_t now_us,
+                                 const Spare& spare) {
+  return parts_->collector->CollectGivenUp(log, here, now_us, spare);
 }
 
 // Blob files are never rewritten, so the contents are cut out of them.
@@ -446,6 +481,7 @@ Status BlobStore::Remove(const std::string& log) {
     if (file.garbage_blob_count > 0) RETURN_IF_ERROR(EraseBlobs(path, is_of_log));
   }
   parts_->checks->Forget(log);
+  parts_->collector->Forget(log);
   return {};
 }
 

@@ -45,6 +45,7 @@ namespace kembar {
 
 class Quotas;
 class Rescue;
+struct RecordsHere;
 
 struct BlobStoreOptions {
   std::string dir;
@@ -123,6 +124,12 @@ class BlobStore {
   // until a newer record names them or a week has passed.
   void NoteAsks(const std::string& log, bool on);
   Status NoteAsked(const std::string& log, std::span<const Digest> digests);
+  Status NoteAsked(const std::string& log, std::span<const Digest> digests,
+                   const blob::UploadClaim& claim);
+  // NoteAsked and Put in one.
+  Result<std::vector<Digest>> PutAsked(const std::string& log,
+                                       std::span<const std::string_view> chunks,
+                                       const blob::UploadClaim& claim);
   // See ReleaseHost::Delete. The saved ledger must cover all records. `digests` are ascending.
   Status DeleteReleased(const std::string& log, std::span<const Digest> digests, bool again);
   // Keeps these chunks for ever, although no record of the log names them.
@@ -131,6 +138,12 @@ class BlobStore {
   // `spare` first takes out those that other records need; these wait for another week.
   using Spare = std::function<Status(std::set<Digest>* chunks)>;
   Status CollectUnnamed(const std::string& log, int64_t now_us, const Spare& spare = {});
+  // Notes what an uploader has given up. CollectGivenUp deletes it as soon as the rule for chunks
+  // allows that (replicator/content/chunk_rule.h). Until then its log is among LogsWithGivenUp.
+  void Abandon(blob::Abandon abandon);
+  std::set<std::string> LogsWithGivenUp() const;
+  Status CollectGivenUp(const std::string& log, const RecordsHere& here, int64_t now_us,
+                        const Spare& spare);
   // Call this once in a second. It saves the index, seals packs that the store of packs asks for,
   // and moves the chunks out of some packs that have deleted or damaged ones. A later call deletes
   // these packs.

@@ -53,11 +53,6 @@ Result<HeldChunk> HeldChunkAt(const PrefixScan& scan) {
   return HeldChunk{{std::move(log), DigestFromBytes(scan.key().substr(prefix))}, place};
 }
 
-// It follows the time in the value of an UnnamedKey, if an upload has asked during a release.
-constexpr std::string_view kAskedMark = "asked";
-
-std::string WaitsFromNow() { return keys::WithNumber({}, static_cast<uint64_t>(WallUs())); }
-
 }  // namespace
 
 RocksDatabaseOptions ChunkDatabaseOptions(const std::string& dir, size_t write_buffer_bytes) {
@@ -76,9 +71,6 @@ std::string ChunkKey(const ChunkId& chunk) {
 std::string UnnamedPrefix(const std::string& log) { return "unnamed/" + keys::LogPrefix(log); }
 std::string UnnamedKey(const ChunkId& chunk) {
   return UnnamedPrefix(chunk.log).append(AsBytes(chunk.digest));
-}
-bool WasAskedFor(std::string_view value) {
-  return value.size() == sizeof(uint64_t) + kAskedMark.size() && value.ends_with(kAskedMark);
 }
 
 // What is not saved is found in the packs at the next start.
@@ -243,16 +235,31 @@ void ChunkIndex::Change(const ChunkId& chunk, const std::optional<ChunkPlace>& b
   unsaved_[chunk] = {after, next_save_};
 }
 
-void ChunkIndex::MarkUnnamed(const ChunkId& chunk, bool asked) {
-  const std::string key = UnnamedKey(chunk);
-  if (!asked) {
-    const auto before = db_->Get(Family::kUnnamed, key);
-    if (!before.ok()) LogError("chunks_unreadable error=\"{}\"", before.status().ToString());
-    // An entry that cannot be read protects its chunk.
-    asked = !before.ok() || WasAskedFor(before->value_or(""));
+Result<std::optional<ChunkMark>> ChunkIndex::MarkOf(const ChunkId& chunk) const {
+  {
+    const MutexLock lock(&mutex_);
+    const auto found = unsaved_marks_.find(chunk);
+    if (found != unsaved_marks_.end()) return found->second.mark;
   }
+  ASSIGN_OR_RETURN(const auto value, db_->Get(Family::kUnnamed, UnnamedKey(chunk)));
+  return value ? std::optional(DecodeChunkMark(*value)) : std::nullopt;
+}
+
+void ChunkIndex::SetMark(const ChunkId& chunk, const std::optional<ChunkMark>& mark) {
   const MutexLock lock(&mutex_);
-  batch_.Put(db_->family(Family::kUnnamed), key, WaitsFromNow().append(asked ? kAskedMark : ""));
+  if (mark) {
+    batch_.Put(db_->family(Family::kUnnamed), UnnamedKey(chunk), EncodeChunkMark(*mark));
+  } else {
+    batch_.Delete(db_->family(Family::kUnnamed), UnnamedKey(chunk));
+  }
+  unsaved_marks_[chunk] = {mark, next_save_};
+}
+
+void ChunkIndex::MarkUnnamed(const ChunkId& chunk, const std::optional<ChunkMark>& fresh) {
+  const Result<std::optional<ChunkMark>> before = MarkOf(chunk);
+  if (!before.ok()) LogError("chunks_unreadable error=\"{}\"", before.status().ToString());
+  SetMark(chunk, MarkOfStored(before.ok() ? *before : DecodeChunkMark({}),
+                              fresh.value_or(ChunkMark{.since_us = WallUs()})));
 }
 
 std::map<std::string, HeldChunks> ChunkIndex::Counts() const {
@@ -347,7 +354,9 @@ Status ChunkIndex::Save() {
   lock.Unlock();
   if (const Status written = db_->Write(&batch); !written.ok()) return Close(written);
   lock.Lock();
-  std::erase_if(unsaved_, [save](const auto& change) { return change.second.save <= save; });
+  const auto is_saved = [save](const auto& change) { return change.second.save <= save; };
+  std::erase_if(unsaved_, is_saved);
+  std::erase_if(unsaved_marks_, is_saved);
   return {};
 }
 

@@ -26,6 +26,7 @@
 #include "node/chunks/pack_store.h"
 #include "node/service/mutex.h"
 #include "node/store/rocks_database.h"
+#include "replicator/content/chunk_rule.h"
 #include "replicator/content/ledger.h"
 #include "replicator/content/message.h"
 
@@ -40,11 +41,9 @@ RocksDatabaseOptions ChunkDatabaseOptions(const std::string& dir, size_t write_b
 
 // The key of a chunk in the families kChunkSizes, kChunks and kAside.
 std::string ChunkKey(const blob::ChunkId& chunk);
-// Family kUnnamed has the time since which a chunk waits for a record that names it.
+// Family kUnnamed has the mark of each chunk that waits for a record that names it.
 std::string UnnamedPrefix(const std::string& log);
 std::string UnnamedKey(const blob::ChunkId& chunk);
-// Whether this value of an UnnamedKey says that an upload has asked during a release.
-bool WasAskedFor(std::string_view value);
 
 struct ChunkPlace {
   uint64_t size = 0;
@@ -97,9 +96,11 @@ class ChunkIndex {
   // deleted, or its pack becomes wasteful.
   void Change(const blob::ChunkId& chunk, const std::optional<ChunkPlace>& before,
               const std::optional<ChunkPlace>& after);
-  // Notes that a chunk waits for its record from now on. `asked`: see WasAskedFor. That mark stays
-  // once it is saved, also when the chunk is lost and stored again.
-  void MarkUnnamed(const blob::ChunkId& chunk, bool asked = false);
+  Result<std::optional<ChunkMark>> MarkOf(const blob::ChunkId& chunk) const;
+  void SetMark(const blob::ChunkId& chunk, const std::optional<ChunkMark>& mark);
+  // Gives a chunk that is stored now its mark. Without `fresh`, nobody has asked for it.
+  void MarkUnnamed(const blob::ChunkId& chunk,
+                   const std::optional<ChunkMark>& fresh = std::nullopt);
   std::map<std::string, HeldChunks> Counts() const;
   bool has_old_chunks() const { return has_old_chunks_; }  // false: all chunks are in packs
   void NoteNoOldChunks() { has_old_chunks_ = false; }
@@ -140,6 +141,10 @@ class ChunkIndex {
     std::optional<ChunkPlace> place;
     uint64_t save = 0;  // the number of the Save that will write it
   };
+  struct UnsavedMark {
+    std::optional<ChunkMark> mark;
+    uint64_t save = 0;
+  };
 
   Status CheckFormat(bool rescued, rocksdb::WriteBatch first);
   Status ReadAll() REQUIRES(mutex_);
@@ -155,6 +160,7 @@ class ChunkIndex {
   mutable Mutex mutex_;
   rocksdb::WriteBatch batch_ GUARDED_BY(mutex_);
   std::map<blob::ChunkId, Unsaved> unsaved_ GUARDED_BY(mutex_);
+  std::map<blob::ChunkId, UnsavedMark> unsaved_marks_ GUARDED_BY(mutex_);
   uint64_t next_save_ GUARDED_BY(mutex_) = 1;
   Status failed_ GUARDED_BY(mutex_);
   std::map<std::string, HeldChunks> counts_ GUARDED_BY(mutex_);

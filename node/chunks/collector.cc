@@ -3,169 +3,199 @@
 
 #include <algorithm>
 #include <deque>
+#include <optional>
 #include <set>
 
 #include "node/chunks/saved_ledgers.h"
 #include "node/service/clock.h"
+#include "node/service/log.h"
 #include "node/store/format.h"
-#include "replicator/base/time.h"
 
 namespace kembar {
 namespace {
 
 using blob::ChunkId;
 
-constexpr int64_t kUnnamedUs = 7 * kDayUs;
 constexpr size_t kCollectedTogether = 1'024;
 constexpr size_t kReplacedTogether = 4;     // packs
 constexpr size_t kMovedChunksMax = 65'536;  // in one turn
 constexpr uint64_t kMoveGroupBytes = uint64_t{4} << 20;
 
-bool WaitsFromBefore(std::string_view value, int64_t time_us) {
-  return (value.size() == sizeof(uint64_t) || WasAskedFor(value)) &&
-         static_cast<int64_t>(ReadBigEndian64(value)) < time_us;
-}
-
-// An entry that cannot be read protects its chunk.
-bool HasWaitedFromBefore(const RocksDatabase& db, const ChunkId& chunk, int64_t time_us) {
-  const auto since = db.Get(Family::kUnnamed, UnnamedKey(chunk));
-  return since.ok() && WaitsFromBefore(since->value_or(""), time_us);
-}
-
 }  // namespace
 
 // ---- Chunks that no record names ---------------------------------------------------------------
 
-Status Collector::Renew(const std::string& log, std::span<const Digest> digests) {
-  ChunkIndex& index = *parts_.index;
-  std::set<ChunkId> old;
-  for (const Digest& digest : digests) {
-    if (HasWaitedFromBefore(index.db(), {log, digest}, WallUs() - kDayUs))
-      old.insert({log, digest});
+// The index, as the rule for chunks sees it during one call.
+class Collector::Shelf final : public ChunkShelf {
+ public:
+  Shelf(const Parts& parts, const std::string& log)
+      : index_(*parts.index), checks_(*parts.checks), log_(log) {}
+
+  Status ForEachMark(const std::function<void(const Digest&, const ChunkMark&)>& visit) override {
+    RETURN_IF_ERROR(index_.Save());
+    PrefixScan scan(index_.db(), Family::kUnnamed, UnnamedPrefix(log_));
+    for (scan.SeekToFirst(); scan.Valid(); scan.Next()) {
+      if (scan.rest().size() != sizeof(Digest)) continue;
+      visit(DigestFromBytes(scan.rest()), DecodeChunkMark(scan.value()));
+    }
+    return scan.status();
   }
-  if (old.empty()) return {};
-  const auto reserved = index.Reserve(old);
-  for (const ChunkId& chunk : old) index.MarkUnnamed(chunk);
-  return index.Save();
-}
+
+  Status ChangeEach(std::span<const Digest> chunks,
+                    const std::function<Status(const Digest&)>& change) override {
+    Status status;
+    while (status.ok() && !chunks.empty()) {
+      const size_t count = std::min(kCollectedTogether, chunks.size());
+      std::set<ChunkId> some;
+      for (const Digest& digest : chunks.first(count)) some.insert({log_, digest});
+      chunks = chunks.subspan(count);
+      const auto reserved = index_.Reserve(some);
+      for (const ChunkId& chunk : some) {
+        if (status.ok()) status = change(chunk.digest);
+      }
+      if (std::exchange(changed_, false)) RETURN_IF_ERROR(index_.Save());
+    }
+    return status;
+  }
+
+  Result<std::optional<ChunkMark>> MarkOf(const Digest& chunk) override {
+    return index_.MarkOf({log_, chunk});
+  }
+  Result<bool> IsHeld(const Digest& chunk) override {
+    ASSIGN_OR_RETURN(const auto place, index_.Find({log_, chunk}));
+    return place.has_value();
+  }
+  Result<bool> IsNamed(const Digest& chunk) override {
+    ASSIGN_OR_RETURN(const auto documents,
+                     saved_ledgers::DocumentsWith(index_.db(), {log_, chunk}));
+    return !documents.empty();
+  }
+  void SetMark(const Digest& chunk, const std::optional<ChunkMark>& mark) override {
+    index_.SetMark({log_, chunk}, mark);
+    changed_ = true;
+  }
+
+  Status Erase(const Digest& chunk) override {
+    const ChunkId id{log_, chunk};
+    ASSIGN_OR_RETURN(const auto place, index_.Find(id));
+    index_.Change(id, place, std::nullopt);
+    changed_ = true;
+    had_old_ = had_old_ || (place && place->pack == 0);
+    gone_.insert(ChunkKey(id));
+    // If it was set aside as damaged, nobody will fetch it again.
+    checks_.Mended(log_, std::span(&chunk, 1));
+    index_.Add([&](rocksdb::WriteBatch* batch) {
+      batch->Delete(index_.db().family(Family::kAside), ChunkKey(id));
+    });
+    return {};
+  }
+
+  const std::set<std::string>& gone() const { return gone_; }  // the keys of the erased chunks
+  bool had_old() const { return had_old_; }                    // one of them was in a blob file
+
+ private:
+  ChunkIndex& index_;
+  ChunkChecks& checks_;
+  const std::string& log_;
+  std::set<std::string> gone_;
+  bool changed_ = false, had_old_ = false;
+};
 
 void Collector::NoteAsks(const std::string& log, bool on) {
-  const MutexLock lock(&asks_mutex_);
-  noting_.erase(log);
-  if (on) noting_.insert(log);
+  const MutexLock lock(&uploads_mutex_);
+  uploads_[log].NoteAsks(on);
 }
 
-// A mirror is asked only once, so a chunk that it still lacks needs the mark too. A digest that is
-// neither held nor named gets none, because a peer could fill the disk with such marks.
-Status Collector::NoteAsked(const std::string& log, std::span<const Digest> digests) {
-  RETURN_IF_ERROR(Renew(log, digests));
-  {
-    const MutexLock lock(&asks_mutex_);
-    if (!noting_.contains(log)) return {};
+// A repeated question does not wait for the write of its own chunks.
+Status Collector::NoteAsked(const std::string& log, std::span<const Digest> digests,
+                            const blob::UploadClaim& claim) {
+  std::vector<Digest> fresh;
+  for (const Digest& digest : digests) {
+    const MutexLock lock(&uploads_mutex_);
+    if (!uploads_[log].HasAsked(digest, claim)) fresh.push_back(digest);
   }
-  ChunkIndex& index = *parts_.index;
-  std::set<ChunkId> chunks;
-  for (const Digest& digest : digests) chunks.insert({log, digest});
-  const auto reserved = index.Reserve(chunks);
-  for (const ChunkId& chunk : chunks) {
-    ASSIGN_OR_RETURN(const auto place, index.Find(chunk));
-    if (!place) {
-      ASSIGN_OR_RETURN(const auto documents, saved_ledgers::DocumentsWith(index.db(), chunk));
-      if (documents.empty()) continue;
-    }
-    index.MarkUnnamed(chunk, /*asked=*/true);
+  Shelf shelf(parts_, log);
+  return shelf.ChangeEach(fresh, [&](const Digest& digest) {
+    const MutexLock lock(&uploads_mutex_);
+    return uploads_[log].Ask(&shelf, digest, claim, WallUs());
+  });
+}
+
+Status Collector::WriteNew(const std::string& log, std::span<PackWriter::Chunk> chunks) {
+  MutexLock lock(&uploads_mutex_);
+  for (PackWriter::Chunk& chunk : chunks)
+    chunk.mark = uploads_[log].FreshMark(chunk.digest, WallUs());
+  lock.Unlock();
+  RETURN_IF_ERROR(parts_.writer->Write(log, chunks));
+  lock.Lock();
+  for (const PackWriter::Chunk& chunk : chunks) uploads_[log].Stored(chunk.digest);
+  return {};
+}
+
+void Collector::NoteFound(const std::string& log, std::span<const Digest> digests) {
+  const MutexLock lock(&uploads_mutex_);
+  ChunkUploads& uploads = uploads_[log];
+  for (const Digest& digest : digests) {
+    const ChunkMark fresh = uploads.FreshMark(digest, WallUs());
+    if (fresh.asked) parts_.index->MarkUnnamed({log, digest}, fresh);
+    uploads.Stored(digest);
   }
-  return index.Save();
+}
+
+void Collector::Forget(const std::string& log) {
+  const MutexLock lock(&uploads_mutex_);
+  uploads_.erase(log);
+}
+
+void Collector::Abandon(blob::Abandon abandon) {
+  const MutexLock lock(&uploads_mutex_);
+  ChunkUploads& uploads = uploads_[abandon.log];
+  uploads.Hear(std::move(abandon), WallUs());
+}
+
+std::set<std::string> Collector::LogsWithGivenUp() {
+  std::set<std::string> logs;
+  const MutexLock lock(&uploads_mutex_);
+  for (const auto& [log, uploads] : uploads_) {
+    if (uploads.has_given_up()) logs.insert(log);
+  }
+  return logs;
+}
+
+Status Collector::CollectGivenUp(const std::string& log, const RecordsHere& here, int64_t now_us,
+                                 const BlobStore::Spare& spare) {
+  MutexLock lock(&uploads_mutex_);
+  const ChunkSweep sweep{ChunkSweep::Cause::kGivenUp, now_us, uploads_[log].TakeDue(here, now_us)};
+  lock.Unlock();
+  if (sweep.given_up.empty()) return {};
+  Shelf shelf(parts_, log);
+  Status swept = SweepMarked(&shelf, sweep, spare);
+  if (!shelf.gone().empty()) LogInfo("chunks_given_up log={} chunks={}", log, shelf.gone().size());
+  lock.Lock();
+  if (!swept.ok()) uploads_[log].SweepAgain();
+  return swept;
+}
+
+Status Collector::CollectUnnamed(const std::string& log, int64_t now_us,
+                                 const BlobStore::Spare& spare) {
+  Shelf shelf(parts_, log);
+  RETURN_IF_ERROR(SweepMarked(&shelf, {ChunkSweep::Cause::kWeek, now_us}, spare));
+  if (!shelf.had_old()) return {};
+  return parts_.index->db().Compact(Family::kChunks, keys::LogPrefix(log));
 }
 
 Result<std::set<std::string>> Collector::DeleteReleased(const std::string& log,
                                                         std::span<const Digest> digests,
                                                         bool again) {
-  // A chunk that was fetched after its record has a time, although it waits for nothing.
-  ASSIGN_OR_RETURN(Collected done, Collect(log, digests, [again](std::string_view value) {
-                     return value.empty() || (!again && value.size() == sizeof(uint64_t));
-                   }));
-  return std::move(done.gone);
+  using enum ChunkSweep::Cause;
+  Shelf shelf(parts_, log);
+  RETURN_IF_ERROR(SweepThese(&shelf, {again ? kReleaseAgain : kRelease}, digests));
+  return shelf.gone();
 }
 
 Status Collector::Keep(const std::string& log, std::span<const Digest> digests) {
-  ChunkIndex& index = *parts_.index;
-  index.Add([&](rocksdb::WriteBatch* batch) {
-    for (const Digest& digest : digests) {
-      batch->Delete(index.db().family(Family::kUnnamed), UnnamedKey({log, digest}));
-    }
-  });
-  return index.Save();
-}
-
-Status Collector::CollectUnnamed(const std::string& log, int64_t now_us,
-                                 const BlobStore::Spare& spare) {
-  ChunkIndex& index = *parts_.index;
-  RETURN_IF_ERROR(index.Save());
-  const int64_t before_us = now_us - kUnnamedUs;
-  std::vector<Digest> old;
-  PrefixScan scan(index.db(), Family::kUnnamed, UnnamedPrefix(log));
-  for (scan.SeekToFirst(); scan.Valid(); scan.Next()) {
-    if (scan.rest().size() != sizeof(Digest) || !WaitsFromBefore(scan.value(), before_us)) continue;
-    old.push_back(DigestFromBytes(scan.rest()));
-  }
-  RETURN_IF_ERROR(scan.status());
-  const IsDue is_due = [before_us](std::string_view value) {
-    return WaitsFromBefore(value, before_us);
-  };
-  // Most of them came after their record. The other records are read only for the rest.
-  ASSIGN_OR_RETURN(Collected found, Collect(log, old, is_due, Unnamed::kList));
-  std::set<Digest> unneeded(found.listed.begin(), found.listed.end());
-  if (spare && !unneeded.empty()) RETURN_IF_ERROR(spare(&unneeded));
-  std::erase_if(found.listed, [&unneeded](const Digest& one) { return unneeded.contains(one); });
-  RETURN_IF_ERROR(Renew(log, found.listed));
-  old.assign(unneeded.begin(), unneeded.end());
-  ASSIGN_OR_RETURN(const Collected done, Collect(log, old, is_due));
-  return done.had_old ? index.db().Compact(Family::kChunks, keys::LogPrefix(log)) : Status();
-}
-
-Result<Collector::Collected> Collector::Collect(const std::string& log,
-                                                std::span<const Digest> digests,
-                                                const IsDue& is_due, Unnamed unnamed) {
-  Collected done;
-  while (!digests.empty()) {
-    const size_t count = std::min(kCollectedTogether, digests.size());
-    std::set<ChunkId> chunks;
-    for (const Digest& digest : digests.first(count)) chunks.insert({log, digest});
-    RETURN_IF_ERROR(CollectSome(chunks, is_due, unnamed, &done));
-    digests = digests.subspan(count);
-  }
-  return done;
-}
-
-// The ledger replaces a chunk's time by its record in one write. So the time is read first.
-Status Collector::CollectSome(const std::set<ChunkId>& chunks, const IsDue& is_due, Unnamed unnamed,
-                              Collected* done) {
-  ChunkIndex& index = *parts_.index;
-  const auto reserved = index.Reserve(chunks);
-  RETURN_IF_ERROR(index.Save());  // somebody may have asked for them, or stored them, meanwhile
-  for (const ChunkId& chunk : chunks) {
-    ASSIGN_OR_RETURN(const auto since, index.db().Get(Family::kUnnamed, UnnamedKey(chunk)));
-    if (!is_due(since.value_or(""))) continue;
-    ASSIGN_OR_RETURN(const auto documents, saved_ledgers::DocumentsWith(index.db(), chunk));
-    if (documents.empty() && unnamed == Unnamed::kList) {
-      done->listed.push_back(chunk.digest);
-      continue;
-    }
-    ASSIGN_OR_RETURN(const auto place, index.Find(chunk));
-    if (documents.empty()) {
-      index.Change(chunk, place, std::nullopt);
-      done->had_old = done->had_old || (place && place->pack == 0);
-      done->gone.insert(ChunkKey(chunk));
-      // If it was set aside as damaged, nobody will fetch it again.
-      parts_.checks->Mended(chunk.log, std::span(&chunk.digest, 1));
-    }
-    index.Add([&](rocksdb::WriteBatch* batch) {
-      if (documents.empty()) batch->Delete(index.db().family(Family::kAside), ChunkKey(chunk));
-      batch->Delete(index.db().family(Family::kUnnamed), UnnamedKey(chunk));
-    });
-  }
-  return index.Save();
+  for (const Digest& digest : digests) parts_.index->SetMark({log, digest}, std::nullopt);
+  return parts_.index->Save();
 }
 
 // ---- Moving chunks -----------------------------------------------------------------------------

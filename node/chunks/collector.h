@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-// collector.h — gives room back. It deletes chunks that no record names, and replaces wasteful
-// packs: their chunks are appended to the open pack of the log, and then the old pack is deleted.
+// collector.h — gives room back. It deletes the chunks that replicator/content/chunk_rule.h lets
+// go, and replaces wasteful packs: their chunks are appended to the open pack of the log, and then
+// the old pack is deleted.
 //
 // A crash in between leaves a chunk in two packs. The old pack is still wasteful then, so the work
 // goes on at the next start. A damaged pack stays until its log has all damaged chunks again: it
@@ -11,6 +12,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <set>
 #include <span>
 #include <string>
@@ -43,42 +45,40 @@ class Collector {
   Status CollectUnnamed(const std::string& log, int64_t now_us, const BlobStore::Spare& spare);
   Result<uint64_t> MoveOldChunks(size_t bytes_max);
   void NoteAsks(const std::string& log, bool on);
-  Status NoteAsked(const std::string& log, std::span<const Digest> digests);
+  Status NoteAsked(const std::string& log, std::span<const Digest> digests,
+                   const blob::UploadClaim& claim);
+  void Abandon(blob::Abandon abandon);
+  std::set<std::string> LogsWithGivenUp();
+  Status CollectGivenUp(const std::string& log, const RecordsHere& here, int64_t now_us,
+                        const BlobStore::Spare& spare);
   // Returns the keys of those chunks that are not here any more.
   Result<std::set<std::string>> DeleteReleased(const std::string& log,
                                                std::span<const Digest> digests, bool again);
+
+  // Writes new chunks, each with the claim of those who have asked for it. They must be reserved.
+  Status WriteNew(const std::string& log, std::span<PackWriter::Chunk> chunks);
+  // These chunks were found in a pack. They must be reserved.
+  void NoteFound(const std::string& log, std::span<const Digest> digests);
+  void Forget(const std::string& log);
 
   // Replaces some wasteful packs of one log. The logs take turns.
   Status ReplaceSomePacks();
 
  private:
-  struct Collected {
-    std::set<std::string> gone;  // the keys of the chunks that no record names
-    bool had_old = false;        // one of them was in a blob file
-    std::vector<Digest> listed;  // with Unnamed::kList, the chunks that would have gone
-  };
-  enum class Unnamed : uint8_t { kDelete, kList };
-  // Deletes the chunks that no record names. `is_due` gets the value of a chunk's UnnamedKey, or an
-  // empty text.
-  using IsDue = std::function<bool(std::string_view waits_from)>;
-  Result<Collected> Collect(const std::string& log, std::span<const Digest> digests,
-                            const IsDue& is_due, Unnamed unnamed = Unnamed::kDelete);
-  Status CollectSome(const std::set<blob::ChunkId>& chunks, const IsDue& is_due, Unnamed unnamed,
-                     Collected* done);
-  // Begins the week again for those chunks that have waited more than a day.
-  Status Renew(const std::string& log, std::span<const Digest> digests);
+  class Shelf;
+
   std::set<PackId> Replaceable() const;
   // Appends these chunks of one log to its open pack.
   Status Move(std::vector<HeldChunk> chunks);
   Status MoveGroup(std::span<const HeldChunk> chunks);
 
   const Parts parts_;
-  Mutex asks_mutex_;
-  std::set<std::string> noting_ GUARDED_BY(asks_mutex_);  // the logs for which NoteAsks is on
-  Mutex moving_;                                          // held while chunks are moved
-  std::string replaced_log_ GUARDED_BY(moving_);          // the log that had the last turn
-  std::string moved_to_ GUARDED_BY(moving_);              // the key where MoveOldChunks goes on
-  bool compacted_ GUARDED_BY(moving_) = false;            // it has deleted the emptied blob files
+  Mutex uploads_mutex_;  // taken after a reservation
+  std::map<std::string, ChunkUploads> uploads_ GUARDED_BY(uploads_mutex_);  // by log
+  Mutex moving_;                                  // held while chunks are moved
+  std::string replaced_log_ GUARDED_BY(moving_);  // the log that had the last turn
+  std::string moved_to_ GUARDED_BY(moving_);      // the key where MoveOldChunks goes on
+  bool compacted_ GUARDED_BY(moving_) = false;    // it has deleted the emptied blob files
 };
 
 }  // namespace kembar

@@ -114,7 +114,7 @@ Status PackWriter::Append(const std::string& log, const std::vector<Job*>& jobs,
   RETURN_IF_ERROR(packs_->Append(pack, open->bytes, parts));
   *open = {pack.number, end};
   for (const auto& [chunk, place] : placed) {
-    if (!chunk->before) index_->MarkUnnamed({log, chunk->digest});
+    if (!chunk->before) index_->MarkUnnamed({log, chunk->digest}, chunk->mark);
     index_->Change({log, chunk->digest}, chunk->before, place);
   }
   index_->Cover(pack, end);

@@ -28,7 +28,8 @@ class PackWriter {
   struct Chunk {
     Digest digest{};
     std::string_view bytes;
-    std::optional<ChunkPlace> before;  // where it is held until now; none: it is new
+    std::optional<ChunkPlace> before;              // where it is held until now; none: it is new
+    std::optional<ChunkMark> mark = std::nullopt;  // for ChunkIndex::MarkUnnamed
   };
 
   // A pack is sealed when it has `pack_bytes` or more. `index` and `packs` must outlive this.

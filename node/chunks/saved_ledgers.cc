@@ -34,7 +34,7 @@ Status Save(ChunkIndex* index, const std::string& log, const LedgerStep& step,
     for (const DocumentChunks& document : step.documents) {
       for (const Digest& digest : document.chunks) {
         batch->Put(family, keys::WithNumber(ChunkKey({log, digest}), document.index), {});
-        if (document.index <= ordered_to) continue;
+        if (!RecordEndsMarks(document.index, ordered_to)) continue;
         batch->Delete(db.family(Family::kUnnamed), UnnamedKey({log, digest}));
       }
     }

@@ -114,7 +114,7 @@ std::vector<ConfigKey> ShareKeys(LogShare* share) {
        "the log; `\"*\"`: each log without a section of its own",
        "tebo"},
       {"quota", &share->quota_bytes, BytesBetween(0, 1024 * kTiB),
-       "beyond this size, nothing more of the log is taken; 0: no quota"},
+       "beyond this size, contents are refused, and later records; 0: no quota"},
       {"reserve", &share->reserve_bytes, BytesBetween(0, 1024 * kTiB),
        "room on the disk that other logs leave to this one"},
   };

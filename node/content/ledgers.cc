@@ -7,6 +7,7 @@
 #include "node/service/clock.h"
 #include "node/service/log.h"
 #include "node/service/refusals.h"
+#include "replicator/content/chunk_rule.h"
 #include "replicator/content/outside_ledger.h"
 #include "replicator/log/merkle.h"
 #include "replicator/release/keeper.h"
@@ -18,6 +19,7 @@ namespace {
 // Steps without documents are saved only after this many records, which are quick to read again.
 constexpr uint64_t kRecordsBetweenSaves = 50'000;
 constexpr std::chrono::hours kCollectEvery{1};
+constexpr std::chrono::seconds kCollectGivenUpEvery{2};
 
 }  // namespace
 
@@ -35,6 +37,7 @@ Status Ledgers::Start() {
   }
   thread_.Every(std::chrono::milliseconds(options_.turn_ms), [this] { SayWhatIsDue(); });
   thread_.Every(kCollectEvery, [this] { CollectUnnamed(WallUs()); });
+  thread_.Every(kCollectGivenUpEvery, [this] { CollectGivenUp(WallUs()); });
   return {};
 }
 
@@ -54,20 +57,39 @@ void Ledgers::SayWhatIsDue() {
   for (const std::string& log : due) Say(log, logs_lacking);
 }
 
-// A ledger that is behind does not know all chunks that records name, so its log is skipped. This
-// also deletes chunks that another node sent for a log just while the log was removed.
+RecordsHere Ledgers::LedgerFacts(const std::string& log) const {
+  return {.ledger_to = Covers(log),
+          .commit_index = engine_->CommitIndex(log),
+          .in_doubt = blobs_->doubtful() || FirstUnreadable(log) != 0};
+}
+
+BlobStore::Spare Ledgers::SpareAfter(const std::string& log, uint64_t ledger_to) const {
+  return [this, log, ledger_to](std::set<Digest>* chunks) {
+    if (Covers(log) < ledger_to) {
+      return Status(Code::kUnavailable, Msg("the ledger of documents has begun again"));
+    }
+    return SpareOutsideLedger({*engine_->store(), log, ledger_to}, chunks);
+  };
+}
+
+// This also deletes chunks that another node sent for a log just while the log was removed.
 void Ledgers::CollectUnnamed(int64_t now_us) {
-  for (const auto& held : blobs_->Stats().logs) {
-    const std::string& log = held.first;
-    const uint64_t covered = Covers(log);
-    if (blobs_->doubtful() || covered != engine_->CommitIndex(log)) continue;
-    if (FirstUnreadable(log) != 0) continue;  // that record may name chunks
-    const Status done = blobs_->CollectUnnamed(log, now_us, [&](std::set<Digest>* chunks) {
-      if (Covers(log) < covered) {
-        return Status(Code::kUnavailable, Msg("the ledger of documents has begun again"));
-      }
-      return SpareOutsideLedger({*engine_->store(), log, covered}, chunks);
-    });
+  for (const auto& [log, held] : blobs_->Stats().logs) {
+    const RecordsHere here = LedgerFacts(log);
+    if (!here.KnowsCommitted()) continue;
+    const Status done = blobs_->CollectUnnamed(log, now_us, SpareAfter(log, here.ledger_to));
+    if (!done.ok()) LogError("chunks_not_collected log={} error=\"{}\"", log, done.ToString());
+  }
+}
+
+void Ledgers::CollectGivenUp(int64_t now_us) {
+  for (const std::string& log : blobs_->LogsWithGivenUp()) {
+    const auto statuses = engine_->ReadStatus(log);
+    if (!statuses.ok()) continue;  // the log is not here, or the engine is stopping
+    RecordsHere here = LedgerFacts(log);
+    here.durable_index = statuses->at(log).durable_index;
+    here.last_epoch = statuses->at(log).history.LastEpoch();
+    const Status done = blobs_->CollectGivenUp(log, here, now_us, SpareAfter(log, here.ledger_to));
     if (!done.ok()) LogError("chunks_not_collected log={} error=\"{}\"", log, done.ToString());
   }
 }

@@ -57,6 +57,8 @@ class Ledgers final : public Fold {
   void Stop() { thread_.Stop(); }
   // Deletes the chunks that have waited a week for a record. After Start, it runs every hour.
   void CollectUnnamed(int64_t now_us);
+  // Deletes the chunks that their uploader has given up. After Start, it runs every two seconds.
+  void CollectGivenUp(int64_t now_us);
 
   // The methods of Fold.
   Applied applied(const std::string& log) const override;
@@ -117,6 +119,8 @@ class Ledgers final : public Fold {
   };
 
   void SayWhatIsDue();
+  RecordsHere LedgerFacts(const std::string& log) const;  // without the facts about the log's end
+  BlobStore::Spare SpareAfter(const std::string& log, uint64_t ledger_to) const;
   Status Take(const std::string& log, LedgerStep step) REQUIRES(stepping_);
   void Say(const std::string& log, size_t logs_lacking);
 

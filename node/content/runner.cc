@@ -22,6 +22,7 @@ constexpr size_t kFetchShare = 32;  // chunks of one log, before the next log ha
 constexpr size_t kSavedTogetherBytes = size_t{8} << 20;
 constexpr size_t kFreshChunksMax = 4'096;
 constexpr milliseconds kOfferAheadFor{500};
+constexpr std::chrono::minutes kPassAbandonsAgain{10};  // a link may drop a message
 
 Status RunnerStopped() { return {Code::kCancelled, Msg("the node is stopping")}; }
 
@@ -32,6 +33,7 @@ void BlobRunner::Start() {
   planner_.Every(milliseconds(options_.refresh_ms), [this] { Refresh(); });
   planner_.Every(milliseconds(options_.fetch_ms), [this] { FetchMissing(); });
   checker_.Run([this] { CheckStore(); });
+  loop_.Every(kPassAbandonsAgain, [this] { passed_.clear(); });
   tender_.Every(milliseconds(options_.refresh_ms), [this] { TendStore(); });
 }
 
@@ -80,6 +82,7 @@ void BlobRunner::Tick() {
 }
 
 void BlobRunner::Step(blob::Event event) {
+  NoteForAbandons(&event);
   for (blob::Action& action : exchange_.Step(std::move(event), MonoUs())) {
     std::visit([this](auto& one) { Do(one); }, action);
   }
@@ -100,10 +103,9 @@ void BlobRunner::Do(blob::Look& action) {
     blob::Looked looked{.peer = look.peer, .log = look.log};
     // Contents are accepted only for logs that this node holds and has room for. The offer is
     // repeated later.
-    if (!engine_->Holds(look.log) || !blobs_->WhyRefused(look.log).empty()) {
-      return Post(std::move(looked));
-    }
-    const Status noted = blobs_->NoteAsked(look.log, look.digests);
+    if (!engine_->Holds(look.log)) return Post(std::move(looked));
+    looked.no_room = blobs_->WhyRefused(look.log);
+    const Status noted = blobs_->NoteAsked(look.log, look.digests, look.claim);
     const auto missing = noted.ok() ? blobs_->Missing(look.log, look.digests) : noted;
     if (!missing.ok()) {
       LogError("chunks_unreadable error=\"{}\"", missing.status().ToString());
@@ -174,6 +176,15 @@ void BlobRunner::SaveWaiting(const std::string& log) {
 void BlobRunner::Do(blob::Ensured& action) { Finish(action.id, action.sites); }
 
 void BlobRunner::Do(blob::GaveUp& action) {
+  MutexLock lock(&mutex_);
+  const auto waiting = waiting_.find(action.id);
+  const bool has_claim = waiting != waiting_.end() && waiting->second.claim.uploader != 0;
+  lock.Unlock();
+  if (action.no_room && has_claim) {
+    return Finish(action.id,
+                  Status(Code::kFull, action.lacking,
+                         Msg("make room at that site; see what takes it: kembarctl space")));
+  }
   Finish(
       action.id,
       Status(Code::kTimeout, action.lacking,
@@ -196,8 +207,8 @@ uint64_t BlobRunner::Ensure(const std::string& log, std::vector<Digest> digests,
   waiting_[id] = {.log = log, .done = std::move(done), .claim = claim};
   lock.Unlock();
   if (stopping_) Finish(id, RunnerStopped());
-  workers_.Run([this, id, log, urgency, digests = std::move(digests)] {
-    const Status begun = BeginEnsure(id, log, digests, urgency);
+  workers_.Run([this, id, log, urgency, claim, digests = std::move(digests)] {
+    const Status begun = BeginEnsure(id, log, digests, urgency, claim);
     if (!begun.ok()) Finish(id, begun);
   });
   return id;
@@ -231,9 +242,10 @@ Result<blob::EnsureChanged> BlobRunner::MirrorsOf(const std::string& log) const 
 }
 
 Status BlobRunner::BeginEnsure(uint64_t id, const std::string& log,
-                               const std::vector<Digest>& digests, uint64_t urgency) {
+                               const std::vector<Digest>& digests, uint64_t urgency,
+                               const blob::UploadClaim& claim) {
   ASSIGN_OR_RETURN(const blob::EnsureChanged now, MirrorsOf(log));
-  RETURN_IF_ERROR(blobs_->NoteAsked(log, digests));
+  RETURN_IF_ERROR(blobs_->NoteAsked(log, digests, claim));
   ASSIGN_OR_RETURN(const std::vector<Digest> missing, blobs_->Missing(log, digests));
   if (!missing.empty()) {
     return {Code::kPrecondition,
@@ -249,7 +261,8 @@ Status BlobRunner::BeginEnsure(uint64_t id, const std::string& log,
                     .digests = digests,
                     .mirrors = now.mirrors,
                     .need = now.need,
-                    .urgency = urgency});
+                    .urgency = urgency,
+                    .claim = claim});
   // The exchange ignores a GiveUp that comes before its Ensure, so it is repeated here.
   if (waiting->second.given_up) Post(blob::GiveUp{id});
   return {};
@@ -279,6 +292,44 @@ void BlobRunner::Refresh() {
         Post(blob::GiveUp{id});
       }
     }
+  }
+}
+
+// ---- Chunks that are given up ------------------------------------------------------------------
+
+Status BlobRunner::Abandon(blob::Abandon abandon) {
+  ASSIGN_OR_RETURN(const auto statuses, engine_->ReadStatus(abandon.log));
+  const ReplicaStatus& status = statuses.begin()->second;
+  if (status.role != Role::kPrimary) {
+    return {Code::kNotPrimary,
+            Msg("node {} is not the primary of log {}", {options_.node, abandon.log})};
+  }
+  abandon.epoch = status.history.LastEpoch();
+  abandon.last_index = status.last_index;
+  for (const PeerStatus& peer : status.peers) {
+    if (!peer.connected || peer.contact_ms_ago < 0) continue;
+    loop_.Run([this, name = peer.name, abandon] { PassOn(name, abandon); });
+  }
+  blobs_->Abandon(std::move(abandon));
+  return {};
+}
+
+// The uploader repeats itself, but the line need not.
+void BlobRunner::PassOn(const std::string& peer, const blob::Abandon& abandon) {
+  if (passed_[peer][abandon.log].emplace(abandon.claim, abandon.epoch).second)
+    options_.send(peer, abandon);
+}
+
+// A peer that is linked anew may have restarted. Only the primary speaks for the uploaders.
+void BlobRunner::NoteForAbandons(blob::Event* event) {
+  if (const auto* const up = std::get_if<blob::PeerUp>(event)) passed_.erase(up->peer);
+  auto* const received = std::get_if<blob::Received>(event);
+  if (received == nullptr || !std::holds_alternative<blob::Abandon>(received->message)) return;
+  auto& abandon = std::get<blob::Abandon>(received->message);
+  if (!engine_->Holds(abandon.log)) return;
+  const auto statuses = engine_->ReadStatus(abandon.log);
+  if (statuses.ok() && statuses->begin()->second.hard.promised_to == received->peer) {
+    blobs_->Abandon(std::exchange(abandon, {}));
   }
 }
 

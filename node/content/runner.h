@@ -67,7 +67,8 @@ class BlobRunner {
   // Answers once as many mirrors hold all of these chunks as an append to `log` needs. The answer
   // is the number of sites that hold them. kNotPrimary: this node is not the log's primary.
   // kPrecondition: this node lacks some of them. kTimeout: GiveUp was called with the id that
-  // Ensure returned; the message says which node lacks how many.
+  // Ensure returned; the message says which node lacks how many. With a claim it is kFull if that
+  // node has no room.
   using Done = std::function<void(Result<uint32_t>)>;
   uint64_t Ensure(const std::string& log, std::vector<Digest> digests, Done done,
                   uint64_t urgency = 0, const blob::UploadClaim& claim = {});  // as in blob::Ensure
@@ -75,6 +76,10 @@ class BlobRunner {
   // Offers chunks that were just stored to the mirrors, so that they travel while more arrive.
   void OfferAhead(const std::string& log, std::vector<Digest> digests,
                   const blob::UploadClaim& claim = {});
+
+  // Notes what an uploader has given up, and tells the other nodes of the log. It fills in the
+  // epoch and the last record. kNotPrimary: this node is not the log's primary.
+  Status Abandon(blob::Abandon abandon);
 
   blob::ExchangeCounters counters() const;
 
@@ -90,6 +95,8 @@ class BlobRunner {
   // These run on the thread of `loop_`.
   void Tick();
   void Step(blob::Event event);  // carries out what the exchange decides
+  void NoteForAbandons(blob::Event* event);
+  void PassOn(const std::string& peer, const blob::Abandon& abandon);
   void Do(blob::Send& action);
   void Do(blob::Look& action);
   void Do(blob::Load& action);
@@ -101,7 +108,7 @@ class BlobRunner {
   // The log's mirrors, and how many of them are needed. kNotPrimary: only the primary knows them.
   Result<blob::EnsureChanged> MirrorsOf(const std::string& log) const;
   Status BeginEnsure(uint64_t id, const std::string& log, const std::vector<Digest>& digests,
-                     uint64_t urgency);
+                     uint64_t urgency, const blob::UploadClaim& claim);
   void Refresh();
   void FetchMissing();
   // How many more chunks each linked peer may be asked for. Peers without room are not listed.

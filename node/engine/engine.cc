@@ -8,6 +8,7 @@
 #include "node/service/refusals.h"
 #include "replicator/base/check.h"
 #include "replicator/base/utf8.h"
+#include "replicator/log/room_use.h"
 #include "replicator/schema/limits.h"
 
 namespace kembar {
@@ -218,11 +219,9 @@ void Engine::PostOrder(const std::string& log, Event order, Ticket ticket, Reply
 
 // True also for a log that is unknown or refused, because the answer then comes from elsewhere.
 bool Engine::HasRoom(const std::string& log, uint64_t bytes, size_t records) {
-  constexpr uint64_t kBytesBesideRecord =
-      512;  // its names, its hashes and its entries in the index
   if (options_.quotas == nullptr || pump_.Find(log) == nullptr) return true;
   return !pump_.RoomOf(log).refused.empty() ||
-         options_.quotas->Take(log, bytes + records * kBytesBesideRecord);
+         options_.quotas->TakeRecords(log, RoomOfRecords(bytes, records));
 }
 
 Status Engine::Begin(const std::string& log, Event order, Now now) {

@@ -93,6 +93,7 @@ class Releaser::Host final : public ReleaseHost {
     owner_.blobs_->NoteAsks(log_, news.notes_asks);
     const MutexLock lock(&owner_.mutex_);
     owner_.LogOf(log_).alarms = news.alarms;
+    owner_.LogOf(log_).due = news.due;
   }
 
   void Append(Draft draft) override {
@@ -226,6 +227,12 @@ std::vector<Alarm> Releaser::AlarmsOf(const std::string& log) const {
   const MutexLock lock(&mutex_);
   const auto known = logs_.find(log);
   return known == logs_.end() ? std::vector<Alarm>() : known->second.alarms;
+}
+
+bool Releaser::IsDue(const std::string& log) const {
+  const MutexLock lock(&mutex_);
+  const auto known = logs_.find(log);
+  return known != logs_.end() && known->second.due;
 }
 
 // ---- The fold ----------------------------------------------------------------------------------

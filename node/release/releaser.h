@@ -55,6 +55,7 @@ class Releaser final : public Fold {
   // Returns when the ledger has read what is committed now, or after a few seconds.
   void AwaitLedger(const std::string& log);
   std::vector<Alarm> AlarmsOf(const std::string& log) const;  // it does not block
+  bool IsDue(const std::string& log) const;                   // as in ReleaseNews::due
   int64_t wait_s() const { return options_.wait_s(); }
 
  private:

@@ -6,16 +6,17 @@
 #include "kembar/v1/blob.grpc.pb.h"
 #include "node/rpc/services.h"
 #include "proto/wire/limits.h"
+#include "replicator/base/bytes.h"
 
 namespace kembar {
 namespace {
 
-Result<std::vector<Digest>> ReadDigests(const v1::ChunksRequest& in) {
-  if (in.digests_size() > kDigestsMax) {
+Result<std::vector<Digest>> ReadDigests(const google::protobuf::RepeatedPtrField<std::string>& in) {
+  if (in.size() > kDigestsMax) {
     return Status(Code::kInvalid, Msg("digests: more than {}", {kDigestsMax}));
   }
   std::vector<Digest> digests;
-  for (const std::string& digest : in.digests()) {
+  for (const std::string& digest : in) {
     if (digest.size() != sizeof(Digest)) {
       return Status(Code::kInvalid, Msg("digests: one is not 32 bytes long"));
     }
@@ -31,11 +32,18 @@ struct BlobService final : v1::Blob::WithAsyncMethod_Ensure<v1::Blob::Service> {
     parts.server->Serve<EnsureCall>(this, &BlobService::RequestEnsure, &BlobService::OnEnsure);
   }
 
+  // The caller's name is mixed in, so that nobody can give up the chunks of somebody else.
+  blob::UploadClaim ClaimOf(const grpc::ServerContextBase& call, const v1::UploadClaim& in) const {
+    if (in.uploader() == 0) return {};
+    const Digest mixed = Sha256({std::to_string(in.uploader()), "/", parts.gate->Actor(call, "")});
+    return {ReadBigEndian64(AsBytes(mixed)) | 1, in.run(), in.round()};
+  }
+
   grpc::Status Missing(grpc::ServerContext* call, const v1::ChunksRequest* request,
                        v1::MissingResponse* response) override {
     return parts.gate->Serve(call, Right::kAppend, request->log(), [&](const std::string& log) {
-      ASSIGN_OR_RETURN(const std::vector<Digest> digests, ReadDigests(*request));
-      RETURN_IF_ERROR(parts.blobs->NoteAsked(log, digests));
+      ASSIGN_OR_RETURN(const std::vector<Digest> digests, ReadDigests(request->digests()));
+      RETURN_IF_ERROR(parts.blobs->NoteAsked(log, digests, ClaimOf(*call, request->claim())));
       ASSIGN_OR_RETURN(const std::vector<Digest> missing, parts.blobs->Missing(log, digests));
       for (const Digest& digest : missing) response->add_digests(std::string(AsBytes(digest)));
       return Status();
@@ -52,9 +60,10 @@ struct BlobService final : v1::Blob::WithAsyncMethod_Ensure<v1::Blob::Service> {
       if (bytes > kPutBytesMax) {
         return Status(Code::kInvalid, Msg("chunks: more than {} bytes together", {kPutBytesMax}));
       }
-      ASSIGN_OR_RETURN(std::vector<Digest> digests, parts.blobs->Put(log, chunks));
+      const blob::UploadClaim claim = ClaimOf(*call, request->claim());
+      ASSIGN_OR_RETURN(std::vector<Digest> digests, parts.blobs->PutAsked(log, chunks, claim));
       // After a small Put, the caller's Ensure comes at once.
-      if (bytes > kChunkBytesMax) parts.runner->OfferAhead(log, std::move(digests));
+      if (bytes > kChunkBytesMax) parts.runner->OfferAhead(log, std::move(digests), claim);
       return Status();
     });
   }
@@ -63,7 +72,7 @@ struct BlobService final : v1::Blob::WithAsyncMethod_Ensure<v1::Blob::Service> {
                    grpc::ServerWriter<v1::GetResponse>* writer) override {
     return parts.gate->Serve(call, Right::kRead, request->log(), [&](const std::string& log) {
       ASSIGN_OR_RETURN(const auto slot, parts.gate->EnterStream(*call));
-      ASSIGN_OR_RETURN(const std::vector<Digest> digests, ReadDigests(*request));
+      ASSIGN_OR_RETURN(const std::vector<Digest> digests, ReadDigests(request->digests()));
       for (const Digest& digest : digests) {
         v1::GetResponse response;
         ASSIGN_OR_RETURN(*response.mutable_chunk(), parts.blobs->Get(log, digest));
@@ -76,7 +85,7 @@ struct BlobService final : v1::Blob::WithAsyncMethod_Ensure<v1::Blob::Service> {
   grpc::Status FirstUses(grpc::ServerContext* call, const v1::ChunksRequest* request,
                          v1::FirstUsesResponse* response) override {
     return parts.gate->Serve(call, Right::kRead, request->log(), [&](const std::string& log) {
-      ASSIGN_OR_RETURN(const std::vector<Digest> digests, ReadDigests(*request));
+      ASSIGN_OR_RETURN(const std::vector<Digest> digests, ReadDigests(request->digests()));
       const uint64_t checked_to = parts.ledgers == nullptr ? 0 : parts.ledgers->Covers(log);
       response->set_checked_to(checked_to);
       for (const Digest& digest : digests) {
@@ -87,15 +96,27 @@ struct BlobService final : v1::Blob::WithAsyncMethod_Ensure<v1::Blob::Service> {
     });
   }
 
+  grpc::Status Abandon(grpc::ServerContext* call, const v1::AbandonRequest* request,
+                       v1::AbandonResponse* /*response*/) override {
+    return parts.gate->Serve(call, Right::kAppend, request->log(), [&](const std::string& log) {
+      if (request->claim().uploader() == 0)
+        return Status(Code::kInvalid, Msg("claim: it names no uploader"));
+      ASSIGN_OR_RETURN(std::vector<Digest> kept, ReadDigests(request->kept()));
+      std::ranges::sort(kept);
+      return parts.runner->Abandon({log, ClaimOf(*call, request->claim()), std::move(kept)});
+    });
+  }
+
   Status OnEnsure(const std::shared_ptr<EnsureCall>& call) {
     ASSIGN_OR_RETURN(const std::string log,
                      parts.gate->Log(call->context, Right::kAppend, call->request.log()));
-    ASSIGN_OR_RETURN(const std::vector<Digest> digests, ReadDigests(call->request));
+    ASSIGN_OR_RETURN(const std::vector<Digest> digests, ReadDigests(call->request.digests()));
     const auto answer = [call](const Result<uint32_t>& sites) {
       if (sites.ok()) call->response.set_sites(*sites);
       call->End(sites.status());
     };
-    const uint64_t id = parts.runner->Ensure(log, digests, answer, call->request.urgency());
+    const uint64_t id = parts.runner->Ensure(log, digests, answer, call->request.urgency(),
+                                             ClaimOf(call->context, call->request.claim()));
     call->Wait([this, id] { parts.runner->GiveUp(id); });
     return {};
   }

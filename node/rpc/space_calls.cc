@@ -67,6 +67,7 @@ Status AnswerSpace(const ServiceParts& parts, const std::string& log,
     answer.set_records_read(to);
   }
   ASSIGN_OR_RETURN(const uint64_t on_disk, RecordBytesOnDisk(parts, log));
+  if (parts.blobs != nullptr) tally.AddUnnamed(parts.blobs->Stats().logs[log].bytes);
   const SpaceLists lists =
       tally.Lists(request.each_kind() == 0 ? kSpaceEntriesUsual : request.each_kind(), on_disk);
   AddSpaceEntries(lists.largest, answer.mutable_largest());

@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "replicator/base/quota_allowance.h"
+
 namespace kembar {
 
 Status QuotaIsMeasured(const std::string& log) {
@@ -12,16 +14,24 @@ Status QuotaIsMeasured(const std::string& log) {
           Msg("try again in a moment")};
 }
 
-bool Quotas::IsOver(const std::string& log, uint64_t bytes) const {
+bool Quotas::IsOver(const std::string& log, const Use& use, bool records) const {
   const auto own = quotas_.find(log);
   const uint64_t quota = own == quotas_.end() ? others_ : own->second;
-  return quota != 0 && bytes > quota;
+  return quota != 0 && use.measured + use.taken > quota + (records ? QuotaAllowance(quota) : 0);
 }
 
 bool Quotas::Take(const std::string& log, uint64_t bytes) {
+  return Count(log, bytes, /*records=*/false);
+}
+
+bool Quotas::TakeRecords(const std::string& log, uint64_t bytes) {
+  return Count(log, bytes, /*records=*/true);
+}
+
+bool Quotas::Count(const std::string& log, uint64_t bytes, bool records) {
   const MutexLock lock(&mutex_);
   Use& use = use_[log];
-  if (IsOver(log, use.measured + use.taken)) return false;
+  if (IsOver(log, use, records)) return false;
   use.taken += bytes;
   return true;
 }
@@ -46,11 +56,14 @@ void Quotas::SetSizes(const Bytes& sizes, const Bytes& included) {
   for (const auto& [log, bytes] : sizes) use_[log].measured = bytes;
 }
 
-std::vector<std::string> Quotas::Full() const {
+std::vector<std::string> Quotas::Full() const { return LogsOver(/*records=*/false); }
+std::vector<std::string> Quotas::FullOfRecords() const { return LogsOver(/*records=*/true); }
+
+std::vector<std::string> Quotas::LogsOver(bool records) const {
   const MutexLock lock(&mutex_);
   std::vector<std::string> full;
   for (const auto& [log, use] : use_) {
-    if (IsOver(log, use.measured + use.taken)) full.push_back(log);
+    if (IsOver(log, use, records)) full.push_back(log);
   }
   return full;
 }

@@ -20,8 +20,11 @@ Status QuotaIsMeasured(const std::string& log);
 
 class Quotas {
  public:
-  // Counts a batch. False: the batches before it have used up the room, and it is not counted.
+  // Counts a batch of contents. False: the batches before it have used up the room, and it is not
+  // counted.
   bool Take(const std::string& log, uint64_t bytes);
+  // The same for records, which have an allowance above the quota.
+  bool TakeRecords(const std::string& log, uint64_t bytes);
 
   // Returns all that each log has taken so far. Call this before a measurement begins.
   using Bytes = std::map<std::string, uint64_t>;
@@ -30,15 +33,18 @@ class Quotas {
   void SetQuotas(Bytes quotas, uint64_t others);
   // Sets the exact sizes of all logs. They include what Taken had returned as `included`.
   void SetSizes(const Bytes& sizes, const Bytes& included);
-  // The logs for which Take returns false.
+  // The logs for which Take returns false, and those for which TakeRecords does.
   std::vector<std::string> Full() const;
+  std::vector<std::string> FullOfRecords() const;
 
  private:
   struct Use {
     uint64_t measured = 0;
     uint64_t taken = 0;  // since the measurement, and before any compression
   };
-  bool IsOver(const std::string& log, uint64_t bytes) const REQUIRES(mutex_);
+  bool IsOver(const std::string& log, const Use& use, bool records) const REQUIRES(mutex_);
+  bool Count(const std::string& log, uint64_t bytes, bool records);
+  std::vector<std::string> LogsOver(bool records) const;
 
   mutable Mutex mutex_;
   Bytes quotas_ GUARDED_BY(mutex_);

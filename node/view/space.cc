@@ -66,7 +66,12 @@ Status SpaceTally::Add(const RecordView& record, size_t frame_bytes) {
   } else if (item.starts_with(kLargeObjectPrefix)) {
     Count(&EntryNamed(&others_, "large objects"), {.records = bytes}, time_us, origin.copied);
   } else {
-    const Amount rest{.records = bytes + std::exchange(origin.part_bytes, 0)};
+    Amount rest{.records = bytes + std::exchange(origin.part_bytes, 0)};
+    if (IsDocument(item)) {
+      if (const Result<Document> canary = DecodeDocument(record.payload); canary.ok()) {
+        ASSIGN_OR_RETURN(rest.chunks, NewChunkBytes(*canary));
+      }
+    }
     Count(&EntryNamed(&others_, "other records"), rest, time_us, true);
   }
   // A first copy of rows is one transaction. That of files ends with the first moment.
@@ -79,25 +84,38 @@ Status SpaceTally::Add(const RecordView& record, size_t frame_bytes) {
   return {};
 }
 
+Result<uint64_t> SpaceTally::NewChunkBytes(const Document& document) {
+  uint64_t bytes = 0;
+  std::vector<Digest> fresh;
+  for (const Digest& chunk : document.chunks) {
+    uint64_t beginning = 0;
+    std::memcpy(&beginning, chunk.data(), sizeof beginning);
+    if (chunks_.insert(beginning).second) fresh.push_back(chunk);
+  }
+  ASSIGN_OR_RETURN(const std::vector<Digest> missing, missing_(fresh));
+  const std::set<Digest> gone(missing.begin(), missing.end());
+  for (const Digest& chunk : fresh) {
+    if (gone.contains(chunk)) continue;
+    const bool last = chunk == document.chunks.back();
+    bytes += document.ChunkBytes(last ? document.chunks.size() - 1 : 0);
+  }
+  return bytes;
+}
+
+void SpaceTally::AddUnnamed(uint64_t chunk_bytes) {
+  for (const ByName* const kind : {&files_, &others_}) {
+    for (const auto& [name, taken] : *kind) chunk_bytes -= std::min(chunk_bytes, taken.all.chunks);
+  }
+  others_["contents without a record"].all.chunks += chunk_bytes;
+}
+
 // A deletion, or a record that is no document, takes only its own bytes.
 Status SpaceTally::AddDocument(const RecordView& record, uint64_t bytes, const Origin& origin) {
   Amount amount{.records = bytes};
   bool is_growth = origin.copied;
   Taken& file = EntryNamed(&files_, record.item.substr(std::strlen(kDocumentPrefix)));
   if (const Result<Document> document = DecodeDocument(record.payload); document.ok()) {
-    std::vector<Digest> fresh;
-    for (const Digest& chunk : document->chunks) {
-      uint64_t beginning = 0;
-      std::memcpy(&beginning, chunk.data(), sizeof beginning);
-      if (chunks_.insert(beginning).second) fresh.push_back(chunk);
-    }
-    ASSIGN_OR_RETURN(const std::vector<Digest> missing, missing_(fresh));
-    const std::set<Digest> gone(missing.begin(), missing.end());
-    for (const Digest& chunk : fresh) {
-      if (gone.contains(chunk)) continue;
-      const bool last = chunk == document->chunks.back();
-      amount.chunks += document->ChunkBytes(last ? document->chunks.size() - 1 : 0);
-    }
+    ASSIGN_OR_RETURN(amount.chunks, NewChunkBytes(*document));
     is_growth = is_growth || file.all.records > 0 || document->mtime_ns / 1'000 > origin.began_us;
   }
   Count(&file, amount, RecordTime(record), is_growth);

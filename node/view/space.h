@@ -20,6 +20,7 @@
 #include <vector>
 
 #include "replicator/log/store.h"
+#include "replicator/schema/document.h"
 
 namespace kembar {
 
@@ -44,6 +45,10 @@ class SpaceTally {
   // Both take the records in the order of the log.
   Status Add(const RecordView& record, size_t frame_bytes);
   Status Read(const LogStore& store, const std::string& log, uint64_t from, uint64_t to);
+
+  // After the last record: the site holds `chunk_bytes` of contents. What no file has is counted
+  // too.
+  void AddUnnamed(uint64_t chunk_bytes);
 
   // `records_on_disk` is what all records take when they are compressed; 0: not known.
   SpaceLists Lists(size_t each_kind, uint64_t records_on_disk) const;
@@ -70,6 +75,8 @@ class SpaceTally {
 
   void Count(Taken* taken, const Amount& amount, int64_t time_us, bool is_growth) const;
   Status AddDocument(const RecordView& record, uint64_t bytes, const Origin& origin);
+  // The size of those chunks of the document that are stored, and that no earlier one had.
+  Result<uint64_t> NewChunkBytes(const Document& document);
   ByName Folders() const;
   void AddLists(const char* kind, const ByName& taken, size_t most, double record_share,
                 SpaceLists* lists) const;

@@ -43,7 +43,7 @@ int64_t NumberAt(const DelaySpan& span, int64_t wall_us) {
 std::map<std::string, std::string> RefusedLogs(const DiskUse& space) {
   std::map<std::string, std::string> refused;
   for (const auto& [log, one] : space.logs) {
-    if (!one.refused.empty()) refused[log] = one.refused;
+    if (!one.contents_refused.empty()) refused[log] = one.contents_refused;
   }
   return refused;
 }

@@ -20,7 +20,7 @@
 
 namespace kembar {
 
-// The logs that accept no new data, and why.
+// The logs that accept no new contents, and why.
 std::map<std::string, std::string> RefusedLogs(const DiskUse& space);
 
 // The free bytes, or the used inodes, at the beginning of each of the last days. Not thread-safe.

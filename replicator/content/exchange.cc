@@ -7,7 +7,9 @@
 #include <set>
 #include <utility>
 
+#include "replicator/content/push.h"
 #include "replicator/content/send_order.h"
+#include "replicator/health/disk_space.h"
 #include "replicator/link/window.h"
 #include "replicator/schema/limits.h"
 
@@ -67,19 +69,6 @@ struct Exchange::Impl {
     std::set<std::string> tell;        // the peers that offered it
     bool saving = false;
   };
-  struct Target {              // what one mirror still lacks for an Ensure
-    std::deque<Digest> todo;   // not yet offered
-    std::set<Digest> offered;  // offered, and not yet held
-    int64_t progress_us = 0;
-    bool done() const { return todo.empty() && offered.empty(); }
-  };
-  struct Push {  // an Ensure that has no answer yet
-    std::string log;
-    std::deque<Digest> digests;
-    std::map<std::string, Target> mirrors;
-    size_t need = 0;
-    bool urgent = false;
-  };
   using Pushes = std::map<uint64_t, Push>;
 
   Peer* Find(const std::string& name) {
@@ -138,7 +127,7 @@ struct Exchange::Impl {
     in.looking = true;
     Offer& offer = in.offered.front();
     in.looks_urgently = offer.urgent;
-    Emit(Look{peer->name, std::move(offer.log), std::move(offer.digests)});
+    Emit(Look{peer->name, std::move(offer.log), std::move(offer.digests), offer.claim});
     in.offered.pop_front();
   }
 
@@ -149,6 +138,10 @@ struct Exchange::Impl {
     const bool urgent = std::exchange(peer->in.looks_urgently, false);
     LookMore(peer);
     if (!event.held.empty()) Emit(Send{event.peer, Held{event.log, std::move(event.held)}});
+    if (!event.no_room.empty()) {
+      if (event.missing.empty() || !IsLackOfRoom(event.no_room)) return;
+      return Emit(Send{event.peer, DiskFull{event.log, event.no_room}});
+    }
     for (const Digest& digest : event.missing) {
       wanted_[{event.log, digest}].tell.insert(event.peer);
       Want({event.log, digest}, {event.peer});
@@ -302,6 +295,15 @@ struct Exchange::Impl {
     full_until_us_ = now_us_ + kFullWaitUs;
     for (auto& [name, peer] : peers_) peer.in.asked_max = kAskedMin;
     const bool full = event.status.code() == Code::kFull;
+    if (const std::string why = event.status.message(); full && IsLackOfRoom(why)) {
+      // The rest of a large file must not stand before a small one that fits.
+      std::vector<ChunkId> waiting;
+      for (const auto& [id, wanted] : wanted_) {
+        if (id.log == event.id.log && !wanted.saving) waiting.push_back(id);
+      }
+      for (const ChunkId& id : waiting) Finish(id, std::nullopt);
+      return Finish(event.id, DiskFull{event.id.log, why});
+    }
     Finish(event.id, full ? std::optional<Message>(DiskFull{}) : std::nullopt);
   }
 
@@ -421,10 +423,8 @@ struct Exchange::Impl {
   void On(Ensure& event) {
     Push& push = pushes_[event.id];
     push.log = event.log;
-    std::set<Digest> seen;
-    for (const Digest& digest : event.digests) {
-      if (seen.insert(digest).second) push.digests.push_back(digest);
-    }
+    push.claim = event.claim;
+    push.SetDigests(event.digests);
     push.urgent = event.urgency != 0;
     if (push.urgent) {
       order_.MakeUrgent(push.log, push.digests, event.urgency);
@@ -463,9 +463,9 @@ struct Exchange::Impl {
     return pushes_.erase(it);
   }
 
-  void OfferMore(const std::string& name, const Push& push, Target* target) {
+  void OfferMore(const std::string& name, const Push& push, PushTarget* target) {
     if (Find(name) == nullptr || target->offered.size() > kOfferedMax / 2) return;
-    Offer offer{.log = push.log, .urgent = push.urgent};
+    Offer offer{.log = push.log, .urgent = push.urgent, .claim = push.claim};
     while (target->offered.size() < kOfferedMax && !target->todo.empty()) {
       offer.digests.push_back(target->todo.front());
       target->offered.insert(target->todo.front());
@@ -489,7 +489,10 @@ struct Exchange::Impl {
     }
   }
 
-  void Take(Peer* peer, DiskFull& /*message*/) { peer->disk_full = true; }
+  void Take(Peer* peer, DiskFull& message) {
+    if (message.log.empty()) peer->disk_full = true;
+    for (auto& [id, push] : pushes_) push.NoteRefusal(peer->name, message);
+  }
   void Take(Peer* /*peer*/, Abandon& /*message*/) {}  // it concerns the store of chunks
 
   void On(GiveUp& event) {
@@ -500,17 +503,11 @@ struct Exchange::Impl {
     for (const auto& [name, target] : push.mirrors) {
       if (target.done()) continue;
       const Peer* peer = Find(name);
-      Msg& lacks = lacking.emplace_back(
-          Msg("node {} lacks {} of {} chunks",
-              {name, target.todo.size() + target.offered.size(), push.digests.size()}));
-      if (peer == nullptr) lacks = Msg("{} and is not linked", {lacks});
-      if (peer != nullptr && peer->disk_full) {
-        lacks =
-            Msg("{} and refuses contents of documents, because its disk is nearly full", {lacks});
-      }
+      const bool disk_full = peer != nullptr && peer->disk_full;
+      lacking.push_back(target.Lacks(name, push.digests.size(), peer != nullptr, disk_full));
     }
     if (lacking.empty()) lacking.emplace_back(Msg("the log has too few mirrors"));
-    Emit(GaveUp{event.id, Msg::Join(lacking, ", ")});
+    Emit(GaveUp{event.id, Msg::Join(lacking, ", "), push.LacksRoom()});
     pushes_.erase(it);
   }
 
@@ -549,8 +546,10 @@ struct Exchange::Impl {
         const bool busy = peer->packets && now_us_ - peer->out.moved_us < kOfferAgainUs;
         if (now_us_ - target.progress_us < (busy ? kOfferAgainBusyUs : kOfferAgainUs)) continue;
         target.progress_us = now_us_;
-        Emit(Send{name,
-                  Offer{push.log, {target.offered.begin(), target.offered.end()}, push.urgent}});
+        Emit(Send{name, Offer{push.log,
+                              {target.offered.begin(), target.offered.end()},
+                              push.urgent,
+                              push.claim}});
       }
     }
   }

@@ -73,7 +73,7 @@ void Replica::Step(Event event, Now now) {
                  [&](Persisted& e) { OnPersisted(e); },
                  [&](ReadDone& e) { OnReadDone(e); },
                  [&](Tick&) { OnTick(); },
-                 [&](DiskSpace& e) { room_ = std::move(e); },
+                 [&](DiskSpace& e) { OnDiskSpace(std::move(e)); },
                  [&](CreateLog& e) { AnswerIfFailed(e.ticket, OnCreate(&e)); },
                  [&](FenceRequest& e) { AnswerIfFailed(e.ticket, OnFence(e)); },
                  [&](PromoteRequest& e) { OnPromote(std::move(e)); },
@@ -104,6 +104,7 @@ void Replica::OnConnection(const std::string& peer, bool connected) {
   Peer* known = FindPeer(peer);
   if (known == nullptr) return;
   known->connected = connected;
+  known->no_room.clear();
   known->progress.BecomeProbing(At());
   if (connected) SendHeartbeat(known);
 }
@@ -331,7 +332,7 @@ ReplicaStatus Replica::status(Now now) const {
                        .in_sync_ms_ago = ago(peer.progress.in_sync_ms()),
                        .contact_ms_ago = ago(peer.contact_ms),
                        .lag_bytes = LagBytes(peer.progress.match()),
-                       .trouble = peer.trouble});
+                       .trouble = peer.trouble.empty() ? peer.no_room : peer.trouble});
   }
   return s;
 }

@@ -312,6 +312,15 @@ class Replica {
   Status OnRepair(const RepairRequest& order);
 
   // Constant after construction.
+  // replica_room.cc
+  void OnDiskSpace(DiskSpace room);
+  std::string NoRoomToTell() const;
+  const Peer* NeededMirrorWithoutRoom() const;  // null: no commit waits for such a mirror
+  Status CheckRoom(const AppendRequest& request) const;
+  void CountRoom(const AppendRequest& request);  // before its records are added
+  uint64_t FreesTo(const Peer& peer) const;
+  bool TakeRoom(const Entries& entries);  // false: this mirror must refuse them
+
   const ReplicaOptions options_;
   const Store* const store_;
   const uint64_t directory_;  // identity of this node's data directory

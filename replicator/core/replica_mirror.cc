@@ -167,7 +167,8 @@ Position Replica::MakePosition(uint64_t seq) const {
           .durable_index = durable_index_,
           .durable_root = durable_root_,
           .commit_index = commit_index_,
-          .busy = recovering_};
+          .busy = recovering_,
+          .no_room = NoRoomToTell()};
 }
 
 Ack Replica::MakeAck() const {
@@ -187,7 +188,7 @@ void Replica::OnEntries(const std::string& from, const Entries& entries) {
   const Sender sender{entries.epoch, entries.primary, entries.log_uuid};
   if (!Follow(from, sender, entries)) return;
   if (recovering_ || !hard_.alarm.empty()) return;  // the next heartbeat's answer says so
-  if (!room_.refused.empty()) return Refuse(from, Refusal::Why::kStopped, room_.refused);
+  if (!TakeRoom(entries)) return Refuse(from, Refusal::Why::kStopped, room_.refused);
   const FrameBatch& batch = *entries.batch;
   const uint64_t prev = batch.first_index - 1;
   const uint64_t last = batch.last_index();

@@ -64,6 +64,7 @@ void Replica::OnPosition(const std::string& from, const Position& position) {
   Progress& progress = peer->progress;
   peer->contact_ms = now_.mono_ms;
   peer->commit = position.commit_index;
+  peer->no_room = position.no_room;
   if (!position.log_uuid.empty() && position.log_uuid != log_uuid_) {
     peer->trouble =
         Msg("holds another log by this name (identity {})", {position.log_uuid}).English();
@@ -207,7 +208,8 @@ void Replica::Ship(Peer* peer) {
     Entries entries{.epoch = primary_->epoch,
                     .primary = options_.self,
                     .log_uuid = log_uuid_,
-                    .commit_index = commit_index_};
+                    .commit_index = commit_index_,
+                    .frees_to = FreesTo(*peer)};
     if (progress.match() < primary_->start) entries.history = history_;
     if (SharedBatch batch = FindInTail(progress.next())) {
       progress.Sent(batch->last_index(), batch->bytes, now_.mono_ms);

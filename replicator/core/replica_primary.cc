@@ -43,10 +43,7 @@ Status Replica::CheckAppend(const AppendRequest& request) const {
             {options_.log}),
         Msg("see kembarctl status; then kembarctl repair, or kembarctl failover --accept-loss")};
   }
-  if (!room_.refused.empty()) {
-    return {Code::kFull, Msg("node {} takes nothing more: {}", {options_.self, room_.refused}),
-            Msg("free some space there; appends are then accepted again")};
-  }
+  RETURN_IF_ERROR(CheckRoom(request));
   if (primary_->waiting_bytes >= options_.pending_bytes_max) {
     return {Code::kUnavailable,
             Msg("{} MiB are waiting for a mirror already", {primary_->waiting_bytes >> 20}),
@@ -83,6 +80,7 @@ Status Replica::OnAppend(AppendRequest* request) {
                 {request->source, last_position, *request->after_position}),
             Msg("send everything after that position again")};
   }
+  CountRoom(*request);
   size_t bytes = 0;
   std::vector<Record> records;
   records.reserve(request->drafts.size());

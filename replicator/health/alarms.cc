@@ -118,7 +118,8 @@ class AlarmJudge {
 
   void JudgeLog(const LogFacts& status) {
     if (!status.hard.alarm.empty()) Raise(Condition::kLogStopped, {status.hard.alarm});
-    if (!status.trouble.empty() && status.trouble != status.hard.alarm) {
+    if (!status.trouble.empty() && status.trouble != status.hard.alarm &&
+        !IsLackOfRoom(status.trouble)) {
       Raise(Condition::kLogStopped, {status.trouble});
     }
     switch (status.state) {
@@ -133,7 +134,9 @@ class AlarmJudge {
         break;
     }
     for (const PeerStatus& peer : status.peers) {
-      if (!peer.trouble.empty()) Raise(Condition::kPeerTrouble, {peer.name, peer.trouble});
+      if (peer.trouble.empty()) continue;
+      Raise(IsLackOfRoom(peer.trouble) ? Condition::kNoRoom : Condition::kPeerTrouble,
+            {peer.name, peer.trouble});
     }
     if (status.paused) Raise(Condition::kPaused);
   }
@@ -188,8 +191,12 @@ class AlarmJudge {
     JudgeReports(log);
   }
 
-  // A log beyond its quota is in trouble, which JudgeLog reports.
   void JudgeQuota(const LogSpace& space) {
+    if (!space.refused.empty()) Raise(Condition::kNoRoom, {facts_.node, space.refused});
+    if (space.quota_bytes != 0 && space.bytes > space.quota_bytes) {
+      Raise(Condition::kQuotaFull, {Mebibytes(space.quota_bytes)});
+      return;
+    }
     const uint64_t percent = space.bytes / std::max<uint64_t>(space.quota_bytes / 100, 1);
     if (space.quota_bytes == 0 || percent < kNearQuotaPercent || !space.refused.empty()) return;
     Raise(Condition::kQuotaNear, {std::to_string(percent), Mebibytes(space.quota_bytes)});

@@ -115,10 +115,11 @@ bool Explains(Condition cause, Condition symptom) {
   const bool of_capture = IsAmong(symptom, {kSourceStale, kSourceLate, kCaptureBehind,
                                             kCaptureFarBehind, kCanaryOld, kWalKept});
   // While the log takes no records, no agent can report.
-  if (IsAmong(cause, {kNoPrimary, kStalled, kNeededNodeSilent})) {
+  if (IsAmong(cause, {kNoPrimary, kStalled, kNeededNodeSilent, kNoRoom})) {
     return of_line || of_capture || IsAmong(symptom, {kSourceSilent, kCaptureFails});
   }
   if (IsAmong(cause, {kSolo, kNodeSilent})) return of_line;
+  if (cause == kQuotaFull) return IsAmong(symptom, {kNotHeld, kSourceStale, kCanaryOld});
   if (cause == kWriterStopped) return of_capture || symptom == kSourceSilent;
   if (IsAmong(cause, {kSourceSilent, kSourceLate, kCaptureBlocked, kCaptureFails})) {
     return of_capture;

@@ -5,6 +5,7 @@
 
 #include "replicator/base/config_text.h"
 #include "replicator/base/msg.h"
+#include "replicator/base/quota_allowance.h"
 #include "replicator/base/time.h"
 
 namespace kembar {
@@ -13,6 +14,10 @@ namespace {
 // A refused log is accepted again when this fraction of the node's reserve is free in addition.
 constexpr uint64_t kSlackDivisor = 8;
 constexpr double kDaysMax = 3'650;
+// What frees room may use this fraction of the node's reserve. It leaves as much free, or
+// kLastFreeBytes if that is less.
+constexpr uint64_t kSpareDivisor = 4;
+constexpr uint64_t kLastFreeBytes = uint64_t{256} << 20;
 
 // The part of a log's reserve that it has not used yet.
 uint64_t Owed(const LogShare& share, uint64_t bytes) {
@@ -37,6 +42,11 @@ double UsualPace(std::vector<double> a_day) {
 
 }  // namespace
 
+bool IsLackOfRoom(std::string_view reason) {
+  const auto says = [reason](std::string_view words) { return reason.find(words) != reason.npos; };
+  return says("nearly full") || says("over its quota") || says("reserved for other logs");
+}
+
 uint64_t PercentUsed(uint64_t used, uint64_t free) {
   const double all = static_cast<double>(used) + static_cast<double>(free);
   return used == 0 ? 0 : static_cast<uint64_t>(100 * static_cast<double>(used) / all);
@@ -56,6 +66,8 @@ void JudgeDisk(const DiskLimits& limits, const DiskUse& before, DiskUse* now) {
   const uint64_t slack = reserve / kSlackDivisor;
   now->full = now->free_bytes < reserve + (before.full ? slack : 0) ||
               now->fill.free_inodes < kInodesReserve + (before.full ? kInodesReserve / 2 : 0);
+  const bool has_spare = now->free_bytes >= std::min(reserve / kSpareDivisor, kLastFreeBytes) &&
+                         now->fill.free_inodes >= kInodesReserve / 2;
   uint64_t owed = 0;
   for (const auto& [log, space] : now->logs) owed += Owed(limits.Of(log), space.bytes);
   for (const LogShare& share : limits.shares) {
@@ -68,13 +80,22 @@ void JudgeDisk(const DiskLimits& limits, const DiskUse& before, DiskUse* now) {
     const uint64_t own = Owed(share, space.bytes);  // a log with unused reserve has room
     const uint64_t others = own == 0 ? owed : 0;
     space.quota_bytes = share.quota_bytes;
+    const uint64_t allowance = QuotaAllowance(share.quota_bytes);
+    const bool is_over = share.quota_bytes != 0 && space.bytes > share.quota_bytes;
+    if (is_over)
+      space.contents_refused = Msg("over its quota of {}", {SizeText(share.quota_bytes)}).English();
+    uint64_t spare = reserve / kSpareDivisor;
     if (now->full) {
       space.refused = kDiskNearlyFull;
-    } else if (share.quota_bytes != 0 && space.bytes > share.quota_bytes) {
-      space.refused = Msg("over its quota of {}", {SizeText(share.quota_bytes)}).English();
+    } else if (is_over && space.bytes > share.quota_bytes + allowance) {
+      space.refused = space.contents_refused;
+      spare = allowance;
     } else if (others != 0 && now->free_bytes < reserve + others + (was_refused ? slack : 0)) {
       space.refused = Msg("what is free on the disk is reserved for other logs").English();
     }
+    if (space.refused.empty()) continue;
+    space.contents_refused = space.refused;
+    space.spare_bytes = has_spare ? spare : 0;
   }
 }
 

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 // disk_space.h — decides which logs may still write to a node's disk, and when it will be full.
 //
-// A log may have a quota: above it, only this log is refused. It may also have a reserve: free
-// space that other logs must not use. When less than the node's reserve is free, all are refused.
+// A log may have a quota: above it, its contents are refused, and after an allowance its records
+// too. It may also have a reserve: free space that other logs must not use. When less than the
+// node's reserve is free, all are refused. A refused log keeps some spare room for what frees room.
 //
 // Pure.
 #pragma once
@@ -10,12 +11,17 @@
 #include <cstdint>
 #include <map>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace kembar {
 
 // The reason that is given when every log is refused.
 inline constexpr char kDiskNearlyFull[] = "disk nearly full";
+
+// Whether this reason for a refusal says that a disk or a quota is full. It may be that of another
+// node, of any version.
+bool IsLackOfRoom(std::string_view reason);
 
 struct LogShare {
   std::string log;             // "*": each log that has no share of its own

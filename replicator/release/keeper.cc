@@ -133,7 +133,7 @@ Status ReleaseKeeper::Read(bool changed) {
 void ReleaseKeeper::Publish() {
   news_.cancelled.clear();
   news_.alarms.clear();
-  news_.notes_asks = false;
+  news_.notes_asks = news_.due = false;
   news_.ordered_to = 0;
   busy_ = stale_ || !joined_at_;
   size_t unsigned_alarms = 0;
@@ -157,6 +157,7 @@ void ReleaseKeeper::Publish() {
     const ReleaseView view = ViewOf(*entry, order);
     const bool is_open = IsOpenRelease(view.state);
     news_.notes_asks = news_.notes_asks || is_open;
+    news_.due = news_.due || IsDue(*entry, order);
     if (is_open) news_.ordered_to = std::max(news_.ordered_to, entry->ordered.index);
     busy_ = busy_ || is_open || MustAccept(*entry, order) || OwesDone(*entry, order);
     if (!is_open || MustAccept(*entry, order)) continue;

@@ -43,6 +43,7 @@ add_test(NAME sim_seeds COMMAND kembar-sim --seeds 100 --base 1)
 add_test(NAME sim_documents COMMAND kembar-sim --documents 30)
 add_test(NAME sim_rot COMMAND kembar-sim --rot 50)
 add_test(NAME sim_release COMMAND kembar-sim --release 8)
+add_test(NAME sim_weeks COMMAND kembar-sim --weeks 40)
 add_test(NAME sim_rot_regressions COMMAND kembar-sim --rot-regressions)
 # These seeds once failed.
 foreach(seed 31 4139347911000130)
@@ -60,11 +61,12 @@ add_test(NAME sim_seeds_full COMMAND kembar-sim --seeds 600 --base 1)
 add_test(NAME sim_documents_full COMMAND kembar-sim --documents 200)
 add_test(NAME sim_rot_full COMMAND kembar-sim --rot 200)
 add_test(NAME sim_release_full COMMAND kembar-sim --release 300)
+add_test(NAME sim_weeks_full COMMAND kembar-sim --weeks 3000)
 add_test(NAME sim_determinism_full COMMAND kembar-sim --determinism 40)
 add_test(NAME sim_documents_mutants COMMAND kembar-sim --documents-mutants 200)
 add_test(NAME sim_fresh COMMAND kembar-sim --fresh 3000)  # tests/run.sh shows its first seed
 set(long_sims sim_seeds_full sim_documents_full sim_rot_full sim_determinism_full sim_documents_mutants sim_fresh
-  sim_release_full)
+  sim_release_full sim_weeks_full)
 set_tests_properties(sim_seeds sim_documents sim_rot sim_rot_regressions sim_scenarios sim_determinism sim_release
-                     ${long_sims} PROPERTIES LABELS sim TIMEOUT 600 PROCESSORS 2)
+                     sim_weeks ${long_sims} PROPERTIES LABELS sim TIMEOUT 600 PROCESSORS 2)
 kembar_long(${long_sims})

@@ -203,6 +203,7 @@ void Chaos::Run() {
   world_.RunFor(random_.Between(5, 25) * kSecond);
   Heal();
   ComeToRest();
+  if (last_copy_.index != 0) return JudgeLastCopy();
   CheckEnd();
   SomeStayDead();
   ComeToRest();

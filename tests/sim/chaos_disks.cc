@@ -4,6 +4,7 @@
 // the protocol claims to survive.
 #include <algorithm>
 
+#include "replicator/core/damage.h"
 #include "replicator/log/items.h"
 #include "tests/sim/chaos_impl.h"
 
@@ -163,11 +164,9 @@ bool Chaos::IsLastCopy(const std::string& name, const std::string& log, uint64_t
 
 void Chaos::ReplaceRotten(const std::string& name, const std::string& rotten_log, uint64_t index) {
   world_.After(Duration(), [this, name, rotten_log, index] {
-    // A real node would pass a gap on. Only the simulation of rot.h has that part, so here the bit
-    // flips back.
     if (IsLastCopy(name, rotten_log, index) &&
         !ReadRecord(world_.node(name).store(), rotten_log, index).ok()) {
-      rotten_ = !world_.node(name).Rot(rotten_log, index);
+      last_copy_ = {name, rotten_log, index};
       return;
     }
     damaged_.clear();
@@ -192,6 +191,30 @@ void Chaos::ReplaceRotten(const std::string& name, const std::string& rotten_log
     }
     ReplaceRotten(name, rotten_log, index);
   });
+}
+
+// The record stays rotten. Nobody may take it, its primary must not call the log protected, and it
+// must offer a true gap in its place. Only the stores of rot.h can hold a gap, so the run ends
+// here.
+void Chaos::JudgeLastCopy() {
+  const auto& [name, log, index] = last_copy_;
+  const std::string what = "record " + N(index) + ", whose last copy is rotten at " + name;
+  world_.Say("judging " + what, true);
+  world_.RunFor(10 * kSecond);
+  if (world_.ReigningNode(log) != name) return;
+  Node& primary = world_.node(name);
+  bool is_mended = false;  // from the primary's memory
+  for (const auto& [other, node] : world_.nodes()) {
+    if (other == name || node->status(log).durable_index < index) continue;
+    if (!ReadRecord(node->store(), log, index).ok()) Fail("P3: " + other + " has taken " + what);
+    is_mended = true;
+  }
+  if (!is_mended && primary.status(log).state == LogState::kProtected)
+    Fail("P5: the log is protected without " + what);
+  const Result<FrameBatch> gap = ReadPastDamage(primary.store(), log, index, index, SIZE_MAX);
+  if (!gap.ok() || gap->lost_edge.empty() || gap->root != *primary.store().RootAt(log, index)) {
+    Fail("progress: no gap leads past " + what);
+  }
 }
 
 // ---- The worst moment --------------------------------------------------------------------------

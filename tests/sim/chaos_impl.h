@@ -57,6 +57,7 @@ class Chaos {
   void Rot(const std::string& name);
   void ReplaceRotten(const std::string& name, const std::string& rotten_log, uint64_t index);
   bool IsLastCopy(const std::string& name, const std::string& log, uint64_t index);
+  void JudgeLastCopy();
   bool MayForget(const std::string& name);
   bool AwaitsDisk() const;
   bool AlwaysWaits() const;
@@ -100,6 +101,11 @@ class Chaos {
   Names dead_;           // they do not come back for now
   std::string damaged_;  // whose disk was replaced or rots: one at a time, until it is whole again
   bool rotten_ = false;  // it must be replaced yet
+  struct LastCopy {
+    std::string node, log;
+    uint64_t index = 0;  // 0: no rotten record is the last copy
+  };
+  LastCopy last_copy_;
   uint64_t crashes_ = 0;
   uint64_t wipes_ = 0;
   uint64_t restores_ = 0;

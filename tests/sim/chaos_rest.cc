@@ -75,6 +75,7 @@ void Chaos::ComeToRest() {
   std::string why = "nobody has looked";
   for (int64_t waited_us = 0; waited_us < 90 * kSecond && !why.empty(); waited_us += kSecond / 2) {
     world_.RunFor(kSecond / 2);
+    if (last_copy_.index != 0) return;
     LookAtDisks();
     why.clear();
     if (IsBusy()) why = "an operator is still at work";

@@ -15,6 +15,7 @@
 #include "tests/sim/rot.h"
 #include "tests/sim/scenario.h"
 #include "tests/sim/trace.h"
+#include "tests/sim/weeks.h"
 
 namespace kembar::sim {
 namespace {
@@ -25,13 +26,14 @@ constexpr char kUsage[] =
     "       kembar-sim --seed S [--all]          one seed again, with its trace (the last 100 "
     "lines\n"
     "                                            if it fails, all with --all)\n"
-    "       kembar-sim --fresh N [--base S]      N seeds of each of the three simulations, from a\n"
+    "       kembar-sim --fresh N [--base S]      N seeds of each of the simulations, from a\n"
     "                                            random first seed (or from S), which is printed\n"
     "       kembar-sim --determinism N           seeds 1..N twice: the traces must be the same\n"
     "       kembar-sim --scenarios FILE… [--rewrite]\n"
     "       kembar-sim --rot N [BASE]            the simulation of disks that rot: see rot.h\n"
     "       kembar-sim --rot-regressions         its seeds that once failed\n"
     "       kembar-sim --release N [BASE]        the simulation of releases: see release.h\n"
+    "       kembar-sim --weeks N [BASE]          the simulation of weeks: see weeks.h\n"
     "       kembar-sim --documents …             the simulation of documents: see documents.h\n";
 
 struct Options {
@@ -117,6 +119,7 @@ int RunFresh(Options options) {
   int status = RunSeeds(options);
   status |= DocumentsMain({"--documents", count, base});
   status |= RotMain({"--rot", count, base});
+  status |= WeeksMain({"--weeks", count, base});
   status |= ReleaseMain({"--release", std::to_string(options.seeds / 10 + 1), base});
   return status;
 }
@@ -203,6 +206,7 @@ int Main(const std::vector<std::string>& args) {
   if (!args.empty() && args[0].starts_with("--documents")) return DocumentsMain(args);
   if (!args.empty() && args[0].starts_with("--rot")) return RotMain(args);
   if (!args.empty() && args[0].starts_with("--release")) return ReleaseMain(args);
+  if (!args.empty() && args[0].starts_with("--weeks")) return WeeksMain(args);
   Options options;
   if (Parse(args, &options)) {
     if (!options.scenarios.empty()) return RunScenarios(options);

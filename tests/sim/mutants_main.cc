@@ -17,6 +17,7 @@
 #include "tests/sim/rot.h"
 #include "tests/sim/scenario.h"
 #include "tests/sim/trace.h"
+#include "tests/sim/weeks.h"
 
 namespace kembar::sim {
 namespace {
@@ -33,6 +34,7 @@ constexpr uint64_t kSeedsFirst = 20;  // most defects show in them; the stories 
 std::string Try(const Mutant& mutant, uint64_t seed, Trace* trace) {
   if (mutant.name.starts_with("rot-")) return RunRotSeed(seed, trace).failure;
   if (mutant.name.starts_with("release-")) return RunReleaseSeed(seed, trace).failure;
+  if (mutant.name.starts_with("weeks-")) return RunWeeksSeed(seed, trace).failure;
   if (mutant.documents) return RunDocumentsSeed(seed, DocumentsMutant::kNone, trace).failure;
   const RunResult run = RunSeed(seed, trace);
   return run.ok ? "" : run.failure;

@@ -150,8 +150,11 @@ void Node::PostConnection(const std::string& peer, bool connected) {
   Enqueue([this, peer, connected] { pump_->SetConnected(peer, connected, now()); });
 }
 
+// Every third full disk still has some spare room.
 void Node::PostDiskFull(bool full) {
-  Enqueue([this, full] { pump_->SetRefused({full ? "disk nearly full" : ""}, {}, now()); });
+  const bool has_spare = world_->now_us() / kSecond % 3 == 1;
+  const DiskSpace room{full ? "disk nearly full" : "", has_spare ? uint64_t{8} << 10 : 0};
+  Enqueue([this, room] { pump_->SetRefused(room, {}, now()); });
 }
 
 void Node::PostQuery(std::function<void(const ReplicaStatus&)> answer, const std::string& log) {

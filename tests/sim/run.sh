@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
-# Simulates the protocol, the exchange of documents, rot and releases: `run.sh --seeds N` runs N seeds of each (a tenth
-# as many of releases) in two processes,
+# Simulates the protocol, the exchange of documents, rot, weeks and releases: `run.sh --seeds N` runs N seeds of each
+# (a tenth as many of releases) in two processes,
 # `run.sh --seed S` runs one again and shows its whole trace. Other arguments go to kembar-sim as
 # they are (see README.md). Builds kembar-sim first if it is not there or is older than the sources.
 #
@@ -50,7 +50,7 @@ out=$(mktemp -d)
 trap 'rm -rf "$out"' EXIT
 simulate() {  # count, first seed
   "$sim" --seeds "$1" --base "$2" && "$sim" --documents "$1" "$2" && "$sim" --rot "$1" "$2" &&
-    "$sim" --release $(($1 / 10 + 1)) "$2"
+    "$sim" --weeks "$1" "$2" && "$sim" --release $(($1 / 10 + 1)) "$2"
 }
 simulate "$half" "$base" >"$out/first" 2>&1 &
 first=$!

@@ -59,7 +59,7 @@ void Truth::LearnStart(const std::string& node, Vertex vertex, const Record& rec
   const bool parts = control->lossy || !control->assurance.empty() || !forgetful_.empty();
   records_[vertex].parts = parts && !honest_;
   if (control->lossy && honest_) Fail("a loss was accepted in a run without any");
-  assured_ = assured_ || !control->assurance.empty();
+  if (!control->assurance.empty()) assured_.push_back(vertex);
   const auto [first, is_new] = begun_.try_emplace(record.epoch, vertex);
   // A primary whose old disk has forgotten the end of its solo goes on alone once more.
   if (!is_new) records_[vertex].parts = true;
@@ -259,7 +259,15 @@ void Truth::OnStatus(const std::string& node, const ReplicaStatus& status) {
   // A former primary cannot know that an assurance was true, so it keeps what it has written
   // (docs/internals/protocol.md, "Two histories that meet").
   const uint64_t kept = status.hard.alarm_index;
-  const bool doubts = assured_ && kept != 0 && kept <= disk.log.size() &&
+  // Only an epoch that replaces these very records excuses that.
+  const auto replaces = [&](Vertex start) {
+    const RecordInfo& first = records_[start];
+    return first.index >= kept && !IsOn(disk.log, start) &&
+           first.epoch > records_[disk.log[kept - 1]].epoch &&
+           first.epoch <= status.hard.seen_epoch;
+  };
+  const bool doubts = kept != 0 && kept <= disk.log.size() &&
+                      std::ranges::any_of(assured_, replaces) &&
                       !records_[disk.log[kept - 1]].committed &&
                       BegunBy(records_[disk.log.back()].epoch, status.directory);
   require(!honest_ || doubts || status.hard.alarm.empty(),

@@ -179,9 +179,9 @@ class Truth {
   std::map<uint64_t, Vertex> begun_;                   // by epoch
   std::map<std::string, Disk> disks_;
   std::map<std::string, Disk> saved_;
-  bool assured_ = false;                 // an epoch stands on an assurance
-  std::set<std::string> forgetful_;      // nodes with an old disk, until they hold everything again
-  std::map<Vertex, History> histories_;  // by their last record
+  std::vector<Vertex> assured_;      // the first records of the epochs that stand on an assurance
+  std::set<std::string> forgetful_;  // nodes with an old disk, until they hold everything again
+  std::map<Vertex, History> histories_;                                  // by their last record
   std::map<std::pair<std::string, size_t>, Acknowledged> acknowledged_;  // by source and batch
   std::deque<Acknowledged> recent_;                                      // not older than the slack
   std::vector<Vertex> settled_;  // the last of the older ones, of each history

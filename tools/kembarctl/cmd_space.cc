@@ -86,8 +86,13 @@ Json TakersJson(const google::protobuf::RepeatedPtrField<v1::SpaceResponse::Entr
                 const char* bytes_key) {
   return ListOf(entries, [bytes_key](const v1::SpaceResponse::Entry& entry) -> Json {
     // The words of the node, so that they are translated.
-    constexpr Words kWords[] = {Words("table"), Words("folder"),        Words("file"),
-                                Words("other"), Words("large objects"), Words("other records")};
+    constexpr Words kWords[] = {Words("table"),
+                                Words("folder"),
+                                Words("file"),
+                                Words("other"),
+                                Words("large objects"),
+                                Words("other records"),
+                                Words("contents without a record")};
     const auto said = [&kWords](const std::string& text) {
       const auto known = std::ranges::find(kWords, text, &Words::english);
       return known == std::end(kWords) ? Json(text) : Json(Msg(*known));

@@ -1,12 +1,13 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""A writer that is faster than the measurements of the disk passes its quota by one batch at most."""
+"""A writer that is faster than the measurements of the disk passes the allowance by one batch at most."""
 import os
 
 from cluster import ClusterTest, main, wait_for
 
 BATCH_BYTES = 256 << 10
-QUOTA_BYTES = 8 * BATCH_BYTES
+QUOTA_BYTES = 4 * BATCH_BYTES
+LIMIT_BYTES = 2 * QUOTA_BYTES  # the allowance of so small a quota is as large as the quota
 
 
 class Quota(ClusterTest):
@@ -27,9 +28,9 @@ class Quota(ClusterTest):
         taken = 0
         while (done := self.append(cluster, taken, os.urandom(BATCH_BYTES))).code == 0:
             taken += 1
-            self.assertLessEqual(taken * BATCH_BYTES, QUOTA_BYTES + BATCH_BYTES)
+            self.assertLessEqual(taken * BATCH_BYTES, LIMIT_BYTES + BATCH_BYTES)
         self.assertIn("over its quota", done.err)
-        self.assertGreaterEqual(taken * BATCH_BYTES, QUOTA_BYTES - BATCH_BYTES)
+        self.assertGreaterEqual(taken * BATCH_BYTES, LIMIT_BYTES - BATCH_BYTES)
 
     def test_what_compresses_is_counted_as_it_lies_on_the_disk(self):
         cluster = self.start_with_quota_at("tebo")
@@ -43,7 +44,9 @@ class Quota(ClusterTest):
             self.assertEqual(self.append(cluster, number, os.urandom(BATCH_BYTES)).code, 0)
         wait_for("the refusal", lambda: "over its quota" in cluster.node_status("jambi")["trouble"])
         held = cluster.node_status("jambi")["durable_index"] - first
-        self.assertLessEqual(held * BATCH_BYTES, QUOTA_BYTES + 4 * BATCH_BYTES)  # a message may hold several appends
+        self.assertLessEqual(held * BATCH_BYTES, LIMIT_BYTES + 4 * BATCH_BYTES)  # a message may hold several appends
+        alarms = {alarm["id"] for alarm in cluster.status()["alarms"]}
+        self.assertEqual(alarms & {"quota-full", "no-room", "log-stopped", "peer-trouble"}, {"quota-full", "no-room"})
 
 
 if __name__ == "__main__":

@@ -314,6 +314,19 @@ TEST_F(LedgersCollectTest, TheContentOfARecordThatWaitsForAMirrorStays) {
   EXPECT_THAT(HeldAfterAWeek(), ElementsAre("committed", "late"));
 }
 
+TEST_F(LedgersCollectTest, WhatOneUploaderHasGivenUpGoesWithoutTheWeek) {
+  const std::vector<std::string_view> sent = {"dump", "shared", "kept", "forgotten"};
+  ASSERT_TRUE(blobs_->PutAsked("log", sent, {7, 1, 0}).ok());
+  ASSERT_TRUE(blobs_->NoteAsked("log", std::vector{Sha256({"shared"})}).ok());
+  const uint64_t epoch = node_.store.Recover("log")->history.LastEpoch();
+  blobs_->Abandon({"log", {7, 1, 1}, {Sha256({"kept"})}, epoch, committed_});
+  ledgers_->CollectGivenUp(WallUs() + kDayUs);
+  for (const std::string_view content : sent) {
+    EXPECT_EQ(blobs_->Get("log", Sha256({content})).ok(), content != "dump") << content;
+  }
+  EXPECT_TRUE(blobs_->LogsWithGivenUp().empty());
+}
+
 TEST_F(LedgersCollectTest, TheContentOfAQuarantinedRecordStays) {
   const LogWrite cut{.log = "log", .truncate = Truncation{.after = committed_}};
   ASSERT_TRUE(node_.store.Write({&cut, 1}).ok());

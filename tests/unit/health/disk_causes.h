@@ -23,6 +23,14 @@ inline std::map<Condition, std::function<void(NodeFacts*, ReplicaStatus*)>> Disk
          node->disk_fill = {.used_bytes = kUsed, .own_bytes = kUsed};
        }},
       {Condition::kDiskMostlyUsed, [](auto* node, auto*) { node->disk_fill.used_bytes = kUsed; }},
+      {Condition::kQuotaFull,
+       [](NodeFacts* node, ReplicaStatus*) {
+         node->logs.begin()->second.space = {.bytes = 101 << 20, .quota_bytes = 100 << 20};
+       }},
+      {Condition::kNoRoom,
+       [](NodeFacts* node, ReplicaStatus*) {
+         node->logs.begin()->second.space.refused = kDiskNearlyFull;
+       }},
       {Condition::kFewInodes, [](auto* node, auto*) { node->disk_fill.free_inodes = 99; }},
   };
 }

@@ -25,9 +25,25 @@ TEST(DiskSpace, AGreedyLogIsRefusedAlone) {
   JudgeDisk(limits, {}, &now);
   EXPECT_FALSE(now.full);
   EXPECT_EQ(now.logs["alor"].refused, "");
-  EXPECT_EQ(now.logs["bima"].refused, "over its quota of 10GiB");
+  EXPECT_EQ(now.logs["bima"].contents_refused, "over its quota of 10GiB");
+  EXPECT_EQ(now.logs["bima"].refused, "");
   EXPECT_EQ(now.logs["tebo"].refused, "");
   EXPECT_EQ(now.logs["tebo"].quota_bytes, 50 * kGiB);
+}
+
+TEST(DiskSpace, RecordsStopAfterTheAllowanceAndWhatFreesRoomAtTheLastFreeBytes) {
+  const DiskLimits limits{2 * kGiB, {{"*", 10 * kGiB}}};
+  DiskUse now = With(20 * kGiB, {{"alor", 11 * kGiB}, {"bima", 11 * kGiB + 1}});
+  JudgeDisk(limits, {}, &now);
+  EXPECT_EQ(now.logs["alor"].refused, "");
+  EXPECT_TRUE(IsLackOfRoom(now.logs["bima"].refused));
+  EXPECT_EQ(now.logs["bima"].spare_bytes, kGiB);
+  for (const uint64_t free : {kGiB / 4, kGiB / 4 - 1}) {
+    DiskUse full = With(free, {{"alor", kGiB}});
+    JudgeDisk(limits, {}, &full);
+    EXPECT_TRUE(IsLackOfRoom(full.logs["alor"].refused));
+    EXPECT_EQ(full.logs["alor"].spare_bytes, free == kGiB / 4 ? kGiB / 2 : 0);
+  }
 }
 
 TEST(DiskSpace, AReserveIsLeftToItsLogEvenBeforeItComes) {
@@ -37,7 +53,7 @@ TEST(DiskSpace, AReserveIsLeftToItsLogEvenBeforeItComes) {
   EXPECT_EQ(now.logs["alor"].refused, "");  // 1 GiB for the node, 3 for tebo, 3 for natuna
   DiskUse later = With(7 * kGiB - 1, {{"alor", 90 * kGiB}, {"tebo", 2 * kGiB}});
   JudgeDisk(limits, now, &later);
-  EXPECT_NE(later.logs["alor"].refused, "");
+  EXPECT_TRUE(IsLackOfRoom(later.logs["alor"].refused));
   EXPECT_EQ(later.logs["tebo"].refused, "");
   DiskUse again = With(7 * kGiB, {{"alor", 90 * kGiB}, {"tebo", 2 * kGiB}});
   JudgeDisk(limits, later, &again);

@@ -19,6 +19,17 @@ TEST(Quotas, OneBatchMayPassTheQuota) {
   EXPECT_EQ(quotas.Full(), std::vector<std::string>{"tebo"});
 }
 
+TEST(Quotas, RecordsGoOnForTheirAllowance) {
+  Quotas quotas;
+  quotas.SetQuotas({}, /*others=*/100);
+  quotas.SetSizes({{"tebo", 101}}, {});
+  EXPECT_FALSE(quotas.Take("tebo", 1));
+  EXPECT_TRUE(quotas.FullOfRecords().empty());
+  EXPECT_TRUE(quotas.TakeRecords("tebo", 100));
+  EXPECT_FALSE(quotas.TakeRecords("tebo", 1));
+  EXPECT_EQ(quotas.FullOfRecords(), std::vector<std::string>{"tebo"});
+}
+
 TEST(Quotas, WhatComesDuringAMeasurementStaysCounted) {
   Quotas quotas;
   quotas.SetQuotas({}, /*others=*/100);

@@ -110,5 +110,13 @@ TEST_F(SpaceTallyTest, ARecordThatIsNoDocumentTakesOnlyItsOwnBytes) {
   EXPECT_EQ(Size("a.pdf"), kRecord);
 }
 
+TEST_F(SpaceTallyTest, WhatNoRecordNamesIsListedToo) {
+  AddFile(1, "a.pdf", "ab");
+  AddFile(1, kCanaryFile, "c");
+  tally_.AddUnnamed(6 * kChunk + 20);
+  EXPECT_EQ(Size("contents without a record"), 5 * kChunk);
+  EXPECT_EQ(Size("other records"), kRecord + 10);
+}
+
 }  // namespace
 }  // namespace kembar

@@ -1,0 +1,237 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "replicator/content/chunk_rule.h"
+
+#include <algorithm>
+#include <cstdlib>
+#include <utility>
+
+#include "replicator/base/bytes.h"
+#include "replicator/base/time.h"
+
+namespace kembar {
+namespace {
+
+constexpr int64_t kChunkWeekUs = 7 * kDayUs;
+// A file that was only renamed asks for its chunks again within this time.
+constexpr int64_t kGivenUpStaysUs = 5'000'000;
+constexpr size_t kAwaitedChunksMax = 16'384;
+constexpr int64_t kAsksRepeatedUs = 600'000'000;  // an upload that still waits asks again by then
+constexpr size_t kUploadersHeardMax = 16;
+constexpr std::string_view kAskedMark = "asked";
+constexpr size_t kMarkNumberBytes = sizeof(uint64_t);
+
+// An earlier run that asks after a later one shows a second program, or a clock that was set back.
+blob::UploadClaim JointClaim(const blob::UploadClaim& before, const blob::UploadClaim& next) {
+  if (before.uploader != next.uploader || next.run < before.run) return {};
+  return std::max(before, next);
+}
+
+bool GivesUp(const blob::Abandon& abandon, const Digest& chunk, const blob::UploadClaim& claim) {
+  return claim.uploader == abandon.claim.uploader && claim < abandon.claim &&
+         !std::ranges::binary_search(abandon.kept, chunk);
+}
+
+// The uploader does not list the chunks of its acknowledged records, so these must be here.
+bool HoldsRecordsBefore(const RecordsHere& here, const blob::Abandon& abandon) {
+  return !here.in_doubt && here.last_epoch == abandon.epoch &&
+         here.durable_index >= abandon.last_index &&
+         here.ledger_to >= std::min(here.commit_index, abandon.last_index);
+}
+
+// The week begins again at most once a day, because each change costs a sync.
+ChunkMark RenewedMark(ChunkMark mark, int64_t now_us) {
+  if (mark.since_us < now_us - kDayUs) mark.since_us = now_us;
+  return mark;
+}
+
+// Calls `act` for the chunks that may go, as far as the ledger knows. The ledger replaces a mark by
+// its record in one write, so the mark is read first.
+Status ForEachUnneeded(ChunkShelf* shelf, const ChunkSweep& sweep, std::span<const Digest> chunks,
+                       const std::function<Status(const Digest&)>& act) {
+  return shelf->ChangeEach(chunks, [&](const Digest& chunk) -> Status {
+    ASSIGN_OR_RETURN(const std::optional<ChunkMark> mark, shelf->MarkOf(chunk));
+    if (!sweep.MayGo(chunk, mark)) return {};
+    ASSIGN_OR_RETURN(const bool is_named, shelf->IsNamed(chunk));
+    if (!is_named) return act(chunk);
+    // Its record came first. A mark that was given up may still guard a record against a release.
+    if (sweep.cause != ChunkSweep::Cause::kGivenUp) shelf->SetMark(chunk, std::nullopt);
+    return {};
+  });
+}
+
+}  // namespace
+
+// ---- Marks -------------------------------------------------------------------------------------
+
+std::string EncodeChunkMark(const ChunkMark& mark) {
+  std::string bytes;
+  AppendBigEndian64(&bytes, static_cast<uint64_t>(mark.since_us));
+  if (mark.claim.uploader != 0) {
+    for (const uint64_t number : {mark.claim.uploader, mark.claim.run, mark.claim.round}) {
+      AppendBigEndian64(&bytes, number);
+    }
+  }
+  if (mark.asked) bytes.append(kAskedMark);
+  return bytes;
+}
+
+ChunkMark DecodeChunkMark(std::string_view bytes) {
+  const bool asked = bytes.size() % kMarkNumberBytes != 0 && bytes.ends_with(kAskedMark);
+  if (asked) bytes.remove_suffix(kAskedMark.size());
+  const bool has_claim = bytes.size() == 4 * kMarkNumberBytes;
+  if (!has_claim && bytes.size() != kMarkNumberBytes) return {.since_us = INT64_MAX, .asked = true};
+  const auto number = [bytes](size_t at) {
+    return ReadBigEndian64(bytes.substr(at * kMarkNumberBytes));
+  };
+  ChunkMark mark{.since_us = static_cast<int64_t>(number(0)), .asked = asked};
+  if (has_claim) mark.claim = {number(1), number(2), number(3)};
+  return mark;
+}
+
+ChunkMark MarkOfStored(const std::optional<ChunkMark>& before, ChunkMark fresh) {
+  if (!before) return fresh;
+  fresh.asked = fresh.asked || before->asked;
+  fresh.claim = JointClaim(before->claim, fresh.claim);
+  return fresh;
+}
+
+bool RecordEndsMarks(uint64_t index, uint64_t ordered_to) { return index > ordered_to; }
+
+// ---- Uploads -----------------------------------------------------------------------------------
+
+Status ChunkUploads::Ask(ChunkShelf* shelf, const Digest& chunk, blob::UploadClaim claim,
+                         int64_t now_us) {
+  const auto heard = heard_.find(claim.uploader);
+  if (claim.uploader == 0 || (heard != heard_.end() && claim.run < heard->second.abandon.claim.run))
+    claim = {};
+  ASSIGN_OR_RETURN(const std::optional<ChunkMark> before, shelf->MarkOf(chunk));
+  ASSIGN_OR_RETURN(const bool is_held, shelf->IsHeld(chunk));
+  if (!is_held) Await(chunk, claim, now_us);
+  // A chunk that is here without a mark has its record, so only a release can take it.
+  if (!before && (!is_held || !notes_asks_)) return {};
+  ChunkMark mark = before ? RenewedMark(*before, now_us) : ChunkMark{.since_us = now_us};
+  mark.asked = mark.asked || notes_asks_;
+  mark.claim = JointClaim(mark.claim, claim);
+  if (mark != before) shelf->SetMark(chunk, mark);
+  return {};
+}
+
+void ChunkUploads::Await(const Digest& chunk, blob::UploadClaim claim, int64_t now_us) {
+  if (awaited_.size() >= kAwaitedChunksMax) {
+    awaited_.clear();
+    unsure_until_us_ = now_us + kAsksRepeatedUs;
+  }
+  if (now_us < unsure_until_us_) claim = {};
+  blob::UploadClaim& joint = awaited_.try_emplace(chunk, claim).first->second;
+  joint = JointClaim(joint, claim);
+}
+
+bool ChunkUploads::HasAsked(const Digest& chunk, const blob::UploadClaim& claim) const {
+  const auto awaited = awaited_.find(chunk);
+  return awaited != awaited_.end() && awaited->second == claim;
+}
+
+// A mirror is asked only once, and that is before the chunk is there.
+ChunkMark ChunkUploads::FreshMark(const Digest& chunk, int64_t now_us) const {
+  const auto awaited = awaited_.find(chunk);
+  if (awaited == awaited_.end())
+    return {.since_us = now_us, .asked = notes_asks_ && now_us < unsure_until_us_};
+  return {.since_us = now_us, .asked = notes_asks_, .claim = awaited->second};
+}
+
+// A chunk may have been on the line while it was given up.
+void ChunkUploads::Stored(const Digest& chunk) {
+  const auto awaited = awaited_.extract(chunk);
+  if (!awaited) return;
+  const blob::UploadClaim& claim = awaited.mapped();
+  const auto heard = heard_.find(claim.uploader);
+  if (heard != heard_.end() && GivesUp(heard->second.abandon, chunk, claim))
+    heard->second.swept = false;
+}
+
+void ChunkUploads::Hear(blob::Abandon abandon, int64_t now_us) {
+  const blob::UploadClaim claim = abandon.claim;
+  if (claim.uploader == 0) return;
+  if (const auto known = heard_.find(claim.uploader); known != heard_.end()) {
+    const blob::Abandon& old = known->second.abandon;
+    const bool is_newer =
+        std::pair(claim.round, abandon.epoch) > std::pair(old.claim.round, old.epoch);
+    if (claim.run == old.claim.run && !is_newer) return;
+    // An uploader that gives up again and again must not put the sweep off.
+    if (!known->second.swept) now_us = known->second.heard_us;
+  } else if (heard_.size() >= kUploadersHeardMax) {
+    heard_.erase(
+        std::ranges::min_element(heard_, {}, [](const auto& one) { return one.second.heard_us; }));
+  }
+  std::ranges::sort(abandon.kept);
+  heard_[claim.uploader] = {.abandon = std::move(abandon), .heard_us = now_us};
+}
+
+bool ChunkUploads::has_given_up() const {
+  return std::ranges::any_of(heard_, [](const auto& one) { return !one.second.swept; });
+}
+
+std::vector<blob::Abandon> ChunkUploads::TakeDue(const RecordsHere& here, int64_t now_us) {
+  std::vector<blob::Abandon> due;
+  for (auto& [uploader, heard] : heard_) {
+    if (heard.swept || std::abs(now_us - heard.heard_us) < kGivenUpStaysUs) continue;
+    const bool is_due = HoldsRecordsBefore(here, heard.abandon);
+    if (is_due) due.push_back(heard.abandon);
+    // After a new epoch, the uploader's next repetition counts.
+    heard.swept = is_due || here.last_epoch > heard.abandon.epoch;
+  }
+  return due;
+}
+
+void ChunkUploads::SweepAgain() {
+  for (auto& [uploader, heard] : heard_) heard.swept = false;
+}
+
+// ---- Deleting ----------------------------------------------------------------------------------
+
+bool RecordsHere::KnowsCommitted() const { return !in_doubt && ledger_to == commit_index; }
+
+bool ChunkSweep::MayGo(const Digest& chunk, const std::optional<ChunkMark>& mark) const {
+  if (!mark) return cause == Cause::kRelease || cause == Cause::kReleaseAgain;
+  switch (cause) {
+    case Cause::kWeek: return mark->since_us < now_us - kChunkWeekUs;
+    case Cause::kGivenUp:
+      return std::ranges::any_of(
+          given_up, [&](const blob::Abandon& one) { return GivesUp(one, chunk, mark->claim); });
+    // A chunk that was fetched after its record has a mark, although it waits for nothing.
+    case Cause::kRelease: return !mark->asked;
+    case Cause::kReleaseAgain: return false;
+  }
+  return false;
+}
+
+Status SweepThese(ChunkShelf* shelf, const ChunkSweep& sweep, std::span<const Digest> chunks) {
+  return ForEachUnneeded(shelf, sweep, chunks, [shelf](const Digest& chunk) {
+    RETURN_IF_ERROR(shelf->Erase(chunk));
+    shelf->SetMark(chunk, std::nullopt);
+    return Status();
+  });
+}
+
+Status SweepMarked(ChunkShelf* shelf, const ChunkSweep& sweep, const SpareChunks& spare) {
+  std::vector<Digest> due, unnamed;
+  RETURN_IF_ERROR(shelf->ForEachMark([&](const Digest& chunk, const ChunkMark& mark) {
+    if (sweep.MayGo(chunk, mark)) due.push_back(chunk);
+  }));
+  // The ledger names most of them. The other records are read only for the rest.
+  RETURN_IF_ERROR(ForEachUnneeded(shelf, sweep, due, [&unnamed](const Digest& chunk) {
+    unnamed.push_back(chunk);
+    return Status();
+  }));
+  std::set<Digest> unneeded(unnamed.begin(), unnamed.end());
+  if (spare && !unneeded.empty()) RETURN_IF_ERROR(spare(&unneeded));
+  std::erase_if(unnamed, [&unneeded](const Digest& chunk) { return unneeded.contains(chunk); });
+  RETURN_IF_ERROR(shelf->ChangeEach(unnamed, [&](const Digest& chunk) -> Status {
+    ASSIGN_OR_RETURN(const std::optional<ChunkMark> mark, shelf->MarkOf(chunk));
+    if (mark) shelf->SetMark(chunk, RenewedMark(*mark, sweep.now_us));
+    return {};
+  }));
+  return SweepThese(shelf, sweep, std::vector<Digest>(unneeded.begin(), unneeded.end()));
+}
+
+}  // namespace kembar

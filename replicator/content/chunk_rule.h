@@ -1,0 +1,138 @@
+// SPDX-License-Identifier: Apache-2.0
+// chunk_rule.h — the one rule that says whether a site may delete a chunk. The node and the
+// simulator both call it, each with its own ChunkShelf.
+//
+// A chunk never goes while a record needs it: one in the ledger, one after it, or one in
+// quarantine. Between an upload's question and its record, only the chunk's *mark* protects it. A
+// chunk that no record needs goes for one of three causes:
+//
+//   the week     nobody has stored it or asked for it for a week
+//   a release    its records are released, and no upload has asked for it since the order
+//   given up     one uploader alone has asked for it and has given it up, and this site holds all
+//                records that the primary had then
+//
+// Pure: the caller passes the time in. Thread-safety: none.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "replicator/base/status.h"
+#include "replicator/content/message.h"
+
+namespace kembar {
+
+// Says that a chunk waits for a record. docs/internals/formats.md has its bytes.
+struct ChunkMark {
+  int64_t since_us = 0;
+  bool asked = false;            // an upload has asked for it while a release was open
+  blob::UploadClaim claim = {};  // the newest one, if all who have asked are one uploader
+  bool operator==(const ChunkMark&) const = default;
+};
+std::string EncodeChunkMark(const ChunkMark& mark);
+// Bytes that cannot be read give a mark that never lets its chunk go.
+ChunkMark DecodeChunkMark(std::string_view bytes);
+
+// The mark of a chunk that is stored now. It may have been here before, and got lost.
+ChunkMark MarkOfStored(const std::optional<ChunkMark>& before, ChunkMark fresh);
+// Whether this record takes the marks of its chunks away. `ordered_to` is as in ReleaseNews.
+bool RecordEndsMarks(uint64_t index, uint64_t ordered_to);
+
+// The chunks of one log at one site. It decides nothing.
+class ChunkShelf {
+ public:
+  virtual ~ChunkShelf() = default;
+
+  virtual Status ForEachMark(const std::function<void(const Digest&, const ChunkMark&)>& visit) = 0;
+  // Calls `change` for each chunk, while nobody else stores it, asks for it or deletes it. The
+  // changes are durable afterwards. Only `change` calls the methods below.
+  virtual Status ChangeEach(std::span<const Digest> chunks,
+                            const std::function<Status(const Digest&)>& change) = 0;
+
+  virtual Result<std::optional<ChunkMark>> MarkOf(const Digest& chunk) = 0;
+  virtual Result<bool> IsHeld(const Digest& chunk) = 0;
+  virtual Result<bool> IsNamed(const Digest& chunk) = 0;  // by the ledger
+  virtual void SetMark(const Digest& chunk, const std::optional<ChunkMark>& mark) = 0;
+  virtual Status Erase(const Digest& chunk) = 0;
+};
+
+// What a site knows of the records of one log.
+struct RecordsHere {
+  uint64_t ledger_to = 0;
+  uint64_t commit_index = 0;
+  uint64_t durable_index = 0;
+  uint64_t last_epoch = 0;  // the epoch of its last record
+  bool in_doubt = false;    // a record cannot be read, or the store of chunks is not checked yet
+
+  // Whether the ledger is good enough for the sweep of the week.
+  bool KnowsCommitted() const;
+};
+
+// What a site remembers about the uploads of one log. A restart may forget all of it.
+class ChunkUploads {
+ public:
+  // Whether a release is open, as in ReleaseNews::notes_asks.
+  void NoteAsks(bool on) { notes_asks_ = on; }
+
+  // An upload asks for a chunk. Call this from ChangeEach, before the upload gets its answer.
+  Status Ask(ChunkShelf* shelf, const Digest& chunk, blob::UploadClaim claim, int64_t now_us);
+  // True: the chunk is on its way for this very claim, so Ask would change nothing.
+  bool HasAsked(const Digest& chunk, const blob::UploadClaim& claim) const;
+  // The `fresh` for MarkOfStored. Call Stored when the chunk has its mark.
+  ChunkMark FreshMark(const Digest& chunk, int64_t now_us) const;
+  void Stored(const Digest& chunk);
+
+  void Hear(blob::Abandon abandon, int64_t now_us);
+  // Whether chunks may be here that were given up.
+  bool has_given_up() const;
+  // Returns what may be swept now. If that sweep fails, call SweepAgain.
+  std::vector<blob::Abandon> TakeDue(const RecordsHere& here, int64_t now_us);
+  void SweepAgain();
+
+ private:
+  struct Heard {
+    blob::Abandon abandon;
+    int64_t heard_us = 0;
+    bool swept = false;
+  };
+  void Await(const Digest& chunk, blob::UploadClaim claim, int64_t now_us);
+
+  bool notes_asks_ = false;
+  // Chunks that were asked for, and are not here. They get no mark, because a peer could fill the
+  // disk with such marks.
+  std::map<Digest, blob::UploadClaim> awaited_;
+  int64_t unsure_until_us_ = 0;      // awaited_ was too large, and has forgotten who has asked
+  std::map<uint64_t, Heard> heard_;  // by uploader
+};
+
+// One pass that deletes chunks.
+struct ChunkSweep {
+  enum class Cause : uint8_t {
+    kWeek,
+    kGivenUp,
+    kRelease,
+    kReleaseAgain,  // a release that was carried out earlier, so that uploads were not noted since
+  };
+  Cause cause = Cause::kWeek;
+  int64_t now_us = 0;
+  std::vector<blob::Abandon> given_up = {};
+
+  // Whether a chunk with this mark may go, if no record needs it.
+  bool MayGo(const Digest& chunk, const std::optional<ChunkMark>& mark) const;
+};
+
+// Takes out the chunks that records outside the ledger need (outside_ledger.h). May be empty.
+using SpareChunks = std::function<Status(std::set<Digest>* chunks)>;
+// For the week, and for what was given up. A chunk that is spared waits for another week.
+Status SweepMarked(ChunkShelf* shelf, const ChunkSweep& sweep, const SpareChunks& spare);
+// For a release. Its keeper has spared what records outside the ledger need.
+Status SweepThese(ChunkShelf* shelf, const ChunkSweep& sweep, std::span<const Digest> chunks);
+
+}  // namespace kembar

@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+// room_use.h — which appends a log still takes when it has no room (docs/more/space.md).
+//
+// Pure.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <span>
+#include <string_view>
+
+#include "replicator/log/record.h"
+
+namespace kembar {
+
+enum class RoomUse : uint8_t {
+  kTakes,   // new data
+  kServes,  // the agent of the uploads, or a guard of a release, cannot go on without it
+  kFrees,   // the deletion of a file, or a step of a release
+};
+RoomUse RoomUseOf(std::string_view source, std::span<const Draft> drafts);
+bool IsSourceOfUploads(std::string_view source);
+
+// What records with so many bytes may take on the disk, with their hashes and their index.
+inline uint64_t RoomOfRecords(uint64_t bytes, size_t records) { return bytes + records * 512; }
+uint64_t RoomOfDrafts(std::span<const Draft> drafts);
+
+}  // namespace kembar

@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+// replica_room_test.cc — what a log without room still takes.
+#include "tests/unit/replicator/core/replica_fixture.h"
+
+namespace kembar {
+namespace {
+
+class ReplicaRoomTest : public ReplicaTest {
+ protected:
+  void Fill(const std::string& name, Mode mode = Mode::kMaxProtection) {
+    Start("a");
+    Start("b");
+    Create("a", MakeConfig({"a", "b"}, mode));
+    Pass(2'000);
+    Event(name, full_);
+  }
+  bool Takes(const std::string& item, RecordKind kind = RecordKind::kPut) {
+    AppendRequest request;
+    request.position = request.ticket = ++ticket_;
+    request.source = "documents/uploads";
+    request.drafts = {Draft{.kind = kind, .package = "-", .item = item}};
+    Event("a", request);
+    return Acknowledged(ticket_);
+  }
+  bool MirrorCatchesUp() {
+    Pass(30'000);
+    return Status_("b").durable_index == Status_("a").last_index;
+  }
+
+  DiskSpace full_{"disk nearly full", 5'000};
+};
+
+TEST_F(ReplicaRoomTest, AFullPrimaryTakesOnlyWhatFreesRoomAndNotWithoutEnd) {
+  Fill("a");
+  EXPECT_EQ(replies_.at(Append("a", 1)).status.code(), Code::kFull);
+  EXPECT_FALSE(Takes("document/bid.pdf"));
+  for (int i = 0; i < 5; ++i) EXPECT_EQ(Takes("progress/documents/uploads"), i < 4);
+  EXPECT_TRUE(Takes("release/1"));
+  for (int i = 0; i < 5; ++i) EXPECT_EQ(Takes("document/dump", RecordKind::kDelete), i < 4);
+}
+
+TEST_F(ReplicaRoomTest, RowsWaitAtTheirSourceWhileTheNeededMirrorIsFull) {
+  Fill("b");
+  EXPECT_EQ(replies_.at(Append("a", 1)).status.code(), Code::kUnavailable);
+  EXPECT_TRUE(Takes("progress/documents/uploads"));
+  EXPECT_TRUE(Takes("document/dump", RecordKind::kDelete));
+  EXPECT_EQ(Status_("a").peers.at(0).trouble, full_.refused);
+  Event("b", DiskSpace());
+  EXPECT_TRUE(Acknowledged(Append("a", 1)));
+  EXPECT_EQ(Status_("a").peers.at(0).trouble, "");
+}
+
+TEST_F(ReplicaRoomTest, AFullMirrorThatIsNotNeededCatchesUpOnlyToFreeRoom) {
+  Fill("b", Mode::kMaxPerformance);
+  EXPECT_TRUE(Acknowledged(Append("a", 1)));
+  EXPECT_FALSE(MirrorCatchesUp());
+  EXPECT_TRUE(Takes("release/1"));
+  EXPECT_TRUE(MirrorCatchesUp());
+  Append("a", 2);
+  EXPECT_FALSE(MirrorCatchesUp());
+  full_.catches_up = true;
+  Event("b", full_);
+  EXPECT_TRUE(MirrorCatchesUp());
+  Append("a", 3, std::string(full_.spare_bytes, 'x'));
+  Append("a", 4);
+  EXPECT_FALSE(MirrorCatchesUp());
+}
+
+}  // namespace
+}  // namespace kembar

@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: Apache-2.0
+// chunk_rule_test.cc — the bytes of a mark, and the cases that the simulation of weeks does not
+// draw.
+#include "replicator/content/chunk_rule.h"
+
+#include <gtest/gtest.h>
+
+#include "replicator/base/bytes.h"
+#include "tests/release_site.h"
+
+namespace kembar {
+namespace {
+
+TEST(ChunkMarks, TheirBytesAreFrozen) {
+  const std::string time = "0000000000000009", asked = "61736b6564";
+  const std::string claim = "000000000000000100000000000000020000000000000003";
+  const std::map<std::string, ChunkMark> frozen = {{time, {9}},
+                                                   {time + asked, {9, true}},
+                                                   {time + claim, {9, false, {1, 2, 3}}},
+                                                   {time + claim + asked, {9, true, {1, 2, 3}}}};
+  for (const auto& [hex, mark] : frozen) {
+    EXPECT_EQ(ToHex(EncodeChunkMark(mark)), hex);
+    EXPECT_EQ(DecodeChunkMark(*FromHex(hex)), mark);
+  }
+}
+
+TEST(ChunkMarks, OneThatCannotBeReadKeepsItsChunk) {
+  using enum ChunkSweep::Cause;
+  for (const ChunkSweep::Cause cause : {kWeek, kGivenUp, kRelease, kReleaseAgain}) {
+    const ChunkSweep sweep{cause, INT64_MAX, {{"log", {1, 2, 3}}}};
+    EXPECT_FALSE(sweep.MayGo({}, DecodeChunkMark("odd")));
+  }
+}
+
+class GivenUpChunkTest : public ::testing::Test {
+ protected:
+  void Send(const blob::UploadClaim& claim) {
+    site_.Ask(chunk_, claim);
+    site_.Put(chunk_);
+  }
+  bool StaysAfter(const blob::UploadClaim& claim) {
+    site_.uploads.Hear({"log", claim}, 0);
+    const ChunkSweep sweep{ChunkSweep::Cause::kGivenUp, 0, site_.uploads.TakeDue({}, 60'000'000)};
+    EXPECT_TRUE(SweepMarked(&site_, sweep, {}).ok());
+    return site_.chunks.contains(chunk_);
+  }
+
+  const Digest chunk_ = Sha256({"dump"});
+  ReleaseSite site_{"jambi", [] { return int64_t{0}; }};
+};
+
+TEST_F(GivenUpChunkTest, OnlyItsOwnOrALaterRunGivesItUp) {
+  Send({7, 20, 5});
+  EXPECT_TRUE(StaysAfter({8, 30, 1}));
+  EXPECT_TRUE(StaysAfter({7, 10, 9}));
+  EXPECT_FALSE(StaysAfter({7, 30, 1}));
+}
+
+TEST_F(GivenUpChunkTest, ARunWhoseClockWasSetBackKeepsTheWeek) {
+  site_.uploads.Hear({"log", {7, 20, 1}}, 0);
+  Send({7, 10, 0});
+  EXPECT_TRUE(StaysAfter({7, 20, 1}));
+}
+
+TEST_F(GivenUpChunkTest, OneThatArrivesAfterTheSweepGoesToo) {
+  site_.Ask(chunk_, {7, 1, 0});
+  ASSERT_FALSE(StaysAfter({7, 1, 1}));
+  site_.Put(chunk_);
+  EXPECT_FALSE(StaysAfter({7, 1, 1}));
+}
+
+TEST_F(GivenUpChunkTest, ASiteThatHasForgottenWhoAskedKeepsTheWeek) {
+  site_.Ask(chunk_, {8, 1, 0});
+  for (int i = 0; i < 20'000; ++i) site_.Ask(Sha256({std::to_string(i)}));
+  Send({7, 1, 0});
+  EXPECT_TRUE(StaysAfter({7, 1, 1}));
+}
+
+}  // namespace
+}  // namespace kembar
