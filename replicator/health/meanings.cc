@@ -140,8 +140,13 @@ constexpr Meaning kRows[] = {
     {kBehind},
     {kLagUnknown, Words("The other site may lack the newest data. A takeover now would bring back "
                         "everything up to the moment that the status names, and no more.")},
+    {kBeingFilled, Words("A site is new, or was away. It fetches the files that it lacks from "
+                         "another site. Until they have come, it cannot restore them by itself.")},
     {kPackagesIncomplete, Words("A tender package needs a file that is missing, or that differs "
                                 "from what its row says. Often SPSE itself lacks that file.")},
+    {kFilesUnassigned,
+     Words("A row of a tender package leads to a file, but the mapping has no rule for it. The "
+           "file is copied. But a restore of this package would leave it out.")},
     {kQuotaNear, Words("This site gives each office a fixed share of its disk, and this office has "
                        "used most of it.")},
     {kQuotaFull,
@@ -171,6 +176,8 @@ constexpr Meaning kRows[] = {
     {kDatabaseSetBack},
     {kDatabaseMadeAnew, Words("SPSE has lost much at once, by a mistake, a broken disk or an "
                               "attack. The log still has everything as it was before.")},
+    {kRowsExpired, Words("A table outside the packages has lost its oldest rows, as when SPSE "
+                         "removes old logins. Restores and warm copies go on.")},
     {kPaused, Words("The sites are changing their roles as planned. Nothing can be lost by that.")},
     {kDrillFailed, Words("A trial restore did not bring back everything. A real one would probably "
                          "fail in the same way.")},
@@ -252,6 +259,7 @@ constexpr Meaning kRows[] = {
                          "cannot report such a change without a key.")},
     {kHistoryGap, Words("The log has today's state of the database again. It lacks the steps in "
                         "between, so a moment in that time cannot be restored.")},
+    {kDeletionsUnseen},
     {kAuditDifferences},
     {kAuditLate,
      Words("Once a day, the agent compares all that SPSE has with the log, and corrects the log. "

@@ -8,6 +8,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -40,6 +41,7 @@ struct ColumnIdentity {
   // The value in rows that are older than the column. A rewrite of the table forgets it.
   std::optional<std::string> fill = {};
   std::string labels = {};  // a fingerprint of the names that its values may show, as in an enum
+  bool outdated = false;    // the source may have converted its values, in the same type
   bool operator==(const ColumnIdentity&) const = default;
 };
 
@@ -54,6 +56,8 @@ struct TableIdentity {
   std::string published = {};  // it changes when the server may have stopped sending changes
   bool missed = false;         // the agent could not record a change of a row
   std::vector<ColumnIdentity> columns = {};  // one for each column of the shape
+  // The next rows may have other numbers: the catalog did not show their transaction yet.
+  bool unseen = false;
   bool operator==(const TableIdentity&) const = default;
 };
 
@@ -74,13 +78,14 @@ struct TableShape {
   TableIdentity identity = {};
   // Only without `storage`: the stream may have missed deletions in this table.
   bool gap = false;
+  bool doubt = false;  // only with `gap`: the server may have lost commits meanwhile
 
   // `identity` does not count, because it also changes when all rows stay as they are.
   bool operator==(const TableShape& other) const {
     return HasFormOf(other) && storage == other.storage && inherits == other.inherits &&
-           gap == other.gap;
+           gap == other.gap && doubt == other.doubt;
   }
-  // Compares everything except `storage`, `inherits`, `identity` and `gap`.
+  // Compares everything except `storage`, `inherits`, `identity`, `gap` and `doubt`.
   bool HasFormOf(const TableShape& other) const {
     return name == other.name && root == other.root && columns == other.columns && key == other.key;
   }
@@ -95,9 +100,17 @@ struct SqlTables {
   std::string database;
   std::vector<uint32_t> tables;     // the OIDs of all of them
   std::vector<TableShape> changed;  // those that are not as the log has last had them completely
+  std::map<uint32_t, TableName> sequences = {};  // those that it creates, by OID
 };
 std::string EncodeSqlTables(const SqlTables& tables);
 Result<SqlTables> DecodeSqlTables(std::string_view payload);
+
+// What has become of the stream before a reconciliation.
+enum class Continuity : uint8_t {
+  kBroken,    // changes are missing, and the database is taken as right
+  kUnbroken,  // the log has every change
+  kDoubted,   // changes are missing, and the server may have lost commits
+};
 
 // The payload of the last record of each batch. It says which transaction the batch belongs to.
 struct Marker {
@@ -107,6 +120,7 @@ struct Marker {
   uint64_t changes = 0;      // how many changes of this transaction are in the log so far
   uint64_t part = 1;         // the number of this batch in its transaction, from 1
   bool last = true;          // this batch ends the transaction
+  Continuity stream = Continuity::kBroken;  // only in a reconciliation that has not ended
   bool operator==(const Marker&) const = default;
 };
 std::string EncodeMarker(const Marker& marker);
