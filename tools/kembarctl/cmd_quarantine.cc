@@ -41,13 +41,16 @@ Result<Answer> RunQuarantineList(Context* context, const QuarantineOptions& opti
                     {"records", aside.records.size()},
                     {"resubmitted", records[Standing::kPresent]},
                     {"superseded", records[Standing::kSuperseded]},
+                    {"missing", records[Standing::kMissing]},
                     {"packages", packages}});
   }
   return Answer{
       std::move(list),
-      Stack({Rows("SITE {node} | ID {id} | SINCE {time:time} | RECORDS {records} | RESUBMITTED "
-                  "{resubmitted} | SUPERSEDED {superseded} | PACKAGES {packages}"),
-             Line("{:size} in quarantine")})};
+      Stack(
+          {Rows(
+               "SITE {node} | ID {id} | SINCE {time:time} | RECORDS {records} | RESUBMITTED "
+               "{resubmitted} | SUPERSEDED {superseded} | MISSING {missing} | PACKAGES {packages}"),
+           Line("{:size} in quarantine")})};
 }
 
 Result<Answer> RunQuarantineShow(Context* context, const QuarantineOptions& options) {
@@ -77,11 +80,16 @@ Result<Answer> RunResubmit(Context* context, const QuarantineOptions& options) {
       {{"resubmitted", done.appended},
        {"already_present", done.present},
        {"superseded", done.superseded},
+       {"missing", RecordNames(done.missing)},
        {"control_records", done.control},
        {"left_out", RecordNames(done.left_out)}},
       Stack({Line("{resubmitted} {record|records} resubmitted, {already_present} were in the log "
                   "already, "
                   "{superseded} stay in quarantine because the log has newer data"),
+             If("missing", Line("SPSE and the log lack these rows and files. They stay too, "
+                                "because only SPSE can take them again. Tell the committees; "
+                                "kembarctl quarantine export prints the rows.")),
+             Rows("missing", "MISSING {index:plain} | PACKAGE {package} | ITEM {item}"),
              If("left_out",
                 Line("These stay too, because they would gain an authority that they did not "
                      "have. If one is still wanted, type its command again.")),

@@ -6,6 +6,7 @@
 
 #include "replicator/base/digest.h"
 #include "replicator/schema/authors.h"
+#include "replicator/schema/items.h"
 #include "tools/client/ignored.h"
 
 namespace kembar::admin {
@@ -88,16 +89,22 @@ std::map<ItemKey, Newest> NewestOfItems(const std::vector<SetAside>& asides) {
 }
 
 Standing StandingOf(const Newest& newest, const v1::ItemVersion* latest, uint64_t source_index) {
-  if (latest == nullptr || latest->index() < newest.diverged_at) {
-    const std::string& source = newest.record->source();
-    const bool capture =
-        source.starts_with(kDatabaseSources) || source.starts_with(kDocumentsSources);
-    const bool continued = capture && source_index >= newest.diverged_at;
-    return continued ? Standing::kSuperseded : Standing::kAbsent;
-  }
-  const bool same = latest->kind() == newest.record->kind() &&
-                    latest->payload_sha256() == AsBytes(Sha256({newest.record->payload()}));
-  return same ? Standing::kPresent : Standing::kSuperseded;
+  const v1::Record& record = *newest.record;
+  const bool same = latest != nullptr && latest->kind() == record.kind() &&
+                    latest->payload_sha256() == AsBytes(Sha256({record.payload()}));
+  if (latest != nullptr && latest->index() >= newest.diverged_at)
+    return same ? Standing::kPresent : Standing::kSuperseded;
+  const std::string& source = record.source();
+  const bool capture =
+      source.starts_with(kDatabaseSources) || source.starts_with(kDocumentsSources);
+  if (!capture || source_index < newest.diverged_at) return Standing::kAbsent;
+  const ItemName name = ParseItem(record.item());
+  const bool of_office = name.kind == ItemKind::kRow
+                             ? name.table.schema != "kembar"
+                             : record.item().starts_with(kDocumentPrefix) &&
+                                   !record.item().starts_with("document/.kembar-");
+  const bool missing = of_office && !same && record.kind() == v1::RECORD_KIND_PUT;
+  return missing ? Standing::kMissing : Standing::kSuperseded;
 }
 
 Result<NewestItems> JudgeQuarantine(const client::LogHandle& handle,
@@ -162,12 +169,15 @@ Result<Resubmitted> Resubmit(const client::LogHandle& handle, const QuarantineOp
   ASSIGN_OR_RETURN(const NewestItems items, JudgeQuarantine(handle, asides, primary.get()));
   uint64_t control = 0, present = 0, superseded = 0;
   std::vector<const v1::Record*> absent;
+  std::vector<v1::Record> missing;
   for (const SetAside& aside : asides) {
     control += aside.control_records;
     for (const v1::Record& record : aside.records) {
       const Standing standing = StandingOfRecord(record, items);
       if (standing == Standing::kSuperseded) {
         ++superseded;
+      } else if (standing == Standing::kMissing) {
+        missing.push_back(record);
       } else if (standing == Standing::kAbsent &&
                  items.at({record.package(), record.item()}).record == &record) {
         absent.push_back(&record);
@@ -179,7 +189,10 @@ Result<Resubmitted> Resubmit(const client::LogHandle& handle, const QuarantineOp
   std::ranges::sort(absent, {}, [](const v1::Record* record) {
     return std::pair(record->epoch(), record->index());
   });
-  Resubmitted done{.present = present, .superseded = superseded, .control = control};
+  Resubmitted done{.present = present,
+                   .superseded = superseded,
+                   .control = control,
+                   .missing = std::move(missing)};
   const std::string self = client::OwnSource();
   for (const v1::Record* record : absent) {
     if (!MayRepeat(record->source(), self, record->package(), record->item())) {

@@ -7,7 +7,8 @@
 //   - the log got a version after the two histories separated;
 //   - the same capture has appended anything since: a running capture keeps the log equal to its
 //     database or directory.
-// In these cases, the old record would undo newer data.
+// In these cases, the old record would undo newer data. In the last case, the log may also lack a
+// row or a file for good, because the application lacks it since a takeover. That is said.
 //
 // Thread-safety: none.
 #pragma once
@@ -45,8 +46,9 @@ Result<std::vector<SetAside>> ReadAsides(const client::LogHandle& handle,
 std::string QuarantineLines(const std::vector<SetAside>& asides);
 
 using ItemKey = std::pair<std::string, std::string>;  // package and item
-// Whether the log lacks a record that is in quarantine, has it, or has newer data.
-enum class Standing : uint8_t { kAbsent, kPresent, kSuperseded };
+// Whether the log lacks a record that is in quarantine, has it, or has newer data. kMissing: it
+// lacks a row or a file, and so does the application that is captured now.
+enum class Standing : uint8_t { kAbsent, kPresent, kSuperseded, kMissing };
 struct Newest {
   const v1::Record* record = nullptr;
   uint64_t diverged_at = 0;  // the first index at which the histories differ
@@ -73,6 +75,7 @@ struct Resubmitted {
   uint64_t appended = 0, present = 0, superseded = 0, control = 0;
   // Those that did not count, or would count for more than they did (replicator/schema/authors.h).
   std::vector<v1::Record> left_out = {};
+  std::vector<v1::Record> missing = {};  // see Standing
 };
 Result<Resubmitted> Resubmit(const client::LogHandle& handle, const QuarantineOptions& options);
 

@@ -69,6 +69,19 @@ TEST(Quarantine, WhatTheLogSaidSinceTheHistoriesPartedDecides) {
   EXPECT_EQ(After("", 99, v1::RECORD_KIND_DELETE), Standing::kSuperseded);
 }
 
+TEST(Quarantine, ABidThatOnlyTheLostSiteHadIsMissing) {
+  const auto standing = [](const std::string& item) {
+    v1::Record row = Row(2, 11, item, "a");
+    row.set_source("postgres/spse");
+    const std::vector<SetAside> asides = {Aside("tebo", {row})};
+    return StandingOf(NewestOfItems(asides).begin()->second, nullptr, kPartedAt);
+  };
+  EXPECT_EQ(standing("row/public.bid/7"), Standing::kMissing);
+  EXPECT_EQ(standing("document/bid.pdf"), Standing::kMissing);
+  EXPECT_EQ(standing("row/kembar.canary/spse"), Standing::kSuperseded);
+  EXPECT_EQ(standing("transaction/postgres/spse"), Standing::kSuperseded);
+}
+
 TEST(Quarantine, ACaptureThatWentOnHasSaidEverything) {
   v1::Record row = Row(2, 11, "row", "a");
   const auto standing = [&row](const std::string& source, uint64_t source_index) {
