@@ -5,9 +5,11 @@
 
 #include <filesystem>
 
+#include "node/service/files.h"
 #include "node/service/host.h"
 #include "tools/documents/tree.h"
 #include "tools/postgres/connection.h"
+#include "tools/room/memory.h"
 #include "tools/room/survey.h"
 #include "tools/site/first_copy.h"
 #include "tools/site/local_postgres.h"
@@ -55,7 +57,19 @@ Result<RoomPlan> PlanRoomForProtection(const client::LogHandle& handle,
     uploads.dir = recorded.documents;
     RETURN_IF_ERROR(survey.AddUploads(uploads));
   }
-  return PlanRoom(survey.facts());
+  const RoomFacts& facts = survey.facts();
+  RoomPlan plan = PlanRoom(facts);
+  // An agent that runs has its memory already.
+  if (!plan.fault.ok() || DaemonRuns("kembar-agent", AgentFilePath())) return plan;
+  const Status memory =
+      CheckAgentMemory(facts.rows, facts.files, ContentOrNothing("/proc/meminfo"));
+  if (memory.code() == Code::kFull && (facts.rows > 0 || facts.first_copy_of_files)) {
+    plan.fault = memory;
+    plan.of_first_copy = true;
+  } else if (plan.warning.ok()) {
+    plan.warning = memory;
+  }
+  return plan;
 }
 
 Status StartAgent() {

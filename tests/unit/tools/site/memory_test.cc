@@ -1,0 +1,19 @@
+// SPDX-License-Identifier: Apache-2.0
+// memory_test.cc — whether the agent fits into a server's memory.
+#include "tools/room/memory.h"
+
+#include <gtest/gtest.h>
+
+namespace kembar {
+namespace {
+
+TEST(AgentMemory, RowsAndFilesMustFitIntoWhatIsAvailable) {
+  const std::string server = "MemTotal: 16000000 kB\nMemFree: 9 kB\nMemAvailable:  2000000 kB\n";
+  EXPECT_TRUE(CheckAgentMemory(32'000'000, 0, server).ok());
+  EXPECT_EQ(CheckAgentMemory(40'000'000, 0, server).code(), Code::kFull);
+  EXPECT_EQ(CheckAgentMemory(32'000'000, 1'000'000, server).code(), Code::kFull);
+  EXPECT_EQ(CheckAgentMemory(1, 1, "MemTotal: 16000000 kB\n").code(), Code::kNotFound);
+}
+
+}  // namespace
+}  // namespace kembar
