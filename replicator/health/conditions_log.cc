@@ -152,9 +152,10 @@ constexpr ConditionInfo kLogRows[] = {
         Words("mount the right disk; bring back what it hides with: kembarctl restore documents "
               "--as-of newest")),
     Row(kRowsVanished, "rows-vanished", kCritical, 16,
-        Words("incident {}: the database is damaged, and has lost {} {row|rows} that nobody "
-              "deleted. It concerns {} {package|packages} worth {} ({}). The log keeps what is "
-              "missing in table {} of the database {}"),
+        Words(
+            "incident {}: the database is damaged, and has lost {} {row or its values|rows or "
+            "their values}. No recorded statement explains that. It concerns {} {package|packages} "
+            "worth {} ({}). The log keeps what is missing in table {} of the database {}"),
         Words("stop SPSE, and type the command that kembarctl incident list shows")),
     Row(kRowsExpired, "rows-expired", kWarning, 0,
         Words("clean-up {}: the oldest {} {row was|rows were} deleted in {}, to which nothing "

@@ -22,10 +22,22 @@ def spoil(server, table, pages=(1,), fill=b"\0"):
     server.start()
 
 
+def flip(server, table, old, new):
+    """Replaces bytes in the table's file while the server is stopped."""
+    path = os.path.join(server.data, server.sql(DATABASE, f"SELECT pg_relation_filepath('{table}')"))
+    server.stop()
+    with open(path, "r+b") as file:
+        content = file.read()
+        assert old in content
+        file.seek(0)
+        file.write(content.replace(old, new))
+    server.start()
+
+
 class VanishedCase(IncidentCase):
-    def capture(self, more="", programs=None):
+    def capture(self, more="", programs=None, cluster=None):
         """An office without warm copies."""
-        self.cluster = self.start_cluster("tebo", "jambi")
+        self.cluster = cluster or self.start_cluster("tebo", "jambi")
         self.server = self.start_server(programs=programs)
         self.server.create_database(DATABASE)
         self.sql(TABLES + more)
@@ -51,6 +63,11 @@ class VanishedCase(IncidentCase):
         self.agent.process.send_signal(signal.SIGUSR1)
         wait_for("the audit", lambda: newest() != before, 60)
         self.cluster.wait_level()
+
+    def said(self, words):
+        """How often the agent's journal has these words."""
+        with open(self.agent.log_path, encoding="utf-8") as journal:
+            return journal.read().count(words)
 
     def alarms(self):
         return {one["id"]: one for one in self.cluster.try_ctl("--output", "json", "status").json()["alarms"]}

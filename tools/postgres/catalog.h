@@ -18,6 +18,9 @@
 
 namespace kembar::postgres {
 
+// The application_name of the sessions that dump the schema.
+inline constexpr char kSchemaReader[] = "kembar-agent schema";
+
 struct TableInfo {
   capture::TableShape shape;
   uint32_t oid = 0;

@@ -423,6 +423,8 @@ Status Connection::CopyIn(const std::string& sql, std::string_view data) {
 
 bool Connection::in_transaction() const { return PQtransactionStatus(conn_) != PQTRANS_IDLE; }
 
+bool Connection::is_lost() const { return PQstatus(conn_) != CONNECTION_OK; }
+
 int Connection::server_version() const { return PQserverVersion(conn_); }
 
 std::string QuoteIdent(std::string_view name) { return '"' + Doubled(name, "\"") + '"'; }

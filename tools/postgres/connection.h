@@ -99,6 +99,8 @@ class Connection {
   // Whether BEGIN was executed, and neither COMMIT nor ROLLBACK since. The server rolls back when
   // the connection is closed.
   bool in_transaction() const;
+  // Whether a call has found that the connection is lost.
+  bool is_lost() const;
   // Returns 150020 for version 15.20.
   int server_version() const;
   // Names the database for messages: "host=db port=5432 dbname=epns_prod".

@@ -75,7 +75,9 @@ Status DumpFailure(const std::string& section, const ProgramEnd& end) {
   const auto says = [&why](std::string_view words) { return why.find(words) != std::string::npos; };
   Msg hint;
   if (says("permission denied")) hint = Msg("the agent's role must be able to read every table");
-  const bool away = says("connection to server") || says("canceling statement due to lock");
+  const bool away = says("connection to server") || says("canceling statement due to lock") ||
+                    says("terminating connection") || says("server closed the connection") ||
+                    says("snapshot");
   return {away ? Code::kUnavailable : Code::kInvalid, Msg("pg_dump of {}: {}", {section, why}),
           hint};
 }
@@ -184,7 +186,7 @@ Result<std::string> FindPgDump(int server_version) {
 // Both sections come from one snapshot. Otherwise one could have a constraint on a table that the
 // other lacks, and a restore would fail.
 Result<SchemaTexts> DumpSchema(const std::string& dsn, std::string snapshot) {
-  ASSIGN_OR_RETURN(const auto connection, Connection::Open({dsn, "kembar-agent schema"}));
+  ASSIGN_OR_RETURN(const auto connection, Connection::Open({dsn, kSchemaReader}));
   RETURN_IF_ERROR(connection->Execute("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY"));
   if (snapshot.empty()) {
     ASSIGN_OR_RETURN(const Value exported, connection->QueryValue("SELECT pg_export_snapshot()"));
@@ -203,6 +205,7 @@ Result<SchemaTexts> DumpSchema(const std::string& dsn, std::string snapshot) {
                          "--no-tablespaces", "--encoding=UTF8", "--no-password",
                          "--lock-wait-timeout=1000", "--snapshot=" + snapshot},
                .environment = {"LC_ALL=C"}};  // we match its English messages
+  dump.environment.push_back(std::string("PGAPPNAME=") + kSchemaReader);
   RETURN_IF_ERROR(AddDsn(dsn, &dump));
   // pg_dump gives up at the first table that it may not lock.
   ASSIGN_OR_RETURN(

@@ -8,7 +8,7 @@ from incident_case import MAPPING, STANDBY
 from pg_case import DATABASE, PUBLICATION, SLOT
 from pg_releases import fetch
 from takeover_case import TakeoverCase
-from vanished_case import VanishedCase, spoil
+from vanished_case import VanishedCase, flip, spoil
 
 COUNT = "SELECT count(*) FROM tawaran"
 KEYLESS = "CREATE TABLE jejak AS SELECT n FROM generate_series(1, 900) n;"
@@ -65,6 +65,7 @@ class Vanished(VanishedCase):
         self.cluster.ctl("incident", "expect", "--for", "1h")  # it excuses large deletions, and no damage
         self.audit(meanwhile="DELETE FROM tawaran WHERE id = (SELECT min(id) FROM tawaran WHERE id < 300)")
         self.unwatched("DELETE FROM tawaran WHERE id = 399", lose_slot=True)
+        self.assertIn("It concerns paket/10.", self.cluster.try_ctl("--output", "json", "status").out)
         self.path("mapping.toml", MAPPING.replace('"paket/', '"tender/'))
         for sql in ORDINARY:
             self.unwatched(sql)
@@ -93,6 +94,41 @@ class Vanished(VanishedCase):
         self.assertEqual(self.at_mirror(right), "448")
         self.type_advice()
         self.assertEqual(self.sql(right), "448")
+
+    def test_a_new_key_hides_no_damage(self):
+        self.capture()
+        lost = self.damage()
+        self.unwatched("ALTER TABLE tawaran DROP CONSTRAINT tawaran_pkey, ADD PRIMARY KEY (harga, paket_id);"
+                       "DELETE FROM tawaran WHERE id = 1; UPDATE tawaran SET harga = -2 WHERE id = 2;"
+                       "INSERT INTO tawaran (paket_id, harga) SELECT 1, n FROM generate_series(1001, 1300) n")
+        self.assertEqual(self.wait_open("rows-vanished", lost)["packages"], 30)
+        self.assertEqual(self.at_mirror(COUNT, "--as-of", "last-good"), "749")
+
+    def test_a_converted_key_hides_no_damage(self):
+        self.capture()
+        lost = self.damage()
+        self.unwatched("ALTER TABLE tawaran ALTER id TYPE int USING -id; DELETE FROM tawaran WHERE id = -1")
+        self.wait_open("rows-vanished", lost)
+
+    def test_a_deletion_under_a_new_name_hides_no_damage(self):
+        self.capture()
+        lost = self.damage()
+        self.unwatched("ALTER TABLE tawaran RENAME TO baru; DELETE FROM baru WHERE id = 1")
+        self.wait_open("rows-vanished", lost)
+        self.assertEqual(self.at_mirror("SELECT count(*) FROM baru"), "449")
+
+    def test_a_good_value_outlasts_a_migration_an_update_and_a_lost_slot(self):
+        self.capture()
+        flip(self.server, "paket", b"Jalan 17", b"Jxlan 17")
+        self.unwatched("ALTER TABLE paket ADD tahun int DEFAULT 2026")
+        incident = self.wait_open("rows-vanished", 1)
+        self.unwatched("UPDATE paket SET pagu = 5 WHERE id = 17")
+        self.unwatched("UPDATE paket SET tahun = 2027 WHERE id = 17", lose_slot=True)
+        row = "SELECT * FROM paket WHERE id = 17"
+        self.assertEqual(self.at_mirror(row), "17|Jalan 17|5.00|2027")
+        self.close(incident)
+        wait_for("an audit without a difference", lambda: self.cluster.try_ctl("audit").code == 0)
+        self.assertEqual(self.at_mirror(row), "17|Jxlan 17|5.00|2027")
 
     def check_rows_leave(self, sql):
         self.capture()

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """A page of zeros deletes nothing at the mirror, and the alarm's command brings its rows back."""
 from cluster import main, wait_for
-from vanished_case import VanishedCase
+from vanished_case import VanishedCase, flip
 
 BIDS = "SELECT count(*), sum(harga) FROM tawaran WHERE id <= 450"
 
@@ -30,6 +30,18 @@ class Vanished(VanishedCase):
         self.assertEqual(self.sql("SET enable_seqscan = off;" + BIDS), good)
         self.assertEqual(self.sql("SELECT count(*) FROM tawaran"), "750")
         wait_for("an audit without a difference", lambda: self.cluster.try_ctl("audit").code == 0)
+
+    def test_a_damaged_value(self):
+        self.capture()
+        flip(self.server, "paket", b"Jalan 17", b"Jxlan 17")
+        self.wait_captured(self.agent)
+        self.audit()
+        self.assertIn("(paket/17)", self.alarm("rows-vanished")["text"])
+        name = "SELECT nama FROM paket WHERE id = 17"
+        self.assertEqual(self.at_mirror(name), "Jalan 17")
+        self.type_advice()
+        self.assertEqual(self.sql(name), "Jalan 17")
+        self.assertEqual(self.said("listing all rows"), 1, "the second session has listed them again")
 
 
 if __name__ == "__main__":

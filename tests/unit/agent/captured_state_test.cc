@@ -38,5 +38,31 @@ TEST(WideRows, KeepsTheNewestWithinItsBytes) {
   EXPECT_EQ(rows.Find("1"), nullptr);
 }
 
+TEST(CapturedState, GoesBackToTheLastAcknowledgedBoundary) {
+  const capture::Mapping mapping;
+  CapturedState state(&mapping);
+  const TableName table{"public", "t"};
+  const Digest row = Sha256({"row"});
+  state.undo.Mark(0, {});
+  state.SetPackage("a", "paket/1");
+  state.SetEqualRows(table, row, 2);
+  state.orphans.Add("parent", "child");
+  state.undo.Mark(1, {.lsn = 5});
+  state.SetPackage("a", "paket/2");
+  state.SetPackage("b", "paket/2");
+  state.SetEqualRows(table, row, 3);
+  state.SetEqualRows(table, {});
+  state.TakeOrphans("parent");
+  state.undo.Mark(3, {.lsn = 6});
+  state.undo.Settle(1, 40);
+  state.undo.Settle(2, 50);  // in the middle of a transaction
+  EXPECT_EQ(state.undo.Rewind().value_or(UndoLog::Point()).index, 40u);
+  EXPECT_EQ(state.packages.Of("a") + state.packages.Of("b"), "paket/1-");
+  EXPECT_EQ(state.keyless[table].Of(row), 2u);
+  EXPECT_EQ(state.TakeOrphans("parent").size(), 1u);
+  for (size_t i = 0; i < UndoLog::kStepsMax; ++i) state.undo.Add([] {});
+  EXPECT_FALSE(state.undo.Rewind());
+}
+
 }  // namespace
 }  // namespace kembar::agent

@@ -93,6 +93,42 @@ TEST_F(Vanished, AKeyIsKnownByItsColumnsAndValues) {
   EXPECT_TRUE(Explains(now));
 }
 
+TEST_F(Vanished, RowsWithAnotherKeyAreTracedByItOrCounted) {
+  using enum Tracing::By;
+  capture::TableShape now = Bids(), between = Bids("");
+  now.key = between.key = {"price"};
+  const auto trace = [&] {
+    past_ = TablePast::Of({{now.name, 8, between}, {now.name, 5, Bids()}}, now.name);
+    const Tracing tracing = HowToTrace(past_, now, absence_);
+    return std::pair(tracing.by, static_cast<int>(tracing.named_until));
+  };
+  EXPECT_EQ(trace(), std::pair(kKey, 8));
+  between.key = {"id", "price"};
+  EXPECT_EQ(trace(), std::pair(kCount, 8));
+  now.identity.file = now.identity.columns[0].altered_by = 71;
+  EXPECT_EQ(trace(), std::pair(kCount, 5));
+  between.gap = true;
+  EXPECT_EQ(trace().first, kNothing);
+}
+
+TEST_F(Vanished, OnlyValuesThatTheStreamHasWatchedCanBeDamaged) {
+  capture::TableShape now = rewritten_, away = Bids("");
+  now.identity.file = now.identity.columns[1].altered_by = 71;
+  EXPECT_TRUE(HasEveryUpdate(past_, now, absence_));
+  EXPECT_THAT(past_.SteadyColumns(now), ::testing::ElementsAre("id"));
+  EXPECT_FALSE(HasEveryUpdate(past_, Bids("7/70/1,2,/9-91"), absence_));
+  away.name.table = "other";
+  past_ = TablePast::Of({{now.name, 5, Bids()}, {away.name, 8, away}}, now.name);
+  EXPECT_FALSE(HasEveryUpdate(past_, now, absence_));
+}
+
+TEST_F(Vanished, ANewTableIsWatchedFromItsFirstRecord) {
+  past_ = TablePast::Of({{Bids().name, 8, Bids("")}}, Bids().name);
+  EXPECT_TRUE(Explains(Bids()));
+  past_.BeginWith(Bids());
+  EXPECT_FALSE(Explains(Bids()));
+}
+
 TEST_F(Vanished, ARowFollowsTheExamplesThroughAMigration) {
   capture::TableShape now = Bids("7/71/1,2,3,/9-90");
   now.columns = {{"id", "integer"}, {"amount", "numeric(9,2)"}, {"price", "text"}};

@@ -511,6 +511,9 @@ std::map<Condition, std::vector<Alarm>> AgentAlarms() {
          s->server.failing.push_back(TableName{"public", "a"});
        })},
       {Condition::kHistoryGap, OfPostgres([](auto* s) { s->slots_lost = 1; })},
+      {Condition::kDeletionsUnseen, OfPostgres([](auto* s) {
+         s->NoteUnseen({2, {"paket/1"}}, 9, Ago(5));
+       })},
       {Condition::kAuditDifferences, OfPostgres([](auto* s) { s->audit_differences = 1; })},
       {Condition::kAuditLate, OfPostgres([](auto* s) { s->audit_us = Ago(200'000); })},
       {Condition::kSinkStopped, OfSink([](auto* s) { s->state = "stopped"; })},

@@ -21,22 +21,46 @@ void AttachmentItems::NoteRow(const std::string& row) {
   }
 }
 
+// Call it before the entry of this row changes.
+void AttachmentItems::Save(NameId row, UndoLog* undo) {
+  if (const auto old = by_row_.find(row); old != by_row_.end()) {
+    undo->Add([this, row, was = old->second] { by_row_[row] = was; });
+  } else {
+    undo->Add([this, row] { by_row_.erase(row); });
+  }
+}
+
+void AttachmentItems::Follow(const std::string& item, const std::optional<Digest>& payload_sha256,
+                             UndoLog* undo) {
+  const std::optional<AttachmentName> name = ParseAttachmentItem(item);
+  if (!name) return;
+  Save(name->row, undo);
+  if (payload_sha256) {
+    by_row_[name->row] = {name->holder, ReadBigEndian64(AsBytes(*payload_sha256)), true};
+  } else {
+    by_row_.erase(name->row);
+  }
+}
+
 // Without a holder, the row has no such item.
 void AttachmentItems::Set(NameId row, const std::optional<NameId>& holder,
-                          const Attachment& attachment, std::vector<v1::Draft>* drafts) {
+                          const Attachment& attachment, std::vector<v1::Draft>* drafts,
+                          UndoLog* undo) {
   if (const auto old = by_row_.find(row); old != by_row_.end() && old->second.holder != holder) {
     drafts->push_back(DeleteDraft(AttachmentItem({old->second.holder, row})));
+    Save(row, undo);
     by_row_.erase(old);
   }
   if (!holder) return;
   std::string payload = EncodeAttachment(attachment);
   const Written now{*holder, ReadBigEndian64(AsBytes(Sha256({payload}))), true};
+  if (!by_row_.contains(row) || by_row_.at(row).payload != now.payload) Save(row, undo);
   if (std::exchange(by_row_[row], now).payload == now.payload) return;
   drafts->push_back(PutDraft(AttachmentItem({*holder, row}), std::move(payload)));
 }
 
 std::vector<v1::Draft> AttachmentItems::Change(const std::string& row,
-                                               const capture::Placement& place) {
+                                               const capture::Placement& place, UndoLog* undo) {
   std::vector<v1::Draft> drafts;
   const capture::RowAttachments& says = place.attachments;
   const bool in_package = place.package != kNoPackage;
@@ -47,21 +71,22 @@ std::vector<v1::Draft> AttachmentItems::Change(const std::string& row,
   Attachment attachment{.row = row, .package = place.package, .watched = says.attachment.watched};
   if (in_package) attachment.numbers = says.attachment.numbers;
   Set(IdOfRow(row, false), for_package ? std::optional(HolderOfPackage(package)) : std::nullopt,
-      attachment, &drafts);
+      attachment, &drafts, undo);
   attachment.numbers = says.attachment.numbers;
   attachment.watched = {};
   attachment.folder = says.attachment.folder;
   attachment.document = says.attachment.document;
   attachment.stated = says.attachment.stated;
   attachment.name = says.attachment.name;
-  Set(IdOfRow(row, true), says.holder, attachment, &drafts);
+  Set(IdOfRow(row, true), says.holder, attachment, &drafts, undo);
   return drafts;
 }
 
-std::vector<v1::Draft> AttachmentItems::DropThoseWithoutRow() {
+std::vector<v1::Draft> AttachmentItems::DropThoseWithoutRow(UndoLog* undo) {
   std::vector<v1::Draft> drafts;
-  std::erase_if(by_row_, [&drafts](const auto& entry) {
+  std::erase_if(by_row_, [&](const auto& entry) {
     if (entry.second.has_row) return false;
+    Save(entry.first, undo);
     drafts.push_back(DeleteDraft(AttachmentItem({entry.second.holder, entry.first})));
     return true;
   });

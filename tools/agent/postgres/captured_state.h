@@ -2,8 +2,8 @@
 // captured_state.h — what the agent remembers about the rows in the log, and which rows the stream
 // has changed since a snapshot. The agent needs it to record a change that brings only a key.
 //
-// The state belongs to one session, which rebuilds it from the log at its start. After that, it
-// changes only together with records that are passed to the log. Thread-safety: none.
+// The state changes only together with records that are passed to the log. What it knows of each
+// row outlives a session (undo_log.h, load_rows.h). Thread-safety: none.
 #pragma once
 
 #include <map>
@@ -13,9 +13,11 @@
 #include <utility>
 #include <vector>
 
-#include "replicator/base/bytes.h"
+#include "replicator/base/compact_table.h"
 #include "replicator/base/digest.h"
 #include "tools/agent/postgres/attachment_items.h"
+#include "tools/agent/postgres/undo_log.h"
+#include "tools/agent/postgres/vanished_incident.h"
 #include "tools/capture/mapping.h"
 
 namespace kembar::agent {
@@ -24,12 +26,8 @@ using capture::Lsn;
 using capture::Marker;
 using capture::TableShape;
 
-struct DigestHash {
-  size_t operator()(const Digest& digest) const { return ReadBigEndian64(AsBytes(digest)); }
-};
-
 // Counts the equal rows of a table that has no key, by the digest of their payload.
-using RowCounts = std::unordered_map<Digest, uint64_t, DigestHash>;
+using RowCounts = DigestNumbers;
 
 // A cache of the newest payloads of wide rows. The server does not send a large value (TOAST) again
 // if an update did not change it, so the agent looks here. The cache has two halves: when the newer
@@ -61,7 +59,7 @@ class WideRows {
   }
 
  private:
-  const size_t half_bytes_max_;
+  size_t half_bytes_max_;
   size_t newer_bytes_ = 0;  // bytes put into newer_; Forget does not subtract
   std::unordered_map<std::string, std::string> newer_, older_;  // by item
 };
@@ -95,21 +93,38 @@ class Orphans {
 struct CapturedState {
   explicit CapturedState(const capture::Mapping* mapping) : packages(mapping) {}
 
+  // Forgets all that a session reads again.
+  void BeginSession(std::map<TableName, TableShape> recorded);
+  // These change the next four members in a way that `undo` can take back.
+  void SetPackage(const std::string& item, const std::string& package);
+  void SetEqualRows(const TableName& table, const Digest& row, uint32_t count);
+  void SetEqualRows(const TableName& table, RowCounts counts);
+  std::set<std::string> TakeOrphans(const std::string& parent);
+  std::vector<v1::Draft> Attach(const std::string& item, const capture::Placement& place) {
+    return attachments.Change(item, place, &undo);
+  }
+
   capture::PackageIndex packages;
   AttachmentItems attachments;
   Orphans orphans;
   std::map<TableName, RowCounts> keyless;
+  UndoLog undo;
+
   WideRows wide;
   std::map<TableName, TableShape> tables;               // as recorded by table/ items
   std::set<TableName> pending;                          // these tables must be reconciled
   std::map<TableName, std::vector<TableShape>> former;  // other shapes that their rows may have
   std::map<TableName, uint32_t> oids;  // of each table, when the log last had all its rows
   std::set<NameId> vanished;           // Incident::rows of all open incidents
+  std::set<TableName>
+      interrupted;                // their copy has let go of its snapshot, or waits for such a one
+  std::set<TableName> contested;  // it was reading these at that moment
 
   // The stream has changed this row. If it had vanished, a reconciliation must look at its
   // incident.
   void NoteChange(const std::string& item) {
-    if (!vanished.empty() && vanished.contains(IdOfName(item)))
+    if (!vanished.empty() &&
+        (vanished.contains(IdOfName(item)) || vanished.contains(IdOfChangedRow(item))))
       pending.insert(ParseItem(item).table);
   }
 
@@ -146,6 +161,8 @@ class Touches {
 
   bool HasRow(const std::string& item, Lsn since) const { return Has(NameOf(item), since); }
   bool IsPending(const TableName& table, Lsn since) const { return Has(TableItem(table), since); }
+  // The digests of those rows of a table without a key for which HasRow is true.
+  std::vector<Digest> KeylessRows(const TableName& table, Lsn since) const;
 
  private:
   // Equal rows without a key are numbered, and a change of one may renumber the others. So the name

@@ -135,6 +135,7 @@ Status BatchWriter::Flush() {
 Status BatchWriter::End(bool last) {
   in_transaction = !last;
   open.marker.last = last;
+  if (last) open.marker.stream = {};
   ended = open.marker;
   ++open.marker.part;
   return EndAside();
@@ -226,7 +227,8 @@ Status Capturer::OnChange(uint32_t id, const postgres::ChangeMessage& change) {
   if (!relation.checked) RETURN_IF_ERROR(Check(&relation));
   const bool takes_row = change.kind == postgres::ChangeMessage::Kind::kTruncate ||
                          change.old_row != postgres::OldRow::kNone;
-  if (takes_row) {
+  // The rows that the log has under a former name get no record of a TRUNCATE.
+  if (change.kind == postgres::ChangeMessage::Kind::kTruncate) {
     for (const TableName& name : std::exchange(relation.former, {})) {
       if (!state_->tables.at(name).gap) MarkGap(state_->tables.at(name));
     }
@@ -336,10 +338,9 @@ Result<std::string> Capturer::TakeOldItem(const Relation& relation, postgres::Ol
   if (!relation.key.empty()) return KeyedItem(relation, ValuesOf(row));
   if (sent != postgres::OldRow::kFull) return Unusable();
   const Digest digest = capture::StoredDigest(capture::EncodeRow(relation.columns, ValuesOf(row)));
-  RowCounts& counts = state_->keyless[relation.message.name];
-  if (!counts.contains(digest)) return Unusable();
-  const uint64_t n = counts[digest]--;
-  if (n == 1) counts.erase(digest);
+  const uint32_t n = state_->keyless[relation.message.name].Of(digest);
+  if (n == 0) return Unusable();
+  state_->SetEqualRows(relation.message.name, digest, n - 1);
   return KeylessRowItem(relation.message.name, digest, n);
 }
 
@@ -400,7 +401,9 @@ Status Capturer::PutRow(const Relation& relation, const std::string& was, const 
   std::string item;
   if (relation.key.empty()) {
     const Digest digest = capture::StoredDigest(payload);
-    item = KeylessRowItem(table, digest, ++state_->keyless[table][digest]);
+    const uint32_t n = state_->keyless[table].Of(digest) + 1;
+    state_->SetEqualRows(table, digest, n);
+    item = KeylessRowItem(table, digest, n);
   } else {
     ASSIGN_OR_RETURN(item, KeyedItem(relation, row));
   }
@@ -437,7 +440,7 @@ Status Capturer::AdoptChildren(const TableShape& table, const std::string& item)
   if (!config_.mapping.IsParent(table)) return {};
   // Children name the table of the rule, not its partition or heir.
   for (const std::string& child :
-       state_->orphans.Take(RowPrefix(config_.mapping.RuleTable(table)) + ParseItem(item).key)) {
+       state_->TakeOrphans(RowPrefix(config_.mapping.RuleTable(table)) + ParseItem(item).key)) {
     const auto shape = state_->tables.find(ParseItem(child).table);
     if (shape == state_->tables.end() || state_->packages.Of(child) != kNoPackage) continue;
     const Result<capture::Row> row = RowBefore(child);
@@ -491,7 +494,7 @@ Status Capturer::Truncate(const TableName& table) {
   const std::string prefix = RowPrefix(table);
   const auto of_table = [&](const v1::Draft& draft) { return draft.item().starts_with(prefix); };
   if (std::ranges::any_of(batches_->open.drafts, of_table)) RETURN_IF_ERROR(batches_->Flush());
-  state_->keyless.erase(table);
+  if (state_->keyless.contains(table)) state_->SetEqualRows(table, {});
   return host_->List({.item_prefix = prefix}, [this](const restore::Version& version) {
     RETURN_IF_ERROR(batches_->MakeRoom());
     DeleteRow(version.item, version.package);
@@ -502,22 +505,22 @@ Status Capturer::Truncate(const TableName& table) {
 
 void Capturer::WriteRow(const std::string& item, std::string payload,
                         const capture::Placement& place) {
-  state_->packages.Set(item, place.package);
+  state_->SetPackage(item, place.package);
   state_->wide.Put(item, payload);
   state_->NoteChange(item);
   if (touches_ != nullptr) touches_->Row(item, current_.lsn);
   batches_->Add(PutDraft(item, std::move(payload), place));
-  for (v1::Draft& draft : state_->attachments.Change(item, place)) batches_->Add(std::move(draft));
+  for (v1::Draft& draft : state_->Attach(item, place)) batches_->Add(std::move(draft));
   state_->orphans.Add(place.awaits, item);
   ++counts_->rows;
 }
 
 void Capturer::DropAttachments(const std::string& item) {
-  for (v1::Draft& draft : state_->attachments.Change(item, {})) batches_->Add(std::move(draft));
+  for (v1::Draft& draft : state_->Attach(item, {})) batches_->Add(std::move(draft));
 }
 
 void Capturer::DeleteRow(const std::string& item, const std::string& package) {
-  state_->packages.Set(item, kNoPackage);
+  state_->SetPackage(item, kNoPackage);
   state_->wide.Forget(item);
   state_->NoteChange(item);
   if (touches_ != nullptr) touches_->Row(item, current_.lsn);

@@ -170,7 +170,10 @@ Status Database::CheckNotEmptied() {
           " WHERE schemaname !~ '^pg_' AND schemaname NOT IN ('information_schema', 'kembar') "
           "LIMIT 1",
           {config_.publication}));
-  if (filled) return {};
+  return filled ? Status() : Emptied();
+}
+
+Status Database::Emptied() const {
   return {
       Code::kPrecondition,
       Msg("{}: the database is empty now, so the log keeps what it has", {connection_->where()}),
@@ -442,8 +445,6 @@ Result<bool> Database::CanaryIsOlder(std::string_view at) {
   const Result<Value> newer =
       UseCanary("SELECT 1 FROM ONLY kembar.canary WHERE source = $1 AND at >= $2::timestamptz",
                 {config_.name, at});
-  // A missing table proves nothing, because somebody may have dropped it.
-  if (newer.status().code() == Code::kDenied) return false;
   RETURN_IF_ERROR(newer.status());
   return !*newer;
 }
@@ -455,7 +456,8 @@ Result<std::optional<SlotState>> Database::ReadSlot() {
       std::string("SELECT plugin = 'pgoutput' AND database = current_database(), ") +
       (wal_status ? "wal_status" : "'reserved'") +
       ", confirmed_flush_lsn, pg_catalog.pg_current_wal_lsn(), restart_lsn, "
-      "current_setting('synchronous_standby_names'), database "
+      "current_setting('synchronous_standby_names'), database, "
+      "pg_catalog.pg_current_wal_insert_lsn() "
       "FROM pg_catalog.pg_replication_slots WHERE slot_name = $1";
   ASSIGN_OR_RETURN(const Rows rows, connection_->Query(sql, {config_.slot}));
   if (rows.empty()) return std::optional<SlotState>();
@@ -473,6 +475,8 @@ Result<std::optional<SlotState>> Database::ReadSlot() {
   SlotState state{.confirmed = LsnOf(row[2]),
                   .written = LsnOf(row[3]),
                   .synchronous = NamesStandby(Text(row[5]), config_.application_name)};
+  // A server that gives a slot up forgets where its WAL began.
+  state.wal_gone = row[4] && (row[1] == "lost" || state.confirmed > LsnOf(row[7]));
   if (row[1] == "lost" || !row[4]) {
     state.why_lost =
         Msg("the server has removed WAL that it needs (max_slot_wal_keep_size)").English();

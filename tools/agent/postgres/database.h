@@ -58,6 +58,7 @@ struct SlotState {
   Lsn confirmed = 0;
   Lsn written = 0;           // the server has written WAL up to here
   bool synchronous = false;  // commits wait for this agent
+  bool wal_gone = false;     // its WAL was reset or deleted
 };
 
 // Tells whether a published table has got a new file, as it does by TRUNCATE.
@@ -90,6 +91,7 @@ class Database {
   Status CheckKeys();
   // kPrecondition: the database has neither a table nor the publication.
   Status CheckNotEmptied();
+  Status Emptied() const;  // the error of that check
   // kUnavailable: pg_restore or psql is at work in the database. It may take two seconds.
   Status CheckNoReload();
 
@@ -115,7 +117,7 @@ class Database {
   // kTimeout: the table is locked. kDenied: it is gone, or is not as the agent has created it.
   // An `echo` leaves the time of the row as it is (canary_pace.h).
   Status WriteCanary(bool echo);
-  // Whether the server's canary row is older than `at`, or is missing although its table exists.
+  // Whether the server's canary row is older than `at`, or is missing. It fails as WriteCanary.
   Result<bool> CanaryIsOlder(std::string_view at);
 
   // nullopt: there is no slot. kInvalid: the slot belongs to somebody else.

@@ -174,6 +174,34 @@ Status RemoveHarm(Connection* connection, const PostgresConfig& config, ServerFa
   return failure;
 }
 
+// Ends the agent's reading sessions for which a statement has waited a second. Cancelling would not
+// do: the server ignores that while it waits to send rows, and CREATE INDEX CONCURRENTLY waits for
+// the snapshot itself. Every role may see these columns, and may end its own sessions.
+Status LetGo(Connection* connection, const PostgresConfig& config, std::atomic<uint64_t>* count) {
+  const std::string in_the_way =
+      " FROM pg_stat_activity WHERE usename = session_user AND datname = current_database()"
+      " AND application_name IN (left($1, 63), left($2, 63), $3) AND pid IN"
+      " (SELECT pg_catalog.unnest(pg_blocking_pids(pid)) FROM pg_locks WHERE NOT granted)";
+  const Database names(config);
+  const std::string copy = names.Options("copy").application_name;
+  const std::string snapshot = names.Options("snapshot").application_name;
+  std::vector<postgres::ValueView> readers = {copy, snapshot, postgres::kSchemaReader};
+  ASSIGN_OR_RETURN(const postgres::Value seen,
+                   connection->QueryValue("SELECT array_agg(pid)" + in_the_way, readers));
+  if (!seen) return {};
+  RETURN_IF_ERROR(connection->Execute("SELECT pg_sleep(1)"));
+  readers.emplace_back(*seen);
+  ASSIGN_OR_RETURN(const Rows still,
+                   connection->Query("SELECT pid" + in_the_way + " AND pid = ANY ($4)", readers));
+  for (const auto& row : still) {
+    if (count != nullptr) ++*count;
+    LogInfo("source={} a statement waits for the agent, so it lets go and reads on later",
+            config.Source());
+    RETURN_IF_ERROR(connection->Execute("SELECT pg_terminate_backend($1)", {Text(row[0])}));
+  }
+  return {};
+}
+
 Result<std::unique_ptr<Connection>> OpenForGuard(const postgres::ConnectOptions& options) {
   ASSIGN_OR_RETURN(auto connection, Connection::Open(options));
   const std::string set = connection->in_transaction() ? "SET LOCAL " : "SET ";
@@ -295,6 +323,10 @@ Status ServerWatch::WatchUntilFailure(const std::stop_token& stop, const Postgre
       ASSIGN_OR_RETURN(const bool awaited_to_go, ShutdownWaitsForAgent(connection.get(), config));
       if (awaited_to_go) return {Code::kUnavailable, kServerShutsDown};
     }
+    if (Status freed = LetGo(connection.get(), config, &let_go_); !freed.ok()) {
+      if (connection->is_lost()) return freed;
+      LogError("source={} {}", config.Source(), freed.ToString());
+    }
     ASSIGN_OR_RETURN(ServerFacts facts, ReadServerFacts(connection.get(), config));
     if (awaited != facts.confirmed) moved_ns = MonoNs();
     awaited = facts.confirmed < facts.written ? std::optional(facts.confirmed) : std::nullopt;
@@ -325,6 +357,8 @@ Status GuardOnce(const AgentConfig& config) {
   if (Status removed = RemoveHarm(connection.get(), source, &facts); !removed.ok()) {
     failure = removed;
   }
+  // An agent that is frozen keeps its locks.
+  if (Status freed = LetGo(connection.get(), source, nullptr); !freed.ok()) failure = freed;
   if (connection->in_transaction()) RETURN_IF_ERROR(connection->Execute("COMMIT"));
   const std::vector<Alarm> alarms = HarmAlarms(facts, source);
   for (const Alarm& alarm : alarms) LogWarning("source={} {}", source.Source(), AlarmText(alarm));

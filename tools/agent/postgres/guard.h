@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 // guard.h — keeps the capture from harming its server. It gives up a slot before the disk is full,
-// and takes a table out of the publication when the server refuses to update it.
+// and takes a table out of the publication when the server refuses to update it. It ends a
+// read of the agent for whose lock the application waits.
 //
 // It needs only the server, never the log. The running agent does this work on a thread of its own.
 // `kembar-agent --guard` does the same once, so that a timer can do it while the agent is dead.
 // harm.h has the decisions.
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <stop_token>
 
@@ -30,7 +32,7 @@ Result<ServerFacts> ReadServerFacts(postgres::Connection* connection, const Post
 
 // Guards the server every two seconds.
 //
-// Thread-safety: Run belongs to one thread. Any thread may call seen.
+// Thread-safety: Run belongs to one thread. Any thread may call seen and let_go.
 class ServerWatch {
  public:
   struct Seen {
@@ -50,11 +52,14 @@ class ServerWatch {
     const MutexLock lock(&mutex_);
     return seen_;
   }
+  // How often it has ended a read of the agent. It counts before it does so.
+  uint64_t let_go() const { return let_go_; }
 
  private:
   Status WatchUntilFailure(const std::stop_token& stop, const PostgresConfig& config,
                            const Hooks& hooks);
 
+  std::atomic<uint64_t> let_go_ = 0;
   mutable Mutex mutex_;
   Seen seen_ GUARDED_BY(mutex_);
 };

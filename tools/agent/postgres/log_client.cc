@@ -77,7 +77,8 @@ Result<LogStanding> LogClient::Standing() {
   return standing;
 }
 
-Result<LogStanding> LogClient::Fence(const std::vector<v1::Draft>& drafts, bool discontinued,
+Result<LogStanding> LogClient::Fence(const std::vector<v1::Draft>& drafts,
+                                     std::optional<capture::Continuity> discontinued,
                                      uint64_t seen) {
   const Deadline deadline = Deadline::After(timeout_);
   client::Backoff backoff;
@@ -90,6 +91,7 @@ Result<LogStanding> LogClient::Fence(const std::vector<v1::Draft>& drafts, bool 
     if (discontinued) {
       standing.marker.xid = 0;
       standing.marker.last = false;
+      standing.marker.stream = *discontinued;
     }
     auto request = client::RequestFor<v1::AppendRequest>(log());
     request.set_source(source_);
@@ -134,6 +136,23 @@ Status LogClient::List(restore::ListQuery query, const restore::LogReader::EachV
     query.as_of = as_of;
     return log->List(query, each);
   });
+}
+
+Status LogClient::ReadFrom(uint64_t from,
+                           const std::function<Status(const restore::Version&)>& each) {
+  const auto take = [&](const restore::Version& version) -> Result<bool> {
+    RETURN_IF_ERROR(each(version));
+    from = version.index + 1;
+    return from <= as_of_;
+  };
+  while (from <= as_of_) {
+    const uint64_t before = from;
+    RETURN_IF_ERROR(Read([&](restore::LogReader* log, const v1::AsOf&) {
+      return log->Watch(from, Deadline::After(timeout_), take);
+    }));
+    if (from == before) return {Code::kUnavailable, Msg("the node has ended the watch")};
+  }
+  return {};
 }
 
 Result<restore::Captured> LogClient::ReadCaptured() {

@@ -49,9 +49,10 @@ class LogClient {
 
   // Appends a batch with `drafts`, and returns the source's new position. After this batch, the log
   // ignores batches of earlier sessions that are still in flight. With `discontinued`, the batch's
-  // marker says that the log is not complete at any LSN; later sessions see that, too.
+  // marker says that the log is not complete at any LSN, and why; later sessions see that, too.
   // kUnavailable: another session has begun since the source was at position `seen`.
-  Result<LogStanding> Fence(const std::vector<v1::Draft>& drafts, bool discontinued, uint64_t seen);
+  Result<LogStanding> Fence(const std::vector<v1::Draft>& drafts,
+                            std::optional<capture::Continuity> discontinued, uint64_t seen);
   // Returns the source's position without appending anything.
   Result<LogStanding> Standing();
 
@@ -63,6 +64,8 @@ class LogClient {
   Result<std::optional<std::string>> Get(const std::string& package, const std::string& item);
   // Like restore::LogReader::List, but ignores `query.as_of`.
   Status List(restore::ListQuery query, const restore::LogReader::EachVersion& each);
+  // Passes the records from index `from` up to as_of() to `each`, as LogReader::Watch does.
+  Status ReadFrom(uint64_t from, const std::function<Status(const restore::Version&)>& each);
   // Reads the tables, sequences, SQL and mapping. Call it after Fence.
   Result<restore::Captured> ReadCaptured();
   // kInvalid: the log holds another database whose capture is not retired. That is not allowed,

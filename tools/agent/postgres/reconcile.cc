@@ -5,6 +5,7 @@
 #include <map>
 
 #include "node/service/log.h"
+#include "tools/agent/postgres/changed_values.h"
 #include "tools/agent/postgres/logged_rows.h"
 #include "tools/agent/postgres/vanished_rows.h"
 #include "tools/restore/sql.h"
@@ -65,7 +66,9 @@ class TableReconciler {
   Result<TableDifference> Run(const postgres::TableInfo* table) {
     if (table != nullptr) RETURN_IF_ERROR(ReadDatabase(*table));
     if (difference_.failure.ok()) RETURN_IF_ERROR(FindKeptRows());
+    if (kept_.summary.dropped > 0) RETURN_IF_ERROR(RecordIncident());
     if (difference_.failure.ok() && left_ > 0) RETURN_IF_ERROR(DeleteExtraRows());
+    if (kept_.summary.kept > 0) RETURN_IF_ERROR(RecordIncident());
     if (writes() && table != nullptr && table->shape.key.empty()) CountKeyless();
     return difference_;
   }
@@ -81,12 +84,13 @@ class TableReconciler {
   Status Write(v1::Draft draft, const std::string* from = nullptr) {
     ++difference_.records;
     if (!writes()) return {};
+    RETURN_IF_ERROR(Announce());
     return from != nullptr ? job_.batches->AddMove(*from, std::move(draft))
                            : job_.batches->AddChange(std::move(draft));
   }
 
   Status Attach(const std::string& item, const capture::Placement& place) {
-    for (v1::Draft& draft : job_.state->attachments.Change(item, place)) {
+    for (v1::Draft& draft : job_.state->Attach(item, place)) {
       RETURN_IF_ERROR(Write(std::move(draft)));
     }
     return {};
@@ -98,6 +102,8 @@ class TableReconciler {
   }
 
   Status ReadDatabase(const postgres::TableInfo& table) {
+    unannounced_ = &table.shape;
+    if (job_.damage != nullptr) values_.emplace(job_, table.shape);
     // A comparison needs the packages of parents only.
     remembers_ = writes() || job_.mapping->IsParent(table.shape);
     const std::vector<std::string> columns = restore::PayloadColumns(table.shape);
@@ -116,11 +122,55 @@ class TableReconciler {
   Status FindKeptRows() {
     const std::string name = difference_.table.Display();
     if (job_.damage == nullptr || difference_.table == kCanaryTable) return {};
-    if (left_ == 0 && !job_.damage->incidents->contains(name)) return {};
-    ASSIGN_OR_RETURN(kept_, FindVanishedRows(job_, difference_, &logged_));
+    const VanishedRows changed = values_ ? values_->found() : VanishedRows();
+    if (left_ == 0 && changed.kept == 0 && !job_.damage->incidents->contains(name)) return {};
+    ASSIGN_OR_RETURN(kept_, FindVanishedRows(job_, difference_, changed, &logged_));
     difference_.failure = kept_.failure;
-    if (kept_.failure.ok()) job_.damage->found[name] = kept_.summary;
+    if (!kept_.failure.ok()) return {};
+    job_.damage->found[name] = kept_.summary;
+    if (kept_.summary.released) job_.damage->released = true;
+    if (repairs_) job_.damage->unseen.Add(kept_.unseen);
     return {};
+  }
+
+  Status RecordIncident() {
+    DamageWatch::Found own;
+    own.insert(job_.damage->found.extract(difference_.table.Display()));
+    return job_.damage->record(own);
+  }
+
+  // Records the shape of the rows that follow, because the copy may end before the table does. Rows
+  // without a key cannot be matched with their older versions, so readers must doubt them.
+  Status Announce() {
+    const TableShape* const now = std::exchange(unannounced_, nullptr);
+    if (now == nullptr || job_.damage->stream != capture::Continuity::kUnbroken) return {};
+    const auto known = job_.state->tables.find(now->name);
+    if (known != job_.state->tables.end() && !known->second.storage.empty()) return {};
+    TableShape shape = *now;
+    shape.storage.clear();
+    shape.identity.missed = shape.key.empty();
+    return job_.state->Record(shape) ? job_.batches->AddChange(TableDraft(shape)) : Status::Ok();
+  }
+
+  // The log gets the damaged row, and directly after it the good one. So nothing is lost if the
+  // database was right after all. And a restore knows the damaged row, so it may replace it.
+  Status KeepGoodRow(const TableShape& table, restore::FoundRow row, const std::string& package,
+                     const ChangedValues::Good& good) {
+    Count(&difference_.differing, package);
+    ++difference_.damaged;
+    capture::Placement place = job_.state->packages.Place(table, row.item, good.row);
+    if (!place.awaits.empty()) place.package = package;
+    if (good.is_logged && place.package == package) return {};
+    RETURN_IF_ERROR(Announce());
+    job_.state->SetPackage(row.item, place.package);
+    job_.state->wide.Forget(row.item);
+    BatchWriter* const batches = job_.batches;
+    RETURN_IF_ERROR(batches->AddParts(good.payload));
+    v1::Draft damaged = PutDraft(row.item, std::move(row.payload), place);
+    RETURN_IF_ERROR(place.package == package ? batches->AddChange(std::move(damaged))
+                                             : batches->AddMove(package, std::move(damaged)));
+    batches->Add(PutDraft(row.item, good.payload, place));
+    return repairs_ ? Attach(row.item, place) : Status::Ok();
   }
 
   // Gives a kept row the shape, the name and the package that the other rows of its table have now.
@@ -130,7 +180,7 @@ class TableReconciler {
     job_.state->packages.Learn(table);
     capture::Placement place = job_.state->packages.Place(table, item, row);
     if (!place.awaits.empty()) place.package = old.package;
-    job_.state->packages.Set(item, place.package);
+    job_.state->SetPackage(item, place.package);
     job_.state->wide.Forget(item);
     const std::vector<capture::ValueView> values(row.values.begin(), row.values.end());
     const bool moved = item == old.item && place.package != old.package;
@@ -152,7 +202,7 @@ class TableReconciler {
       return {};
     }
     if (table.key.empty()) {
-      item = KeylessRowItem(table.name, row.Sha256(), ++equal_rows_[row.Sha256()]);
+      item = KeylessRowItem(table.name, row.Sha256(), equal_rows_.Count(row.Sha256()));
     }
     capture::Placement place = job_.state->packages.Place(table, item, columns, row.values);
     ASSIGN_OR_RETURN(const std::optional<LoggedRows::Row> known, logged_.Take(item, place.package));
@@ -164,6 +214,10 @@ class TableReconciler {
     const auto content =
         known ? LoggedRows::Content::Of(row.Sha256(), place.documents) : LoggedRows::Content{};
     const bool same = known && known->content.payload == content.payload;
+    if (known && values_) {
+      ASSIGN_OR_RETURN(const auto good, values_->Check(row, known->package, same));
+      if (good) return KeepGoodRow(table, std::move(row), known->package, *good);
+    }
     // A row whose parent was deleted stays in its package.
     if (same && !place.awaits.empty() && KeepsRules(job_.mapping->RuleTable(table))) {
       place.package = known->package;
@@ -174,10 +228,10 @@ class TableReconciler {
       Count(known ? &difference_.differing : &difference_.missing, place.package);
     }
     if (!repairs_) return {};
-    if (remembers_) job_.state->packages.Set(item, place.package);
+    if (remembers_) job_.state->SetPackage(item, place.package);
     if (place.package == kNoPackage) job_.state->orphans.Add(place.awaits, item);
     if (!same || moved || known->content.documents != content.documents ||
-        (job_.rewrite_packages && job_.mapping->States(job_.mapping->RuleTable(table)))) {
+        (job_.restates && job_.mapping->States(job_.mapping->RuleTable(table)))) {
       job_.state->wide.Forget(item);
       RETURN_IF_ERROR(
           Write(PutDraft(item, std::move(row.payload), place), moved ? &known->package : nullptr));
@@ -201,7 +255,7 @@ class TableReconciler {
       }
       RETURN_IF_ERROR(Write(DeleteDraft(row.item, row.package)));
       if (left == LoggedRows::Left::kTwin) return {};
-      job_.state->packages.Set(row.item, kNoPackage);
+      job_.state->SetPackage(row.item, kNoPackage);
       job_.state->wide.Forget(row.item);
       return Attach(row.item, {});
     };
@@ -211,12 +265,12 @@ class TableReconciler {
   // Updates the counts of equal rows in a table without a key. If it could not be read
   // completely, the log keeps its other rows, so they still count.
   void CountKeyless() {
-    RowCounts& counts = job_.state->keyless[difference_.table];
-    std::erase_if(counts, [this](const auto& row) {
-      return difference_.failure.ok() &&
-             !IsNewerInLog(KeylessRowItem(difference_.table, row.first, 1));
-    });
-    for (const auto& [row, count] : equal_rows_) counts[row] = std::max(counts[row], count);
+    const RowCounts& before = job_.state->keyless[difference_.table];
+    if (!difference_.failure.ok()) equal_rows_.RaiseTo(before);
+    for (const Digest& row : job_.touches->KeylessRows(difference_.table, job_.lsn)) {
+      equal_rows_.Set(row, before.Of(row));
+    }
+    job_.state->SetEqualRows(difference_.table, std::move(equal_rows_));
   }
 
   const Reconciliation& job_;
@@ -229,7 +283,23 @@ class TableReconciler {
   uint64_t duplicates_ = 0;
   std::string first_duplicate_;
   KeptRows kept_;
+  std::optional<ChangedValues> values_;
+  const TableShape* unannounced_ = nullptr;
 };
+
+// Whether the rows of a captured table find their packages through the rows of one of `tables`.
+bool HasParentAmong(const Reconciliation& job, const TableName& name,
+                    const std::set<TableName>& tables) {
+  const auto& captured = job.inventory->captured;
+  const TableName& child = job.mapping->RuleTable(captured.at(name).shape);
+  return std::ranges::any_of(job.mapping->members(), [&](const capture::MemberTable& rule) {
+    if (rule.table != child || job.mapping->FindPackage(rule.parent) != nullptr) return false;
+    return std::ranges::any_of(tables, [&](const TableName& other) {
+      return other != name && captured.contains(other) &&
+             job.mapping->RuleTable(captured.at(other).shape) == rule.parent;
+    });
+  });
+}
 
 // The captured ones of `tables`, parents before their children.
 std::vector<TableName> ByRank(const Reconciliation& job, const std::set<TableName>& tables) {
@@ -243,6 +313,12 @@ std::vector<TableName> ByRank(const Reconciliation& job, const std::set<TableNam
   std::ranges::stable_sort(ranked, {}, [&job](const TableName& name) {
     return job.mapping->Rank(job.mapping->RuleTable(job.inventory->captured.at(name).shape));
   });
+  // A table that the application locks often must not keep the others from being copied.
+  std::set<TableName> late = job.state->contested;
+  for (const TableName& name : ranked) {
+    if (HasParentAmong(job, name, late)) late.insert(name);
+  }
+  std::ranges::stable_sort(ranked, {}, [&late](const auto& name) { return late.contains(name); });
   return ranked;
 }
 
@@ -267,23 +343,44 @@ Status LockAsInSnapshot(postgres::Connection* snapshot, const postgres::TableInf
 // A later attempt must know that the stream was broken. But where the server reports damage, it is
 // better to keep some deleted rows than to delete the lost ones.
 Status MarkUnread(const Reconciliation& job, TableShape shape, const Status& why) {
-  shape.gap = !job.damage->stream_unbroken && why.code() != Code::kCorrupt;
+  using enum capture::Continuity;
+  shape.gap = job.damage->stream == kDoubted ||
+              (job.damage->stream == kBroken && why.code() != Code::kCorrupt);
+  shape.doubt = job.damage->stream == kDoubted;
   if (!job.state->MarkPending(shape)) return {};
   return job.batches->AddChange(TableDraft(job.state->tables.at(shape.name)));
 }
 
+// Reconciles a captured table, unless it must wait for the next snapshot.
+Result<TableDifference> ReconcileIfPossible(const Reconciliation& job, const TableName& name,
+                                            ListedTables* listed) {
+  CapturedState& state = *job.state;
+  if (job.snapshot->is_lost() || HasParentAmong(job, name, state.interrupted)) {
+    state.interrupted.insert(name);
+    return TableDifference{.table = name, .failure = CopyInterrupted()};
+  }
+  ASSIGN_OR_RETURN(TableDifference difference, ReconcileTable(job, name, listed));
+  for (std::set<TableName>* tables : {&state.interrupted, &state.contested}) {
+    if (difference.failure.code() != Code::kUnavailable) tables->erase(name);
+    if (job.snapshot->is_lost()) tables->insert(name);
+  }
+  return difference;
+}
+
 }  // namespace
+
+Status CopyInterrupted() { return {Code::kUnavailable, Msg("its copy was interrupted")}; }
 
 // Rolling back to the savepoint also releases the table's lock.
 Status ReadSnapshotTable(postgres::Connection* snapshot, const postgres::TableInfo& table,
                          const std::function<Status(restore::FoundRow)>& each, Status* failure) {
-  RETURN_IF_ERROR(snapshot->Execute("SAVEPOINT one_table"));
   Status taken;
   const auto take = [&](restore::FoundRow row) {
     taken = each(std::move(row));
     return taken;
   };
-  *failure = LockAsInSnapshot(snapshot, table);
+  *failure = snapshot->Execute("SAVEPOINT one_table");
+  if (failure->ok()) *failure = LockAsInSnapshot(snapshot, table);
   if (failure->ok()) {
     *failure =
         restore::ReadRows(snapshot, table.shape, restore::PayloadColumns(table.shape), "", take);
@@ -296,7 +393,11 @@ Status ReadSnapshotTable(postgres::Connection* snapshot, const postgres::TableIn
   } else if (sqlstate.starts_with("XX")) {
     *failure = {Code::kCorrupt, Msg("it is damaged: {}", {failure->what()})};
   }
-  return snapshot->Execute("ROLLBACK TO SAVEPOINT one_table; RELEASE SAVEPOINT one_table");
+  Status released =
+      snapshot->Execute("ROLLBACK TO SAVEPOINT one_table; RELEASE SAVEPOINT one_table");
+  if (!snapshot->is_lost()) return released;
+  *failure = CopyInterrupted();
+  return {};
 }
 
 Result<std::vector<TableDifference>> Reconcile(const Reconciliation& job,
@@ -314,12 +415,12 @@ Result<std::vector<TableDifference>> Reconcile(const Reconciliation& job,
   all.insert(all.end(), ended.begin(), ended.end());
   ListedTables listed;
   RETURN_IF_ERROR(listed.Read(job, all));
-  for (v1::Draft& draft : job.state->attachments.DropThoseWithoutRow()) {
+  for (v1::Draft& draft : job.state->attachments.DropThoseWithoutRow(&job.state->undo)) {
     RETURN_IF_ERROR(job.batches->AddChange(std::move(draft)));
   }
   std::vector<TableDifference> differences;
   for (const TableName& name : ranked) {
-    ASSIGN_OR_RETURN(differences.emplace_back(), ReconcileTable(job, name, &listed));
+    ASSIGN_OR_RETURN(differences.emplace_back(), ReconcileIfPossible(job, name, &listed));
     const TableShape& shape = job.inventory->captured.at(name).shape;
     if (!differences.back().failure.ok()) {
       RETURN_IF_ERROR(MarkUnread(job, shape, differences.back().failure));
@@ -329,14 +430,19 @@ Result<std::vector<TableDifference>> Reconcile(const Reconciliation& job,
     if (job.state->Record(shape)) RETURN_IF_ERROR(job.batches->AddChange(TableDraft(shape)));
   }
   for (const TableName& name : ended) {
-    ASSIGN_OR_RETURN(const TableDifference last, TableReconciler(job, name, &listed).Run(nullptr));
+    TableDifference last{.table = name, .failure = CopyInterrupted()};
+    // Its rows may have moved into a table that is not copied yet.
+    if (!job.snapshot->is_lost() || !job.state->tables.contains(name)) {
+      ASSIGN_OR_RETURN(last, TableReconciler(job, name, &listed).Run(nullptr));
+    }
     if (!last.failure.ok()) {  // the rows stay until the table can be read under its new name
       differences.push_back(last);
       RETURN_IF_ERROR(MarkUnread(job, job.state->tables.at(name), last.failure));
       continue;
     }
     job.state->oids.erase(name);
-    job.state->keyless.erase(name);
+    job.state->interrupted.erase(name);
+    if (job.state->keyless.contains(name)) job.state->SetEqualRows(name, {});
     job.state->tables.erase(name);
     RETURN_IF_ERROR(job.batches->AddChange(DeleteDraft(TableItem(name))));
   }
@@ -351,6 +457,7 @@ Result<std::vector<TableDifference>> CompareTables(const Reconciliation& job,
   std::vector<TableDifference> differences;
   for (const TableName& name : ranked) {
     ASSIGN_OR_RETURN(differences.emplace_back(), ReconcileTable(job, name, &listed));
+    if (job.snapshot->is_lost()) return CopyInterrupted();
   }
   return differences;
 }

@@ -13,12 +13,14 @@
 
 #include <functional>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
 
 #include "tools/agent/postgres/database.h"
 #include "tools/agent/postgres/log_client.h"
+#include "tools/agent/postgres/table_past.h"
 #include "tools/agent/postgres/vanished_incident.h"
 #include "tools/restore/sql.h"
 
@@ -32,22 +34,37 @@ struct TableDifference {
   uint64_t missing = 0;    // rows that are in the database, but not in the log
   uint64_t extra = 0;      // rows that are in the log, but not in the database
   uint64_t vanished = 0;   // those of the extra rows that the log keeps
+  uint64_t damaged = 0;    // those of the differing rows whose values it keeps
   uint64_t differing = 0;  // rows whose content or package differs
   uint64_t records = 0;    // how many correct the log, also where only a row's details differ
   std::set<std::string> packages;  // the first few packages that have differences
 
   uint64_t differences() const { return missing + extra + differing; }
   // Those that a repair takes away.
-  uint64_t corrections() const { return differences() - vanished; }
+  uint64_t corrections() const { return differences() - vanished - damaged; }
+  void ForgetCorrections() {
+    missing = 0;
+    extra = vanished;
+    differing = damaged;
+    if (differences() == 0) packages.clear();
+  }
 };
 
 // What tells damage from ordinary work (vanished_rows.h), and the damage that was found.
 struct DamageWatch {
-  bool stream_unbroken;
+  using Found = std::map<std::string, VanishedRows>;  // by the name that the table had in the log
+
+  capture::Continuity stream;
   bool streams_truncate;
   bool marks_in_time;  // a table is marked before the log gets any row that follows its TRUNCATE
   const KeepingIncidents* incidents;
-  std::map<std::string, VanishedRows> found = {};  // by the name that the table had in the log
+  uint64_t index;  // the log's last record before this reconciliation
+  // Writes incidents at once, because the copy may be interrupted. It changes `incidents`.
+  std::function<Status(const Found&)> record;
+  Found found = {};       // what is not recorded yet
+  bool released = false;  // see VanishedRows
+  UnseenDeletions unseen = {};
+  std::optional<std::vector<TableRecord>> records = {};  // of all tables, once they are needed
 };
 
 struct Reconciliation {
@@ -60,16 +77,20 @@ struct Reconciliation {
   CapturedState* state;
   const capture::Mapping* mapping;
   const capture::Mapping* before;  // the one that placed the rows of the log; null: not known
-  // Rows with details of their package are written again even if they are equal, because a new
-  // mapping may give other details.
-  bool rewrite_packages;
+  bool rewrite_packages;           // the mapping is new
   const std::set<TableName>* unrepaired;  // their differences are counted, but not corrected
   std::function<Status()> tick;           // called for each row, to keep the stream alive
   DamageWatch* damage = nullptr;          // null for CompareTables
+  // Rows with details of their package are written again even if they are equal, because a new
+  // mapping may give other details.
+  bool restates = false;
 };
 
+// The failure of a table whose snapshot has ended, as when the guard has let go of it.
+Status CopyInterrupted();
+
 // Passes each row of the table to `each`, and returns its error. If the server cannot read the
-// table, that goes to `failure`, and the snapshot stays usable.
+// table, that goes to `failure`, and the snapshot stays usable unless its connection is lost.
 Status ReadSnapshotTable(postgres::Connection* snapshot, const postgres::TableInfo& table,
                          const std::function<Status(restore::FoundRow)>& each, Status* failure);
 

@@ -66,7 +66,18 @@ Status Session::Feedback(bool now) {
 
 // Does all work other than streaming. It runs between transactions.
 Status Session::Boundary() {
-  if (snapshot_) RETURN_IF_ERROR(AdvanceSnapshot());
+  if (complete_ && batches_.ended.last && batches_.open.drafts.empty()) {
+    const LogWriter::Progress log = writer_->progress();
+    state_.undo.Mark(log.batches + log.waiting, batches_.ended);
+    if (log.batches > 0) state_.undo.Settle(log.batches, log.index);
+  }
+  if (Status used = snapshot_ ? AdvanceSnapshot() : Status(); !used.ok()) {
+    if (batches_.in_transaction || !snapshot_ || !HasLetGo()) return used;
+    LogInfo("source={} the snapshot is dropped: {}", source_, used.ToString());
+    if (snapshot_->purpose == Purpose::kCompare) context_->audit_wanted = true;
+    capturer_.NoteTouches(nullptr);
+    snapshot_.reset();
+  }
   if (!snapshot_) RETURN_IF_ERROR(PlanSnapshot());
   if (held_ || HoldsStream()) return {};
   RETURN_IF_ERROR(Periodic());
@@ -96,6 +107,24 @@ bool Session::MayRest() const {
   return std::chrono::microseconds(std::abs(WallUs() - unsent_commit_us_)) < LogWriter::kGatherFor;
 }
 
+// Notices a slot that can never get past its position. Returns `status`.
+Status Session::NoteStreamFailure(Status status) {
+  if (status.ok()) return status;
+  const std::string sqlstate = stream_->sqlstate();
+  // The server calls WAL that it cannot decode an internal error. Such an error may also pass.
+  const bool repeats =
+      std::exchange(context_->stream_failure, status.message()) == status.message();
+  // That slot stays until the log has noted the doubt about this server.
+  if (sqlstate == "58P01" || (repeats && sqlstate.starts_with("XX"))) context_->wal_gone = true;
+  if (sqlstate != "42704") return status;
+  // The publication did not exist at the position that the server decodes.
+  stream_.reset();
+  LogError("source={} slot {} can't be read: {}; it is created again", source_, postgres_.slot,
+           status.ToString());
+  RETURN_IF_ERROR(database_.DropSlot());
+  return status;
+}
+
 Status Session::Next() {
   if (held_ && !HoldsStream()) return Handle(*std::exchange(held_, std::nullopt));
   if (held_ || HoldsStream()) {
@@ -108,15 +137,7 @@ Status Session::Next() {
   if (may_rest) timeout_ms = 0;
   Result<std::optional<postgres::PgMessage>> event =
       stream_->Receive(timeout_ms, context_->wakeup.fd());
-  if (!event.ok() && stream_->sqlstate() == "42704") {
-    // The publication did not exist at the position that the server decodes. The slot can never get
-    // past that position.
-    stream_.reset();
-    LogError("source={} slot {} can't be read: {}; it is created again", source_, postgres_.slot,
-             event.status().ToString());
-    RETURN_IF_ERROR(database_.DropSlot());
-  }
-  RETURN_IF_ERROR(event.status());
+  RETURN_IF_ERROR(NoteStreamFailure(event.status()));
   if (*event) return OnMessage(**std::move(event));
   if (may_rest) {
     writer_->Hurry();

@@ -2,9 +2,9 @@
 // session.h — one attempt to capture a database. It connects to the server and to the log, and runs
 // until one of them fails or the program stops.
 //
-// A session reads all its state from the log and the server at its start. Any failure ends it, and
-// the next session continues exactly at the end of the log (docs/internals/capture.md, "Exactly
-// once").
+// A session brings its state up to date with the log and the server at its start. Any failure ends
+// it, and the next session continues exactly at the end of the log (docs/internals/capture.md,
+// "Exactly once").
 //
 // All work is done on one thread, which never blocks for long: while it waits for the log it
 // answers the server. Only an audit compares on another one. Files: session_start.cc, session.cc
@@ -17,6 +17,7 @@
 #include <stop_token>
 
 #include "replicator/schema/incident.h"
+#include "tools/agent/postgres/beginning.h"
 #include "tools/agent/postgres/canary_pace.h"
 #include "tools/agent/postgres/guard.h"
 #include "tools/agent/postgres/moment.h"
@@ -34,10 +35,14 @@ struct SessionContext {
   const AgentConfig config;
   FirstStart first;
   const std::shared_ptr<WriterWatch> writer;
-  bool discontinued = false;                   // the server does not match the end of the log
-  bool may_be_reloaded = false;                // the publication or the slot was missing
-  std::optional<IncidentKind> suspicion = {};  // the database may be older than the log
-  int64_t compare_at_ns = 0;  // when such a database is compared with the log again
+  CapturedState state{&config.postgres->mapping};
+  bool may_be_reloaded = false;  // the publication or the slot was missing
+  bool diverged = false;         // see StartFacts
+  bool wal_gone = false;         // the stream has shown that the server cannot read the slot's WAL
+  std::string stream_failure = {};  // the last one
+  int64_t began_us = 0;             // when the last stream began
+  int64_t compare_at_ns =
+      0;  // when a database that waits for a person is compared with the log again
   SourceStats stats;
   // When the last whole audit began, or else this process. The period goes on in the next session.
   std::chrono::steady_clock::time_point audit_began = std::chrono::steady_clock::now();
@@ -85,6 +90,7 @@ class Session : private CaptureHost {
     SchemaDump dump;
     bool dumped = false;  // the dump was done between two transactions
     Touches touches;
+    uint64_t let_go = 0;  // ServerWatch::let_go at its beginning
   };
   // The tables that the first step of an audit has settled.
   struct Compared {
@@ -108,14 +114,13 @@ class Session : private CaptureHost {
 
   // session_start.cc
   Status NoteWrongSetup(Status check);
-  Status CheckIdentity(const postgres::SystemIdentity& server, const std::string& recorded);
-  Status CheckHistory(const Marker& marker, Lsn flushed);
+  Result<StartFacts> GatherFacts(const postgres::SystemIdentity& known,
+                                 const postgres::SystemIdentity& server, const Marker& marker);
   Status AwaitReload();
   Status CheckKeys();
   Status LoadLog();
-  Status LoadOrphans();
   Status PrepareServer(const Marker& logged);
-  Status PrepareSlot(const Marker& logged);
+  Status PrepareSlot(const Beginning& plan, const StartFacts& facts);
   Status CreateSlot();
   Status StartStream(const LogStanding& standing);
 
@@ -129,15 +134,12 @@ class Session : private CaptureHost {
   Status Flush();
 
   // session_incident.cc
-  void Suspect(IncidentKind kind);
-  Status AwaitPerson();
-  Result<bool> MayContinueLog();
+  Result<Beginning> Decide(StartFacts* facts, const Status& same);
   Status EndSetBack();
-  Status NoticeNewServer(const postgres::SystemIdentity& server, const std::string& recorded);
   Status LoadVanished();
   Status ReadVanished();
   Status PollVanished();
-  Status RecordVanished(const DamageWatch& damage);
+  Status RecordVanished(const std::map<std::string, VanishedRows>& tables);
 
   // session.cc
   Status Loop();
@@ -146,6 +148,7 @@ class Session : private CaptureHost {
   Status Boundary();
   Status AdvanceIdle();
   bool MayRest() const;
+  Status NoteStreamFailure(Status status);
   Status Next();
   Status OnMessage(postgres::PgMessage message);
   Status Handle(const postgres::PgMessage& message);
@@ -178,9 +181,14 @@ class Session : private CaptureHost {
   Result<std::optional<capture::Mapping>> BeginNewMapping();
   Status WriteSnapshot(postgres::Connection* connection, const std::set<TableName>& tables,
                        const std::set<TableName>& unrepaired);
+  Status BeginWriting();
+  bool HasLetGo() const { return context_->watch.let_go() != snapshot_->let_go; }
+  Result<bool> MustBeginAnew(const postgres::Connection& connection);
+  Status RecordMapping();
   Status EndSnapshot(const DamageWatch& damage);
   void LeaveOut(const TableName& table, const Status& why);
-  Status PutAudit(std::vector<TableDifference> differences, uint64_t repaired);
+  Status PutAudit(std::vector<TableDifference> differences, const std::set<TableName>& awaited,
+                  const std::set<TableName>& unrepaired);
 
   // session_office.cc
   Status AddOffice(std::vector<v1::Draft>* drafts);
@@ -221,7 +229,7 @@ class Session : private CaptureHost {
   std::unique_ptr<postgres::ReplicationStream> stream_;
   LogClient log_{context_->config, source_};
   std::optional<LogWriter> writer_;
-  CapturedState state_{&postgres_.mapping};
+  CapturedState& state_ = context_->state;
   BatchWriter batches_{postgres_, this};
   Capturer capturer_{postgres_, &state_, &batches_, this, &stats_.counts};
   restore::Captured recorded_;  // what the log holds besides rows; its tables are moved to state_
@@ -230,6 +238,9 @@ class Session : private CaptureHost {
 
   // False until the log is complete at some LSN. Earlier changes are copied, not streamed.
   bool complete_ = false;
+  capture::Continuity continuity_ = capture::Continuity::kBroken;  // until it is complete
+  bool accepted_ = false;  // a person has accepted the database as it is at this session's start
+  bool restates_ = false;  // the log may have details of packages from another mapping
   bool rewrite_packages_ = false;  // the mapping has changed, so all rows are checked
   Lsn covered_ = 0;                // everything that was committed before this LSN has been handled
   Lsn confirmed_ = 0;              // the LSN that was last reported to the server
@@ -243,6 +254,7 @@ class Session : private CaptureHost {
   std::unique_ptr<Snapshot> snapshot_;
   Clock::time_point say_at_;          // when to report next why a new slot must wait
   Clock::time_point snapshot_after_;  // after a failure, no snapshot is taken before this
+  int interruptions_ = 0;             // how many copies in a row have let go of a lock
   uint64_t copy_steps_ = 0;           // how far the copy from the current snapshot has come
   bool audit_follows_up_ = false;     // the last audit found differences, so it is repeated once
   std::unique_ptr<TableAudit> comparing_;

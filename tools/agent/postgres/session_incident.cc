@@ -4,7 +4,6 @@
 // have vanished from a table are an incident too.
 
 #include <algorithm>
-#include <array>
 
 #include "node/service/clock.h"
 #include "node/service/log.h"
@@ -22,9 +21,7 @@
 namespace kembar::agent {
 namespace {
 
-// The rows of the log that a database lacks, or has in another state.
-struct LackingRows {
-  uint64_t rows = 0;
+struct LackingRows : StartFacts::Lacking {
   std::set<std::string> packages;
 };
 
@@ -32,12 +29,18 @@ struct LackingRows {
 Result<LackingRows> FindLackingRows(const incidents::Inquiry& inquiry, const PostgresConfig& config,
                                     const std::stop_token& stop) {
   restore::LogReader log(inquiry.node, inquiry.log, stop);
-  const Result<restore::CompareReport> report = restore::Compare(
-      &log, {.dsn = config.dsn, .as_of = {}, .source = config.Source(), .packages = {}},
-      [](uint64_t, uint64_t) {});
+  ASSIGN_OR_RETURN(const auto boundary, restore::FindBoundary(&log, {}, config.Source()));
+  ASSIGN_OR_RETURN(const auto connection,
+                   postgres::Connection::Open(Database(config).Options("copy")));
+  RETURN_IF_ERROR(connection->Execute("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY"));
+  const Result<restore::CompareReport> report =
+      restore::CompareDatabase(connection.get(), &log, boundary, {}, [](uint64_t, uint64_t) {});
   LackingRows lacking;
   if (report.ok()) {
-    for (const auto& table : report->tables) lacking.rows += table.missing + table.differing;
+    for (const auto& table : report->tables) {
+      lacking.missing += table.missing;
+      lacking.differing += table.differing;
+    }
     for (const auto* packages : {&report->missing, &report->differing}) {
       for (const auto& package : *packages) lacking.packages.insert(package.package);
     }
@@ -48,7 +51,7 @@ Result<LackingRows> FindLackingRows(const incidents::Inquiry& inquiry, const Pos
              report.status().ToString());
   RETURN_IF_ERROR(log.List({.item_prefix = kRowPrefix}, [&lacking](const restore::Version& row) {
     if (!IsRowItem(row.item)) return Status::Ok();
-    ++lacking.rows;
+    ++lacking.missing;
     lacking.packages.insert(row.package);
     return Status::Ok();
   }));
@@ -111,6 +114,26 @@ struct IncidentRecords {
   uint64_t closed = 0;                       // the record in which a person last closed one
 };
 
+// Opens the incident that stops the capture, or corrects its numbers.
+Status AppendStopping(const std::string& source, IncidentKind kind, LackingRows lacking,
+                      IncidentRecords* records) {
+  Incident incident = records->open.value_or(
+      Incident{.id = std::to_string(records->newest + 1),
+               .source = source,
+               .kind = kind,
+               .time_us = WallUs(),
+               .last_good_index = records->newest,
+               .last_good_time_us = records->boundary.value_or(restore::Version()).time_us});
+  const uint64_t rows = lacking.missing + lacking.differing;
+  if (std::exchange(incident.lost, rows) == rows) return {};
+  RETURN_IF_ERROR(incidents::Appraiser().Describe(records->inquiry, std::move(lacking.packages), {},
+                                                  &incident));
+  RETURN_IF_ERROR(records->Append({PutDraft(IncidentItem(incident), EncodeIncident(incident))}));
+  LogError("{}", AlarmText(IncidentAlarm(incident)));
+  records->open = std::move(incident);
+  return {};
+}
+
 // `shown` is a TableName::Display, in which a dot may also belong to the schema.
 void MakePending(const std::string& shown, CapturedState* state) {
   const auto known =
@@ -166,28 +189,6 @@ Status AppendVanished(Incident incident, const VanishedRows& found, IncidentReco
 
 }  // namespace
 
-void Session::Suspect(IncidentKind kind) {
-  context_->discontinued = true;
-  if (!context_->suspicion) context_->suspicion = kind;
-}
-
-// An old copy of the server that ran for a moment opens an incident, too. The real server is not
-// older than the log, and its slot has every change since the log's last marker.
-Result<bool> Session::MayContinueLog() {
-  if (context_->discontinued) return false;  // such as a recovery to a new timeline
-  ASSIGN_OR_RETURN(const LogStanding standing, log_.Standing());
-  const Marker& marker = standing.marker;
-  ASSIGN_OR_RETURN(const std::optional<SlotState> slot, database_.ReadSlot());
-  if (!slot || !slot->why_lost.empty() || slot->confirmed > marker.lsn) return false;
-  if (marker.xid != 0) return true;  // the stream shows whether the server has this transaction
-  if (!marker.last) return false;
-  if (slot->confirmed == marker.lsn) return true;
-  // A restart of the server may have set the slot back. CheckHistory has compared the canary.
-  const std::array<std::string_view, 1> key = {postgres_.name};
-  ASSIGN_OR_RETURN(const auto canary, log_.Get(kNoPackage, RowItem(kCanaryTable, key)));
-  return canary.has_value() && postgres_.canary_every_s > 0;
-}
-
 Status Session::EndSetBack() {
   if (!ends_set_back_ || !complete_ || !capturer_.VerifyResent().ok()) return {};
   IncidentRecords records(context_->config, source_);
@@ -198,68 +199,44 @@ Status Session::EndSetBack() {
   return {};
 }
 
-// A person's word holds until the next transaction is in the log. That is the copy of everything.
-Status Session::AwaitPerson() {
-  std::optional<IncidentKind>& suspicion = context_->suspicion;
+// Adds what the log says of incidents to `facts`, and records the verdict. `same` is the result of
+// CheckSameDatabase. A session that must wait for a person ends with an error.
+Result<Beginning> Session::Decide(StartFacts* facts, const Status& same) {
+  using enum Beginning::Way;
+  using enum Beginning::Verdict;
   IncidentRecords records(context_->config, source_);
   RETURN_IF_ERROR(records.Read(log_.log(), source_));
-  if (!records.boundary) {  // the log has no state that could be lost
-    suspicion.reset();
-    return {};
+  if (records.open) facts->open = records.open->kind;
+  facts->has_state = records.boundary.has_value();
+  // A person's word holds until the next transaction is in the log. That is the copy of everything.
+  const uint64_t accepted = std::max(records.book.AcceptanceOf(source_).index, records.closed);
+  facts->accepted = records.boundary && accepted > records.boundary->index;
+  Beginning plan = DecideBeginning(*facts);
+  // A comparison reads the whole database, so it may take a tenth of the time at most.
+  if (plan.way == kCount && (!records.open || MonoNs() >= context_->compare_at_ns)) {
+    const int64_t began_ns = MonoNs();
+    ASSIGN_OR_RETURN(LackingRows lacking, FindLackingRows(records.inquiry, postgres_, stop_));
+    context_->compare_at_ns = MonoNs() + 9 * (MonoNs() - began_ns);
+    facts->lacking = {lacking.missing, lacking.differing};
+    plan = DecideBeginning(*facts);
+    if (plan.verdict == kOpen)
+      RETURN_IF_ERROR(AppendStopping(source_, plan.kind, std::move(lacking), &records));
   }
-  const uint64_t accepted = records.book.AcceptanceOf(source_).index;
-  const bool was_accepted = std::max(accepted, records.closed) > records.boundary->index;
-  if (context_->first.accept_new_database || (was_accepted && !records.open)) {
-    if (was_accepted || records.open || suspicion) context_->discontinued = true;
+  if (plan.verdict == kEnd) {
+    RETURN_IF_ERROR(records.Append(records.End({.reason = "nothing is missing any more"})));
+    records.open.reset();
+  } else if (plan.verdict == kAccept) {
     context_->first.accept_new_database = true;
-    suspicion.reset();
     std::vector<v1::Draft> drafts = records.End(
         {.by = "agent/" + context_->config.name, .reason = "the new database was accepted"});
     drafts.push_back(PutDraft(kIncidentAcceptPrefix + source_, EncodeAcceptance({})));
-    return records.Append(std::move(drafts));
+    RETURN_IF_ERROR(records.Append(std::move(drafts)));
   }
-  if (!suspicion && !records.open) return {};
-  if (!suspicion && records.open->kind == IncidentKind::kSetBack) {
-    ASSIGN_OR_RETURN(ends_set_back_, MayContinueLog());
-    if (ends_set_back_) return {};
-  }
-  // A comparison reads the whole database, so it may take a tenth of the time at most.
-  if (records.open && MonoNs() < context_->compare_at_ns) return WaitsForPerson(*records.open);
-  const int64_t began_ns = MonoNs();
-  ASSIGN_OR_RETURN(LackingRows lacking, FindLackingRows(records.inquiry, postgres_, stop_));
-  context_->compare_at_ns = MonoNs() + 9 * (MonoNs() - began_ns);
-  if (lacking.rows == 0) {
-    suspicion.reset();
-    context_->discontinued = true;
-    return records.Append(records.End({.reason = "nothing is missing any more"}));
-  }
-  Incident incident =
-      records.open.value_or(Incident{.id = std::to_string(records.newest + 1),
-                                     .source = source_,
-                                     .kind = suspicion.value_or(IncidentKind::kSetBack),
-                                     .time_us = WallUs(),
-                                     .last_good_index = records.newest,
-                                     .last_good_time_us = records.boundary->time_us});
-  if (std::exchange(incident.lost, lacking.rows) != lacking.rows) {
-    RETURN_IF_ERROR(incidents::Appraiser().Describe(records.inquiry, std::move(lacking.packages),
-                                                    {}, &incident));
-    RETURN_IF_ERROR(records.Append({PutDraft(IncidentItem(incident), EncodeIncident(incident))}));
-    LogError("{}", AlarmText(IncidentAlarm(incident)));
-  }
-  return WaitsForPerson(incident);
-}
-
-// Another database at the writer's own address is a server that was installed anew. It is refused
-// like any other, but it is an incident too if it lacks rows.
-Status Session::NoticeNewServer(const postgres::SystemIdentity& server,
-                                const std::string& recorded) {
-  Status same = CheckIdentity(server, recorded);
-  if (same.code() == Code::kInvalid) {
-    Suspect(IncidentKind::kMadeAnew);
-    if (Status waits = AwaitPerson(); IsRetryable(waits.code())) return waits;
-    same = CheckIdentity(server, recorded);  // a person may have accepted it
-  }
-  return NoteWrongSetup(std::move(same));
+  if (plan.way == kStream || plan.way == kCopy) return plan;
+  if (!same.ok() && !IsSuccessor(*facts)) return NoteWrongSetup(same);
+  if (!records.open) return database_.Emptied();
+  const Status waits = WaitsForPerson(*records.open);
+  return facts->emptied ? waits.Prepend(database_.Emptied().what()) : waits;
 }
 
 // The rows may have come back while no agent ran. So each table with an incident is read again.
@@ -267,7 +244,8 @@ Status Session::LoadVanished() {
   for (const auto& [name, shape] : state_.tables) {
     TablePast past{.whole = shape};
     if (shape.storage.empty()) {
-      ASSIGN_OR_RETURN(past, ReadTablePast(&log_, name));
+      ASSIGN_OR_RETURN(const auto records, ReadTableRecords(&log_, TableItem(name)));
+      past = TablePast::Of(records, name);
     }
     state_.oids[name] = postgres::Number<uint32_t>(StorageParts::Of(past.whole).oid);
   }
@@ -303,9 +281,9 @@ Status Session::PollVanished() {
   return ReadVanished();
 }
 
-Status Session::RecordVanished(const DamageWatch& damage) {
+Status Session::RecordVanished(const std::map<std::string, VanishedRows>& tables) {
   std::optional<IncidentRecords> records;
-  for (const auto& [table, found] : damage.found) {
+  for (const auto& [table, found] : tables) {
     Incident incident{.source = source_, .kind = IncidentKind::kRowsVanished, .time_us = WallUs()};
     std::vector<v1::Draft> closed;
     if (const auto known = keeping_.find(table); known != keeping_.end() && known->second.end) {
@@ -319,7 +297,9 @@ Status Session::RecordVanished(const DamageWatch& damage) {
     if (!next && closed.empty()) continue;
     // The newest audit in the log must not name a difference that is gone.
     if (!closed.empty() || (next && next->lost == 0)) context_->audit_wanted = true;
-    RETURN_IF_ERROR(Tick());
+    // On a thin line, the incident would time out behind the rows of the copy.
+    RETURN_IF_ERROR(batches_.Flush());
+    RETURN_IF_ERROR(WaitIdle());
     records.emplace(context_->config, source_);
     RETURN_IF_ERROR(records->Read(log_.log(), source_));
     RETURN_IF_ERROR(records->Append(std::move(closed)));

@@ -43,8 +43,9 @@ std::optional<v1::Draft> Session::NewSqlTables(const Result<postgres::SchemaText
 // Ends a reconciliation. The log gets the snapshot's SQL also for tables that could not be read.
 Status Session::RecordUnread(const std::vector<TableDifference>& differences) {
   for (const TableDifference& difference : differences) {
-    // The stream had a gap before this copy, or the copy has ended in the middle of the table.
-    if (difference.failure.ok() || (complete_ && difference.records == 0)) continue;
+    // The stream had a gap before this copy, or damage has ended it in the middle of the table.
+    const bool harmless = difference.records == 0 || state_.interrupted.contains(difference.table);
+    if (difference.failure.ok() || (complete_ && harmless)) continue;
     TableShape shape = state_.tables.at(difference.table);
     shape.identity.missed = true;
     if (state_.Record(shape)) RETURN_IF_ERROR(batches_.AddChange(TableDraft(shape)));

@@ -2,6 +2,7 @@
 // session_snapshot.cc — see session.h: reconciliations and audits against a snapshot.
 
 #include <algorithm>
+#include <functional>
 #include <iterator>
 #include <nlohmann/json.hpp>
 
@@ -62,6 +63,7 @@ Status Session::PlanSnapshot() {
 Status Session::BeginSnapshot(Purpose purpose) {
   auto snapshot = std::make_unique<Snapshot>();
   snapshot->purpose = purpose;
+  snapshot->let_go = context_->watch.let_go();
   snapshot->follows_correction = database_.must_repeat_correction();
   if (purpose == Purpose::kCompare) {
     context_->audit_wanted = false;
@@ -230,7 +232,7 @@ void Session::EndComparing() {
   compare_failures_ = 0;
   std::erase_if(*differences, [this](const TableDifference& table) {
     return !table.failure.ok() || (table.records > 0 && postgres_.audit_repair) ||
-           table.extra > 0 || keeping_.contains(table.table.Display());
+           table.extra > 0 || table.differing > 0 || keeping_.contains(table.table.Display());
   });
   compared_ = Compared{audit->lsn(), *std::move(differences)};
 }
@@ -288,27 +290,74 @@ Result<std::optional<capture::Mapping>> Session::BeginNewMapping() {
   return before;
 }
 
+// Opens the transaction of a reconciliation, and records the snapshot's SQL. From then on, the log
+// describes its tables rightly after each batch. So the stream can go on after an interruption.
+Status Session::BeginWriting() {
+  batches_.in_transaction = true;
+  // The log may be past the snapshot; its boundary never goes back.
+  batches_.open.marker = {.lsn = std::max(snapshot_->slot->consistent_point, batches_.ended.lsn),
+                          .committed_us = WallUs()};
+  if (!complete_) batches_.open.marker.stream = continuity_;
+  for (const TableShape& table : complete_ ? Changed() : std::vector<TableShape>()) {
+    if (state_.MarkPending(table))
+      RETURN_IF_ERROR(batches_.AddChange(TableDraft(state_.tables.at(table.name))));
+  }
+  std::vector<v1::Draft> sql = NewSchema(snapshot_->dump.get());
+  if (auto tables = complete_ ? NewSqlTables(snapshot_->dump.get()) : std::nullopt)
+    sql.push_back(*tables);
+  for (v1::Draft& text : sql) RETURN_IF_ERROR(batches_.AddChange(std::move(text)));
+  schema_outdated_ = true;
+  if (complete_) batches_.open.marker.stream = capture::Continuity::kUnbroken;
+  return {};
+}
+
+// A copy that has let go of its snapshot leaves its other tables for the next one. A copy of
+// everything begins anew instead, so that the log's first boundary has all rows. It does so only a
+// few times, because one table must not hold up the stream for ever.
+Result<bool> Session::MustBeginAnew(const postgres::Connection& connection) {
+  constexpr int kBeginningsMax = 3, kDoublingsMax = 6;
+  if (!connection.is_lost()) {
+    interruptions_ = 0;
+    return false;
+  }
+  if (!HasLetGo()) return CopyInterrupted();
+  snapshot_after_ = Clock::now() + seconds(1 << std::min(interruptions_, kDoublingsMax));
+  if (++interruptions_ > kBeginningsMax || complete_) return false;
+  RETURN_IF_ERROR(batches_.Flush());
+  batches_.in_transaction = false;
+  copy_steps_ = 0;
+  return true;
+}
+
+// A new mapping holds when its rows are assigned. A table that was interrupted lacks that, unless
+// the log has never had another mapping.
+Status Session::RecordMapping() {
+  const auto is_mapped = [this](const TableName& name) {
+    return postgres_.mapping.Rank(postgres_.mapping.RuleTable(state_.tables.at(name))) !=
+           capture::Mapping::kUnmapped;
+  };
+  if (!rewrite_packages_ || (restates_ && std::ranges::any_of(state_.interrupted, is_mapped)))
+    return {};
+  rewrite_packages_ = false;
+  return batches_.AddChange(PutDraft(kMappingPrefix + source_, postgres_.mapping.stored()));
+}
+
 // Writes one transaction that makes the schema and these tables equal to the snapshot. Those that
 // are also in `unrepaired` are only compared.
 Status Session::WriteSnapshot(postgres::Connection* connection, const std::set<TableName>& tables,
                               const std::set<TableName>& unrepaired) {
   const auto begun = Clock::now();
-  const Lsn snapshot_lsn = snapshot_->slot->consistent_point;
-  batches_.in_transaction = true;
-  // The log may be past the snapshot; its boundary never goes back.
-  batches_.open.marker = {.lsn = std::max(snapshot_lsn, batches_.ended.lsn),
-                          .committed_us = WallUs()};
-  for (v1::Draft& text : NewSchema(snapshot_->dump.get())) {
-    RETURN_IF_ERROR(batches_.AddChange(std::move(text)));
-  }
-  schema_outdated_ = true;
+  const std::set<TableName> awaited = state_.pending;
+  RETURN_IF_ERROR(BeginWriting());
   ASSIGN_OR_RETURN(const std::optional<capture::Mapping> before, BeginNewMapping());
-  DamageWatch damage{.stream_unbroken = complete_,
+  DamageWatch damage{.stream = batches_.open.marker.stream,
                      .streams_truncate = database_.StreamsTruncate(),
                      .marks_in_time = !stats_.slot.synchronous,
-                     .incidents = &keeping_};
+                     .incidents = &keeping_,
+                     .index = log_.as_of(),
+                     .record = std::bind_front(&Session::RecordVanished, this)};
   const Reconciliation job{.snapshot = connection,
-                           .lsn = snapshot_lsn,
+                           .lsn = snapshot_->slot->consistent_point,
                            .inventory = &inventory_,
                            .touches = &snapshot_->touches,
                            .log = &log_,
@@ -319,8 +368,12 @@ Status Session::WriteSnapshot(postgres::Connection* connection, const std::set<T
                            .rewrite_packages = rewrite_packages_,
                            .unrepaired = &unrepaired,
                            .tick = [this] { return CopyTick(); },
-                           .damage = &damage};
+                           .damage = &damage,
+                           .restates = rewrite_packages_ && restates_};
   ASSIGN_OR_RETURN(const std::vector<TableDifference> differences, Reconcile(job, tables));
+  if (complete_ || !accepted_) stats_.NoteUnseen(damage.unseen, damage.index, WallUs());
+  ASSIGN_OR_RETURN(const bool anew, MustBeginAnew(*connection));
+  if (anew) return {};
   std::erase_if(failures_,
                 [this](const auto& entry) { return !state_.pending.contains(entry.first); });
   uint64_t rows = 0;
@@ -337,11 +390,9 @@ Status Session::WriteSnapshot(postgres::Connection* connection, const std::set<T
   }
   for (v1::Draft& table : MarkRefused()) RETURN_IF_ERROR(batches_.AddChange(std::move(table)));
   RETURN_IF_ERROR(RecordUnread(differences));
-  if (std::exchange(rewrite_packages_, false)) {
-    RETURN_IF_ERROR(
-        batches_.AddChange(PutDraft(kMappingPrefix + source_, postgres_.mapping.stored())));
-  }
-  if (snapshot_->purpose == Purpose::kEndAudit) RETURN_IF_ERROR(PutAudit(differences, repaired));
+  RETURN_IF_ERROR(RecordMapping());
+  if (snapshot_->purpose == Purpose::kEndAudit)
+    RETURN_IF_ERROR(PutAudit(differences, awaited, unrepaired));
   RETURN_IF_ERROR(EndSnapshot(damage));
   capturer_.Recheck();
   complete_ = true;
@@ -360,19 +411,27 @@ Status Session::WriteSnapshot(postgres::Connection* connection, const std::set<T
 // Ends the transaction of a reconciliation, and records its incidents.
 Status Session::EndSnapshot(const DamageWatch& damage) {
   // A person has given these rows up, so their deletion must not open another incident.
-  if (std::ranges::any_of(damage.found, [](const auto& one) { return one.second.released; })) {
+  if (damage.released) {
     RETURN_IF_ERROR(
         batches_.AddChange(PutDraft(kIncidentAcceptPrefix + source_, EncodeAcceptance({}))));
   }
   // The incident comes first. After the end, nothing would lead the next session to this table.
-  RETURN_IF_ERROR(RecordVanished(damage));
+  RETURN_IF_ERROR(RecordVanished(damage.found));
   return batches_.End(true);
 }
 
 // An audit is a reconciliation that also records its result. If it has corrected the log, a second
-// audit follows, so that the newest record shows the corrected state. A damaged row of the server
-// may have replaced a good one in that way. So the second audit does not end the alarm about it.
-Status Session::PutAudit(std::vector<TableDifference> differences, uint64_t repaired) {
+// audit follows, so that the newest record shows the corrected state. The second audit does not end
+// the alarm about replaced rows. The `awaited` tables were known to need a copy, as after a
+// migration, so only their damage counts.
+Status Session::PutAudit(std::vector<TableDifference> differences,
+                         const std::set<TableName>& awaited,
+                         const std::set<TableName>& unrepaired) {
+  uint64_t repaired = 0;
+  for (TableDifference& table : differences) {
+    if (awaited.contains(table.table)) table.ForgetCorrections();
+    if (table.failure.ok() && !unrepaired.contains(table.table)) repaired += table.corrections();
+  }
   const Compared compared = *std::exchange(compared_, std::nullopt);
   differences.insert(differences.begin(), compared.tables.begin(), compared.tables.end());
   if (!audit_follows_up_) stats_.audit_replaced.clear();

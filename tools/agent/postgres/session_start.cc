@@ -2,7 +2,6 @@
 // session_start.cc — see session.h: reads the positions of server and log, and sets up both. It
 // also has the component, which starts one session after the other.
 
-#include <array>
 #include <thread>
 
 #include "node/service/clock.h"
@@ -10,16 +9,24 @@
 #include "replicator/schema/protocols.h"
 #include "tools/agent/incident_watcher.h"
 #include "tools/agent/postgres/identity.h"
+#include "tools/agent/postgres/load_rows.h"
 #include "tools/agent/postgres/session.h"
+#include "tools/agent/postgres/start_facts.h"
 #include "tools/agent/room_checks.h"
 
 namespace kembar::agent {
 namespace {
 
+SessionPause::Reach ReachOf(const SourceStats& stats, int64_t began_us) {
+  using enum SessionPause::Reach;
+  constexpr int64_t kWorksAfterUs =
+      1'500'000;  // a session's first look at the server proves little
+  if (stats.state == "starting") return kNotBegun;
+  return stats.progress_us > began_us + kWorksAfterUs ? kWorked : kBegun;
+}
+
 // Starts one session after the other, until `stop` or until an error must end the agent.
 Status RunSessions(SessionContext* context, const std::stop_token& stop) {
-  constexpr client::Millis kRetryFirst{200};
-  constexpr client::Millis kRetryLongest{3'000};
   const std::stop_callback wake(stop, [context] { context->wakeup.Wake(); });
   const ServerWatch::Hooks hooks{.is_copied =
                                      [context] {
@@ -40,13 +47,13 @@ Status RunSessions(SessionContext* context, const std::stop_token& stop) {
     context->watch.Run(ends, *context->config.postgres, hooks);
   });
   SourceStats& stats = context->stats;
-  for (client::Millis pause = kRetryFirst;; pause = std::min(pause * 2, kRetryLongest)) {
+  SessionPause pauses;
+  while (true) {
     Status status = Session(context, stop).Run();
     if (status.ok() || stop.stop_requested()) return {};
     if (stats.wrong_setup && context->first.may_refuse) return status;
-    context->discontinued = status.code() == Code::kDiverged;
-    if (context->discontinued) context->suspicion = IncidentKind::kSetBack;
-    if (stats.state != "starting") pause = kRetryFirst;
+    if (status.code() == Code::kDiverged) context->diverged = true;
+    const client::Millis pause = pauses.After(status.message(), ReachOf(stats, context->began_us));
     // Another version or another writer lasts until somebody acts. One line is enough for that.
     const bool lasts = VersionsIn(status.message()) || context->writer->refusal();
     if (!lasts || stats.trouble != status.ToString()) {
@@ -117,10 +124,9 @@ Status Session::Run() {
     RETURN_IF_ERROR(NoteWrongSetup(CheckRoomForRows(context_->config)));
   }
   ASSIGN_OR_RETURN(std::vector<v1::Draft> drafts, BecomeWriter(identity, recorded, before.marker));
-  if (recorded) RETURN_IF_ERROR(NoticeNewServer(identity, *recorded));
-  if (before.marker.lsn != 0) RETURN_IF_ERROR(AwaitReload());
-  RETURN_IF_ERROR(CheckHistory(before.marker, identity.flushed));
-  RETURN_IF_ERROR(AwaitPerson());
+  const postgres::SystemIdentity known = recorded ? DecodeIdentity(*recorded) : identity;
+  ASSIGN_OR_RETURN(StartFacts facts, GatherFacts(known, identity, before.marker));
+  ASSIGN_OR_RETURN(Beginning plan, Decide(&facts, CheckSameDatabase(source_, known, identity)));
   RETURN_IF_ERROR(NoteWrongSetup(CheckKeys()));
 
   if (recorded != EncodeIdentity(identity)) {
@@ -128,15 +134,27 @@ Status Session::Run() {
   }
   RETURN_IF_ERROR(AddOffice(&drafts));
   ASSIGN_OR_RETURN(const LogStanding standing,
-                   log_.Fence(drafts, context_->discontinued, before.position));
+                   log_.Fence(drafts, plan.discontinues ? std::optional(plan.stream) : std::nullopt,
+                              before.position));
   context_->writer->Claimed();
+  context_->diverged = false;
+  if (!plan.discontinues && standing.marker != facts.marker) {
+    facts.marker = standing.marker;  // batches of the last session have arrived meanwhile
+    plan = DecideBeginning(facts);
+    if (plan.discontinues || plan.way > Beginning::Way::kCopy)
+      return {Code::kUnavailable, Msg("another session of source {} has just begun", {source_})};
+  }
   RETURN_IF_ERROR(PrepareServer(standing.marker));
+  RETURN_IF_ERROR(PrepareSlot(plan, facts));
   RETURN_IF_ERROR(LoadLog());
   RETURN_IF_ERROR(LoadVanished());
   RETURN_IF_ERROR(StartStream(standing));
   Status ended = Loop();
   stream_.reset();  // the server must not wait until the other parts have ended
   CountAcknowledged();
+  // The next session repeats an audit that was not finished.
+  if (comparing_ || compared_ || (snapshot_ && snapshot_->purpose == Purpose::kCompare))
+    context_->audit_wanted = true;
   return ended;
 }
 
@@ -147,41 +165,17 @@ Status Session::NoteWrongSetup(Status check) {
   return check;
 }
 
-// Another database under the same name must not be mixed into this log.
-Status Session::CheckIdentity(const postgres::SystemIdentity& server, const std::string& recorded) {
-  const postgres::SystemIdentity known = DecodeIdentity(recorded);
-  Status status = CheckSameDatabase(source_, known, server);
-  if (!status.ok() && !context_->first.accept_new_database) return status;
-  const bool same = status.code() != Code::kInvalid;
-  if (same && known.timeline == server.timeline) return {};
-  context_->discontinued = true;
-  LogWarning("source={} the server is not as recorded ({}): everything is reconciled", source_,
-             same ? "another timeline" : "another database, accepted");
-  return {};
-}
-
-// Checks that the server is not an older copy of the one that wrote the log. If its WAL has grown
-// past the log's marker since, the canary reveals the old copy. The capturer also checks this when
-// the server sends the last transaction again.
-Status Session::CheckHistory(const Marker& marker, Lsn flushed) {
-  if (marker.last && flushed < marker.lsn) {
-    LogError("source={} the server is at {} and the log at {}: it was set back", source_,
-             capture::FormatLsn(flushed), capture::FormatLsn(marker.lsn));
-    Suspect(IncidentKind::kSetBack);
-  }
-  const std::array<std::string_view, 1> key = {postgres_.name};
-  ASSIGN_OR_RETURN(const auto canary, log_.Get(kNoPackage, RowItem(kCanaryTable, key)));
-  if (!canary) return {};
-  ASSIGN_OR_RETURN(const capture::Row row, capture::DecodeRow(*canary));
-  const capture::ValueView at = row.Text("at");
-  if (!at) return {};
-  ASSIGN_OR_RETURN(const bool older, database_.CanaryIsOlder(*at));
-  if (older) {
-    LogError("source={} the canary of {} is in the log but not in the server: it was set back",
-             source_, *at);
-    Suspect(IncidentKind::kSetBack);
-  }
-  return {};
+Result<StartFacts> Session::GatherFacts(const postgres::SystemIdentity& known,
+                                        const postgres::SystemIdentity& server,
+                                        const Marker& marker) {
+  if (marker.lsn != 0) RETURN_IF_ERROR(AwaitReload());
+  Result<StartFacts> facts = ReadStartFacts(postgres_, known, server, &database_, &log_);
+  RETURN_IF_ERROR(NoteWrongSetup(facts.status()));
+  facts->marker = marker;
+  facts->accepts = context_->first.accept_new_database;
+  facts->diverged = context_->diverged;
+  if (context_->wal_gone) facts->slot = StartFacts::Slot::kWalGone;
+  return facts;
 }
 
 // Refuses tables without a key at the first start. Later, such a table only raises an alarm,
@@ -198,13 +192,6 @@ Status Session::AwaitReload() {
   RETURN_IF_ERROR(NoteWrongSetup(slot.status()));
   if (publication == Database::Publication::kMissing || !*slot) context_->may_be_reloaded = true;
   if (!context_->may_be_reloaded) return {};
-  const Status filled = database_.CheckNotEmptied();
-  if (filled.code() != Code::kPrecondition) RETURN_IF_ERROR(filled);
-  if (!filled.ok() || (publication == Database::Publication::kMissing && !*slot)) {
-    Suspect(IncidentKind::kMadeAnew);
-  }
-  if (!filled.ok()) RETURN_IF_ERROR(AwaitPerson().Prepend(filled.what()));
-  if (!context_->first.accept_new_database) RETURN_IF_ERROR(filled);
   RETURN_IF_ERROR(database_.CheckNoReload());
   context_->may_be_reloaded = false;
   return {};
@@ -214,35 +201,12 @@ Status Session::AwaitReload() {
 // tables without a key.
 Status Session::LoadLog() {
   ASSIGN_OR_RETURN(recorded_, log_.ReadCaptured());
-  state_.tables = std::move(recorded_.tables);
+  state_.BeginSession(std::move(recorded_.tables));
   ASSIGN_OR_RETURN(const auto sql_tables, log_.Get(kNoPackage, capture::kSqlTablesItem));
   sql_tables_ = sql_tables.value_or("");
   rewrite_packages_ = recorded_.mapping != postgres_.mapping.stored();
-  for (const auto& [name, shape] : state_.tables) state_.packages.Learn(shape);
-  const auto note_attachment = [this](const restore::Version& version) {
-    state_.attachments.NoteItem(version.item, version.sha256);
-    return stop_.stop_requested() ? Status(Code::kCancelled, Msg("stopping")) : Status::Ok();
-  };
-  RETURN_IF_ERROR(
-      log_.List({.package = kNoPackage, .item_prefix = kAttachmentPrefix}, note_attachment));
-  const auto each = [&](const restore::Version& version) {
-    const ItemName name = ParseItem(version.item);
-    if (name.kind != ItemKind::kRow) return Status::Ok();
-    // Rows without a table item come from an interrupted copy. The next copy reconciles them.
-    if (!state_.tables.contains(name.table)) {
-      state_.Record({.name = name.table, .root = name.table});
-    }
-    state_.packages.Set(version.item, version.package);
-    state_.attachments.NoteRow(version.item);
-    if (const auto key = ParseKeylessKey(name.key)) {
-      uint64_t& count = state_.keyless[name.table][key->digest];
-      count = std::max(count, key->n);
-    }
-    return stop_.stop_requested() ? Status(Code::kCancelled, Msg("stopping")) : Status::Ok();
-  };
-  RETURN_IF_ERROR(log_.List({.item_prefix = kRowPrefix}, each));
-  if (!rewrite_packages_)
-    RETURN_IF_ERROR(LoadOrphans());  // otherwise the reconciliation finds them
+  RETURN_IF_ERROR(LoadRows(postgres_, stop_, &log_, &state_));
+  restates_ = !state_.tables.empty();
   const std::optional<capture::UnitTable>& units = postgres_.mapping.unit_table();
   if (!units) return {};
   const auto note_unit = [this](const restore::Version& version) -> Status {
@@ -251,26 +215,6 @@ Status Session::LoadLog() {
     return {};
   };
   return log_.List({.item_prefix = RowPrefix(units->table), .with_payload = true}, note_unit);
-}
-
-// Finds the rows that still wait for their parent.
-Status Session::LoadOrphans() {
-  for (const auto& entry : state_.tables) {
-    const TableShape& table = entry.second;
-    // Only a member of a member can wait.
-    if (postgres_.mapping.FindMember(postgres_.mapping.RuleTable(table)) == nullptr ||
-        postgres_.mapping.Rank(postgres_.mapping.RuleTable(table)) <= 2)
-      continue;
-    const auto note = [&](const restore::Version& version) -> Status {
-      if (state_.orphans.full()) return {};
-      ASSIGN_OR_RETURN(const capture::Row row, capture::DecodeRow(version.payload));
-      state_.orphans.Add(state_.packages.Place(table, version.item, row).awaits, version.item);
-      return {};
-    };
-    RETURN_IF_ERROR(log_.List(
-        {.package = kNoPackage, .item_prefix = RowPrefix(table.name), .with_payload = true}, note));
-  }
-  return {};
 }
 
 // `logged` is the log's last marker.
@@ -290,42 +234,30 @@ Status Session::PrepareServer(const Marker& logged) {
     LogWarning("source={} unlogged tables are not captured: {}", source_,
                NamesText(inventory_.unlogged));
   }
-  return PrepareSlot(logged);
+  return {};
 }
 
-// Decides whether the stream can continue after `logged`. If not, everything is copied.
-Status Session::PrepareSlot(const Marker& logged) {
-  // During a reconciliation, or before the first one, the log shows no consistent moment.
-  const bool consistent = logged.lsn != 0 && (logged.last || logged.xid != 0);
-  const Result<std::optional<SlotState>> found = database_.ReadSlot();
-  RETURN_IF_ERROR(NoteWrongSetup(found.status()));
-  std::optional<SlotState> slot = *found;
-  std::string lost =
-      context_->discontinued ? Msg("the server does not match the end of the log").English() : "";
-  if (slot && !slot->why_lost.empty()) {
-    lost = slot->why_lost;
-    RETURN_IF_ERROR(database_.DropSlot().Prepend(Msg("drop slot {}", {postgres_.slot})));
-    slot.reset();
-  } else if (slot && consistent && slot->confirmed > logged.lsn) {
-    lost = Msg("it is at {}, beyond the log's {}",
-               {capture::FormatLsn(slot->confirmed), capture::FormatLsn(logged.lsn)})
-               .English();
-  } else if (!slot && logged.lsn != 0) {
-    lost = Msg("it is gone").English();
+Status Session::PrepareSlot(const Beginning& plan, const StartFacts& facts) {
+  complete_ = plan.way == Beginning::Way::kStream;
+  continuity_ = plan.stream;
+  accepted_ = plan.verdict == Beginning::Verdict::kAccept;
+  ends_set_back_ = plan.verdict == Beginning::Verdict::kEndByStream;
+  if (plan.new_slot) {
+    ASSIGN_OR_RETURN(const std::optional<SlotState> slot, database_.ReadSlot());
+    if (slot) RETURN_IF_ERROR(database_.DropSlot().Prepend(Msg("drop slot {}", {postgres_.slot})));
+    context_->wal_gone = false;
   }
-  if (!lost.empty()) {
+  if (!plan.lost.empty()) {
     LogError("source={} slot {} lost changes: {}; everything is copied again, history is kept",
-             source_, postgres_.slot, lost);
+             source_, postgres_.slot, plan.lost.English());
     ++stats_.slots_lost;
-    if (context_->first.accept_new_database) ++stats_.slots_lost_accepted;
+    if (plan.expected) ++stats_.slots_lost_accepted;
   }
-  if (!slot) return CreateSlot();
-  complete_ = consistent && lost.empty();
-  if (!complete_) return {};
-  batches_.ended = logged;
+  if (!complete_) return plan.new_slot ? CreateSlot() : Status::Ok();
+  const Marker& logged = batches_.ended = facts.marker;
   if (logged.last) confirmed_ = logged.lsn;
   // The stream starts at the slot's position. The server sends again what the log holds beyond it.
-  if (slot->confirmed < logged.lsn) capturer_.ExpectResent();
+  if (facts.confirmed < logged.lsn) capturer_.ExpectResent();
   return {};
 }
 
@@ -342,8 +274,18 @@ Status Session::CreateSlot() {
 
 Status Session::StartStream(const LogStanding& standing) {
   writer_.emplace(log_, standing, &context_->wakeup);
-  RETURN_IF_ERROR(stream_->Start(postgres_.slot, postgres_.publication));
+  RETURN_IF_ERROR(NoteStreamFailure(stream_->Start(postgres_.slot, postgres_.publication)));
+  if (complete_ && standing.marker.stream == capture::Continuity::kUnbroken) {
+    // A copy was interrupted. It ends here, and its tables are still marked in the log.
+    batches_.open.marker = standing.marker;
+    ++batches_.open.marker.part;
+    RETURN_IF_ERROR(batches_.End(true));
+  } else if (complete_ && standing.marker.last) {
+    state_.undo.Mark(0, standing.marker);
+    state_.undo.Settle(0, log_.as_of());
+  }
   context_->first = {};
+  context_->began_us = WallUs();
   if (standing.marker.last && standing.marker.committed_us != 0) {
     stats_.committed_us = standing.marker.committed_us;
   }

@@ -1,26 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 // session_writer.cc — see session.h: a source has one writer (tools/agent/writer_watch.h).
-#include <array>
-
 #include "node/service/clock.h"
 #include "tools/agent/postgres/identity.h"
 #include "tools/agent/postgres/session.h"
+#include "tools/agent/postgres/start_facts.h"
 
 namespace kembar::agent {
 
 // Whether the stream of this server goes on where the log ends. An old copy is not told apart from
-// another database: if it is the writer's own server, CheckHistory deals with it.
+// another database: if it is the writer's own server, DecideBeginning deals with it.
 Result<Trace> Session::TraceOf(const postgres::SystemIdentity& server,
                                const postgres::SystemIdentity& known, const Marker& marker) {
   if (!CheckSameDatabase(source_, known, server).ok()) return Trace::kNone;
   if (marker.last && server.flushed < marker.lsn) return Trace::kNone;
-  const std::array<std::string_view, 1> key = {postgres_.name};
-  ASSIGN_OR_RETURN(const auto canary, log_.Get(kNoPackage, RowItem(kCanaryTable, key)));
-  if (canary) {
-    ASSIGN_OR_RETURN(const capture::Row row, capture::DecodeRow(*canary));
-    ASSIGN_OR_RETURN(const bool older, database_.CanaryIsOlder(row.Text("at").value_or("epoch")));
-    if (older) return Trace::kNone;
-  }
+  ASSIGN_OR_RETURN(const auto canary, ReadCanaryState(postgres_, &database_, &log_));
+  if (canary == StartFacts::Canary::kOlder) return Trace::kNone;
   // A standby of the server that was promoted has no slot.
   const Result<std::optional<SlotState>> slot = database_.ReadSlot();
   if (slot.status().code() == Code::kUnavailable) return slot.status();

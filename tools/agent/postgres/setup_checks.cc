@@ -11,6 +11,7 @@
 #include "tools/agent/postgres/identity.h"
 #include "tools/agent/postgres/log_client.h"
 #include "tools/agent/postgres/publish.h"
+#include "tools/agent/postgres/start_facts.h"
 #include "tools/restore/sql.h"
 
 namespace kembar::agent {
@@ -19,16 +20,24 @@ namespace {
 constexpr int kVersionWalLimit = 130'000;
 constexpr int kVersionSynchronousTruncate = 140'000;
 
-// Whether a person has said that the next agent may take the source.
-Result<bool> IsMoving(LogClient* log, const std::string& source) {
-  WriterItems items;
-  const restore::ListQuery query{
-      .package = kNoPackage, .item_prefix = WriterItemPrefix(source), .with_payload = true};
-  RETURN_IF_ERROR(log->List(query, [&items](const restore::Version& version) {
-    items.Add(version.item, version.payload, version.index, version.time_us);
-    return Status::Ok();
-  }));
-  return items.IsMoving(WallUs());
+// Asks the log what the running agent says of its sessions. A report may be a few seconds old, so
+// an agent that has just recovered gets the time to take it back.
+Status CheckRunningCapture(const PostgresConfig& source, Database* database, LogClient* log) {
+  const client::Deadline deadline = client::Deadline::After(client::Millis(5'000));
+  while (true) {
+    ASSIGN_OR_RETURN(const auto said, log->Get(kNoPackage, kTroublePrefix + source.Source()));
+    const std::vector<Alarm> alarms = DecodeTrouble(said.value_or("[]"), source.Source());
+    const auto fails = std::ranges::find_if(alarms, [](const Alarm& alarm) {
+      return alarm.condition == Condition::kCaptureFails ||
+             alarm.condition == Condition::kCaptureBlocked;
+    });
+    if (fails == alarms.end()) return {};
+    ASSIGN_OR_RETURN(const ServerFacts server, ReadServerFacts(database->connection(), source));
+    if (!server.agent_runs) return {};
+    if (deadline.expired())
+      return {Code::kPrecondition, AlarmMsg(*fails), Msg("journalctl -u kembar-agent")};
+    client::WaitUnlessStopped({}, deadline.Within(client::Millis(500)).when());
+  }
 }
 
 // Makes the tests with which a session begins.
@@ -37,13 +46,18 @@ Status CheckStart(const AgentConfig& config, Database* database, bool log_answer
   ASSIGN_OR_RETURN(const auto stream,
                    postgres::ReplicationStream::Open(database->Options("check")));
   ASSIGN_OR_RETURN(const postgres::SystemIdentity server, stream->IdentifySystem());
+  LogClient log(config, source.Source());
   if (log_answers) {
-    LogClient log(config, source.Source());
     RETURN_IF_ERROR(log.Connect());
     ASSIGN_OR_RETURN(const auto recorded, log.Get(kNoPackage, kIdentityPrefix + source.Source()));
-    ASSIGN_OR_RETURN(const bool moving, IsMoving(&log, source.Source()));
+    ASSIGN_OR_RETURN(const WriterItems writer, ReadWriterItems(&log, source.Source()));
+    const bool moving = writer.IsMoving(WallUs());
     if (recorded && !moving) {
-      RETURN_IF_ERROR(CheckSameDatabase(source.Source(), DecodeIdentity(*recorded), server));
+      const postgres::SystemIdentity known = DecodeIdentity(*recorded);
+      if (Status same = CheckSameDatabase(source.Source(), known, server); !same.ok()) {
+        const Result<StartFacts> facts = ReadStartFacts(source, known, server, database, &log);
+        if (!facts.ok() || !IsSuccessor(*facts)) return same;
+      }
     }
     ASSIGN_OR_RETURN(const LogStanding standing, log.Standing());
     const bool captured_before = standing.marker.lsn != 0;
@@ -51,7 +65,8 @@ Status CheckStart(const AgentConfig& config, Database* database, bool log_answer
     if (captured_before && !moving) RETURN_IF_ERROR(database->CheckNotEmptied());
   }
   RETURN_IF_ERROR(database->CheckKeys());
-  return database->ReadSlot().status();
+  RETURN_IF_ERROR(database->ReadSlot().status());
+  return log_answers ? CheckRunningCapture(source, database, &log) : Status::Ok();
 }
 
 // Says what protects the server's disk while the slot is not read.

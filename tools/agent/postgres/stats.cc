@@ -5,11 +5,21 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/service/log.h"
 #include "replicator/schema/attachment.h"
 #include "tools/restore/sql.h"
 
 namespace kembar::agent {
 namespace {
+
+constexpr int64_t kUnseenShownUs = int64_t{86'400} * 1'000'000;
+
+Alarm UnseenAlarm(const SourceStats& s) {
+  return {Condition::kDeletionsUnseen,
+          {std::to_string(s.unseen.rows),
+           restore::NamesText({s.unseen.packages.begin(), s.unseen.packages.end()}),
+           std::to_string(s.unseen_index)}};
+}
 
 std::vector<Alarm> PostgresAlarms(const SourceStats& s, const PostgresConfig& config,
                                   int64_t now_us) {
@@ -33,6 +43,7 @@ std::vector<Alarm> PostgresAlarms(const SourceStats& s, const PostgresConfig& co
     add(s.wrong_setup ? Condition::kCaptureBlocked : Condition::kCaptureFails, {s.trouble});
   }
   if (s.slots_lost > s.slots_lost_accepted) add(Condition::kHistoryGap);
+  if (s.unseen.rows > 0 && now_us - s.unseen_us < kUnseenShownUs) alarms.push_back(UnseenAlarm(s));
   std::vector<std::string> tables, names;
   for (const auto& [name, table] : s.not_captured) {
     const bool early = table.passes && AgeSeconds(table.since_us, now_us) < critical_lag;
@@ -71,6 +82,16 @@ std::vector<Alarm> PostgresAlarms(const SourceStats& s, const PostgresConfig& co
 }
 
 }  // namespace
+
+void SourceStats::NoteUnseen(const UnseenDeletions& more, uint64_t index, int64_t now_us) {
+  if (more.rows == 0) return;
+  if (now_us - std::exchange(unseen_us, now_us) >= kUnseenShownUs) {
+    unseen = {};
+    unseen_index = index;
+  }
+  unseen.Add(more);
+  LogWarning("{}", AlarmText(UnseenAlarm(*this)));
+}
 
 std::string SubjectOf(const std::string& name, const LeftOutTable& table) {
   return MarkedSubject(

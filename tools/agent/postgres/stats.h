@@ -66,6 +66,11 @@ struct SourceStats {
   // By table: the rows of the log that the last audit, or the one that it has followed up, did not
   // find at the server as they were.
   std::map<std::string, uint64_t> audit_replaced;
+  // The rows that copies have deleted on the database's word alone, the record before the first of
+  // these copies, and the time of the last.
+  UnseenDeletions unseen;
+  uint64_t unseen_index = 0;
+  int64_t unseen_us = 0;
 
   std::map<std::string, LeftOutTable> not_captured;  // by table
   AcceptedGaps accepted;                             // of these tables
@@ -87,6 +92,7 @@ struct SourceStats {
       lag_bytes = server.written - server.confirmed;
     }
   }
+  void NoteUnseen(const UnseenDeletions& more, uint64_t index, int64_t now_us);
   void NoteProgress(int64_t now_us) {
     progress_us = now_us;
     failing_since_us = 0;

@@ -4,6 +4,10 @@
 #include <absl/strings/str_split.h>
 
 #include <algorithm>
+#include <set>
+
+#include "replicator/base/decimal.h"
+#include "tools/capture/fit.h"
 
 namespace kembar::agent {
 namespace {
@@ -30,10 +34,12 @@ bool WasKeyAltered(const capture::TableShape& was, const capture::TableShape& no
   return false;
 }
 
-bool WasStreamed(const TablePast& past, const capture::TableShape& now, const Absence& absence) {
-  return absence.stream_unbroken && past.IsTable(now) &&
-         StorageParts::Of(past.whole).options == StorageParts::Of(now).options &&
-         std::ranges::none_of(past.later, &capture::TableShape::gap);
+// Whether each record tells the identity of `now`, and says that no change was missed. Without a
+// key, a missed change would also be a gap.
+bool RecordsAreExact(const TablePast& past, const capture::TableShape& now) {
+  return !past.AnySince([&now](const capture::TableShape& one) {
+    return one.identity.table != now.identity.table || (one.identity.missed && !one.key.empty());
+  });
 }
 
 }  // namespace
@@ -53,10 +59,73 @@ StorageParts StorageParts::Of(const capture::TableShape& table) {
   return parts;
 }
 
+uint32_t OidOf(const capture::TableShape& table) {
+  uint32_t oid = table.identity.table;
+  if (oid == 0) ReadNumber(StorageParts::Of(table).oid, &oid);
+  return oid;
+}
+
+TablePast TablePast::Of(const std::vector<TableRecord>& records, const TableName& name) {
+  TablePast past;
+  for (const TableRecord& record : records) {
+    if (record.name != name) continue;
+    if (!record.shape) break;  // older records are about another table, or cannot be trusted
+    past.TakeOlder(*record.shape, record.index);
+  }
+  const uint32_t oid = OidOf(past.ShapeAt(0));
+  std::set<TableName> seen;
+  for (const TableRecord& record : records) {
+    const bool holds = seen.insert(record.name).second || record.index > past.whole_index;
+    if (holds && record.name != name && record.shape && oid != 0 && OidOf(*record.shape) == oid)
+      past.elsewhere[record.index] = *record.shape;
+  }
+  return past;
+}
+
+void TablePast::BeginWith(const capture::TableShape& now) {
+  const auto differs = [&now](const capture::TableShape& one) {
+    return !one.HasFormOf(now) || one.identity != now.identity;
+  };
+  if (whole_index != 0 || later.empty() || later.size() >= kTableRecordsMax || AnySince(differs))
+    return;
+  whole = now;
+  whole_index = marked_index;
+}
+
+const capture::TableShape& TablePast::ShapeAt(uint64_t index) const {
+  for (size_t i = 0; i < later_indexes.size(); ++i) {
+    if (later_indexes[i] < index) return later[i];
+  }
+  return whole_index == 0 && !later.empty() ? later.back() : whole;
+}
+
+std::vector<std::string> TablePast::SteadyColumns(const capture::TableShape& now) const {
+  const capture::RowFit fit(ShapeAt(0), now);
+  capture::Row any;
+  for (const capture::Column& column : ShapeAt(0).columns) {
+    if (!column.generated) any.columns.push_back(column.name);
+  }
+  const std::string carried(1, '\0');  // no default of a new column has this value
+  any.values.resize(any.columns.size(), carried);
+  capture::FitNotes notes;
+  const capture::Row fitted = fit.Apply(any, &notes);
+  std::vector<std::string> steady = fitted.columns;
+  std::erase_if(steady, [&](const std::string& column) {
+    return notes.unknown.contains(column) || fitted.Text(column) != carried;
+  });
+  return steady;
+}
+
+bool TablePast::AnySince(const std::function<bool(const capture::TableShape&)>& test) const {
+  return std::ranges::any_of(later, test) ||
+         std::ranges::any_of(elsewhere, [&test](const auto& one) { return test(one.second); });
+}
+
 void TablePast::TakeOlder(const capture::TableShape& shape, uint64_t index) {
   if (whole_index != 0) return;
   if (shape.storage.empty()) {
     later.push_back(shape);
+    later_indexes.push_back(index);
     marked_index = index;
   } else {
     whole = shape;
@@ -99,6 +168,58 @@ bool TablePast::WasRewritten(const capture::TableShape& now) const {
   return StorageParts::Of(whole).file != StorageParts::Of(now).file;
 }
 
+bool WasStreamed(const TablePast& past, const capture::TableShape& now, const Absence& absence) {
+  return absence.stream_unbroken && past.IsTable(now) &&
+         StorageParts::Of(past.whole).options == StorageParts::Of(now).options &&
+         !past.AnySince(&capture::TableShape::gap);
+}
+
+bool HasEveryUpdate(const TablePast& past, const capture::TableShape& now, const Absence& absence) {
+  const auto renames = [&now](const capture::TableShape& one) {
+    return one.key != now.key || one.name != now.name;
+  };
+  const std::vector<std::string> steady = past.SteadyColumns(now);
+  const auto is_steady = [&steady](const auto& one) { return std::ranges::count(steady, one) > 0; };
+  return WasStreamed(past, now, absence) && RecordsAreExact(past, now) && past.HasKeyOf(now) &&
+         !past.AnySince(renames) && std::ranges::all_of(now.key, is_steady) &&
+         (past.whole.identity.width != 0 || past.whole == now);
+}
+
+bool HadOtherKey(const TablePast& past, const capture::TableShape& now) {
+  return past.AnySince([&](const capture::TableShape& between) {
+    return (between.key != past.whole.key && between.key != now.key) ||
+           (now.key.empty() && between.columns != now.columns);
+  });
+}
+
+Tracing HowToTrace(const TablePast& past, const capture::TableShape& now, const Absence& absence) {
+  const capture::TableShape& was = past.whole;
+  if (!WasStreamed(past, now, absence) || !RecordsAreExact(past, now)) return {};
+  if (was.identity.width == 0 || (!absence.streams_truncate && past.WasRewritten(now))) return {};
+  Tracing tracing{.by = Tracing::By::kCount};
+  if (!past.elsewhere.empty()) tracing.named_until = past.elsewhere.begin()->first;
+  bool at_once = past.elsewhere.empty() && !now.key.empty() && now.key != was.key;
+  for (size_t i = past.later.size(); i-- > 0;) {
+    const capture::TableShape& one = past.later[i];
+    const bool renames = one.key != was.key ||
+                         (was.key.empty() && (one.columns != was.columns || one.identity.missed));
+    if (renames) tracing.named_until = std::min(tracing.named_until, past.later_indexes[i]);
+    if (past.later_indexes[i] >= tracing.named_until && one.key != now.key) at_once = false;
+  }
+  // The stream may have brought rows with converted keys before the agent saw the migration.
+  const std::vector<std::string> steady = past.SteadyColumns(now);
+  const auto is_steady = [&steady](const auto& one) { return std::ranges::count(steady, one) > 0; };
+  const auto stays = [&](const auto& one) {
+    return is_steady(one) && past.FormerName(now, one) == one;
+  };
+  if (!std::ranges::all_of(was.key, stays)) {
+    tracing.named_until = std::min(tracing.named_until, past.whole_index);
+  } else if (at_once && std::ranges::all_of(now.key, stays)) {
+    tracing.by = Tracing::By::kKey;
+  }
+  return tracing;
+}
+
 bool MayBeRenamed(const TablePast& past, const capture::TableShape& now, const Absence& absence) {
   if (!past.HasKeyOf(now)) return true;
   if (!past.IsTable(now) || !past.WasRewritten(now) || !WasKeyAltered(past.whole, now))
@@ -113,19 +234,14 @@ bool KeepsCount(const TablePast& past, const capture::TableShape& now, const Abs
     return one.key.empty() && !one.identity.missed;
   };
   return WasStreamed(past, now, absence) && counts(past.whole) && counts(now) &&
-         std::ranges::all_of(past.later, counts) &&
+         past.elsewhere.empty() && std::ranges::all_of(past.later, counts) &&
          (absence.streams_truncate || !past.WasRewritten(now));
 }
 
 bool IsExplained(const TablePast& past, const capture::TableShape& now, const Absence& absence) {
   const StorageParts was = StorageParts::Of(past.whole), is = StorageParts::Of(now);
   if (!WasStreamed(past, now, absence)) return true;
-  const auto hid_deletions = [&](const capture::TableShape& between) {
-    return (between.key != past.whole.key && between.key != now.key) ||
-           (now.key.empty() && between.columns != now.columns);
-  };
-  if (std::ranges::any_of(past.later, hid_deletions) || MayBeRenamed(past, now, absence))
-    return true;
+  if (HadOtherKey(past, now) || MayBeRenamed(past, now, absence)) return true;
   if (was.types != is.types && KeyShowsNames(now)) return true;
   if (absence.streams_truncate || !past.WasRewritten(now)) return false;
   // Under a new name, the rows that were inserted again cannot be told from the old ones.

@@ -6,6 +6,8 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -26,8 +28,24 @@ struct StorageParts {
   std::string options;               // changes with the options of the publication
 };
 
+// 0: the record does not tell it.
+uint32_t OidOf(const capture::TableShape& table);
+
+// So many records of one name are read at most.
+inline constexpr uint32_t kTableRecordsMax = 256;
+struct TableRecord {
+  TableName name;
+  uint64_t index = 0;
+  std::optional<capture::TableShape> shape;  // unset: it was deleted, or cannot be read
+};
+
 // What the log's records of a table say, back to the last one with which it had all rows.
 struct TablePast {
+  // `records` may be of all tables. Those of one name come the newest first.
+  static TablePast Of(const std::vector<TableRecord>& records, const TableName& name);
+  // The log has watched the rows of a table that it never had whole, if all its records equal
+  // `now`.
+  void BeginWith(const capture::TableShape& now);
   // Takes the records, the newest first. It ignores those before the last whole one.
   void TakeOlder(const capture::TableShape& shape, uint64_t index);
 
@@ -40,11 +58,19 @@ struct TablePast {
   // Whether the same columns give the rows their names.
   bool HasKeyOf(const capture::TableShape& now) const;
   bool WasRewritten(const capture::TableShape& now) const;
+  // The record that describes a row of this name that was written at `index`.
+  const capture::TableShape& ShapeAt(uint64_t index) const;
+  // The columns of `now` whose values no migration has changed.
+  std::vector<std::string> SteadyColumns(const capture::TableShape& now) const;
+  // Whether any record since the whole one, under any name, passes the test.
+  bool AnySince(const std::function<bool(const capture::TableShape&)>& test) const;
 
   capture::TableShape whole;
   uint64_t whole_index = 0;  // 0: the log never had all rows
   std::vector<capture::TableShape> later;
   uint64_t marked_index = 0;  // of the first later record; 0: there is none
+  std::vector<uint64_t> later_indexes = {};
+  std::map<uint64_t, capture::TableShape> elsewhere = {};  // its records under other names
 };
 
 // What a comparison has seen of a table that lacks rows.
@@ -57,6 +83,21 @@ struct Absence {
   uint64_t old_present = 0;    // those of them that the database has
   bool older_present = false;  // the database has a row that is older than an absent one
 };
+
+// Whether the log has a record of each deletion since the table was whole.
+bool WasStreamed(const TablePast& past, const capture::TableShape& now, const Absence& absence);
+// Whether it also has each update, under the name that the row has now.
+bool HasEveryUpdate(const TablePast& past, const capture::TableShape& now, const Absence& absence);
+// Whether the rows had a third kind of name in between.
+bool HadOtherKey(const TablePast& past, const capture::TableShape& now);
+
+// How rows that have other names now can be found in the database.
+struct Tracing {
+  enum class By : uint8_t { kNothing, kCount, kKey };
+  By by = By::kNothing;
+  uint64_t named_until = UINT64_MAX;  // up to this record, each row has only its first name
+};
+Tracing HowToTrace(const TablePast& past, const capture::TableShape& now, const Absence& absence);
 
 // Whether the rows may only have other names now, as after ALTER … USING on the key.
 bool MayBeRenamed(const TablePast& past, const capture::TableShape& now, const Absence& absence);

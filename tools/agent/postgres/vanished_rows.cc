@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "tools/agent/postgres/renamed_rows.h"
 #include "tools/agent/postgres/row_migration.h"
 #include "tools/restore/objects.h"
 
@@ -23,30 +24,38 @@ class VanishedSearch {
         name_(difference.table),
         logged_(logged),
         rows_(difference.rows),
-        absence_{.stream_unbroken = job.damage->stream_unbroken,
-                 .streams_truncate = job.damage->streams_truncate,
-                 .unknown = difference.missing} {
+        absence_(StreamOf(job)) {
+    absence_.unknown = difference.missing;
     const auto found = job.damage->incidents->find(name_.Display());
     if (found != job.damage->incidents->end()) incident_ = &found->second;
   }
 
-  Result<KeptRows> Run() {
+  Result<KeptRows> Run(const VanishedRows& changed) {
+    found_.summary = changed;
     found_.summary.table = name_;
-    found_.summary.good_index = job_.log->as_of();
-    ASSIGN_OR_RETURN(past_, ReadTablePast(job_.log, name_));
+    found_.summary.good_index = job_.damage->index;
+    ASSIGN_OR_RETURN(past_, ReadTablePast(job_, name_));
+    doubted_ = IsDoubted(job_, past_);
     FindTable();
-    if (now_ == nullptr) return DropAll();
-    if (IsRenamed()) RETURN_IF_ERROR(ReadKeysUnderNewName());
+    if (now_ != nullptr && IsRenamed()) RETURN_IF_ERROR(ReadKeysUnderNewName());
     if (!found_.failure.ok()) return std::move(found_);
-    RETURN_IF_ERROR(CountRows());
-    if (MayBeRenamed(past_, now_->shape, absence_)) {
-      const uint64_t rows = rows_ + renamed_keys_.size();
-      if (incident_ == nullptr && logged_count_ > rows && KeepsCount(past_, now_->shape, absence_))
-        found_.summary.dropped = logged_count_ - rows;
-      return DropAll();
+    if (now_ != nullptr || doubted_) RETURN_IF_ERROR(CountRows());
+    if (now_ == nullptr || MayBeRenamed(past_, now_->shape, absence_) || MayShowOtherText()) {
+      RETURN_IF_ERROR(CountRenamed());
+      // The rows of an incident have no place in the database any more.
+      if (IsOpen()) found_.summary.dropped = std::max(found_.summary.dropped, incident_->held);
+      return std::move(found_);
     }
     explained_ = IsExplained(past_, now_->shape, absence_);
-    if (absence_.absent == 0 || (explained_ && incident_ == nullptr)) return std::move(found_);
+    if (absence_.absent == 0) return std::move(found_);
+    if (explained_ && !doubted_ && incident_ == nullptr) {
+      if (HadOtherKey(past_, now_->shape)) {
+        RETURN_IF_ERROR(CountRenamed());
+      } else if (WasUnseen()) {
+        found_.unseen = absent_;
+      }
+      return std::move(found_);
+    }
     RETURN_IF_ERROR(Collect());
     return std::move(found_);
   }
@@ -65,17 +74,48 @@ class VanishedSearch {
     found_.summary.table = now_->shape.name;
   }
 
-  // The rows of an incident have no place in the database any more.
-  KeptRows DropAll() {
-    if (IsOpen()) found_.summary.dropped = incident_->held;
-    return std::move(found_);
+  // Whether the stream could not show deletions. A table that was created anew needs none.
+  bool WasUnseen() const {
+    const uint32_t oid = OidOf(past_.ShapeAt(0));
+    return !WasStreamed(past_, now_->shape, absence_) && (oid == 0 || oid == now_->oid);
+  }
+
+  // A row without a key gets another name by any update. And another version of PostgreSQL may
+  // write a floating-point number with other digits.
+  bool MayShowOtherText() const {
+    const TableShape& table = now_->shape;
+    const auto is_float_key = [&table](const capture::Column& column) {
+      return restore::Contains(table.key, column.name) &&
+             (column.type == "real" || column.type == "double precision");
+    };
+    return doubted_ && absence_.unknown > 0 &&
+           (table.key.empty() || std::ranges::any_of(table.columns, is_float_key));
+  }
+
+  // Counts the lost rows of a table whose rows may have other names now. They cannot be kept.
+  Status CountRenamed() {
+    if (incident_ != nullptr && !IsOpen()) return {};
+    VanishedRows& summary = found_.summary;
+    const uint64_t fewer = absence_.absent - std::min(absence_.absent, absence_.unknown);
+    absent_.rows = std::min(absent_.rows, fewer);
+    if (doubted_ && absent_.rows > 0) {
+      summary.dropped += absent_.rows;
+      summary.packages.merge(absent_.packages);
+    }
+    if (doubted_ || now_ == nullptr) return {};
+    if (WasUnseen() && absent_.rows > 0) found_.unseen = absent_;
+    RETURN_IF_ERROR(TraceRenamedRows(job_, past_, *now_, &found_));
+    const uint64_t rows = rows_ + renamed_keys_.size();
+    if (logged_count_ > rows && KeepsCount(past_, now_->shape, absence_))
+      summary.dropped = std::max(summary.dropped, logged_count_ - rows);
+    return {};
   }
 
   Status ReadKeysUnderNewName() {
     RowCounts equal;
     const auto take = [&](restore::FoundRow row) {
       if (now_->shape.key.empty())
-        row.item = KeylessRowItem(name_, row.Sha256(), ++equal[row.Sha256()]);
+        row.item = KeylessRowItem(name_, row.Sha256(), equal.Count(row.Sha256()));
       renamed_keys_.push_back(IdOfName(ParseItem(row.item).key));
       return job_.tick();
     };
@@ -99,8 +139,12 @@ class VanishedSearch {
     std::set<uint64_t> gone = IsOpen() ? incident_->rows : std::set<uint64_t>();
     std::map<uint64_t, uint64_t> deleted_at;
     const auto count = [&](const restore::Version& row) -> Status {
-      if (const uint64_t id = IdOfName(row.item); !row.deleted) {
+      const bool changed = IsOpen() && incident_->rows.contains(IdOfChangedRow(row.item));
+      if (const uint64_t id = changed ? IdOfChangedRow(row.item) : IdOfName(row.item);
+          !row.deleted) {
         gone.erase(id);
+        // Under the table's new name, the log has the damaged value.
+        if (changed && now_ != nullptr && IsRenamed()) ++found_.summary.dropped;
       } else if (gone.contains(id)) {
         deleted_at[id] = std::max(deleted_at[id], row.index);
       }
@@ -109,6 +153,8 @@ class VanishedSearch {
       ++(absent ? absence_.absent : present);
       if (row.index <= old_until) ++absence_.old_rows;
       if (row.index <= old_until && !absent) ++absence_.old_present;
+      if (absent && (doubted_ ? Matters(row) : row.package != kNoPackage))
+        absent_.Add({1, {row.package}});
       if (absent) newest_absent = std::max(newest_absent, row.index);
       if (!absent) oldest_present = std::min(oldest_present, row.index);
       return {};
@@ -126,20 +172,32 @@ class VanishedSearch {
     return {};
   }
 
+  bool Matters(const restore::Version& row) const {
+    return IsOfPackage(job_, past_.ShapeAt(row.index), row.package);
+  }
+
+  bool IsUnexplained(const restore::Version& row) {
+    if (deletions_.Follows(KeyIn(row.item), row.index)) return false;
+    if (doubted_) return Matters(row);
+    if (row.package != kNoPackage && WasUnseen()) found_.unseen.Add({1, {row.package}});
+    return !explained_;
+  }
+
   bool HasVanished(const restore::Version& row) {
     if (!row.source.starts_with(kDatabaseSources)) return false;  // the database never had it
-    if (incident_ == nullptr) return true;
+    if (incident_ == nullptr) return IsUnexplained(row);
     const bool named = incident_->rows.contains(IdOfName(row.item));
     // The stream may have counted a restored row without a key as a second one.
     const auto keyless = ParseKeylessKey(KeyIn(row.item));
     if (!named && keyless && keyless->n > 1 && row.index > incident_->index) return false;
     // An incident that cannot name all its rows is about every row that the table lacks.
-    if (!named && incident_->held <= incident_->rows.size()) return !explained_;
+    if (!named && incident_->held <= incident_->rows.size()) return IsUnexplained(row);
     if (!IsOpen()) found_.summary.released = true;
     return IsOpen();
   }
 
   Status Collect() {
+    if (!past_.elsewhere.empty()) RETURN_IF_ERROR(deletions_.Read(job_, past_, past_.whole_index));
     const bool changed = past_.whole != now_->shape;
     RowMigration migration(past_.whole, now_->shape, std::bind_front(&VanishedSearch::Cast, this));
     bool known = true;
@@ -221,36 +279,59 @@ class VanishedSearch {
   TablePast past_;
   const postgres::TableInfo* now_ = nullptr;
   std::vector<uint64_t> renamed_keys_;  // the sorted ids of the keys, if the table has a new name
-  bool explained_ = false;
+  bool explained_ = false, doubted_ = false;
+  UnseenDeletions absent_;  // the absent rows of packages
+  LaterDeletions deletions_;
   KeptRows found_;
 };
 
 }  // namespace
 
-Result<TablePast> ReadTablePast(LogClient* log, const TableName& table) {
-  TablePast past;
-  bool ended = false;  // older records are about another table, or cannot be trusted
-  const std::string item = TableItem(table);
+Result<std::vector<TableRecord>> ReadTableRecords(LogClient* log, const std::string& prefix) {
+  std::vector<TableRecord> records;
   const auto take = [&](const restore::Version& version) {
-    if (version.item != item || ended) return Status();
-    const Result<TableShape> shape = capture::DecodeTable(version.payload);
-    ended = version.deleted || !shape.ok();
-    if (!ended) past.TakeOlder(*shape, version.index);
+    records.push_back({ParseItem(version.item).table, version.index, std::nullopt});
+    Result<TableShape> shape = capture::DecodeTable(version.payload);
+    if (!version.deleted && shape.ok()) records.back().shape = *std::move(shape);
     return Status();
   };
-  constexpr uint32_t kRecordsMax = 256;
   RETURN_IF_ERROR(log->List({.package = kNoPackage,
-                             .item_prefix = item,
-                             .versions_max = kRecordsMax,
+                             .item_prefix = prefix,
+                             .versions_max = kTableRecordsMax,
                              .with_payload = true,
                              .deleted = true},
                             take));
+  return records;
+}
+
+Result<TablePast> ReadTablePast(const Reconciliation& job, const TableName& table) {
+  std::optional<std::vector<TableRecord>>& records = job.damage->records;
+  if (!records) {
+    ASSIGN_OR_RETURN(records, ReadTableRecords(job.log, kTablePrefix));
+  }
+  TablePast past = TablePast::Of(*records, table);
+  if (job.inventory->captured.contains(table))
+    past.BeginWith(job.inventory->captured.at(table).shape);
   return past;
 }
 
+Absence StreamOf(const Reconciliation& job) {
+  return {.stream_unbroken = job.damage->stream == capture::Continuity::kUnbroken,
+          .streams_truncate = job.damage->streams_truncate};
+}
+
+bool IsDoubted(const Reconciliation& job, const TablePast& past) {
+  return job.damage->stream == capture::Continuity::kDoubted || past.AnySince(&TableShape::doubt);
+}
+
+bool IsOfPackage(const Reconciliation& job, const TableShape& table, const std::string& package) {
+  return package != kNoPackage || job.mapping->packages().empty() ||
+         job.mapping->attachments().Find(job.mapping->RuleTable(table)) != nullptr;
+}
+
 Result<KeptRows> FindVanishedRows(const Reconciliation& job, const TableDifference& difference,
-                                  LoggedRows* logged) {
-  return VanishedSearch(job, difference, logged).Run();
+                                  const VanishedRows& changed, LoggedRows* logged) {
+  return VanishedSearch(job, difference, logged).Run(changed);
 }
 
 }  // namespace kembar::agent

@@ -22,12 +22,23 @@ struct KeptRows {
   // By item. A row has its values here if it must be written again.
   std::map<std::string, std::optional<capture::Row>> rows;
   VanishedRows summary;
+  UnseenDeletions unseen;
 };
 
-Result<TablePast> ReadTablePast(LogClient* log, const TableName& table);
+// Reads the records of the tables whose items begin with `prefix`.
+Result<std::vector<TableRecord>> ReadTableRecords(LogClient* log, const std::string& prefix);
+// The past of a table before this reconciliation.
+Result<TablePast> ReadTablePast(const Reconciliation& job, const TableName& table);
+// What the reconciliation knows of the stream. It has counted no row yet.
+Absence StreamOf(const Reconciliation& job);
+// Whether the server may have lost commits since the log had this table whole.
+bool IsDoubted(const Reconciliation& job, const TablePast& past);
+// Whether a package needs this row. Without a mapping of packages, that may be so for any row.
+bool IsOfPackage(const Reconciliation& job, const TableShape& table, const std::string& package);
 
-// The rows that the database has must be taken from `logged`, and counted in `difference`.
+// The rows that the database has must be taken from `logged`, and counted in `difference`. The
+// summary also has the `changed` rows.
 Result<KeptRows> FindVanishedRows(const Reconciliation& job, const TableDifference& difference,
-                                  LoggedRows* logged);
+                                  const VanishedRows& changed, LoggedRows* logged);
 
 }  // namespace kembar::agent

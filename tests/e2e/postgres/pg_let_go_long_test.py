@@ -1,0 +1,85 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""A copy on a thin line lets go of its table when SPSE waits for it, and goes on later."""
+import time
+
+from cluster import main, say, wait_for
+from incident_case import TABLES
+from pg_case import DATABASE
+from proxied_case import ProxiedTest
+from vanished_case import VanishedCase, spoil
+
+ROWS = 3000
+# The agent gets 512 batches ahead of the line. With small batches, this table has twice as many.
+LETTERS = f"""CREATE TABLE surat (id int PRIMARY KEY, isi text);
+INSERT INTO surat SELECT n, (SELECT string_agg(md5(n || '.' || k), '') FROM generate_series(1, 125) k)
+FROM generate_series(1, {ROWS}) n;"""
+COPYING = ("SELECT 1 FROM pg_locks JOIN pg_stat_activity USING (pid)"
+           " WHERE relation = 'surat'::regclass AND application_name LIKE '%-copy'")
+
+
+class LetGo(VanishedCase, ProxiedTest):
+    def prepare(self):
+        self.cluster, self.line = self.start_proxied()
+        self.server = self.start_server()
+        self.server.create_database(DATABASE)
+        self.sql(TABLES + LETTERS)
+        self.agent = self.make_agent(self.cluster, self.server, mapping="", transaction_records_max=4)
+
+    def on_thin_line(self, begin):
+        self.line.backward.bytes_per_s = 125_000
+        begin()
+        wait_for("the copy to hold its lock", lambda: self.sql(COPYING), 60)
+
+    def migrate(self):
+        self.wait_captured(self.agent.start())
+        self.on_thin_line(lambda: self.sql("ALTER TABLE surat ADD catatan text"))
+
+    def interrupt(self, statement):
+        began = time.monotonic()
+        self.sql(statement)
+        say(f"on 1 Mbit/s, {statement} has waited {time.monotonic() - began:.1f} s")
+        self.assertGreater(self.said("it lets go"), 0)
+        self.line.backward.bytes_per_s = 0
+
+    def wait_copied(self):
+        wait_for("the table to be whole", lambda: "storage" in (
+            self.agent.tail.update().json("table/public.surat") or {}), 120)
+
+    def check_sent(self, times):
+        self.wait_copied()
+        self.assertEqual(self.at_mirror("SELECT count(*) FROM surat"), str(ROWS))
+        sent = sum(one["item"].startswith("row/public.surat/") for one in self.cluster.records())
+        self.assertEqual((sent, self.agent.metric("kembar_agent_reconnects_total"), self.incidents()),
+                         (times * ROWS, 0, []))
+
+    def test_the_first_copy(self):
+        self.prepare()
+        self.on_thin_line(self.agent.start)
+        self.interrupt("CREATE INDEX CONCURRENTLY ON paket (nama)")
+        self.check_sent(1)
+
+    def test_a_copy_after_a_migration(self):
+        self.prepare()
+        self.migrate()
+        self.interrupt("ALTER TABLE surat ALTER isi SET DEFAULT ''")
+        self.check_sent(2)
+
+    def test_damage_after_an_interrupted_copy(self):
+        self.prepare()
+        self.migrate()
+        wait_for("a part of the copy", lambda: "stream" in self.agent.tail.update().json(
+            "transaction-part/postgres/epns"), 60)
+        self.agent.kill9()
+        self.line.backward.bytes_per_s = 0
+        self.sql(f"DELETE FROM surat WHERE id = {ROWS}")
+        spoil(self.server, "surat")
+        lost = ROWS - 1 - int(self.sql("SELECT count(isi) FROM surat"))
+        self.agent.start()
+        self.wait_open("rows-vanished", lost)
+        self.wait_copied()
+        self.assertEqual(self.at_mirror("SELECT count(*) FROM surat"), str(ROWS - 1))
+
+
+if __name__ == "__main__":
+    main()
