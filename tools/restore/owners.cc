@@ -88,6 +88,20 @@ std::string NewOwnerOf(const SchemaObject& owner) {
   return RoleAtStart(std::string_view(owner.sql).substr(at + kWords.size()));
 }
 
+Result<bool> AreRolesThere(postgres::Connection* connection,
+                           const std::vector<SchemaObject>& roles) {
+  ASSIGN_OR_RETURN(
+      const postgres::Rows there,
+      connection->Query(
+          "SELECT rolname FROM pg_catalog.pg_roles WHERE NOT EXISTS (SELECT FROM"
+          " pg_catalog.pg_roles WHERE rolname = current_user AND (rolsuper OR rolcreaterole))"));
+  constexpr std::string_view kCreate = "CREATE ROLE ";
+  return !there.empty() && std::ranges::all_of(roles, [&](const SchemaObject& role) {
+    return !role.sql.starts_with(kCreate) ||
+           std::ranges::any_of(there, [&role](const auto& row) { return row[0] == role.name; });
+  });
+}
+
 Status GivePrivileges(postgres::Connection* connection, const Captured& captured,
                       const MadeRoles& made, const OnRefused& on_refused) {
   std::vector<SchemaObject> again;

@@ -33,6 +33,11 @@ Result<OtherLocale> CompareLocale(postgres::Connection* connection,
 // the others. Unset: the restore makes the roles itself, and any role may get an object.
 using MadeRoles = std::optional<std::set<std::string>>;
 
+// Whether the server has all these roles, and the user may not change them. That is so for the
+// application's role on the office's own server.
+Result<bool> AreRolesThere(postgres::Connection* connection,
+                           const std::vector<SchemaObject>& roles);
+
 // The role that a statement "ALTER … OWNER TO role;" of pg_dump names.
 std::string NewOwnerOf(const SchemaObject& owner);
 

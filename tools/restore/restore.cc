@@ -77,7 +77,10 @@ Result<Restored> FillDatabase(postgres::Connection* connection, LogReader* log,
   };
   const SchemaText before = SplitSchema(captured.pre_data);
   const SchemaText after = SplitSchema(captured.post_data);
-  if (options.roles && !options.made_roles) RETURN_IF_ERROR(make(before.roles));
+  if (options.roles && !options.made_roles) {
+    ASSIGN_OR_RETURN(const bool there, AreRolesThere(connection, before.roles));
+    if (!there) RETURN_IF_ERROR(make(before.roles));
+  }
   std::vector<SchemaObject> again;
   RETURN_IF_ERROR(MakeObjects(connection, before.objects, [&again](const RefusedPart& refused) {
     again.push_back(refused.object);

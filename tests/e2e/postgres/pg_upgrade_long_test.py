@@ -1,0 +1,134 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""PostgreSQL is upgraded as the guide says, or its WAL is reset. The capture goes on by itself, and notices what the
+server has lost. There is no systemd here, so the test starts and stops the programs, and sets wal_level."""
+import os
+import shlex
+import subprocess
+
+from cluster import main, run, wait_for
+from pg_case import DATABASE, PUBLICATION, SLOT
+from pg_releases import fetch
+from pg_server import PgServer, bin_dir
+from printed import INSTALL, RUNBOOK, printed
+from vanished_case import VanishedCase
+
+FLOATS = "ALTER TABLE tawaran ADD skor float8 DEFAULT 80.1; CREATE TABLE jejak AS SELECT 80.1::float8 AS n;"
+WORK = "INSERT INTO tawaran (paket_id) VALUES (1); UPDATE tawaran SET harga = 0 WHERE id <= 3;"
+STATE = "SELECT count(*), sum(harga) FROM tawaran"
+
+
+class Upgrade(VanishedCase):
+    def programs(self, version):
+        return fetch(version) or self.skipTest(f"PostgreSQL {version} cannot be fetched")
+
+    def type(self, line, server=None):
+        server = server or self.server
+        server._run("/usr/bin/env", f"PGHOST={server.folder}", f"PGPORT={server.port}", "PGUSER=postgres",
+                    *shlex.split(line.removeprefix("sudo -u postgres ")))
+
+    def stop_capture(self):
+        self.wait_captured(self.agent)
+        self.agent.terminate()
+        wait_for("the slot to be free", lambda: not self.sql("SELECT 1 FROM pg_replication_slots WHERE active"))
+
+    def upgrade(self, programs):
+        old, new = self.server, PgServer("baru", {"wal_level": "replica"}, programs, DATABASE)
+        self.servers.append(new)
+        self.stop_capture()
+        self.type(printed(INSTALL, "*pg_drop_replication_slot*", {"kembar_epns_prod": SLOT}))
+        old.stop()
+        if "checksum version:           1" in run(f"{programs}/pg_controldata", new.data).out:
+            self.type(f"{programs}/pg_checksums --disable {new.data}")
+        self.type(printed(INSTALL, "*/pg_upgrade *", OLDBIN=old.programs, NEWBIN=programs, OLDDATA=old.data,
+                          NEWDATA=new.data), new)
+        new.port = old.port
+        new.set(port=old.port, wal_level="logical", max_slot_wal_keep_size="1GB")
+        self.server = self.agent.server = new.start()
+
+    def check_goes_on(self):
+        self.sql(WORK)
+        self.assertNotIn("FIX  start", self.check_setup(self.agent).out)
+        self.agent.start()
+        self.audit()
+        self.assertEqual(self.at_mirror(STATE), self.sql(STATE))
+        self.assertEqual(self.incidents(), [])
+
+    def test_from_10_to_15(self):
+        self.capture(FLOATS, self.programs("10"))
+        self.upgrade(bin_dir())
+        self.check_goes_on()
+        wait_for("no alarm about the database", lambda: list(self.alarms()) == ["no-documents"], 30)
+
+    def test_from_17_to_18(self):
+        self.addCleanup(os.environ.update, PATH=os.environ["PATH"])
+        os.environ["PATH"] = self.programs("18") + ":" + os.environ["PATH"]  # for pg_dump
+        self.capture(FLOATS, self.programs("17"))
+        self.upgrade(self.programs("18"))
+        self.check_goes_on()
+
+    def reset_wal(self):
+        self.stop_capture()
+        self.server.stop()
+        self.type(f"{self.server.programs}/pg_resetwal -f {self.server.data}")
+        self.server.start()
+
+    def test_a_reset_wal(self):
+        self.capture()
+        self.reset_wal()
+        self.check_goes_on()
+        self.assertIn("history-gap", self.alarms())
+
+    def check_losses(self, accident):
+        self.sql("UPDATE tawaran SET harga = 7000 WHERE id = 7")
+        accident()
+        self.sql(WORK)
+        good = self.sql(STATE)
+        self.sql("UPDATE tawaran SET harga = 7 WHERE id = 7; DELETE FROM tawaran WHERE id = 8")
+        self.agent.start()
+        self.assertEqual(self.wait_open("rows-vanished", 2)["packages"], 2)
+        self.assertEqual(self.at_mirror(STATE), good)
+        self.type_advice()
+        self.assertEqual(self.sql(STATE), good)
+
+    def test_losses_of_an_upgrade(self):
+        self.capture(FLOATS, self.programs("10"))
+        self.check_losses(lambda: self.upgrade(bin_dir()))
+
+    def test_losses_of_a_reset_wal(self):
+        self.capture()
+        self.check_losses(self.reset_wal)
+
+    def test_the_check_fails_while_the_capture_does(self):
+        self.capture()
+        self.stop_capture()
+        self.server.admin.sql(DATABASE, "SELECT pg_create_physical_replication_slot('lain' || n)"
+                                        " FROM generate_series(1, 9) n; ALTER TABLE paket ADD x int")
+        self.agent.start()
+        wait_for("a long pause", lambda: self.said("trying again in 6400 ms"), 60)
+        self.assertRegex(self.check_setup(self.agent).out, "FIX  start: .*all replication slots are in use")
+
+    def test_a_new_database_has_the_settings_and_the_rights(self):
+        self.capture()
+        self.server.admin.sql(DATABASE, f"ALTER DATABASE {DATABASE} SET timezone = 'Asia/Jayapura';"
+                                        "CREATE ROLE laporan; GRANT SELECT ON paket TO laporan")
+        self.audit()
+        self.type(printed(RUNBOOK, "sudo -u postgres createdb *"))
+        self.cluster.ctl(*shlex.split(printed(RUNBOOK, "kembarctl restore postgres *epns_baru*", {
+            "localhost": f"127.0.0.1 port={self.server.port}", "last-good": "newest"}))[1:])
+        self.assertEqual(self.server.sql("epns_baru", "SELECT current_setting('timezone'),"
+                                         " has_table_privilege('laporan', 'paket', 'SELECT')"), "Asia/Jayapura|t")
+
+    def test_a_training_copy(self):
+        self.capture()
+        self.server.create_database("epns_latihan")
+        self.server.sql("epns_latihan", subprocess.check_output(
+            [f"{bin_dir()}/pg_dump", self.server.dsn(DATABASE)], text=True))
+        migration = "BEGIN; ALTER TABLE paket DROP CONSTRAINT paket_pkey; UPDATE paket SET id = -id; COMMIT"
+        self.assertIn("replica identity", self.server.try_sql("epns_latihan", migration).err)
+        self.type(printed(INSTALL, "*DROP PUBLICATION*", {"PUBLICATION kembar": f"PUBLICATION {PUBLICATION}"}))
+        self.server.sql("epns_latihan", migration)
+
+
+if __name__ == "__main__":
+    main()
