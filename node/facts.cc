@@ -86,13 +86,15 @@ NodeFacts Parts::Facts(Engine::Statuses logs) const {
   const std::map<std::string, PackageCounts> counts = package_counter->CountsNow(logs);
   uncounted.merge(package_counter->Uncounted());  // a count may have failed meanwhile
   const DiskUse space = disk->Space();
+  const std::shared_ptr<const NodeConfig> at = Current();
+  const DiskLimits limits{.shares = at->shares};
   for (auto& [log, status] : logs) {
     LogFacts& known = facts.logs[log] = FactsOf(log, std::move(status), &facts.unreadable);
     if (counts.contains(log)) known.packages = counts.at(log);
     known.uncounted = uncounted.contains(log);
     if (space.logs.contains(log)) known.space = space.logs.at(log);
+    known.space.quota_bytes = limits.Of(log).quota_bytes;  // also before a new log is measured
   }
-  const std::shared_ptr<const NodeConfig> at = Current();
   facts.source_silence_ms = at->source_silence_s * 1000;
   for (const auto& [name, peer] : links->Peers()) {
     if (!peer.refused.empty()) facts.refused_links[name] = peer.refused;

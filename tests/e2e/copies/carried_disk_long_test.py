@@ -26,7 +26,6 @@ class CarriedDiskGuardsTest(CarriedCase):
 
     def test_a_first_copy_leaves_room_for_bids(self):
         self.limit(0, at_jambi='[[log]]\nid = "*"\nquota = "10MiB"\n')
-        self.give_new_disk(self.jambi)
         dump = self.content(12 * MIB)
         self.put_on_disk("dump.sql", dump)
         self.assertEqual(self.carry("jambi", code=1)["no_room_bytes"], len(dump))
@@ -46,7 +45,7 @@ class CarriedDiskGuardsTest(CarriedCase):
         self.copy_to_disk()
         os.symlink(self.uploads, os.path.join(self.disk, "link"))
         self.start_agent(self.cluster)
-        wait_for("the rest", lambda: "documents/uji has 12.6 MB left" in self.cluster.ctl("status").out, poll_s=0.5)
+        wait_for("the rest", lambda: "documents/uji has 12.5 MB left" in self.cluster.ctl("status").out, poll_s=0.5)
         done = self.carry("jambi")
         self.assertEqual((done["first_copy"], done["left_bytes"], done["unread"]), (True, 0, 1))
         self.wait_first_copy(self.cluster)

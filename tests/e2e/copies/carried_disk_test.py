@@ -21,8 +21,9 @@ class CarriedDiskTest(CarriedCase):
         self.assertRegex(again.out, r"(?s)taken 0 B.*within a week")
         self.assertRegex(again.err, "Read .* of 3 MB")
         self.assertEqual(self.cluster.status()["last_index"], last)
-        self.start_agent(self.cluster)
+        agent = self.start_agent(self.cluster)
         self.wait_first_copy(self.cluster)
+        agent.stop()
         self.assertLess(self.crossed(), 3 * SIZE)
 
         self.limit(TRICKLE)
