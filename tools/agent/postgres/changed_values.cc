@@ -7,6 +7,8 @@
 #include <cstdlib>
 #include <utility>
 
+#include "replicator/base/bytes.h"
+
 namespace kembar::agent {
 namespace {
 

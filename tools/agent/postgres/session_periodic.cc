@@ -5,6 +5,7 @@
 
 #include "node/service/clock.h"
 #include "node/service/log.h"
+#include "replicator/base/bytes.h"
 #include "replicator/base/msg.h"
 #include "replicator/schema/limits.h"
 #include "tools/agent/postgres/publish.h"

@@ -333,8 +333,9 @@ Result<bool> Session::MustBeginAnew(const postgres::Connection& connection) {
 // the log has never had another mapping.
 Status Session::RecordMapping() {
   const auto is_mapped = [this](const TableName& name) {
-    return postgres_.mapping.Rank(postgres_.mapping.RuleTable(state_.tables.at(name))) !=
-           capture::Mapping::kUnmapped;
+    return inventory_.captured.contains(name) &&
+           postgres_.mapping.Rank(postgres_.mapping.RuleTable(state_.tables.at(name))) !=
+               capture::Mapping::kUnmapped;
   };
   if (!rewrite_packages_ || (restates_ && std::ranges::any_of(state_.interrupted, is_mapped)))
     return {};
