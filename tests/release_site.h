@@ -243,7 +243,7 @@ class ReleaseSite final : public ReleaseHost, public ChunkShelf {
   Result<bool> IsNamed(const Digest& chunk) override { return !DocumentsWith(chunk)->empty(); }
   void SetMark(const Digest& chunk, const std::optional<ChunkMark>& mark) override {
     marks.erase(chunk);
-    if (mark) marks[chunk] = DecodeChunkMark(EncodeChunkMark(*mark));
+    if (mark) marks[chunk] = DecodeChunkMark(EncodeChunkMark(*mark), EncodeClaimOfMark(*mark));
   }
   Status Erase(const Digest& chunk) override {
     if (chunks.contains(chunk)) on_delete(chunk);

@@ -72,6 +72,7 @@ std::string UnnamedPrefix(const std::string& log) { return "unnamed/" + keys::Lo
 std::string UnnamedKey(const ChunkId& chunk) {
   return UnnamedPrefix(chunk.log).append(AsBytes(chunk.digest));
 }
+std::string ClaimKey(const ChunkId& chunk) { return UnnamedKey(chunk) + "claim"; }
 
 // What is not saved is found in the packs at the next start.
 ChunkIndex::~ChunkIndex() {
@@ -242,7 +243,9 @@ Result<std::optional<ChunkMark>> ChunkIndex::MarkOf(const ChunkId& chunk) const 
     if (found != unsaved_marks_.end()) return found->second.mark;
   }
   ASSIGN_OR_RETURN(const auto value, db_->Get(Family::kUnnamed, UnnamedKey(chunk)));
-  return value ? std::optional(DecodeChunkMark(*value)) : std::nullopt;
+  if (!value) return std::optional<ChunkMark>();
+  ASSIGN_OR_RETURN(const auto claim, db_->Get(Family::kUnnamed, ClaimKey(chunk)));
+  return std::optional(DecodeChunkMark(*value, claim.value_or("")));
 }
 
 void ChunkIndex::SetMark(const ChunkId& chunk, const std::optional<ChunkMark>& mark) {
@@ -251,6 +254,11 @@ void ChunkIndex::SetMark(const ChunkId& chunk, const std::optional<ChunkMark>& m
     batch_.Put(db_->family(Family::kUnnamed), UnnamedKey(chunk), EncodeChunkMark(*mark));
   } else {
     batch_.Delete(db_->family(Family::kUnnamed), UnnamedKey(chunk));
+  }
+  if (const std::string claim = mark ? EncodeClaimOfMark(*mark) : ""; !claim.empty()) {
+    batch_.Put(db_->family(Family::kUnnamed), ClaimKey(chunk), claim);
+  } else {
+    batch_.Delete(db_->family(Family::kUnnamed), ClaimKey(chunk));
   }
   unsaved_marks_[chunk] = {mark, next_save_};
 }

@@ -44,6 +44,7 @@ std::string ChunkKey(const blob::ChunkId& chunk);
 // Family kUnnamed has the mark of each chunk that waits for a record that names it.
 std::string UnnamedPrefix(const std::string& log);
 std::string UnnamedKey(const blob::ChunkId& chunk);
+std::string ClaimKey(const blob::ChunkId& chunk);  // it follows the UnnamedKey
 
 struct ChunkPlace {
   uint64_t size = 0;

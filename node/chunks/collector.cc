@@ -34,9 +34,13 @@ class Collector::Shelf final : public ChunkShelf {
   Status ForEachMark(const std::function<void(const Digest&, const ChunkMark&)>& visit) override {
     RETURN_IF_ERROR(index_.Save());
     PrefixScan scan(index_.db(), Family::kUnnamed, UnnamedPrefix(log_));
-    for (scan.SeekToFirst(); scan.Valid(); scan.Next()) {
-      if (scan.rest().size() != sizeof(Digest)) continue;
-      visit(DigestFromBytes(scan.rest()), DecodeChunkMark(scan.value()));
+    for (scan.SeekToFirst(); scan.Valid();) {
+      const std::string name(scan.rest()), mark(scan.value());
+      scan.Next();
+      if (name.size() != sizeof(Digest)) continue;
+      const Digest chunk = DigestFromBytes(name);
+      const bool has_claim = scan.Valid() && scan.key() == ClaimKey({log_, chunk});
+      visit(chunk, DecodeChunkMark(mark, has_claim ? scan.value() : std::string_view()));
     }
     return scan.status();
   }

@@ -36,6 +36,7 @@ Status Save(ChunkIndex* index, const std::string& log, const LedgerStep& step,
         batch->Put(family, keys::WithNumber(ChunkKey({log, digest}), document.index), {});
         if (!RecordEndsMarks(document.index, ordered_to)) continue;
         batch->Delete(db.family(Family::kUnnamed), UnnamedKey({log, digest}));
+        batch->Delete(db.family(Family::kUnnamed), ClaimKey({log, digest}));
       }
     }
     batch->Put(family, prefix, EncodeLedgerPosition(step.position));

@@ -66,25 +66,30 @@ Status ForEachUnneeded(ChunkShelf* shelf, const ChunkSweep& sweep, std::span<con
 std::string EncodeChunkMark(const ChunkMark& mark) {
   std::string bytes;
   AppendBigEndian64(&bytes, static_cast<uint64_t>(mark.since_us));
-  if (mark.claim.uploader != 0) {
-    for (const uint64_t number : {mark.claim.uploader, mark.claim.run, mark.claim.round}) {
-      AppendBigEndian64(&bytes, number);
-    }
-  }
   if (mark.asked) bytes.append(kAskedMark);
   return bytes;
 }
 
-ChunkMark DecodeChunkMark(std::string_view bytes) {
-  const bool asked = bytes.size() % kMarkNumberBytes != 0 && bytes.ends_with(kAskedMark);
-  if (asked) bytes.remove_suffix(kAskedMark.size());
-  const bool has_claim = bytes.size() == 4 * kMarkNumberBytes;
-  if (!has_claim && bytes.size() != kMarkNumberBytes) return {.since_us = INT64_MAX, .asked = true};
-  const auto number = [bytes](size_t at) {
-    return ReadBigEndian64(bytes.substr(at * kMarkNumberBytes));
+// It repeats the mark. So it does not count any more when an older program has changed that.
+std::string EncodeClaimOfMark(const ChunkMark& mark) {
+  if (mark.claim.uploader == 0) return {};
+  std::string bytes = EncodeChunkMark(mark);
+  for (const uint64_t number : {mark.claim.uploader, mark.claim.run, mark.claim.round}) {
+    AppendBigEndian64(&bytes, number);
+  }
+  return bytes;
+}
+
+ChunkMark DecodeChunkMark(std::string_view bytes, std::string_view claim) {
+  const bool asked =
+      bytes.size() > kMarkNumberBytes && bytes.substr(kMarkNumberBytes) == kAskedMark;
+  if (!asked && bytes.size() != kMarkNumberBytes) return {.since_us = INT64_MAX, .asked = true};
+  ChunkMark mark{.since_us = static_cast<int64_t>(ReadBigEndian64(bytes)), .asked = asked};
+  if (!claim.starts_with(bytes) || claim.size() != bytes.size() + 3 * kMarkNumberBytes) return mark;
+  const auto number = [&](size_t at) {
+    return ReadBigEndian64(claim.substr(bytes.size() + at * kMarkNumberBytes));
   };
-  ChunkMark mark{.since_us = static_cast<int64_t>(number(0)), .asked = asked};
-  if (has_claim) mark.claim = {number(1), number(2), number(3)};
+  mark.claim = {number(0), number(1), number(2)};
   return mark;
 }
 

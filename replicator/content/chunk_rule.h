@@ -36,9 +36,11 @@ struct ChunkMark {
   blob::UploadClaim claim = {};  // the newest one, if all who have asked are one uploader
   bool operator==(const ChunkMark&) const = default;
 };
+// The claim is stored apart, so that an older program can read the mark. Empty: it has no claim.
 std::string EncodeChunkMark(const ChunkMark& mark);
+std::string EncodeClaimOfMark(const ChunkMark& mark);
 // Bytes that cannot be read give a mark that never lets its chunk go.
-ChunkMark DecodeChunkMark(std::string_view bytes);
+ChunkMark DecodeChunkMark(std::string_view bytes, std::string_view claim = {});
 
 // The mark of a chunk that is stored now. It may have been here before, and got lost.
 ChunkMark MarkOfStored(const std::optional<ChunkMark>& before, ChunkMark fresh);

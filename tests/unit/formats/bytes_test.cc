@@ -8,9 +8,11 @@
 #include <algorithm>
 
 #include "node/chunks/blob_store.h"
+#include "node/chunks/chunk_index.h"
 #include "node/chunks/local_packs.h"
 #include "node/rpc/convert_link.h"
 #include "proto/wire/release.h"
+#include "replicator/content/chunk_rule.h"
 #include "replicator/release/rules.h"
 #include "replicator/schema/document.h"
 #include "tests/unit/store/open_store.h"
@@ -197,6 +199,15 @@ TEST(FrozenBytes, TheFieldsOfALink) {
   std::string text;
   for (const std::string& line : lines) text += line;
   ExpectFrozen("link-fields-" + std::to_string(kNewestProtocol), text);
+}
+
+TEST(FrozenBytes, TheMarkOfAChunkAndItsClaim) {
+  std::string text = ToHex(ClaimKey({"tebo", {}})) + "\n";
+  for (const bool asked : {false, true}) {
+    const ChunkMark mark{9, asked, {1, 2, 3}};
+    text += ToHex(EncodeChunkMark(mark)) + " " + ToHex(EncodeClaimOfMark(mark)) + "\n";
+  }
+  ExpectFrozen("chunk-claim-1", text);
 }
 
 TEST(FrozenBytes, ARelease) {

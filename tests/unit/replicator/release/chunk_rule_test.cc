@@ -5,22 +5,16 @@
 
 #include <gtest/gtest.h>
 
-#include "replicator/base/bytes.h"
 #include "tests/release_site.h"
 
 namespace kembar {
 namespace {
 
-TEST(ChunkMarks, TheirBytesAreFrozen) {
-  const std::string time = "0000000000000009", asked = "61736b6564";
-  const std::string claim = "000000000000000100000000000000020000000000000003";
-  const std::map<std::string, ChunkMark> frozen = {{time, {9}},
-                                                   {time + asked, {9, true}},
-                                                   {time + claim, {9, false, {1, 2, 3}}},
-                                                   {time + claim + asked, {9, true, {1, 2, 3}}}};
-  for (const auto& [hex, mark] : frozen) {
-    EXPECT_EQ(ToHex(EncodeChunkMark(mark)), hex);
-    EXPECT_EQ(DecodeChunkMark(*FromHex(hex)), mark);
+TEST(ChunkMarks, AClaimEndsWhenAnOlderProgramChangesItsMark) {
+  const ChunkMark mark{9, false, {1, 2, 3}};
+  const std::string claim = EncodeClaimOfMark(mark);
+  for (const ChunkMark& now : {mark, ChunkMark{10}, ChunkMark{9, true}}) {
+    EXPECT_EQ(DecodeChunkMark(EncodeChunkMark(now), claim), now);
   }
 }
 
