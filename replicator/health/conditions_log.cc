@@ -91,7 +91,8 @@ constexpr ConditionInfo kLogRows[] = {
     Acceptable(
         Row(kFilesUnassigned, "files-unassigned", kWarning, 0,
             Words("{} {package has|packages have} files that no rule of the mapping assigns"),
-            Words("on SPSE's server, add the missing rules: sudo kembarctl mapping check"))),
+            Words("on SPSE's server, add the missing rules: sudo kembarctl mapping check "
+                  "/etc/kembar/spse-mapping.toml"))),
     Row(kQuotaNear, "quota-near", kWarning, 4,
         Words("the log has used {} % of its quota of {} MiB"),
         Words("raise the quota, or tell the office: above the quota, new data is refused")),

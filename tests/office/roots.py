@@ -21,6 +21,8 @@ INSTALLED = ["systemd", "systemd-sysv", "dbus", "sudo", "iproute2", "procps"]
 REDMINE = ["redmine", "redmine-pgsql", "puma"]
 FRESH_REDMINE = "/var/backups/fresh-redmine.sql"
 TRYTON = ["tryton-server", "tryton-modules-purchase", "python3-psycopg2"]
+REQUEST_TRACKER = ["request-tracker5", "rt5-db-postgresql", "rt5-standalone", "dbconfig-no-thanks", "msmtp-mta"]
+MEDIAWIKI = ["mediawiki", "php-pgsql", "php-cli", "php-cgi", "micro-httpd"]
 
 
 def mirror():
@@ -107,15 +109,14 @@ def redmine_root(wanted):
     return kept_root([*INSTALLED, *REDMINE], install_redmine, wanted)
 
 
-def install_tryton(root):
-    """Tryton needs no service, so its packages are installed without a running server."""
-    plain = debian_root(["--no-install-recommends", *TRYTON])
-    must("cp", "-ax", plain, root, seconds=600)
-    must("unshare", "--mount", "--pid", "--fork", "--kill-child", f"--mount-proc={root}/proc", "sh", "-ec",
-         'mount --rbind /dev "$1/dev"; root=$1; shift; DEBIAN_FRONTEND=noninteractive chroot "$root" apt-get install'
-         ' --yes --no-install-recommends -o Dpkg::Options::=--force-unsafe-io "$@"', "-", root, *TRYTON, seconds=1200)
+def application_root(name, packages):
+    """A root with an application that needs no service. So its packages are installed without a running server."""
+    def install(root):
+        plain = debian_root(["--no-install-recommends", *packages])
+        must("cp", "-ax", plain, root, seconds=600)
+        must("unshare", "--mount", "--net", "--pid", "--fork", "--kill-child", f"--mount-proc={root}/proc", "sh", "-ec",
+             'mount --rbind /dev "$1/dev"; root=$1; shift; DEBIAN_FRONTEND=noninteractive chroot "$root" apt-get'
+             ' install --yes --no-install-recommends -o Dpkg::Options::=--force-unsafe-io "$@"', "-", root, *packages,
+             seconds=1200)
 
-
-def tryton_root():
-    """A root with Tryton's server and its module for purchases."""
-    return kept_root(["tryton"], install_tryton, [])
+    return kept_root([name], install, [])

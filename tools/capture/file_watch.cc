@@ -109,9 +109,16 @@ WatchedFiles Mapping::WatchedIn(const TableName& root, const Row& row) const {
     if (rule.table != rule.to && !rule.optional && rule.only.where.empty())
       holders.push_back(&rule);
   }
+  // The only rule for the row's own file may be doubtful.
+  const NumberedTable* const own = attachments_.Find(root);
+  if (own != nullptr && own->has_files &&
+      std::ranges::count(attachments_.columns(), root, &AttachmentColumn::to) == 0) {
+    WatchNumbers({.table = root, .column = {}, .to = root, .none = {}},
+                 own->number.Of(row).value_or(""), &watched);
+  }
   // Beside the path of its file, a row often has the name that a person gave it.
-  const bool has_path = attachments_.Find(root) != nullptr ||
-                        std::ranges::count(document_columns_, root, &DocumentColumn::table) > 0;
+  const bool has_path =
+      own != nullptr || std::ranges::count(document_columns_, root, &DocumentColumn::table) > 0;
   for (size_t i = 0; i < row.columns.size(); ++i) {
     const std::string& column = row.columns[i];
     const Value& text = row.values[i];

@@ -8,6 +8,7 @@
 #include "node/service/config_file.h"
 #include "node/service/files.h"
 #include "node/service/host.h"
+#include "tools/kembarctl/ask_example.h"
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/confirm_mapping.h"
 #include "tools/postgres/local_login.h"
@@ -20,7 +21,7 @@ namespace kembar::admin {
 namespace {
 
 struct MappingOptions : Application {
-  std::string file;
+  std::string file, example;
 };
 
 Result<Application> ApplicationOf(const MappingOptions& options) {
@@ -58,7 +59,8 @@ Result<Answer> RunMappingPropose(Context* context, const MappingOptions& options
   ASSIGN_OR_RETURN(const Application application, ApplicationOf(options));
   ASSIGN_OR_RETURN(const capture::Mapping given, ReadMappingFile(options.file));
   ASSIGN_OR_RETURN(const auto survey, OpenSurvey(application, propose::TablesOfMapping(given)));
-  ASSIGN_OR_RETURN(const propose::Proposal proposal, propose::ProposeMapping(survey.get(), given));
+  ASSIGN_OR_RETURN(const propose::Proposal proposal,
+                   ProposeByExample(context->terminal, survey.get(), given, options.example));
   if (const Status names = CheckColumnNames(*survey, given); !names.ok()) {
     Note(Msg("warning: {}", {names.Told()}));
   }
@@ -67,15 +69,14 @@ Result<Answer> RunMappingPropose(Context* context, const MappingOptions& options
     Note(Msg("Warning: this role may not read {} {table|tables}.", {count}));
   }
   Note(ProposalSummary(proposal));
-  if (proposal.has_packages && proposal.files_in_all > 0 && proposal.files_assigned == 0) {
-    Note(
-        Msg("If these packages are no tenders, write the right [[package]] into a file, and name "
-            "that with --from."));
+  if (proposal.has_packages && proposal.files_in_all > 0 && proposal.files_assigned == 0 &&
+      !proposal.example) {
+    Note(Msg("If these packages are no tenders, name one tender with --example."));
   }
   Answer answer;
   if (!proposal.has_packages) {
     answer.trouble = Status(Code::kNotFound, Msg("no table looks like a table of packages"),
-                            Msg("write its [[package]] into a file, and name that with --from"));
+                            Msg("name one tender with --example"));
   }
   if (context->globals.output == "json") {
     answer.json = ProposalJson(proposal);
@@ -86,23 +87,47 @@ Result<Answer> RunMappingPropose(Context* context, const MappingOptions& options
   return answer;
 }
 
+bool IsFaultOfMapping(const Check& one) { return !one.result.ok(); }
+
+Result<std::vector<Check>> FindingsOfMapping(propose::Survey* survey,
+                                             const capture::Mapping& mapping, bool has_uploads,
+                                             propose::MappingGap* gap) {
+  ASSIGN_OR_RETURN(std::vector<Check> findings,
+                   propose::CheckMapping(survey, mapping, has_uploads));
+  if (std::ranges::any_of(findings, IsFaultOfMapping)) return findings;
+  ASSIGN_OR_RETURN(std::vector<Msg> doubts, propose::DoubtMapping(survey, mapping));
+  ASSIGN_OR_RETURN(*gap, propose::FindMappingGap(survey, mapping));
+  if (!gap->files.empty()) doubts.push_back(gap->Told());
+  for (const Msg& doubt : doubts) findings.push_back({"mapping", {}, {Code::kInvalid, doubt}});
+  return findings;
+}
+
 Result<Answer> RunMappingCheck(Context* context, const MappingOptions& options) {
   ASSIGN_OR_RETURN(const Application application, ApplicationOf(options));
   ASSIGN_OR_RETURN(const capture::Mapping mapping, ReadMappingFile(options.file));
   ASSIGN_OR_RETURN(const auto survey, OpenSurvey(application, propose::TablesOfMapping(mapping)));
   RETURN_IF_ERROR(CheckColumnNames(*survey, mapping));
+  const bool has_uploads = !application.dir.empty();
+  propose::MappingGap gap;
   ASSIGN_OR_RETURN(std::vector<Check> findings,
-                   propose::CheckMapping(survey.get(), mapping, !application.dir.empty()));
-  const auto is_fault = [](const Check& one) { return !one.result.ok(); };
-  if (std::ranges::none_of(findings, is_fault)) {
-    ASSIGN_OR_RETURN(const std::vector<Msg> doubts, propose::DoubtMapping(survey.get(), mapping));
-    for (const Msg& doubt : doubts) findings.push_back({"mapping", {}, {Code::kInvalid, doubt}});
+                   FindingsOfMapping(survey.get(), mapping, has_uploads, &gap));
+  if (std::ranges::none_of(findings, IsFaultOfMapping) && context->terminal.CanAsk()) {
+    if (!gap.files.empty()) Note(Msg("warning: {}", {gap.Told()}));
+    ASSIGN_OR_RETURN(
+        const capture::Mapping offered,
+        capture::Mapping::Parse(gap.files.empty() ? mapping.text() : gap.text, options.file));
     ASSIGN_OR_RETURN(const MappingAnswer answer,
-                     AskAboutPackages(context->terminal, survey.get(), mapping));
-    if (!answer.text.empty()) RETURN_IF_ERROR(ReplaceMapping(options.file, answer.text));
+                     AskAboutPackages(context->terminal, survey.get(), offered, gap.packages));
+    if (!answer.text.empty()) {
+      RETURN_IF_ERROR(ReplaceMapping(options.file, answer.text));
+      ASSIGN_OR_RETURN(const capture::Mapping written, ReadMappingFile(options.file));
+      ASSIGN_OR_RETURN(findings, FindingsOfMapping(survey.get(), written, has_uploads, &gap));
+    }
     if (answer.said == Likeness::kDifferent) {
       findings.push_back({"mapping", {Code::kInvalid, Msg("the application shows other files")}});
     }
+  } else if (!gap.files.empty()) {
+    Note(Msg("At a terminal, and without --yes, this command offers the missing rules."));
   }
   const Json listed = ListOf(findings, [](const Check& one) -> Json {
     return {{"fault", !one.result.ok()},
@@ -110,7 +135,7 @@ Result<Answer> RunMappingCheck(Context* context, const MappingOptions& options) 
   });
   const Json json = {{"findings", listed}};
   if (findings.empty()) return Answer{json, Line("The mapping fits the database and the files.")};
-  const bool fault = std::ranges::any_of(findings, is_fault);
+  const bool fault = std::ranges::any_of(findings, IsFaultOfMapping);
   return Answer{json,
                 Stack({Each("findings", Line("Warning: the mapping does not fit: {text}.")),
                        Fixed(NextText(ApplicationCommand("mapping propose")))}),
@@ -131,6 +156,7 @@ void AddMappingCommands(CommandLine* line) {
       .Option("--dsn", &o->dsn, kDsnHelp)
       .Option("--dir", &o->dir, kDirHelp)
       .Option("--from", &o->file, Msg("Keep the rules of this mapping, and add what it lacks"))
+      .Option("--example", &o->example, Msg("The code or the title of one tender that SPSE shows"))
       .Footer(Msg(
           "It changes nothing, and needs only the right to read. See docs/reference/mapping.md."));
   line->Add("mapping check", Msg("Test a mapping against the database and the uploads"),

@@ -10,6 +10,7 @@
 #include "node/service/host.h"
 #include "replicator/base/escape.h"
 #include "tools/client/log_handle.h"
+#include "tools/kembarctl/ask_example.h"
 #include "tools/settings/agent_file.h"
 #include "tools/site/live_survey.h"
 #include "tools/site/mappings.h"
@@ -25,25 +26,58 @@ void ShowExample(const propose::PreviewPackage& package) {
   Note(Msg("{} {}: {} {file|files}", {package.package, package.title, package.files.size()}));
   std::vector<std::string> names;
   names.reserve(package.files.size());
-  for (const auto& [path, name] : package.files) names.push_back(name);
+  for (const auto& [path, name] : package.files) {
+    names.push_back(package.missing.contains(path)
+                        ? Say("{} (it is missing on this server, or differs)", {name})
+                        : name);
+  }
   std::ranges::sort(names);
   for (size_t i = 0; i < std::min(names.size(), kExampleNamesMax); ++i)
     NoteText("  " + PlainLine(names[i]));
   if (names.size() > kExampleNamesMax) NoteText("  …");
 }
 
+// The rules of these packages that are only comments in the text.
+std::set<propose::RuleMark> DoubtfulAmong(const std::vector<propose::PreviewPackage>& packages,
+                                          const std::string& text) {
+  std::set<propose::RuleMark> rules;
+  const std::string unchanged = propose::WithDoubtful(text, &rules);
+  for (const propose::PreviewPackage& one : packages)
+    rules.insert(one.rules.begin(), one.rules.end());
+  std::erase_if(rules, [&](const propose::RuleMark& rule) {
+    const std::set<propose::RuleMark> alone = {rule};
+    return propose::WithDoubtful(text, &alone) == unchanged;
+  });
+  return rules;
+}
+
+// Afterwards `file` holds the mapping, as the answer has changed it.
+Result<Likeness> CompareAndWrite(const Terminal& terminal, propose::Survey* survey,
+                                 const capture::Mapping& mapping, const std::string& file,
+                                 const std::set<std::string>& first) {
+  ASSIGN_OR_RETURN(const capture::Mapping before, ReadMappingFile(file));
+  ASSIGN_OR_RETURN(MappingAnswer answer, AskAboutPackages(terminal, survey, mapping, first));
+  if (answer.said == Likeness::kDifferent) answer.text = propose::WithoutFileRules(mapping.text());
+  if (answer.text.empty()) answer.text = mapping.text();
+  if (answer.text != before.text()) RETURN_IF_ERROR(ReplaceMapping(file, answer.text));
+  return answer.said;
+}
+
 }  // namespace
 
 Result<MappingAnswer> AskAboutPackages(const Terminal& terminal, propose::Survey* survey,
-                                       const capture::Mapping& mapping) {
+                                       const capture::Mapping& mapping,
+                                       const std::set<std::string>& first) {
   MappingAnswer answer;
   if (!terminal.CanAsk()) return answer;
   // Doubtful rules that no longer go with the others, after an edit, are only comments.
   const Result<capture::Mapping> trusting =
       capture::Mapping::Parse(propose::WithDoubtful(mapping.text(), nullptr), "");
   ASSIGN_OR_RETURN(auto packages,
-                   propose::PreviewPackages(survey, trusting.ok() ? *trusting : mapping));
-  const auto examples = propose::ChooseExamples(std::move(packages), kExamplePackages);
+                   propose::PreviewPackages(survey, trusting.ok() ? *trusting : mapping, first));
+  const std::set<propose::RuleMark> doubtful = DoubtfulAmong(packages, mapping.text());
+  const auto examples =
+      propose::ChooseExamples(std::move(packages), kExamplePackages, first, doubtful);
   if (examples.empty()) return answer;
   Note(Msg("Please open these packages in the application, and compare their files."));
   std::set<propose::RuleMark> shown;
@@ -86,14 +120,20 @@ Status ReplaceMapping(const std::string& file, const std::string& text) {
 Status ConfirmProposal(const Terminal& terminal) {
   if (!terminal.CanAsk()) return {};
   ASSIGN_OR_RETURN(const AgentFile agent, ReadAgentFile(AgentFilePath()));
-  ASSIGN_OR_RETURN(const capture::Mapping mapping, ReadMappingFile(agent.mapping));
+  ASSIGN_OR_RETURN(capture::Mapping mapping, ReadMappingFile(agent.mapping));
   ASSIGN_OR_RETURN(const auto survey,
                    OpenSurvey({agent.dsn, agent.documents}, propose::TablesOfMapping(mapping)));
-  ASSIGN_OR_RETURN(const MappingAnswer answer, AskAboutPackages(terminal, survey.get(), mapping));
-  if (!answer.text.empty()) return ReplaceMapping(agent.mapping, answer.text);
-  if (answer.said == Likeness::kSame) return {};
-  if (answer.said == Likeness::kDifferent) {
-    RETURN_IF_ERROR(ReplaceMapping(agent.mapping, propose::WithoutFileRules(mapping.text())));
+  ASSIGN_OR_RETURN(Likeness said,
+                   CompareAndWrite(terminal, survey.get(), mapping, agent.mapping, {}));
+  // This comes last, because scripts answer the other questions in their order.
+  ASSIGN_OR_RETURN(mapping, ReadMappingFile(agent.mapping));
+  ASSIGN_OR_RETURN(const auto better, AskForExample(terminal, survey.get(), mapping));
+  if (better) {
+    ASSIGN_OR_RETURN(said, CompareAndWrite(terminal, survey.get(), better->mapping, agent.mapping,
+                                           {better->package}));
+  }
+  if (said == Likeness::kSame) return {};
+  if (said == Likeness::kDifferent) {
     Note(
         Msg("All files are copied, but packages are unproven until the rules are right. See "
             "docs/reference/mapping.md."));

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
 #include <string>
 
 #include "tools/propose/preview.h"
@@ -21,13 +22,15 @@ struct MappingAnswer {
 };
 
 // It asks only at a terminal, and never with --yes. The packages have the files of doubtful rules
-// too. Only the doubtful rules that lead to the files shown can be confirmed.
+// too. Only the doubtful rules that lead to the files shown can be confirmed. One of the
+// packages `first` is shown first.
 Result<MappingAnswer> AskAboutPackages(const Terminal& terminal, propose::Survey* survey,
-                                       const capture::Mapping& mapping);
+                                       const capture::Mapping& mapping,
+                                       const std::set<std::string>& first = {});
 // Writes a mapping file anew. If the agent of this server runs with it, the agent is reloaded.
 Status ReplaceMapping(const std::string& file, const std::string& text);
 // For the mapping that `protect` has just proposed. If the person sees other files, its rules for
-// files become doubtful.
+// files become doubtful. Then it asks for one tender (ask_example.h).
 Status ConfirmProposal(const Terminal& terminal);
 
 }  // namespace kembar::admin

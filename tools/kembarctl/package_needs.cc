@@ -104,7 +104,8 @@ std::string FlawLines(const v1::ShowPackageResponse& shown) {
              "\n";
   }
   return lines +
-         Say("To add the missing rules, type on SPSE's server: sudo kembarctl mapping check") +
+         Say("To add the missing rules, type on SPSE's server: sudo kembarctl mapping check "
+             "/etc/kembar/spse-mapping.toml") +
          "\n";
 }
 

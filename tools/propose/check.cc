@@ -137,6 +137,8 @@ class MappingChecker {
     }
     if (has_uploads) {
       for (const capture::NumberedTable& rule : FileRulesOf(mapping_)) CheckFiles(rule);
+      for (const capture::AttachmentColumn& rule : mapping_.attachments().columns())
+        RETURN_IF_ERROR(CheckFolders(rule));
       RETURN_IF_ERROR(CheckPatterns());
     }
     return std::move(findings_);
@@ -186,6 +188,11 @@ class MappingChecker {
   void CheckFiles(const capture::NumberedTable& rule) {
     const std::optional<size_t> table = fields_.IndexOf(rule.table);
     if (!table) return;
+    // A doubtful rule may say which of its rows have files.
+    if (rule.has_files && mapping_.text().find(capture::kDoubtsAboutFiles) != std::string::npos &&
+        std::ranges::count(mapping_.attachments().columns(), rule.table,
+                           &capture::AttachmentColumn::to) == 0)
+      return;
     FileTable tested{.table = *table, .rule = rule, .only = OwnCondition(mapping_, rule.table)};
     TestFileTable(fields_, &tested);
     const std::string name = rule.table.Display();
@@ -201,6 +208,26 @@ class MappingChecker {
     Judge(tested.paths, Msg("paths in {} lead to a file", {name}));
     Judge(tested.sizes, Msg("sizes in {} are those of the files", {name}));
     Judge(tested.hashes, Msg("hashes in {} are those of the files", {name}));
+  }
+
+  Status CheckFolders(const capture::AttachmentColumn& way) {
+    const capture::NumberedTable& rule = *mapping_.attachments().Find(way.to);
+    const std::optional<size_t> table = fields_.IndexOf(rule.table);
+    if (!rule.is_folder || !table) return {};
+    ASSIGN_OR_RETURN(std::vector<std::string> paths, fields_.survey()->ListFiles());
+    std::ranges::sort(paths);
+    Tally tally;
+    for (size_t row = 0; row < fields_.table(*table).sampled(); ++row) {
+      const auto folder = rule.PathOf(fields_.RowAt(*table, row, rule.path.Columns()));
+      if (!folder) continue;
+      const auto [first, end] = FilesBelow(paths, *folder);
+      ++tally.tried;
+      if (first != end) ++tally.hits;
+    }
+    const bool for_all = !way.optional && way.only.where.empty();
+    if (for_all || tally.hits == 0)
+      Judge(tally, Msg("paths in {} lead to a file", {rule.table.Display()}));
+    return {};
   }
 
   Status CheckPatterns() {

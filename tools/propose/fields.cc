@@ -168,10 +168,10 @@ double Fit::share() const { return Ratio(matched, distinct); }
 Fit FitOf(const Field& field, const IdSet& targets) {
   const std::vector<int64_t>& ids = field.ids.ids;
   Fit fit{.distinct = ids.size()};
-  constexpr size_t kTried = 6;
+  const size_t tries = field.ids.numeric ? 6 : 40;  // a few texts among many are evidence, too
   bool any = false;
-  for (size_t i = 0; i < kTried && !ids.empty() && !any; ++i) {
-    any = targets.RankOf(ids[(2 * i + 1) * ids.size() / (2 * kTried)]).has_value();
+  for (size_t i = 0; i < tries && !ids.empty() && !any; ++i) {
+    any = targets.RankOf(ids[(2 * i + 1) * ids.size() / (2 * tries)]).has_value();
   }
   if (!any) return fit;
   size_t low = SIZE_MAX, high = 0;

@@ -89,32 +89,18 @@ Tally TestHashes(const Fields& fields, const FileTable& table,
 }
 
 // Returns the length of a label before the hash, such as "sha256:" or "{MD5}".
-size_t LabelBytes(const Field& field) {
-  const auto first =
-      std::ranges::find_if(*field.sample, [](const Value& one) { return one.has_value(); });
-  const size_t end =
-      first == field.sample->end() ? std::string::npos : (*first)->find_first_of(":}=");
-  return end < 9 && end < field.bytes ? end + 1 : 0;
+size_t LabelBytes(std::string_view text) {
+  const size_t end = text.find_first_of(":}=");
+  return end < 9 ? end + 1 : 0;
 }
 
 // Returns the kind of hash that has values of this length, in hexadecimal, as bytea or in base64.
-HashKind HashKindOfLength(const Field& field) {
+HashKind HashKindOfLength(const Field& field, size_t bytes) {
   if (field.kind != ValueKind::kText && field.kind != ValueKind::kBytes) return HashKind::kNone;
-  const size_t bytes = field.bytes - LabelBytes(field);
   if ((bytes >= 22 && bytes <= 24) || (bytes >= 31 && bytes <= 34)) return HashKind::kMd5;
   if (bytes == 27 || bytes == 28 || (bytes >= 39 && bytes <= 42)) return HashKind::kSha1;
   const bool long_one = bytes == 43 || bytes == 44 || (bytes >= 63 && bytes <= 66);
   return long_one ? HashKind::kSha256 : HashKind::kNone;
-}
-
-bool LooksLikeFileName(std::string_view text) {
-  const size_t dot = text.rfind('.');
-  if (dot == std::string_view::npos || dot == 0 ||
-      text.find_first_of("/@\n") != std::string_view::npos)
-    return false;
-  const std::string_view ending = text.substr(dot + 1);
-  return ending.size() >= 2 && ending.size() <= 5 && !IsDigits(ending) &&
-         ending.find(' ') == std::string_view::npos;
 }
 
 // Finds the column with the names that people gave the files. The name on the disk needs no key.
@@ -149,19 +135,33 @@ void FindSizeAndHash(const Fields& fields, FileTable* table) {
       table->sizes = sizes;
     }
     trial.rule = {};
-    const size_t label = LabelBytes(field);
+    // The rows without a file may have any other text in this column.
+    std::vector<std::string> texts;
+    for (const FoundFile& file : files) {
+      if (const Value& text = (*field.sample)[file.row]; text && !text->empty())
+        texts.push_back(*text);
+    }
+    if (texts.empty()) continue;
+    std::ranges::sort(texts, {}, [](const std::string& text) { return text.size(); });
+    const std::string& usual = texts[texts.size() / 2];
+    const size_t label = LabelBytes(usual);
     const std::string hash =
         label == 0 ? field.value : "{" + field.value + ":" + std::to_string(label) + "..99}";
     const Result<capture::RowTemplate> hash_value = capture::RowTemplate::Parse(hash);
     if (!hash_value.ok()) continue;
     trial.rule.hash = *hash_value;
-    trial.rule.algorithm = HashKindOfLength(field);
+    trial.rule.algorithm = HashKindOfLength(field, usual.size() - label);
     if (trial.rule.algorithm <= table->rule.algorithm) continue;
     if (const Tally hashes = TestHashes(fields, trial, files); hashes.share() >= 0.6) {
       table->hash = hash;
       table->rule.hash = *hash_value;
       table->rule.algorithm = trial.rule.algorithm;
       table->hashes = hashes;
+      // Not all files can be read for a trial, so these few stand for them.
+      table->doubt = hashes.tried - hashes.hits < 3
+                         ? ""
+                         : "The hash is right for only " + hashes.Text() +
+                               " files tried, so many packages would be incomplete.";
     }
   }
 }
@@ -270,7 +270,7 @@ std::vector<FileTrial> TryTable(const Fields& fields, const FileIndex& index, si
     const auto same = [&best](const FileTrial& other) {
       return other.table.path == best->table.path;
     };
-    const bool mixed = best->by_text && best->table.paths.share() < 0.75 &&
+    const bool mixed = best->by_text && best->table.paths.share() < 0.9 &&
                        LimitToOneKind(fields, index, &best->table);
     if (!mixed && best->table.paths.share() < needed) continue;
     // A reference to a vendor spells the path of his logo, too. But it repeats.
@@ -316,10 +316,25 @@ std::vector<const Field*> NumberFields(const Fields& fields, const FileTable& ta
 
 }  // namespace
 
+bool LooksLikeFileName(std::string_view text) {
+  const size_t dot = text.rfind('.');
+  if (dot == std::string_view::npos || dot == 0 ||
+      text.find_first_of("/@\n") != std::string_view::npos)
+    return false;
+  const std::string_view ending = text.substr(dot + 1);
+  return ending.size() >= 2 && ending.size() <= 5 && !IsDigits(ending) &&
+         ending.find(' ') == std::string_view::npos;
+}
+
+FileTable TableOfTemplate(const Fields& fields, const FileIndex& index, size_t table,
+                          const PathTemplate& found) {
+  return TryTemplate(fields, index, table, found).table;
+}
+
 std::vector<capture::NumberedTable> FileRulesOf(const capture::Mapping& mapping) {
   std::vector<capture::NumberedTable> rules;
   for (const capture::NumberedTable& rule : mapping.attachments().tables()) {
-    if (rule.has_files) rules.push_back(rule);
+    if (rule.has_files && !rule.is_folder) rules.push_back(rule);
   }
   for (const capture::DocumentColumn& column : mapping.document_columns()) {
     if (!FitsTemplate(column.column)) continue;

@@ -30,6 +30,7 @@ struct FileTable {
   capture::RowCondition only = {};  // the other rows have no file, whatever their columns spell
   bool doubtful = false;            // only numbers that count 1, 2, 3 tie the rows to the files
   bool kept = false;                // a given mapping has the rule
+  std::string doubt = {};           // as ProposedRule::doubt, for the rules that lead to its files
 
   Tally paths = {}, sizes = {}, hashes = {};
 
@@ -40,10 +41,16 @@ struct FileTable {
   std::map<const Field*, IdSet> all_ids = {};
 };
 
+bool LooksLikeFileName(std::string_view text);
+// Returns the rule for a template, with the count of its paths in the sample.
+FileTable TableOfTemplate(const Fields& fields, const FileIndex& index, size_t table,
+                          const PathTemplate& found);
+
 // Returns the condition under which the rows of a table need their own files.
 capture::RowCondition OwnCondition(const capture::Mapping& mapping, const TableName& table);
 
 // Returns the rules of a mapping that name files: [[files]], and [[document_column]] in that form.
+// Rules for folders are left out.
 std::vector<capture::NumberedTable> FileRulesOf(const capture::Mapping& mapping);
 
 // Returns the number for a table whose rows need their own files. With the path in it, a row that

@@ -15,7 +15,7 @@
 
 namespace kembar::propose {
 
-enum class FileUseState : uint8_t { kUnnamed, kNamed, kAssigned };
+enum class FileUseState : uint8_t { kUnnamed, kNamed };
 
 // The files that no row names, whose paths have this beginning before some part.
 struct FolderGroup {

@@ -14,6 +14,21 @@ constexpr size_t kFirstChoicesMax = 12;
 // So many rows are read for columns that nothing but their values speaks for.
 constexpr uint64_t kDoubtfulRowsMax = 6'000'000;
 
+// How many different values of the sample look like names of files.
+size_t CountFileNames(const Field& field) {
+  std::set<std::string_view> names;
+  for (const Value& text : *field.sample) {
+    if (text && LooksLikeFileName(*text)) names.insert(*text);
+  }
+  return names.size();
+}
+
+bool NamesAmongOthers(const Field& field, const Field& number) {
+  return field.kind == ValueKind::kText && !number.ids.numeric &&
+         CountFileNames(number) * 10 >= number.ids.size() * 9 &&
+         CountFileNames(field) < field.ids.size();
+}
+
 struct Suspect {
   Holder holder;  // `why` is empty until it is chosen
   Fit fit;
@@ -131,7 +146,10 @@ class HolderSearch {
     if (fit.distinct == 0 &&
         std::ranges::count(fields_->table(number_.table).key, number_.value) == 0)
       return;
-    if ((fit.distinct > 0 && fit.share() < 0.6) || IsExplained(field, link)) return;
+    const bool among_others = fit.matched >= 3 && NamesAmongOthers(field, number_) &&
+                              fit.matched * 10 >= CountFileNames(field) * 6;
+    if ((fit.distinct > 0 && fit.share() < 0.6 && !among_others) || IsExplained(field, link))
+      return;
     const SurveyedTable& own = fields_->table(field.table);
     suspect.names = names_.Between(field.value, &own, number_);
     const bool is_key = &field == fields_->KeyOf(field.table);
@@ -392,6 +410,10 @@ class HolderSearch {
 };
 
 }  // namespace
+
+bool HoldsOtherTextsToo(const Holder& holder, const Field& number) {
+  return holder.numbers.hits < holder.numbers.tried && NamesAmongOthers(*holder.field, number);
+}
 
 Result<Holders> FindHolders(Fields* fields, const Names& names, const Links& links, Times* times,
                             const FileTable& table, const std::vector<const Field*>& kept,

@@ -33,6 +33,9 @@ struct Holders {
   std::vector<Holder> columns;
 };
 
+// Whether the column has names of files among texts of another sort, as the titles of pages may.
+bool HoldsOtherTextsToo(const Holder& holder, const Field& number);
+
 // `kept` are columns that are known to hold the numbers. `taken` hold those of another table.
 Result<Holders> FindHolders(Fields* fields, const Names& names, const Links& links, Times* times,
                             const FileTable& table, const std::vector<const Field*>& kept,

@@ -260,6 +260,32 @@ Links Linker::FindAll() const {
   return links;
 }
 
+std::optional<Link> Linker::Toward(const Field& field, size_t table) const {
+  if (!CanHoldId(field) || field.column->counts || field.ids.size() < 5) return std::nullopt;
+  const Field* const key = fields_->KeyOf(table);
+  const std::vector<Candidate> ranked = Rank(field, field.value, &fields_->table(field.table));
+  const auto own = std::ranges::find_if(
+      ranked, [key](const Candidate& one) { return one.target->field == key; });
+  if (own == ranked.end() || own->fit.share() < 0.9) return std::nullopt;
+  // A status or a count stays among the lowest keys.
+  const std::vector<int64_t>& keys = own->target->ids->ids;
+  const bool goes_on = field.ids.ids.back() >= keys[keys.size() * 3 / 4] ||
+                       (own->fit.reach >= 0.2 && field.order >= 0.7);
+  const bool near = ranked.front().score - own->score <= kForTitle + kLead;
+  if (!(near && goes_on) && !times_->Compare(field, *key).proves) return std::nullopt;
+  return Link{
+      .child = field.table,
+      .parent = table,
+      .field = &field,
+      .target = key,
+      .value = field.value,
+      .parent_value = key->value,
+      .to_key = true,
+      .evidence = PartText(own->fit.matched, own->fit.distinct) + " values of " + field.value +
+                  " are in " + fields_->NameOf(*key) +
+                  ". That table has the example, and nothing else leads from it to these files."};
+}
+
 std::optional<Link> Linker::OfFolders(const Field& folders, const std::string& above) const {
   return Decide(folders, Rank(folders, above, nullptr));
 }

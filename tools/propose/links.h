@@ -64,6 +64,8 @@ class Linker {
   Links FindAll() const;
   // Finds the table whose keys are the names of these folders. `above` names their parent folder.
   std::optional<Link> OfFolders(const Field& folders, const std::string& above) const;
+  // Returns a doubtful link to this table, if no other table explains the column clearly better.
+  std::optional<Link> Toward(const Field& field, size_t table) const;
 
  private:
   struct Target {

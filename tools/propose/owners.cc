@@ -126,6 +126,9 @@ std::vector<Linker::Kind> Linker::KindsInside(const Field& field) const {
 std::vector<Link> Linker::LinksOfKinds(const Field& field, const std::vector<Kind>& kinds,
                                        bool paired) const {
   std::vector<Link> found;
+  // Among many kinds that name no table, one may name a table by chance.
+  const bool mostly_named =
+      std::ranges::count(kinds, nullptr, &Kind::named) * 2 <= std::ssize(kinds);
   for (const Kind& kind : kinds) {
     const Field& part = fields_->Part(field, kind.sample);
     std::optional<Link> link;
@@ -133,6 +136,7 @@ std::vector<Link> Linker::LinksOfKinds(const Field& field, const std::vector<Kin
       // The name of the column is the same for all kinds, so it says nothing.
       if (part.ids.size() > 0) link = Decide(part, Rank(part, "", &fields_->table(field.table)));
     } else if (const Fit fit = FitOf(part, *kind.named->ids); fit.share() >= 0.6) {
+      if (!mostly_named && fit.distinct < 3 && IsDigits(kind.is)) continue;
       const Field& key = *kind.named->field;
       link =
           Link{.child = field.table,

@@ -28,19 +28,50 @@ double AmountOf(const Field& field) {
   std::ranges::sort(amounts);
   const double median = amounts[amounts.size() / 2];
   // Codes, and times in seconds, are large too. But they are close together, and not round.
-  const bool money = round * 2 > amounts.size() || amounts.back() >= 2 * amounts.front();
+  const auto lowest = std::ranges::upper_bound(amounts, 0.0);  // 0 stands for none
+  if (lowest == amounts.end()) return 0;
+  const bool money = round * 2 > amounts.size() || amounts.back() >= 2 * *lowest;
   const bool constant = amounts.size() >= 3 && amounts.front() == amounts.back();
   if (median < kAmountMin || !money || constant) return 0;
   return median * static_cast<double>(amounts.size());
 }
 
-const Field* ValueOf(const Fields& fields, const Links& links, size_t table, const FileUse& files) {
+// Sizes, times and telephone numbers are large, too. Money has cents, or is round, or is called so.
+bool IsSurelyMoney(const Field& field) {
+  constexpr std::string_view kMoneyWords[] = {"pagu",     "hps",    "harga",  "nilai",
+                                              "anggaran", "biaya",  "rupiah", "amount",
+                                              "price",    "budget", "cost"};
+  std::set<int64_t> amounts;
+  size_t cents = 0, thousands = 0, millions = 0, hours = 0;
+  for (const Value& text : *field.sample) {
+    int64_t whole = 0;
+    if (!text || !ReadNumber(text->substr(0, text->find('.')), &whole) || whole <= 0 ||
+        !amounts.insert(whole).second)
+      continue;
+    if (text->size() > 3 && (*text)[text->size() - 3] == '.') ++cents;
+    if (whole % 1'000 == 0) ++thousands;
+    if (whole % 1'000'000 == 0) ++millions;
+    if (whole % 3'600 == 0) ++hours;
+  }
+  const std::vector<std::string> words = WordsOfName(field.value);
+  if (amounts.empty() || cents * 2 > amounts.size()) return !amounts.empty();
+  // Times lie close together. In milliseconds they are round, and so are whole hours.
+  if (*amounts.rbegin() / 3 < *amounts.begin() / 2)
+    return millions == amounts.size() && *amounts.begin() < 1'000'000'000'000;
+  if (std::ranges::find_first_of(words, kMoneyWords) != words.end()) return true;
+  return thousands * 2 > amounts.size() && hours < amounts.size();
+}
+
+// `sure`: only a column that IsSurelyMoney counts.
+const Field* ValueOf(const Fields& fields, const Links& links, size_t table, const FileUse& files,
+                     bool sure = false) {
   const Field* best = nullptr;
   double most = 0;
   for (const Field& field : fields.Of(table)) {
     const bool in_key = std::ranges::count(fields.table(table).key, field.value) > 0;
     if (field.kind != ValueKind::kNumber || !field.IsColumn() || in_key) continue;
     if (files.used.contains(&field) || links.Of(field) != nullptr) continue;
+    if (sure && !IsSurelyMoney(field)) continue;
     if (const double amount = AmountOf(field); amount > most) {
       most = amount;
       best = &field;
@@ -72,9 +103,15 @@ class Placer {
     }
   }
 
-  std::vector<Placed> Run() {
-    Grow();
-    while (std::optional<Placed> root = NextRoot()) {
+  std::vector<Placed> Run(std::optional<size_t> first) {
+    std::optional<Placed> root;
+    if (first && !IsPlaced(*first)) {
+      root = Placed{.table = *first};
+    } else {
+      Grow();
+      root = NextRoot();
+    }
+    for (; root; root = NextRoot()) {
       ties_[root->table] = {Tie::kPackage, 0};
       placed_.push_back(*std::move(root));
       const size_t at = placed_.size() - 1;
@@ -84,6 +121,8 @@ class Placer {
     for (Placed& one : placed_) AddOtherWays(&one);
     return std::move(placed_);
   }
+
+  double MeritOf(size_t table, const Field* title) const { return Judge(table, title).score; }
 
  private:
   bool IsPlaced(size_t table) const { return ties_.contains(table); }
@@ -182,10 +221,9 @@ class Placer {
     });
   }
 
-  Root Judge(size_t table) const {
-    Root root{.placed = {.table = table,
-                         .title = TitleOf(fields_, table, files_),
-                         .value = ValueOf(fields_, all_, table, files_)}};
+  Root Judge(size_t table, const Field* title) const {
+    Root root{
+        .placed = {.table = table, .title = title, .value = ValueOf(fields_, all_, table, files_)}};
     const Placed& placed = root.placed;
     if (files_.naming.contains(table) && placed.value == nullptr) return root;
     const std::set<size_t> below = Below(table);
@@ -244,7 +282,7 @@ class Placer {
     std::vector<Root> roots;
     for (size_t table = 0; table < fields_.table_count(); ++table) {
       if (IsPlaced(table) || fields_.table(table).key.empty()) continue;
-      Root root = Judge(table);
+      Root root = Judge(table, TitleOf(fields_, table, files_));
       const bool alone = Below(table).size() == 1 && !files_.holding.contains(table);
       if (root.score == 0 || (alone && root.placed.title == nullptr)) continue;
       if (placed_.empty() || IsFurtherRoot(root.placed)) roots.push_back(std::move(root));
@@ -289,7 +327,7 @@ class Placer {
   bool LeadsToEnvelope(const Link& link) const {
     if (!IsPlaced(link.child) || IsPlaced(link.parent) || !link.certain || link.part != nullptr)
       return false;
-    if (files_.naming.contains(link.parent) || link.field->filled == 0) return false;
+    if (files_.naming.contains(link.parent) || link.field->held == 0) return false;
     const auto has_files = [this](size_t table) { return HasFiles(table); };
     return link.field->MostlyUnique() && TitleOf(fields_, link.parent, files_) == nullptr &&
            std::ranges::any_of(Below(link.parent), has_files);
@@ -365,9 +403,19 @@ bool LooksLikePackages(const Fields& fields, const Links& links, size_t table,
          ValueOf(fields, links, table, files) != nullptr;
 }
 
+const Field* MoneyOf(const Fields& fields, const Links& links, size_t table, const FileUse& files) {
+  return ValueOf(fields, links, table, files, true);
+}
+
+double MeritAsPackages(const Fields& fields, const Links& links, const FileUse& files, size_t table,
+                       const Field* title) {
+  return Placer(fields, links, files, {}, false).MeritOf(table, title);
+}
+
 std::vector<Placed> PlaceTables(const Fields& fields, const Links& links, const FileUse& files,
-                                std::vector<Placed> kept, bool trusting) {
-  return Placer(fields, links, files, std::move(kept), trusting).Run();
+                                std::vector<Placed> kept, bool trusting,
+                                std::optional<size_t> first) {
+  return Placer(fields, links, files, std::move(kept), trusting).Run(first);
 }
 
 }  // namespace kembar::propose

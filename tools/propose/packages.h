@@ -10,6 +10,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -52,9 +53,17 @@ const Field* TitleOf(const Fields& fields, size_t table, const FileUse& files);
 bool LooksLikePackages(const Fields& fields, const Links& links, size_t table,
                        const FileUse& files);
 
+// Returns the column with the largest amounts that are money by some evidence; null: there is none.
+const Field* MoneyOf(const Fields& fields, const Links& links, size_t table, const FileUse& files);
+
+// How much speaks for this table as that of the packages. `title` may be null.
+double MeritAsPackages(const Fields& fields, const Links& links, const FileUse& files, size_t table,
+                       const Field* title);
+
 // Returns `kept`, and then all other tables that belong to packages, each after its first parent.
-// `trusting`: doubtful links place tables, too.
+// `trusting`: doubtful links place tables, too. `first` is known to be a table of packages.
 std::vector<Placed> PlaceTables(const Fields& fields, const Links& links, const FileUse& files,
-                                std::vector<Placed> kept, bool trusting);
+                                std::vector<Placed> kept, bool trusting,
+                                std::optional<size_t> first);
 
 }  // namespace kembar::propose

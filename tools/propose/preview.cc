@@ -4,8 +4,10 @@
 #include <algorithm>
 #include <tuple>
 #include <unordered_map>
+#include <unordered_set>
 #include <utility>
 
+#include "replicator/base/utf8.h"
 #include "tools/capture/path_pattern.h"
 
 namespace kembar::propose {
@@ -13,14 +15,20 @@ namespace {
 
 // A list of this length is short enough to compare.
 constexpr size_t kExampleFilesMax = 15;
+constexpr size_t kLacksNamedMax = 10;
 
 // Reads each table on the way to a file, and keeps only the rows of the chosen packages.
 class PackageWalk {
  public:
-  PackageWalk(Survey* survey, const capture::Mapping& mapping, bool all)
-      : survey_(survey), mapping_(mapping), all_(all) {}
+  PackageWalk(Survey* survey, const capture::Mapping& mapping, bool all, std::set<std::string> also)
+      : survey_(survey), mapping_(mapping), all_(all), also_(std::move(also)) {}
 
-  Result<std::vector<PreviewPackage>> Run() {
+  Result<MappingTrial> Run() {
+    if (!mapping_.documents().empty() ||
+        std::ranges::any_of(mapping_.attachments().tables(), &capture::NumberedTable::is_folder)) {
+      ASSIGN_OR_RETURN(paths_, survey_->ListFiles());
+      std::ranges::sort(paths_);
+    }
     for (const capture::PackageTable& rule : mapping_.packages())
       RETURN_IF_ERROR(ReadPackages(rule));
     std::set<std::pair<size_t, TableName>> members;
@@ -33,9 +41,9 @@ class PackageWalk {
       for (const auto& [table, wanted] : std::exchange(wanted_, {}))
         RETURN_IF_ERROR(ReadNumbered(table, wanted));
     }
-    RETURN_IF_ERROR(ReadFolders());
+    ReadFolders();
     std::erase_if(packages_, [](const PreviewPackage& one) { return one.files.empty(); });
-    return std::move(packages_);
+    return MappingTrial{std::move(packages_), std::move(trials_)};
   }
 
  private:
@@ -44,6 +52,8 @@ class PackageWalk {
   struct Way {
     size_t package = 0;
     const Rules* rules = nullptr;
+    RuleTrial* trial = nullptr;  // of the last rule that has named a number or a path
+    bool optional = false;
   };
   using Wanted = std::unordered_multimap<std::string, Way>;  // by number
 
@@ -71,7 +81,24 @@ class PackageWalk {
       if (way.rules != nullptr) at->second = *way.rules;
       at->second.insert(mark());
     }
-    return {way.package, &at->second};
+    way.rules = &at->second;
+    return way;
+  }
+
+  // The same for a rule that names a number or a path.
+  template <class Mark>
+  Way Trying(Way way, const void* rule, const Mark& mark, bool optional) {
+    RuleTrial*& trial = trial_of_[rule];
+    if (trial == nullptr) trial = &trials_[mark()];
+    trial->packages.insert(way.package);
+    way.trial = trial;
+    way.optional = optional;
+    return Through(way, rule, mark);
+  }
+
+  static void NoteLack(const Way& way, const std::string& what) {
+    way.trial->lacking.insert(way.package);
+    if (way.trial->lacks++ < kLacksNamedMax) way.trial->examples.push_back(ReadableText(what));
   }
 
   // Reads the key, the columns that the rules of the table name, and `more`.
@@ -96,7 +123,8 @@ class PackageWalk {
       if (rule.table == table.name) more.insert(rule.column);
     }
     if (const capture::NumberedTable* const rule = mapping_.attachments().Find(table.name)) {
-      for (const capture::RowTemplate* value : {&rule->number, &rule->path, &rule->name})
+      for (const capture::RowTemplate* value :
+           {&rule->number, &rule->path, &rule->name, &rule->size})
         add(*value);
     }
     std::vector<std::string> columns;
@@ -112,6 +140,25 @@ class PackageWalk {
     if (!all_) package.rules.insert(way.rules->begin(), way.rules->end());
   }
 
+  void AddNamedFile(const Way& way, const std::string& path, const std::string& name,
+                    std::optional<uint64_t> stated) {
+    AddFile(way, path, name);
+    const std::optional<uint64_t> size = survey_->SizeOf(path);
+    if (size && (!stated || stated == size)) return;
+    NoteLack(way, path);
+    packages_[way.package].missing.insert(path);
+  }
+
+  void AddFilesOfRow(const Way& way, const capture::NumberedTable& rule, const capture::Row& row) {
+    const std::optional<std::string> path = rule.PathOf(row);
+    if (!path) return NoteLack(way, "number " + rule.number.Of(row).value_or(""));
+    if (!rule.is_folder)
+      return AddNamedFile(way, *path, rule.name.Of(row).value_or(""), rule.StatedBy(row).size);
+    const auto [first, end] = FilesBelow(paths_, *path);
+    if (first == end && !way.optional) NoteLack(way, *path + "/");
+    for (uint32_t file = first; file < end; ++file) AddFile(way, paths_[file], "");
+  }
+
   void FollowNumbers(const TableName& table, const capture::Row& row, const Way& way) {
     for (const capture::AttachmentColumn& rule : mapping_.attachments().columns()) {
       if (rule.table != table) continue;
@@ -121,7 +168,7 @@ class PackageWalk {
                          KeyLine("is", rule.only.is)}};
       };
       for (std::string& number : rule.NumbersOf(row))
-        wanted_[rule.to].emplace(std::move(number), Through(way, &rule, mark));
+        wanted_[rule.to].emplace(std::move(number), Trying(way, &rule, mark, rule.optional));
     }
   }
 
@@ -136,7 +183,7 @@ class PackageWalk {
         return RuleMark{"document_column",
                         {KeyLine("table", rule.table.Display()), KeyLine("column", rule.column)}};
       };
-      if (path) AddFile(Through(way, &rule, mark), *path, "");
+      if (path) AddNamedFile(Trying(way, &rule, mark, false), *path, "", std::nullopt);
     }
   }
 
@@ -153,8 +200,8 @@ class PackageWalk {
       std::vector<std::string_view> key;
       key.reserve(table->key.size());
       for (const std::string& column : table->key) key.push_back(row.Text(column).value_or(""));
-      if (!all_ && !chosen.contains(std::string(key[0]))) return;
       capture::Placement place = index.Place(shape, RowItem(rule.table, key), row);
+      if (!all_ && !chosen.contains(std::string(key[0])) && !also_.contains(place.package)) return;
       packages_.push_back({std::move(place.package), std::move(place.title)});
       TakeRow(*table, row, Through({.package = packages_.size() - 1}, &rule, mark));
     });
@@ -184,24 +231,29 @@ class PackageWalk {
     const auto mark = [&] {
       return RuleMark{rule.has_files ? "files" : "linked", {KeyLine("table", name.Display())}};
     };
-    return Scan(*table, {}, [&](const capture::Row& row) {
+    std::unordered_set<const Way*> answered;
+    RETURN_IF_ERROR(Scan(*table, {}, [&](const capture::Row& row) {
       const std::vector<std::string> own = capture::NumbersIn(rule.number.Of(row).value_or(""));
       if (own.empty()) return;
       for (auto [at, end] = wanted.equal_range(own.front()); at != end; ++at) {
+        answered.insert(&at->second);
         const Way way = Through(at->second, &rule, mark);
         if (way.rules->size() == at->second.rules->size()) continue;  // it has been in this table
-        if (const auto path = rule.PathOf(row)) AddFile(way, *path, rule.name.Of(row).value_or(""));
+        if (rule.has_files) AddFilesOfRow(way, rule, row);
         FollowNumbers(name, row, way);
       }
-    });
+    }));
+    for (const auto& [number, way] : wanted) {
+      if (!way.optional && !answered.contains(&way)) NoteLack(way, "number " + number);
+    }
+    return {};
   }
 
-  Status ReadFolders() {
-    if (mapping_.documents().empty()) return {};
+  void ReadFolders() {
+    if (mapping_.documents().empty()) return;
     std::map<std::string, size_t> by_name;
     for (size_t i = 0; i < packages_.size(); ++i) by_name[packages_[i].package] = i;
-    ASSIGN_OR_RETURN(const std::vector<std::string> paths, survey_->ListFiles());
-    for (const std::string& path : paths) {
+    for (const std::string& path : paths_) {
       const auto package = by_name.find(mapping_.PackageOfDocument(path).value_or(""));
       if (package == by_name.end()) continue;
       const auto rule = std::ranges::find_if(mapping_.documents(), [&path](const auto& one) {
@@ -210,12 +262,15 @@ class PackageWalk {
       const auto mark = [&] { return RuleMark{"document", {KeyLine("path", rule->written)}}; };
       AddFile(Through({.package = package->second}, &*rule, mark), path, "");
     }
-    return {};
   }
 
   Survey* const survey_;
   const capture::Mapping& mapping_;
   const bool all_;  // not only the packages of the sample
+  const std::set<std::string> also_;
+  std::vector<std::string> paths_;  // sorted; read only for rules about folders
+  std::map<RuleMark, RuleTrial> trials_;
+  std::map<const void*, RuleTrial*> trial_of_;
   std::vector<PreviewPackage> packages_;
   std::map<TableName, std::unordered_map<std::string, Way>> rows_;  // by key
   std::map<TableName, Wanted> wanted_;
@@ -224,22 +279,27 @@ class PackageWalk {
 
 }  // namespace
 
-Result<std::vector<PreviewPackage>> PreviewPackages(Survey* survey,
-                                                    const capture::Mapping& mapping) {
-  return PackageWalk(survey, mapping, false).Run();
+Result<std::vector<PreviewPackage>> PreviewPackages(Survey* survey, const capture::Mapping& mapping,
+                                                    const std::set<std::string>& also) {
+  ASSIGN_OR_RETURN(MappingTrial trial, PackageWalk(survey, mapping, false, also).Run());
+  return std::move(trial.packages);
 }
 
-std::vector<PreviewPackage> ChooseExamples(std::vector<PreviewPackage> packages, size_t count) {
+std::vector<PreviewPackage> ChooseExamples(std::vector<PreviewPackage> packages, size_t count,
+                                           const std::set<std::string>& first,
+                                           const std::set<RuleMark>& wanted) {
   std::vector<PreviewPackage> chosen;
   std::set<RuleMark> shown;
-  while (chosen.size() < count && !packages.empty()) {
+  while (chosen.size() < (std::ranges::includes(shown, wanted) ? count : 2 * count) &&
+         !packages.empty()) {
     // The newest comes first: numbers that only drift apart still agree in the oldest.
-    const size_t aim = (packages.size() - 1) * (count - chosen.size()) / count;
+    const size_t aim = (packages.size() - 1) * (count - chosen.size() % count) / count;
     const auto merit = [&](const PreviewPackage& one) {
       const auto place = static_cast<size_t>(&one - packages.data());
       const auto news = std::ranges::count_if(
           one.rules, [&shown](const RuleMark& rule) { return !shown.contains(rule); });
-      return std::tuple(news, one.files.size() > 1 && one.files.size() <= kExampleFilesMax,
+      return std::tuple(chosen.empty() && first.contains(one.package), news,
+                        one.files.size() > 1 && one.files.size() <= kExampleFilesMax,
                         SIZE_MAX - (std::max(place, aim) - std::min(place, aim)));
     };
     const auto best = std::ranges::max_element(packages, {}, merit);
@@ -250,13 +310,8 @@ std::vector<PreviewPackage> ChooseExamples(std::vector<PreviewPackage> packages,
   return chosen;
 }
 
-Result<std::set<std::string>> PathsOfPackages(Survey* survey, const capture::Mapping& mapping) {
-  ASSIGN_OR_RETURN(const auto packages, PackageWalk(survey, mapping, true).Run());
-  std::set<std::string> paths;
-  for (const PreviewPackage& package : packages) {
-    for (const auto& [path, name] : package.files) paths.insert(path);
-  }
-  return paths;
+Result<MappingTrial> TryMapping(Survey* survey, const capture::Mapping& mapping) {
+  return PackageWalk(survey, mapping, true, {}).Run();
 }
 
 }  // namespace kembar::propose

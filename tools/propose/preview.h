@@ -19,14 +19,30 @@ struct PreviewPackage {
   std::string package, title;
   std::map<std::string, std::string> files = {};  // the path, and the name that people know
   std::set<RuleMark> rules = {};                  // those that lead to these files
+  std::set<std::string> missing = {};  // the paths that have no file, or one of another size
 };
 
-// Follows the rules for the packages of the survey's sample. Those without files are left out.
-Result<std::vector<PreviewPackage>> PreviewPackages(Survey* survey,
-                                                    const capture::Mapping& mapping);
+// Follows the rules for the packages of the survey's sample, and for those that `also` names. Those
+// without files are left out.
+Result<std::vector<PreviewPackage>> PreviewPackages(Survey* survey, const capture::Mapping& mapping,
+                                                    const std::set<std::string>& also = {});
 // Chooses packages that show as many rules as possible, with few files, from all over the table.
-std::vector<PreviewPackage> ChooseExamples(std::vector<PreviewPackage> packages, size_t count);
-// Returns the files of all packages.
-Result<std::set<std::string>> PathsOfPackages(Survey* survey, const capture::Mapping& mapping);
+// It begins with one that `first` names. It takes up to twice `count`, to show the rules `wanted`.
+std::vector<PreviewPackage> ChooseExamples(std::vector<PreviewPackage> packages, size_t count,
+                                           const std::set<std::string>& first = {},
+                                           const std::set<RuleMark>& wanted = {});
+
+// What one rule for files does to the packages. Each package is a number here.
+struct RuleTrial {
+  std::set<size_t> packages, lacking;
+  size_t lacks = 0;                   // files that are missing, or have another size
+  std::vector<std::string> examples;  // of these
+};
+struct MappingTrial {
+  std::vector<PreviewPackage> packages;  // without their rules
+  std::map<RuleMark, RuleTrial> rules;
+};
+// Follows the rules for all rows.
+Result<MappingTrial> TryMapping(Survey* survey, const capture::Mapping& mapping);
 
 }  // namespace kembar::propose

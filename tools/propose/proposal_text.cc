@@ -28,10 +28,6 @@ std::vector<std::string> LinesOfText(std::string_view text) {
   return lines;
 }
 
-std::string RuleLines(const ProposedRule& rule) {
-  return "[[" + rule.kind + "]]\n" + KeyLine("table", rule.table) + rule.keys;
-}
-
 // Names come from outside. None of them may end the comment.
 std::string TomlComment(std::string_view text, std::string_view indent = "") {
   const std::string plain = PlainLine(text);
@@ -75,11 +71,7 @@ std::string RestText(const Proposal& proposal) {
         "kembarctl mapping check shows packages with their files, and asks you.");
   }
   if (proposal.doubts_about_files) text += capture::kDoubtsAboutFiles;
-  for (const ProposedRule& rule : proposal.doubtful) {
-    text += "#\n" + TomlComment(rule.evidence);
-    for (const std::string& line : LinesOfText(RuleLines(rule)))
-      text.append(kDoubtMark).append(line);
-  }
+  text += DoubtfulText(proposal.doubtful);
   if (!proposal.doubtful.empty()) text += "#\n";
   for (const std::string& note : proposal.notes) text += TomlComment(note) + "#\n";
   text += TomlComment(PartText(proposal.tables.size(), proposal.tables_in_all) +
@@ -115,7 +107,29 @@ std::string KeyLine(std::string_view key, std::string_view value) {
   return value.empty() ? "" : std::string(key) + " = " + Quoted(value) + "\n";
 }
 
+std::string RuleLines(const ProposedRule& rule) {
+  return "[[" + rule.kind + "]]\n" + KeyLine("table", rule.table) + rule.keys;
+}
+
+std::string DoubtfulText(const std::vector<ProposedRule>& rules) {
+  std::string text;
+  for (const ProposedRule& rule : rules) {
+    text += "#\n" + TomlComment(rule.evidence);
+    for (const std::string& line : LinesOfText(RuleLines(rule)))
+      text.append(kDoubtMark).append(line);
+  }
+  return text;
+}
+
+bool RuleMark::Fits(std::string_view rule) const {
+  const auto has = [rule](const std::string& line) { return rule.find("\n" + line) != rule.npos; };
+  return rule.starts_with("[[" + kind + "]]") && std::ranges::all_of(lines, has);
+}
+
 std::string FilesEvidence(const FileTable& table) {
+  if (table.rule.is_folder)
+    return table.paths.Text() + " rows have such a folder. These hold " +
+           CountText(table.files.size()) + " files.";
   std::string text = table.paths.Text() + " paths exist.";
   if (!table.size.empty()) text += " The size is right for " + table.sizes.Text() + " files tried.";
   if (!table.hash.empty())
@@ -127,9 +141,10 @@ std::string FilesEvidence(const FileTable& table) {
 }
 
 std::string FilesKeys(const FileTable& table) {
-  return KeyLine("path", table.path) + KeyLine("base", table.rule.base) +
-         KeyLine("zone", table.zone) + KeyLine("name", table.name) + KeyLine("size", table.size) +
-         KeyLine("hash", table.hash) + KeyLine("algorithm", HashName(table.rule.algorithm));
+  return KeyLine(table.rule.is_folder ? "folder" : "path", table.path) +
+         KeyLine("base", table.rule.base) + KeyLine("zone", table.zone) +
+         KeyLine("name", table.name) + KeyLine("size", table.size) + KeyLine("hash", table.hash) +
+         KeyLine("algorithm", HashName(table.rule.algorithm));
 }
 
 std::string WithDoubtful(std::string_view text, const std::set<RuleMark>* marks) {
@@ -146,12 +161,7 @@ std::string WithDoubtful(std::string_view text, const std::set<RuleMark>* marks)
       comment += lines[at];
       rule += lines[at].substr(kDoubtMark.size());
     }
-    const auto is_it = [&rule](const RuleMark& mark) {
-      const auto has = [&rule](const std::string& line) {
-        return rule.find("\n" + line) != std::string::npos;
-      };
-      return rule.starts_with("[[" + mark.kind + "]]") && std::ranges::all_of(mark.lines, has);
-    };
+    const auto is_it = [&rule](const RuleMark& mark) { return mark.Fits(rule); };
     if (marks != nullptr && std::ranges::none_of(*marks, is_it)) {
       out += comment;
       files_stay_doubtful = files_stay_doubtful || rule.starts_with("[[attachment") ||

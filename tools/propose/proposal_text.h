@@ -21,11 +21,17 @@ std::string FilesEvidence(const FileTable& table);
 // The keys of [[files]], but for `table` and `number`.
 std::string FilesKeys(const FileTable& table);
 
+std::string RuleLines(const ProposedRule& rule);
+// The rules as comments, with their evidence.
+std::string DoubtfulText(const std::vector<ProposedRule>& rules);
+
 // One rule, by some of its lines.
 struct RuleMark {
   std::string kind;
   std::vector<std::string> lines;  // each as KeyLine writes it
   auto operator<=>(const RuleMark&) const = default;
+
+  bool Fits(std::string_view rule) const;  // as RuleLines writes it
 };
 // Puts doubtful rules in force, as confirmed ones: those with one of these marks, or all if null.
 std::string WithDoubtful(std::string_view text, const std::set<RuleMark>* marks);

@@ -2,12 +2,16 @@
 // propose.h — proposes a mapping from what a database and its uploads hold, and tests a mapping
 // against them (docs/reference/mapping.md, "Proposing a mapping").
 //
-// The steps are in this order: links.h, file_tables.h, holders.h, packages.h.
+// The steps are in this order: links.h, file_tables.h, holders.h, example.h, packages.h,
+// row_folders.h. draft.h writes the rules, and preview.h tries them on all rows.
 //
 // Thread-safety: the functions use the Survey they are given.
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -21,7 +25,8 @@ struct ProposedRule {
   std::string kind;   // "member"
   std::string table;  // empty for a rule about paths
   std::string evidence;
-  std::string keys;  // lines of TOML
+  std::string keys;        // lines of TOML
+  std::string doubt = {};  // why it is doubtful, although chance does not explain it
 };
 struct UnassignedTable {
   std::string table;
@@ -35,6 +40,22 @@ struct UnassignedFiles {
   std::vector<std::string> examples;
 };
 
+// A table that has the tender which a person has named.
+struct ExampleFit {
+  TableName table;
+  uint64_t rows = 0;
+  std::string title_column = {};      // empty: it has none
+  std::vector<std::string> key = {};  // of that tender
+  std::string title = {};
+  std::vector<std::string> others = {};  // the titles of some other rows
+};
+struct TenderExample {
+  std::string text = {};  // the code or the title of one tender; empty: there is no example
+  // Returns a place in the list, which has the likeliest table first. It is asked only if several
+  // tables fit. Without an answer the first one counts, and a note names the others.
+  std::function<std::optional<size_t>(const std::vector<ExampleFit>&)> choose = {};
+};
+
 struct Proposal {
   std::vector<ProposedRule> rules;     // without those of the given mapping
   std::vector<ProposedRule> doubtful;  // chance may explain them, so the text has them as comments
@@ -45,10 +66,21 @@ struct Proposal {
   uint64_t tables_in_all = 0, files_in_all = 0, files_assigned = 0;
   bool has_packages = false;
   std::string text;  // the whole mapping
+  std::optional<ExampleFit> example;
 };
 
-// Keeps the text of `given`, and adds what that lacks.
-Result<Proposal> ProposeMapping(Survey* survey, const capture::Mapping& given);
+// Keeps the text of `given`, and adds what that lacks. kNotFound: no table has the example.
+Result<Proposal> ProposeMapping(Survey* survey, const capture::Mapping& given,
+                                const TenderExample& example = {});
+
+// The files to which the rows of packages lead, although a mapping has no rule for them.
+struct MappingGap {
+  std::set<std::string> files, packages;
+  std::string text;  // the mapping, with the missing rules as doubtful ones
+
+  Msg Told() const;  // if there are files
+};
+Result<MappingGap> FindMappingGap(Survey* survey, const capture::Mapping& mapping);
 
 std::vector<TableName> TablesOfMapping(const capture::Mapping& mapping);
 // A failed check: the mapping gives false answers. A warning: it only says too little.

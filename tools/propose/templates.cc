@@ -135,10 +135,15 @@ class TemplateSearch {
                                "4..6", "2..99", "3..99", "4..99", "6..99"}) {
       if (field.bytes >= 6) AddPiece(field, format, -2);
     }
-    // Folders may be named after the hash of a name or a number, to spread the files.
+    // Folders may be named after the hash of a name or a number, to spread the files. The name of
+    // an earlier version may only contain that name.
+    const std::string own = (*field.sample)[rows_.front()].value_or("");
+    const bool hashed =
+        &field == &anchor_ ||
+        (own.size() >= 5 && (*anchor_.sample)[rows_.front()].value_or("").find(own) != kNowhere);
     for (const std::string hash : {"md5", "sha1", "sha256"}) {
       for (const char* stretch : {"", ":0..1", ":0..2", ":0..3", ":1..2", ":2..3", ":2..4"}) {
-        if (&field == &anchor_) AddPiece(field, hash + stretch, -3);
+        if (hashed) AddPiece(field, hash + stretch, -3);
       }
     }
     if (!field.ids.numeric) return;
@@ -339,6 +344,15 @@ std::vector<uint32_t> FileIndex::NamedBy(std::string_view value) const {
     if (!files.empty()) return files;
   }
   return {};
+}
+
+std::pair<uint32_t, uint32_t> FilesBelow(const std::vector<std::string>& paths,
+                                         std::string_view folder) {
+  const auto place = [&](char after) {
+    return static_cast<uint32_t>(std::ranges::lower_bound(paths, std::string(folder) + after) -
+                                 paths.begin());
+  };
+  return {place('/'), place('/' + 1)};
 }
 
 std::vector<PathTemplate> FindTemplates(const Fields& fields, const Field& anchor,

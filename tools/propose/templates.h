@@ -40,6 +40,10 @@ class FileIndex {
   std::vector<uint64_t> parts_;  // sorted: the hash of a part of a path, then the file's number
 };
 
+// Returns the place of the first file below a folder, and that behind the last. `paths` is sorted.
+std::pair<uint32_t, uint32_t> FilesBelow(const std::vector<std::string>& paths,
+                                         std::string_view folder);
+
 struct PathTemplate {
   std::string path;  // as a rule names it
   std::string base;  // a prefix that is removed from the result

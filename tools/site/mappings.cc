@@ -67,10 +67,15 @@ Status CheckColumnNames(const propose::Survey& survey, const capture::Mapping& m
 }
 
 Msg ProposalSummary(const propose::Proposal& proposal) {
-  return Msg(
+  Msg summary(
       "The mapping assigns {} of {} {table|tables} and {} of {} {file|files} to packages.",
       {CountMsg(proposal.tables_in_all - proposal.tables.size()), CountMsg(proposal.tables_in_all),
        CountMsg(proposal.files_assigned), CountMsg(proposal.files_in_all)});
+  for (const propose::ProposedRule& rule : proposal.doubtful) {
+    if (!rule.doubt.empty())
+      summary = summary + "\n" + Msg("A rule for {} is doubtful: {}", {rule.table, rule.doubt});
+  }
+  return summary;
 }
 
 std::vector<Check> MappingChecks(const std::string& agent_file) {
@@ -105,6 +110,13 @@ std::vector<Check> MappingChecks(const std::string& agent_file) {
   };
   for (const Check& one : findings.ok() ? *findings : std::vector<Check>())
     checks.push_back({passed.what, told(one.result), told(one.warning), passed.program});
+  if (checks.empty() && own_files) {
+    const Result<propose::MappingGap> gap = propose::FindMappingGap(survey->get(), *mapping);
+    Status& warning = checks.emplace_back(passed).warning;
+    warning = gap.status().Prepend(Msg("the mapping could not be tested"));
+    if (gap.ok() && !gap->files.empty())
+      warning = {Code::kInvalid, gap->Told(), Msg::Plain("sudo kembarctl mapping check " + file)};
+  }
   return checks.empty() ? std::vector{passed} : checks;
 }
 

@@ -1,0 +1,111 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/kembarctl/ask_example.h"
+
+#include <algorithm>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "replicator/base/decimal.h"
+#include "replicator/base/escape.h"
+#include "replicator/text/texts.h"
+#include "tools/propose/proposal_text.h"
+#include "tools/site/mappings.h"
+
+namespace kembar::admin {
+namespace {
+
+constexpr client::Millis kExampleWait{60'000};
+constexpr int kExampleAttempts = 3;
+
+std::string ExampleRowText(const propose::ExampleFit& fit) {
+  return PlainLine(fit.title.empty() ? Join(fit.key, "/") : fit.title);
+}
+
+std::optional<size_t> ChooseExampleTable(const Terminal& terminal,
+                                         const std::vector<propose::ExampleFit>& fits) {
+  Note(Msg("Several tables have such a row:"));
+  for (size_t i = 0; i < fits.size(); ++i) {
+    const propose::ExampleFit& fit = fits[i];
+    Note(Msg("  {}. {} (one of {} in {})",
+             {i + 1, ExampleRowText(fit), CountMsg(fit.rows), fit.table.Display()}));
+    if (!fit.others.empty())
+      Note(Msg("     Others there: {}", {PlainLine(Join(fit.others, "; "))}));
+  }
+  for (int attempt = 0; attempt < kExampleAttempts && terminal.CanAsk(); ++attempt) {
+    const Result<std::string> typed =
+        terminal.Ask(Msg("Which of these are tenders? Type the number"), "1", kExampleWait);
+    if (!typed.ok()) break;
+    if (size_t number = 0; ReadNumber(*typed, &number) && number >= 1 && number <= fits.size())
+      return number - 1;
+  }
+  Note(Msg("Nobody has chosen, so the first one counts."));
+  return std::nullopt;
+}
+
+// The rules of `now` stay if its packages are right. The example may still show a way to more
+// files.
+Result<std::optional<MappingByExample>> MappingAfterExample(propose::Survey* survey,
+                                                            const capture::Mapping& now,
+                                                            const std::string& text,
+                                                            propose::Proposal proposal) {
+  const propose::ExampleFit fit = proposal.example.value_or(propose::ExampleFit());
+  if (now.FindPackage(fit.table) != nullptr) {
+    const auto as_before = [&fit](const std::vector<propose::ExampleFit>& fits) {
+      const auto at = std::ranges::find(fits, fit.table, &propose::ExampleFit::table);
+      return at == fits.end() ? std::nullopt : std::optional<size_t>(at - fits.begin());
+    };
+    ASSIGN_OR_RETURN(proposal, propose::ProposeMapping(survey, now, {text, as_before}));
+    const std::string known = propose::WithDoubtful(now.text(), nullptr);
+    const auto is_known = [&known](const propose::ProposedRule& rule) {
+      return known.find(propose::RuleLines(rule)) != std::string::npos;
+    };
+    // A known rule that would come into force is one that the person has just refused.
+    if (std::ranges::any_of(proposal.rules, is_known) ||
+        std::ranges::all_of(proposal.doubtful, is_known)) {
+      Note(Msg("The mapping already takes the rows of this table as packages."));
+      return std::optional<MappingByExample>();
+    }
+  }
+  Note(ProposalSummary(proposal));
+  ASSIGN_OR_RETURN(capture::Mapping mapping,
+                   capture::Mapping::Parse(proposal.text, "the proposal"));
+  const std::vector<std::string_view> key(fit.key.begin(), fit.key.end());
+  std::string package =
+      FittingName(mapping.FindPackage(fit.table)->prefix, ParseItem(RowItem(fit.table, key)).key);
+  return std::optional(MappingByExample{std::move(mapping), std::move(package)});
+}
+
+}  // namespace
+
+Result<propose::Proposal> ProposeByExample(const Terminal& terminal, propose::Survey* survey,
+                                           const capture::Mapping& given, const std::string& text) {
+  const auto choose = [&terminal](const auto& fits) { return ChooseExampleTable(terminal, fits); };
+  ASSIGN_OR_RETURN(propose::Proposal proposal,
+                   propose::ProposeMapping(survey, given, {text, choose}));
+  if (const auto& fit = proposal.example)
+    Note(Msg("This tender is in the table {}: {}", {fit->table.Display(), ExampleRowText(*fit)}));
+  return proposal;
+}
+
+Result<std::optional<MappingByExample>> AskForExample(const Terminal& terminal,
+                                                      propose::Survey* survey,
+                                                      const capture::Mapping& now) {
+  Note(Msg("One example shows Kembar which table has the tenders."));
+  for (int attempt = 0; attempt < kExampleAttempts; ++attempt) {
+    const Result<std::string> typed = terminal.Ask(
+        Msg("The code or the title of one tender in SPSE, or Enter to skip"), "", kExampleWait);
+    // These words answer another question.
+    constexpr std::string_view kNoExample[] = {"",      "-",  "yes",   "no",
+                                               "later", "ya", "tidak", "nanti"};
+    if (!typed.ok() || std::ranges::count(kNoExample, *typed) > 0) break;
+    Result<propose::Proposal> proposal = ProposeByExample(terminal, survey, {}, *typed);
+    if (proposal.ok()) return MappingAfterExample(survey, now, *typed, *std::move(proposal));
+    if (proposal.status().code() != Code::kNotFound) return proposal.status();
+    PrintError(proposal.status());
+  }
+  Note(Msg("To name a tender later, type: sudo kembarctl mapping propose --example TEXT"));
+  return std::optional<MappingByExample>();
+}
+
+}  // namespace kembar::admin
