@@ -1,9 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """An application whose mapping is proposed."""
 import os
+import pty
+import subprocess
 import urllib.parse
 
-from cluster import program, run, wait_for
+from cluster import PATIENCE, program, run, wait_for
 from documents_case import DocumentsAgent, DocumentsCase, read, snapshot
 from pg_case import DATABASE, OFTEN, CaptureTest
 
@@ -24,6 +26,22 @@ class ProposalCase(CaptureTest, DocumentsCase):
     def mapping_command(self, *words):
         return run(program("kembarctl"), "mapping", *words, "--dsn", self.server.dsn(DATABASE, user="pembaca"),
                    "--dir", self.uploads)
+
+    def at_terminal(self, keys, *words):
+        keyboard, terminal = pty.openpty()
+        self.addCleanup(os.close, keyboard)
+        self.addCleanup(os.close, terminal)
+        os.write(keyboard, keys)
+        return subprocess.run([program("kembarctl"), *words, "--dir", self.uploads, "--dsn",
+                               self.server.dsn(DATABASE, user="pembaca")], stdin=terminal, text=True, check=False,
+                              capture_output=True, timeout=60 * PATIENCE)
+
+    def confirmed(self, mapping):
+        """Returns the mapping after a person has said yes to the packages that `mapping check` shows."""
+        file = self.path("confirmed.toml", mapping)
+        done = self.at_terminal(b"yes\n", "mapping", "check", file)
+        self.assertIn("The mapping fits", done.stdout, done)
+        return read(file).decode()
 
     def propose(self):
         before = snapshot(self.uploads)

@@ -268,3 +268,30 @@ class TwoKinds(Application):
         path, size, digest = self.file(f"langsung-{name}", "nota")
         self.insert("langsung.nota", self.next("note"), key, 2025 + key // 5,
                     json.dumps([{"url": path.removeprefix("nota/"), "size": size, "sum": digest}]))
+
+
+class Messages(Application):
+    """Each message has a folder, and no row names a file. The tenders have no amount, and are sorted into queues."""
+    SCHEMA = """
+    CREATE TABLE antrean (id int PRIMARY KEY, nama text);
+    CREATE TABLE tiket (id int PRIMARY KEY, nomor text UNIQUE, judul text, antrean_id int REFERENCES antrean,
+                        batas bigint);
+    CREATE TABLE pesan (id int PRIMARY KEY, tiket_id int REFERENCES tiket, hal text, dibuat timestamp);
+    CREATE TABLE riwayat (id int PRIMARY KEY, tiket_id int REFERENCES tiket, dibuat timestamp);
+    """
+
+    def begin(self) -> None:
+        for name in ("Dinas PUPR", "Dinas Kesehatan"):
+            self.insert("antrean", self.next("antrean"), name)
+
+    def package(self, title: str, value: int) -> None:
+        key = self.next("tiket")
+        self.insert("tiket", key, f"2026{key:06}", title, key % 2 + 1, 0 if key == 1 else int(self.now.timestamp()))
+        for ticket in (key, self.random.randint(1, key)):
+            message = self.next("pesan")
+            self.insert("pesan", message, ticket, title if ticket == key else "Jawaban", self.now)
+            for _ in range(2):
+                self.insert("riwayat", self.next("riwayat"), ticket, self.now)
+            folder = f"{self.now:%Y/%m/%d}/{message}"
+            for name in ["isi.txt", *(f"Dokumen Penawaran {message}-{n}.pdf" for n in range(message % 3))]:
+                self.store(f"{folder}/{name}", self.content(), f"tiket/{ticket}")

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Two applications of Debian, each filled through its own code, get the mapping that is proposed for them, unchanged.
+"""Applications of Debian, each filled through its own code, get the mapping that is proposed for them. At most, a
+person names one tender and says yes.
 No file may be in a wrong package, nearly all must be in the right one, and a lost file makes only its package
 incomplete.
 """
@@ -14,7 +15,8 @@ from cluster import main, say, wait_for
 from documents_case import read
 from pg_case import DATABASE
 from proposal_case import READER, ProposalCase
-from roots import FRESH_REDMINE, redmine_root, tryton_root
+from proposal_schemas import Messages
+from roots import FRESH_REDMINE, MEDIAWIKI, REQUEST_TRACKER, TRYTON, application_root, redmine_root
 from servers import must
 
 FILL = os.path.join(os.path.dirname(os.path.abspath(__file__)), "fill")
@@ -44,15 +46,15 @@ class ApplicationsTest(ProposalCase):
         self.server.admin.sql(DATABASE, READER)
         return json.loads(read(os.path.join(scripts, "truth.json")))
 
-    def judge(self, truth, tables):
+    def judge(self, truth, tables, example="", key_column="id"):
         """`tables` are those that a person may call the packages."""
-        report = self.mapping_command("propose", "--output", "json").json()
-        mapping = report["mapping"]
+        report = self.mapping_command("propose", "--output", "json", *(["--example", example] if example else [])).json()
+        mapping = self.confirmed(report["mapping"]) if example else report["mapping"]
         packages = [rule["table"].removeprefix("public.") for rule in report["rules"] if rule["kind"] == "package"]
         self.assertTrue(packages and set(packages) <= tables, mapping)
         self.assertIn("The mapping fits", self.mapping_command("check", self.path("proposed.toml", mapping)).out)
         names = [f"{table}/{key}" for table in packages
-                 for key in self.server.sql(DATABASE, f"SELECT id FROM {table}").split()]
+                 for key in self.server.sql(DATABASE, f"SELECT {key_column} FROM {table}").split()]
         self.application = types.SimpleNamespace(needs=names)
         self.capture(mapping)
         tied = {(name, path) for path, rows in truth.items() for name in rows if name in names}
@@ -66,12 +68,13 @@ class ApplicationsTest(ProposalCase):
 
         wait_for("95 % of the files to be in their packages", nearly_all, 120)
         say(f"{packages}: {len(truth)} files, {len(tied)} tied to a package, {len(given)} in the right one, 0 wrong")
-        self.assertEqual(report["files_assigned"], len(given))
-        name, path = max(given)
+        if not example:
+            self.assertEqual(report["files_assigned"], len(given))
+        name, path = max(one for one in given if not one[1].endswith(".txt"))
         self.assertRegex(self.cluster.ctl("package", "show", name).out,
-                         r"(Dokumen Penawaran|Brosur|Adendum) [-\d]+\.pdf")
+                         r"(Dokumen.Penawaran|Brosur|Adendum).[-\d]+\.pdf")
         os.remove(os.path.join(self.uploads, path))
-        self.wait_incomplete({name})
+        self.wait_incomplete({package for package, file in given if file == path})
 
     def fill_redmine(self, script):
         root = redmine_root([])
@@ -90,11 +93,28 @@ class ApplicationsTest(ProposalCase):
         self.judge(self.fill_redmine("small_redmine.rb tender 4"), {"issues"})
 
     def test_tryton(self):
-        self.judge(self.fill(tryton_root(), f"""
+        self.judge(self.fill(application_root("tryton", TRYTON), f"""
             export TRYTOND_DATABASE__URI={self.address} TRYTOND_DATABASE__PATH=/mnt TRYTONPASSFILE=/tmp/password
             echo sandi-admin-5502 >/tmp/password
             trytond-admin -d {DATABASE} -u purchase --activate-dependencies --email admin@example.org
             python3 /media/tryton.py {DATABASE}"""), {"purchase_purchase"})
+
+    def test_request_tracker(self):
+        truth = self.fill(application_root("request-tracker", REQUEST_TRACKER),
+                          f"sh /media/request_tracker.sh {self.server.port} {DATABASE}")
+        self.judge(truth, {"tickets"}, "Pengadaan obat desa 14")
+
+    def test_mediawiki(self):
+        truth = self.fill(application_root("mediawiki", MEDIAWIKI),
+                          f"sh /media/mediawiki.sh {self.server.port} {DATABASE}")
+        self.judge(truth, {"page"}, "Pengadaan obat desa 14", "page_id")
+
+    def test_a_folder_for_each_message(self):
+        application = Messages(self.uploads, 30)
+        self.server.sql(DATABASE, application.sql())
+        self.server.admin.sql(DATABASE, READER)
+        self.judge({path: [name] for name, paths in application.needs.items() for path in paths}, {"tiket"},
+                   "Pengadaan Obat Desa 15")
 
 
 if __name__ == "__main__":

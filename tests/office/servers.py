@@ -250,11 +250,11 @@ class Terminal:
         self.process.wait()
 
     def finish(self, code=0, seconds=240):
-        """Waits for the end, and says yes if apt asks, or if Kembar asks about three packages.
+        """Waits for the end, and says yes if apt asks, or if Kembar asks about three packages. It names no tender.
         Returns all that the command has shown. With the code None, it may end in any way."""
         deadline = time.monotonic() + seconds * PATIENCE
         while self._read(deadline):
-            if self.shown.endswith("[Y/n] "):
+            if self.shown.endswith(("[Y/n] ", "or Enter to skip: ", "atau Enter untuk melewati: ")):
                 os.write(self.keyboard, b"\n")
             if self.shown.endswith(("Type yes, no or later: ", "Ketik ya, tidak, atau nanti: ")):
                 os.write(self.keyboard, b"yes\n")

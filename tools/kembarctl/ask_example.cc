@@ -8,6 +8,7 @@
 
 #include "replicator/base/decimal.h"
 #include "replicator/base/escape.h"
+#include "replicator/base/join.h"
 #include "replicator/text/texts.h"
 #include "tools/propose/proposal_text.h"
 #include "tools/site/mappings.h"

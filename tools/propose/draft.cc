@@ -8,9 +8,9 @@
 
 #include "replicator/log/record.h"
 #include "replicator/schema/percent.h"
-#include "tools/propose/row_kinds.h"
 #include "tools/propose/proposal_text.h"
 #include "tools/propose/row_folders.h"
+#include "tools/propose/row_kinds.h"
 
 namespace kembar::propose {
 namespace {
@@ -55,7 +55,8 @@ class Proposer {
     for (size_t i = 0; i < file_tables_.size(); ++i) AddFileRules(file_tables_[i], holders_[i]);
     for (const FileTable& table : file_tables_) {
       AddVersionRules(table);
-      if (table.kept) RETURN_IF_ERROR(AddOtherKinds(fields_, index_, given_, table, &proposal_.rules));
+      if (table.kept)
+        RETURN_IF_ERROR(AddOtherKinds(fields_, index_, given_, table, &proposal_.rules));
     }
     RETURN_IF_ERROR(AddFolderRules());
     NoteUnits();
@@ -219,7 +220,8 @@ class Proposer {
   }
 
   bool HasNumberRule(size_t table) const {
-    return numbered_.contains(table) || given_.attachments().Find(fields_.table(table).name) != nullptr;
+    return numbered_.contains(table) ||
+           given_.attachments().Find(fields_.table(table).name) != nullptr;
   }
 
   void AddFileRules(const FileTable& table, const Holders& holders) {
@@ -254,13 +256,17 @@ class Proposer {
   // A table of files may hang on another one, as the earlier versions of a file do.
   void AddVersionRules(const FileTable& table) {
     for (const Link& link : links_.found) {
-      if (link.child != table.table || PlaceOf(table.table) != nullptr || HasNumberRule(table.table)) continue;
+      if (link.child != table.table || PlaceOf(table.table) != nullptr ||
+          HasNumberRule(table.table))
+        continue;
       if (!link.certain || link.part != nullptr || !table.only.where.empty()) continue;
-      if (!use_.numbered.contains(link.parent) || !HasNumberRule(link.parent) || table.kept) continue;
+      if (!use_.numbered.contains(link.parent) || !HasNumberRule(link.parent) || table.kept)
+        continue;
       if (!FitsTemplate(link.value) || !FitsTemplate(link.parent_value)) continue;
       AddFilesRule(table, link.value);
       AddRule("attachment", link.parent, link.evidence,
-              KeyLine("column", link.parent_value) + KeyLine("to", NameOf(table.table)) + kOptionalLine);
+              KeyLine("column", link.parent_value) + KeyLine("to", NameOf(table.table)) +
+                  kOptionalLine);
     }
   }
 
@@ -365,7 +371,9 @@ class Proposer {
     std::string evidence = "It has " + CountText(fields_.table(placed.table).rows) + " rows, and " +
                            CountText(placed.dependents) + " tables lead to it.";
     const bool named = example_ != nullptr && example_->table == name;
-    const std::string title = named ? example_->title_column : placed.title != nullptr ? placed.title->value : "";
+    const std::string title = named                     ? example_->title_column
+                              : placed.title != nullptr ? placed.title->value
+                                                        : "";
     const Field* const value = MoneyOf(fields_, links_, placed.table, use_);
     if (named) evidence += " It has the tender that was named as an example.";
     if (!title.empty()) evidence += " " + title + " holds titles.";
@@ -373,11 +381,13 @@ class Proposer {
     for (const size_t rival : placed.rivals) {
       const Placed* const other = PlaceOf(rival);
       if (other != nullptr && other->tie == Tie::kPackage) continue;
-      evidence += " " + NameOf(rival) + " came close. If its rows are the packages, name one of them with --example.";
+      evidence += " " + NameOf(rival) +
+                  " came close. If its rows are the packages, name one of them with --example.";
       break;
     }
     AddRule("package", placed.table, evidence,
-            KeyLine("prefix", prefix) + KeyLine("title", title) + KeyLine("value", value != nullptr ? value->value : ""));
+            KeyLine("prefix", prefix) + KeyLine("title", title) +
+                KeyLine("value", value != nullptr ? value->value : ""));
   }
 
   // Accounts are given to work units, so a wrong guess would show packages to the wrong people.
@@ -413,7 +423,8 @@ class Proposer {
     }
     for (const bool sure : {true, false}) {
       for (const FileTable& one : folders) {
-        if (one.doubtful != sure && !prefixes_.contains(one.table) && PlaceOf(one.table) != nullptr) AddRowFolder(one);
+        if (one.doubtful != sure && !prefixes_.contains(one.table) && PlaceOf(one.table) != nullptr)
+          AddRowFolder(one);
       }
       if (sure || trusting_) AddPatternRules(!sure);
     }
@@ -426,7 +437,8 @@ class Proposer {
     const Placed* const placed = PlaceOf(table.table);
     if (!std::ranges::all_of(table.files, is_free) || HasNumberRule(table.table)) return;
     if (placed == nullptr) {
-      outside_[table.table] = table.paths.Text() + " rows name a folder, but no package leads to it";
+      outside_[table.table] =
+          table.paths.Text() + " rows name a folder, but no package leads to it";
       return;
     }
     doubts_ = doubts_ || table.doubtful;
@@ -527,7 +539,8 @@ class Proposer {
 
 }  // namespace
 
-Result<RuleDraft> DraftRules(Study* study, const capture::Mapping& given, bool trusting, const ExampleFit* example) {
+Result<RuleDraft> DraftRules(Study* study, const capture::Mapping& given, bool trusting,
+                             const ExampleFit* example) {
   return Proposer(study, given, trusting).Run(example);
 }
 

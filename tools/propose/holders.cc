@@ -343,6 +343,7 @@ class HolderSearch {
   const Field* ProvenNamesake(const Field& field) const {
     const std::vector<std::string> words = names_.OwnWords(field);
     for (const Suspect* const other : cover_.chosen) {
+      if (HoldsOtherTextsToo(other->holder, number_)) continue;
       const std::vector<std::string> its = names_.OwnWords(*other->holder.field);
       if (other->holder.proven && !words.empty() && !its.empty() && words.back() == its.back())
         return other->holder.field;
@@ -358,6 +359,7 @@ class HolderSearch {
     const std::vector<std::string> words = names_.OwnWords(field);
     for (const Suspect* const other : sure) {
       const Field& known = *other->holder.field;
+      if (HoldsOtherTextsToo(other->holder, number_)) continue;  // its name does not mean files
       const std::vector<std::string> its_words = names_.OwnWords(known);
       if (!words.empty() && !its_words.empty() && words.back() == its_words.back()) {
         return "Its name ends like that of " + fields_->NameOf(known) + ".";

@@ -126,9 +126,6 @@ std::vector<Linker::Kind> Linker::KindsInside(const Field& field) const {
 std::vector<Link> Linker::LinksOfKinds(const Field& field, const std::vector<Kind>& kinds,
                                        bool paired) const {
   std::vector<Link> found;
-  // Among many kinds that name no table, one may name a table by chance.
-  const bool mostly_named =
-      std::ranges::count(kinds, nullptr, &Kind::named) * 2 <= std::ssize(kinds);
   for (const Kind& kind : kinds) {
     const Field& part = fields_->Part(field, kind.sample);
     std::optional<Link> link;
@@ -136,7 +133,6 @@ std::vector<Link> Linker::LinksOfKinds(const Field& field, const std::vector<Kin
       // The name of the column is the same for all kinds, so it says nothing.
       if (part.ids.size() > 0) link = Decide(part, Rank(part, "", &fields_->table(field.table)));
     } else if (const Fit fit = FitOf(part, *kind.named->ids); fit.share() >= 0.6) {
-      if (!mostly_named && fit.distinct < 3 && IsDigits(kind.is)) continue;
       const Field& key = *kind.named->field;
       link =
           Link{.child = field.table,
@@ -208,6 +204,11 @@ void Linker::SplitByOwner(size_t table, Links* links) const {
     bool mixed = !split.empty();
     for (const Field& sorter : fields_->Of(table)) {
       if (mixed || &sorter == &field || !MaySortRows(sorter)) continue;
+      // "rule_action" and "rule_condition" begin alike, but each has a table of its own.
+      const Link* const list = links->Of(sorter);
+      if (by_name && list != nullptr && list->certain &&
+          names_.NamesOnly(field.value, fields_->table(whole->parent).name))
+        continue;
       const bool paired = AreNamedAsPair(field, sorter, own);
       const bool fails = sure && !by_name && FailsForOneKind(*whole, sorter);
       if (!paired && !fails && (by_name || !field.ids.numeric || field.ids.size() < 5)) continue;

@@ -55,10 +55,10 @@ bool IsSurelyMoney(const Field& field) {
   }
   const std::vector<std::string> words = WordsOfName(field.value);
   if (amounts.empty() || cents * 2 > amounts.size()) return !amounts.empty();
+  if (std::ranges::find_first_of(words, kMoneyWords) != words.end()) return true;
   // Times lie close together. In milliseconds they are round, and so are whole hours.
   if (*amounts.rbegin() / 3 < *amounts.begin() / 2)
     return millions == amounts.size() && *amounts.begin() < 1'000'000'000'000;
-  if (std::ranges::find_first_of(words, kMoneyWords) != words.end()) return true;
   return thousands * 2 > amounts.size() && hours < amounts.size();
 }
 
@@ -409,7 +409,10 @@ const Field* MoneyOf(const Fields& fields, const Links& links, size_t table, con
 
 double MeritAsPackages(const Fields& fields, const Links& links, const FileUse& files, size_t table,
                        const Field* title) {
-  return Placer(fields, links, files, {}, false).MeritOf(table, title);
+  Links sure = links;
+  std::erase_if(sure.found,
+                [](const Link& link) { return !link.certain || link.field->held == 0; });
+  return Placer(fields, sure, files, {}, false).MeritOf(table, title);
 }
 
 std::vector<Placed> PlaceTables(const Fields& fields, const Links& links, const FileUse& files,

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "replicator/base/config_text.h"
+#include "replicator/base/join.h"
 #include "replicator/base/utf8.h"
 #include "replicator/text/texts.h"
 #include "tools/propose/draft.h"

@@ -3,10 +3,8 @@
 """Nothing proves which column holds the numbers of files. Packages are unproven until a person at a terminal confirms
 the files of three of them. A part of the bids is in a table that inherits."""
 import os
-import pty
-import subprocess
 
-from cluster import PATIENCE, main, program
+from cluster import main
 from documents_case import read
 from pg_case import DATABASE
 from proposal_case import ProposalCase
@@ -36,13 +34,7 @@ class Unproven(Application):
 
 class DoubtsTest(ProposalCase):
     def answer(self, file, keys, *options):
-        keyboard, terminal = pty.openpty()
-        self.addCleanup(os.close, keyboard)
-        self.addCleanup(os.close, terminal)
-        os.write(keyboard, keys)
-        return subprocess.run([program("kembarctl"), *options, "mapping", "check", file, "--dir", self.uploads, "--dsn",
-                               self.server.dsn(DATABASE, user="pembaca")], stdin=terminal, text=True, check=False,
-                              capture_output=True, timeout=60 * PATIENCE)
+        return self.at_terminal(keys, *options, "mapping", "check", file)
 
     def test_a_person_confirms_a_doubtful_rule(self):
         self.open(Unproven)

@@ -12,7 +12,7 @@ from interfaces import assert_keys_kept
 from machine import Machine
 from pg_case import PgTest
 from pg_server import bin_dir
-from proposal_schemas import Spse
+from proposal_schemas import Messages, Spse
 
 UPLOADS = "/home/file/file_prod"
 # A script stands in for systemd. It can only start the agent.
@@ -121,6 +121,16 @@ class ProtectMappingTest(PgTest):
         wait_for("database and log to be equal",
                  lambda: self.machine.try_shell('kembarctl compare postgres --dsn "dbname=epns_prod"').code == 0)
         self.wait_complete()
+
+    def test_one_tender_corrects_the_table_that_protect_has_chosen(self):
+        messages = Messages(self.path("shared/messages"))
+        self.path("shared/messages.sql", messages.sql())
+        self.machine.shell(f"cp -r /mnt/messages/. {UPLOADS}; runuser -u appserv -- psql epns_prod </mnt/messages.sql")
+        typed = "yes\\nlater\\nTidak ada\\n2026000005\\nyes\\n"
+        shown = self.machine.try_shell(f"printf '{typed}' | script -qec 'kembarctl protect' /dev/null").out
+        self.assertRegex(" ".join(shown.split()), "no or later: .*to skip: .*no table has a tender.*to skip: "
+                                                  ".*tiket/5 Pembangunan Jembatan Desa 5.*The first copy is finished")
+        self.assertIn('prefix = "tiket/"', self.machine.shell("cat /etc/kembar/spse-mapping.toml"))
 
     def test_the_answers_keep_their_keys(self):
         for command in ("protect", "unprotect"):

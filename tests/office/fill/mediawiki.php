@@ -31,6 +31,9 @@ class FillOffice extends Maintenance {
             for ($i = mt_rand(0, 3); $i > 0; $i--) {
                 $files[] = $this->upload("Dokumen Penawaran $n-$i.pdf", $user);
             }
+            if ($files && $n % 4 == 0) {  // a new version moves the old one into an archive
+                $this->upload($files[0]->getName(), $user);
+            }
             $text = "Tender nomor $n." . implode(array_map(fn($file) => " [[File:{$file->getName()}]]", $files));
             $title = Title::newFromText("{$works[$n % 4]} desa $n");
             $page = MediaWikiServices::getInstance()->getWikiPageFactory()->newFromTitle($title);
@@ -38,6 +41,9 @@ class FillOffice extends Maintenance {
             DeferredUpdates::doUpdates();
             foreach ($files as $file) {
                 $this->truth[$file->getRel()][] = 'page/' . $page->getId();
+                foreach ($file->getHistory() as $old) {
+                    $this->truth[$old->getRel()] = $this->truth[$file->getRel()];
+                }
             }
         }
         file_put_contents('/media/truth.json', json_encode($this->truth));
