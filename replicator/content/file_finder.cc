@@ -170,7 +170,13 @@ Status FileFinder::ReadAll() {
   std::vector<Listed> listed;
   RETURN_IF_ERROR(ListDocuments(&listed));
   all_documents_.reserve(listed.size());
+  // If no row states anything, only the empty files are worth decoding.
+  const bool stated =
+      std::ranges::any_of(all_steps_, [](const Step& step) { return step.stated.SayAnything(); });
+  const std::string of_nothing = ToHex(Sha256({std::string_view()}));
   const auto add = [&](size_t place, const std::string_view* payload) {
+    if (!stated && payload != nullptr && payload->find(of_nothing) == payload->npos)
+      payload = nullptr;
     all_documents_.push_back({listed[place].id, listed[place].record, MarksOfPayload(payload)});
   };
   RETURN_IF_ERROR(ReadPayloads(&listed, add));

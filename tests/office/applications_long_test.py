@@ -48,7 +48,8 @@ class ApplicationsTest(ProposalCase):
 
     def judge(self, truth, tables, example="", key_column="id"):
         """`tables` are those that a person may call the packages."""
-        report = self.mapping_command("propose", "--output", "json", *(["--example", example] if example else [])).json()
+        named = ["--example", example] if example else []
+        report = self.mapping_command("propose", "--output", "json", *named).json()
         mapping = self.confirmed(report["mapping"]) if example else report["mapping"]
         packages = [rule["table"].removeprefix("public.") for rule in report["rules"] if rule["kind"] == "package"]
         self.assertTrue(packages and set(packages) <= tables, mapping)

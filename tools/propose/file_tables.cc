@@ -251,6 +251,15 @@ std::vector<FileTrial> TryTable(const Fields& fields, const FileIndex& index, si
       if (!best || trial.table.paths.hits > best->table.paths.hits) best = std::move(trial);
     }
     if (!best) continue;
+    // Without its base "2026/03/", a day is only a small number.
+    const auto leaves_text = [&base = best->table.rule.base](const Value& text) {
+      return text && text->starts_with(base) &&
+             (text->size() > base.size() + 2 || !IsDigits(text->substr(base.size())));
+    };
+    const bool only_number = !best->table.rule.base.empty() &&
+                             best->table.path.starts_with("{" + anchor.value + "}") &&
+                             std::ranges::none_of(*anchor.sample, leaves_text);
+    if (only_number) continue;
     best->by_text = !anchor.ids.numeric;
     // Files that are named 1, 2, 3 fit every table of that size, unless the path says more.
     const std::vector<int64_t>& ids = anchor.ids.ids;

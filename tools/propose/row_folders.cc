@@ -13,6 +13,7 @@ namespace kembar::propose {
 namespace {
 
 constexpr size_t kRowFoldersMin = 3, kNumberedFoldersMin = 5;
+constexpr int kDaysOfMonthMax = 31;
 
 std::string_view FolderAbove(std::string_view path) {
   const size_t slash = path.rfind('/');
@@ -98,7 +99,7 @@ bool IsFolderPerRow(const FolderTrial& trial, const FileIndex& folders) {
   const auto beside = std::ranges::count_if(folders.paths(), [&above](const std::string& one) {
     return above.contains(FolderAbove(one));
   });
-  return Ratio(found, static_cast<size_t>(beside)) >= 0.75;
+  return Ratio(found, static_cast<size_t>(beside)) >= (beside <= kDaysOfMonthMax ? 0.9 : 0.75);
 }
 
 // Whether more than numbers that count 1, 2, 3 ties the rows to the folders.
@@ -115,22 +116,55 @@ bool IsFolderSure(const Fields& fields, const FolderTrial& trial) {
     return true;
   const auto varies = [&](const std::string& column) {
     const Field* const field = fields.Column(trial.table.table, column);
-    return field != trial.anchor && field->ids.size() >= kNumberedFoldersMin;
+    std::set<std::string> values;  // of a time, only the day counts
+    for (const Value& text : *field->sample) values.insert(text.value_or("").substr(0, 10));
+    return field != trial.anchor && values.size() >= kNumberedFoldersMin;
   };
   return trial.table.paths.share() >= 0.9 &&
          std::ranges::any_of(trial.table.rule.path.Columns(), varies);
 }
 
+// The last number in the path of each folder that has files.
+IdSet LastNumbersOf(const FileIndex& files) {
+  IdSet numbers;
+  for (const std::string& path : files.paths()) {
+    std::string_view text = FolderAbove(path);
+    text = text.substr(0, text.find_last_of("0123456789") + 1);
+    text.remove_prefix(text.find_last_not_of("0123456789") + 1);
+    numbers.Add(text.substr(std::min(text.find_first_not_of('0'), text.size())));
+  }
+  numbers.Finish();
+  return numbers;
+}
+
+// Few rows may have a folder. So it also searches among those whose numbers end a folder.
+std::vector<PathTemplate> FolderTemplates(const Fields& fields, Field anchor,
+                                          const FileIndex& folders, const IdSet& numbers) {
+  std::vector<PathTemplate> found = FindTemplates(fields, anchor, folders);
+  if (!anchor.ids.numeric) return found;
+  std::vector<Value> sample = *anchor.sample;
+  for (Value& text : sample) {
+    if (!numbers.RankOf(IdSet().Add(text.value_or("")))) text.reset();
+  }
+  if (sample == *anchor.sample) return found;
+  anchor.sample = &sample;
+  for (PathTemplate& one : FindTemplates(fields, anchor, folders)) {
+    if (std::ranges::count(found, one) == 0) found.push_back(std::move(one));
+  }
+  return found;
+}
+
 Result<std::vector<FolderTrial>> TryFolders(const Study& study, const FileIndex& folders) {
   std::vector<FolderTrial> trials;
   const Fields& fields = study.fields;
+  const IdSet numbers = LastNumbersOf(study.index);
   for (size_t table = 0; table < fields.table_count(); ++table) {
     for (const Field& anchor : fields.Of(table)) {
       const bool may_name = anchor.kind == ValueKind::kNumber || anchor.kind == ValueKind::kText;
       if (!may_name || anchor.ids.size() < kRowFoldersMin || !anchor.MostlyUnique()) continue;
-      for (const PathTemplate& found : FindTemplates(fields, anchor, folders)) {
+      for (const PathTemplate& found : FolderTemplates(fields, anchor, folders, numbers)) {
         FolderTrial trial{TableOfTemplate(fields, folders, table, found), &anchor};
-        if (trial.table.paths.share() < 0.2) continue;
+        if (trial.table.paths.share() < 0.1) continue;
         trial.table.rule.is_folder = true;
         RETURN_IF_ERROR(ReadFolderTable(study, &trial));
         if (!IsFolderPerRow(trial, folders)) continue;

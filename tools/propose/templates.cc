@@ -130,7 +130,7 @@ class TemplateSearch {
     const bool constant = field.ids.size() == 1 && field.filled > 1 && field.bytes < 4;
     AddPiece(field, "", in_key ? 4 : constant ? -1 : 3);
     AddPieceWithBase(field);
-    if (field.ids.size() < 2 || (field.bytes > 128 && &field != &anchor_)) return;
+    if (field.ids.size() < 2 || (field.bytes > 128 && field.value != anchor_.value)) return;
     for (const char* format : {"0..1", "0..2", "0..3", "0..4", "1..2", "2..3", "2..4", "3..6",
                                "4..6", "2..99", "3..99", "4..99", "6..99"}) {
       if (field.bytes >= 6) AddPiece(field, format, -2);
@@ -139,7 +139,7 @@ class TemplateSearch {
     // an earlier version may only contain that name.
     const std::string own = (*field.sample)[rows_.front()].value_or("");
     const bool hashed =
-        &field == &anchor_ ||
+        field.value == anchor_.value ||
         (own.size() >= 5 && (*anchor_.sample)[rows_.front()].value_or("").find(own) != kNowhere);
     for (const std::string hash : {"md5", "sha1", "sha256"}) {
       for (const char* stretch : {"", ":0..1", ":0..2", ":0..3", ":1..2", ":2..3", ":2..4"}) {
@@ -148,7 +148,7 @@ class TemplateSearch {
     }
     if (!field.ids.numeric) return;
     for (int width = 2; width <= 20; ++width) AddPiece(field, "0" + std::to_string(width), 2);
-    if (&field != &anchor_) return;
+    if (field.value != anchor_.value) return;
     for (const char* format : {"/10000", "/1000", "/100", "/10", "%1000", "%256", "%100", "%10"}) {
       AddPiece(field, format, -2);
     }

@@ -18,6 +18,7 @@ class WatchTest(ProposalCase):
     def test_a_mapping_that_the_data_outgrows_is_mended(self):
         self.open(Messages)
         mapping = self.mapping_command("propose", "--example", "2026000005").out
+        self.assertIn('\nfolder = "{dibuat:%Y}/{dibuat:%m}/{dibuat:%d}/{id}"', mapping)
         self.capture(mapping)
         needs = self.application.needs
         self.assertEqual(self.files_of("tiket/2"), needs["tiket/2"])

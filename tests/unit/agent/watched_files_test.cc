@@ -34,6 +34,9 @@ class WatchedPackage : public testing::Test, protected MemoryLog {
     Write("paket", {});
   }
 
+  void Put(const std::string& item, const std::string& payload) {
+    AppendRecord({.package = kNoPackage, .item = item, .payload = payload});
+  }
   // Each table has one row, whose key and package are 1.
   void Write(const std::string& table, const std::map<std::string, std::string>& values) {
     capture::Row row{{"id", "paket"}, {"1", "1"}};
