@@ -254,7 +254,7 @@ class Terminal:
         self.process.wait()
 
     def finish(self, code=0, seconds=240, answers=None):
-        """Waits for the end, and says yes if apt asks, or if Kembar asks about three packages.
+        """Waits for the end, and says yes if apt asks, or if Kembar asks about three packages. It names no tender.
         Returns all that the command has shown. With the code None, it may end in any way.
         `answers` has the line to type for the pattern of each further question."""
         deadline = time.monotonic() + seconds * PATIENCE
@@ -264,7 +264,7 @@ class Terminal:
             if typed:
                 os.write(self.keyboard, f"{typed[0]}\n".encode())
                 continue
-            if self.shown.endswith("[Y/n] "):
+            if self.shown.endswith(("[Y/n] ", "or Enter to skip: ", "atau Enter untuk melewati: ")):
                 os.write(self.keyboard, b"\n")
             if self.shown.endswith(("Type yes, no or later: ", "Ketik ya, tidak, atau nanti: ")):
                 os.write(self.keyboard, b"yes\n")

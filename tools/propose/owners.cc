@@ -204,6 +204,11 @@ void Linker::SplitByOwner(size_t table, Links* links) const {
     bool mixed = !split.empty();
     for (const Field& sorter : fields_->Of(table)) {
       if (mixed || &sorter == &field || !MaySortRows(sorter)) continue;
+      // "rule_action" and "rule_condition" begin alike, but each has a table of its own.
+      const Link* const list = links->Of(sorter);
+      if (by_name && list != nullptr && list->certain &&
+          names_.NamesOnly(field.value, fields_->table(whole->parent).name))
+        continue;
       const bool paired = AreNamedAsPair(field, sorter, own);
       const bool fails = sure && !by_name && FailsForOneKind(*whole, sorter);
       if (!paired && !fails && (by_name || !field.ids.numeric || field.ids.size() < 5)) continue;
