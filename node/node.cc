@@ -111,8 +111,9 @@ Status Parts::MakeLinks() {
     release ? repairs->PeerConnected(peer, release->newest_protocol >= kRepairsProtocol)
             : repairs->PeerDisconnected(peer);
     const bool signs = release && release->newest_protocol >= kCheckpointsProtocol;
-    signs ? notary->PeerConnected(peer, links->Peers().at(peer).institution)
-          : notary->PeerDisconnected(peer);
+    signs
+        ? notary->PeerConnected(peer, links->Peers().at(peer).institution, release->newest_protocol)
+        : notary->PeerDisconnected(peer);
   };
   options.on_documents = [this](const std::string& peer, const std::string& log,
                                 LinkPayload payload) {

@@ -83,6 +83,12 @@ class CheckpointsService final : public v1::Checkpoints::Service {
       out->set_kept(FormatKeptCheckpoints(kept));
     }
     for (const NoteKey& key : notary_->Keys(log)) out->add_keys(FormatNoteKey(key));
+    for (const auto& [key, site] : notary_->HandedKeys(log)) {
+      v1::HandedKey* const handed = out->add_handed_keys();
+      handed->set_key(FormatNoteKey(key));
+      handed->set_site(ReadableText(site));
+      out->add_keys(handed->key());
+    }
     return {};
   }
 

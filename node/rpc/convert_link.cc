@@ -285,6 +285,8 @@ Status Read(v1::SpotCheck* in, SpotCheck* out) {
 void Write(const CheckpointMessage& in, v1::CheckpointMessage* out) {
   if (in.note) out->set_note(FormatNote(in.note->note));
   for (const NoteKey& key : in.keys) out->add_keys(FormatNoteKey(key));
+  out->set_wants_from(in.wants_from);
+  out->set_handed(in.handed);
 }
 
 Status Read(v1::CheckpointMessage* in, CheckpointMessage* out) {
@@ -295,6 +297,9 @@ Status Read(v1::CheckpointMessage* in, CheckpointMessage* out) {
     RETURN_IF_ERROR(CheckNames({&line}));
     ASSIGN_OR_RETURN(out->keys.emplace_back(), ParseNoteKey(line).Prepend(Msg("keys")));
   }
+  if (in->handed().size() > kHandedBytesMax) return {Code::kInvalid, Msg("note: too long")};
+  out->wants_from = in->wants_from();
+  out->handed = std::move(*in->mutable_handed());
   if (in->note().empty()) return {};
   ASSIGN_OR_RETURN(out->note, ParseCheckpointNote(in->note()).Prepend(Msg("note")));
   return {};

@@ -40,7 +40,7 @@ Result<std::string> ProvePackage(const ServiceParts& parts, const std::string& l
                                  const v1::ProveRequest& request) {
   if (parts.notary == nullptr) return Status(Code::kUnimplemented, Msg("this node signs nothing"));
   // The notes come first, so that all of them are within the commit index.
-  ASSIGN_OR_RETURN(const KeptCheckpoints kept, parts.notary->Kept(log));
+  ASSIGN_OR_RETURN(const KeptCheckpoints kept, parts.notary->KeptForProofs(log));
   ASSIGN_OR_RETURN(const uint64_t commit_index, CommittedForProof(parts, log));
   const proof::ProofOrder order{.log = log,
                                 .package = request.package(),

@@ -11,6 +11,7 @@
 #include "node/service/files.h"
 #include "node/service/log.h"
 #include "node/service/random.h"
+#include "replicator/base/decimal.h"
 #include "replicator/checkpoints/kept_notes.h"
 
 namespace kembar {
@@ -21,7 +22,9 @@ constexpr char kPrivateKeysFile[] = "/private-keys";
 constexpr char kOwnKeysName[] = "own-keys";
 constexpr char kStateNames[] = "state/";
 constexpr char kKeysNames[] = "keys/";
-constexpr char kNoteNames[] = "note/";  // and then "/" and the note's size
+constexpr char kNoteNames[] = "note/";      // and then "/" and the note's size
+constexpr char kWantedNames[] = "wanted/";  // these two go on with "/" and a site
+constexpr char kHandedNames[] = "handed/";
 
 std::string KeyLinesOf(const std::vector<NoteKey>& keys) {
   return FormatKeptCheckpoints({keys, {}});
@@ -44,6 +47,15 @@ void AddStoredNote(std::string_view text, std::vector<CheckpointNote>* notes) {
   Result<CheckpointNote> note = ParseCheckpointNote(text);
   if (note.ok()) return notes->push_back(*std::move(note));
   LogError("checkpoint_unreadable error=\"{}\"", note.status().ToString());
+}
+
+Result<std::vector<CheckpointNote>> ReadStoredNotes(const std::string& path) {
+  std::vector<CheckpointNote> notes;
+  const auto add = [&notes](std::string_view, const std::string& text) {
+    AddStoredNote(text, &notes);
+  };
+  RETURN_IF_ERROR(ReadSealedLines(path, add).status());
+  return notes;
 }
 
 SiteKeys KeysOfSeeds(const std::string& name, const std::string& signing,
@@ -87,6 +99,8 @@ Status CheckpointFiles::Inherit(const std::string& old_data_dir) {
   for (const std::string& log : Logs()) {
     ASSIGN_OR_RETURN(std::vector<CheckpointNote> notes, old.OlderNotes(log));
     RETURN_IF_ERROR(AddOlderNotes(log, std::move(notes)));
+    ASSIGN_OR_RETURN(const std::vector<CheckpointNote> handed, old.HandedNotes(log));
+    RETURN_IF_ERROR(AddHandedNotes(log, handed));
   }
   return {};
 }
@@ -169,11 +183,15 @@ void CheckpointFiles::AddKeys(const std::string& log, const std::vector<NoteKey>
 }
 
 Status CheckpointFiles::Remove(const std::string& log) {
-  for (const std::string& name : NamesWith(kNoteNames + log + "/")) state_.Set(name, {});
+  for (const char* names : {kNoteNames, kWantedNames, kHandedNames}) {
+    for (const std::string& name : NamesWith(names + log + "/")) state_.Set(name, {});
+  }
   state_.Set(kStateNames + log, {});
   state_.Set(kKeysNames + log, {});
-  const std::string path = NotesPath(log);
-  if (::unlink(path.c_str()) != 0 && errno != ENOENT) return SystemError(Msg("delete {}", {path}));
+  for (const std::string& path : {NotesPath(log), HandedPath(log)}) {
+    if (::unlink(path.c_str()) != 0 && errno != ENOENT)
+      return SystemError(Msg("delete {}", {path}));
+  }
   return Sync();
 }
 
@@ -190,12 +208,7 @@ std::vector<CheckpointNote> CheckpointFiles::NewNotes(const std::string& log) co
 }
 
 Result<std::vector<CheckpointNote>> CheckpointFiles::OlderNotes(const std::string& log) const {
-  std::vector<CheckpointNote> notes;
-  const auto add = [&notes](std::string_view, const std::string& text) {
-    AddStoredNote(text, &notes);
-  };
-  RETURN_IF_ERROR(ReadSealedLines(NotesPath(log), add).status());
-  return notes;
+  return ReadStoredNotes(NotesPath(log));
 }
 
 // The first call of each day thins the whole file. The others only add to it.
@@ -223,6 +236,40 @@ Status CheckpointFiles::AddOlderNotes(const std::string& log, std::vector<Checkp
   notes.insert(notes.begin(), older.begin(), older.end());
   SortNotes(&notes);
   return ReplaceSealedLines(NotesPath(log), NoteLinesOf(notes));
+}
+
+std::string CheckpointFiles::HandedPath(const std::string& log) const {
+  return dir_ + "/" + log + ".handed";
+}
+
+uint64_t CheckpointFiles::WantedFrom(const std::string& log, const std::string& site) const {
+  uint64_t size = 0;
+  return ReadNumber(state_.Get(kWantedNames + log + "/" + site), &size) ? size : 1;
+}
+
+std::map<std::string, std::vector<NoteKey>> CheckpointFiles::HandedKeys(
+    const std::string& log) const {
+  std::map<std::string, std::vector<NoteKey>> keys;
+  const std::string prefix = kHandedNames + log + "/";
+  for (const std::string& name : NamesWith(prefix)) {
+    keys[name.substr(prefix.size())] = StoredKeys(state_.Get(name));
+  }
+  return keys;
+}
+
+void CheckpointFiles::PutHandover(const std::string& log, const std::string& site,
+                                  const Handover& handover) {
+  state_.Set(kHandedNames + log + "/" + site, KeyLinesOf(handover.keys));
+  state_.Set(kWantedNames + log + "/" + site, std::to_string(handover.wants_from));
+}
+
+Result<std::vector<CheckpointNote>> CheckpointFiles::HandedNotes(const std::string& log) const {
+  return ReadStoredNotes(HandedPath(log));
+}
+
+Status CheckpointFiles::AddHandedNotes(const std::string& log,
+                                       const std::vector<CheckpointNote>& notes) {
+  return notes.empty() ? Status() : AppendSealedLines(HandedPath(log), NoteLinesOf(notes));
 }
 
 Status RestoreCheckpoints(const std::string& data_dir, const std::string& log,

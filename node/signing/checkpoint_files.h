@@ -5,16 +5,18 @@
 // The state and the new notes of all logs are in one file, so that a hub syncs once for all of
 // them. Older notes move into one file for each log.
 //
-// Thread-safety: one thread at a time, except for OlderNotes.
+// Thread-safety: one thread at a time, except for OlderNotes and HandedNotes.
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "node/signing/sealed_lines.h"
+#include "replicator/checkpoints/handover.h"
 #include "replicator/checkpoints/signer.h"
 
 namespace kembar {
@@ -51,7 +53,16 @@ class CheckpointFiles {
   // Adds notes to the older ones, durably.
   Status AddOlderNotes(const std::string& log, std::vector<CheckpointNote> notes);
 
+  // What other sites have handed over is kept apart from all that.
+  uint64_t WantedFrom(const std::string& log, const std::string& site) const;
+  std::map<std::string, std::vector<NoteKey>> HandedKeys(const std::string& log) const;  // by site
+  void PutHandover(const std::string& log, const std::string& site, const Handover& handover);
+  Result<std::vector<CheckpointNote>> HandedNotes(const std::string& log) const;
+  Status AddHandedNotes(const std::string& log,
+                        const std::vector<CheckpointNote>& notes);  // durably
+
  private:
+  std::string HandedPath(const std::string& log) const;
   std::string NotesPath(const std::string& log) const;
   std::vector<std::string> NamesWith(const std::string& prefix) const;
 

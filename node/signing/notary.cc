@@ -58,18 +58,22 @@ void Notary::Start() {
   }
   thread_.Run([this] { Round(); });
   thread_.Every(kRoundPause, [this] { Round(); });
+  thread_.Every(kRoundPause, [this] { HandOver(); });
 }
 
 // ---- News --------------------------------------------------------------------------------------
 
-void Notary::PeerConnected(const std::string& peer, const std::string& institution) {
+void Notary::PeerConnected(const std::string& peer, const std::string& institution,
+                           uint32_t protocol) {
   const MutexLock lock(&news_mutex_);
   institutions_[peer] = options_.institution.empty() ? "" : institution;
+  if (protocol >= kHandoverProtocol) handing_.insert(peer);
   news_.links.insert(peer);
 }
 
 void Notary::PeerDisconnected(const std::string& peer) {
   const MutexLock lock(&news_mutex_);
+  handing_.erase(peer);
   if (institutions_.erase(peer) > 0) news_.links.insert(peer);
 }
 
@@ -79,6 +83,15 @@ void Notary::Receive(const std::string& peer, const std::string& log, Checkpoint
   const MutexLock lock(&news_mutex_);
   const auto institution = institutions_.find(peer);
   if (institution == institutions_.end()) return;
+  if (message.wants_from != 0 || !message.handed.empty()) {
+    const auto is_alike = [&](const auto& one) {
+      return one.first == LogAndPeer(log, peer) &&
+             one.second.handed.empty() == message.handed.empty();
+    };
+    if (std::ranges::any_of(handover_letters_, is_alike)) return;
+    handover_letters_.emplace_back(LogAndPeer(log, peer), std::move(message));
+    return;
+  }
   std::vector<Letter>& letters = news_.letters[log];
   if (static_cast<size_t>(std::ranges::count(letters, peer, &Letter::peer)) < kLettersOfPeerMax) {
     letters.push_back({peer, institution->second, std::move(message)});
@@ -187,6 +200,10 @@ void Notary::Look(const std::string& log, const SignerWorld& world, Outbox* outb
     files_.Keep(log, note);
     age_ms_.try_emplace(log, world.now.mono_ms + kNotesAgeAfterMs);
   }
+  for (const Member& site : held->status.control.config.Nodes()) {
+    if (linked_.contains(site.name) && files_.WantedFrom(log, site.name) != 0)
+      ask_ms_.try_emplace({log, site.name}, 0);
+  }
   if (effects.wake_ms != INT64_MAX) wake_ms_[log] = effects.wake_ms;
   if (!effects.sends.empty()) (*outbox)[log] = std::move(effects.sends);
   Put(log, effects.fault.ok() ? judged : effects.fault);
@@ -290,13 +307,17 @@ Result<CheckpointNote> Notary::Cosigned(const std::string& log) {
   return kept.empty() ? note : NoteIfItFits(kept.back(), held);
 }
 
-Result<std::vector<CheckpointNote>> Notary::KeptNotes(const HeldLog& held) {
+Result<std::vector<CheckpointNote>> Notary::KeptNotes(const HeldLog& held, bool with_handed) {
   MutexLock lock(&mutex_);
   std::vector<CheckpointNote> newer;
   if (!unsent_.contains(held.log)) newer = files_.NewNotes(held.log);
   lock.Unlock();
   ASSIGN_OR_RETURN(std::vector<CheckpointNote> notes, files_.OlderNotes(held.log));
   notes.insert(notes.end(), newer.begin(), newer.end());
+  if (with_handed) {
+    ASSIGN_OR_RETURN(const std::vector<CheckpointNote> handed, files_.HandedNotes(held.log));
+    notes.insert(notes.end(), handed.begin(), handed.end());
+  }
   std::erase_if(notes, [&held](const CheckpointNote& one) {
     return one.checkpoint.size > held.status.durable_index ||
            one.checkpoint.origin != held.OriginAt(one.checkpoint.size);
@@ -307,7 +328,7 @@ Result<std::vector<CheckpointNote>> Notary::KeptNotes(const HeldLog& held) {
 
 Result<CheckpointNote> Notary::Covering(const std::string& log, uint64_t index) {
   ASSIGN_OR_RETURN(const HeldLog held, Held(log));
-  ASSIGN_OR_RETURN(const std::vector<CheckpointNote> kept, KeptNotes(held));
+  ASSIGN_OR_RETURN(const std::vector<CheckpointNote> kept, KeptNotes(held, /*with_handed=*/true));
   for (const CheckpointNote& one : kept) {
     if (one.checkpoint.size < index) continue;
     // If the disk has lost the root of one note, a later note still covers the record.

@@ -10,6 +10,7 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <map>
 #include <optional>
@@ -53,7 +54,7 @@ class Notary {
   void Stop() { thread_.Stop(); }
 
   // These do not block. Only a peer that speaks kCheckpointsProtocol counts as connected.
-  void PeerConnected(const std::string& peer, const std::string& institution);
+  void PeerConnected(const std::string& peer, const std::string& institution, uint32_t protocol);
   void PeerDisconnected(const std::string& peer);
   void Receive(const std::string& peer, const std::string& log, CheckpointMessage message);
   void NoteOrder(const std::string& log, PrimaryOrder order);
@@ -68,6 +69,10 @@ class Notary {
   Result<KeptCheckpoints> Kept(const std::string& log);
   // The public keys of this node and of the other sites of the log, the old ones too.
   std::vector<NoteKey> Keys(const std::string& log);
+  // Kept, and what other sites have handed over. Nothing but a proof may rely on that.
+  Result<KeptCheckpoints> KeptForProofs(const std::string& log);
+  // The handed keys that Keys lacks, each with the site that has handed it over.
+  std::vector<std::pair<NoteKey, std::string>> HandedKeys(const std::string& log);
   std::vector<Contradiction> Evidence(const std::string& log);
   // Signs any text that is not a checkpoint, and returns the whole note.
   Result<std::string> Seal(std::string_view text);
@@ -111,13 +116,19 @@ class Notary {
   LogSigner& SignerOf(const std::string& log) REQUIRES(mutex_);
   Result<HeldLog> Held(const std::string& log) const;
   PrimaryFacts PrimaryFactsOf(const std::string& log) const;
-  Result<std::vector<CheckpointNote>> KeptNotes(const HeldLog& held);
+  Result<std::vector<CheckpointNote>> KeptNotes(const HeldLog& held, bool with_handed = false);
+
+  // notary_handover.cc
+  using LogAndPeer = std::pair<std::string, std::string>;
+  void HandOver();
+  void AskForOldNotes();
+  Status TakeHandoverLetter(const LogAndPeer& from, const CheckpointMessage& message);
 
   const NotaryOptions options_;
   Engine* const engine_;
 
   Mutex mutex_;            // a round holds it, also while it waits for the engine and the disk
-  CheckpointFiles files_;  // guarded by mutex_, except for OlderNotes
+  CheckpointFiles files_;  // guarded by mutex_, except for OlderNotes and HandedNotes
   std::optional<SiteKeys> keys_ GUARDED_BY(mutex_);  // unset: they could not be written yet
   std::map<std::string, LogSigner> signers_ GUARDED_BY(mutex_);
   std::set<std::string> linked_ GUARDED_BY(mutex_);
@@ -125,6 +136,8 @@ class Notary {
   std::map<std::string, int64_t> age_ms_ GUARDED_BY(mutex_);   // when its new notes become older
   // The logs of rounds whose sync has failed. Their newest signatures must not leave the node.
   std::set<std::string> unsent_ GUARDED_BY(mutex_);
+  std::map<LogAndPeer, int64_t> ask_ms_ GUARDED_BY(mutex_);  // when to ask for old notes
+  int64_t hand_ms_ = 0;  // when thread_ has rested from the last page
   uint64_t commits_seen_ GUARDED_BY(mutex_) = 0;
   int64_t round_ms_ GUARDED_BY(mutex_) = 0;  // when the last round began
 
@@ -133,6 +146,9 @@ class Notary {
   std::map<std::string, std::string> institutions_ GUARDED_BY(news_mutex_);  // of connected peers
   std::map<std::string, std::vector<PrimaryOrder>> orders_ GUARDED_BY(news_mutex_);  // by log
   std::map<std::string, Published> published_ GUARDED_BY(news_mutex_);
+  std::set<std::string> handing_ GUARDED_BY(news_mutex_);  // the peers with kHandoverProtocol
+  // The questions and pages that wait, the oldest first.
+  std::deque<std::pair<LogAndPeer, CheckpointMessage>> handover_letters_ GUARDED_BY(news_mutex_);
   Fault disk_fault_ GUARDED_BY(news_mutex_);
 
   EventLoop thread_{"kembar-sign"};  // the last member, so that it stops first

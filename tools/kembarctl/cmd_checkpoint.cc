@@ -85,17 +85,21 @@ Result<Answer> ShowCheckpointKeys(const client::Cluster& cluster,
     ASSIGN_OR_RETURN(const std::vector<NoteKey> keys, KeysOfAnswer(answer));
     const std::string own_name =
         SiteKeyName(cluster.Find(answer.node())->institution, answer.node());
+    std::map<std::string, std::string> handed;  // who has given each key to this site
+    for (const v1::HandedKey& one : answer.handed_keys()) handed[one.key()] = one.site();
     for (const NoteKey& key : keys) {
       const std::string line = FormatNoteKey(key);
-      const bool own = key.name == own_name || key.name == SiteKeyName("", answer.node());
+      const bool own = !handed.contains(line) &&
+                       (key.name == own_name || key.name == SiteKeyName("", answer.node()));
       if (found.contains(line) && !own) continue;
-      hearsay[line] = {key.name, answer.node()};
+      hearsay[line] = {key.name, handed.contains(line) ? handed.at(line) : answer.node()};
       if (own) hearsay.erase(line);
       found[line] = {{"key", line},
                      {"site", key.Site()},
                      {"institution", OrNull(!key.Institution().empty(), key.Institution())},
                      {"use", key.type == NoteKeyType::kSigning ? "signing" : "cosigning"},
-                     {"listed_by", answer.node()}};
+                     {"listed_by", answer.node()},
+                     {"handed_by", handed.contains(line) ? Json(handed.at(line)) : Json()}};
     }
   }
   std::string text;
