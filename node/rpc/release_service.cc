@@ -39,6 +39,12 @@ void WriteReleaseDetails(const ReleaseView& view, v1::ReleaseDetails* out) {
   }
   for (const std::string& path : view.other_paths) out->add_other_paths(ReadableText(path));
   out->set_shared_bytes(view.shared_bytes);
+  for (const ReleaseView::Staying& staying : view.staying) {
+    v1::ReleaseDetails::Staying* const to = out->add_staying();
+    to->set_path(ReadableText(staying.path));
+    to->set_versions(staying.versions);
+    to->set_why(staying.why.English());
+  }
 }
 
 void WriteReleaseInfo(const ReleaseView& view, v1::ReleaseInfo* out) {
@@ -96,12 +102,15 @@ class ReleaseService final : public v1::ContentRelease::Service {
       response->set_wait_s(releaser_->wait_s());
       if (request->details()) releaser_->AwaitLedger(log);
       return releaser_->With(log, [&](ReleaseKeeper* keeper) {
-        ASSIGN_OR_RETURN(const auto views, keeper->List(request->id(), request->details()));
-        for (const ReleaseView& view : views) {
+        ASSIGN_OR_RETURN(auto views, keeper->List(request->id(), request->details()));
+        const bool with_files = request->with_files() && reads && !request->details();
+        for (ReleaseView& view : views) {
+          const Status named = with_files ? keeper->AddFiles(&view) : Status();
+          if (!named.ok()) view.why = named.what();  // a person can still cancel the order
           v1::ReleaseInfo* const to = response->add_releases();
           WriteReleaseInfo(view, to);
           if (!reads) to->clear_reason();
-          if (request->details()) WriteReleaseDetails(view, to->mutable_details());
+          if (request->details() || with_files) WriteReleaseDetails(view, to->mutable_details());
           if (!request->with_puts()) continue;
           to->mutable_released_puts()->Add(view.released_puts.begin(), view.released_puts.end());
         }

@@ -164,6 +164,11 @@ void ReleaseKeeper::Publish() {
     news_.alarms.push_back({.condition = Condition::kReleasePending,
                             .values = {id, view.why.English()},
                             .subjects = {id}});
+    // This site's person has read the order before he signed it, and nothing is left to do.
+    if (view.state == ReleaseState::kWaiting && (order.held.empty() || view.wait_left_ms > 0)) {
+      news_.alarms.back().accepted_by = own.person;
+      news_.alarms.back().reason = "kembarctl release sign " + id;
+    }
   }
   host_->Publish(news_);
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // What people ask of a keeper: to plan, list, sign and cancel.
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "replicator/base/config_text.h"
@@ -9,6 +10,28 @@
 
 namespace kembar {
 namespace {
+
+// More files than this are named by their folder, so that the answer fits into a message.
+constexpr size_t kNamedFilesMax = 1'000;
+
+// The only file, or the folder of all of them with a slash at its end. Empty: they have none.
+std::string PathOfSurvey(const ReleaseSurvey& survey) {
+  if (survey.files.empty()) return {};
+  std::string path = survey.files.begin()->second.path;
+  if (survey.files.size() == 1) return path;
+  for (const auto& [item, file] : survey.files) {
+    path.erase(std::ranges::mismatch(path, file.path).in1, path.end());
+  }
+  return path.substr(0, path.rfind('/') + 1);
+}
+
+Msg WhyNewestStays() {
+  return Msg(
+      "the newest version stays, because the log has no deletion of the file. To release it, "
+      "delete the file and give another order");
+}
+
+Msg WhyOlderStay() { return Msg("too new for this order, or too many for one order"); }
 
 Status NothingToRelease(const std::string& path, const VersionsOfPath& found) {
   const std::string name = PlainLine(path);
@@ -23,7 +46,8 @@ Status NothingToRelease(const std::string& path, const VersionsOfPath& found) {
   }
   return {
       Code::kPrecondition,
-      Msg("each deleted or replaced version of {} is released already, or is too young", {name})};
+      Msg("each deleted or replaced version of {} is released already, or is too young", {name}),
+      found.living.empty() ? Msg() : WhyNewestStays()};
 }
 
 }  // namespace
@@ -79,6 +103,50 @@ Status ReleaseKeeper::AddDetails(const ReleaseOrder& order, const ReleaseSurvey&
   });
 }
 
+// `path` names a file or a folder.
+Status ReleaseKeeper::AddStaying(const ReleaseOrder& order, const std::string& path,
+                                 const Msg& why_old, ReleaseView* view) const {
+  const LogAsOf now = AsOf(facts_.status.commit_index);
+  if (path.empty()) return {};  // Plan makes no such order
+  ASSIGN_OR_RETURN(VersionsOfPath found, FindVersionsOfPath(now, path));
+  std::ranges::sort(found.living);
+  std::vector<uint64_t> old;
+  for (const VersionsOfPath::Put& put : found.superseded) {
+    if (news_.released && news_.released->contains(put.index)) continue;
+    if (!std::ranges::binary_search(order.puts, put.index)) old.push_back(put.index);
+  }
+  const auto add = [&](const std::vector<uint64_t>& puts, const Msg& why) -> Status {
+    if (puts.empty()) return {};
+    if (!found.is_folder || puts.size() > kNamedFilesMax) {
+      view->staying.push_back({path, puts.size(), why});
+      return {};
+    }
+    std::map<std::string, uint64_t> versions;
+    RETURN_IF_ERROR(ForEachDocumentOf(
+        now, puts, [&versions](const RecordView& /*record*/, const Document& document) {
+          ++versions[document.path];
+          return Status();
+        }));
+    for (const auto& [file, count] : versions) view->staying.push_back({file, count, why});
+    return {};
+  };
+  RETURN_IF_ERROR(add(found.living, WhyNewestStays()));
+  return add(old, why_old);
+}
+
+Status ReleaseKeeper::AddFiles(ReleaseView* view) const {
+  const ReleaseOrder& order = book_.entries().at(view->id).order;
+  ASSIGN_OR_RETURN(const ReleaseSurvey survey, Survey(order));
+  ReleaseSurvey::File all{PathOfSurvey(survey)};
+  for (const auto& [item, file] : survey.files) {
+    if (survey.files.size() <= kNamedFilesMax) view->files.push_back(file);
+    all.versions += file.versions;
+    all.bytes += file.bytes;
+  }
+  if (view->files.empty()) view->files.push_back(all);
+  return AddStaying(order, all.path, WhyOlderStay(), view);
+}
+
 Status ReleaseKeeper::Describe(const ReleaseEntry& entry, bool details, ReleaseView* view) {
   Order& order = orders_.at(entry.id);
   *view = ViewOf(entry, order);
@@ -91,7 +159,9 @@ Status ReleaseKeeper::Describe(const ReleaseEntry& entry, bool details, ReleaseV
     view->bytes = chunks.bytes;
     if (facts_.ledger_to >= entry.order.size) order.bytes = chunks.bytes;
   }
-  return details ? AddDetails(entry.order, survey, view) : Status();
+  if (!details) return {};
+  RETURN_IF_ERROR(AddDetails(entry.order, survey, view));
+  return AddStaying(entry.order, PathOfSurvey(survey), WhyOlderStay(), view);
 }
 
 Result<const ReleaseEntry*> ReleaseKeeper::Find(const std::string& id) {
@@ -142,6 +212,10 @@ Result<ReleasePlan> ReleaseKeeper::Plan(const std::string& path, int64_t older_t
   RETURN_IF_ERROR(CheckContents(survey, view.id));
   if (found.is_folder) RETURN_IF_ERROR(CheckOldVersions(survey, cosignatures, facts_.wall_s));
   RETURN_IF_ERROR(AddDetails(order, survey, &view));
+  const Msg why_old = plan.left_over > 0
+                          ? WhyOlderStay()
+                          : Msg("replaced or deleted later than --older-than allows");
+  RETURN_IF_ERROR(AddStaying(order, path, why_old, &view));
   return plan;
 }
 

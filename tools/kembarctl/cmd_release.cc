@@ -41,7 +41,7 @@ Json ReleaseSummaryJson(const v1::ReleaseInfo& release) {
       {"cancelled_by", OrNull(!release.cancelled_by().empty(), release.cancelled_by())}};
 }
 
-Json ReleaseDetailsJson(const v1::ReleaseInfo& release) {
+Json ReleaseFilesJson(const v1::ReleaseInfo& release) {
   using Details = v1::ReleaseDetails;
   const Details& details = release.details();
   Json json = ReleaseSummaryJson(release);
@@ -49,7 +49,33 @@ Json ReleaseDetailsJson(const v1::ReleaseInfo& release) {
   json["files"] = ListOf(details.files(), [](const Details::File& file) -> Json {
     return {{"path", file.path()}, {"versions", file.versions()}, {"bytes", file.bytes()}};
   });
-  json["packages"] = ListOf(details.packages(), [](const Details::Package& one) -> Json {
+  json["staying"] = ListOf(details.staying(), [](const Details::Staying& one) -> Json {
+    return {{"path", one.path()}, {"versions", one.versions()}, {"why", one.why()}};
+  });
+  return json;
+}
+
+// Shortens a list for people. The key `more` gets the number of rows that are left out.
+void CutReleaseRows(const char* list, const char* more, size_t shown, Json* json) {
+  Json& all = (*json)[list];
+  const size_t hidden = all.size() - std::min(all.size(), shown);
+  all.erase(all.end() - static_cast<ptrdiff_t>(hidden), all.end());
+  (*json)[more] = hidden;
+}
+
+Layout ReleasedFilesLayout() {
+  return Each("files", Line("  {path}: {versions} {version|versions}, {bytes:bytes}"));
+}
+
+Layout StayingVersionsLayout() {
+  return Each("staying",
+              Line("  NOT released: {versions} {version|versions} of {path}: {why:word}"));
+}
+
+Json ReleaseDetailsJson(const v1::ReleaseInfo& release) {
+  const v1::ReleaseDetails& details = release.details();
+  Json json = ReleaseFilesJson(release);
+  json["packages"] = ListOf(details.packages(), [](const v1::ReleaseDetails::Package& one) -> Json {
     return {{"package", one.package()},
             {"title", one.title()},
             {"last_change", TimeOrNull(one.last_time_us())}};
@@ -62,14 +88,10 @@ Json ReleaseDetailsJson(const v1::ReleaseInfo& release) {
 // The person who orders and each signer read this before they confirm. No package is left out, and
 // no file either if the order concerns a package.
 void ShowWhatIsReleased(Json json) {
-  const auto cut = [&json](const char* list, const char* more, size_t shown) {
-    Json& all = json[list];
-    const size_t hidden = all.size() - std::min(all.size(), shown);
-    all.erase(all.end() - static_cast<ptrdiff_t>(hidden), all.end());
-    json[more] = hidden;
-  };
-  cut("files", "more_files", json["packages"].empty() ? kReleaseRowsShown : SIZE_MAX);
-  cut("other_paths", "more_paths", kReleaseRowsShown);
+  CutReleaseRows("files", "more_files", json["packages"].empty() ? kReleaseRowsShown : SIZE_MAX,
+                 &json);
+  CutReleaseRows("other_paths", "more_paths", kReleaseRowsShown, &json);
+  CutReleaseRows("staying", "more_staying", kReleaseRowsShown, &json);
   json["other_paths"] = ListOf(json["other_paths"], [](const Json& path) -> Json {
     return {{"path", path}};
   });
@@ -78,8 +100,7 @@ void ShowWhatIsReleased(Json json) {
       {Line("The order {id} releases these contents for good, and frees {bytes:bytes} at each "
             "site."),
        Line("Reason: {reason}"), If("ordered_by", Line("Ordered by: {ordered_by}")),
-       Each("files", Line("  {path}: {versions} {version|versions}, {bytes:bytes}")),
-       If("more_files", Line("  and {more_files} more {file|files}")),
+       ReleasedFilesLayout(), If("more_files", Line("  and {more_files} more {file|files}")),
        If("no_package", Line("They have never belonged to a package.")),
        If("packages",
           Stack(
@@ -91,6 +112,7 @@ void ShowWhatIsReleased(Json json) {
                                      "paths have it too:"),
                                 Each("other_paths", Line("  {path}")),
                                 If("more_paths", Line("  and {more_paths} more {file|files}"))})),
+       StayingVersionsLayout(), If("more_staying", Line("  and {more_staying} more {file|files}")),
        Line("Erasure cannot reach:"),
        Line("- the path, the size and the SHA-256 of each file, and the rows that name it"),
        Line("- the locked objects of an archive; begin a new one with a new key, and destroy the "
@@ -194,7 +216,7 @@ Result<Answer> RunReleaseCancel(Context* context, const ReleaseOptions& options)
 Result<Answer> RunReleaseList(Context* context) {
   ASSIGN_OR_RETURN(const auto answers, AskForReleases(context->handle));
   const Json json = ListOf(JoinReleases(answers), [](const ReleaseOfSites& release) {
-    Json one = ReleaseSummaryJson(release.all);
+    Json one = ReleaseFilesJson(release.all);
     one["sites"] = ListOf(release.sites, [](const auto& site) -> Json {
       const v1::ReleaseInfo& there = site.second;
       const bool waits = there.state() == v1::RELEASE_STATE_WAITING;
@@ -213,6 +235,7 @@ Result<Answer> RunReleaseList(Context* context) {
              If("why", Line("    {why:word}"))});
   return Answer{json, Each("", Stack({Line("Order {id}: {state}, {bytes:bytes}"),
                                       If("reason", Line("  Reason: {reason}")),
+                                      ReleasedFilesLayout(), StayingVersionsLayout(),
                                       Each("signatures", Line("  Signed at {site} by {person}")),
                                       If("cancelled_by", Line("  Cancelled by {cancelled_by}")),
                                       Each("sites", site)}))};

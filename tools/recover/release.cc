@@ -53,6 +53,7 @@ void JoinRelease(const v1::ReleaseInfo& one, v1::ReleaseInfo* all) {
   all->set_state(cancelled ? v1::RELEASE_STATE_CANCELLED : std::min(one.state(), all->state()));
   if (all->cancelled_by().empty()) all->set_cancelled_by(one.cancelled_by());
   if (all->reason().empty()) all->set_reason(one.reason());
+  if (all->details().files().empty()) *all->mutable_details() = one.details();
   all->set_bytes(std::max(one.bytes(), all->bytes()));
   all->set_wait_left_s(std::max(one.wait_left_s(), all->wait_left_s()));
 }
@@ -164,10 +165,11 @@ Result<std::vector<v1::ListReleasesResponse>> AskForReleases(const client::LogHa
   }
   std::vector<v1::ListReleasesResponse> answers;
   std::vector<Status> silent;
+  auto request = client::RequestFor<v1::ListReleasesRequest>(handle.log());
+  request.set_with_files(true);
   for (const client::NodeView* site : sites) {
     Result<v1::ListReleasesResponse> answer = AskAboutRelease(
-        handle, *site, &v1::ContentRelease::Stub::List,
-        client::RequestFor<v1::ListReleasesRequest>(handle.log()), Code::kOk, handle.deadline());
+        handle, *site, &v1::ContentRelease::Stub::List, request, Code::kOk, handle.deadline());
     if (answer.ok()) {
       answers.push_back(*std::move(answer));
     } else {

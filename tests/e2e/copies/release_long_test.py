@@ -54,15 +54,18 @@ class Guards(ReleaseCase):
     def test_the_usual_wait_is_announced_and_one_person_cancels(self):
         self.start(wait="")
         order = self.order()["id"]
+        wait_for("the alarm", lambda: "release-pending" in str(self.cluster.status()["alarms"]))
+        self.assertIn(DUMP, self.cluster.ctl("release", "list").out)
         self.sign_at_both(order)
         wait_for("the wait", lambda: self.listed(order)["state"] == "waiting")
         self.assertTrue(all(site["wait_left_s"] > 13 * 86_400 for site in self.listed(order)["sites"]))
-        wait_for("the alarm", lambda: "release-pending" in str(self.cluster.status()["alarms"]))
+        wait_for("the log to be safe", lambda: self.cluster.status()["safe"])
+        self.assertIn("release-pending", str(self.cluster.status()["notes"]))
         self.assertNotIn("RELEASED", self.try_verify(self.prove("paket/1")).out)
         self.assertCountEqual(self.release("cancel", order)["sites"], ["tebo", "jambi"])
         self.assertEqual({site["state"] for site in self.listed(order)["sites"]}, {"cancelled"})
         self.assertNotEqual(self.try_release("sign", order, "--at", "jambi").code, 0)
-        wait_for("the alarm to end", lambda: "release-pending" not in str(self.cluster.status()["alarms"]))
+        wait_for("the note to end", lambda: "release-pending" not in str(self.cluster.status()))
         self.assert_kept()
 
     def test_a_cancel_after_the_first_site_has_deleted_keeps_the_content_for_all_readers(self):
@@ -230,6 +233,34 @@ class Copies(ReleaseCase):
         archive = self.new_archive("new")
         archive.run(self.cluster, "--at", "jambi")
         self.assertTrue(archive.type("verify").json()["logs"][0]["complete"])
+
+    def test_the_proof_stays_the_same_when_both_sites_get_new_disks(self):
+        self.carry_out()
+        before = self.verified(self.prove("paket/1"))["documents"]
+        keys = set(self.cluster.ctl("checkpoint", "--keys").out.split())
+        self.agent.stop()
+        for site in ("jambi", "tebo"):
+            if site == "tebo":
+                self.cluster.ctl("--yes", "switchover", "--to", "jambi")
+            self.cluster[site].kill9()
+            self.cluster[site].wipe()
+            self.cluster.start(site)
+            self.cluster.wait_level()
+            self.wait_nothing_missing(self.cluster)
+            wait_for("the old keys", lambda site=site: keys <= set(
+                self.cluster.ctl("checkpoint", "--keys", "--at", site).out.split()))
+        self.assertIn("keys of tebo are listed on the word of jambi",
+                      self.cluster.ctl("checkpoint", "--keys", "--at", "tebo").err)
+        for site in ("jambi", "tebo"):
+            self.assertEqual(self.verified(self.prove("paket/1", "--at", site, name=site))["documents"], before)
+
+    def test_an_order_says_that_the_newest_version_stays(self):
+        self.write(DUMP, b"living")
+        self.identical(self.cluster)
+        ordered = self.order()
+        for told in (ordered, self.release("sign", ordered["id"], "--at", "jambi"), self.listed(ordered["id"])):
+            self.assertEqual([(one["path"], one["versions"]) for one in told["staying"]], [(DUMP, 1)])
+        self.assertIn(f"NOT released: 1 version of {DUMP}: the newest", self.cluster.ctl("release", "list").out)
 
     def test_the_package_comes_back_without_the_content(self):
         order = self.carry_out()
