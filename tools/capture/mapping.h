@@ -3,7 +3,7 @@
 //
 // Mapping is the configuration; it is constant. PackageIndex remembers the package of every row
 // that has one: a delete brings only the key, a child has only its parent's key, and a row that
-// changes its package must be deleted in the old one. It needs about 100 bytes for each such row.
+// changes its package must be deleted in the old one. It needs about 21 bytes for each such row.
 //
 // Thread-safety: a const Mapping may be read from many threads; a PackageIndex belongs to one.
 #pragma once
@@ -15,9 +15,11 @@
 #include <string>
 #include <string_view>
 #include <unordered_map>
+#include <utility>
 #include <vector>
 
 #include "node/service/config_file.h"
+#include "replicator/base/compact_table.h"
 #include "replicator/log/record.h"
 #include "tools/capture/attachment_rules.h"
 #include "tools/capture/facts.h"
@@ -33,7 +35,8 @@ struct PackageTable {
   std::string title;
   std::string value;  // this column holds a decimal
   std::string category;
-  std::string unit;  // this column names the work unit; see UnitTable
+  std::string unit;   // this column names the work unit; see UnitTable
+  bool watch = true;  // see Mapping::WatchedIn
 };
 struct MemberTable {
   TableName table;
@@ -43,6 +46,7 @@ struct MemberTable {
   RowCondition only = {};
   RowTemplate value = {};  // `column` as a value; only a rule with a condition has it
   bool confirmed = false;  // a person vouches for the rule
+  bool watch = true;       // see Mapping::WatchedIn
 
   // The key of the parent that this row names. Nothing: the rule does not hold for the row.
   Value KeyIn(const Row& row) const;
@@ -119,6 +123,11 @@ class Mapping {
   // Names the columns that these tables lack, and tables that are written with the wrong letter
   // case; see ConfigMistakes. A table that the database does not have at all is no mistake.
   Status CheckAgainst(const std::vector<const TableShape*>& tables) const;
+  // Returns what a row of a package may lead to, although no rule says so (file_watch.cc).
+  WatchedFiles WatchedIn(const TableName& root, const Row& row) const;
+  // For a row that no rule places: the table and the key of an owner of a kind that has no rule.
+  std::optional<std::pair<TableName, std::string>> UnruledOwner(const TableName& root,
+                                                                const Row& row) const;
   // The text that was parsed.
   const std::string& text() const { return text_; }
   // The payload of the item `mapping/SOURCE`: text(), if the first releases can read that.
@@ -190,13 +199,15 @@ class PackageIndex {
   size_t size() const { return packages_.size(); }
 
  private:
-  std::string OfParent(const MemberTable& member, std::string_view value) const;
+  std::string OfParent(const TableName& parent, std::string_view value) const;
   std::string UnitOf(ValueView value) const;
 
-  const Mapping* const mapping_;
-  std::map<TableName, std::set<TableName>> partitions_;    // root table -> its partitions
-  std::unordered_map<std::string, std::string> packages_;  // item -> package
-  std::unordered_map<std::string, std::string> units_;     // item -> the work unit's name
+  const Mapping* mapping_;
+  std::map<TableName, std::set<TableName>> partitions_;  // root table -> its partitions
+  DigestNumbers packages_;  // item -> the place of its package in names_
+  std::vector<std::string> names_ = {kNoPackage};
+  std::unordered_map<std::string, uint32_t> numbers_ = {{kNoPackage, 0}};
+  std::unordered_map<std::string, std::string> units_;  // item -> the work unit's name
 };
 
 }  // namespace kembar::capture
