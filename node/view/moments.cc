@@ -2,6 +2,8 @@
 #include "node/view/moments.h"
 
 #include <algorithm>
+#include <functional>
+#include <map>
 #include <optional>
 #include <set>
 #include <utility>
@@ -133,6 +135,8 @@ Result<Moments::Reading> ReadCaptureReport(const Store& store, const std::string
           : DecodeCarriedReports(record.item, record.payload)[source];
   if (report) {
     const int64_t by_primary_us = RecordTime(record) - report->behind_ms * 1'000;
+    report->departed_us -=
+        std::clamp<int64_t>(report->until_us - by_primary_us, 0, report->departed_us);
     report->until_us = std::max<int64_t>(std::min(report->until_us, by_primary_us), 0);
     return Moments::Reading{.report = *report};
   }
@@ -140,6 +144,57 @@ Result<Moments::Reading> ReadCaptureReport(const Store& store, const std::string
   const int64_t behind_ms = std::max<int64_t>(RecordTime(record) - until_us, 0) / 1'000;
   return Moments::Reading{.report = {.until_us = until_us, .behind_ms = behind_ms},
                           .inferred = true};
+}
+
+// Gives the newest report of a capture up to a record.
+using ReportAt = std::function<Result<CaptureReport>(const std::string& source, uint64_t as_of)>;
+
+// The newest moment of a directory whose departures are not after `others_us`. It is mostly one of
+// the last, so the steps back double before they halve.
+Result<int64_t> MomentWithin(const ReportAt& read, const std::string& source, uint64_t as_of,
+                             int64_t others_us) {
+  int64_t until_us = 0;
+  for (uint64_t good = 0, bad = as_of + 1, step = 1; good + 1 < bad;) {
+    step = std::min(step, (bad - good) / 2);
+    const uint64_t index = bad - step;
+    ASSIGN_OR_RETURN(const CaptureReport report, read(source, index));
+    const bool fits = report.departed_us <= others_us;
+    if (fits) until_us = report.until_us;
+    (fits ? good : bad) = index;
+    step *= 2;
+  }
+  return until_us;
+}
+
+// The moment of all `sources` together. A content that has left a directory unrecorded may be in a
+// row, or in another directory. Each round follows it out of one more directory.
+Result<int64_t> JointMoment(const ReportAt& read, const std::vector<std::string>& sources,
+                            uint64_t as_of) {
+  std::map<std::string, int64_t> moments;
+  std::vector<std::string> departed;
+  for (const std::string& source : sources) {
+    ASSIGN_OR_RETURN(const CaptureReport report, read(source, as_of));
+    moments[source] = report.until_us;
+    if (report.departed_us != 0 && sources.size() > 1) departed.push_back(source);
+  }
+  const auto earliest_but = [&moments](const std::string& source) {
+    int64_t until_us = INT64_MAX;
+    for (const auto& [other, its_us] : moments) {
+      if (other != source) until_us = std::min(until_us, its_us);
+    }
+    return until_us;
+  };
+  constexpr size_t kRoundsMax = 8;  // a primary can name any number of sources
+  for (size_t round = 0; round < std::min(departed.size(), kRoundsMax); ++round) {
+    std::map<std::string, int64_t> next = moments;
+    for (const std::string& source : departed) {
+      ASSIGN_OR_RETURN(const int64_t until_us,
+                       MomentWithin(read, source, as_of, earliest_but(source)));
+      next[source] = std::min(next[source], until_us);
+    }
+    if (std::exchange(moments, next) == next) break;
+  }
+  return earliest_but("");
 }
 
 // What Kembar's own programs say about the log is no data.
@@ -195,16 +250,19 @@ Result<int64_t> CapturedUntil(const Store& store, const std::string& log, uint64
     }));
   }
   sources.erase("");
-  int64_t until_us = INT64_MAX;
+  std::vector<std::string> captures;
   for (const std::string& source : sources) {
     ASSIGN_OR_RETURN(const uint64_t index, NewestReportOf(store, log, source, as_of));
     ASSIGN_OR_RETURN(const uint64_t retired,
                      NewestVersionOf(store, log, kRetiredPrefix + source, as_of));
-    if (retired > index) continue;
-    ASSIGN_OR_RETURN(const Moments::Reading reading, ReadCaptureReport(store, log, source, index));
-    until_us = std::min(until_us, reading.report.until_us);
+    if (retired <= index) captures.push_back(source);
   }
-  if (until_us != INT64_MAX) return until_us;
+  const auto read = [&](const std::string& source, uint64_t up_to) -> Result<CaptureReport> {
+    ASSIGN_OR_RETURN(const uint64_t index, NewestReportOf(store, log, source, up_to));
+    ASSIGN_OR_RETURN(const Moments::Reading reading, ReadCaptureReport(store, log, source, index));
+    return reading.report;
+  };
+  if (!captures.empty()) return JointMoment(read, captures, as_of);
   ASSIGN_OR_RETURN(const Moments::DataRecord last, FindLastData(store, log, 0, as_of));
   return IsCaptureSource(last.source) && !sources.contains(last.source) ? 0 : last.time_us;
 }
@@ -223,6 +281,9 @@ class Moments::Prover {
     if (proof_.captures.empty()) RETURN_IF_ERROR(AddLastData());
     for (const PartProof& capture : proof_.captures)
       until_us_ = std::min(until_us_, capture.time_us);
+    if (proof_.captures.size() > 1 && until_us_ != 0 && departed_us_ > until_us_) {
+      ASSIGN_OR_RETURN(until_us_, UntilAt(needed_));
+    }
 
     const DocumentsHere& here = node_.here;
     Holding own{.known_to = here.checked_to};
@@ -294,6 +355,7 @@ class Moments::Prover {
                                .left_bytes = report.left_bytes,
                                .left_s = report.left_s});
     needed_ = std::max(needed_, source.index);
+    departed_us_ = std::max(departed_us_, report.departed_us);
     return {};
   }
 
@@ -327,20 +389,23 @@ class Moments::Prover {
     return whole;
   }
 
-  // The moment that the records up to `index` prove, which is less than needed_.
+  // The moment that the records up to `index` prove, which is at most needed_.
   Result<int64_t> UntilAt(uint64_t index) {
     if (index == 0) return int64_t{0};
     if (proof_.captures.empty()) {
       ASSIGN_OR_RETURN(const std::optional<Record> record, ReadIfWhole(store_, log_, index));
       return record ? std::min(until_us_, RecordTime(*record)) : int64_t{0};
     }
-    int64_t until_us = until_us_;
-    for (const PartProof& capture : proof_.captures) {
-      ASSIGN_OR_RETURN(const uint64_t report, NewestReportOf(store_, log_, capture.name, index));
-      ASSIGN_OR_RETURN(const Reading reading, Read(capture.name, report));
-      until_us = std::min(until_us, reading.report.until_us);
-    }
-    return until_us;
+    std::vector<std::string> captures;
+    captures.reserve(proof_.captures.size());
+    for (const PartProof& capture : proof_.captures) captures.push_back(capture.name);
+    const auto read = [this](const std::string& source, uint64_t as_of) -> Result<CaptureReport> {
+      ASSIGN_OR_RETURN(const uint64_t report, NewestReportOf(store_, log_, source, as_of));
+      ASSIGN_OR_RETURN(const Reading reading, Read(source, report));
+      return reading.report;
+    };
+    ASSIGN_OR_RETURN(const int64_t until_us, JointMoment(read, captures, index));
+    return std::min(until_us_, until_us);
   }
 
   Status AddSite(const std::string& name, uint64_t records, const Holding& documents,
@@ -375,6 +440,7 @@ class Moments::Prover {
   const Holding nothing_told_{};
   int64_t until_us_ = INT64_MAX;  // the moment of a site that holds the records up to needed_
   uint64_t needed_ = 0;
+  int64_t departed_us_ = 0;   // the latest of all captures
   bool clock_ahead_ = false;  // a report had a time that had not come yet
 };
 

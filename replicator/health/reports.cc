@@ -28,6 +28,8 @@ nlohmann::ordered_json CaptureReportJson(const CaptureReport& report) {
             {"behind_ms", report.behind_ms},
             {"slack_s", report.slack_s}};
   }
+  if (report.until_us != 0 && report.departed_us != 0)
+    json["departed"] = JsonTime(report.departed_us);
   if (!report.waits_for.empty()) json["waits_for"] = ReadableText(report.waits_for);
   return json;
 }
@@ -35,6 +37,7 @@ nlohmann::ordered_json CaptureReportJson(const CaptureReport& report) {
 // Throws if a key has the wrong type.
 CaptureReport CaptureReportIn(const nlohmann::json& json) {
   const Result<int64_t> until = ParseTime(json.value("until", ""));
+  const Result<int64_t> departed = ParseTime(json.value("departed", ""));
   return {.until_us = until.ok() ? std::max<int64_t>(*until, 0) : 0,
           .behind_ms =
               std::clamp(json.value("behind_ms", int64_t{0}), int64_t{0}, kReportedBehindMaxMs),
@@ -42,6 +45,7 @@ CaptureReport CaptureReportIn(const nlohmann::json& json) {
           .copied = json.value("copied", uint64_t{0}),
           .to_copy = json.value("to_copy", uint64_t{0}),
           .waits_for = ReadableText(json.value("waits_for", "").substr(0, kReportedPathMax)),
+          .departed_us = departed.ok() ? std::max<int64_t>(*departed, 0) : 0,
           .left_bytes = json.value("left_bytes", uint64_t{0}),
           .left_s = std::clamp(json.value("left_s", int64_t{0}), int64_t{0},
                                kReportedBehindMaxMs / 1'000)};

@@ -257,6 +257,7 @@ void ReportDiary::Load(const std::string& trouble, const std::optional<std::stri
   // The moment of an earlier process stays true. One in the future comes from a wrong clock.
   if (until_us_ == 0 && written_.until_us != 0 && written_.until_us <= now.wall_us) {
     until_us_ = written_.until_us;
+    departed_us_ = written_.departed_us;
     until_ms_ = now.mono_ms - std::max((now.wall_us - until_us_) / 1'000, written_.behind_ms);
   }
   if (trouble.empty()) return;
@@ -284,6 +285,7 @@ void ReportDiary::NoteMoment(const Report& report, LookTime now) {
   if (report.captured_us == 0 || report.captured_us == until_us_) return;
   if (report.captured_us > now.wall_us) return;
   until_us_ = report.captured_us;
+  departed_us_ = report.departed_us;
   until_ms_ = now.mono_ms - (now.wall_us - until_us_) / 1'000;
 }
 
@@ -328,6 +330,7 @@ CaptureReport ReportDiary::NoteWritten(const Report& report, LookTime now) {
               .copied = report.copied,
               .to_copy = report.to_copy,
               .waits_for = report.waits_for,
+              .departed_us = departed_us_,
               .left_bytes = report.left_bytes,
               .left_s = report.left_s};
   return written_;
@@ -361,6 +364,10 @@ std::vector<v1::Draft> ReportDiary::LookAtBoth(Capture files, Capture rows, bool
   // New data is safe only when the moments of both captures cover it. Rows change so often that
   // the directory follows them only if that costs no record.
   rows.diary->worked_us_ = std::max(rows.diary->worked_us_, files.diary->worked_us_);
+  // A directory without events has departures at each scan, which are no reason to hurry.
+  if (files.report->slack_s == 0) {
+    rows.diary->worked_us_ = std::max(rows.diary->worked_us_, files.diary->written_.departed_us);
+  }
   if (joint) files.diary->worked_us_ = rows.diary->worked_us_;
   bool files_due = files.diary->IsProgressDue(*files.report, now);
   bool rows_due = rows.diary->IsProgressDue(*rows.report, now);

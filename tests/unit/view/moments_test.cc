@@ -97,6 +97,29 @@ TEST_F(MomentsTest, ACaptureThatHasNotReportedIsNoImport) {
   EXPECT_EQ(Captured(), 0);
 }
 
+TEST_F(MomentsTest, AContentThatLeftADirectoryHoldsTheMomentUntilItsRowIsThere) {
+  const auto add = [this](const std::string& source, int64_t until_s, int64_t departed_s) {
+    AddReport(source, EncodeCaptureReport(
+                          {.until_us = until_s * kSecond, .departed_us = departed_s * kSecond}));
+  };
+  AddFilesUpTo(30);
+  add(kFiles, 5, 0);
+  add(kFiles, 10, 8);
+  AddFilesUpTo(50);
+  add(kFiles, 40, 20);
+  EXPECT_EQ(Captured(), 40) << "it had nowhere to go";
+  add(kRows, 15, 0);
+  EXPECT_EQ(Captured(), 10);
+  EXPECT_EQ(AtPrimary(60, last_).safe_until_us, 10 * kSecond);
+  add(kRows, 25, 0);
+  EXPECT_EQ(AtPrimary(60, last_).safe_until_us, 25 * kSecond);
+  add("documents/other", 18, 0);
+  add("documents/other", 45, 30);
+  EXPECT_EQ(Captured(), 10) << "it may have gone through the other directory into a later row";
+  add(kRows, 35, 0);
+  EXPECT_EQ(Captured(), 35);
+}
+
 TEST_F(MomentsTest, TheOldestSourceCountsAndMustBeFresh) {
   AddFilesUpTo(19);
   AddMoment(kFiles, 2);
