@@ -6,62 +6,27 @@
 #include "node/service/clock.h"
 
 namespace kembar::documents {
-namespace {
-
-// A step lasts as long as its files live. So slow temporary files get the fewest.
-size_t MostStepsFor(const Departure& departure) {
-  constexpr size_t kSettled = 12, kBrief = 4, kSlow = 2;
-  constexpr int64_t kSlowNs = 5 * kSecondNs;
-  if (departure.settled) return kSettled;
-  return departure.changing_ns < kSlowNs ? kBrief : kSlow;
-}
-
-}  // namespace
-
-size_t AwaitedFiles::StepAfter(const Departure& departure) const {
-  for (size_t step = 0; step < std::min(counts_.size(), MostStepsFor(departure)); ++step) {
-    if (departure.number < counts_[step]) return step + 1;
-  }
-  return 0;
-}
-
-void AwaitedFiles::Follow(const std::vector<Departure>& departures, const Candidates& candidates) {
-  for (const Departure& departure : departures) {
-    const size_t step = StepAfter(departure);
-    if (step == 0) continue;
-    counts_.resize(std::max(counts_.size(), step + 1));
-    counts_[step] = candidates.added();
-  }
-}
-
-bool AwaitedFiles::IsSearching(const Candidates& candidates) const {
-  return std::ranges::any_of(candidates.departures(),
-                             [this](const Departure& one) { return StepAfter(one) != 0; });
-}
-
-uint64_t AwaitedFiles::count() const { return std::ranges::max(counts_); }
 
 void Horizon::Follow(int64_t seen_ns, Candidates* candidates) {
   seen_ns_ = seen_ns;
-  const std::vector<Departure> departures = candidates->TakeDepartures(seen_ns);
-  if (target_) target_->files.Follow(departures, *candidates);
-  if (deletions_) deletions_->copies.Follow(departures, *candidates);
+  candidates->Follow(seen_ns);
 }
 
 int64_t Horizon::Advance(int64_t seen_us, int64_t now_ns, const Candidates& candidates,
                          const Missed& vanished) {
   const auto reach = [&] {
     const auto is_earlier = [this](const auto& gone) { return gone.second <= target_->now_ns; };
-    if (!target_ || candidates.HasOneOfFirst(target_->files.count())) return;
-    if (target_->files.IsSearching(candidates) || std::ranges::any_of(vanished, is_earlier)) return;
+    if (!target_ || candidates.HasOneOfFirst(target_->count)) return;
+    if (std::ranges::any_of(vanished, is_earlier)) return;
     reached_us_ = target_->seen_us;
     reached_ns_ = target_->seen_ns;
+    departed_ns_ = candidates.departed_ns();
     target_.reset();
   };
   if (seen_us == 0) target_.reset();
   reach();
   if (target_ || seen_us == 0) return reached_us_;
-  target_ = Target{seen_us, seen_ns_, now_ns, AwaitedFiles(candidates)};
+  target_ = Target{seen_us, seen_ns_, now_ns, candidates.added()};
   reach();
   return reached_us_;
 }
@@ -73,11 +38,14 @@ int64_t Horizon::Moment(int64_t now_ns, int64_t wall_us) {
   return reached_us_;
 }
 
+int64_t Horizon::DepartedUs() const {
+  return departed_ns_ == 0 ? 0 : reached_us_ + (departed_ns_ - reached_ns_) / 1'000;
+}
+
 int64_t Horizon::AdvanceDeletions(int64_t settle_ns, const Candidates& candidates,
                                   const Missed& vanished) {
   const auto reach = [&] {
-    if (!deletions_ || deletions_->copies.IsSearching(candidates)) return;
-    if (candidates.HasCalmOneOfFirst(deletions_->copies.count())) return;
+    if (!deletions_ || candidates.HasCalmOneOfFirst(deletions_->count)) return;
     deletable_ns_ = deletions_->missed_ns;
     deletions_.reset();
   };
@@ -87,7 +55,7 @@ int64_t Horizon::AdvanceDeletions(int64_t settle_ns, const Candidates& candidate
   };
   reach();
   if (deletions_ || std::ranges::none_of(vanished, is_next)) return deletable_ns_;
-  deletions_ = Deletions{missed_ns, AwaitedFiles(candidates)};
+  deletions_ = Deletions{missed_ns, candidates.added()};
   reach();
   return deletable_ns_;
 }
@@ -97,7 +65,7 @@ const std::string& Horizon::WaitsFor(const Candidates& candidates, int64_t now_n
   if (!target_ || now_ns - target_->now_ns < kHoldsNs) {
     waits_for_.clear();
   } else if (now_ns >= search_at_ns_) {
-    waits_for_ = candidates.LargestOfFirst(target_->files.count());
+    waits_for_ = candidates.HolderOfFirst(target_->count);
     search_at_ns_ = now_ns + kKeptNs;
   }
   return waits_for_;

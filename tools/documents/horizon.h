@@ -12,33 +12,10 @@
 #include <map>
 #include <optional>
 #include <string>
-#include <vector>
 
 #include "tools/documents/candidates.h"
 
 namespace kembar::documents {
-
-// The candidates that may hold the contents which waited at one time.
-//
-// If one of them vanishes, any file that waits then may be its copy, and is awaited too. That is
-// one step. Temporary files that overlap look just like this, so the steps are limited.
-class AwaitedFiles {
- public:
-  explicit AwaitedFiles(const Candidates& candidates) : counts_{candidates.added()} {}
-
-  // Takes the result of Candidates::TakeDepartures.
-  void Follow(const std::vector<Departure>& departures, const Candidates& candidates);
-  // Whether one of these files has vanished, and its copy may not have been noticed yet.
-  bool IsSearching(const Candidates& candidates) const;
-  // The first so many candidates are awaited (Candidates::HasOneOfFirst).
-  uint64_t count() const;
-
- private:
-  // The step that this departure causes; 0: none.
-  size_t StepAfter(const Departure& departure) const;
-
-  std::vector<uint64_t> counts_;  // Candidates::added at the beginning, and at each step
-};
 
 class Horizon {
  public:
@@ -58,12 +35,14 @@ class Horizon {
   // Returns the moment that was reached, by the clock that shows `wall_us` at the steady time
   // `now_ns`. If that clock was set back meanwhile, the moment goes back with it.
   int64_t Moment(int64_t now_ns, int64_t wall_us);
+  // CaptureReport::departed_us for that moment.
+  int64_t DepartedUs() const;
 
   // Returns a steady time. If a file that was missed until then has a copy, that is in the log, so
   // its deletion may be recorded. A copy appears at most `settle_ns` after its file has vanished.
   int64_t AdvanceDeletions(int64_t settle_ns, const Candidates& candidates, const Missed& vanished);
 
-  // The largest file that has held the moment back for ten seconds; empty: none has. The search
+  // The file that has held the moment back for ten seconds; empty: none has. The search
   // takes long during a first copy, so its answer is kept for two seconds.
   const std::string& WaitsFor(const Candidates& candidates, int64_t now_ns);
 
@@ -71,15 +50,15 @@ class Horizon {
   struct Target {
     int64_t seen_us, seen_ns;
     int64_t now_ns;
-    AwaitedFiles files;
+    uint64_t count;  // Candidates::added
   };
   struct Deletions {
     int64_t missed_ns;
-    AwaitedFiles copies;
+    uint64_t count;
   };
   int64_t seen_ns_ = 0;
   std::optional<Target> target_;
-  int64_t reached_us_ = 0, reached_ns_ = 0;
+  int64_t reached_us_ = 0, reached_ns_ = 0, departed_ns_ = 0;
   std::optional<Deletions> deletions_;
   int64_t deletable_ns_ = 0;
   std::string waits_for_;

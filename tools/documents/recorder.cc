@@ -44,7 +44,8 @@ Recorder::Recorder(std::vector<std::string> nodes, std::string log, std::string 
       stop_(std::move(stop)),
       cluster_(std::move(nodes)),
       follower_(&cluster_, std::move(log)),
-      transfers_(&follower_, upload, &mapping->attachments(), stop_) {}
+      transfers_(&follower_, {upload.timeout, upload.bytes_per_s, &claims_},
+                 &mapping->attachments(), stop_) {}
 
 Status Recorder::ReadLog(const std::function<Status(client::NodeStubs*)>& read) {
   const Status status = client::ReadCommitted(&follower_, client::Deadline::After(kPatience), read);
@@ -83,6 +84,7 @@ Status Recorder::Load(const DiffersFn& differs) {
     const auto old = known_.find(document.path);
     if (old != known_.end() && old->second.IsSameVersion(file)) {
       file.until_ns = old->second.until_ns;
+      file.inode = old->second.inode;
       old->second = std::move(file);
     } else if (Known& other = others[document.path]; other.listed_at < placed.index) {
       other = std::move(file);
@@ -143,6 +145,36 @@ std::string Recorder::PackageOf(const std::string& path) const {
 void Recorder::SetUntil(const std::string& path, int64_t ctime_ns) {
   if (const auto known = known_.find(path); known != known_.end())
     known->second.until_ns = ctime_ns;
+}
+
+void Recorder::SetInode(const std::string& path, uint64_t inode) {
+  if (const auto known = known_.find(path); known != known_.end()) known->second.inode = inode;
+}
+
+Status Recorder::FindLookalikes(std::set<std::string>* paths) {
+  const auto lacks_ctime = [](const auto& file) { return file.second.ctime_ns == 0; };
+  if (knows_lookalikes_ || std::ranges::none_of(known_, lacks_ctime)) {
+    knows_lookalikes_ = true;
+    return {};
+  }
+  v1::ListItemsRequest request =
+      client::ItemsRequest(follower_.log(), loaded_as_of_, "", kDocumentPrefix);
+  request.set_versions_max(kVersionsLookedAt);
+  request.set_with_payload(true);
+  const auto take = [&](const v1::ItemVersion& version) {
+    const Result<Document> old = DecodeDocument(version.payload());
+    const auto file = old.ok() ? known_.find(old->path) : known_.end();
+    if (file != known_.end() && lacks_ctime(*file) && file->second.size == old->size &&
+        file->second.mtime_ns == old->mtime_ns && file->second.sha256 != old->sha256) {
+      paths->insert(old->path);
+    }
+    return !stop_.stop_requested();
+  };
+  const Status listed =
+      ReadLog([&](client::NodeStubs* node) { return client::ListItems(node, request, take); });
+  // A damaged old version has an alarm of its own, and must not stop the capture.
+  knows_lookalikes_ = listed.ok() || listed.code() == Code::kCorrupt;
+  return knows_lookalikes_ ? Status() : listed;
 }
 
 // Most logs have one directory. Then this one question is all that a batch pays.
@@ -283,21 +315,54 @@ Result<Outcomes> Recorder::Record(const Tree& tree, Candidates* candidates,
   Outcomes outcomes;
   ASSIGN_OR_RETURN(std::vector<ReadFileVersion> arrived,
                    transfers_.Continue(tree, candidates, {admit, is_open}, &outcomes));
+  const Status appended = AppendArrived(&arrived, &outcomes);
+  for (const auto& [document, facts] : arrived) {
+    SetInode(document.path, facts.inode);
+    if (!appended.ok()) transfers_.NoteLeftover(document);
+  }
+  RETURN_IF_ERROR(appended);
+  return outcomes;
+}
+
+Status Recorder::AppendArrived(std::vector<ReadFileVersion>* arrived, Outcomes* outcomes) {
   Batch batch;
-  for (auto& [document, facts] : arrived) {
+  for (auto& [document, facts] : *arrived) {
     ASSIGN_OR_RETURN(const bool damaged, IsDamaged(document.path, document.sha256, facts));
     if (damaged) {
-      outcomes.emplace_back(document.path, Status(Code::kCorrupt, Msg("the disk has damaged it")));
+      outcomes->emplace_back(document.path, Status(Code::kCorrupt, Msg("the disk has damaged it")));
       continue;
     }
     ASSIGN_OR_RETURN(document.received_us, ReceivedBefore(document));
     document.source = source_;
     document.ctime_ns = facts.ctime_ns;
     Put(document, &batch);
-    outcomes.emplace_back(document.path, Status());
+    outcomes->emplace_back(document.path, Status());
   }
-  if (!batch.changes.empty()) RETURN_IF_ERROR(Append(std::move(batch)));
-  return outcomes;
+  return batch.changes.empty() ? Status() : Append(std::move(batch));
+}
+
+Status Recorder::SetAside(const Status& why, Candidates* candidates) {
+  const std::string largest = transfers_.Abandon();
+  candidates->SetAside(largest, MonoNs());
+  return largest.empty() ? why : why.Prepend(Msg::Plain(EncodePath(largest)));
+}
+
+// If no site tells its room, another attempt shows it.
+void Recorder::OfferWhatFits(Candidates* candidates) {
+  is_writer_ = true;
+  if (candidates->aside() == 0 || MonoNs() < ask_room_ns_) return;
+  const bool told = cluster_.Refresh(client::kBriefLook).ok();
+  const std::optional<uint64_t> room =
+      told ? client::RoomForContents(cluster_, follower_.log()) : std::nullopt;
+  candidates->TakeBack(room.value_or(UINT64_MAX), MonoNs());
+  ask_room_ns_ = MonoNs() + 2 * kSecondNs;
+}
+
+// After a failed append, nobody knows whether the log has its records until it is read again.
+Status Recorder::GiveUpLeftovers(const Candidates& candidates) {
+  if (!is_writer_ || !loaded_) return {};
+  if (transfers_.ForgetLeftovers(candidates, MonoNs())) claims_.GiveUpAllBut(transfers_.Needed());
+  return claims_.Tell(&follower_, stop_);
 }
 
 // If another directory still has this path, makes its version the newest one, and returns true.

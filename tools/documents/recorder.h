@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "tools/capture/mapping.h"
+#include "tools/client/claims.h"
 #include "tools/documents/plan.h"
 #include "tools/documents/transfers.h"
 
@@ -45,6 +46,10 @@ class Recorder {
 
   // Sets Known::until_ns of a file. It is kept for as long as the log has this version.
   void SetUntil(const std::string& path, int64_t ctime_ns);
+  void SetInode(const std::string& path, uint64_t inode);
+  // Adds the files whose record has no ctime, and that once had another content with the same size
+  // and time. Only reading shows which of the two the directory has. It does this once.
+  Status FindLookalikes(std::set<std::string>* paths);
 
   // Whether a file must be recorded again although it has not changed: the mapping puts it into
   // another package, or compares it by a hash that its record lacks.
@@ -64,6 +69,13 @@ class Recorder {
   // path. After an error, no file is done with.
   using IsOpenFn = std::function<bool(const std::string& path)>;
   Result<Outcomes> Record(const Tree& tree, Candidates* candidates, const IsOpenFn& is_open);
+  // After kFull from Record: stops all transfers, and sets the ready files aside. Returns `why`
+  // with the name of the largest one that was on its way.
+  Status SetAside(const Status& why, Candidates* candidates);
+  // Now and then asks the sites for their room, and takes back the files that fit.
+  void OfferWhatFits(Candidates* candidates);
+  // Call it after each turn. The sites then delete the chunks for which no record will come.
+  Status GiveUpLeftovers(const Candidates& candidates);
   const Transfers& transfers() const { return transfers_; }
   // Records that these known files were deleted. A file that another directory still has stays.
   Status Delete(const std::vector<std::string>& paths);
@@ -97,6 +109,7 @@ class Recorder {
   Result<std::optional<Document>> OfOtherDirectory(const std::string& path);
   Result<bool> LeaveToOther(const std::string& package, const std::string& path);
   Result<int64_t> ReceivedBefore(const Document& document);
+  Status AppendArrived(std::vector<ReadFileVersion>* arrived, Outcomes* outcomes);
   void Put(const Document& document, Batch* batch) const;
   Status Append(Batch batch);
 
@@ -105,7 +118,11 @@ class Recorder {
   const std::stop_token stop_;
   client::Cluster cluster_;
   client::PrimaryFollower follower_;
+  client::Claims claims_{source_};
   Transfers transfers_;
+  int64_t ask_room_ns_ = 0;
+  bool is_writer_ = false;  // OfferWhatFits was called. Another agent must give nothing up
+  bool knows_lookalikes_ = false;
   bool loaded_ = false;
   uint64_t position_ = 0;
   v1::AsOf loaded_as_of_;

@@ -8,7 +8,7 @@ namespace {
 
 // After a start, the files that are plainly new go first.
 constexpr int64_t kRereadAfterStartNs = 5 * kSecondNs;
-// After a restore or `chown -R`, the moment must not stand still for hours.
+// After a restore or `chown -R`, a written file must not wait behind all others.
 constexpr uint64_t kAwaitedBytes = uint64_t{256} << 20;
 constexpr int64_t kAwaitedNs = 8 * kSecondNs;
 
@@ -35,6 +35,11 @@ bool Rereader::Consider(const std::string& path, const FileFacts& facts, bool wr
   first_bytes_ = bytes;
   first_.insert(path);
   return true;
+}
+
+std::string Rereader::Unread() const {
+  if (reader_ && !reads_first_) return path_;
+  return later_.empty() ? std::string() : *later_.begin();
 }
 
 int64_t Rereader::due_ns() const {

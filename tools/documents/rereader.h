@@ -27,9 +27,13 @@ class Rereader {
   Rereader(const KnownFiles* known, uint64_t bytes_per_s);
 
   // Takes a file that looks as the log knows it, and queues it if its ctime is newer. `written`: an
-  // event has told that it was written or moved. True: it is read first, and the moment must wait
-  // for that. This holds for written files, and for as many others as are read in a moment.
+  // event has told that it was written or moved. True: it is read first, and stays a candidate
+  // until then. This holds for written files, and for as many others as are read in a moment.
   bool Consider(const std::string& path, const FileFacts& facts, bool written);
+  // One of the other files that are not read yet; empty: there is none. They hold the moment back
+  // too, but are too many to be looked at in each turn.
+  std::string Unread() const;
+  size_t later() const { return later_.size(); }
   // When Continue has something to do, by the steady clock.
   int64_t due_ns() const;
   // Reads the next slice if it is due. Returns the files whose content is not that of the log.

@@ -14,26 +14,26 @@
 #include "tools/documents/canary.h"
 #include "tools/documents/confirmation.h"
 #include "tools/documents/copy_order.h"
+#include "tools/documents/deleter.h"
 #include "tools/documents/deletion_gate.h"
 #include "tools/documents/directory_writer.h"
 #include "tools/documents/file_system.h"
 #include "tools/documents/horizon.h"
+#include "tools/documents/lineage.h"
 #include "tools/documents/place_keeper.h"
 #include "tools/documents/recorder.h"
 #include "tools/documents/rereader.h"
+#include "tools/documents/rollback.h"
 
 namespace kembar::documents {
 namespace {
 
 constexpr int64_t kRetryMs = 1'000;
-// After this time, deletions are judged although files still wait.
-constexpr int64_t kLateNs = 30 * kSecondNs;
 // An idle source still takes a turn this often. New rows are safe only when its moment has moved.
 constexpr int64_t kIdleNs = 2 * kSecondNs;
 // A tree that other machines can change is scanned this often, but only a fifth of the time.
 constexpr int64_t kRemoteScanNs = 10 * kSecondNs;
 constexpr int64_t kRestsPerScan = 4;
-constexpr size_t kOfferedFiles = 1'024;  // so many ready files are looked at for moves
 
 }  // namespace
 
@@ -52,9 +52,13 @@ class DocumentsSource::Capture {
     while (!stop.stop_requested()) {
       const Status status = Turn();
       if (stop.stop_requested()) break;
+      if (const Status told = recorder_.GiveUpLeftovers(candidates_); !told.ok() && status.ok()) {
+        source_->on_note(false, "half-sent files could not be given up: " + told.ToString());
+      }
       Report(status);
       watcher_.Wait(status.ok() ? WaitMs() : kRetryMs, &hints_);
     }
+    no_room_ = {};
     Report({}, "stopped");
   }
 
@@ -69,11 +73,14 @@ class DocumentsSource::Capture {
     }
     RETURN_IF_ERROR(auditor_.Load());
     RETURN_IF_ERROR(places_.Load(source_->description));
+    RETURN_IF_ERROR(recorder_.FindLookalikes(&rewritten_));
     const int64_t began_us = WallUs(), began_ns = MonoNs();
-    watcher_.Wait(0, &hints_);  // so that this turn knows of every change before `began_us`
     Result<Tree> opened = source_->directory_.Open();
     facts_.needs_operator = opened.status().code() == Code::kDenied;
     ASSIGN_OR_RETURN(const Tree tree, std::move(opened));
+    if (HearsAll()) rollback_.Look(tree);
+    watcher_.Wait(0, &hints_);  // so that this turn knows of every change before `began_us`
+    if (rollback_.WentBack(hints_)) reconcile_at_ns_ = 0;
     Recognize(tree);
     TakeHints(tree, std::exchange(hints_, {}));
     RETURN_IF_ERROR(CheckWriter(tree));
@@ -84,16 +91,13 @@ class DocumentsSource::Capture {
       canary_at_ns_ = MonoNs() + options_.canary_every_s * kSecondNs;
     }
     if (!other_root_ && vanished_.empty()) RETURN_IF_ERROR(places_.Record(tree));
-    if (Status room = source_->check_room(); !room.ok()) {
-      facts_.needs_operator = true;
-      return room;
-    }
-    RETURN_IF_ERROR(RecordReady(tree));
+    const Status room = source_->check_room();
+    facts_.needs_operator = !room.ok();
+    RETURN_IF_ERROR(RecordReady(tree, room));
     horizon_.Follow(HearsAll() ? began_ns : scan_began_ns_, &candidates_);
     RETURN_IF_ERROR(DeleteVanished(tree));
     // Without events, only the next scan shows where a file has gone.
-    if (!HearsAll() && facts_.held.empty() &&
-        !(vanished_.empty() && candidates_.departures().empty())) {
+    if (!HearsAll() && facts_.held.empty() && (!vanished_.empty() || candidates_.searching())) {
       reconcile_at_ns_ = std::min(reconcile_at_ns_, rested_at_ns_);
     }
     if (!other_root_) RETURN_IF_ERROR(Audit(tree));
@@ -103,16 +107,22 @@ class DocumentsSource::Capture {
     }
     // Removes an unused confirmation. Otherwise it would confirm the next loss.
     if (confirmed_ && vanished_.empty() && MonoNs() < reconcile_at_ns_) SpendConfirmation(tree);
+    AdvanceMoment(began_us);
+    return {};
+  }
+
+  void AdvanceMoment(int64_t began_us) {
     if (IsCaughtUp()) facts_.caught_up_us = facts_.remote ? scan_began_us_ : WallUs();
-    const bool blind = other_root_ || !facts_.held.empty() || !unreadable_.empty();
+    const std::string unread = rereader_.Unread();
+    const bool blind =
+        other_root_ || !unread.empty() || !facts_.held.empty() || !unreadable_.empty();
     const int64_t seen_us = HearsAll() ? began_us : scan_began_us_;
     facts_.captured_us = horizon_.Advance(blind ? 0 : seen_us, MonoNs(), candidates_, vanished_);
-    const std::string& holder = horizon_.WaitsFor(candidates_, MonoNs());
+    const std::string& holder = unread.empty() ? horizon_.WaitsFor(candidates_, MonoNs()) : unread;
     facts_.waits_for = IsPlainPath(holder) ? EncodePath(holder) : std::string();
-    const uint64_t left = 1 + candidates_.size() + vanished_.size();
+    const uint64_t left = 1 + candidates_.size() + vanished_.size() + rereader_.later();
     if (writer_.Flushed(places_.pending() ? 0 : facts_.captured_us, left) > seen_us)
       reconcile_at_ns_ = 0;
-    return {};
   }
 
   bool IsCaughtUp() const { return candidates_.empty() && vanished_.empty() && !places_.pending(); }
@@ -132,13 +142,14 @@ class DocumentsSource::Capture {
 
   int64_t WaitMs() const {
     if (candidates_.has_ready() || recorder_.transfers().waiting()) return 0;
+    if (!hints_.files.empty() || !hints_.directories.empty()) return 0;  // they came during a scan
     int64_t until_ns = std::min({reconcile_at_ns_, rereader_.due_ns(), MonoNs() + kIdleNs});
     if (options_.canary_every_s > 0) until_ns = std::min(until_ns, canary_at_ns_);
     if (!other_root_) until_ns = std::min(until_ns, auditor_.due_ns());
     const int64_t again_ns = MonoNs() + 2 * kSecondNs;  // for a moment after the newest files
     if (facts_.captured_us < facts_.recorded_us) until_ns = std::min(until_ns, again_ns);
     const int64_t wait_ms = std::max<int64_t>((until_ns - MonoNs()) / kMsNs, 0) + 1;
-    if (IsCaughtUp() && candidates_.departures().empty()) return wait_ms;
+    if (IsCaughtUp() && !candidates_.searching()) return wait_ms;
     return std::min(wait_ms, std::clamp<int64_t>(options_.settle_ms / 4, 20, 500));
   }
 
@@ -217,8 +228,13 @@ class DocumentsSource::Capture {
       reconcile_at_ns_ = 0;
       ++facts_.events_lost;
     }
+    for (const std::string& path : lineage_.Take(hints.events, HearsAll() && !hints.lost)) {
+      if (const Result<Fd> fd = tree.OpenDirectory(path); fd.ok())
+        watcher_.HearReads(path, fd->get());
+    }
+    // A file system gives the inode of a deleted file to the next one.
     for (const FileEvent& event : hints.events) {
-      if (!event.from.empty()) candidates_.Move(event.from, event.path);
+      if (event.kind == FileEvent::Kind::kRemoved) recorder_.SetInode(event.path, 0);
     }
     for (const std::string& path : hints.files) {
       if (Skips(path)) continue;
@@ -266,17 +282,20 @@ class DocumentsSource::Capture {
     } else {
       candidates_.NoteScan(MonoNs());
     }
+    watcher_.Wait(0, &hints_);
+    lineage_.NoteScanned(hints_.events.size());
+    // Files may have come and gone where nobody watched. Protection begins with the first scan.
+    if (facts_.reconciliations > 0 || !known_.empty()) candidates_.NoteUnseenUntil(MonoNs());
+    candidates_.Compare(directory, scan);
     for (const auto& [path, facts] : scan.files) {
+      recorder_.SetInode(path, facts.inode);
       if (Differs(path, facts) || WasRecordedOpen(path) || rereader_.Consider(path, facts, false)) {
         candidates_.Add(path);
       } else {
         candidates_.Erase(path);
       }
     }
-    for (const std::string& path : Vanished(known_, directory, scan)) {
-      // A file that the configuration excludes was not deleted.
-      if (!Skips(path)) vanished_.try_emplace(path, MonoNs());
-    }
+    deleter_.NoteScan(directory, scan);
     unreadable_.insert(scan.unreadable.begin(), scan.unreadable.end());
     for (const std::string& path : scan.linked) NoteLink(path);
     places_.Consider(directory, scan);
@@ -286,6 +305,8 @@ class DocumentsSource::Capture {
   // Scans the whole tree with new watches, and so finds everything that events missed.
   Status Reconcile(const Tree& tree) {
     RETURN_IF_ERROR(watcher_.Reset());
+    hints_ = {};  // the scan finds all that
+    lineage_.Forget();
     Publish("reconciling");
     scan_began_us_ = WallUs();
     const int64_t began_ns = scan_began_ns_ = MonoNs();
@@ -294,7 +315,10 @@ class DocumentsSource::Capture {
       count_anew_at_ns_ = began_ns + options_.reconcile_every_s * kSecondNs;
     }
     rewritten_.merge(MayHaveGoneBack(tree, known_));
-    const TreeScan scan = Scan(tree, "");
+    TreeScan scan = Scan(tree, "");
+    rollback_.NoteScan(scan);
+    deleter_.LookAtExcluded(tree, /*now=*/true);
+    scan.mounts.merge(deleter_.MountsOfExcluded(last_mounts_));
     std::erase_if(vanished_, [&](const auto& entry) {
       return !known_.contains(entry.first) || !HasVanished(entry.first, scan);
     });
@@ -360,15 +384,28 @@ class DocumentsSource::Capture {
 
   // Sends one slice of the ready files. The next turn sends the next one, so that events and the
   // canary wait neither behind a long backlog nor behind a large file.
-  Status RecordReady(const Tree& tree) {
+  Status RecordReady(const Tree& tree, const Status& room) {
     candidates_.Judge(
         [&](const std::string& path, Settling* settling) { return Judge(tree, path, settling); });
+    if (!room.ok()) {
+      no_room_ = room;
+      candidates_.SetAside("", MonoNs());
+      return {};
+    }
+    recorder_.OfferWhatFits(&candidates_);
+    if (!no_room_.ok() && candidates_.aside() == 0 && candidates_.Refused().empty()) no_room_ = {};
     if (!candidates_.has_ready() && !recorder_.transfers().busy()) return {};
     const auto is_open = [&](const std::string& path) {
       return WriterOf(tree, path) == Writer::kSome;
     };
-    ASSIGN_OR_RETURN(const Outcomes outcomes, recorder_.Record(tree, &candidates_, is_open));
-    for (const auto& [path, status] : outcomes) {
+    const Result<Outcomes> outcomes = recorder_.Record(tree, &candidates_, is_open);
+    if (outcomes.status().code() == Code::kFull) {
+      // Deletions and smaller files go on.
+      no_room_ = recorder_.SetAside(outcomes.status(), &candidates_);
+      return recorder_.loaded() ? Status() : no_room_;
+    }
+    RETURN_IF_ERROR(outcomes.status());
+    for (const auto& [path, status] : *outcomes) {
       switch (status.code()) {
         case Code::kOk: NoteRecorded(tree, path); break;
         case Code::kCorrupt: auditor_.NoteDamaged(tree, path); break;
@@ -386,7 +423,9 @@ class DocumentsSource::Capture {
 
   void NoteRecorded(const Tree& tree, const std::string& path) {
     // If its folder was moved while it travelled, no event has named this file.
-    if (!tree.Stat(path).ok()) candidates_.Add(path);
+    if (!tree.Stat(path).ok()) candidates_.Touch(path);
+    rollback_.NoteRecorded(tree, path);
+    if (candidates_.aside() == 0) no_room_ = {};
     candidates_.NoteRecorded(path);
     vanished_.erase(path);
     unreadable_.erase(path);
@@ -406,73 +445,18 @@ class DocumentsSource::Capture {
   // ---- Recording deletions ----------------------------------------------------------------------
 
   Status DeleteVanished(const Tree& tree) {
-    const std::vector<std::string> paths = SurelyVanished(tree);
-    const int64_t deletable_ns =
-        horizon_.AdvanceDeletions(options_.settle_ms * kMsNs, candidates_, vanished_);
-    if (vanished_.empty()) {
-      NoteHeld(other_root_ ? deletions_.WhyOtherTree(tree, true) : "", 0);
-      return deletions_.NoteNoneMissing(candidates_, rereader_.due_ns() != INT64_MAX);
-    }
-    // Record renamed files under their new names first, so that they do not count as lost. But do
-    // not wait for ever: some files never settle.
-    const bool late = std::ranges::any_of(paths, [this](const std::string& path) {
-      return MonoNs() - vanished_.at(path) >= std::max(10 * options_.settle_ms * kMsNs, kLateNs);
-    });
-    if (paths.empty() || (!candidates_.empty() && !late) || !deletions_.IsReady()) return {};
-    if (deletions_.LooksMoved(tree, candidates_.Next(kOfferedFiles))) return {};
-    return DeleteOrHold(tree, paths, deletable_ns);
-  }
-
-  // Returns the files that have been missing for long enough. Removes files from vanished_ that
-  // came back, or that a symbolic link has replaced: those may have moved to another disk.
-  std::vector<std::string> SurelyVanished(const Tree& tree) {
-    const int64_t since_ns = MonoNs() - options_.settle_ms * kMsNs;
-    std::vector<std::string> paths;
-    std::erase_if(vanished_, [&](const auto& entry) {
-      const std::string& path = entry.first;
-      if (!known_.contains(path)) return true;  // a turn that failed has recorded its deletion
-      const Status there = tree.Stat(path).status();
-      const std::string link = there.ok() ? "" : tree.LinkOnTheWayTo(path);
-      if (there.ok()) candidates_.Add(path);
-      if (!link.empty()) NoteLink(link);
-      if (there.ok() || !link.empty()) return true;
-      // A file that cannot be read may still exist.
-      if (there.code() != Code::kIo && entry.second <= since_ns) paths.push_back(path);
-      return false;
-    });
-    return paths;
-  }
-
-  // If too many files vanished, the deletions are held back until an operator confirms them. In a
-  // wrong directory, they are held back only until the right one returns.
-  Status DeleteOrHold(const Tree& tree, std::vector<std::string> paths, int64_t deletable_ns) {
-    std::string why = confirmed_ ? "" : deletions_.WhyOtherTree(tree, other_root_);
-    // A missing canary alone may have been cleaned away.
-    bool hidden = !why.empty() &&
-                  (other_root_ || deletions_.lacks_mount() || 2 * paths.size() > known_.size());
-    if (why.empty() && !confirmed_) {
-      why = deletions_.WhyCovered(paths);
-      hidden = !why.empty();
-      if (!hidden) why = deletions_.WhyTooMany(paths, candidates_.empty());
-    }
-    if (!why.empty()) {
-      NoteHeld(why, paths.size());
-      deletions_.Hold(paths, hidden);
-      return {};
-    }
-    // The log keeps a file for as long as its only copy may still be on its way.
-    std::erase_if(
-        paths, [&](const auto& path) { return !confirmed_ && vanished_.at(path) > deletable_ns; });
-    if (paths.empty()) return {};
-    RETURN_IF_ERROR(deletions_.Delete(paths, confirmed_));
+    deleter_.LookAtExcluded(tree, /*now=*/false);
+    const Deleter::Turn turn{
+        confirmed_, other_root_, rereader_.due_ns() != INT64_MAX,
+        horizon_.AdvanceDeletions(options_.settle_ms * kMsNs, candidates_, vanished_)};
+    ASSIGN_OR_RETURN(const std::vector<std::string> paths, deleter_.Continue(tree, turn));
     facts_.deleted += paths.size();
     for (const std::string& path : paths) {
-      vanished_.erase(path);
       auditor_.differing.erase(path);
       rewritten_.erase(path);
+      if (!Skips(path)) rollback_.NoteRecorded(tree, path);
     }
-    NoteHeld("", 0);
-    if (confirmed_) SpendConfirmation(tree);
+    if (confirmed_ && !paths.empty()) SpendConfirmation(tree);
     return {};
   }
 
@@ -506,7 +490,8 @@ class DocumentsSource::Capture {
   }
 
   // Publishes the result of the last step, and logs it if it is new.
-  void Report(const Status& trouble, const char* state = "watching") {
+  void Report(const Status& result, const char* state = "watching") {
+    const Status& trouble = result.ok() ? no_room_ : result;
     NoteChange(&facts_.trouble, trouble.ok() ? canary_trouble_ : trouble.ToString(),
                "the capture works again");
     Publish(trouble.ok() ? state : "waiting");
@@ -516,6 +501,7 @@ class DocumentsSource::Capture {
     facts_.state = state;
     const int64_t now_ns = MonoNs();
     facts_.captured_us = horizon_.Moment(now_ns, WallUs());
+    facts_.departed_us = horizon_.DepartedUs();
     facts_.files = known_.size();
     facts_.pending = candidates_.size();
     if (facts_.captured_us == 0) rest_.Look(candidates_, MonoUs());
@@ -550,6 +536,14 @@ class DocumentsSource::Capture {
   Hints hints_;
   std::map<std::string, int64_t> vanished_;  // when each was noticed, by the steady clock
   DeletionGate deletions_{&options_, &recorder_, &vanished_, source_->desk.get()};
+  Deleter deleter_{
+      {options_, known_, deletions_, vanished_, candidates_, std::bind_front(&Capture::Skips, this),
+       std::bind_front(&Capture::NoteLink, this), std::bind_front(&Capture::NoteHeld, this)}};
+  Lineage lineage_{&candidates_, [this](const std::string& path) {
+                     return IsOwnFile(path) || Skips(path) || !IsPlainPath(path);
+                   }};
+  RollbackWatch rollback_;
+  Status no_room_;  // why files are set aside
   std::set<std::string> unreadable_;
   std::optional<Tree::Id> root_;       // only deletions in this directory are recorded
   std::optional<Tree::Id> last_root_;  // the last turn's directory; unset: scan again

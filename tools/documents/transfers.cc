@@ -19,6 +19,7 @@ constexpr int64_t kSliceReadNs = kSecondNs;
 // of files that are not larger than itself, so that those cannot take its place.
 constexpr size_t kSlicesInLine = 2, kSlicesPassing = 3;
 constexpr size_t kBegunFilesMax = 16;
+constexpr int64_t kLeftoverLookNs = 5 * kSecondNs;  // a moved file is a candidate by then
 // How long a turn waits for a slice that it has just sent, and for an earlier one.
 constexpr client::Millis kNewSliceWait(500), kOldSliceWait(200);
 // A slice is read this long before the rate limit lets it leave.
@@ -71,21 +72,21 @@ class Transfers::Filler {
 
   // An error concerns the upload, and not this file.
   Status Take(const std::string& path) {
-    std::unique_ptr<Reading> reading;
-    if (auto begun = owner_.begun_.extract(path)) reading = std::move(begun.mapped());
-    if (reading == nullptr) {
+    if (!owner_.begun_.contains(path)) {
       Status refusal;
       RETURN_IF_ERROR(questions_.admit(path, &refusal));
       if (!refusal.ok()) return Fail(path, refusal);
-      reading = std::make_unique<Reading>(Reading{
+      owner_.begun_[path] = std::make_unique<Reading>(Reading{
           DocumentReader(tree_, path),
           WeakHashes(owner_.rules_.Uses(HashKind::kMd5), owner_.rules_.Uses(HashKind::kSha1))});
     }
+    Reading* const reading = owner_.begun_.at(path).get();
     DocumentReader& reader = reading->reader;
+    slice_.unfinished = path;
     while (true) {
       Result<std::string> chunk = reader.Next();
       if (!chunk.ok()) return Fail(path, chunk.status());
-      if (chunk->empty()) return Finish(path, reading.get());
+      if (chunk->empty()) return Finish(path, reading);
       counted_ += chunk->size();
       reading->hashes.Update(*chunk);
       RETURN_IF_ERROR(owner_.uploader_.Add(reader.document().chunks.back(), *std::move(chunk)));
@@ -94,8 +95,6 @@ class Transfers::Filler {
       if (!fits || MonoNs() >= until_ns_) break;
     }
     candidates_.NoteRest(path, reader.rest() + kChunkBytesMax);  // a part is still on the line
-    slice_.unfinished = path;
-    owner_.begun_[path] = std::move(reading);
     return {};
   }
 
@@ -116,10 +115,13 @@ class Transfers::Filler {
     for (const Digest& digest : file.document.chunks) digests_.emplace(AsBytes(digest));
     payload_ += 3 * path.size() + file.document.chunks.size() * sizeof(Digest);
     slice_.finished.push_back(std::move(file));
+    slice_.unfinished.clear();
+    owner_.begun_.erase(path);
     return {};
   }
 
   Status Fail(const std::string& path, const Status& why) {
+    slice_.unfinished.clear();
     owner_.Drop(path);
     failed_.emplace_back(path, why);
     return {};
@@ -171,10 +173,59 @@ void Transfers::DropChanged(const Tree& tree, Outcomes* failed) {
 void Transfers::Drop(const std::string& path) {
   slices_.remove_if(
       [&path](const Slice& slice) { return slice.unfinished == path && slice.finished.empty(); });
-  begun_.erase(path);
+  if (const auto begun = begun_.extract(path)) NoteLeftover(begun.mapped()->reader.document());
+}
+
+void Transfers::NoteLeftover(const Document& document) {
+  Leftover& leftover = leftovers_[document.path];
+  leftover.size = document.size;
+  leftover.look_at_ns = MonoNs() + kLeftoverLookNs;
+  // An earlier attempt may have come further.
+  leftover.chunks.resize(std::max(leftover.chunks.size(), document.chunks.size()));
+  std::ranges::copy(document.chunks, leftover.chunks.begin());
+}
+
+bool Transfers::ForgetLeftovers(const Candidates& candidates, int64_t now_ns) {
+  for (auto next = leftovers_.begin(); next != leftovers_.end();) {
+    const auto one = next++;
+    if (now_ns < one->second.look_at_ns) continue;
+    one->second.look_at_ns = now_ns + kLeftoverLookNs;
+    if (candidates.HasOneLike(one->first, one->second.size)) continue;
+    leftovers_.erase(one);
+    has_forgotten_ = true;
+  }
+  const bool is_idle = candidates.size() <= candidates.restless().size() + candidates.aside();
+  if (is_idle && std::exchange(restarted_, false)) has_forgotten_ = true;
+  return std::exchange(has_forgotten_, false);
+}
+
+std::string Transfers::Abandon() {
+  Clear();
+  has_forgotten_ = true;
+  const std::map<std::string, Leftover> all = std::exchange(leftovers_, {});
+  const auto largest =
+      std::ranges::max_element(all, {}, [](const auto& one) { return one.second.size; });
+  return largest == all.end() ? std::string() : largest->first;
+}
+
+std::set<std::string> Transfers::Needed() const {
+  std::set<std::string> digests;
+  const auto add = [&digests](const std::vector<Digest>& chunks) {
+    for (const Digest& chunk : chunks) digests.emplace(AsBytes(chunk));
+  };
+  for (const auto& [path, leftover] : leftovers_) add(leftover.chunks);
+  for (const auto& [path, reading] : begun_) add(reading->reader.document().chunks);
+  for (const Slice& slice : slices_) {
+    for (const ReadFileVersion& file : slice.finished) add(file.document.chunks);
+  }
+  return digests;
 }
 
 void Transfers::Clear() {
+  for (const auto& [path, reading] : begun_) NoteLeftover(reading->reader.document());
+  for (const Slice& slice : slices_) {
+    for (const ReadFileVersion& file : slice.finished) NoteLeftover(file.document);
+  }
   slices_.clear();
   finished_.clear();
   begun_.clear();
@@ -214,12 +265,16 @@ Result<client::Millis> Transfers::SendSlice(const Tree& tree, Candidates* candid
   }
   Filler filler(this, tree, candidates, questions, &slice, failed);
   const Result<std::set<std::string>> digests = filler.Fill({first, ready.end()});
-  if (!digests.ok()) Drop(slice.unfinished);  // the primary may lack what was read of it
-  RETURN_IF_ERROR(digests.status());
+  if (!digests.ok()) {
+    Drop(slice.unfinished);  // the primary may lack what was read of it
+    for (const ReadFileVersion& file : slice.finished) NoteLeftover(file.document);
+    return digests.status();
+  }
   if (slice.finished.empty() && slice.unfinished.empty()) return client::Millis(0);
 
-  slice.ensuring =
-      std::make_unique<Ensuring>(*follower_, *digests, slice.urgency, options_.timeout);
+  slice.ensuring = std::make_unique<Ensuring>(
+      *follower_, *digests, slice.urgency, options_.timeout,
+      options_.claims == nullptr ? v1::UploadClaim() : options_.claims->current());
   for (const ReadFileVersion& file : slice.finished) finished_.insert(file.document.path);
   const bool has_files = !slice.finished.empty();
   slices_.push_back(std::move(slice));
@@ -227,6 +282,7 @@ Result<client::Millis> Transfers::SendSlice(const Tree& tree, Candidates* candid
     // The primary keeps what it has got of this file, so it is only read again.
     const auto least = std::ranges::min_element(
         begun_, {}, [](const auto& file) { return file.second->reader.document().chunks.size(); });
+    NoteLeftover(least->second->reader.document());
     begun_.erase(least);
   }
   return has_files ? kNewSliceWait : client::Millis(0);

@@ -56,6 +56,16 @@ class Transfers {
   Result<std::vector<ReadFileVersion>> Continue(const Tree& tree, Candidates* candidates,
                                                 const Questions& questions, Outcomes* failed);
 
+  // A leftover is what was sent of a file that got no record. It stays while a candidate has its
+  // path or its size, so that a changed or moved file is not sent again.
+  void NoteLeftover(const Document& document);
+  // True: the sites may hold chunks that nobody needs any more, also from before a restart.
+  bool ForgetLeftovers(const Candidates& candidates, int64_t now_ns);
+  // Stops all files, and forgets all leftovers. Returns the path of the largest one.
+  std::string Abandon();
+  // The digests of the files on their way, and of the leftovers.
+  std::set<std::string> Needed() const;
+
   // Whether a slice waits for the mirrors, and whether any file is on its way.
   bool waiting() const { return !slices_.empty(); }
   bool busy() const { return waiting() || !begun_.empty(); }
@@ -94,6 +104,14 @@ class Transfers {
   std::map<std::string, std::unique_ptr<Reading>> begun_;  // the files that are read in part
   std::list<Slice> slices_;                                // the oldest first
   std::set<std::string> finished_;                         // the paths of their finished files
+  struct Leftover {
+    uint64_t size = 0;
+    std::vector<Digest> chunks;
+    int64_t look_at_ns = 0;
+  };
+  std::map<std::string, Leftover> leftovers_;
+  bool has_forgotten_ = false;  // since the last ForgetLeftovers
+  bool restarted_ = true;       // a candidate may still need what an earlier process has sent
   uint64_t slice_bytes_ = kFirstSliceBytes;
   Status trouble_;  // why the last wait for the mirrors has failed
 };

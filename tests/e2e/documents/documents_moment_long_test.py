@@ -79,6 +79,36 @@ class Moment(DocumentsCase):
         overlap()
         self.wait_moment(time.time() + 2, overlap)
 
+    def test_temporary_files_that_are_copied_do_not_stop_the_moment(self):
+        numbers, files = itertools.count(), []
+
+        def overlap():
+            files.append(open(os.path.join(self.uploads, f"sementara{next(numbers)}"), "wb", buffering=0))
+            self.addCleanup(files[-1].close)
+            files[-1].write(self.content(100))
+            if len(files) > 2:
+                with files.pop(0) as oldest:
+                    self.write(f"paket/{next(numbers)}/b.pdf", read(oldest.name))
+                os.remove(oldest.name)
+
+        self.wait_moment(time.time() + 5, overlap)
+
+    def test_a_bid_that_is_converted_on_and_on_holds_the_moment_and_is_named(self):
+        paths = [self.write("paket/1/tahap0", b"penawaran")]
+        files = [open(paths[0], "ab")]  # an open file does not settle, however slow this machine is
+        accepted = time.time()
+
+        def convert():
+            paths.append(self.write(f"paket/1/tahap{len(paths)}", read(paths[-1]) + b"."))
+            files.append(open(paths[-1], "ab"))
+            os.remove(paths[-2])
+            files.pop(0).close()
+
+        wait_for("the note", lambda: convert() or "tahap" in str(self.cluster.status()["notes"]))
+        self.assertLess(datetime.datetime.fromisoformat(self.cluster.status()["safe_until"]).timestamp(), accepted)
+        files.pop().close()
+        self.wait_moment(accepted)
+
     def test_a_time_after_a_clock_was_ahead(self):
         def restart(env):
             self.cluster["tebo"].terminate()

@@ -120,6 +120,10 @@ class FakeNode : public v1::Admin::Service,
     const std::lock_guard lock(mutex_);
     pause_ = pause;
   }
+  void RefuseChunksAbove(size_t bytes) {
+    const std::lock_guard lock(mutex_);
+    chunk_bytes_max_ = bytes;
+  }
   void LoseChunk(const Digest& digest) {
     const std::lock_guard lock(mutex_);
     chunks_.erase(digest);
@@ -194,9 +198,11 @@ class FakeNode : public v1::Admin::Service,
     }
     return grpc::Status::OK;
   }
-  grpc::Status Put(grpc::ServerContext*, const v1::PutRequest* request, v1::PutResponse*) override {
+  grpc::Status Put(grpc::ServerContext* context, const v1::PutRequest* request,
+                   v1::PutResponse*) override {
     const std::lock_guard lock(mutex_);
     for (const std::string& chunk : request->chunks()) {
+      if (chunk.size() > chunk_bytes_max_) return ToGrpc({Code::kFull, Msg("no room")}, context);
       bytes_put_ += chunk.size();
       chunks_.emplace(Sha256({chunk}), chunk);
     }
@@ -252,6 +258,7 @@ class FakeNode : public v1::Admin::Service,
   std::map<Digest, std::string> chunks_;
   uint64_t index_ = 0, place_records_ = 0;
   uint64_t bytes_put_ = 0;
+  size_t chunk_bytes_max_ = SIZE_MAX;
   std::string address_;
   std::unique_ptr<grpc::Server> server_;
 };

@@ -61,13 +61,13 @@ TEST_F(FollowingTest, TheRecordOfAReplacedFileDoesNotCountForItsSuccessor) {
 }
 
 TEST_F(FollowingTest, AConvertedFileHoldsTheMoment) {
-  for (int i = 0; i < 10; ++i) {
-    Judge(std::to_string(i), Verdict::kReady);
+  for (int i = 0; i < 100; ++i) {
+    if (i < 50) Judge(std::to_string(i), Verdict::kReady);
     Convert(i);
     ASSERT_EQ(Turn(), 0);
   }
   files_.Add("later");
-  files_.Erase("10");
+  files_.Erase("100");
   EXPECT_EQ(Turn(), 1);
 }
 
@@ -87,13 +87,6 @@ TEST_F(FollowingTest, AFileThatAScanMissedHoldsTheMoment) {
   EXPECT_EQ(Turn(), 1);
 }
 
-TEST_F(FollowingTest, TemporaryFilesThatOverlapDoNotStopTheMoment) {
-  for (int i = 0; i < 100; ++i) {
-    Convert(i);
-    ASSERT_GE(Turn(), i - 10);
-  }
-}
-
 TEST_F(FollowingTest, ADeletionWaitsForWhatMayBeItsCopy) {
   EXPECT_FALSE(MayDelete());
   Convert(0);
@@ -105,8 +98,8 @@ TEST_F(FollowingTest, ADeletionWaitsForWhatMayBeItsCopy) {
 
 TEST_F(FollowingTest, ADeletionDoesNotWaitForAFileThatIsWrittenOnAndOn) {
   files_.Judge([](const std::string&, Settling* settling) {
-    settling->IsStable({.size = 1}, kSecondNs, 0);
-    settling->IsStable({.size = 2}, 31 * kSecondNs, 0);
+    for (const uint32_t second : {1U, 11U, 21U, 31U})
+      settling->IsStable({.size = second}, second * kSecondNs, 0);
     return Verdict::kWait;
   });
   EXPECT_TRUE(MayDelete());

@@ -6,6 +6,7 @@
 #include "tests/unit/documents/source_case.h"
 #include "tools/documents/canary.h"
 #include "tools/documents/rereader.h"
+#include "tools/documents/rollback.h"
 
 namespace kembar::documents {
 namespace {
@@ -43,6 +44,40 @@ TEST_F(SameLooksTest, TheMomentWaitsForAFileThatWasRewritten) {
   EXPECT_EQ(ContentAtFirstMoment(), Sha256({"good"}));
 }
 
+TEST_F(SameLooksTest, TheMomentWaitsForMoreThanIsReadInAMoment) {
+  PutSpoiled(-kSecondNs);
+  options_.audit_limit = 1;
+  EXPECT_EQ(ContentAtFirstMoment(), Sha256({"good"}));
+}
+
+TEST_F(SameLooksTest, TheMomentWaitsForAFileThatWentBackBehindARecordWithoutCtime) {
+  PutSpoiled(0);
+  PutWithCtime("bid", 0);
+  EXPECT_EQ(ContentAtFirstMoment(), Sha256({"good"}));
+}
+
+TEST_F(SameLooksTest, AChangeThatIsUndoneWithoutAnEventIsARollback) {
+  const Result<Tree> tree = Tree::Open(root_.string());
+  RollbackWatch watch;
+  const auto went_back = [&](const Hints& hints) {
+    watch.Look(*tree);
+    return watch.WentBack(hints);
+  };
+  TreeScan scan = tree->Scan("", {});
+  ++scan.files.at("bid").ctime_ns;
+  watch.NoteScan(scan);
+  EXPECT_TRUE(went_back({})) << "the file is older";
+  watch.NoteScan(tree->Scan("", {}));
+  EXPECT_FALSE(went_back({}));
+  std::filesystem::remove(root_ / "bid");
+  EXPECT_TRUE(went_back({})) << "the file is gone";
+  EXPECT_FALSE(went_back({.files = {"bid"}, .directories = {}}));
+  watch.NoteRecorded(*tree, "bid");
+  EXPECT_FALSE(went_back({}));
+  Write("bid", "good");
+  EXPECT_TRUE(went_back({})) << "the deleted file is back";
+}
+
 TEST_F(SameLooksTest, AnEarlierVersionIsNoDamage) {
   PutSpoiled(0);
   Start();
@@ -65,7 +100,7 @@ TEST_F(SameLooksTest, AnOldCanaryPutsLaterRecordsWithoutCtimeInDoubt) {
   EXPECT_EQ(MayHaveGoneBack(*tree, known), std::set<std::string>{"later"});
 }
 
-TEST(Rereader, TheMomentWaitsForMuchOnlyIfItWasWritten) {
+TEST(Rereader, MuchIsReadFirstOnlyIfItWasWritten) {
   constexpr uint64_t kLarge = uint64_t{1} << 30;
   const KnownFiles known = {{"small", {.package = "-", .size = 1, .until_ns = 5}},
                             {"large", {.package = "-", .size = kLarge, .until_ns = 5}}};
@@ -73,6 +108,7 @@ TEST(Rereader, TheMomentWaitsForMuchOnlyIfItWasWritten) {
   EXPECT_FALSE(rereader.Consider("small", {.size = 1, .ctime_ns = 5}, true));
   EXPECT_TRUE(rereader.Consider("small", {.size = 1, .ctime_ns = 6}, false));
   EXPECT_FALSE(rereader.Consider("large", {.size = kLarge, .ctime_ns = 6}, false));
+  EXPECT_EQ(rereader.Unread(), "large");
   EXPECT_TRUE(rereader.Consider("large", {.size = kLarge, .ctime_ns = 6}, true));
 }
 

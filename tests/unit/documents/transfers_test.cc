@@ -8,6 +8,7 @@
 
 #include <atomic>
 
+#include "node/service/clock.h"
 #include "replicator/schema/limits.h"
 #include "tests/unit/documents/source_case.h"
 
@@ -116,6 +117,20 @@ TEST_F(TransfersTest, TheUploadOfADeletedFileStops) {
   EXPECT_EQ(failed_[0].second.code(), Code::kNotFound);
   EXPECT_FALSE(transfers_.busy());
   EXPECT_LE(line_.bytes_put(), 2 * kFirstSliceBytes);
+}
+
+TEST_F(TransfersTest, TheChunksOfAHalfSentFileAreNeededUntilItIsGone) {
+  const std::set<std::string> sent = transfers_.Needed();
+  ASSERT_FALSE(sent.empty());
+  std::filesystem::rename(root_ / "dump", root_ / "moved");
+  candidates_.Move("dump", "moved");
+  ASSERT_TRUE(Turn().ok());
+  MakeReady("moved");
+  EXPECT_FALSE(transfers_.ForgetLeftovers(candidates_, MonoNs() + 10 * kSecondNs));
+  EXPECT_EQ(transfers_.Needed(), sent);
+  candidates_.Erase("moved");
+  EXPECT_TRUE(transfers_.ForgetLeftovers(candidates_, MonoNs() + 20 * kSecondNs));
+  EXPECT_TRUE(transfers_.Needed().empty());
 }
 
 TEST_F(TransfersTest, AChangedFileBeginsAgain) {

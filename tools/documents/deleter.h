@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+// deleter.h — records that files are gone, when that is proven and their copies are in the log.
+// deletion_gate.h has the guards against wrong deletions.
+//
+// Thread-safety: none; it belongs to the capture's thread.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "tools/documents/candidates.h"
+#include "tools/documents/deletion_gate.h"
+
+namespace kembar::documents {
+
+class Deleter {
+ public:
+  // All of these outlive the deleter.
+  struct Parts {
+    const SourceOptions& options;
+    const KnownFiles& known;
+    DeletionGate& gate;
+    DeletionGate::Missing& vanished;
+    Candidates& candidates;
+    std::function<bool(const std::string& path)> skips;
+    std::function<void(const std::string& path)> on_link;
+    std::function<void(std::string why, uint64_t held)> on_held;
+  };
+  explicit Deleter(Parts parts) : parts_(std::move(parts)) {}
+
+  // Takes a scan of `directory`, and notes the recorded files that it lacks.
+  void NoteScan(const std::string& directory, const TreeScan& scan);
+  // No scan and no event tells of an excluded file. So this looks at those that the log has: `now`,
+  // or when it has rested.
+  void LookAtExcluded(const Tree& tree, bool now);
+  // Those of the `mounts` that hold such files.
+  std::set<std::string> MountsOfExcluded(std::set<std::string> mounts) const;
+
+  struct Turn {
+    bool confirmed = false;   // by an operator
+    bool other_root = false;  // as in DeletionGate::WhyOtherTree
+    bool rereading = false;
+    int64_t deletable_ns = 0;  // from Horizon::AdvanceDeletions
+  };
+  // Returns the paths whose deletions it has recorded.
+  Result<std::vector<std::string>> Continue(const Tree& tree, const Turn& turn);
+
+ private:
+  std::vector<std::string> SurelyVanished(const Tree& tree);
+  void SpareMoved(std::vector<std::string>* paths) const;
+  bool Holds(const Tree& tree, const std::vector<std::string>& paths, bool other_root);
+  bool IsSettled() const { return parts_.candidates.size() == parts_.candidates.aside(); }
+
+  const Parts parts_;
+  const KnownFiles& known_ = parts_.known;
+  DeletionGate& gate_ = parts_.gate;
+  DeletionGate::Missing& vanished_ = parts_.vanished;
+  std::set<std::string> excluded_;
+  int64_t look_at_ns_ = 0;
+};
+
+}  // namespace kembar::documents
