@@ -27,9 +27,10 @@ std::string Mebibytes(uint64_t bytes) { return std::to_string(bytes >> 20); }
 
 uint64_t PercentOf(uint64_t part, uint64_t all) { return all == 0 ? 0 : part * 100 / all; }
 
-// A few new files on their way are daily work, and damage has an alarm of its own.
-bool IsBeingFilled(const std::string& node, const LogFacts& log) {
-  const auto site = std::ranges::find(log.proof.sites, node, &SiteProof::name);
+// A few new files on their way are daily work. Damage and a lack of room have their own alarms.
+bool IsBeingFilled(const NodeFacts& node, const LogFacts& log) {
+  if (node.documents_refused || !log.space.refused.empty()) return false;
+  const auto site = std::ranges::find(log.proof.sites, node.node, &SiteProof::name);
   if (site == log.proof.sites.end() || log.damage.here.documents > 0) return false;
   const bool incomplete = log.packages && log.packages->incomplete > 0;
   // A new mirror gets the rows long before the records of their files.
@@ -178,7 +179,7 @@ class AlarmJudge {
       RaiseUntilAcknowledged(log, end->settled ? Condition::kEndWasLost : Condition::kEndLost,
                              std::to_string(end->last_index), std::to_string(end->found_us));
     }
-    if (IsBeingFilled(facts_.node, log)) {
+    if (IsBeingFilled(facts_, log)) {
       Raise(Condition::kBeingFilled, {facts_.node});
     } else if (log.packages && log.packages->incomplete > 0) {
       Alarm alarm{Condition::kPackagesIncomplete, {std::to_string(log.packages->incomplete)}};

@@ -84,7 +84,7 @@ constexpr ConditionInfo kLogRows[] = {
     Row(kLeftOut, "left-out", kWarning, 3, Words("{} is left out: new data does not wait for it"),
         Words("start that site, and it comes back by itself; if its server is new: kembarctl "
               "invite NAME")),
-    Row(kBeingFilled, "being-filled", kWarning, 5,
+    Row(kBeingFilled, "being-filled", kWarning, 0,
         Words("site {} is being filled with documents, the newest first"),
         Words("wait. If that takes days, bring the files on a disk: kembarctl import contents DIR "
               "--at SITE")),

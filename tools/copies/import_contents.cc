@@ -290,14 +290,17 @@ class ContentsImporter {
     return request.chunks().empty() ? Status() : Put(request);
   }
 
-  // A disk is faster than the way from a hub to its bucket, so such a hub is full now and then.
+  // A disk is faster than the way from a hub to its bucket, so such a hub is full now and then. A
+  // site near its quota refuses chunks while it measures the log.
   Status Put(const v1::PutRequest& request) const {
     for (const client::Deadline patience = handle_.deadline();;) {
       Status put = client::Call(node_->blob.get(), &v1::Blob::Stub::Put, request, handle_.timeout(),
                                 Msg("send chunks"))
                        .status();
       if (put.ok()) return put;
-      if (put.code() != Code::kFull || !site_.status.disk().has_bucket() || patience.expired()) {
+      const bool passes = IsRetryable(put.code()) ||
+                          (put.code() == Code::kFull && site_.status.disk().has_bucket());
+      if (!passes || patience.expired()) {
         return put.WithHint(Msg("remove the cause, and type the command again: it continues"));
       }
       client::WaitUnlessStopped({}, client::Deadline::After(kCarriedShownEvery).when());

@@ -6,6 +6,7 @@ KEMBAR_UPLOADS_MB is the size of the uploads. The times of the files have nothin
 """
 import glob
 import os
+import time
 
 from carried_case import CarriedCase
 from cluster import main, say, wait_for
@@ -18,6 +19,7 @@ SLOW_S = 600
 class FillingTest(CarriedCase):
     def setUp(self):
         super().setUp()
+        self.began = time.monotonic()
         weights = [self.random.expovariate(1) + 0.01 for _ in range(FILES)]
         scale = BYTES / sum(weights)
         self.sizes = {f"paket/{number // 20}/{number}.pdf": int(weight * scale) + 32
@@ -29,7 +31,8 @@ class FillingTest(CarriedCase):
         wait_for("the first copy", lambda: self.cluster.status()["safe_until"], SLOW_S, poll_s=1)
 
     def assert_share(self, what, part, most):
-        say(f"{what}: {100 * part / BYTES:.1f} % of {BYTES // 1_000_000} MB")
+        say(f"{what}: {100 * part / BYTES:.1f} % of {BYTES // 1_000_000} MB, "
+            f"after {time.monotonic() - self.began:.0f} s")
         self.assertLess(part, most * BYTES)
 
     def test_with_a_disk_little_crosses_the_line_in_each_direction(self):

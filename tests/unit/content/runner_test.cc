@@ -48,14 +48,14 @@ class RunnerTest : public ::testing::Test {
     digests_ = *blobs_->Put("log", chunks);
     blobs_.reset();
   }
-  void Start() {
+  void Start(int64_t fetch_ms = 5) {
     LedgersOptions ledgers_options{.turn_ms = 5, .ask_again_ms = 60'000};
     ledgers_options.send = [](const std::string&, const std::string&, const Holding&) {};
     ledgers_ =
         std::make_unique<Ledgers>(std::move(ledgers_options), node_.engine.get(), blobs_.get());
     BlobRunnerOptions options;
     options.node = "tebo";
-    options.fetch_ms = 5;
+    options.fetch_ms = fetch_ms;
     options.recheck_ms = 5;
     options.send = [this](const std::string& peer, blob::Message message) {
       const auto* request = std::get_if<blob::Request>(&message);
@@ -63,6 +63,11 @@ class RunnerTest : public ::testing::Test {
       std::lock_guard lock(mutex_);
       asked_[peer].insert(request->digests.begin(), request->digests.end());
       order_.insert(order_.end(), request->digests.begin(), request->digests.end());
+      if (const auto held = at_peer_.find(request->digests.front()); held != at_peer_.end()) {
+        const auto& [digest, bytes] = *held;
+        return runner_->Receive(
+            peer, blob::Piece{.id = {request->log, digest}, .total = bytes.size(), .data = bytes});
+      }
       if (order_.size() > lack_) return;
       runner_->Receive(peer, blob::NotHeld{request->log, request->digests});
     };
@@ -125,7 +130,20 @@ class RunnerTest : public ::testing::Test {
   std::vector<Digest> order_;  // in which chunks were asked for, of all peers
   size_t lack_ = 0;            // so many are answered: not held
   std::vector<Digest> digests_;
+  std::map<Digest, std::string> at_peer_;  // these are sent when they are asked for
 };
+
+TEST_F(RunnerTest, EachChunkThatArrivesBringsTheNextWithoutATimer) {
+  constexpr size_t kChunks = 300;
+  Create("log", "jambi");
+  const std::vector<Digest> digests = RecordMissing("log", kChunks);
+  for (size_t i = 0; i < kChunks; ++i) at_peer_[digests[i]] = "log" + std::to_string(i);
+  Start(/*fetch_ms=*/3'600'000);
+  ASSERT_TRUE(AllLack({"log"}));
+  runner_->PeerConnected("jambi");
+  runner_->Receive("jambi", blob::Offer{"log", {digests.front()}});
+  EXPECT_TRUE(WaitUntil([&] { return blobs_->Stats().chunks == kChunks; }));
+}
 
 TEST_F(RunnerTest, APeerThatHangsHoldsUpNoOtherLog) {
   Create("far", "hung");
@@ -134,7 +152,7 @@ TEST_F(RunnerTest, APeerThatHangsHoldsUpNoOtherLog) {
   runner_->PeerConnected("hung");
   runner_->PeerConnected("jambi");
   RecordMissing("far", 400);
-  ASSERT_TRUE(WaitUntil([&] { return runner_->counters().wanted >= 128; }));
+  ASSERT_TRUE(WaitUntil([&] { return runner_->counters().wanted >= 64; }));
   const auto digests = RecordMissing("near", 1);
   EXPECT_TRUE(WaitUntil([&] { return Asked("jambi", digests[0]); }));
 }

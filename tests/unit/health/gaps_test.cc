@@ -70,6 +70,9 @@ TEST_F(GapsTest, ASiteThatIsBeingFilledSaysSoAndOffersNoAcceptance) {
   log_.filling = {.documents = 400, .coming = true};
   AcceptAll("no matter");
   EXPECT_EQ(Said(), "alarm: site tebo is being filled with documents, the newest first\n");
+  node_.documents_refused = true;
+  EXPECT_EQ(Said().find("being filled"), std::string::npos);
+  node_.documents_refused = false;
   log_.filling.coming = false;  // the line is cut
   EXPECT_EQ(Said(), "alarm: 2 packages are incomplete: paket/1, paket/2\n");
   EXPECT_EQ(AdviceOf(NodeAlarms(node_).at(0)).English().find("accept"), std::string::npos);
