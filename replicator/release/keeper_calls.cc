@@ -144,6 +144,10 @@ Status ReleaseKeeper::AddFiles(ReleaseView* view) const {
     all.bytes += file.bytes;
   }
   if (view->files.empty()) view->files.push_back(all);
+  // Each old order for a folder would cost a walk through that folder.
+  const bool has_ended =
+      view->state == ReleaseState::kDone || view->state == ReleaseState::kCancelled;
+  if (has_ended && survey.files.size() > 1) return {};
   return AddStaying(order, all.path, WhyOlderStay(), view);
 }
 
