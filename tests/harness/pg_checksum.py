@@ -163,11 +163,12 @@ def checksum(server, database, without=("kembar",)):
 
 
 def _ahead(one, other, name):
-    """A restore leaves 1,000 numbers of a free sequence out: the log may know it from a minute ago."""
+    """A restore leaves 1,000 numbers of a free sequence out, and up to a million by the pace of the office."""
     if ("sequence", name) not in one or ("sequence", name) not in other:
         return False
     before, after = (int(side["sequence", name].split()[0]) for side in (one, other))
-    return after - before == 1000 * int(one["sequence definition", name].split()[2])
+    numbers, rest = divmod(after - before, int(one["sequence definition", name].split()[2]))
+    return rest == 0 and 1000 <= numbers <= 1_000_000
 
 
 def difference(one, other):

@@ -11,6 +11,7 @@
 #include "tools/documents/fetch.h"
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/deletions.h"
+#include "tools/kembarctl/repair_notes.h"
 #include "tools/kembarctl/unknowns.h"
 #include "tools/read/log_reader.h"
 #include "tools/recover/cut.h"
@@ -31,7 +32,7 @@ constexpr Words kTrustSchemaHelp(
 
 struct TargetOptions {
   std::string dsn, dir, owner;
-  std::vector<std::string> tables, paths;
+  std::vector<std::string> tables, paths, given;
   std::string left_out = restore::kLeftOutFile;
   bool overwrite = false, strict = false, roles = false, trust_schema = false;
   bool accept_behind = false;
@@ -219,7 +220,7 @@ Json RepairedJson(const restore::RepairReport& report, double seconds) {
   return WithBoundary(report.boundary, {{"tables", tables},
                                         {"refused", NotesJson(report.refused)},
                                         {"deleted_in_log", NotesJson(report.deleted_in_log)},
-                                        {"sequences_raised", report.sequences_raised},
+                                        {"sequences_raised", report.sequences.size()},
                                         {"seconds", seconds}});
 }
 
@@ -234,7 +235,7 @@ Result<Answer> RepairDatabase(Context* context, const restore::RepairOptions& op
   ASSIGN_OR_RETURN(const auto log, restore::OpenLog(context->handle));
   ASSIGN_OR_RETURN(const restore::RepairReport report,
                    restore::Repair(log.get(), options).Prepend(Msg("restore")));
-  Json json = RepairedJson(report, SecondsSince(start_ns));
+  Json json = WithRepairNotes(report, RepairedJson(report, SecondsSince(start_ns)));
   const Layout deleted = ShowNotes(
       "deleted_in_log", Line("Deleted in the log, but still in the database (they stay):"));
   if (report.refused.empty()) {
@@ -250,7 +251,7 @@ Result<Answer> RepairDatabase(Context* context, const restore::RepairOptions& op
             : Line(
                   "repaired as of record {as_of}, {boundary_lsn}, {boundary_time:time}"
                   ", in {seconds} s");
-    return Answer{std::move(json), Stack({deleted, tables, done})};
+    return Answer{std::move(json), Stack({deleted, tables, RepairNotes(report), done})};
   }
   const restore::RowNote& first = report.refused.front();
   const Status trouble(
@@ -274,9 +275,11 @@ Result<Answer> RunRestorePostgres(Context* context, const TargetOptions& options
     tables.insert(std::move(table));
   }
   const bool whole = selected.packages.empty() && tables.empty();
-  if (options.overwrite && whole) {
-    return WrongUsage(Msg("--overwrite goes with --package or --table"),
-                      Msg("a whole database can only be restored into an empty one"));
+  ASSIGN_OR_RETURN(const restore::GivenValues given, ParseGivenValues(options.given));
+  if ((options.overwrite || !given.empty()) && whole) {
+    return WrongUsage(
+        Msg("{} goes with --package or --table", {given.empty() ? "--overwrite" : "--set"}),
+        Msg("a whole database can only be restored into an empty one"));
   }
   RETURN_IF_ERROR(RequireChoice(context->handle, context->selected.as_of));
   ASSIGN_OR_RETURN(const v1::AsOf as_of, context->AsOf());
@@ -287,7 +290,8 @@ Result<Answer> RunRestorePostgres(Context* context, const TargetOptions& options
                                   .source = selected.source,
                                   .packages = packages,
                                   .tables = std::move(tables),
-                                  .overwrite = options.overwrite});
+                                  .overwrite = options.overwrite,
+                                  .given = given});
 }
 
 // ---- restore documents -------------------------------------------------------------------------
@@ -553,6 +557,7 @@ void AddRestoreCommands(CommandLine* line) {
       .Option("--table", &o->tables,
               Msg("Repair only these tables (SCHEMA.TABLE), in a database in use"),
               {.excludes = "--package"})
+      .Option("--set", &o->given, kSetValueHelp, {.one_value = true})
       .Option("--trust-schema", &o->trust_schema, kTrustSchemaHelp)
       .Option("--left-out", &o->left_out, Msg("The file for the SQL of what the server refuses"))
       .Shared({"--as-of", "--source", "--at"});

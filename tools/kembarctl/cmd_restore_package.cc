@@ -16,6 +16,7 @@
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/deletions.h"
 #include "tools/kembarctl/package_needs.h"
+#include "tools/kembarctl/repair_notes.h"
 #include "tools/postgres/local_login.h"
 #include "tools/read/log_reader.h"
 #include "tools/recover/incidents.h"
@@ -30,7 +31,7 @@ namespace {
 
 struct PackageRestoreOptions : Application {
   std::string package, owner;
-  std::vector<std::string> also, keep;
+  std::vector<std::string> also, keep, given;
   bool dry_run = false, overwrite = false, keep_newer = false;
 };
 
@@ -47,15 +48,25 @@ class PackageRestorer {
       : context_(context), options_(std::move(options)) {}
 
   Result<Answer> Run() {
+    ASSIGN_OR_RETURN(const restore::GivenValues given, ParseGivenValues(options_.given));
     RETURN_IF_ERROR(Open());
     RETURN_IF_ERROR(CompareFiles());
     wanted_.rules.overwrite = options_.overwrite;
     wanted_.rules.keep_refused = options_.keep_newer;
+    wanted_.rules.given = given;
+    wanted_.rules.leaves_dropped_tables = true;
     wanted_.rules.dry_run = true;
     RETURN_IF_ERROR(RunRepair());
     const bool has_work = rows_.Written() > 0 || !files_.write.empty();
     if (has_work && !Refused() && !options_.dry_run) RETURN_IF_ERROR(Write());
-    return MakeAnswer();
+    if (options_.dry_run && !Refused() && rows_.Written() > 0) {
+      wanted_.rules.dry_run = false;
+      wanted_.rules.rehearses = true;
+      RETURN_IF_ERROR(RunRepair());
+    }
+    Answer answer = MakeAnswer();
+    answer.json = WithRepairNotes(rows_, std::move(answer.json));
+    return answer;
   }
 
  private:
@@ -80,6 +91,7 @@ class PackageRestorer {
       // The application would have to queue behind a lock that this command waits for.
       RETURN_IF_ERROR(connection_->Execute("SET lock_timeout = '5s'"));
       ASSIGN_OR_RETURN(wish.keys, postgres::ListForeignKeys(connection_.get()));
+      ASSIGN_OR_RETURN(wish.tables, restore::ReadTableShapes(connection_.get()));
       ASSIGN_OR_RETURN(wish.heirs, postgres::ListHeirs(connection_.get()));
     }
     ASSIGN_OR_RETURN(wanted_, FindWantedPackage(context_->handle, package_, wish));
@@ -286,14 +298,15 @@ class PackageRestorer {
     }
     const bool nothing = rows_.Written() == 0 && files_.write.empty();
     const Layout summary =
-        nothing && !earlier_.is_null() ? Line("Nothing was restored.")
+        nothing && (!earlier_.is_null() || !rows_.misfits.empty()) ? Line("Nothing was restored.")
         : nothing ? Line("Nothing was restored: SPSE lacks nothing that the log has of {package}.")
         : options_.dry_run
             ? Line(
                   "Nothing was changed. Without --dry-run, {package} gets back {rows} {row|rows} "
                   "and {files} {file|files}.")
             : Line("Restored: {package} has got back {rows} {row|rows} and {files} {file|files}.");
-    std::vector<Layout> parts = {newer, Rows("missing", "NOT IN THE LOG {path}"), summary};
+    std::vector<Layout> parts = {newer, Rows("missing", "NOT IN THE LOG {path}"),
+                                 RepairNotes(rows_), summary};
     if (nothing) {
       NoteDeletions(*context_, {package_});
     } else {
@@ -311,7 +324,8 @@ class PackageRestorer {
     parts.push_back(If("released", Line("The sites have released the contents of {released:size} "
                                         "{file|files} on purpose. See kembarctl release list.")));
     if (wanted_.lost.empty()) {
-      return {Facts(), Stack(std::move(parts)), released_.empty() ? kExitOk : kExitFailed};
+      return {Facts(), Stack(std::move(parts)),
+              released_.empty() && !LeavesRows(rows_) ? kExitOk : kExitFailed};
     }
     if (never_had_ > 0) {
       parts.push_back(
@@ -370,6 +384,7 @@ void AddRestorePackageCommand(CommandLine* line) {
       .Option("--also", &o->also,
               Msg("Also the rows of this SCHEMA.TABLE that were deleted with it; may be repeated"),
               {.one_value = true})
+      .Option("--set", &o->given, kSetValueHelp, {.one_value = true})
       .Option("--owner", &o->owner,
               Msg("USER[:GROUP] who gets the files (default: the owner that they had)"))
       .Shared({"--as-of", "--source", "--at"})

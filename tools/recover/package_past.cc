@@ -145,6 +145,7 @@ class PastReader {
         if (end) changes.push_back(*end);
       }
     }
+    RETURN_IF_ERROR(restore::DiscountMigrations(&log_, &changes));
     ASSIGN_OR_RETURN(const std::string own_row, OwnRow(as_of));
     return restore::LastDeletion(std::move(changes), own_row);
   }
@@ -315,6 +316,7 @@ class WantedFinder {
     row.newest = put->index;
     row.put = *put;
     for (const Version& version : versions) {
+      if (version.index > put->index) row.until = std::min(row.until, version.index - 1);
       if (version.deleted) continue;
       if (version.index > put->index) wanted_.rules.changed_later.insert(item);
       row.digests.insert(version.sha256);
@@ -396,8 +398,8 @@ class WantedFinder {
         if (!one.optional) RETURN_IF_ERROR(AddNumber(one.table, one.number, AtIndex(index)));
       }
     }
-    ASSIGN_OR_RETURN(const auto found, restore::FindDependents(past_->log(), *wanted_.captured,
-                                                               wish.keys, index, std::move(rows)));
+    ASSIGN_OR_RETURN(const auto found, restore::FindDependents(past_->log(), wish.tables, wish.keys,
+                                                               index, std::move(rows)));
     for (const Version& row : found) RETURN_IF_ERROR(AddOutsideRow(row.item));
     return {};
   }

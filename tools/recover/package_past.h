@@ -42,8 +42,9 @@ struct PackageWish {
   bool with_deleted = false;  // adds what was deleted last, unless something has taken its place
   std::vector<postgres::ForeignKey> keys = {};  // those of the database
   postgres::Heirs heirs = {};
-  std::set<TableName> also = {};    // the rows of these tables come back instead of being left
-  std::set<std::string> keep = {};  // these items are not wanted
+  std::set<TableName> also = {};     // the rows of these tables come back instead of being left
+  std::set<std::string> keep = {};   // these items are not wanted
+  restore::TableShapes tables = {};  // those of the database
 };
 // Finds the rows and documents of the package.
 Result<WantedPackage> FindWantedPackage(const client::LogHandle& handle, const std::string& package,

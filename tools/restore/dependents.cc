@@ -35,15 +35,18 @@ Result<std::set<RowKey>> ReferredValues(const Captured& captured, const postgres
 
 }  // namespace
 
-Result<std::vector<Version>> FindDependents(LogReader* log, const Captured& captured,
+Result<std::vector<Version>> FindDependents(LogReader* log, const TableShapes& present,
                                             const std::vector<postgres::ForeignKey>& keys,
                                             uint64_t index, std::vector<Version> rows) {
+  ASSIGN_OR_RETURN(const Captured captured, ReadCaptured(log, AtIndex(index), ""));
+  ASSIGN_OR_RETURN(const Lineage lineage, Lineage::Read(log));
+  const auto former_keys = FormerKeys(lineage.FollowAll(index, present), keys);
   std::vector<Version> all;
   std::set<std::string> seen;
   for (const Version& row : rows) seen.insert(row.item);
   while (!rows.empty()) {
     std::vector<Version> children;
-    for (const postgres::ForeignKey& key : keys) {
+    for (const postgres::ForeignKey& key : former_keys) {
       ASSIGN_OR_RETURN(const std::set<RowKey> values, ReferredValues(captured, key, rows));
       const auto take = [&](Version version) -> Status {
         ASSIGN_OR_RETURN(const capture::Row row,

@@ -12,12 +12,13 @@
 #include "tools/postgres/foreign_keys.h"
 #include "tools/postgres/heirs.h"
 #include "tools/read/captured.h"
+#include "tools/restore/lineage.h"
 
 namespace kembar::restore {
 
 // Finds the rows without a package that refer to one of `rows` as of `index`, directly or through
 // each other. `rows` and the result have their payloads.
-Result<std::vector<Version>> FindDependents(LogReader* log, const Captured& captured,
+Result<std::vector<Version>> FindDependents(LogReader* log, const TableShapes& present,
                                             const std::vector<postgres::ForeignKey>& keys,
                                             uint64_t index, std::vector<Version> rows);
 

@@ -86,11 +86,6 @@ struct FitReport {
 Result<FitReport> ListFittedRows(LogReader* log, const Migration& migration, const ListQuery& query,
                                  const LogReader::EachVersion& each);
 
-// For a repair, which writes into a table that exists. If the columns of `there` differ from those
-// of the row only by their names, this gives the row these names. Any other row stays as it is.
-Result<Version> WithNamesOf(const capture::TableShape& there,
-                            const std::vector<ShapeRecord>& records, Version version);
-
 // What a person must know before he restores this moment.
 struct Unknowns {
   ColumnsByTable values = {};

@@ -40,7 +40,12 @@ class TableFitter {
   Status Run(const LogReader::EachVersion& each) {
     if (!table_.target) return LeaveOut();
     RETURN_IF_ERROR(FindWritten());
+    for (const std::string& column : DroppedBefore(table_.stretches.back())) saved_[column];
     for (const Stretch& stretch : table_.stretches) RETURN_IF_ERROR(Fit(stretch, each));
+    // A value has found no row, and a row no value. That row may have got another key.
+    for (const std::string& column : unsaved_) {
+      if (!saved_[column].empty()) report_->unknown[table_.target->name].insert(column);
+    }
     return {};
   }
 
@@ -99,9 +104,47 @@ class TableFitter {
     return false;
   }
 
+  // The columns that the SQL still has, although they were dropped before this stretch.
+  std::set<std::string> DroppedBefore(const Stretch& stretch) const {
+    const capture::TableShape& target = *table_.target;
+    const capture::RowFit fit(stretch.shape, target);
+    std::set<std::string> dropped;
+    for (size_t i = 0; i < target.identity.columns.size() && !fit.by_name(); ++i) {
+      const std::string& name = target.columns[i].name;
+      if (target.identity.columns[i].number <= stretch.shape.identity.width && !fit.SourceOf(name))
+        dropped.insert(name);
+    }
+    return dropped;
+  }
+
+  // The values of such a column may have moved to a table that the log does not know yet. So a
+  // row keeps those of its outdated version.
+  void SaveDropped(const capture::RowFit& fit, const capture::Row& outdated) {
+    if (saved_.empty()) return;
+    capture::FitNotes notes;
+    const capture::Row row = fit.Apply(outdated, &notes);
+    const std::optional<std::string> item = ItemByKey(*table_.target, row);
+    for (auto& [column, values] : saved_) {
+      if (item && fit.SourceOf(column)) values[*item] = row.Text(column);
+    }
+  }
+  void TakeSaved(const std::set<std::string>& dropped, capture::Row* row) {
+    for (size_t i = 0; i < row->columns.size() && !dropped.empty(); ++i) {
+      const std::string& column = row->columns[i];
+      if (!dropped.contains(column)) continue;
+      auto saved = saved_[column].extract(ItemByKey(*table_.target, *row).value_or(""));
+      if (saved) {
+        row->values[i] = std::move(saved.mapped());
+      } else {
+        unsaved_.insert(column);
+      }
+    }
+  }
+
   Status Fit(const Stretch& stretch, const LogReader::EachVersion& each) {
     const capture::TableShape& target = *table_.target;
     const capture::RowFit fit(stretch.shape, target, table_.missed);
+    const std::set<std::string> dropped = DroppedBefore(stretch);
     std::vector<capture::RowFit> to_others;
     to_others.reserve(table_.stretches.size());
     for (const Stretch& other : table_.stretches)
@@ -110,9 +153,13 @@ class TableFitter {
       ASSIGN_OR_RETURN(const capture::Row row,
                        capture::DecodeRow(version.payload).Prepend(version.Which()));
       bool doubt = table_.missed;
-      if (IsOutdated(stretch, version, row, to_others, &doubt)) return {};
+      if (IsOutdated(stretch, version, row, to_others, &doubt)) {
+        SaveDropped(fit, row);
+        return {};
+      }
       capture::FitNotes notes;
-      const capture::Row fitted = fit.Apply(row, &notes);
+      capture::Row fitted = fit.Apply(row, &notes);
+      TakeSaved(dropped, &fitted);
       if (doubt) notes.unknown.insert("");
       for (const std::string& column : notes.dropped) ++report_->dropped[{target.name, column}];
       if (migration_.drops_are_doubtful) notes.unknown.merge(notes.dropped);
@@ -127,6 +174,8 @@ class TableFitter {
   const ChangingTable& table_;
   FitReport* const report_;
   std::vector<std::unordered_map<std::string, uint64_t>> written_;  // by stretch: item -> index
+  std::map<std::string, std::unordered_map<std::string, capture::Value>> saved_;  // column, item
+  std::set<std::string> unsaved_;  // the columns in which a row has found no saved value
 };
 
 Result<FitReport> FitChangingTables(LogReader* log, const Migration& migration,
@@ -163,27 +212,6 @@ Result<FitReport> ListFittedRows(LogReader* log, const Migration& migration, con
   };
   RETURN_IF_ERROR(log->List(query, migration.moved.empty() ? each : unless_moved));
   return FitChangingTables(log, migration, each);
-}
-
-Result<Version> WithNamesOf(const capture::TableShape& there,
-                            const std::vector<ShapeRecord>& records, Version version) {
-  ASSIGN_OR_RETURN(const capture::Row row, capture::DecodeRow(version.payload));
-  if (row.columns == PayloadColumns(there)) return version;
-  for (const ShapeRecord& record : records) {
-    if (record.name != there.name || !record.shape) continue;
-    const capture::TableShape& then = *record.shape;
-    const bool same_numbers =
-        std::ranges::equal(then.identity.columns, there.identity.columns, {},
-                           &capture::ColumnIdentity::number, &capture::ColumnIdentity::number);
-    if (!same_numbers || then.key != there.key || PayloadColumns(then) != row.columns) continue;
-    const capture::RowFit fit(then, there);
-    capture::FitNotes notes;
-    const capture::Row fitted = fit.Apply(row, &notes);
-    if (fit.by_name() || !notes.unknown.empty()) continue;
-    PutFitted(there, fitted, &version);
-    break;
-  }
-  return version;
 }
 
 Result<Unknowns> FindUnknowns(LogReader* log, const Captured& captured) {

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <map>
 #include <optional>
+#include <utility>
 
 #include "tools/capture/row.h"
 #include "tools/postgres/catalog.h"
@@ -11,77 +12,21 @@
 #include "tools/postgres/local_login.h"
 #include "tools/restore/compare.h"
 #include "tools/restore/float_text.h"
-#include "tools/restore/migration.h"
 #include "tools/restore/objects.h"
+#include "tools/restore/repair_plan.h"
 
 namespace kembar::restore {
 namespace {
 
-// Adds the rows that `query` selects. If `only` is set, adds only these items. False: none was
-// found.
-Result<bool> AddHistories(LogReader* log, uint64_t index, ListQuery query,
-                          const std::set<std::string>* only, RowHistories* rows) {
-  if (query.item_prefix.empty()) query.item_prefix = kRowPrefix;
-  query.as_of = AtIndex(index);
-  query.versions_max = kAllVersions;
-  query.with_payload = only == nullptr;
-  query.deleted = true;
-  bool found = false;
-  RETURN_IF_ERROR(log->List(query, [&](Version version) {
-    const bool wanted = only != nullptr ? only->contains(version.item)
-                                        : ParseItem(version.item).kind == ItemKind::kRow;
-    if (!wanted) return Status::Ok();
-    found = true;
-    RowHistory& row = (*rows)[version.item];
-    row.newest = std::max(row.newest, version.index);
-    if (version.deleted) return Status::Ok();
-    row.digests.insert(version.sha256);
-    if (version.index > row.put.index) row.put = std::move(version);
-    return Status::Ok();
-  }));
-  return found;
-}
-
-// Adds the rows that the numbers of these packages lead to, such as those of the table of files.
-Status AddNeededRows(LogReader* log, uint64_t index, const std::vector<std::string>& packages,
-                     RowHistories* rows) {
-  ASSIGN_OR_RETURN(const client::Needs needs, log->NeedsOf(AtIndex(index), packages));
-  for (const auto& [item, package] : needs.rows) {
-    RowHistories found;  // also those whose names only begin with `item`
-    RETURN_IF_ERROR(AddHistories(log, index, {package, item}, nullptr, &found).status());
-    auto row = found.extract(item);
-    if (!row) continue;
-    RowHistory& known = (*rows)[item];  // an earlier mapping may have put it into the package
-    row.mapped().digests.merge(known.digests);
-    known = std::move(row.mapped());
-  }
-  return {};
-}
-
-// A row as the log has it, and what has to be done with it.
-struct PlannedRow {
-  const capture::TableShape* table = nullptr;
-  std::string package, item;
-  std::string found_as;  // its name as ReadRows gives it, see FloatText
-  capture::Row row;
-  Digest sha256{};
-  RowKey key;                        // empty: the table has no key
-  std::vector<std::string> columns;  // those that differ; empty: the database lacks the row
-  bool deleted = false;
-};
 using Plan = std::vector<PlannedRow>;
 
 RowNote NoteOf(const PlannedRow& row) {
   return {row.package, row.table->name, ParseItem(row.item).key, row.columns};
 }
 
-// A row that was deleted long ago may have columns that the table no longer has. Without a key, it
-// would also seem to equal rows that differ from it only in a newer column.
+// Without a key, a deleted row would seem to equal rows that differ from it only in a newer column.
 std::vector<std::string> ColumnsToRead(const PlannedRow& row) {
-  if (!row.deleted) return row.row.columns;
-  const std::vector<std::string> now = PayloadColumns(*row.table);
-  const auto dropped = [&now](const std::string& column) { return !Contains(now, column); };
-  return row.key.empty() || std::ranges::any_of(row.row.columns, dropped) ? now : row.row.columns;
+  return row.deleted && row.key.empty() ? PayloadColumns(*row.table) : row.row.columns;
 }
 
 // Returns prefixes of items that cover the rows of `table` with these values in `columns`. The node
@@ -113,15 +58,19 @@ constexpr char kSuspendRules[] =
 
 class Repairer {
  public:
-  Repairer(postgres::Connection* connection, LogReader* log, const Captured& captured,
-           const FloatText& floats, const RowRules& rules)
-      : connection_(connection), log_(log), captured_(captured), floats_(floats), rules_(rules) {}
+  // `present` has the database's tables.
+  Repairer(postgres::Connection* connection, LogReader* log, const Captured& present,
+           const Lineage& lineage, const FloatText& floats, const RowRules& rules)
+      : connection_(connection),
+        log_(log),
+        present_(present.tables),
+        lineage_(lineage),
+        floats_(floats),
+        rules_(rules),
+        report_{.boundary = present.boundary} {}
 
   Result<RepairReport> Run(const RowHistories& rows) {
-    report_.boundary = captured_.boundary;
     RETURN_IF_ERROR(FindNames(connection_));
-    ASSIGN_OR_RETURN(const auto tables, postgres::ListTables(connection_));
-    for (const postgres::TableInfo& table : tables) tables_[table.shape.name] = table;
     ASSIGN_OR_RETURN(Plan logged, DecodeAndLock(rows));
     RETURN_IF_ERROR(Judge(rows, std::move(logged)));
     if (!report_.refused.empty() && !rules_.keep_refused) return std::move(report_);
@@ -130,91 +79,119 @@ class Repairer {
       TableRepair& count = report_.tables[row.table->name];
       ++(row.deleted ? count.deleted : row.columns.empty() ? count.inserted : count.updated);
     }
-    if (!rules_.dry_run) RETURN_IF_ERROR(Write());
+    RETURN_IF_ERROR(CompleteRows());
+    if (rules_.dry_run) return std::move(report_);
+    if (const Status written = Write(); !written.ok())
+      return WithAdviceFor(connection_->sqlstate(), written);
     return std::move(report_);
   }
 
  private:
   // ---- What must be written ----
 
-  // Old records of tables are read only for a row that needs them. If they are damaged, the row
-  // keeps its names.
-  Result<Version> WithPresentNames(const capture::TableShape& there, Version put) {
-    ASSIGN_OR_RETURN(const capture::Row row, capture::DecodeRow(put.payload));
-    const std::vector<std::string> columns = PayloadColumns(there);
-    if (row.columns == columns || row.columns.size() != columns.size()) return put;
-    if (!shapes_) shapes_.emplace(ReadShapeRecords(log_, captured_.boundary.index));
-    if (shapes_->status().code() == Code::kCorrupt) return put;
-    RETURN_IF_ERROR(shapes_->status());
-    return WithNamesOf(there, **shapes_, std::move(put));
+  Result<PlannedRow> Decode(const Version& logged, uint64_t until) {
+    return PlanRow(&old_rows_, floats_, logged, until);
   }
 
-  Result<PlannedRow> Decode(const Version& logged, bool deleted = false) {
-    const TableName name = ParseItem(logged.item).table;
-    if (!captured_.tables.contains(name)) {
-      return Status(Code::kCorrupt, Msg("the log does not describe table {}", {name.Display()}));
+  void NoteMisfit(const PlannedRow& row, const Misfit& misfit) {
+    MisfitRows& known = report_.misfits[misfit];
+    known.as_of = ++known.rows == 1 ? row.until : std::min(known.as_of, row.until);
+  }
+
+  // Handles a row whose table or key is not known.
+  Status LeaveOut(const PlannedRow& row) {
+    if (row.table != nullptr) {
+      std::set<std::string> columns;
+      for (const std::string& column : row.table->key) {
+        if (!row.row.Text(column)) columns.insert(row.NameOf(column));
+      }
+      return NeedsValues(columns, row.until);
     }
-    Version put = logged;
-    if (!deleted && tables_.contains(name)) {
-      ASSIGN_OR_RETURN(put, WithPresentNames(tables_.at(name).shape, std::move(put)));
+    const TableName table = ParseItem(row.item).table;
+    if (!rules_.leaves_dropped_tables || lineage_.IsWhole(table)) {
+      return {Code::kNotFound, Msg("{} has no table {}", {connection_->where(), table.Display()}),
+              Msg("create it first; {}", {HowToSeeOldRows(row.until)})};
     }
-    RETURN_IF_ERROR(floats_.Rewrite({&put, 1}));
-    PlannedRow planned{.table = &captured_.tables.at(name),
-                       .package = put.package,
-                       .item = logged.item,
-                       .found_as = put.item,
-                       .sha256 = capture::StoredDigest(put.payload),
-                       .deleted = deleted};
-    ASSIGN_OR_RETURN(planned.row, capture::DecodeRow(put.payload));
-    ASSIGN_OR_RETURN(planned.key, KeyOf(planned.row, planned.table->key));
-    return planned;
+    for (const Misfit& misfit : row.misfits) NoteMisfit(row, misfit);
+    return {};
   }
 
   // Also locks the tables of the rows against other writers.
   Result<Plan> DecodeAndLock(const RowHistories& rows) {
     Plan logged;
-    std::set<TableName> locked;
+    std::set<TableName> tables;
     for (const auto& [item, history] : rows) {
-      const TableName table = ParseItem(item).table;
-      // A table that has only deleted rows need not exist.
-      const bool exists = captured_.tables.contains(table) && tables_.contains(table);
-      if (history.put.index == 0 || (history.deleted() && !exists)) continue;
-      ASSIGN_OR_RETURN(logged.emplace_back(),
-                       Decode(history.put, history.deleted()).Prepend(history.put.Which()));
-      if (!exists) {
-        return Status(Code::kNotFound,
-                      Msg("{} has no table {}", {connection_->where(), table.Display()}),
-                      Msg("bring its schema to the state of the log first"));
+      if (history.put.index == 0) continue;
+      const uint64_t end = history.deleted() ? history.newest - 1 : report_.boundary.index;
+      ASSIGN_OR_RETURN(PlannedRow row, Decode(history.put, std::min(history.until, end)));
+      row.deleted = history.deleted();
+      if (row.found_as.empty()) {
+        if (!row.deleted) RETURN_IF_ERROR(LeaveOut(row));
+        continue;
       }
-      if (rules_.dry_run || !locked.insert(table).second) continue;
+      // The agent also deletes the former items of rows that live on.
+      if (row.deleted && (row.renamed || row.table->key != present_.at(row.table->name).key))
+        continue;
+      if (!rules_.dry_run) tables.insert(row.table->name);
+      logged.push_back(std::move(row));
+    }
+    SettleRenamed(&logged);
+    for (const TableName& table : tables) {
       RETURN_IF_ERROR(connection_->Execute("LOCK TABLE ONLY " + QuoteTable(table) +
                                            " IN SHARE ROW EXCLUSIVE MODE"));
     }
     return logged;
   }
 
+  // A row that the database lacks needs a value for each column.
+  Status CompleteRows() {
+    std::set<std::string> unknown;
+    uint64_t as_of = UINT64_MAX;
+    for (PlannedRow& row : plan_) {
+      if (row.deleted) continue;
+      if (row.columns.empty()) {
+        RETURN_IF_ERROR(old_rows_.Complete(&row));
+        for (const std::string& column : row.unknown) unknown.insert(row.NameOf(column));
+        if (!row.unknown.empty()) as_of = std::min(as_of, row.until);
+      }
+      for (const Misfit& misfit : row.misfits) NoteMisfit(row, misfit);
+    }
+    return unknown.empty() ? Status::Ok() : NeedsValues(unknown, as_of);
+  }
+
   // Reads the database's version of each row, by item, in the log's encoding; empty: it has none.
   Result<std::map<std::string, std::string>> Find(const Plan& rows) {
-    std::map<std::pair<const capture::TableShape*, std::vector<std::string>>, std::vector<RowKey>>
-        groups;
+    using Reading = std::pair<const capture::TableShape*, std::vector<std::string>>;
+    std::map<Reading, std::vector<const PlannedRow*>> groups;
     std::map<std::string, std::string> found;
-    std::map<std::string, std::string> items;  // by found_as
+    std::set<std::string_view> living;
     for (const PlannedRow& row : rows) {
-      // After an upgrade of the source, the log has deleted a row and has it with another text.
-      if (!row.deleted || !items.contains(row.found_as)) items[row.found_as] = row.item;
-      groups[{row.table, ColumnsToRead(row)}].push_back(row.key);
+      groups[{row.table, ColumnsToRead(row)}].push_back(&row);
       found[row.item] = "";
+      if (!row.deleted) living.insert(row.found_as);
     }
-    for (const auto& [group, keys] : groups) {
+    for (const auto& [group, members] : groups) {
       const capture::TableShape& table = *group.first;
       const std::vector<std::string>& columns = group.second;
+      std::vector<RowKey> keys;
+      std::map<std::string, std::string> items;  // by found_as
+      for (const PlannedRow* const row : members) {
+        keys.push_back(row->key);
+        // After an upgrade of the source, the log has deleted a row and has it with another text.
+        if (!row->deleted || !living.contains(row->found_as)) items[row->found_as] = row->item;
+      }
       std::map<Digest, uint64_t> equal;  // the log numbers equal rows of a table without key
       const auto take = [&](FoundRow row) {
         if (table.key.empty()) {
           row.item = KeylessRowItem(table.name, row.Sha256(), ++equal[row.Sha256()]);
         }
-        if (items.contains(row.item)) found[items.at(row.item)] = std::move(row.payload);
-        return Status::Ok();
+        if (!items.contains(row.item)) return Status::Ok();
+        const bool twice =
+            !std::exchange(found[items.at(row.item)], std::move(row.payload)).empty();
+        if (!twice || table.key == present_.at(table.name).key) return Status::Ok();
+        return Status(Code::kPrecondition,
+                      Msg("the table has another key now, and several rows fit {}", {row.item}),
+                      HowToSeeOldRows(report_.boundary.index));
       };
       const auto read = [&](const std::string& condition) {
         return ReadRows(connection_, table, columns, condition, take);
@@ -224,9 +201,10 @@ class Repairer {
     return found;
   }
 
-  // Whether a version of the row has this digest when its numbers are written by this server.
-  Result<bool> HadInOtherText(const PlannedRow& row, const Digest& digest) const {
-    if (!floats_.Concerns(row.table->name)) return false;
+  // Whether a version of the row has this digest when it is fitted to this server.
+  Result<bool> HadInOtherText(const PlannedRow& row, const Digest& digest,
+                              const RowHistory& history) {
+    if (!floats_.Concerns(row.table->name) && history.digests.contains(row.sha256)) return false;
     const ListQuery query{.package = row.package,
                           .item_prefix = row.item,
                           .as_of = AtIndex(report_.boundary.index),
@@ -237,8 +215,12 @@ class Repairer {
       if (version.item == row.item) versions.push_back(std::move(version));
       return Status::Ok();
     }));
-    RETURN_IF_ERROR(floats_.Rewrite(versions));
-    return std::ranges::count(versions, digest, &Version::sha256) != 0;
+    uint64_t until = row.until;
+    for (const Version& version : versions) {
+      ASSIGN_OR_RETURN(const PlannedRow old, Decode(version, std::exchange(until, version.index)));
+      if (old.sha256 == digest) return true;
+    }
+    return false;
   }
 
   // Decides what to do with each row. A row that equals no version in the log is kept.
@@ -249,6 +231,10 @@ class Repairer {
     for (PlannedRow& row : logged) {
       const std::string& there = found.at(row.item);
       const Digest digest = capture::StoredDigest(there);
+      for (const std::string& column : row.unknown) {
+        if (!there.empty() && !row.deleted)
+          NoteMisfit(row, {Misfit::Kind::kKept, row.NameOf(column)});
+      }
       if (there.empty()) {
         if (!row.deleted) plan_.push_back(std::move(row));
       } else if (!row.deleted && digest == row.sha256) {
@@ -274,7 +260,7 @@ class Repairer {
       const Digest digest = capture::StoredDigest(found.at(row.item));
       bool known = history.digests.contains(digest);
       if (!known) {
-        ASSIGN_OR_RETURN(known, HadInOtherText(row, digest));
+        ASSIGN_OR_RETURN(known, HadInOtherText(row, digest, history));
       }
       if (known && (!row.deleted || (rules_.overwrite && !row.key.empty()))) {
         plan_.push_back(row);
@@ -325,22 +311,35 @@ class Repairer {
     };
     const std::vector<RowKey> keys(wanted.begin(), wanted.end());
     RETURN_IF_ERROR(ForKeys(key.parent, key.parent_columns, keys, take_existing));
-    const auto take_logged = [&](const Version& version) -> Status {
+    for (const uint64_t index : {report_.boundary.index, rules_.earlier}) {
+      if (index == 0 || wanted.empty()) continue;
+      if (!ways_.contains(index)) ways_[index] = lineage_.FollowAll(index, present_);
+      for (const TableWay& way : ways_.at(index)) {
+        if (is_parent(way.back().shape))
+          RETURN_IF_ERROR(AddLoggedParents(way, key.parent_columns, index, &wanted));
+      }
+    }
+    return {};
+  }
+
+  // Adds the rows that had one of the `wanted` values at `index`, and removes these values.
+  Status AddLoggedParents(const TableWay& way, const std::vector<std::string>& columns,
+                          uint64_t index, std::set<RowKey>* wanted) {
+    const auto former = FormerColumns(way, columns);
+    if (!former || wanted->empty()) return {};
+    const auto take = [&](const Version& version) -> Status {
       ASSIGN_OR_RETURN(const capture::Row parent, capture::DecodeRow(version.payload));
-      if (!take(parent)) return {};
-      ASSIGN_OR_RETURN(plan_.emplace_back(), Decode(version));
+      const Result<RowKey> values = KeyOf(parent, *former);
+      if (!values.ok() || wanted->erase(*values) == 0) return {};
+      ASSIGN_OR_RETURN(PlannedRow row, Decode(version, index));
+      if (row.found_as.empty()) return LeaveOut(row);
+      plan_.push_back(std::move(row));
       report_.parents.insert(version.item);
       return {};
     };
-    for (const uint64_t index : {report_.boundary.index, rules_.earlier}) {
-      ListQuery query{.as_of = AtIndex(index), .in_log_order = true};
-      for (const auto& [name, table] : captured_.tables) {
-        if (index == 0 || wanted.empty() || !is_parent(table)) continue;
-        for (const std::string& prefix : PrefixesOf(table, key.parent_columns, wanted)) {
-          query.item_prefix = prefix;
-          RETURN_IF_ERROR(log_->List(query, take_logged));
-        }
-      }
+    for (const std::string& prefix : PrefixesOf(way.front().shape, *former, *wanted)) {
+      RETURN_IF_ERROR(
+          log_->List({.item_prefix = prefix, .as_of = AtIndex(index), .in_log_order = true}, take));
     }
     return {};
   }
@@ -348,12 +347,15 @@ class Repairer {
   // ---- Writing ----
 
   Status Write() {
-    std::set<uint32_t> oids;
+    std::set<TableName> tables;
     for (const PlannedRow& row : plan_) {
-      oids.insert({tables_[row.table->name].oid, tables_[row.table->root].oid});
+      tables.insert({row.table->name, row.table->root});
     }
-    const std::string list = CommaList(oids, [](uint32_t oid) { return std::to_string(oid); });
-    ASSIGN_OR_RETURN(const auto rules, connection_->Query(kSuspendRules, {"{" + list + "}"}));
+    const std::string names =
+        CommaList(tables, [](const TableName& name) { return QuoteLiteral(QuoteTable(name)); });
+    ASSIGN_OR_RETURN(const postgres::Value oids,
+                     connection_->QueryValue("SELECT ARRAY[" + names + "]::regclass[]::oid[]"));
+    ASSIGN_OR_RETURN(const auto rules, connection_->Query(kSuspendRules, {Text(oids)}));
     for (const auto& rule : rules) RETURN_IF_ERROR(connection_->Execute(Text(rule[0])));
     RETURN_IF_ERROR(connection_->Execute("SET CONSTRAINTS ALL DEFERRED"));
     RETURN_IF_ERROR(WriteRows());
@@ -361,7 +363,14 @@ class Repairer {
     for (const auto& rule : rules) RETURN_IF_ERROR(connection_->Execute(Text(rule[1])));
     RETURN_IF_ERROR(Check());
     RETURN_IF_ERROR(AddLargeObjects());
-    ASSIGN_OR_RETURN(report_.sequences_raised, RaiseSequences(connection_, captured_.sequences));
+    std::vector<NumberedRow> written;
+    uint64_t then = report_.boundary.index;
+    for (const PlannedRow& row : plan_) {
+      if (row.deleted) continue;
+      written.push_back({row.table->root, &row.row, row.index});
+      then = std::min(then, row.until);
+    }
+    ASSIGN_OR_RETURN(report_.sequences, FindSequencesToRaise(connection_, log_, written, then));
     return {};
   }
 
@@ -369,23 +378,32 @@ class Repairer {
     return DeleteRows(connection_, *row.table, {&row.key, 1}).Prepend(Msg::Plain(row.item));
   }
 
+  Status UpdateRow(const PlannedRow& row) {
+    std::vector<capture::ValueView> values;
+    const std::string changes = CommaList(row.columns, [&](const std::string& column) {
+      values.push_back(row.row.Text(column));
+      return QuoteIdent(column) + " = $" + std::to_string(values.size());
+    });
+    const std::string sql = "UPDATE ONLY " + QuoteTable(row.table->name) + " SET " + changes;
+    const auto update = [&](const std::string& condition) {
+      return connection_->Execute(sql + " WHERE " + condition, values);
+    };
+    return ForKeys(row.table->name, row.table->key, {&row.key, 1}, update);
+  }
+
   // Inserts the row. If it has columns that differ, updates these.
   Status PutRow(const PlannedRow& row) {
+    if (!row.columns.empty()) return UpdateRow(row).Prepend(Msg::Plain(row.item));
+    std::vector<std::string> columns = row.row.columns;
+    std::vector<capture::ValueView> values(row.row.values.begin(), row.row.values.end());
+    columns.insert(columns.end(), row.fills.columns.begin(), row.fills.columns.end());
+    values.insert(values.end(), row.fills.values.begin(), row.fills.values.end());
     std::string sql = "INSERT INTO " + QuoteTable(row.table->name);
     size_t number = 0;
     const auto parameter = [&number](const std::string&) { return "$" + std::to_string(++number); };
-    sql += row.row.columns.empty()
-               ? " DEFAULT VALUES"
-               : " (" + QuoteColumns(row.row.columns) + ") OVERRIDING SYSTEM VALUE VALUES (" +
-                     CommaList(row.row.columns, parameter) + ")";
-    if (!row.columns.empty()) {
-      const auto set = [](const std::string& column) {
-        return QuoteIdent(column) + " = excluded." + QuoteIdent(column);
-      };
-      sql += " ON CONFLICT (" + QuoteColumns(row.table->key) + ") DO UPDATE SET " +
-             CommaList(row.columns, set);
-    }
-    const std::vector<capture::ValueView> values(row.row.values.begin(), row.row.values.end());
+    sql += columns.empty() ? " DEFAULT VALUES"
+                           : " (" + QuoteColumns(columns) + ") OVERRIDING SYSTEM VALUE VALUES (" +
+                                 CommaList(columns, parameter) + ")";
     return connection_->Execute(sql, values).Prepend(Msg::Plain(row.item));
   }
 
@@ -422,7 +440,7 @@ class Repairer {
         " AND confdeltype IN ('c', 'n', 'd')";
     for (PlannedRow* const row : rows) {
       if (row->columns.empty()) continue;  // it is not there
-      const capture::TableShape& table = tables_[row->table->name].shape;
+      const capture::TableShape& table = *row->table;
       ASSIGN_OR_RETURN(const postgres::Value takes_others,
                        connection_->QueryValue(kTakesOthers, {QuoteTable(table.name)}));
       if (takes_others || PayloadColumns(table).size() > row->row.columns.size()) continue;
@@ -480,73 +498,77 @@ class Repairer {
 
   postgres::Connection* const connection_;
   LogReader* const log_;
-  const Captured& captured_;
+  const TableShapes& present_;
+  const Lineage& lineage_;
   const FloatText& floats_;
   const RowRules& rules_;
-  std::map<TableName, postgres::TableInfo> tables_;  // the tables of the database
-  std::optional<Result<std::vector<ShapeRecord>>> shapes_;
+  OldRows old_rows_{connection_,  log_,         lineage_,        present_,
+                    rules_.given, rules_.named, rules_.overwrite};
+  std::map<uint64_t, std::vector<TableWay>> ways_;  // from each index to today
   Plan plan_;
   RepairReport report_;
 };
 
+Status CheckGivenColumns(GivenValues given, const TableShapes& tables) {
+  for (const auto& [name, table] : tables) {
+    for (const std::string& column : PayloadColumns(table))
+      given.erase(name.Display() + "." + column);
+  }
+  if (given.empty()) return {};
+  return {Code::kNotFound, Msg("--set: the database has no column {}", {given.begin()->first}),
+          Msg("write SCHEMA.TABLE.COLUMN=VALUE")};
+}
+
+// A table may have had another name at that moment.
+Result<std::set<TableName>> TablesAsTheyWere(postgres::Connection* connection, LogReader* log,
+                                             uint64_t index, const std::set<TableName>& tables) {
+  ASSIGN_OR_RETURN(const TableShapes present, ReadTableShapes(connection));
+  ASSIGN_OR_RETURN(const Lineage lineage, Lineage::Read(log));
+  std::set<TableName> former, others = tables;
+  for (const TableWay& way : lineage.FollowAll(index, present)) {
+    if (!tables.contains(way.back().shape.name)) continue;
+    former.insert(way.front().shape.name);
+    others.erase(way.back().shape.name);
+  }
+  former.merge(others);
+  return former;
+}
+
 }  // namespace
-
-Result<RowHistories> ReadHistories(LogReader* log, uint64_t index, const RepairOptions& options,
-                                   const postgres::Heirs& heirs) {
-  RowHistories rows;
-  for (const std::string& package : options.packages) {
-    ASSIGN_OR_RETURN(const bool found, AddHistories(log, index, {package}, nullptr, &rows));
-    if (found) continue;
-    return Status(Code::kNotFound,
-                  Msg("package {} has no rows in the log at that moment", {package}),
-                  Msg("see kembarctl package list"));
-  }
-  if (!options.packages.empty()) {
-    RETURN_IF_ERROR(AddNeededRows(log, index, options.packages, &rows));
-  }
-  for (const TableName& table : options.tables) {
-    std::set<TableName> family = heirs.contains(table) ? heirs.at(table) : std::set<TableName>();
-    family.insert(table);
-    bool found = false;
-    for (const TableName& one : family) {
-      ASSIGN_OR_RETURN(const bool has_rows,
-                       AddHistories(log, index, {.item_prefix = RowPrefix(one)}, nullptr, &rows));
-      found = found || has_rows;
-    }
-    if (found) continue;
-    return Status(Code::kNotFound,
-                  Msg("table {} has no rows in the log at that moment", {table.Display()}),
-                  Msg("name it as SCHEMA.TABLE"));
-  }
-  return rows;
-}
-
-Result<RowHistories> FindHistories(LogReader* log, uint64_t index,
-                                   const std::set<std::string>& items) {
-  RowHistories rows;
-  if (!items.empty()) RETURN_IF_ERROR(AddHistories(log, index, {}, &items, &rows).status());
-  return rows;
-}
 
 Result<RepairReport> Repair(LogReader* log, const RepairOptions& options) {
   ASSIGN_OR_RETURN(const Captured captured, ReadCaptured(log, options.as_of, options.source));
   ASSIGN_OR_RETURN(const auto connection, postgres::OpenForOperator(options.dsn));
   ASSIGN_OR_RETURN(const postgres::Heirs heirs, postgres::ListHeirs(connection.get()));
+  RepairOptions then = options;
+  ASSIGN_OR_RETURN(then.tables, TablesAsTheyWere(connection.get(), log, captured.boundary.index,
+                                                 options.tables));
   ASSIGN_OR_RETURN(const RowHistories rows,
-                   ReadHistories(log, captured.boundary.index, options, heirs));
-  return RepairRows(connection.get(), log, captured, rows, {.overwrite = options.overwrite});
+                   ReadHistories(log, captured.boundary.index, then, heirs));
+  return RepairRows(
+      connection.get(), log, captured, rows,
+      {.overwrite = options.overwrite, .given = options.given, .named = options.tables});
 }
 
 Result<RepairReport> RepairRows(postgres::Connection* connection, LogReader* log,
                                 const Captured& captured, const RowHistories& rows,
                                 const RowRules& rules) {
   RETURN_IF_ERROR(connection->Execute(rules.dry_run ? "BEGIN READ ONLY" : "BEGIN"));
-  ASSIGN_OR_RETURN(const FloatText floats, FloatText::Find(connection, captured));
-  Result<RepairReport> report = Repairer(connection, log, captured, floats, rules).Run(rows);
+  ASSIGN_OR_RETURN(const Lineage lineage, Lineage::Read(log));
+  Captured present{.boundary = captured.boundary};
+  ASSIGN_OR_RETURN(present.tables, ReadTableShapes(connection));
+  RETURN_IF_ERROR(CheckGivenColumns(rules.given, present.tables));
+  ASSIGN_OR_RETURN(const FloatText floats, FloatText::Find(connection, present));
+  Result<RepairReport> report =
+      Repairer(connection, log, present, lineage, floats, rules).Run(rows);
   if (!report.ok()) return RolledBack(report.status());
-  const bool written = !rules.dry_run && (report->refused.empty() || rules.keep_refused);
+  const bool written =
+      !rules.dry_run && !rules.rehearses && (report->refused.empty() || rules.keep_refused);
   if (written && rules.before_commit) {
     if (const Status done = rules.before_commit(); !done.ok()) return RolledBack(done);
+  }
+  for (const LowSequence& low : report->sequences) {
+    if (written) RETURN_IF_ERROR(RaiseSequence(connection, low.name, low.needed));
   }
   RETURN_IF_ERROR(connection->Execute(written ? "COMMIT" : "ROLLBACK").Prepend(Msg("commit")));
   return report;

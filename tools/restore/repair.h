@@ -16,6 +16,8 @@
 #include "tools/postgres/connection.h"
 #include "tools/postgres/heirs.h"
 #include "tools/read/captured.h"
+#include "tools/restore/old_rows.h"
+#include "tools/restore/sequences.h"
 
 namespace kembar::restore {
 
@@ -26,6 +28,7 @@ struct RepairOptions {
   std::vector<std::string> packages;
   std::set<TableName> tables;  // used instead of packages; their rows must fit into memory
   bool overwrite = false;
+  GivenValues given = {};
 };
 
 struct RowNote {
@@ -40,6 +43,10 @@ struct TableRepair {
   uint64_t deleted = 0;
   uint64_t unchanged = 0;
 };
+struct MisfitRows {
+  uint64_t rows = 0;
+  uint64_t as_of = 0;  // a record at which the log has such a row as it was
+};
 struct RepairReport {
   Boundary boundary;
   std::map<TableName, TableRepair> tables;
@@ -48,7 +55,8 @@ struct RepairReport {
   // Rows that are deleted in the log but still exist in the database. They were kept.
   std::vector<RowNote> deleted_in_log;
   std::set<std::string> parents;  // the items of the rows that were added because others need them
-  uint64_t sequences_raised = 0;
+  std::vector<LowSequence> sequences;  // those that were raised
+  std::map<Misfit, MisfitRows> misfits;
 
   uint64_t Written() const;  // how many rows were inserted, updated or deleted
 };
@@ -57,9 +65,10 @@ Result<RepairReport> Repair(LogReader* log, const RepairOptions& options);
 
 // What a log knows of a row. A row that moved has versions in several packages.
 struct RowHistory {
-  uint64_t newest = 0;       // the index of its newest version
-  Version put;               // the newest version that is not a deletion; index 0: there is none
-  std::set<Digest> digests;  // the hashes of all its payloads
+  uint64_t newest = 0;          // the index of its newest version
+  Version put;                  // the newest version that is not a deletion; index 0: there is none
+  std::set<Digest> digests;     // the hashes of all its payloads
+  uint64_t until = UINT64_MAX;  // the last record at which `put` was the row, if that is known
 
   bool deleted() const { return put.index < newest; }
 };
@@ -76,8 +85,12 @@ Result<RowHistories> FindHistories(LogReader* log, uint64_t index,
 
 struct RowRules {
   bool overwrite = false;
-  bool keep_refused = false;  // a refused row stays as it is, and the others are written
-  bool dry_run = false;       // count what would be written; lock nothing
+  bool keep_refused = false;           // a refused row stays as it is, and the others are written
+  bool dry_run = false;                // count what would be written; lock nothing
+  bool rehearses = false;              // write and check all rows, and then roll back
+  bool leaves_dropped_tables = false;  // their rows are no error
+  GivenValues given = {};
+  std::set<TableName> named = {};  // the tables that the person has named
   // Items of which the log has a later version. They are refused even if they equal an older one.
   std::set<std::string> changed_later = {};
   // Parents and large objects that the log lacks at the boundary are taken as of this index.

@@ -97,9 +97,9 @@ Result<Restored> FillDatabase(postgres::Connection* connection, LogReader* log,
     (object.type == "EVENT TRIGGER" ? event_triggers : later).push_back(object);
   }
   RETURN_IF_ERROR(make(later));
-  ASSIGN_OR_RETURN(out.sequences,
-                   SetSequences(connection, captured.sequences, options.standby ? 0 : kFreeMargin));
-  RETURN_IF_ERROR(RaiseSequences(connection, {}).status());
+  ASSIGN_OR_RETURN(out.sequences, options.standby ? SetSequences(connection, captured.sequences)
+                                                  : ContinueSequences(connection, log, captured));
+  if (options.standby) RETURN_IF_ERROR(SkipTakenNumbers(connection));
   RETURN_IF_ERROR(make({{"STATISTICS", connection->where(), "ANALYZE;\n"}}));
   RETURN_IF_ERROR(FillViews(connection, options.on_refused));
   if (!options.standby) RETURN_IF_ERROR(make(before.forced));

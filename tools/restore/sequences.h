@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 // sequences.h — sets the sequences of a restored database, so that they give only unused numbers.
 //
-// Rows are captured at once, but sequences only periodically. So a sequence is raised above every
-// numeric column that it feeds (as owned sequence, identity or default). For other sequences, the
-// database does not show which numbers are used: they feed no column, produce codes such as
-// 'TDR-17', or count down.
+// Rows are captured at once, but sequences only periodically. So the rows must show which numbers
+// were used since. The highest value of a column does not tell that: it may be reserved, computed,
+// or of last year (docs/more/restore.md, "Sequences").
 //
 // These functions also set the search path (FindNames in objects.h), because defaults need it.
 //
@@ -17,14 +16,11 @@
 
 #include "tools/capture/facts.h"
 #include "tools/postgres/connection.h"
+#include "tools/read/captured.h"
 
 namespace kembar::restore {
 
 using SequenceStates = std::map<TableName, capture::SequenceState>;
-
-// After a restore, each sequence that cannot be raised from a column skips this many numbers. That
-// is more than an application uses between two captures of its sequences.
-inline constexpr int kFreeMargin = 1000;
 
 struct LowSequence {
   TableName name;
@@ -32,17 +28,34 @@ struct LowSequence {
   std::string database;  // the current value; empty: there is no such sequence
   std::string log;       // the last value that the log has; empty: it has none
 };
-// Finds sequences that would repeat a number: one that the log has seen, or one in a column. Skips
-// sequences that count down.
+// Finds sequences whose next number is one that the log has seen, or is taken in a unique column.
+// Skips sequences that count down.
 Result<std::vector<LowSequence>> FindLowSequences(postgres::Connection* connection,
                                                   const SequenceStates& states);
 
-// Raises the sequences that FindLowSequences finds. Returns their number.
-Result<uint64_t> RaiseSequences(postgres::Connection* connection, const SequenceStates& states);
+// Sets the sequences to `states`. Returns how many were set.
+Result<uint64_t> SetSequences(postgres::Connection* connection, const SequenceStates& states);
+// Moves each sequence past the keys that lie directly ahead of it.
+Status SkipTakenNumbers(postgres::Connection* connection);
+// Sets the sequences of a database that holds the rows of `captured`, so that the application can
+// go on there. Returns how many the log has values for.
+Result<uint64_t> ContinueSequences(postgres::Connection* connection, LogReader* log,
+                                   const Captured& captured);
 
-// Sets the sequences to `states`. Those that RaiseSequences cannot raise from a column are set
-// `margin` numbers further. Returns how many were set.
-Result<uint64_t> SetSequences(postgres::Connection* connection, const SequenceStates& states,
-                              int margin);
+// A row that a repair has written. `table` is the root of a partition.
+struct NumberedRow {
+  TableName table;
+  const capture::Row* row = nullptr;
+  uint64_t index = 0;  // of its record
+};
+// Finds the sequences that are below their newest recorded value, or below a number that they once
+// gave to one of `rows`. These rows were in the database at the record `then`.
+Result<std::vector<LowSequence>> FindSequencesToRaise(postgres::Connection* connection,
+                                                      LogReader* log,
+                                                      const std::vector<NumberedRow>& rows,
+                                                      uint64_t then);
+// No rollback undoes this. It never lowers a sequence that the application has moved meanwhile.
+Status RaiseSequence(postgres::Connection* connection, const TableName& name,
+                     const std::string& value);
 
 }  // namespace kembar::restore

@@ -98,7 +98,7 @@ class Sink::Applier {
         // A new sequence is a schema change, even if its SQL comes a little later.
         if (!put || !captured_.sequences.contains(name.table)) return put;
         ASSIGN_OR_RETURN(const auto state, capture::DecodeSequence(record.payload));
-        RETURN_IF_ERROR(SetSequences(connection_, {{name.table, state}}, 0).status());
+        RETURN_IF_ERROR(SetSequences(connection_, {{name.table, state}}).status());
         return false;
       }
       case ItemKind::kLargeObject: RETURN_IF_ERROR(ChangeLargeObject(record, name)); return false;
@@ -457,7 +457,7 @@ class Sink::Session {
     // this database gets no numbers that rows already have.
     const bool raise = position_.index >= newest.index && std::exchange(numbers_came_, false);
     if (!raise || connection_->in_transaction()) return {};
-    return RaiseSequences(connection_.get(), {}).status();
+    return SkipTakenNumbers(connection_.get());
   }
 
   // Nothing is applied meanwhile, so the database stands at its position.

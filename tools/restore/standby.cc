@@ -248,9 +248,7 @@ Result<Promoted> PromoteStandby(LogReader* log, const PromoteOptions& options) {
   RETURN_IF_ERROR(
       connection->Execute("DROP TABLE IF EXISTS kembar.sink_position, kembar.sink_left_out"));
   RETURN_IF_ERROR(FindNames(connection.get()));
-  ASSIGN_OR_RETURN(promoted.sequences,
-                   SetSequences(connection.get(), captured.sequences, kFreeMargin));
-  RETURN_IF_ERROR(RaiseSequences(connection.get(), {}).status());
+  ASSIGN_OR_RETURN(promoted.sequences, ContinueSequences(connection.get(), log, captured));
   const SchemaText before = SplitSchema(captured.pre_data);
   if (!options.made_roles) {
     RETURN_IF_ERROR(MakeObjects(connection.get(), before.roles, options.on_refused));

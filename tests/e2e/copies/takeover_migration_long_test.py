@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """The site is lost in the middle of a migration. An open transaction keeps the agent from copying the tables again."""
+import pathlib
 import re
 import subprocess
 
@@ -51,12 +52,15 @@ class MigrationCase(TakeoverCase):
             wait_for(f"the copy of {table}", lambda: "storage" in (tail.update().json(f"table/public.{table}") or {}))
         self.wait_recorded(self.tebo)
 
-    def migrate(self, steps):
-        """Also changes some rows afterwards. Returns the new names of the tables."""
+    def keep_open(self):
         self.session = self.enterContext(subprocess.Popen(
             self.tebo.server.psql_args(DATABASE), stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True))
         print("BEGIN; INSERT INTO sesi VALUES ('a'); SELECT 'open';", file=self.session.stdin, flush=True)
         self.assertEqual(self.session.stdout.readline(), "open\n")
+
+    def migrate(self, steps):
+        """Also changes some rows afterwards. Returns the new names of the tables."""
+        self.keep_open()
         tables = [table.replace("lama", "baru") for table in steps]
         for (old, step), table in zip(steps.items(), tables):
             self.sql(step.format(old) + f"; UPDATE {table} SET b = 'diubah' WHERE id = 1;"
@@ -160,6 +164,74 @@ class InMigration(MigrationCase):
         self.assertIn(", ".join(NAMED), "".join(done["remarks"]))
         values = self.jambi.server.admin.sql(DATABASE, "SELECT a FROM sama WHERE id IN (1, 2, 3, 20) ORDER BY id")
         self.assertEqual(values.split(), ["SAMA1", "sama3", "x"])
+
+
+class BetweenChecks(MigrationCase):
+    def restart_agent(self, **settings):
+        agent = self.tebo.agent
+        agent.stop()
+        path = pathlib.Path(agent.config_path)
+        for key, value in settings.items():
+            path.write_text(re.sub(rf"{key} = \d+", f"{key} = {value}", path.read_text()))
+        self.wait_captured(agent.start())
+
+    def logged(self, item):
+        return self.tebo.agent.tail.update().latest.get(item) or b""
+
+    def refusal(self):
+        self.cluster.wait_level()
+        self.lose(self.tebo)
+        return self.take_over(self.jambi, "--without", "tebo", code=1).err
+
+    def test_a_conversion_in_the_same_type(self):
+        self.make_tables(["sama"])
+        self.keep_open()
+        print("LOCK sesi; SELECT 'no dump';", file=self.session.stdin, flush=True)
+        self.assertEqual(self.session.stdout.readline(), "no dump\n")
+        self.sql(UNKNOWN["sama"].format("sama"))
+        wait_for("the check of the schema", lambda: b"storage" not in self.logged("table/public.sama"))
+        self.assertIn("public.sama.a", self.refusal())
+
+    def test_a_column_moves_into_a_new_table(self):
+        self.make_tables(["asal"])
+        self.restart_agent(schema_check_every_s=3600)
+        first = self.cluster.status()["last_index"]
+        self.sql("BEGIN; CREATE TABLE tujuan (id int PRIMARY KEY, b text); INSERT INTO tujuan SELECT id, b FROM asal;"
+                 "ALTER TABLE asal DROP b; UPDATE asal SET a = a WHERE id = 1; COMMIT")
+        wait_for("the copy", lambda: b"tujuan" in self.logged("schema/pre-data"))
+        self.wait_captured(self.tebo.agent)
+        records = [record for record in self.cluster.records() if record["index"] > first]
+        sql = next(one["index"] for one in records if one["item"] == "schema/pre-data")
+        end = next(one["index"] for one in records if one["index"] > sql and one["item"].startswith("transaction/"))
+        self.lose(self.tebo)
+        refusal = self.take_over(self.jambi, "--without", "tebo", "--as-of", str(end), code=1).err
+        self.assertIn("public.asal.b, public.tujuan", refusal)
+        self.take_over(self.jambi, "--without", "tebo", "--as-of", re.search(r"add --as-of (\d+)", refusal)[1])
+        self.assertEqual(self.jambi.server.admin.sql(DATABASE, "SELECT count(b) FROM asal"), "9")
+
+    def test_a_renamed_sequence(self):
+        self.sql("CREATE SEQUENCE lama")
+        wait_for("its SQL", lambda: b"SEQUENCE public.lama" in self.logged("schema/pre-data"))
+        self.restart_agent(schema_check_every_s=3600)
+        self.sql("ALTER SEQUENCE lama RENAME TO baru; SELECT setval('baru', 7000000)")
+        wait_for("its value", lambda: b"7000000" in self.logged("sequence/public.lama")
+                 + self.logged("sequence/public.baru"))
+        self.cluster.wait_level()
+        self.lose(self.tebo)
+        self.take_over(self.jambi, "--without", "tebo")
+        self.assertEqual(self.jambi.server.admin.sql(DATABASE, "SELECT nextval('lama')"), "7001001")
+
+    def test_a_waiting_commit_adds_the_last_column_again(self):
+        self.make_tables(["ulang"])
+        server = self.tebo.server
+        server.set(synchronous_standby_names="spse")
+        server.reload()
+        wait_for("commits to wait", lambda: "sync" in server.admin.sql(
+            "postgres", "SELECT sync_state FROM pg_stat_replication").split())
+        self.migrate({"ulang": f"BEGIN; {KNOWN['ulang']}; UPDATE ulang SET b = 'baru' WHERE id = 5; COMMIT"})
+        self.assertIn("public.ulang.b", self.refusal())
+        self.take_over(self.jambi, "--without", "tebo", "--accept-loss")
+        self.assertEqual(self.rows(self.jambi, ["ulang"]), self.rows(self.tebo, ["ulang"]))
 
 
 class OnVersion10(MigrationCase):

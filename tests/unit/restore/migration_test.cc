@@ -6,6 +6,8 @@
 #include <gtest/gtest.h>
 
 #include "tests/unit/restore/fake_log.h"
+#include "tools/capture/fit.h"
+#include "tools/restore/lineage.h"
 #include "tools/restore/sql.h"
 
 namespace kembar::restore {
@@ -227,12 +229,89 @@ TEST_F(RowsInMigration, ARenamedTableWithANewFileMayBeEmpty) {
   EXPECT_THAT(Unknown(), ElementsAre("s.u"));
 }
 
-TEST_F(RowsInMigration, ARepairGivesARowTheNamesOfToday) {
-  const Version row{.item = "row/s.t/1", .payload = R"({"id":"1","a":"x","b":"y"})"};
-  const std::vector<ShapeRecord> records = *ReadShapeRecords(&log_, whole_);
-  EXPECT_EQ(WithNamesOf(Shape("t", {"id", "b", "a"}), records, row)->payload,
-            R"({"id":"1","b":"x","a":"y"})");
-  EXPECT_EQ(WithNamesOf(Shape("t", {"id", "b", "a"}, 8), records, row)->payload, row.payload);
+TEST_F(RowsInMigration, AConversionInTheSameTypeIsNamedBeforeItsSql) {
+  TableShape next = old_;
+  ++next.identity.file;
+  Record(capture::WithOutdated(old_, next));
+  EXPECT_THAT(Unknown(), IsEmpty());
+  ++next.identity.columns[1].altered_by;
+  Record(capture::WithOutdated(old_, next));
+  EXPECT_THAT(Unknown(), ElementsAre("s.t.a"));
+  EXPECT_EQ(FindUnknowns(&log_, Now())->whole_at, whole_);
+}
+
+TEST_F(RowsInMigration, AColumnThatIsDroppedBesideAnUnreadTableIsNamed) {
+  const TableShape home = Shape("u", {"id", "b"}, 8), narrow = Shape("t", {"id", "a", ""});
+  Record(home);
+  Whole(narrow);
+  Sql({narrow, home});
+  EXPECT_THAT(Unknown(), ElementsAre("s.t.b", "s.u"));
+  EXPECT_EQ(FindUnknowns(&log_, Now())->whole_at, whole_);
+  Whole(home);
+  EXPECT_THAT(Unknown(), IsEmpty());
+}
+
+TEST_F(RowsInMigration, ADroppedValueStaysAsLongAsItsSql) {
+  const TableShape narrow = Shape("t", {"id", "a", ""});
+  Record(narrow);
+  Put(narrow, {"1", "x"});
+  Put(narrow, {"3", "y"});
+  EXPECT_THAT(Rows(), ElementsAre("t{id:1,a:x,b:b1}", "t{id:2,a:a2,b:b2}", "t{id:3,a:y,b:null}"));
+  EXPECT_THAT(Unknown(), IsEmpty());
+  log_.Delete("-", "row/s.t/2");
+  EXPECT_THAT(Unknown(), ElementsAre("s.t.b"));
+}
+
+TEST_F(RowsInMigration, AnUnseenTransactionMayHaveAddedTheLastColumnAgain) {
+  TableShape unseen = old_;
+  unseen.identity.unseen = true;
+  Record(unseen);
+  Put(unseen, {"1", "a1", "new"});
+  EXPECT_THAT(Unknown(), IsEmpty());
+  Sql({Shape("t", {"id", "a", "", "b"})});
+  EXPECT_THAT(Rows(), ElementsAre("t{id:1,a:a1,b:new}", "t{id:2,a:a2,b:null}"));
+  EXPECT_THAT(Unknown(), ElementsAre("s.t.b"));
+}
+
+TEST_F(RowsInMigration, AnOldRowIsFollowedThroughATakeoverInTheMiddleOfARename) {
+  TableShape next = Shape("u", {"id", "b", "a"});
+  Record(old_);
+  Sql({next});
+  next.identity.database = "other";
+  Whole(next);
+  End();
+  next.name.table = "v";
+  next.columns[1].name = "c";
+  const Lineage lineage = *Lineage::Read(&log_);
+  const TableStage first = lineage.StageOf(old_.name, PayloadColumns(old_), 1, whole_);
+  const TableWay way = lineage.Follow(first, {{next.name, next}});
+  ASSERT_FALSE(way.empty());
+  EXPECT_THAT(FormerColumns(way, {"c", "a"}).value(), ElementsAre("a", "b"));
+  EXPECT_THAT(lineage.Follow(first, {}), IsEmpty());
+}
+
+TEST_F(RowsInMigration, AnOldDumpTakesARowWithoutTheLaterMigrations) {
+  Whole(Shape("t", {"id", "a", ""}));
+  Sql({Shape("t", {"id", "a", ""})});
+  End();
+  const Lineage lineage = *Lineage::Read(&log_);
+  const TableWay way = lineage.Follow(lineage.StageOf(old_.name, PayloadColumns(old_), 1, whole_),
+                                      {{old_.name, Shape("t", {"id", "a", "b"}, 9)}});
+  EXPECT_THAT(FormerColumns(way, {"b"}).value(), ElementsAre("b"));
+}
+
+TEST_F(RowsInMigration, OnlyTheCopyAfterARenameDeletesForTheMigration) {
+  const uint64_t wanted = log_.Delete("-", "row/s.t/1");
+  End();
+  Whole(Shape("u", {"id", "a", "b"}));
+  const uint64_t moved = log_.Delete("-", "row/s.t/2");
+  log_.Delete("-", TableItem(old_.name));
+  End();
+  Lineage lineage = *Lineage::Read(&log_);
+  EXPECT_EQ(*lineage.CauseOf(&log_, {.item = "row/s.t/1", .index = wanted, .deleted = true}),
+            Lineage::Cause::kApplication);
+  EXPECT_EQ(*lineage.CauseOf(&log_, {.item = "row/s.t/2", .index = moved, .deleted = true}),
+            Lineage::Cause::kMigration);
 }
 
 }  // namespace

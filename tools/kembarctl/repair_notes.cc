@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/kembarctl/repair_notes.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace kembar::admin {
+namespace {
+
+using MisfitKind = restore::Misfit::Kind;
+
+// Its name in JSON, and its sentence.
+std::pair<const char*, Msg> DescribeMisfit(const restore::Misfit& misfit, uint64_t rows) {
+  const std::string& name = misfit.name;
+  switch (misfit.kind) {
+    case MisfitKind::kNoTable:
+      return {"no-table",
+              Msg("Warning: SPSE has no table {} any more, so {} {row stays|rows stay} away.",
+                  {name, rows})};
+    case MisfitKind::kNoColumn:
+      return {
+          "no-column",
+          Msg("Warning: SPSE has dropped the column {}, so its value is left out of {} {row|rows}.",
+              {name, rows})};
+    case MisfitKind::kFilled:
+      return {"filled", Msg("Warning: the log has no value of {} for {} {row|rows}. The column "
+                            "gets its usual value, or stays empty.",
+                            {name, rows})};
+    case MisfitKind::kKept:
+      return {"kept",
+              Msg("Warning: SPSE has converted {}, so that column stays as it is in {} {row|rows}.",
+                  {name, rows})};
+    case MisfitKind::kByName: break;
+  }
+  return {
+      "by-name",
+      Msg("The columns of {} are matched by name, because the log does not know their identity.",
+          {name})};
+}
+
+}  // namespace
+
+Result<restore::GivenValues> ParseGivenValues(const std::vector<std::string>& options) {
+  restore::GivenValues given;
+  for (const std::string& option : options) {
+    const size_t at = option.find('=');
+    if (at == std::string::npos || at + 1 == option.size() ||
+        !given.emplace(option.substr(0, at), option.substr(at + 1)).second) {
+      return WrongUsage(Msg("--set {} needs exactly one value", {option.substr(0, at)}),
+                        Msg("write SCHEMA.TABLE.COLUMN=VALUE"));
+    }
+  }
+  return given;
+}
+
+Json WithRepairNotes(const restore::RepairReport& report, Json json) {
+  json["fitted"] = ListOf(report.misfits, [](const auto& one) -> Json {
+    return {{"name", one.first.name},
+            {"how", DescribeMisfit(one.first, one.second.rows).first},
+            {"rows", one.second.rows},
+            {"as_of", one.second.as_of}};
+  });
+  json["raised_sequences"] = ListOf(report.sequences, [](const restore::LowSequence& one) -> Json {
+    return {{"name", one.name.Display()}, {"from", one.database}, {"to", one.needed}};
+  });
+  return json;
+}
+
+Layout RepairNotes(const restore::RepairReport& report) {
+  std::vector<Layout> parts = {
+      Rows("raised_sequences", "RAISED SEQUENCE {name} | FROM {from} | TO {to}")};
+  uint64_t as_of = UINT64_MAX;
+  bool may_set = false;
+  for (const auto& [misfit, count] : report.misfits) {
+    parts.push_back(Fixed(DescribeMisfit(misfit, count.rows).second + "\n"));
+    if (misfit.kind == MisfitKind::kByName) continue;
+    may_set = may_set || misfit.kind == MisfitKind::kFilled || misfit.kind == MisfitKind::kKept;
+    if (misfit.kind != MisfitKind::kFilled) as_of = std::min(as_of, count.as_of);
+  }
+  if (may_set)
+    parts.push_back(Line("You can choose such a value with --set SCHEMA.TABLE.COLUMN=VALUE."));
+  if (as_of != UINT64_MAX)
+    parts.push_back(
+        Fixed(Msg("The log keeps the old values; {}", {restore::HowToSeeOldRows(as_of)}) + "\n"));
+  return Stack(std::move(parts));
+}
+
+bool LeavesRows(const restore::RepairReport& report) {
+  return std::ranges::any_of(
+      report.misfits, [](const auto& one) { return one.first.kind == MisfitKind::kNoTable; });
+}
+
+}  // namespace kembar::admin

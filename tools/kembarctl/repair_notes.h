@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: Apache-2.0
+// repair_notes.h — what `restore package` and a repair by `restore postgres` share: the option
+// --set, and the account of fitted rows and raised sequences.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "tools/kembarctl/commands.h"
+#include "tools/restore/repair.h"
+
+namespace kembar::admin {
+
+inline constexpr Words kSetValueHelp(
+    "SCHEMA.TABLE.COLUMN=VALUE in SQL, for old rows that lack today's value; may be repeated");
+Result<restore::GivenValues> ParseGivenValues(const std::vector<std::string>& options);
+
+// Adds the keys "fitted" and "raised_sequences".
+Json WithRepairNotes(const restore::RepairReport& report, Json json);
+// It needs these keys.
+Layout RepairNotes(const restore::RepairReport& report);
+// Whether rows stay away because their table is gone.
+bool LeavesRows(const restore::RepairReport& report);
+
+}  // namespace kembar::admin
