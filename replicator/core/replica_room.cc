@@ -9,6 +9,12 @@
 #include "replicator/log/room_use.h"
 
 namespace kembar {
+namespace {
+
+// As Entries::frees_to: these records free no room, but a deletion may wait for their commit.
+constexpr uint64_t kOnlyServes = UINT64_MAX;
+
+}  // namespace
 
 void Replica::OnDiskSpace(DiskSpace room) {
   const std::string told = NoRoomToTell();
@@ -66,17 +72,19 @@ void Replica::CountRoom(const AppendRequest& request) {
     frees_to_ = last_index_ + request.drafts.size();
 }
 
-// While new data waits at the sources, a deletion may wait for the commit of any earlier record.
 uint64_t Replica::FreesTo(const Peer& peer) const {
   if (peer.no_room.empty()) return 0;
-  return room_.catches_up || NeededMirrorWithoutRoom() != nullptr ? last_index_ : frees_to_;
+  if (room_.catches_up) return last_index_;
+  if (peer.progress.next() <= frees_to_) return frees_to_;
+  return NeededMirrorWithoutRoom() != nullptr ? kOnlyServes : 0;
 }
 
 bool Replica::TakeRoom(const Entries& entries) {
   if (room_.refused.empty()) return true;
   const FrameBatch& batch = *entries.batch;
   const bool frees = room_.catches_up || batch.first_index <= entries.frees_to;
-  if (!frees || spare_used_ >= room_.spare_bytes) return false;
+  const bool serves = !room_.catches_up && entries.frees_to == kOnlyServes;
+  if (!frees || spare_used_ >= (serves ? room_.spare_bytes / 2 : room_.spare_bytes)) return false;
   if (batch.first_index <= last_index_ + 1 && batch.last_index() > last_index_) {
     spare_used_ += RoomOfRecords(batch.bytes, batch.frames.size());
   }

@@ -50,6 +50,14 @@ TEST_F(ReplicaRoomTest, RowsWaitAtTheirSourceWhileTheNeededMirrorIsFull) {
   EXPECT_EQ(Status_("a").peers.at(0).trouble, "");
 }
 
+TEST_F(ReplicaRoomTest, ReportsLeaveAFullMirrorRoomForASignature) {
+  Fill("b");
+  for (int i = 0; i < 6; ++i) Takes("progress/documents/uploads");
+  EXPECT_FALSE(MirrorCatchesUp());
+  Takes("release-signed/1/b");
+  EXPECT_TRUE(MirrorCatchesUp());
+}
+
 TEST_F(ReplicaRoomTest, AFullMirrorThatIsNotNeededCatchesUpOnlyToFreeRoom) {
   Fill("b", Mode::kMaxPerformance);
   EXPECT_TRUE(Acknowledged(Append("a", 1)));
