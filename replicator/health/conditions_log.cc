@@ -143,7 +143,7 @@ constexpr ConditionInfo kLogRows[] = {
               "deleted. It concerns {} {package|packages} worth {} ({}). The log keeps what is "
               "missing in table {} of the database {}"),
         Words("stop SPSE, and type the command that kembarctl incident list shows")),
-    Row(kRowsExpired, "rows-expired", kWarning, 0,
+    Row(kRowsExpired, "rows-expired", kWarning, 14,
         Words("clean-up {}: the oldest {} {row was|rows were} deleted in {}, to which nothing "
               "refers. The last good moment is {}, record {}"),
         Words("if SPSE does that by itself, accept it for good with the command that kembarctl "

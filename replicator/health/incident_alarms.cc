@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "replicator/health/incident_alarms.h"
 
+#include <set>
+
 #include "replicator/base/decimal.h"
 #include "replicator/base/join.h"
 #include "replicator/base/time.h"
@@ -25,6 +27,12 @@ Alarm IncidentAlarm(const Incident& incident) {
       .since_us = incident.time_us,
       .subjects = std::move(subjects)};
   if (SpoilsNewest(incident)) return alarm;
+  if (incident.expiry) {
+    alarm.condition = Condition::kRowsExpired;
+    alarm.values[2] = Join(incident.tables, ", ");
+    alarm.values.erase(alarm.values.begin() + 3);
+    return alarm;
+  }
   // The log has lost nothing, so the alarm names the rows' place instead of a last good moment.
   alarm.condition = Condition::kRowsVanished;
   std::string packages = incident.examples.empty() ? "-" : Join(incident.examples, ", ");
@@ -42,6 +50,14 @@ std::vector<Alarm> IncidentAlarms(const IncidentBook& book) {
   if (open.size() > kShownMax) open.erase(open.begin() + 1, open.end() - (kShownMax - 1));
   alarms.reserve(open.size());
   for (const Incident& incident : open) alarms.push_back(IncidentAlarm(incident));
+  // A job that runs every night gives one warning, however long nobody answers it.
+  std::set<std::string> told;
+  for (const Incident& expiry : book.Expiries()) {
+    if (expiry.end || expiry.routine || alarms.size() >= 2 * kShownMax) continue;
+    const size_t before = told.size();
+    told.insert(expiry.tables.begin(), expiry.tables.end());
+    if (told.size() > before) alarms.push_back(IncidentAlarm(expiry));
+  }
   return alarms;
 }
 

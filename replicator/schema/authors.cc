@@ -133,7 +133,7 @@ std::vector<ItemRule> RulesOfReleases() {
 std::vector<ItemRule> RulesOfOrdersAndReports() {
   return {
       {.name = "incidents",
-       .prefixes = {kIncidentPrefix},
+       .prefixes = {kIncidentPrefix, kExpiryPrefix},
        .authors = kByAgent | kByPeople,
        .who = kWhoCaptureAgent,
        .about = About::kAfterNumber},
@@ -160,6 +160,11 @@ std::vector<ItemRule> RulesOfOrdersAndReports() {
        .needs = WriteNeeds::kOrder,
        .who = kWhoPerson,
        .expires = true},
+      {.name = "accepting clean-ups",
+       .prefixes = {kRoutinePrefix},
+       .authors = kByPeople,
+       .needs = WriteNeeds::kOrder,
+       .who = kWhoPerson},
       {.name = "retiring a source",
        .prefixes = {kRetiredPrefix},
        .authors = kByRepeater,

@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <iterator>
 #include <nlohmann/json.hpp>
+#include <tuple>
+#include <utility>
 
 #include "replicator/base/decimal.h"
 #include "replicator/base/json.h"
@@ -90,6 +92,11 @@ Incident DecodeIncident(const std::string& name, const IncidentJson& json, int64
   return incident;
 }
 
+// The end of an expiry must not end the incident into which it grows at the same moment.
+std::string NameOfIncidentEnd(const Incident& incident) {
+  return incident.id + (incident.expiry ? "-expiry/" : "/") + incident.source;
+}
+
 }  // namespace
 
 std::string_view IncidentKindName(IncidentKind kind) {
@@ -97,7 +104,7 @@ std::string_view IncidentKindName(IncidentKind kind) {
 }
 
 std::string IncidentItem(const Incident& incident) {
-  return kIncidentPrefix + incident.id + "/" + incident.source;
+  return (incident.expiry ? kExpiryPrefix : kIncidentPrefix) + incident.id + "/" + incident.source;
 }
 
 std::string EncodeIncident(const Incident& incident) {
@@ -116,11 +123,12 @@ std::string EncodeIncident(const Incident& incident) {
     json["dsn"] = incident.dsn;
     json["rows"] = incident.rows;
   }
+  if (incident.routine) json["routine"] = true;
   return IncidentPayload(json);
 }
 
 std::string IncidentEndItem(const Incident& incident) {
-  return kIncidentEndPrefix + incident.id + "/" + incident.source;
+  return kIncidentEndPrefix + NameOfIncidentEnd(incident);
 }
 
 std::string EncodeIncidentEnd(const IncidentEnd& end) {
@@ -133,6 +141,12 @@ std::string ExpectationItem(const std::string& source) {
 
 std::string EncodeExpectation(int64_t for_s, const std::string& by, const std::string& reason) {
   return IncidentPayload({{"for_s", for_s}, {"by", by}, {"reason", reason}});
+}
+
+std::string RoutineItem(const std::string& place) { return kRoutinePrefix + place; }
+
+std::string EncodeRoutine(bool accepted, const std::string& reason) {
+  return IncidentPayload({{"accepted", accepted}, {"reason", reason}});
 }
 
 std::string EncodeAcceptance(const Acceptance& acceptance) {
@@ -150,8 +164,12 @@ void IncidentBook::Take(std::string_view item, std::string_view payload, uint64_
   const std::string name(item.substr(item.find('/') + 1));
   payload = payload.substr(0, kIncidentBytesMax);
   const IncidentJson json = ParseJson<IncidentJson>(payload);
-  if (item.starts_with(kIncidentPrefix)) {
-    Incident& incident = incidents_[name] = DecodeIncident(name, json, time_us);
+  if (const bool expiry = item.starts_with(kExpiryPrefix);
+      expiry || item.starts_with(kIncidentPrefix)) {
+    Incident& incident = (expiry ? expiries_ : incidents_)[name];
+    incident = DecodeIncident(name, json, time_us);
+    incident.expiry = expiry;
+    incident.routine = expiry && IncidentFlag(json, "routine");
     incident.index = index;
     // Readers walk back from that record, so it must be one that the log has.
     incident.last_good_index = std::min(incident.last_good_index, index);
@@ -164,6 +182,9 @@ void IncidentBook::Take(std::string_view item, std::string_view payload, uint64_
     expected_[name] = {time_us, time_us + for_s * 1'000'000};
   } else if (item.starts_with(kIncidentAcceptPrefix)) {
     accepted_[name] = {IncidentNumber(json, "deletions"), IncidentFlag(json, "everywhere"), index};
+  } else if (item.starts_with(kRoutinePrefix)) {
+    routines_.erase(name);
+    if (IncidentFlag(json, "accepted")) routines_.insert(name);
   } else if (item.starts_with(kIncidentWatchPrefix)) {
     watched_[name] = {{std::clamp<uint64_t>(IncidentNumber(json, "percent"), 1, 100),
                        std::max<uint64_t>(IncidentNumber(json, "min"), 1)},
@@ -187,9 +208,19 @@ void IncidentBook::KeepFew() {
     ends_.erase(dropped->first);
     incidents_.erase(dropped);
   }
-  if (ends_.size() > 2 * kBookEntriesMax) {
-    std::erase_if(ends_, [this](const auto& end) { return !incidents_.contains(end.first); });
+  if (expiries_.size() > kBookEntriesMax) {
+    const auto age = [](const auto& entry) { return entry.second.index; };
+    expiries_.erase(std::ranges::min_element(expiries_, {}, age));
   }
+  if (ends_.size() > 3 * kBookEntriesMax) {
+    // The ends may come before what they end. Those of old expiries are the first to go.
+    const auto rank = [this](const auto& end) {
+      return std::tuple(incidents_.contains(end.first),
+                        end.first.find("-expiry/") == std::string::npos, end.second.index);
+    };
+    ends_.erase(std::ranges::min_element(ends_, {}, rank));
+  }
+  if (routines_.size() > kBookEntriesMax) routines_.erase(routines_.begin());
   if (expected_.size() > kBookEntriesMax) expected_.erase(expected_.begin());
   if (accepted_.size() > kBookEntriesMax) accepted_.erase(accepted_.begin());
   if (watched_.size() > kBookEntriesMax) watched_.erase(watched_.begin());
@@ -210,6 +241,25 @@ std::vector<Incident> IncidentBook::Open(const std::string& source) const {
   std::vector<Incident> open = All(source);
   std::erase_if(open, [](const Incident& incident) { return incident.end.has_value(); });
   return open;
+}
+
+std::vector<Incident> IncidentBook::Expiries(const std::string& source) const {
+  std::vector<Incident> all;
+  for (const auto& [name, expiry] : expiries_) {
+    if ((!source.empty() && expiry.source != source) || incidents_.contains(name)) continue;
+    all.push_back(expiry);
+    const auto end = ends_.find(NameOfIncidentEnd(expiry));
+    if (end != ends_.end()) all.back().end = end->second;
+  }
+  std::ranges::stable_sort(all, {}, &Incident::last_good_index);
+  return all;
+}
+
+std::vector<Incident> IncidentBook::AllAndExpiries(const std::string& source) const {
+  std::vector<Incident> all = All(source);
+  for (Incident& expiry : Expiries(source)) all.push_back(std::move(expiry));
+  std::ranges::stable_sort(all, {}, &Incident::last_good_index);
+  return all;
 }
 
 bool IncidentBook::Expects(const std::string& source, int64_t time_us) const {

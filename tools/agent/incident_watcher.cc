@@ -5,6 +5,7 @@
 #include <deque>
 #include <map>
 #include <mutex>
+#include <optional>
 #include <thread>
 
 #include "node/service/clock.h"
@@ -16,6 +17,7 @@
 #include "tools/client/follower.h"
 #include "tools/client/incident_book.h"
 #include "tools/documents/deletions.h"
+#include "tools/incidents/expiry.h"
 #include "tools/incidents/inquiry.h"
 
 namespace kembar::agent {
@@ -88,7 +90,7 @@ class IncidentWatcher {
           RETURN_IF_ERROR(Append(kIncidentWatchPrefix + source_, EncodeWatchNote(note_)));
           noted_ = true;
         }
-        for (const incidents::Finding& finding : findings) RETURN_IF_ERROR(Write(finding));
+        for (const incidents::Finding& finding : findings) RETURN_IF_ERROR(Write(finding, stop));
       }
       NoteTrouble("");
     }
@@ -173,6 +175,10 @@ class IncidentWatcher {
       if (closed) leave.released = std::max(leave.released, incident.held);
       holds = holds || (!end && incident.held > 0);
     }
+    for (const Incident& expiry : book.Expiries(source_)) {
+      if (expiry.end || expiry.index < book.AcceptanceOf(source_).index) continue;
+      leave.released = std::max(leave.released, expiry.held);
+    }
     if (holds) leave.released = 0;
     desk_->Give(leave);
   }
@@ -196,12 +202,13 @@ class IncidentWatcher {
   }
 
   // Writes a new incident, a loss that has grown, or the end.
-  Status Write(const incidents::Finding& finding) {
+  Status Write(const incidents::Finding& finding, const std::stop_token& stop) {
     const auto written = written_.find(finding.incident.id);
     Incident incident = written != written_.end() ? written->second : finding.incident;
     const bool is_new = finding.incident.index == 0 && written == written_.end();
     if (incident.end) return {};
     if (finding.restored) {
+      if (incident.routine && incident.held == 0) return {};  // nobody was told of it
       incident.end = IncidentEnd{.reason = "nothing is missing any more"};
       RETURN_IF_ERROR(Append(IncidentEndItem(incident), EncodeIncidentEnd(*incident.end)));
       LogInfo("source={} incident {} has ended: {}", source_, incident.id, incident.end->reason);
@@ -212,7 +219,8 @@ class IncidentWatcher {
     const bool hides = incident.kind == IncidentKind::kHidden && finding.loss.held > 0;
     const bool differs =
         (hides ? finding.loss.lost != incident.lost : finding.loss.lost > incident.lost) ||
-        finding.incident.held > incident.held;
+        finding.incident.held > incident.held ||
+        (incident.expiry && incidents::Outgrows(finding.loss, incident));
     if (!is_new && (!differs || MonoNs() < written_ns_ + kIncidentRewriteNs)) return {};
     incident.lost = finding.loss.lost;
     incident.tables = finding.loss.tables;
@@ -225,12 +233,36 @@ class IncidentWatcher {
       LogError("source={} the value of a loss is not known: {}", source_, described.ToString());
       incident.packages = finding.loss.packages.size();
     }
+    const bool was_harmless = is_new || incident.expiry;
+    incident.expiry = incident.routine = false;
+    if (was_harmless && described.ok()) {
+      const std::optional<incidents::ExpiryQuestion> question = QuestionAbout(finding);
+      if (!question) return {};
+      restore::LogReader log(inquiry_.node, inquiry_.log, stop);
+      Status judged = incidents::JudgeExpiry(&log, *question, &incident);
+      if (IsRetryable(judged.code()) || stop.stop_requested()) return judged;
+      if (!judged.ok())
+        LogError("source={} a loss may be an expiry: {}", source_, judged.ToString());
+    }
     if (is_new) incident.subjects = incident.tables.empty() ? incident.examples : incident.tables;
     RETURN_IF_ERROR(Append(IncidentItem(incident), EncodeIncident(incident)));
-    if (is_new) LogError("{}", AlarmText(IncidentAlarm(incident)));
+    if (was_harmless && !incident.expiry) {
+      LogError("{}", AlarmText(IncidentAlarm(incident)));
+    } else if (is_new) {
+      LogInfo("source={} clean-up {} has deleted {} items", source_, incident.id, incident.lost);
+    }
     written_[finding.incident.id] = std::move(incident);
     written_ns_ = MonoNs();
     return {};
+  }
+
+  // Nothing: the finding has ended meanwhile.
+  std::optional<incidents::ExpiryQuestion> QuestionAbout(const incidents::Finding& finding) {
+    const std::lock_guard lock(mutex_);
+    auto deleted = judge_->DeletedDuring(finding);
+    if (!deleted) return std::nullopt;
+    return incidents::ExpiryQuestion{finding.loss, *std::move(deleted), judge_->book().routines(),
+                                     rules_};
   }
 
   Status Append(const std::string& item, std::string payload) {

@@ -2,6 +2,7 @@
 #include "tools/incidents/inquiry.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "replicator/base/decimal.h"
 #include "replicator/base/time.h"
@@ -9,6 +10,7 @@
 #include "replicator/log/record_time.h"
 #include "tools/client/incident_book.h"
 #include "tools/client/needs.h"
+#include "tools/incidents/expiry.h"
 #include "tools/read/log_reader.h"
 
 namespace kembar::incidents {
@@ -88,12 +90,13 @@ Result<std::unique_ptr<Judge>> Inquiry::Prepare(const std::string& source, const
   from = std::clamp<uint64_t>(std::max(from, note.since), 1, newest.index);
   Judge::Start start;
   // No incident may be cut in two. The newest comes first, because it may reach into an older one.
-  std::vector<Incident> all = book.All(source);
+  std::vector<Incident> all = book.AllAndExpiries(source);
   for (auto incident = all.rbegin(); incident != all.rend(); ++incident) {
     if (IsFoundByCapture(incident->kind)) continue;
     const uint64_t last = std::max(incident->index, incident->end ? incident->end->index : 0);
     start.quiet_until = std::max(start.quiet_until, last);
-    if (!incident->end || last > from) from = std::min(from, incident->last_good_index);
+    if ((!incident->end && !incident->expiry) || last > from)
+      from = std::min(from, incident->last_good_index);
   }
   const v1::AsOf as_of = restore::AtIndex(from);
   ASSIGN_OR_RETURN(const v1::Record first, RecordAt(from));
@@ -139,12 +142,21 @@ Result<std::vector<Incident>> Inquiry::FindUnwritten(const IncidentBook& book,
     RETURN_IF_ERROR(client::ReadRecords(node.get(), request, client::Deadline::Never(), take));
     judge->Conclude();
     for (const Finding& finding : judge->findings()) {
-      if (finding.incident.index != 0) continue;
-      Incident& incident = found.emplace_back(finding.incident);
+      const bool grown = finding.incident.expiry && Outgrows(finding.loss, finding.incident);
+      if (finding.incident.index != 0 && !grown) continue;
+      Incident incident = finding.incident;
+      incident.index = 0;
       incident.lost = finding.loss.lost;
       incident.tables = finding.loss.tables;
       RETURN_IF_ERROR(
           Appraiser().Describe(*this, finding.loss.packages, finding.loss.files, &incident));
+      restore::LogReader reader(node, log);
+      const ExpiryQuestion question{
+          finding.loss, judge->DeletedDuring(finding).value_or(std::unordered_set<uint64_t>()),
+          book.routines(), note.rules};
+      // What cannot be judged is an incident.
+      const bool expiry = JudgeExpiry(&reader, question, &incident).ok() && incident.expiry;
+      if (!expiry || !grown) found.push_back(std::move(incident));
     }
   }
   return found;

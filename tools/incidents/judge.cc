@@ -26,6 +26,8 @@ constexpr int64_t kFilesSettleUs = 2 * kJudgeSecondUs;
 constexpr int64_t kUnreadUs = 60 * kJudgeSecondUs;
 // A table that loses rows was last good before the agent saw it change, unless that is long ago.
 constexpr int64_t kTableChangedUs = 600 * kJudgeSecondUs;
+// An expiry becomes an incident if its table is empty within this time.
+constexpr int64_t kExpiryWatchedUs = 3'600 * kJudgeSecondUs;
 constexpr std::string_view kKembarRows = "row/kembar.";
 constexpr std::string_view kKembarFiles = "document/.kembar-";
 
@@ -123,11 +125,16 @@ void Judge::TakeOwnItem(const v1::Record& record) {
     accepts_step_ = true;
     accepted_deletions_ = acceptance.deletions;
     if (!files_ || acceptance.deletions == 0) return;
-    ledger_.ForgiveDeletions();
+    // No person has looked at an accepted clean-up, so it excuses no other deletions.
+    if (Drop([](const Finding& one) { return one.incident.expiry && one.incident.held > 0; }) > 0) {
+      ledger_.Hold({}, moment_, Now(), /*hidden=*/false);
+    } else {
+      ledger_.ForgiveDeletions();
+    }
     hidden_.reset();
     changed_ = true;
   }
-  for (const Incident& incident : book_.All(source_)) {
+  for (const Incident& incident : book_.AllAndExpiries(source_)) {
     if (IsFoundByCapture(incident.kind)) continue;
     const auto found = std::ranges::find(findings_, incident.id,
                                          [](const Finding& one) { return one.incident.id; });
@@ -274,7 +281,7 @@ void Judge::Look(int64_t now_us) {
 
 void Judge::Open(const Loss& loss) {
   std::set<std::string> ids;
-  for (const Incident& incident : book_.All(source_)) ids.insert(incident.id);
+  for (const Incident& incident : book_.AllAndExpiries(source_)) ids.insert(incident.id);
   for (const Finding& finding : findings_) ids.insert(finding.incident.id);
   uint64_t id = loss.last_good.index + 1;
   while (ids.contains(std::to_string(id))) ++id;
@@ -303,11 +310,25 @@ void Judge::Update() {
     finding.restored = back && (!files_ || log_time_us_ - *finding.back_since_us >= kFilesSettleUs);
     if (back && !finding.restored) changed_ = true;
   }
-  std::erase_if(findings_, [this](const Finding& finding) {
-    const bool never_logged = finding.loss.back && finding.incident.index == 0;
-    if (never_logged) ledger_.Close(finding.claim);
-    return never_logged;
+  Drop([this](const Finding& one) {
+    const Incident& incident = one.incident;
+    if (incident.index == 0) return one.loss.back;
+    return incident.expiry && incident.held == 0 && !Outgrows(one.loss, incident) &&
+           log_time_us_ - incident.time_us > kExpiryWatchedUs;
   });
+}
+
+size_t Judge::Drop(const std::function<bool(const Finding&)>& is_over) {
+  return std::erase_if(findings_, [&](const Finding& finding) {
+    if (!is_over(finding)) return false;
+    ledger_.Close(finding.claim);
+    return true;
+  });
+}
+
+std::optional<std::unordered_set<uint64_t>> Judge::DeletedDuring(const Finding& finding) const {
+  if (std::ranges::count(findings_, finding.claim, &Finding::claim) == 0) return std::nullopt;
+  return ledger_.DeletedDuring(finding.claim);
 }
 
 }  // namespace kembar::incidents

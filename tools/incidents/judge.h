@@ -7,9 +7,11 @@
 // Pure. Thread-safety: none.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
+#include <unordered_set>
 #include <vector>
 
 #include "kembar/v1/record.pb.h"
@@ -26,6 +28,11 @@ struct Finding {
   uint32_t claim = 0;     // its number in the ledger
   std::optional<int64_t> back_since_us = {};
 };
+
+// Whether the loss is more than what was judged to be this expiry.
+inline bool Outgrows(const Loss& loss, const Incident& expiry) {
+  return loss.claimed > expiry.lost || loss.emptied;
+}
 
 class Judge {
  public:
@@ -53,6 +60,8 @@ class Judge {
 
   // The incidents that have not ended, in the order in which they were found.
   const std::vector<Finding>& findings() const { return findings_; }
+  // See LossLedger::DeletedDuring. Nothing: the finding has ended meanwhile.
+  std::optional<std::unordered_set<uint64_t>> DeletedDuring(const Finding& finding) const;
   const IncidentBook& book() const { return book_; }
   const LogMoment& moment() const { return moment_; }
   // The present time by the clock of the log.
@@ -71,6 +80,7 @@ class Judge {
   void Look(int64_t now_us);
   void Open(const Loss& loss);
   void Update();
+  size_t Drop(const std::function<bool(const Finding&)>& is_over);
   void SetBack(int64_t time_us);
 
   const std::string source_;

@@ -49,6 +49,9 @@ struct Loss {
   std::vector<std::string> tables = {};  // those that have lost much
   int64_t began_us = 0;                  // the time of its first step; only Judge sets it
   bool back = false;                     // nothing that matters is missing any more
+  uint64_t claimed = 0;                  // like `lost`, but new items do not make up for them
+  uint64_t beside = 0;                   // how many of the lost rows are not in `tables`
+  bool emptied = false;                  // one of `tables` has no rows now
 };
 
 class LossLedger {
@@ -98,6 +101,8 @@ class LossLedger {
   uint32_t Open(const LogMoment& last_good, const Opening& opening);
   // What is still missing of a claim.
   Loss Missing(uint32_t number) const;
+  // The LossId of each item that was deleted from the first to the last step of a claim.
+  std::unordered_set<uint64_t> DeletedDuring(uint32_t number) const;
   // Ends a claim. Its losses never count again, and its files may get their earlier contents back.
   void Close(uint32_t number);
   // No earlier deletion counts any more, unless an incident without held deletions has claimed it.

@@ -141,15 +141,15 @@ Loss LossLedger::Missing(uint32_t number) const {
   }
   Loss loss{.last_good = claim.last_good};
   bool was_held = false;  // a missing file
-  uint64_t beside = 0;    // rows of tables that have lost little
   for (const Step* step : steps) {
     const bool held = step == &held_;
     for (const Gone& gone : step->gone) {
       const bool own = held ? claim.held.contains(gone.was.name) : gone.claim == number;
+      if (own && !gone.kept) ++loss.claimed;
       if (!own || gone.kept || fewer[gone.group]-- <= 0) continue;
       ++loss.lost;
       if (held) ++loss.held;
-      if (!claim.lost_us.contains(gone.group)) ++beside;
+      if (!claim.lost_us.contains(gone.group)) ++loss.beside;
       was_held = was_held || claim.held.contains(gone.was.name);
       if (gone.was.package != 0) loss.packages.insert(packages_.all[gone.was.package].name);
       if (of_ == Of::kFiles) loss.files.push_back(gone.was.name);
@@ -160,13 +160,24 @@ Loss LossLedger::Missing(uint32_t number) const {
     loss.back = loss.lost == 0 || (!claim.held.empty() && !was_held && loss.lost < rules_.min);
     return loss;
   }
-  loss.back = beside < rules_.min;
+  loss.back = loss.beside < rules_.min;
   for (const auto& [table, lost_us] : claim.lost_us) {
     loss.tables.push_back(tables_.all[table].name);
+    loss.emptied = loss.emptied || tables_.all[table].items == 0;
     loss.back = loss.back && IsTableBack(number, table, steps);
   }
   std::ranges::sort(loss.tables);
   return loss;
+}
+
+std::unordered_set<uint64_t> LossLedger::DeletedDuring(uint32_t number) const {
+  std::unordered_set<uint64_t> names;
+  for (const Step* step : NewestFirst()) {
+    if (step->before.index < claims_.at(number).last_good.index) continue;
+    if (names.empty() && std::ranges::count(step->gone, number, &Gone::claim) == 0) continue;
+    for (const Gone& gone : step->gone) names.insert(gone.was.name);
+  }
+  return names;
 }
 
 // New bids may fill a table again, so most of the lost keys themselves must be back, each in its

@@ -1,9 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
-// cmd_incident.cc — `incident list`, `incident close` and `incident expect`
+// cmd_incident.cc — `incident list`, `close`, `accept` and `expect`
 // (docs/more/incidents.md).
 #include <algorithm>
+#include <set>
+#include <utility>
 
+#include "replicator/base/escape.h"
 #include "replicator/health/incident_alarms.h"
+#include "replicator/log/record.h"
+#include "replicator/schema/percent.h"
+#include "tools/client/incident_book.h"
 #include "tools/kembarctl/commands.h"
 #include "tools/recover/incidents.h"
 
@@ -11,14 +17,15 @@ namespace kembar::admin {
 namespace {
 
 struct IncidentOptions {
-  std::string id, duration;
+  std::string id, duration, table, folder;
+  bool undo = false;
 };
 
 Json JsonOfIncident(const Incident& incident) {
   const IncidentEnd end = incident.end.value_or(IncidentEnd());
   return {{"id", incident.id},
           {"source", incident.source},
-          {"kind", IncidentKindName(incident.kind)},
+          {"kind", incident.expiry ? "rows-expired" : IncidentKindName(incident.kind)},
           {"time", JsonTime(incident.time_us)},
           {"last_good_index", incident.last_good_index},
           {"last_good_time", JsonTime(incident.last_good_time_us)},
@@ -57,6 +64,34 @@ std::string TextOfIncident(const Incident& incident) {
          "\n";
 }
 
+// What people have accepted for good, and how to accept the open losses that may be clean-ups.
+Result<std::string> RoutinesText(const client::LogHandle& handle,
+                                 const std::vector<Incident>& all) {
+  ASSIGN_OR_RETURN(const auto node, handle.Reader());
+  ASSIGN_OR_RETURN(const IncidentBook book, client::ReadIncidentBook(node.get(), handle.log(), {}));
+  std::string text;
+  for (const std::string& place : book.routines()) {
+    text += Say("The clean-ups of {} are accepted for good.", {Printable(PercentToBytes(place))}) +
+            "\n";
+  }
+  std::set<std::string> options;
+  for (const Incident& one : all) {
+    if (one.end) continue;
+    if (one.kind == IncidentKind::kFilesLost && one.packages == 0) options.insert("--folder PATH");
+    for (const std::string& table : one.tables) {
+      if (one.expiry) options.insert("--table " + ShellWord(Printable(PercentToBytes(table))));
+    }
+  }
+  if (options.empty()) return text;
+  text +=
+      Say("If SPSE deletes these by itself, and nobody needs them, accept that for good:") + "\n";
+  const std::string log = handle.options().log.empty() ? "" : " --log " + ShellWord(handle.log());
+  for (const std::string& option : options) {
+    text.append("  kembarctl incident accept ").append(option).append(log) += " --reason TEXT\n";
+  }
+  return text;
+}
+
 // An agent waits a moment before it writes an incident, because a migration may fill its tables
 // again. So a loss without an incident is listed only if no agent can have written one in time.
 Result<Answer> RunIncidentList(Context* context) {
@@ -69,13 +104,26 @@ Result<Answer> RunIncidentList(Context* context) {
   });
   std::string text = all.empty() ? Say("This log has had no incident.") + "\n" : "";
   for (const Incident& incident : all) text += TextOfIncident(incident);
+  ASSIGN_OR_RETURN(const std::string routines, RoutinesText(context->handle, all));
+  text += routines;
   for (const Incident& one : all) {
-    if (!one.end && !SpoilsNewest(one)) text += NextText(Say(AdviceOf(IncidentAlarm(one))));
+    if (!one.end && !one.expiry && !SpoilsNewest(one))
+      text += NextText(Say(AdviceOf(IncidentAlarm(one))));
   }
   if (std::ranges::any_of(all, [](const Incident& one) { return !one.end && SpoilsNewest(one); })) {
     text += NextText(Say("restore with --as-of last-good, or: kembarctl incident close ID"));
   }
   return Answer{ListOf(all, JsonOfIncident), Fixed(text)};
+}
+
+Status EndExpiriesOf(const std::set<std::string>& tables, const std::vector<Incident>& all,
+                     const Context& context) {
+  const auto is_meant = [&tables](const std::string& table) { return tables.contains(table); };
+  for (const Incident& one : all) {
+    if (!one.expiry || one.end || !std::ranges::all_of(one.tables, is_meant)) continue;
+    RETURN_IF_ERROR(EndIncident(context.handle, one, context.selected.reason));
+  }
+  return {};
 }
 
 Result<Answer> RunIncidentClose(Context* context, const IncidentOptions& options) {
@@ -84,7 +132,8 @@ Result<Answer> RunIncidentClose(Context* context, const IncidentOptions& options
     return WrongUsage(Msg("an incident is closed only with a reason"),
                       Msg("say why the loss was intended: --reason TEXT"));
   }
-  ASSIGN_OR_RETURN(std::vector<Incident> found, AllIncidents(context->handle));
+  ASSIGN_OR_RETURN(const std::vector<Incident> all, AllIncidents(context->handle));
+  std::vector<Incident> found = all;
   std::erase_if(found, [&](const Incident& incident) { return incident.id != options.id; });
   if (found.empty()) {
     return Status(Code::kNotFound, Msg("there is no incident {}", {options.id}),
@@ -94,12 +143,81 @@ Result<Answer> RunIncidentClose(Context* context, const IncidentOptions& options
   const Json answer = {{"id", options.id}, {"open", false}, {"closed_now", !found.empty()}};
   if (found.empty()) return Answer{answer, Line("Incident {id} was closed already.")};
   for (const Incident& incident : found) Note(AlarmMsg(IncidentAlarm(incident)));
+  if (std::ranges::all_of(found, &Incident::expiry)) {  // its warning stands for the later ones too
+    const std::set<std::string> tables(found[0].tables.begin(), found[0].tables.end());
+    RETURN_IF_ERROR(EndExpiriesOf(tables, all, *context));
+    return Answer{answer, Line("Incident {id} is closed. The log keeps its history.")};
+  }
   RETURN_IF_ERROR(context->terminal.Confirm(
       Msg("The warm copies will then lose the same data. Type the id {} to go on:", {options.id}),
       options.id));
   for (const Incident& incident : found)
     RETURN_IF_ERROR(EndIncident(context->handle, incident, reason));
   return Answer{answer, Line("Incident {id} is closed. The log keeps its history.")};
+}
+
+// The table or the folder as RoutineItem takes it. The log must have had it.
+Result<std::string> PlaceOfRoutine(const client::LogHandle& handle,
+                                   const IncidentOptions& options) {
+  std::string place, prefix;
+  if (options.table.empty()) {
+    const std::string path = options.folder.substr(0, options.folder.find_last_not_of('/') + 1);
+    if (!IsPlainPath(path)) {
+      return WrongUsage(
+          Msg("name a table or a folder"),
+          Msg("--table SCHEMA.TABLE, or --folder with a path below the uploads folder"));
+    }
+    place = EncodePath(path) + "/";
+    prefix = kDocumentPrefix + place;
+  } else {
+    ASSIGN_OR_RETURN(const TableName table, ParseTableName(options.table));
+    place = table.Encoded();
+    prefix = RowPrefix(table);
+  }
+  ASSIGN_OR_RETURN(const auto node, handle.Reader());
+  bool found = false;
+  const auto note = [&found](const v1::ItemVersion& /*version*/) {
+    found = true;
+    return false;
+  };
+  RETURN_IF_ERROR(client::ListItems(
+      node.get(), client::ItemsRequest(handle.log(), {}, kNoPackage, prefix), note));
+  if (found) return place;
+  return Status(
+      Code::kNotFound,
+      Msg("the log has nothing of {} outside the packages", {options.table + options.folder}),
+      Msg("check the name; a loss in the packages cannot be accepted for good"));
+}
+
+Result<Answer> RunIncidentAccept(Context* context, const IncidentOptions& options) {
+  const std::string& reason = context->selected.reason;
+  if (!options.undo && reason.find_first_not_of(" \t") == std::string::npos) {
+    return WrongUsage(Msg("a clean-up is accepted only with a reason"),
+                      Msg("say why the loss was intended: --reason TEXT"));
+  }
+  const client::LogHandle& handle = context->handle;
+  ASSIGN_OR_RETURN(const std::string place, PlaceOfRoutine(handle, options));
+  ASSIGN_OR_RETURN(const auto node, handle.Reader());
+  ASSIGN_OR_RETURN(const IncidentBook book, client::ReadIncidentBook(node.get(), handle.log(), {}));
+  RETURN_IF_ERROR(
+      handle.Put(kNoPackage, RoutineItem(place), EncodeRoutine(!options.undo, reason)).status());
+  const Json answer = {{"name", place}, {"accepted", !options.undo}};
+  if (options.undo) return Answer{answer, Line("The clean-ups of {name} are told again.")};
+  std::set<std::string> accepted = book.routines();
+  accepted.insert(place);
+  std::vector<Incident> told = book.Expiries();
+  std::erase_if(told, [](const Incident& one) { return one.routine; });
+  RETURN_IF_ERROR(EndExpiriesOf(accepted, told, *context));
+  std::vector<Layout> lines = {
+      options.table.empty()
+          ? Line("From now on, nobody is told when {name} loses files that no package needs.")
+          : Line("From now on, nobody is told when {name} loses only its oldest rows, as long as "
+                 "nothing refers to it.")};
+  for (const Incident& open : book.Open()) {
+    lines.push_back(
+        Fixed(Say("Incident {} stays open. See: kembarctl incident list", {open.id}) + "\n"));
+  }
+  return Answer{answer, Stack(std::move(lines))};
 }
 
 Result<Answer> RunIncidentExpect(Context* context, const IncidentOptions& options) {
@@ -140,6 +258,14 @@ void AddIncidentCommands(CommandLine* line) {
             Msg("Say that a loss was intended, so that the warm copies follow again"),
             RunIncidentClose, o)
       .Option("id", &o->id, Msg("The incident, as `incident list` names it"), kRequired)
+      .Shared({"--reason"});
+  line->Add("incident accept", Msg("Accept for good that SPSE cleans up a table or a folder"),
+            RunIncidentAccept, o)
+      .Option("--table", &o->table, Msg("This SCHEMA.TABLE may lose its oldest rows"))
+      .Option("--folder", &o->folder,
+              Msg("This folder of the uploads may lose files that no package needs"),
+              {.excludes = "--table"})
+      .Option("--undo", &o->undo, Msg("Take an earlier acceptance back"))
       .Shared({"--reason"});
   line->Add("incident expect", Msg("Announce a clean-up, so that it raises no incident"),
             RunIncidentExpect, o)

@@ -39,6 +39,7 @@ constexpr std::string_view kExamples[] = {
     "import manual pengadaan.xlsx",
     "import ocds ocds.json",
     "import rup rup.csv",
+    R"(incident accept --table public.sessions --reason "old logins")",
     R"(incident close 4711 --reason "the clean-up was intended")",
     "incident expect --for 2h",
     "incident list",

@@ -80,14 +80,20 @@ Result<std::vector<Incident>> AllIncidents(const client::LogHandle& handle) {
   ASSIGN_OR_RETURN(
       const IncidentBook book,
       client::ReadIncidentBook(at.inquiry.node.get(), handle.log(), restore::AtIndex(at.newest)));
-  std::vector<Incident> all = book.All();
+  std::vector<Incident> all = book.AllAndExpiries();
   const Result<std::vector<Incident>> unwritten = at.inquiry.FindUnwritten(book, at.newest);
   if (unwritten.ok()) {
-    all.insert(all.end(), unwritten->begin(), unwritten->end());
+    for (const Incident& one : *unwritten) {  // it may have grown out of an expiry
+      std::erase_if(all, [&one](const Incident& old) {
+        return old.expiry && old.id == one.id && old.source == one.source;
+      });
+      all.push_back(one);
+    }
   } else {  // one damaged record must not prevent every restore
     handle.audience()->Note(Msg("warning: the newest records cannot be checked for an incident: {}",
                                 {unwritten.status().what()}));
   }
+  std::erase_if(all, [](const Incident& one) { return one.routine; });
   return all;
 }
 
@@ -106,6 +112,11 @@ Result<uint64_t> FindLastGood(const client::LogHandle& handle) {
                   Msg("this log has had no incident, so it has no last good moment"),
                   Msg("for the newest state, leave --as-of out"));
   }
+  if (std::ranges::all_of(all, &Incident::expiry)) {
+    RETURN_IF_ERROR(ConfirmOldMoment(handle, all.back()));
+    return all.back().last_good_index;
+  }
+  std::erase_if(all, [](const Incident& one) { return one.expiry; });
   // An incident whose rows the log keeps may be open for weeks. It must not set another one back.
   const auto harms = [](const Incident& one) { return !one.end && SpoilsNewest(one); };
   if (std::ranges::any_of(all, harms)) std::erase_if(all, std::not_fn(harms));

@@ -311,12 +311,15 @@ const std::map<Condition, IncidentKind> kIncidentCauses = {
     {Condition::kRowsLost, IncidentKind::kRowsLost},
     {Condition::kDirectoryHidden, IncidentKind::kHidden},
     {Condition::kRowsVanished, IncidentKind::kRowsVanished},
+    {Condition::kRowsExpired, IncidentKind::kRowsLost},
     {Condition::kDatabaseSetBack, IncidentKind::kSetBack},
     {Condition::kDatabaseMadeAnew, IncidentKind::kMadeAnew}};
-NodeCause IncidentCause(IncidentKind kind) {
-  return [kind](NodeFacts* node, ReplicaStatus*) {
-    node->logs[kLogId].incidents = {
-        IncidentAlarm({.id = "7", .source = "postgres/epns", .kind = kind, .value = "2500000"})};
+NodeCause IncidentCause(Condition condition) {
+  return [condition](NodeFacts* node, ReplicaStatus*) {
+    Incident one{.id = "7", .source = "postgres/epns", .value = "2500000", .tables = {"s.t"}};
+    one.kind = kIncidentCauses.at(condition);
+    one.expiry = condition == Condition::kRowsExpired;
+    node->logs[kLogId].incidents = {IncidentAlarm(one)};
   };
 }
 
@@ -562,7 +565,7 @@ TEST(Outlets, ShowEachConditionWithTheSameSeverity) {
     } else if (SilenceCauses().contains(info.condition)) {
       ExpectFromNode(info, SilenceCauses().at(info.condition));
     } else if (kIncidentCauses.contains(info.condition)) {
-      ExpectFromNode(info, IncidentCause(kIncidentCauses.at(info.condition)));
+      ExpectFromNode(info, IncidentCause(info.condition));
     } else if (IsGap(info.condition)) {
       ExpectGap(info);
     } else if (const auto nodes = CausesAmongNodes().find(info.condition);

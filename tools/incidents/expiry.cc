@@ -1,0 +1,195 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/incidents/expiry.h"
+
+#include <algorithm>
+#include <cstdlib>
+#include <utility>
+#include <vector>
+
+#include "replicator/base/decimal.h"
+#include "replicator/base/time.h"
+#include "replicator/log/record.h"
+#include "tools/incidents/references.h"
+#include "tools/read/captured.h"
+
+namespace kembar::incidents {
+namespace {
+
+// Ordinary work goes on during a clean-up, as when somebody logs out. It may add one deletion
+// to 50.
+constexpr size_t kStrayDeletionsMax = 20;
+size_t StrayDeletionsAmong(size_t deletions) {
+  return std::min(deletions / 50, kStrayDeletionsMax);
+}
+
+// Compares the deleted rows with the kept ones by one column. Times are in UTC, so their texts have
+// their order.
+class ColumnOfAges {
+ public:
+  explicit ColumnOfAges(const capture::Column& column)
+      : name_(column.name),
+        numbers_(column.type == "integer" || column.type == "bigint"),
+        usable_(numbers_ || IsColumnOfTimes(column)) {}
+
+  void Take(const capture::Row& row, bool deleted) {
+    if (!usable_) return;
+    const std::string time(row.Text(name_).value_or(""));
+    if (time.empty()) {
+      usable_ = !deleted;
+      return;
+    }
+    if (digits_ == 0) digits_ = time.size();
+    usable_ = !numbers_ || time.size() == digits_;
+    if (deleted) {
+      ++deleted_;
+      newest_deleted_.insert(time);
+      if (newest_deleted_.size() > kStrayDeletionsMax + 1)
+        newest_deleted_.erase(newest_deleted_.begin());
+    } else {
+      if (oldest_kept_.empty() || time < oldest_kept_) oldest_kept_ = time;
+      newest_kept_ = std::max(newest_kept_, time);
+    }
+  }
+
+  bool ShowsExpiry(int64_t now_us) const {
+    if (!usable_ || deleted_ == 0 || *newest_deleted_.rbegin() >= newest_kept_) return false;
+    const auto strays = std::ranges::count_if(
+        newest_deleted_, [this](const std::string& time) { return time >= oldest_kept_; });
+    return std::cmp_less_equal(strays, StrayDeletionsAmong(deleted_)) &&
+           (!numbers_ || CountsTime(now_us));
+  }
+
+ private:
+  // Numbers are times if the newest is near the present, in seconds or milliseconds since 1970.
+  bool CountsTime(int64_t now_us) const {
+    constexpr size_t kOfSeconds = 10, kOfMilliseconds = 13;
+    uint64_t seconds = 0;
+    return (digits_ == kOfSeconds || digits_ == kOfMilliseconds) &&
+           ReadNumber(newest_kept_.substr(0, kOfSeconds), &seconds) &&
+           std::abs(static_cast<int64_t>(seconds) * 1'000'000 - now_us) < 31 * kDayUs;
+  }
+
+  std::string name_;
+  bool numbers_, usable_;
+  size_t digits_ = 0, deleted_ = 0;
+  std::multiset<std::string> newest_deleted_;
+  std::string oldest_kept_, newest_kept_;
+};
+
+// Whether the table is outside the packages, and has lost its oldest rows. `search` gets its rows.
+Result<bool> LostItsOldest(restore::LogReader* log, const v1::AsOf& as_of,
+                           const capture::TableShape& table, const ExpiryQuestion& question,
+                           ReferenceSearch* search) {
+  std::vector<ColumnOfAges> columns(table.columns.begin(), table.columns.end());
+  bool outside = true;
+  const auto take = [&](const restore::Version& version) -> Status {
+    outside = outside && version.package == kNoPackage;
+    ASSIGN_OR_RETURN(const capture::Row row, capture::DecodeRow(version.payload));
+    const bool deleted = question.deleted.contains(LossId(version.item));
+    for (ColumnOfAges& column : columns) column.Take(row, deleted);
+    search->TakeOwn(row);
+    return {};
+  };
+  RETURN_IF_ERROR(log->List(
+      {.item_prefix = RowPrefix(table.name), .as_of = as_of, .in_log_order = true}, take));
+  return outside && std::ranges::any_of(columns, [&question](const ColumnOfAges& column) {
+           return column.ShowsExpiry(question.loss.last_good.time_us);
+         });
+}
+
+Status SearchOtherTables(restore::LogReader* log, const restore::Captured& captured,
+                         const capture::TableShape& table, ReferenceSearch* search) {
+  const auto take = [&](const restore::Version& version) -> Status {
+    const auto other = captured.tables.find(ParseItem(version.item).table);
+    if (other == captured.tables.end() || other->second.root == table.root ||
+        restore::IsOwn(other->first)) {
+      return {};
+    }
+    ASSIGN_OR_RETURN(const capture::Row row, capture::DecodeRow(version.payload));
+    search->TakeOther(other->second, row);
+    return search->certain() ? Status(Code::kCancelled, Msg("stopping")) : Status();
+  };
+  const v1::AsOf as_of = restore::AtIndex(captured.boundary.index);
+  const Status read =
+      log->List({.item_prefix = kRowPrefix, .as_of = as_of, .in_log_order = true}, take);
+  return search->certain() ? Status() : read;
+}
+
+Result<bool> HasAnyPackage(restore::LogReader* log, const v1::AsOf& as_of, const char* prefix) {
+  bool found = false;
+  const auto take = [&found](const restore::Version& version) {
+    found = version.package != kNoPackage;
+    return found ? Status(Code::kCancelled, Msg("stopping")) : Status();
+  };
+  const Status read = log->List({.item_prefix = prefix, .as_of = as_of}, take);
+  if (!found) RETURN_IF_ERROR(read);
+  return found;
+}
+
+Result<bool> HaveRowsExpired(restore::LogReader* log, const ExpiryQuestion& question,
+                             const std::string& source) {
+  const Loss& loss = question.loss;
+  if (loss.tables.empty() || loss.emptied || loss.beside >= question.rules.min ||
+      loss.beside > StrayDeletionsAmong(loss.claimed)) {
+    return false;
+  }
+  ASSIGN_OR_RETURN(const restore::Captured captured,
+                   restore::ReadCaptured(log, restore::AtIndex(loss.last_good.index), source));
+  ASSIGN_OR_RETURN(const auto mapping, capture::Mapping::Parse(captured.mapping, "mapping"));
+  if (mapping.packages().empty() || captured.post_data.empty()) return false;
+  const v1::AsOf as_of = restore::AtIndex(captured.boundary.index);
+  for (const std::string& name : loss.tables) {
+    const auto table = std::ranges::find(captured.tables, name,
+                                         [](const auto& one) { return one.first.Encoded(); });
+    if (table == captured.tables.end()) return false;
+    // A person knows better what chance explains, and what a table holds that was not read yet.
+    const bool accepted = question.routines.contains(name);
+    ReferenceSearch search(table->second, mapping, captured.post_data);
+    if (search.certain() || (!accepted && !captured.incomplete.empty())) return false;
+    ASSIGN_OR_RETURN(const bool oldest,
+                     LostItsOldest(log, as_of, table->second, question, &search));
+    if (!oldest) return false;
+    RETURN_IF_ERROR(SearchOtherTables(log, captured, table->second, &search));
+    if (search.Answer() > (accepted ? Referred::kPerhaps : Referred::kNo)) return false;
+  }
+  return HasAnyPackage(log, as_of, kRowPrefix);  // or else the mapping does not fit this database
+}
+
+// Nothing in the log shows that a file can be made again. So only a person's word counts.
+Result<bool> HaveFilesExpired(restore::LogReader* log, const ExpiryQuestion& question) {
+  const Loss& loss = question.loss;
+  const v1::AsOf as_of = restore::AtIndex(loss.last_good.index);
+  std::unordered_set<uint64_t> others(loss.files.begin(), loss.files.end());
+  const size_t all = others.size();
+  const auto take = [&others](const restore::Version& file) {
+    others.erase(LossId(file.item));
+    return Status();
+  };
+  for (const std::string& place : question.routines) {
+    if (!place.ends_with('/')) continue;
+    RETURN_IF_ERROR(log->List(
+        {.package = kNoPackage, .item_prefix = kDocumentPrefix + place, .as_of = as_of}, take));
+  }
+  if (all == 0 || others.size() > StrayDeletionsAmong(all)) return false;
+  return HasAnyPackage(log, as_of, "");
+}
+
+}  // namespace
+
+Status JudgeExpiry(restore::LogReader* log, const ExpiryQuestion& question, Incident* incident) {
+  incident->expiry = incident->routine = false;
+  if (incident->kind == IncidentKind::kRowsLost) {
+    ASSIGN_OR_RETURN(incident->expiry, HaveRowsExpired(log, question, incident->source));
+  } else if (incident->kind == IncidentKind::kFilesLost && incident->packages == 0 &&
+             incident->held <= question.loss.held) {  // all held deletions are recorded together
+    ASSIGN_OR_RETURN(incident->expiry, HaveFilesExpired(log, question));
+  }
+  if (!incident->expiry) return {};
+  incident->lost = question.loss.claimed;
+  incident->routine = std::ranges::all_of(
+      question.loss.tables,
+      [&question](const std::string& table) { return question.routines.contains(table); });
+  return {};
+}
+
+}  // namespace kembar::incidents
