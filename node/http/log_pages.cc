@@ -36,7 +36,9 @@ Result<std::set<std::string>> HomesOf(const LogSight& sight, const NeededDocumen
       .as_of = sight.scope.as_of};
   RETURN_IF_ERROR(ForEachRecord(*sight.store, sight.scope.log, rows, [&](const Record& record) {
     const Result<Attachment> row = DecodeAttachment(record.payload);  // a deletion has none
-    if (row.ok() && row->document == document.item) homes.insert(row->package);
+    if (!row.ok()) return true;
+    const bool in_folder = !row->folder.empty() && document.item.starts_with(row->folder);
+    if (in_folder || row->document == document.item) homes.insert(row->package);
     return true;
   }));
   return homes;

@@ -7,7 +7,9 @@
 #include <utility>
 #include <vector>
 
+#include "node/http/former_files.h"
 #include "node/http/log_pages.h"
+#include "node/http/takeover_news.h"
 #include "replicator/base/time.h"
 #include "replicator/log/items.h"
 #include "replicator/schema/items.h"
@@ -29,6 +31,12 @@ class PackagePage : HtmlPage {
   Result<HttpAnswer> Write() {
     ASSIGN_OR_RETURN(tender_, access_.Tender(Asked("package")));
     ASSIGN_OR_RETURN(documents_, access_.DocumentsOf(tender_));
+    ASSIGN_OR_RETURN(history_, HistoryOfPackage(*access_.sight.store, access_.log(),
+                                                access_.sight.scope.as_of, tender_.package));
+    tender_.last_time_us = history_.last_change_us;
+    former_ = ShowFormerFiles(access_, *this, history_, documents_);
+    takeover_ = TakeoverNews::Of(access_);
+    if (takeover_.MayLack(tender_)) tender_.whole_here = false;
     Begin(
         SeverityOfPackage(tender_), TitleOfPackage(tender_),
         Say(Words("As of {}, as {} sees it"), {DatedMoment(now_us), SiteName(access_.sight.node)}),
@@ -39,6 +47,7 @@ class PackagePage : HtmlPage {
     PackageVerdict();
     Facts();
     DocumentsSection();
+    FormerSection();
     RETURN_IF_ERROR(RowsAndHistory());
     return End(NodeLine(*access_.node, *this), access_.reader.account);
   }
@@ -47,6 +56,7 @@ class PackagePage : HtmlPage {
   void PackageVerdict() {
     Verdict(SeverityOfPackage(tender_), StateWord(tender_),
             PackageSentence(tender_, SitesOfPackage(access_.sight, tender_)));
+    if (tender_.regrouped) return EndSection();
     if (tender_.deleted) {
       Paragraph(Say(Words("Kembar keeps what it held. The IT staff can bring it back.")));
     } else {
@@ -56,12 +66,19 @@ class PackagePage : HtmlPage {
       Paragraph(Say(
           Words("Stored: {} and {}. The last change came at {}."),
           {Documents(tender_.documents), Rows(tender_.items), DatedMoment(tender_.last_time_us)}));
+      Paragraph(ReplacedSentence(*this, former_));
     }
+    Paragraph(takeover_.AboutPackage(*this, tender_));
     // The package may be whole as far as it was recorded, while SPSE has gone on.
     const LogVerdict log = VerdictOf(*access_.node, access_.log(), NodeAlarms(*access_.node));
-    const auto is_stale = [](const Evidence& one) { return !one.ok && one.name != "alarms"; };
+    const bool alone = access_.sight.others.empty();  // then no moment can be proven
+    const auto is_stale = [alone](const Evidence& one) {
+      return !one.ok && one.name != "alarms" && (!alone || one.name != "sites");
+    };
     if (std::ranges::any_of(log.evidence, is_stale)) {
-      Paragraph(log.safe_until_us == 0
+      Paragraph(log.safe_until_us == 0 && takeover_.found
+                    ? Say(Words("SPSE may hold newer data than this page shows."))
+                : log.safe_until_us == 0
                     ? Say(Words("The first copy is not proven yet, so SPSE may hold more of it."))
                     : MomentSentence(log, now_us, language) + " " +
                           Say(Words("What SPSE accepted later may be missing here.")));
@@ -140,7 +157,7 @@ class PackagePage : HtmlPage {
     for (const ShownDocument& document : documents) {
       const std::vector<std::string> sites = SitesOfDocument(access_.sight, document);
       const bool known = document.received_us != 0;
-      const bool fine = !IsLack(document.flaw) && sites.size() > 1;
+      const bool fine = !IsLack(document.flaw) && (sites.size() > 1 || tender_.whole_here);
       Html("<tr><td>{}<td class=\"w dim\">{}<td class=\"n dim\">{}<td class=\"w{}\">",
            {DocumentName(document), known ? DatedMoment(document.received_us) : "",
             known ? BytesText(document.size, language) : "", fine ? " wide" : ""});
@@ -164,6 +181,20 @@ class PackagePage : HtmlPage {
     EndFold();
   }
 
+  void FormerSection() {
+    if (former_.empty()) return;
+    Fold(Count(former_.size(), Words("earlier {version|versions} of documents")));
+    for (const auto& one : std::span(former_).first(std::min(former_.size(), kDocumentsShown))) {
+      Html("<p>{}<small>{}</small><small>{}</small><small><code>{}</code></small></p>\n",
+           {one.name,
+            one.received.empty() ? "" : Say(Words("Received at {}, {}"), {one.received, one.size}),
+            one.end, one.sha256});
+    }
+    if (former_.size() > kDocumentsShown)
+      Paragraph(Say(Words("The statement lists all {}."), {Number(former_.size())}));
+    EndFold();
+  }
+
   // The values of rows are not shown: a bid's price is secret until the bids are opened.
   Status RowsAndHistory() {
     struct DayOfChanges {
@@ -173,20 +204,19 @@ class PackagePage : HtmlPage {
     std::map<std::string, uint64_t> tables;
     std::map<std::string, DayOfChanges, std::greater<>> days;
     uint64_t changes = 0;
-    std::string item;
+    for (const auto& [index, record] : history_.records) {
+      if (record.rewrite) continue;
+      DayOfChanges& day = days[FormatTime(record.time_us, "%F")];
+      day = {std::max(day.last_us, record.time_us), day.changes + 1};
+      ++changes;
+    }
     const ItemQuery query{.package = tender_.package,
                           .as_of = access_.sight.scope.as_of,
-                          .versions_max = UINT64_MAX,
-                          .brief = true};
-    const auto each = [&](const ItemVersion& version) {
-      const bool newest = std::exchange(item, version.item) != version.item;
-      const ItemName name = ParseItem(item);
-      if (newest && version.kind == RecordKind::kPut && name.kind == ItemKind::kRow) {
-        ++tables[name.table.Display()];
-      }
-      DayOfChanges& day = days[FormatTime(version.time_us, "%F")];
-      day = {std::max(day.last_us, version.time_us), day.changes + 1};
-      ++changes;
+                          .brief = true,
+                          .living = true};
+    const auto each = [&tables](const ItemVersion& version) {
+      const ItemName name = ParseItem(version.item);
+      if (name.kind == ItemKind::kRow) ++tables[name.table.Display()];
       return true;
     };
     RETURN_IF_ERROR(ForEachVersion(*access_.sight.store, access_.log(), query, each));
@@ -215,6 +245,9 @@ class PackagePage : HtmlPage {
   const LogAccess& access_;
   TenderInfo tender_;
   std::vector<ShownDocument> documents_;
+  PackageHistory history_;
+  std::vector<ShownFormerFile> former_;
+  TakeoverNews takeover_;
 };
 
 }  // namespace

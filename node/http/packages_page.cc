@@ -158,7 +158,9 @@ class PackageList {
     for (const auto& tab : kStateTabs) {
       const std::string state(tab.first);
       const uint64_t count = count_of(state);
-      const std::string text = page_->Say(tab.second) + " " + page_->Number(count);
+      const bool alone = state == "at-risk" && access_.sight.others.empty();
+      const std::string text =
+          page_->Say(alone ? Words("At one site only") : tab.second) + " " + page_->Number(count);
       if (page_->Asked("state") == state) {
         page_->Html("<span aria-current=page>{}</span>", {text});
       } else if (count > 0 || state.empty()) {
@@ -243,11 +245,15 @@ std::string PackagesSummary(const LogAccess& access, const LogAccess::Seen& seen
   uint64_t complete = 0;
   for (const TenderInfo* tender : seen.tenders) {
     if (!tender->deleted) all.Add(*tender);
-    if (tender->state == PackageState::kComplete) ++complete;
+    if (tender->state == PackageState::kComplete || tender->whole_here) ++complete;
   }
   std::string text = wording.SayWorth(Words("{} worth {} in all;"), Words("{} in all;"),
                                       wording.Packages(all.packages), all) +
-                     " " + wording.Say(Words("{} complete"), {wording.Packages(complete)}) + ".";
+                     " " +
+                     wording.Say(access.sight.others.empty() ? Words("{} complete at this site")
+                                                             : Words("{} complete"),
+                                 {wording.Packages(complete)}) +
+                     ".";
   if (!access.reader.SeesAll()) {
     std::string units;
     for (const std::string& unit : access.reader.account->units) {

@@ -2,13 +2,13 @@
 // What the two statements say, for kembarctl and for the page, and the page that prints them.
 #include <algorithm>
 #include <nlohmann/json.hpp>
-#include <set>
 #include <utility>
 
+#include "node/http/former_files.h"
 #include "node/http/https_server.h"
 #include "node/http/log_pages.h"
+#include "node/http/takeover_news.h"
 #include "node/view/disturbance.h"
-#include "node/view/stored_past.h"
 #include "replicator/base/escape.h"
 #include "replicator/base/time.h"
 #include "replicator/health/shortfall.h"
@@ -23,6 +23,7 @@ using StatedFacts = nlohmann::ordered_json;
 
 // A package without a schedule may have been open if it changed so shortly before the disturbance.
 constexpr int64_t kRecentChangeUs = 30 * kDayUs;
+constexpr int64_t kTakeoverEndsUs = 600'000'000;
 constexpr size_t kUnscheduledListed = 100, kSpoiledListed = 100;
 
 StatedFacts StatedTime(int64_t time_us) {
@@ -67,11 +68,19 @@ class StatementWriter : Wording {
   // ---- About a package -------------------------------------------------------------------------
 
   Status OfPackage() {
-    ASSIGN_OR_RETURN(const TenderInfo tender, access_.TenderOfCode(wish_.package));
+    ASSIGN_OR_RETURN(TenderInfo tender, access_.TenderOfCode(wish_.package));
     ASSIGN_OR_RETURN(const std::vector<ShownDocument> documents, access_.DocumentsOf(tender));
+    ASSIGN_OR_RETURN(const PackageHistory history,
+                     HistoryOfPackage(*access_.sight.store, access_.log(),
+                                      access_.sight.scope.as_of, tender.package));
+    tender.last_time_us = history.last_change_us;
+    const auto former = ShowFormerFiles(access_, *this, history, documents);
+    const TakeoverNews takeover = TakeoverNews::Of(access_);
+    if (takeover.MayLack(tender)) tender.whole_here = false;
     out_.title = Say(Words("Statement about a tender package"));
     facts_.update({{"package", tender.package},
                    {"code", tender.Code()},
+                   {"last_change", StatedTime(history.last_change_us)},
                    {"safe_until", StatedTime(verdict_.safe_until_us)}});
     std::string codes;
     for (const std::string& code : tender.codes) codes = code + (codes.empty() ? "" : ", ") + codes;
@@ -93,9 +102,30 @@ class StatementWriter : Wording {
                                              tender.awaits_first_copy))),
          Say(Words("Rows of the database that are stored: {}. The last change came at {}."),
              {Number(tender.items), DatedMoment(tender.last_time_us)}),
+         ReplacedSentence(*this, former), takeover.AboutPackage(*this, tender),
          SafeSentence(verdict_.safe_until_us, verdict_.mirrors), access_.SilentSitesText(*this)});
     out_.parts = {std::move(about), DocumentsPart(documents)};
+    FormerPart(former);
     return {};
+  }
+
+  void FormerPart(const std::vector<ShownFormerFile>& former) {
+    constexpr const char* kEnds[] = {"replaced", "deleted", "left"};
+    StatementPart part{.heading = Say(Words("Earlier versions of documents")),
+                       .columns = {Say(Words("Document")), Say(Words("Received")),
+                                   Say(Words("#Size")), Say(Words("What happened")), "`SHA-256"}};
+    StatedFacts list = StatedFacts::array();
+    for (const ShownFormerFile& one : former) {
+      part.rows.push_back({one.name, one.received, one.size, one.end, one.sha256});
+      list.push_back({{"name", one.name},
+                      {"received", StatedTime(one.file.received_us)},
+                      {"bytes", one.file.size},
+                      {"sha256", one.sha256},
+                      {"fate", kEnds[static_cast<size_t>(one.file.end)]},
+                      {"ended", StatedTime(one.file.ended_us)}});
+    }
+    facts_["earlier_versions"] = std::move(list);
+    if (!former.empty()) out_.parts.push_back(std::move(part));
   }
 
   StatementPart DocumentsPart(const std::vector<ShownDocument>& documents) {
@@ -147,8 +177,14 @@ class StatementWriter : Wording {
 
   Result<std::optional<Outage>> FindOutage() const {
     const Store& store = *access_.sight.store;
-    if (wish_.from_us == 0 && wish_.to_us == 0) {
-      return FindLatestOutage(store, *access_.node, access_.log(), /*since_us=*/0);
+    if (wish_.from_us == 0) {
+      ASSIGN_OR_RETURN(auto latest,
+                       FindLatestOutage(store, *access_.node, access_.log(), /*since_us=*/0));
+      if (wish_.to_us == 0) return latest;
+      if (latest && latest->start_us < wish_.to_us && wish_.to_us <= now_us) {
+        latest->end_us = wish_.to_us;
+        return latest;
+      }
     }
     const int64_t end_us = wish_.to_us == 0 ? kOutageLasts : wish_.to_us;
     if (wish_.from_us <= 0 || wish_.from_us >= std::min(end_us, now_us) || wish_.to_us > now_us) {
@@ -184,7 +220,15 @@ class StatementWriter : Wording {
                    {"end", StatedTime(found ? outage.end_us : 0)},
                    {"safe_until", StatedTime(outage.safe_until_us)}});
     StatementPart what;
-    if (found) what.facts = OutageFacts(outage);
+    const TakeoverNews takeover = TakeoverNews::Of(access_);
+    // An incident ends a moment before the takeover does.
+    const bool taken_over =
+        found && takeover.found && outage.start_us <= takeover.found->time_us &&
+        (outage.left_at != 0 || takeover.found->time_us - kTakeoverEndsUs <= outage.end_us);
+    const bool by_person = wish_.to_us == 0 && outage.cause != OutageCause::kStated &&
+                           (taken_over || outage.cause == OutageCause::kFailover);
+    facts_["end_left_to_person"] = by_person;
+    if (found) what.facts = OutageFacts(outage, by_person);
     what.facts.emplace_back(Say(Words("Data safe until")), outage.safe_until_us == 0
                                                                ? Say(Words("not known"))
                                                                : DatedMoment(outage.safe_until_us));
@@ -196,6 +240,9 @@ class StatementWriter : Wording {
             : SafeSentence(outage.safe_until_us, outage.successor.empty()
                                                      ? verdict_.mirrors
                                                      : std::vector{outage.successor})};
+    if (taken_over)
+      what.paragraphs.push_back(takeover.Headline(*this) + " " + takeover.SendAgain(*this));
+    what.paragraphs.push_back(EndSentence(outage, by_person));
     out_.parts = {std::move(what)};
     facts_["shortfall"] = nullptr;
     std::optional<Outage> recorded = found;
@@ -210,34 +257,9 @@ class StatementWriter : Wording {
     return PresentPart();
   }
 
-  // Only of the packages that the reader may see.
-  Result<Shortfall> ShortfallOf(const Outage& outage) const {
-    ASSIGN_OR_RETURN(const LogAccess::Seen seen, access_.Tenders(outage.left_at));
-    // The moment of an incident is earlier than the one up to which the log has everything.
-    ShortfallScope scope{outage.left_at, outage.left_at,
-                         outage.cause == OutageCause::kIncident ? 0 : outage.safe_until_us};
-    for (const TenderInfo& tender : seen.list->tenders) {
-      if (tender.missing_documents > 0) scope.lacking.push_back(tender.package);
-    }
-    StoredPast past(access_.sight.store, access_.sight.scope);
-    const Result<PastCaptures> copies = FindPastCaptures(&past, scope.as_of, scope.last);
-    Shortfall found = copies.ok() ? FindShortfall(&past, scope, *copies)
-                                  : Shortfall{.unknown = copies.status().what()};
-    if (!found.unknown.empty() && !access_.SeesDetails())
-      found.unknown = Msg("the log cannot be read");
-    if (access_.reader.SeesAll()) return found;
-    std::set<std::string> allowed;
-    for (const TenderInfo* tender : seen.tenders) allowed.insert(tender->package);
-    const auto is_hidden = [&allowed](const auto& one) { return !allowed.contains(one.package); };
-    std::erase_if(found.released, is_hidden);
-    std::erase_if(found.spoiled, is_hidden);
-    std::erase_if(found.incomplete, is_hidden);
-    return found;
-  }
-
   // It says what the plan of a takeover says. Commands and facts name files, so they are details.
   Status ShortfallPart(const Outage& outage) {
-    ASSIGN_OR_RETURN(const Shortfall found, ShortfallOf(outage));
+    ASSIGN_OR_RETURN(const Shortfall found, ShortfallOf(access_, outage));
     const auto command_of = [this](const Spoiled& one) {
       return "sudo kembarctl " + one.Command() +
              (one.kind == Spoiled::Kind::kRows ? "" : " --to DIR") + " --log " +
@@ -270,7 +292,8 @@ class StatementWriter : Wording {
     return {};
   }
 
-  std::vector<std::pair<std::string, std::string>> OutageFacts(const Outage& outage) const {
+  std::vector<std::pair<std::string, std::string>> OutageFacts(const Outage& outage,
+                                                               bool by_person) const {
     const bool lasts = outage.end_us == kOutageLasts;
     const int64_t seconds =
         (lasts ? now_us : outage.end_us) / 1'000'000 - outage.start_us / 1'000'000;
@@ -287,11 +310,28 @@ class StatementWriter : Wording {
         {Say(Words("End")), lasts ? Say(Words("not yet, as of {}"), {DatedMoment(now_us)})
                                   : DatedMoment(outage.end_us)},
         {Say(Words("Duration")), duration}};
+    if (by_person) facts[1].second = facts[2].second = "……………………";
     if (outage.taken_over_us != 0) {
       facts.emplace_back(Say(Words("Taken over by {}"), {SiteName(outage.successor)}),
                          DatedMoment(outage.taken_over_us));
     }
     return facts;
+  }
+
+  // Deadlines are extended by the outage, so the statement says where its end comes from.
+  std::string EndSentence(const Outage& outage, bool by_person) const {
+    if (outage.cause == OutageCause::kStated) return {};
+    if (wish_.to_us != 0)
+      return Say(Words("The person who made this statement has given the end."));
+    if (by_person) {
+      return Say(
+          Words("Kembar cannot see when bidders could use SPSE again. The person who signs enters "
+                "that time as the end. The tenders below are those that were open until {}."),
+          {DatedMoment(std::min(outage.end_us, now_us))});
+    }
+    return outage.cause == OutageCause::kIncident
+               ? Say(Words("The end is when a person closed the incident."))
+               : "";
   }
 
   std::string CauseSentence(const Outage& outage) const {
@@ -307,11 +347,9 @@ class StatementWriter : Wording {
         return Say(Words("The primary site {} does not answer."), {site});
       case OutageCause::kFailover:
         return Say(Words("The primary site {} was lost, and {} took over. The start is the time of "
-                         "the last record from {}. The end is when recording went on."),
+                         "the last record from {}."),
                    {site, SiteName(outage.successor), site});
-      case OutageCause::kIncident:
-        return Say(
-            Words("SPSE lost much data at once. The end is when a person closed the incident."));
+      case OutageCause::kIncident: return Say(Words("SPSE lost much data at once."));
       case OutageCause::kStated: break;
     }
     return Say(Words("The person who made this statement has given the start and the end."));
@@ -337,8 +375,8 @@ class StatementWriter : Wording {
     part = TendersPart("unscheduled", unscheduled, outage.start_us);
     if (part.rows.empty()) return {};
     part.heading = Say(Words("Packages whose schedule is not known"));
-    part.paragraphs.push_back(
-        Say(Words("They changed in the 30 days before, so they may have been open.")));
+    part.paragraphs.push_back(Say(
+        Words("Kembar recorded data of them in the 30 days before, so they may have been open.")));
     if (part.rows.size() > kUnscheduledListed) {
       part.rows.resize(kUnscheduledListed);
       part.paragraphs.push_back(
@@ -466,7 +504,7 @@ std::string ReportControls(const LogAccess& access, const HttpQuery& query) {
   if (!package.empty()) return out + "</aside>\n";
   return out +
          html(R"(<details><summary>{}</summary><form>)"
-              R"(<label>{}<input type=datetime-local name=from value="{}" required>)"
+              R"(<label>{}<input type=datetime-local name=from value="{}">)"
               R"(</label><label>{}<input type=datetime-local name=to value="{}"></label>)"
               R"(<input type=hidden name=log value="{}"><input type=hidden name=lang value={}>)"
               "<button>{}</button></form></details></aside>\n",

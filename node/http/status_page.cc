@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 // The page of one log: its verdict, its sites, its packages, and the evidence.
 #include <algorithm>
+#include <deque>
 #include <tuple>
 #include <utility>
 
 #include "node/http/log_pages.h"
+#include "node/http/takeover_news.h"
 #include "node/view/disturbance.h"
 #include "replicator/base/time.h"
 #include "replicator/schema/items.h"
@@ -52,7 +54,15 @@ class StatusPage : HtmlPage {
         reader_(reader),
         verdict_(VerdictOf(node, log, NodeAlarms(node))),
         access_(LogAccess::Open(node, reader, log)),
-        seen_(access_.ok() ? access_->Tenders() : access_.status()) {}
+        seen_(access_.ok() ? access_->Tenders() : access_.status()),
+        takeover_(access_.ok() ? TakeoverNews::Of(*access_) : TakeoverNews()) {
+    if (!seen_.ok()) return;
+    for (const TenderInfo*& tender : seen_->tenders) {
+      if (!takeover_.MayLack(*tender)) continue;
+      doubted_.emplace_back(*tender).whole_here = false;
+      tender = &doubted_.back();
+    }
+  }
 
   HttpAnswer Write() {
     Begin(verdict_.severity, access_.ok() ? access_->Office() : SiteName(log_),
@@ -63,7 +73,8 @@ class StatusPage : HtmlPage {
       PackagesSection(*access_, seen_, this);
       return End(NodeLine(node_, *this), reader_.account);
     }
-    WholeVerdict();
+    if (!LeadsWithTakeover()) WholeVerdict();
+    if (takeover_.found) TakeoverSection();
     if (reader_.account == nullptr) NotesSection();
     SitesSection();
     if (access_.ok()) {
@@ -116,7 +127,17 @@ class StatusPage : HtmlPage {
     return !verdict_.reasons.empty() &&
            verdict_.reasons.front().condition == Condition::kPackagesIncomplete;
   }
+  // The takeover explains these alarms. Any other trouble is newer, and comes first.
+  static bool FollowsFromTakeover(const Alarm& alarm) {
+    using enum Condition;
+    return alarm.condition == kSolo || alarm.condition == kOneCopy || alarm.condition == kLeftOut;
+  }
+  bool LeadsWithTakeover() const {
+    return takeover_.found && access_->sight.others.empty() && !verdict_.reasons.empty() &&
+           FollowsFromTakeover(verdict_.reasons.front());
+  }
   std::string FirstSentence() const {
+    if (LeadsWithTakeover()) return takeover_.Headline(*this);
     Stake stake;
     if (LeadsWithPackages() && !Incomplete(&stake).empty()) return IncompleteSentence(stake);
     return Headline(verdict_, SeesDetails());
@@ -160,6 +181,57 @@ class StatusPage : HtmlPage {
       Html("<ul class=alarms><li>");
       State(Severity::kWarning, IncompleteSentence(stake));
       Html("</ul>\n");
+    }
+  }
+
+  void TakeoverSection() {
+    const bool leads = LeadsWithTakeover();
+    if (leads) {
+      Verdict(verdict_.severity, SeverityWord(verdict_.severity, language), FirstSentence());
+    } else {
+      Section(Words("Takeover"), takeover_.Headline(*this));
+    }
+    Paragraph(Say(Words("The takeover was at {}. If SPSE does not answer yet, ask the IT staff."),
+                  {DatedMoment(takeover_.found->time_us)}));
+    Html("<p><b>{}</b></p>\n", {takeover_.SendAgain(*this)});
+    LackingAfterTakeover();
+    if (!leads) return EndSection();
+    Paragraph(Say(Words("New data has no copy at a second site now.")));
+    Calls(access_->settings.calls);
+    Html("<nav>");
+    LinkToStatement();
+    if (reader_.SeesAll()) LinkToRunbook({Condition::kLeftOut}, this);
+    Html("</nav>");
+    EndSection();
+    std::vector<Alarm> others = verdict_.reasons;
+    std::erase_if(others, [this](const Alarm& alarm) {
+      return FollowsFromTakeover(alarm) ||
+             (alarm.condition == Condition::kPackagesIncomplete && seen_.ok());
+    });
+    AlarmList(others, SeesDetails(), this);
+  }
+
+  void LackingAfterTakeover() {
+    Stake stake;
+    if (!Incomplete(&stake).empty() && !LeadsWithPackages()) {
+      Paragraph(IncompleteSentence(stake));
+      IncompletePackages();
+    }
+    for (const TenderInfo& tender : doubted_) {
+      if (tender.deleted || tender.state == PackageState::kIncomplete) continue;
+      stake.Add(tender);
+      Html("<p>");
+      LinkToPackage(*access_, tender, this);
+      Html(": {}</p>\n",
+           {Say(Words("A file may have been lost in the takeover. Ask the IT staff."))});
+    }
+    // Until the files are recorded again, those that never came still count as arriving.
+    Stake waiting;
+    Chosen([](const auto& one) { return one.state == PackageState::kArriving; }, &waiting);
+    if (takeover_.unsure || !seen_.ok() || waiting.packages > 0) {
+      Paragraph(Say(Words("It is not known yet of every package whether it lacks something.")));
+    } else if (stake.packages == 0) {
+      Paragraph(Say(Words("No package on this page is known to lack a document.")));
     }
   }
 
@@ -401,7 +473,10 @@ class StatusPage : HtmlPage {
   const PackageReader& reader_;
   const LogVerdict verdict_;
   const Result<LogAccess> access_;
-  const Result<LogAccess::Seen> seen_;
+  Result<LogAccess::Seen> seen_;
+  const TakeoverNews takeover_;
+  std::deque<TenderInfo>
+      doubted_;  // the packages of seen_ that may have lost a file in the takeover
 };
 
 }  // namespace

@@ -155,6 +155,8 @@ std::string Wording::StaffSentence(Alarm alarm, bool* cut) const {
 }
 
 std::string Wording::StateWord(const PackageInfo& package) const {
+  if (package.regrouped) return Say(Words("Regrouped"));
+  if (package.whole_here) return Say(Words("Complete at one site"));
   switch (package.state) {
     case PackageState::kComplete: return Say(Words("Complete"));
     case PackageState::kIncomplete: return Say(Words("Incomplete"));
@@ -168,6 +170,15 @@ std::string Wording::StateWord(const PackageInfo& package) const {
 
 std::string Wording::PackageSentence(const PackageInfo& package,
                                      const std::vector<std::string>& sites) const {
+  if (package.regrouped) {
+    return Say(
+        Words("This is no package any more, because Kembar now groups its rows in another way. "
+              "That is no deletion in SPSE."));
+  }
+  if (package.whole_here) {
+    return Say(Words("This package is complete in {}. No second site has a copy now."),
+               {Sites(sites)});
+  }
   switch (package.state) {
     case PackageState::kDeleted:
       return Say(Words("This package was deleted in SPSE at {}."),

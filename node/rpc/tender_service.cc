@@ -17,6 +17,7 @@
 #include "node/view/tenders.h"
 #include "proto/wire/convert.h"
 #include "replicator/base/utf8.h"
+#include "replicator/content/history.h"
 #include "replicator/content/inventory.h"
 #include "replicator/log/items.h"
 
@@ -34,6 +35,7 @@ void ToProto(const PackageInfo& in, v1::Package* out) {
   out->set_title(ReadableText(in.title));
   out->set_value(ReadableText(in.value));
   out->set_unit(ReadableText(in.unit));
+  out->set_regrouped(in.regrouped);
   out->set_items(in.items);
   out->set_documents(in.documents);
   out->set_missing_documents(in.missing_documents);
@@ -189,6 +191,7 @@ class TenderService final : public v1::Tender::Service {
                               grpc::ServerWriter<v1::PackageHistoryResponse>* writer) override {
     return Stream(call, *request, writer, [&](const InventoryScope& scope, auto& answers) {
       RETURN_IF_ERROR(FindPackage(store_, scope, request->package()).status());
+      if (request->whole()) return ListHistory(scope, *request, &answers);
       const ItemQuery every_version{
           .package = request->package(), .as_of = scope.as_of, .versions_max = UINT64_MAX};
       return ForEachRecord(store_, scope.log, every_version, [&](const Record& record) {
@@ -304,6 +307,29 @@ class TenderService final : public v1::Tender::Service {
       return std::optional(std::move(names));
     }
     return request.lacking() && parts_.may_lack ? parts_.may_lack(scope) : std::nullopt;
+  }
+
+  Status ListHistory(const InventoryScope& scope, const v1::PackageHistoryRequest& request,
+                     Answers<v1::PackageHistoryResponse>* answers) const {
+    ASSIGN_OR_RETURN(const auto history,
+                     HistoryOfPackage(store_, scope.log, scope.as_of, request.package()));
+    answers->current()->set_whole(true);
+    IndexSet indices;
+    for (const auto& [index, entry] : history.records) {
+      if (!request.only_rewrites()) indices.Add(index);
+      if (!entry.rewrite) continue;
+      answers->current()->add_rewrites(index);
+      if (!answers->Added(sizeof index)) return {};
+    }
+    Status failed;
+    const auto add = [&](uint64_t /*index*/, std::string_view frame) {
+      const Result<Record> record = DecodeRecord(frame);
+      failed = record.status();
+      if (record.ok()) ToProto(*record, answers->current()->add_records());
+      return record.ok() && answers->Added(frame.size());
+    };
+    RETURN_IF_ERROR(ForEachFrame(store_, scope.log, std::move(indices), add));
+    return failed;
   }
 
   Status ListIgnored(const InventoryScope& scope, Answers<v1::ListItemsResponse>* answers) const {

@@ -16,6 +16,7 @@
 #include "replicator/schema/audit_result.h"
 #include "replicator/schema/incident.h"
 #include "replicator/schema/items.h"
+#include "replicator/schema/writer.h"
 
 namespace kembar {
 namespace {
@@ -70,7 +71,63 @@ class OutageFinder {
     return std::optional(std::move(outage));
   }
 
+  Result<std::optional<PastTakeover>> Takeover() {
+    const std::optional<PastTakeover> none;
+    // A move that is older than the present primary is not its own.
+    uint64_t since = 0;
+    for (const EpochEntry& epoch : facts_.history.entries()) {
+      if (since == 0 && SamePrimary(epoch.epoch, facts_.history.LastEpoch()))
+        since = epoch.first_index;
+    }
+    ASSIGN_OR_RETURN(const std::optional<WriterOrder> move, MoveSince(since));
+    if (!move) return none;
+    RETURN_IF_ERROR(FindFailovers());
+    PastTakeover takeover{facts_.control.primary, move->time_us};
+    if (!found_.empty() && found_[0].left_at + 1 == since) {
+      Outage& failover = takeover.failover.emplace(found_[0]);
+      ASSIGN_OR_RETURN(const int64_t captured_us, CapturedUntil(store_, log_, failover.as_of));
+      takeover.until_us = failover.safe_until_us =
+          EarlierMoment(failover.safe_until_us, captured_us);
+    }
+    if (!move->site.empty()) {
+      if (!move->until_us) return none;
+      takeover.until_us = *move->until_us;
+      return std::optional(std::move(takeover));
+    }
+    // A takeover of 0.3.0 does not say its moment. It may have gone back before an incident.
+    if (!takeover.failover || facts_.control.config.HasMember(takeover.failover->site)) return none;
+    RETURN_IF_ERROR(FindIncidents());
+    for (const Outage& one : found_) {
+      if (one.cause != OutageCause::kIncident || one.end_us < takeover.failover->start_us) continue;
+      takeover.until_us = std::min(takeover.until_us, one.safe_until_us);
+    }
+    return std::optional(std::move(takeover));
+  }
+
  private:
+  // The newest move that a takeover has signed, or else the first move to a named machine.
+  Result<std::optional<WriterOrder>> MoveSince(uint64_t since) const {
+    std::set<uint64_t> moves;
+    const ItemRange range{.package = kNoPackage,
+                          .item_prefix = kWriterPrefix,
+                          .as_of = facts_.commit_index,
+                          .brief = true};
+    RETURN_IF_ERROR(store_.VisitItems(log_, range, [&](const ItemVersion& one) {
+      if (!one.item.ends_with("/move") || one.index < since) return Visit::kNextItem;
+      if (one.kind == RecordKind::kPut) moves.insert(one.index);
+      return Visit::kNext;
+    }));
+    std::optional<WriterOrder> found;
+    for (const uint64_t index : moves) {
+      ASSIGN_OR_RETURN(const Record record, ReadRecord(store_, log_, index));
+      WriterItems items;
+      items.Add(record.item, record.payload, index, RecordTime(record));
+      if (items.move && !items.move->host.empty() && (!found || !items.move->site.empty()))
+        found = items.move;
+    }
+    return found;
+  }
+
   // The one that ends last, with all that overlap it. A capture is noticed only by its reports, so
   // a gap that begins a little earlier does not move the start.
   Outage Latest() {
@@ -238,6 +295,11 @@ class OutageFinder {
 Result<std::optional<Outage>> FindLatestOutage(const Store& store, const NodeFacts& node,
                                                const std::string& log, int64_t since_us) {
   return OutageFinder(store, node, log, since_us).Run();
+}
+
+Result<std::optional<PastTakeover>> FindTakeover(const Store& store, const NodeFacts& node,
+                                                 const std::string& log) {
+  return OutageFinder(store, node, log, /*since_us=*/0).Takeover();
 }
 
 Result<Outage> StatedOutage(const Store& store, const std::string& log, uint64_t commit_index,

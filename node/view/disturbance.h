@@ -47,6 +47,17 @@ Result<std::optional<Outage>> FindLatestOutage(const Store& store, const NodeFac
 Result<Outage> StatedOutage(const Store& store, const std::string& log, uint64_t commit_index,
                             int64_t start_us, int64_t end_us);
 
+// A takeover that may have left data behind.
+struct PastTakeover {
+  std::string site;  // SPSE runs there since
+  int64_t time_us = 0;
+  int64_t until_us = 0;  // it has brought all that SPSE accepted before; 0: not known
+  std::optional<Outage> failover = {};  // set if the other site was lost
+};
+// The takeover by the present primary site. Nothing: there was none, or it has lost nothing.
+Result<std::optional<PastTakeover>> FindTakeover(const Store& store, const NodeFacts& node,
+                                                 const std::string& log);
+
 struct PastCheck {
   int64_t time_us = 0;
   bool passed = false;

@@ -212,6 +212,7 @@ Result<std::vector<TenderInfo>> ReadTenders(const LogSight& sight, const PageSet
   InventoryScope scope = sight.scope;
   scope.with_gone = true;
   RETURN_IF_ERROR(ForEachPackage(*sight.store, scope, [&](const PackageInfo& package) {
+    if (package.regrouped) return go_on();
     tenders.push_back({package});
     tenders.back().needed = NeededDocuments();
     return go_on();

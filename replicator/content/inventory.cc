@@ -11,6 +11,7 @@
 
 #include "replicator/content/file_finder.h"
 #include "replicator/content/first_copies.h"
+#include "replicator/content/rewrites.h"
 #include "replicator/log/items.h"
 #include "replicator/log/record_time.h"
 #include "replicator/schema/items.h"
@@ -52,7 +53,10 @@ class InventoryReader {
  public:
   InventoryReader(const Store& store, const InventoryScope& scope,
                   size_t look_ups = FileFinder::kLookUpsMax)
-      : store_(store), scope_(scope), finder_(store, scope.log, scope.as_of, look_ups) {}
+      : store_(store),
+        scope_(scope),
+        finder_(store, scope.log, scope.as_of, look_ups),
+        rewrites_(store, scope.log, scope.as_of) {}
 
   // Visits the package `only`, even if it is gone, or all packages if that is empty. Returns false
   // if `each` wants no more.
@@ -62,6 +66,7 @@ class InventoryReader {
     const auto finish = [&] {
       if (package.last_index == 0) return true;
       failed = Finish(&package);
+      if (failed.ok() && package.deleted) failed = FindRegrouped(&package);
       return failed.ok() && each(package);
     };
     bool going = true;
@@ -74,6 +79,7 @@ class InventoryReader {
         places_.clear();
         captured_ = had_rows_ = had_namesake_ = false;
         titled_by_ = 0;
+        deletions_.clear();
       }
       return going ? Add(version, &package) : Visit::kStop;
     };
@@ -114,6 +120,7 @@ class InventoryReader {
     } else if (version.item == kUnitItem) {
       package->unit = version.unit;
     } else if (version.item.starts_with(kStatement)) {  // the newest deletion of some kind
+      deletions_[version.item] = version.index;
       had_rows_ = had_rows_ || version.item != kDeletedOtherItem;
       had_namesake_ = had_namesake_ || version.item == kDeletedNamesakeItem;
     } else {
@@ -145,6 +152,24 @@ class InventoryReader {
     ASSIGN_OR_RETURN(const ItemVersion own,
                      FindItem(store_, scope_.log, scope_.as_of, package.package, titled.item));
     return own.kind == RecordKind::kDelete;
+  }
+
+  // The package's own row decides, or else the newest deletion of the most telling kind.
+  Status FindRegrouped(PackageInfo* package) {
+    ASSIGN_OR_RETURN(Record row, RecordOrEmpty(titled_by_));
+    const bool titled = IsRowItem(row.item);
+    for (const auto name : {kDeletedNamesakeItem, kDeletedRowItem, kDeletedOtherItem}) {
+      if (IsRowItem(row.item) || !deletions_.contains(name)) continue;
+      ASSIGN_OR_RETURN(row, RecordOrEmpty(deletions_.find(name)->second));
+    }
+    if (row.item.empty()) return {};
+    ASSIGN_OR_RETURN(const ItemVersion last,
+                     FindItem(store_, scope_.log, scope_.as_of, package->package, row.item));
+    if (last.kind != RecordKind::kDelete) return {};
+    ASSIGN_OR_RETURN(const Rewrites::Fate fate, rewrites_.FateOf(last));
+    package->regrouped =
+        titled ? fate != Rewrites::Fate::kDeleted : fate == Rewrites::Fate::kRewritten;
+    return {};
   }
 
   // A document counts once, with its worst flaw. The package's own come before the rows.
@@ -217,6 +242,11 @@ class InventoryReader {
       needed.unproven = true;
     package->state =
         WithDamage(scope_, package->package, Judge(scope_, package->last_index, needed));
+    if (scope_.others.sites.empty() && package->state == PackageState::kAtRisk) {
+      const InventoryScope alone{.others = {.needed = 0}, .documents = scope_.documents};
+      package->whole_here =
+          WithDamage(alone, package->package, Judge(alone, 0, needed)) == PackageState::kComplete;
+    }
     return {};
   }
 
@@ -302,6 +332,7 @@ class InventoryReader {
   const Store& store_;
   const InventoryScope& scope_;
   FileFinder finder_;
+  Rewrites rewrites_;
   std::optional<Assignment> assignment_;   // that of the log; read when a package first needs it
   std::optional<FirstCopies> unfinished_;  // the same
   // The log as of scope_.arriving_after; made when a package first needs it.
@@ -314,6 +345,8 @@ class InventoryReader {
   bool had_rows_ = false;                      // it has had a row that was deleted
   bool had_namesake_ = false;                  // and the key of such a row ends its name
   uint64_t titled_by_ = 0;                     // the record that has stated its title
+  // The newest deletion of each kind.
+  std::map<std::string, uint64_t, std::less<>> deletions_;
 };
 
 }  // namespace

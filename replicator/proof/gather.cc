@@ -37,6 +37,12 @@ class Gatherer {
     ItemNames documents;
     Links links = FindLinks(package_, Entries());
     for (const auto& linked : links.documents) documents.insert(linked.first);
+    for (const auto& folder : links.folders) {
+      RETURN_IF_ERROR(List("", folder.first, true, [&documents](const ItemVersion& version) {
+        documents.insert(version.item);
+        return Visit::kNextItem;
+      }));
+    }
     if (!documents.empty()) RETURN_IF_ERROR(ReadDocuments(documents));
 
     const std::vector<RecordView> entries = Entries();
@@ -48,7 +54,7 @@ class Gatherer {
     }
     for (const auto& [item, versions] : by_item) {
       if (IsDocument(item)) {
-        RETURN_IF_ERROR(KeepDocument(versions, links));
+        if (links.documents.contains(item)) RETURN_IF_ERROR(KeepDocument(versions, links));
       } else {
         KeepAttachment(versions, links);
       }
@@ -202,7 +208,10 @@ class Gatherer {
     if (!of_others_) {
       ASSIGN_OR_RETURN(of_others_, PathsOfOthers());
     }
-    return of_others_->contains(IdOfName(put.item));
+    const auto is_reached = [this](std::string_view name) {
+      return of_others_->contains(IdOfName(name));
+    };
+    return is_reached(put.item) || std::ranges::any_of(FoldersOfDocument(put.item), is_reached);
   }
 
   // The ids of all documents to which another package has ever led. This reads all attachments, but
@@ -222,6 +231,7 @@ class Gatherer {
       const Result<Attachment> attachment = DecodeAttachment(record.payload);
       if (!name || !attachment.ok()) return true;
       if (IsForeign(attachment->package)) open.push_back(name->holder);
+      if (!attachment->folder.empty()) leads.emplace(name->holder, IdOfName(attachment->folder));
       if (attachment->document) leads.emplace(name->holder, IdOfName(*attachment->document));
       for (const AttachmentNumber& number : attachment->numbers) {
         leads.emplace(name->holder, HolderOfNumber(number.table, number.number));

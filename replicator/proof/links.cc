@@ -75,10 +75,28 @@ void FollowNumbers(const Hops& hops, const Attachment& first, const Period& held
       links->attachments.insert(hop.index);
       if (!hop.attachment) continue;
       ask(*hop.attachment, both);
+      if (const std::string& folder = hop.attachment->folder; !folder.empty()) {
+        links->folders[folder].push_back({both, Way::kAttachment, first.row, {}, hop.index});
+      }
       const std::string document = hop.attachment->document.value_or("");
       if (!IsDocument(document)) continue;
       links->documents[document].push_back(
-          {both, Way::kAttachment, first.row, hop.attachment->stated});
+          {both, Way::kAttachment, first.row, hop.attachment->stated, hop.index});
+    }
+  }
+}
+
+void LinkToFolders(const RecordView& put, Links* links) {
+  for (const std::string_view folder : FoldersOfDocument(put.item)) {
+    const auto found = links->folders.find(folder);
+    if (found == links->folders.end()) continue;
+    for (const Link& link : found->second) {
+      if (link.period.And(links->lives.at(put.index)).empty()) continue;
+      std::vector<Link>& known = links->documents[std::string(put.item)];
+      const auto is_same = [&link](const Link& one) {
+        return one.period == link.period && one.last == link.last;
+      };
+      if (std::ranges::none_of(known, is_same)) known.push_back(link);
     }
   }
 }
@@ -125,6 +143,9 @@ Links FindLinks(std::string_view package, std::span<const RecordView> entries) {
     if (!hop.attachment || hop.attachment->package != package) continue;
     links.attachments.insert(hop.index);
     FollowNumbers(hops, *hop.attachment, links.lives.at(hop.index), &links);
+  }
+  for (const RecordView& entry : entries) {
+    if (entry.kind == RecordKind::kPut) LinkToFolders(entry, &links);
   }
   return links;
 }

@@ -37,6 +37,7 @@ struct Period {
   uint64_t from = 0;
   uint64_t to = kNoEnd;
 
+  bool operator==(const Period&) const = default;
   bool empty() const { return from >= to; }
   Period And(const Period& other) const {
     return {std::max(from, other.from), std::min(to, other.to)};
@@ -50,6 +51,7 @@ struct Link {
   Way way = Way::kOwn;
   std::string row = {};  // the item of the package's row at which the way begins
   StatedFile stated = {};
+  uint64_t last = 0;  // the attachment that names the document or its folder; 0: none does
 };
 
 struct Links {
@@ -57,6 +59,8 @@ struct Links {
   std::map<uint64_t, Period> lives;
   // The links to each document, by its item. The log may lack the document.
   std::map<std::string, std::vector<Link>, std::less<>> documents;
+  // The same for the folders that rows name. The entries in them are also among `documents`.
+  std::map<std::string, std::vector<Link>, std::less<>> folders;
   // The indices of the attachments that are on a way from the package.
   std::set<uint64_t> attachments;
 

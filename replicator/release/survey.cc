@@ -6,6 +6,7 @@
 
 #include "replicator/base/config_text.h"
 #include "replicator/base/escape.h"
+#include "replicator/content/history.h"
 #include "replicator/content/inventory.h"
 #include "replicator/health/archive.h"
 #include "replicator/log/items.h"
@@ -20,7 +21,6 @@ namespace kembar {
 namespace {
 
 constexpr size_t kSurveyedTogether = 256;
-constexpr int kAttachmentLevelsMax = 8;
 
 // Adds the versions of the items with this prefix that `wanted` accepts.
 Status AddVersionsOf(const LogAsOf& log, ItemQuery query,
@@ -67,6 +67,17 @@ std::vector<Digest> SurveyedChunksOf(const RecordView& record, const ReleaseSurv
   return chunks;
 }
 
+// The items of the survey in the folder that a row names.
+std::vector<std::string> SurveyedIn(const ReleaseSurvey& survey, const std::string& folder) {
+  std::vector<std::string> items;
+  if (folder.empty()) return items;
+  for (auto at = survey.files.lower_bound(folder);
+       at != survey.files.end() && at->first.starts_with(folder); ++at) {
+    items.push_back(at->first);
+  }
+  return items;
+}
+
 // Decides whether a row that names a file can do without the file's old versions.
 class NeedsOfRows {
  public:
@@ -99,6 +110,9 @@ class NeedsOfRows {
 
   Status CheckAttachment(std::string_view payload, const std::function<Msg(std::string)>& name) {
     ASSIGN_OR_RETURN(const Attachment attachment, DecodeAttachment(payload));
+    for (const std::string& item : SurveyedIn(survey_, attachment.folder)) {
+      RETURN_IF_ERROR(Check(name(attachment.row), item));
+    }
     if (!attachment.document) return {};
     return Check(name(attachment.row), *attachment.document, attachment.stated);
   }
@@ -138,22 +152,22 @@ Status AddPackagesOfAttachments(const LogAsOf& log, const ReleaseSurvey& survey,
   const auto is_on_the_way = [&holders](const AttachmentNumber& one) {
     return holders.contains(HolderOfNumber(one.table, one.number));
   };
-  for (int level = 0; level < kAttachmentLevelsMax; ++level) {
+  while (true) {
     const size_t known = holders.size();
     RETURN_IF_ERROR(ForEachRecord(log.store, log.log, query, [&](const Record& record) {
       const std::optional<AttachmentName> name = ParseAttachmentItem(record.item);
       const Result<Attachment> row = DecodeAttachment(record.payload);
       if (!name || !row.ok()) return true;  // a deletion
       if (survey.files.contains(row->document.value_or("")) ||
+          !SurveyedIn(survey, row->folder).empty() ||
           std::ranges::any_of(row->numbers, is_on_the_way)) {
         names->insert(row->package);
         if (name->ByNumber()) holders.insert(name->holder);
       }
       return true;
     }));
-    if (holders.size() == known) break;
+    if (holders.size() == known) return {};
   }
-  return {};
 }
 
 }  // namespace
@@ -336,6 +350,11 @@ Result<std::vector<ConcernedPackage>> PackagesOfRelease(const LogAsOf& log,
     packages.push_back({one.package, one.title, one.last_time_us});
     return true;
   }));
+  for (ConcernedPackage& one : packages) {
+    ASSIGN_OR_RETURN(const auto history,
+                     HistoryOfPackage(log.store, log.log, log.index, one.package));
+    one.last_time_us = history.last_change_us;
+  }
   return packages;
 }
 

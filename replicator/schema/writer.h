@@ -58,6 +58,10 @@ struct WriterOrder {
   std::string of;         // the id of the claim that it is about; empty: there was no claim
   std::string host = {};  // only for a move: the only machine that may take the source; empty: any
   int64_t time_us = 0;    // when it was appended; it is not in the payload
+  // A takeover says these two in its move. `site` takes over. It has all data up to `until_us`,
+  // which is 0 if nobody knows that, and unset if nothing is lost.
+  std::string site = {};
+  std::optional<int64_t> until_us = {};
 };
 
 // Each number is the index of the order or question that is answered.

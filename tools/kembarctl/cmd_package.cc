@@ -31,6 +31,7 @@ namespace kembar::admin {
 namespace {
 
 std::string PackageStateText(const v1::Package& package) {
+  if (package.regrouped()) return Msg("regrouped").English();
   // An older node calls a package complete of which nothing is left.
   const bool empty = package.items() + package.documents() == 0;
   const bool emptied =
@@ -210,7 +211,10 @@ Result<Answer> RunPackageFind(Context* context, const PackageFilter& filter) {
     ASSIGN_OR_RETURN(answer, ListMatching(context, had_it, /*with_deleted=*/true));
   }
   if (!answer.json.empty()) {
-    Note(Msg("This list has packages that were deleted in SPSE."));
+    const auto is_deleted = [](const Json& one) { return one["state"] == "deleted"; };
+    if (std::any_of(answer.json.begin(), answer.json.end(), is_deleted)) {
+      Note(Msg("This list has packages that were deleted in SPSE."));
+    }
     return answer;
   }
   return Status(Code::kNotFound,
@@ -317,6 +321,11 @@ std::string ShowText(const Json& json, const std::string& caveat, const std::str
                : Stack({If("unit", Line("{unit}")), If("value", Line("{value:rupiah}"))});
   const Layout title =
       If("title", Stack({Line("\n{title}"), unit_and_value, Fixed(std::string("\n"))}));
+  if (json["state"] == "regrouped") {
+    return Say("This is no package any more, because Kembar now groups its rows in another way. "
+               "That is no deletion in SPSE.") +
+           "\n" + title(json);
+  }
   if (!deleted.is_null() && deleted["whole"] == true) {
     return DeletionText(deleted) + title(json) + DeletionAdvice(deleted);
   }
@@ -341,10 +350,12 @@ std::string ShowText(const Json& json, const std::string& caveat, const std::str
   }
   const std::initializer_list<Msg::Value> counts = {CountMsg(whole), CountMsg(files.size()),
                                                     ListSites(asked)};
-  std::string text = files.empty() ? Say("This package has no documents.")
-                     : json["state"] == "complete"
-                         ? Say("Complete: {} of {} documents are stored in {}.", counts)
-                         : Say("Incomplete: {} of {} documents are stored in {}.", counts);
+  std::string text =
+      files.empty()                 ? Say("This package has no documents.")
+      : json["state"] == "complete" ? Say("Complete: {} of {} documents are stored in {}.", counts)
+      : json["state"] == "at-risk" && whole == files.size()
+          ? Say("Perhaps at one site only: {} of {} documents are stored in {}.", counts)
+          : Say("Incomplete: {} of {} documents are stored in {}.", counts);
   if (json["state"] == "deleted") {
     text = Say("This package was deleted in SPSE, but some of its rows or files are left.");
   } else if (json["state"] == "arriving") {
@@ -407,8 +418,12 @@ Result<Answer> RunPackageShow(Context* context, const ShowOptions& options) {
 // ---- package history ---------------------------------------------------------------------------
 
 std::string PackageHistoryText(Json records) {
-  bool any_ignored = false;
+  bool any_ignored = false, any_rewrite = false;
   for (Json& record : records) {
+    if (record["rewrite"] == true) {
+      any_rewrite = true;
+      record["kind"] = Say("rewrite");
+    }
     if (record["ignored"] == false) continue;
     any_ignored = true;
     record["kind"] = Say("{} (ignored)", {record["kind"].get<std::string>()});
@@ -416,6 +431,12 @@ std::string PackageHistoryText(Json records) {
   std::string text = Rows(
       "RECORD {index:plain} | TIME {time:time} | KIND {kind} | ITEM {item} | "
       "SOURCE {source}")(records);
+  if (any_rewrite) {
+    text += "\n" +
+            Say("A rewrite is no change in SPSE. Kembar has recorded the same values again, as "
+                "after a new mapping or a migration.") +
+            "\n";
+  }
   if (!any_ignored) return text;
   return text + "\n" +
          Say("A record is ignored if its source may not write that item. It stays in the log, but "
@@ -431,6 +452,7 @@ Result<Answer> RunPackageHistory(Context* context, const ShowOptions& options) {
   const auto marked = [](const RecordOfHistory& one) {
     Json json = RecordJson(one.record);
     json["ignored"] = one.ignored;
+    json["rewrite"] = one.rewrite;
     return json;
   };
   return Answer{ListOf(history, marked), PackageHistoryText};
@@ -482,7 +504,8 @@ void AddPackageCommands(CommandLine* line) {
       .Option("package", &o->package, kCodeHelp, kRequired)
       .Option("--payload", &o->payload, Msg("With the contents of all rows"))
       .Shared({"--as-of", "--at"});
-  line->Add("package history", Msg("All records of a package, oldest first"), RunPackageHistory, o)
+  line->Add("package history", Msg("All records of a package and of its files, oldest first"),
+            RunPackageHistory, o)
       .Option("package", &o->package, kCodeHelp, kRequired)
       .Shared({"--as-of", "--at"});
 }

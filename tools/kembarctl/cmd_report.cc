@@ -53,7 +53,7 @@ Result<Answer> FactsOfReport(Context* context, const std::string& package) {
 
 // A node of version 0.1.0 writes no statement. Then the page has what the commands print.
 Result<Answer> ReportOfOldNode(Context* context, const ReportOptions& options) {
-  if (options.format != "markdown" || !options.from.empty()) {
+  if (options.format != "markdown" || !options.from.empty() || !options.to.empty()) {
     return Status(Code::kPrecondition, Msg("this node is too old to write such a statement"),
                   Msg("upgrade it, or name another one with --at"));
   }
@@ -134,7 +134,8 @@ void AddReportCommand(CommandLine* line) {
               {.choices = {"markdown", "html"}})
       .Option("--from", &o->from, Msg("When the disturbance began (default: the log tells)"),
               {.excludes = "package"})
-      .Option("--until", &o->to, Msg("When it ended (default: it has not)"), {.needs = "--from"})
+      .Option("--until", &o->to, Msg("When it ended, so that bidders could use SPSE again"),
+              {.excludes = "package"})
       .Shared({"--at"});
 }
 

@@ -16,6 +16,7 @@
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/deletions.h"
 #include "tools/kembarctl/package_needs.h"
+#include "tools/kembarctl/replaced_files.h"
 #include "tools/postgres/local_login.h"
 #include "tools/read/log_reader.h"
 #include "tools/recover/incidents.h"
@@ -105,6 +106,7 @@ class PackageRestorer {
     if (options_.dir.empty()) {
       return WrongUsage(Msg("--dir is missing"), Msg("name the folder with SPSE's uploads"));
     }
+    replaced_ = ReplacedFilesJson(*context_, package_, as_of, options_.dir);
     ASSIGN_OR_RETURN(tree_, documents::Tree::Open(options_.dir));
     ASSIGN_OR_RETURN(ownership_.places, documents::ListPlaces(node.get(), context_->handle.log(),
                                                               wanted_.before_files));
@@ -266,6 +268,7 @@ class PackageRestorer {
             {"newer_files", files_.newer},
             {"missing", missing},
             {"earlier", earlier_},
+            {"replaced_files", replaced_},
             {"released", ReleasedJson(released_)},
             {"left_tables", OrNull(wanted_.left.ok(), left_tables)},
             {"left_packages", wanted_.left.ok() ? Json(wanted_.left->packages) : Json()},
@@ -310,6 +313,7 @@ class PackageRestorer {
     parts.push_back(Rows("released", "RELEASED {path} | ORDER {order}"));
     parts.push_back(If("released", Line("The sites have released the contents of {released:size} "
                                         "{file|files} on purpose. See kembarctl release list.")));
+    parts.push_back(Fixed(ReplacedFilesText(replaced_)));
     if (wanted_.lost.empty()) {
       return {Facts(), Stack(std::move(parts)), released_.empty() ? kExitOk : kExitFailed};
     }
@@ -332,7 +336,7 @@ class PackageRestorer {
   std::unique_ptr<postgres::Connection> connection_;
   std::optional<documents::Tree> tree_;
   WantedPackage wanted_;
-  Json earlier_;
+  Json earlier_, replaced_ = Json::array();
   size_t never_had_ = 0;  // the missing files for which earlier_ has nothing
   PackageFiles files_;
   restore::RepairReport rows_;

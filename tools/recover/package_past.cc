@@ -20,6 +20,7 @@
 #include "tools/client/ignored.h"
 #include "tools/client/needs.h"
 #include "tools/recover/incidents.h"
+#include "tools/recover/package_history.h"
 #include "tools/restore/deletion.h"
 #include "tools/restore/dependents.h"
 #include "tools/restore/sql.h"
@@ -135,11 +136,12 @@ class PastReader {
     }
     if (deleted.empty()) return std::optional<restore::Deletion>();
     ASSIGN_OR_RETURN(const auto moves, FindMoves(deleted));
+    ASSIGN_OR_RETURN(const auto rewrites, ReadRewrites(node_.get(), name_, package_, as_of));
     for (const auto& [index, item] : deleted) {
       const Versions& versions = items.at(item);
       const auto move = moves.find(index);
       if (move == moves.end()) {
-        changes.push_back({item, index, versions.front().time_us, true});
+        if (!rewrites.contains(index)) changes.push_back({item, index, versions[0].time_us, true});
       } else if (move->second.package() == kNoPackage) {
         ASSIGN_OR_RETURN(const auto end, EndOutside(versions, move->second, as_of));
         if (end) changes.push_back(*end);

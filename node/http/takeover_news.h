@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+// takeover_news.h — what the pages and the statements tell the committee after a takeover
+// (docs/more/page.md, "After a takeover").
+//
+// Thread-safety: each object belongs to one thread.
+#pragma once
+
+#include <optional>
+#include <set>
+#include <string>
+
+#include "node/http/log_pages.h"
+#include "node/view/disturbance.h"
+#include "replicator/health/shortfall.h"
+
+namespace kembar {
+
+// Only of the packages that the reader may see.
+Result<Shortfall> ShortfallOf(const LogAccess& access, const Outage& outage);
+
+struct TakeoverNews {
+  // It is news for 30 days, and for as long as this site is alone.
+  static TakeoverNews Of(const LogAccess& access);
+
+  bool MayLack(const PackageInfo& package) const { return lacking.contains(package.package); }
+  // These two need `found`.
+  std::string Headline(const Wording& wording) const;
+  std::string SendAgain(const Wording& wording) const;
+  // Empty: there is no news.
+  std::string AboutPackage(const Wording& wording, const PackageInfo& package) const;
+
+  std::optional<PastTakeover> found;
+  // These packages have lost a file that no row names. So their state does not show it.
+  std::set<std::string> lacking;
+  bool unsure = false;  // it is not known whether other packages have lost something
+};
+
+}  // namespace kembar

@@ -1,0 +1,316 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "replicator/content/rewrites.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "replicator/log/items.h"
+#include "replicator/schema/document.h"
+#include "replicator/schema/other_data.h"
+#include "tools/capture/fit.h"
+
+namespace kembar {
+namespace {
+
+using MaybeVersion = std::optional<ItemVersion>;
+
+// Beyond so many comparisons in one table of a package, rows with new names count as changes.
+constexpr size_t kRenamedRowTriesMax = 100'000;
+
+// All that the log has said about one table.
+struct ShapesOfTable {
+  struct Form {
+    uint64_t index = 0;
+    capture::TableShape shape;
+    std::vector<std::string> columns = {};  // those that a row has
+  };
+  std::vector<Form> forms;                             // the oldest first
+  std::set<std::pair<std::string, uint32_t>> numbers;  // each database, and the table's OID there
+  bool other_columns = false, other_key = false;       // whether these have ever changed
+
+  void Add(uint64_t index, capture::TableShape shape) {
+    Form& form = forms.emplace_back(Form{index, std::move(shape)});
+    for (const capture::Column& column : form.shape.columns) {
+      if (!column.generated) form.columns.push_back(column.name);
+    }
+    const capture::TableIdentity& identity = form.shape.identity;
+    if (identity.width != 0) numbers.emplace(identity.database, identity.table);
+    other_columns = other_columns || form.columns != forms[0].columns;
+    other_key = other_key || form.shape.key != forms[0].shape.key;
+  }
+
+  // The form of this row that is nearest to a record. One with the columns' numbers is better.
+  const Form* FormOf(const capture::Row& row, uint64_t near) const {
+    const auto rank = [near](const Form& form) {
+      return std::pair(form.shape.identity.width == 0,
+                       std::max(form.index, near) - std::min(form.index, near));
+    };
+    const Form* best = nullptr;
+    for (const Form& form : forms) {
+      if (form.columns == row.columns && (best == nullptr || rank(form) < rank(*best)))
+        best = &form;
+    }
+    return best;
+  }
+};
+
+// A new column says nothing new if it is NULL, or has the value that all older rows got.
+bool HasFittedValues(const capture::Row& fitted, const capture::Row& row,
+                     const capture::TableShape& shape) {
+  for (size_t i = 0; i < shape.columns.size(); ++i) {
+    const capture::Value* const now = row.Find(shape.columns[i].name);
+    if (now == nullptr) continue;  // it is generated
+    const capture::Value* const was = fitted.Find(shape.columns[i].name);
+    const auto& known = shape.identity.columns;
+    if (*now != (was != nullptr ? *was : i < known.size() ? known[i].fill : capture::Value()))
+      return false;
+  }
+  return true;
+}
+
+}  // namespace
+
+class Rewrites::Reader {
+ public:
+  Reader(const Store& store, std::string log, uint64_t as_of)
+      : store_(store), log_(std::move(log)), as_of_(as_of) {}
+
+  // `home` is the package whose history is asked for.
+  Result<MaybeVersion> OriginOf(const ItemVersion& put, const ItemVersion* before,
+                                const std::string& home) {
+    const bool is_row = IsRowItem(put.item);
+    if (!is_row && !IsDocument(put.item)) return MaybeVersion();
+    MaybeVersion old;
+    if (before == nullptr) {
+      ASSIGN_OR_RETURN(old, LivingAt(put.package, put.item, put.index - 1));
+    } else if (before->kind == RecordKind::kPut) {
+      old = *before;
+    }
+    if (!old) {
+      ASSIGN_OR_RETURN(const Record left, RecordAt(put.index - 1));
+      if (left.kind == RecordKind::kDelete && left.item == put.item &&
+          left.package != put.package) {
+        ASSIGN_OR_RETURN(old, LivingAt(left.package, left.item, left.index - 1));
+      }
+    }
+    if (!old && is_row) {
+      ASSIGN_OR_RETURN(old, InRenamedTable(put, home));
+    }
+    if (!old && is_row) return UnderOtherKey(put);
+    if (!old) return old;
+    ASSIGN_OR_RETURN(const bool equal, AreEqual(*old, put));
+    return equal ? old : MaybeVersion();
+  }
+
+  // An item moves by a deletion that the next record follows with a put in another package.
+  Result<Fate> FateOf(const ItemVersion& deletion) {
+    ASSIGN_OR_RETURN(const Record next, RecordAt(deletion.index + 1));
+    if (next.item == deletion.item && next.package != deletion.package) {
+      ASSIGN_OR_RETURN(const MaybeVersion put, LivingAt(next.package, next.item, next.index));
+      if (put) {
+        ASSIGN_OR_RETURN(const MaybeVersion origin, OriginOf(*put, nullptr, deletion.package));
+        return origin ? Fate::kRewritten : Fate::kMovedAndChanged;
+      }
+    }
+    if (!IsRowItem(deletion.item)) return Fate::kDeleted;
+    ASSIGN_OR_RETURN(MaybeVersion heir, InRenamedTable(deletion, deletion.package));
+    if (!heir) {
+      ASSIGN_OR_RETURN(heir, UnderOtherKey(deletion));
+    }
+    return heir ? Fate::kRewritten : Fate::kDeleted;
+  }
+
+ private:
+  // Empty if it is damaged, or is not in sight.
+  Result<Record> RecordAt(uint64_t index) const {
+    Result<Record> record =
+        index == 0 || index > as_of_ ? Record() : ReadRecord(store_, log_, index);
+    const Code code = record.status().code();
+    return code == Code::kCorrupt || code == Code::kNotFound ? Record() : std::move(record);
+  }
+
+  Result<MaybeVersion> LivingAt(const std::string& package, const std::string& item,
+                                uint64_t index) const {
+    Result<ItemVersion> found = FindItem(store_, log_, index, package, item);
+    if (found.status().code() != Code::kNotFound) RETURN_IF_ERROR(found.status());
+    return found.ok() && found->kind == RecordKind::kPut ? MaybeVersion(*std::move(found))
+                                                         : MaybeVersion();
+  }
+
+  // It has no columns if it cannot be read.
+  Result<capture::Row> RowOf(const ItemVersion& put) const {
+    ASSIGN_OR_RETURN(Record record, RecordAt(put.index));
+    const auto part = [&](const std::string& item) -> Result<std::string> {
+      ASSIGN_OR_RETURN(const MaybeVersion found, LivingAt(kNoPackage, item, put.index));
+      ASSIGN_OR_RETURN(Record read, RecordAt(found ? found->index : 0));
+      return std::move(read.payload);
+    };
+    if (capture::IsReference(record.payload)) {
+      Result<std::string> whole = capture::ReadParts(record.payload, part);
+      if (whole.status().code() != Code::kCorrupt) RETURN_IF_ERROR(whole.status());
+      if (whole.ok()) record.payload = *std::move(whole);
+    }
+    Result<capture::Row> row = capture::DecodeRow(record.payload);
+    return row.ok() ? std::move(row) : capture::Row();
+  }
+
+  Status ListTables() {
+    if (std::exchange(listed_, true)) return {};
+    const ItemRange range{
+        .package = kNoPackage, .item_prefix = kTablePrefix, .as_of = as_of_, .brief = true};
+    return store_.VisitItems(log_, range, [this](const ItemVersion& version) {
+      const TableName name = ParseItem(version.item).table;
+      if (version.kind == RecordKind::kPut) records_[name].insert(version.index);
+      if (version.kind == RecordKind::kDelete) ended_.try_emplace(name, version.index);
+      return Visit::kNext;
+    });
+  }
+
+  Result<const ShapesOfTable*> ShapesOf(const TableName& name) {
+    RETURN_IF_ERROR(ListTables());
+    const auto [known, is_new] = shapes_.try_emplace(name);
+    if (!is_new || !records_.contains(name)) return &known->second;
+    for (const uint64_t index : records_.at(name)) {
+      ASSIGN_OR_RETURN(const Record record, RecordAt(index));
+      Result<capture::TableShape> shape = capture::DecodeTable(record.payload);
+      if (shape.ok()) known->second.Add(index, *std::move(shape));
+    }
+    return &known->second;
+  }
+
+  Result<bool> AreEqual(const ItemVersion& old, const ItemVersion& put) {
+    if (old.payload_sha256 == put.payload_sha256) return true;
+    if (IsDocument(put.item)) {
+      ASSIGN_OR_RETURN(const Record first, RecordAt(old.index));
+      ASSIGN_OR_RETURN(const Record second, RecordAt(put.index));
+      const Result<Document> was = DecodeDocument(first.payload),
+                             is = DecodeDocument(second.payload);
+      return was.ok() && is.ok() && was->sha256 == is->sha256;
+    }
+    ASSIGN_OR_RETURN(const ShapesOfTable* const from, ShapesOf(ParseItem(old.item).table));
+    ASSIGN_OR_RETURN(const ShapesOfTable* const to, ShapesOf(ParseItem(put.item).table));
+    if (from == to && !to->other_columns) return false;
+    ASSIGN_OR_RETURN(const capture::Row was, RowOf(old));
+    ASSIGN_OR_RETURN(const capture::Row is, RowOf(put));
+    if (was.columns == is.columns) return false;
+    const ShapesOfTable::Form *const had = from->FormOf(was, put.index), *const has = to->FormOf(
+                                                                             is, put.index);
+    if (had == nullptr || has == nullptr) return false;
+    capture::FitNotes notes;
+    return HasFittedValues(capture::RowFit(had->shape, has->shape).Apply(was, &notes), is,
+                           has->shape);
+  }
+
+  // The agent puts the rows of a renamed table under the new name. Then it deletes the old rows,
+  // and then the old table. This finds the old row for a put, and the new row for a deletion.
+  Result<MaybeVersion> InRenamedTable(const ItemVersion& row, const std::string& home) {
+    RETURN_IF_ERROR(ListTables());
+    const ItemName name = ParseItem(row.item);
+    std::vector<TableName> others;
+    if (row.kind == RecordKind::kPut) {
+      for (const auto& [table, index] : ended_) {
+        if (index > row.index) others.push_back(table);
+      }
+    } else if (ended_.contains(name.table) && ended_.at(name.table) > row.index) {
+      for (const auto& table : records_) others.push_back(table.first);
+    }
+    for (const TableName& other : others) {
+      ASSIGN_OR_RETURN(const ShapesOfTable* const own, ShapesOf(name.table));
+      ASSIGN_OR_RETURN(const ShapesOfTable* const its, ShapesOf(other));
+      const auto is_shared = [its](const auto& number) { return its->numbers.contains(number); };
+      if (own == its || std::ranges::none_of(own->numbers, is_shared)) continue;
+      for (const std::string& package : {row.package, home, std::string(kNoPackage)}) {
+        ASSIGN_OR_RETURN(MaybeVersion found,
+                         LivingAt(package, RowPrefix(other) + name.key, row.index));
+        if (found) return found;
+      }
+    }
+    return MaybeVersion();
+  }
+
+  // The same for a table that gets another key. Without a key, all values make the name of a row.
+  Result<MaybeVersion> UnderOtherKey(const ItemVersion& row) {
+    const TableName table = ParseItem(row.item).table;
+    ASSIGN_OR_RETURN(const ShapesOfTable* const shapes, ShapesOf(table));
+    const bool renames =
+        shapes->other_key || (shapes->other_columns && shapes->forms[0].shape.key.empty());
+    if (!renames || row.package == kNoPackage) return MaybeVersion();
+    if (paired_.emplace(row.package, table).second) RETURN_IF_ERROR(PairRows(row.package, table));
+    const auto found = partners_.find(row.index);
+    return found == partners_.end() ? MaybeVersion() : MaybeVersion(found->second);
+  }
+
+  Status PairRows(const std::string& package, const TableName& table) {
+    std::vector<ItemVersion> all;
+    const ItemRange range{.package = package, .item_prefix = RowPrefix(table), .as_of = as_of_};
+    RETURN_IF_ERROR(store_.VisitItems(log_, range, [&all](const ItemVersion& version) {
+      all.push_back(version);
+      return Visit::kNext;
+    }));
+    std::map<uint64_t, const ItemVersion*> born, died;  // each with its put
+    for (size_t i = 0; i < all.size(); ++i) {
+      const bool lived = i + 1 < all.size() && all[i + 1].item == all[i].item &&
+                         all[i + 1].kind == RecordKind::kPut;
+      if (all[i].kind == RecordKind::kPut && !lived) born[all[i].index] = &all[i];
+      if (all[i].kind == RecordKind::kDelete && lived) died[all[i].index] = &all[i + 1];
+    }
+    const auto is_keyless = [](const ItemVersion& one) {
+      return ParseKeylessKey(ParseItem(one.item).key).has_value();
+    };
+    size_t tries = 0;
+    for (const auto& [index, old] : died) {
+      for (auto at = born.upper_bound(old->index); at != born.end() && at->first < index; ++at) {
+        if (++tries > kRenamedRowTriesMax) return {};
+        const ItemVersion& put = *at->second;
+        // A table without a key may have two equal rows.
+        if (put.payload_sha256 == old->payload_sha256 && is_keyless(put) && is_keyless(*old))
+          continue;
+        ASSIGN_OR_RETURN(const bool equal, AreEqual(*old, put));
+        if (!equal) continue;
+        partners_[put.index] = *old;
+        partners_[index] = put;
+        born.erase(at);
+        break;
+      }
+    }
+    return {};
+  }
+
+  const Store& store_;
+  const std::string log_;
+  const uint64_t as_of_;
+
+  bool listed_ = false;
+  std::map<TableName, std::set<uint64_t>> records_;  // those that describe each table
+  std::map<TableName, uint64_t> ended_;              // the newest deletion of a table
+  std::map<TableName, ShapesOfTable> shapes_;
+  std::set<std::pair<std::string, TableName>> paired_;
+  std::map<uint64_t, ItemVersion> partners_;  // what UnderOtherKey answers, by record
+};
+
+Rewrites::Rewrites(const Store& store, std::string log, uint64_t as_of)
+    : reader_(std::make_unique<Reader>(store, std::move(log), as_of)) {}
+
+Rewrites::~Rewrites() = default;
+
+Result<MaybeVersion> Rewrites::OriginOf(const ItemVersion& put, const ItemVersion* before) {
+  return reader_->OriginOf(put, before, put.package);
+}
+
+Result<ItemVersion> Rewrites::FirstOf(ItemVersion put) {
+  const std::string home = put.package;
+  while (true) {
+    ASSIGN_OR_RETURN(MaybeVersion origin, reader_->OriginOf(put, nullptr, home));
+    if (!origin) return put;
+    put = *std::move(origin);
+  }
+}
+
+Result<Rewrites::Fate> Rewrites::FateOf(const ItemVersion& deletion) {
+  return reader_->FateOf(deletion);
+}
+
+}  // namespace kembar

@@ -1,0 +1,19 @@
+// SPDX-License-Identifier: Apache-2.0
+// replaced_files.h — shows the way from a package to the earlier versions of its files.
+//
+// Thread-safety: none.
+#pragma once
+
+#include <string>
+
+#include "tools/kembarctl/context.h"
+
+namespace kembar::admin {
+
+// A list of {path, as_of, time, bytes, sha256, command}, the newest first. Each command writes into
+// `dir`. After a warning it is null, because no restore must fail for it.
+Json ReplacedFilesJson(const Context& context, const std::string& package, const v1::AsOf& as_of,
+                       const std::string& dir);
+std::string ReplacedFilesText(const Json& files);
+
+}  // namespace kembar::admin
