@@ -98,8 +98,9 @@ class StatementWriter : Wording {
     }
     about.paragraphs.insert(
         about.paragraphs.end(),
-        {SiteName(TextIn(language, CaveatMsg(tender.assignment, tender.unchecked_documents,
-                                             tender.awaits_first_copy))),
+        {SiteName(TextIn(language,
+                         CaveatMsg(tender.assignment, tender.unchecked_documents,
+                                   tender.awaits_first_copy, tender.unassigned_documents.size()))),
          Say(Words("Rows of the database that are stored: {}. The last change came at {}."),
              {Number(tender.items), DatedMoment(tender.last_time_us)}),
          ReplacedSentence(*this, former), takeover.AboutPackage(*this, tender),
@@ -261,8 +262,7 @@ class StatementWriter : Wording {
   Status ShortfallPart(const Outage& outage) {
     ASSIGN_OR_RETURN(const Shortfall found, ShortfallOf(access_, outage));
     const auto command_of = [this](const Spoiled& one) {
-      return "sudo kembarctl " + one.Command() +
-             (one.kind == Spoiled::Kind::kRows ? "" : " --to DIR") + " --log " +
+      return "sudo kembarctl " + one.Command() + (one.IsOfRows() ? "" : " --to DIR") + " --log " +
              ShellWord(access_.log());
     };
     const bool details = access_.SeesDetails();
