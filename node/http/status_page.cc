@@ -200,7 +200,6 @@ class StatusPage : HtmlPage {
     Calls(access_->settings.calls);
     Html("<nav>");
     LinkToStatement();
-    if (reader_.SeesAll()) LinkToRunbook({Condition::kLeftOut}, this);
     Html("</nav>");
     EndSection();
     std::vector<Alarm> others = verdict_.reasons;
@@ -225,10 +224,7 @@ class StatusPage : HtmlPage {
       Html(": {}</p>\n",
            {Say(Words("A file may have been lost in the takeover. Ask the IT staff."))});
     }
-    // Until the files are recorded again, those that never came still count as arriving.
-    Stake waiting;
-    Chosen([](const auto& one) { return one.state == PackageState::kArriving; }, &waiting);
-    if (takeover_.unsure || !seen_.ok() || waiting.packages > 0) {
+    if (takeover_.unsure || !seen_.ok()) {
       Paragraph(Say(Words("It is not known yet of every package whether it lacks something.")));
     } else if (stake.packages == 0) {
       Paragraph(Say(Words("No package on this page is known to lack a document.")));

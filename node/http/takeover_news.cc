@@ -23,8 +23,10 @@ Status ReadTakeoverNews(const LogAccess& access, TakeoverNews* news) {
   if (!found->failover) return {};
   ASSIGN_OR_RETURN(Shortfall shortfall, ShortfallOf(access, *found->failover));
   news->unsure = !shortfall.unknown.empty() || !shortfall.unfinished.empty();
-  for (const Spoiled& one : shortfall.spoiled)
+  for (const Spoiled& one : shortfall.spoiled) {
+    if (one.kind == Spoiled::Kind::kShrunk) news->lacking.insert(one.package);
     shortfall.incomplete.push_back({one.package, one.files});
+  }
   for (const LackedFiles& one : shortfall.incomplete) {
     for (const std::string& path : one.files) {
       const auto now =

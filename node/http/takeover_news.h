@@ -30,7 +30,7 @@ struct TakeoverNews {
   std::string AboutPackage(const Wording& wording, const PackageInfo& package) const;
 
   std::optional<PastTakeover> found;
-  // These packages have lost a file that no row names. So their state does not show it.
+  // These packages may have lost a file that no row names. So their state does not show it.
   std::set<std::string> lacking;
   bool unsure = false;  // it is not known whether other packages have lost something
 };

@@ -7,6 +7,7 @@
 
 #include "replicator/content/file_versions.h"
 #include "replicator/log/items.h"
+#include "replicator/schema/file_walk.h"
 #include "replicator/schema/items.h"
 
 namespace kembar {
@@ -324,46 +325,35 @@ Result<FilesOfPackage> FileFinder::Follow(const std::string& package) {
     ASSIGN_OR_RETURN(has_attachments_, HasLooseItem(store_, log_, as_of_, kAttachmentPrefix));
   }
   if (!*has_attachments_) return files;
-  struct Open {
-    NameId holder = 0;
-    bool optional = true;
-    FileEnd way = {};
+  const NameId start = files.holders.front();
+  FileWalk<FileEnd> walk;
+  const auto take = [&](const Step& step, FileWalk<FileEnd>::Asker at) -> Status {
+    files.last_index = std::max(files.last_index, step.record);
+    if (step.holder == start) at.way.first = step.record;
+    if (step.kind == Step::kFolder) return EndInFolder(step, at.optional, at.way, &files);
+    if (step.kind == Step::kWatchedNumber || step.kind == Step::kWatchedFile)
+      return Watch(step, &files);
+    if (step.kind == Step::kNumber || step.kind == Step::kOptionalNumber) {
+      const FileEnd way{.first = at.way.first, .number = {step.record, step.nth}};
+      walk.Ask(start, step.target, {way, step.kind == Step::kOptionalNumber});
+    } else if (step.kind != Step::kNothing) {
+      ASSIGN_OR_RETURN(files.ends.emplace_back(), EndAt(step, at.way));
+    }
+    return {};
   };
-  std::deque<Open> open = {{.holder = files.holders.front()}};
-  std::unordered_map<NameId, bool> optional_by_holder;
-  for (; !open.empty(); open.pop_front()) {
-    Open at = open.front();
-    ASSIGN_OR_RETURN(const std::vector<Step> steps, StepsOf(at.holder));
-    if (steps.empty() && !at.optional) {
-      files.ends.push_back(at.way);
-      files.ends.back().flaw = Flaw::kNoRow;
+  const auto read = [&](const std::vector<NameId>& holders) -> Status {
+    for (const NameId holder : holders) {
+      if (holder != start) files.holders.push_back(holder);
+      ASSIGN_OR_RETURN(const std::vector<Step> steps, StepsOf(holder));
+      for (const Step& step : steps) {
+        for (const auto& asker : walk.Answer(holder)) RETURN_IF_ERROR(take(step, asker));
+      }
     }
-    for (const Step& step : steps) {
-      files.last_index = std::max(files.last_index, step.record);
-      if (at.holder == files.holders.front()) at.way.first = step.record;
-      if (step.kind == Step::kNothing) continue;
-      if (step.kind == Step::kFolder) {
-        RETURN_IF_ERROR(EndInFolder(step, at.optional, at.way, &files));
-        continue;
-      }
-      if (step.kind == Step::kWatchedNumber || step.kind == Step::kWatchedFile) {
-        RETURN_IF_ERROR(Watch(step, &files));
-        continue;
-      }
-      if (step.kind != Step::kNumber && step.kind != Step::kOptionalNumber) {
-        ASSIGN_OR_RETURN(files.ends.emplace_back(), EndAt(step, at.way));
-        continue;
-      }
-      // A number is followed once, and again if the first row that held it could do without it.
-      const bool optional = step.kind == Step::kOptionalNumber;
-      const auto [known, is_new] = optional_by_holder.try_emplace(step.target, optional);
-      if (!is_new && (optional || !known->second)) continue;
-      known->second = optional;
-      if (is_new) files.holders.push_back(step.target);
-      open.push_back(
-          {step.target, optional, {.first = at.way.first, .number = {step.record, step.nth}}});
-    }
-  }
+    return {};
+  };
+  walk.Ask(start, start, {.way = {}, .optional = true});
+  RETURN_IF_ERROR(walk.Run(
+      read, [&files](const FileEnd& way) { files.ends.emplace_back(way).flaw = Flaw::kNoRow; }));
   return files;
 }
 

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "replicator/content/file_versions.h"
 
-#include <algorithm>
 #include <optional>
 #include <utility>
 #include <vector>
 
 #include "replicator/log/items.h"
 #include "replicator/schema/document.h"
+#include "replicator/schema/file_walk.h"
 
 namespace kembar {
 namespace {
@@ -29,33 +29,21 @@ Result<std::optional<Document>> FileVersionAt(const Store& store, const std::str
 Result<std::map<std::string, uint64_t>> FilesInFolder(const Store& store, const std::string& log,
                                                       uint64_t as_of, const std::string& folder,
                                                       uint64_t since) {
-  std::map<std::string, uint64_t> files, deleted;  // each with its newest put
-  std::pair<std::string, std::string> gone;        // the package and item of the last deletion
+  std::vector<FileInFolder> listed;
+  std::string package;
   const auto visit = [&](const ItemVersion& version) {
-    if (version.kind == RecordKind::kDelete) {
-      if (version.index < since) return Visit::kNextItem;
-      gone = {version.package, version.item};
-      return Visit::kNext;
+    if (std::exchange(package, version.package) != version.package ||
+        listed.back().item != version.item) {
+      listed.push_back({version.item});
     }
-    const bool lives = gone.first != version.package || gone.second != version.item;
-    uint64_t& newest = (lives ? files : deleted)[version.item];
-    newest = std::max(newest, version.index);
-    return Visit::kNextItem;
+    const bool put = version.kind == RecordKind::kPut;
+    (put ? listed.back().put : listed.back().deletion) = version.index;
+    return put ? Visit::kNextItem : Visit::kNext;
   };
   RETURN_IF_ERROR(
       store.VisitItems(log, {.item_prefix = folder, .as_of = as_of, .brief = true}, visit));
-  for (const auto& [item, index] : deleted) {
-    ASSIGN_OR_RETURN(const std::optional<Document> last, FileVersionAt(store, log, index));
-    bool lost = !last || !last->open;
-    // A file that gets another name is recorded again, and keeps its content and its time.
-    for (auto other = files.begin(); last && lost && other != files.end(); ++other) {
-      if (other->second < index) continue;
-      ASSIGN_OR_RETURN(const auto kept, FileVersionAt(store, log, other->second));
-      lost = !kept || kept->sha256 != last->sha256 || kept->mtime_ns != last->mtime_ns;
-    }
-    if (lost) files.try_emplace(item, 0);
-  }
-  return files;
+  return EndsInFolder(
+      listed, since, [&](const FileInFolder& file) { return FileVersionAt(store, log, file.put); });
 }
 
 Result<bool> HadContent(const Store& store, const std::string& log, uint64_t as_of,

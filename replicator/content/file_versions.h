@@ -14,9 +14,7 @@
 
 namespace kembar {
 
-// Returns the items below a folder (Attachment::folder), each with its newest record. A file that
-// was deleted after the record `since` has the record 0. It is left out if it was never finished,
-// or if it has only got another name in the folder.
+// Returns the EndsInFolder (file_walk.h) of an Attachment::folder.
 Result<std::map<std::string, uint64_t>> FilesInFolder(const Store& store, const std::string& log,
                                                       uint64_t as_of, const std::string& folder,
                                                       uint64_t since);

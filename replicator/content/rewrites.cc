@@ -19,6 +19,7 @@ using MaybeVersion = std::optional<ItemVersion>;
 
 // Beyond so many comparisons in one table of a package, rows with new names count as changes.
 constexpr size_t kRenamedRowTriesMax = 100'000;
+constexpr size_t kSearchesOfAllPackagesMax = 200;
 
 // All that the log has said about one table.
 struct ShapesOfTable {
@@ -222,13 +223,30 @@ class Rewrites::Reader {
       ASSIGN_OR_RETURN(const ShapesOfTable* const its, ShapesOf(other));
       const auto is_shared = [its](const auto& number) { return its->numbers.contains(number); };
       if (own == its || std::ranges::none_of(own->numbers, is_shared)) continue;
-      for (const std::string& package : {row.package, home, std::string(kNoPackage)}) {
+      for (const std::string& package :
+           {row.package, home, std::string(kNoPackage), last_found_in_}) {
         ASSIGN_OR_RETURN(MaybeVersion found,
                          LivingAt(package, RowPrefix(other) + name.key, row.index));
         if (found) return found;
       }
+      ASSIGN_OR_RETURN(MaybeVersion far, InAnyPackage(RowPrefix(other) + name.key, row.index));
+      if (far) return far;
     }
     return MaybeVersion();
+  }
+
+  // A new mapping may come together with the new name. This looks into each package, so it is
+  // rationed.
+  Result<MaybeVersion> InAnyPackage(const std::string& item, uint64_t index) {
+    MaybeVersion found;
+    const ItemRange range{.item_prefix = item, .as_of = index};
+    if (++searches_ > kSearchesOfAllPackagesMax) return found;
+    RETURN_IF_ERROR(store_.VisitItems(log_, range, [&](const ItemVersion& version) {
+      if (version.item == item && version.kind == RecordKind::kPut) found = version;
+      return found ? Visit::kStop : Visit::kNextPackage;
+    }));
+    if (found) last_found_in_ = found->package;
+    return found;
   }
 
   // The same for a table that gets another key. Without a key, all values make the name of a row.
@@ -283,6 +301,8 @@ class Rewrites::Reader {
   const std::string log_;
   const uint64_t as_of_;
 
+  size_t searches_ = 0;
+  std::string last_found_in_ = kNoPackage;
   bool listed_ = false;
   std::map<TableName, std::set<uint64_t>> records_;  // those that describe each table
   std::map<TableName, uint64_t> ended_;              // the newest deletion of a table

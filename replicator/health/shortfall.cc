@@ -166,7 +166,9 @@ class SpoilFinder {
                           .with_payload = true};
     RETURN_IF_ERROR(log_->Versions(query, [&](const PastVersion& one) {
       const Result<Attachment> row = DecodeAttachment(one.payload);  // a deletion has none
-      if (row.ok() && row->document == document.item) rows.push_back(*row);
+      const bool in_folder =
+          row.ok() && !row->folder.empty() && document.item.starts_with(row->folder);
+      if (in_folder || (row.ok() && row->document == document.item)) rows.push_back(*row);
       return true;
     }));
     return rows;
@@ -354,6 +356,9 @@ Status ForgetLeftByRows(LogPast* log, uint64_t safe, uint64_t as_of, LateChanges
       if (one.payload.empty()) return true;
       const Result<Attachment> row = DecodeAttachment(one.payload);
       if (row.ok() && row->document) changes->deleted.erase(*row->document);
+      if (!row.ok() || row->folder.empty()) return true;
+      std::erase_if(changes->deleted,
+                    [&row](const auto& file) { return file.first.starts_with(row->folder); });
       return true;
     }));
   }

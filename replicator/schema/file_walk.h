@@ -7,8 +7,12 @@
 // Pure. Thread-safety: none.
 #pragma once
 
+#include <cstdint>
+#include <functional>
 #include <map>
+#include <optional>
 #include <span>
+#include <string>
 #include <unordered_map>
 #include <utility>
 #include <vector>
@@ -74,5 +78,19 @@ class FileWalk {
   std::vector<NameId> next_holders_;
   std::map<std::pair<NameId, NameId>, bool> optional_;  // by package and holder
 };
+
+// A document in one package: its newest put, and the deletion after that, or 0.
+struct FileInFolder {
+  std::string item;
+  uint64_t put = 0, deletion = 0;
+};
+// Returns nothing if the put cannot be read.
+using ReadFileInFolder = std::function<Result<std::optional<Document>>(const FileInFolder&)>;
+
+// Where a way ends whose last row names a folder since the record `since`: the items of `listed`,
+// each with its newest put. A file that was deleted since has the record 0. It is left out if it
+// was never finished, or if it has only got another name in the folder.
+Result<std::map<std::string, uint64_t>> EndsInFolder(std::span<const FileInFolder> listed,
+                                                     uint64_t since, const ReadFileInFolder& read);
 
 }  // namespace kembar

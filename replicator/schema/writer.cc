@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "replicator/schema/writer.h"
 
+#include <algorithm>
 #include <nlohmann/json.hpp>
 
 #include "replicator/base/json.h"
@@ -80,6 +81,8 @@ std::string EncodeClaim(const Claim& claim) {
 std::string EncodeWriterOrder(const WriterOrder& order) {
   WriterJson json = {{"of", order.of}, {"host", order.host}};
   if (order.first_copy_lost) json["first_copy_lost"] = true;
+  if (!order.site.empty()) json["site"] = order.site;
+  if (order.until_us) json["until_us"] = *order.until_us;
   return DumpWriterJson(json);
 }
 
@@ -97,8 +100,12 @@ void WriterItems::Add(std::string_view item, std::string_view payload, uint64_t 
     return word == kWriterItemWords[static_cast<size_t>(what)];
   };
   const WriterJson json = ParseJson<WriterJson>(payload);
-  const WriterOrder order{WriterText(json, "of"), WriterText(json, "host"), time_us,
-                          json.contains("first_copy_lost")};
+  WriterOrder order{WriterText(json, "of"), WriterText(json, "host"), time_us,
+                    json.contains("first_copy_lost"), WriterText(json, "site")};
+  if (json.contains("until_us")) {
+    order.until_us = static_cast<int64_t>(
+        std::min(WriterNumber(json, "until_us"), static_cast<uint64_t>(time_us)));
+  }
   if (is(WriterItem::kClaim)) {
     claim = Claim{WriterText(json, "id"), SeatIn(json, "seat"), SeatIn(json, "former"),
                   json.contains("astray")};

@@ -9,6 +9,7 @@
 
 #include "proto/wire/convert.h"
 #include "replicator/log/record.h"
+#include "replicator/schema/file_walk.h"
 #include "replicator/schema/items.h"
 #include "tools/client/reader.h"
 
@@ -18,20 +19,21 @@ namespace {
 // For more holders than this, one listing of all attachments is faster than a call for each.
 constexpr size_t kHoldersAskedMax = 500;
 
-// Follows the numbers of packages step by step: each round reads the rows of the numbers that the
-// round before has found.
+// Walks from packages to their files, with few calls for each round.
 class NeedsFinder {
  public:
-  NeedsFinder(NodeStubs* node, const std::string& log, const v1::AsOf& as_of,
+  NeedsFinder(const ItemLister& list, const v1::AsOf& as_of,
               const std::vector<std::string>& packages)
-      : node_(node), log_(log), as_of_(as_of), only_(packages) {}
+      : list_(list), as_of_(as_of), only_(packages) {}
 
   Result<Needs> Run() {
     if (only_.empty()) RETURN_IF_ERROR(ReadPackage("", kAttachmentPrefix));
     for (const std::string& package : only_) {
       RETURN_IF_ERROR(ReadPackage(package, AttachmentsOf(HolderOfPackage(package))));
     }
-    while (!next_.empty()) RETURN_IF_ERROR(ReadRound(std::exchange(next_, {})));
+    RETURN_IF_ERROR(walk_.Run([this](const auto& holders) { return ReadRound(holders); },
+                              [this](const Way& way) { Lose(way, Flaw::kNoRow); }));
+    RETURN_IF_ERROR(ReadFolders());
     std::ranges::sort(needs_.lost, {}, [](const LostNumber& one) {
       return std::tie(one.package, one.what.table, one.what.number);
     });
@@ -40,26 +42,25 @@ class NeedsFinder {
 
  private:
   // A package that holds a number.
-  struct Asker {
+  struct Way {
     std::string package;
-    AttachmentNumber number;
-    bool answered = false;
+    AttachmentNumber number = {};
   };
-  using Round = std::unordered_map<NameId, std::vector<Asker>>;
-  using Take = std::function<void(const AttachmentName&, const Attachment&)>;
+  struct Folder {
+    std::vector<std::pair<Way, uint64_t>> ways;  // each with the record that names the folder
+    std::vector<FileInFolder> files;
+  };
+  using Take = std::function<void(const AttachmentName&, const v1::ItemVersion&)>;
 
-  Status List(const std::string& prefix, const std::function<bool(const AttachmentName&)>& wanted,
-              const Take& take) const {
-    return ForEachLiving(
-        node_, log_, as_of_, kNoPackage, prefix, [&](const v1::ItemVersion& version) -> Status {
-          const std::optional<AttachmentName> name = ParseAttachmentItem(version.item());
-          if (!name || !wanted(*name)) return {};
-          ASSIGN_OR_RETURN(
-              const Attachment attachment,
-              DecodeAttachment(version.payload()).Prepend(Msg("record {}", {version.index()})));
-          take(*name, attachment);
-          return {};
-        });
+  Status List(const std::string& prefix, const Take& take) const {
+    v1::ListItemsRequest request = ItemsRequest("", as_of_, kNoPackage, prefix);
+    request.set_with_payload(true);
+    request.set_living(true);
+    return list_(request, [&take](const v1::ItemVersion& version) {
+      const std::optional<AttachmentName> name = ParseAttachmentItem(version.item());
+      if (name && version.kind() == v1::RECORD_KIND_PUT) take(*name, version);
+      return true;
+    });
   }
 
   void AddUser(const std::string& item, const std::string& package) {
@@ -79,73 +80,115 @@ class NeedsFinder {
 
   void Ask(const std::string& package, const std::vector<AttachmentNumber>& numbers) {
     for (const AttachmentNumber& number : numbers) {
-      const NameId holder = HolderOfNumber(number.table, number.number);
-      const auto [known, is_new] =
-          optional_.try_emplace({HolderOfPackage(package), holder}, number.optional);
-      if (!is_new && (number.optional || !known->second)) continue;
-      known->second = number.optional;
-      next_[holder].push_back({package, number});
+      walk_.Ask(HolderOfPackage(package), HolderOfNumber(number.table, number.number),
+                {{package, number}, number.optional});
     }
   }
 
   // Reads what the rows of a package ("": of all) name themselves.
   Status ReadPackage(const std::string& package, const std::string& attachments) {
-    v1::ListItemsRequest request = ItemsRequest(log_, as_of_, package);
+    v1::ListItemsRequest request = ItemsRequest("", as_of_, package);
     request.set_referring(true);
     request.set_living(true);
-    RETURN_IF_ERROR(ListItems(node_, request, [this](const v1::ItemVersion& row) {
+    RETURN_IF_ERROR(list_(request, [this](const v1::ItemVersion& row) {
       if (row.kind() != v1::RECORD_KIND_PUT) return true;
       for (const std::string& item : row.documents()) AddDocument(item, row.package(), {});
       return true;
     }));
-    return List(
-        attachments, [](const AttachmentName& name) { return !name.ByNumber(); },
-        [this](const AttachmentName&, const Attachment& row) { Ask(row.package, row.numbers); });
+    return List(attachments, [&](const AttachmentName& name, const v1::ItemVersion& version) {
+      if (name.ByNumber()) return;
+      const Result<Attachment> row = DecodeAttachment(version.payload());
+      if (row.ok()) return Ask(row->package, row->numbers);
+      Lose({package.empty() ? kNoPackage : package, {"record", std::to_string(version.index())}},
+           Flaw::kNotWhole);
+    });
   }
 
-  void Lose(const Asker& asker, Flaw flaw) {
+  void Lose(const Way& way, Flaw flaw) {
     needs_.lost.push_back(
-        {asker.package,
-         {.flaw = flaw, .table = asker.number.table, .number = asker.number.number}});
+        {way.package, {.flaw = flaw, .table = way.number.table, .number = way.number.number}});
   }
 
-  Status ReadRound(Round round) {
-    const auto wanted = [&round](const AttachmentName& name) {
-      return round.contains(name.holder);
+  void Follow(const Way& way, const Result<Attachment>& row, uint64_t index) {
+    if (!row.ok()) return Lose(way, Flaw::kNotWhole);
+    if (!only_.empty()) needs_.rows[row->row] = row->package;
+    AddUser(row->row, way.package);
+    Ask(way.package, row->numbers);
+    if (!row->folder.empty()) {
+      folders_[row->folder].ways.emplace_back(way, index);
+    } else if (row->document == "") {
+      Lose(way, Flaw::kNoFile);
+    } else if (row->document) {
+      AddDocument(*row->document, way.package, row->stated);
+    }
+  }
+
+  Status ReadRound(const std::vector<NameId>& holders) {
+    const auto take = [this](const AttachmentName& name, const v1::ItemVersion& version) {
+      const auto askers = walk_.Answer(name.holder);
+      if (askers.empty()) return;
+      const Result<Attachment> row = DecodeAttachment(version.payload());
+      for (const auto& asker : askers) Follow(asker.way, row, version.index());
     };
-    const auto take = [&](const AttachmentName& name, const Attachment& row) {
-      if (!only_.empty()) needs_.rows[row.row] = row.package;
-      for (Asker& asker : round.at(name.holder)) {
-        asker.answered = true;
-        AddUser(row.row, asker.package);
-        Ask(asker.package, row.numbers);
-        if (!row.document) continue;
-        if (row.document->empty()) {
-          Lose(asker, Flaw::kNoFile);
-        } else {
-          AddDocument(*row.document, asker.package, row.stated);
-        }
+    if (holders.size() > kHoldersAskedMax) return List(kAttachmentPrefix, take);
+    for (const NameId holder : holders) RETURN_IF_ERROR(List(AttachmentsOf(holder), take));
+    return {};
+  }
+
+  // Gives each file below `prefix` to the folders that it lies in.
+  Status ListFiles(const std::string& prefix) {
+    v1::ListItemsRequest request = ItemsRequest("", as_of_, "", prefix);
+    request.set_versions_max(2);
+    std::string package;
+    FileInFolder file;
+    return list_(request, [&](const v1::ItemVersion& version) {
+      if (std::exchange(package, version.package()) != version.package() ||
+          file.item != version.item())
+        file = {version.item()};
+      if (file.put != 0) return true;
+      (version.kind() == v1::RECORD_KIND_PUT ? file.put : file.deletion) = version.index();
+      for (const std::string_view name : FoldersOfDocument(file.item)) {
+        const auto folder = folders_.find(name);
+        if (file.put != 0 && folder != folders_.end()) folder->second.files.push_back(file);
       }
-    };
-    const bool many = round.size() > kHoldersAskedMax;
-    if (many) RETURN_IF_ERROR(List(kAttachmentPrefix, wanted, take));
-    for (const auto& [holder, askers] : round) {
-      if (!many) RETURN_IF_ERROR(List(AttachmentsOf(holder), wanted, take));
-      for (const Asker& asker : askers) {
-        if (!asker.answered && !asker.number.optional) Lose(asker, Flaw::kNoRow);
+      return true;
+    });
+  }
+
+  Result<std::optional<Document>> ReadFile(const FileInFolder& file) const {
+    v1::ListItemsRequest request = ItemsRequest("", {}, "", file.item);
+    request.mutable_as_of()->set_index(file.put);
+    request.set_with_payload(true);
+    std::optional<Document> found;
+    RETURN_IF_ERROR(list_(request, [&](const v1::ItemVersion& version) {
+      Result<Document> document = DecodeDocument(version.payload());
+      if (version.index() == file.put && document.ok()) found = *std::move(document);
+      return true;
+    }));
+    return found;
+  }
+
+  Status ReadFolders() {
+    const bool many = folders_.size() > kHoldersAskedMax;
+    if (many) RETURN_IF_ERROR(ListFiles(kDocumentPrefix));
+    const auto read = [this](const FileInFolder& file) { return ReadFile(file); };
+    for (const auto& [name, folder] : folders_) {
+      if (!many) RETURN_IF_ERROR(ListFiles(name));
+      for (const auto& [way, since] : folder.ways) {
+        ASSIGN_OR_RETURN(const auto ends, EndsInFolder(folder.files, since, read));
+        if (ends.empty() && !way.number.optional) Lose(way, Flaw::kNoFile);
+        for (const auto& end : ends) AddDocument(end.first, way.package, {});
       }
     }
     return {};
   }
 
-  NodeStubs* const node_;
-  const std::string& log_;
+  const ItemLister& list_;
   const v1::AsOf& as_of_;
   const std::vector<std::string>& only_;
   Needs needs_;
-  Round next_;
-  // The numbers that were asked for, by package and holder. True: no row insists on it so far.
-  std::map<std::pair<NameId, NameId>, bool> optional_;
+  FileWalk<Way> walk_;
+  std::map<std::string, Folder, std::less<>> folders_;
 };
 
 }  // namespace
@@ -158,7 +201,16 @@ const std::vector<std::string>& Needs::PackagesOf(std::string_view item) const {
 
 Result<Needs> FindNeeds(NodeStubs* node, const std::string& log, const v1::AsOf& as_of,
                         const std::vector<std::string>& packages) {
-  return NeedsFinder(node, log, as_of, packages).Run().Prepend(Msg("read what rows refer to"));
+  const auto list = [&](v1::ListItemsRequest request, const Each<v1::ItemVersion>& each) {
+    request.set_log(log);
+    return ListItems(node, request, each);
+  };
+  return FindNeeds(list, as_of, packages);
+}
+
+Result<Needs> FindNeeds(const ItemLister& list, const v1::AsOf& as_of,
+                        const std::vector<std::string>& packages) {
+  return NeedsFinder(list, as_of, packages).Run().Prepend(Msg("read what rows refer to"));
 }
 
 NeededDocument NeededFrom(const v1::NeededDocument& in) {

@@ -6,6 +6,7 @@
 // Thread-safety: may be called from many threads.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <string>
 #include <string_view>
@@ -27,7 +28,9 @@ struct DocumentNeed {
 };
 struct LostNumber {
   std::string package;
-  NeededDocument what;  // with Flaw::kNoRow, or Flaw::kNoFile if the number's row has no path
+  // With Flaw::kNoRow; kNoFile if the number's row leads to no file; kNotWhole if its attachment
+  // cannot be read.
+  NeededDocument what;
 };
 
 struct Needs {
@@ -44,9 +47,13 @@ struct Needs {
   const std::vector<std::string>& PackagesOf(std::string_view item) const;
 };
 
-// If `packages` is empty, all packages count, and `rows` stays empty. kCorrupt: an attachment
-// cannot be read.
+// If `packages` is empty, all packages count, and `rows` stays empty.
 Result<Needs> FindNeeds(NodeStubs* node, const std::string& log, const v1::AsOf& as_of,
+                        const std::vector<std::string>& packages);
+// The same for any reader of one log. The requests that `list` gets do not name the log.
+using ItemLister = std::function<Status(const v1::ListItemsRequest&,
+                                        const std::function<bool(const v1::ItemVersion&)>&)>;
+Result<Needs> FindNeeds(const ItemLister& list, const v1::AsOf& as_of,
                         const std::vector<std::string>& packages);
 
 // Converts what ShowPackage answers, for the texts of replicator/text/package_texts.h.

@@ -183,9 +183,11 @@ Result<Referenced> FindReferenced(client::NodeStubs* node, const std::string& lo
   }
   for (const client::LostNumber& lost : needs.lost) {
     const bool no_row = lost.what.flaw == Flaw::kNoRow;
-    found.dangling.push_back(
-        {lost.package, kAttachmentPrefix + lost.what.table + "/" + lost.what.number,
-         no_row ? Msg("no row has this number") : Msg("its row names no file")});
+    found.dangling.push_back({lost.package,
+                              kAttachmentPrefix + lost.what.table + "/" + lost.what.number,
+                              no_row                              ? Msg("no row has this number")
+                              : lost.what.flaw == Flaw::kNotWhole ? Msg("its record cannot be read")
+                                                                  : Msg("its row names no file")});
   }
   return found;
 }

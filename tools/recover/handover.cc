@@ -158,10 +158,9 @@ Result<std::vector<AwaitedSource>> StopSources(const client::LogHandle& handle, 
   return ResultsOf(agents);
 }
 
-Status MoveSource(const client::LogHandle& handle, const std::string& source,
-                  const std::string& host, bool first_copy_lost) {
+Status MoveSource(const client::LogHandle& handle, const std::string& source, WriterOrder move) {
   ASSIGN_OR_RETURN(const WriterItems items, WriterItemsOf(handle, source));
-  const WriterOrder move{.of = items.id(), .host = host, .first_copy_lost = first_copy_lost};
+  move.of = items.id();
   return GiveOrder(handle, source, WriterItem::kMove, move).status();
 }
 

@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "replicator/schema/writer.h"
 #include "tools/client/log_handle.h"
 
 namespace kembar::admin {
@@ -31,10 +32,9 @@ Result<std::vector<AwaitedSource>> AwaitSources(const client::LogHandle& handle)
 // that is lost.
 Result<std::vector<AwaitedSource>> StopSources(const client::LogHandle& handle, bool wait = true);
 
-// Lets the next other agent that comes under this name take the source. `host` is the name of the
-// only machine whose agent may do that (HostName); empty: any.
-Status MoveSource(const client::LogHandle& handle, const std::string& source,
-                  const std::string& host = "", bool first_copy_lost = false);
+// Lets the next other agent that comes under this name take the source. It sets `move.of`.
+// `move.host` is the name of the only machine whose agent may do that (HostName); empty: any.
+Status MoveSource(const client::LogHandle& handle, const std::string& source, WriterOrder move);
 
 // Takes back StopSources and MoveSource, unless another agent has taken the source.
 Status ResumeSource(const client::LogHandle& handle, const std::string& source);

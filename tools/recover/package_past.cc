@@ -351,6 +351,12 @@ class WantedFinder {
       const Attachment& row = found.second;
       RETURN_IF_ERROR(AddOutsideRow(row.row));
       if (row.document && !row.document->empty()) documents_[*row.document].push_back(row.stated);
+      if (!row.folder.empty() && found.first.deleted) {  // its files, as they were with the row
+        ASSIGN_OR_RETURN(const client::Needs then, past_->Needs(AtIndex(found.first.index - 1)));
+        for (const auto& file : then.documents) {
+          if (file.first.starts_with(row.folder)) documents_.try_emplace(file.first);
+        }
+      }
       for (const AttachmentNumber& next : row.numbers) {
         if (!next.optional) RETURN_IF_ERROR(AddNumber(next.table, next.number, moment));
       }

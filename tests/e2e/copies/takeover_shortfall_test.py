@@ -1,6 +1,8 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """`takeover` names the bids that a later change has spoiled, and its commands bring them back."""
+import datetime
+
 from cluster import main
 from pg_case import DATABASE
 from shortfall_case import ShortfallCase
@@ -9,6 +11,7 @@ from shortfall_case import ShortfallCase
 class ShortfallTest(ShortfallCase):
     def test_rows_have_passed_their_files(self):
         commands = self.lose_during_job(rows_ahead=True, warm=False)
+        self.assert_committee_is_told()
         here = ["--dsn", self.jambi.server.dsn(DATABASE, user="kembar"), "--dir", self.jambi.dir]
         for words in (["restore", "package", "paket/1", *here], ["package", "show", "paket/1"]):
             said = self.cluster.try_ctl(*words).out
@@ -20,6 +23,22 @@ class ShortfallTest(ShortfallCase):
         self.assertEqual(self.unreadable(), [1])
         self.type_all(commands[:1])
         self.assertEqual(self.unreadable(), [])
+
+    def assert_committee_is_told(self):
+        def page(query):
+            return self.cluster["jambi"].get(query)[1]
+
+        until = self.take_over(self.jambi, "--without", "tebo").json()["safe_until"]
+        minute = datetime.datetime.fromisoformat(until).strftime(":%M:%S")
+        first = page("/?lang=en").split("For the IT staff")[0]
+        self.assertRegex(first, f"(?s)SPSE now runs in Jambi.*sent after [^<]*{minute}.*5 packages are incomplete")
+        self.assertNotIn("The line is down", first)
+        whole = page("/package?package=paket/5&lang=en")
+        self.assertIn("This package is complete in Jambi.", whole)
+        self.assertNotIn("first copy", whole)
+        self.assertRegex(self.cluster.ctl("report").out, r"End\W*……")
+        given = self.cluster.ctl("report", "--until", datetime.datetime.now().astimezone().isoformat()).out
+        self.assertRegex(given, "(?s)Tebo was lost.*has given the end")
 
 
 if __name__ == "__main__":

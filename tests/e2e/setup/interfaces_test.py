@@ -426,6 +426,7 @@ class Capture(Finder, PgTest):
         for command in ("status", "report", "drill list", "recovery", "source list", "cut list", "log read"):
             self.ask(command)
         self.ask("space")
+        self.ask("incident accept", "--table", "kembar.canary", "--undo")
         self.ask("incident expect", "--for", "1h")
         self.ask("mapping propose", "--dsn", self.dsn, "--dir", self.uploads)
         self.ask("mapping check", self.path("mapping.toml"), "--dsn", self.dsn, "--dir", self.uploads)

@@ -1,0 +1,77 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""The application's own clean-up is one warning, which a person can accept for good. More than that is an incident."""
+import shlex
+import shutil
+
+from cluster import main, wait_for
+from incident_case import IncidentCase, contents
+from pg_case import DATABASE
+
+LOGINS = """
+CREATE TABLE sesi (id text PRIMARY KEY, waktu timestamptz);
+INSERT INTO sesi SELECT md5(n::text), now() - n * interval '1 hour' FROM generate_series(1, 400) n;
+CREATE TABLE rekanan (id serial PRIMARY KEY, waktu timestamptz);
+INSERT INTO rekanan (waktu) SELECT waktu FROM sesi;
+ALTER TABLE tawaran ADD pemenang int;
+UPDATE tawaran SET pemenang = id % 400 + 1;"""
+
+
+class Expiry(IncidentCase):
+    def clean_up(self, table, hours):
+        self.sql(f"DELETE FROM {table} WHERE waktu < now() - interval '{hours} hours 30 minutes'")
+
+    def alarms(self):
+        return [(one["id"], one["severity"]) for one in self.cluster.status("jambi")["alarms"]
+                if one["id"].startswith(("rows-", "files-lost"))]
+
+    def recorded(self):
+        return {one["item"] for one in self.cluster.ctl_json("log", "read")
+                if one["item"].startswith("incident-expiry/")}
+
+    def test_old_logins(self):
+        self.open_office(files=False, more=LOGINS)
+        self.clean_up("sesi", 250)
+        self.wait_open("rows-expired", 150)
+        wait_for("one warning", lambda: self.alarms() == [("rows-expired", "warning")])
+        self.sql("INSERT INTO tawaran (paket_id, harga) VALUES (1, 7)")
+        self.wait_standby(self.rows(self.server, DATABASE))
+        for name, options, rows in (("baru", [], "250"), ("lama", ["--as-of", "last-good"], "400")):
+            self.cluster.ctl("restore", "postgres", "--dsn", self.there.create_database(name), *options)
+            self.assertEqual(self.there.sql(name, "SELECT count(*) FROM sesi").strip(), rows)
+
+        [command] = [line for line in self.cluster.ctl("incident", "list").out.splitlines() if "--table" in line]
+        self.cluster.ctl(*shlex.split(command)[1:])
+        wait_for("the end of the warning", lambda: self.alarms() == [])
+        self.assert_one_line_error(self.cluster.try_ctl("incident", "accept", "--table", "public.tawaran",
+                                                        "--reason", "x"), "outside the packages")
+        self.clean_up("sesi", 50)
+        wait_for("the second clean-up", lambda: len(self.recorded()) == 2, 60)
+        self.assertEqual((self.alarms(), [one["open"] for one in self.incidents()]), ([], [False]))
+
+        # The last 50 rows would be too few for an incident of their own.
+        self.agent.kill9()
+        self.agent.start()
+        self.sql("DELETE FROM sesi")
+        self.wait_alarm("jambi", "rows-lost")
+        # Bids refer to the vendors, without a foreign key.
+        self.clean_up("rekanan", 280)
+        self.assertEqual(self.wait_open("rows-lost", 120)["tables"], ["public.rekanan"])
+
+    def test_thumbnails(self):
+        for number in range(450):
+            self.uploads = self.path("uploads")
+            self.upload(f"mini/{number % 3}/{number}.png", f"gambar {number}")
+        self.open_office(database=False)
+        self.cluster.ctl("incident", "accept", "--folder", "mini", "--reason", "dibuat ulang")
+        for part in ("0", "1"):
+            shutil.rmtree(f"{self.uploads}/mini/{part}")
+            self.wait_warm(contents(self.uploads))
+        self.assertEqual((self.alarms(), self.incidents()), ([], []))
+        self.cluster.ctl("incident", "accept", "--folder", "mini/", "--undo")
+        shutil.rmtree(f"{self.uploads}/mini")
+        self.wait_alarm("jambi", "files-lost")
+
+
+if __name__ == "__main__":
+    main()
