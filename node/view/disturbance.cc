@@ -16,6 +16,7 @@
 #include "replicator/schema/audit_result.h"
 #include "replicator/schema/incident.h"
 #include "replicator/schema/items.h"
+#include "replicator/schema/takeover_note.h"
 #include "replicator/schema/writer.h"
 
 namespace kembar {
@@ -39,6 +40,10 @@ int64_t MomentInAccount(const std::string& account) {
 int64_t EarlierMoment(int64_t a, int64_t b) {
   return a == 0 || b == 0 ? std::max(a, b) : std::min(a, b);
 }
+
+struct NotedMove : TakeoverNote {
+  int64_t time_us = 0;
+};
 
 class OutageFinder {
  public:
@@ -79,7 +84,7 @@ class OutageFinder {
       if (since == 0 && SamePrimary(epoch.epoch, facts_.history.LastEpoch()))
         since = epoch.first_index;
     }
-    ASSIGN_OR_RETURN(const std::optional<WriterOrder> move, MoveSince(since));
+    ASSIGN_OR_RETURN(const std::optional<NotedMove> move, MoveSince(since));
     if (!move) return none;
     RETURN_IF_ERROR(FindFailovers());
     PastTakeover takeover{facts_.control.primary, move->time_us};
@@ -106,7 +111,7 @@ class OutageFinder {
 
  private:
   // The newest move that a takeover has signed, or else the first move to a named machine.
-  Result<std::optional<WriterOrder>> MoveSince(uint64_t since) const {
+  Result<std::optional<NotedMove>> MoveSince(uint64_t since) const {
     std::set<uint64_t> moves;
     const ItemRange range{.package = kNoPackage,
                           .item_prefix = kWriterPrefix,
@@ -117,13 +122,13 @@ class OutageFinder {
       if (one.kind == RecordKind::kPut) moves.insert(one.index);
       return Visit::kNext;
     }));
-    std::optional<WriterOrder> found;
+    std::optional<NotedMove> found;
     for (const uint64_t index : moves) {
       ASSIGN_OR_RETURN(const Record record, ReadRecord(store_, log_, index));
       WriterItems items;
       items.Add(record.item, record.payload, index, RecordTime(record));
-      if (items.move && !items.move->host.empty() && (!found || !items.move->site.empty()))
-        found = items.move;
+      const NotedMove move{TakeoverNoteIn(record.payload), RecordTime(record)};
+      if (items.move && !items.move->host.empty() && (!found || !move.site.empty())) found = move;
     }
     return found;
   }

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "replicator/schema/writer.h"
 
-#include <algorithm>
 #include <nlohmann/json.hpp>
 
 #include "replicator/base/json.h"
 #include "replicator/base/time.h"
 #include "replicator/schema/items.h"
+#include "replicator/schema/takeover_note.h"
 
 namespace kembar {
 namespace {
@@ -81,9 +81,22 @@ std::string EncodeClaim(const Claim& claim) {
 std::string EncodeWriterOrder(const WriterOrder& order) {
   WriterJson json = {{"of", order.of}, {"host", order.host}};
   if (order.first_copy_lost) json["first_copy_lost"] = true;
-  if (!order.site.empty()) json["site"] = order.site;
-  if (order.until_us) json["until_us"] = *order.until_us;
   return DumpWriterJson(json);
+}
+
+std::string WithTakeoverNote(std::string_view order, const TakeoverNote& note) {
+  auto json = ParseJson<WriterJson>(order);
+  if (!note.site.empty()) json["site"] = note.site;
+  if (note.until_us) json["until"] = *note.until_us == 0 ? "" : JsonTime(*note.until_us);
+  return DumpWriterJson(json);
+}
+
+TakeoverNote TakeoverNoteIn(std::string_view order) {
+  const auto json = ParseJson<WriterJson>(order);
+  TakeoverNote note{WriterText(json, "site")};
+  const Result<int64_t> until_us = ParseTime(WriterText(json, "until"));
+  if (json.contains("until")) note.until_us = until_us.ok() ? *until_us : 0;
+  return note;
 }
 
 std::string EncodeWriterReply(const WriterReply& reply) {
@@ -100,12 +113,8 @@ void WriterItems::Add(std::string_view item, std::string_view payload, uint64_t 
     return word == kWriterItemWords[static_cast<size_t>(what)];
   };
   const WriterJson json = ParseJson<WriterJson>(payload);
-  WriterOrder order{WriterText(json, "of"), WriterText(json, "host"), time_us,
-                    json.contains("first_copy_lost"), WriterText(json, "site")};
-  if (json.contains("until_us")) {
-    order.until_us = static_cast<int64_t>(
-        std::min(WriterNumber(json, "until_us"), static_cast<uint64_t>(time_us)));
-  }
+  const WriterOrder order{WriterText(json, "of"), WriterText(json, "host"), time_us,
+                          json.contains("first_copy_lost")};
   if (is(WriterItem::kClaim)) {
     claim = Claim{WriterText(json, "id"), SeatIn(json, "seat"), SeatIn(json, "former"),
                   json.contains("astray")};

@@ -62,10 +62,6 @@ struct WriterOrder {
   int64_t time_us = 0;    // when it was appended; it is not in the payload
   // Only for a move: the new place lacks the files that the first copy had not sent.
   bool first_copy_lost = false;
-  // A takeover says these two in its move. `site` takes over. It has all data up to `until_us`,
-  // which is 0 if nobody knows that, and unset if nothing is lost.
-  std::string site = {};
-  std::optional<int64_t> until_us = {};
 };
 
 // Each number is the index of the order or question that is answered.

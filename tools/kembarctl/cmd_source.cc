@@ -53,7 +53,7 @@ Result<Answer> RunSourceMove(Context* context, const SourceMoveOptions& options)
   Note(Msg("The log then becomes equal to what the next agent reads. Its history stays."));
   RETURN_IF_ERROR(
       context->terminal.Confirm(Msg("Type the name of the source to move it:"), options.source));
-  RETURN_IF_ERROR(MoveSource(context->handle, options.source, {.of = "", .host = options.host}));
+  RETURN_IF_ERROR(MoveSource(context->handle, options.source, options.host));
   return Answer{{{"source", options.source},
                  {"from", OrNull(!writer.id.empty(), writer.host)},
                  {"to", OrNull(!options.host.empty(), options.host)}},

@@ -158,10 +158,17 @@ Result<std::vector<AwaitedSource>> StopSources(const client::LogHandle& handle, 
   return ResultsOf(agents);
 }
 
-Status MoveSource(const client::LogHandle& handle, const std::string& source, WriterOrder move) {
+Status MoveSource(const client::LogHandle& handle, const std::string& source,
+                  const std::string& host, bool first_copy_lost) {
+  return MoveSource(handle, source, host, first_copy_lost, {});
+}
+
+Status MoveSource(const client::LogHandle& handle, const std::string& source,
+                  const std::string& host, bool first_copy_lost, const TakeoverNote& note) {
   ASSIGN_OR_RETURN(const WriterItems items, WriterItemsOf(handle, source));
-  move.of = items.id();
-  return GiveOrder(handle, source, WriterItem::kMove, move).status();
+  const WriterOrder move{.of = items.id(), .host = host, .first_copy_lost = first_copy_lost};
+  const std::string payload = WithTakeoverNote(EncodeWriterOrder(move), note);
+  return handle.Put(kNoPackage, WriterItemName(source, WriterItem::kMove), payload).status();
 }
 
 Status ResumeSource(const client::LogHandle& handle, const std::string& source) {

@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "replicator/schema/writer.h"
+#include "replicator/schema/takeover_note.h"
 #include "tools/client/log_handle.h"
 
 namespace kembar::admin {
@@ -32,9 +32,13 @@ Result<std::vector<AwaitedSource>> AwaitSources(const client::LogHandle& handle)
 // that is lost.
 Result<std::vector<AwaitedSource>> StopSources(const client::LogHandle& handle, bool wait = true);
 
-// Lets the next other agent that comes under this name take the source. It sets `move.of`.
-// `move.host` is the name of the only machine whose agent may do that (HostName); empty: any.
-Status MoveSource(const client::LogHandle& handle, const std::string& source, WriterOrder move);
+// Lets the next other agent that comes under this name take the source. `host` is the name of the
+// only machine whose agent may do that (HostName); empty: any.
+Status MoveSource(const client::LogHandle& handle, const std::string& source,
+                  const std::string& host = "", bool first_copy_lost = false);
+// The same for a takeover.
+Status MoveSource(const client::LogHandle& handle, const std::string& source,
+                  const std::string& host, bool first_copy_lost, const TakeoverNote& note);
 
 // Takes back StopSources and MoveSource, unless another agent has taken the source.
 Status ResumeSource(const client::LogHandle& handle, const std::string& source);

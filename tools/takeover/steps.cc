@@ -361,18 +361,19 @@ Status TakeoverSteps::MoveSources() {
     RETURN_IF_ERROR(handle_.Put(kNoPackage, kRetiredPrefix + standby, "").status());
   }
   RETURN_IF_ERROR(ForgetRefusals(handle_));  // the old agent of this server was refused until now
-  WriterOrder move{.of = "", .host = client::HostName(), .site = journal_->site};
+  TakeoverNote note{journal_->site};
   if (journal_->site_lost || !journal_->newest || setting_.options.accept_loss) {
-    move.until_us = journal_->safe_until_us;  // the committee's page tells it
+    note.until_us = journal_->safe_until_us;
   }
   if (const std::optional<DatabaseCopy>& database = survey_->copy.database) {
-    RETURN_IF_ERROR(MoveSource(handle_, database->source(), move));
+    RETURN_IF_ERROR(MoveSource(handle_, database->source(), client::HostName(), false, note));
   }
   if (journal_->dir.empty()) return {};
-  move.first_copy_lost = std::ranges::any_of(survey_->facts.unfinished_sources, [](auto& one) {
+  const bool lacks_files = std::ranges::any_of(survey_->facts.unfinished_sources, [](auto& one) {
     return one.starts_with(kDocumentsSources);
   });
-  return MoveSource(handle_, survey_->copy.files.sources.front(), move);
+  return MoveSource(handle_, survey_->copy.files.sources.front(), client::HostName(), lacks_files,
+                    note);
 }
 
 Status TakeoverSteps::StartAgent() {

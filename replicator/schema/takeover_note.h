@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: Apache-2.0
+// takeover_note.h — what a takeover adds to its order to move a source (writer.h). Agents ignore
+// it. The committee's page tells it.
+//
+// Pure.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace kembar {
+
+struct TakeoverNote {
+  std::string site;  // the one that takes over; empty: the order is not that of a takeover
+  // It has all data up to this moment. 0: nobody knows the moment. Unset: nothing is lost.
+  std::optional<int64_t> until_us = {};
+};
+// `order` is a result of EncodeWriterOrder.
+std::string WithTakeoverNote(std::string_view order, const TakeoverNote& note);
+// Accepts any bytes.
+TakeoverNote TakeoverNoteIn(std::string_view order);
+
+}  // namespace kembar
