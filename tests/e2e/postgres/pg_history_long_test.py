@@ -40,7 +40,7 @@ class History(ShortfallCase):
         wait_for("a free slot", lambda: not tebo.server.sql(DATABASE, "SELECT 1 FROM pg_replication_slots WHERE active"))
         tebo.server.sql(DATABASE, """SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots;
             ALTER TABLE penawaran ADD tahun int DEFAULT 2027; ALTER TABLE penawaran RENAME isi TO teks;
-            UPDATE penawaran SET teks = 'lain' WHERE id = 1""")
+            UPDATE penawaran SET teks = 'lain' WHERE id = 1""", user="postgres")
         tebo.agent.start()
         self.wait_equal("postgres")
         self.assertIn("row/public.penawaran/4", self.history("paket/4", rewrite=True))

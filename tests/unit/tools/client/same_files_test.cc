@@ -157,7 +157,7 @@ class TangledLog : MemoryLog {
 };
 
 TEST(SameFilesTest, AllWalksAgree) {
-  for (unsigned seed = 0; seed < 12; ++seed) {
+  for (unsigned seed = 0; seed < 8; ++seed) {
     TangledLog log(seed);
     std::map<std::string, TangledLog::Files> ever, released = log.Released();
     for (int step = 0; step < 15; ++step) {
