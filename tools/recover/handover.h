@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "replicator/schema/takeover_note.h"
 #include "tools/client/log_handle.h"
 
 namespace kembar::admin {
@@ -37,6 +38,9 @@ Result<std::vector<AwaitedSource>> StopSources(const client::LogHandle& handle,
 // only machine whose agent may do that (HostName); empty: any.
 Status MoveSource(const client::LogHandle& handle, const std::string& source,
                   const std::string& host = "", bool first_copy_lost = false);
+// The same for a takeover.
+Status MoveSource(const client::LogHandle& handle, const std::string& source,
+                  const std::string& host, bool first_copy_lost, const TakeoverNote& note);
 
 // Takes back StopSources and MoveSource, unless another agent has taken the source.
 Status ResumeSource(const client::LogHandle& handle, const std::string& source);
