@@ -84,7 +84,7 @@ constexpr ConditionInfo kLogRows[] = {
     Row(kLeftOut, "left-out", kWarning, 3, Words("{} is left out: new data does not wait for it"),
         Words("start that site, and it comes back by itself; if its server is new: kembarctl "
               "invite NAME")),
-    Row(kBeingFilled, "being-filled", kWarning, 5,
+    Row(kBeingFilled, "being-filled", kWarning, 0,
         Words("site {} is being filled with documents, the newest first"),
         Words("wait. If that takes days, bring the files on a disk: kembarctl import contents DIR "
               "--at SITE")),
@@ -158,7 +158,7 @@ constexpr ConditionInfo kLogRows[] = {
             "their values}. No recorded statement explains that. It concerns {} {package|packages} "
             "worth {} ({}). The log keeps what is missing in table {} of the database {}"),
         Words("stop SPSE, and type the command that kembarctl incident list shows")),
-    Row(kRowsExpired, "rows-expired", kWarning, 0,
+    Row(kRowsExpired, "rows-expired", kWarning, 14,
         Words("clean-up {}: the oldest {} {row was|rows were} deleted in {}, to which nothing "
               "refers. The last good moment is {}, record {}"),
         Words("if SPSE does that by itself, accept it for good with the command that kembarctl "

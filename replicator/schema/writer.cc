@@ -6,6 +6,7 @@
 #include "replicator/base/json.h"
 #include "replicator/base/time.h"
 #include "replicator/schema/items.h"
+#include "replicator/schema/takeover_note.h"
 
 namespace kembar {
 namespace {
@@ -81,6 +82,21 @@ std::string EncodeWriterOrder(const WriterOrder& order) {
   WriterJson json = {{"of", order.of}, {"host", order.host}};
   if (order.first_copy_lost) json["first_copy_lost"] = true;
   return DumpWriterJson(json);
+}
+
+std::string WithTakeoverNote(std::string_view order, const TakeoverNote& note) {
+  auto json = ParseJson<WriterJson>(order);
+  if (!note.site.empty()) json["site"] = note.site;
+  if (note.until_us) json["until"] = *note.until_us == 0 ? "" : JsonTime(*note.until_us);
+  return DumpWriterJson(json);
+}
+
+TakeoverNote TakeoverNoteIn(std::string_view order) {
+  const auto json = ParseJson<WriterJson>(order);
+  TakeoverNote note{WriterText(json, "site")};
+  const Result<int64_t> until_us = ParseTime(WriterText(json, "until"));
+  if (json.contains("until")) note.until_us = until_us.ok() ? *until_us : 0;
+  return note;
 }
 
 std::string EncodeWriterReply(const WriterReply& reply) {
