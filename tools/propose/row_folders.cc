@@ -118,10 +118,11 @@ bool IsFolderSure(const Fields& fields, const FolderTrial& trial) {
     const Field* const field = fields.Column(trial.table.table, column);
     std::set<std::string> values;  // of a time, only the day counts
     for (const Value& text : *field->sample) values.insert(text.value_or("").substr(0, 10));
-    return field != trial.anchor && values.size() >= kNumberedFoldersMin;
+    // Other tables grow on the same days, so a day is evidence only if nearly all rows fit.
+    const bool tells = field->kind == ValueKind::kNumber || trial.table.paths.share() >= 0.9;
+    return tells && field != trial.anchor && values.size() >= kNumberedFoldersMin;
   };
-  return trial.table.paths.share() >= 0.9 &&
-         std::ranges::any_of(trial.table.rule.path.Columns(), varies);
+  return std::ranges::any_of(trial.table.rule.path.Columns(), varies);
 }
 
 // The last number in the path of each folder that has files.
@@ -230,8 +231,8 @@ Result<std::vector<FileTable>> FindRowFolders(const Study& study, const capture:
     const FileTable& table = trial.table;
     const auto place = std::ranges::find(placed, table.table, &Placed::table);
     const double worth = static_cast<double>(table.files.size()) *
-                         std::pow(table.paths.share(), 0.25) * (table.doubtful ? 1 : 1.2) *
-                         (trial.HasFixedNumber() ? 0.9 : 1);
+                         std::pow(table.paths.share(), table.doubtful ? 0.25 : 0.1) *
+                         (table.doubtful ? 1 : 1.2) * (trial.HasFixedNumber() ? 0.9 : 1);
     return std::tuple(worth, std::ranges::count(*trial.folders.begin(), '/'), place != placed.end(),
                       place != placed.end() && place->tie == Tie::kPackage,
                       table.path.find(":%") == std::string::npos,

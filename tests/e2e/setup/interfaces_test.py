@@ -34,8 +34,9 @@ unit = [{table = "public.satker", name = "nama"}]
 package = [{table = "public.paket", prefix = "paket/", title = "nama", value = "pagu", category = "kgr", unit = "stk"}]
 document = [{path = "paket/{key}/**", package = "paket/{key}"}]
 document_column = [{table = "public.dokumen", column = "berkas", base = "/srv/"}]
-files = [{table = "public.isi", number = "no", path = "letak", name = "nama"}]
-attachment = [{table = "public.dokumen", column = "no", where = "jenis", is = "1", confirmed = true}]
+files = [{table = "public.isi", number = "no", path = "letak", name = "nama"},
+         {table = "public.pesan", number = "no", folder = "pesan/{no}"}]
+attachment = [{table = "public.dokumen", column = "no", to = "public.isi", where = "jenis", is = "1", confirmed = true}]
 [[member]]
 table = "public.dokumen"
 column = "pkt_id"
@@ -44,6 +45,7 @@ unit = "stk"
 where = "jenis"
 is = "1"
 confirmed = true
+watch = false
 """
 ACCESS = """
 [[caller]]
