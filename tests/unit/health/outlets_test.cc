@@ -18,6 +18,7 @@
 #include "replicator/schema/protocols.h"
 #include "tests/unit/health/as_note.h"
 #include "tests/unit/health/disk_causes.h"
+#include "tests/unit/health/warm_copy_causes.h"
 #include "tests/unit/health/well_node.h"
 #include "tests/unit/tools/node_views.h"
 #include "tools/agent/churn.h"
@@ -444,29 +445,10 @@ std::vector<Alarm> OfPostgres(const std::function<void(agent::SourceStats*)>& ca
   return agent::ReportOf(stats, config, kNow, &page).alarms;
 }
 
-std::vector<Alarm> OfSink(const std::function<void(restore::SinkStatus*)>& cause) {
-  restore::SinkStatus status{{.state = "following"}};
-  status.applied_index = status.newest_index = 9;
-  status.applied_time_us = status.newest_time_us = status.in_sync_us = kNow;
-  cause(&status);
-  MetricsPage page;
-  return agent::ReportOf(status, {}, kNow, &page).alarms;
-}
-
-std::vector<Alarm> OfDocumentsSink(
-    const std::function<void(documents::DirectorySinkStatus*)>& cause) {
-  documents::DirectorySinkStatus status;
-  status.state = "following";
-  status.in_sync_us = kNow;
-  cause(&status);
-  MetricsPage page;
-  return agent::ReportOf(status, {}, kNow, &page).alarms;
-}
-
 constexpr int64_t Ago(int64_t seconds) { return kNow - seconds * 1'000'000; }
 
 std::map<Condition, std::vector<Alarm>> AgentAlarms() {
-  return {
+  std::map<Condition, std::vector<Alarm>> alarms = {
       {Condition::kCaptureBlocked, OfDocuments([](auto* s) { s->held = "9 deletions wait"; })},
       {Condition::kCaptureFails, OfDocuments([](auto* s) { s->trouble = "no node answers"; })},
       {Condition::kCaptureFarBehind, OfPostgres([](auto* s) { s->caught_up_us = Ago(301); })},
@@ -516,27 +498,9 @@ std::map<Condition, std::vector<Alarm>> AgentAlarms() {
        })},
       {Condition::kAuditDifferences, OfPostgres([](auto* s) { s->audit_differences = 1; })},
       {Condition::kAuditLate, OfPostgres([](auto* s) { s->audit_us = Ago(200'000); })},
-      {Condition::kSinkStopped, OfSink([](auto* s) { s->state = "stopped"; })},
-      {Condition::kSinkFails, OfSink([](auto* s) { s->state = "failing"; })},
-      {Condition::kStandbyFarBehind,
-       OfSink([](auto* s) { s->applied_time_us = s->in_sync_us = Ago(9'000); })},
-      {Condition::kStandbyBehind,
-       OfSink([](auto* s) { s->applied_time_us = s->in_sync_us = Ago(70); })},
-      {Condition::kStandbyFilling, OfSink([](auto* s) { *s = {{.state = "filling"}}; })},
-      {Condition::kStandbyEmpty,
-       OfSink([](auto* s) { *s = {{.state = "following", .found_empty = true}}; })},
-      {Condition::kStandbyHeld, OfDocumentsSink([](auto* s) { s->held = 120; })},
-      {Condition::kStandbyAtLastGood, OfSink([](auto* s) { s->last_good_index = 7; })},
-      {Condition::kStandbyIncomplete, OfDocumentsSink([](auto* s) {
-         s->refused = 1;
-         s->why_refused = "a.pdf: a directory has this name";
-       })},
-      {Condition::kStandbyLeftOut, OfSink([](auto* s) {
-         s->refused = 2;
-         s->why_refused = "TABLE public.lokasi: type \"earth\" does not exist";
-       })},
-      {Condition::kSourceQuiet, OfSink([](auto* s) { s->newest_time_us = Ago(9'000); })},
   };
+  alarms.merge(warm_copy::Alarms());
+  return alarms;
 }
 
 void ExpectFromAgent(const ConditionInfo& info, const std::vector<Alarm>& alarms) {
