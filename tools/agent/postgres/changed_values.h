@@ -30,6 +30,8 @@ class ChangedValues {
   // Both arguments must outlive this.
   ChangedValues(const Reconciliation& job, const TableShape& table);
 
+  // Reads the log now, instead of at the first row that differs.
+  Status Prepare();
   // Takes a row of the database that the log has in `package`. `same`: with the same payload.
   // Nothing: the database is right.
   Result<std::optional<Good>> Check(const restore::FoundRow& found, const std::string& package,
@@ -41,7 +43,6 @@ class ChangedValues {
   // What shows that a row is damaged.
   enum class Proof : uint8_t { kNothing, kAnyChange, kOlderVersion };
 
-  Status Prepare();
   Status NoteNewestVersions();
   Status NoteOlderVersions();
   std::optional<capture::Row> Fit(const restore::Version& version);

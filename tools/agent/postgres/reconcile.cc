@@ -22,13 +22,20 @@ class ListedTables {
  public:
   Status Read(const Reconciliation& job, const std::vector<TableName>& tables) {
     for (const TableName& table : tables) counts_[RowPrefix(table)] = 0;
+    std::set<std::string> stating;  // the prefixes of the rows that give details of their package
+    for (const auto& [name, table] : job.inventory->captured) {
+      if (job.mapping->States(job.mapping->RuleTable(table.shape))) stating.insert(RowPrefix(name));
+    }
     const auto take = [&](const restore::Version& row) -> Status {
       RETURN_IF_ERROR(job.tick());
       const std::string_view item = row.item;
       const auto count = counts_.find(item.substr(0, item.find('/', sizeof kRowPrefix - 1) + 1));
       if (count == counts_.end() || job.touches->HasRow(row.item, job.lsn)) return {};
       ++count->second;
-      rows.Add(row.item, row.package, LoggedRows::Content::Of(row.sha256, row.documents));
+      auto content = LoggedRows::Content::Of(row.sha256, row.documents);
+      // A row whose documents differ is written again, and counts as no difference.
+      if (row.index <= job.restate_until && stating.contains(count->first)) ++content.documents;
+      rows.Add(row.item, row.package, content);
       return {};
     };
     if (tables.size() > kListedApartMax) {
@@ -104,6 +111,9 @@ class TableReconciler {
   Status ReadDatabase(const postgres::TableInfo& table) {
     unannounced_ = &table.shape;
     if (job_.damage != nullptr) values_.emplace(job_, table.shape);
+    // The application may leave little time between its locks, so read the log before.
+    if (values_ && job_.state->contested.contains(difference_.table))
+      RETURN_IF_ERROR(values_->Prepare());
     // A comparison needs the packages of parents only.
     remembers_ = writes() || job_.mapping->IsParent(table.shape);
     const std::vector<std::string> columns = restore::PayloadColumns(table.shape);
@@ -230,8 +240,7 @@ class TableReconciler {
     if (!repairs_) return {};
     if (remembers_) job_.state->SetPackage(item, place.package);
     if (place.package == kNoPackage) job_.state->orphans.Add(place.awaits, item);
-    if (!same || moved || known->content.documents != content.documents ||
-        (job_.restates && job_.mapping->States(job_.mapping->RuleTable(table)))) {
+    if (!same || moved || known->content.documents != content.documents) {
       job_.state->wide.Forget(item);
       RETURN_IF_ERROR(
           Write(PutDraft(item, std::move(row.payload), place), moved ? &known->package : nullptr));

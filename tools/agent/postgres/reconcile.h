@@ -81,9 +81,9 @@ struct Reconciliation {
   const std::set<TableName>* unrepaired;  // their differences are counted, but not corrected
   std::function<Status()> tick;           // called for each row, to keep the stream alive
   DamageWatch* damage = nullptr;          // null for CompareTables
-  // Rows with details of their package are written again even if they are equal, because a new
-  // mapping may give other details.
-  bool restates = false;
+  // Up to this record, rows with details of their package are written again even if they are equal,
+  // because a new mapping may give other details.
+  uint64_t restate_until = 0;
 };
 
 // The failure of a table whose snapshot has ended, as when the guard has let go of it.

@@ -58,6 +58,7 @@ Status Session::Feedback(bool now) {
                    (moved && time - feedback_at_ >= kFeedbackPause);
   if (!due) return {};
   if (moved) confirmed_ = acknowledged;
+  if (moved) context_->stream_failure.clear();
   RETURN_IF_ERROR(stream_->SendStatus(std::max(covered_, confirmed_), confirmed_, now));
   feedback_at_ = time;
   reply_wanted_ = false;

@@ -39,8 +39,10 @@ struct SessionContext {
   bool may_be_reloaded = false;  // the publication or the slot was missing
   bool diverged = false;         // see StartFacts
   bool wal_gone = false;         // the stream has shown that the server cannot read the slot's WAL
-  std::string stream_failure = {};  // the last one
-  int64_t began_us = 0;             // when the last stream began
+  std::string stream_failure = {};  // the last one, until the slot moves on
+  // Up to this record, another mapping may have placed rows. 0: the first session found none.
+  std::optional<uint64_t> earlier_rows = {};
+  int64_t began_us = 0;  // when the last stream began
   int64_t compare_at_ns =
       0;  // when a database that waits for a person is compared with the log again
   SourceStats stats;
@@ -240,7 +242,6 @@ class Session : private CaptureHost {
   bool complete_ = false;
   capture::Continuity continuity_ = capture::Continuity::kBroken;  // until it is complete
   bool accepted_ = false;  // a person has accepted the database as it is at this session's start
-  bool restates_ = false;  // the log may have details of packages from another mapping
   bool rewrite_packages_ = false;  // the mapping has changed, so all rows are checked
   Lsn covered_ = 0;                // everything that was committed before this LSN has been handled
   Lsn confirmed_ = 0;              // the LSN that was last reported to the server

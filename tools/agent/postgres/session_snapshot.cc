@@ -337,7 +337,8 @@ Status Session::RecordMapping() {
            postgres_.mapping.Rank(postgres_.mapping.RuleTable(state_.tables.at(name))) !=
                capture::Mapping::kUnmapped;
   };
-  if (!rewrite_packages_ || (restates_ && std::ranges::any_of(state_.interrupted, is_mapped)))
+  if (!rewrite_packages_ ||
+      (context_->earlier_rows != 0 && std::ranges::any_of(state_.interrupted, is_mapped)))
     return {};
   rewrite_packages_ = false;
   return batches_.AddChange(PutDraft(kMappingPrefix + source_, postgres_.mapping.stored()));
@@ -357,20 +358,21 @@ Status Session::WriteSnapshot(postgres::Connection* connection, const std::set<T
                      .incidents = &keeping_,
                      .index = log_.as_of(),
                      .record = std::bind_front(&Session::RecordVanished, this)};
-  const Reconciliation job{.snapshot = connection,
-                           .lsn = snapshot_->slot->consistent_point,
-                           .inventory = &inventory_,
-                           .touches = &snapshot_->touches,
-                           .log = &log_,
-                           .batches = &batches_,
-                           .state = &state_,
-                           .mapping = &postgres_.mapping,
-                           .before = before ? &*before : nullptr,
-                           .rewrite_packages = rewrite_packages_,
-                           .unrepaired = &unrepaired,
-                           .tick = [this] { return CopyTick(); },
-                           .damage = &damage,
-                           .restates = rewrite_packages_ && restates_};
+  const Reconciliation job{
+      .snapshot = connection,
+      .lsn = snapshot_->slot->consistent_point,
+      .inventory = &inventory_,
+      .touches = &snapshot_->touches,
+      .log = &log_,
+      .batches = &batches_,
+      .state = &state_,
+      .mapping = &postgres_.mapping,
+      .before = before ? &*before : nullptr,
+      .rewrite_packages = rewrite_packages_,
+      .unrepaired = &unrepaired,
+      .tick = [this] { return CopyTick(); },
+      .damage = &damage,
+      .restate_until = rewrite_packages_ ? context_->earlier_rows.value_or(0) : 0};
   ASSIGN_OR_RETURN(const std::vector<TableDifference> differences, Reconcile(job, tables));
   if (complete_ || !accepted_) stats_.NoteUnseen(damage.unseen, damage.index, WallUs());
   ASSIGN_OR_RETURN(const bool anew, MustBeginAnew(*connection));

@@ -206,7 +206,7 @@ Status Session::LoadLog() {
   sql_tables_ = sql_tables.value_or("");
   rewrite_packages_ = recorded_.mapping != postgres_.mapping.stored();
   RETURN_IF_ERROR(LoadRows(postgres_, stop_, &log_, &state_));
-  restates_ = !state_.tables.empty();
+  if (!context_->earlier_rows) context_->earlier_rows = state_.tables.empty() ? 0 : log_.as_of();
   const std::optional<capture::UnitTable>& units = postgres_.mapping.unit_table();
   if (!units) return {};
   const auto note_unit = [this](const restore::Version& version) -> Status {

@@ -69,6 +69,12 @@ class VanishedSearch {
     for (const auto& [name, table] : job_.inventory->captured) {
       if (past_.IsTable(table.shape) || (name == name_ && now_ == nullptr)) now_ = &table;
     }
+    // pg_upgrade keeps the OID of a table, and nothing else of its identity.
+    for (const auto& [name, table] : job_.inventory->captured) {
+      if (now_ == nullptr && doubted_ && table.oid == OidOf(past_.whole) &&
+          table.shape.columns == past_.whole.columns)
+        now_ = &table;
+    }
     if (now_ == nullptr) return;
     found_.table = &now_->shape;
     found_.summary.table = now_->shape.name;
@@ -178,6 +184,7 @@ class VanishedSearch {
 
   bool IsUnexplained(const restore::Version& row) {
     if (deletions_.Follows(KeyIn(row.item), row.index)) return false;
+    if (doubted_ && !Matters(row)) found_.unseen.Add({1, {name_.Display()}});
     if (doubted_) return Matters(row);
     if (row.package != kNoPackage && WasUnseen()) found_.unseen.Add({1, {row.package}});
     return !explained_;
