@@ -292,6 +292,7 @@ class DocumentsSource::Capture {
       if (Differs(path, facts) || WasRecordedOpen(path) || rereader_.Consider(path, facts, false)) {
         candidates_.Add(path);
       } else {
+        candidates_.NoteLoss(path, {}, /*removed=*/false);  // another content may have waited there
         candidates_.Erase(path);
       }
     }
