@@ -56,6 +56,15 @@ v1::AsOf AtIndex(uint64_t index) {
   return as_of;
 }
 
+std::unique_ptr<LogReader> LogReader::Strict() const {
+  const std::shared_ptr<grpc::Channel>& channel = node_->channel;
+  const auto node = std::make_shared<client::NodeStubs>(
+      client::NodeStubs{node_->address, v1::Admin::NewStub(channel), v1::Log::NewStub(channel),
+                        v1::Tender::NewStub(channel), v1::Blob::NewStub(channel)});
+  node->channel = channel;
+  return std::make_unique<LogReader>(node, log_, stop_);
+}
+
 Status LogReader::List(const ListQuery& query, const EachVersion& each) {
   auto request = client::ItemsRequest(log_, query.as_of, query.package, query.item_prefix);
   request.set_versions_max(query.versions_max);

@@ -69,6 +69,8 @@ class LogReader {
   // Reads one item with its payload. nullopt: it did not exist at `as_of`, or was deleted.
   Result<std::optional<Version>> Get(const std::string& package, const std::string& item,
                                      const v1::AsOf& as_of);
+  // Returns a reader for which a damaged record is kCorrupt, and is not noted as a loss.
+  std::unique_ptr<LogReader> Strict() const;
   // Whether a reading so far has left this item out, or has taken an older version, for damage.
   bool IsLost(const std::string& package, const std::string& item) const;
   // It may list more than `search` asks for, as an older node always does.

@@ -4,6 +4,7 @@
 #include <absl/strings/str_replace.h>
 
 #include <algorithm>
+#include <memory>
 #include <optional>
 #include <set>
 #include <utility>
@@ -222,11 +223,7 @@ class SequenceContinuer {
       : connection_(connection), log_(log), captured_(captured) {}
 
   Status Run() {
-    if (const Status read = ReadPace(); read.code() == Code::kCorrupt) {
-      changes_ = kMarginMax;  // a damaged old record must not stop the restore
-    } else {
-      RETURN_IF_ERROR(read);
-    }
+    RETURN_IF_ERROR(ReadPace());
     ASSIGN_OR_RETURN(const std::vector<FedColumn> columns, ListFedColumns(connection_));
     ASSIGN_OR_RETURN(tables_, postgres::ListTables(connection_));
     RETURN_IF_ERROR(SkipTakenNumbers(connection_));
@@ -242,14 +239,22 @@ class SequenceContinuer {
   }
 
  private:
+  // Old records are only evidence. If one is damaged, the restore has lost nothing.
   Status ReadPace() {
     constexpr uint32_t kPaceVersions = 100;
     if (captured_.sequences.empty()) return {};
-    ASSIGN_OR_RETURN(pasts_,
-                     ReadSequencePasts(log_, AtIndex(captured_.boundary.index), kPaceVersions));
+    const Boundary& end = captured_.boundary;
+    const std::unique_ptr<LogReader> strict = log_->Strict();
+    Result<SequencePasts> pasts =
+        ReadSequencePasts(strict.get(), AtIndex(end.index), kPaceVersions);
+    if (pasts.status().code() == Code::kCorrupt)
+      pasts = ReadSequencePasts(log_, AtIndex(end.index), 1);
+    ASSIGN_OR_RETURN(pasts_, std::move(pasts));
     uint64_t read_at = 0;  // the agent reads all sequences together
     for (const auto& [name, past] : pasts_) read_at = std::max(read_at, past.index);
-    ASSIGN_OR_RETURN(changes_, CountChangesAfter(log_, captured_.boundary, read_at));
+    Result<uint64_t> changes = CountChangesAfter(strict.get(), end, read_at);
+    if (changes.status().code() == Code::kCorrupt) changes = end.index - read_at;
+    ASSIGN_OR_RETURN(changes_, std::move(changes));
     return {};
   }
 
