@@ -30,6 +30,10 @@ std::pair<const char*, Msg> DescribeMisfit(const restore::Misfit& misfit, uint64
       return {"kept",
               Msg("Warning: SPSE has converted {}, so that column stays as it is in {} {row|rows}.",
                   {name, rows})};
+    case MisfitKind::kCast:
+      return {"cast", Msg("Note: {} is converted to its new type in {} {row|rows}. Other rows show "
+                          "no further change.",
+                          {name, rows})};
     case MisfitKind::kByName: break;
   }
   return {
@@ -73,7 +77,7 @@ Layout RepairNotes(const restore::RepairReport& report) {
   bool may_set = false;
   for (const auto& [misfit, count] : report.misfits) {
     parts.push_back(Fixed(DescribeMisfit(misfit, count.rows).second + "\n"));
-    if (misfit.kind == MisfitKind::kByName) continue;
+    if (misfit.kind == MisfitKind::kByName || misfit.kind == MisfitKind::kCast) continue;
     may_set = may_set || misfit.kind == MisfitKind::kFilled || misfit.kind == MisfitKind::kKept;
     if (misfit.kind != MisfitKind::kFilled) as_of = std::min(as_of, count.as_of);
   }

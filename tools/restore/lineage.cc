@@ -241,17 +241,42 @@ std::pair<const ShapeRecord*, const ShapeRecord*> Lineage::Around(const TableNam
   return {before, nullptr};
 }
 
+Result<Boundary> Lineage::BoundaryAt(LogReader* log, uint64_t index) {
+  if (boundaries_.contains(index)) return boundaries_.at(index);
+  const Result<Boundary> boundary = FindBoundary(log, AtIndex(index), "");
+  if (boundary.status().code() != Code::kNotFound) RETURN_IF_ERROR(boundary.status());
+  return boundaries_[index] = boundary.ok() ? *boundary : Boundary();
+}
+
+// A copy that was interrupted has several transactions. Its table is marked meanwhile.
+Result<bool> Lineage::IsOfCopy(LogReader* log, const ShapeRecord& end, uint64_t index) {
+  ASSIGN_OR_RETURN(Boundary next, BoundaryAt(log, end.index));
+  if (index > next.index) return true;
+  const ShapeRecord* last = nullptr;
+  for (const size_t at : RecordsOf(end.name)) {
+    if (records_[at].index < index) last = &records_[at];
+  }
+  if (last == nullptr || !last->shape || IsCompleteCopy(*last)) return false;
+  // Find the first boundary after the record.
+  for (uint64_t low = last->index; low + 1 < next.index;) {
+    const uint64_t middle = low + (next.index - low) / 2;
+    ASSIGN_OR_RETURN(const Boundary found, BoundaryAt(log, middle));
+    if (found.index > index) {
+      next = found;
+    } else {
+      low = middle;
+    }
+  }
+  return next.marker.xid == 0;
+}
+
 Result<Lineage::Cause> Lineage::CauseOf(LogReader* log, const Version& row) {
   const ItemName name = ParseItem(row.item);
   if (name.kind != ItemKind::kRow) return Cause::kApplication;
   const auto [before, after] = Around(name.table, row.index);
   if (after == nullptr) return Cause::kApplication;
-  if (!boundary_before_.contains(after->index)) {
-    const Result<Boundary> boundary = FindBoundary(log, AtIndex(after->index), "");
-    if (boundary.status().code() != Code::kNotFound) RETURN_IF_ERROR(boundary.status());
-    boundary_before_[after->index] = boundary.ok() ? boundary->index : 0;
-  }
-  if (row.index < boundary_before_.at(after->index)) return Cause::kApplication;  // not of the copy
+  ASSIGN_OR_RETURN(const bool copied, IsOfCopy(log, *after, row.index));
+  if (!copied) return Cause::kApplication;
   if (before == nullptr)
     return after->shape && row.deleted ? Cause::kApplication : Cause::kMigration;
   const ShapeRecord& was = *before;

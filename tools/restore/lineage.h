@@ -69,13 +69,16 @@ class Lineage {
   std::pair<const ShapeRecord*, const ShapeRecord*> Around(const TableName& table,
                                                            uint64_t index) const;
   const std::vector<size_t>& RecordsOf(const TableName& table) const;
+  Result<Boundary> BoundaryAt(LogReader* log, uint64_t index);
+  // Whether the record `index` belongs to the copy that ends with the record `end`.
+  Result<bool> IsOfCopy(LogReader* log, const ShapeRecord& end, uint64_t index);
   void AddOwnStages(TableWay* way) const;
   bool AddSuccessor(TableWay* way) const;
 
   std::vector<ShapeRecord> records_;
   std::vector<capture::TableShape> last_sql_;
   std::map<TableName, std::vector<size_t>> by_name_;  // places in records_
-  std::map<uint64_t, uint64_t> boundary_before_;      // by the index of a record
+  std::map<uint64_t, Boundary> boundaries_;           // the last one up to each index
 };
 
 // Takes the records by which the agent has only followed a migration out of a package's changes.

@@ -122,6 +122,8 @@ Result<OldRow> OldRows::Fit(const Version& version, uint64_t until) {
       ASSIGN_OR_RETURN(const Usual usual, UsualOf(table.name, column));
       unknown = unknown || !usual.uniform || usual.value != value;
     }
+    if (carried.cast.contains(column) && !unknown)
+      old.misfits.insert({Misfit::Kind::kCast, table.name.Display() + "." + column});
     if (unknown) {
       old.unknown.insert(column);
     } else if (!carried.absent.contains(column) && (value || !IsRequiredColumn(table, column))) {
@@ -146,8 +148,8 @@ Result<OldRows::Carried> OldRows::Carry(Step* step, const Carried& row) {
   for (const std::string& column : columns) {
     const std::optional<std::string> source = step->fit.SourceOf(column);
     capture::Value value(fitted.Text(column));
-    for (const auto set :
-         {&Carried::filled, &Carried::absent, &Carried::unknown, &Carried::suspects}) {
+    for (const auto set : {&Carried::filled, &Carried::absent, &Carried::unknown, &Carried::cast,
+                           &Carried::suspects}) {
       if (source && (row.*set).contains(*source)) (next.*set).insert(column);
     }
     if (!source) next.filled.insert(column);
@@ -166,6 +168,7 @@ Result<OldRows::Carried> OldRows::Carry(Step* step, const Carried& row) {
         known = cast.has_value();
         if (known) value = std::move(cast);
       }
+      if (known && !is_new) next.cast.insert(column);
       if (!known) (is_new ? next.absent : next.unknown).insert(column);
     }
     AddColumnValue(&next.row, column, std::move(value));
@@ -180,6 +183,7 @@ Status OldRows::TakeGiven(const Way& way, const capture::Row& logged, Carried* r
     const auto given = given_.find(way.table->name.Display() + "." + column);
     capture::Value& value = row->row.values[i];
     const bool is_open = row->filled.contains(column) || row->unknown.contains(column) ||
+                         row->cast.contains(column) ||
                          (!value && IsRequiredColumn(*way.table, column));
     if (given == given_.end() || !is_open) continue;
     std::string old;
@@ -208,7 +212,8 @@ Status OldRows::TakeGiven(const Way& way, const capture::Row& logged, Carried* r
         return {Code::kInvalid,
                 Msg("--set {}: the type {} cannot hold {}", {given->first, type, **text}), hint};
     }
-    for (auto* const set : {&row->absent, &row->unknown, &row->suspects}) set->erase(column);
+    for (auto* const set : {&row->absent, &row->unknown, &row->cast, &row->suspects})
+      set->erase(column);
     // A row that exists has today's value already. As a fill, the given one does not disturb it.
     row->filled.insert(column);
     if (overwrite_ || Contains(way.table->key, column)) row->filled.erase(column);

@@ -31,6 +31,7 @@ struct Misfit {
     kNoColumn,  // the value stays away
     kFilled,    // the log has no value, so the row gets the usual one
     kKept,      // the old value does not fit, so the row that exists keeps its present one
+    kCast,      // the value was converted as those of other rows were
     kByName,
   };
   Kind kind;
@@ -86,6 +87,7 @@ class OldRows {
     std::set<std::string> filled = {};    // newer than the row
     std::set<std::string> absent = {};    // those of them whose fill is not known
     std::set<std::string> unknown = {};   // converted in an unknown way
+    std::set<std::string> cast = {};      // converted by a plain cast
     std::set<std::string> lost = {};      // former columns that had a value
     std::set<std::string> suspects = {};  // new columns that may have taken the place of those
   };

@@ -15,7 +15,8 @@ class OldRows(OldRowsCase):
                     "ALTER TABLE tawar RENAME id TO nomor; ALTER TABLE tawar RENAME TO penawaran")
         self.assertIsNone(self.cluster.ctl_json("package", "show", "paket/8")["deleted"])
         self.assertEqual(self.fitted("package", "paket/7", "--dry-run"),
-                         {"public.tawar.berkas": "no-column", "public.penawaran.sah": "filled"})
+                         {"public.tawar.berkas": "no-column", "public.penawaran.sah": "filled",
+                          "public.penawaran.harga": "cast", "public.penawaran.nomor": "cast"})
         self.assertEqual(self.sql("SELECT count(*) FROM paket"), "19")
         self.assertIn("public.tawar.berkas", self.repair("package", "paket/7").out)
         self.assertEqual(self.sql("SELECT * FROM penawaran WHERE paket = 7"), "7|7|70.00|1")

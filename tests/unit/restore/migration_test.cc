@@ -301,10 +301,12 @@ TEST_F(RowsInMigration, AnOldDumpTakesARowWithoutTheLaterMigrations) {
 }
 
 TEST_F(RowsInMigration, OnlyTheCopyAfterARenameDeletesForTheMigration) {
+  Record(old_);
   const uint64_t wanted = log_.Delete("-", "row/s.t/1");
-  End();
+  log_.Put("-", TransactionItem(log_.source, true), capture::EncodeMarker({.lsn = 1, .xid = 5}));
   Whole(Shape("u", {"id", "a", "b"}));
   const uint64_t moved = log_.Delete("-", "row/s.t/2");
+  End();  // the copy is interrupted
   log_.Delete("-", TableItem(old_.name));
   End();
   Lineage lineage = *Lineage::Read(&log_);
