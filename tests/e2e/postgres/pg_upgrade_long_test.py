@@ -77,7 +77,7 @@ class Upgrade(VanishedCase):
         self.capture()
         self.reset_wal()
         self.check_goes_on()
-        self.assertIn("history-gap", self.alarms())
+        self.alarm("history-gap")
 
     def check_losses(self, accident):
         self.sql("UPDATE tawaran SET harga = 7000 WHERE id = 7")

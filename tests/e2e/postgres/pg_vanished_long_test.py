@@ -65,7 +65,7 @@ class Vanished(VanishedCase):
         self.cluster.ctl("incident", "expect", "--for", "1h")  # it excuses large deletions, and no damage
         self.audit(meanwhile="DELETE FROM tawaran WHERE id = (SELECT min(id) FROM tawaran WHERE id < 300)")
         self.unwatched("DELETE FROM tawaran WHERE id = 399", lose_slot=True)
-        self.assertIn("It concerns paket/10.", self.cluster.try_ctl("--output", "json", "status").out)
+        wait_for("the note", lambda: "It concerns paket/10." in self.cluster.try_ctl("--output", "json", "status").out)
         self.path("mapping.toml", MAPPING.replace('"paket/', '"tender/'))
         for sql in ORDINARY:
             self.unwatched(sql)
