@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """The application's own clean-up is one warning, which a person can accept for good. More than that is an incident."""
+import re
 import shlex
 import shutil
 
@@ -26,8 +27,7 @@ class Expiry(IncidentCase):
                 if one["id"].startswith(("rows-", "files-lost"))]
 
     def recorded(self):
-        return {one["item"] for one in self.cluster.ctl_json("log", "read")
-                if one["item"].startswith("incident-expiry/")}
+        return set(re.findall(r"incident-expiry/\d+", self.cluster.ctl("--output", "json", "log", "read").out))
 
     def test_old_logins(self):
         self.open_office(files=False, more=LOGINS)
@@ -59,8 +59,8 @@ class Expiry(IncidentCase):
         self.assertEqual(self.wait_open("rows-lost", 120)["tables"], ["public.rekanan"])
 
     def test_thumbnails(self):
+        self.uploads = self.path("uploads")
         for number in range(450):
-            self.uploads = self.path("uploads")
             self.upload(f"mini/{number % 3}/{number}.png", f"gambar {number}")
         self.open_office(database=False)
         self.cluster.ctl("incident", "accept", "--folder", "mini", "--reason", "dibuat ulang")

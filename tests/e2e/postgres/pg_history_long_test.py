@@ -37,7 +37,7 @@ class History(ShortfallCase):
         # The slot is lost, so a migration and a real change come in one copy.
         untouched, changed = (self.stated(name)["last_change"] for name in ("paket/4", "paket/1"))
         tebo.agent.stop()
-        wait_for("a free slot", lambda: not tebo.server.sql(DATABASE, "SELECT 1 FROM pg_replication_slots WHERE active"))
+        wait_for("the slot", lambda: not tebo.server.sql(DATABASE, "SELECT 1 FROM pg_replication_slots WHERE active"))
         tebo.server.sql(DATABASE, """SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots;
             ALTER TABLE penawaran ADD tahun int DEFAULT 2027; ALTER TABLE penawaran RENAME isi TO teks;
             UPDATE penawaran SET teks = 'lain' WHERE id = 1""", user="postgres")
