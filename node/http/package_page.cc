@@ -35,7 +35,7 @@ class PackagePage : HtmlPage {
                                                 access_.sight.scope.as_of, tender_.package));
     tender_.last_time_us = history_.last_change_us;
     former_ = ShowFormerFiles(access_, *this, history_, documents_);
-    takeover_ = TakeoverNews::Of(access_);
+    takeover_ = TakeoverNews::Of(access_, tender_.package);
     if (takeover_.MayLack(tender_)) tender_.whole_here = false;
     Begin(
         SeverityOfPackage(tender_), TitleOfPackage(tender_),

@@ -75,7 +75,7 @@ class StatementWriter : Wording {
                                       access_.sight.scope.as_of, tender.package));
     tender.last_time_us = history.last_change_us;
     const auto former = ShowFormerFiles(access_, *this, history, documents);
-    const TakeoverNews takeover = TakeoverNews::Of(access_);
+    const TakeoverNews takeover = TakeoverNews::Of(access_, tender.package);
     if (takeover.MayLack(tender)) tender.whole_here = false;
     out_.title = Say(Words("Statement about a tender package"));
     facts_.update({{"package", tender.package},

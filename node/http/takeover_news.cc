@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "node/http/takeover_news.h"
 
+#include <algorithm>
 #include <vector>
 
 #include "node/service/log.h"
@@ -13,7 +14,7 @@ namespace {
 
 constexpr int64_t kTakeoverIsNewsUs = 30 * kDayUs;
 
-Status ReadTakeoverNews(const LogAccess& access, TakeoverNews* news) {
+Status ReadTakeoverNews(const LogAccess& access, const std::string& only, TakeoverNews* news) {
   const Store& store = *access.sight.store;
   ASSIGN_OR_RETURN(const auto found, FindTakeover(store, *access.node, access.log()));
   if (!found) return {};
@@ -21,7 +22,7 @@ Status ReadTakeoverNews(const LogAccess& access, TakeoverNews* news) {
     return {};
   news->found = found;
   if (!found->failover) return {};
-  ASSIGN_OR_RETURN(Shortfall shortfall, ShortfallOf(access, *found->failover));
+  ASSIGN_OR_RETURN(Shortfall shortfall, ShortfallOf(access, *found->failover, only));
   news->unsure = !shortfall.unknown.empty() || !shortfall.unfinished.empty();
   for (const Spoiled& one : shortfall.spoiled) {
     if (one.kind == Spoiled::Kind::kShrunk) news->lacking.insert(one.package);
@@ -40,13 +41,24 @@ Status ReadTakeoverNews(const LogAccess& access, TakeoverNews* news) {
 
 }  // namespace
 
-Result<Shortfall> ShortfallOf(const LogAccess& access, const Outage& outage) {
-  ASSIGN_OR_RETURN(const LogAccess::Seen seen, access.Tenders(outage.left_at));
+Result<Shortfall> ShortfallOf(const LogAccess& access, const Outage& outage,
+                              const std::string& only) {
   // The moment of an incident is earlier than the one up to which the log has everything.
   ShortfallScope scope{outage.left_at, outage.left_at,
                        outage.cause == OutageCause::kIncident ? 0 : outage.safe_until_us};
-  for (const TenderInfo& tender : seen.list->tenders) {
-    if (tender.missing_documents > 0) scope.lacking.push_back(tender.package);
+  std::set<std::string> allowed = {only};
+  const auto note = [&scope](const PackageInfo& one) {
+    if (one.missing_documents > 0) scope.lacking.push_back(one.package);
+    return true;
+  };
+  if (only.empty()) {
+    ASSIGN_OR_RETURN(const LogAccess::Seen seen, access.Tenders(outage.left_at));
+    std::ranges::for_each(seen.list->tenders, note);
+    for (const TenderInfo* tender : seen.tenders) allowed.insert(tender->package);
+  } else {
+    const InventoryScope then{
+        .log = access.log(), .as_of = outage.left_at, .documents = access.sight.scope.documents};
+    RETURN_IF_ERROR(ForPackages(*access.sight.store, then, {only}, note));
   }
   StoredPast past(access.sight.store, access.sight.scope);
   const Result<PastCaptures> copies = FindPastCaptures(&past, scope.as_of, scope.last);
@@ -55,8 +67,6 @@ Result<Shortfall> ShortfallOf(const LogAccess& access, const Outage& outage) {
   if (!found.unknown.empty() && !access.SeesDetails())
     found.unknown = Msg("the log cannot be read");
   if (access.reader.SeesAll()) return found;
-  std::set<std::string> allowed;
-  for (const TenderInfo* tender : seen.tenders) allowed.insert(tender->package);
   const auto is_hidden = [&allowed](const auto& one) { return !allowed.contains(one.package); };
   std::erase_if(found.released, is_hidden);
   std::erase_if(found.spoiled, is_hidden);
@@ -65,9 +75,9 @@ Result<Shortfall> ShortfallOf(const LogAccess& access, const Outage& outage) {
 }
 
 // The page must come up on a bad day, so it says what it does not know.
-TakeoverNews TakeoverNews::Of(const LogAccess& access) {
+TakeoverNews TakeoverNews::Of(const LogAccess& access, const std::string& only) {
   TakeoverNews news;
-  if (const Status read = ReadTakeoverNews(access, &news); !read.ok()) {
+  if (const Status read = ReadTakeoverNews(access, only, &news); !read.ok()) {
     LogWarning("takeover_unknown log={} error=\"{}\"", access.log(), read.ToString());
     news.unsure = true;
   }

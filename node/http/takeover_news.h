@@ -15,12 +15,14 @@
 
 namespace kembar {
 
-// Only of the packages that the reader may see.
-Result<Shortfall> ShortfallOf(const LogAccess& access, const Outage& outage);
+// Only of the packages that the reader may see. If `only` names a package, it may leave out the
+// others.
+Result<Shortfall> ShortfallOf(const LogAccess& access, const Outage& outage,
+                              const std::string& only = {});
 
 struct TakeoverNews {
-  // It is news for 30 days, and for as long as this site is alone.
-  static TakeoverNews Of(const LogAccess& access);
+  // It is news for 30 days, and for as long as this site is alone. `only`: as above.
+  static TakeoverNews Of(const LogAccess& access, const std::string& only = {});
 
   bool MayLack(const PackageInfo& package) const { return lacking.contains(package.package); }
   // These two need `found`.

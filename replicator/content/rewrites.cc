@@ -2,6 +2,7 @@
 #include "replicator/content/rewrites.h"
 
 #include <algorithm>
+#include <functional>
 #include <map>
 #include <set>
 #include <utility>
@@ -19,7 +20,7 @@ using MaybeVersion = std::optional<ItemVersion>;
 
 // Beyond so many comparisons in one table of a package, rows with new names count as changes.
 constexpr size_t kRenamedRowTriesMax = 100'000;
-constexpr size_t kSearchesOfAllPackagesMax = 200;
+constexpr size_t kSingleRowSearchesMax = 16;
 
 // All that the log has said about one table.
 struct ShapesOfTable {
@@ -219,6 +220,7 @@ class Rewrites::Reader {
       for (const auto& table : records_) others.push_back(table.first);
     }
     for (const TableName& other : others) {
+      if (!records_.contains(other) || *records_.at(other).begin() > row.index) continue;
       ASSIGN_OR_RETURN(const ShapesOfTable* const own, ShapesOf(name.table));
       ASSIGN_OR_RETURN(const ShapesOfTable* const its, ShapesOf(other));
       const auto is_shared = [its](const auto& number) { return its->numbers.contains(number); };
@@ -229,24 +231,32 @@ class Rewrites::Reader {
                          LivingAt(package, RowPrefix(other) + name.key, row.index));
         if (found) return found;
       }
-      ASSIGN_OR_RETURN(MaybeVersion far, InAnyPackage(RowPrefix(other) + name.key, row.index));
+      ASSIGN_OR_RETURN(MaybeVersion far, InAnyPackage(RowPrefix(other), name.key, row.index));
       if (far) return far;
     }
     return MaybeVersion();
   }
 
-  // A new mapping may come together with the new name. This looks into each package, so it is
-  // rationed.
-  Result<MaybeVersion> InAnyPackage(const std::string& item, uint64_t index) {
-    MaybeVersion found;
-    const ItemRange range{.item_prefix = item, .as_of = index};
-    if (++searches_ > kSearchesOfAllPackagesMax) return found;
-    RETURN_IF_ERROR(store_.VisitItems(log_, range, [&](const ItemVersion& version) {
-      if (version.item == item && version.kind == RecordKind::kPut) found = version;
-      return found ? Visit::kStop : Visit::kNextPackage;
-    }));
-    if (found) last_found_in_ = found->package;
-    return found;
+  // A new mapping may come together with the new name. The first rows are searched one by one. If
+  // more are asked for, the whole table is listed once.
+  Result<MaybeVersion> InAnyPackage(const std::string& prefix, const std::string& key,
+                                    uint64_t index) {
+    const std::string item = prefix + key;
+    const std::string& asked = ++searches_ > kSingleRowSearchesMax ? prefix : item;
+    if (searched_.insert(asked).second) {
+      const ItemRange range{.item_prefix = asked, .as_of = as_of_, .brief = true};
+      RETURN_IF_ERROR(store_.VisitItems(log_, range, [this](const ItemVersion& version) {
+        homes_.emplace(std::hash<std::string>()(version.item), version.package);
+        return Visit::kNextItem;
+      }));
+    }
+    for (auto [at, end] = homes_.equal_range(std::hash<std::string>()(item)); at != end; ++at) {
+      ASSIGN_OR_RETURN(MaybeVersion found, LivingAt(at->second, item, index));
+      if (!found) continue;
+      last_found_in_ = at->second;
+      return found;
+    }
+    return MaybeVersion();
   }
 
   // The same for a table that gets another key. Without a key, all values make the name of a row.
@@ -302,6 +312,8 @@ class Rewrites::Reader {
   const uint64_t as_of_;
 
   size_t searches_ = 0;
+  std::set<std::string> searched_;
+  std::multimap<size_t, std::string> homes_;  // the packages of a row, by the hash of its item
   std::string last_found_in_ = kNoPackage;
   bool listed_ = false;
   std::map<TableName, std::set<uint64_t>> records_;  // those that describe each table

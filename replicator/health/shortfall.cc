@@ -357,8 +357,9 @@ Status ForgetLeftByRows(LogPast* log, uint64_t safe, uint64_t as_of, LateChanges
       const Result<Attachment> row = DecodeAttachment(one.payload);
       if (row.ok() && row->document) changes->deleted.erase(*row->document);
       if (!row.ok() || row->folder.empty()) return true;
-      std::erase_if(changes->deleted,
-                    [&row](const auto& file) { return file.first.starts_with(row->folder); });
+      auto at = changes->deleted.lower_bound(row->folder);
+      while (at != changes->deleted.end() && at->first.starts_with(row->folder))
+        at = changes->deleted.erase(at);
       return true;
     }));
   }

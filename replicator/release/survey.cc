@@ -6,6 +6,7 @@
 
 #include "replicator/base/config_text.h"
 #include "replicator/base/escape.h"
+#include "replicator/content/file_versions.h"
 #include "replicator/content/history.h"
 #include "replicator/content/inventory.h"
 #include "replicator/health/archive.h"
@@ -67,15 +68,10 @@ std::vector<Digest> SurveyedChunksOf(const RecordView& record, const ReleaseSurv
   return chunks;
 }
 
-// The items of the survey in the folder that a row names.
-std::vector<std::string> SurveyedIn(const ReleaseSurvey& survey, const std::string& folder) {
-  std::vector<std::string> items;
-  if (folder.empty()) return items;
-  for (auto at = survey.files.lower_bound(folder);
-       at != survey.files.end() && at->first.starts_with(folder); ++at) {
-    items.push_back(at->first);
-  }
-  return items;
+// `folder` is an Attachment::folder, and may be empty.
+bool HasFileIn(const ReleaseSurvey& survey, const std::string& folder) {
+  const auto first = survey.files.lower_bound(folder);
+  return !folder.empty() && first != survey.files.end() && first->first.starts_with(folder);
 }
 
 // Decides whether a row that names a file can do without the file's old versions.
@@ -110,8 +106,10 @@ class NeedsOfRows {
 
   Status CheckAttachment(std::string_view payload, const std::function<Msg(std::string)>& name) {
     ASSIGN_OR_RETURN(const Attachment attachment, DecodeAttachment(payload));
-    for (const std::string& item : SurveyedIn(survey_, attachment.folder)) {
-      RETURN_IF_ERROR(Check(name(attachment.row), item));
+    if (HasFileIn(survey_, attachment.folder)) {
+      ASSIGN_OR_RETURN(const auto files, FilesInFolder(log_.store, log_.log, log_.index,
+                                                       attachment.folder, /*since=*/0));
+      for (const auto& file : files) RETURN_IF_ERROR(Check(name(attachment.row), file.first));
     }
     if (!attachment.document) return {};
     return Check(name(attachment.row), *attachment.document, attachment.stated);
@@ -158,8 +156,7 @@ Status AddPackagesOfAttachments(const LogAsOf& log, const ReleaseSurvey& survey,
       const std::optional<AttachmentName> name = ParseAttachmentItem(record.item);
       const Result<Attachment> row = DecodeAttachment(record.payload);
       if (!name || !row.ok()) return true;  // a deletion
-      if (survey.files.contains(row->document.value_or("")) ||
-          !SurveyedIn(survey, row->folder).empty() ||
+      if (survey.files.contains(row->document.value_or("")) || HasFileIn(survey, row->folder) ||
           std::ranges::any_of(row->numbers, is_on_the_way)) {
         names->insert(row->package);
         if (name->ByNumber()) holders.insert(name->holder);

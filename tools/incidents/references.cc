@@ -47,14 +47,17 @@ bool IsColumnOfTimes(const capture::Column& column) {
 ReferenceSearch::ReferenceSearch(capture::TableShape table, const capture::Mapping& mapping,
                                  std::string_view post_data)
     : table_(std::move(table)) {
-  // The text also has the doubtful rules, as comments.
+  // Each kind of rule names its tables in quotes.
   for (const std::string_view piece : PiecesBetween(mapping.text(), "\"'")) {
     certain_ = certain_ || IsOwnName(piece);
   }
-  ReadForeignKeys(std::string(post_data));
+  ReadForeignKeys(std::string(post_data), mapping);
   // A column with a condition may refer to another table in other rows.
   for (const capture::MemberTable& one : mapping.members()) {
     if (one.only.where.empty()) explained_.emplace(one.table.Display(), one.column);
+    const bool namesake = one.column != "id" && std::ranges::count(table_.columns, one.column,
+                                                                   &capture::Column::name) > 0;
+    may_be_member_ = may_be_member_ || namesake;
   }
   for (const capture::AttachmentColumn& one : mapping.attachments().columns()) {
     if (one.only.where.empty()) explained_.emplace(one.table.Display(), one.written);
@@ -75,7 +78,7 @@ bool ReferenceSearch::IsOwnName(std::string_view name) const {
 
 // pg_dump writes "ALTER TABLE ONLY s.t", and in the next line "… FOREIGN KEY (a) REFERENCES
 // s.u(b)".
-void ReferenceSearch::ReadForeignKeys(std::string sql) {
+void ReferenceSearch::ReadForeignKeys(std::string sql, const capture::Mapping& mapping) {
   std::erase(sql, '"');
   std::string_view child;
   for (const std::string_view line : PiecesBetween(sql, "\n")) {
@@ -85,6 +88,10 @@ void ReferenceSearch::ReadForeignKeys(std::string sql) {
     const std::string_view parent = SqlAfter(line, " REFERENCES ", "(");
     if (parent.empty()) continue;
     certain_ = certain_ || IsOwnName(parent) || parent == table_.root.table;
+    if (const Result<TableName> name = ParseTableName(parent); name.ok() && IsOwnName(child)) {
+      may_be_member_ = may_be_member_ || mapping.FindPackage(*name) != nullptr ||
+                       mapping.FindMember(*name) != nullptr;
+    }
     for (const auto column : PiecesBetween(SqlAfter(line, "FOREIGN KEY (", ")"), ", ")) {
       explained_.emplace(child, column);
     }
@@ -151,7 +158,7 @@ Referred ReferenceSearch::Answer() const {
   const auto fits = [](const auto& column) {
     return 2 * column.second.hits >= column.second.values;
   };
-  return std::ranges::any_of(counts_, fits) ? Referred::kPerhaps : Referred::kNo;
+  return may_be_member_ || std::ranges::any_of(counts_, fits) ? Referred::kPerhaps : Referred::kNo;
 }
 
 }  // namespace kembar::incidents

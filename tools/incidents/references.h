@@ -20,7 +20,7 @@ namespace kembar::incidents {
 
 enum class Referred : uint8_t {
   kNo,
-  kPerhaps,  // most values of a column fit, but that may be chance, as with small numbers
+  kPerhaps,  // most values of a column fit, which may be chance; or it may belong to packages
   kYes,
 };
 
@@ -50,7 +50,7 @@ class ReferenceSearch {
   };
 
   bool IsOwnName(std::string_view name) const;
-  void ReadForeignKeys(std::string sql);
+  void ReadForeignKeys(std::string sql, const capture::Mapping& mapping);
   bool IsNamedAfterTable(std::string_view column) const;
   bool Hits(std::string_view value, bool named);
 
@@ -59,6 +59,7 @@ class ReferenceSearch {
   std::set<TableColumn> explained_;  // these are known to refer to other tables
   std::map<TableColumn, Count> counts_;
   bool certain_ = false;
+  bool may_be_member_ = false;  // it refers to packages, so the mapping may only lack its rule
 };
 
 bool IsColumnOfTimes(const capture::Column& column);

@@ -122,7 +122,10 @@ Result<Answer> ListMatching(Context* context, const PackageFilter& filter, bool 
 }
 
 Result<Answer> RunPackageList(Context* context, const PackageFilter& filter) {
-  return ListMatching(context, filter, std::ranges::count(filter.states, "deleted") > 0);
+  return ListMatching(context, filter,
+                      std::ranges::count(filter.states, "deleted") +
+                              std::ranges::count(filter.states, "regrouped") >
+                          0);
 }
 
 // SPSE's tables, named as in deploy/config/spse-mapping.toml. They hold the codes of tenders, the
@@ -487,7 +490,8 @@ void AddPackageCommands(CommandLine* line) {
       .Is({.group = Group::kEveryDay, .brief = Words("Is a package complete?")});
   line->Add("package list", Msg("All packages with title, value and state"), RunPackageList, filter)
       .Option("--state", &filter->states, Msg("Only packages in this state; may be repeated"),
-              {.choices = {"complete", "incomplete", "at-risk", "unproven", "arriving", "deleted"}})
+              {.choices = {"complete", "incomplete", "at-risk", "unproven", "arriving", "deleted",
+                           "regrouped"}})
       .Option("--min-value", &filter->min_value,
               Msg("Only packages worth at least this many rupiah, such as 50,000,000,000"),
               {.amount = true})

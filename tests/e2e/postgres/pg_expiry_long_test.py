@@ -49,14 +49,14 @@ class Expiry(IncidentCase):
         wait_for("the second clean-up", lambda: len(self.recorded()) == 2, 60)
         self.assertEqual((self.alarms(), [one["open"] for one in self.incidents()]), ([], [False]))
 
-        # The last 50 rows would be too few for an incident of their own.
+        # Bids refer to the vendors, without a foreign key.
         self.agent.kill9()
         self.agent.start()
-        self.sql("DELETE FROM sesi")
-        self.wait_alarm("jambi", "rows-lost")
-        # Bids refer to the vendors, without a foreign key.
         self.clean_up("rekanan", 280)
-        self.assertEqual(self.wait_open("rows-lost", 120)["tables"], ["public.rekanan"])
+        self.assertIn("120 rows", self.wait_alarm("jambi", "rows-lost"))
+        # The last 50 rows would be too few for an incident of their own.
+        self.sql("DELETE FROM sesi")
+        wait_for("the emptied table", lambda: self.alarms() == [("rows-lost", "critical")] * 2)
 
     def test_thumbnails(self):
         self.uploads = self.path("uploads")

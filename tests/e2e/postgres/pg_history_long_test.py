@@ -38,9 +38,10 @@ class History(ShortfallCase):
         untouched, changed = (self.stated(name)["last_change"] for name in ("paket/4", "paket/1"))
         tebo.agent.stop()
         wait_for("the slot", lambda: not tebo.server.sql(DATABASE, "SELECT 1 FROM pg_replication_slots WHERE active"))
-        tebo.server.sql(DATABASE, """SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots;
+        tebo.server.admin.sql(DATABASE, "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots")
+        tebo.server.sql(DATABASE, """
             ALTER TABLE penawaran ADD tahun int DEFAULT 2027; ALTER TABLE penawaran RENAME isi TO teks;
-            UPDATE penawaran SET teks = 'lain' WHERE id = 1""", user="postgres")
+            UPDATE penawaran SET teks = 'lain' WHERE id = 1""")
         tebo.agent.start()
         self.wait_equal("postgres")
         self.assertIn("row/public.penawaran/4", self.history("paket/4", rewrite=True))

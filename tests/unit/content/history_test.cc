@@ -139,6 +139,26 @@ TEST_F(PackageHistoryTest, RowsOfARenamedTableGoOn) {
   EXPECT_EQ(LastChange("p/1"), 1U);
 }
 
+TEST_F(PackageHistoryTest, ANewNameAndANewMappingAtOnceDeleteNoPackage) {
+  const auto each = [](const auto& act) {
+    for (int n = 0; n < 20; ++n) act(std::to_string(n));
+  };
+  each([this](const std::string& n) { Put("p/" + n, "row/s.t/" + n, "{}"); });
+  Table("t", {"id"});
+  each([this](const std::string& n) { Put("q/" + n, "row/s.u/" + n, "{}"); });
+  Table("u", {"id"});
+  each([this](const std::string& n) { Delete("p/" + n, "row/s.t/" + n); });
+  Delete("-", "table/s.t");
+  int regrouped = 0;
+  const auto count = [&regrouped](const PackageInfo& one) {
+    regrouped += one.regrouped ? 1 : 0;
+    return true;
+  };
+  ASSERT_TRUE(ForEachPackage(store_, {.log = kLog, .as_of = last_, .with_gone = true}, count).ok());
+  EXPECT_EQ(regrouped, 20);
+  EXPECT_EQ(LastChange("q/0"), 1U);
+}
+
 TEST_F(PackageHistoryTest, RowsWithoutAKeyArePairedOneToOne) {
   const std::string was = R"({"id":"1"})", is = R"({"id":"1","a":null})";
   const auto item = [](const std::string& row, uint64_t n) {

@@ -89,6 +89,8 @@ TEST(ExpiryTest, DoubtsMakeAnIncident) {
   EXPECT_FALSE(Expires({.mapping = ""}));
   EXPECT_FALSE(Expires({.sql = ""}));
   EXPECT_FALSE(Expires({.values = {}})) << "the mapping finds no package";
+  EXPECT_FALSE(
+      Expires({.sql = "ALTER TABLE ONLY s.logins\n FOREIGN KEY (id) REFERENCES s.paket(id);"}));
   CleanUp emptied, wider;
   emptied.question.loss.emptied = true;
   wider.question.loss.beside = 30;
