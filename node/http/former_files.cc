@@ -47,7 +47,7 @@ std::string ReplacedSentence(const Wording& wording, const std::vector<ShownForm
   const auto last = std::ranges::find_if(files, is_replaced);
   if (last == files.end()) return {};
   return wording.Say(
-      Words("A document got another content {} {time|times}, last at {}."),
+      Words("A document was replaced {} {time|times}, last at {}."),
       {wording.Number(static_cast<uint64_t>(std::ranges::count_if(files, is_replaced))),
        wording.DatedMoment(last->file.ended_us)});
 }

@@ -85,7 +85,8 @@ class PackagePage : HtmlPage {
                           Say(Words("What SPSE accepted later may be missing here.")));
     }
     Paragraph(access_.SilentSitesText(*this));
-    if (SeverityOfPackage(tender_) != Severity::kOk) Calls(access_.settings.calls);
+    if (SeverityOfPackage(tender_) != Severity::kOk && !tender_.whole_here)
+      Calls(access_.settings.calls);
     EndSection();
   }
 

@@ -191,7 +191,7 @@ class StatusPage : HtmlPage {
     } else {
       Section(Words("Takeover"), takeover_.Headline(*this));
     }
-    Paragraph(Say(Words("The takeover was at {}. If SPSE does not answer yet, ask the IT staff."),
+    Paragraph(Say(Words("The takeover ended at {}. If SPSE does not answer yet, ask the IT staff."),
                   {DatedMoment(takeover_.found->time_us)}));
     Html("<p><b>{}</b></p>\n", {takeover_.SendAgain(*this)});
     LackingAfterTakeover();

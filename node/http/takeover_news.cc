@@ -94,9 +94,9 @@ std::string TakeoverNews::SendAgain(const Wording& wording) const {
         Words("It is not known up to which time the data has arrived. Bidders must check their "
               "bids, and send again what is missing."));
   }
-  return wording.Say(Words("Bids and other data that were sent after {}, and before the takeover, "
-                           "must be sent again."),
-                     {wording.DatedMoment(found->until_us)});
+  return wording.Say(
+      Words("Bids and other data that the old server got after {} must be sent again."),
+      {wording.DatedMoment(found->until_us)});
 }
 
 std::string TakeoverNews::AboutPackage(const Wording& wording, const PackageInfo& package) const {
