@@ -80,11 +80,16 @@ Status AskCode(const Context& context, InitOptions* site) {
 }
 
 // An address that this server does not have is that of a router.
-Status ChooseListen(InitOptions* site) {
+Status ChooseListen(const Context& context, InitOptions* site) {
   ASSIGN_OR_RETURN(const HostPort announced, ParseHostPort(site->address));
   if (site->listen.empty() && IsOfThisMachine(site->address)) site->listen = site->address;
-  if (site->listen.empty())
-    site->listen = announced.host.find(':') == std::string::npos ? "0.0.0.0" : "::";
+  if (site->listen.empty()) {
+    Note(Msg("{} is no address of this server. Go on only if it is that of a router.",
+             {announced.host}));
+    const char* const all = announced.host.find(':') == std::string::npos ? "0.0.0.0" : "::";
+    RETURN_IF_ERROR(AskFor(context, Msg("Address to which the router forwards"), "--listen",
+                           JoinHostPort(all, announced.port), &site->listen, &site->answered));
+  }
   if (!ParseHostPort(site->listen).ok()) site->listen = JoinHostPort(site->listen, announced.port);
   if (!IsOfThisMachine(site->listen) || ParseHostPort(site->listen)->port == 0) {
     return WrongUsage(
@@ -110,7 +115,7 @@ Status AskAll(Context* context, InitOptions* site) {
                       &site->address));
   if (!ParseHostPort(site->address).ok()) site->address = JoinHostPort(site->address, kPort);
   RETURN_IF_ERROR(ParseHostPort(site->address).status().Prepend(Msg("--address")));
-  RETURN_IF_ERROR(ChooseListen(site));
+  RETURN_IF_ERROR(ChooseListen(*context, site));
   return AskCode(*context, site);
 }
 

@@ -7,6 +7,7 @@
 #include <filesystem>
 #include <map>
 #include <set>
+#include <utility>
 
 #include "node/config/config.h"
 #include "node/service/config_file.h"
@@ -92,6 +93,10 @@ void CheckAddressesInFiles(const std::string& dir, const NodeConfig& node,
            Msg("{} has the address {}, which no site has in kembard.toml, and where nobody answers",
                {file, address}),
            kSeeAddressChanges}));
+      // Any other file may be a copy that no program reads.
+      const std::string name = std::filesystem::path(file).filename();
+      if (name != kSavedSitesFile && name != "agent.toml" && name != "notify.toml")
+        std::swap(checks->back().result, checks->back().warning);
     }
   }
 }

@@ -47,6 +47,19 @@ std::optional<StillToCome> LookAtFilling(const client::LogHandle& handle, const 
                      .counts = std::ranges::any_of(held->control().config().members(), is_it)};
 }
 
+// A node needs some seconds until it trusts a server that has just joined.
+Status AwaitHolderOfLog(const client::LogHandle& handle) {
+  ASSIGN_OR_RETURN(client::Cluster* const cluster, handle.Connect());
+  for (const client::Deadline deadline = handle.deadline(); cluster->Logs().empty();) {
+    const auto silent = std::ranges::find(cluster->nodes(), false, &client::NodeView::reachable);
+    if (silent == cluster->nodes().end()) break;
+    if (!client::Backoff(kFillingLookEvery, kFillingLookEvery).Wait(deadline))
+      return silent->error.Prepend(Msg::Plain(silent->label()));
+    RETURN_IF_ERROR(cluster->Refresh());
+  }
+  return {};
+}
+
 // The `invite` of an older site does not fail over.
 Status RefuseWithoutPrimary(const client::LogHandle& handle, const std::string& site) {
   ASSIGN_OR_RETURN(const client::NodeView* const holder, handle.BestNode());
@@ -134,6 +147,7 @@ Status Succession::MakeWay(const v1::Candidacy& candidacy, bool ask) {
 }
 
 Status AwaitFilling(const client::LogHandle& handle, const std::string& site) {
+  RETURN_IF_ERROR(AwaitHolderOfLog(handle));
   ASSIGN_OR_RETURN(const client::NodeView* const node, handle.Site(site));
   const client::NodeView* const primary = handle.cluster()->Primary(handle.log());
   if (primary == nullptr && node->Log(handle.log()) == nullptr)
@@ -147,6 +161,8 @@ Status AwaitFilling(const client::LogHandle& handle, const std::string& site) {
       Msg("{} is still fetching the data from {}. The takeover waits for that. You may press "
           "Ctrl-C, and type the command again later.",
           {SiteName(site), SiteName(primary->name)}));
+  audience->Note(Msg(
+      "When the records are here, see whether this server is ready: kembarctl takeover --dry-run"));
   const client::Millis patience = kFillingTimeouts * handle.timeout();
   client::Deadline give_up = client::Deadline::After(patience);
   while (!left.IsNothing() && client::Backoff(kFillingLookEvery, kFillingLookEvery).Wait(give_up)) {

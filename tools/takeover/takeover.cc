@@ -185,8 +185,14 @@ class TakeoverRun {
     journal_.as_of = as_of_;
     journal_.safe_until_us = view.verdict.UntilAt(options().to);
     const bool leads = view.primary == options().to;
-    journal_.site_lost =
-        !options().without.empty() || !FindLostAgents(handle_, options().to).empty();
+    journal_.site_lost = !options().without.empty();
+    if (!journal_.site_lost) {
+      const std::set<std::string> lost = FindLostAgents(handle_, options().to);
+      journal_.site_lost = !lost.empty();
+      an_agent_lives_ = std::ranges::any_of(view.sources, [&lost](const v1::SourceStatus& one) {
+        return !one.retired() && !lost.contains(one.source());
+      });
+    }
     if (options().without.empty() && !leads && !view.primary.empty()) {
       const client::NodeView* const primary = handle_.cluster()->Find(view.primary);
       if (primary != nullptr && primary->reachable) return {};
@@ -264,6 +270,8 @@ class TakeoverRun {
           Msg("{} gets all data up to {}. What SPSE accepted after that may be lost.",
               {site, MomentMsg(journal_.safe_until_us)}));
     }
+    if (journal_.site_lost && an_agent_lives_)
+      handle_.audience()->Note(Msg("Stop SPSE at the other site before you go on."));
     SayDoubts();
     handle_.audience()->Note(choices_);
   }
@@ -475,6 +483,7 @@ class TakeoverRun {
   TakeoverJournal journal_;
   Survey survey_;
   TakeoverPlan plan_;
+  bool an_agent_lives_ = false;
   PlannedSwitch switch_;
   bool outdated_ = false;
   bool handed_over_all_ = true;  // no agent was waited for in vain

@@ -102,12 +102,13 @@ class AddressTest(NewServerCase):
         for moved, other in ((self.old, self.hub), (self.hub, self.old)):
             before, now = moved.address, f"{next(self.hosts)}:{free_port()}"
             moved.stop()
+            moved.write("notify.toml", moved.read("notify.draft.toml"))
             moved.write("kembard.toml", moved.read("kembard.toml").replace(before, now))
             moved.start()
             for server in (moved, other):
                 wait_for("the other site's file to be named",
                          lambda: f"still has the address {before}" in self.faults(server), poll_s=1)
-            for name in ("kembarctl.toml", "notify.draft.toml"):
+            for name in ("kembarctl.toml", "notify.toml"):
                 self.assertIn(f"{name} has the address {before}", self.faults(moved))
                 moved.write(name, moved.read(name).replace(before, now))
             self.join(self.hub, self.old, "--yes")
