@@ -44,7 +44,8 @@ void ToProto(const PackageInfo& in, v1::Package* out) {
   out->set_unchecked_documents(in.unchecked_documents);
   out->set_awaits_first_copy(in.awaits_first_copy);
   out->set_arriving_documents(in.arriving_documents);
-  for (const std::string& item : in.unassigned_documents) out->add_unassigned_documents(item);
+  for (const std::string& item : in.unassigned_documents)
+    out->add_unassigned_documents(ReadableText(item));
 }
 
 void ToProto(const NeededDocument& in, v1::NeededDocument* out) {

@@ -40,7 +40,6 @@ std::optional<size_t> ChooseExampleTable(const Terminal& terminal,
     if (size_t number = 0; ReadNumber(*typed, &number) && number >= 1 && number <= fits.size())
       return number - 1;
   }
-  Note(Msg("Nobody has chosen, so the first one counts."));
   return std::nullopt;
 }
 
@@ -80,11 +79,17 @@ Result<std::optional<MappingByExample>> MappingAfterExample(propose::Survey* sur
 }  // namespace
 
 Result<propose::Proposal> ProposeByExample(const Terminal& terminal, propose::Survey* survey,
-                                           const capture::Mapping& given, const std::string& text) {
-  const auto choose = [&terminal](const auto& fits) { return ChooseExampleTable(terminal, fits); };
+                                           const capture::Mapping& given, const std::string& text,
+                                           bool* unchosen) {
+  *unchosen = false;
+  const auto choose = [&](const auto& fits) {
+    const std::optional<size_t> chosen = ChooseExampleTable(terminal, fits);
+    *unchosen = !chosen;
+    return chosen;
+  };
   ASSIGN_OR_RETURN(propose::Proposal proposal,
                    propose::ProposeMapping(survey, given, {text, choose}));
-  if (const auto& fit = proposal.example)
+  if (const auto& fit = proposal.example; fit && !*unchosen)
     Note(Msg("This tender is in the table {}: {}", {fit->table.Display(), ExampleRowText(*fit)}));
   return proposal;
 }
@@ -100,7 +105,9 @@ Result<std::optional<MappingByExample>> AskForExample(const Terminal& terminal,
     constexpr std::string_view kNoExample[] = {"",      "-",  "yes",   "no",
                                                "later", "ya", "tidak", "nanti"};
     if (!typed.ok() || std::ranges::count(kNoExample, *typed) > 0) break;
-    Result<propose::Proposal> proposal = ProposeByExample(terminal, survey, {}, *typed);
+    bool unchosen = false;
+    Result<propose::Proposal> proposal = ProposeByExample(terminal, survey, {}, *typed, &unchosen);
+    if (unchosen && proposal.ok()) break;
     if (proposal.ok()) return MappingAfterExample(survey, now, *typed, *std::move(proposal));
     if (proposal.status().code() != Code::kNotFound) return proposal.status();
     PrintError(proposal.status());

@@ -13,8 +13,10 @@
 namespace kembar::admin {
 
 // Proposes a mapping. If several tables have the example, the person at a terminal chooses one.
+// If nobody does, it takes the first one, and sets `unchosen`.
 Result<propose::Proposal> ProposeByExample(const Terminal& terminal, propose::Survey* survey,
-                                           const capture::Mapping& given, const std::string& text);
+                                           const capture::Mapping& given, const std::string& text,
+                                           bool* unchosen);
 
 struct MappingByExample {
   capture::Mapping mapping;

@@ -59,8 +59,11 @@ Result<Answer> RunMappingPropose(Context* context, const MappingOptions& options
   ASSIGN_OR_RETURN(const Application application, ApplicationOf(options));
   ASSIGN_OR_RETURN(const capture::Mapping given, ReadMappingFile(options.file));
   ASSIGN_OR_RETURN(const auto survey, OpenSurvey(application, propose::TablesOfMapping(given)));
-  ASSIGN_OR_RETURN(const propose::Proposal proposal,
-                   ProposeByExample(context->terminal, survey.get(), given, options.example));
+  bool unchosen = false;
+  ASSIGN_OR_RETURN(
+      const propose::Proposal proposal,
+      ProposeByExample(context->terminal, survey.get(), given, options.example, &unchosen));
+  if (unchosen) Note(Msg("Nobody has chosen, so the first one counts."));
   if (const Status names = CheckColumnNames(*survey, given); !names.ok()) {
     Note(Msg("warning: {}", {names.Told()}));
   }

@@ -9,6 +9,7 @@
 #include "node/service/files.h"
 #include "node/service/host.h"
 #include "replicator/base/escape.h"
+#include "replicator/base/join.h"
 #include "tools/client/log_handle.h"
 #include "tools/kembarctl/ask_example.h"
 #include "tools/settings/agent_file.h"
@@ -51,6 +52,21 @@ std::set<propose::RuleMark> DoubtfulAmong(const std::vector<propose::PreviewPack
   return rules;
 }
 
+// Three packages do not show what the guess does to all others.
+Status TellOfGuess(propose::Survey* survey, const std::string& confirmed) {
+  ASSIGN_OR_RETURN(const auto mapping, capture::Mapping::Parse(confirmed, "the confirmed mapping"));
+  ASSIGN_OR_RETURN(const propose::MappingTrial trial, propose::TryMapping(survey, mapping));
+  Note(
+      Msg("Some of these files are a guess. With yes, Kembar writes that guess into the mapping."));
+  if (const propose::RuleTrial all = trial.OfAllRules(); all.lacks > 0) {
+    Note(
+        Msg("Then {} {package is|packages are} incomplete, because files such as these are missing "
+            "or differ: {}",
+            {all.lacking.size(), PlainLine(Join(all.examples, ", "))}));
+  }
+  return {};
+}
+
 // Afterwards `file` holds the mapping, as the answer has changed it.
 Result<Likeness> CompareAndWrite(const Terminal& terminal, propose::Survey* survey,
                                  const capture::Mapping& mapping, const std::string& file,
@@ -89,9 +105,7 @@ Result<MappingAnswer> AskAboutPackages(const Terminal& terminal, propose::Survey
   const std::string confirmed = propose::WithDoubtful(mapping.text(), &shown);
   const std::set<propose::RuleMark> none;
   const bool adds = trusting.ok() && confirmed != propose::WithDoubtful(mapping.text(), &none);
-  if (adds)
-    Note(Msg(
-        "Some of these files are a guess. With yes, Kembar writes that guess into the mapping."));
+  if (adds) RETURN_IF_ERROR(TellOfGuess(survey, confirmed));
   const Result<std::string> typed =
       terminal.Ask(Msg("Does the application show the same files? Type yes, no or later"), "",
                    client::Deadline::Never().remaining());
@@ -101,7 +115,6 @@ Result<MappingAnswer> AskAboutPackages(const Terminal& terminal, propose::Survey
   if (word != "yes" && word != "ya") return answer;
   answer.said = Likeness::kSame;
   if (!adds) return answer;
-  RETURN_IF_ERROR(capture::Mapping::Parse(confirmed, "the confirmed mapping").status());
   answer.text = confirmed;
   return answer;
 }

@@ -435,7 +435,9 @@ class Proposer {
   void AddRowFolder(const FileTable& table) {
     const auto is_free = [this](uint32_t file) { return states_[file] == FileUseState::kUnnamed; };
     const Placed* const placed = PlaceOf(table.table);
-    if (!std::ranges::all_of(table.files, is_free) || HasNumberRule(table.table)) return;
+    const bool taken =
+        std::ranges::count_if(table.files, is_free) * 10 < std::ssize(table.files) * 9;
+    if (taken || HasNumberRule(table.table)) return;
     if (placed == nullptr) {
       outside_[table.table] =
           table.paths.Text() + " rows name a folder, but no package leads to it";

@@ -51,6 +51,8 @@ class ExampleSearch {
  public:
   ExampleSearch(const Study& study, const FileUse& files, std::string_view text)
       : fields_(study.fields), links_(study.links), files_(files), words_(SpacedWords(text)) {
+    text.remove_prefix(std::min(text.find_first_not_of(' '), text.size()));
+    text = text.substr(0, text.find_last_not_of(' ') + 1);
     // An application may show the key 17 as "T-0017".
     const size_t digits = std::min(text.find_first_of("123456789"), text.size());
     if (text.find(' ') == text.npos && IsDigits(text.substr(digits))) number_ = text.substr(digits);

@@ -310,6 +310,18 @@ std::vector<PreviewPackage> ChooseExamples(std::vector<PreviewPackage> packages,
   return chosen;
 }
 
+RuleTrial MappingTrial::OfAllRules() const {
+  RuleTrial all;
+  for (const auto& [mark, one] : rules) {
+    all.packages.insert(one.packages.begin(), one.packages.end());
+    all.lacking.insert(one.lacking.begin(), one.lacking.end());
+    all.lacks += one.lacks;
+    all.examples.insert(all.examples.end(), one.examples.begin(), one.examples.end());
+  }
+  all.examples.resize(std::min(all.examples.size(), kLacksNamedMax));
+  return all;
+}
+
 Result<MappingTrial> TryMapping(Survey* survey, const capture::Mapping& mapping) {
   return PackageWalk(survey, mapping, true, {}).Run();
 }

@@ -41,6 +41,8 @@ struct RuleTrial {
 struct MappingTrial {
   std::vector<PreviewPackage> packages;  // without their rules
   std::map<RuleMark, RuleTrial> rules;
+
+  RuleTrial OfAllRules() const;
 };
 // Follows the rules for all rows.
 Result<MappingTrial> TryMapping(Survey* survey, const capture::Mapping& mapping);

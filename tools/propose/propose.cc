@@ -31,9 +31,10 @@ Result<capture::Mapping> WriteProposal(const capture::Mapping& given, Proposal* 
 
 // Each old office has lost a few files. If many packages lack some, the rule may be wrong.
 void NoteLacks(const MappingTrial& trial, std::vector<ProposedRule>* rules) {
+  const auto many = [](const RuleTrial& of) { return of.lacking.size() * 10 > of.packages.size(); };
+  const bool many_in_all = many(trial.OfAllRules());
   for (const auto& [mark, of] : trial.rules) {
-    if (of.lacking.size() < kManyPackagesMin || of.lacking.size() * 10 <= of.packages.size())
-      continue;
+    if (of.lacking.size() < kManyPackagesMin || (!many_in_all && !many(of))) continue;
     for (ProposedRule& rule : *rules) {
       if (!mark.Fits(RuleLines(rule))) continue;
       rule.doubt +=
@@ -65,6 +66,10 @@ bool MayGiveFiles(const ProposedRule& rule, const capture::Mapping& in_force) {
   };
   if (rule.kind == "member")
     return std::ranges::any_of(in_force.attachments().columns(), has_files);
+  const auto is_target = [&rule](const capture::NumberedTable& one) {
+    return one.has_files && rule.keys.find(KeyLine("to", one.table.Display())) != std::string::npos;
+  };
+  if (std::ranges::any_of(in_force.attachments().tables(), is_target)) return true;
   return rule.kind != "package" && rule.kind != "linked" &&
          (!rule.doubt.empty() || rule.keys.find("optional = ") == std::string::npos);
 }
@@ -144,6 +149,15 @@ Result<Proposal> ProposeMapping(Survey* survey, const capture::Mapping& given,
   if (draft.doubts) {
     ASSIGN_OR_RETURN(RuleDraft more, DraftRules(&study, in_force, true, nullptr));
     proposal.doubtful = std::move(more.proposal.rules);
+    const auto wider = capture::Mapping::Parse(
+        WithDoubtful(in_force.text() + DoubtfulText(proposal.doubtful), nullptr), "");
+    const auto gives_files = [&in_force](const ProposedRule& rule) {
+      return MayGiveFiles(rule, in_force);
+    };
+    if (wider.ok() && std::ranges::any_of(proposal.doubtful, gives_files)) {
+      ASSIGN_OR_RETURN(const MappingTrial trusting, TryMapping(survey, *wider));
+      NoteLacks(trusting, &proposal.doubtful);
+    }
   }
   ASSIGN_OR_RETURN(MappingTrial trial, TryMapping(survey, in_force));
   if (!draft.states.empty()) NoteLacks(trial, &proposal.rules);
