@@ -2,6 +2,7 @@
 #include "replicator/content/file_finder.h"
 
 #include <algorithm>
+#include <map>
 #include <tuple>
 #include <utility>
 
@@ -70,6 +71,18 @@ Result<std::string> NewestMappingText(const Store& store, const std::string& log
   }));
   if (newest == 0) return std::string();
   return PayloadOrNothing(store, log, newest);
+}
+
+// The files of a folder to which the attachment `record` leads by `target`. Few folders have lost a
+// file, and only then does it matter since when the row names them.
+Result<std::map<std::string, uint64_t>> FilesOfNamedFolder(const Store& store,
+                                                           const std::string& log, uint64_t as_of,
+                                                           const std::string& folder,
+                                                           uint64_t record, NameId target) {
+  ASSIGN_OR_RETURN(auto files, FilesInFolder(store, log, as_of, folder, 0));
+  if (std::ranges::all_of(files, [](const auto& file) { return file.second != 0; })) return files;
+  ASSIGN_OR_RETURN(const uint64_t since, NamedSince(store, log, record, target));
+  return FilesInFolder(store, log, as_of, folder, since);
 }
 
 }  // namespace
@@ -245,7 +258,8 @@ Status FileFinder::EndInFolder(const Step& step, bool optional, FileEnd way,
                                FilesOfPackage* files) {
   const std::string folder = folders_.at(step.target);
   files->names.push_back(step.target);
-  ASSIGN_OR_RETURN(auto inside, FilesInFolder(store_, log_, as_of_, folder, step.record));
+  ASSIGN_OR_RETURN(auto inside,
+                   FilesOfNamedFolder(store_, log_, as_of_, folder, step.record, step.target));
   if (inside.empty() && !optional) inside[folder] = 0;
   way.last = step.record;
   for (const auto& [item, index] : inside) {
@@ -289,14 +303,17 @@ Status FileFinder::Watch(const Step& step, FilesOfPackage* files) {
     files->names.push_back(last.target);
     if (last.kind == Step::kFolder) {
       ASSIGN_OR_RETURN(const auto inside,
-                       FilesInFolder(store_, log_, as_of_, folders_.at(last.target), step.record));
+                       FilesOfNamedFolder(store_, log_, as_of_, folders_.at(last.target),
+                                          step.record, step.target));
       for (const auto& file : inside) files->watched.insert(file.first);
     }
     if (last.kind != Step::kFile && last.kind != Step::kWatchedFile) continue;
     ASSIGN_OR_RETURN(Found found, Find(last.target, false));
     if (found.index == 0) {
       ASSIGN_OR_RETURN(found.index, NewestDeletion(last.target));
-      if (found.index < step.record) continue;
+      if (found.index == 0) continue;
+      ASSIGN_OR_RETURN(const uint64_t since, NamedSince(store_, log_, step.record, step.target));
+      if (found.index < since) continue;
     }
     const Result<Record> record = ReadRecord(store_, log_, found.index);
     if (record.status().code() != Code::kCorrupt) RETURN_IF_ERROR(record.status());

@@ -75,4 +75,27 @@ Result<bool> HadContent(const Store& store, const std::string& log, uint64_t as_
   return false;
 }
 
+Result<uint64_t> NamedSince(const Store& store, const std::string& log, uint64_t record,
+                            NameId target) {
+  const auto is_item = [target](const std::string& item) { return IdOfName(item) == target; };
+  const auto is_number = [target](const AttachmentNumber& one) {
+    return HolderOfNumber(one.table, one.number) == target;
+  };
+  for (uint64_t since = record;;) {
+    const Result<Record> read = ReadRecord(store, log, record);
+    if (read.status().code() == Code::kCorrupt) return uint64_t{0};  // it may have been so for ever
+    RETURN_IF_ERROR(read.status());
+    const Result<Attachment> row = DecodeAttachment(read->payload);  // a deletion has none
+    const bool names =
+        row.ok() && (is_item(row->folder) || std::ranges::any_of(row->watched.documents, is_item) ||
+                     std::ranges::any_of(row->watched.numbers, is_number));
+    if (!names) return since;
+    since = record;
+    const Result<ItemVersion> before = FindItem(store, log, record - 1, kNoPackage, read->item);
+    if (before.status().code() == Code::kNotFound) return since;
+    RETURN_IF_ERROR(before.status());
+    record = before->index;
+  }
+}
+
 }  // namespace kembar

@@ -11,6 +11,7 @@
 
 #include "replicator/base/status.h"
 #include "replicator/log/store.h"
+#include "replicator/schema/attachment.h"
 
 namespace kembar {
 
@@ -24,5 +25,10 @@ Result<std::map<std::string, uint64_t>> FilesInFolder(const Store& store, const 
 // Whether a version of this document up to `as_of` is not empty, or cannot be read.
 Result<bool> HadContent(const Store& store, const std::string& log, uint64_t as_of,
                         const std::string& item);
+
+// An attachment is written again when anything in it changes. Returns the record since which it has
+// named or watched `target` without a break: the id of a folder or a document, or a holder.
+Result<uint64_t> NamedSince(const Store& store, const std::string& log, uint64_t record,
+                            NameId target);
 
 }  // namespace kembar

@@ -93,6 +93,7 @@ TEST_F(WatchedPackage, AFileOfAnotherKindMakesItUnprovenAlsoAfterItsLoss) {
   Upload("ab", "x");
   EXPECT_EQ(Now().state, PackageState::kUnproven);
   Remove("ab");
+  Write("surat", {{"jenis", "zip"}, {"isi", "ab"}, {"lain", "b/c.pdf"}});
   EXPECT_THAT(Now().unassigned_documents, testing::ElementsAre("document/ab"));
   Write("surat", {{"jenis", "pdf"}, {"isi", "ab"}});
   EXPECT_EQ(Now().state, PackageState::kIncomplete);
@@ -126,6 +127,9 @@ TEST_F(WatchedPackage, AFolderMissesADeletedFileButNotARenamedOne) {
   EXPECT_EQ(Now().state, PackageState::kComplete);
   EXPECT_EQ(Now().documents, 2U);
   Remove("pesan/1/sub/b");
+  EXPECT_EQ(Now().missing_documents, 1U);
+  items_ = {};  // so the attachment is written again
+  Write("pesan", {});
   EXPECT_EQ(Now().missing_documents, 1U);
 }
 
