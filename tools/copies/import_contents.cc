@@ -35,6 +35,12 @@ class ContentsImporter {
   Result<ImportedContents> Run() {
     RETURN_IF_ERROR(AskSite());
     RETURN_IF_ERROR(AwaitRecords());
+    RETURN_IF_ERROR(AskSite());  // the captures of the last answer may be older than its records
+    if (status().state() == v1::LOG_STATE_NO_PRIMARY) {
+      Note(Msg(
+          "warning: {} hears no primary site, so it may not know the newest files and releases.",
+          {site_.name}));
+    }
     RETURN_IF_ERROR(MissingOf({}).status());  // so that a missing right is told at once
     done_.first_copy = AwaitsFirstCopyOfFiles(status());
     uint64_t unrecorded = 0;
@@ -108,7 +114,7 @@ class ContentsImporter {
       if (const v1::LogStatus* log = node.Log(handle_.log()))
         wanted = std::max(wanted, log->commit_index());
     }
-    if (status().state() == v1::LOG_STATE_CATCHING_UP && status().role() == v1::ROLE_MIRROR) {
+    if (status().role() == v1::ROLE_MIRROR) {
       wanted = std::max(wanted, status().primary_last_index());
     }
     client::Deadline stuck = handle_.deadline();

@@ -71,6 +71,22 @@ class CarriedDiskGuardsTest(CarriedCase):
         self.assertIn("keeps its own", self.restore(self.jambi, export))
         self.assertEqual((self.stores(self.jambi, contract), self.stores(self.jambi, self.dump)), (True, False))
 
+    def test_a_site_with_a_part_of_the_records_takes_nothing(self):
+        self.put_on_disk("a.pdf", bid := self.content(900))
+        for number in range(3):
+            self.assertEqual(self.cluster.append(f"row-{number}", self.content(400_000).hex()).code, 0)
+        self.jambi.kill9()
+        self.jambi.wipe()
+        self.line.forward.bytes_per_s = 20_000
+        self.jambi.start()
+        wait_for("jambi to know the log", lambda: self.jambi.metric("kembar_log_last_index") is not None)
+        self.tebo.kill9()
+        self.line.cut()
+        self.cluster.wait_state("no-primary")
+        done = self.cluster.try_ctl("--timeout", "2", "import", "contents", self.disk, "--at", "jambi")
+        self.assert_one_line_error(done, "gets no more", notes="The records")
+        self.assertFalse(self.stores(self.jambi, bid))
+
     def test_a_node_with_fewer_records_takes_the_contents_of_an_export(self):
         self.cluster.wait_level()
         self.cluster.ctl("--yes", "config", "set", "--mode", "max-performance")
