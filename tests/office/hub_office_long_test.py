@@ -105,7 +105,7 @@ class HubOfficeTest(RedmineTest):
 
     def take_over(self, line):
         refused = " ".join(self.type(self.tebo, line, code=1).replace("\\\n", "").split())
-        self.type(self.tebo, re.search(rf"kembarctl takeover [^;]* --set-aside {DATABASE}", refused)[0])
+        self.type(self.tebo, re.search(rf"kembarctl takeover --dry-run --remember --set-aside {DATABASE}", refused)[0])
         return " ".join(self.type(self.tebo, line).split())
 
     def replace_destroyed_server(self):
