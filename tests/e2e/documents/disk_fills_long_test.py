@@ -22,7 +22,7 @@ class DiskFillsTest(ReleaseCase):
             cluster[small_disk_at].data = os.path.join(self.disk, "data")
         else:
             cluster["jambi"].tls = '[[log]]\nid = "*"\nquota = "40MiB"\n'
-        cluster.configure(node='release_wait_s = 8\nwrite_buffer = "4MiB"')
+        cluster.configure(node="release_wait_s = 8")
         cluster.start()
         cluster.create_log("tebo", "--mode", mode)
         self.write("paket/1/a.pdf", self.content(50_000))
