@@ -45,7 +45,7 @@ class ProposeTest(ProposalCase):
         os.mkdir(unknown)
         self.path("unknown/nobody-names-it.pdf", "x")
         done = run(program("kembarctl"), "mapping", "propose", "--dsn", self.server.dsn(DATABASE), "--dir", unknown)
-        self.assertRegex(done.err, r"(?s)packages are no tenders.*--from")
+        self.assertRegex(done.err, r"(?s)packages are no tenders.*--example")
         self.server.sql(DATABASE, "REVOKE SELECT ON rekanan FROM pembaca")
         done = self.mapping_command("propose")
         self.assertEqual(done.code, 0, str(done))
