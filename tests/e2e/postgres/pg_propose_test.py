@@ -40,7 +40,7 @@ class ProposeTest(ProposalCase):
         wrong = self.path("wrong.toml", '[[package]]\ntable = "public.paket"\nprefix = "p/"\ntitle = "nama"\n')
         self.assert_one_line_error(self.mapping_command("check", wrong), "has no column")
         self.assert_one_line_error(self.mapping_command("propose", "--from", self.path("none.toml")), "none.toml")
-        self.assertNotIn("--from", self.mapping_command("propose").err)
+        self.assertNotIn("--example", self.mapping_command("propose").err)
         unknown = self.path("unknown")
         os.mkdir(unknown)
         self.path("unknown/nobody-names-it.pdf", "x")
