@@ -25,13 +25,14 @@ void Deleter::NoteScan(const std::string& directory, const TreeScan& scan) {
   }
 }
 
-void Deleter::LookAtExcluded(const Tree& tree, bool now) {
+void Deleter::LookAtExcluded(const Tree& tree, TreeScan* scan) {
   const int64_t began_ns = MonoNs();
-  if (!now && began_ns < look_at_ns_) return;
+  if (scan == nullptr && began_ns < look_at_ns_) return;
   std::erase_if(excluded_, [this](const std::string& path) { return !known_.contains(path); });
   for (const std::string& path : excluded_) {
-    const Status there = tree.Stat(path).status();
-    if (!there.ok() && there.code() != Code::kIo && tree.LinkOnTheWayTo(path).empty())
+    const Result<FileFacts> there = tree.Stat(path);
+    if (there.ok() && scan != nullptr) scan->files.emplace(path, *there);
+    if (!there.ok() && there.status().code() != Code::kIo && tree.LinkOnTheWayTo(path).empty())
       vanished_.try_emplace(path, began_ns);
   }
   look_at_ns_ = MonoNs() + kRestsPerLookAtExcluded * (MonoNs() - began_ns);

@@ -318,7 +318,7 @@ class DocumentsSource::Capture {
     rewritten_.merge(MayHaveGoneBack(tree, known_));
     TreeScan scan = Scan(tree, "");
     rollback_.NoteScan(scan);
-    deleter_.LookAtExcluded(tree, /*now=*/true);
+    deleter_.LookAtExcluded(tree, &scan);
     scan.mounts.merge(deleter_.MountsOfExcluded(last_mounts_));
     std::erase_if(vanished_, [&](const auto& entry) {
       return !known_.contains(entry.first) || !HasVanished(entry.first, scan);
@@ -446,7 +446,7 @@ class DocumentsSource::Capture {
   // ---- Recording deletions ----------------------------------------------------------------------
 
   Status DeleteVanished(const Tree& tree) {
-    deleter_.LookAtExcluded(tree, /*now=*/false);
+    deleter_.LookAtExcluded(tree, nullptr);
     const Deleter::Turn turn{
         confirmed_, other_root_, rereader_.due_ns() != INT64_MAX,
         horizon_.AdvanceDeletions(options_.settle_ms * kMsNs, candidates_, vanished_)};
