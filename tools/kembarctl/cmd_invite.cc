@@ -11,6 +11,7 @@
 #include "replicator/base/config_text.h"
 #include "tools/kembarctl/setup.h"
 #include "tools/site/addresses.h"
+#include "tools/site/disk_advice.h"
 #include "tools/site/invitation.h"
 #include "tools/site/join.h"
 #include "tools/site/running_site.h"
@@ -67,6 +68,14 @@ void ShowInvitation(const Context& context, const SiteFiles& site, const Invitat
   Note(Msg("Waiting for {}. The port of {} must be open for it.", {plan.name, address}));
 }
 
+void AdviseDiskIfSlow(const v1::StatusResponse& here, const Invitation& plan,
+                      const std::string& dir) {
+  for (const v1::LogStatus& log : here.logs()) {
+    if (std::ranges::count(plan.logs, log.log()) == 0) continue;
+    if (const auto advice = DiskAdviceForInvite(log, dir, plan.name)) Note(*advice);
+  }
+}
+
 // An office enters its own address in the logs that it `leads`, because a hub may not.
 Status EnterNewcomer(const client::LogHandle& own, const Invitation& settled, const v1::Site& other,
                      const std::set<std::string>& leads) {
@@ -115,6 +124,7 @@ Result<Answer> RunInvite(Context* context, const InviteOptions& given) {
   JoinHost host{.self = site.Describe(site.name), .code = code};
   host.on_listening = [&] {
     ShowInvitation(*context, site, plan, JoinHostPort(reached.host, port), code);
+    AdviseDiskIfSlow(here, plan, options.dir);
   };
   host.admit = [&](const v1::Site& other, const v1::Candidacy& candidacy,
                    v1::Welcome* welcome) -> Result<std::string> {
