@@ -18,9 +18,6 @@ set_source_files_properties(base/json.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION O
 # What items and payloads mean.
 find_package(nlohmann_json REQUIRED)
 file(GLOB SCHEMA_SOURCES CONFIGURE_DEPENDS schema/*.cc)
-foreach(name row facts fit)  # a node compares rows, too
-  list(APPEND SCHEMA_SOURCES ${PROJECT_SOURCE_DIR}/tools/capture/${name}.cc)
-endforeach()
 add_library(kembar_schema STATIC ${SCHEMA_SOURCES})
 target_link_libraries(kembar_schema PUBLIC kembar_base PRIVATE nlohmann_json::nlohmann_json)
 

@@ -8,7 +8,6 @@ target_link_libraries(kembar_import PUBLIC kembar_service nlohmann_json::nlohman
 
 # What the log holds of a captured database: names, payloads, mapping. Pure.
 file(GLOB CAPTURE_SOURCES CONFIGURE_DEPENDS capture/*.cc)
-list(FILTER CAPTURE_SOURCES EXCLUDE REGEX "/(row|facts|fit)[.]cc$")  # they are in kembar_schema
 add_library(kembar_capture STATIC ${CAPTURE_SOURCES})
 target_link_libraries(kembar_capture PUBLIC kembar_service PRIVATE nlohmann_json::nlohmann_json OpenSSL::Crypto)
 

@@ -10,8 +10,8 @@
 
 #include "replicator/log/items.h"
 #include "replicator/schema/document.h"
+#include "replicator/schema/fit.h"
 #include "replicator/schema/other_data.h"
-#include "tools/capture/fit.h"
 
 namespace kembar {
 namespace {

@@ -12,11 +12,11 @@
 #include "replicator/health/conditions.h"
 #include "replicator/health/drill.h"
 #include "replicator/log/record.h"
+#include "replicator/schema/facts.h"
 #include "replicator/schema/items.h"
 #include "replicator/schema/limits.h"
-#include "tools/capture/facts.h"
+#include "replicator/schema/row.h"
 #include "tools/capture/mapping.h"
-#include "tools/capture/row.h"
 
 namespace kembar::capture {
 namespace {

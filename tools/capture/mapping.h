@@ -21,10 +21,10 @@
 #include "node/service/config_file.h"
 #include "replicator/base/compact_table.h"
 #include "replicator/log/record.h"
+#include "replicator/schema/facts.h"
+#include "replicator/schema/row.h"
 #include "tools/capture/attachment_rules.h"
-#include "tools/capture/facts.h"
 #include "tools/capture/path_pattern.h"
-#include "tools/capture/row.h"
 
 namespace kembar::capture {
 

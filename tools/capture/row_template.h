@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "replicator/base/status.h"
-#include "tools/capture/row.h"
+#include "replicator/schema/row.h"
 
 namespace kembar::capture {
 

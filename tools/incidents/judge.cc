@@ -9,9 +9,9 @@
 #include "replicator/log/record.h"
 #include "replicator/log/record_time.h"
 #include "replicator/schema/document.h"
+#include "replicator/schema/facts.h"
 #include "replicator/schema/items.h"
 #include "replicator/schema/other_data.h"
-#include "tools/capture/facts.h"
 #include "tools/client/ignored.h"
 
 namespace kembar::incidents {

@@ -13,7 +13,7 @@
 #include "replicator/base/utf8.h"
 #include "replicator/log/record_time.h"
 #include "replicator/schema/accounts.h"
-#include "tools/capture/facts.h"
+#include "replicator/schema/facts.h"
 #include "tools/import/mailed.h"
 #include "tools/import/text.h"
 #include "tools/kembarctl/page.h"

@@ -13,7 +13,7 @@
 #include <string_view>
 #include <vector>
 
-#include "tools/capture/facts.h"
+#include "replicator/schema/facts.h"
 #include "tools/postgres/connection.h"
 
 namespace kembar::postgres {

@@ -26,7 +26,7 @@
 #include "replicator/base/decimal.h"
 #include "replicator/base/status.h"
 #include "replicator/schema/items.h"
-#include "tools/capture/row.h"
+#include "replicator/schema/row.h"
 #include "tools/postgres/charset.h"
 
 struct pg_conn;    // libpq defines it
@@ -93,7 +93,7 @@ class Connection {
   // error from `each` ends the COPY.
   using EachRow = std::function<Status(std::span<const ValueView> values)>;
   Status CopyOut(const std::string& sql, const EachRow& each);
-  // Runs COPY … FROM STDIN with whole rows in text form (tools/capture/row.h).
+  // Runs COPY … FROM STDIN with whole rows in text form (replicator/schema/row.h).
   Status CopyIn(const std::string& sql, std::string_view data);
 
   // Whether BEGIN was executed, and neither COMMIT nor ROLLBACK since. The server rolls back when

@@ -15,7 +15,7 @@
 #include <vector>
 
 #include "replicator/base/status.h"
-#include "tools/capture/facts.h"
+#include "replicator/schema/facts.h"
 
 namespace kembar::postgres {
 

@@ -13,7 +13,7 @@
 
 #include "replicator/schema/attachment.h"
 #include "replicator/schema/items.h"
-#include "tools/capture/row.h"
+#include "replicator/schema/row.h"
 
 namespace kembar::propose {
 

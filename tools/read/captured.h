@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "tools/capture/facts.h"
+#include "replicator/schema/facts.h"
 #include "tools/read/log_reader.h"
 
 namespace kembar::restore {

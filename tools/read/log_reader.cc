@@ -7,7 +7,7 @@
 #include "replicator/log/record.h"
 #include "replicator/log/record_time.h"
 #include "replicator/schema/other_data.h"
-#include "tools/capture/row.h"
+#include "replicator/schema/row.h"
 #include "tools/client/ignored.h"
 #include "tools/client/losses.h"
 #include "tools/client/reader.h"

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // log_reader.h — reads a log at one node: items as of a moment, packages, and new records.
 //
-// Payloads are always complete, also when the log holds them in parts (tools/capture/row.h).
+// Payloads are always complete, also when the log holds them in parts (replicator/schema/row.h).
 //
 // Thread-safety: may be used from many threads.
 #pragma once

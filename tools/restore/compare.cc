@@ -9,7 +9,7 @@
 
 #include "replicator/base/bytes.h"
 #include "replicator/log/record.h"
-#include "tools/capture/row.h"
+#include "replicator/schema/row.h"
 #include "tools/postgres/catalog.h"
 #include "tools/postgres/local_login.h"
 #include "tools/restore/float_text.h"

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <optional>
 
-#include "tools/capture/row.h"
+#include "replicator/schema/row.h"
 #include "tools/restore/objects.h"
 
 namespace kembar::restore {

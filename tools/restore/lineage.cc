@@ -5,7 +5,7 @@
 #include <set>
 
 #include "replicator/log/record.h"
-#include "tools/capture/fit.h"
+#include "replicator/schema/fit.h"
 #include "tools/postgres/catalog.h"
 #include "tools/restore/sql.h"
 

@@ -7,7 +7,7 @@
 #include <algorithm>
 
 #include "replicator/log/record.h"
-#include "tools/capture/fit.h"
+#include "replicator/schema/fit.h"
 #include "tools/restore/objects.h"
 
 namespace kembar::restore {

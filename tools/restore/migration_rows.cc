@@ -4,7 +4,7 @@
 #include <unordered_map>
 #include <utility>
 
-#include "tools/capture/fit.h"
+#include "replicator/schema/fit.h"
 #include "tools/restore/migration.h"
 #include "tools/restore/sql.h"
 

@@ -16,7 +16,7 @@
 #include <tuple>
 #include <vector>
 
-#include "tools/capture/fit.h"
+#include "replicator/schema/fit.h"
 #include "tools/restore/lineage.h"
 
 namespace kembar::restore {

@@ -6,7 +6,7 @@
 #include <optional>
 #include <utility>
 
-#include "tools/capture/row.h"
+#include "replicator/schema/row.h"
 #include "tools/postgres/catalog.h"
 #include "tools/postgres/foreign_keys.h"
 #include "tools/postgres/local_login.h"

@@ -14,7 +14,7 @@
 #include <string>
 #include <vector>
 
-#include "tools/capture/facts.h"
+#include "replicator/schema/facts.h"
 #include "tools/postgres/connection.h"
 #include "tools/read/captured.h"
 

@@ -7,7 +7,7 @@
 #include "replicator/base/check.h"
 #include "replicator/log/record.h"
 #include "replicator/schema/limits.h"
-#include "tools/capture/row.h"
+#include "replicator/schema/row.h"
 
 namespace kembar::restore {
 

@@ -12,8 +12,8 @@
 #include <string>
 #include <vector>
 
-#include "tools/capture/facts.h"
-#include "tools/capture/row.h"
+#include "replicator/schema/facts.h"
+#include "replicator/schema/row.h"
 #include "tools/postgres/connection.h"
 #include "tools/read/log_reader.h"
 

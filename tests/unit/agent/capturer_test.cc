@@ -9,8 +9,8 @@
 #include <set>
 
 #include "replicator/schema/limits.h"
+#include "replicator/schema/row.h"
 #include "tests/unit/agent/pg_bytes.h"
-#include "tools/capture/row.h"
 
 namespace kembar::agent {
 namespace {

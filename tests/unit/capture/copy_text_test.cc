@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // copy_text_test.cc — COPY's text form, as PostgreSQL writes it.
-#include "tools/capture/row.h"
+#include "replicator/schema/row.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

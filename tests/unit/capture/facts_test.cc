@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // facts_test.cc — table shapes, markers and sequences: exact bytes, round trips, strange bytes.
-#include "tools/capture/facts.h"
+#include "replicator/schema/facts.h"
 
 #include <gtest/gtest.h>
 

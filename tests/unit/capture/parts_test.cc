@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // parts_test.cc — payloads that are too large for one record come back as they were.
-#include "tools/capture/row.h"
+#include "replicator/schema/row.h"
 
 #include <gtest/gtest.h>
 

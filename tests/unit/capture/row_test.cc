@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // row_test.cc — rows as payloads: canonical form, round trips, strange bytes.
-#include "tools/capture/row.h"
+#include "replicator/schema/row.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -5,8 +5,8 @@
 #include <gtest/gtest.h>
 
 #include "replicator/content/inventory.h"
+#include "replicator/schema/facts.h"
 #include "tests/unit/node/memory_log.h"
-#include "tools/capture/facts.h"
 
 namespace kembar {
 namespace {

@@ -15,10 +15,10 @@
 #include "replicator/content/chunk_rule.h"
 #include "replicator/release/rules.h"
 #include "replicator/schema/document.h"
+#include "replicator/schema/facts.h"
 #include "tests/unit/store/open_store.h"
 #include "tests/unit/store/rocks_test_util.h"
 #include "tests/unit/store/store_test_log.h"
-#include "tools/capture/facts.h"
 
 namespace kembar {
 namespace {

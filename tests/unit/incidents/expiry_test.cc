@@ -5,9 +5,9 @@
 #include <gtest/gtest.h>
 
 #include "replicator/health/incident_alarms.h"
+#include "replicator/schema/facts.h"
+#include "replicator/schema/row.h"
 #include "tests/unit/restore/fake_log.h"
-#include "tools/capture/facts.h"
-#include "tools/capture/row.h"
 
 namespace kembar::incidents {
 namespace {

@@ -5,8 +5,8 @@
 #include <gtest/gtest.h>
 
 #include "replicator/health/incident_alarms.h"
+#include "replicator/schema/facts.h"
 #include "replicator/schema/items.h"
-#include "tools/capture/facts.h"
 
 namespace kembar::incidents {
 namespace {

@@ -5,8 +5,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "replicator/schema/fit.h"
 #include "tests/unit/restore/fake_log.h"
-#include "tools/capture/fit.h"
 #include "tools/restore/lineage.h"
 #include "tools/restore/sql.h"
 

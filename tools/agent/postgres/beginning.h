@@ -11,8 +11,8 @@
 #include <optional>
 #include <string>
 
+#include "replicator/schema/facts.h"
 #include "replicator/schema/incident.h"
-#include "tools/capture/facts.h"
 
 namespace kembar::agent {
 

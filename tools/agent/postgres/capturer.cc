@@ -4,8 +4,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "tools/capture/fit.h"
-#include "tools/capture/row.h"
+#include "replicator/schema/fit.h"
+#include "replicator/schema/row.h"
 #include "tools/client/follower.h"
 #include "tools/restore/sql.h"
 

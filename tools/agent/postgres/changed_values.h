@@ -13,8 +13,8 @@
 #include <string>
 #include <vector>
 
+#include "replicator/schema/fit.h"
 #include "tools/agent/postgres/vanished_rows.h"
-#include "tools/capture/fit.h"
 
 namespace kembar::agent {
 

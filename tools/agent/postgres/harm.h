@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "replicator/health/conditions.h"
-#include "tools/capture/facts.h"
+#include "replicator/schema/facts.h"
 #include "tools/postgres/standby_names.h"
 #include "tools/settings/agent_config.h"
 

@@ -12,8 +12,8 @@
 #include <string>
 #include <vector>
 
-#include "tools/capture/fit.h"
-#include "tools/capture/row.h"
+#include "replicator/schema/fit.h"
+#include "replicator/schema/row.h"
 
 namespace kembar::agent {
 

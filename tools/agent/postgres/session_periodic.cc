@@ -7,10 +7,10 @@
 #include "node/service/log.h"
 #include "replicator/base/bytes.h"
 #include "replicator/base/msg.h"
+#include "replicator/schema/fit.h"
 #include "replicator/schema/limits.h"
 #include "tools/agent/postgres/publish.h"
 #include "tools/agent/postgres/session.h"
-#include "tools/capture/fit.h"
 #include "tools/restore/sql.h"
 
 namespace kembar::agent {

@@ -7,7 +7,7 @@
 #include <set>
 
 #include "replicator/base/decimal.h"
-#include "tools/capture/fit.h"
+#include "replicator/schema/fit.h"
 
 namespace kembar::agent {
 namespace {

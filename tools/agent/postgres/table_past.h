@@ -12,7 +12,7 @@
 #include <string>
 #include <vector>
 
-#include "tools/capture/facts.h"
+#include "replicator/schema/facts.h"
 
 namespace kembar::agent {
 

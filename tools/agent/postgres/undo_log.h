@@ -14,7 +14,7 @@
 #include <optional>
 #include <utility>
 
-#include "tools/capture/facts.h"
+#include "replicator/schema/facts.h"
 
 namespace kembar::agent {
 

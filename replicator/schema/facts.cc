@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // facts.cc — see facts.h. The JSON library throws when a member is missing or has another type.
 // Members are written in one order, so that equal facts have equal bytes.
-#include "tools/capture/facts.h"
+#include "replicator/schema/facts.h"
 
 #include <algorithm>
 #include <cstdio>

@@ -13,8 +13,8 @@
 #include <string>
 #include <vector>
 
-#include "tools/capture/facts.h"
-#include "tools/capture/row.h"
+#include "replicator/schema/facts.h"
+#include "replicator/schema/row.h"
 
 namespace kembar::capture {
 

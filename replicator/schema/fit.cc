@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "tools/capture/fit.h"
+#include "replicator/schema/fit.h"
 
 #include <algorithm>
 #include <cstdint>

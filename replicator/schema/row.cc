@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // row.cc — see row.h. The parser is written by hand, because every captured change needs it.
-#include "tools/capture/row.h"
+#include "replicator/schema/row.h"
 
 #include <algorithm>
 #include <nlohmann/json.hpp>
