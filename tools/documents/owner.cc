@@ -40,7 +40,12 @@ bool ReadAccountNumber(const std::string& text, uint32_t* number) {
 
 }  // namespace
 
+// A needless change would still give the file a new ctime, and the agent would read it again.
 Status Owner::Take(int fd) const {
+  struct stat facts {};
+  if (fstat(fd, &facts) == 0 && facts.st_uid == user && facts.st_gid == group &&
+      (facts.st_mode & (S_ISUID | S_ISGID)) == 0)
+    return {};
   return fchown(fd, user, group) == 0 ? Status() : SystemError(Msg("change the owner"));
 }
 

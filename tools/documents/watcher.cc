@@ -52,6 +52,7 @@ Status Watcher::Reset() {
     const Msg hint = errno == EMFILE ? Msg("raise fs.inotify.max_user_instances") : Msg();
     return SystemError(Msg("inotify")).WithHint(hint);
   }
+  pump_.emplace(fd.get());
   inotify_ = std::move(fd);
   paths_.clear();
   hears_reads_.clear();
@@ -86,10 +87,12 @@ void Watcher::Wait(int64_t wait_ms, Hints* hints) {
   const auto has_news = [hints] {
     return hints->lost || !hints->files.empty() || !hints->directories.empty();
   };
+  const int pumped = pump_ ? pump_->ready() : -1;
   eventfd_t wakes = 0;
   do {
-    std::array<pollfd, 2> fds = {{{.fd = inotify_.get(), .events = POLLIN, .revents = 0},
-                                  {.fd = wake_.get(), .events = POLLIN, .revents = 0}}};
+    std::array<pollfd, 3> fds = {{{.fd = inotify_.get(), .events = POLLIN, .revents = 0},
+                                  {.fd = wake_.get(), .events = POLLIN, .revents = 0},
+                                  {.fd = pumped, .events = POLLIN, .revents = 0}}};
     poll(fds.data(), fds.size(), static_cast<int>(std::max<int64_t>(until_ms - MonoMs(), 0)));
     if (fds[1].revents != 0) eventfd_read(wake_.get(), &wakes);
     Drain(hints);
@@ -103,16 +106,14 @@ void Watcher::Wait(int64_t wait_ms, Hints* hints) {
 }
 
 void Watcher::Drain(Hints* hints) {
-  alignas(inotify_event) std::array<char, size_t{64} << 10> buffer;
-  while (true) {
-    const ssize_t size = TEMP_FAILURE_RETRY(read(inotify_.get(), buffer.data(), buffer.size()));
-    if (size <= 0) return;
-    for (size_t at = 0; at < static_cast<size_t>(size);) {
-      // The name follows the fixed part, so the event must be used inside the buffer.
-      const auto& event = *reinterpret_cast<const inotify_event*>(&buffer[at]);
-      Handle(event, hints);
-      at += sizeof event + event.len;
-    }
+  if (!pump_) return;
+  const EventPump::Events events = pump_->Take();
+  if (events.lost) hints->lost = true;
+  for (size_t at = 0; at < events.bytes.size();) {
+    // The name follows the fixed part, so the event must be used inside the buffer.
+    const auto& event = *reinterpret_cast<const inotify_event*>(&events.bytes[at]);
+    Handle(event, hints);
+    at += sizeof event + event.len;
   }
 }
 

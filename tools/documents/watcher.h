@@ -9,6 +9,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <set>
 #include <string>
 #include <unordered_map>
@@ -16,6 +17,7 @@
 
 #include "node/service/fd.h"
 #include "replicator/base/status.h"
+#include "tools/documents/event_pump.h"
 #include "tools/documents/tree.h"
 
 struct inotify_event;
@@ -76,6 +78,7 @@ class Watcher {
   void NoteWriter(const inotify_event& event, const std::string& path);
 
   Fd inotify_;
+  std::optional<EventPump> pump_;  // reads inotify_
   const Fd wake_ = MakeSignal();
   std::unordered_map<int, std::string> paths_;    // watch -> directory
   std::set<int> hears_reads_, hears_reads_soon_;  // watches; older events of the second may wait
