@@ -21,6 +21,7 @@
 #include "tools/client/incident_book.h"
 #include "tools/client/reader.h"
 #include "tools/client/released.h"
+#include "tools/documents/warm_reader.h"
 
 namespace kembar::documents {
 namespace {
@@ -171,8 +172,8 @@ uint64_t CountLost(const std::map<std::string, FileFacts>& gone, const Documents
 // A session lists the log's documents once, and then follows the log until something fails.
 class DirectorySink::Session {
  public:
-  Session(DirectorySink* sink, std::stop_token stop)
-      : sink_(sink), facts_(sink->facts_), stop_(std::move(stop)) {}
+  Session(DirectorySink* sink, WarmReader* reader, std::stop_token stop)
+      : sink_(sink), reader_(*reader), facts_(sink->facts_), stop_(std::move(stop)) {}
 
   Status Run() {
     RETURN_IF_ERROR(Begin());
@@ -249,6 +250,7 @@ class DirectorySink::Session {
     const auto clean = [](const std::string&, int fd) { RemoveUnfinished(fd); };
     const TreeScan scan = tree.Scan("", {.skip = IsOwnFile, .entered = clean});
     for (const auto& [path, facts] : scan.files) changed_.insert(path);
+    reader_.Plan(tree, documents_, scan, WallNs() / kSecondNs);
     if (facts_.in_sync_us == 0) facts_.state = "filling";
     facts_.source = found_.source;
     sink_->Publish();
@@ -288,9 +290,18 @@ class DirectorySink::Session {
     return client::ReadRecords(found_.node.get(), request, client::Deadline::Never(), take);
   }
 
+  // A file with a new record may rightly have another content.
+  void ReadAgain(const Tree& tree) {
+    for (const std::string& path : reader_.Continue(tree, documents_, WallNs() / kSecondNs)) {
+      if (!damaged_.insert(path).second || !changed_.insert(path).second) continue;
+      sink_->on_note(false, EncodePath(path) + " is not as in the log, and is written again");
+    }
+  }
+
   // Updates all changed files to match the log.
   Status Apply() {
     ASSIGN_OR_RETURN(const Tree tree, sink_->directory_.Open());
+    if (has_applied_) ReadAgain(tree);
     ASSIGN_OR_RETURN(Claim claim, LockDirectory(tree));
     if (MonoNs() >= try_again_ns_) {
       for (const auto& [path, why] : refused_) changed_.insert(path);
@@ -312,9 +323,12 @@ class DirectorySink::Session {
     }
     changed_.clear();
     RETURN_IF_ERROR(Delete(tree, std::move(gone)));
-    RETURN_IF_ERROR(Write(tree, std::move(writes), &claim));
+    const Status written = Write(tree, std::move(writes), &claim);
+    const Status noted = reader_.Save(tree);  // also the damage that could not be repaired
+    RETURN_IF_ERROR(written.ok() ? noted : written);
     RETURN_IF_ERROR(Stand(seen_, &claim));
     goes_back_ = false;
+    has_applied_ = true;
     TellApplied();
     return {};
   }
@@ -379,7 +393,7 @@ class DirectorySink::Session {
     facts_.pending = writes.size();
     sink_->Publish();
     std::map<uint64_t, std::string> absent;
-    const auto count = [&](const PlacedDocument& placed, const Result<bool>& written) {
+    const auto count = [&](const PlacedDocument& placed, const Result<bool>& written) -> Status {
       if (written.status().code() == Code::kNotFound) {
         absent[placed.index] = placed.document.path;
         refused_[placed.document.path] =
@@ -389,6 +403,12 @@ class DirectorySink::Session {
       } else if (*written) {
         ++facts_.written;
         facts_.bytes += placed.document.size;
+      }
+      if (written.ok()) {
+        RETURN_IF_ERROR(
+            reader_.NoteRestored(tree, placed.document, *written, WallNs() / kSecondNs));
+      } else {
+        damaged_.insert(placed.document.path);  // the file that stays may look like the right one
       }
       --facts_.pending;
       sink_->Publish();
@@ -510,6 +530,7 @@ class DirectorySink::Session {
   }
 
   DirectorySink* const sink_;
+  WarmReader& reader_;
   DirectorySinkStatus& facts_;
   const std::stop_token stop_;
   FoundCapture found_;
@@ -518,10 +539,11 @@ class DirectorySink::Session {
   uint64_t epoch_ = 0;    // the epoch of that record; 0: none was read yet
   int64_t asked_us_ = 0;  // at this time, the log ended at seen_ or before
   bool list_again_ = false;
+  bool has_applied_ = false;
   IncidentBook book_;
   uint64_t last_good_ = 0;         // of the open incidents; 0: none is open
   bool goes_back_ = false;         // the directory may have versions after last_good_
-  std::set<std::string> damaged_;  // the files that may have such a version
+  std::set<std::string> damaged_;  // the files that may have such a version, or damage
   uint64_t wanted_deletions_ = 0;  // so many deletions need no confirmation here
   uint64_t coming_deletions_ = 0;  // were accepted, and not all recorded when the session began
   std::set<std::string> changed_;  // paths that Apply must check
@@ -534,7 +556,8 @@ class DirectorySink::Session {
 };
 
 Status DirectorySink::Run(const std::stop_token& stop) {
-  return KeepTrying(stop, [&] { return Session(this, stop).Run(); });
+  WarmReader reader;  // a large file may need more than one session
+  return KeepTrying(stop, [&] { return Session(this, &reader, stop).Run(); });
 }
 
 }  // namespace kembar::documents

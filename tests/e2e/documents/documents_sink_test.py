@@ -93,7 +93,8 @@ class DocumentsSinkTest(DocumentsCase):
     def wait_equal(self, seconds=180):  # deletions alone may wait 30 s for files that do not settle
         def difference():
             source, warm = snapshot(self.uploads), snapshot(self.warm)
-            warm.pop(b".kembar-sink", None)
+            for own in (b".kembar-sink", b".kembar-checked"):
+                warm.pop(own, None)
             return [path for path in source.keys() | warm.keys() if source.get(path) != warm.get(path)]
 
         def equal():
