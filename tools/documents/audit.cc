@@ -110,6 +110,17 @@ void Auditor::NoteDamaged(const Tree& tree, const std::string& path) {
     AddDamaged(path, facts->ctime_ns);
 }
 
+bool Auditor::StaysDamaged(const Tree& tree, const std::string& path) {
+  const auto file = damaged_.find(path);
+  if (file == damaged_.end()) return false;
+  const Result<FileFacts> facts = tree.Stat(path);
+  if (!facts.ok()) return false;
+  file->second = facts->ctime_ns;
+  recorder_->SetCtime(path, facts->ctime_ns);
+  unwritten_ = true;
+  return true;
+}
+
 // The log is told at once, because an audit may run for hours.
 void Auditor::AddDamaged(const std::string& path, int64_t ctime_ns) {
   if (!damaged_.insert_or_assign(path, ctime_ns).second) return;
@@ -123,7 +134,11 @@ void Auditor::ForgetMended(const Tree& tree) {
     const auto known = recorder_->known().find(file.first);
     if (known == recorder_->known().end()) return true;
     const Result<FileFacts> facts = tree.Stat(file.first);
-    return facts.ok() && (facts->ctime_ns != file.second || !IsAsKnown(known->second, *facts));
+    if (!facts.ok()) return false;
+    // A new ctime alone may come from a `chown`. The source will read the file.
+    const bool unjudged =
+        MayBeRewritten(known->second, *facts) && facts->inode == known->second.inode;
+    return (facts->ctime_ns != file.second && !unjudged) || !IsAsKnown(known->second, *facts);
   };
   if (std::erase_if(damaged_, is_mended) > 0) unwritten_ = true;
 }

@@ -60,6 +60,9 @@ class Auditor {
   Status Load();
   // Takes a file whose content is not that of the log, although it is untouched.
   void NoteDamaged(const Tree& tree, const std::string& path);
+  // Takes a file with a new ctime that has not got the log's content back. True: it was damaged,
+  // and so it still is.
+  bool StaysDamaged(const Tree& tree, const std::string& path);
 
   // When the next audit, or the next slice of the running one, is due; by the steady clock.
   int64_t due_ns() const { return due_ns_; }

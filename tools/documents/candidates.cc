@@ -172,8 +172,10 @@ void Candidates::NoteEventsLost() {
   }
 }
 
-void Candidates::NoteScan(int64_t now_ns) {
-  departures_[now_ns].Inherit({added_, added_});
+void Candidates::NoteScan(int64_t due_ns, bool eluded) {
+  Age missed{added_, added_};
+  if (eluded) missed.Inherit(Departing());
+  departures_[due_ns].Inherit(missed);
   ++added_;
 }
 
@@ -255,11 +257,20 @@ void Candidates::TakeBack(uint64_t room, int64_t now_ns) {
   }
 }
 
-std::vector<FileFacts> Candidates::Refused() const {
-  std::vector<FileFacts> files;
+bool Candidates::HasRefused() const {
+  const auto is_one = [](const auto& file) {
+    return file.second.refused && file.first != kCanaryFile;
+  };
+  return std::ranges::any_of(settling_, is_one) || std::ranges::any_of(ready_, is_one);
+}
+
+std::vector<WaitingFile> Candidates::Waiting() const {
+  std::vector<WaitingFile> files;
   for (const Entries* entries : {&settling_, &ready_}) {
     for (const auto& [path, entry] : *entries) {
-      if (entry.refused && path != kCanaryFile) files.push_back(entry.settling.seen());
+      if (path == kCanaryFile) continue;
+      files.push_back(
+          {path, entry.settling.seen(), entry.settling.since_ns(), entry.refused, entry.read});
     }
   }
   return files;
@@ -269,8 +280,8 @@ bool Candidates::HasOneLike(const std::string& path, uint64_t size) const {
   const auto has_size = [size](const auto& file) {
     return file.second.settling.seen().size == size;
   };
-  return settling_.contains(path) || ready_.contains(path) ||
-         std::ranges::any_of(settling_, has_size) || std::ranges::any_of(ready_, has_size);
+  return Has(path) || std::ranges::any_of(settling_, has_size) ||
+         std::ranges::any_of(ready_, has_size);
 }
 
 // ---- The queue ---------------------------------------------------------------------------------

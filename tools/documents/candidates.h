@@ -35,6 +35,7 @@ class Settling {
   // old.
   bool IsRestless(int64_t now_ns) const;
   const FileFacts& seen() const { return seen_; }
+  int64_t since_ns() const { return since_ns_; }
   bool was_seen() const { return changes_ > 0; }
   // Whether it is written on and on, as the application's own log is.
   bool KeepsChanging() const;
@@ -55,10 +56,18 @@ struct ReadyFile {
   bool urgent = false;
 };
 
+struct WaitingFile {
+  std::string path;
+  FileFacts facts;         // as they were last seen
+  int64_t changed_ns = 0;  // since this steady time
+  bool refused = false;    // it was set aside at some time
+  bool read = false;       // one of its versions was read to its end
+};
+
 // What the events tell of a content that leaves its file (lineage.h).
 struct Whereabouts {
   bool known = false;                   // false: the rest says nothing
-  std::vector<std::string> heirs = {};  // the files that were begun after it was read
+  std::vector<std::string> heirs = {};  // the files that were written after it was read
   bool anywhere = false;                // it was read, and any file may have got it
   bool unheard_source = false;          // it may itself be the copy of a file that gave no events
 };
@@ -94,7 +103,8 @@ class Candidates {
   // Calls `judge` for each file that is not ready yet.
   void Judge(const JudgeFn& judge);
   // A scan has ended. It has missed a file that was moved meanwhile, which an event will name.
-  void NoteScan(int64_t now_ns);
+  // `eluded`: such events have come, so the search for departed contents takes another turn.
+  void NoteScan(int64_t due_ns, bool eluded = false);
   // Every change before the steady time `seen_ns` has been noticed. So the contents that left their
   // files early enough are among the candidates now, if the directory still has them.
   void Follow(int64_t seen_ns);
@@ -110,7 +120,11 @@ class Candidates {
   // offers any, because the sites may have most of its chunks.
   void TakeBack(uint64_t room, int64_t now_ns);
   size_t aside() const { return aside_.size(); }
-  std::vector<FileFacts> Refused() const;  // the candidates that were set aside at some time
+  bool HasRefused() const;
+  std::vector<WaitingFile> Waiting() const;  // all candidates but the canary
+  bool Has(const std::string& path) const {
+    return settling_.contains(path) || ready_.contains(path);
+  }
   // Whether a candidate has this path or this size.
   bool HasOneLike(const std::string& path, uint64_t size) const;
 

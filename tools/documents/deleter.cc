@@ -2,8 +2,11 @@
 #include "tools/documents/deleter.h"
 
 #include <algorithm>
+#include <optional>
 
 #include "node/service/clock.h"
+#include "replicator/schema/percent.h"
+#include "tools/documents/likely_copies.h"
 
 namespace kembar::documents {
 namespace {
@@ -49,12 +52,12 @@ std::set<std::string> Deleter::MountsOfExcluded(std::set<std::string> mounts) co
 Result<std::vector<std::string>> Deleter::Continue(const Tree& tree, const Turn& turn) {
   using Paths = std::vector<std::string>;
   Paths paths = SurelyVanished(tree);
+  SpareCopied(turn.confirmed, &paths);
   if (vanished_.empty()) {
-    parts_.on_held(turn.other_root ? gate_.WhyOtherTree(tree, true) : "", 0);
+    TellHeld(turn.other_root ? gate_.WhyOtherTree(tree, true) : "", 0);
     RETURN_IF_ERROR(gate_.NoteNoneMissing(parts_.candidates, turn.rereading));
     return Paths();
   }
-  SpareMoved(&paths);
   // Record renamed files under their new names first, so that they do not count as lost. But do
   // not wait for ever: some files never settle.
   const bool late = std::ranges::any_of(paths, [this](const std::string& path) {
@@ -71,7 +74,7 @@ Result<std::vector<std::string>> Deleter::Continue(const Tree& tree, const Turn&
   if (paths.empty()) return paths;
   RETURN_IF_ERROR(gate_.Delete(paths, turn.confirmed));
   for (const std::string& path : paths) vanished_.erase(path);
-  parts_.on_held("", 0);
+  TellHeld("", 0);
   return paths;
 }
 
@@ -95,17 +98,33 @@ std::vector<std::string> Deleter::SurelyVanished(const Tree& tree) {
   return paths;
 }
 
-// A deletion does not wait for a file without room, unless that looks like the deleted one.
-void Deleter::SpareMoved(std::vector<std::string>* paths) const {
-  std::set<uint64_t> sizes, inodes;
-  for (const FileFacts& file : parts_.candidates.Refused()) {
-    sizes.insert(file.size);
-    inodes.insert(file.inode);
-  }
+// A deletion does not wait for a file without room, unless that may be its copy. A person says
+// that a file was not converted by confirming its deletion, or by excluding it.
+void Deleter::SpareCopied(bool confirmed, std::vector<std::string>* paths) {
+  const std::map<std::string, uint64_t> before = std::exchange(converted_, {});
+  if (paths->empty() || (before.empty() && !parts_.candidates.HasRefused())) return;
+  const LikelyCopies copies(parts_.candidates.Waiting(), parts_.options.settle_ms * kMsNs);
   std::erase_if(*paths, [&](const std::string& path) {
     const Known& file = known_.at(path);
-    return sizes.contains(file.size) || (file.inode != 0 && inodes.contains(file.inode));
+    const auto last = before.find(path);
+    const std::optional<uint64_t> copy =
+        copies.FindConverted(path, file.size, vanished_.at(path),
+                             last == before.end() ? std::nullopt : std::optional(last->second));
+    if (copy && !confirmed && !parts_.skips(path) && !IsOwnFile(path)) converted_[path] = *copy;
+    return converted_.contains(path) || copies.HasMoved(file);
   });
+  if (!before.empty() || converted_.empty()) return;
+  parts_.on_note(
+      false,
+      EncodePath(converted_.begin()->first) +
+          " stays in the log, because a file without room may be its copy; if it is none: touch " +
+          parts_.options.dir + "/" + kConfirmFile);
+}
+
+void Deleter::TellHeld(const std::string& why, uint64_t held) const {
+  const Msg text = Msg("{}; {} {deletion is|deletions are} held; to confirm {it|them}: {}",
+                       {why, held, "touch " + parts_.options.dir + "/" + kConfirmFile});
+  parts_.on_held(why.empty() ? why : text.English(), held);
 }
 
 // If too many files vanished, the deletions are held back until an operator confirms them. In a
@@ -121,7 +140,7 @@ bool Deleter::Holds(const Tree& tree, const std::vector<std::string>& paths, boo
     if (!hidden) why = gate_.WhyTooMany(paths, parts_.candidates.empty());
   }
   if (why.empty()) return false;
-  parts_.on_held(why, paths.size());
+  TellHeld(why, paths.size());
   gate_.Hold(paths, hidden);
   return true;
 }

@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <set>
 #include <string>
 #include <utility>
@@ -29,6 +30,7 @@ class Deleter {
     std::function<bool(const std::string& path)> skips;
     std::function<void(const std::string& path)> on_link;
     std::function<void(std::string why, uint64_t held)> on_held;
+    NoteFn on_note;
   };
   explicit Deleter(Parts parts) : parts_(std::move(parts)) {}
 
@@ -51,8 +53,9 @@ class Deleter {
 
  private:
   std::vector<std::string> SurelyVanished(const Tree& tree);
-  void SpareMoved(std::vector<std::string>* paths) const;
+  void SpareCopied(bool confirmed, std::vector<std::string>* paths);
   bool Holds(const Tree& tree, const std::vector<std::string>& paths, bool other_root);
+  void TellHeld(const std::string& why, uint64_t held) const;
   bool IsSettled() const { return parts_.candidates.size() == parts_.candidates.aside(); }
 
   const Parts parts_;
@@ -60,6 +63,7 @@ class Deleter {
   DeletionGate& gate_ = parts_.gate;
   DeletionGate::Missing& vanished_ = parts_.vanished;
   std::set<std::string> excluded_;
+  std::map<std::string, uint64_t> converted_;  // spared files, each with the size of its copy
   int64_t look_at_ns_ = 0;
 };
 

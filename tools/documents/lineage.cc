@@ -20,6 +20,19 @@ std::set<std::string> Lineage::Take(const std::vector<FileEvent>& events, bool w
   return directories;
 }
 
+void Lineage::NoteMissed(const TreeScan& scan, const Hints& since, int64_t due_ns) {
+  const auto is_unseen = [&](const FileEvent& event) {
+    using Kind = FileEvent::Kind;
+    const bool arrives =
+        event.kind != Kind::kOpened && event.kind != Kind::kRead && event.kind != Kind::kRemoved;
+    return arrives && !skips_(event.path) && !candidates_.Has(event.path) &&
+           !scan.directories.contains(event.path);
+  };
+  candidates_.NoteScan(due_ns, since.lost || std::ranges::any_of(since.events, is_unseen));
+  // Its new place may also be a row, or another directory.
+  candidates_.NoteUnseenUntil(due_ns);
+}
+
 void Lineage::Forget() {
   traces_.clear();
   begun_.clear();
@@ -44,11 +57,15 @@ bool Lineage::TakeOne(const FileEvent& event) {
       candidates_.NoteBegun(event.path);
       return false;
     case Kind::kWritten:
-      return (trace == nullptr || !trace->written || trace->finished) && Begin(event);
+      if (trace == nullptr || !trace->written || trace->finished) return Begin(event);
+      NoteGrown(event.path, trace);
+      return false;
     case Kind::kClosed:
       // A clone, and a write through a mapping of memory, give no other event.
-      if (trace != nullptr && trace->begun == 0) Begin(event);
-      if (trace != nullptr) trace->finished = true;
+      if (trace == nullptr) return false;
+      if (trace->begun == 0) Begin(event);
+      NoteGrown(event.path, trace);
+      trace->finished = true;
       return false;
     case Kind::kOpened:
     case Kind::kRead:
@@ -59,6 +76,11 @@ bool Lineage::TakeOne(const FileEvent& event) {
       return false;
   }
   return false;
+}
+
+void Lineage::NoteGrown(const std::string& path, Trace* trace) {
+  begun_.erase(std::exchange(trace->grown, now_));
+  begun_[now_] = path;
 }
 
 // A new name may be a hard link. That matters once another file has lost its content.
@@ -74,9 +96,10 @@ bool Lineage::Begin(const FileEvent& event) {
   const bool lost = !is_blank && candidates_.NoteLoss(event.path, WhereaboutsOf(event.path, false),
                                                       /*removed=*/false);
   Trace& trace = traces_[event.path];
-  begun_.erase(trace.begun);
+  begun_.erase(trace.grown);
   begun_[now_] = event.path;
   trace = {.begun = now_,
+           .grown = now_,
            .read = event.hears_reads ? kNever : now_,
            .opened = event.hears_reads ? 0 : kNever,
            .written = event.kind == FileEvent::Kind::kWritten,
@@ -87,7 +110,7 @@ bool Lineage::Begin(const FileEvent& event) {
 
 bool Lineage::Remove(const std::string& path) {
   const bool lost = candidates_.NoteLoss(path, WhereaboutsOf(path, true), /*removed=*/true);
-  if (const auto trace = traces_.extract(path)) begun_.erase(trace.mapped().begun);
+  if (const auto trace = traces_.extract(path)) begun_.erase(trace.mapped().grown);
   return lost;
 }
 
@@ -101,7 +124,7 @@ bool Lineage::Move(const FileEvent& event) {
   candidates_.Move(event.from, event.path);
   if (auto moved = traces_.extract(event.from)) {
     Trace& trace = traces_[event.path] = moved.mapped();
-    if (trace.begun != 0) begun_[trace.begun] = event.path;
+    if (trace.begun != 0) begun_[trace.grown] = event.path;
     if (!event.hears_reads) {
       trace.read = std::min(trace.read, now_);
       trace.opened = kNever;
@@ -109,7 +132,7 @@ bool Lineage::Move(const FileEvent& event) {
   }
   for (auto at = traces_.lower_bound(event.from + "/");
        at != traces_.end() && IsBelow(at->first, event.from); at = traces_.erase(at)) {
-    begun_.erase(at->second.begun);
+    begun_.erase(at->second.grown);
   }
   return lost;
 }
@@ -129,9 +152,13 @@ Whereabouts Lineage::WhereaboutsOf(const std::string& path, bool removed) const 
        at != begun_.end() && where.heirs.size() < kHeirsMax; ++at) {
     where.heirs.push_back(at->second);
   }
-  // Without a copy since the last reading, the content may be in the memory of a program.
+  // Without a whole copy since the last reading, the content may be in the memory of a program.
+  const uint64_t used = std::max(trace.read, trace.opened);
   const bool in_memory =
-      std::max(begun_.rbegin()->first, folder_came_) <= std::max(trace.read, trace.opened);
+      folder_came_ <= used && std::ranges::none_of(where.heirs, [&](const std::string& name) {
+        const Trace& heir = traces_.at(name);
+        return heir.begun > used && heir.finished;
+      });
   where.anywhere = where.heirs.size() == kHeirsMax || (removed && in_memory);
   return where;
 }

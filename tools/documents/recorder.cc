@@ -84,6 +84,7 @@ Status Recorder::Load(const DiffersFn& differs) {
     const auto old = known_.find(document.path);
     if (old != known_.end() && old->second.IsSameVersion(file)) {
       file.until_ns = old->second.until_ns;
+      file.ctime_ns = old->second.ctime_ns;
       file.inode = old->second.inode;
       old->second = std::move(file);
     } else if (Known& other = others[document.path]; other.listed_at < placed.index) {
@@ -145,6 +146,11 @@ std::string Recorder::PackageOf(const std::string& path) const {
 void Recorder::SetUntil(const std::string& path, int64_t ctime_ns) {
   if (const auto known = known_.find(path); known != known_.end())
     known->second.until_ns = ctime_ns;
+}
+
+void Recorder::SetCtime(const std::string& path, int64_t ctime_ns) {
+  if (const auto known = known_.find(path); known != known_.end())
+    known->second.until_ns = known->second.ctime_ns = ctime_ns;
 }
 
 void Recorder::SetInode(const std::string& path, uint64_t inode) {

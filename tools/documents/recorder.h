@@ -46,6 +46,8 @@ class Recorder {
 
   // Sets Known::until_ns of a file. It is kept for as long as the log has this version.
   void SetUntil(const std::string& path, int64_t ctime_ns);
+  // The same, if the file has exactly this ctime now. Then an older one has gone back.
+  void SetCtime(const std::string& path, int64_t ctime_ns);
   void SetInode(const std::string& path, uint64_t inode);
   // Adds the files whose record has no ctime, and that once had another content with the same size
   // and time. Only reading shows which of the two the directory has. It does this once.

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/documents/rereader.h"
 
+#include <algorithm>
+
 #include "node/service/clock.h"
 
 namespace kembar::documents {
@@ -26,10 +28,11 @@ bool Rereader::IsSuspect(const std::string& path, const FileFacts& facts) const 
 
 bool Rereader::Consider(const std::string& path, const FileFacts& facts, bool written) {
   if (!IsSuspect(path, facts)) return false;
+  const int64_t since_ns = doubts_.try_emplace(path, facts.ctime_ns).first->second;
   if (first_.contains(path) || (reader_ && reads_first_ && path == path_)) return true;
   const uint64_t bytes = first_bytes_ + facts.size + kOpenBytes;
   if (!written && (bytes > kAwaitedBytes || PauseNs(bytes, bytes_per_s_) > kAwaitedNs)) {
-    later_.insert(path);
+    later_.emplace(since_ns, path);
     return false;
   }
   first_bytes_ = bytes;
@@ -39,7 +42,13 @@ bool Rereader::Consider(const std::string& path, const FileFacts& facts, bool wr
 
 std::string Rereader::Unread() const {
   if (reader_ && !reads_first_) return path_;
-  return later_.empty() ? std::string() : *later_.begin();
+  return later_.empty() ? std::string() : later_.begin()->second;
+}
+
+int64_t Rereader::OldestDoubt() const {
+  int64_t oldest_ns = INT64_MAX;
+  for (const auto& [path, ctime_ns] : doubts_) oldest_ns = std::min(oldest_ns, ctime_ns);
+  return oldest_ns;
 }
 
 int64_t Rereader::due_ns() const {
@@ -49,11 +58,12 @@ int64_t Rereader::due_ns() const {
 // False: the next file need not be read any more.
 bool Rereader::OpenNext(const Tree& tree, std::vector<std::string>* unreadable) {
   reads_first_ = !first_.empty();
-  std::set<std::string>& queue = reads_first_ ? first_ : later_;
-  path_ = std::move(queue.extract(queue.begin()).value());
+  path_ = reads_first_ ? first_.extract(first_.begin()).value()
+                       : later_.extract(later_.begin()).value().second;
   reader_.emplace(tree, path_);
   if (IsSuspect(path_, reader_->facts())) return true;
   reader_.reset();
+  doubts_.erase(path_);
   if (tree.OpenFile(path_).status().code() == Code::kIo) unreadable->push_back(path_);
   return false;
 }
@@ -72,6 +82,7 @@ std::vector<std::string> Rereader::Continue(const Tree& tree) {
       bytes += chunk->size();
       continue;
     }
+    doubts_.erase(path_);
     // The file may have been recorded meanwhile. One that cannot be read is left to the recorder,
     // which reports it.
     if (IsSuspect(path_, reader_->facts())) {
@@ -82,6 +93,9 @@ std::vector<std::string> Rereader::Continue(const Tree& tree) {
       if (!differs && chunk.ok() && on_equal) on_equal(path_, reader_->facts().ctime_ns);
     }
     reader_.reset();
+    // A file that was changed or replaced meanwhile stays in doubt.
+    if (const Result<FileFacts> now = tree.Stat(path_); now.ok())
+      Consider(path_, *now, reads_first_);
   }
   due_ns_ = MonoNs() + PauseNs(bytes, bytes_per_s_);
   if (due_ns() == INT64_MAX) {

@@ -15,6 +15,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "tools/documents/plan.h"
@@ -34,6 +35,9 @@ class Rereader {
   // too, but are too many to be looked at in each turn.
   std::string Unread() const;
   size_t later() const { return later_.size(); }
+  bool Doubts(const std::string& path) const { return doubts_.contains(path); }
+  // No file that is still to be read has an older ctime. The oldest ones are read first.
+  int64_t OldestDoubt() const;
   // When Continue has something to do, by the steady clock.
   int64_t due_ns() const;
   // Reads the next slice if it is due. Returns the files whose content is not that of the log.
@@ -49,7 +53,9 @@ class Rereader {
   const KnownFiles& known_;
   const uint64_t bytes_per_s_;
   int64_t due_ns_;
-  std::set<std::string> first_, later_;
+  std::map<std::string, int64_t> doubts_;  // each file that is not read yet, with its ctime
+  std::set<std::string> first_;
+  std::set<std::pair<int64_t, std::string>> later_;
   uint64_t first_bytes_ = 0;             // what has come into first_ since nothing was left to read
   bool reads_first_ = false;             // path_ is from first_
   std::string path_;                     // the file that reader_ reads

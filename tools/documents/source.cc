@@ -14,6 +14,7 @@
 #include "tools/documents/canary.h"
 #include "tools/documents/confirmation.h"
 #include "tools/documents/copy_order.h"
+#include "tools/documents/ctime_keeper.h"
 #include "tools/documents/deleter.h"
 #include "tools/documents/deletion_gate.h"
 #include "tools/documents/directory_writer.h"
@@ -45,7 +46,6 @@ class DocumentsSource::Capture {
                   {.bytes_per_s = options_.upload_limit}, &source->mapping_, stop),
         writer_(source->gate.get(), &recorder_, options_.Source(), options_.dir, stop) {
     recorder_.on_waiting = [this](const Status& why) { Report(why); };
-    rereader_.on_equal = std::bind_front(&Recorder::SetUntil, &recorder_);
   }
 
   void Run(const std::stop_token& stop) {
@@ -72,6 +72,7 @@ class DocumentsSource::Capture {
       places_.Forget();
     }
     RETURN_IF_ERROR(auditor_.Load());
+    RETURN_IF_ERROR(ctimes_.Load());
     RETURN_IF_ERROR(places_.Load(source_->description));
     RETURN_IF_ERROR(recorder_.FindLookalikes(&rewritten_));
     const int64_t began_us = WallUs(), began_ns = MonoNs();
@@ -102,13 +103,15 @@ class DocumentsSource::Capture {
     }
     if (!other_root_) RETURN_IF_ERROR(Audit(tree));
     for (const std::string& path : rereader_.Continue(tree)) {
+      if (auditor_.StaysDamaged(tree, path)) continue;
       rewritten_.insert(path);
       candidates_.Add(path);
     }
     // Removes an unused confirmation. Otherwise it would confirm the next loss.
     if (confirmed_ && vanished_.empty() && MonoNs() < reconcile_at_ns_) SpendConfirmation(tree);
     AdvanceMoment(began_us);
-    return {};
+    if (other_root_ || !vanished_.empty() || !no_room_.ok()) return {};
+    return ctimes_.Save(tree, HearsAll() ? began_us : scan_began_us_);
   }
 
   void AdvanceMoment(int64_t began_us) {
@@ -236,9 +239,14 @@ class DocumentsSource::Capture {
     for (const FileEvent& event : hints.events) {
       if (event.kind == FileEvent::Kind::kRemoved) recorder_.SetInode(event.path, 0);
     }
+    std::set<std::string> same;
+    if (HearsAll() && reconcile_at_ns_ != 0)
+      same = ctimes_.Explain(tree, hints, &watcher_, &hints_);
+    for (const std::string& path : same) rollback_.NoteRecorded(tree, path);
     for (const std::string& path : hints.files) {
       if (Skips(path)) continue;
       places_.Consider(path);
+      if (same.contains(path)) continue;
       Reconsider(tree, path);
       // The log must keep the owner of a deleted folder for as long as it has its files.
       if (known_.contains(path) && tree.Stat(path).status().code() == Code::kNotFound) {
@@ -277,15 +285,14 @@ class DocumentsSource::Capture {
         .entered = [this](const std::string& path, int fd) { watcher_.Watch(path, fd); }};
     TreeScan scan = tree.Scan(directory, visitor);
     // A file that is moved during a scan may be missed under both names.
-    if (scan.remote || watcher_.unwatched() > 0) {
-      tree.ScanChanged(visitor, &scan);
-    } else {
-      candidates_.NoteScan(MonoNs());
-    }
+    const bool deaf = scan.remote || watcher_.unwatched() > 0;
+    if (deaf) tree.ScanChanged(visitor, &scan);
     watcher_.Wait(0, &hints_);
     lineage_.NoteScanned(hints_.events.size());
-    // Files may have come and gone where nobody watched. Protection begins with the first scan.
-    if (facts_.reconciliations > 0 || !known_.empty()) candidates_.NoteUnseenUntil(MonoNs());
+    // Files may have come and gone where nobody watched, also before the first scan.
+    const int64_t scanned_ns = MonoNs();
+    candidates_.NoteUnseenUntil(scanned_ns);
+    if (directory.empty()) ctimes_.Recall(tree, scan);
     candidates_.Compare(directory, scan);
     for (const auto& [path, facts] : scan.files) {
       recorder_.SetInode(path, facts.inode);
@@ -296,6 +303,9 @@ class DocumentsSource::Capture {
         candidates_.Erase(path);
       }
     }
+    // A program may have deleted a file just before it writes the converted one.
+    const int64_t grace_ns = directory.empty() ? options_.settle_ms * kMsNs / 4 : 0;
+    if (!deaf) lineage_.NoteMissed(scan, hints_, scanned_ns + grace_ns);
     deleter_.NoteScan(directory, scan);
     unreadable_.insert(scan.unreadable.begin(), scan.unreadable.end());
     for (const std::string& path : scan.linked) NoteLink(path);
@@ -394,7 +404,7 @@ class DocumentsSource::Capture {
       return {};
     }
     recorder_.OfferWhatFits(&candidates_);
-    if (!no_room_.ok() && candidates_.aside() == 0 && candidates_.Refused().empty()) no_room_ = {};
+    if (!no_room_.ok() && candidates_.aside() == 0 && !candidates_.HasRefused()) no_room_ = {};
     if (!candidates_.has_ready() && !recorder_.transfers().busy()) return {};
     const auto is_open = [&](const std::string& path) {
       return WriterOf(tree, path) == Writer::kSome;
@@ -409,7 +419,10 @@ class DocumentsSource::Capture {
     for (const auto& [path, status] : *outcomes) {
       switch (status.code()) {
         case Code::kOk: NoteRecorded(tree, path); break;
-        case Code::kCorrupt: auditor_.NoteDamaged(tree, path); break;
+        case Code::kCorrupt:
+          auditor_.NoteDamaged(tree, path);
+          rewritten_.erase(path);
+          break;
         case Code::kUnavailable:
         case Code::kNotFound: candidates_.Touch(path); break;  // it is judged again
         default:
@@ -475,12 +488,7 @@ class DocumentsSource::Capture {
                   .English());
   }
 
-  void NoteHeld(std::string why, uint64_t held) {
-    if (!why.empty()) {
-      why = Msg("{}; {} {deletion is|deletions are} held; to confirm {it|them}: {}",
-                {why, held, "touch " + options_.dir + "/" + kConfirmFile})
-                .English();
-    }
+  void NoteHeld(const std::string& why, uint64_t held) {
     NoteChange(&facts_.held, why, "deletions are recorded again");
     facts_.held_deletions = held;
   }
@@ -537,15 +545,17 @@ class DocumentsSource::Capture {
   Hints hints_;
   std::map<std::string, int64_t> vanished_;  // when each was noticed, by the steady clock
   DeletionGate deletions_{&options_, &recorder_, &vanished_, source_->desk.get()};
-  Deleter deleter_{
-      {options_, known_, deletions_, vanished_, candidates_, std::bind_front(&Capture::Skips, this),
-       std::bind_front(&Capture::NoteLink, this), std::bind_front(&Capture::NoteHeld, this)}};
+  Deleter deleter_{{options_, known_, deletions_, vanished_, candidates_,
+                    std::bind_front(&Capture::Skips, this),
+                    std::bind_front(&Capture::NoteLink, this),
+                    std::bind_front(&Capture::NoteHeld, this), source_->on_note}};
   Lineage lineage_{&candidates_, [this](const std::string& path) {
                      return IsOwnFile(path) || Skips(path) || !IsPlainPath(path);
                    }};
   RollbackWatch rollback_;
   Status no_room_;  // why files are set aside
   std::set<std::string> unreadable_;
+  CtimeKeeper ctimes_{{options_, recorder_, auditor_, rereader_, candidates_, unreadable_}};
   std::optional<Tree::Id> root_;       // only deletions in this directory are recorded
   std::optional<Tree::Id> last_root_;  // the last turn's directory; unset: scan again
   std::set<std::string> last_mounts_;  // what was mounted below it

@@ -109,6 +109,20 @@ class Moment(DocumentsCase):
         files.pop().close()
         self.wait_moment(accepted)
 
+    def test_a_storm_of_new_owners_costs_no_reading(self):
+        large = self.write("paket/1/besar.pdf", bytes(5 * MIB))
+        self.agent.terminate()
+        self.agent.write_config(self.cluster, self.uploads, 'audit_limit = "1KiB"').start()
+        self.wait_moment(time.time())
+        self.cluster["jambi"].pause()  # the agent is busy with waiting
+        self.write("paket/2/b.pdf", b"kedua")
+        for _ in range(30_000):
+            for path in (large, self.first):
+                os.chown(path, os.geteuid(), -1)
+        self.cluster["jambi"].resume()
+        self.wait_moment(time.time())
+        self.assertEqual(self.agent.documents("events_lost_total"), 0)
+
     def test_a_time_after_a_clock_was_ahead(self):
         def restart(env):
             self.cluster["tebo"].terminate()

@@ -4,6 +4,7 @@
 
 #include "node/service/clock.h"
 #include "tests/unit/documents/source_case.h"
+#include "tools/documents/likely_copies.h"
 
 namespace kembar::documents {
 namespace {
@@ -14,7 +15,7 @@ class DeleterTest : public SourceCase {
     Write("a/1", "1");
     Write("b/2", "22");
     Write("c/3", "333");
-    Write("d/4", "4444");
+    Write("d/4", std::string(400, '4'));
     Start();
     ASSERT_TRUE(CaughtUp(4));
   }
@@ -64,6 +65,28 @@ TEST_F(DeleterTest, AFileWithoutRoomHoldsBackOnlyTheMomentAndItsOldName) {
   ASSERT_TRUE(WaitUntil([&] { return source_->status().captured_us > written_us; }));
   EXPECT_TRUE(Has("b/moved") && Has("c/converted"));
   EXPECT_EQ(source_->status().trouble, "");
+}
+
+TEST_F(DeleterTest, AnOriginalStaysWhileItsConvertedCopyHasNoRoom) {
+  node_.RefuseChunksAbove(1);
+  Write("e/3.rhs", "333, sealed");
+  std::filesystem::remove(root_ / "c/3");
+  std::filesystem::remove(root_ / "d/4");
+  ASSERT_TRUE(WaitUntil([&] { return !Has("d/4"); }));
+  EXPECT_TRUE(Has("c/3"));
+  Write(kConfirmFile, "");
+  EXPECT_TRUE(WaitUntil([&] { return !Has("c/3"); }));
+}
+
+TEST(LikelyCopies, ACopyHasTheNameOrTheTimeOfItsOriginal) {
+  constexpr int64_t kThen = 100 * kSecondNs;
+  const LikelyCopies copies({{"p/bid.zip", {.size = 100}, kThen, true}}, kSecondNs);
+  EXPECT_EQ(copies.FindConverted("in/bid.pdf", 900, 0, {}), 100U);
+  EXPECT_FALSE(copies.FindConverted("q/bid.zip", 90, 0, {}));
+  EXPECT_EQ(copies.FindConverted("in/4711", 90, kThen + kSecondNs, {}), 100U);
+  EXPECT_FALSE(copies.FindConverted("dump", 900, kThen, {}));
+  EXPECT_EQ(copies.FindConverted("in/4711", 90, 0, 95), 95U) << "it was converted again";
+  EXPECT_FALSE(copies.FindConverted("in/4711", 9, 0, 9));
 }
 
 }  // namespace

@@ -6,6 +6,7 @@
 
 #include "node/service/clock.h"
 #include "tests/unit/documents/source_case.h"
+#include "tools/documents/lineage.h"
 
 namespace kembar::documents {
 namespace {
@@ -87,6 +88,21 @@ TEST_F(FollowingTest, AFileThatAScanMissedHoldsTheMoment) {
   EXPECT_EQ(Turn(), 1);
 }
 
+TEST_F(FollowingTest, AContentThatLeavesANewFolderDuringItsScanHoldsTheMoment) {
+  Judge("0", Verdict::kGone);
+  const int64_t turn_ns = MonoNs();
+  Lineage lineage(&files_, [](const std::string&) { return false; });
+  Hints since;
+  since.events = {{FileEvent::Kind::kMoved, "bid"}};
+  lineage.NoteMissed({}, since, turn_ns + 1);
+  horizon_.Follow(turn_ns, &files_);
+  EXPECT_EQ(horizon_.Advance(++turns_, MonoNs(), files_, {}), 0);
+  lineage.Take(since.events, true);
+  EXPECT_EQ(Turn(), 0);
+  files_.Erase("bid");
+  EXPECT_GT(Turn(), 0);
+}
+
 TEST_F(FollowingTest, ADeletionWaitsForWhatMayBeItsCopy) {
   EXPECT_FALSE(MayDelete());
   Convert(0);
@@ -117,6 +133,12 @@ TEST(Horizon, TheMomentGoesBackWithTheClock) {
 }
 
 using MovedInScanTest = SourceCase;
+
+TEST_F(MovedInScanTest, TheFirstMomentWaitsForRowsThatMayHaveGotAContent) {
+  Start();
+  ASSERT_TRUE(WaitUntil([&] { return source_->status().captured_us != 0; }));
+  EXPECT_GT(source_->status().departed_us, source_->status().started_us);
+}
 
 TEST_F(MovedInScanTest, ASecondLookFindsTheFile) {
   Write("in/bid", "1");

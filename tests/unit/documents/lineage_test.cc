@@ -44,6 +44,10 @@ class DrawnOffice {
     files_[path].open = false;
     Tell(Kind::kClosed, path);
   }
+  void Append(const std::string& path, int64_t bid) {
+    files_.at(path) = {bid, ++names_, true};
+    Tell(Kind::kWritten, path);
+  }
   int64_t Read(const std::string& path) {
     Tell(Kind::kOpened, path);
     Tell(Kind::kRead, path);
@@ -169,6 +173,31 @@ TEST(Lineage, TheMomentNeverPassesAContentThatWaits) {
     const int64_t end = office.now();
     for (int turn = 0; turn < 6; ++turn) office.Turn(1, false);
     ASSERT_GT(office.moment(), end) << "seed " << seed;
+  }
+}
+
+TEST(Lineage, AContentIsFollowedThroughTemporaryFilesThatWereBegunEarlier) {
+  for (const bool removes_first : {false, true}) {
+    DrawnOffice office(0, true);
+    const auto path = [](int number) { return "d0/t" + std::to_string(number); };
+    office.Begin(path(0), office.now());
+    office.Begin(path(1), 0);
+    for (int step = 0; step < 20; ++step) {
+      const int64_t bid = office.Read(path(step));
+      if (removes_first) {
+        office.Begin("d0/other", 0);
+        office.Remove(path(step));
+        office.Remove("d0/other");
+      }
+      office.Append(path(step + 1), bid);
+      if (!removes_first) {
+        office.Write(office.NewPath(false), 0);
+        office.Remove(path(step));
+      }
+      for (int turn = 0; turn < 3; ++turn) office.Turn(1, false);
+      ASSERT_LE(office.moment(), bid) << office.story();
+      office.Begin(path(step + 2), 0);
+    }
   }
 }
 
