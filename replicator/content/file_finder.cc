@@ -2,7 +2,6 @@
 #include "replicator/content/file_finder.h"
 
 #include <algorithm>
-#include <map>
 #include <tuple>
 #include <utility>
 
@@ -72,18 +71,6 @@ Result<std::string> NewestMappingText(const Store& store, const std::string& log
   }));
   if (newest == 0) return std::string();
   return PayloadOrNothing(store, log, newest);
-}
-
-// The files of a folder to which the attachment `record` leads by `target`. Few folders have lost a
-// file, and only then does it matter since when the row names them.
-Result<std::map<std::string, uint64_t>> FilesOfNamedFolder(const Store& store,
-                                                           const std::string& log, uint64_t as_of,
-                                                           const std::string& folder,
-                                                           uint64_t record, NameId target) {
-  ASSIGN_OR_RETURN(auto files, FilesInFolder(store, log, as_of, folder, 0));
-  if (std::ranges::all_of(files, [](const auto& file) { return file.second != 0; })) return files;
-  ASSIGN_OR_RETURN(const uint64_t since, NamedSince(store, log, record, target));
-  return FilesInFolder(store, log, as_of, folder, since);
 }
 
 }  // namespace
@@ -260,7 +247,7 @@ Status FileFinder::EndInFolder(const Step& step, bool optional, FileEnd way,
   const std::string folder = folders_.at(step.target);
   files->names.push_back(step.target);
   ASSIGN_OR_RETURN(auto inside,
-                   FilesOfNamedFolder(store_, log_, as_of_, folder, step.record, step.target));
+                   FilesInFolder(store_, log_, as_of_, folder, step.record, step.target));
   if (inside.empty() && !optional) inside[folder] = 0;
   way.last = step.record;
   for (const auto& [item, index] : inside) {
@@ -303,9 +290,9 @@ Status FileFinder::Watch(const Step& step, FilesOfPackage* files) {
   for (const Step& last : lasts) {
     files->names.push_back(last.target);
     if (last.kind == Step::kFolder) {
-      ASSIGN_OR_RETURN(const auto inside,
-                       FilesOfNamedFolder(store_, log_, as_of_, folders_.at(last.target),
-                                          step.record, step.target));
+      ASSIGN_OR_RETURN(
+          const auto inside,
+          FilesInFolder(store_, log_, as_of_, folders_.at(last.target), step.record, step.target));
       for (const auto& file : inside) files->watched.insert(file.first);
     }
     if (last.kind != Step::kFile && last.kind != Step::kWatchedFile) continue;

@@ -28,7 +28,7 @@ Result<std::optional<Document>> FileVersionAt(const Store& store, const std::str
 
 Result<std::map<std::string, uint64_t>> FilesInFolder(const Store& store, const std::string& log,
                                                       uint64_t as_of, const std::string& folder,
-                                                      uint64_t since) {
+                                                      uint64_t record, NameId target) {
   std::vector<FileInFolder> listed;
   std::string package;
   const auto visit = [&](const ItemVersion& version) {
@@ -42,6 +42,7 @@ Result<std::map<std::string, uint64_t>> FilesInFolder(const Store& store, const 
   };
   RETURN_IF_ERROR(
       store.VisitItems(log, {.item_prefix = folder, .as_of = as_of, .brief = true}, visit));
+  const auto since = [&]() -> Result<uint64_t> { return NamedSince(store, log, record, target); };
   return EndsInFolder(
       listed, since, [&](const FileInFolder& file) { return FileVersionAt(store, log, file.put); });
 }
@@ -65,25 +66,14 @@ Result<bool> HadContent(const Store& store, const std::string& log, uint64_t as_
 
 Result<uint64_t> NamedSince(const Store& store, const std::string& log, uint64_t record,
                             NameId target) {
-  const auto is_item = [target](const std::string& item) { return IdOfName(item) == target; };
-  const auto is_number = [target](const AttachmentNumber& one) {
-    return HolderOfNumber(one.table, one.number) == target;
-  };
-  for (uint64_t since = record;;) {
-    const Result<Record> read = ReadRecord(store, log, record);
-    if (read.status().code() == Code::kCorrupt) return uint64_t{0};  // it may have been so for ever
-    RETURN_IF_ERROR(read.status());
-    const Result<Attachment> row = DecodeAttachment(read->payload);  // a deletion has none
-    const bool names =
-        row.ok() && (is_item(row->folder) || std::ranges::any_of(row->watched.documents, is_item) ||
-                     std::ranges::any_of(row->watched.numbers, is_number));
-    if (!names) return since;
-    since = record;
-    const Result<ItemVersion> before = FindItem(store, log, record - 1, kNoPackage, read->item);
-    if (before.status().code() == Code::kNotFound) return since;
-    RETURN_IF_ERROR(before.status());
-    record = before->index;
-  }
+  return NamedSince(record, target, [&](uint64_t as_of) -> Result<AttachmentVersion> {
+    ASSIGN_OR_RETURN(const Record newest, ReadRecord(store, log, record));
+    const Result<ItemVersion> found = FindItem(store, log, as_of, kNoPackage, newest.item);
+    if (found.status().code() == Code::kNotFound) return AttachmentVersion();
+    RETURN_IF_ERROR(found.status());
+    ASSIGN_OR_RETURN(Record read, ReadRecord(store, log, found->index));
+    return AttachmentVersion{found->index, std::move(read.payload)};
+  });
 }
 
 }  // namespace kembar

@@ -15,17 +15,17 @@
 
 namespace kembar {
 
-// Returns the EndsInFolder (file_walk.h) of an Attachment::folder.
+// Returns the EndsInFolder (file_walk.h) of an Attachment::folder, to which the attachment `record`
+// leads by `target`. Without a record, each file counts that the folder has ever lost.
 Result<std::map<std::string, uint64_t>> FilesInFolder(const Store& store, const std::string& log,
                                                       uint64_t as_of, const std::string& folder,
-                                                      uint64_t since);
+                                                      uint64_t record = 0, NameId target = 0);
 
 // Whether a version of this document up to `as_of` is not empty, or cannot be read.
 Result<bool> HadContent(const Store& store, const std::string& log, uint64_t as_of,
                         const std::string& item);
 
-// An attachment is written again when anything in it changes. Returns the record since which it has
-// named or watched `target` without a break: the id of a folder or a document, or a holder.
+// Returns the NamedSince (file_walk.h) of the attachment `record`.
 Result<uint64_t> NamedSince(const Store& store, const std::string& log, uint64_t record,
                             NameId target);
 

@@ -107,8 +107,8 @@ class NeedsOfRows {
   Status CheckAttachment(std::string_view payload, const std::function<Msg(std::string)>& name) {
     ASSIGN_OR_RETURN(const Attachment attachment, DecodeAttachment(payload));
     if (HasFileIn(survey_, attachment.folder)) {
-      ASSIGN_OR_RETURN(const auto files, FilesInFolder(log_.store, log_.log, log_.index,
-                                                       attachment.folder, /*since=*/0));
+      ASSIGN_OR_RETURN(const auto files,
+                       FilesInFolder(log_.store, log_.log, log_.index, attachment.folder));
       for (const auto& file : files) RETURN_IF_ERROR(Check(name(attachment.row), file.first));
     }
     if (!attachment.document) return {};

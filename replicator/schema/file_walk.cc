@@ -1,10 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "replicator/schema/file_walk.h"
 
+#include <algorithm>
+
 namespace kembar {
 
 Result<std::map<std::string, uint64_t>> EndsInFolder(std::span<const FileInFolder> listed,
-                                                     uint64_t since, const ReadFileInFolder& read) {
+                                                     const FindNamedSince& find_since,
+                                                     const ReadFileInFolder& read) {
+  uint64_t since = 0;
+  if (std::ranges::any_of(listed, [](const FileInFolder& file) { return file.deletion != 0; })) {
+    ASSIGN_OR_RETURN(since, find_since());
+  }
   std::map<std::string, const FileInFolder*> living, deleted;
   for (const FileInFolder& file : listed) {
     if (file.put == 0 || (file.deletion != 0 && file.deletion < since)) continue;
@@ -26,6 +33,25 @@ Result<std::map<std::string, uint64_t>> EndsInFolder(std::span<const FileInFolde
     if (lost) ends[item] = 0;
   }
   return ends;
+}
+
+Result<uint64_t> NamedSince(uint64_t record, NameId target, const ReadAttachmentAsOf& read) {
+  const auto is_item = [target](const std::string& item) { return IdOfName(item) == target; };
+  const auto is_number = [target](const AttachmentNumber& one) {
+    return HolderOfNumber(one.table, one.number) == target;
+  };
+  while (record > 1) {
+    const Result<AttachmentVersion> before = read(record - 1);
+    if (before.status().code() == Code::kCorrupt) return uint64_t{0};  // it may always have been so
+    RETURN_IF_ERROR(before.status());
+    const Result<Attachment> row = DecodeAttachment(before->payload);
+    const bool names =
+        row.ok() && (is_item(row->folder) || std::ranges::any_of(row->watched.documents, is_item) ||
+                     std::ranges::any_of(row->watched.numbers, is_number));
+    if (!names) break;
+    record = before->index;
+  }
+  return record;
 }
 
 }  // namespace kembar

@@ -87,10 +87,28 @@ struct FileInFolder {
 // Returns nothing if the put cannot be read.
 using ReadFileInFolder = std::function<Result<std::optional<Document>>(const FileInFolder&)>;
 
-// Where a way ends whose last row names a folder since the record `since`: the items of `listed`,
-// each with its newest put. A file that was deleted since has the record 0. It is left out if it
-// was never finished, or if it has only got another name in the folder.
+// Finds the record since which a row names a folder. Few folders have lost a file, and only for
+// these is it called.
+using FindNamedSince = std::function<Result<uint64_t>()>;
+
+// Where a way ends whose last row names a folder: the items of `listed`, each with its newest put.
+// A file that was deleted since the row names the folder has the record 0. It is left out if it was
+// never finished, or if it has only got another name in the folder.
 Result<std::map<std::string, uint64_t>> EndsInFolder(std::span<const FileInFolder> listed,
-                                                     uint64_t since, const ReadFileInFolder& read);
+                                                     const FindNamedSince& find_since,
+                                                     const ReadFileInFolder& read);
+
+// A deletion has no payload. Before the first version, there is no index either.
+struct AttachmentVersion {
+  uint64_t index = 0;
+  std::string payload = {};
+};
+// Returns the newest version of one attachment up to a record. kCorrupt: it is damaged.
+using ReadAttachmentAsOf = std::function<Result<AttachmentVersion>(uint64_t)>;
+
+// An attachment is written again when anything in it changes. Its version `record` names or watches
+// `target`: the id of a folder or a document, or a holder. Returns the record since which it has
+// done so without a break.
+Result<uint64_t> NamedSince(uint64_t record, NameId target, const ReadAttachmentAsOf& read);
 
 }  // namespace kembar

@@ -46,8 +46,13 @@ class NeedsFinder {
     std::string package;
     AttachmentNumber number = {};
   };
+  struct WayToFolder {
+    Way way;
+    AttachmentName attachment;  // which names the folder
+    uint64_t record = 0;
+  };
   struct Folder {
-    std::vector<std::pair<Way, uint64_t>> ways;  // each with the record that names the folder
+    std::vector<WayToFolder> ways;
     std::vector<FileInFolder> files;
   };
   using Take = std::function<void(const AttachmentName&, const v1::ItemVersion&)>;
@@ -109,13 +114,14 @@ class NeedsFinder {
         {way.package, {.flaw = flaw, .table = way.number.table, .number = way.number.number}});
   }
 
-  void Follow(const Way& way, const Result<Attachment>& row, uint64_t index) {
+  void Follow(const Way& way, const Result<Attachment>& row, const AttachmentName& name,
+              uint64_t index) {
     if (!row.ok()) return Lose(way, Flaw::kNotWhole);
     if (!only_.empty()) needs_.rows[row->row] = row->package;
     AddUser(row->row, way.package);
     Ask(way.package, row->numbers);
     if (!row->folder.empty()) {
-      folders_[row->folder].ways.emplace_back(way, index);
+      folders_[row->folder].ways.push_back({way, name, index});
     } else if (row->document == "") {
       Lose(way, Flaw::kNoFile);
     } else if (row->document) {
@@ -128,7 +134,7 @@ class NeedsFinder {
       const auto askers = walk_.Answer(name.holder);
       if (askers.empty()) return;
       const Result<Attachment> row = DecodeAttachment(version.payload());
-      for (const auto& asker : askers) Follow(asker.way, row, version.index());
+      for (const auto& asker : askers) Follow(asker.way, row, name, version.index());
     };
     if (holders.size() > kHoldersAskedMax) return List(kAttachmentPrefix, take);
     for (const NameId holder : holders) RETURN_IF_ERROR(List(AttachmentsOf(holder), take));
@@ -168,13 +174,30 @@ class NeedsFinder {
     return found;
   }
 
+  Result<uint64_t> FindSince(const WayToFolder& to, NameId folder) const {
+    return NamedSince(to.record, folder, [&](uint64_t as_of) -> Result<AttachmentVersion> {
+      v1::ListItemsRequest request =
+          ItemsRequest("", {}, kNoPackage, AttachmentItem(to.attachment));
+      request.mutable_as_of()->set_index(as_of);
+      request.set_with_payload(true);
+      AttachmentVersion found;
+      RETURN_IF_ERROR(list_(request, [&](const v1::ItemVersion& version) {
+        if (version.item() == request.item_prefix()) found = {version.index(), version.payload()};
+        return true;
+      }));
+      return found;
+    });
+  }
+
   Status ReadFolders() {
     const bool many = folders_.size() > kHoldersAskedMax;
     if (many) RETURN_IF_ERROR(ListFiles(kDocumentPrefix));
     const auto read = [this](const FileInFolder& file) { return ReadFile(file); };
     for (const auto& [name, folder] : folders_) {
       if (!many) RETURN_IF_ERROR(ListFiles(name));
-      for (const auto& [way, since] : folder.ways) {
+      for (const WayToFolder& to : folder.ways) {
+        const Way& way = to.way;
+        const auto since = [this, &to, id = IdOfName(name)] { return FindSince(to, id); };
         ASSIGN_OR_RETURN(const auto ends, EndsInFolder(folder.files, since, read));
         if (ends.empty() && !way.number.optional) Lose(way, Flaw::kNoFile);
         for (const auto& end : ends) AddDocument(end.first, way.package, {});

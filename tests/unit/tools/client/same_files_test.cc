@@ -45,6 +45,21 @@ class TangledLog : MemoryLog {
     }
   }
 
+  // The package gets a folder, which then loses a file. Returns that file.
+  std::string LoseFileOfFolder(const std::string& package) {
+    AppendRecord({.package = package, .item = "row/s.t/new"});
+    const Attachment row{"row/s.t/new", package, {Number(kNumbers)}};
+    AppendRecord(
+        {.item = AttachmentItem({HolderOfPackage(package), 2}), .payload = EncodeAttachment(row)});
+    NameFolder(kPackages);
+    AppendRecord({.kind = RecordKind::kDelete, .package = "-", .item = File(kPackages)});
+    return File(kPackages);
+  }
+  void NameFolder(size_t n) {
+    const Attachment row{.row = "row/s.f/new", .package = "-", .folder = Folder(n)};
+    AppendRecord({.item = Numbered(kNumbers), .payload = EncodeAttachment(row)});
+  }
+
   Files Shown(const std::string& package, bool only_stored) const {
     Files files;
     const auto all = DocumentsOfPackage(store_, {.log = kLog, .as_of = last_}, package);
@@ -180,6 +195,18 @@ TEST(SameFilesTest, AllWalksAgree) {
       EXPECT_TRUE(std::ranges::includes(released[package], files)) << "seed " << seed;
     }
   }
+}
+
+TEST(SameFilesTest, AFolderMissesItsFileAsLongAsItsRowNamesItWithoutABreak) {
+  TangledLog log(1);
+  const std::string lost = log.LoseFileOfFolder("p/new");
+  for (int again = 0; again < 2; ++again) log.NameFolder(TangledLog::kPackages);
+  EXPECT_TRUE(log.Shown("p/new", false).contains(lost));
+  EXPECT_EQ(log.Restored("p/new", {"p/new"}), log.Shown("p/new", false));
+  log.NameFolder(0);
+  log.NameFolder(TangledLog::kPackages);
+  EXPECT_FALSE(log.Shown("p/new", false).contains(lost));
+  EXPECT_EQ(log.Restored("p/new", {}), log.Shown("p/new", false));
 }
 
 }  // namespace
