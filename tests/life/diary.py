@@ -17,6 +17,8 @@ Document = collections.namedtuple("Document", "path digest mark row package")
 ROW_NAME = "nomor"
 # The table whose rows have a document, with the columns for a path and for a content.
 DOCUMENTS, PATH, CONTENT = "dokumen", "berkas", "isi"
+LETTERS = "nomor_surat"  # a sequence that the application calls by itself
+RESERVED = 1_400_000_000  # ids above this are chosen by hand
 
 
 def digest_of(content):
@@ -62,6 +64,7 @@ class Diary:
         self.documents = collections.defaultdict(History)
         self.opened = 0.0  # what was accepted before this time is the matter of the first copy
         self.vanished = set()  # the rows that the disk has lost; nobody has deleted them
+        self.letters = History()  # the last number of LETTERS
         self.steps = []  # (kind, Act) of each step that has begun
         self.waits = []  # (seconds, statement) for each statement that has waited for a lock of Kembar
         self.errors = []  # of statements

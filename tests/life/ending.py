@@ -10,7 +10,7 @@ import subprocess
 
 import sites
 from cluster import payload_of, wait_for
-from diary import ROW_NAME, digest_of
+from diary import LETTERS, RESERVED, ROW_NAME, digest_of
 from init_case import join_new_server
 from judge import Hearing, Refusal, Repair, Table
 from libpq import Connection, Refused
@@ -161,9 +161,13 @@ class Ending:
                     await connection.run(f"DELETE FROM {name} WHERE paket_id = {package}")
             await connection.run(f"DELETE FROM paket WHERE id = {package}")
             before = await tables_of(connection)
-            tried, done = self._type(*words, "--dry-run"), self._type(*words)
+            tried = self._type(*words, "--dry-run")
+            if asked := re.findall(r"--set\s+(\S+)=VALUE", tried.err):
+                words += [f"--set={column}=1" for column in asked]
+                tried = self._type(*words, "--dry-run")
+            done = self._type(*words)
             self.outcome.repair = Repair(str(package), first, before, await tables_of(connection), tried.code == 0,
-                                         done.code == 0, done.err)
+                                         done.code == 0, done.err + done.out, asked)
 
     async def _use_database(self):
         try:
@@ -173,8 +177,11 @@ class Ending:
                     columns = [column for column, _ in table.columns if column not in ("id", "paket_id")]
                     (new,) = await connection.run(f"INSERT INTO {name} ({', '.join(columns)}) "
                                                   f"VALUES ({', '.join('1' * len(columns))}) RETURNING id")
-                    if any(int(row["id"]) >= int(new["id"]) for row in table.rows):
+                    if any(RESERVED > int(row["id"]) >= int(new["id"]) for row in table.rows):
                         self.outcome.unusable.append(f"the sequence of {name} is behind its rows, at {new['id']}")
+                    if int(new["id"]) > RESERVED:
+                        self.outcome.unusable.append(f"the sequence of {name} has jumped to {new['id']}")
+                self.outcome.next_letter = int((await connection.run(f"SELECT nextval('{LETTERS}')"))[0]["nextval"])
         except Refused as error:
             self.outcome.unusable.append(str(error))
 

@@ -9,6 +9,8 @@ from steps import BREAK_THE_STREAM, CHANGES
 
 WAIT_MAX_S = 5
 INCIDENT_MIN = 100  # so many deleted rows or files may be an incident (docs/more/incidents.md)
+# After these steps, an old row may have no table, or another row may have its key.
+END_A_TABLE = {"drop_table", "rename_table", "truncate"}
 
 Fault = collections.namedtuple("Fault", "kind text")
 # Kembar had stated this moment at the time `heard`. The mirror had no record after `held` then.
@@ -18,8 +20,8 @@ Table = collections.namedtuple("Table", "columns rows")
 # `cause`: "first copy", "migration", "incident", "failover" or "other".
 Refusal = collections.namedtuple("Refusal", "cause text")
 # `restore package` as of this hearing, with the tables before and after it. `tried`, `done`: its dry run and the real
-# one have ended with 0.
-Repair = collections.namedtuple("Repair", "package hearing before after tried done said")
+# one have ended with 0. `asked`: the columns for which the operator had to give a value.
+Repair = collections.namedtuple("Repair", "package hearing before after tried done said asked")
 
 
 @dataclasses.dataclass
@@ -39,6 +41,7 @@ class Outcome:
     files: dict = dataclasses.field(default_factory=dict)  # {path: digest}
     last_good: set = dataclasses.field(default_factory=set)  # the rows that an incident's last good moment restores
     unusable: list = dataclasses.field(default_factory=list)  # the errors of the next inserts and uploads
+    next_letter: float = math.inf
     repair: Repair | None = None
 
     def refused(self, cause):
@@ -74,6 +77,11 @@ def alarms_called_for(diary):
         called.add("standby-at-last-good")
     if kinds.intersection(BREAK_THE_STREAM):
         called.add("history-gap")
+    # The mapping names the tables with this column.
+    shapes = [shape for table in diary.tables.values() for _, shape in table.versions if shape]
+    members = {shape.name for shape in shapes if any(column.name == "paket_id" for column in shape.columns)}
+    if members - {table.newest.name for table in diary.tables.values() if table.newest}:
+        called.add("mapping-mistaken")
     return called
 
 
@@ -94,6 +102,8 @@ class Judge:
                 losses = [Fault("first-copy-taken-for-whole", loss.text) for loss in losses]
             found += [*losses, *self.wrongly_named()]
             found += [Fault("next-write-fails", text) for text in self.outcome.unusable]
+            if self.outcome.next_letter <= (self.diary.letters.since(self.moment)[0] or 0):
+                found.append(Fault("number-given-twice", str(self.outcome.next_letter)))
         if self.outcome.repair:
             found += self.wrong_repair(self.outcome.repair)
         return found
@@ -200,8 +210,11 @@ class Judge:
     def wrong_repair(self, repair):
         if repair.tried != repair.done:
             yield Fault("dry-run-differs", repair.said)
-        if not repair.done and not any(kind in CHANGES for kind, _ in self.diary.steps):
+        kinds = {kind for kind, _ in self.diary.steps}
+        if not repair.done and not kinds & END_A_TABLE:
             yield Fault("repair-fails", repair.said)
+        if repair.asked and not kinds & {"retype_column", "add_column", "drop_column", *END_A_TABLE}:
+            yield Fault("needless-refusal", f"a repair asks for {repair.asked}")
         for name, table in repair.before.items():
             if any(row not in repair.after[name].rows for row in table.rows):
                 yield Fault("repair-changes-other-rows", name)
@@ -213,22 +226,21 @@ class Judge:
             yield from min(readings, key=len, default=[])
 
     def faults_of_repair(self, table, shape, repair):
-        """Each value whose column still has its meaning must be back. Otherwise the command must name the table."""
+        """Each value whose column still has its meaning must be back, unless the command has asked for it."""
         rows = {row[ROW_NAME]: row for row in repair.after[shape.name].rows}
-        named = any(one.name in repair.said for _, one in self.diary.tables[table].versions if one)
         for name, history in self.diary.rows[table].items():
             versions = history.since(repair.hearing.moment, repair.hearing.heard)
             if None in versions or versions[0].get(("paket_id", 0), versions[0]["id", 0]) != repair.package:
                 continue
             if name not in rows:
-                if repair.done and not named and name not in self.never_read:
+                if repair.done and name not in self.never_read:
                     yield Fault("repair-lacks-row", f"row {name} of {shape.name}")
                 continue
-            for key, value in cells_of(shape, rows[name]).items():
+            for column, (key, value) in zip(shape.columns, cells_of(shape, rows[name]).items()):
                 ever = {cells.get(key) for _, cells in history.versions if cells}
                 lasts = all(key in cells for cells in versions)
                 stale = any(value in cells.values() for cells in versions) and value is not None
-                if value not in ever and (lasts or stale) and not named:
+                if value not in ever and (lasts or stale) and f"public.{shape.name}.{column.name}" not in repair.asked:
                     yield Fault("repair-gives-wrong-value", f"{shape.name}.{key[0]} of row {name} is {value}"[:100])
 
     # -- Was a refusal or a named loss right?

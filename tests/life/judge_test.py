@@ -3,7 +3,7 @@
 import unittest
 
 from diary import Act, Column, Diary, Document, Shape, cells_of, digest_of
-from judge import Hearing, Judge, Outcome, Refusal, Table
+from judge import Hearing, Judge, Outcome, Refusal, Repair, Table
 
 BID, PRICE, NEW_PRICE, ATTACHMENT, TEXT, OTHER = (str(700_000_001 + n) for n in range(6))
 NAME, HARGA = Column("nomor", "bigint", "nomor"), Column("harga", "numeric", "harga")
@@ -134,6 +134,33 @@ class JudgeTest(unittest.TestCase):
         self.expect("alarm-left")
         self.diary.steps.append(("lose_slot", BEFORE))
         self.expect()
+
+    def test_a_number_is_given_once(self):
+        self.diary.letters.add(BEFORE, 300)
+        self.outcome.next_letter = 300
+        self.expect("number-given-twice")
+        self.outcome.next_letter = 301
+        self.expect()
+
+    def test_a_repair_brings_its_package_and_nothing_else(self):
+        shape = Shape("paket", (NAME, Column("id", "integer", "id"), HARGA))
+        lost, other = (BID, "1", PRICE), (TEXT, "2", PRICE)
+
+        def tables(*rows):
+            return {"paket": Table([one[:2] for one in shape.columns], [row_of(shape, row) for row in rows])}
+
+        for row in (lost, other):
+            self.write(OLD, shape, row)
+        self.find(shape, lost, other)
+        right = Repair("1", self.outcome.hearings[0], tables(other), tables(lost, other), True, True, "", [])
+        for changes, *kinds in (({},), (dict(tried=False), "dry-run-differs"),
+                                (dict(tried=False, done=False), "repair-fails"),
+                                (dict(asked=["public.paket.harga"]), "needless-refusal"),
+                                (dict(after=tables(other)), "repair-lacks-row"),
+                                (dict(after=tables(lost)), "repair-changes-other-rows"),
+                                (dict(after=tables((BID, "1", None), other)), "repair-gives-wrong-value")):
+            self.outcome.repair = right._replace(**changes)
+            self.expect(*kinds)
 
     def test_the_application_is_left_in_peace(self):
         self.diary.waits.append((5, ""))

@@ -7,7 +7,7 @@ import contextlib
 import itertools
 import time
 
-from diary import CONTENT, DOCUMENTS, PATH, ROW_NAME, Act, Column, Shape, cells_of
+from diary import CONTENT, DOCUMENTS, LETTERS, PATH, RESERVED, ROW_NAME, Act, Column, Shape, cells_of
 from libpq import Connection
 
 PACKAGES = 8
@@ -208,6 +208,7 @@ class Spse:
     async def install(self, dice):
         member = {"paket_id": "integer REFERENCES paket"}
         work = Transaction(self, Connection(self.dsn), None, dice)
+        await work.run(f"CREATE SEQUENCE {LETTERS}")
         for name, rows, key, columns in (
                 ("paket", PACKAGES, True, {}), ("penawaran", 40, True, member), ("rekanan", 10, True, {}),
                 ("riwayat", 6, False, {}), (DOCUMENTS, 0, True, {**member, PATH: "text", CONTENT: "text"})):
@@ -239,3 +240,12 @@ class Spse:
                 await work.update(row)
             if not commit:
                 raise NothingToDo
+
+    async def reserve_id(self, dice, table):
+        async with self.transaction(dice, self.pick(table)) as work:
+            await work.insert(1, id=RESERVED + int(self.mark()))
+
+    async def number_letters(self, dice, letters):
+        async with self.transaction(dice, "paket") as work:
+            (drawn,) = await work.run(f"SELECT max(nextval('{LETTERS}')) FROM generate_series(1, {letters})")
+            work.notes[self.diary.letters] = int(drawn["max"])

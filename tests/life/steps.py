@@ -19,6 +19,8 @@ PROGRAMS = ("agent", "agent", "tebo", "jambi", "warm")
 ROWS = {
     "write": dict(table=PICK, how=("insert", "update", "delete", "mixed", "rekey"), rows=SOME, seconds=SHORT),
     "keep_open": dict(table=PICK, seconds=(4, 8, 16), commit=(True, True, False)),
+    "reserve_id": dict(table=PICK),
+    "number_letters": dict(letters=(1, 300)),
 }
 FILES = {
     "upload": dict(files=SOME, kb=(1, 30, 200), where=("folder", "folder", "named", "row"), seconds=SHORT),
@@ -121,7 +123,7 @@ class Plan:
 
 def draw_kinds(dice, counts):
     """A life has only a few kinds of step. So these meet often, and no other kind hides what they do together."""
-    kinds = [kind for kind in ROWS if dice.random() < 0.5]
+    kinds = [kind for kind in ROWS if dice.random() < (0.5 if kind in ("write", "keep_open") else 0.15)]
     for family, choices in zip((FILES, CHANGES, TROUBLE), counts):
         kinds += dice.choices(list(family), [WEIGHTS.get(kind, 1) for kind in family], k=dice.choice(choices))
     # Without the stream, nobody can tell a row that has vanished from one that was deleted.
