@@ -54,6 +54,7 @@ void Replica::Reload(Recovered recovered) {
   control_ = std::move(recovered.control);
   control_index_ = recovered.control_index;
   positions_ = std::move(recovered.positions);
+  knows_positions_ = recovered.knows_positions;
   durable_index_ = last_index_;
   durable_root_ = frontier_.Root();
   following_.verified_index = 0;
@@ -132,6 +133,7 @@ void Replica::OnMessage(const Received& received) {
 
 void Replica::OnTick() {
   if (!stopped_.ok()) return;
+  LearnPositions().IgnoreError();  // an append tries again, and gets the error
   if (resume_) Resume();
   if (asking_) {
     Ask();
@@ -252,6 +254,20 @@ void Replica::ApplyRecord(std::string_view frame, const RecordView& record) {
     last_batch_end_ = record.index;
     batch_ends_.push_back(record.index);
   }
+}
+
+// Only appends need the positions, so a mirror works while its index is being made. A position in
+// memory is never older than the stored one. After a truncation, Reload replaces all of them.
+Status Replica::LearnPositions() {
+  if (knows_positions_) return {};
+  RETURN_IF_ERROR(store_->CheckIndexed(options_.log));
+  ASSIGN_OR_RETURN(Recovered stored, store_->Recover(options_.log));
+  if (!stored.knows_positions) {
+    return {Code::kUnavailable, Msg("the index is made again"), Msg("retry in a moment")};
+  }
+  positions_.merge(stored.positions);
+  knows_positions_ = true;
+  return {};
 }
 
 // Moves the commit index to the last end of a batch at or below `limit`.

@@ -107,7 +107,7 @@ struct ReplicaOptions {
 
 class Replica {
  public:
-  // `store` outlives the replica, which asks it for Merkle roots only.
+  // `store` outlives the replica, which asks it for Merkle roots and positions only.
   Replica(ReplicaOptions options, const Store* store, Recovered recovered, Now now);
 
   void Step(Event event, Now now);
@@ -122,6 +122,7 @@ class Replica {
   Status CheckRemove(const RemoveLog& order, Now now) const;
 
   ReplicaStatus status(Now now) const;
+  uint64_t last_index() const { return last_index_; }
   uint64_t commit_index() const { return commit_index_; }
   bool is_primary() const { return primary_.has_value(); }
   // Whether the log is idle and every mirror knows that. Until the next event, one tick in every
@@ -213,6 +214,7 @@ class Replica {
   void OnPersisted(const Persisted& event);
   void Stop(const Status& why);
   void ApplyRecord(std::string_view frame, const RecordView& record);
+  Status LearnPositions();
   void SetCommit(uint64_t limit);
   std::optional<Digest> OwnRoot(uint64_t index) const;
   void OnMessage(const Received& received);
@@ -338,6 +340,7 @@ class Replica {
   ControlState control_;
   uint64_t control_index_ = 0;
   std::map<std::string, std::pair<uint64_t, uint64_t>> positions_;
+  bool knows_positions_ = true;  // false: they are only those of the records since Reload
 
   // What is durable, and what is on its way there.
   HardState hard_;

@@ -63,6 +63,7 @@ Status Replica::CheckAppend(const AppendRequest& request) const {
 }
 
 Status Replica::OnAppend(AppendRequest* request) {
+  if (is_primary()) RETURN_IF_ERROR(LearnPositions());
   RETURN_IF_ERROR(CheckAppend(*request));
   const auto known = positions_.find(request->source);
   const auto [last_position, last] =

@@ -52,6 +52,10 @@ class AlarmJudge {
       accepted_ = log.accepted.get();
       JudgeLog(log);
       JudgeMembers(log);
+      if (log.indexed_to) {
+        JudgeWithoutIndex(log);
+        continue;
+      }
       JudgeContents(log);
       RaiseAll(DiskRoomNotes(facts_));
       if (!facts_.no_notifier) continue;
@@ -142,8 +146,8 @@ class AlarmJudge {
       case LogState::kSolo: Raise(Condition::kSolo); break;
       case LogState::kNoPrimary:
         Raise(Condition::kNoPrimary).since_us = Since(status.primary_contact_ms_ago);
-        alarms_.back().command =
-            LostSiteCommand(status.primary, facts_.node, !status.sources.empty());
+        alarms_.back().command = LostSiteCommand(status.primary, facts_.node,
+                                                 !status.sources.empty() || !status.followed);
         break;
     }
     for (const PeerStatus& peer : status.peers) {
@@ -159,6 +163,7 @@ class AlarmJudge {
     const Config& config = log.control.config;
     if (config.members.size() == 1) Raise(Condition::kOneCopy);
     for (const Member& member : config.left_out) Raise(Condition::kLeftOut, {member.name});
+    if (log.indexed_to) return;
     for (const EpochEntry& entry : log.history.LatestLosses()) {
       const std::string key = LossKey(entry.epoch);
       if (log.losses_by_one_person.contains(entry.epoch)) {
@@ -167,6 +172,17 @@ class AlarmJudge {
         Raise(Condition::kLossAccepted, {EpochText(entry.epoch)}).key = key;
       }
     }
+  }
+
+  // Only the index knows what people have acknowledged, and no such alarm may come back.
+  void JudgeWithoutIndex(const LogFacts& log) {
+    Raise(Condition::kIndexBuilding,
+          {facts_.node, std::to_string(*log.indexed_to),
+           std::to_string(std::max(*log.indexed_to, log.durable_index))});
+    std::vector<Alarm> damage = DamageAlarms(facts_, log);
+    std::erase_if(damage, [](const Alarm& alarm) { return !alarm.key.empty(); });
+    RaiseAll(damage);
+    JudgeQuota(log.space);
   }
 
   void JudgeContents(const LogFacts& log) {
@@ -182,7 +198,9 @@ class AlarmJudge {
       RaiseUntilAcknowledged(log, end->settled ? Condition::kEndWasLost : Condition::kEndLost,
                              std::to_string(end->last_index), std::to_string(end->found_us));
     }
-    if (IsBeingFilled(facts_, log)) {
+    if (log.packs_read_percent) {
+      Raise(Condition::kPacksUnread, {facts_.node, std::to_string(*log.packs_read_percent)});
+    } else if (IsBeingFilled(facts_, log)) {
       Raise(Condition::kBeingFilled, {facts_.node});
     } else if (log.packages && log.packages->incomplete > 0) {
       Alarm alarm{Condition::kPackagesIncomplete, {std::to_string(log.packages->incomplete)}};

@@ -86,6 +86,10 @@ struct LogFacts : ReplicaStatus {
   // The node has not looked at the packages that it had at its start, or their count has failed.
   bool uncounted = false;
   std::vector<Alarm> releases = {};  // about orders to let contents go
+  // While the log's index is being made: how many records it has. Then `followed` is false.
+  std::optional<uint64_t> indexed_to = {};
+  // While its packs are read for the index of chunks: how much of that is done.
+  std::optional<uint64_t> packs_read_percent = {};
 };
 
 // The bucket in which a node keeps its packs.

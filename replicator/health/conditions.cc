@@ -125,6 +125,7 @@ bool Explains(Condition cause, Condition symptom) {
     return of_line || of_capture || IsAmong(symptom, {kSourceSilent, kCaptureFails});
   }
   if (IsAmong(cause, {kSolo, kNodeSilent})) return of_line;
+  if (IsAmong(cause, {kIndexBuilding, kPacksUnread})) return symptom == kNotHeld;
   if (cause == kQuotaFull) return IsAmong(symptom, {kNotHeld, kSourceStale, kCanaryOld});
   if (cause == kWriterStopped) return of_capture || symptom == kSourceSilent;
   if (IsAmong(cause, {kSourceSilent, kSourceLate, kCaptureBlocked, kCaptureFails})) {
@@ -141,8 +142,9 @@ bool Explains(Condition cause, Condition symptom) {
 
 bool ComesWithRestart(Condition condition) {
   using enum Condition;
-  return IsAmong(condition, {kStopping, kNoPrimary, kStalled, kSolo, kNeededNodeSilent, kNodeSilent,
-                             kLagUnknown, kCatchingUp, kNotHeld, kNotCounted});
+  return IsAmong(condition,
+                 {kStopping, kNoPrimary, kStalled, kSolo, kNeededNodeSilent, kNodeSilent,
+                  kLagUnknown, kCatchingUp, kNotHeld, kNotCounted, kIndexBuilding, kPacksUnread});
 }
 
 // Values are sent and stored as English writes them.

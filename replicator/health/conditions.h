@@ -84,6 +84,8 @@ enum class Condition : uint8_t {
   kStandbySilent,
   kCatchingUp,
   kLeftOut,
+  kIndexBuilding,
+  kPacksUnread,
   kBeingFilled,
   kPackagesIncomplete,
   kFilesUnassigned,

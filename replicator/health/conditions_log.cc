@@ -84,6 +84,12 @@ constexpr ConditionInfo kLogRows[] = {
     Row(kLeftOut, "left-out", kWarning, 3, Words("{} is left out: new data does not wait for it"),
         Words("start that site, and it comes back by itself; if its server is new: kembarctl "
               "invite NAME")),
+    Row(kIndexBuilding, "index-building", kWarning, 0,
+        Words("site {} is making the index of this log, and has read {} of {} records"),
+        Words("wait. Small logs come first, and a restart does not make it faster")),
+    Row(kPacksUnread, "packs-unread", kWarning, 0,
+        Words("site {} is finding out which documents it holds, and has done {} % of that"),
+        Words("wait. Small logs come first, and a restart does not make it faster")),
     Row(kBeingFilled, "being-filled", kWarning, 0,
         Words("site {} is being filled with documents, the newest first"),
         Words("wait. If that takes days, bring the files on a disk: kembarctl import contents DIR "

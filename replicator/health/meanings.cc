@@ -140,6 +140,12 @@ constexpr Meaning kRows[] = {
     {kBehind},
     {kLagUnknown, Words("The other site may lack the newest data. A takeover now would bring back "
                         "everything up to the moment that the status names, and no more.")},
+    {kIndexBuilding,
+     Words("A site makes its index again after an upgrade, a crash or damage. Until then nothing "
+           "can be restored from it. A mirror still stores new data, but a primary takes none.")},
+    {kPacksUnread,
+     Words("A site has its documents, but has lost the list of them. Until it has made that list "
+           "again, it calls no package with documents complete.")},
     {kBeingFilled, Words("A site is new, or was away. It fetches the files that it lacks from "
                          "another site. Until they have come, it cannot restore them by itself.")},
     {kPackagesIncomplete, Words("A tender package needs a file that is missing, or that differs "

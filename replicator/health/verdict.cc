@@ -93,6 +93,9 @@ class SafetyJudge {
   void JudgeSources() {
     const LogProof& proof = facts_.proof;
     if (proof.captures.empty() && proof.last_record_us == 0) {
+      if (const Alarm* const unknown = FindAlarmOf(facts_.alarms, {Condition::kIndexBuilding})) {
+        return AddFailed("source", 0, *unknown);
+      }
       const Alarm none{Condition::kNoSource};
       AddFailed("source", 0, none);
       // A site that cannot read the log, or has not received it yet, does not know that.

@@ -2,8 +2,9 @@
 // item_index.h — the index of a log, which finds items and sources by their names.
 //
 // The index holds nothing that the log does not say. A store therefore rebuilds it from the log
-// when it is missing, has another format or was marked stale. An open store has indexed exactly the
-// records that its log holds.
+// when it is missing, has another format or was marked stale. While it does that for a log, each
+// reader of that log gets kUnavailable. Otherwise it has indexed exactly the records that the log
+// holds.
 //
 // Thread-safety: every method may be called from any thread.
 #pragma once
@@ -111,6 +112,9 @@ struct SourcePosition {
 class ItemIndex {
  public:
   virtual ~ItemIndex() = default;
+
+  // kUnavailable: the index of this log is being made. The error says how far that is.
+  virtual Status CheckIndexed(const std::string& /*log*/) const { return {}; }
 
   // Visits the versions of items in `range`, ordered by package and item, the newest version first.
   // Items and packages that the visitor skips cost little, however many versions they have.

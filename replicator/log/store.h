@@ -80,6 +80,7 @@ struct Recovered {
   uint64_t control_index = 0;
   // For each source its last position and the last index of that batch.
   std::map<std::string, std::pair<uint64_t, uint64_t>> positions;
+  bool knows_positions = true;  // false: they are left out, because the index is being made
 };
 
 struct QuarantineInfo {

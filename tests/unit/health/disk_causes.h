@@ -20,6 +20,10 @@ inline std::map<Condition, std::function<void(NodeFacts*, ReplicaStatus*)>> Disk
          log.packages = {.incomplete = 2};
          log.filling = {.documents = 40, .coming = true};
        }},
+      {Condition::kIndexBuilding,
+       [](NodeFacts* node, ReplicaStatus*) { node->logs.begin()->second.indexed_to = 3; }},
+      {Condition::kPacksUnread,
+       [](NodeFacts* node, ReplicaStatus*) { node->logs.begin()->second.packs_read_percent = 40; }},
       {Condition::kDiskFull, [](auto* node, auto*) { node->disk_full = true; }},
       {Condition::kDocumentsRefused, [](auto* node, auto*) { node->documents_refused = true; }},
       {Condition::kDiskFillsSoon,
