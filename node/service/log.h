@@ -15,6 +15,8 @@ enum class Loudness { kDebug, kInfo, kWarning, kError, kCritical };
 
 // A critical line is on its way out when this returns, so the program may end at once.
 void WriteLogLine(Loudness level, fmt::string_view pattern, fmt::format_args values);
+// Writes a line of the level "info", whichever level is configured. It is slower than the others.
+void LogAlways(fmt::string_view line);
 
 template <class... Values>
 void LogAt(Loudness level, fmt::format_string<Values...> pattern, Values&&... values) {
