@@ -184,7 +184,7 @@ constexpr ConditionInfo kLogRows[] = {
         Words("remove the cause, then: kembarctl drill run")),
     Row(kDrillLate, "drill-late", kWarning, 10, Words("restoring was not tried for {} {day|days}"),
         Words("at the mirror site: kembarctl drill run; and is kembar-drill.timer enabled?")),
-    Row(kNotReady, "not-ready", kWarning, 10, Words("{} could not take over: {}"),
+    Row(kNotReady, "not-ready", kWarning, 10, Words("{} is not ready to take over: {}"),
         Words("at that site, this says what to do: sudo kembarctl takeover --dry-run")),
     Row(kArchiveDamaged, "archive-damaged", kCritical, 15,
         Words("the archive {} cannot be trusted: {}"),

@@ -142,7 +142,8 @@ int Notify(const NotifyOptions& options) {
   if (!memory.undelivered.empty() || !written.empty()) return kNotAllDelivered;
   if (options.test) {
     const size_t count = memory.receivers.size();
-    std::printf("A message was sent to %zu receiver%s.\n", count, count == 1 ? "" : "s");
+    const Msg done("A message was sent to {} {receiver|receivers}.", {count});
+    std::printf("%s\n", TextIn(ReaderLanguage(), done).c_str());
   }
   return kDelivered;
 }

@@ -149,7 +149,7 @@ Result<Readiness> CheckReadiness(const client::LogHandle& given, const TakeoverO
                               : Msg("{} could take over. Nothing was changed.", {name})) +
             "\n";
   } else {
-    text += Msg("{} could not take over:", {name}) + "\n" + LacksText(plan.lacks);
+    text += Msg("{} is not ready to take over:", {name}) + "\n" + LacksText(plan.lacks);
   }
   return Readiness{std::move(json), text, plan.lacks.empty()};
 }
