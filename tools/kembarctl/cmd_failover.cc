@@ -64,7 +64,8 @@ Result<Answer> RunFailover(Context* context, const FailoverOptions& options) {
       Stack({Each("not_waited_for",
                   Line("Warning: the newest data of {source} may not be in the log: {why}.")),
              Fixed(Msg("{} is primary of log {} now, after {} s, lost: {}",
-                       {to, context->handle.log(), FormatTenths(done.seconds), loss}) +
+                       {to, context->handle.log(),
+                        Msg(Msg::Kind::kNumber, FormatTenths(done.seconds)), loss}) +
                    "\n")})};
 }
 

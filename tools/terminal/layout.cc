@@ -36,7 +36,8 @@ std::string PlainText(const Json& value) {
   if (value.is_boolean()) return Say(value.get<bool>() ? Msg("yes") : Msg("NO"));
   if (value.is_string()) return Printable(value.get<std::string>());
   if (value.is_number_unsigned()) return FormatCount(value.get<uint64_t>());
-  if (value.is_number_float()) return FormatTenths(value.get<double>());
+  if (value.is_number_float())
+    return Say(Msg(Msg::Kind::kNumber, FormatTenths(value.get<double>())));
   if (!value.is_array()) return value.is_null() ? "?" : Printable(Dump(value));
   std::string text;
   for (const Json& element : value) text += (text.empty() ? "" : ", ") + PlainText(element);
