@@ -303,8 +303,9 @@ void Parts::CheckDisk() {
   std::map<std::string, DiskSpace> rooms;
   for (const auto& [log, one] : space.logs) {
     const bool releases = releaser->IsDue(log);
-    if (one.refused.empty() && !releases) continue;
-    rooms[log] = {one.refused, one.spare_bytes, releases || given_up.contains(log)};
+    if (one.contents_refused.empty() && !releases) continue;
+    rooms[log] = {one.refused, one.spare_bytes, releases || given_up.contains(log),
+                  one.contents_refused};
   }
   if (std::exchange(told_rooms, rooms) == rooms && !changed) return;
   engine->SetRefused({space.full ? kDiskNearlyFull : ""}, std::move(rooms));

@@ -9,6 +9,7 @@
 #include "node/service/random.h"
 #include "replicator/base/bytes.h"
 #include "replicator/base/msg.h"
+#include "replicator/health/disk_space.h"
 
 namespace kembar {
 namespace {
@@ -148,7 +149,8 @@ void SpotChecks::AddTroubles(std::map<std::string, ReplicaStatus>* logs) const {
   for (auto& [log, status] : *logs) {
     for (PeerStatus& peer : status.peers) {
       const auto asked = asked_.find({log, peer.name});
-      if (peer.trouble.empty() && asked != asked_.end()) peer.trouble = asked->second.trouble;
+      if (asked == asked_.end() || asked->second.trouble.empty()) continue;
+      if (peer.trouble.empty() || IsLackOfRoom(peer.trouble)) peer.trouble = asked->second.trouble;
     }
   }
 }

@@ -184,6 +184,7 @@ void Write(const Position& in, v1::Position* out) {
   out->set_probe_match(in.probe_match);
   out->set_busy(in.busy);
   out->set_no_room(in.no_room);
+  out->set_no_contents(in.no_contents);
 }
 
 Status Read(v1::Position* in, Position* out) {
@@ -197,6 +198,7 @@ Status Read(v1::Position* in, Position* out) {
   out->probe_index = in->probe_index();
   out->probe_match = in->probe_match();
   out->busy = in->busy();
+  out->no_contents = ReadableText(in->no_contents().substr(0, kNameBytesMax));
   out->no_room = ReadableText(in->no_room().substr(0, kNameBytesMax));
   RETURN_IF_ERROR(CheckNames({&out->log_uuid}));
   RETURN_IF_ERROR(FromProto(in->history(), &out->history));

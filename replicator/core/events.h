@@ -62,9 +62,10 @@ struct ReadDone {
 struct Tick {};
 // Tells the replica whether there is room for more records of this log.
 struct DiskSpace {
-  std::string refused;       // why new records are refused; empty: there is room
-  uint64_t spare_bytes = 0;  // what frees room may take this much, from the refusal on
-  bool catches_up = false;   // this node will free room as soon as it holds all records
+  std::string refused;                // why new records are refused; empty: there is room
+  uint64_t spare_bytes = 0;           // what frees room may take this much; see SpareUsed
+  bool catches_up = false;            // this node will free room as soon as it holds all records
+  std::string contents_refused = {};  // why contents of documents are refused; empty: they are not
   bool operator==(const DiskSpace&) const = default;
 };
 

@@ -105,6 +105,7 @@ void Replica::OnConnection(const std::string& peer, bool connected) {
   if (known == nullptr) return;
   known->connected = connected;
   known->no_room.clear();
+  known->no_contents.clear();
   known->progress.BecomeProbing(At());
   if (connected) SendHeartbeat(known);
 }
@@ -323,6 +324,7 @@ ReplicaStatus Replica::status(Now now) const {
   if (!primary_) return s;
   for (const auto& [name, peer] : primary_->peers) {
     const Member* member = control_.config.Find(name);
+    const std::string& refuses = peer.no_room.empty() ? peer.no_contents : peer.no_room;
     s.peers.push_back({.name = name,
                        .address = member ? member->address : "",
                        .member = Counts(peer),
@@ -332,7 +334,7 @@ ReplicaStatus Replica::status(Now now) const {
                        .in_sync_ms_ago = ago(peer.progress.in_sync_ms()),
                        .contact_ms_ago = ago(peer.contact_ms),
                        .lag_bytes = LagBytes(peer.progress.match()),
-                       .trouble = peer.trouble.empty() ? peer.no_room : peer.trouble});
+                       .trouble = peer.trouble.empty() ? refuses : peer.trouble});
   }
   return s;
 }

@@ -30,6 +30,7 @@
 
 #include "replicator/core/events.h"
 #include "replicator/core/progress.h"
+#include "replicator/core/spare_used.h"
 #include "replicator/log/merkle.h"
 
 namespace kembar {
@@ -158,7 +159,7 @@ class Replica {
     int64_t fenced_ms = -1;  // since when it refuses us because it promised a later epoch
     std::string trouble;
     Progress progress;
-    std::string no_room = {};  // as in its last Position
+    std::string no_room = {}, no_contents = {};  // as in its last Position
   };
 
   struct Waiter {
@@ -311,7 +312,6 @@ class Replica {
   Status OnNote(AppendNote* order);
   Status OnRepair(const RepairRequest& order);
 
-  // Constant after construction.
   // replica_room.cc
   void OnDiskSpace(DiskSpace room);
   std::string NoRoomToTell() const;
@@ -321,6 +321,7 @@ class Replica {
   uint64_t FreesTo(const Peer& peer) const;
   bool TakeRoom(const Entries& entries);  // false: this mirror must refuse them
 
+  // Constant after construction.
   const ReplicaOptions options_;
   const Store* const store_;
   const uint64_t directory_;  // identity of this node's data directory
@@ -355,9 +356,9 @@ class Replica {
   bool resume_ = true;  // the replica has just started, and must still call Resume
   Status stopped_;      // not OK: a write has failed, and this replica does nothing more
   DiskSpace room_;
-  uint64_t spare_used_ = 0;               // how much of DiskSpace::spare_bytes is used
-  uint64_t frees_to_ = 0;                 // for Entries::frees_to
-  std::map<std::string, int64_t> links_;  // the connected nodes, with Received::late_ms
+  SpareUsed used_to_free_, used_to_serve_;  // by RoomUse
+  uint64_t frees_to_ = 0;                   // for Entries::frees_to
+  std::map<std::string, int64_t> links_;    // the connected nodes, with Received::late_ms
   std::string trouble_;
   uint64_t met_records_ = 0;  // records written or read since the start; see LagBytes
   uint64_t met_bytes_ = 0;

@@ -168,7 +168,8 @@ Position Replica::MakePosition(uint64_t seq) const {
           .durable_root = durable_root_,
           .commit_index = commit_index_,
           .busy = recovering_,
-          .no_room = NoRoomToTell()};
+          .no_room = NoRoomToTell(),
+          .no_contents = room_.contents_refused};
 }
 
 Ack Replica::MakeAck() const {

@@ -65,6 +65,7 @@ void Replica::OnPosition(const std::string& from, const Position& position) {
   peer->contact_ms = now_.mono_ms;
   peer->commit = position.commit_index;
   peer->no_room = position.no_room;
+  peer->no_contents = position.no_contents;
   if (!position.log_uuid.empty() && position.log_uuid != log_uuid_) {
     peer->trouble =
         Msg("holds another log by this name (identity {})", {position.log_uuid}).English();

@@ -14,14 +14,20 @@ namespace {
 // As Entries::frees_to: these records free no room, but a deletion may wait for their commit.
 constexpr uint64_t kOnlyServes = UINT64_MAX;
 
+// Reports come day and night, so they are counted apart from what frees room.
+uint64_t SpareLimit(const DiskSpace& room, bool frees) {
+  return frees ? room.spare_bytes : room.spare_bytes / 2;
+}
+
 }  // namespace
 
 void Replica::OnDiskSpace(DiskSpace room) {
-  const std::string told = NoRoomToTell();
+  const std::pair told(NoRoomToTell(), room_.contents_refused);
   room_ = std::move(room);
-  if (room_.refused.empty()) spare_used_ = 0;
+  if (room_.refused.empty()) used_to_free_ = used_to_serve_ = SpareUsed();
   const bool follows = !is_primary() && !asking_ && links_.contains(following_.primary);
-  if (NoRoomToTell() != told && follows && stopped_.ok() && hard_.alarm.empty() &&
+  const bool is_news = told != std::pair(NoRoomToTell(), room_.contents_refused);
+  if (is_news && follows && stopped_.ok() && hard_.alarm.empty() &&
       following_.epoch == hard_.promised_epoch && durable_promise_ == following_.epoch) {
     Tell(following_.primary, MakePosition(0));
   }
@@ -49,10 +55,10 @@ const Replica::Peer* Replica::NeededMirrorWithoutRoom() const {
 
 Status Replica::CheckRoom(const AppendRequest& request) const {
   const RoomUse use = RoomUseOf(request.source, request.drafts);
-  // Reports come day and night, so they leave half of the spare room to what frees room.
-  const uint64_t spare = use == RoomUse::kFrees ? room_.spare_bytes : room_.spare_bytes / 2;
+  const bool frees = use == RoomUse::kFrees;
+  const uint64_t used = (frees ? used_to_free_ : used_to_serve_).At(now_.mono_ms);
   if (!room_.refused.empty() &&
-      (use == RoomUse::kTakes || spare_used_ + RoomOfDrafts(request.drafts) > spare)) {
+      (use == RoomUse::kTakes || used + RoomOfDrafts(request.drafts) > SpareLimit(room_, frees))) {
     return {Code::kFull, Msg("node {} takes nothing more: {}", {options_.self, room_.refused}),
             Msg("free some space there; appends are then accepted again")};
   }
@@ -67,9 +73,11 @@ Status Replica::CheckRoom(const AppendRequest& request) const {
 }
 
 void Replica::CountRoom(const AppendRequest& request) {
-  if (!room_.refused.empty()) spare_used_ += RoomOfDrafts(request.drafts);
-  if (RoomUseOf(request.source, request.drafts) == RoomUse::kFrees)
-    frees_to_ = last_index_ + request.drafts.size();
+  const bool frees = RoomUseOf(request.source, request.drafts) == RoomUse::kFrees;
+  if (frees) frees_to_ = last_index_ + request.drafts.size();
+  if (room_.refused.empty()) return;
+  SpareUsed& used = frees ? used_to_free_ : used_to_serve_;
+  used.Add(RoomOfDrafts(request.drafts), SpareLimit(room_, frees), now_.mono_ms);
 }
 
 uint64_t Replica::FreesTo(const Peer& peer) const {
@@ -82,11 +90,13 @@ uint64_t Replica::FreesTo(const Peer& peer) const {
 bool Replica::TakeRoom(const Entries& entries) {
   if (room_.refused.empty()) return true;
   const FrameBatch& batch = *entries.batch;
-  const bool frees = room_.catches_up || batch.first_index <= entries.frees_to;
-  const bool serves = !room_.catches_up && entries.frees_to == kOnlyServes;
-  if (!frees || spare_used_ >= (serves ? room_.spare_bytes / 2 : room_.spare_bytes)) return false;
+  if (!room_.catches_up && batch.first_index > entries.frees_to) return false;
+  const bool frees = room_.catches_up || entries.frees_to != kOnlyServes;
+  SpareUsed& used = frees ? used_to_free_ : used_to_serve_;
+  if (used.At(now_.mono_ms) >= SpareLimit(room_, frees)) return false;
   if (batch.first_index <= last_index_ + 1 && batch.last_index() > last_index_) {
-    spare_used_ += RoomOfRecords(batch.bytes, batch.frames.size());
+    used.Add(RoomOfRecords(batch.bytes, batch.frames.size()), SpareLimit(room_, frees),
+             now_.mono_ms);
   }
   return true;
 }

@@ -22,6 +22,10 @@ class ReplicaRoomTest : public ReplicaTest {
     Event("a", request);
     return Acknowledged(ticket_);
   }
+  void PassTwoDays() {
+    now_.mono_ms += int64_t{2} * 86'400'000;
+    Pass(2'000);
+  }
   bool MirrorCatchesUp() {
     Pass(30'000);
     return Status_("b").durable_index == Status_("a").last_index;
@@ -36,7 +40,27 @@ TEST_F(ReplicaRoomTest, AFullPrimaryTakesOnlyWhatFreesRoomAndNotWithoutEnd) {
   EXPECT_FALSE(Takes("document/bid.pdf"));
   for (int i = 0; i < 5; ++i) EXPECT_EQ(Takes("progress/documents/uploads"), i < 4);
   EXPECT_TRUE(Takes("release/1"));
-  for (int i = 0; i < 5; ++i) EXPECT_EQ(Takes("document/dump", RecordKind::kDelete), i < 4);
+  for (int i = 0; i < 9; ++i) EXPECT_EQ(Takes("document/dump", RecordKind::kDelete), i < 8);
+  PassTwoDays();
+  for (int i = 0; i < 3; ++i) EXPECT_EQ(Takes("progress/documents/uploads"), i < 1);
+  for (int i = 0; i < 5; ++i) EXPECT_EQ(Takes("document/dump", RecordKind::kDelete), i < 3);
+}
+
+TEST_F(ReplicaRoomTest, AMirrorsSpareRoomComesBackWithoutARestart) {
+  Fill("b");
+  for (int i = 0; i < 10; ++i) Takes("document/dump", RecordKind::kDelete);
+  EXPECT_FALSE(MirrorCatchesUp());
+  PassTwoDays();
+  EXPECT_TRUE(MirrorCatchesUp());
+}
+
+TEST_F(ReplicaRoomTest, ThePrimaryHearsOfAQuotaThatRefusesOnlyContents) {
+  full_ = {.contents_refused = "over its quota of 1MiB"};
+  Fill("b");
+  EXPECT_TRUE(Acknowledged(Append("a", 1)));
+  EXPECT_EQ(Status_("a").peers.at(0).trouble, full_.contents_refused);
+  Event("b", DiskSpace());
+  EXPECT_EQ(Status_("a").peers.at(0).trouble, "");
 }
 
 TEST_F(ReplicaRoomTest, RowsWaitAtTheirSourceWhileTheNeededMirrorIsFull) {
