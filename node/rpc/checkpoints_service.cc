@@ -68,7 +68,8 @@ class CheckpointsService final : public v1::Checkpoints::Service {
     if (out->newest().empty()) out->set_newest(out->cosigned());
     if (request.covering() != 0) {
       RETURN_IF_ERROR(
-          WriteNoteText(notary_->Covering(log, request.covering()), out->mutable_covering()));
+          WriteNoteText(notary_->Covering(log, request.covering(), request.with_handed()),
+                        out->mutable_covering()));
     }
     for (const Contradiction& known : notary_->Evidence(log)) {
       v1::TwoHistories* const to = out->add_evidence();
@@ -83,6 +84,8 @@ class CheckpointsService final : public v1::Checkpoints::Service {
       out->set_kept(FormatKeptCheckpoints(kept));
     }
     for (const NoteKey& key : notary_->Keys(log)) out->add_keys(FormatNoteKey(key));
+    // A caller that does not know of handed keys would take them for this site's own word.
+    if (!request.with_handed()) return {};
     for (const auto& [key, site] : notary_->HandedKeys(log)) {
       v1::HandedKey* const handed = out->add_handed_keys();
       handed->set_key(FormatNoteKey(key));

@@ -326,9 +326,9 @@ Result<std::vector<CheckpointNote>> Notary::KeptNotes(const HeldLog& held, bool 
   return notes;
 }
 
-Result<CheckpointNote> Notary::Covering(const std::string& log, uint64_t index) {
+Result<CheckpointNote> Notary::Covering(const std::string& log, uint64_t index, bool with_handed) {
   ASSIGN_OR_RETURN(const HeldLog held, Held(log));
-  ASSIGN_OR_RETURN(const std::vector<CheckpointNote> kept, KeptNotes(held, /*with_handed=*/true));
+  ASSIGN_OR_RETURN(const std::vector<CheckpointNote> kept, KeptNotes(held, with_handed));
   for (const CheckpointNote& one : kept) {
     if (one.checkpoint.size < index) continue;
     // If the disk has lost the root of one note, a later note still covers the record.

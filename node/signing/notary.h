@@ -64,7 +64,7 @@ class Notary {
   Result<CheckpointNote> Newest(const std::string& log);
   Result<CheckpointNote> Cosigned(const std::string& log);
   // The oldest kept note that covers record `index`, and that a mirror has cosigned.
-  Result<CheckpointNote> Covering(const std::string& log, uint64_t index);
+  Result<CheckpointNote> Covering(const std::string& log, uint64_t index, bool with_handed);
   // All keys, and all kept notes of the log's present history, the oldest first.
   Result<KeptCheckpoints> Kept(const std::string& log);
   // The public keys of this node and of the other sites of the log, the old ones too.

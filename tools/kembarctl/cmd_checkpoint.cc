@@ -31,6 +31,7 @@ Result<v1::CheckpointsResponse> AskForCheckpoints(Context* context, const client
   RETURN_IF_ERROR(CheckSigns(node));
   auto request = client::RequestFor<v1::CheckpointsRequest>(context->handle.log());
   request.set_covering(covering);
+  request.set_with_handed(true);
   return client::Call(context->handle.cluster()->Stubs(node.address)->checkpoints.get(),
                       &v1::Checkpoints::Stub::Get, request, context->handle.timeout(),
                       Msg("read the checkpoints of {}", {node.name}));
