@@ -53,7 +53,7 @@ const Methods kMethods[] = {
     {Right::kStatus, "/kembar.v1.ContentRelease/", {"List", "Cancel"}},
     {Right::kAdminister, "/kembar.v1.ContentRelease/", {"Plan", "Sign"}},
     {Right::kAppend, "/kembar.v1.Log/", {"Append", "AppendStream"}},
-    {Right::kAppend, "/kembar.v1.Blob/", {"Missing", "Put", "Ensure", "Abandon"}},
+    {Right::kAppend, "/kembar.v1.Blob/", {"Missing", "Put", "Ensure", "Abandon", "Needs"}},
     {Right::kReplicate, "/kembar.v1.Replication/", {"Link"}},
     {Right::kAdminister,
      "/kembar.v1.Admin/",

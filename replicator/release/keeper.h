@@ -133,6 +133,7 @@ class ReleaseKeeper {
     Msg held;                       // why the last one has failed; empty: it has not
     bool dropped = false;           // the ledger is rid of own.puts
     bool swept = false;             // their chunks are deleted
+    size_t left = 0;                // how many of them the last sweep had to leave to an upload
     std::optional<bool> holds;      // after WasReleasedBefore: whether some content is here
     std::optional<uint64_t> bytes;  // for an order that has no own.bytes
   };
@@ -154,6 +155,7 @@ class ReleaseKeeper {
   Status Decide(const ReleaseEntry& entry, Order* order);
   Status Accept(const ReleaseEntry& entry, Order* order);
   Status Sweep(const std::string& id, Order* order);
+  Result<size_t> CountLeft(std::span<const Digest> chunks) const;
   Status SayDone(const ReleaseEntry& entry, const Order& order);
   bool OwesDone(const ReleaseEntry& entry, const Order& order) const;
   bool IsDue(const ReleaseEntry& entry, const Order& order) const;
