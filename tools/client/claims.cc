@@ -2,7 +2,6 @@
 #include "tools/client/claims.h"
 
 #include <grpcpp/grpcpp.h>
-#include <sys/utsname.h>
 
 #include <algorithm>
 #include <chrono>
@@ -19,10 +18,10 @@ constexpr Millis kTellTimeout(2'000);
 
 }  // namespace
 
-Claims::Claims(const std::string& source) {
-  utsname host{};
-  const std::string name = uname(&host) == 0 ? host.nodename : "";
-  const Digest digest = Sha256({name, "/", source});
+void Claims::BeginRun(const std::string& uploader) {
+  request_.Clear();
+  tell_at_.reset();
+  const Digest digest = Sha256({uploader});
   request_.mutable_claim()->set_uploader(ReadBigEndian64(AsBytes(digest)) | 1);
   const auto now = std::chrono::system_clock::now().time_since_epoch();
   request_.mutable_claim()->set_run(static_cast<uint64_t>(now / std::chrono::microseconds(1)));

@@ -20,12 +20,13 @@ namespace kembar::client {
 
 class Claims {
  public:
-  // On one server, only one object at a time may upload for a `source`.
-  explicit Claims(const std::string& source);
+  // Begins a new run of the uploader with this name. Only one program at a time may use a name.
+  // What is sent before the first run cannot be given up.
+  void BeginRun(const std::string& uploader);
 
   // For the calls Missing, Put and Ensure.
   const v1::UploadClaim& current() const { return request_.claim(); }
-  // Gives up all chunks that the source has sent from this server, also before a restart. `kept`
+  // Gives up all chunks that this uploader has sent, also those of its earlier runs. `kept`
   // has the digests that it still needs: those of the files on their way, and those of each record
   // that is not acknowledged. A chunk that it asks for again later is safe again.
   void GiveUpAllBut(const std::set<std::string>& kept);

@@ -93,6 +93,7 @@ Status DirectoryWriter::Check(const Tree& tree, bool confirmed) {
     RETURN_IF_ERROR(recorder_->RecordFact(claim.item(), claim.payload()));
   }
   if (gate_ != nullptr) gate_->Claimed();
+  recorder_->BecomeWriter(dir_, !admission.claim.empty());
   // A bare mount point must not get a canary, or the real directory would look like an old copy.
   if (admission.taken) new_canary_ = known.size() == 1 || HoldsKnownFiles(tree, known);
   in_doubt_ = false;

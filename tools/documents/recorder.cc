@@ -358,6 +358,14 @@ void Recorder::OfferWhatFits(Candidates* candidates) {
   ask_room_ns_ = MonoNs() + 2 * kSecondNs;
 }
 
+void Recorder::BecomeWriter(const std::string& dir, bool anew) {
+  if (!uploader_.name.empty() && !anew) return;
+  if (uploader_.name.empty())
+    uploader_ = TakeUploaderName(follower_.log() + "/" + source_ + "/" + dir);
+  claims_.BeginRun(uploader_.name);
+  transfers_.Restart();
+}
+
 // After a failed append, nobody knows whether the log has its records until it is read again.
 Status Recorder::GiveUpLeftovers(const Candidates& candidates) {
   if (!is_writer_ || !loaded_) return {};

@@ -21,6 +21,7 @@
 #include "tools/client/claims.h"
 #include "tools/documents/plan.h"
 #include "tools/documents/transfers.h"
+#include "tools/documents/uploader_name.h"
 
 namespace kembar::documents {
 
@@ -74,6 +75,9 @@ class Recorder {
   Status SetAside(const Status& why, Candidates* candidates);
   // Now and then asks the sites for their room, and takes back the files that fit.
   void OfferWhatFits(Candidates* candidates);
+  // This agent was admitted as the writer of `dir`. `anew`: another agent may have been the writer
+  // meanwhile, such as one on a clone of this machine.
+  void BecomeWriter(const std::string& dir, bool anew);
   // Call it after each turn. The sites then delete the chunks for which no record will come.
   Status GiveUpLeftovers(const Candidates& candidates);
   const Transfers& transfers() const { return transfers_; }
@@ -118,7 +122,8 @@ class Recorder {
   const std::stop_token stop_;
   client::Cluster cluster_;
   client::PrimaryFollower follower_;
-  client::Claims claims_{source_};
+  client::Claims claims_;
+  UploaderName uploader_;
   Transfers transfers_;
   int64_t ask_room_ns_ = 0;
   bool is_writer_ = false;  // OfferWhatFits was called. Another agent must give nothing up

@@ -208,6 +208,11 @@ std::string Transfers::Abandon() {
   return largest == all.end() ? std::string() : largest->first;
 }
 
+void Transfers::Restart() {
+  Clear();
+  restarted_ = true;
+}
+
 std::set<std::string> Transfers::Needed() const {
   std::set<std::string> digests;
   const auto add = [&digests](const std::vector<Digest>& chunks) {

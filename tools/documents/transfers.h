@@ -63,6 +63,8 @@ class Transfers {
   bool ForgetLeftovers(const Candidates& candidates, int64_t now_ns);
   // Stops all files, and forgets all leftovers. Returns the path of the largest one.
   std::string Abandon();
+  // Stops all files, so that they ask for their chunks again.
+  void Restart();
   // The digests of the files on their way, and of the leftovers.
   std::set<std::string> Needed() const;
 
