@@ -142,7 +142,7 @@ int Notify(const NotifyOptions& options) {
   if (!memory.undelivered.empty() || !written.empty()) return kNotAllDelivered;
   if (options.test) {
     const size_t count = memory.receivers.size();
-    const Msg done("A message was sent to {} {receiver|receivers}.", {count});
+    const Msg done = Msg("A message was sent to {} {receiver|receivers}.", {count});
     std::printf("%s\n", TextIn(ReaderLanguage(), done).c_str());
   }
   return kDelivered;
