@@ -102,6 +102,10 @@ struct RestoreReport {
   std::vector<Trouble> refused;  // a different file exists there, or the name is not possible
 };
 
+// Says whether a file with these facts is known to have the document's content on the disk. Many
+// threads call it at once.
+using TrustsFile = std::function<bool(const Document&, const FileFacts&)>;
+
 struct RestoreRules {
   // Replace an existing file that differs, even if only in mode or time.
   bool overwrite = false;
@@ -119,6 +123,10 @@ struct RestoreRules {
   // Owners and modes by the log. It decides instead of `owner`. Null: none. With `whole`, empty
   // directories are made, too, and a directory that holds nothing else is taken as a whole.
   const Arrangement* arrangement = nullptr;
+  // Nobody uses the files after a power cut, so nothing is synced. It decides instead of `sync`.
+  bool scratch = false;
+  // A file that looks restored, and that this trusts, is not read. Null: all are read.
+  TrustsFile trusts = {};
 };
 
 // Writes documents below `dir`, which is created if it does not exist. A file gets its name only

@@ -65,7 +65,8 @@ class Restorer {
         overwrite_(rules.overwrite),
         owner_(rules.owner),
         arrangement_(rules.arrangement),
-        takes_all_(rules.owner_takes_all) {}
+        takes_all_(rules.owner_takes_all),
+        trusts_(rules.trusts) {}
 
   // Restores the document on a thread of its own. The result is as in OnRestored.
   std::future<Result<bool>> Begin(const Document& document) {
@@ -110,6 +111,7 @@ class Restorer {
     const Result<FileFacts> facts = tree_.Stat(document.path);
     if (facts.status().code() == Code::kNotFound) return false;
     if (!facts.ok()) return other;
+    if (trusts_ && LooksRestored(*facts, document) && trusts_(document, *facts)) return true;
     Document there;
     const bool same = HasContent(tree_, *facts, document, &there);
     if (!same) return overwrite_ ? Result<bool>(false) : other;
@@ -187,6 +189,7 @@ class Restorer {
   const std::optional<Owner> owner_;
   const Arrangement* const arrangement_;
   const bool takes_all_;
+  const TrustsFile trusts_;
   std::atomic<uint64_t> count_ = 0;
   // The directories of the documents. Each is cleaned of unfinished files before its first write.
   std::map<std::string, std::once_flag> directories_;

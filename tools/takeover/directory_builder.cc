@@ -344,16 +344,16 @@ Result<std::vector<std::string>> SetFilesAside(const DirectoryState& state, cons
   return asides;
 }
 
-Result<std::vector<documents::Trouble>> FillDirectory(documents::Fetcher* fetcher,
-                                                      const FilesCopy& copy,
-                                                      const Arrangement& arrangement,
-                                                      const std::string& dir, bool sync,
-                                                      Audience* audience) {
+Result<std::vector<documents::Trouble>> FillDirectory(
+    documents::Fetcher* fetcher, const FilesCopy& copy, const Arrangement& arrangement,
+    const std::string& dir, bool sync, Audience* audience, const documents::TrustsFile& trusts) {
   const documents::RestoreRules rules{.overwrite = true,
                                       .sync = sync,
                                       .owner_takes_all = true,
                                       .whole = true,
-                                      .arrangement = &arrangement};
+                                      .arrangement = &arrangement,
+                                      .scratch = !sync,
+                                      .trusts = trusts};
   const ProgressFn show = audience->Progress(Msg("Files, in MB"));
   const auto progress = [&show](uint64_t done, uint64_t total) {
     show(done / 1'000'000, total / 1'000'000 + 1);
@@ -377,7 +377,8 @@ Status TryFilesAsApplication(const FilesCopy& copy, const Arrangement& arrangeme
   if (trial == all.end()) return {};
   const std::string& path = trial->document.path;
   return AsFileOwner(arrangement.others.value_or(documents::Owner()), [&]() -> Status {
-    RETURN_IF_ERROR(documents::ContentReader(tree, path).Next().status());
+    ASSIGN_OR_RETURN(const Fd file, tree.OpenFile(path));
+    if (char byte = 0; ::read(file.get(), &byte, 1) < 0) return SystemError(Msg("read"));
     return WriteTrialFile(tree, ParentOf(path));
   });
 }

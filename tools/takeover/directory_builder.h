@@ -50,12 +50,14 @@ Result<std::vector<DiskFacts>> TryMounts(const DirectoryState& state, const std:
 Result<std::vector<std::string>> SetFilesAside(const DirectoryState& state, const std::string& dir,
                                                const std::string& suffix);
 
-// Writes the files, and reads and checks those that are there already. Returns what is missing.
+// Writes the files, and reads and checks those that are there already, unless `trusts` knows them.
+// Returns what is missing. Without `sync`, any file may be damaged after a power cut.
 Result<std::vector<documents::Trouble>> FillDirectory(documents::Fetcher* fetcher,
                                                       const FilesCopy& copy,
                                                       const documents::Arrangement& arrangement,
                                                       const std::string& dir, bool sync,
-                                                      Audience* audience);
+                                                      Audience* audience,
+                                                      const documents::TrustsFile& trusts = {});
 
 // Reads a file and writes one beside it, as the application's user.
 Status TryFilesAsApplication(const FilesCopy& copy, const documents::Arrangement& arrangement,

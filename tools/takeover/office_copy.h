@@ -43,6 +43,8 @@ struct OfficeCopy {
   uint64_t index = 0;                         // the moment
   std::optional<DatabaseCopy> database = {};  // unset: none is captured, or it is retired
   FilesCopy files = {};
+  // The epoch and the time of record `index`, which tell two histories apart. Unset: it is damaged.
+  std::optional<std::pair<uint64_t, int64_t>> stamp = {};
 };
 
 // Returns the record that --as-of means; 0: the newest state.
