@@ -108,6 +108,7 @@ class Ending:
         if EMPTY_LOG in done.err:
             self.outcome.refusals.append(Refusal("first copy", EMPTY_LOG))
             return None
+        self.outcome.keeps_rows = "the database had lost" in " ".join(done.err.split())
         return done.json()
 
     def _note_refusal(self, text, options):

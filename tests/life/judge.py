@@ -2,10 +2,11 @@
 """Judges the outcome of a life by the application's diary. It is pure, and knows nothing of how Kembar works."""
 import collections
 import dataclasses
+import itertools
 import math
 
 from diary import CONTENT, DOCUMENTS, PATH, ROW_NAME, cells_of, digest_of
-from steps import BREAK_THE_STREAM, CHANGES
+from steps import BREAK_THE_STREAM, CHANGES, MAY_LOSE_ROWS
 
 WAIT_MAX_S = 5
 INCIDENT_MIN = 100  # so many deleted rows or files may be an incident (docs/more/incidents.md)
@@ -36,6 +37,7 @@ class Outcome:
     taken_over: bool = False
     named: set | None = None  # the paths that the plan has named; None: this release names none
     given_up: set = dataclasses.field(default_factory=set)  # those of them for which it has no command
+    keeps_rows: bool = False  # the takeover has said that it brings rows which the database had lost
     # What the application finds when the operator has typed the printed commands.
     tables: dict = dataclasses.field(default_factory=dict)
     files: dict = dataclasses.field(default_factory=dict)  # {path: digest}
@@ -53,8 +55,9 @@ def mark_in(cell):
     return mark if len(mark) >= 9 and mark.isdigit() else None
 
 
-def has_left_its_key(history):
-    return len({cells and cells.get(("id", 0)) for _, cells in history.versions[1:]}) > 1
+def has_left_its_key(history, moment=0, until=math.inf):
+    versions = itertools.dropwhile(lambda cells: cells is None, history.since(moment, until))
+    return len({cells and cells.get(("id", 0)) for cells in versions}) > 1
 
 
 def alarms_called_for(diary):
@@ -67,7 +70,7 @@ def alarms_called_for(diary):
     kinds = {kind for kind, _ in diary.steps}
     histories = [history for rows in diary.rows.values() for history in rows.values()]
     # A deletion that the stream had not brought yet looks like a row that the reset or the dump has lost.
-    if kinds & {"reset_wal", "reload_dump"} and any(map(has_left_its_key, histories)):
+    if kinds & MAY_LOSE_ROWS and any(map(has_left_its_key, histories)):
         called |= {"rows-vanished", "rows-lost"}
     if sum(gone(rows.values()) for rows in diary.rows.values()) >= INCIDENT_MIN:
         called.add("rows-lost")
@@ -75,6 +78,8 @@ def alarms_called_for(diary):
         called.add("files-lost")
     if called & {"rows-lost", "files-lost"}:
         called.add("standby-at-last-good")
+    if "init" in kinds:  # nobody has entered receivers
+        called.add("no-notifier")
     if kinds.intersection(BREAK_THE_STREAM):
         called.add("history-gap")
     # The mapping names the tables with this column.
@@ -93,6 +98,16 @@ class Judge:
                            *(hearing.moment for hearing in outcome.hearings)])
         # What the disk lost before Kembar could read it was never Kembar's to keep.
         self.never_read = diary.vanished - outcome.logged.keys()
+        self.kept = set(self.deleted_unseen()) if outcome.keeps_rows else set()
+
+    def deleted_unseen(self):
+        """The rows that left their keys between the moments around a reset or a reload. That may have lost them."""
+        moments = [0, *(hearing.moment for hearing in self.outcome.hearings), math.inf]
+        for step in (act for kind, act in self.diary.steps if kind in MAY_LOSE_ROWS):
+            before = max(one for one in moments if one <= step.begun)
+            after = min(one for one in moments if one >= step.accepted)
+            for rows in self.diary.rows.values():
+                yield from (name for name, history in rows.items() if has_left_its_key(history, before, after))
 
     def faults(self):
         found = [*self.false_moments(), *self.wrong_refusals(), *self.harm()]
@@ -151,14 +166,15 @@ class Judge:
             yield Fault("table-lost", f"{shape.name} has the columns {found and found.columns}")
             return
         rows, histories = {row[ROW_NAME]: row for row in found.rows}, self.diary.rows[table]
-        if len(rows) < len(found.rows):
-            yield Fault("row-doubled", f"{shape.name} has {len(found.rows) - len(rows)} rows twice")
-        for name in sorted(rows.keys() - histories.keys(), key=str):
+        for name, count in collections.Counter(row[ROW_NAME] for row in found.rows).items():
+            if count > 1 and name not in self.kept:
+                yield Fault("row-doubled", f"{shape.name} has row {name} twice")
+        for name in sorted(rows.keys() - histories.keys() - self.kept, key=str):
             yield Fault("row-invented", f"{shape.name} never had row {name}")
         for name, history in histories.items():
             versions = history.since(self.moment)
             if name in rows:
-                yield from self.faults_of_row(shape, rows[name], versions)
+                yield from self.faults_of_row(shape, rows[name], history.since(0) if name in self.kept else versions)
             elif None in versions:
                 continue
             elif name not in self.diary.vanished:

@@ -66,6 +66,15 @@ class JudgeTest(unittest.TestCase):
         self.diary.rows["penawaran"][BID].add(BEFORE, None)
         self.expect("deleted-is-back")
 
+    def test_a_row_that_a_reset_may_have_lost_is_kept_and_named(self):
+        self.diary.rows["penawaran"][BID].add(BEFORE, None)
+        self.diary.steps.append(("reset_wal", Act(17, 18)))
+        self.expect("deleted-is-back")
+        self.outcome.keeps_rows = True
+        self.expect()
+        self.outcome.hearings.append(Hearing(16, 16, 5))
+        self.expect("deleted-is-back")
+
     def test_a_renamed_column_keeps_its_values(self):
         renamed = BIDS._replace(columns=(NAME, HARGA._replace(name="nilai")))
         self.write(AFTER, renamed, (BID, PRICE))

@@ -37,6 +37,8 @@ class Life:
         await self.spse.install(dice)
         await self.uploads.install(dice, kb=300 if self.plan.first_copy else 5)
         self.diary.opened = time.time()
+        if self.plan.new_server:
+            self.diary.steps.append(("init", Act(0, self.diary.opened)))
         self.world.start_agents()
         async with asyncio.TaskGroup() as group:
             listening = [group.create_task(self.listener.listen_to(name)) for name in ("tebo", "jambi")]

@@ -62,7 +62,8 @@ TROUBLE = {
     "release": dict(copy=(False, True)),
 }
 KINDS = {**ROWS, **FILES, **CHANGES, **TROUBLE}
-BREAK_THE_STREAM = ("lose_slot", "reset_wal", "reload_dump")
+MAY_LOSE_ROWS = {"reset_wal", "reload_dump"}
+BREAK_THE_STREAM = {"lose_slot", *MAY_LOSE_ROWS}
 # Kinds with many forms are drawn more often.
 WEIGHTS = dict(upload=2, move=3, add_column=2, rename_column=3, retype_column=2, kill=2)
 # Each sort of day: how many kinds it may have of FILES, of CHANGES and of TROUBLE, and what is going on from its start.
