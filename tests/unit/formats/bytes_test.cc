@@ -14,8 +14,10 @@
 #include "proto/wire/release.h"
 #include "replicator/content/chunk_rule.h"
 #include "replicator/release/rules.h"
+#include "replicator/schema/attachment.h"
 #include "replicator/schema/document.h"
 #include "replicator/schema/facts.h"
+#include "replicator/schema/incident.h"
 #include "tests/unit/store/open_store.h"
 #include "tests/unit/store/rocks_test_util.h"
 #include "tests/unit/store/store_test_log.h"
@@ -124,6 +126,43 @@ TEST(FrozenBytes, TheLogAndItsIndex) {
     EXPECT_TRUE(db->Get({}, family("positions"), keys::NodeKey("format"), &index_format).ok());
   });
   ExpectFrozen("index-" + index_format, AllKeysOf(options.dir + "/index"));
+}
+
+template <class Value, class Encode, class Decode>
+std::string LineThatIsReadBack(const Value& value, Encode encode, Decode decode) {
+  const std::string bytes = encode(value);
+  const auto read = decode(bytes);
+  EXPECT_TRUE(read.ok() && encode(*read) == bytes) << bytes;
+  return bytes + "\n";
+}
+
+// Readers of 0.3.0 ignore these keys, so the log's format has kept its number.
+TEST(FrozenBytes, ThePayloadsWithKeysOf04) {
+  capture::TableShape table{{"s", "t"}, {"s", "t"}, {{"a", "int"}}, {"a"}};
+  table.identity = {"7/8", 1, 2, 3, "p", true, {{1, 23, 4, 5, true, "0", "l", true}}, true};
+  table.gap = table.doubt = true;
+  const capture::SqlTables tables{"00ff", "7/8", {1}, {table}, {{9, {"s", "n"}}}};
+  const capture::Marker marker{1, 0, 3, 4, 5, false, capture::Continuity::kDoubted};
+  Document document = FixedDocument();
+  document.ctime_ns = 8;
+  document.left_by = "documents/e";
+  const Attachment row{.row = "row/s.t/1",
+                       .package = "paket/1",
+                       .folder = "document/a/",
+                       .watched = {{{"s.f", "2"}}, {"document/b"}}};
+  const Incident incident{.id = "7",
+                          .source = "postgres/p",
+                          .kind = IncidentKind::kRowsVanished,
+                          .dsn = "dbname=epns",
+                          .rows = {1, 2}};
+  ExpectFrozen("payloads-0.4",
+               LineThatIsReadBack(table, capture::EncodeTable, capture::DecodeTable) +
+                   LineThatIsReadBack(tables, capture::EncodeSqlTables, capture::DecodeSqlTables) +
+                   LineThatIsReadBack(marker, capture::EncodeMarker, capture::DecodeMarker) +
+                   LineThatIsReadBack(document, EncodeDocument, DecodeDocument) +
+                   LineThatIsReadBack(row, EncodeAttachment, DecodeAttachment) +
+                   EncodeIncident(incident) + "\n" + RoutineItem("thumbs/") + " " +
+                   EncodeRoutine(true, "rutin") + "\n");
 }
 
 TEST(FrozenBytes, TheChunksAndTheirLedger) {
