@@ -57,7 +57,7 @@ def mark_in(cell):
 
 def has_left_its_key(history, moment=0, until=math.inf):
     versions = itertools.dropwhile(lambda cells: cells is None, history.since(moment, until))
-    return len({cells and cells.get(("id", 0)) for cells in versions}) > 1
+    return len({cells and cells.get(("id", 0), "") for cells in versions}) > 1
 
 
 def alarms_called_for(diary):
