@@ -79,10 +79,14 @@ void BlobRunner::Post(blob::Event event) {
 void BlobRunner::Tick() {
   ticked_us_ = MonoUs();
   tick_us_ = INT64_MAX;
-  Step(blob::Tick{options_.rate ? options_.rate() : 0});
+  rate_ = options_.rate ? options_.rate() : 0;
+  Step(blob::Tick{rate_});
 }
 
 void BlobRunner::Step(blob::Event event) {
+  // An idle exchange gets few Ticks, but a new limit holds from the next chunk on.
+  if (std::holds_alternative<blob::Loaded>(event) && options_.rate && options_.rate() != rate_)
+    Tick();
   NoteForAbandons(&event);
   for (blob::Action& action : exchange_.Step(std::move(event), MonoUs())) {
     std::visit([this](auto& one) { Do(one); }, action);

@@ -132,6 +132,7 @@ class BlobRunner {
   int64_t ticked_us_ = 0;        // when the last Tick came
   int64_t tick_us_ = INT64_MAX;  // when the next Tick is due
   uint64_t tick_timer_ = 0;
+  uint64_t rate_ = 0;  // as the last Tick has said it
   // By linked peer and by log: the claim and the epoch of each Abandon that the peer has got.
   std::map<std::string, std::map<std::string, std::set<std::pair<blob::UploadClaim, uint64_t>>>>
       passed_;
