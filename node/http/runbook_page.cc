@@ -147,7 +147,7 @@ HttpAnswer RenderRunbook(const HttpQuery& query) {
 
 void LinkToRunbook(const Alarm& alarm, HtmlPage* page) {
   constexpr size_t kAgentSection = 11;
-  size_t section = InfoOf(alarm.condition).runbook;
+  size_t section = RemedyOf(alarm).runbook;
   if (section == 0 && !alarm.source.empty()) section = kAgentSection;
   if (section == 0) return;
   size_t named = 0;  // of several sections with this number, the last one tells of alarms

@@ -2,6 +2,7 @@
 #include "replicator/health/alarms.h"
 
 #include <algorithm>
+#include <span>
 #include <utility>
 
 #include "replicator/base/time.h"
@@ -147,9 +148,7 @@ class AlarmJudge {
         break;
     }
     for (const PeerStatus& peer : status.peers) {
-      if (peer.trouble.empty()) continue;
-      Raise(IsLackOfRoom(peer.trouble) ? Condition::kNoRoom : Condition::kPeerTrouble,
-            {peer.name, peer.trouble});
+      if (!peer.trouble.empty()) Raise(Condition::kPeerTrouble, {peer.name, peer.trouble});
     }
     if (status.paused) Raise(Condition::kPaused);
   }
@@ -182,13 +181,7 @@ class AlarmJudge {
       RaiseUntilAcknowledged(log, end->settled ? Condition::kEndWasLost : Condition::kEndLost,
                              std::to_string(end->last_index), std::to_string(end->found_us));
     }
-    if (IsBeingFilled(facts_, log)) {
-      Raise(Condition::kBeingFilled, {facts_.node});
-    } else if (log.packages && log.packages->incomplete > 0) {
-      Alarm alarm{Condition::kPackagesIncomplete, {std::to_string(log.packages->incomplete)}};
-      if (log.packages->lacks) alarm.subjects = *log.packages->lacks;
-      RaiseAll({alarm});
-    }
+    JudgeIncomplete(log);
     if (log.packages && log.packages->unassigned) {
       Alarm alarm{Condition::kFilesUnassigned, {std::to_string(log.packages->unassigned->size())}};
       alarm.subjects = *log.packages->unassigned;
@@ -209,6 +202,22 @@ class AlarmJudge {
       if (!source.retired) JudgeSource(source);
     }
     JudgeReports(log);
+  }
+
+  // A site that is being filled cannot tell which gaps will stay, so nobody can accept them there.
+  void JudgeIncomplete(const LogFacts& log) {
+    const bool is_filled = IsBeingFilled(facts_, log);
+    if (is_filled) Raise(Condition::kBeingFilled, {facts_.node});
+    if (!log.packages || log.packages->incomplete == 0) return;
+    Alarm alarm{Condition::kPackagesIncomplete, {std::to_string(log.packages->incomplete)}};
+    if (log.packages->lacks) alarm.subjects = *log.packages->lacks;
+    const size_t first = alarms_.size();
+    RaiseAll({alarm});
+    for (Alarm& part : std::span(alarms_).subspan(first)) {
+      if (!is_filled || IsNote(part)) continue;
+      part.subjects = SubjectNames(part.subjects);
+      for (std::string& subject : part.subjects) subject = MarkedSubject(subject, kLackedHere);
+    }
   }
 
   void JudgeQuota(const LogSpace& space) {

@@ -11,6 +11,7 @@
 #include "replicator/base/json.h"
 #include "replicator/base/time.h"
 #include "replicator/health/condition_table.h"
+#include "replicator/health/disk_space.h"
 #include "replicator/health/gaps.h"
 
 namespace kembar {
@@ -90,6 +91,14 @@ bool IsNote(const Alarm& alarm) {
   return InfoOf(alarm.condition).demand == Demand::kNothing || !alarm.accepted_by.empty();
 }
 
+// A node of an older version says `log-stopped` also when it is only full.
+const ConditionInfo& RemedyOf(const Alarm& alarm) {
+  const bool is_full =
+      IsAmong(alarm.condition, {Condition::kLogStopped, Condition::kPeerTrouble}) &&
+      !alarm.values.empty() && IsLackOfRoom(alarm.values.back());
+  return InfoOf(is_full ? Condition::kNoRoom : alarm.condition);
+}
+
 Msg AdviceOf(const Alarm& alarm) {
   // The last two values of this alarm are the table and its database.
   if (const size_t count = alarm.values.size();
@@ -104,7 +113,7 @@ Msg AdviceOf(const Alarm& alarm) {
         "see which: kembarctl package list --state incomplete. If no other site can send "
         "their files, bring a copy of them: kembarctl import contents DIR --at SITE");
   }
-  if (alarm.command.empty()) return InfoOf(alarm.condition).advice;
+  if (alarm.command.empty()) return RemedyOf(alarm).advice;
   return Msg("call that site; only if it is lost: {}", {alarm.command});
 }
 
@@ -126,6 +135,7 @@ bool Explains(Condition cause, Condition symptom) {
   }
   if (IsAmong(cause, {kSolo, kNodeSilent})) return of_line;
   if (cause == kQuotaFull) return IsAmong(symptom, {kNotHeld, kSourceStale, kCanaryOld});
+  if (cause == kBeingFilled) return symptom == kPackagesIncomplete;
   if (cause == kWriterStopped) return of_capture || symptom == kSourceSilent;
   if (IsAmong(cause, {kSourceSilent, kSourceLate, kCaptureBlocked, kCaptureFails})) {
     return of_capture;

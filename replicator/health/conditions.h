@@ -227,6 +227,8 @@ struct Alarm {
 bool IsNote(const Alarm& alarm);
 // What to do.
 Msg AdviceOf(const Alarm& alarm);
+// The condition whose advice and section of the runbook fit this alarm. It is usually its own.
+const ConditionInfo& RemedyOf(const Alarm& alarm);
 // The runbook's command for a lost primary site. A log that `captures` nothing has no office to
 // take over.
 std::string LostSiteCommand(const std::string& lost, const std::string& heir, bool captures);

@@ -24,8 +24,8 @@ constexpr ConditionInfo kNodeRows[] = {
             "some data was not read from the disk for {} {hour|hours}, so damage may be unnoticed"),
         Words("leave kembard running; if it lasts, the disk is too slow for node.scrub_every_s")),
     Row(kDiskFull, "disk-full", kCritical, 4,
-        Words(
-            "the disk is full, and nothing new is stored here: {} MiB are free, {} MiB are needed"),
+        Words("the disk is full, and only what frees room is stored here: {} MiB are free, {} MiB "
+              "are needed"),
         kMakeRoom, kUnhealthy),
     Row(kDocumentsRefused, "documents-refused", kCritical, 4,
         Words("the disk is nearly full, and no new documents are stored here: {} MiB are free"),

@@ -26,8 +26,9 @@ constexpr Meaning kRows[] = {
     {kScrubOverdue,
      Words("Each site reads all its data again once a week, to find damage while the other copy is "
            "still good. This reading is late. No damage is known.")},
-    {kDiskFull, Words("This site stores nothing new, so new data of SPSE gets no second copy. What "
-                      "is stored stays intact. The site goes on by itself when there is room.")},
+    {kDiskFull, Words("This site stores only the deletions of files and the steps of a release, so "
+                      "new data of SPSE gets no second copy. What is stored stays intact. The site "
+                      "goes on by itself when there is room.")},
     {kDocumentsRefused, Words("The last room is kept for the changes of the database. New uploads "
                               "get no second copy until there is room again.")},
     {kDiskFillsSoon,

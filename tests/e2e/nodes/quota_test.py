@@ -46,7 +46,8 @@ class Quota(ClusterTest):
         held = cluster.node_status("jambi")["durable_index"] - first
         self.assertLessEqual(held * BATCH_BYTES, LIMIT_BYTES + 4 * BATCH_BYTES)  # a message may hold several appends
         alarms = {alarm["id"] for alarm in cluster.status()["alarms"]}
-        self.assertEqual(alarms & {"quota-full", "no-room", "log-stopped", "peer-trouble"}, {"quota-full", "no-room"})
+        self.assertEqual(alarms & {"quota-full", "no-room", "log-stopped"}, {"quota-full", "no-room"})
+        wait_for("the primary's alarm", lambda: cluster["tebo"].labelled("kembar_alarm", id="peer-trouble"))
 
 
 if __name__ == "__main__":

@@ -17,7 +17,7 @@ inline std::map<Condition, std::function<void(NodeFacts*, ReplicaStatus*)>> Disk
       {Condition::kBeingFilled,
        [](NodeFacts* node, ReplicaStatus*) {
          LogFacts& log = node->logs.begin()->second;
-         log.packages = {.incomplete = 2};
+         log.proof.sites.front().fresh = false;
          log.filling = {.documents = 40, .coming = true};
        }},
       {Condition::kDiskFull, [](auto* node, auto*) { node->disk_full = true; }},

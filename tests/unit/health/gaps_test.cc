@@ -69,7 +69,10 @@ TEST_F(GapsTest, ASiteThatIsBeingFilledSaysSoAndOffersNoAcceptance) {
   Lack({MarkedSubject("paket/1", kLackedHere), MarkedSubject("paket/2", "a")});
   log_.filling = {.documents = 400, .coming = true};
   AcceptAll("no matter");
-  EXPECT_EQ(Said(), "alarm: site tebo is being filled with documents, the newest first\n");
+  EXPECT_EQ(Said(),
+            "alarm: site tebo is being filled with documents, the newest first\n"
+            "alarm: 2 packages are incomplete: paket/1, paket/2\n");
+  EXPECT_EQ(AdviceOf(NodeAlarms(node_).at(1)).English().find("accept"), std::string::npos);
   node_.documents_refused = true;
   EXPECT_EQ(Said().find("being filled"), std::string::npos);
   node_.documents_refused = false;

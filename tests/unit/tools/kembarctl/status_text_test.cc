@@ -191,7 +191,7 @@ TEST_F(StatusTextTest, AnotherAlarmIsTheVerdictWithItsAdvice) {
   ToProto({Condition::kPackagesIncomplete, {"2"}, "lpse"}, "tebo", nodes[1].status.add_alarms());
   const std::string text = Text(nodes);
   EXPECT_THAT(text,
-              StartsWith("Critical: Jambi: the disk is full, and nothing new is stored here"));
+              StartsWith("Critical: Jambi: the disk is full, and only what frees room is stored"));
   EXPECT_THAT(text, HasSubstr(".\nWarning: Tebo: 2 packages are incomplete.\n\nLog lpse"));
   EXPECT_THAT(text, HasSubstr("\nNext: make room on the disk"));
   setenv("KEMBAR_LANG", "id", 1);
