@@ -49,7 +49,7 @@ class WatchedPackage : public testing::Test, protected MemoryLog {
         index_.Place({.name = {"s", table}, .root = {"s", table}, .key = {"id"}}, item, row);
     index_.Set(item, place.package);
     AppendRecord({.package = place.package, .item = item, .documents = place.documents});
-    for (const v1::Draft& draft : items_.Change(item, place)) {
+    for (const v1::Draft& draft : items_.Change(item, place, &undo_)) {
       AppendRecord({.kind = static_cast<RecordKind>(draft.kind()),
                     .package = draft.package(),
                     .item = draft.item(),
@@ -85,6 +85,7 @@ class WatchedPackage : public testing::Test, protected MemoryLog {
   const capture::Mapping mapping_ = *capture::Mapping::Parse(kWatchedMapping, "m");
   capture::PackageIndex index_{&mapping_};
   AttachmentItems items_;
+  UndoLog undo_;
 };
 
 TEST_F(WatchedPackage, AFileOfAnotherKindMakesItUnprovenAlsoAfterItsLoss) {
