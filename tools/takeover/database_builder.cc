@@ -52,7 +52,7 @@ std::string WorkName(const std::string& log) {
   return name;
 }
 
-Status DatabaseBuilder::Begin() {
+Status DatabaseBuilder::Begin(const std::function<Status()>& before_commit) {
   postgres::Connection* const admin = server_->admin();
   // The server may still work for a program that was killed.
   RETURN_IF_ERROR(admin->Execute("SELECT pg_advisory_lock(hashtext($1))", {work_}));
@@ -65,6 +65,7 @@ Status DatabaseBuilder::Begin() {
   if (!local_.contains("kembar")) RETURN_IF_ERROR(admin->Execute("CREATE ROLE kembar"));
   RETURN_IF_ERROR(restore::MakeObjects(admin, roles_.statements, on_refused_));
   RETURN_IF_ERROR(MakeWorker());
+  if (before_commit) RETURN_IF_ERROR(before_commit());
   return admin->Execute("COMMIT");
 }
 
@@ -122,11 +123,13 @@ Status DatabaseBuilder::ApplySettings(const std::string& database) {
 }
 
 Result<restore::Restored> DatabaseBuilder::Create(const std::vector<std::string>& extensions,
-                                                  const restore::OnProgress& progress) {
+                                                  const restore::OnProgress& progress,
+                                                  const std::string& name) {
+  const std::string& database = name.empty() ? work_ : name;
   postgres::Connection* const admin = server_->admin();
   const capture::DatabaseOffice& office = copy_->office;
-  RETURN_IF_ERROR(admin->Execute("DROP DATABASE IF EXISTS " + work_));
-  const std::string create = "CREATE DATABASE " + work_ + " TEMPLATE template0 OWNER " +
+  RETURN_IF_ERROR(admin->Execute("DROP DATABASE IF EXISTS " + database));
+  const std::string create = "CREATE DATABASE " + database + " TEMPLATE template0 OWNER " +
                              QuoteIdent(roles_.owner) + " ENCODING " +
                              QuoteLiteral(office.encoding.empty() ? "UTF8" : office.encoding);
   Status created;
@@ -135,16 +138,16 @@ Result<restore::Restored> DatabaseBuilder::Create(const std::vector<std::string>
     if (created.code() != Code::kInvalid) break;
   }
   RETURN_IF_ERROR(created);
-  RETURN_IF_ERROR(ApplySettings(work_));
+  RETURN_IF_ERROR(ApplySettings(database));
   {
-    ASSIGN_OR_RETURN(const auto inside, server_->Connect(work_));
+    ASSIGN_OR_RETURN(const auto inside, server_->Connect(database));
     // Newer versions give this schema to the owner of the database by themselves.
     if (admin->server_version() < kFirstVersionWithIcuDatabases) {
       RETURN_IF_ERROR(inside->Execute("ALTER SCHEMA public OWNER TO " + QuoteIdent(roles_.owner)));
     }
     RETURN_IF_ERROR(MakeAgreedExtensions(inside.get(), copy_->captured, extensions, roles_.owner));
   }
-  ASSIGN_OR_RETURN(const std::string dsn, WorkerDsn(work_));
+  ASSIGN_OR_RETURN(const std::string dsn, WorkerDsn(database));
   const restore::RestoreOptions options{.dsn = dsn,
                                         .as_of = restore::AtIndex(copy_->captured.boundary.index),
                                         .source = copy_->source(),

@@ -10,6 +10,7 @@
 // Thread-safety: none.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <string>
 #include <vector>
@@ -35,13 +36,16 @@ class DatabaseBuilder {
         trust_(trust_schema),
         on_refused_(std::move(on_refused)) {}
 
-  // Makes the roles and the worker. Call it first.
-  Status Begin();
+  // Makes the roles and the worker. Call it first. `before_commit` runs when only the server's
+  // admin connection sees them.
+  Status Begin(const std::function<Status()>& before_commit = {});
   const RolePlan& roles() const { return roles_; }
 
-  // Creates and fills the database that has the worker's name. A superuser creates `extensions`.
+  // Creates and fills a database. Without a `name`, which needs no quotes, it gets that of the
+  // worker. A superuser creates `extensions`.
   Result<restore::Restored> Create(const std::vector<std::string>& extensions,
-                                   const restore::OnProgress& progress);
+                                   const restore::OnProgress& progress,
+                                   const std::string& name = {});
   // Takes a warm standby from its sink. It must be at the moment of the copy.
   Status Promote(const TargetServer::Standby& standby);
 
