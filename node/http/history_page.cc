@@ -100,7 +100,8 @@ void StripOfChecks(const LogAccess& access, const char* prefix, const Words& nam
   if (!checks.ok()) return page->Paragraph(page->Say(FailureWords(checks.status())));
   DayStrip strip(page);
   for (const PastCheck& check : *checks) strip.Note(check.time_us, check.passed);
-  strip.Write(name);
+  const bool sample = std::ranges::any_of(*checks, &PastCheck::sample);
+  strip.Write(sample ? Words("Restore drill, with samples of the files") : name);
 }
 
 }  // namespace

@@ -203,6 +203,8 @@ void AddContents(const MetricGroup& m, const LogFacts& log, int64_t now_us) {
           Seconds((now_us - drill.time_us) / 1'000));
   m.Gauge("drill_passed", "Whether the last drill passed.", drill.result == DrillResult::kPassed);
   m.Gauge("drill_seconds", "How long the last restore drill took.", drill.seconds);
+  m.Gauge("drill_sample", "Whether the last drill took only a sample of the files.",
+          drill.kind == DrillKind::kSample);
 }
 
 // A log without alarms exports its two counts as 0, so that an alert rule always finds them.

@@ -435,7 +435,10 @@ class StatusPage : HtmlPage {
           Say(words, {time_us == 0 ? Say(Words("never")) : Moment(time_us) + ", " + Say(result)}));
     };
     const Drill& drill = facts_.drills.last;
-    say(Words("Last restore drill: {}."), drill.time_us, drill.result == DrillResult::kPassed);
+    say(drill.kind == DrillKind::kSample
+            ? Words("Last restore drill: {}. It took only a sample of the files.")
+            : Words("Last restore drill: {}."),
+        drill.time_us, drill.result == DrillResult::kPassed);
     if (!access_.ok() || facts_.sources.empty()) return;
     // Without a time to look back to, these are the newest audits of all sources.
     const auto audits = ReadPastChecks(*access_->sight.store, log_, facts_.commit_index,

@@ -332,11 +332,14 @@ Result<std::vector<PastCheck>> ReadPastChecks(const Store& store, const std::str
   std::vector<PastCheck> checks;
   for (const uint64_t index : records) {
     ASSIGN_OR_RETURN(const Record record, ReadRecord(store, log, index));
-    const bool passed =
-        prefix == kDrillPrefix
-            ? DecodeDrill(record.payload, RecordTime(record)).result == DrillResult::kPassed
-            : DecodeAuditResult(ParseItem(record.item).key, record.payload).Passed();
-    checks.push_back({RecordTime(record), passed});
+    PastCheck& check = checks.emplace_back(PastCheck{RecordTime(record)});
+    if (prefix == kDrillPrefix) {
+      const Drill drill = DecodeDrill(record.payload, check.time_us);
+      check.passed = drill.result == DrillResult::kPassed;
+      check.sample = drill.kind == DrillKind::kSample;
+    } else {
+      check.passed = DecodeAuditResult(ParseItem(record.item).key, record.payload).Passed();
+    }
   }
   return checks;
 }

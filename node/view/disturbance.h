@@ -61,6 +61,7 @@ Result<std::optional<PastTakeover>> FindTakeover(const Store& store, const NodeF
 struct PastCheck {
   int64_t time_us = 0;
   bool passed = false;
+  bool sample = false;  // it is a drill with a sample of the files
 };
 // The results of audits (kAuditPrefix) or drills (kDrillPrefix), the oldest first: the newest of
 // each source or site, and all since `since_us`.

@@ -237,7 +237,8 @@ void Sources::Take(const Record& record, Log* state) const {
     if (name.key.empty() || record.kind != RecordKind::kPut) return;
   }
   if (name.kind == ItemKind::kDrill) {
-    state->drills.last = DrillOf(record);
+    state->drill_book.Take(DrillOf(record));
+    state->drills.last = state->drill_book.counting();
     return;
   }
   if (state->sources.size() >= kCapturesMax && !state->sources.contains(name.key)) {
@@ -386,7 +387,8 @@ Status Sources::Rewind(const std::string& log, const Applied& committed) {
 }
 
 // The newest version of a report says as much as all its versions. But every version of an
-// acknowledgement is read, because the newest one may be forged.
+// acknowledgement is read, because the newest one may be forged. So is every drill, because the
+// newest one may not count.
 Result<Sources::Log> Sources::Read(const std::string& log, uint64_t as_of) const {
   std::set<uint64_t> records;
   std::vector<std::string> captures;
@@ -396,7 +398,8 @@ Result<Sources::Log> Sources::Read(const std::string& log, uint64_t as_of) const
     RETURN_IF_ERROR(store_->VisitItems(log, range, [&](const ItemVersion& version) {
       records.insert(version.index);
       if (prefix == kProgressPrefix) captures.push_back(version.item.substr(prefix.size()));
-      return prefix == kAcknowledgedPrefix ? Visit::kNext : Visit::kNextItem;
+      const bool all = prefix == kAcknowledgedPrefix || prefix == kDrillPrefix;
+      return all ? Visit::kNext : Visit::kNextItem;
     }));
   }
   for (const std::string& capture : captures) {

@@ -76,6 +76,7 @@ class Sources final : public Fold {
     std::map<std::string, Source> sources;
     std::map<std::string, Standby> standbys;
     DrillsSeen drills;
+    DrillBook drill_book;
     std::map<std::string, ArchiveReport> archives;
     IncidentBook incidents;
     // By Alarm::key: the newest record in which one of our people has acknowledged it at this node.

@@ -15,6 +15,7 @@ namespace {
 using Json = nlohmann::ordered_json;
 
 constexpr std::array<Words, 3> kWords = {Words("passed"), Words("failed"), Words("could-not-run")};
+constexpr std::array<std::string_view, 3> kDrillKinds = {"whole", "sample", "rehearsal"};
 // A drill runs each month. A new log has the same time for its first drill.
 constexpr int64_t kLateDays = 40;
 
@@ -22,7 +23,8 @@ std::vector<Alarm> LastDrillAlarms(const DrillsSeen& seen, bool holds_packages, 
   const Drill& last = seen.last;
   if (last.time_us != 0 && last.result != DrillResult::kPassed) {
     const bool failed = last.result == DrillResult::kFailed;
-    const std::string why = last.troubles.empty() ? "?" : last.troubles.front();
+    std::string why = last.troubles.empty() ? "?" : last.troubles.front();
+    if (last.kind != DrillKind::kWhole) why = WithDrillKind(Msg::Plain(why), last.kind).English();
     return {{.condition = failed ? Condition::kDrillFailed : Condition::kDrillImpossible,
              .values = {why},
              .since_us = last.time_us}};
@@ -39,6 +41,29 @@ std::string_view DrillWord(DrillResult result) {
   return kWords.at(static_cast<size_t>(result)).english;
 }
 
+Msg WithDrillKind(const Msg& result, DrillKind kind) {
+  if (kind == DrillKind::kSample) return Msg("{} (sample of the files)", {result});
+  return kind == DrillKind::kRehearsal ? Msg("{} (rehearsal with SPSE)", {result}) : result;
+}
+
+Msg DrillResultMsg(const Drill& drill) {
+  return WithDrillKind(Msg::Finished(DrillWord(drill.result)), drill.kind);
+}
+
+void DrillBook::Take(const Drill& drill) {
+  const bool covers_failure =
+      !failure_ || drill.kind == DrillKind::kWhole ||
+      (drill.kind == DrillKind::kRehearsal && failure_->kind == DrillKind::kRehearsal);
+  if (!covers_failure) {
+    counting_ = drill.result == DrillResult::kFailed ? drill : *failure_;
+    if (drill.result == DrillResult::kFailed && drill.kind == DrillKind::kSample) failure_ = drill;
+    return;
+  }
+  counting_ = drill;
+  if (drill.result == DrillResult::kFailed) failure_ = drill;
+  if (drill.result == DrillResult::kPassed) failure_.reset();
+}
+
 std::string EncodeDrill(const Drill& drill) {
   const Json json = {{"site", drill.site},
                      {"time", JsonTime(drill.time_us)},
@@ -48,7 +73,8 @@ std::string EncodeDrill(const Drill& drill) {
                      {"as_of", drill.as_of},
                      {"rows", drill.rows},
                      {"files", drill.files},
-                     {"troubles", drill.troubles}};
+                     {"troubles", drill.troubles},
+                     {"kind", kDrillKinds.at(static_cast<size_t>(drill.kind))}};
   return json.dump(-1, ' ', false, Json::error_handler_t::replace);
 }
 
@@ -67,6 +93,10 @@ Drill DecodeDrill(std::string_view payload, int64_t recorded_us) {
     drill.rows = json.at("rows").get<uint64_t>();
     drill.files = json.at("files").get<uint64_t>();
     drill.troubles = json.at("troubles").get<std::vector<std::string>>();
+    // Version 0.3.0 names no kind. One that is not known here proves no more than a sample.
+    const auto* const kind = std::ranges::find(kDrillKinds, json.value("kind", "whole"));
+    drill.kind = kind == kDrillKinds.end() ? DrillKind::kSample
+                                           : static_cast<DrillKind>(kind - kDrillKinds.begin());
     const auto* const known = std::ranges::find(kWords, result, &Words::english);
     if (known != kWords.end()) drill.result = static_cast<DrillResult>(known - kWords.begin());
   } catch (const Json::exception&) {

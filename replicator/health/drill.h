@@ -7,10 +7,12 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "replicator/base/msg.h"
 #include "replicator/health/conditions.h"
 
 namespace kembar {
@@ -18,6 +20,10 @@ namespace kembar {
 // kImpossible: nothing was found out, because the drill could not run.
 enum class DrillResult : uint8_t { kPassed, kFailed, kImpossible };
 std::string_view DrillWord(DrillResult result);  // "passed", "failed", "could-not-run"
+
+// kSample: it has restored the database and only some of the files. kRehearsal: people have tried
+// SPSE on all restored data, but the site's queries and limits were not applied.
+enum class DrillKind : uint8_t { kWhole, kSample, kRehearsal };
 
 struct Drill {
   std::string site = {};  // the node from which everything was restored
@@ -29,6 +35,25 @@ struct Drill {
   uint64_t rows = 0;                       // rows that were restored and compared with the log
   uint64_t files = 0;                      // files that were restored and compared
   std::vector<std::string> troubles = {};  // the first few problems that were found
+  DrillKind kind = DrillKind::kWhole;
+};
+// `result` for people, with the kind of a drill that is not a whole one.
+Msg WithDrillKind(const Msg& result, DrillKind kind);
+Msg DrillResultMsg(const Drill& drill);
+
+// Decides which drill of a log counts. That is the newest one, unless it would hide a failure that
+// it could not have found.
+class DrillBook {
+ public:
+  // The drills must come in the order of the log.
+  void Take(const Drill& drill);
+  const Drill& counting() const { return counting_; }
+  // Whether a drill has failed, and no later one has shown that the cause is gone.
+  bool has_failure() const { return failure_.has_value(); }
+
+ private:
+  Drill counting_;
+  std::optional<Drill> failure_;
 };
 
 // Returns JSON; `kembarctl drill` prints the same.
@@ -44,7 +69,7 @@ std::vector<std::string> DecodeReadiness(std::string_view payload);
 // What a node knows about the drills of a log.
 struct DrillsSeen {
   int64_t log_begun_us = 0;  // when the log's first record was appended; 0: not known
-  Drill last;
+  Drill last;                // the one that counts
   // The sites that could not take over, each with the first thing that it lacks.
   std::map<std::string, std::string> unready = {};
 };

@@ -21,6 +21,8 @@ constexpr Words kStandbyBroken = Words("the warm copy {} does not work as it sho
 constexpr Words kNotifyWorks = Words("messages from {} reach their receivers");
 constexpr Words kNotifyBroken = Words("messages from {} do not reach everybody");
 constexpr Words kDrillPassed = Words("the last restore drill has passed");
+constexpr Words kSampleDrillPassed =
+    Words("the last restore drill has passed, with a sample of the files");
 constexpr Words kDrillNotDue = Words("no restore drill is overdue");
 constexpr Words kArchiveWritten = Words("the archive {} holds the log as it was at {}");
 constexpr Words kArchiveBegun = Words("the first run of the archive {} is not overdue");
@@ -181,7 +183,9 @@ class SafetyJudge {
         FindAlarmOf(facts_.alarms,
                     {Condition::kDrillFailed, Condition::kDrillImpossible, Condition::kDrillLate});
     if (drill != nullptr) return AddFailed("drill", drill_us, *drill);
-    Add("drill", true, drill_us, drill_us == 0 ? kDrillNotDue : kDrillPassed);
+    const bool sample = facts_.drills.last.kind == DrillKind::kSample;
+    const Words& passed = sample ? kSampleDrillPassed : kDrillPassed;
+    Add("drill", true, drill_us, drill_us == 0 ? kDrillNotDue : passed);
   }
 
   void JudgeArchive(const ArchiveReport& archive) {

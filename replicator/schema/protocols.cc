@@ -23,6 +23,7 @@ constexpr Feature kFeatures[] = {
     {"checkpoints", 3},
     kReleaseFeature,
     kJointReportsFeature,
+    kSampleDrillsFeature,
 };
 
 Msg NameWithVersion(const Msg& name, const Release& release) {

@@ -52,6 +52,8 @@ struct Feature {
 inline constexpr Feature kReleaseFeature{"release", 4};
 // One record holds the reports of both captures. An older node would miss that of the database.
 inline constexpr Feature kJointReportsFeature{"joint-reports", 4};
+// A drill may restore a sample of the files. An older node would show it as a whole one.
+inline constexpr Feature kSampleDrillsFeature{"sample-drills", 5};
 std::span<const Feature> Features();
 // The members that keep a feature off; none: it is on. A member without a release, whose version is
 // not known, keeps it off.

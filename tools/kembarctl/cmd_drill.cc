@@ -10,15 +10,24 @@
 #include "tools/settings/drill_file.h"
 #include "tools/status/log_view.h"
 #include "tools/takeover/drill.h"
+#include "tools/takeover/past_drills.h"
 #include "tools/takeover/readiness.h"
 
 namespace kembar::admin {
 namespace {
 
+// People read the kind of a drill beside its result.
+Json WithKindInResult(Json drill) {
+  drill["result"] = DrillResultMsg(DecodeDrill(Dump(drill), 0)).English();
+  return drill;
+}
+
 Layout ShowDrills() {
-  return Stack({Rows("BEGAN {time:time} | SITE {site} | RESULT {result:word} | SECONDS {seconds} | "
-                     "ROWS {rows} | FILES {files} | WHAT WAS WRONG {troubles:word}"),
-                Line("{:size} {drill|drills}")});
+  const Layout table =
+      Stack({Rows("BEGAN {time:time} | SITE {site} | RESULT {result:word} | SECONDS {seconds} | "
+                  "ROWS {rows} | FILES {files} | WHAT WAS WRONG {troubles:word}"),
+             Line("{:size} {drill|drills}")});
+  return [table](const Json& drills) { return table(ListOf(drills, WithKindInResult)); };
 }
 
 int CodeOf(const Drill& drill) {
@@ -73,24 +82,18 @@ Result<Answer> RunDrillRun(Context* context, const DrillOptions& options) {
       "From {site}, {rows} {row|rows} and {files} {file|files} were restored and compared in "
       "{seconds} s.\nThe restored moment was {age_seconds} s old.");
   return Answer{DrillJson(drill),
-                Stack({Line("The drill: {result:word}."), If("as_of", restored),
-                       Each("troubles", Line("- {:word}"))}),
+                Stack({Fixed(Msg("The drill: {}.", {DrillResultMsg(drill)}) + "\n"),
+                       If("as_of", restored), Each("troubles", Line("- {:word}"))}),
                 CodeOf(drill)};
 }
 
 Result<Answer> RunDrillList(Context* context) {
-  ASSIGN_OR_RETURN(const auto log, restore::OpenLog(context->handle));
-  std::map<uint64_t, Json, std::greater<>> drills;  // by index, the newest first
-  const restore::ListQuery query{.package = kNoPackage,
-                                 .item_prefix = kDrillPrefix,
-                                 .versions_max = restore::kAllVersions,
-                                 .with_payload = true};
-  RETURN_IF_ERROR(log->List(query, [&drills](const restore::Version& version) {
-    drills[version.index] = DrillJson(DecodeDrill(version.payload, version.time_us));
-    drills[version.index]["index"] = version.index;
-    return Status::Ok();
-  }));
-  return Answer{ListOf(drills, [](const auto& drill) { return drill.second; }), ShowDrills()};
+  ASSIGN_OR_RETURN(const PastDrills drills, ReadPastDrills(context->handle));
+  Json list = Json::array();
+  for (auto one = drills.rbegin(); one != drills.rend(); ++one) {
+    list.emplace_back(DrillJson(one->second))["index"] = one->first;
+  }
+  return Answer{std::move(list), ShowDrills()};
 }
 
 // ---- recovery ----------------------------------------------------------------------------------
@@ -149,7 +152,7 @@ Result<Json> RecoveryOf(client::Cluster* cluster, const std::string& log, const 
       {"to", TimeOrNull(to_us)},
       {"unprotected_seconds", OrNull(to_us != 0, static_cast<double>(unprotected_ms) / 1000)},
       {"age_seconds_max", OrNull(config.age_seconds_max != 0, config.age_seconds_max)},
-      {"restore_seconds", OrNull(last.as_of != 0, last.seconds)},
+      {"restore_seconds", OrNull(last.as_of != 0 && last.kind != DrillKind::kSample, last.seconds)},
       {"restore_seconds_max", OrNull(config.seconds_max != 0, config.seconds_max)},
       {"room_days", RoomOf(cluster->nodes(), log)},
       {"drill", OrNull(last.time_us != 0, DrillJson(last))}};

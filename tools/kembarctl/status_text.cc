@@ -308,8 +308,7 @@ std::vector<Cells> Facts(const LogView& view) {
   AddPackageCounts(view, &table);
   if (const Drill& last = view.drills.last; last.time_us != 0) {
     const std::string age = DurationText((WallUs() - last.time_us) / 1'000, ReaderLanguage());
-    table.push_back({Say("Restore drill"), Say(Msg::Finished(DrillWord(last.result))),
-                     Say("{} ago", {age}), ""});
+    table.push_back({Say("Restore drill"), Say(DrillResultMsg(last)), Say("{} ago", {age}), ""});
   }
   for (const Evidence& one : view.verdict.evidence) {
     if (!one.name.starts_with(kArchivePrefix)) continue;

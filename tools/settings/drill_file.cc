@@ -21,7 +21,9 @@ Result<DrillConfig> ReadDrillConfig(const std::string& file) {
        {"age_seconds_max", &config.age_seconds_max, Between(0, INT64_MAX),
         "how old the restored moment may be"},
        {"reserve", &config.reserve_bytes, BytesBetween(0, uint64_t{1} << 50),
-        "what must stay free on its disk"}}));
+        "what must stay free on its disk"},
+       {"sample_files", &config.sample_files, Between(0, INT64_MAX),
+        "how many files it restores"}}));
   for (const ConfigSection& section : toml.All("drill_check")) {
     DrillCheck& check = config.checks.emplace_back();
     RETURN_IF_ERROR(

@@ -9,6 +9,7 @@
 #include <cstdlib>
 #include <filesystem>
 #include <optional>
+#include <random>
 #include <set>
 
 #include "node/service/clock.h"
@@ -25,6 +26,7 @@
 #include "tools/takeover/database_builder.h"
 #include "tools/takeover/directory_builder.h"
 #include "tools/takeover/drill_limits.h"
+#include "tools/takeover/past_drills.h"
 
 namespace kembar::admin {
 namespace {
@@ -104,6 +106,7 @@ class Driller {
     ASSIGN_OR_RETURN(log_, restore::OpenLog(handle_));
     // Restore rows and documents as of the same index, even if new records arrive meanwhile.
     RETURN_IF_ERROR(ReadCopy(status->commit_index(), view.verdict));
+    RETURN_IF_ERROR(TakeSample(view));
     const DrillRoom needed = RoomOfRestored(copy_);
     ASSIGN_OR_RETURN(const DrillRoom free, MeasureRoom(options_.directory));
     RETURN_IF_ERROR(CheckDrillRoom(options_.directory, free, needed, reserve));
@@ -113,6 +116,26 @@ class Driller {
     }
     ASSIGN_OR_RETURN(scratch_, postgres::Scratch::Make(options_.directory, programs));
     Watch(reserve, DrillSeconds(config_.seconds_max, needed));
+    return {};
+  }
+
+  // Leaves only a sample of the files in the copy, if the site has chosen that.
+  Status TakeSample(const LogView& view) {
+    std::vector<documents::PlacedDocument>& files = copy_.files.found.documents;
+    const auto is_own = [](const auto& one) { return documents::IsOwnFile(one.document.path); };
+    const int64_t count = std::ssize(files) - std::ranges::count_if(files, is_own);
+    if (config_.sample_files == 0 || count <= config_.sample_files) return {};
+    ASSIGN_OR_RETURN(const PastDrills past, ReadPastDrills(handle_));
+    if (const Msg why = WhyNoSample(past, ReleasesOf(view)); !why.empty()) {
+      handle_.audience()->Note(why);
+      return {};
+    }
+    std::erase_if(files, is_own);
+    std::vector<documents::PlacedDocument> sample(static_cast<size_t>(config_.sample_files));
+    std::sample(files.begin(), files.end(), sample.begin(), sample.size(),
+                std::mt19937(std::random_device()()));
+    files = std::move(sample);
+    drill_.kind = DrillKind::kSample;
     return {};
   }
 
@@ -297,7 +320,7 @@ Result<Drill> DrillAndRecord(const client::LogHandle& handle, const DrillOptions
   Drill drill = Driller(handle.At(site), options).Run();
   const auto recorded = handle.Put(kNoPackage, kDrillPrefix + drill.site, EncodeDrill(drill));
   RETURN_IF_ERROR(recorded.status().Prepend(
-      Msg("the drill {}, but cannot be recorded", {Msg::Finished(DrillWord(drill.result))})));
+      Msg("the drill {}, but cannot be recorded", {DrillResultMsg(drill)})));
   return drill;
 }
 

@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/takeover/past_drills.h"
+
+#include <algorithm>
+#include <cmath>
+#include <vector>
+
+#include "node/service/language.h"
+#include "replicator/log/record.h"
+#include "tools/read/log_reader.h"
+
+namespace kembar::admin {
+
+Result<PastDrills> ReadPastDrills(const client::LogHandle& handle) {
+  ASSIGN_OR_RETURN(const auto log, restore::OpenLog(handle));
+  PastDrills drills;
+  const restore::ListQuery query{.package = kNoPackage,
+                                 .item_prefix = kDrillPrefix,
+                                 .versions_max = restore::kAllVersions,
+                                 .with_payload = true};
+  RETURN_IF_ERROR(log->List(query, [&drills](const restore::Version& version) {
+    drills[version.index] = DecodeDrill(version.payload, version.time_us);
+    return Status::Ok();
+  }));
+  return drills;
+}
+
+Msg WhyNoSample(const PastDrills& past, const Releases& members) {
+  const std::vector<std::string> older = MembersWithout(kSampleDrillsFeature, members);
+  if (!older.empty()) {
+    return Msg(
+        "This drill restores all files. Samples wait for {}, whose version is older or not known.",
+        {AndMsg(older)});
+  }
+  DrillBook book;
+  for (const auto& [index, drill] : past) book.Take(drill);
+  if (!book.has_failure()) return {};
+  return Msg("This drill restores all files, because an earlier one has failed.");
+}
+
+TakeoverTime ExpectTakeoverTime(const PastDrills& past, const TakeoverFacts& facts) {
+  // One that has not passed may have ended early.
+  const auto last = std::find_if(past.rbegin(), past.rend(), [&facts](const auto& one) {
+    const Drill& drill = one.second;
+    return drill.site == facts.site && drill.kind == DrillKind::kWhole &&
+           drill.result == DrillResult::kPassed;
+  });
+  if (last == past.rend()) {
+    return {std::nullopt, Msg("It is not known how long the takeover will take, because no whole "
+                              "drill has passed at this site.")};
+  }
+  const Drill& drill = last->second;
+  const double seconds = std::clamp(drill.seconds, 0.001, 1e9);  // the log may state any number
+  const Msg time = DurationMsg(static_cast<int64_t>(std::ceil(seconds)) * 1'000);
+  const Msg when = MomentMsg(drill.time_us);
+  const bool warm = (facts.database && !facts.database->standby.empty()) ||
+                    (facts.directory && facts.directory->warm);
+  Msg text = warm ? Msg("Without its warm copies, the takeover would take about {}, like the drill "
+                        "of {}. With them, it is faster.",
+                        {time, when})
+                  : Msg("The takeover will take about {}, like the drill of {}.", {time, when});
+  const uint64_t files = facts.directory ? facts.directory->files : 0;
+  if (files - files / 5 > drill.files) {
+    text += " " + Msg("Expect more time, because the number of files has grown from {} to {}.",
+                      {CountMsg(drill.files), CountMsg(files)});
+  }
+  return {seconds, text};
+}
+
+Msg FailedRehearsalWarning(const PastDrills& past, const std::string& site) {
+  const auto last = std::find_if(past.rbegin(), past.rend(), [&site](const auto& one) {
+    return one.second.site == site && one.second.kind == DrillKind::kRehearsal;
+  });
+  if (last == past.rend() || last->second.result == DrillResult::kPassed) return {};
+  return Msg("The rehearsal of {} has failed. Remove the cause, and rehearse again.",
+             {MomentMsg(last->second.time_us)});
+}
+
+}  // namespace kembar::admin

@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: Apache-2.0
+// past_drills.h — what the earlier drills of a log mean for the next drill, and for a takeover.
+//
+// Thread-safety: none. Only ReadPastDrills is not pure.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+
+#include "replicator/health/drill.h"
+#include "replicator/schema/protocols.h"
+#include "tools/client/log_handle.h"
+#include "tools/takeover/plan.h"
+
+namespace kembar::admin {
+
+using PastDrills = std::map<uint64_t, Drill>;  // by the index of the record
+Result<PastDrills> ReadPastDrills(const client::LogHandle& handle);
+
+// Says why the next drill must restore all files. Empty: a sample will do.
+Msg WhyNoSample(const PastDrills& past, const Releases& members);
+
+struct TakeoverTime {
+  std::optional<double> seconds;  // without warm copies; unset: it is not known
+  Msg text;
+};
+TakeoverTime ExpectTakeoverTime(const PastDrills& past, const TakeoverFacts& facts);
+
+// Empty, unless the last rehearsal at this site has failed.
+Msg FailedRehearsalWarning(const PastDrills& past, const std::string& site);
+
+}  // namespace kembar::admin
