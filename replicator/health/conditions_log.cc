@@ -84,6 +84,12 @@ constexpr ConditionInfo kLogRows[] = {
     Row(kLeftOut, "left-out", kWarning, 3, Words("{} is left out: new data does not wait for it"),
         Words("start that site, and it comes back by itself; if its server is new: kembarctl "
               "invite NAME")),
+    Row(kIndexBuilding, "index-building", kWarning, 0,
+        Words("site {} is making the index of this log, and has read {} of {} records"),
+        Words("wait. Small logs come first, and a restart does not make it faster")),
+    Row(kPacksUnread, "packs-unread", kWarning, 0,
+        Words("site {} is finding out which documents it holds, and has done {} % of that"),
+        Words("wait. Small logs come first, and a restart does not make it faster")),
     Row(kBeingFilled, "being-filled", kWarning, 0,
         Words("site {} is being filled with documents, the newest first"),
         Words("wait. If that takes days, bring the files on a disk: kembarctl import contents DIR "
@@ -184,7 +190,7 @@ constexpr ConditionInfo kLogRows[] = {
         Words("remove the cause, then: kembarctl drill run")),
     Row(kDrillLate, "drill-late", kWarning, 10, Words("restoring was not tried for {} {day|days}"),
         Words("at the mirror site: kembarctl drill run; and is kembar-drill.timer enabled?")),
-    Row(kNotReady, "not-ready", kWarning, 10, Words("{} could not take over: {}"),
+    Row(kNotReady, "not-ready", kWarning, 10, Words("{} is not ready to take over: {}"),
         Words("at that site, this says what to do: sudo kembarctl takeover --dry-run")),
     Row(kArchiveDamaged, "archive-damaged", kCritical, 15,
         Words("the archive {} cannot be trusted: {}"),

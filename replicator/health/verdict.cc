@@ -21,6 +21,8 @@ constexpr Words kStandbyBroken = Words("the warm copy {} does not work as it sho
 constexpr Words kNotifyWorks = Words("messages from {} reach their receivers");
 constexpr Words kNotifyBroken = Words("messages from {} do not reach everybody");
 constexpr Words kDrillPassed = Words("the last restore drill has passed");
+constexpr Words kSampleDrillPassed =
+    Words("the last restore drill has passed, with a sample of the files");
 constexpr Words kDrillNotDue = Words("no restore drill is overdue");
 constexpr Words kArchiveWritten = Words("the archive {} holds the log as it was at {}");
 constexpr Words kArchiveBegun = Words("the first run of the archive {} is not overdue");
@@ -93,6 +95,9 @@ class SafetyJudge {
   void JudgeSources() {
     const LogProof& proof = facts_.proof;
     if (proof.captures.empty() && proof.last_record_us == 0) {
+      if (const Alarm* const unknown = FindAlarmOf(facts_.alarms, {Condition::kIndexBuilding})) {
+        return AddFailed("source", 0, *unknown);
+      }
       const Alarm none{Condition::kNoSource};
       AddFailed("source", 0, none);
       // A site that cannot read the log, or has not received it yet, does not know that.
@@ -181,7 +186,9 @@ class SafetyJudge {
         FindAlarmOf(facts_.alarms,
                     {Condition::kDrillFailed, Condition::kDrillImpossible, Condition::kDrillLate});
     if (drill != nullptr) return AddFailed("drill", drill_us, *drill);
-    Add("drill", true, drill_us, drill_us == 0 ? kDrillNotDue : kDrillPassed);
+    const bool sample = facts_.drills.last.kind == DrillKind::kSample;
+    const Words& passed = sample ? kSampleDrillPassed : kDrillPassed;
+    Add("drill", true, drill_us, drill_us == 0 ? kDrillNotDue : passed);
   }
 
   void JudgeArchive(const ArchiveReport& archive) {
