@@ -3,14 +3,34 @@
 
 #include <grp.h>
 #include <pwd.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <algorithm>
+#include <climits>
 #include <vector>
 
 #include "replicator/base/check.h"
 
 namespace kembar {
+namespace {
+
+// The functions of the C library would change all threads of the process.
+bool SetUserOfThread(uid_t user) { return ::syscall(SYS_setresuid, -1, user, -1) == 0; }
+bool SetGroupOfThread(gid_t group) { return ::syscall(SYS_setresgid, -1, group, -1) == 0; }
+bool SetGroupsOfThread(const std::vector<gid_t>& groups) {
+  return ::syscall(SYS_setgroups, groups.size(), groups.data()) == 0;
+}
+
+std::vector<gid_t> GroupsOfUser(const std::string& name, gid_t group) {
+  std::vector<gid_t> groups(NGROUPS_MAX);
+  int count = NGROUPS_MAX;
+  ::getgrouplist(name.c_str(), group, groups.data(), &count);
+  groups.resize(static_cast<size_t>(std::min(count, NGROUPS_MAX)));
+  return groups;
+}
+
+}  // namespace
 
 std::optional<SystemUser> FindUser(const std::string& name) {
   const passwd* const user = ::getpwnam(name.c_str());
@@ -33,12 +53,11 @@ Status AsUser(const SystemUser& who, const std::function<Status()>& work) {
   std::vector<gid_t> own_groups(static_cast<size_t>(std::max(::getgroups(0, nullptr), 0)));
   if (::geteuid() != 0 || ::getgroups(static_cast<int>(own_groups.size()), own_groups.data()) < 0)
     return refused();
-  const int joined =
-      user != nullptr ? ::initgroups(name.c_str(), who.group) : ::setgroups(0, nullptr);
-  if (joined != 0) return refused();
-  Status done = ::setegid(who.group) == 0 && ::seteuid(who.user) == 0 ? work() : refused();
-  const bool returned = ::seteuid(0) == 0 && ::setegid(own_group) == 0 &&
-                        ::setgroups(own_groups.size(), own_groups.data()) == 0;
+  if (!SetGroupsOfThread(user != nullptr ? GroupsOfUser(name, who.group) : std::vector<gid_t>()))
+    return refused();
+  Status done = SetGroupOfThread(who.group) && SetUserOfThread(who.user) ? work() : refused();
+  const bool returned =
+      SetUserOfThread(0) && SetGroupOfThread(own_group) && SetGroupsOfThread(own_groups);
   CHECK(returned);
   return done;
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // users.h — the users of this machine, and work that root does as one of them.
 //
-// Thread-safety: none. While AsUser runs, the whole process is that user.
+// Thread-safety: none. AsUser changes only the calling thread, and those that `work` starts.
 #pragma once
 
 #include <sys/types.h>

@@ -8,6 +8,7 @@
 
 #include <cstdlib>
 #include <filesystem>
+#include <future>
 #include <set>
 
 namespace kembar {
@@ -58,6 +59,16 @@ TEST_F(WholeFiles, RootGivesAFileAwayAndWorksWithoutItsOwnGroups) {
   std::filesystem::permissions(dir_, std::filesystem::perms::all);
   EXPECT_TRUE(AsUser(nobody, [&] { return ReadFile(In("his")).status(); }).ok());
   EXPECT_EQ(AsUser(nobody, [&] { return ReadFile(In("of root")).status(); }).code(), Code::kIo);
+  std::promise<void> changed;
+  auto beside = std::async(std::launch::async, [&, then = changed.get_future()] {
+    then.wait();
+    return ReadFile(In("of root")).status();
+  });
+  const auto let_it_read = [&] {
+    changed.set_value();
+    return beside.get();
+  };
+  EXPECT_TRUE(AsUser(nobody, let_it_read).ok()) << "another thread stays root";
   EXPECT_EQ(::geteuid(), 0u);
 }
 
