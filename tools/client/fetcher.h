@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // fetcher.h — fetches the chunks of documents, each from the first node that has it.
 //
-// Every chunk is checked against its SHA-256 before it is handed out.
+// Every chunk is checked against its SHA-256 before it is handed out. A restore reads whole
+// documents with a DocumentStream (document_stream.h).
 //
 // Thread-safety: any thread may use a Fetcher.
 #pragma once
@@ -31,10 +32,8 @@ class Fetcher {
   Fetcher(std::string log, Nodes nodes, Millis silence = kSilence, std::stop_token stop = {})
       : log_(std::move(log)), nodes_(std::move(nodes)), silence_(silence), stop_(std::move(stop)) {}
 
-  // Calls `each` with the bytes of each chunk, in the order of the document. kNotFound: no
-  // reachable node has one of the chunks. kTimeout: a chunk is missing, and a node that may have it
-  // fell silent or cannot be reached.
-  Status Fetch(const Document& document, const std::function<Status(std::string_view)>& each);
+  // kCancelled: a stop was requested.
+  Status stopped() const;
 
   // For a copy of a whole log. It reads from the first node in long streams, and fails if that node
   // does. The other nodes are asked for the rest. Chunks that none gives now are skipped.
@@ -42,14 +41,17 @@ class Fetcher {
   Status FetchAll(std::span<const Digest> digests, const EachChunk& each) const;
 
  private:
+  friend class DocumentStream;
+  static constexpr size_t kChunksAtOnce = 256;
+  // Whether a call that has ended so, without the next chunk, says that the node lacks it.
+  static bool HasAnswered(const Status& ended);
+
   struct Asked {
     std::vector<Digest> lacking;  // the node has no intact copy, or has not come to them
     Status silent;                // why it has not answered for all
   };
   // Returns the errors of `each`.
-  Result<Asked> Ask(NodeStubs* node, std::span<const Digest> digests, const Deadline& deadline,
-                    const EachChunk& each) const;
-  Result<std::string> Get(const Digest& digest);
+  Result<Asked> Ask(NodeStubs* node, std::span<const Digest> digests, const EachChunk& each) const;
 
   const std::string log_;
   const Nodes nodes_;

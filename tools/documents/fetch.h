@@ -110,7 +110,8 @@ struct RestoreRules {
   // Replace an existing file that differs, even if only in mode or time.
   bool overwrite = false;
   // Sync the whole file system at the end: all files survive a power cut, also those that somebody
-  // copied here. Without it, a power cut may bring back the old version of a file.
+  // copied here. Many files then share a sync before they get their names. Without it, each file is
+  // synced alone, and a power cut may bring back its old version.
   bool sync = true;
   // Who gets the new files and directories; unset: the user who restores.
   std::optional<Owner> owner = {};

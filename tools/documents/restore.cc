@@ -4,28 +4,43 @@
 #include <fcntl.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <chrono>
 #include <cstdio>
 #include <future>
 #include <map>
+#include <memory>
 #include <mutex>
 #include <queue>
 #include <set>
+#include <span>
+#include <utility>
 
+#include "node/service/listener.h"
 #include "replicator/log/record.h"
+#include "tools/client/document_stream.h"
 #include "tools/documents/fetch.h"
+#include "tools/documents/file_system.h"
 #include "tools/documents/naming.h"
+#include "tools/documents/unfinished.h"
 
 namespace kembar::documents {
 namespace {
 
 // Set-uid, set-gid and sticky bits are not restored: a record must not create a set-uid program.
 constexpr mode_t kFileModes = 0777;
-// Each file waits for the network and its fsync, so several are restored at the same time.
-constexpr size_t kFilesAtOnce = 8;
+// A run is some documents in a row, which one thread fetches with one call. It waits for the
+// network and the disk, so several are under way at the same time.
+constexpr size_t kRunsAtOnce = 8;
+constexpr size_t kFilesOfRun = 64;
+constexpr uint64_t kBytesOfRun = uint64_t{4} << 20;
+// So many files share a sync. They wait only so long for it, because an interruption loses them.
+constexpr size_t kFilesOfSync = 4'096;
+constexpr client::Millis kWaitForSync{5'000};
 
 Status WriteAll(int fd, std::string_view bytes) {
   while (!bytes.empty()) {
@@ -57,50 +72,120 @@ bool HasContent(const Tree& tree, const FileFacts& facts, const Document& docume
          there->sha256 == document.sha256;
 }
 
+// What has become of one document.
+struct RestoredFile {
+  const PlacedDocument* placed = nullptr;
+  Result<bool> written = false;                  // as in OnRestored
+  std::unique_ptr<UnfinishedFile> waiting = {};  // it needs the shared sync, and then its name
+
+  bool EndsRestore() const {
+    const Code code = written.status().code();
+    return !written.ok() && code != Code::kNotFound && code != Code::kExists;
+  }
+};
+
+// Does the work for single files. Many threads may call Restore at once.
 class Restorer {
  public:
-  Restorer(Fetcher* fetcher, const Tree& tree, const RestoreRules& rules)
+  Restorer(Fetcher* fetcher, const std::vector<PlacedDocument>& documents, const Tree& tree,
+           const RestoreRules& rules)
       : fetcher_(fetcher),
         tree_(tree),
         overwrite_(rules.overwrite),
         owner_(rules.owner),
         arrangement_(rules.arrangement),
         takes_all_(rules.owner_takes_all),
-        trusts_(rules.trusts) {}
-
-  // Restores the document on a thread of its own. The result is as in OnRestored.
-  std::future<Result<bool>> Begin(const Document& document) {
-    std::once_flag& cleaned = directories_[ParentOf(document.path)];
-    return std::async(std::launch::async, [this, &document, &cleaned]() -> Result<bool> {
-      ASSIGN_OR_RETURN(const bool there, IsThere(document));
-      if (!there) RETURN_IF_ERROR(Write(document, &cleaned));
-      const std::optional<Owner> owner = OwnerOfFile(document.path);
-      if (owner && takes_all_) RETURN_IF_ERROR(GiveAway(document.path, *owner));
-      return !there;
-    });
+        trusts_(rules.trusts),
+        scratch_(rules.scratch),
+        shares_syncs_(rules.sync && !rules.scratch && documents.size() > kRunsAtOnce) {
+    for (const PlacedDocument& placed : documents)
+      directories_.try_emplace(ParentOf(placed.document.path));
   }
 
-  // After this, all files survive a power cut: also those of an earlier run that was stopped, and
-  // equal files that somebody copied here. We cannot know which of them are on disk, so we sync the
-  // whole file system, and others that are mounted below the root. Linux reports failed writes
-  // here.
-  Status Sync() {
-    if (syncfs(tree_.root()) != 0) return SystemError(Msg("sync the file system"));
-    std::set<dev_t> synced = {tree_.id().first};
-    for (const auto& [path, cleaned] : directories_) {
-      const Result<Fd> fd = tree_.OpenDirectory(path);
-      // A refused document may have no directory.
-      if (fd.status().code() == Code::kNotFound) continue;
-      RETURN_IF_ERROR(fd.status());
-      struct stat facts;
-      if (fstat(fd->get(), &facts) != 0) return SystemError(Msg("look at a directory"));
-      const bool is_new = synced.insert(facts.st_dev).second;
-      if (is_new && syncfs(fd->get()) != 0) return SystemError(Msg("sync the file system"));
+  bool shares_syncs() const { return shares_syncs_; }
+
+  // The list ends early if one of its files ends the restore.
+  std::vector<RestoredFile> Restore(std::span<const PlacedDocument> run) {
+    Folder folder;
+    std::vector<RestoredFile> files;
+    std::vector<const Document*> lacking;
+    for (const PlacedDocument& placed : run) {
+      files.push_back({&placed, IsLacking(placed.document, &folder)});
+      if (files.back().EndsRestore()) break;
+      if (files.back().written.ok() && *files.back().written) lacking.push_back(&placed.document);
+    }
+    client::DocumentStream stream(fetcher_, lacking);
+    for (size_t at = 0, number = 0; at < files.size(); ++at) {
+      RestoredFile& file = files[at];
+      if (!file.written.ok() || !*file.written) continue;
+      const Status written = Write(&stream, number++, &folder, &file);
+      if (!written.ok()) file.written = written;
+      if (file.EndsRestore()) files.resize(at + 1);
+    }
+    return files;
+  }
+
+  // Syncs the files that wait, and gives them their names.
+  Status NameWaiting(std::span<RestoredFile> files) {
+    bool any = false;
+    for (const RestoredFile& file : files) {
+      if (!file.waiting) continue;
+      any = true;
+      const Status checked = sync_.Check(file.waiting->fd());
+      if (!checked.ok()) return checked.Prepend(Msg::Plain(file.placed->document.path));
+    }
+    if (any) RETURN_IF_ERROR(sync_.Sync());
+    for (RestoredFile& file : files) {
+      if (!file.waiting) continue;
+      const Status named = Name(std::move(file.waiting), file.placed->document.path);
+      if (!named.ok()) file.written = named;
     }
     return {};
   }
 
+  // After this, all files survive a power cut: also those of an earlier run that was stopped, and
+  // equal files that somebody copied here. We cannot know which of them are on disk, so we sync the
+  // whole file system, and others that are mounted below the root.
+  Status SyncAll() {
+    Folder root;
+    RETURN_IF_ERROR(Enter("", /*create=*/false, &root));
+    return sync_.Sync();
+  }
+
  private:
+  // The folder of the last file stays open, because the next one is mostly in it too.
+  struct Folder {
+    std::string path;
+    std::shared_ptr<const Fd> fd;
+    bool remote = false;
+  };
+
+  Status Enter(const std::string& file, bool create, Folder* folder) {
+    std::string path = ParentOf(file);
+    if (folder->fd && folder->path == path) return {};
+    ASSIGN_OR_RETURN(Fd fd, tree_.OpenParent(file, create, owner_));
+    const bool remote = IsRemote(fd.get());
+    *folder = {std::move(path), std::make_shared<const Fd>(std::move(fd)), remote};
+    return sync_.Cover(folder->fd);
+  }
+
+  // Whether the document must be written. If it is there, it gets its owner.
+  Result<bool> IsLacking(const Document& document, Folder* folder) {
+    RETURN_IF_ERROR(fetcher_->stopped());
+    const Status entered = Enter(document.path, /*create=*/false, folder);
+    if (entered.code() == Code::kNotFound) return true;
+    // One folder that is closed does not keep the files from the others.
+    if (!entered.ok()) return Status(Code::kExists, entered.what());
+    const std::string name = FileName(document.path);
+    struct stat facts;
+    const bool found = fstatat(folder->fd->get(), name.c_str(), &facts, AT_SYMLINK_NOFOLLOW) == 0;
+    if (!found && errno == ENOENT) return true;
+    ASSIGN_OR_RETURN(const bool there, IsThere(document));
+    const std::optional<Owner> owner = OwnerOfFile(document.path);
+    if (there && owner && takes_all_) RETURN_IF_ERROR(GiveAway(document.path, *owner));
+    return !there;
+  }
+
   std::optional<Owner> OwnerOfFile(const std::string& path) const {
     return arrangement_ != nullptr ? arrangement_->OwnerFor(path, false) : owner_;
   }
@@ -135,52 +220,50 @@ class Restorer {
     return {};
   }
 
-  Status Write(const Document& document, std::once_flag* cleaned) {
-    const Result<Fd> parent = tree_.OpenParent(document.path, /*create=*/true, owner_);
-    if (parent.status().code() == Code::kNotFound) {
+  // Writes the document that has this number in the stream.
+  Status Write(client::DocumentStream* stream, size_t number, Folder* folder, RestoredFile* file) {
+    const Document& document = file->placed->document;
+    const Status entered = Enter(document.path, /*create=*/true, folder);
+    if (entered.code() == Code::kNotFound) {
       return {Code::kExists, Msg("a part of its path is a file, a symbolic link, or too long")};
     }
-    RETURN_IF_ERROR(parent.status());
-    std::call_once(*cleaned, RemoveUnfinished, parent->get());
-    const std::string name = FileName(document.path);
-    std::string unfinished;
-    ASSIGN_OR_RETURN(const Fd fd, MakeUnfinished(parent->get(), &unfinished));
-    Status status = Fill(fd.get(), document);
-    if (status.ok()) status = GiveName(parent->get(), unfinished.c_str(), name.c_str(), overwrite_);
-    unlinkat(parent->get(), unfinished.c_str(), 0);  // after a rename, it does not exist any more
-    return status;
-  }
-
-  // Creates a temporary file. It is locked while it is open (see RemoveUnfinished).
-  Result<Fd> MakeUnfinished(int parent, std::string* name) {
-    while (true) {
-      *name = kUnfinished + std::to_string(getpid()) + "-" + std::to_string(++count_);
-      Fd fd(openat(parent, name->c_str(), O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC,
-                   0600));
-      if (fd.ok()) {
-        flock(fd.get(), LOCK_EX | LOCK_NB);
-        return fd;
-      }
-      // A restore in another container may have the same process id.
-      if (errno != EEXIST) return SystemError(Msg("create a file"));
+    RETURN_IF_ERROR(entered);
+    std::call_once(directories_.at(folder->path), RemoveUnfinished, folder->fd->get());
+    ASSIGN_OR_RETURN(auto unfinished, UnfinishedFile::Make(folder->fd, &count_));
+    RETURN_IF_ERROR(Fill(unfinished->fd(), document, stream, number));
+    // The sync of a remote file system may not reach its server.
+    if (shares_syncs_ && !folder->remote) {
+      RETURN_IF_ERROR(sync_.Written(unfinished->fd(), document.size));
+      file->waiting = std::move(unfinished);
+      return {};
     }
+    if (!scratch_ && fsync(unfinished->fd()) != 0) return SystemError(Msg("sync"));
+    return Name(std::move(unfinished), document.path);
   }
 
-  Status Fill(int fd, const Document& document) {
-    Hasher whole;
+  Status Fill(int fd, const Document& document, client::DocumentStream* stream,
+              size_t number) const {
+    // The only chunk of a file has the digest of that file, and the stream checks it.
+    std::optional<Hasher> whole;
+    if (document.chunks.size() != 1) whole.emplace();
     uint64_t size = 0;
-    RETURN_IF_ERROR(fetcher_->Fetch(document, [&](std::string_view bytes) {
-      whole.Update(bytes);
+    RETURN_IF_ERROR(stream->Fetch(number, [&](std::string_view bytes) {
+      if (whole) whole->Update(bytes);
       size += bytes.size();
       return WriteAll(fd, bytes);
     }));
-    if (size != document.size || whole.Finish() != document.sha256) {
+    const Digest sha256 = whole ? whole->Finish() : document.chunks.front();
+    if (size != document.size || sha256 != document.sha256) {
       return Status(Code::kNotFound, Msg("its chunks do not match the document that was recorded"));
     }
     if (const auto owner = OwnerOfFile(document.path)) RETURN_IF_ERROR(owner->Take(fd));
-    RETURN_IF_ERROR(SetFacts(fd, document));
-    if (fsync(fd) != 0) return SystemError(Msg("sync"));
-    return Status::Ok();
+    return SetFacts(fd, document);
+  }
+
+  Status Name(std::unique_ptr<UnfinishedFile> file, const std::string& path) const {
+    RETURN_IF_ERROR(file->Name(FileName(path), overwrite_));
+    const bool gives_folders = owner_ && takes_all_ && arrangement_ == nullptr;
+    return gives_folders ? GiveAway(path, *owner_) : Status();
   }
 
   Fetcher* const fetcher_;
@@ -190,10 +273,44 @@ class Restorer {
   const Arrangement* const arrangement_;
   const bool takes_all_;
   const TrustsFile trusts_;
+  const bool scratch_, shares_syncs_;
   std::atomic<uint64_t> count_ = 0;
+  SharedSync sync_;  // it covers each folder that was entered
   // The directories of the documents. Each is cleaned of unfinished files before its first write.
   std::map<std::string, std::once_flag> directories_;
 };
+
+// How many files a restore keeps in its hands.
+struct RestoreLimits {
+  size_t files_of_run = kFilesOfRun, files_of_sync = kFilesOfSync;
+  uint64_t bytes_of_sync = UINT64_MAX;
+};
+
+RestoreLimits LimitsOfRestore(size_t documents, const Tree& tree, bool shares_syncs) {
+  RestoreLimits limits{.files_of_run = std::clamp<size_t>(documents / kRunsAtOnce, 1, kFilesOfRun)};
+  if (!shares_syncs) return limits;
+  // A file that waits has a descriptor, and so may its folder. A quarter of them all stays free.
+  const size_t descriptors = RaiseDescriptorLimit();
+  limits.files_of_sync = std::min(kFilesOfSync, descriptors / 4);
+  limits.files_of_run = std::clamp<size_t>(descriptors / 8 / kRunsAtOnce, 1, limits.files_of_run);
+  // The file that it will replace still needs its room.
+  if (struct statvfs room{}; fstatvfs(tree.root(), &room) == 0)
+    limits.bytes_of_sync = room.f_bavail * room.f_frsize / 4;
+  return limits;
+}
+
+// Takes the next run off the documents. A large one is a run by itself.
+std::span<const PlacedDocument> TakeRun(std::span<const PlacedDocument>* left,
+                                        const RestoreLimits& limits) {
+  const uint64_t bytes_max = std::min(kBytesOfRun, limits.bytes_of_sync / kRunsAtOnce);
+  uint64_t bytes = left->front().document.size;
+  size_t count = 1;
+  for (; count < std::min(limits.files_of_run, left->size()); ++count) {
+    bytes += (*left)[count].document.size;
+    if (bytes > bytes_max) break;
+  }
+  return std::exchange(*left, left->subspan(count)).first(count);
+}
 
 // Whether the document was captured from a directory. Attachments of an import were not. A document
 // that names no source counts as captured.
@@ -306,22 +423,37 @@ bool LooksRestored(const FileFacts& facts, const Document& document) {
 
 Status RestoreEach(Fetcher* fetcher, const std::vector<PlacedDocument>& documents, const Tree& tree,
                    const RestoreRules& rules, const OnRestored& each) {
-  Restorer restorer(fetcher, tree, rules);
-  std::queue<std::future<Result<bool>>> under_way;
-  auto next = documents.begin();
-  for (const PlacedDocument& placed : documents) {
-    for (; next != documents.end() && under_way.size() < kFilesAtOnce; ++next) {
-      under_way.push(restorer.Begin(next->document));
+  Restorer restorer(fetcher, documents, tree, rules);
+  const RestoreLimits limits = LimitsOfRestore(documents.size(), tree, restorer.shares_syncs());
+  std::span<const PlacedDocument> left(documents);
+  std::queue<std::future<std::vector<RestoredFile>>> under_way;
+  while (!left.empty() || !under_way.empty()) {
+    std::vector<RestoredFile> files;
+    uint64_t waiting = 0, bytes = 0;
+    const client::Deadline due = client::Deadline::After(kWaitForSync);
+    do {
+      while (!left.empty() && under_way.size() < kRunsAtOnce) {
+        under_way.push(
+            std::async(std::launch::async, &Restorer::Restore, &restorer, TakeRun(&left, limits)));
+      }
+      if (under_way.empty()) break;
+      if (under_way.front().wait_until(due.when()) != std::future_status::ready) break;
+      for (RestoredFile& file : under_way.front().get()) {
+        if (file.waiting) ++waiting;
+        if (file.waiting) bytes += file.placed->document.size;
+        files.push_back(std::move(file));
+      }
+      under_way.pop();
+    } while (waiting > 0 && waiting < limits.files_of_sync && bytes < limits.bytes_of_sync &&
+             !files.back().EndsRestore());
+    RETURN_IF_ERROR(restorer.NameWaiting(files));
+    for (const RestoredFile& file : files) {
+      if (file.EndsRestore())
+        return file.written.status().Prepend(Msg::Plain(file.placed->document.path));
+      RETURN_IF_ERROR(each(*file.placed, file.written));
     }
-    const Result<bool> written = under_way.front().get();
-    under_way.pop();
-    if (const Code code = written.status().code();
-        code != Code::kNotFound && code != Code::kExists) {
-      RETURN_IF_ERROR(written.status().Prepend(Msg::Plain(placed.document.path)));
-    }
-    RETURN_IF_ERROR(each(placed, written));
   }
-  return rules.sync ? restorer.Sync() : Status();
+  return rules.sync && !rules.scratch ? restorer.SyncAll() : Status();
 }
 
 Result<RestoreReport> RestoreDocuments(Fetcher* fetcher,

@@ -18,9 +18,11 @@
 #include <fstream>
 #include <functional>
 #include <iterator>
+#include <set>
 
 #include "tests/unit/documents/fake_node.h"
 #include "tools/documents/fetch.h"
+#include "tools/documents/unfinished.h"
 
 namespace kembar::documents {
 namespace {
@@ -34,6 +36,7 @@ using ::testing::SizeIs;
 int g_syncfs_error = 0;
 std::atomic<int> g_syncfs_calls{0};
 bool g_knows_noreplace = true;
+std::function<void()> g_before_syncfs;
 
 }  // namespace
 
@@ -41,6 +44,7 @@ bool g_knows_noreplace = true;
 // system.
 extern "C" int syncfs(int fd) noexcept {
   ++g_syncfs_calls;
+  if (g_before_syncfs) g_before_syncfs();
   if (g_syncfs_error == 0) return static_cast<int>(syscall(SYS_syncfs, fd));
   errno = g_syncfs_error;
   return -1;
@@ -77,6 +81,7 @@ class RestoreFilesTest : public ::testing::Test {
   }
   ~RestoreFilesTest() override {
     g_syncfs_error = 0;
+    g_before_syncfs = nullptr;
     g_knows_noreplace = true;
     std::error_code error;
     fs::remove_all(base_, error);
@@ -91,6 +96,9 @@ class RestoreFilesTest : public ::testing::Test {
     document.sha256 = Sha256({content});
     document.chunks = {node_.AddChunk(content)};
     placed_.push_back({"paket/1", placed_.size() + 1, document});
+  }
+  void AddMany(int count) {
+    for (int n = 0; n < count; ++n) Add("paket/" + std::to_string(n), "isi " + std::to_string(n));
   }
   Result<RestoreReport> Try(bool overwrite = false) {
     Fetcher fetcher("tebo", {channels_.Get(node_.address())});
@@ -140,6 +148,88 @@ TEST_F(RestoreFilesTest, NothingIsToldBeforeItIsOnDisk) {
   g_syncfs_error = EIO;
   const auto report = Try();
   EXPECT_EQ(report.status().code(), Code::kIo) << "equal, but not on disk";
+}
+
+TEST_F(RestoreFilesTest, ManyFilesShareCallsAndSyncs) {
+  AddMany(800);
+  std::atomic<int> calls = 0;
+  node_.meanwhile = [&calls] { ++calls; };
+  EXPECT_EQ(Restore().files, 800u);
+  EXPECT_LT(calls, 60);
+  EXPECT_LT(g_syncfs_calls, 60);
+  EXPECT_THAT(Names("paket"), SizeIs(800));
+  for (int n = 0; n < 800; ++n) {
+    ASSERT_EQ(Read("paket/" + std::to_string(n)), "isi " + std::to_string(n));
+  }
+}
+
+// A power cut at any moment leaves only such files under their names.
+TEST_F(RestoreFilesTest, AFileWithANameWasWholeAtAnEarlierSync) {
+  AddMany(100);
+  std::set<std::string> synced;
+  int named = 0;
+  g_before_syncfs = [&] {
+    named = 0;
+    for (const std::string& name : Names("paket")) {
+      const bool is_new = synced.insert(Read("paket/" + name)).second;
+      if (IsOwnFile(name)) continue;
+      EXPECT_FALSE(is_new) << name;
+      ++named;
+    }
+  };
+  Restore();
+  EXPECT_EQ(named, 100) << "the last sync is for the names";
+}
+
+TEST_F(RestoreFilesTest, AfterAFailedSyncNoFileHasAName) {
+  AddMany(100);
+  Write("paket/7", "old");
+  g_syncfs_error = EIO;
+  EXPECT_EQ(Try(true).status().code(), Code::kIo);
+  EXPECT_THAT(Names("paket"), ElementsAre("7"));
+  EXPECT_EQ(Read("paket/7"), "old");
+  g_syncfs_error = 0;
+  EXPECT_EQ(Restore(true).files, 100u);
+}
+
+TEST_F(RestoreFilesTest, AFileThatWaitsForItsSyncIsLeftAloneAndReplacesNothing) {
+  AddMany(100);
+  g_before_syncfs = [this] {
+    RemoveUnfinished(Tree::Open(base_ / "to/paket")->root());
+    Write("paket/7", "mine");
+  };
+  const RestoreReport report = Restore();
+  EXPECT_EQ(report.files, 99u);
+  ASSERT_THAT(report.refused, SizeIs(1));
+  EXPECT_EQ(report.refused[0].path, "paket/7");
+}
+
+TEST_F(RestoreFilesTest, ABadFileCostsNoOtherFileOfItsCall) {
+  AddMany(100);
+  FakeNode other;
+  other.AddChunk("isi 2");
+  for (const size_t lost : {2U, 4U}) node_.LoseChunk(placed_[lost].document.sha256);
+  placed_[6].document.sha256 = Sha256({"another content"});
+  Write("file", "in the way");
+  placed_[8].document.path = "file/8";
+  Fetcher fetcher("tebo", {channels_.Get(node_.address()), channels_.Get(other.address())});
+  const auto report =
+      RestoreDocuments(&fetcher, placed_, base_ / "to", {}, [](uint64_t, uint64_t) {});
+  ASSERT_TRUE(report.ok()) << report.status().ToString();
+  ASSERT_THAT(report->missing, SizeIs(2));
+  EXPECT_EQ(report->missing[0].path + " " + report->missing[1].path, "paket/4 paket/6");
+  EXPECT_THAT(report->refused, SizeIs(1));
+  EXPECT_THAT(Names("paket"), SizeIs(97));
+  for (const std::string& name : Names("paket")) EXPECT_EQ(Read("paket/" + name), "isi " + name);
+}
+
+TEST(SharedSyncTest, AnOldOrUnknownLinuxIsAskedForEachFile) {
+  for (const char* old : {"3.10.0-1160.el7.x86_64", "4.18.0", "5.4.0-150-generic", "", "x"}) {
+    EXPECT_FALSE(SyncfsReportsErrors(old)) << old;
+  }
+  for (const char* young : {"5.8", "5.10.0-28-amd64", "6.1.0", "10.0"}) {
+    EXPECT_TRUE(SyncfsReportsErrors(young)) << young;
+  }
 }
 
 TEST_F(RestoreFilesTest, WhatComesToStandThereMeanwhileIsNotReplaced) {
