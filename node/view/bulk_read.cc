@@ -7,6 +7,8 @@
 #include <span>
 #include <utility>
 
+#include "replicator/schema/items.h"
+
 namespace kembar {
 
 Status ReadMany(const Store& store, const std::string& log, ItemQuery query,
@@ -35,9 +37,13 @@ Status ReadMany(const Store& store, const std::string& log, ItemQuery query,
   IndexSet part;
   uint64_t found = 0;
   query.brief = true;
+  // These are found in a moment. Neighbours in the log have very different names, so each part
+  // would read the same blocks again.
+  const bool in_one_part =
+      query.item_prefix == kAttachmentPrefix || query.item_prefix == kDocumentPrefix;
   const Status searched = ForEachVersion(store, log, query, [&](const ItemVersion& version) {
     part.Add(version.index);
-    if (++found % kWorthReading != 0) return true;
+    if (++found % kWorthReading != 0 || in_one_part) return true;
     if (reading.valid()) {
       if (reading.wait_for(std::chrono::seconds(0)) != std::future_status::ready) return true;
       status = reading.get();

@@ -85,17 +85,21 @@ Result<PastCaptures> FindPastCaptures(LogPast* log, uint64_t as_of, uint64_t las
   ASSIGN_OR_RETURN(const CaptureSigns signs, AskForSigns(log, last));
   for (const auto& [source, newest_report] : signs.Reports()) {
     const bool is_folder = source.starts_with(kDocumentsSources);
-    const PastQuery reports{kNoPackage, kProgressPrefix + source, as_of, /*older=*/true,
-                            /*with_payload=*/true};
+    PastQuery reports{kNoPackage, kProgressPrefix + source, as_of, /*older=*/false,
+                      /*with_payload=*/true};
     bool finished = false;
-    RETURN_IF_ERROR(log->Versions(reports, [&](const PastVersion& report) {
+    const auto take = [&](const PastVersion& report) {
       if (report.item != reports.prefix) return false;
       const int64_t until_us = MomentOfPastReport(report);
       finished = until_us != 0;
       if (finished) lower(&copies.until_us, until_us);
       if (finished && is_folder) lower(&copies.folders_reported_at, report.index);
       return !finished;
-    }));
+    };
+    // The newest report mostly tells it. A node would read a thousand older ones for one answer.
+    RETURN_IF_ERROR(log->Versions(reports, take));
+    reports.older = true;
+    if (!finished) RETURN_IF_ERROR(log->Versions(reports, take));
     if (is_folder && !finished) {
       ASSIGN_OR_RETURN(finished, OnlyItsReportFollows(log, source, as_of, last));
     }

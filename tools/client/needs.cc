@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <functional>
 #include <optional>
+#include <span>
 #include <tuple>
 #include <utility>
 
@@ -27,10 +28,8 @@ class NeedsFinder {
       : list_(list), as_of_(as_of), only_(packages) {}
 
   Result<Needs> Run() {
-    if (only_.empty()) RETURN_IF_ERROR(ReadPackage("", kAttachmentPrefix));
-    for (const std::string& package : only_) {
-      RETURN_IF_ERROR(ReadPackage(package, AttachmentsOf(HolderOfPackage(package))));
-    }
+    if (only_.empty()) RETURN_IF_ERROR(ReadPackage(""));
+    for (const std::string& package : only_) RETURN_IF_ERROR(ReadPackage(package));
     RETURN_IF_ERROR(walk_.Run([this](const auto& holders) { return ReadRound(holders); },
                               [this](const Way& way) { Lose(way, Flaw::kNoRow); }));
     RETURN_IF_ERROR(ReadFolders());
@@ -55,17 +54,28 @@ class NeedsFinder {
     std::vector<WayToFolder> ways;
     std::vector<FileInFolder> files;
   };
-  using Take = std::function<void(const AttachmentName&, const v1::ItemVersion&)>;
+  struct Listed {
+    AttachmentName name;
+    uint64_t index = 0;
+    std::string payload;
+  };
 
-  Status List(const std::string& prefix, const Take& take) const {
+  // Returns the attachments in the order of their names.
+  Result<std::vector<Listed>> List(const std::string& prefix) const {
     v1::ListItemsRequest request = ItemsRequest("", as_of_, kNoPackage, prefix);
     request.set_with_payload(true);
+    request.set_as_records(true);
     request.set_living(true);
-    return list_(request, [&take](const v1::ItemVersion& version) {
+    std::vector<Listed> listed;
+    RETURN_IF_ERROR(list_(request, [&listed](const v1::ItemVersion& version) {
       const std::optional<AttachmentName> name = ParseAttachmentItem(version.item());
-      if (name && version.kind() == v1::RECORD_KIND_PUT) take(*name, version);
+      if (name && version.kind() == v1::RECORD_KIND_PUT)
+        listed.push_back({*name, version.index(), version.payload()});
       return true;
-    });
+    }));
+    std::ranges::sort(listed, {},
+                      [](const Listed& one) { return std::pair(one.name.holder, one.name.row); });
+    return listed;
   }
 
   void AddUser(const std::string& item, const std::string& package) {
@@ -91,7 +101,7 @@ class NeedsFinder {
   }
 
   // Reads what the rows of a package ("": of all) name themselves.
-  Status ReadPackage(const std::string& package, const std::string& attachments) {
+  Status ReadPackage(const std::string& package) {
     v1::ListItemsRequest request = ItemsRequest("", as_of_, package);
     request.set_referring(true);
     request.set_living(true);
@@ -100,13 +110,22 @@ class NeedsFinder {
       for (const std::string& item : row.documents()) AddDocument(item, row.package(), {});
       return true;
     }));
-    return List(attachments, [&](const AttachmentName& name, const v1::ItemVersion& version) {
-      if (name.ByNumber()) return;
-      const Result<Attachment> row = DecodeAttachment(version.payload());
-      if (row.ok()) return Ask(row->package, row->numbers);
-      Lose({package.empty() ? kNoPackage : package, {"record", std::to_string(version.index())}},
+    ASSIGN_OR_RETURN(
+        std::vector<Listed> listed,
+        List(package.empty() ? kAttachmentPrefix : AttachmentsOf(HolderOfPackage(package))));
+    for (Listed& one : listed) {
+      if (one.name.ByNumber()) continue;
+      // No number leads to this attachment, so its memory is freed.
+      const Result<Attachment> row = DecodeAttachment(std::exchange(one.payload, {}));
+      if (row.ok()) {
+        Ask(row->package, row->numbers);
+        continue;
+      }
+      Lose({package.empty() ? kNoPackage : package, {"record", std::to_string(one.index)}},
            Flaw::kNotWhole);
-    });
+    }
+    if (package.empty()) all_ = std::move(listed);
+    return {};
   }
 
   void Lose(const Way& way, Flaw flaw) {
@@ -129,15 +148,29 @@ class NeedsFinder {
     }
   }
 
+  void Answer(std::span<const Listed> listed) {
+    for (const Listed& one : listed) {
+      const auto askers = walk_.Answer(one.name.holder);
+      if (askers.empty()) continue;
+      const Result<Attachment> row = DecodeAttachment(one.payload);
+      for (const auto& asker : askers) Follow(asker.way, row, one.name, one.index);
+    }
+  }
+
   Status ReadRound(const std::vector<NameId>& holders) {
-    const auto take = [this](const AttachmentName& name, const v1::ItemVersion& version) {
-      const auto askers = walk_.Answer(name.holder);
-      if (askers.empty()) return;
-      const Result<Attachment> row = DecodeAttachment(version.payload());
-      for (const auto& asker : askers) Follow(asker.way, row, name, version.index());
-    };
-    if (holders.size() > kHoldersAskedMax) return List(kAttachmentPrefix, take);
-    for (const NameId holder : holders) RETURN_IF_ERROR(List(AttachmentsOf(holder), take));
+    if (!all_ && holders.size() > kHoldersAskedMax) {
+      ASSIGN_OR_RETURN(all_, List(kAttachmentPrefix));
+    }
+    for (const NameId holder : holders) {
+      if (all_) {
+        const auto of = [](const Listed& one) { return one.name.holder; };
+        Answer({std::ranges::lower_bound(*all_, holder, {}, of),
+                std::ranges::upper_bound(*all_, holder, {}, of)});
+        continue;
+      }
+      ASSIGN_OR_RETURN(const std::vector<Listed> listed, List(AttachmentsOf(holder)));
+      Answer(listed);
+    }
     return {};
   }
 
@@ -211,6 +244,7 @@ class NeedsFinder {
   const std::vector<std::string>& only_;
   Needs needs_;
   FileWalk<Way> walk_;
+  std::optional<std::vector<Listed>> all_;  // all attachments, which are listed at most once
   std::map<std::string, Folder, std::less<>> folders_;
 };
 

@@ -2,7 +2,11 @@
 #include "tools/client/reader.h"
 
 #include <algorithm>
+#include <utility>
 
+#include "replicator/base/utf8.h"
+#include "replicator/log/record.h"
+#include "replicator/log/record_time.h"
 #include "tools/client/ignored.h"
 #include "tools/client/losses.h"
 
@@ -12,6 +16,31 @@ namespace {
 template <class Rows, class T>
 bool GiveEach(const Rows& rows, const Each<T>& each) {
   return std::all_of(rows.begin(), rows.end(), each);
+}
+
+void SetVersionOfRecord(const RecordView& record, v1::ItemVersion* version) {
+  version->set_package(ReadableText(record.package));
+  version->set_item(ReadableText(record.item));
+  version->set_index(record.index);
+  version->set_time_us(RecordTime(record));
+  version->set_kind(static_cast<v1::RecordKind>(record.kind));
+  version->set_payload(record.payload.data(), record.payload.size());
+  version->set_payload_bytes(record.payload.size());
+  version->clear_documents();
+  for (const auto& document : record.documents) version->add_documents(ReadableText(document));
+}
+
+Status ListLivingWithPayload(NodeStubs* node, v1::ListItemsRequest request,
+                             const std::function<Status(const v1::ItemVersion&)>& each) {
+  request.set_with_payload(true);
+  request.set_living(true);
+  Status odd;
+  RETURN_IF_ERROR(ListItems(node, request, [&](const v1::ItemVersion& version) {
+    if (version.kind() != v1::RECORD_KIND_PUT) return true;
+    odd = each(version);
+    return odd.ok();
+  }));
+  return odd;
 }
 
 }  // namespace
@@ -71,23 +100,42 @@ Result<v1::ItemVersion> GetItem(NodeStubs* node, v1::GetItemRequest request) {
 
 Status ListItems(NodeStubs* node, const v1::ListItemsRequest& request,
                  const Each<v1::ItemVersion>& each) {
-  const auto take = [&](const auto& response) { return GiveEach(response.items(), each); };
-  return ListAnswers(node, request, take);
+  bool answered = false;
+  Status unreadable;
+  v1::ItemVersion version;
+  const auto take = [&](const v1::ListItemsResponse& response) {
+    answered = true;
+    for (const std::string& frame : response.records()) {
+      const Result<RecordView> record = ViewRecord(frame);
+      unreadable = record.status();
+      if (record.ok()) SetVersionOfRecord(*record, &version);
+      if (!record.ok() || !each(version)) return false;
+    }
+    return GiveEach(response.items(), each);
+  };
+  Status listed = ListAnswers(node, request, take);
+  // A node that does not know the items of its lost records gives no records, but still versions.
+  if (request.as_records() && listed.code() == Code::kCorrupt && !answered) {
+    v1::ListItemsRequest by_name = request;
+    by_name.set_as_records(false);
+    by_name.set_with_payload(true);
+    listed = ListAnswers(node, by_name, take);
+  }
+  return listed.ok() ? unreadable : listed;
 }
 
 Status ForEachLiving(NodeStubs* node, const std::string& log, const v1::AsOf& as_of,
                      const std::string& package, std::string_view item_prefix,
                      const std::function<Status(const v1::ItemVersion&)>& each) {
+  return ListLivingWithPayload(node, ItemsRequest(log, as_of, package, item_prefix), each);
+}
+
+Status ForEachLivingInAnyOrder(NodeStubs* node, const std::string& log, const v1::AsOf& as_of,
+                               const std::string& package, std::string_view item_prefix,
+                               const std::function<Status(const v1::ItemVersion&)>& each) {
   v1::ListItemsRequest request = ItemsRequest(log, as_of, package, item_prefix);
-  request.set_with_payload(true);
-  request.set_living(true);
-  Status odd;
-  RETURN_IF_ERROR(ListItems(node, request, [&](const v1::ItemVersion& version) {
-    if (version.kind() != v1::RECORD_KIND_PUT) return true;
-    odd = each(version);
-    return odd.ok();
-  }));
-  return odd;
+  request.set_as_records(true);
+  return ListLivingWithPayload(node, std::move(request), each);
 }
 
 }  // namespace kembar::client

@@ -94,11 +94,17 @@ Status ListAnswers(NodeStubs* node, v1::ListItemsRequest request,
                    const Each<v1::ListItemsResponse>& each,
                    const Deadline& deadline = Deadline::Never());
 Result<v1::ItemVersion> GetItem(NodeStubs* node, v1::GetItemRequest request);
+// With `as_records`, the node reads its log once from front to back, which is much faster for many
+// payloads. Then the versions come in any order, and without the hash of the payload.
 Status ListItems(NodeStubs* node, const v1::ListItemsRequest& request,
                  const Each<v1::ItemVersion>& each);
 // Lists the items of ItemsRequest that are not deleted, with payload. An error of `each` ends it.
 Status ForEachLiving(NodeStubs* node, const std::string& log, const v1::AsOf& as_of,
                      const std::string& package, std::string_view item_prefix,
                      const std::function<Status(const v1::ItemVersion&)>& each);
+// The same with `as_records`, for very many items.
+Status ForEachLivingInAnyOrder(NodeStubs* node, const std::string& log, const v1::AsOf& as_of,
+                               const std::string& package, std::string_view item_prefix,
+                               const std::function<Status(const v1::ItemVersion&)>& each);
 
 }  // namespace kembar::client

@@ -2,6 +2,7 @@
 #include "tools/documents/fetch.h"
 
 #include <map>
+#include <tuple>
 #include <utility>
 
 #include "replicator/base/check.h"
@@ -63,24 +64,30 @@ Status FindNearest(client::NodeStubs* node, v1::ListItemsRequest request, const 
                    std::map<std::string, Wanted>* by_item) {
   request.set_versions_max(UINT32_MAX);
   request.set_with_payload(true);
-  std::pair<std::string, std::string> known;  // the last item whose state at `as_of` was seen
+  request.set_as_records(true);
+  // By package, item and age, so that the newest version of an item comes first.
+  std::map<std::tuple<std::string, std::string, uint64_t>, v1::ItemVersion> versions;
   const auto take = [&](const v1::ItemVersion& version) {
-    const auto at = by_item->find(version.item());
-    if (at == by_item->end()) return true;
-    Wanted& wanted = at->second;
+    if (by_item->contains(version.item()))
+      versions[{version.package(), version.item(), ~version.index()}] = version;
+    return true;
+  };
+  RETURN_IF_ERROR(
+      client::ListItems(node, request, take).Prepend(Msg("list all versions of documents")));
+  std::pair<std::string, std::string> known;  // the last item whose state at `as_of` was seen
+  for (const auto& [place, version] : versions) {
+    Wanted& wanted = by_item->at(version.item());
     auto rank = IsBefore(as_of, version) ? Wanted::kBefore : Wanted::kAfter;
-    // The newest version comes first.
     std::pair name(version.package(), version.item());
     if (rank == Wanted::kBefore && std::exchange(known, name) != name) rank = Wanted::kLiving;
-    if (version.kind() != v1::RECORD_KIND_PUT) return true;
+    if (version.kind() != v1::RECORD_KIND_PUT) continue;
     Result<Document> document = DecodeDocument(version.payload());
     if (document.ok() && wanted.IsWorseThan(rank, version.index())) {
       wanted.rank = rank;
       wanted.best = {version.package(), version.index(), *std::move(document), version.time_us()};
     }
-    return true;
-  };
-  return client::ListItems(node, request, take).Prepend(Msg("list all versions of documents"));
+  }
+  return {};
 }
 
 // A few documents are asked for by their names, because the log may have half a million.
@@ -134,7 +141,7 @@ Status ForEachDocument(client::NodeStubs* node, const std::string& log, const v1
     return Status::Ok();
   };
   const auto list = [&](const std::string& package) {
-    return client::ForEachLiving(node, log, as_of, package, kDocumentPrefix, take)
+    return client::ForEachLivingInAnyOrder(node, log, as_of, package, kDocumentPrefix, take)
         .Prepend(Msg("list documents"));
   };
   if (listing.packages.empty()) RETURN_IF_ERROR(list(""));

@@ -82,7 +82,8 @@ Result<Places> ListPlaces(client::NodeStubs* node, const std::string& log, const
     }
     return Status();
   };
-  RETURN_IF_ERROR(client::ForEachLiving(node, log, as_of, kNoPackage, kPlacePrefix, take));
+  RETURN_IF_ERROR(
+      client::ForEachLivingInAnyOrder(node, log, as_of, kNoPackage, kPlacePrefix, take));
   return places;
 }
 
