@@ -4,7 +4,10 @@
 #include <algorithm>
 #include <set>
 
+#include "replicator/log/record_time.h"
+#include "replicator/schema/release_order.h"
 #include "replicator/text/package_texts.h"
+#include "tools/client/ignored.h"
 #include "tools/client/released.h"
 #include "tools/documents/naming.h"
 #include "tools/documents/tree.h"
@@ -87,6 +90,29 @@ Result<DocumentsOfMoment> ListDocumentsOfMoment(const client::LogHandle& handle,
   }
   RETURN_IF_ERROR(WarnOfUnassigned(found.node.get(), log, as_of, packages, handle.audience()));
   return found;
+}
+
+bool BringForward(const v1::Record& record, DocumentsOfMoment* found) {
+  if (!client::IsCountedItem(record)) return true;
+  const std::string& item = record.item();
+  if (item.starts_with(kAttachmentPrefix) || item.starts_with(kReleaseItems)) return false;
+  if (!record.documents().empty()) return false;
+  if (!item.starts_with(kDocumentPrefix)) {
+    // A row may have stopped naming a file. That matters only if the file is not there as it
+    // states.
+    const documents::Referenced& amiss = found->referenced;
+    return (record.package() == kNoPackage && !item.starts_with(kRowPrefix)) ||
+           (amiss.documents.empty() && amiss.dangling.empty() && amiss.differing.empty());
+  }
+  // The agent writes its canary again and again, also while the application is stopped.
+  Result<Document> canary = DecodeDocument(record.payload());
+  if (item != DocumentItem(kCanaryFile) || !canary.ok() || canary->path != kCanaryFile)
+    return false;
+  const auto old = std::ranges::find_if(
+      found->documents, [](const auto& placed) { return placed.document.path == kCanaryFile; });
+  if (old == found->documents.end() || record.kind() != v1::RECORD_KIND_PUT) return false;
+  *old = {record.package(), record.index(), *std::move(canary), RecordTime(record)};
+  return true;
 }
 
 documents::Nodes NodesOf(const client::LogHandle& handle, const DocumentsOfMoment& found) {

@@ -42,6 +42,9 @@ struct DocumentsOfMoment {
 Result<DocumentsOfMoment> ListDocumentsOfMoment(const client::LogHandle& handle,
                                                 const std::vector<std::string>& packages,
                                                 const v1::AsOf& as_of);
+// Takes the next record of the log into a list of all packages' documents. False: the record may
+// change so much that they must be listed again.
+bool BringForward(const v1::Record& record, DocumentsOfMoment* found);
 // Returns the node that listed the documents, then all others with the log: any may have a chunk.
 documents::Nodes NodesOf(const client::LogHandle& handle, const DocumentsOfMoment& found);
 // Returns the --as-of with which the documents fit a database that was restored as of `as_of`, and

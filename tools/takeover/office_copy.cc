@@ -7,6 +7,7 @@
 #include "node/service/clock.h"
 #include "replicator/base/json.h"
 #include "replicator/log/record.h"
+#include "tools/client/reader.h"
 #include "tools/recover/moment.h"
 #include "tools/restore/owners.h"
 #include "tools/status/log_view.h"
@@ -71,17 +72,59 @@ std::vector<std::string> MostFrequentFirst(const std::map<std::string, uint64_t>
   return keys;
 }
 
+// Reads the records `from` to `to`. False: `each` has stopped, or one is damaged or missing.
+Result<bool> AllRecordsPass(const client::LogHandle& handle, uint64_t from, uint64_t to,
+                            const client::Each<v1::Record>& each) {
+  ASSIGN_OR_RETURN(const auto node, handle.Reader());
+  auto request = client::RequestFor<v1::ReadRequest>(handle.log());
+  request.set_from(from);
+  request.set_to(to);
+  uint64_t next = from;
+  const auto take = [&](const v1::Record& record) {
+    const bool passes = record.index() == next && each(record);
+    if (passes) ++next;
+    return passes;
+  };
+  const Status read = client::ReadRecords(node.get(), request, client::Deadline::Never(), take);
+  if (read.code() != Code::kCorrupt) RETURN_IF_ERROR(read);
+  return next > to;
+}
+
+Result<DocumentsOfMoment> ListDocumentsAfter(const client::LogHandle& handle, uint64_t index,
+                                             OfficeCopy earlier) {
+  DocumentsOfMoment& found = earlier.files.found;
+  const auto take = [&](const v1::Record& record) {
+    if (record.index() > earlier.index) return BringForward(record, &found);
+    return earlier.stamp == std::pair(record.epoch(), record.time_us());
+  };
+  bool holds = earlier.stamp && earlier.index <= index;
+  if (holds) {
+    ASSIGN_OR_RETURN(holds, AllRecordsPass(handle, earlier.index, index, take));
+  }
+  if (!holds) {
+    found = {};  // two lists would need twice the memory
+    return ListDocumentsOfMoment(handle, {}, restore::AtIndex(index));
+  }
+  found.as_of = restore::AtIndex(index);
+  ASSIGN_OR_RETURN(found.node, handle.Reader());
+  for (ReleasedDocument& one : std::exchange(found.released, {}))
+    found.documents.push_back(std::move(one.placed));
+  return std::move(found);
+}
+
 Result<FilesCopy> ReadFilesCopy(const client::LogHandle& handle, restore::LogReader* log,
-                                const LogView& view, uint64_t index) {
+                                const LogView& view, uint64_t index, OfficeCopy earlier) {
   FilesCopy copy;
-  ASSIGN_OR_RETURN(copy.found, ListDocumentsOfMoment(handle, {}, restore::AtIndex(index)));
+  ASSIGN_OR_RETURN(copy.found, ListDocumentsAfter(handle, index, std::move(earlier)));
   copy.found.released = TakeReleased(handle, copy.found.node, &copy.found.documents);
   ASSIGN_OR_RETURN(copy.places, documents::ListPlaces(copy.found.node.get(), handle.log(),
                                                       restore::AtIndex(index)));
   std::map<std::string, uint64_t> sources, owners;
   for (const auto& [path, place] : copy.places) owners.emplace(place.owner, 0);
   for (const documents::PlacedDocument& placed : copy.found.documents) {
-    ++sources[placed.document.source];
+    const std::string& source = placed.document.source;
+    if (!source.empty() && !source.starts_with(kDocumentsSources)) continue;
+    ++sources[source];
     ++owners[documents::PlaceOf(copy.places, placed.document.path, false).owner];
   }
   for (const v1::SourceStatus& source : view.sources) {
@@ -134,6 +177,11 @@ Result<uint64_t> ChosenMoment(const client::LogHandle& handle, const std::string
 }
 
 Result<OfficeCopy> ReadOfficeCopy(const client::LogHandle& handle, uint64_t index) {
+  return ReadOfficeCopy(handle, index, {});
+}
+
+Result<OfficeCopy> ReadOfficeCopy(const client::LogHandle& handle, uint64_t index,
+                                  OfficeCopy earlier) {
   ASSIGN_OR_RETURN(const auto log, restore::OpenLog(handle));
   const LogView view = MakeLogView(handle.cluster()->nodes(), handle.log());
   OfficeCopy copy{.index = index};
@@ -148,7 +196,12 @@ Result<OfficeCopy> ReadOfficeCopy(const client::LogHandle& handle, uint64_t inde
       ASSIGN_OR_RETURN(copy.database, ReadDatabaseCopy(log.get(), *boundary));
     }
   }
-  ASSIGN_OR_RETURN(copy.files, ReadFilesCopy(handle, log.get(), view, index));
+  const auto stamp = [&copy](const v1::Record& record) {
+    copy.stamp.emplace(record.epoch(), record.time_us());
+    return true;
+  };
+  if (index != 0) RETURN_IF_ERROR(AllRecordsPass(handle, index, index, stamp).status());
+  ASSIGN_OR_RETURN(copy.files, ReadFilesCopy(handle, log.get(), view, index, std::move(earlier)));
   return copy;
 }
 

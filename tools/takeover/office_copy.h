@@ -51,6 +51,10 @@ struct OfficeCopy {
 Result<uint64_t> ChosenMoment(const client::LogHandle& handle, const std::string& text);
 
 Result<OfficeCopy> ReadOfficeCopy(const client::LogHandle& handle, uint64_t index);
+// The same. It takes the list of files from the copy of an earlier moment, if no record since then
+// has changed it.
+Result<OfficeCopy> ReadOfficeCopy(const client::LogHandle& handle, uint64_t index,
+                                  OfficeCopy earlier);
 
 // After a migration the agent reads the changed tables again. Until then they are incomplete. If
 // that is the case in `captured`, this returns the newest earlier moment with complete tables.

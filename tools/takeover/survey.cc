@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <utility>
 
 #include "node/service/host.h"
 #include "replicator/base/escape.h"
@@ -380,7 +381,7 @@ Result<uint64_t> NewestIndexAt(const client::LogHandle& handle, const std::strin
 }
 
 Status ReadCopyAgain(const client::LogHandle& handle, uint64_t index, Survey* survey) {
-  ASSIGN_OR_RETURN(survey->copy, ReadOfficeCopy(handle, index));
+  ASSIGN_OR_RETURN(survey->copy, ReadOfficeCopy(handle, index, std::exchange(survey->copy, {})));
   std::erase_if(survey->copy.files.found.documents, [](const documents::PlacedDocument& placed) {
     return !placed.document.source.empty() &&
            !placed.document.source.starts_with(kDocumentsSources);

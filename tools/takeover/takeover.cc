@@ -208,14 +208,14 @@ class TakeoverRun {
         FindNotBrought(setting_, survey_, journal_.safe_until_us, other_site_lives);
   }
 
-  Result<bool> PlanStillHolds() const {
+  Result<bool> PlanStillHolds(uint64_t planned) const {
     const TakeoverFacts& facts = survey_.facts;
     const std::optional<DatabaseCopy>& database = survey_.copy.database;
     if (database.has_value() != facts.database.has_value() ||
         survey_.copy.files.sources.empty() == facts.directory.has_value()) {
       return false;
     }
-    if (!database) return true;
+    if (!database || database->captured.boundary.index <= planned) return true;
     if (!std::ranges::equal(database->captured.incomplete, facts.database->incomplete, {},
                             &TableName::Display)) {
       return false;
@@ -229,7 +229,7 @@ class TakeoverRun {
   // bring records that the plan has not seen. That was made at the record `planned`.
   Status CheckLastRecords(uint64_t planned) {
     ASSIGN_OR_RETURN(const bool more, HasCapturedBetween(handle_, planned, journal_.index));
-    ASSIGN_OR_RETURN(const bool holds, more ? PlanStillHolds() : Result<bool>(true));
+    ASSIGN_OR_RETURN(const bool holds, more ? PlanStillHolds(planned) : Result<bool>(true));
     ASSIGN_OR_RETURN(const std::vector<Incident> open, OpenIncidents(handle_));
     outdated_ = !holds || (as_of_.empty() && !open.empty());
     if (outdated_) return {Code::kUnavailable, Msg("the log has changed since the plan was made")};
