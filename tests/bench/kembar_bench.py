@@ -139,6 +139,12 @@ def parse():
           "the time from the failover until an application works at the other site, with its rows and files",
           files=(2_000, "uploaded files"), bytes=(200_000_000, "bytes in all files"),
           rows=(200_000, "rows of the database"))
+    takeover = local("takeover", "the runbook's takeover, cold and warm, beside pg_restore and rsync; it needs root",
+                     rows=(2_000_000, "rows of the database"), tables=(200, "its tables"),
+                     files=(100_000, "uploaded files"))
+    takeover.add_argument("--file-bytes", type=int, default=8_000, help="the mean size of a file (8000)")
+    takeover.add_argument("--only", nargs="+", choices=["cold", "warm"], default=["cold", "warm"], metavar="PART",
+                          help="measure only these of cold, warm")
     comparing("catch-up", "how fast an empty mirror gets a log, beside cp and rsync, and how long live records take meanwhile",
               bytes=(200_000_000, "bytes of the log's records"), mbit=(5, "the slow line's megabits a second"),
               seconds=(5, "how long live records are measured"), rounds=(3, "how often it catches up; medians are shown"))
@@ -207,7 +213,7 @@ def main():
                "documents": "transfer", "certificates": "compare", "attack": "attack", "scrub": "scrub"}
     modules["signatures"] = "signatures"
     modules["archive"] = "archive_speed"
-    modules.update(years="years", idle="idle")
+    modules.update(years="years", idle="idle", takeover="takeover_speed")
     modules["line"] = "line_rows"
     modules["bucket"] = "bucket"
     modules["capture"] = "capture"

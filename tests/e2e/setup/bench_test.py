@@ -3,6 +3,7 @@
 """Runs the measurements of kembar-bench with small sizes and checks their output, not their figures."""
 import json
 import os
+import shutil
 import unittest
 from unittest import mock
 
@@ -104,6 +105,18 @@ class Bench(ClusterTest):
         self.assertEqual({**result, "seconds": 0}, {"files": 50, "bytes": 5_000_000, "rows": 1_000, "seconds": 0})
         self.assertLess(0, result["seconds"])
         say(f"site-failover: an application works at the other site after {result['seconds']} s")
+
+    @unittest.skipIf(absent() or os.geteuid() != 0 or not shutil.which("rsync"), "it needs PostgreSQL, root and rsync")
+    def test_takeover(self):
+        peers, listed, plan, cold, warm = self.bench("takeover", "--rows", 5000, "--tables", 10, "--files", 1000,
+                                                     "--file-bytes", 2000, "--only", "cold", "warm", seconds=400)
+        self.assertEqual((cold["what"], warm["what"]), ("cold takeover", "warm takeover"))
+        for row, base in ((plan, listed), (cold, peers), (warm, peers)):
+            self.assertAlmostEqual(row["ratio"], row["cpu_s"] / base["cpu_s"], delta=0.01)
+            self.assertLess(0, min(row["seconds"], row["command_mib"], row["node_mib"]))
+        # One block of the log for each attachment would be 20 MB, and one sync for each file 1,000.
+        self.assertLess(plan["node_read_mb"], 10)
+        self.assertIn(cold["syncs"], range(1, 100))
 
     def test_catch_up(self):
         figures = self.bench("catch-up", "--bytes", "20000000", "--mbit", "1", "--seconds", "1", "--rounds", "1")

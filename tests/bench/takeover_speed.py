@@ -1,0 +1,202 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The measurement `takeover` of kembar-bench: the runbook's command, cold and warm, until the application may start.
+Its peers are pg_restore, ANALYZE and rsync. A clock stops only when everything is on disk."""
+import contextlib
+import os
+import shutil
+import subprocess
+import tempfile
+import time
+from argparse import Namespace
+from pathlib import Path
+from typing import Any
+
+from cluster import Agent, program, wait_for
+from measure import memory_of
+from pg_server import PgServer, absent, bin_dir
+from takeover_office import TABLES_MIN, WholeOffice
+from years_office import LONGEST_S, POLL_S, cpu_of
+
+Row = dict[str, Any]
+
+MAY_START = "SPSE may start now"  # after this line, a warm takeover reads the files that it has trusted
+PEERS = 'set -e; "$0/pg_restore" -j2 -O -x -d "$1" dump; "$0/psql" -Xqc ANALYZE "$1"; rsync -a uploads/ "$2"; sync -f .'
+SYNC_COUNTER = r"""
+#include <fcntl.h>
+#include <stdlib.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+static const int marks = open(getenv("SYNC_MARKS"), O_WRONLY | O_APPEND | O_CLOEXEC);
+static int Marked(long call, int fd) { return write(marks, ".", 1) == 1 ? syscall(call, fd) : -1; }
+extern "C" int fsync(int fd) { return Marked(SYS_fsync, fd); }
+extern "C" int fdatasync(int fd) { return Marked(SYS_fdatasync, fd); }
+extern "C" int syncfs(int fd) noexcept { return Marked(SYS_syncfs, fd); }
+"""
+
+
+def bytes_read(pid: int) -> int:
+    """From files, also if they were in the cache."""
+    return int(Path(f"/proc/{pid}/io").read_text(encoding="ascii").split()[1])
+
+
+def cpu_with_children(pid: int) -> float:
+    """The processor time of a process, of its children that have ended, and of those that run."""
+    def fields(path: Path) -> list[str]:
+        return path.read_text(errors="replace").rsplit(")", 1)[1].split()
+
+    while True:
+        own = fields(Path(f"/proc/{pid}/stat"))[11:15]
+        ticks = sum(map(int, own))
+        for path in Path("/proc").glob("[0-9]*"):
+            with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+                other = fields(path / "stat")
+                ticks += sum(map(int, other[11:15])) if int(other[1]) == pid else 0
+        if own[2:] == fields(Path(f"/proc/{pid}/stat"))[13:15]:  # no child has ended meanwhile
+            return ticks / os.sysconf("SC_CLK_TCK")
+
+
+class Target:
+    """Where an office is restored: an empty PostgreSQL, and folders for the uploads and the configuration."""
+
+    def __init__(self, stack: contextlib.ExitStack, office: WholeOffice, name: str) -> None:
+        self.office, self.dir = office, office.path(f"{name}-uploads")
+        self.server = PgServer(name, {"max_wal_size": "4GB", "shared_buffers": "128MB", "autovacuum": "off"})
+        stack.callback(self.server.destroy)
+        self.server.start()
+        self.agent = Agent("epns", office.path(f"{name}-etc"))
+        self.agent.config_path = office.path(f"{name}-etc/agent.toml")
+        stack.callback(self.agent.stop)
+
+    def keep_warm(self) -> None:
+        self.server.sql("postgres", "CREATE ROLE kembar_standby LOGIN; CREATE DATABASE siaga OWNER kembar_standby;"
+                                    "GRANT SET ON PARAMETER session_replication_role TO kembar_standby")
+        os.mkdir(self.dir)
+        self.agent.write_sections(
+            self.office.cluster, f'[sink]\ndsn = "{self.server.dsn("siaga", user="kembar_standby")}"\nat = "jambi"\n'
+                                 f'[documents_sink]\ndir = "{self.dir}"\nat = "jambi"\n').start()
+        wait_for("the warm copies", lambda: self.agent.get("/healthz")[1].count(": following") == 2 and
+                 self.agent.metric("kembar_agent_documents_sink_pending") == 0, LONGEST_S, POLL_S)
+        self.agent.terminate(LONGEST_S)
+
+    def measure(self, what: str, *command: str, with_node: bool = True) -> Row:
+        node, marks = self.office.cluster["jambi"], Path(self.office.path("syncs"))
+        marks.write_bytes(b"")
+        self.office.wait_at_rest()
+        os.sync()
+        Path(f"/proc/{node.process.pid}/clear_refs").write_text("5", encoding="ascii")  # forgets its peak of memory
+
+        def counters() -> list[float]:
+            return [time.monotonic(), cpu_of(node) if with_node else 0, bytes_read(node.process.pid),
+                    cpu_with_children(self.server.process.pid)]
+
+        env = {**PgServer.environment(), "LD_PRELOAD": self.office.path("syncs.so"), "SYNC_MARKS": str(marks),
+               "KEMBAR_LANG": "en"}
+        before, said = counters(), ""
+        with subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE,
+                              text=True, cwd=self.office.folder, env=env) as process:
+            assert process.stderr
+            while (line := process.stderr.readline()) and MAY_START not in line:
+                said += line
+            read, syncs = bytes_read(process.pid), marks.stat().st_size
+            seconds, of_node, node_read, of_server = (now - then for now, then in zip(counters(), before))
+            of_command = cpu_with_children(process.pid)
+            said += process.stderr.read()
+            _, status, usage = os.wait4(process.pid, 0)
+            process.returncode = os.waitstatus_to_exitcode(status)
+        assert process.returncode == 0, f"{what} failed: {said[-800:]}"
+        row = {"what": what, "seconds": round(seconds, 2), "cpu_s": round(of_command + of_node + of_server, 3),
+               "ratio": 1.0, "command_s": of_command, "postgres_s": round(of_server, 2),
+               "command_mib": usage.ru_maxrss // 1024}
+        if with_node:
+            row.update(node_s=round(of_node, 2), node_mib=memory_of(node), node_read_mb=round(node_read / 1e6, 1),
+                       command_read_mb=round(read / 1e6, 1), syncs=syncs)
+        return row
+
+    def ctl(self, what: str, *words: str) -> Row:
+        return self.measure(what, program("kembarctl"), "--node", self.office.cluster.addresses, "--yes", *words)
+
+    def take_over(self, what: str, *more: str) -> Row:
+        return self.ctl(what, "takeover", "--to", "jambi", "--dsn", self.server.dsn("postgres"), "--dir", self.dir,
+                        "--owner", "nobody", "--config-dir", os.path.dirname(self.agent.config_path), "--no-start",
+                        *more)
+
+    def check(self) -> None:
+        """A figure counts only if the whole office is there."""
+        counts = "".join(f"SELECT count(*) FROM {table.name};" for table in self.office.tables)
+        found = self.server.sql("epns", counts, LONGEST_S).split()
+        assert found == [str(table.rows) for table in self.office.tables], "rows are missing"
+        assert sum(path.stat().st_size for path in Path(self.dir).rglob("*.pdf")) == self.office.bytes, \
+            "files are missing"
+        assert not self.server.sql("postgres", "SELECT 1 FROM pg_database WHERE datname = 'siaga'"), \
+            "the warm database was not used"
+        self.server.stop("immediate")
+
+
+def start_mirror(office: WholeOffice) -> None:
+    """Each command meets a node that was just started, and whose count of packages has ended."""
+    node = office.cluster["jambi"].start(wait=False)
+    wait_for("the mirror to count", lambda: not node.running() or node.metric("kembar_log_packages"), LONGEST_S, POLL_S)
+    assert node.running(), node.log_tail(5)
+
+
+def beside(base: Row, row: Row) -> Row:
+    return {**row, "ratio": round(row["cpu_s"] / base["cpu_s"], 2)}
+
+
+def measure_cold(stack: contextlib.ExitStack, office: WholeOffice, peers: Row) -> list[Row]:
+    target = Target(stack, office, "cold")
+    listed = target.ctl("package list", "package", "list", "--at", "jambi")
+    office.stop_node("jambi")
+    start_mirror(office)
+    plan = target.take_over("the plan (--dry-run)", "--dry-run")
+    office.stop_node("jambi")
+    start_mirror(office)
+    cold = target.take_over("cold takeover", "--without", "tebo")
+    target.check()
+    return [listed, beside(listed, plan), beside(peers, cold)]
+
+
+def takeover(args: Namespace) -> list[Row]:
+    """`ratio` is the processor time beside the peers. That of the plan is beside `package list`."""
+    assert args.tables >= TABLES_MIN, f"--tables must be at least {TABLES_MIN}"
+    assert args.files >= 1 and args.file_bytes >= 1, "--files and --file-bytes must be at least 1"
+    assert args.rows >= 4 * args.files + 30, "--rows must be at least 30 more than four times --files"
+    assert os.path.isdir(args.dir), f"--dir {args.dir} is no directory"
+    assert os.geteuid() == 0, "only root can take an office over"
+    assert shutil.which("rsync"), "rsync is missing (hint: apt install rsync)"
+    assert not absent(), absent()
+    tempfile.tempdir = os.path.abspath(args.dir)
+    with contextlib.ExitStack() as stack:
+        office = WholeOffice(stack, args)
+        subprocess.run(["c++", "-shared", "-fPIC", "-xc++", "-", "-o", office.path("syncs.so")], input=SYNC_COUNTER,
+                       text=True, check=True)
+        subprocess.run([f"{bin_dir()}/pg_dump", "-Fd", "-Z1", "-f", office.path("dump"), office.server.dsn("epns")],
+                       check=True, env=PgServer.environment())
+        office.start_agent()
+        office.agent.terminate(LONGEST_S)
+        office.server.stop("immediate")
+        office.cluster.wait_level(LONGEST_S)
+        warm = Target(stack, office, "warm") if "warm" in args.only else None
+        if warm:
+            warm.keep_warm()
+        office.cluster["tebo"].kill9()
+        office.stop_node("jambi")
+        data = office.cluster["jambi"].data
+        # Nothing is deleted before the end, because ext4 makes files slowly where others have just been.
+        if warm:
+            shutil.copytree(data, data + "-for-warm")
+        start_mirror(office)
+        other = Target(stack, office, "peers")
+        rows = [other.measure("pg_restore -j2, ANALYZE and rsync", "sh", "-c", PEERS, bin_dir(),
+                              other.server.create_database("epns"), other.dir, with_node=False)]
+        other.check()
+        if "cold" in args.only:
+            rows += measure_cold(stack, office, rows[0])
+        if warm:
+            office.stop_node("jambi")
+            os.rename(data, data + "-used")
+            os.rename(data + "-for-warm", data)
+            start_mirror(office)
+            rows.append(beside(rows[0], warm.take_over("warm takeover", "--without", "tebo")))
+            warm.check()
+        return rows
