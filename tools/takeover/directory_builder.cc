@@ -344,9 +344,12 @@ Result<std::vector<std::string>> SetFilesAside(const DirectoryState& state, cons
   return asides;
 }
 
-Result<std::vector<documents::Trouble>> FillDirectory(
-    documents::Fetcher* fetcher, const FilesCopy& copy, const Arrangement& arrangement,
-    const std::string& dir, bool sync, Audience* audience, const documents::TrustsFile& trusts) {
+Result<std::vector<documents::Trouble>> FillDirectory(documents::Fetcher* fetcher,
+                                                      const FilesCopy& copy,
+                                                      const Arrangement& arrangement,
+                                                      const std::string& dir, bool sync,
+                                                      const documents::OnBytes& progress,
+                                                      const documents::TrustsFile& trusts) {
   const documents::RestoreRules rules{.overwrite = true,
                                       .sync = sync,
                                       .owner_takes_all = true,
@@ -354,10 +357,6 @@ Result<std::vector<documents::Trouble>> FillDirectory(
                                       .arrangement = &arrangement,
                                       .scratch = !sync,
                                       .trusts = trusts};
-  const ProgressFn show = audience->Progress(Msg("Files, in MB"));
-  const auto progress = [&show](uint64_t done, uint64_t total) {
-    show(done / 1'000'000, total / 1'000'000 + 1);
-  };
   ASSIGN_OR_RETURN(
       documents::RestoreReport report,
       documents::RestoreDocuments(fetcher, copy.found.documents, dir, rules, progress));
@@ -365,6 +364,18 @@ Result<std::vector<documents::Trouble>> FillDirectory(
   troubles.insert(troubles.end(), report.refused.begin(), report.refused.end());
   troubles.insert(troubles.end(), copy.found.unreadable.begin(), copy.found.unreadable.end());
   return troubles;
+}
+
+Result<std::vector<documents::Trouble>> FillDirectory(
+    documents::Fetcher* fetcher, const FilesCopy& copy, const Arrangement& arrangement,
+    const std::string& dir, bool sync, Audience* audience, const documents::TrustsFile& trusts) {
+  return FillDirectory(fetcher, copy, arrangement, dir, sync, ShowFilling(audience), trusts);
+}
+
+documents::OnBytes ShowFilling(Audience* audience) {
+  return [show = audience->Progress(Msg("Files, in MB"))](uint64_t done, uint64_t total) {
+    show(done / 1'000'000, total / 1'000'000 + 1);
+  };
 }
 
 Status TryFilesAsApplication(const FilesCopy& copy, const Arrangement& arrangement,

@@ -3,7 +3,7 @@
 //
 // Each function may be called again after the program was killed. None of them deletes a file.
 //
-// Thread-safety: none. For a moment, the whole process is the application's user.
+// Thread-safety: none. For a moment, the calling thread is the application's user.
 #pragma once
 
 #include <map>
@@ -56,8 +56,16 @@ Result<std::vector<documents::Trouble>> FillDirectory(documents::Fetcher* fetche
                                                       const FilesCopy& copy,
                                                       const documents::Arrangement& arrangement,
                                                       const std::string& dir, bool sync,
+                                                      const documents::OnBytes& progress,
+                                                      const documents::TrustsFile& trusts);
+// The same, while the audience sees the progress.
+Result<std::vector<documents::Trouble>> FillDirectory(documents::Fetcher* fetcher,
+                                                      const FilesCopy& copy,
+                                                      const documents::Arrangement& arrangement,
+                                                      const std::string& dir, bool sync,
                                                       Audience* audience,
                                                       const documents::TrustsFile& trusts = {});
+documents::OnBytes ShowFilling(Audience* audience);
 
 // Reads a file and writes one beside it, as the application's user.
 Status TryFilesAsApplication(const FilesCopy& copy, const documents::Arrangement& arrangement,

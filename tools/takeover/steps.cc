@@ -143,6 +143,9 @@ Status TakeoverSteps::MakeDatabase() {
   ASSIGN_OR_RETURN(journal_->warm_database, PromoteStandby(builder));
   if (journal_->warm_database) return KeepRefused();
   journal_->built = WorkName(handle_.log());
+  // Not earlier, because this stops the agent that fills the warm copies.
+  if (!journal_->dir.empty() && !journal_->results.contains(kFilesStep))
+    RETURN_IF_ERROR(BeginFiles());
   RETURN_IF_ERROR(Save());
   RETURN_IF_ERROR(builder
                       ->Create(setting_.options.extensions,
@@ -164,7 +167,7 @@ Status TakeoverSteps::TakeWarmDirectory() {
   return taken.code() == Code::kNotFound ? Status() : taken;
 }
 
-Status TakeoverSteps::MakeFiles() {
+Status TakeoverSteps::BeginFiles() {
   const FilesCopy& files = survey_->copy.files;
   const std::string& dir = journal_->dir;
   if (const std::string& user = survey_->facts.directory->missing_user; !user.empty()) {
@@ -180,10 +183,15 @@ Status TakeoverSteps::MakeFiles() {
                    SetFilesAside(state, dir, AsideSuffix(".before-%Y-%m-%d")));
   for (const std::string& aside : asides)
     Remark(Msg("Files that the log does not have are in {}.", {aside}));
-  documents::Fetcher fetcher(handle_.log(), NodesOf(handle_, files.found));
-  ASSIGN_OR_RETURN(
-      const std::vector<documents::Trouble> troubles,
-      FillDirectory(&fetcher, files, arrangement, dir, /*sync=*/true, handle_.audience()));
+  fill_.emplace(handle_, files, arrangement, dir);
+  return {};
+}
+
+Status TakeoverSteps::MakeFiles() {
+  const FilesCopy& files = survey_->copy.files;
+  if (!fill_) RETURN_IF_ERROR(BeginFiles());
+  ASSIGN_OR_RETURN(const std::vector<documents::Trouble> troubles,
+                   fill_->Finish(handle_.audience()));
   if (const size_t dangling = files.found.referenced.dangling.size(); dangling > 0) {
     Remark(Msg("Rows name {} files that never reached the log. See kembarctl package list.",
                {CountMsg(dangling)}));

@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "tools/takeover/background_fill.h"
 #include "tools/takeover/database_builder.h"
 #include "tools/takeover/journal.h"
 #include "tools/takeover/survey.h"
@@ -22,12 +23,13 @@ class TakeoverSteps {
   TakeoverSteps(const TakeoverSetting& setting, Survey* survey, TakeoverJournal* journal)
       : handle_(setting.handle), setting_(setting), survey_(survey), journal_(journal) {}
 
-  // Runs the step of this name (plan.h).
+  // Runs the step of this name (plan.h). The restore of the database also begins that of the files.
   Status Run(const std::string& step);
 
  private:
   Status MakeDatabase();
   Result<bool> PromoteStandby(DatabaseBuilder* builder);
+  Status BeginFiles();
   Status MakeFiles();
   Status TakeWarmDirectory();
   Status Compare();
@@ -53,6 +55,7 @@ class TakeoverSteps {
   std::unique_ptr<restore::LogReader> log_;
   std::optional<DatabaseBuilder> builder_;
   std::vector<restore::RefusedPart> refused_;  // not yet written to the file
+  std::optional<BackgroundFill> fill_;         // the last member, so that its thread ends first
 };
 
 }  // namespace kembar::admin
