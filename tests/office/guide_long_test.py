@@ -93,6 +93,7 @@ class GuideTest(OfficeTest):
             self.type("tebo", printed(INSTALL, pattern))
         self.jambi.shell("mkdir /DISK; mv /etc/kembar/authority.key /DISK")
         self.type("jambi", printed(INSTALL, "kembar-certificates renew *"))
+        self.type("jambi", printed(INSTALL, "kembarctl takeover --rehearse"), {"en": "yes", "id": "ya"}[self.language])
         self.type("tebo", printed(INSTALL, "kembarctl incident expect *"))
         self.tebo.shell("kembarctl incident expect --for 0")
         for pattern in ("systemctl stop kembar-agent", "sudo * psql *ALTER PUBLICATION *"):

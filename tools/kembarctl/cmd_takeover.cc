@@ -1,22 +1,35 @@
 // SPDX-License-Identifier: Apache-2.0
-// cmd_takeover.cc — `takeover`: makes this site run the office, or says whether it could.
+// cmd_takeover.cc — `takeover`: makes this site run the office, says whether it could, or
+// rehearses.
+#include "tools/kembarctl/ask_rehearsal.h"
 #include "tools/kembarctl/commands.h"
 #include "tools/settings/saved_sites.h"
 #include "tools/takeover/readiness.h"
+#include "tools/takeover/rehearsal.h"
 #include "tools/takeover/takeover.h"
 
 namespace kembar::admin {
 namespace {
 
-Result<Answer> RunTakeover(Context* context, const TakeoverOptions& given) {
+Result<Answer> RunTakeover(Context* context, const TakeoverOptions& given, bool rehearse) {
   TakeoverOptions options = given;
   options.as_of = context->selected.as_of;
   options.reason = context->selected.reason;
   options.here = context->globals.here;
   options.tls = context->globals.tls;
+  if (rehearse) {
+    CatchRehearsalSignals();
+    ASSIGN_OR_RETURN(Rehearsed done, Rehearse(context->handle, options, AskWhetherSpseWorked));
+    return Answer{std::move(done.json), Fixed(done.text), done.passed ? kExitOk : kExitFailed,
+                  done.trouble};
+  }
   if (options.dry_run) {
     ASSIGN_OR_RETURN(Readiness found, CheckReadiness(context->handle, options));
     return Answer{std::move(found.json), Fixed(found.text), found.ready ? kExitOk : kExitFailed};
+  }
+  if (options.due || options.remember) {
+    return WrongUsage(Msg("{} requires {}", {options.due ? "--due" : "--remember", "--dry-run"}),
+                      Msg::Plain("kembarctl takeover --help"));
   }
   ASSIGN_OR_RETURN(TakenOver done, TakeOverOffice(context->handle, options));
   return Answer{std::move(done.json), Fixed(done.text), kExitOk, done.trouble};
@@ -27,8 +40,9 @@ Result<Answer> RunTakeover(Context* context, const TakeoverOptions& given) {
 void AddTakeoverCommand(CommandLine* line) {
   const auto o = std::make_shared<TakeoverOptions>();
   o->config_dir = kConfigDir;
+  const auto rehearse = std::make_shared<bool>();
   line->Add("takeover", Msg("Run the office at this site: after a disaster, or on the way home"),
-            RunTakeover, o)
+            [o, rehearse](Context* context) { return RunTakeover(context, *o, *rehearse); })
       .Is({.group = Group::kBadDay,
            .brief = Words("Run the office at this site"),
            .past_damage = true,
@@ -37,11 +51,12 @@ void AddTakeoverCommand(CommandLine* line) {
       .Option("--without", &o->without, Msg("A site that is lost; may be repeated"),
               {.one_value = true})
       .Option("--dry-run", &o->dry_run, Msg("Only say whether it would work here"))
-      .Option("--due", &o->due, Msg("For the timer: only if this site was set up to take over"),
-              {.needs = "--dry-run"})
+      .Option("--rehearse", rehearse.get(),
+              Msg("Try SPSE here on restored data, while the office works on"),
+              {.excludes = "--dry-run"})
+      .Option("--due", &o->due, Msg("For the timer: only if this site was set up to take over"))
       .Option("--remember", &o->remember,
-              Msg("Write the options into takeover.toml, for the real takeover"),
-              {.needs = "--dry-run"})
+              Msg("Write the options into takeover.toml, for the real takeover"))
       .Option("--dsn", &o->dsn, Msg("Any database of the server to use, as its superuser"))
       .Option("--database", &o->database,
               Msg("The name of the new database (default: as at the office)"))

@@ -91,6 +91,7 @@ constexpr std::string_view kExamples[] = {
     "support --to support.txt",
     "switchover --to jambi",
     "takeover --dry-run",
+    "takeover --rehearse",
     "takeover --to jambi --without tebo",
     "unprotect",
     "verify",

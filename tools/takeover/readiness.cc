@@ -14,7 +14,10 @@
 #include "tools/recover/lost_agents.h"
 #include "tools/site/local_postgres.h"
 #include "tools/site/this_server.h"
+#include "tools/takeover/login.h"
 #include "tools/takeover/not_brought.h"
+#include "tools/takeover/past_drills.h"
+#include "tools/takeover/rehearsal_end.h"
 #include "tools/takeover/unknown_values.h"
 
 namespace kembar::admin {
@@ -30,18 +33,7 @@ Status PrepareUnusedPostgres(Audience* audience) {
   return server.PrepareSettings(audience);
 }
 
-Status Remember(const TakeoverSetting& setting, const TakeoverOptions& typed) {
-  const TakeoverOptions& all = setting.options;
-  return RememberInTakeoverConfig(all.config_dir, {.log = setting.handle.log(),
-                                                   .database = typed.database,
-                                                   .dir = typed.dir.empty() ? "" : all.dir,
-                                                   .owner = typed.owner,
-                                                   .set_aside = typed.set_aside,
-                                                   .extensions = all.extensions});
-}
-
-// While the site that is left out still answers, the dry run is a rehearsal, and its failover
-// cannot be judged.
+// While the site that is left out still answers, its failover cannot be judged.
 void PreviewSwitch(const TakeoverSetting& setting, const Survey& survey, TakeoverPlan* plan) {
   const auto answers = [&setting](const std::string& site) {
     return setting.handle.Site(site).ok();
@@ -54,6 +46,19 @@ void PreviewSwitch(const TakeoverSetting& setting, const Survey& survey, Takeove
   // This does not hinder a takeover after the loss of the other site.
   plan->warnings.push_back(Msg("While the other site lives, the takeover would be refused: {}",
                                {planned.status().Told()}));
+}
+
+// Says how long the takeover will take, and warns of what SPSE would meet after it.
+TakeoverTime LookAhead(const client::LogHandle& handle, const Survey& survey, TakeoverPlan* plan) {
+  if (survey.runs_here) return {};
+  for (const Msg& warning : LoginWarnings(survey)) plan->warnings.push_back(warning);
+  const Result<PastDrills> past = ReadPastDrills(handle);
+  if (!past.ok())
+    return {std::nullopt,
+            Msg("It is not known how long the takeover will take: {}", {past.status().what()})};
+  if (const Msg failed = FailedRehearsalWarning(*past, survey.facts.site); !failed.empty())
+    plan->warnings.push_back(failed);
+  return ExpectTakeoverTime(*past, survey.facts);
 }
 
 Json DryRunJson(const Survey& survey, const TakeoverPlan& plan, int64_t safe_until_us) {
@@ -80,6 +85,16 @@ Json DryRunJson(const Survey& survey, const TakeoverPlan& plan, int64_t safe_unt
 
 }  // namespace
 
+Status RememberOptions(const TakeoverSetting& setting, const TakeoverOptions& typed) {
+  const TakeoverOptions& all = setting.options;
+  return RememberInTakeoverConfig(all.config_dir, {.log = setting.handle.log(),
+                                                   .database = typed.database,
+                                                   .dir = typed.dir.empty() ? "" : all.dir,
+                                                   .owner = typed.owner,
+                                                   .set_aside = typed.set_aside,
+                                                   .extensions = all.extensions});
+}
+
 Status RecordReadiness(const client::LogHandle& handle, const std::string& site,
                        const std::vector<std::string>& lacks) {
   ASSIGN_OR_RETURN(const auto log, restore::OpenLog(handle));
@@ -100,10 +115,14 @@ Result<Readiness> CheckReadiness(const client::LogHandle& given, const TakeoverO
   const std::string& site = setting.options.to;
   ASSIGN_OR_RETURN(const uint64_t index, ChosenMoment(handle, options.as_of));
   ASSIGN_OR_RETURN(const uint64_t newest, NewestIndexAt(handle, site));
-  ASSIGN_OR_RETURN(const Survey survey, MakeSurvey(setting, index == 0 ? newest : index, false));
-  if (options.remember) RETURN_IF_ERROR(Remember(setting, options));
+  std::vector<Msg> of_rehearsal;
+  ASSIGN_OR_RETURN(const Survey survey,
+                   SurveyBehindRehearsal(setting, index == 0 ? newest : index, &of_rehearsal));
+  if (options.remember) RETURN_IF_ERROR(RememberOptions(setting, options));
   const LogView view = MakeLogView(handle.cluster()->nodes(), handle.log());
   TakeoverPlan plan = survey.runs_here ? TakeoverPlan() : PlanTakeover(survey.facts);
+  plan.warnings.insert(plan.warnings.end(), of_rehearsal.begin(), of_rehearsal.end());
+  const TakeoverTime time = LookAhead(handle, survey, &plan);
   ASSIGN_OR_RETURN(const std::vector<Incident> open, OpenIncidents(handle));
   if (!open.empty()) {
     ASSIGN_OR_RETURN(plan.warnings.emplace_back(), DescribeChoices(handle, open));
@@ -137,9 +156,10 @@ Result<Readiness> CheckReadiness(const client::LogHandle& given, const TakeoverO
       FindNotBrought(setting, survey, view.verdict.UntilAt(site),
                      lives || options.due || (survey.runs_here && index == 0));
   json["shortfall"] = not_brought.json;
+  json["expected_seconds"] = OrNull(time.seconds);
   json["seconds"] = SecondsSince(start_ns);
   const std::string name = SiteName(site);
-  Msg text = TakeoverPlanText(plan, {}) + NotBroughtText(not_brought);
+  Msg text = TakeoverPlanText(plan, {}) + NotBroughtText(not_brought) + time.text + "\n";
   if (survey.runs_here && plan.lacks.empty()) {
     text = Msg("SPSE is recorded on this server already.") + "\n";
     if (index != 0) text += NotBroughtText(not_brought);

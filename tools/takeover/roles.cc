@@ -42,7 +42,7 @@ std::string RewrittenFor(const std::string& role, const restore::SchemaObject& o
   if (!member) return {};
   for (const std::string& other : plan.usable) {
     if (AfterRole(*member, "", other, ";")) {
-      return "GRANT " + QuoteIdent(role) + " TO " + QuoteIdent(other) + ";\n";
+      return MembershipSql(role, other);
     }
   }
   return {};
@@ -78,6 +78,10 @@ std::string OwnerOfMostTables(const restore::SchemaText& schema, const RolePlan&
 }
 
 }  // namespace
+
+std::string MembershipSql(const std::string& group, const std::string& member) {
+  return "GRANT " + QuoteIdent(group) + " TO " + QuoteIdent(member) + ";\n";
+}
 
 Result<RolePlan> PlanRoles(const restore::Captured& captured, const capture::DatabaseOffice& office,
                            const LocalRoles& local) {

@@ -33,6 +33,9 @@ struct RolePlan {
   std::string application;  // it owns the most tables
 };
 
+// The statement of a plan that makes `member` a member of `group`.
+std::string MembershipSql(const std::string& group, const std::string& member);
+
 // kPrecondition: there is no plain role that could own the database.
 Result<RolePlan> PlanRoles(const restore::Captured& captured, const capture::DatabaseOffice& office,
                            const LocalRoles& local);

@@ -19,8 +19,10 @@
 #include "tools/recover/lost_agents.h"
 #include "tools/restore/left_out.h"
 #include "tools/site/this_server.h"
+#include "tools/takeover/login.h"
 #include "tools/takeover/not_brought.h"
 #include "tools/takeover/readiness.h"
+#include "tools/takeover/rehearsal_end.h"
 #include "tools/takeover/steps.h"
 
 namespace kembar::admin {
@@ -32,12 +34,6 @@ int64_t TimeOfCopy(const OfficeCopy& copy) {
   int64_t time_us = 0;
   for (const auto& placed : copy.files.found.documents) time_us = std::max(time_us, placed.time_us);
   return time_us;
-}
-
-std::string PasswordCommand(const std::string& role) {
-  const bool plain = role.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789_") == role.npos;
-  return "  sudo -u postgres " + HostSystem().PostgresProgram("psql") + " -c " +
-         ShellWord("\\password " + (plain ? role : postgres::QuoteIdent(role))) + "\n";
 }
 
 Msg RestForPeople(const TakeoverJournal& journal, const std::string& config_dir) {
@@ -86,6 +82,7 @@ class TakeoverRun {
 
   Result<TakenOver> Run() {
     RETURN_IF_ERROR(Lock());
+    ASSIGN_OR_RETURN(journal_.remarks, EndRehearsalForTakeover(setting_));
     ASSIGN_OR_RETURN(const TakeoverJournal found, ReadJournal(options().config_dir));
     ASSIGN_OR_RETURN(const bool repeated, RepeatsEnded(found));
     if (repeated) return survey_.facts.switches ? KeepRunningHere() : EndAgain();
@@ -96,6 +93,7 @@ class TakeoverRun {
     survey_.facts.waits = journal_.newest && !journal_.site_lost;
     plan_ = PlanTakeover(survey_.facts);
     if (!resumed) {
+      for (const Msg& warning : LoginWarnings(survey_)) journal_.remarks.push_back(warning);
       ASSIGN_OR_RETURN(switch_, PlanSwitch(setting_, survey_.facts));
       journal_.may_lose_files = switch_.foreseen.lacks_documents;
       journal_.may_lose_rows = switch_.foreseen.lacks_records;

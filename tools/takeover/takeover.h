@@ -7,6 +7,7 @@
 //   readiness.*  the dry run, and what a site prepares before the day
 //   not_brought.*  what will be missing afterwards, and the commands that bring it back
 //   drill.*      a trial with office_copy.* and the two builders
+//   rehearsal*   a trial in which people start SPSE
 //
 // Thread-safety: none.
 #pragma once

@@ -60,6 +60,8 @@ class Recovery(TakeoverCase, Finder):
         foreign = self.path(f"{self.jambi.dir}/asing.pdf", "it is in the way")
         self.assertTrue(self.ask(*self.words(self.jambi, "--dry-run"))["lacks"])
         os.remove(foreign)
+        self.cluster.ctl("drill", "run", "--dir", self.folder)  # the dry run takes its time from it
+        self.cluster.wait_level()
         self.ask(*self.words(self.jambi, "--dry-run"))
         self.ask(*self.words(self.jambi))
         self.start_agent_of(self.jambi)

@@ -70,6 +70,7 @@ every_days = 30
 seconds_max = 3600
 age_seconds_max = 3600
 reserve = "64MiB"
+sample_files = 0
 [[drill_check]]
 sql = "SELECT 1"
 expect = "2"

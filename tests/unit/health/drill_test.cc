@@ -47,6 +47,33 @@ TEST(Drill, IsDueEachMonthAndOnTheDayAfterOneThatDidNotPass) {
   EXPECT_TRUE(due(Last(1, DrillResult::kImpossible)));
 }
 
+TEST(Drill, EndsOnlyAFailureThatItCouldHaveFound) {
+  using enum DrillKind;
+  using enum DrillResult;
+  const auto after = [](const std::vector<std::pair<DrillKind, DrillResult>>& drills) {
+    DrillBook book;
+    for (const auto& [kind, result] : drills)
+      book.Take({.time_us = kToday, .result = result, .kind = kind});
+    return AlarmOf({.last = book.counting()});
+  };
+  EXPECT_EQ(after({{kWhole, kFailed}, {kSample, kPassed}}), "drill-failed");
+  EXPECT_EQ(after({{kWhole, kFailed}, {kWhole, kImpossible}, {kSample, kPassed}}), "drill-failed");
+  EXPECT_EQ(after({{kSample, kFailed}, {kSample, kPassed}}), "drill-failed");
+  EXPECT_EQ(after({{kWhole, kFailed}, {kRehearsal, kFailed}, {kRehearsal, kPassed}}),
+            "drill-failed");
+  EXPECT_EQ(after({{kWhole, kFailed}, {kWhole, kPassed}, {kSample, kPassed}}), "");
+  EXPECT_EQ(after({{kWhole, kImpossible}, {kSample, kPassed}}), "");
+  EXPECT_EQ(after({{kRehearsal, kFailed}, {kRehearsal, kPassed}}), "");
+}
+
+TEST(Drill, WithoutAKindIsAWholeOne) {
+  const std::string start = R"({"site":"jambi","time":"","result":"passed","seconds":1,)"
+                            R"("age_seconds":1,"as_of":9,"rows":7,"files":3,"troubles":[])";
+  EXPECT_EQ(DrillResultMsg(DecodeDrill(start + "}", 1)).English(), "passed");
+  EXPECT_EQ(DecodeDrill(start + R"(,"kind":"rehearsal"})", 1).kind, DrillKind::kRehearsal);
+  EXPECT_EQ(DecodeDrill(start + R"(,"kind":"newer"})", 1).kind, DrillKind::kSample);
+}
+
 TEST(Drill, StandsInTheLogAsJson) {
   const Drill drill{.site = "jambi",
                     .time_us = kToday,

@@ -199,6 +199,15 @@ TEST_F(SourcesTest, OfDrillsTheNewestCounts) {
   EXPECT_EQ(Text(0), "");
 }
 
+TEST_F(SourcesTest, ASampleHidesNoFailedDrillAfterARestart) {
+  for (const Drill& drill :
+       {Drill{.site = "whole", .time_us = kSecond, .result = DrillResult::kFailed},
+        Drill{.site = "sample", .time_us = kSecond, .kind = DrillKind::kSample}}) {
+    Put("kembarctl/spiffe://jambi.go.id/agent/drill", "drill/jambi", "-", EncodeDrill(drill));
+  }
+  EXPECT_EQ(Text(last_), "drill of whole");
+}
+
 TEST_F(SourcesTest, AWrongClockHidesNoSilence) {
   time_us_ = WallUs() + int64_t{1'000'000} * kSecond;  // the primary's clock is ahead
   Put("agent/spse", "progress/postgres/epns");

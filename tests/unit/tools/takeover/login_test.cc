@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: Apache-2.0
+// login_test.cc — which servers would not let SPSE log in.
+#include "tools/takeover/login.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+namespace kembar::admin {
+namespace {
+
+using ::testing::HasSubstr;
+
+LoginRule LoopbackRule(const std::string& method) {
+  return {7, "host", {"all"}, {"all"}, "127.0.0.1", "255.255.255.255", method};
+}
+
+LoginFacts LoginBy(std::vector<LoginRule> rules) {
+  return {.role = "epns",
+          .database = "epns_prod",
+          .groups = {"epns", "apps"},
+          .rules = std::move(rules)};
+}
+
+std::string LoginText(const LoginFacts& facts) {
+  return Msg::Join(JudgeLogin(facts), " ").English();
+}
+
+TEST(Login, TheFirstRuleThatFitsDecides) {
+  EXPECT_EQ(LoginText(LoginBy({LoopbackRule("md5"), LoopbackRule("ident")})), "");
+  EXPECT_THAT(LoginText(LoginBy({LoopbackRule("ident"), LoopbackRule("md5")})),
+              HasSubstr("line 7 of pg_hba.conf says ident"));
+  EXPECT_THAT(LoginText(LoginBy({})), HasSubstr("host epns_prod epns 127.0.0.1/32 md5"));
+}
+
+TEST(Login, ARuleMustFitInEachColumn) {
+  const auto admits = [](const LoginRule& rule) { return JudgeLogin(LoginBy({rule})).empty(); };
+  EXPECT_TRUE(admits({1, "host", {"a", "epns_prod"}, {"+apps"}, "0.0.0.0", "0.0.0.0", "md5"}));
+  EXPECT_TRUE(admits({1, "hostnossl", {"/^epns_"}, {"epns"}, "samehost", "", "md5"}));
+  EXPECT_FALSE(admits({1, "local", {"all"}, {"all"}, "", "", "md5"}));
+  EXPECT_FALSE(admits({1, "hostssl", {"all"}, {"all"}, "all", "", "md5"}));
+  EXPECT_FALSE(admits({1, "host", {"sameuser", "replication"}, {"all"}, "all", "", "md5"}));
+  EXPECT_FALSE(admits({1, "host", {"all"}, {"+others", "apps"}, "all", "", "md5"}));
+  EXPECT_FALSE(admits({1, "host", {"all"}, {"all"}, "10.0.0.0", "255.0.0.0", "md5"}));
+  EXPECT_FALSE(admits({1, "host", {"all"}, {"all"}, "::", "::", "md5"}));
+}
+
+TEST(Login, TheServerAndTheRoleCountToo) {
+  LoginFacts facts = LoginBy({LoopbackRule("scram-sha-256")});
+  facts.rules[0].type = "hostssl";
+  facts.ssl = true;
+  EXPECT_EQ(LoginText(facts), "");
+  facts.md5_passwords = facts.locked = facts.file_is_newer = true;
+  facts.listen_addresses = "10.2.0.5";
+  for (const char* words : {"with its password", "ALTER ROLE", "Reload it", "listen_addresses"})
+    EXPECT_THAT(LoginText(facts), HasSubstr(words));
+  EXPECT_THAT(LoginText(LoginBy({LoopbackRule("md5"), {.line = 9}})), HasSubstr("Line 9"));
+}
+
+}  // namespace
+}  // namespace kembar::admin

@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+// past_drills_test.cc — when a sample will do, and how long a takeover takes.
+#include "tools/takeover/past_drills.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+namespace kembar::admin {
+namespace {
+
+using ::testing::HasSubstr;
+
+TEST(PastDrills, ASampleWaitsForAllMembersAndForAWholeDrill) {
+  const Releases today = {{"hub", ThisRelease()}};
+  EXPECT_TRUE(WhyNoSample({}, today).empty());
+  EXPECT_THAT(WhyNoSample({}, {{"tebo", Release{"0.3.0", 1, 4}}}).English(), HasSubstr("tebo"));
+  EXPECT_THAT(WhyNoSample({}, {{"tebo", std::nullopt}}).English(), HasSubstr("tebo"));
+  PastDrills past = {{1, {.result = DrillResult::kFailed}}};
+  EXPECT_THAT(WhyNoSample(past, today).English(), HasSubstr("has failed"));
+  past[2] = {};
+  EXPECT_TRUE(WhyNoSample(past, today).empty());
+}
+
+TEST(PastDrills, OnlyAWholeDrillOfThisSiteTellsTheTime) {
+  PastDrills past = {{3, {.site = "bungo", .seconds = 3}},
+                     {4, {.site = "jambi", .seconds = 4, .kind = DrillKind::kSample}},
+                     {5, {.site = "jambi", .result = DrillResult::kFailed, .seconds = 5}}};
+  TakeoverFacts facts{.site = "jambi", .directory = DirectoryFacts{.dir = "/a", .files = 110}};
+  EXPECT_FALSE(ExpectTakeoverTime(past, facts).seconds);
+  past[1] = {.site = "jambi", .seconds = 1};
+  past[2] = {.site = "jambi", .seconds = 600, .files = 100};
+  const auto text = [&] { return ExpectTakeoverTime(past, facts).text.English(); };
+  EXPECT_THAT(text(), HasSubstr("will take about 10 min"));
+  EXPECT_THAT(text(), ::testing::Not(HasSubstr("grown")));
+  facts.directory->files = 200;
+  facts.directory->warm = true;
+  EXPECT_THAT(text(), HasSubstr("grown from 100 to 200"));
+  EXPECT_THAT(text(), HasSubstr("Without its warm copies"));
+}
+
+}  // namespace
+}  // namespace kembar::admin

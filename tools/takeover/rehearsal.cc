@@ -1,0 +1,255 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/takeover/rehearsal.h"
+
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <filesystem>
+#include <set>
+
+#include "node/service/clock.h"
+#include "node/service/disk.h"
+#include "node/service/language.h"
+#include "node/service/random.h"
+#include "node/service/users.h"
+#include "replicator/base/bytes.h"
+#include "replicator/base/time.h"
+#include "replicator/base/utf8.h"
+#include "replicator/log/record.h"
+#include "tools/takeover/database_builder.h"
+#include "tools/takeover/directory_builder.h"
+#include "tools/takeover/drill_limits.h"
+#include "tools/takeover/readiness.h"
+#include "tools/takeover/rehearsal_database.h"
+#include "tools/takeover/rehearsal_end.h"
+#include "tools/takeover/rehearsal_folder.h"
+#include "tools/takeover/rehearsal_plan.h"
+#include "tools/takeover/unknown_values.h"
+
+namespace kembar::admin {
+namespace {
+
+class RehearsalRun {
+ public:
+  RehearsalRun(const TakeoverSetting& setting, RehearsalPlan plan)
+      : handle_(setting.handle), setting_(setting), plan_(std::move(plan)) {}
+
+  Result<Rehearsed> Run(const AskPeople& ask) {
+    const Status restored = Restore();
+    drill_.seconds = SecondsSince(start_ns_);
+    if (restored.ok()) handle_.audience()->Note(RehearsalTasks(handle_, plan_, logins_));
+    plan_.survey.server.reset();  // people may restart PostgreSQL
+    plan_.survey.copy = {};
+    if (restored.ok()) return Conclude(ask());
+    if (const Status ended = EndAndTell(setting_); !ended.ok()) handle_.audience()->Warn(ended);
+    return restored;
+  }
+
+  static Status EndAndTell(const TakeoverSetting& setting) {
+    ASSIGN_OR_RETURN(const std::vector<Msg> notes, EndRehearsal(setting));
+    for (const Msg& note : notes) setting.handle.audience()->Note(Msg("Note: {}", {note}));
+    return {};
+  }
+
+ private:
+  const OfficeCopy& copy() const { return plan_.survey.copy; }
+  const TakeoverFacts& facts() const { return plan_.survey.facts; }
+  const TargetServer& server() const { return *plan_.survey.server; }
+  Status Save() const { return WriteRehearsalState(setting_.options.config_dir, state_); }
+
+  // People can still try SPSE, but the rehearsal has failed.
+  void AddTrouble(const Msg& text) {
+    constexpr size_t kMost = 19, kBytesMost = 2'000;
+    drill_.result = DrillResult::kFailed;
+    if (drill_.troubles.size() >= kMost) return;
+    drill_.troubles.push_back(ReadableText(text.English().substr(0, kBytesMost)));
+    handle_.audience()->Note(Msg("Warning: {}", {text}));
+  }
+
+  // The database gets its name last, so SPSE cannot begin with half of the data.
+  Status Restore() {
+    RETURN_IF_ERROR(Begin());
+    if (facts().database) RETURN_IF_ERROR(RestoreRows());
+    if (facts().directory) RETURN_IF_ERROR(RestoreFiles());
+    return facts().database ? BorrowDatabaseName(server(), state_) : Status();
+  }
+
+  Status Begin() {
+    state_.log = handle_.log();
+    state_.begun_us = drill_.time_us;
+    state_.token = FormatTime(state_.begun_us, "%Y%m%d_") + ToHex(RandomBytes(4));
+    state_.index = drill_.as_of = copy().index;
+    const DrillRoom room = RoomOfRestored(copy());
+    state_.bytes = room.bytes;
+    state_.files = room.files;
+    std::optional<DrilledRows> rows;
+    if (facts().database) {
+      rows =
+          DrilledRows{copy().database->captured.boundary.time_us, !setting_.options.as_of.empty()};
+      state_.database = facts().database->name;
+      ASSIGN_OR_RETURN(state_.system, SystemIdentifierOf(server()));
+      ASSIGN_OR_RETURN(state_.earlier_oid, OidOfDatabase(server(), state_.database));
+      state_.earlier_needs_consent = setting_.options.set_aside == state_.database;
+    }
+    if (facts().directory) {
+      state_.dir = facts().directory->dir;
+      state_.dir_is_default = setting_.options.dir.empty() && plan_.warm_dir.empty();
+    }
+    const LogView view = MakeLogView(handle_.cluster()->nodes(), handle_.log());
+    const int64_t moment_us =
+        DrilledMoment(view.verdict, drill_.site, rows).value_or(drill_.time_us);
+    const int64_t age_ms = std::max<int64_t>(drill_.time_us - moment_us, 0) / 1'000;
+    drill_.age_seconds = static_cast<double>(age_ms) / 1000;
+    return Save();
+  }
+
+  // The node must go on taking the office's documents.
+  Status CheckRoom(const std::string& dir, const DrillRoom& needed) const {
+    ASSIGN_OR_RETURN(const DiskRoom disk, MeasureDisk(dir));
+    ASSIGN_OR_RETURN(const client::NodeView* const node, handle_.Site(drill_.site));
+    const std::string& of_node = node->status.disk().id();
+    const bool shared = of_node.empty() || disk.id.empty() || of_node == disk.id;
+    return CheckDrillRoom(dir, {disk.free_bytes, disk.free_inodes}, needed,
+                          shared ? DrillReserve(0, node->status.room_needed_bytes()) : DrillRoom());
+  }
+
+  // It runs in the transaction that makes the roles.
+  Status NoteNewRoles(const RolePlan& roles, const LocalRoles& before) {
+    ASSIGN_OR_RETURN(const postgres::Rows all,
+                     server().admin()->Query("SELECT rolname, oid FROM pg_roles"));
+    for (const auto& row : all) {
+      const std::string& name = postgres::Text(row[0]);
+      const bool planned = roles.usable.contains(name) || name == kServiceUserName;
+      if (name == WorkName(state_.log) || (planned && !before.contains(name)))
+        state_.roles.push_back(postgres::Number(row[1]));
+    }
+    return Save();
+  }
+
+  Status RestoreRows() {
+    Audience* const audience = handle_.audience();
+    if (facts().database->free_bytes) {
+      ASSIGN_OR_RETURN(const postgres::Value data,
+                       server().admin()->QueryValue("SHOW data_directory"));
+      RETURN_IF_ERROR(CheckRoom(postgres::Text(data), {.bytes = facts().database->bytes})
+                          .WithHint(Msg("enlarge that disk")));
+    }
+    audience->Note(Msg("The rehearsal restores the database {}.", {state_.database}));
+    const auto on_refused = [this](const restore::RefusedPart& part) {
+      AddTrouble(part.not_valid ? Msg("rows violate {}: {}", {part.object.name, part.reason})
+                                : Msg::Plain(part.What() + ": " + part.reason));
+      return Status();
+    };
+    ASSIGN_OR_RETURN(const auto log, restore::OpenLog(handle_));
+    DatabaseBuilder builder(&server(), log.get(), &*copy().database, WorkName(state_.log),
+                            setting_.options.trust_schema, on_refused);
+    ASSIGN_OR_RETURN(const LocalRoles before, server().Roles());
+    RETURN_IF_ERROR(builder.Begin([&] { return NoteNewRoles(builder.roles(), before); }));
+    logins_ = builder.roles().logins;
+    const std::string name = NameWhileBuilt(state_);
+    RETURN_IF_ERROR(builder
+                        .Create(setting_.options.extensions,
+                                audience->Progress(Msg("Database, in records")), name)
+                        .status());
+    ASSIGN_OR_RETURN(const auto report,
+                     builder.Compare(name, audience->Progress(Msg("Comparison, in rows"))));
+    for (const restore::TableFinding& table : report.tables) {
+      drill_.rows += table.rows;
+      if (!IsExcused(table, *facts().database))
+        AddTrouble(Msg("the table {} is not as in the log", {table.name.Display()}));
+    }
+    RETURN_IF_ERROR(builder.Finish(name));
+    ASSIGN_OR_RETURN(state_.oid, OidOfDatabase(server(), name));
+    return Save();
+  }
+
+  // Restores only from this site, because the other one is lost on the day.
+  Status RestoreFiles() {
+    const FilesCopy& files = copy().files;
+    const std::string& dir = state_.dir;
+    handle_.audience()->Note(Msg("The rehearsal restores the files into {}.", {dir}));
+    const documents::Arrangement arrangement = ArrangementHere(setting_, files, dir);
+    RETURN_IF_ERROR(BorrowFolder(&state_, [this] { return Save(); }));
+    ASSIGN_OR_RETURN(const DirectoryState empty, LookAtDirectory(files, arrangement, dir));
+    ASSIGN_OR_RETURN(const std::vector<DiskFacts> disks, TryMounts(empty, dir));
+    for (const DiskFacts& disk : disks)
+      RETURN_IF_ERROR(CheckRoom(disk.dir, {disk.bytes, disk.files}));
+    documents::Fetcher fetcher(handle_.log(), {files.found.node});
+    ASSIGN_OR_RETURN(const auto troubles, FillDirectory(&fetcher, files, arrangement, dir,
+                                                        /*sync=*/true, handle_.audience()));
+    constexpr int64_t kCoarsestTimeUs = 2'000'000;  // of a file system
+    state_.filled_us = WallUs() - kCoarsestTimeUs;
+    for (const documents::Trouble& trouble : troubles)
+      AddTrouble(Msg("document {}: {}", {JsonPath(trouble.path), trouble.why}));
+    ASSIGN_OR_RETURN(const DirectoryState filled, LookAtDirectory(files, arrangement, dir));
+    drill_.files = filled.equal;
+    if (troubles.empty() && filled.lacking_files != 0)
+      AddTrouble(Msg("{} {file is|files are} not as in the log", {CountMsg(filled.lacking_files)}));
+    if (arrangement.others && !CanReach(*arrangement.others, dir)) {
+      handle_.audience()->Note(
+          Msg("{} may not enter a directory above {}.", {arrangement.others->Text(), dir}));
+    }
+    return Save();
+  }
+
+  Status Record(bool has_worked) {
+    if (!has_worked) {
+      drill_.result = DrillResult::kFailed;
+      drill_.troubles.insert(drill_.troubles.begin(),
+                             Msg("SPSE did not work on the restored data").English());
+    }
+    return handle_.Put(kNoPackage, kDrillPrefix + drill_.site, EncodeDrill(drill_))
+        .status()
+        .Prepend(Msg("the answer cannot be recorded"));
+  }
+
+  Rehearsed Conclude(std::optional<bool> answer) {
+    Status trouble =
+        answer ? Record(*answer)
+               : Status(Code::kCancelled, Msg("nobody has answered, so nothing was recorded"));
+    const Result<std::vector<Msg>> ended = EndRehearsal(setting_);
+    if (!ended.ok()) {
+      if (!trouble.ok()) handle_.audience()->Warn(trouble);
+      trouble = ended.status();
+    }
+    const std::vector<Msg> remarks = ended.ok() ? *ended : std::vector<Msg>();
+    const bool passed = answer && drill_.result == DrillResult::kPassed;
+    Msg text;
+    if (answer)
+      text = (passed ? Msg("The rehearsal has passed.") : Msg("The rehearsal has failed.")) + "\n";
+    for (const std::string& one : drill_.troubles) text += "- " + Msg::Finished(one) + "\n";
+    for (const Msg& remark : remarks) text += Msg("Note: {}", {remark}) + "\n";
+    Json json = {{"database", OrNull(!state_.database.empty(), state_.database)},
+                 {"dir", OrNull(!state_.dir.empty(), state_.dir)},
+                 {"drill", OrNull(answer.has_value(), DrillJson(drill_))},
+                 {"remarks", remarks}};
+    return {std::move(json), text + TasksAfterRehearsal(plan_), passed, trouble};
+  }
+
+  const client::LogHandle handle_;
+  const TakeoverSetting& setting_;
+  RehearsalPlan plan_;
+  const int64_t start_ns_ = MonoNs();
+  Drill drill_{.site = setting_.options.to, .time_us = WallUs(), .kind = DrillKind::kRehearsal};
+  RehearsalState state_;
+  std::set<std::string> logins_;
+};
+
+}  // namespace
+
+Result<Rehearsed> Rehearse(const client::LogHandle& handle, TakeoverOptions options,
+                           const AskPeople& ask) {
+  if (std::error_code error;
+      options.due && !std::filesystem::exists(options.config_dir + "/" + kTakeoverFile, error))
+    return Rehearsed{};
+  options.dry_run = true;  // it has the same defaults
+  ASSIGN_OR_RETURN(const TakeoverSetting setting, CompleteOptions(handle, options));
+  ::umask(022);  // as in a takeover
+  ASSIGN_OR_RETURN(const Fd lock, LockRehearsal(setting.options.config_dir));
+  RETURN_IF_ERROR(RehearsalRun::EndAndTell(setting));
+  ASSIGN_OR_RETURN(RehearsalPlan plan, PlanRehearsal(setting));
+  if (options.remember) RETURN_IF_ERROR(RememberOptions(setting, options));
+  return RehearsalRun(setting, std::move(plan)).Run(ask);
+}
+
+}  // namespace kembar::admin

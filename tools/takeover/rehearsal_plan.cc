@@ -1,0 +1,214 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/takeover/rehearsal_plan.h"
+
+#include <absl/strings/str_replace.h>
+
+#include <algorithm>
+#include <vector>
+
+#include "node/service/language.h"
+#include "replicator/log/record.h"
+#include "replicator/schema/percent.h"
+#include "tools/takeover/database_builder.h"
+#include "tools/takeover/journal.h"
+#include "tools/takeover/login.h"
+#include "tools/takeover/rehearsal_database.h"
+#include "tools/takeover/rehearsal_folder.h"
+
+namespace kembar::admin {
+namespace {
+
+// Another name or another folder does not help, because the SPSE of this server is the real one.
+Result<bool> IsRecordedHere(const TakeoverSetting& setting, const Survey& survey,
+                            const std::map<std::string, WriterItems>& writers) {
+  if (survey.runs_here || !setting.local.sources.empty()) return true;
+  const TakeoverFacts& facts = survey.facts;
+  for (const auto& [source, items] : writers) {
+    if (!items.claim || items.claim->seat.host != client::HostName()) continue;
+    if (facts.directory && source.starts_with(kDocumentsSources) &&
+        DirectoriesMeet(items.claim->seat.place, facts.directory->dir))
+      return true;
+  }
+  if (!facts.database) return false;
+  const DatabasePlace& place = survey.copy.database->place;
+  ASSIGN_OR_RETURN(const std::string system, SystemIdentifierOf(*survey.server));
+  ASSIGN_OR_RETURN(const bool as_at_office, HasReplicationSlot(*survey.server, place.second));
+  if (system == place.first && as_at_office) return true;
+  return HasReplicationSlot(*survey.server, facts.database->name);
+}
+
+Status CheckServerIsFree(const TakeoverSetting& setting, const Survey& survey) {
+  const TakeoverFacts& facts = survey.facts;
+  if (facts.database) RETURN_IF_ERROR(facts.database->trouble);
+  ASSIGN_OR_RETURN(const auto writers, ReadWriters(setting.handle));
+  ASSIGN_OR_RETURN(const bool recorded, IsRecordedHere(setting, survey, writers));
+  if (recorded) {
+    return {Code::kPrecondition,
+            Msg("SPSE is recorded on this server, so no rehearsal may run here"),
+            Msg("rehearse at the other site; if the office has left this server: kembarctl source "
+                "leave")};
+  }
+  ASSIGN_OR_RETURN(const TakeoverJournal journal, ReadJournal(setting.options.config_dir));
+  if (!journal.log.empty() && !journal.finished &&
+      IsCurrent(journal, writers, client::HostName())) {
+    return {Code::kPrecondition,
+            Msg("a takeover has begun on this server, so no rehearsal may run here")};
+  }
+  if (facts.database || facts.directory) return {};
+  return {Code::kPrecondition, Msg("the log holds no database and no directory yet")};
+}
+
+Status AvoidWarmCopies(TakeoverSetting setting, RehearsalPlan* plan) {
+  const TakeoverFacts& facts = plan->survey.facts;
+  if (facts.database) {
+    const std::string& name = facts.database->name;
+    ASSIGN_OR_RETURN(const bool warm, IsWarmDatabase(*plan->survey.server, name));
+    // An agent that has not begun may be about to fill this database.
+    const bool may_be_warm =
+        facts.database->standby.empty() && facts.database->occupant != Occupant::kNone &&
+        std::ranges::any_of(setting.local.standbys,
+                            [](const std::string& one) { return one.ends_with("/database"); });
+    if (warm || may_be_warm) {
+      plan->warm_database = name;
+      setting.options.database = NameWithSuffix(name, "_rehearsal");
+    }
+  }
+  if (facts.directory &&
+      (facts.directory->warm || DirectoriesMeet(facts.directory->dir, setting.local.warm_dir))) {
+    plan->warm_dir = facts.directory->dir;
+    setting.options.dir = plan->warm_dir + ".rehearsal";
+    if (DirectoriesMeet(setting.options.dir, setting.local.warm_dir)) {
+      return {Code::kPrecondition,
+              Msg("a rehearsal in {} would touch a warm copy", {plan->warm_dir}),
+              Msg("--dir names another directory")};
+    }
+  }
+  if (plan->warm_database.empty() && plan->warm_dir.empty()) return {};
+  const uint64_t index = plan->survey.copy.index;
+  plan->survey = {};  // the list of files is large
+  ASSIGN_OR_RETURN(plan->survey, MakeSurvey(setting, index, /*resumed=*/false));
+  return CheckServerIsFree(setting, plan->survey);
+}
+
+// A rehearsal uses no warm copy, starts no agent, and adds no user.
+TakeoverPlan JudgeForRehearsal(TakeoverFacts facts) {
+  facts.no_start = true;
+  facts.remember = absl::StrReplaceAll(facts.remember, {{"--dry-run --remember", "--rehearse"}});
+  if (facts.database) facts.database->standby.clear();
+  if (facts.directory) facts.directory->can_add_user = false;
+  return PlanTakeover(facts);
+}
+
+// Names the newest file of a package, because SPSE's people remember that one best.
+Msg OpeningTask(const client::LogHandle& handle, const OfficeCopy& copy) {
+  const DocumentsOfMoment& found = copy.files.found;
+  const Document* newest = nullptr;
+  std::string package;
+  const auto item_of = [](const Document& one) { return DocumentItem(EncodePath(one.path)); };
+  for (const documents::PlacedDocument& placed : found.documents) {
+    const Document& document = placed.document;
+    if (document.size == 0 || (newest != nullptr && document.mtime_ns <= newest->mtime_ns))
+      continue;
+    const auto needing = found.referenced.packages.find(IdOfName(item_of(document)));
+    const bool by_rows = needing != found.referenced.packages.end() && !needing->second.empty();
+    const std::string& holder = by_rows ? needing->second.front() : placed.package;
+    if (holder == kNoPackage) continue;
+    newest = &document;
+    package = holder;
+  }
+  if (newest == nullptr)
+    return Msg(
+        "Open the newest tender, and one of its documents. The mapping gives no tender a file, so "
+        "Kembar cannot name one.");
+  auto request = client::RequestFor<v1::ShowPackageRequest>(handle.log());
+  request.set_package(package);
+  *request.mutable_as_of() = found.as_of;
+  request.set_living(true);
+  const auto shown = client::ReadWhole(found.node->tender, &v1::Tender::Stub::ShowPackage, request);
+  std::string name = JsonPath(documents::FileName(newest->path));
+  if (shown.ok()) {
+    if (!shown->package().title().empty()) package += " (" + shown->package().title() + ")";
+    for (const v1::NeededDocument& one : shown->documents()) {
+      if (one.item() == item_of(*newest) && !one.name().empty()) name = one.name();
+    }
+  } else {
+    handle.audience()->Warn(shown.status());
+  }
+  return Msg("Open the tender {}, and its document {} ({}).",
+             {package, name, BytesMsg(newest->size)});
+}
+
+Msg PointingTask(const std::string& from, const std::string& to) {
+  return Msg("In SPSE's configuration on this server, replace {} with {}.", {from, to});
+}
+
+}  // namespace
+
+Result<RehearsalPlan> PlanRehearsal(const TakeoverSetting& setting) {
+  const client::LogHandle& handle = setting.handle;
+  ASSIGN_OR_RETURN(const uint64_t chosen, ChosenMoment(handle, setting.options.as_of));
+  ASSIGN_OR_RETURN(const uint64_t newest, NewestIndexAt(handle, setting.options.to));
+  RehearsalPlan plan;
+  ASSIGN_OR_RETURN(plan.survey,
+                   MakeSurvey(setting, chosen == 0 ? newest : chosen, /*resumed=*/false));
+  RETURN_IF_ERROR(CheckServerIsFree(setting, plan.survey));
+  RETURN_IF_ERROR(AvoidWarmCopies(setting, &plan));
+  if (plan.survey.server) {  // the builder would drop it
+    const std::string work = WorkName(handle.log());
+    ASSIGN_OR_RETURN(const bool begun, plan.survey.server->Has(work));
+    if (begun) {
+      return Status(Code::kPrecondition,
+                    Msg("a takeover has begun on this server, so no rehearsal may run here"),
+                    Msg("if it was given up, drop the database {}", {work}));
+    }
+  }
+  const TakeoverPlan judged = JudgeForRehearsal(plan.survey.facts);
+  const auto blocking = std::ranges::find_if(judged.lacks, &Check::blocks);
+  if (blocking == judged.lacks.end() || judged.lacks.size() > 1)
+    handle.audience()->Note(LacksText(judged.lacks));
+  if (blocking != judged.lacks.end())
+    return blocking->result.Prepend(Msg("the rehearsal cannot begin"));
+  for (const Msg& warning : judged.warnings) handle.audience()->Note(Msg("Note: {}", {warning}));
+  return plan;
+}
+
+Msg RehearsalTasks(const client::LogHandle& handle, const RehearsalPlan& plan,
+                   const std::set<std::string>& logins) {
+  const TakeoverFacts& facts = plan.survey.facts;
+  Msg text = Msg("The data is ready for the rehearsal.") + "\n";
+  if (facts.database) text += Msg("SPSE's database: {}", {facts.database->name}) + "\n";
+  if (facts.directory) text += Msg("SPSE's uploads: {}", {facts.directory->dir}) + "\n";
+  for (const Msg& warning : LoginWarnings(plan.survey)) text += Msg("Note: {}", {warning}) + "\n";
+  text += Msg("Leave this terminal open, and do this in another one:") + "\n";
+  int number = 0;
+  const auto add = [&](const Msg& task) { text += std::to_string(++number) + ". " + task + "\n"; };
+  add(
+      Msg("First cut SPSE on this server off from the outside. It must send no mail, and reach "
+          "neither another system nor the office's database. No bidder may reach it. Kembar's port "
+          "stays open."));
+  if (!logins.empty()) add(Msg("The log has no passwords. Give SPSE's roles theirs:"));
+  for (const std::string& role : logins) text += PasswordCommand(role);
+  const Msg why = Msg("SPSE must not touch the warm copy.") + " ";
+  if (!plan.warm_database.empty())
+    add(why + PointingTask(plan.warm_database, facts.database->name));
+  if (!plan.warm_dir.empty()) add(why + PointingTask(plan.warm_dir, facts.directory->dir));
+  add(Msg("Start SPSE on this server, and log in."));
+  add(OpeningTask(handle, plan.survey.copy));
+  add(Msg("Upload a file. Kembar records nothing that you do here."));
+  add(Msg("Stop SPSE on this server. Then answer here, and the rehearsal's data is removed."));
+  return text;
+}
+
+Msg TasksAfterRehearsal(const RehearsalPlan& plan) {
+  const TakeoverFacts& facts = plan.survey.facts;
+  const Msg back = Msg("Point SPSE back.") + " ";
+  Msg text;
+  if (!plan.warm_database.empty())
+    text += back + PointingTask(facts.database->name, plan.warm_database) + "\n";
+  if (!plan.warm_dir.empty())
+    text += back + PointingTask(facts.directory->dir, plan.warm_dir) + "\n";
+  return text + Msg("Keep SPSE stopped on this server, and open its way to the outside again.") +
+         "\n";
+}
+
+}  // namespace kembar::admin
