@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 
 #include "replicator/content/file_finder.h"
 #include "replicator/content/inventory.h"
@@ -15,7 +16,7 @@ namespace {
 struct Needs {
   uint64_t last_index = 0;
   std::vector<SharedEntry> documents;
-  bool dangling = false;  // a row refers to a document that the log does not have
+  bool dangling = false;  // a row refers to a document that the log lacks, or that was emptied
 };
 
 // In this simulation, the name of a document occurs in one package only.
@@ -23,10 +24,12 @@ std::map<std::string, Needs> NeedsOf(const LogCopy& copy) {
   std::map<std::string, Needs> packages;
   std::map<std::string, SharedEntry> files;  // by item
   std::map<std::string, SharedEntry> rows;   // by package, which has one row
+  std::set<std::string> had_content;
   for (const SharedEntry& entry : std::span(copy.entries()).first(copy.commit)) {
     const Record& record = entry->record;
     if (record.package == kNoPackage) continue;
     packages[record.package].last_index = record.index;
+    if (!entry->chunks.empty()) had_content.insert(record.item);
     SharedEntry& newest = IsDocument(record.item) ? files[record.item] : rows[record.package];
     newest = record.kind == RecordKind::kDelete ? nullptr : entry;
   }
@@ -37,7 +40,8 @@ std::map<std::string, Needs> NeedsOf(const LogCopy& copy) {
     if (!row || row->record.documents.empty()) continue;
     const SharedEntry& file = files[row->record.documents.front()];
     if (file) packages[package].documents.push_back(file);
-    packages[package].dangling = !file;
+    packages[package].dangling =
+        !file || (file->chunks.empty() && had_content.contains(file->record.item));
   }
   return packages;
 }
