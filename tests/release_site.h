@@ -120,7 +120,12 @@ class ReleaseSite final : public ReleaseHost, public ChunkShelf {
     };
     using enum ChunkSweep::Cause;
     if (here.KnowsCommitted()) RETURN_IF_ERROR(SweepMarked(this, {kWeek, wall_us()}, spare));
-    return SweepMarked(this, {kGivenUp, wall_us(), uploads.TakeDue(here, wall_us())}, spare);
+    const ChunkSweep early{kGivenUp, wall_us(), uploads.TakeDue(here, wall_us())};
+    if (early.given_up.empty()) return {};
+    const std::set<Digest> before = chunks;
+    RETURN_IF_ERROR(SweepMarked(this, early, spare));
+    for (const Digest& chunk : before) RETURN_IF_ERROR(uploads.NoteUnwanted(this, chunk));
+    return {};
   }
   std::set<Digest> Lacks() const {
     std::set<Digest> lacks;
@@ -218,6 +223,9 @@ class ReleaseSite final : public ReleaseHost, public ChunkShelf {
   Status Delete(std::span<const Digest> some, bool again, uint64_t ledger_index) override {
     if (ledger_.index < ledger_index) return {Code::kUnavailable, Msg::Plain("behind")};
     using enum ChunkSweep::Cause;
+    for (const Digest& chunk : some) {
+      if (!again) RETURN_IF_ERROR(uploads.NoteUnwanted(this, chunk));
+    }
     return SweepThese(this, {again ? kReleaseAgain : kRelease}, some);
   }
 

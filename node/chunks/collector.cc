@@ -85,7 +85,7 @@ class Collector::Shelf final : public ChunkShelf {
     index_.Change(id, place, std::nullopt);
     changed_ = true;
     had_old_ = had_old_ || (place && place->pack == 0);
-    gone_.insert(ChunkKey(id));
+    gone_.push_back(chunk);
     // If it was set aside as damaged, nobody will fetch it again.
     checks_.Mended(log_, std::span(&chunk, 1));
     index_.Add([&](rocksdb::WriteBatch* batch) {
@@ -94,14 +94,14 @@ class Collector::Shelf final : public ChunkShelf {
     return {};
   }
 
-  const std::set<std::string>& gone() const { return gone_; }  // the keys of the erased chunks
-  bool had_old() const { return had_old_; }                    // one of them was in a blob file
+  const std::vector<Digest>& gone() const { return gone_; }  // the erased chunks
+  bool had_old() const { return had_old_; }                  // one of them was in a blob file
 
  private:
   ChunkIndex& index_;
   ChunkChecks& checks_;
   const std::string& log_;
-  std::set<std::string> gone_;
+  std::vector<Digest> gone_;
   bool changed_ = false, had_old_ = false;
 };
 
@@ -166,6 +166,14 @@ std::set<std::string> Collector::LogsWithGivenUp() {
   return logs;
 }
 
+Status Collector::NoteUnwanted(const std::string& log, std::span<const Digest> digests) {
+  Shelf shelf(parts_, log);
+  return shelf.ChangeEach(digests, [&](const Digest& digest) {
+    const MutexLock lock(&uploads_mutex_);
+    return uploads_[log].NoteUnwanted(&shelf, digest);
+  });
+}
+
 Status Collector::CollectGivenUp(const std::string& log, const RecordsHere& here, int64_t now_us,
                                  const BlobStore::Spare& spare) {
   MutexLock lock(&uploads_mutex_);
@@ -174,6 +182,7 @@ Status Collector::CollectGivenUp(const std::string& log, const RecordsHere& here
   if (sweep.given_up.empty()) return {};
   Shelf shelf(parts_, log);
   Status swept = SweepMarked(&shelf, sweep, spare);
+  if (swept.ok()) swept = NoteUnwanted(log, shelf.gone());
   if (!shelf.gone().empty()) LogInfo("chunks_given_up log={} chunks={}", log, shelf.gone().size());
   lock.Lock();
   if (!swept.ok()) uploads_[log].SweepAgain();
@@ -193,8 +202,11 @@ Result<std::set<std::string>> Collector::DeleteReleased(const std::string& log,
                                                         bool again) {
   using enum ChunkSweep::Cause;
   Shelf shelf(parts_, log);
+  if (!again) RETURN_IF_ERROR(NoteUnwanted(log, digests));
   RETURN_IF_ERROR(SweepThese(&shelf, {again ? kReleaseAgain : kRelease}, digests));
-  return shelf.gone();
+  std::set<std::string> gone;
+  for (const Digest& digest : shelf.gone()) gone.insert(ChunkKey({log, digest}));
+  return gone;
 }
 
 Status Collector::Keep(const std::string& log, std::span<const Digest> digests) {

@@ -67,6 +67,7 @@ class Collector {
  private:
   class Shelf;
 
+  Status NoteUnwanted(const std::string& log, std::span<const Digest> digests);
   std::set<PackId> Replaceable() const;
   // Appends these chunks of one log to its open pack.
   Status Move(std::vector<HeldChunk> chunks);

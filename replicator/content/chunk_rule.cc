@@ -17,6 +17,9 @@ constexpr int64_t kGivenUpStaysUs = 5'000'000;
 constexpr size_t kAwaitedChunksMax = 16'384;
 constexpr int64_t kAsksRepeatedUs = 600'000'000;  // an upload that still waits asks again by then
 constexpr size_t kUploadersHeardMax = 16;
+constexpr size_t kUnwantedChunksMax = 262'144;
+// As ChunkMark::since_us: it has arrived after it was released or given up, so it gets no week.
+constexpr int64_t kCameLateUs = 1;
 constexpr std::string_view kAskedMark = "asked";
 constexpr size_t kMarkNumberBytes = sizeof(uint64_t);
 
@@ -95,6 +98,7 @@ ChunkMark DecodeChunkMark(std::string_view bytes, std::string_view claim) {
 
 ChunkMark MarkOfStored(const std::optional<ChunkMark>& before, ChunkMark fresh) {
   if (!before) return fresh;
+  if (fresh.since_us == kCameLateUs) return *before;
   fresh.asked = fresh.asked || before->asked;
   fresh.claim = JointClaim(before->claim, fresh.claim);
   return fresh;
@@ -106,6 +110,7 @@ bool RecordEndsMarks(uint64_t index, uint64_t ordered_to) { return index > order
 
 Status ChunkUploads::Ask(ChunkShelf* shelf, const Digest& chunk, blob::UploadClaim claim,
                          int64_t now_us) {
+  unwanted_.erase(chunk);
   const auto heard = heard_.find(claim.uploader);
   if (claim.uploader == 0 || (heard != heard_.end() && claim.run < heard->second.abandon.claim.run))
     claim = {};
@@ -138,6 +143,7 @@ bool ChunkUploads::HasAsked(const Digest& chunk, const blob::UploadClaim& claim)
 
 // A mirror is asked only once, and that is before the chunk is there.
 ChunkMark ChunkUploads::FreshMark(const Digest& chunk, int64_t now_us) const {
+  if (unwanted_.contains(chunk) && now_us >= unsure_until_us_) return {.since_us = kCameLateUs};
   const auto awaited = awaited_.find(chunk);
   if (awaited == awaited_.end())
     return {.since_us = now_us, .asked = notes_asks_ && now_us < unsure_until_us_};
@@ -146,12 +152,21 @@ ChunkMark ChunkUploads::FreshMark(const Digest& chunk, int64_t now_us) const {
 
 // A chunk may have been on the line while it was given up.
 void ChunkUploads::Stored(const Digest& chunk) {
+  if (unwanted_.erase(chunk) > 0) came_late_ = true;
   const auto awaited = awaited_.extract(chunk);
   if (!awaited) return;
   const blob::UploadClaim& claim = awaited.mapped();
   const auto heard = heard_.find(claim.uploader);
   if (heard != heard_.end() && GivesUp(heard->second.abandon, chunk, claim))
     heard->second.swept = false;
+}
+
+Status ChunkUploads::NoteUnwanted(ChunkShelf* shelf, const Digest& chunk) {
+  ASSIGN_OR_RETURN(const bool is_held, shelf->IsHeld(chunk));
+  if (is_held || awaited_.contains(chunk)) return {};
+  if (unwanted_.size() >= kUnwantedChunksMax) unwanted_.clear();
+  unwanted_.insert(chunk);
+  return {};
 }
 
 void ChunkUploads::Hear(blob::Abandon abandon, int64_t now_us) {
@@ -173,11 +188,14 @@ void ChunkUploads::Hear(blob::Abandon abandon, int64_t now_us) {
 }
 
 bool ChunkUploads::has_given_up() const {
-  return std::ranges::any_of(heard_, [](const auto& one) { return !one.second.swept; });
+  return came_late_ ||
+         std::ranges::any_of(heard_, [](const auto& one) { return !one.second.swept; });
 }
 
 std::vector<blob::Abandon> ChunkUploads::TakeDue(const RecordsHere& here, int64_t now_us) {
   std::vector<blob::Abandon> due;
+  // One without an uploader causes a sweep, but gives nothing else up.
+  if (here.KnowsCommitted() && std::exchange(came_late_, false)) due.emplace_back();
   for (auto& [uploader, heard] : heard_) {
     if (heard.swept || std::abs(now_us - heard.heard_us) < kGivenUpStaysUs) continue;
     const bool is_due = HoldsRecordsBefore(here, heard.abandon);
@@ -189,6 +207,7 @@ std::vector<blob::Abandon> ChunkUploads::TakeDue(const RecordsHere& here, int64_
 }
 
 void ChunkUploads::SweepAgain() {
+  came_late_ = true;
   for (auto& [uploader, heard] : heard_) heard.swept = false;
 }
 
@@ -201,8 +220,10 @@ bool ChunkSweep::MayGo(const Digest& chunk, const std::optional<ChunkMark>& mark
   switch (cause) {
     case Cause::kWeek: return mark->since_us < now_us - kChunkWeekUs;
     case Cause::kGivenUp:
-      return std::ranges::any_of(
-          given_up, [&](const blob::Abandon& one) { return GivesUp(one, chunk, mark->claim); });
+      return mark->since_us == kCameLateUs ||
+             std::ranges::any_of(given_up, [&](const blob::Abandon& one) {
+               return GivesUp(one, chunk, mark->claim);
+             });
     // A chunk that was fetched after its record has a mark, although it waits for nothing.
     case Cause::kRelease: return !mark->asked;
     case Cause::kReleaseAgain: return false;

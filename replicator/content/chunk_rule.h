@@ -90,9 +90,9 @@ class ChunkUploads {
   // The `fresh` for MarkOfStored. Call Stored when the chunk has its mark.
   ChunkMark FreshMark(const Digest& chunk, int64_t now_us) const;
   void Stored(const Digest& chunk);
-  // A release sweeps this chunk. It may be on the line now, and must then go as soon as it is here.
-  // Call this from ChangeEach.
-  Status NoteReleased(ChunkShelf* shelf, const Digest& chunk);
+  // This chunk is released or given up. A copy may still be on the line, and must then go as soon
+  // as it is here. Call this from ChangeEach.
+  Status NoteUnwanted(ChunkShelf* shelf, const Digest& chunk);
 
   void Hear(blob::Abandon abandon, int64_t now_us);
   // Whether chunks may be here that were given up.
@@ -115,8 +115,8 @@ class ChunkUploads {
   std::map<Digest, blob::UploadClaim> awaited_;
   int64_t unsure_until_us_ = 0;      // awaited_ was too large, and has forgotten who has asked
   std::map<uint64_t, Heard> heard_;  // by uploader
-  std::set<Digest> released_;  // they were not here at their release, and nobody has asked since
-  bool came_late_ = false;     // one of these was stored after the last sweep
+  std::set<Digest> unwanted_;        // see NoteUnwanted; nobody has asked for them since
+  bool came_late_ = false;           // one of these was stored after the last sweep
 };
 
 // One pass that deletes chunks.

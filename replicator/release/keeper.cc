@@ -24,6 +24,11 @@ bool IsOpenRelease(ReleaseState state) {
   return state == ReleaseState::kOrdered || state == ReleaseState::kWaiting;
 }
 
+Status LeftToAnUpload() {
+  return {Code::kPrecondition,
+          Msg("an upload has asked for some parts. If it gets no record, they go within a week")};
+}
+
 void KeepFirstError(Status status, Status* first) {
   if (first->ok()) *first = std::move(status);
 }
@@ -102,6 +107,7 @@ Status ReleaseKeeper::Refit() {
   for (const std::string& id : lapsed) {
     Order& order = orders_.at(id);
     order.dropped = order.swept = false;
+    order.left = 0;
     order.holds.reset();
     OwnRelease own = order.own;
     own.unnamed = false;
@@ -166,7 +172,9 @@ void ReleaseKeeper::Publish() {
                             .values = {id, view.why.English()},
                             .subjects = {id}});
     // This site's person has read the order before he signed it, and nothing is left to do.
-    if (view.state == ReleaseState::kWaiting && (order.held.empty() || view.wait_left_ms > 0)) {
+    const bool only_waits = order.held.empty() || view.wait_left_ms > 0 ||
+                            order.held.English() == LeftToAnUpload().message();
+    if (view.state == ReleaseState::kWaiting && only_waits) {
       news_.alarms.back().accepted_by = own.person;
       news_.alarms.back().reason = "kembarctl release sign " + id;
     }
@@ -257,7 +265,9 @@ bool ReleaseKeeper::MustAccept(const ReleaseEntry& entry, const Order& order) co
 }
 
 bool ReleaseKeeper::OwesDone(const ReleaseEntry& entry, const Order& order) const {
-  const bool is_gone = order.own.done ? order.own.swept : !order.holds.value_or(true);
+  // Readers need the record as soon as one part is gone.
+  const bool is_gone =
+      order.own.done ? order.own.swept || order.left > 0 : !order.holds.value_or(true);
   return is_gone && entry.done.empty() && facts_.status.role == Role::kPrimary;
 }
 
@@ -274,7 +284,8 @@ Status ReleaseKeeper::TryNextStep(const std::string& id, Order* order) {
   }
   if (MustSweep(*order)) KeepFirstError(Sweep(id, order), &status);
   order->held = status.what();
-  if (status.ok() && entry != nullptr && OwesDone(*entry, *order)) {
+  const bool has_swept = status.ok() || (order->left > 0 && status.code() == Code::kPrecondition);
+  if (has_swept && entry != nullptr && OwesDone(*entry, *order)) {
     status = SayDone(*entry, *order);
   } else if (status.ok() || status.code() == Code::kUnavailable) {
     return {};
@@ -406,14 +417,32 @@ Status ReleaseKeeper::Sweep(const std::string& id, Order* order) {
   ASSIGN_OR_RETURN(const ReleaseSurvey survey, SurveyRelease(then, order->own.puts));
   ASSIGN_OR_RETURN(const std::vector<Digest> chunks,
                    ChunksOutsideQuarantine(AsOf(facts_.status.commit_index), survey));
+  if (order->left > 0) {
+    ASSIGN_OR_RETURN(const size_t left, CountLeft(chunks));
+    if (left == order->left) return LeftToAnUpload();
+  }
   RETURN_IF_ERROR(host_->Delete(chunks, /*again=*/order->own.swept, facts_.ledger_to));
   if (!order->own.swept) {
+    ASSIGN_OR_RETURN(order->left, CountLeft(chunks));
+    if (order->left > 0) return LeftToAnUpload();
     OwnRelease own = order->own;
     own.swept = true;
     RETURN_IF_ERROR(Remember(id, std::move(own)));
   }
   order->swept = true;
   return {};
+}
+
+// Counts those that are here although no record needs them.
+Result<size_t> ReleaseKeeper::CountLeft(std::span<const Digest> chunks) const {
+  ASSIGN_OR_RETURN(const std::vector<Digest> missing, host_->Missing(chunks));  // ascending
+  size_t left = 0;
+  for (const Digest& chunk : chunks) {
+    if (std::ranges::binary_search(missing, chunk)) continue;
+    ASSIGN_OR_RETURN(const std::vector<uint64_t> puts, host_->DocumentsWith(chunk));
+    if (puts.empty()) ++left;
+  }
+  return left;
 }
 
 // Readers that have only the records learn from this that the contents are gone.

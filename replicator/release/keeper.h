@@ -4,7 +4,8 @@
 // kembard and the simulator run the same code.
 //
 // A deletion has three steps, and each may be repeated after a crash. The keeper stores that the
-// order is done. The ledger drops the puts. The chunks that no other put names are deleted.
+// order is done. The ledger drops the puts. The chunks that no other put names are deleted. People
+// read "done" only when none of these is left.
 //
 // Every error means that the contents stay.
 //

@@ -40,6 +40,7 @@ class ReleaseWorld {
     time_.RunUntil(time_.now_us() + 5 * kSecond);
     const std::vector<std::string> due = SignAll();
     time_.RunUntil(time_.now_us() + 20 * kSecond);
+    PassAWeek();
     for (const auto& site : sites_) CheckRest(site.get(), due);
   }
 
@@ -70,6 +71,7 @@ class ReleaseWorld {
       return faulty_ && random_.PerMille(15) ? Status(Code::kFull, Msg::Plain("full")) : Status();
     };
     site->on_save = [this, site](const std::string& id, const std::string& value) {
+      CheckDoneMeansGone(*site, id, value);
       const Result<OwnRelease> own = DecodeOwnRelease(value);
       if (!own.ok() || !own->done || !truth_.sites[site->name].done.insert(id).second) return;
       Say(site->name + " carries " + id + " out");
@@ -371,6 +373,19 @@ class ReleaseWorld {
       site->keeper.reset();
       Start(site.get());
     }
+  }
+
+  // An order stays open while one of its parts waits for an upload that will never end. The
+  // simulation of weeks judges this collection.
+  void PassAWeek() {
+    truth_.now_s += 8 * 86'400;
+    for (const auto& site : sites_) {
+      SetFacts(site.get());
+      auto judge = std::exchange(site->on_delete, [](const Digest&) {});
+      CHECK(site->Collect().ok());
+      site->on_delete = std::move(judge);
+    }
+    time_.RunUntil(time_.now_us() + 3 * kSecond);
   }
 
   bool HasSigned(const std::string& id, const ReleaseSite& site) const {

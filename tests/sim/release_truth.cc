@@ -59,6 +59,22 @@ std::vector<Digest> ChunksOfFrame(const std::string& frame) {
   return DecodeDocument(record.payload)->chunks;
 }
 
+void CheckDoneMeansGone(const ReleaseSite& site, const std::string& id, const std::string& state) {
+  const Result<OwnRelease> own = DecodeOwnRelease(state);
+  if (!own.ok() || !own->swept || DecodeOwnRelease(site.saved.at(id))->swept) return;
+  std::set<Digest> needed;
+  for (const auto& [chunk, put] : site.references) needed.insert(chunk);
+  for (const std::string& frame : site.quarantined) {
+    for (const Digest& chunk : ChunksOfFrame(frame)) needed.insert(chunk);
+  }
+  for (const uint64_t put : own->puts) {
+    for (const Digest& chunk : ChunksOfFrame(site.frames.at(put - 1))) {
+      if (site.chunks.contains(chunk) && !needed.contains(chunk))
+        Fail(site.name + " calls " + id + " done, and still holds a part of it");
+    }
+  }
+}
+
 void ReleaseTruth::CheckDecision(const ReleaseSite& site, const std::string& id,
                                  const OwnRelease& own) const {
   CheckConsent(*this, site, id);

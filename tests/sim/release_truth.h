@@ -35,4 +35,8 @@ struct ReleaseTruth {
 // The chunks that this record names.
 std::vector<Digest> ChunksOfFrame(const std::string& frame);
 
+// Call it when a site saves this state of an order. If the order becomes "done" by that, no part
+// of it may be here without another record.
+void CheckDoneMeansGone(const ReleaseSite& site, const std::string& id, const std::string& state);
+
 }  // namespace kembar::sim

@@ -56,6 +56,9 @@ class WeeksWorld {
       control_.config.members.push_back({Site(at).name, "", 0});
       Site(at).facts.wait_ms = random_.Between(8, 14) * kStepsOfDay * 1'000;
       Site(at).on_delete = [this, at](const Digest& chunk) { CheckDeletion(at, chunk); };
+      Site(at).on_save = [this, at](const std::string& id, const std::string& state) {
+        CheckDoneMeansGone(Site(at), id, state);
+      };
       agents_[at].claim = {.uploader = at + 1, .run = 1};
       Restart(at);
     }
@@ -154,9 +157,8 @@ class WeeksWorld {
     std::set<Digest> wanted = Site(to).Lacks();
     wanted.insert(sites_[to].on_the_line.begin(), sites_[to].on_the_line.end());
     for (const Digest& chunk : wanted) {
-      if (!Happens(60)) continue;
-      if (sites_[to].on_the_line.erase(chunk) > 0 || Site(1 - to).chunks.contains(chunk))
-        Store(to, chunk);
+      if (Site(1 - to).chunks.contains(chunk)) sites_[to].on_the_line.insert(chunk);
+      if (Happens(60) && sites_[to].on_the_line.erase(chunk) > 0) Store(to, chunk);
     }
   }
   void SetFacts(size_t at, bool in_sync) {

@@ -4,11 +4,12 @@
 // again and again, and drop files half-way. Disks are carried to a site, quotas fill, and files are
 // released. Sites restart, lose chunks, read their ledgers again, and fail over with a quarantine.
 //
-//   W1  a site deletes no chunk that one of its records needs, also after the ledger or in
-//   quarantine W2  it deletes no chunk between an upload's question and its record, for six days W3
-//   what a carried disk or an older client has brought stays for six days, unless it is released W4
-//   what one agent alone has sent, and has given up, goes without the week W5  in the end, nothing
-//   is stored that no record has named
+//   W1  a site deletes no chunk that a record needs, also one after the ledger or in quarantine
+//   W2  it deletes no chunk between an upload's question and its record, for six days
+//   W3  what a disk or an older client has brought stays for six days, unless it is released
+//   W4  what one agent alone has sent, and has given up, goes without the week
+//   W5  in the end, nothing is stored that no record has named
+//   W6  a release is called done only when its parts are gone
 #pragma once
 
 #include <cstdint>

@@ -91,7 +91,8 @@ Result<ReleasedContents> AskNodesForReleased(const Nodes& nodes, const std::stri
     for (const uint64_t put : one.released_puts()) {
       if (std::ranges::binary_search(entry->order.puts, put)) released.here.emplace(put, one.id());
     }
-    if (done) released.shown_at = std::max(released.shown_at, entry->Records().back());
+    if (done || !one.released_puts().empty())
+      released.shown_at = std::max(released.shown_at, entry->Records().back());
   }
   return released;
 }

@@ -260,12 +260,41 @@ TEST_F(ReleaseKeeperTest, AContentStaysForAnUploadAlsoIfTheLedgerIsMadeAgain) {
   }
   ASSERT_TRUE(jambi_.Start().ok());  // its ledger reads the log before its keeper does
   EXPECT_EQ(KeptAt(), "tebo jambi ");
-  for (ReleaseSite* site : both_) EXPECT_EQ(View(site).state, ReleaseState::kDone);
+  for (ReleaseSite* site : both_) EXPECT_EQ(View(site).state, ReleaseState::kWaiting);
   // The upload's own record ends the protection.
   Upload("a/dump.sql", {dump_});
+  Pass(4);
+  for (ReleaseSite* site : both_) EXPECT_EQ(View(site).state, ReleaseState::kDone);
   Remove("a/dump.sql");
   Agree();
   EXPECT_EQ(KeptAt(), "");
+}
+
+TEST_F(ReleaseKeeperTest, ItIsNotDoneWhileAPartWaitsForAnUploadsRecord) {
+  Agree();
+  tebo_.Ask(dump_);
+  for (int run = 0; run < 2; ++run) {
+    ASSERT_TRUE(tebo_.Start().ok());
+    EXPECT_EQ(KeptAt(), "tebo ");
+    EXPECT_THAT(View(&tebo_).why.English(), HasSubstr("an upload has asked"));
+    EXPECT_TRUE(IsNote(tebo_.news.alarms.at(0)));
+  }
+  EXPECT_EQ(ReadReleaseBook(tebo_.store, "log", tebo_.commit, tebo_.facts.keys)->Gone().size(), 1U);
+  tebo_.facts.wall_s += 8 * 86'400;
+  ASSERT_TRUE(tebo_.Collect().ok());
+  EXPECT_EQ(KeptAt(), "");
+  EXPECT_EQ(View(&tebo_).state, ReleaseState::kDone);
+}
+
+TEST_F(ReleaseKeeperTest, APartThatWasStillOnTheLineGetsNoWeekUnlessAnUploadAsks) {
+  Agree();
+  for (ReleaseSite* site : both_) site->chunks.clear();
+  EXPECT_EQ(KeptAt(), "");
+  for (ReleaseSite* site : both_) site->Put(dump_);
+  EXPECT_TRUE(jambi_.uploads.has_given_up());
+  tebo_.Ask(dump_);
+  for (ReleaseSite* site : both_) ASSERT_TRUE(site->Collect().ok());
+  EXPECT_EQ(KeptAt(), "tebo ");
 }
 
 TEST_F(ReleaseKeeperTest, AQuarantinedRecordKeepsItsContent) {
