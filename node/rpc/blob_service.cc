@@ -4,6 +4,7 @@
 #include <string_view>
 
 #include "kembar/v1/blob.grpc.pb.h"
+#include "node/content/ordered_chunks.h"
 #include "node/rpc/services.h"
 #include "proto/wire/limits.h"
 #include "replicator/base/bytes.h"
@@ -96,6 +97,26 @@ struct BlobService final : v1::Blob::WithAsyncMethod_Ensure<v1::Blob::Service> {
     });
   }
 
+  grpc::Status Needs(grpc::ServerContext* call, const v1::ChunksRequest* request,
+                     v1::NeedsResponse* response) override {
+    return parts.gate->Serve(call, Right::kAppend, request->log(), [&](const std::string& log) {
+      ASSIGN_OR_RETURN(const std::vector<Digest> digests, ReadDigests(request->digests()));
+      if (parts.ledgers == nullptr || parts.ledgers->Covers(log) == 0)
+        return Status(Code::kUnavailable, Msg("this site has not checked all its documents yet"));
+      ASSIGN_OR_RETURN(const auto ordered, ordered_chunks.Read(*parts.engine->store(), log,
+                                                               parts.engine->CommitIndex(log)));
+      for (const Digest& digest : digests) {
+        ASSIGN_OR_RETURN(const std::vector<uint64_t> puts, parts.blobs->DocumentsWith(log, digest));
+        if (std::ranges::any_of(puts, [&](uint64_t put) { return !ordered->puts.contains(put); })) {
+          response->add_needed(std::string(AsBytes(digest)));
+        } else if (ordered->chunks.contains(digest)) {
+          response->add_released(std::string(AsBytes(digest)));
+        }
+      }
+      return Status();
+    });
+  }
+
   grpc::Status Abandon(grpc::ServerContext* call, const v1::AbandonRequest* request,
                        v1::AbandonResponse* /*response*/) override {
     return parts.gate->Serve(call, Right::kAppend, request->log(), [&](const std::string& log) {
@@ -122,6 +143,7 @@ struct BlobService final : v1::Blob::WithAsyncMethod_Ensure<v1::Blob::Service> {
   }
 
   const ServiceParts parts;
+  OrderedChunks ordered_chunks;
 };
 
 }  // namespace

@@ -19,6 +19,7 @@ namespace kembar::admin {
 namespace {
 
 constexpr size_t kCarriedChunksInCall = 4'096;
+constexpr uint32_t kNeedsProtocol = 5;  // a node with this one has Blob.Needs
 constexpr uint64_t kUnreadNamedMax = 20;
 constexpr client::Millis kCarriedShownEvery{250};
 constexpr client::Millis kCarriedRoomAskedEvery{5'000};
@@ -34,6 +35,7 @@ class ContentsImporter {
 
   Result<ImportedContents> Run() {
     RETURN_IF_ERROR(AskSite());
+    RETURN_IF_ERROR(AwaitLengthOfLog());
     RETURN_IF_ERROR(AwaitRecords());
     RETURN_IF_ERROR(AskSite());  // the captures of the last answer may be older than its records
     if (status().state() == v1::LOG_STATE_NO_PRIMARY) {
@@ -45,7 +47,10 @@ class ContentsImporter {
     done_.first_copy = AwaitsFirstCopyOfFiles(status());
     uint64_t unrecorded = 0;
     for (const auto& capture : status().proof().captures()) unrecorded += capture.left_bytes();
-    RETURN_IF_ERROR(ReadNamed());
+    const Status named = ReadNamed();
+    may_read_ =
+        named.code() != Code::kDenied || site_.status.release().newest_protocol() < kNeedsProtocol;
+    if (may_read_) RETURN_IF_ERROR(named);
     RETURN_IF_ERROR(FindHeld());
     if (FeedsPrimary()) {
       Note(Msg("warning: {} is the primary site. A disk spares the line only at a mirror site.",
@@ -56,14 +61,15 @@ class ContentsImporter {
       NoteUnread(path, Msg("it cannot be opened, or it is a symbolic link"));
     }
     for (const CarriedDisk::File& file : disk_.files()) {
-      if (!done_.first_copy && named_.lacking_bytes() == 0) break;
+      if (may_read_ && !done_.first_copy && LackingBytes() == 0) break;
       RETURN_IF_ERROR(TakeFile(file));
     }
     RETURN_IF_ERROR(Flush());
     RETURN_IF_ERROR(FindHeld());  // the line has worked meanwhile
-    if (!done_.first_copy || unrecorded != 0) {
+    const bool knows_rest = may_read_ || LackingBytes() != 0 || status().documents().missing() == 0;
+    if (knows_rest && (!done_.first_copy || unrecorded != 0)) {
       const uint64_t spared = FeedsPrimary() ? 0 : std::min(unrecorded, done_.unnamed_bytes);
-      done_.left_bytes = named_.lacking_bytes() + unrecorded - spared;
+      done_.left_bytes = LackingBytes() + unrecorded - spared;
     }
     return done_;
   }
@@ -90,8 +96,7 @@ class ContentsImporter {
       Note(Msg("warning: {} was not read whole: {}", {path, why}));
   }
 
-  // ---- What the site has
-  // -------------------------------------------------------------------------
+  // ---- What the site has -----------------------------------------------------------------------
 
   Status AskSite() {
     client::NodeView now = handle_.cluster()->Ask(site_.name);
@@ -104,6 +109,25 @@ class ContentsImporter {
     room_ = std::min(room_, RoomForUnnamed(site_.status, status()));
     next_asked_ = client::Deadline::After(kCarriedRoomAskedEvery);
     return {};
+  }
+
+  // A restart makes a mirror forget how many records it still lacks.
+  Status AwaitLengthOfLog() {
+    for (const client::Deadline patience = handle_.deadline();;) {
+      if (status().primary_last_index() != 0 ||
+          handle_.cluster()->Primary(handle_.log()) != nullptr)
+        return {};
+      if (patience.expired()) {
+        return {Code::kUnavailable,
+                Msg("{} has not heard the primary site since its start, so it may not know all "
+                    "releases",
+                    {site_.name}),
+                Msg("try again when the line works. If the primary site is lost, first type: "
+                    "kembarctl failover")};
+      }
+      client::WaitUnlessStopped({}, client::Deadline::After(kCarriedShownEvery).when());
+      RETURN_IF_ERROR(AskSite());
+    }
   }
 
   // Only all records tell which chunks are needed, and which were released. The site has read them
@@ -198,7 +222,23 @@ class ContentsImporter {
     return missing;
   }
 
+  // Without the right to read the records, the site is asked about each chunk.
+  Result<ChunkUse> UseOf(const Digest& digest) const {
+    if (may_read_) return named_.UseOf(digest);
+    auto request = client::RequestFor<v1::ChunksRequest>(handle_.log());
+    request.add_digests(std::string(AsBytes(digest)));
+    ASSIGN_OR_RETURN(const v1::NeedsResponse answer,
+                     client::Call(node_->blob.get(), &v1::Blob::Stub::Needs, request,
+                                  handle_.timeout(), Msg("ask what is missing")));
+    if (!answer.needed().empty()) return ChunkUse::kLacking;  // Flush asks whether it is held
+    return answer.released().empty() ? ChunkUse::kUnnamed : ChunkUse::kReleased;
+  }
+  uint64_t LackingBytes() const {
+    return may_read_ ? named_.lacking_bytes() : status().documents().left_bytes();
+  }
+
   Status FindHeld() {
+    if (!may_read_) return AskSite();
     const std::vector<Digest> asked = named_.Lacking();
     ASSIGN_OR_RETURN(const std::set<Digest> missing, MissingOf(asked));
     for (const Digest& digest : asked) {
@@ -207,11 +247,10 @@ class ContentsImporter {
     return {};
   }
 
-  // ---- Taking chunks
-  // -----------------------------------------------------------------------------
+  // ---- Taking chunks ---------------------------------------------------------------------------
 
   // The chunks that records name have the first right to the room.
-  bool Fits(uint64_t bytes) const { return bytes + named_.lacking_bytes() <= room_; }
+  bool Fits(uint64_t bytes) const { return bytes + LackingBytes() <= room_; }
 
   // False: the disk has failed. An error is one of `each`.
   Result<bool> ReadCarried(const CarriedDisk::File& file, const CarriedDisk::EachChunk& each) {
@@ -231,7 +270,8 @@ class ContentsImporter {
       RETURN_IF_ERROR(Flush());
       std::vector<Digest> unnamed;
       const auto list = [&](const Digest& digest, std::string_view) {
-        if (named_.UseOf(digest) == ChunkUse::kUnnamed) unnamed.push_back(digest);
+        ASSIGN_OR_RETURN(const ChunkUse use, UseOf(digest));
+        if (use == ChunkUse::kUnnamed) unnamed.push_back(digest);
         return Status();
       };
       ASSIGN_OR_RETURN(const bool readable, ReadCarried(file, list));
@@ -259,7 +299,7 @@ class ContentsImporter {
     if (waiting_bytes_ + bytes.size() > most || waiting_.size() == kCarriedChunksInCall) {
       RETURN_IF_ERROR(Flush());
     }
-    const ChunkUse use = named_.UseOf(digest);
+    ASSIGN_OR_RETURN(const ChunkUse use, UseOf(digest));
     if (use == ChunkUse::kReleased) {
       done_.released_bytes += bytes.size();
     } else if (use == ChunkUse::kUnnamed && !done_.first_copy) {
@@ -280,7 +320,8 @@ class ContentsImporter {
     auto request = client::RequestFor<v1::PutRequest>(handle_.log());
     waiting_bytes_ = 0;
     for (auto& [digest, bytes] : std::exchange(waiting_, {})) {
-      if (named_.UseOf(digest) != ChunkUse::kUnnamed) {
+      ASSIGN_OR_RETURN(const ChunkUse use, UseOf(digest));
+      if (use != ChunkUse::kUnnamed) {
         named_.NoteHeld(digest);
       } else if (missing.contains(digest) && !Fits(bytes.size())) {
         done_.no_room_bytes += bytes.size();
@@ -318,6 +359,7 @@ class ContentsImporter {
   client::NodeView site_;
   const std::shared_ptr<client::NodeStubs> node_;
   ImportedContents done_;
+  bool may_read_ = true;  // false: `named_` lacks the records
   NamedContents named_;
   uint64_t room_ = UINT64_MAX;  // what is left of RoomForUnnamed
   uint64_t total_bytes_ = 0;

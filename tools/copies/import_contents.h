@@ -24,7 +24,7 @@ struct ImportedContents {
   uint64_t foreign_bytes = 0, released_bytes = 0, no_room_bytes = 0;
   uint64_t unread = 0;  // files and folders
   // What must still cross the line. In a first copy it is at least so much. Nothing: the agent has
-  // not said how much it has to send.
+  // not said how much it has to send, or the site is still counting.
   std::optional<uint64_t> left_bytes = {};
 };
 

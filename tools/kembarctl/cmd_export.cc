@@ -94,6 +94,8 @@ Result<Answer> RunImportCopy(Context* context, const CopyOptions& options) {
 }
 
 Layout LeftForTheLine(const ImportedContents& done) {
+  if (!done.left_bytes && !done.first_copy)
+    return Line("kembarctl status says how much must still cross the line.");
   if (!done.left_bytes) {
     return Line(
         "Only what the disk lacks must still cross the line. The agent has not said yet "

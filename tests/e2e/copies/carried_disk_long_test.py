@@ -85,6 +85,10 @@ class CarriedDiskGuardsTest(CarriedCase):
         self.cluster.wait_state("no-primary")
         done = self.cluster.try_ctl("--timeout", "2", "import", "contents", self.disk, "--at", "jambi")
         self.assert_one_line_error(done, "gets no more", notes="The records")
+        self.jambi.terminate()
+        self.jambi.start()
+        done = self.cluster.try_ctl("--timeout", "2", "import", "contents", self.disk, "--at", "jambi")
+        self.assert_one_line_error(done, "may not know all releases")
         self.assertFalse(self.stores(self.jambi, bid))
 
     def test_a_node_with_fewer_records_takes_the_contents_of_an_export(self):
@@ -118,6 +122,30 @@ class CarriedDiskGuardsTest(CarriedCase):
         self.assertEqual((done["left_bytes"], done["foreign_bytes"], done["unread"]), (MIB, MIB, 1))
         os.mkdir(empty := self.path("empty"))
         self.assert_one_line_error(self.cluster.try_ctl("import", "contents", empty, "--at", "jambi"), "mount the disk")
+
+
+class CarriedDiskRightsTest(CarriedCase):
+    CERTIFICATES = True
+
+    def test_a_person_who_may_append_need_not_read(self):
+        self.write("paket/2/kontrak.pdf", contract := self.content(MIB))
+        self.fill(self.cluster)
+        self.wait_first_copy(self.cluster)
+        self.copy_to_disk()
+        self.put_on_disk("foreign.pdf", self.content(700))
+        self.remove()
+        self.carry_out()
+        rights = '[[caller]]\nwho = "spiffe://tebo.go.id/person/siti"\nmay = ["status", "append"]\n'
+        self.jambi.kill9()
+        self.jambi.wipe()
+        self.jambi.tls += f'access = "{self.path("access.toml", rights)}"\n'
+        self.limit(TRICKLE)
+        self.jambi.start()
+        self.cluster.wait_level()
+        self.assertIn('needs the right "read"', self.cluster.try_ctl("package", "list", "--at", "jambi").err)
+        done = self.carry("jambi")
+        self.assertEqual((done["released_bytes"], done["foreign_bytes"]), (len(self.dump), 700))
+        self.assertEqual((self.stores(self.jambi, contract), self.stores(self.jambi, self.dump)), (True, False))
 
 
 if __name__ == "__main__":

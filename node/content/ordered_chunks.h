@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: Apache-2.0
+// ordered_chunks.h — the contents that the releases of a log name, for Blob.Needs. It remembers
+// those of the last log, because a disk asks many thousand times in a row.
+//
+// Thread-safety: from any thread.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <set>
+#include <string>
+
+#include "node/service/mutex.h"
+#include "replicator/log/release_book.h"
+
+namespace kembar {
+
+class OrderedChunks {
+ public:
+  struct OfLog {
+    ReleasedPuts puts;  // as ReleaseBook::Ordered gives them
+    std::set<Digest> chunks;
+  };
+  Result<std::shared_ptr<const OfLog>> Read(const Store& store, const std::string& log,
+                                            uint64_t as_of);
+
+ private:
+  Mutex mutex_;
+  Digest root_ GUARDED_BY(mutex_){};  // of the records from which `last_` was read
+  std::shared_ptr<const OfLog> last_ GUARDED_BY(mutex_);
+};
+
+}  // namespace kembar
