@@ -53,6 +53,10 @@ class AlarmJudge {
       accepted_ = log.accepted.get();
       JudgeLog(log);
       JudgeMembers(log);
+      if (log.indexed_to) {
+        JudgeWithoutIndex(log);
+        continue;
+      }
       JudgeContents(log);
       RaiseAll(DiskRoomNotes(facts_));
       if (!facts_.no_notifier) continue;
@@ -143,8 +147,8 @@ class AlarmJudge {
       case LogState::kSolo: Raise(Condition::kSolo); break;
       case LogState::kNoPrimary:
         Raise(Condition::kNoPrimary).since_us = Since(status.primary_contact_ms_ago);
-        alarms_.back().command =
-            LostSiteCommand(status.primary, facts_.node, !status.sources.empty());
+        alarms_.back().command = LostSiteCommand(status.primary, facts_.node,
+                                                 !status.sources.empty() || !status.followed);
         break;
     }
     for (const PeerStatus& peer : status.peers) {
@@ -158,6 +162,7 @@ class AlarmJudge {
     const Config& config = log.control.config;
     if (config.members.size() == 1) Raise(Condition::kOneCopy);
     for (const Member& member : config.left_out) Raise(Condition::kLeftOut, {member.name});
+    if (log.indexed_to) return;
     for (const EpochEntry& entry : log.history.LatestLosses()) {
       const std::string key = LossKey(entry.epoch);
       if (log.losses_by_one_person.contains(entry.epoch)) {
@@ -166,6 +171,17 @@ class AlarmJudge {
         Raise(Condition::kLossAccepted, {EpochText(entry.epoch)}).key = key;
       }
     }
+  }
+
+  // Only the index knows what people have acknowledged, and no such alarm may come back.
+  void JudgeWithoutIndex(const LogFacts& log) {
+    Raise(Condition::kIndexBuilding,
+          {facts_.node, std::to_string(*log.indexed_to),
+           std::to_string(std::max(*log.indexed_to, log.durable_index))});
+    std::vector<Alarm> damage = DamageAlarms(facts_, log);
+    std::erase_if(damage, [](const Alarm& alarm) { return !alarm.key.empty(); });
+    RaiseAll(damage);
+    JudgeQuota(log.space);
   }
 
   void JudgeContents(const LogFacts& log) {
@@ -181,7 +197,11 @@ class AlarmJudge {
       RaiseUntilAcknowledged(log, end->settled ? Condition::kEndWasLost : Condition::kEndLost,
                              std::to_string(end->last_index), std::to_string(end->found_us));
     }
-    JudgeIncomplete(log);
+    if (log.packs_read_percent) {
+      Raise(Condition::kPacksUnread, {facts_.node, std::to_string(*log.packs_read_percent)});
+    } else {
+      JudgeIncomplete(log);
+    }
     if (log.packages && log.packages->unassigned) {
       Alarm alarm{Condition::kFilesUnassigned, {std::to_string(log.packages->unassigned->size())}};
       alarm.subjects = *log.packages->unassigned;
