@@ -6,11 +6,13 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <filesystem>
 
 #include "node/chunks/blob_store.h"
 #include "node/chunks/chunk_index.h"
 #include "node/chunks/local_packs.h"
 #include "node/rpc/convert_link.h"
+#include "node/signing/checkpoint_files.h"
 #include "proto/wire/release.h"
 #include "replicator/content/chunk_rule.h"
 #include "replicator/release/rules.h"
@@ -188,6 +190,16 @@ TEST(FrozenBytes, TheChunksAndTheirLedger) {
   ExpectFrozen(std::string("chunks-") + kChunksFormat, text);
 }
 
+std::string LinesOfMessages(const std::vector<LinkPayload>& payloads) {
+  std::string text;
+  for (const LinkPayload& payload : payloads) {
+    v1::LinkMessage message;
+    ToProto("tebo", payload, /*compress_from=*/0, &message);
+    text += ToHex(message.SerializeAsString()) + "\n";
+  }
+  return text;
+}
+
 // Every peer gets these messages, so they belong to the oldest protocol.
 TEST(FrozenBytes, TheMessagesOfALink) {
   const Digest root = Sha256({"root"});
@@ -210,13 +222,7 @@ TEST(FrozenBytes, TheMessagesOfALink) {
       Holding{9, 1, {2, 3}},
       SpotCheck{std::string(32, 'n'), 1, std::string(32, 'c'), "-"},
       Ping{1, 2}};
-  std::string text;
-  for (const LinkPayload& payload : payloads) {
-    v1::LinkMessage message;
-    ToProto("tebo", payload, /*compress_from=*/0, &message);
-    text += ToHex(message.SerializeAsString()) + "\n";
-  }
-  ExpectFrozen("link-messages-" + std::to_string(kOldestProtocol), text);
+  ExpectFrozen("link-messages-" + std::to_string(kOldestProtocol), LinesOfMessages(payloads));
 }
 
 void AddFieldsOf(const google::protobuf::Descriptor* message, std::set<std::string>* lines) {
@@ -238,6 +244,38 @@ TEST(FrozenBytes, TheFieldsOfALink) {
   std::string text;
   for (const std::string& line : lines) text += line;
   ExpectFrozen("link-fields-" + std::to_string(kNewestProtocol), text);
+}
+
+TEST(FrozenBytes, TheMessagesOfProtocol5) {
+  const Digest root = Sha256({"root"});
+  const SharedBatch batch = TestLog("tebo").Append({FixedRecords().front()}).batch;
+  const std::vector<LinkPayload> payloads = {
+      Message(Position{.no_room = "disk nearly full", .no_contents = "over its quota of 1MiB"}),
+      Message(Entries{.epoch = 1, .batch = batch, .frees_to = 9}),
+      blob::Message(blob::Offer{"tebo", {root}, true, {1, 2, 3}}),
+      blob::Message(blob::Abandon{"tebo", {1, 2, 3}, {root}, 4, 5}),
+      blob::Message(blob::DiskFull{"tebo", "disk nearly full"}),
+      CheckpointMessage{.wants_from = 7},
+      CheckpointMessage{.handed = "notes"}};
+  ExpectFrozen("link-messages-5", LinesOfMessages(payloads));
+}
+
+TEST(FrozenBytes, TheNotesAndKeysThatWereHandedOver) {
+  const TempDir dir;
+  const NoteSigner signer("tebo", NoteKeyType::kSigning, AsBytes(Sha256({"seed"})));
+  const Checkpoint checkpoint{"kembar/tebo/uuid", 7, Sha256({"root"})};
+  const std::string text = FormatCheckpoint(checkpoint), folder = dir.path() + "/checkpoints/";
+  std::filesystem::create_directory(folder);
+  CheckpointFiles written(dir.path()), read(dir.path());
+  ASSERT_OK(written.Load());
+  written.PutHandover("tebo", "jambi", {8, {signer.key()}});
+  ASSERT_OK(written.Sync());
+  ASSERT_OK(written.AddHandedNotes("tebo", {{checkpoint, {text, {signer.Sign(text)}}}}));
+  ExpectFrozen("handed-1", BytesOfFile(folder + "state") + BytesOfFile(folder + "tebo.handed"));
+  ASSERT_OK(read.Load());
+  EXPECT_EQ(read.WantedFrom("tebo", "jambi"), 8U);
+  EXPECT_TRUE(
+      VerifyNote(read.HandedNotes("tebo")->at(0).note, read.HandedKeys("tebo").at("jambi")).ok());
 }
 
 TEST(FrozenBytes, TheMarkOfAChunkAndItsClaim) {
