@@ -29,6 +29,7 @@ SELECT lo_from_bytea(7001, 'kontrak'), lo_from_bytea(7002, 'adendum'), lo_from_b
 OF_THE_ADMINISTRATOR = """
 CREATE ROLE laporan LOGIN; CREATE ROLE pembaca; GRANT pembaca TO laporan; GRANT laporan TO kembar;
 ALTER ROLE laporan SET datestyle TO 'SQL, DMY';
+SELECT format('ALTER ROLE laporan IN DATABASE %I SET search_path TO arsip, public', current_database()) \\gexec
 CREATE TABLE rekap (id int PRIMARY KEY); ALTER TABLE rekap OWNER TO laporan;
 ALTER LARGE OBJECT 7003 OWNER TO laporan;
 GRANT SELECT ON paket TO pembaca;
@@ -42,6 +43,8 @@ UNION ALL SELECT datdba::regrole || ' ' || encoding || ' ' || datcollate FROM pg
   WHERE datname = current_database()
 UNION ALL SELECT concat_ws(' ', rolname, rolcanlogin, rolsuper, rolconfig, pg_has_role(oid, 'pembaca', 'member'),
   has_schema_privilege(oid, 'public', 'CREATE')) FROM pg_roles WHERE rolname IN ('epns', 'laporan', 'pembaca')
+UNION ALL SELECT setconfig::text FROM pg_db_role_setting JOIN pg_database d ON d.oid = setdatabase
+  WHERE datname = current_database() AND setrole <> 0
 UNION ALL SELECT current_setting('timezone') ORDER BY 1
 """
 

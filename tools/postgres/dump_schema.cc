@@ -102,14 +102,16 @@ Result<std::string> DumpRolesAndSettings(Connection* connection) {
           " m.rolname), 'ROLE', 2 FROM pg_auth_members JOIN ours g ON g.oid = roleid"
           " JOIN ours m ON m.oid = member"
           " UNION SELECT concat_ws(' ', rolname, pair[1]), format('ALTER %s SET %s TO %s',"
-          " coalesce('ROLE ' || quote_ident(rolname), 'DATABASE current'), pair[1],"
+          " concat_ws(' IN ', 'ROLE ' || quote_ident(rolname),"
+          " CASE WHEN setdatabase <> 0 THEN 'DATABASE current' END), pair[1],"
           " CASE pair[1] WHEN 'search_path' THEN pair[2] ELSE quote_literal(pair[2]) END),"
           " CASE setrole WHEN 0 THEN 'DATABASE' ELSE 'ROLE' END, 3"
           " FROM pg_db_role_setting LEFT JOIN ours ON oid = setrole,"
           " unnest(setconfig) AS setting, regexp_match(setting, '^([^=]+)=(.*)$') AS pair"
-          " WHERE strpos($1, ' ' || upper(pair[1]) || ' ') > 0 AND CASE setrole WHEN 0 THEN"
-          " setdatabase = (SELECT oid FROM pg_database WHERE datname = current_database())"
-          " ELSE setdatabase = 0 AND oid IS NOT NULL END ORDER BY place, 1",
+          " WHERE strpos($1, ' ' || upper(pair[1]) || ' ') > 0 AND CASE setdatabase WHEN 0"
+          " THEN oid IS NOT NULL ELSE (setrole = 0 OR oid IS NOT NULL) AND setdatabase ="
+          " (SELECT oid FROM pg_database WHERE datname = current_database()) END"
+          " ORDER BY place, 1, 2",
           {std::string(kCapturedSettings)}));
   std::string text;
   for (const auto& row : rows) {

@@ -32,6 +32,14 @@ constexpr std::pair<std::string_view, std::string_view> kKinds[] = {
      " ROW_SECURITY STANDARD_CONFORMING_STRINGS STATEMENT_TIMEOUT TRANSACTION_TIMEOUT XMLOPTION "}};
 // DumpSchema writes this name. The restored database has another one.
 constexpr std::string_view kAlterDatabase = "ALTER DATABASE current ";
+constexpr std::string_view kAlterRole = "ALTER ROLE ", kInThisDatabase = " IN DATABASE current ";
+
+// Whether the statement gives a role a setting that holds only in the captured database.
+bool SetsRoleInDatabase(const Statement& statement) {
+  const std::vector<std::string>& words = statement.words;
+  return statement.sql.starts_with(kAlterRole) && words.size() > 5 && words[3] == "IN" &&
+         words[5] == "CURRENT" && statement.sql.find(kInThisDatabase) != std::string_view::npos;
+}
 
 std::string KindOf(const std::vector<std::string>& words) {
   const bool replaces = words.size() > 3 && words[1] == "OR" && words[2] == "REPLACE";
@@ -58,9 +66,11 @@ Status Check(const Statement& statement) {
     return {Code::kDenied, Msg("{} has a value that pg_dump never writes", {kind})};
   }
   if (kind == "ALTER DATABASE" || kind == "ALTER ROLE") {
-    const bool sets = words.size() > 4 && words[3] == "SET" &&
-                      (kind == "ALTER ROLE" || statement.sql.starts_with(kAlterDatabase)) &&
-                      postgres::kCapturedSettings.find(" " + words[4] + " ") != std::string::npos;
+    const size_t set = SetsRoleInDatabase(statement) ? 6 : 3;
+    const bool sets =
+        words.size() > set + 1 && words[set] == "SET" &&
+        (kind == "ALTER ROLE" || statement.sql.starts_with(kAlterDatabase)) &&
+        postgres::kCapturedSettings.find(" " + words[set + 1] + " ") != std::string::npos;
     if (!sets) return {Code::kDenied, Msg("{} may only change settings that are captured", {kind})};
   }
   if (kind == "CREATE ROLE" && (words.size() > 4 || (words.size() == 4 && words[3] != "LOGIN"))) {
@@ -113,6 +123,23 @@ void WriteTriggerAsBefore(std::string* sql) {
   if (is_trigger && at != std::string::npos) sql->replace(at, kNewer.size(), " EXECUTE PROCEDURE ");
 }
 
+// A plain role may change only its own settings. So the session takes that role, if it may.
+Status SetRoleInDatabase(postgres::Connection* connection, std::string sql) {
+  const size_t end = sql.find(kInThisDatabase);
+  const std::string role = sql.substr(kAlterRole.size(), end - kAlterRole.size());
+  ASSIGN_OR_RETURN(const postgres::Rows before,
+                   connection->Query("SELECT current_database(), current_setting('role')"));
+  RETURN_IF_ERROR(connection->Execute(
+      "SELECT pg_catalog.set_config('role', rolname::text, true) FROM pg_catalog.pg_roles"
+      " WHERE oid = $1::regrole AND pg_catalog.pg_has_role(oid, 'usage')",
+      {role}));
+  sql.replace(end, kInThisDatabase.size(),
+              " IN DATABASE " + QuoteIdent(Text(before.at(0)[0])) + " ");
+  RETURN_IF_ERROR(connection->ExecuteOne(sql));
+  return connection->Execute("SELECT pg_catalog.set_config('role', $1, true)",
+                             {Text(before.at(0)[1])});
+}
+
 // Runs the SQL with Try. Forbidden SQL is reported like a refusal by the server.
 Result<std::optional<RefusedPart>> TrySchemaSql(postgres::Connection* connection,
                                                 const std::string& sql) {
@@ -127,7 +154,8 @@ Result<std::optional<RefusedPart>> TrySchemaSql(postgres::Connection* connection
         text.replace(0, kAlterDatabase.size(), "ALTER DATABASE " + QuoteIdent(Text(name)) + " ");
       }
       if (connection->server_version() < kVersionExecuteFunction) WriteTriggerAsBefore(&text);
-      RETURN_IF_ERROR(connection->ExecuteOne(text));
+      RETURN_IF_ERROR(SetsRoleInDatabase(statement) ? SetRoleInDatabase(connection, text)
+                                                    : connection->ExecuteOne(text));
     }
     return {};
   });
@@ -182,6 +210,8 @@ SchemaText SplitSchema(std::string_view dump) {
                        words.end()[-2] == "TO";
     if (owner) {
       text.privileges.push_back({"OWNER", objects.back().name, sql});
+    } else if (SetsRoleInDatabase(statement)) {
+      text.privileges.push_back({"SETTING", objects.back().name, sql});
     } else if (statement.sql.ends_with(" FORCE ROW LEVEL SECURITY;")) {
       text.forced.push_back({"ROW SECURITY", objects.back().name, sql});
     } else {

@@ -46,7 +46,7 @@ struct SchemaText {
   std::vector<SchemaObject> objects;
   // FORCE ROW LEVEL SECURITY. After it, policies also apply to the role that fills the tables.
   std::vector<SchemaObject> forced;
-  std::vector<SchemaObject> privileges;  // owners and grants; they are applied last
+  std::vector<SchemaObject> privileges;  // owners, grants and settings of roles; they come last
 };
 SchemaText SplitSchema(std::string_view dump);
 

@@ -22,9 +22,11 @@ std::string RoleAtStart(std::string_view sql) {
 bool IsForOtherRole(const SchemaObject& object, const MadeRoles& made) {
   if (!made) return false;
   if (object.type == "OWNER") return !made->contains(NewOwnerOf(object));
-  constexpr std::string_view kDefaults = "ALTER DEFAULT PRIVILEGES FOR ROLE ";
-  return object.sql.starts_with(kDefaults) &&
-         !made->contains(RoleAtStart(std::string_view(object.sql).substr(kDefaults.size())));
+  for (const std::string_view start : {"ALTER DEFAULT PRIVILEGES FOR ROLE ", "ALTER ROLE "}) {
+    if (object.sql.starts_with(start))
+      return !made->contains(RoleAtStart(std::string_view(object.sql).substr(start.size())));
+  }
+  return false;
 }
 
 // A plain role may give an object only to a role that could have created it. So the roles get that
