@@ -92,13 +92,15 @@ constexpr ConditionInfo kAgentRows[] = {
         Words("take them out of the publication: kembarctl doctor shows the command")),
     Row(kHistoryGap, "history-gap", kWarning, 0,
         Words("changes were lost and copied again: the history has a gap"),
-        Words("if the slot was lost, raise max_slot_wal_keep_size at the server. To end this "
+        Words("see whether kembarctl status has a note about rows that have left. If the slot was "
+              "lost, raise max_slot_wal_keep_size at the server. To end this "
               "warning: systemctl restart kembar-agent")),
-    AsNote(Row(kDeletionsUnseen, "deletions-unseen", kWarning, 0,
-               Words("{} {row has|rows have} left the database while the agent could not see "
-                     "deletions, so damage is not ruled out. It concerns {}. Record {} has the "
-                     "state before that"),
-               Words("ask whether SPSE has deleted them; if not: kembarctl restore package"))),
+    AsNote(
+        Row(kDeletionsUnseen, "deletions-unseen", kWarning, 0,
+            Words("{} {row has|rows have} left the database while the agent could not see "
+                  "deletions, so damage is not ruled out. It concerns {}. If SPSE has not deleted "
+                  "them, bring each back on its server ({})"),
+            Words("ask whether SPSE has deleted them; if not, type the command for each package"))),
     Row(kAuditDifferences, "audit-differences", kCritical, 0,
         Words("the last audit found {} {difference|differences}"),
         Words("see the agent's journal; the next audit shows whether they are repaired")),

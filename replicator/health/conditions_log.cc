@@ -166,13 +166,13 @@ constexpr ConditionInfo kLogRows[] = {
     Row(kDatabaseSetBack, "database-set-back", kCritical, 14,
         Words("incident {}: the database was set back to an older state, and lacks {} {row|rows}. "
               "It concerns {} {package|packages} worth {}. The last good moment is {}, record {}"),
-        Words("nothing is recorded until you restore with --as-of last-good, or keep this database "
-              "with: kembarctl incident close")),
+        Words("nothing is recorded until you restore with --as-of last-good, which lacks what SPSE "
+              "has written since, or keep this database with: kembarctl incident close")),
     Row(kDatabaseMadeAnew, "database-made-anew", kCritical, 14,
         Words("incident {}: the database was made anew, and lacks {} {row|rows}. It concerns {} "
               "{package|packages} worth {}. The last good moment is {}, record {}"),
-        Words("nothing is recorded until you restore with --as-of last-good, or keep this database "
-              "with: kembarctl incident close")),
+        Words("nothing is recorded until you restore with --as-of last-good, which lacks what SPSE "
+              "has written since, or keep this database with: kembarctl incident close")),
     AsNote(Row(kPaused, "paused", kWarning, 0,
                Words("a switchover is under way, and new data waits"),
                Words("wait: it goes on by itself"))),

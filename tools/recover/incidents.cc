@@ -7,6 +7,7 @@
 
 #include "node/service/clock.h"
 #include "node/service/language.h"
+#include "replicator/base/join.h"
 #include "replicator/health/incident_alarms.h"
 #include "replicator/log/record.h"
 #include "replicator/schema/other_data.h"
@@ -146,6 +147,26 @@ Result<Msg> DescribeChoices(const client::LogHandle& handle, const std::vector<I
   text += "\n  " + left_out;
   text += "\n" + Msg("--as-of newest gives everything that was recorded.");
   return text + "\n  " + Msg("It leaves out what was deleted or overwritten.");
+}
+
+Status AddKeptRows(const client::LogHandle& handle, uint64_t index, std::vector<Msg>* notes) {
+  ASSIGN_OR_RETURN(const IncidentsNode at, FindIncidentsNode(handle));
+  index = std::min(index, at.newest);
+  if (index == 0) return {};
+  ASSIGN_OR_RETURN(
+      const IncidentBook book,
+      client::ReadIncidentBook(at.inquiry.node.get(), handle.log(), restore::AtIndex(index)));
+  for (const Incident& one : book.Open()) {
+    if (one.kind != IncidentKind::kRowsVanished || one.held == 0) continue;
+    std::vector<std::string> packages = one.examples;
+    if (one.packages > packages.size()) packages.emplace_back("…");
+    notes->push_back(
+        Msg("The log has kept {} {row|rows} of {} that the database had lost (incident {}). They "
+            "come back too. It concerns {} {package|packages} ({}).",
+            {one.held, Join(one.tables, ", "), one.id, one.packages,
+             packages.empty() ? "-" : Join(packages, ", ")}));
+  }
+  return {};
 }
 
 Status RequireChoice(const client::LogHandle& handle, const std::string& as_of) {

@@ -23,6 +23,8 @@ inline constexpr char kNewest[] = "newest";
 Result<std::vector<Incident>> AllIncidents(const client::LogHandle& handle);
 // Only those that spoil the newest state (SpoilsNewest).
 Result<std::vector<Incident>> OpenIncidents(const client::LogHandle& handle);
+// Adds a sentence for each table of which the log keeps vanished rows at this record.
+Status AddKeptRows(const client::LogHandle& handle, uint64_t index, std::vector<Msg>* notes);
 
 // Returns the last good record of the open incidents. If none is open, returns that of the
 // incident that ended last: then it says how old that is and what it leaves out, and asks at a

@@ -108,6 +108,7 @@ Result<Readiness> CheckReadiness(const client::LogHandle& given, const TakeoverO
   if (!open.empty()) {
     ASSIGN_OR_RETURN(plan.warnings.emplace_back(), DescribeChoices(handle, open));
   }
+  RETURN_IF_ERROR(AddKeptRows(handle, index == 0 ? newest : index, &plan.warnings));
   std::vector<std::string> lacks;
   lacks.reserve(plan.lacks.size());
   for (const Check& lack : plan.lacks) {

@@ -95,6 +95,7 @@ class TakeoverRun {
     if (!resumed && survey_.runs_here && journal_.newest) return KeepRunningHere();
     survey_.facts.waits = journal_.newest && !journal_.site_lost;
     plan_ = PlanTakeover(survey_.facts);
+    RETURN_IF_ERROR(AddKeptRows(handle_, journal_.index, &plan_.warnings));
     if (!resumed) {
       ASSIGN_OR_RETURN(switch_, PlanSwitch(setting_, survey_.facts));
       journal_.may_lose_files = switch_.foreseen.lacks_documents;

@@ -10,7 +10,7 @@ from proxied_case import ProxiedTest
 from vanished_case import VanishedCase, spoil
 
 ROWS = 3000
-# The agent gets 512 batches ahead of the line. With small batches, this table has twice as many.
+# The table is larger than what the socket of the copy can hold.
 LETTERS = f"""CREATE TABLE surat (id int PRIMARY KEY, isi text);
 INSERT INTO surat SELECT n, (SELECT string_agg(md5(n || '.' || k), '') FROM generate_series(1, 125) k)
 FROM generate_series(1, {ROWS}) n;"""
@@ -19,12 +19,12 @@ COPYING = ("SELECT 1 FROM pg_locks JOIN pg_stat_activity USING (pid)"
 
 
 class LetGo(VanishedCase, ProxiedTest):
-    def prepare(self):
+    def prepare(self, **settings):
         self.cluster, self.line = self.start_proxied()
         self.server = self.start_server()
         self.server.create_database(DATABASE)
         self.sql(TABLES + LETTERS)
-        self.agent = self.make_agent(self.cluster, self.server, mapping="", transaction_records_max=4)
+        self.agent = self.make_agent(self.cluster, self.server, mapping="", transaction_records_max=4, **settings)
 
     def on_thin_line(self, begin):
         self.line.backward.bytes_per_s = 125_000
@@ -64,6 +64,15 @@ class LetGo(VanishedCase, ProxiedTest):
         self.migrate()
         self.interrupt("ALTER TABLE surat ALTER isi SET DEFAULT ''")
         self.check_sent(2)
+
+    def test_a_copy_that_moves_is_only_a_warning(self):
+        self.prepare(lag_warn_s=5, lag_critical_s=15)
+        self.migrate()
+        wait_for("a long lag", lambda: self.agent.metric("kembar_agent_lag_seconds") > 25, 60, poll_s=1)
+        alarms = self.alarms()
+        self.assertIn("capture-behind", alarms)
+        self.assertEqual([one for one in alarms.values() if one["severity"] == "critical"], [])
+        self.assertEqual(self.agent.labelled("kembar_agent_alarms", severity="critical"), 0)
 
     def test_damage_after_an_interrupted_copy(self):
         self.prepare()

@@ -1,12 +1,12 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""PostgreSQL is upgraded as the guide says, or its WAL is reset. The capture goes on by itself, and notices what the
-server has lost. There is no systemd here, so the test starts and stops the programs, and sets wal_level."""
-import os
+"""PostgreSQL is upgraded, loaded from a dump, or its WAL is reset, and SPSE works before the agent is back. The capture
+goes on by itself, and notices what the server has lost. pg_upgrade_guide_long_test.py types the guide's steps."""
+import re
 import shlex
 import subprocess
 
-from cluster import main, run, wait_for
+from cluster import main, wait_for
 from pg_case import DATABASE, PUBLICATION, SLOT
 from pg_releases import fetch
 from pg_server import PgServer, bin_dir
@@ -25,7 +25,7 @@ class Upgrade(VanishedCase):
     def type(self, line, server=None):
         server = server or self.server
         server._run("/usr/bin/env", f"PGHOST={server.folder}", f"PGPORT={server.port}", "PGUSER=postgres",
-                    *shlex.split(line.removeprefix("sudo -u postgres ")))
+                    *shlex.split(re.sub("^sudo -i?u postgres ", "", line)))
 
     def stop_capture(self):
         self.wait_captured(self.agent)
@@ -38,8 +38,6 @@ class Upgrade(VanishedCase):
         self.stop_capture()
         self.type(printed(INSTALL, "*pg_drop_replication_slot*", {"kembar_epns_prod": SLOT}))
         old.stop()
-        if "checksum version:           1" in run(f"{programs}/pg_controldata", new.data).out:
-            self.type(f"{programs}/pg_checksums --disable {new.data}")
         self.type(printed(INSTALL, "*/pg_upgrade *", OLDBIN=old.programs, NEWBIN=programs, OLDDATA=old.data,
                           NEWDATA=new.data), new)
         new.port = old.port
@@ -60,12 +58,31 @@ class Upgrade(VanishedCase):
         self.check_goes_on()
         wait_for("no alarm about the database", lambda: list(self.alarms()) == ["no-documents"], 30)
 
-    def test_from_17_to_18(self):
-        self.addCleanup(os.environ.update, PATH=os.environ["PATH"])
-        os.environ["PATH"] = self.programs("18") + ":" + os.environ["PATH"]  # for pg_dump
-        self.capture(FLOATS, self.programs("17"))
-        self.upgrade(self.programs("18"))
+    def reload_dump(self, after_the_dump):
+        """The agent writes further canaries after the dump."""
+        self.capture()
+        self.wait_canary()
+        dump = subprocess.check_output([f"{bin_dir()}/pg_dump", self.server.dsn(DATABASE)], text=True)
+        self.sql(after_the_dump)
+        self.wait_canary()
+        self.stop_capture()
+        self.server.drop_database(DATABASE)
+        self.server.create_database(DATABASE)
+        self.server.admin.sql(DATABASE, dump)
+
+    def wait_canary(self):
+        now = self.sql("SELECT now()")
+        wait_for("a canary", lambda: self.sql(f"SELECT 1 FROM kembar.canary WHERE at > '{now}'"))
+
+    def test_a_dump_that_lacks_only_canaries(self):
+        self.reload_dump("")
         self.check_goes_on()
+
+    def test_a_dump_that_lacks_an_update_waits_although_that_row_is_newer(self):
+        self.reload_dump("UPDATE tawaran SET paket_id = 9 WHERE id = 1")
+        self.sql(WORK)
+        self.agent.start()
+        self.assertIn("lacks what SPSE has written since", self.alarm("database-set-back")["advice"])
 
     def reset_wal(self):
         self.stop_capture()
@@ -78,6 +95,14 @@ class Upgrade(VanishedCase):
         self.reset_wal()
         self.check_goes_on()
         self.alarm("history-gap")
+
+    def test_old_rows_stay_out_of_a_table_that_was_created_anew(self):
+        self.capture()
+        self.reset_wal()
+        self.sql("DROP TABLE tawaran; CREATE TABLE tawaran (id serial PRIMARY KEY, paket_id int, harga numeric)")
+        self.cluster.ctl("incident", "expect", "--for", "1h")
+        self.check_goes_on()
+        self.assertEqual(self.said("449 rows have left the database"), 1)
 
     def check_losses(self, accident):
         self.sql("UPDATE tawaran SET harga = 7000 WHERE id = 7")
@@ -111,6 +136,7 @@ class Upgrade(VanishedCase):
     def test_a_new_database_has_the_settings_and_the_rights(self):
         self.capture()
         self.server.admin.sql(DATABASE, f"ALTER DATABASE {DATABASE} SET timezone = 'Asia/Jayapura';"
+                                        f"ALTER ROLE epns IN DATABASE {DATABASE} SET bytea_output = escape;"
                                         "CREATE ROLE laporan; GRANT SELECT ON paket TO laporan")
         self.audit()
         self.type(printed(RUNBOOK, "sudo -u postgres createdb *"))
@@ -118,6 +144,7 @@ class Upgrade(VanishedCase):
             "localhost": f"127.0.0.1 port={self.server.port}", "last-good": "newest"}))[1:])
         self.assertEqual(self.server.sql("epns_baru", "SELECT current_setting('timezone'),"
                                          " has_table_privilege('laporan', 'paket', 'SELECT')"), "Asia/Jayapura|t")
+        self.assertEqual(self.server.sql("epns_baru", "\\connect - epns\nSHOW bytea_output"), "escape")
 
     def test_a_training_copy(self):
         self.capture()

@@ -1,9 +1,11 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Rows that a damaged database has lost stay in the log, whatever follows. Ordinary work is not taken for damage."""
+import re
+import shlex
 import signal
 
-from cluster import main, wait_for
+from cluster import main, run, wait_for
 from incident_case import MAPPING, STANDBY
 from pg_case import DATABASE, PUBLICATION, SLOT
 from pg_releases import fetch
@@ -104,11 +106,47 @@ class Vanished(VanishedCase):
         self.assertEqual(self.wait_open("rows-vanished", lost)["packages"], 30)
         self.assertEqual(self.at_mirror(COUNT, "--as-of", "last-good"), "749")
 
-    def test_a_converted_key_hides_no_damage(self):
-        self.capture()
+    def check_converted_key(self, programs):
+        self.capture(programs=programs)
+        bids = "INSERT INTO tawaran (paket_id) SELECT 1 FROM generate_series(1, 200);"
+        self.sql(bids + "DELETE FROM tawaran WHERE id > 600")
         lost = self.damage()
-        self.unwatched("ALTER TABLE tawaran ALTER id TYPE int USING -id; DELETE FROM tawaran WHERE id = -1")
+        self.unwatched("UPDATE tawaran SET harga = 0 WHERE id = 3; DELETE FROM tawaran WHERE id = 4;"
+                       "ALTER TABLE tawaran ALTER id TYPE int USING -id; DELETE FROM tawaran WHERE id = -1;"
+                       "UPDATE tawaran SET harga = 0 WHERE id = -2;" + bids)
         self.wait_open("rows-vanished", lost)
+
+    def test_a_converted_key_hides_no_damage(self):
+        self.check_converted_key(None)
+
+    def test_a_converted_key_hides_no_damage_on_postgres_10(self):
+        self.check_converted_key(self.old_programs())
+
+    def test_damage_during_a_broken_stream_is_noted_with_its_command(self):
+        def commands():
+            notes = self.cluster.try_ctl("--output", "json", "status").json()["notes"]
+            return re.findall(r"\(kembarctl (restore package .*?)\)", " ".join(one["text"] for one in notes))
+
+        self.capture()
+        self.damage()
+        self.unwatched("UPDATE paket SET pagu = 5 WHERE id = 1", lose_slot=True)
+        self.alarm("history-gap")
+        self.damage(pages=[0])
+        self.unwatched(f"ALTER PUBLICATION {PUBLICATION} DROP TABLE tawaran")
+        wait_for("both notes, after a restart", lambda: len(commands()) == 2, 60)
+        for command in commands():
+            self.cluster.ctl(*shlex.split(command), "--dsn", self.agent.dsn)
+        self.assertEqual(self.sql(COUNT + " JOIN paket p ON p.id = paket_id WHERE pagu = 5"), "15")
+
+    def test_with_checksums_no_update_carries_a_damaged_value_along(self):
+        self.capture()
+        self.server.stop()
+        self.assertEqual(run(f"{self.server.programs}/pg_checksums", "--enable", "-N", self.server.data).code, 0)
+        flip(self.server.start(), "paket", b"Jalan 17", b"Jxlan 17")
+        self.assertIn("invalid page", self.server.try_sql(DATABASE, "UPDATE paket SET pagu = 5 WHERE id = 17").err)
+        self.server.admin.sql(DATABASE, "SET zero_damaged_pages = on; VACUUM FULL paket;")
+        self.type_advice()
+        self.assertEqual(self.sql("SELECT nama FROM paket WHERE id = 17"), "Jalan 17")
 
     def test_a_deletion_under_a_new_name_hides_no_damage(self):
         self.capture()
@@ -205,7 +243,8 @@ class Takeover(TakeoverCase):
         self.wait_captured(agent)
         if lost:
             self.lose(self.tebo)
-        self.take_over(self.jambi, *(["--without", "tebo"] if lost else []))
+        told = self.take_over(self.jambi, *(["--without", "tebo"] if lost else [])).err
+        self.assertIn("50 rows of public.paket that the database had lost", " ".join(told.split()))
         self.assertEqual(self.jambi.server.sql(DATABASE, "SELECT count(*) FROM paket"), "51")
         self.start_agent_of(self.jambi)
         wait_for("the incident to end", lambda: not self.open_kinds(), 60)

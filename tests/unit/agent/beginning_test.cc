@@ -41,6 +41,7 @@ TEST(Beginning, FollowsFromTheFacts) {
   const auto reset = StartWith(&F::slot, F::Slot::kWalGone);
   const auto other = StartWith(&F::server, F::Server::kOther);
   const auto older = StartWith(&F::canary, F::Canary::kOlder);
+  const auto idle = StartWith(&F::canary, F::Canary::kIdleSince);
   const auto behind = StartWith(&F::flushed, 50), ahead = StartWith(&F::confirmed, 150);
   const auto equal = StartWith(&F::lacking, F::Lacking{0, 0});
   const auto lacks = StartWith(&F::lacking, F::Lacking{1, 0});
@@ -79,6 +80,9 @@ TEST(Beginning, FollowsFromTheFacts) {
       {{StartWith(&F::server, F::Server::kNewTimeline), no_slot}, "copy doubt new-slot gap"},
       {{StartWith(&F::server, F::Server::kOldTimeline)}, "wait"},
       {{older, differs}, "wait database-set-back"},
+      {{idle, behind}, "copy doubt gap"},
+      {{idle, other, no_slot}, "copy doubt new-slot"},
+      {{idle, other, StartWith(&F::in_place, false), differs}, "wait database-made-anew"},
       {{older, equal}, "copy end gap"},
       {{behind, lacks}, "wait database-set-back"},
       {{StartWith(&F::diverged, true)}, "count"},

@@ -111,6 +111,20 @@ TEST_F(Vanished, RowsWithAnotherKeyAreTracedByItOrCounted) {
   EXPECT_EQ(trace().first, kNothing);
 }
 
+TEST_F(Vanished, RowsAreCountedFromTheLastRecordBeforeTheirKeyWasConverted) {
+  capture::TableShape now = rewritten_;
+  now.identity.file = now.identity.columns[0].altered_by = 71;
+  past_ = TablePast::Of({{now.name, 80, Bids("")}, {now.name, 5, Bids()}}, now.name);
+  absence_.newest_absent = 60;
+  absence_.old_until = 5;
+  EXPECT_EQ(HowToTrace(past_, now, absence_).named_until, 80u);
+  now.identity.width = 3;
+  EXPECT_EQ(HowToTrace(past_, now, absence_).named_until, 60u);
+  absence_.streams_truncate = false;
+  EXPECT_EQ(HowToTrace(past_, now, absence_).named_until, 5u);
+  EXPECT_TRUE(HowToTrace(past_, now, absence_).may_be_emptied);
+}
+
 TEST_F(Vanished, OnlyValuesThatTheStreamHasWatchedCanBeDamaged) {
   capture::TableShape now = rewritten_, away = Bids("");
   now.identity.file = now.identity.columns[1].altered_by = 71;

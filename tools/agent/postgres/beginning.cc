@@ -7,8 +7,9 @@
 namespace kembar::agent {
 namespace {
 
+// Whether the server has a canary that follows all changes in the log.
 bool HasLastCanary(const StartFacts& facts) {
-  return facts.canary == StartFacts::Canary::kLast && facts.writes_canary;
+  return facts.canary >= StartFacts::Canary::kIdleSince && facts.writes_canary;
 }
 
 // Says why the database may be older than the log. LSNs count only within one server.
@@ -17,6 +18,8 @@ std::optional<IncidentKind> SuspicionOf(const StartFacts& facts) {
   const bool bare = !facts.has_publication && facts.slot == StartFacts::Slot::kMissing;
   if (other && !IsSuccessor(facts)) return IncidentKind::kMadeAnew;
   if (facts.marker.lsn != 0 && (facts.emptied || bare)) return IncidentKind::kMadeAnew;
+  // What such a server has lost are only canaries, and their WAL.
+  if (facts.canary == StartFacts::Canary::kIdleSince) return std::nullopt;
   const bool reached = facts.marker.last || facts.marker.stream == capture::Continuity::kUnbroken;
   const bool behind = !other && reached && facts.flushed < facts.marker.lsn;
   if (behind || facts.diverged || facts.canary == StartFacts::Canary::kOlder)
@@ -27,6 +30,7 @@ std::optional<IncidentKind> SuspicionOf(const StartFacts& facts) {
 // Whether something has happened to the server that can lose commits.
 bool IsShaken(const StartFacts& facts) {
   return facts.server != StartFacts::Server::kSame || facts.slot == StartFacts::Slot::kWalGone ||
+         facts.canary == StartFacts::Canary::kIdleSince ||
          (facts.reloaded && facts.slot != StartFacts::Slot::kUsable);
 }
 

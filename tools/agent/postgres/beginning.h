@@ -20,7 +20,8 @@ struct StartFacts {
   // The server, compared with the one that the log names.
   enum class Server : uint8_t { kSame, kNewTimeline, kOldTimeline, kOther };
   // The server's canary, compared with the last one in the log. kUnknown: one side has none.
-  enum class Canary : uint8_t { kUnknown, kOlder, kLast };
+  // kIdleSince: it is older, but the log has recorded no change of the application after it.
+  enum class Canary : uint8_t { kUnknown, kOlder, kIdleSince, kLast };
   // kGivenUp: the server has removed its WAL by a limit. kWalGone: the WAL was reset or deleted.
   enum class Slot : uint8_t { kUsable, kMissing, kGivenUp, kWalGone };
   // The rows of the log that the database lacks, and those that it has in another state.

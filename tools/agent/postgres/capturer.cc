@@ -433,6 +433,7 @@ Status Capturer::PutRow(const Relation& relation, const std::string& was, const 
   const bool moved = old_package != place.package;
   if (existed && (moved || old_item != item)) DeleteRow(old_item, old_package);
   WriteRow(item, std::move(payload), place);
+  if (was.empty()) state_->NoteInserted(table, item);
   if (old_item != item) DropAttachments(old_item);
   if (table == kCanaryTable) batches_->open.canary = true;
   if (place.package != kNoPackage) RETURN_IF_ERROR(AdoptChildren(relation.shape, item));
@@ -528,6 +529,7 @@ void Capturer::DropAttachments(const std::string& item) {
 void Capturer::DeleteRow(const std::string& item, const std::string& package) {
   state_->SetPackage(item, kNoPackage);
   state_->wide.Forget(item);
+  state_->NoteDeleted(item);
   state_->NoteChange(item);
   if (touches_ != nullptr) touches_->Row(item, current_.lsn);
   batches_->Add(DeleteDraft(item, package));

@@ -21,7 +21,7 @@ class RowLoader {
     const auto diverged = [] { return Status(Code::kDiverged, Msg()); };
     if (point.index >= log_->as_of()) return diverged();
     for (const auto& [name, shape] : state_->tables) state_->packages.Learn(shape);
-    return log_->ReadFrom(point.index, [&](const restore::Version& record) {
+    return log_->ReadFrom(point.index, log_->as_of(), [&](const restore::Version& record) {
       if (record.index > point.index) return Follow(record);
       const bool same = record.item == TransactionItem(config_.Source(), true) &&
                         record.payload == capture::EncodeMarker(point.marker);

@@ -54,7 +54,8 @@ Result<LogStanding> LogClient::Standing() {
   const Deadline deadline = Deadline::After(timeout_);
   ASSIGN_OR_RETURN(const v1::SourcePositionResponse last,
                    client::ReadSourcePosition(&follower_, source_, deadline));
-  LogStanding standing{.position = last.position(), .marker = {.part = 0, .last = false}};
+  LogStanding standing{
+      .position = last.position(), .marker = {.part = 0, .last = false}, .index = last.index()};
   if (last.position() == 0) return standing;
   ASSIGN_OR_RETURN(const auto node, follower_.Get(deadline));
   auto request = client::RequestFor<v1::ReadRequest>(log());
@@ -138,14 +139,14 @@ Status LogClient::List(restore::ListQuery query, const restore::LogReader::EachV
   });
 }
 
-Status LogClient::ReadFrom(uint64_t from,
+Status LogClient::ReadFrom(uint64_t from, uint64_t to,
                            const std::function<Status(const restore::Version&)>& each) {
   const auto take = [&](const restore::Version& version) -> Result<bool> {
     RETURN_IF_ERROR(each(version));
     from = version.index + 1;
-    return from <= as_of_;
+    return from <= to;
   };
-  while (from <= as_of_) {
+  while (from <= to) {
     const uint64_t before = from;
     RETURN_IF_ERROR(Read([&](restore::LogReader* log, const v1::AsOf&) {
       return log->Watch(from, Deadline::After(timeout_), take);

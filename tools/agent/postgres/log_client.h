@@ -21,6 +21,7 @@ namespace kembar::agent {
 struct LogStanding {
   uint64_t position = 0;  // the position of the source's last batch
   Marker marker;  // the marker of that batch; its LSN is 0 if this source has written nothing yet
+  uint64_t index = 0;  // of that marker; Fence does not renew it
 };
 
 // The client does not repeat a failed call. The session ends, and the next one begins.
@@ -64,8 +65,9 @@ class LogClient {
   Result<std::optional<std::string>> Get(const std::string& package, const std::string& item);
   // Like restore::LogReader::List, but ignores `query.as_of`.
   Status List(restore::ListQuery query, const restore::LogReader::EachVersion& each);
-  // Passes the records from index `from` up to as_of() to `each`, as LogReader::Watch does.
-  Status ReadFrom(uint64_t from, const std::function<Status(const restore::Version&)>& each);
+  // Passes the records from index `from` up to `to` to `each`, as LogReader::Watch does.
+  Status ReadFrom(uint64_t from, uint64_t to,
+                  const std::function<Status(const restore::Version&)>& each);
   // Reads the tables, sequences, SQL and mapping. Call it after Fence.
   Result<restore::Captured> ReadCaptured();
   // kInvalid: the log holds another database whose capture is not retired. That is not allowed,

@@ -139,8 +139,8 @@ class TableReconciler {
     if (!kept_.failure.ok()) return {};
     job_.damage->found[name] = kept_.summary;
     if (kept_.summary.released) job_.damage->released = true;
-    if (repairs_) job_.damage->unseen.Add(kept_.unseen);
-    return {};
+    if (!repairs_ || kept_.unseen.rows == 0) return {};
+    return job_.damage->note_unseen({kept_.unseen, job_.damage->index});
   }
 
   Status RecordIncident() {
@@ -451,6 +451,7 @@ Result<std::vector<TableDifference>> Reconcile(const Reconciliation& job,
     }
     job.state->oids.erase(name);
     job.state->interrupted.erase(name);
+    job.state->inserted.erase(name);
     if (job.state->keyless.contains(name)) job.state->SetEqualRows(name, {});
     job.state->tables.erase(name);
     RETURN_IF_ERROR(job.batches->AddChange(DeleteDraft(TableItem(name))));

@@ -21,6 +21,7 @@
 #include "tools/agent/postgres/database.h"
 #include "tools/agent/postgres/log_client.h"
 #include "tools/agent/postgres/table_past.h"
+#include "tools/agent/postgres/unseen_deletions.h"
 #include "tools/agent/postgres/vanished_incident.h"
 #include "tools/restore/sql.h"
 
@@ -61,9 +62,10 @@ struct DamageWatch {
   uint64_t index;  // the log's last record before this reconciliation
   // Writes incidents at once, because the copy may be interrupted. It changes `incidents`.
   std::function<Status(const Found&)> record;
-  Found found = {};       // what is not recorded yet
-  bool released = false;  // see VanishedRows
-  UnseenDeletions unseen = {};
+  // Writes a note about rows, before they are deleted.
+  std::function<Status(const UnseenNote&)> note_unseen;
+  Found found = {};                                      // what is not recorded yet
+  bool released = false;                                 // see VanishedRows
   std::optional<std::vector<TableRecord>> records = {};  // of all tables, once they are needed
 };
 

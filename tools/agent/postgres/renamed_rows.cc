@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <map>
 #include <set>
+#include <utility>
 #include <vector>
 
 namespace kembar::agent {
@@ -23,7 +24,7 @@ Status ListSettledRows(const Reconciliation& job, const TableName& table,
 
 // Each row of the log has the values of the new key, so it can be looked up.
 Status TraceByKey(const Reconciliation& job, const TablePast& past, const postgres::TableInfo& now,
-                  const LaterDeletions& deletions, KeptRows* found) {
+                  const LaterChanges& later, KeptRows* found) {
   std::vector<NameId> present;
   const auto note = [&](const restore::FoundRow& row) {
     present.push_back(IdOfName(row.item));
@@ -40,7 +41,7 @@ Status TraceByKey(const Reconciliation& job, const TablePast& past, const postgr
     const std::string item =
         RowItem(now.shape.name, std::vector<std::string_view>(key->begin(), key->end()));
     if (std::ranges::binary_search(present, IdOfName(item)) || job.touches->HasRow(item, job.lsn) ||
-        deletions.Follows(ParseItem(item).key, version.index))
+        later.Deletes(ParseItem(item).key, version.index))
       return {};
     if (lost.insert(IdOfName(item)).second) ++found->summary.dropped;
     found->summary.packages.insert(version.package);
@@ -48,40 +49,62 @@ Status TraceByKey(const Reconciliation& job, const TablePast& past, const postgr
   });
 }
 
-// The table must have its old rows, less one for each later deletion. New rows can hide lost ones.
+// The table must have its old rows and the inserted ones, less one for each later deletion.
 Status TraceByCount(const Reconciliation& job, const TablePast& past,
-                    const postgres::TableInfo& now, uint64_t named_until, uint64_t deletions,
-                    KeptRows* found) {
-  std::map<std::string, int64_t> lacking;  // by package
+                    const postgres::TableInfo& now, const Tracing& tracing,
+                    const LaterChanges& later, KeptRows* found) {
+  std::map<std::string, int64_t> lacking = later.replaced();  // by package
   RETURN_IF_ERROR(ListSettledRows(job, past.whole.name, [&](const restore::Version& row) {
-    if (row.index <= named_until) ++lacking[row.package];
+    if (row.index <= tracing.named_until || later.IsNew(row.item)) ++lacking[row.package];
     return Status();
   }));
   const std::vector<std::string> columns = restore::PayloadColumns(now.shape);
+  uint64_t present = 0;
   const auto count = [&](const restore::FoundRow& row) {
+    ++present;
     --lacking[job.state->packages.Place(now.shape, row.item, columns, row.values).package];
     return job.tick();
   };
   RETURN_IF_ERROR(ReadSnapshotTable(job.snapshot, now, count, &found->failure));
-  int64_t lost = -static_cast<int64_t>(deletions);
+  int64_t lost = -static_cast<int64_t>(later.deletions());
   for (const auto& [package, rows] : lacking) lost += rows;
   if (!found->failure.ok() || lost <= 0) return {};
-  found->summary.dropped += static_cast<uint64_t>(lost);
+  // After a TRUNCATE, the stream has brought each row that the table has.
+  const bool certain = !tracing.may_be_emptied || present > later.puts();
   for (const auto& [package, rows] : lacking) {
-    if (rows > 0) found->summary.packages.insert(package);
+    if (rows > 0 && certain) found->summary.packages.insert(package);
+    if (rows > 0 && !certain && IsOfPackage(job, now.shape, package))
+      found->unseen.AddRow(package, now.shape.name.Display());
   }
+  if (certain) found->summary.dropped += static_cast<uint64_t>(lost);
+  if (found->unseen.rows > 0) found->unseen.rows = static_cast<uint64_t>(lost);
   return {};
 }
 
 }  // namespace
 
-Status LaterDeletions::Read(const Reconciliation& job, const TablePast& past, uint64_t after) {
+Status LaterChanges::Read(const Reconciliation& job, const TablePast& past, uint64_t after) {
   if (after >= job.damage->index) return {};
   std::set<TableName> names = {past.whole.name};
   for (const auto& [index, shape] : past.elsewhere) names.insert(shape.name);
+  if (job.state->inserted.contains(past.whole.name)) new_ = job.state->inserted.at(past.whole.name);
+  const std::string own = RowPrefix(past.whole.name);
+  std::vector<std::pair<uint64_t, NameId>> deleted, put;  // each with its index
+  std::pair<std::string, std::string> changed;  // package and item of the last later version
   const auto take = [&](const restore::Version& row) {
-    if (row.deleted && row.index > after && row.index <= job.damage->index) {
-      ++count_;
+    if (row.index <= after) {
+      const bool is_replaced = std::exchange(changed, {}) == std::pair(row.package, row.item);
+      if (is_replaced && !row.deleted && row.item.starts_with(own) &&
+          !job.touches->HasRow(row.item, job.lsn)) {
+        ++replaced_[row.package];
+        new_.erase(IdOfName(row.item));
+      }
+      return job.tick();
+    }
+    changed = {row.package, row.item};
+    if (row.index > job.damage->index) return job.tick();
+    (row.deleted ? deleted : put).emplace_back(row.index, IdOfName(row.item));
+    if (row.deleted) {
       uint64_t& newest = newest_[IdOfName(ParseItem(row.item).key)];
       newest = std::max(newest, row.index);
     }
@@ -92,22 +115,33 @@ Status LaterDeletions::Read(const Reconciliation& job, const TablePast& past, ui
         {.item_prefix = RowPrefix(name), .versions_max = restore::kAllVersions, .deleted = true},
         take));
   }
+  // A row that moves into a package is deleted and put again. So is one that is updated under a
+  // name which the log did not know.
+  std::ranges::sort(put);
+  for (const auto& [index, name] : deleted) {
+    if (std::ranges::binary_search(put, std::pair(index + 1, name))) {
+      new_.erase(name);
+    } else {
+      ++deletions_;
+    }
+  }
+  puts_ = put.size();
   return {};
 }
 
-bool LaterDeletions::Follows(const std::string& key, uint64_t index) const {
+bool LaterChanges::Deletes(const std::string& key, uint64_t index) const {
   const auto found = newest_.find(IdOfName(key));
   return found != newest_.end() && found->second > index;
 }
 
 Status TraceRenamedRows(const Reconciliation& job, const TablePast& past,
-                        const postgres::TableInfo& now, KeptRows* found) {
-  const Tracing tracing = HowToTrace(past, now.shape, StreamOf(job));
+                        const postgres::TableInfo& now, const Absence& absence, KeptRows* found) {
+  const Tracing tracing = HowToTrace(past, now.shape, absence);
   if (tracing.by == Tracing::By::kNothing) return {};
-  LaterDeletions deletions;
-  RETURN_IF_ERROR(deletions.Read(job, past, tracing.named_until));
-  if (tracing.by == Tracing::By::kKey) return TraceByKey(job, past, now, deletions, found);
-  return TraceByCount(job, past, now, tracing.named_until, deletions.count(), found);
+  LaterChanges later;
+  RETURN_IF_ERROR(later.Read(job, past, tracing.named_until));
+  if (tracing.by == Tracing::By::kKey) return TraceByKey(job, past, now, later, found);
+  return TraceByCount(job, past, now, tracing, later, found);
 }
 
 }  // namespace kembar::agent

@@ -6,6 +6,8 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
+#include <set>
 #include <string>
 #include <unordered_map>
 
@@ -13,22 +15,29 @@
 
 namespace kembar::agent {
 
-// The deletions that the log has of a table's rows, under any name of the table.
-class LaterDeletions {
+// The later changes that the log has of a table's rows, under any name of the table.
+class LaterChanges {
  public:
   // Reads those between record `after` and this reconciliation.
   Status Read(const Reconciliation& job, const TablePast& past, uint64_t after);
   // Whether a row with this key was deleted after this record.
-  bool Follows(const std::string& key, uint64_t index) const;
-  uint64_t count() const { return count_; }
+  bool Deletes(const std::string& key, uint64_t index) const;
+  uint64_t deletions() const { return deletions_; }
+  uint64_t puts() const { return puts_; }
+  // The rows that the table had at record `after`, and that have changed since. By package.
+  const std::map<std::string, int64_t>& replaced() const { return replaced_; }
+  // Whether a row of CapturedState::inserted is one more than the table had at that record.
+  bool IsNew(const std::string& item) const { return new_.contains(IdOfName(item)); }
 
  private:
   std::unordered_map<NameId, uint64_t> newest_;  // the index, by key
-  uint64_t count_ = 0;
+  uint64_t deletions_ = 0, puts_ = 0;
+  std::map<std::string, int64_t> replaced_;
+  std::set<NameId> new_;
 };
 
 // Adds the rows that are certainly lost to the dropped ones of `found`, or sets its failure.
 Status TraceRenamedRows(const Reconciliation& job, const TablePast& past,
-                        const postgres::TableInfo& now, KeptRows* found);
+                        const postgres::TableInfo& now, const Absence& absence, KeptRows* found);
 
 }  // namespace kembar::agent

@@ -195,11 +195,19 @@ Status Session::WaitIdle() {
 }
 
 Status Session::Emit(Batch batch) {
-  while (!writer_->progress().HasRoom()) {
+  const bool copies = snapshot_ && batch.marker.xid == 0 && !batch.marker.last;
+  const auto has_room = [&] {
+    const LogWriter::Progress log = writer_->progress();
+    return log.HasRoom() &&
+           (!copies || copy_window_.HasRoom(MonoMs(), log.waiting_bytes, batch.bytes));
+  };
+  while (!has_room()) {
     RETURN_IF_ERROR(Tick());
     context_->wakeup.Wait(100);
   }
   RETURN_IF_ERROR(Tick());
+  if (copies) NoteCopyMoved();
+  copy_window_.NoteSent(batch.bytes);
   writer_->Push(std::move(batch), /*hurry=*/stats_.slot.synchronous);
   return {};
 }

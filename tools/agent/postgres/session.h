@@ -19,6 +19,7 @@
 #include "replicator/schema/incident.h"
 #include "tools/agent/postgres/beginning.h"
 #include "tools/agent/postgres/canary_pace.h"
+#include "tools/agent/postgres/copy_window.h"
 #include "tools/agent/postgres/guard.h"
 #include "tools/agent/postgres/moment.h"
 #include "tools/agent/postgres/reconcile.h"
@@ -93,7 +94,8 @@ class Session : private CaptureHost {
     SchemaDump dump;
     bool dumped = false;  // the dump was done between two transactions
     Touches touches;
-    uint64_t let_go = 0;  // ServerWatch::let_go at its beginning
+    uint64_t let_go = 0;        // ServerWatch::let_go at its beginning
+    bool explains_lag = false;  // the stream was not far behind for another reason
   };
   // The tables that the first step of an audit has settled.
   struct Compared {
@@ -142,6 +144,8 @@ class Session : private CaptureHost {
   Status LoadVanished();
   Status ReadVanished();
   Status PollVanished();
+  Status LoadUnseen();
+  Status RecordUnseen(const UnseenNote& note);
   Status RecordVanished(const std::map<std::string, VanishedRows>& tables);
 
   // session.cc
@@ -182,6 +186,7 @@ class Session : private CaptureHost {
   void EndComparing();
   Status UseSnapshot();
   Status CopyTick();
+  void NoteCopyMoved();
   Result<std::optional<capture::Mapping>> BeginNewMapping();
   Status WriteSnapshot(postgres::Connection* connection, const std::set<TableName>& tables,
                        const std::set<TableName>& unrepaired);
@@ -265,7 +270,8 @@ class Session : private CaptureHost {
   Clock::time_point snapshot_after_;  // after a failure, no snapshot is taken before this
   int interruptions_ = 0;             // how many copies in a row have let go of a lock
   uint64_t copy_steps_ = 0;           // how far the copy from the current snapshot has come
-  bool audit_follows_up_ = false;     // the last audit found differences, so it is repeated once
+  CopyWindow copy_window_;
+  bool audit_follows_up_ = false;  // the last audit found differences, so it is repeated once
   std::unique_ptr<TableAudit> comparing_;
   int compare_failures_ = 0;          // in a row
   std::optional<Compared> compared_;  // set until the audit is recorded

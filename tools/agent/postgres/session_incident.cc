@@ -7,7 +7,6 @@
 
 #include "node/service/clock.h"
 #include "node/service/log.h"
-#include "replicator/base/escape.h"
 #include "replicator/health/incident_alarms.h"
 #include "replicator/log/record_time.h"
 #include "replicator/schema/other_data.h"
@@ -145,22 +144,6 @@ void MakePending(const std::string& shown, CapturedState* state) {
   }
 }
 
-// What a person needs to reach the database. The log and its alarms must not have a password.
-std::string DsnForPeople(const std::string& dsn) {
-  const std::map<std::string, std::string> keywords = postgres::KeywordsOf(dsn);
-  std::string shown;
-  for (const std::string keyword : {"service", "host", "hostaddr", "port", "dbname", "user"}) {
-    if (!keywords.contains(keyword)) continue;
-    const std::string& value = keywords.at(keyword);
-    if (ShellWord(value) == value) {
-      shown.append(" ").append(keyword).append("=").append(value);
-    } else {
-      postgres::AppendOption(keyword, value, &shown);
-    }
-  }
-  return shown.erase(0, 1);
-}
-
 // Appends an incident of vanished rows, or its end. A new one has no id yet.
 Status AppendVanished(Incident incident, const VanishedRows& found, IncidentRecords* records) {
   const std::vector<Incident> all = records->book.All(incident.source);
@@ -279,6 +262,40 @@ Status Session::PollVanished() {
   if (!primary.ok()) return {};  // the writer reports that, and the next period asks again
   log_.ReadAsOf(primary->logs(0).commit_index());
   return ReadVanished();
+}
+
+// A site of an older release takes the note for a failure. There, a restart must be able to end it.
+Status Session::LoadUnseen() {
+  constexpr uint32_t kRecordsMax = 1'000, kNoteProtocol = 5;
+  if (context_->began_us != 0) return {};
+  stats_.unseen.clear();
+  const auto take = [this](const restore::Version& version) {
+    const UnseenNote note = DecodeUnseen(version.payload);
+    if (WallUs() - version.time_us < kUnseenShownUs)
+      stats_.NoteUnseen(note.deletions, note.index, version.time_us);
+    return Status();
+  };
+  const Status listed = log_.List({.package = kNoPackage,
+                                   .item_prefix = UnseenItem(source_),
+                                   .versions_max = kRecordsMax,
+                                   .with_payload = true},
+                                  take);
+  // The node raises the alarm about a damaged record. It must not stop the capture.
+  if (listed.code() != Code::kCorrupt) RETURN_IF_ERROR(listed);
+  if (stats_.unseen.empty()) return {};
+  ASSIGN_OR_RETURN(const v1::StatusResponse primary, log_.PrimaryStatus());
+  for (const v1::PeerStatus& peer : primary.logs(0).peers()) {
+    if (peer.has_release() && peer.release().newest_protocol() < kNoteProtocol)
+      stats_.unseen.clear();
+  }
+  return {};
+}
+
+Status Session::RecordUnseen(const UnseenNote& note) {
+  if (accepted_ && !complete_) return {};
+  stats_.NoteUnseen(note.deletions, note.index, WallUs());
+  LogWarning("{}", AlarmText(UnseenAlarm(note, DsnForPeople(postgres_.dsn))));
+  return batches_.AddChange(PutDraft(UnseenItem(source_), EncodeUnseen(note)));
 }
 
 Status Session::RecordVanished(const std::map<std::string, VanishedRows>& tables) {

@@ -64,6 +64,10 @@ Status Session::BeginSnapshot(Purpose purpose) {
   auto snapshot = std::make_unique<Snapshot>();
   snapshot->purpose = purpose;
   snapshot->let_go = context_->watch.let_go();
+  // A new session, or a copy that has let go, continues the copy before it.
+  const bool continues = interruptions_ > 0 || stats_.server_seen_us < context_->began_us;
+  snapshot->explains_lag = continues || AgeSeconds(stats_.caught_up_us, WallUs()) <
+                                            static_cast<double>(postgres_.lag_critical_s);
   snapshot->follows_correction = database_.must_repeat_correction();
   if (purpose == Purpose::kCompare) {
     context_->audit_wanted = false;
@@ -271,9 +275,14 @@ Status Session::CopyTick() {
   if (copy_steps_ % 4'096 == 0 && copy_steps_ > stats_.copy_steps) {
     stats_.copy_steps = copy_steps_;
     stats_.NoteProgress(WallUs());
-    context_->Publish();
+    NoteCopyMoved();
   }
   return copy_steps_ % 256 == 0 ? Tick() : Status::Ok();
+}
+
+void Session::NoteCopyMoved() {
+  if (snapshot_->explains_lag) stats_.copy_moved_us = WallUs();
+  context_->Publish();
 }
 
 // Returns the mapping by which the log's rows were placed, if it is being replaced and is known.
@@ -357,7 +366,8 @@ Status Session::WriteSnapshot(postgres::Connection* connection, const std::set<T
                      .marks_in_time = !stats_.slot.synchronous,
                      .incidents = &keeping_,
                      .index = log_.as_of(),
-                     .record = std::bind_front(&Session::RecordVanished, this)};
+                     .record = std::bind_front(&Session::RecordVanished, this),
+                     .note_unseen = std::bind_front(&Session::RecordUnseen, this)};
   const Reconciliation job{
       .snapshot = connection,
       .lsn = snapshot_->slot->consistent_point,
@@ -374,7 +384,6 @@ Status Session::WriteSnapshot(postgres::Connection* connection, const std::set<T
       .damage = &damage,
       .restate_until = rewrite_packages_ ? context_->earlier_rows.value_or(0) : 0};
   ASSIGN_OR_RETURN(const std::vector<TableDifference> differences, Reconcile(job, tables));
-  if (complete_ || !accepted_) stats_.NoteUnseen(damage.unseen, damage.index, WallUs());
   ASSIGN_OR_RETURN(const bool anew, MustBeginAnew(*connection));
   if (anew) return {};
   std::erase_if(failures_,

@@ -148,6 +148,7 @@ Status Session::Run() {
   RETURN_IF_ERROR(PrepareSlot(plan, facts));
   RETURN_IF_ERROR(LoadLog());
   RETURN_IF_ERROR(LoadVanished());
+  RETURN_IF_ERROR(LoadUnseen());
   RETURN_IF_ERROR(StartStream(standing));
   Status ended = Loop();
   stream_.reset();  // the server must not wait until the other parts have ended

@@ -14,7 +14,8 @@ Result<Trace> Session::TraceOf(const postgres::SystemIdentity& server,
   if (!CheckSameDatabase(source_, known, server).ok()) return Trace::kNone;
   if (marker.last && server.flushed < marker.lsn) return Trace::kNone;
   ASSIGN_OR_RETURN(const auto canary, ReadCanaryState(postgres_, &database_, &log_));
-  if (canary == StartFacts::Canary::kOlder) return Trace::kNone;
+  if (canary == StartFacts::Canary::kOlder || canary == StartFacts::Canary::kIdleSince)
+    return Trace::kNone;
   // A standby of the server that was promoted has no slot.
   const Result<std::optional<SlotState>> slot = database_.ReadSlot();
   if (slot.status().code() == Code::kUnavailable) return slot.status();

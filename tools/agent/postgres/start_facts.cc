@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <array>
+#include <vector>
 
 #include "tools/agent/postgres/identity.h"
 #include "tools/agent/postgres/table_past.h"
@@ -36,6 +37,59 @@ StartFacts::Slot StateOfSlot(const std::optional<SlotState>& slot) {
   return slot->why_lost.empty() ? kUsable : kGivenUp;
 }
 
+// The index of the newest canary in the log that the server has reached. 0: there is none.
+Result<uint64_t> FindReachedCanary(const std::string& item, Database* database, LogClient* log) {
+  constexpr uint32_t kCanariesMax = 4'096;  // an idle database needs more than a week for them
+  std::vector<restore::Version> canaries;   // the newest first
+  RETURN_IF_ERROR(log->List({.package = kNoPackage,
+                             .item_prefix = item,
+                             .versions_max = kCanariesMax,
+                             .with_payload = true},
+                            [&](const restore::Version& version) {
+                              if (version.item == item && !version.deleted)
+                                canaries.push_back(version);
+                              return Status();
+                            }));
+  size_t low = 0, high = canaries.size();
+  while (low < high) {
+    const size_t middle = (low + high) / 2;
+    ASSIGN_OR_RETURN(const capture::Row row, capture::DecodeRow(canaries[middle].payload));
+    ASSIGN_OR_RETURN(const bool older,
+                     database->CanaryIsOlder(row.Text("at").value_or("infinity")));
+    if (older) {
+      low = middle + 1;
+    } else {
+      high = middle;
+    }
+  }
+  return low == canaries.size() ? 0 : canaries[low].index;
+}
+
+// kDiverged: the log has a change of the application that came after the server's canary. What an
+// unfinished copy in doubt has written comes from this server, and does not count.
+Status CheckIdleSinceCanary(const PostgresConfig& config, const std::string& item,
+                            Database* database, LogClient* log) {
+  const auto diverged = [] { return Status(Code::kDiverged, Msg()); };
+  ASSIGN_OR_RETURN(const uint64_t reached, FindReachedCanary(item, database, log));
+  if (reached == 0) return diverged();
+  ASSIGN_OR_RETURN(const LogStanding standing, log->Standing());
+  bool copying = false;
+  return log->ReadFrom(reached + 1, standing.index, [&](const restore::Version& record) -> Status {
+    if (record.source != config.Source() || record.item == item) return {};
+    const ItemKind kind = ParseItem(record.item).kind;
+    if (kind == ItemKind::kTransaction || kind == ItemKind::kTransactionPart) {
+      ASSIGN_OR_RETURN(const Marker marker, capture::DecodeMarker(record.payload));
+      const bool doubted = marker.stream == capture::Continuity::kDoubted;
+      if (copying && !doubted) return diverged();
+      copying = doubted;
+    }
+    const bool changes = kind == ItemKind::kRow || kind == ItemKind::kTable ||
+                         record.item.starts_with(kLargeObjectPrefix) ||
+                         record.item.starts_with(kSchemaPrefix);
+    return changes && !copying ? diverged() : Status();
+  });
+}
+
 }  // namespace
 
 Result<WriterItems> ReadWriterItems(LogClient* log, const std::string& source) {
@@ -62,7 +116,11 @@ Result<StartFacts::Canary> ReadCanaryState(const PostgresConfig& config, Databas
   // A missing table proves nothing, because somebody may have dropped it.
   if (older.status().code() == Code::kDenied) return kUnknown;
   RETURN_IF_ERROR(older.status());
-  return *older ? kOlder : kLast;
+  if (!*older) return kLast;
+  const Status idle = CheckIdleSinceCanary(config, RowItem(kCanaryTable, key), database, log);
+  if (idle.code() == Code::kDiverged || idle.code() == Code::kCorrupt) return kOlder;
+  RETURN_IF_ERROR(idle);
+  return kIdleSince;
 }
 
 Result<StartFacts> ReadStartFacts(const PostgresConfig& config,

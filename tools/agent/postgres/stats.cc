@@ -5,20 +5,28 @@
 #include <algorithm>
 #include <utility>
 
-#include "node/service/log.h"
+#include "replicator/base/escape.h"
 #include "replicator/schema/attachment.h"
 #include "tools/restore/sql.h"
 
 namespace kembar::agent {
 namespace {
 
-constexpr int64_t kUnseenShownUs = int64_t{86'400} * 1'000'000;
+void AddUnseenNotes(const SourceStats& s, const PostgresConfig& config, int64_t now_us,
+                    std::vector<Alarm>* alarms) {
+  constexpr int kNotesMax = 4;  // a report must stay short
+  int left = kNotesMax;
+  for (auto note = s.unseen.rbegin(); note != s.unseen.rend() && left > 0; ++note, --left) {
+    if (now_us - note->second.time_us < kUnseenShownUs)
+      alarms->push_back(UnseenAlarm(note->second, DsnForPeople(config.dsn)));
+  }
+}
 
-Alarm UnseenAlarm(const SourceStats& s) {
-  return {Condition::kDeletionsUnseen,
-          {std::to_string(s.unseen.rows),
-           restore::NamesText({s.unseen.packages.begin(), s.unseen.packages.end()}),
-           std::to_string(s.unseen_index)}};
+// Whether the stream is behind because of a copy that makes progress. Then a person can only wait.
+bool WaitsForCopy(const SourceStats& s, const PostgresConfig& config, int64_t now_us) {
+  return s.trouble.empty() && s.copy_moved_us > s.caught_up_us &&
+         AgeSeconds(s.copy_moved_us, now_us) < static_cast<double>(config.lag_critical_s) &&
+         AgeSeconds(s.caught_up_us, now_us) >= static_cast<double>(config.lag_warn_s);
 }
 
 std::vector<Alarm> PostgresAlarms(const SourceStats& s, const PostgresConfig& config,
@@ -29,13 +37,14 @@ std::vector<Alarm> PostgresAlarms(const SourceStats& s, const PostgresConfig& co
   };
   const double lag = AgeSeconds(s.caught_up_us, now_us);
   const auto critical_lag = static_cast<double>(config.lag_critical_s);
+  const bool copies = WaitsForCopy(s, config, now_us);
   if (s.caught_up_us == 0) {
     const int64_t since_us =
         s.failing_since_us != 0 ? s.failing_since_us : std::max(s.progress_us, s.started_us);
-    const bool stuck = AgeSeconds(since_us, now_us) >= critical_lag;
+    const bool stuck = !copies && AgeSeconds(since_us, now_us) >= critical_lag;
     add(stuck ? Condition::kNotCopied : Condition::kFirstCopy);
   } else if (lag >= static_cast<double>(config.lag_warn_s)) {
-    add(lag >= critical_lag ? Condition::kCaptureFarBehind : Condition::kCaptureBehind,
+    add(lag >= critical_lag && !copies ? Condition::kCaptureFarBehind : Condition::kCaptureBehind,
         {WholeSeconds(lag)});
   }
   for (Alarm& alarm : HarmAlarms(s.server, config)) alarms.push_back(std::move(alarm));
@@ -43,10 +52,11 @@ std::vector<Alarm> PostgresAlarms(const SourceStats& s, const PostgresConfig& co
     add(s.wrong_setup ? Condition::kCaptureBlocked : Condition::kCaptureFails, {s.trouble});
   }
   if (s.slots_lost > s.slots_lost_accepted) add(Condition::kHistoryGap);
-  if (s.unseen.rows > 0 && now_us - s.unseen_us < kUnseenShownUs) alarms.push_back(UnseenAlarm(s));
+  AddUnseenNotes(s, config, now_us, &alarms);
   std::vector<std::string> tables, names;
   for (const auto& [name, table] : s.not_captured) {
-    const bool early = table.passes && AgeSeconds(table.since_us, now_us) < critical_lag;
+    const bool early =
+        table.passes && (copies || AgeSeconds(table.since_us, now_us) < critical_lag);
     if (early) continue;
     tables.push_back(name + " (" + table.why + ")");
     names.push_back(SubjectOf(name, table));
@@ -66,7 +76,7 @@ std::vector<Alarm> PostgresAlarms(const SourceStats& s, const PostgresConfig& co
   if (!s.mapping_mistake.empty()) add(Condition::kMappingMistaken, {s.mapping_mistake});
   if (!s.waits_for.empty()) add(Condition::kCopyWaits, {s.waits_for});
   const double canary = AgeSeconds(s.canary_us, now_us);
-  if (s.canary_on && s.canary_us != 0 && s.caught_up_us != 0 && canary >= critical_lag) {
+  if (s.canary_on && s.canary_us != 0 && s.caught_up_us != 0 && canary >= critical_lag && !copies) {
     add(Condition::kCanaryOld, {WholeSeconds(canary)});
   }
   if (!s.canary_on && !s.canary_why_off.empty()) add(Condition::kCanaryOff, {s.canary_why_off});
@@ -85,12 +95,25 @@ std::vector<Alarm> PostgresAlarms(const SourceStats& s, const PostgresConfig& co
 
 void SourceStats::NoteUnseen(const UnseenDeletions& more, uint64_t index, int64_t now_us) {
   if (more.rows == 0) return;
-  if (now_us - std::exchange(unseen_us, now_us) >= kUnseenShownUs) {
-    unseen = {};
-    unseen_index = index;
+  UnseenNote& note = unseen[index];
+  note.deletions.Add(more);
+  note.index = index;
+  note.time_us = std::max(note.time_us, now_us);
+}
+
+std::string DsnForPeople(const std::string& dsn) {
+  const std::map<std::string, std::string> keywords = postgres::KeywordsOf(dsn);
+  std::string shown;
+  for (const std::string keyword : {"service", "host", "hostaddr", "port", "dbname", "user"}) {
+    if (!keywords.contains(keyword)) continue;
+    const std::string& value = keywords.at(keyword);
+    if (ShellWord(value) == value) {
+      shown.append(" ").append(keyword).append("=").append(value);
+    } else {
+      postgres::AppendOption(keyword, value, &shown);
+    }
   }
-  unseen.Add(more);
-  LogWarning("{}", AlarmText(UnseenAlarm(*this)));
+  return shown.erase(0, 1);
 }
 
 std::string SubjectOf(const std::string& name, const LeftOutTable& table) {
@@ -118,6 +141,8 @@ Report ReportOf(const SourceStats& s, const PostgresConfig& config, int64_t now_
     report.progress_us = std::min(s.progress_us, next_canary_us);
     report.captured_us = std::min(s.captured_us, next_canary_us);
   }
+  if (WaitsForCopy(s, config, now_us))
+    report.progress_us = std::max(report.progress_us, s.copy_moved_us);
   const SourceMetrics out{"kembar_agent_", report.source, now_us, page};
   out.Health(report, {"starting", "copying", "streaming", "waiting"});
   out.Gauge("retained_wal_bytes",

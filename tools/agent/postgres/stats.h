@@ -13,6 +13,7 @@
 #include "tools/agent/postgres/capturer.h"
 #include "tools/agent/postgres/database.h"
 #include "tools/agent/postgres/harm.h"
+#include "tools/agent/postgres/unseen_deletions.h"
 
 namespace kembar::agent {
 
@@ -25,6 +26,9 @@ struct LeftOutTable {
 // A person accepts a table with its reason, so another reason is an alarm again. Nobody can accept
 // a cause that passes.
 std::string SubjectOf(const std::string& name, const LeftOutTable& table);
+
+// What a person needs to reach the database. The log and its alarms must not have a password.
+std::string DsnForPeople(const std::string& dsn);
 
 struct SourceStats {
   std::string state = "starting";  // "starting", "copying", "streaming", "waiting"
@@ -66,11 +70,7 @@ struct SourceStats {
   // By table: the rows of the log that the last audit, or the one that it has followed up, did not
   // find at the server as they were.
   std::map<std::string, uint64_t> audit_replaced;
-  // The rows that copies have deleted on the database's word alone, the record before the first of
-  // these copies, and the time of the last.
-  UnseenDeletions unseen;
-  uint64_t unseen_index = 0;
-  int64_t unseen_us = 0;
+  std::map<uint64_t, UnseenNote> unseen;  // by their index
 
   std::map<std::string, LeftOutTable> not_captured;  // by table
   AcceptedGaps accepted;                             // of these tables
@@ -80,7 +80,8 @@ struct SourceStats {
 
   // The highest LSN that the capture has reached. Repeating earlier work is not progress.
   uint64_t reached_lsn = 0;
-  uint64_t copy_steps = 0;  // how far the best attempt of the current copy came
+  uint64_t copy_steps = 0;    // how far the best attempt of the current copy came
+  int64_t copy_moved_us = 0;  // when a copy last got on with its rows
 
   // Adds what the watch has seen at `time_us`. It also measures while no session does.
   void NoteServer(ServerFacts facts, int64_t time_us) {

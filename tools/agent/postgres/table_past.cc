@@ -42,6 +42,18 @@ bool RecordsAreExact(const TablePast& past, const capture::TableShape& now) {
   });
 }
 
+// A record up to which no row has a converted key. The stream marks the table before the first such
+// row, unless a further migration hides the conversion from it. Then the newest row that has lost
+// its name tells that.
+uint64_t LastBeforeConversion(const TablePast& past, const capture::TableShape& now,
+                              const Absence& absence) {
+  if (!past.HasKeyOf(now)) return past.whole_index;
+  const uint64_t marked = past.marked_index == 0 ? UINT64_MAX : past.marked_index;
+  const bool plain =
+      capture::LookAlike(past.whole, now) && past.whole.identity.width == now.identity.width;
+  return plain ? marked : std::min(marked, std::max(past.whole_index, absence.newest_absent));
+}
+
 }  // namespace
 
 // The text is OID/FILE/NUMBERS/MEMBERSHIP-OPTIONS, with up to two hashes before its last part.
@@ -195,7 +207,7 @@ bool HadOtherKey(const TablePast& past, const capture::TableShape& now) {
 Tracing HowToTrace(const TablePast& past, const capture::TableShape& now, const Absence& absence) {
   const capture::TableShape& was = past.whole;
   if (!WasStreamed(past, now, absence) || !RecordsAreExact(past, now)) return {};
-  if (was.identity.width == 0 || (!absence.streams_truncate && past.WasRewritten(now))) return {};
+  if (was.identity.width == 0) return {};
   Tracing tracing{.by = Tracing::By::kCount};
   if (!past.elsewhere.empty()) tracing.named_until = past.elsewhere.begin()->first;
   bool at_once = past.elsewhere.empty() && !now.key.empty() && now.key != was.key;
@@ -206,14 +218,18 @@ Tracing HowToTrace(const TablePast& past, const capture::TableShape& now, const 
     if (renames) tracing.named_until = std::min(tracing.named_until, past.later_indexes[i]);
     if (past.later_indexes[i] >= tracing.named_until && one.key != now.key) at_once = false;
   }
-  // The stream may have brought rows with converted keys before the agent saw the migration.
+  if (!absence.streams_truncate && past.WasRewritten(now)) {
+    tracing.may_be_emptied = true;
+    tracing.named_until = std::min(tracing.named_until, absence.old_until);
+    return tracing;
+  }
   const std::vector<std::string> steady = past.SteadyColumns(now);
   const auto is_steady = [&steady](const auto& one) { return std::ranges::count(steady, one) > 0; };
   const auto stays = [&](const auto& one) {
     return is_steady(one) && past.FormerName(now, one) == one;
   };
   if (!std::ranges::all_of(was.key, stays)) {
-    tracing.named_until = std::min(tracing.named_until, past.whole_index);
+    tracing.named_until = std::min(tracing.named_until, LastBeforeConversion(past, now, absence));
   } else if (at_once && std::ranges::all_of(now.key, stays)) {
     tracing.by = Tracing::By::kKey;
   }

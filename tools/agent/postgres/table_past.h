@@ -82,6 +82,8 @@ struct Absence {
   uint64_t old_rows = 0;       // rows that the log surely had before the table was rewritten
   uint64_t old_present = 0;    // those of them that the database has
   bool older_present = false;  // the database has a row that is older than an absent one
+  uint64_t newest_absent = 0;  // the index of the newest absent row
+  uint64_t old_until = 0;      // the rows up to this record are `old_rows`
 };
 
 // Whether the log has a record of each deletion since the table was whole.
@@ -96,6 +98,7 @@ struct Tracing {
   enum class By : uint8_t { kNothing, kCount, kKey };
   By by = By::kNothing;
   uint64_t named_until = UINT64_MAX;  // up to this record, each row has only its first name
+  bool may_be_emptied = false;  // by a TRUNCATE after that record, which the stream did not show
 };
 Tracing HowToTrace(const TablePast& past, const capture::TableShape& now, const Absence& absence);
 

@@ -21,16 +21,6 @@ namespace kembar::agent {
 // An incident names a missing row by IdOfName, and one with a damaged value by this.
 inline uint64_t IdOfChangedRow(const std::string& item) { return ~IdOfName(item); }
 
-// Rows that left a table while the stream could not show deletions.
-struct UnseenDeletions {
-  void Add(const UnseenDeletions& more) {
-    rows += more.rows;
-    packages.insert(more.packages.begin(), more.packages.end());
-  }
-  uint64_t rows = 0;
-  std::set<std::string> packages = {};  // or tables, for rows outside the packages
-};
-
 struct VanishedRows {
   void Keep(uint64_t id) {
     ++kept;

@@ -24,6 +24,7 @@ class VanishedSearch {
         name_(difference.table),
         logged_(logged),
         rows_(difference.rows),
+        equal_rows_(difference.rows - difference.missing - difference.differing),
         absence_(StreamOf(job)) {
     absence_.unknown = difference.missing;
     const auto found = job.damage->incidents->find(name_.Display());
@@ -37,6 +38,8 @@ class VanishedSearch {
     ASSIGN_OR_RETURN(past_, ReadTablePast(job_, name_));
     doubted_ = IsDoubted(job_, past_);
     FindTable();
+    replaced_ = doubted_ && WasReplaced();
+    if (replaced_) doubted_ = false;
     if (now_ != nullptr && IsRenamed()) RETURN_IF_ERROR(ReadKeysUnderNewName());
     if (!found_.failure.ok()) return std::move(found_);
     if (now_ != nullptr || doubted_) RETURN_IF_ERROR(CountRows());
@@ -80,8 +83,27 @@ class VanishedSearch {
     found_.summary.table = now_->shape.name;
   }
 
-  // Whether the stream could not show deletions. A table that was created anew needs none.
+  // Whether a statement has put another table in its place, so that the old rows do not belong
+  // there. A table from a dump has some of them, and a whole dump leaves no table as it was.
+  bool WasReplaced() const {
+    const capture::TableIdentity& was = past_.ShapeAt(0).identity;
+    if (now_ == nullptr || equal_rows_ > 0 || now_->oid <= was.table ||
+        now_->shape.identity.database != was.database)
+      return false;
+    std::map<TableName, uint32_t> first_oids;
+    for (const TableRecord& record : job_.damage->records.value()) {
+      if (record.shape && record.shape->identity.database == was.database)
+        first_oids[record.name] = OidOf(*record.shape);
+    }
+    return std::ranges::any_of(job_.inventory->captured, [&](const auto& table) {
+      return first_oids[table.first] == table.second.oid;
+    });
+  }
+
+  // Whether the stream could not show deletions. A table that was created anew needs none, unless
+  // the server is in doubt.
   bool WasUnseen() const {
+    if (replaced_) return true;
     const uint32_t oid = OidOf(past_.ShapeAt(0));
     return !WasStreamed(past_, now_->shape, absence_) && (oid == 0 || oid == now_->oid);
   }
@@ -110,7 +132,7 @@ class VanishedSearch {
     }
     if (doubted_ || now_ == nullptr) return {};
     if (WasUnseen() && absent_.rows > 0) found_.unseen = absent_;
-    RETURN_IF_ERROR(TraceRenamedRows(job_, past_, *now_, &found_));
+    RETURN_IF_ERROR(TraceRenamedRows(job_, past_, *now_, absence_, &found_));
     const uint64_t rows = rows_ + renamed_keys_.size();
     if (logged_count_ > rows && KeepsCount(past_, now_->shape, absence_))
       summary.dropped = std::max(summary.dropped, logged_count_ - rows);
@@ -159,14 +181,15 @@ class VanishedSearch {
       ++(absent ? absence_.absent : present);
       if (row.index <= old_until) ++absence_.old_rows;
       if (row.index <= old_until && !absent) ++absence_.old_present;
-      if (absent && (doubted_ ? Matters(row) : row.package != kNoPackage))
-        absent_.Add({1, {row.package}});
+      if (absent && Matters(row)) absent_.AddRow(row.package, found_.summary.table.Display());
       if (absent) newest_absent = std::max(newest_absent, row.index);
       if (!absent) oldest_present = std::min(oldest_present, row.index);
       return {};
     };
     RETURN_IF_ERROR(job_.log->List({.item_prefix = prefix_, .deleted = IsOpen()}, count));
     logged_count_ = present + absence_.absent;
+    absence_.newest_absent = newest_absent;
+    absence_.old_until = old_until;
     absence_.older_present = oldest_present < newest_absent;
     if (renamed_keys_.size() > present) absence_.unknown = renamed_keys_.size() - present;
     // A row that was restored may be deleted like any other. A TRUNCATE takes all of them.
@@ -183,11 +206,11 @@ class VanishedSearch {
   }
 
   bool IsUnexplained(const restore::Version& row) {
-    if (deletions_.Follows(KeyIn(row.item), row.index)) return false;
-    if (doubted_ && !Matters(row)) found_.unseen.Add({1, {name_.Display()}});
-    if (doubted_) return Matters(row);
-    if (row.package != kNoPackage && WasUnseen()) found_.unseen.Add({1, {row.package}});
-    return !explained_;
+    if (later_.Deletes(KeyIn(row.item), row.index)) return false;
+    if (doubted_ && Matters(row)) return true;
+    if (doubted_ || (Matters(row) && WasUnseen()))
+      found_.unseen.AddRow(row.package, found_.summary.table.Display());
+    return !doubted_ && !explained_;
   }
 
   bool HasVanished(const restore::Version& row) {
@@ -204,7 +227,7 @@ class VanishedSearch {
   }
 
   Status Collect() {
-    if (!past_.elsewhere.empty()) RETURN_IF_ERROR(deletions_.Read(job_, past_, past_.whole_index));
+    if (!past_.elsewhere.empty()) RETURN_IF_ERROR(later_.Read(job_, past_, past_.whole_index));
     const bool changed = past_.whole != now_->shape;
     RowMigration migration(past_.whole, now_->shape, std::bind_front(&VanishedSearch::Cast, this));
     bool known = true;
@@ -279,16 +302,17 @@ class VanishedSearch {
   const TableName name_;
   const std::string prefix_ = RowPrefix(name_);
   LoggedRows* const logged_;
-  const uint64_t rows_;  // how many the database has under this name
+  const uint64_t rows_;        // how many the database has under this name
+  const uint64_t equal_rows_;  // those of them that the log has alike
   uint64_t logged_count_ = 0;
   Absence absence_;
   const Incident* incident_ = nullptr;
   TablePast past_;
   const postgres::TableInfo* now_ = nullptr;
   std::vector<uint64_t> renamed_keys_;  // the sorted ids of the keys, if the table has a new name
-  bool explained_ = false, doubted_ = false;
+  bool explained_ = false, doubted_ = false, replaced_ = false;
   UnseenDeletions absent_;  // the absent rows of packages
-  LaterDeletions deletions_;
+  LaterChanges later_;
   KeptRows found_;
 };
 
