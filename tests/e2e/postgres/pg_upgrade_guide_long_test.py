@@ -83,7 +83,7 @@ class UpgradeByTheGuide(PgTest):
         for word, value in self.words.items():
             command = command.replace(word, value)
         self.path("shared/typed", command)
-        done = self.machine.try_shell("cd /root; echo yes | script -qec 'bash /mnt/typed' /dev/null")
+        done = self.machine.try_shell("cd /root; echo yes | PAGER=cat script -qec 'bash /mnt/typed' /dev/null")
         self.assertIn(code, (None, done.code), f"{command}: {done}")
         return done.out
 
