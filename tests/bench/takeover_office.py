@@ -51,8 +51,7 @@ class Table(NamedTuple):
             (n::bigint * 2654435761 % 2000000000)::numeric(19, 2) AS pagu, n % 5 AS tahap, 'U'::char AS audittype,
             'PANITIA' || n % 50 AS audituser, timestamp '2020-01-06' + n * interval '97 s' AS auditupdate{attachment}
             FROM generate_series(1, {self.rows}) n;"""
-        if self.has_key:
-            text += f"ALTER TABLE {self.name} ADD PRIMARY KEY (id);"
+        text += f"ALTER TABLE {self.name} {'ADD PRIMARY KEY (id)' if self.has_key else 'REPLICA IDENTITY FULL'};"
         if self.parent:
             text += (f"CREATE INDEX ON {self.name} (induk);"
                      f"ALTER TABLE {self.name} ADD FOREIGN KEY (induk) REFERENCES {self.parent.name};")
