@@ -86,9 +86,10 @@ Status Parts::OpenStore() {
   LogInfo("store_open dir=\"{}\" node_uuid={}", config.data, store->node_uuid());
 
   // The chunks are inside the data directory, so that a copy of that directory is complete.
-  ASSIGN_OR_RETURN(
-      blobs,
-      bucket.Open(config, {.dir = config.data + "/blobs", .quotas = &quotas, .salvage = salvage}));
+  ASSIGN_OR_RETURN(blobs, bucket.Open(config, {.dir = config.data + "/blobs",
+                                               .quotas = &quotas,
+                                               .salvage = salvage,
+                                               .cache_of = store->database()}));
   disk = std::make_unique<DiskWatch>(config.data);
   delays = std::make_unique<DelayHistory>(config.data);
   const BlobStats stats = blobs->Stats();

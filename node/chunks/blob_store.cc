@@ -140,6 +140,7 @@ Status BlobStore::Parts::MayLose(Family family) {
 Status BlobStore::Parts::OpenIndex(const BlobStoreOptions& options) {
   RocksDatabaseOptions database = ChunkDatabaseOptions(options.dir, options.write_buffer_bytes);
   database.salvage = options.salvage;
+  if (options.cache_of != nullptr) database.cache = options.cache_of->cache();
   if (std::error_code error; options.salvage && std::filesystem::exists(options.dir, error)) {
     RETURN_IF_ERROR(KeepWals(options.dir, WallUs()));
   }

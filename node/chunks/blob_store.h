@@ -45,6 +45,7 @@ namespace kembar {
 
 class Quotas;
 class Rescue;
+class RocksDatabase;
 struct RecordsHere;
 
 struct BlobStoreOptions {
@@ -56,6 +57,7 @@ struct BlobStoreOptions {
   // Gets the packs in `dir`, and returns the store of packs that is used. Empty: these are used.
   std::function<Result<std::unique_ptr<PackStore>>(std::unique_ptr<PackStore> local)> wrap_packs =
       {};
+  const RocksDatabase* cache_of = nullptr;  // its cache is shared; null: the store has a small one
 };
 
 // The folder of the local packs, inside BlobStoreOptions::dir.

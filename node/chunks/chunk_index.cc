@@ -60,7 +60,7 @@ RocksDatabaseOptions ChunkDatabaseOptions(const std::string& dir, size_t write_b
           .families = {Family::kUnnamed, Family::kChunkSizes, Family::kChunks, Family::kAside,
                        Family::kLedger},
           .damage_hint = kChunksDamagedHint,
-          .cache = rocksdb::NewLRUCache(size_t{16} << 20),
+          .cache = NewBlockCache(size_t{16} << 20),
           .write_buffer_bytes = write_buffer_bytes,
           .open_files_max = 512};
 }

@@ -113,7 +113,7 @@ Result<BlobStore::Named> NamedChunk(const RocksDatabase& db, const std::string& 
 
 Result<std::vector<uint64_t>> DocumentsWith(const RocksDatabase& db, const blob::ChunkId& chunk) {
   std::vector<uint64_t> documents;
-  PrefixScan saved(db, Family::kLedger, ChunkKey(chunk));
+  PrefixScan saved(db, Family::kLedger, ChunkKey(chunk), nullptr, /*cache=*/true);
   for (saved.SeekToFirst(); saved.Valid(); saved.Next()) documents.push_back(saved.Number());
   RETURN_IF_ERROR(saved.status());
   return documents;

@@ -120,10 +120,19 @@ rocksdb::ColumnFamilyOptions OptionsOf(Family which, const RocksDatabaseOptions&
   table.pin_l0_filter_and_index_blocks_in_cache = true;
   table.format_version = 5;
   table.checksum = rocksdb::kXXH3;
-  if (which >= Family::kUnnamed) {
+  if (which == Family::kChunks || which == Family::kAside) {
     // Digests do not compress, and most documents are compressed already.
     family.compression = rocksdb::kNoCompression;
     table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
+  } else if (which >= Family::kUnnamed) {
+    // Chunks are looked up at random. In each level, that reads one small part of an index and one
+    // small block at most. There are no filters: a whole one has megabytes, and the check of a
+    // table does not read the parts of a divided one.
+    family.compression = rocksdb::kNoCompression;
+    family.target_file_size_base = uint64_t{32} << 20;
+    table.index_type = rocksdb::BlockBasedTableOptions::kTwoLevelIndexSearch;
+    table.metadata_block_size = size_t{1} << 10;
+    table.block_size = size_t{2} << 10;
   } else {
     // All levels use the same compression. Then RocksDB moves a file to the next level without
     // rewriting it, if no keys overlap. The keys of a log never do.
@@ -196,6 +205,15 @@ class FamilyCopier : public rocksdb::WriteBatch::Handler {
 constexpr char kAfterAllKeys[] = "\xff\xff";
 
 }  // namespace
+
+// A block stays only if it fits into a shard, and older tables have indexes of a megabyte.
+std::shared_ptr<rocksdb::Cache> NewBlockCache(size_t bytes) {
+  constexpr size_t kShardBytesMin = size_t{8} << 20;
+  constexpr int kShardBitsMax = 6;
+  int shard_bits = 0;
+  while (shard_bits < kShardBitsMax && bytes >> (shard_bits + 1) >= kShardBytesMin) ++shard_bits;
+  return rocksdb::NewLRUCache(bytes, shard_bits);
+}
 
 // ---- Directories -------------------------------------------------------------------------------
 
@@ -446,7 +464,6 @@ Result<std::optional<std::string>> RocksDatabase::Get(Family in, const std::stri
                                                       const rocksdb::Snapshot* moment) const {
   rocksdb::ReadOptions options;
   options.snapshot = moment;
-  options.fill_cache = in != Family::kChunks;  // a chunk is rarely read twice
   if (has_blank_blocks_) {
     // In a block without entries, Get of RocksDB 7.8 follows a pointer that it has never set.
     const std::string after = key + '\0';

@@ -30,6 +30,9 @@
 
 namespace kembar {
 
+// A cache that several databases can share.
+std::shared_ptr<rocksdb::Cache> NewBlockCache(size_t bytes);
+
 // Returns kIo, with a helpful command, if this user may not write to the directory or its contents,
 // for example because root has started a repair. A directory that is missing is fine.
 Status CheckDirectoryOwner(const std::string& dir);
@@ -110,6 +113,7 @@ class RocksDatabase {
   rocksdb::DB* rocks() const { return rocks_.get(); }
   rocksdb::ColumnFamilyHandle* family(Family which) const { return families_.at(which); }
   const std::string& dir() const { return options_.dir; }
+  const std::shared_ptr<rocksdb::Cache>& cache() const { return options_.cache; }
   // Converts a status of RocksDB. The message begins with `doing` and the directory.
   Status Map(const rocksdb::Status& status, const Msg& doing) const;
   // The first error of RocksDB's background work, where nobody waits for an answer.

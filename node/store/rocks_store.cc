@@ -71,7 +71,7 @@ Result<std::unique_ptr<RocksStore>> RocksStore::Open(const RocksOptions& options
   const RocksDatabaseOptions common{.dir = options.dir,
                                     .damage_hint = kDamageHint,
                                     .damage_cause = Cause::kDamagedLog,
-                                    .cache = rocksdb::NewLRUCache(options.block_cache_bytes),
+                                    .cache = NewBlockCache(options.block_cache_bytes),
                                     .write_buffer_bytes = options.write_buffer_bytes};
   RocksDatabaseOptions of_log = common;
   of_log.families = {Family::kMeta, Family::kLog, Family::kQuarantine};

@@ -139,6 +139,7 @@ class RocksStore final : public Store {
   Result<std::map<std::string, uint64_t>> LogBytes() const;
   Status Flush();  // moves the newest records into tables, where LogBytes measures them exactly
 
+  const RocksDatabase* database() const { return db_.get(); }
   LostEnds* lost_ends() const { return lost_ends_.get(); }
 
  private:
