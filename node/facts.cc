@@ -46,6 +46,11 @@ LogFacts Parts::FactsOf(const std::string& log, ReplicaStatus status,
   facts.lost_end = store->lost_ends()->Of(log);
   if (facts.lost_end && SettlesLostEnd(*facts.lost_end, facts)) facts.lost_end->settled = true;
   if (directory.ReplacesAnother(*store, log, facts.history)) facts.began_empty = config.data;
+  facts.indexed_to = store->IndexedTo(log);
+  if (facts.indexed_to) {
+    facts.followed = false;
+    return facts;
+  }
   facts.refused_writers = refused_writers->Of(log, WallUs());
   Status followed = sources->Describe(log, &facts);
   if (followed.ok()) followed = follower->status(log);
@@ -90,8 +95,8 @@ NodeFacts Parts::Facts(Engine::Statuses logs) const {
   const DiskLimits limits{.shares = at->shares};
   for (auto& [log, status] : logs) {
     LogFacts& known = facts.logs[log] = FactsOf(log, std::move(status), &facts.unreadable);
-    if (counts.contains(log)) known.packages = counts.at(log);
-    known.uncounted = uncounted.contains(log);
+    if (counts.contains(log) && !known.indexed_to) known.packages = counts.at(log);
+    known.uncounted = uncounted.contains(log) || known.indexed_to.has_value();
     if (space.logs.contains(log)) known.space = space.logs.at(log);
     known.space.quota_bytes = limits.Of(log).quota_bytes;  // also before a new log is measured
   }

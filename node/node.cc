@@ -30,6 +30,8 @@ constexpr milliseconds kWatchInterval{1'000};
 // Delays are noted only at every fifth watch, because that reads the status of all logs.
 constexpr uint64_t kDelaysEveryWatches = 5;
 constexpr uint64_t kCertificatesEveryWatches = 3;
+// So many records are indexed in a moment. Any more are indexed while the node works.
+constexpr uint64_t kIndexedAtStartMax = 20'000;
 
 // How many bytes of documents a second the links may send at this time of day; 0: no limit.
 uint64_t BlobRate(const std::vector<LinkLimit>& limits) {
@@ -77,7 +79,8 @@ Status Parts::OpenStore() {
                                             .new_uuid = directory.new_uuid(),
                                             .block_cache_bytes = config.cache_bytes,
                                             .write_buffer_bytes = config.write_buffer_bytes,
-                                            .salvage = salvage}));
+                                            .salvage = salvage,
+                                            .index_at_open_max = kIndexedAtStartMax}));
   RETURN_IF_ERROR(DeleteUnfinishedFiles(config.data));
   std::error_code error;
   std::filesystem::permissions(config.data, std::filesystem::perms::owner_all, error);

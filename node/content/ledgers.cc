@@ -67,7 +67,8 @@ void Ledgers::SayWhatIsDue() {
 RecordsHere Ledgers::LedgerFacts(const std::string& log) const {
   return {.ledger_to = Covers(log),
           .commit_index = engine_->CommitIndex(log),
-          .in_doubt = blobs_->doubtful() || FirstUnreadable(log) != 0};
+          .in_doubt = blobs_->doubtful() || FirstUnreadable(log) != 0 ||
+                      !engine_->store()->CheckIndexed(log).ok()};
 }
 
 BlobStore::Spare Ledgers::SpareAfter(const std::string& log, uint64_t ledger_to) const {
@@ -179,6 +180,7 @@ Status Ledgers::Restart(const std::string& log) {
 Status Ledgers::DeleteReleased(const std::string& log, std::span<const Digest> chunks, bool again,
                                uint64_t ledger_to) {
   const MutexLock stepping(&stepping_);
+  RETURN_IF_ERROR(engine_->store()->CheckIndexed(log));
   if (Covers(log) < ledger_to || FirstUnreadable(log) != 0) {
     return {Code::kUnavailable, Msg("this site has not checked all its documents yet")};
   }

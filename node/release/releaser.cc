@@ -200,6 +200,7 @@ void Releaser::Turn() {
   {
     const MutexLock lock(&mutex_);
     for (auto& [log, known] : logs_) {
+      if (!engine_->store()->CheckIndexed(log).ok()) continue;
       if (known.changed || known.busy) due.emplace_back(known.host, known.changed);
       known.changed = false;
     }

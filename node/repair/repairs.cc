@@ -69,13 +69,10 @@ void Repairs::Load() {
   }
   count_ = count + (store_->TakeReplacedIndex() ? 1 : 0);
   for (const std::string& log : engine_->Logs()) {
-    const auto gaps = store_->Unindexed(log);
-    Note(gaps.status());
+    gaps_unknown_.insert(log);
     if (ledgers_->FirstUnreadable(log) != 0) LogOf(log).reread = true;
-    if (!gaps.ok() || gaps->empty()) continue;
-    LogOf(log).reread = true;
-    for (const auto& [first, last] : *gaps) LogOf(log).mender.Remember(first, last);
   }
+  TakeGapsOfIndex();
   Note(FindDocuments());
   Publish();
   if (!must_survey_) Note(Save());
@@ -135,6 +132,7 @@ void Repairs::Note(const Status& status) {
 void Repairs::Turn() {
   std::erase_if(logs_, [this](const auto& log) { return !engine_->Holds(log.first); });
   Note(RescueFiles());
+  const bool builds = BuildIndex();
   Note(TakeSuspects());
   Note(FindDocuments());
   Publish();
@@ -147,13 +145,13 @@ void Repairs::Turn() {
     const Log& log = entry.second;
     return log.mender.damaged().empty() && log.documents.empty() && !log.reread;
   });
-  const bool whole = logs_.empty() && files().empty();
+  const bool whole = logs_.empty() && gaps_unknown_.empty() && files().empty();
   if (std::exchange(has_evidence_, !whole) && whole) {
     for (Rescue* one : {&store_->log_files(), &store_->index_files(), &blobs_->files()}) {
       one->DropEvidence();
     }
   }
-  thread_.After(kRepairTurn, [this] { Turn(); });
+  thread_.After(builds ? std::chrono::milliseconds(0) : kRepairTurn, [this] { Turn(); });
 }
 
 Status Repairs::RescueFiles() {
@@ -174,8 +172,32 @@ Status Repairs::RescueFiles() {
   Note(lost_ledgers.status());
   if (found > 0) Tell();  // what follows may take long
   if (!must_survey_) Note(Save());
-  if (store_->log_files().has_lost() || must_survey_) Note(Survey());
-  return store_->RebuildIndex([this] { return !stopping_; });
+  return store_->log_files().has_lost() || must_survey_ ? Survey() : Status();
+}
+
+// It pauses after the time of a turn, so that the damage of other logs is mended meanwhile.
+bool Repairs::BuildIndex() {
+  for (const std::string& log : engine_->Logs()) {
+    if (store_->IndexedTo(log)) gaps_unknown_.insert(log);
+  }
+  const int64_t until_ms = MonoMs() + kRepairTurn.count();
+  const Status built = store_->RebuildIndex([&] { return !stopping_ && MonoMs() < until_ms; });
+  TakeGapsOfIndex();
+  if (built.code() == Code::kCancelled) return true;
+  Note(built);
+  return false;
+}
+
+void Repairs::TakeGapsOfIndex() {
+  std::erase_if(gaps_unknown_, [this](const std::string& log) {
+    if (store_->IndexedTo(log)) return false;
+    const auto gaps = store_->Unindexed(log);
+    Note(gaps.status());
+    if (!gaps.ok() || gaps->empty()) return gaps.ok();
+    LogOf(log).reread = true;
+    for (const auto& [first, last] : *gaps) LogOf(log).mender.Remember(first, last);
+    return true;
+  });
 }
 
 // A rescue does not know which records were in a block, so all records are read.
@@ -220,7 +242,7 @@ Status Repairs::TakeSuspects() {
     Log& log = LogOf(name);
     IndexRanges known = log.mender.damaged();
     for (const uint64_t index : indices) RETURN_IF_ERROR(log.mender.Suspect(index));
-    if (HasAll(known, log.mender.damaged())) continue;
+    if (HasAll(known, log.mender.damaged()) || store_->IndexedTo(name)) continue;
     ASSIGN_OR_RETURN(const auto gaps, store_->Unindexed(name));
     for (const auto& [first, last] : gaps) known.Add(first, last);
     if (!HasAll(known, log.mender.damaged())) ++count_;
@@ -246,6 +268,7 @@ Status Repairs::Name(const std::string& name, Log* log) {
   const IndexRanges& records = log->mender.damaged();
   const bool same = records == log->named_records && log->documents == log->named_documents;
   if ((same && !log->rename) || MonoMs() < log->name_at_ms) return {};
+  if (store_->IndexedTo(name)) return {};
   const int64_t begun_ms = MonoMs();
   IndexRanges all = records;
   for (const auto& [first, last] : log->documents.ranges()) all.Add(first, last);
@@ -294,6 +317,7 @@ Status Repairs::Mend(const std::string& name, Log* log) {
     }
   }
   if (!log->reread || (log->mender.busy() && !log->mender.damaged().empty())) return {};
+  if (store_->IndexedTo(name)) return {};
   RETURN_IF_ERROR(store_->IndexMended(name));
   options_.reread(name);
   log->reread = false;

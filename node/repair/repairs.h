@@ -112,6 +112,8 @@ class Repairs {
   void Load();
   void Turn();
   Status RescueFiles();
+  bool BuildIndex();  // true: it has more to do
+  void TakeGapsOfIndex();
   Status Survey();
   Status TakeSuspects();
   Status FindDocuments();
@@ -140,6 +142,7 @@ class Repairs {
   std::string saved_;   // the text of the file
   std::string failed_;  // the error that was logged last
   std::map<std::string, DamageReport> told_;
+  std::set<std::string> gaps_unknown_;  // logs whose index has not told its gaps yet
   int64_t tell_at_ms_ = 0;
   int64_t documents_at_ms_ = 0;
   uint64_t failed_checks_ = 0;

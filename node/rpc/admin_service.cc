@@ -352,6 +352,7 @@ class AdminService final : public v1::Admin::Service {
                          v1::OrderResponse* /*response*/) override {
     return gate_.Serve(call, Right::kAdminister, request->log(), [&](const std::string& log) {
       RETURN_IF_ERROR(CheckOwnPerson(*call, kRemovesData));
+      RETURN_IF_ERROR(engine_->store()->CheckIndexed(log));
       // Sound chunks count as missing then, so no copy can be known to have all that is here.
       if (parts_.blobs != nullptr && parts_.blobs->doubtful()) {
         return kembar::Status(Code::kPrecondition,

@@ -221,6 +221,12 @@ Result<uint64_t> LastIndexIn(const std::string& log, std::string_view value) {
   return ReadBigEndian64(value);
 }
 
+Status IndexWasDamaged() {
+  return {Code::kUnavailable,
+          Msg("the index of the log is made again, because the disk has damaged it"),
+          Msg("try again later, or ask another site")};
+}
+
 }  // namespace
 
 // ---- Writing -----------------------------------------------------------------------------------
@@ -320,9 +326,38 @@ Status IndexWriter::StoreWaiting() {
   return Remember(db_->Write(&changes));
 }
 
-Status IndexWriter::Read(const std::function<Status()>& reader) {
-  RETURN_IF_ERROR(Store());
-  return ReadStored(reader);
+void IndexWriter::SetLag(const std::string& log, const std::optional<IndexLag>& lag) {
+  const MutexLock lock(&lags_mutex_);
+  lags_.erase(log);
+  if (lag) lags_[log] = *lag;
+}
+
+std::optional<IndexLag> IndexWriter::LagOf(const std::string& log) const {
+  const MutexLock lock(&lags_mutex_);
+  const auto found = lags_.find(log);
+  return found == lags_.end() ? std::nullopt : std::optional(found->second);
+}
+
+std::map<std::string, IndexLag> IndexWriter::Lags() const {
+  const MutexLock lock(&lags_mutex_);
+  return lags_;
+}
+
+Status IndexWriter::CheckIndexed(const std::string& log) const {
+  if (!whole()) return IndexWasDamaged();
+  const std::optional<IndexLag> lag = LagOf(log);
+  if (!lag) return {};
+  return {Code::kUnavailable,
+          Msg("the index of log {} is being made, and has {} of {} records",
+              {log, lag->applied.last_index, lag->last_index}),
+          Msg("try again later, or ask another site")};
+}
+
+Status IndexWriter::Read(const std::string& log, const std::function<Status()>& reader) {
+  return ReadStored(log, [&] {
+    RETURN_IF_ERROR(Store());
+    return whole() ? reader() : IndexWasDamaged();
+  });
 }
 
 Result<uint64_t> IndexWriter::NewestUnstored(const std::string& item_key, uint64_t as_of) {
@@ -341,15 +376,12 @@ Result<uint64_t> IndexWriter::NewestUnstored(const std::string& item_key, uint64
   return newest;
 }
 
-Status IndexWriter::ReadStored(const std::function<Status()>& reader) const {
+Status IndexWriter::ReadStored(const std::string& log,
+                               const std::function<Status()>& reader) const {
   const uint64_t before = losses();
-  if (whole()) {
-    RETURN_IF_ERROR(reader());
-    if (before == losses()) return {};
-  }
-  return {Code::kUnavailable,
-          Msg("the index of the log is made again, because the disk has damaged it"),
-          Msg("try again later, or ask another site")};
+  RETURN_IF_ERROR(CheckIndexed(log));
+  RETURN_IF_ERROR(reader());
+  return before == losses() ? Status() : IndexWasDamaged();
 }
 
 Status IndexWriter::Insert(const std::string& log, std::span<const RecordView> records,
@@ -402,7 +434,9 @@ Status IndexWriter::Remove(const std::string& log) {
   for (const Family family : kIndexFamilies) {
     changes.DeleteRange(db_->family(family), begin, keys::PrefixEnd(begin));
   }
-  return Change(&changes);
+  RETURN_IF_ERROR(Change(&changes));
+  SetLag(log, std::nullopt);
+  return {};
 }
 
 Status IndexWriter::Truncate(const View& records, const std::string& log, const LogEnd& end,
@@ -438,8 +472,11 @@ Status IndexWriter::Truncate(const View& records, const std::string& log, const 
     changes.DeleteRange(db_->family(Family::kPositions), keys::WithNumber(prefix, after + 1),
                         keys::PrefixEnd(prefix));
   }
-  changes.Put(db_->family(Family::kPositions), keys::AppliedKey(log), EncodeLogEnd(end));
+  const std::optional<IndexLag> lag = LagOf(log);
+  const LogEnd applied = lag && lag->applied.last_index < after ? lag->applied : end;
+  changes.Put(db_->family(Family::kPositions), keys::AppliedKey(log), EncodeLogEnd(applied));
   RETURN_IF_ERROR(Change(&changes));
+  if (lag) SetLag(log, IndexLag{applied, after});
   sweeper_.NoteDeleted(last_index - after);
   return {};
 }
@@ -479,7 +516,7 @@ Status RocksStore::MarkStale() {
 }
 
 Status RocksStore::VisitPositions(const std::string& log, const PositionVisitor& each) const {
-  return index_->Read([&]() -> Status {
+  return index_->Read(log, [&]() -> Status {
     PrefixScan scan(index_->db(), Family::kPositions, keys::PositionsPrefix(log));
     for (scan.SeekToFirst(); scan.Valid(); scan.Next()) {
       keys::Parser key(scan.rest());
@@ -496,7 +533,7 @@ Status RocksStore::VisitPositions(const std::string& log, const PositionVisitor&
 Result<uint64_t> RocksStore::FindPosition(const std::string& log, const std::string& source,
                                           uint64_t position) const {
   std::optional<std::string> value;
-  RETURN_IF_ERROR(index_->Read([&]() -> Status {
+  RETURN_IF_ERROR(index_->Read(log, [&]() -> Status {
     const std::string key = keys::PositionKey(log, source, position);
     ASSIGN_OR_RETURN(value, index_->db().Get(Family::kPositions, key));
     return {};
@@ -508,7 +545,7 @@ Result<uint64_t> RocksStore::FindPosition(const std::string& log, const std::str
 Result<SourcePosition> RocksStore::LastPosition(const std::string& log, const std::string& source,
                                                 uint64_t as_of) const {
   SourcePosition found;
-  RETURN_IF_ERROR(index_->Read([&]() -> Status {
+  RETURN_IF_ERROR(index_->Read(log, [&]() -> Status {
     PrefixScan scan(index_->db(), Family::kPositions,
                     keys::WithText(keys::PositionsPrefix(log), source));
     for (scan.SeekToLast(); scan.Valid(); scan.Prev()) {

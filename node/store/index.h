@@ -16,6 +16,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <utility>
@@ -47,6 +48,13 @@ struct IndexEntries {
   size_t bytes = 0;                        // the approximate size of all entries
 };
 
+// A log whose index ends before its records do. Its appends add no entries, so that the index grows
+// in the order of the log.
+struct IndexLag {
+  LogEnd applied;           // how far the index has come
+  uint64_t last_index = 0;  // the end of the log, when that was noted
+};
+
 // RocksStore owns it. Every method may be called from any thread. After an error, each call returns
 // that error.
 class IndexWriter {
@@ -60,10 +68,16 @@ class IndexWriter {
   Status Add(const IndexEntries& entries) EXCLUDES(mutex_);
   // Stores the waiting entries.
   Status Store() EXCLUDES(mutex_);
-  // Every reader of the index must run inside this. kUnavailable: the index has lost entries.
-  Status Read(const std::function<Status()>& reader) EXCLUDES(mutex_);
+  // kUnavailable: the index of this log lags, or has lost entries.
+  Status CheckIndexed(const std::string& log) const;
+  // Every reader of the index must run inside this. It fails like CheckIndexed.
+  Status Read(const std::string& log, const std::function<Status()>& reader) EXCLUDES(mutex_);
   // The same without the waiting entries, for a reader that has asked NewestUnstored before.
-  Status ReadStored(const std::function<Status()>& reader) const;
+  Status ReadStored(const std::string& log, const std::function<Status()>& reader) const;
+  // A lag begins only before the first reader comes, or between Lose and Regain.
+  void SetLag(const std::string& log, const std::optional<IndexLag>& lag);
+  std::optional<IndexLag> LagOf(const std::string& log) const;
+  std::map<std::string, IndexLag> Lags() const;
   // The newest version up to `as_of` of the item with this key, among the entries that are not
   // stored yet; 0: there is none.
   Result<uint64_t> NewestUnstored(const std::string& item_key, uint64_t as_of) EXCLUDES(mutex_);
@@ -78,7 +92,7 @@ class IndexWriter {
                 const std::map<uint64_t, uint64_t>& gaps);
   // These two are durable when they return. They must be called before the log loses its records,
   // so that the index is never ahead of it. Truncate reads these records, up to `last_index`, from
-  // `records`, and leaves the index at `end`.
+  // `records`, and leaves the index at `end`, unless it lags behind that.
   Status Truncate(const View& records, const std::string& log, const LogEnd& end,
                   uint64_t last_index);
   Status Remove(const std::string& log);
@@ -96,6 +110,8 @@ class IndexWriter {
   const IndexEntries* being_stored_ GUARDED_BY(mutex_) = nullptr;
   Status failed_ GUARDED_BY(mutex_);
   std::atomic<uint64_t> losses_ = 0, regained_ = 0;
+  mutable Mutex lags_mutex_;
+  std::map<std::string, IndexLag> lags_ GUARDED_BY(lags_mutex_);
   IndexSweeper sweeper_{db_.get()};
   Workers worker_{"kembar-index", 1};
 };

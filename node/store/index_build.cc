@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <deque>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -16,6 +17,7 @@ namespace kembar {
 namespace {
 
 constexpr size_t kRebuildBytes = size_t{4} << 20;  // how many bytes of records are read at once
+// After so many records the progress is made durable, and is logged.
 constexpr uint64_t kRecordsBetweenReports = 1'000'000;
 // If this changes, the index is rebuilt from the log.
 constexpr char kIndexFormat[] = "10";
@@ -52,7 +54,7 @@ Result<Stretch> ReadStretch(const View& view, const std::string& log, uint64_t f
 
 }  // namespace
 
-Status RocksStore::OpenIndex(RocksDatabaseOptions options) {
+Status RocksStore::OpenIndex(RocksDatabaseOptions options, uint64_t records_max) {
   options.dir += "/index";
   options.families = kIndexFamilies;
   options.write_buffer_bytes /= kIndexPart;
@@ -67,10 +69,10 @@ Status RocksStore::OpenIndex(RocksDatabaseOptions options) {
   if (index_files_->has_lost()) index_->Lose();
   ASSIGN_OR_RETURN(const std::vector<std::string> logs, Logs());
   for (const std::string& log : logs) {
-    if (index_->whole()) RETURN_IF_ERROR(BringIndexUp(log));
+    if (index_->whole()) RETURN_IF_ERROR(FindEndOfIndex(log));
   }
-  RETURN_IF_ERROR(index_->Store());
-  RETURN_IF_ERROR(RebuildIndex([] { return true; }));
+  RETURN_IF_ERROR(IndexLogs(records_max, [] { return true; }));
+  if (!index_->whole()) RETURN_IF_ERROR(IndexLogs(records_max, [] { return true; }));
   // A damaged table may hide the end of a log, although the end is in another table.
   for (const std::string& log : logs) {
     while (Recover(log).status().code() == Code::kCorrupt && log_files_->Run()) continue;
@@ -80,12 +82,11 @@ Status RocksStore::OpenIndex(RocksDatabaseOptions options) {
 
 // Continues from the record that the index has reached, if that record is still a part of this log.
 // Otherwise it starts from the beginning.
-Status RocksStore::BringIndexUp(const std::string& log) {
+Status RocksStore::FindEndOfIndex(const std::string& log) {
   ASSIGN_OR_RETURN(const LogEnd end, ReadEnd(View(*db_), Family::kMeta, keys::EndKey(log)));
   ASSIGN_OR_RETURN(LogEnd applied,
                    ReadEnd(View(index_->db()), Family::kPositions, keys::AppliedKey(log)));
-  // A replica can't start without these. They are read now, while the index can still be rebuilt.
-  RETURN_IF_ERROR(index_->Store());
+  // Damage among these would stop the start. Now the index can still be replaced.
   RETURN_IF_ERROR(LastPositions(log).status());
   if (applied == end) return {};
   Result<Digest> root = RootAt(log, applied.last_index);
@@ -94,45 +95,20 @@ Status RocksStore::BringIndexUp(const std::string& log) {
     applied = {.last_index = 0, .root = merkle::EmptyRoot()};
     RETURN_IF_ERROR(index_->Remove(log));
   }
-  uint64_t reported = 0;
-  for (bool more = applied.last_index < end.last_index; more;) {
-    ASSIGN_OR_RETURN(more, IndexMore(log, &applied));
-    if (more && applied.last_index < reported + kRecordsBetweenReports) continue;
-    reported = applied.last_index;
-    LogInfo("index_rebuild log={} records={} of={}", log, reported, end.last_index);
-  }
+  if (applied.last_index < end.last_index) index_->SetLag(log, IndexLag{applied, end.last_index});
   return {};
 }
 
-Result<bool> RocksStore::IndexMore(const std::string& log, LogEnd* applied) {
-  const View view(*db_);
-  ASSIGN_OR_RETURN(const LogEnd end, ReadEnd(view, Family::kMeta, keys::EndKey(log)));
-  const uint64_t from = applied->last_index + 1;
-  IndexEntries entries;
-  if (from > end.last_index) return false;
-  ASSIGN_OR_RETURN(const Stretch stretch, ReadStretch(view, log, from, end.last_index, &entries));
-  // A damaged table may hide records that are in other tables.
-  if (stretch.records.empty() && log_files_->Run()) return true;
-  if (stretch.records.empty()) entries.AddGap(log, from, stretch.last);
-  // With an unknown root, a crash at this moment makes the next start begin again.
-  const Result<Digest> root = stretch.last == end.last_index ? end.root : RootAt(log, stretch.last);
-  *applied = {.last_index = stretch.last, .root = root.ok() ? *root : Digest{}};
-  entries.Add(log, stretch.records, *applied);
-  RETURN_IF_ERROR(index_->Add(entries));
-  return stretch.last < end.last_index;
-}
-
-// Appends add their entries meanwhile. An older version may replace such an entry as the newest
-// one, but only until the rebuild reaches the end of that log.
-Status RocksStore::RebuildIndex(const std::function<bool()>& go_on) {
+// Afterwards the index is sound again, and lags in every log.
+Status RocksStore::EmptyIndex() {
   const uint64_t losses = index_->losses();
-  if (index_->whole()) return {};
   RETURN_IF_ERROR(index_files_->NoteLoss());
+  const MutexLock lock(&writing_);
   ASSIGN_OR_RETURN(const std::vector<std::string> logs, Logs());
   RocksDatabase& db = index_->db();
+  rocksdb::WriteBatch changes;
   for (const std::string& log : logs) {
     // The spare tree nodes stay, because the log cannot give those of its gaps again.
-    rocksdb::WriteBatch changes;
     for (const Family family : kIndexFamilies) {
       for (const std::string& prefix :
            {keys::ItemsPrefix(log), keys::StatementsPrefix(log), keys::DeletionsPrefix(log),
@@ -140,25 +116,109 @@ Status RocksStore::RebuildIndex(const std::function<bool()>& go_on) {
         changes.DeleteRange(db.family(family), prefix, keys::PrefixEnd(prefix));
       }
     }
-    RETURN_IF_ERROR(index_->Change(&changes));
-    LogEnd applied;
-    for (bool more = true; more;) {
-      if (!go_on()) return {Code::kCancelled, Msg("the node is stopping")};
-      const MutexLock lock(&writing_);
-      ASSIGN_OR_RETURN(more, IndexMore(log, &applied));
-    }
+    const LogEnd none{.last_index = 0, .root = merkle::EmptyRoot()};
+    changes.Put(db.family(Family::kPositions), keys::AppliedKey(log), EncodeLogEnd(none));
+    ASSIGN_OR_RETURN(const LogEnd end, ReadEnd(View(*db_), Family::kMeta, keys::EndKey(log)));
+    index_->SetLag(log, IndexLag{none, end.last_index});
   }
-  rocksdb::WriteBatch format;
-  format.Put(db.family(Family::kPositions), keys::NodeKey("format"), kIndexFormat);
-  RETURN_IF_ERROR(index_->Change(&format));
+  changes.Put(db.family(Family::kPositions), keys::NodeKey("format"), kIndexFormat);
+  RETURN_IF_ERROR(index_->Change(&changes));
   index_->Regain(losses);
-  LogWarning("index_rebuilt dir=\"{}\"", db.dir());
-  return index_->whole() ? index_files_->Surveyed() : Status();
+  return {};
+}
+
+// Writes go on while a stretch is read. They wait only for the few records that have come during
+// the last one, because otherwise the index would never reach the end of a busy log.
+Result<bool> RocksStore::IndexMore(const std::string& log) {
+  MutexLock lock(&writing_);
+  const std::optional<IndexLag> lag = index_->LagOf(log);
+  if (!lag) return false;
+  const uint64_t cuts = cuts_;
+  const View view(*db_);
+  ASSIGN_OR_RETURN(const LogEnd end, ReadEnd(view, Family::kMeta, keys::EndKey(log)));
+  const uint64_t from = lag->applied.last_index + 1;
+  if (from > end.last_index) {
+    index_->SetLag(log, std::nullopt);
+    return false;
+  }
+  IndexEntries entries;
+  const auto read = [&]() -> Result<bool> {
+    ASSIGN_OR_RETURN(const Stretch stretch, ReadStretch(view, log, from, end.last_index, &entries));
+    // A damaged table may hide records that are in other tables.
+    if (stretch.records.empty() && log_files_->Run()) return false;
+    if (stretch.records.empty()) entries.AddGap(log, from, stretch.last);
+    // With an unknown root, a crash at this moment makes the next start begin again.
+    const Result<Digest> root =
+        stretch.last == end.last_index ? end.root : RootAt(log, stretch.last);
+    entries.Add(log, stretch.records, {stretch.last, root.ok() ? *root : Digest{}});
+    return true;
+  };
+  const bool is_rest = from > lag->last_index;
+  Result<bool> has_read = false;
+  if (is_rest) {
+    has_read = read();
+  } else {
+    lock.Unlock();
+    has_read = read();
+    lock.Lock();
+  }
+  RETURN_IF_ERROR(has_read.status());
+  if (!*has_read || cuts != cuts_) return true;
+  RETURN_IF_ERROR(index_->Add(entries));
+  const LogEnd applied = entries.ends.at(log);
+  const bool more = !is_rest || applied != end;
+  index_->SetLag(log, more ? std::optional(IndexLag{applied, end.last_index}) : std::nullopt);
+  lock.Unlock();
+  RETURN_IF_ERROR(index_->Store());
+  const bool saves =
+      applied.last_index / kRecordsBetweenReports > (from - 1) / kRecordsBetweenReports;
+  if (saves) RETURN_IF_ERROR(index_->db().Flush());
+  if (saves || applied == end) {
+    LogInfo("index_rebuild log={} records={} of={}", log, applied.last_index, end.last_index);
+  }
+  return more;
+}
+
+// The error of one log does not hold up the others.
+Status RocksStore::IndexLogs(uint64_t records_max, const std::function<bool()>& go_on) {
+  if (!index_->whole()) RETURN_IF_ERROR(EmptyIndex());
+  std::multimap<uint64_t, std::string> logs;  // by the number of records that the index lacks
+  for (const auto& [log, lag] : index_->Lags()) {
+    logs.emplace(lag.last_index - lag.applied.last_index, log);
+  }
+  Status status;
+  for (const auto& [records, log] : logs) {
+    if (records > records_max) break;
+    records_max -= records;
+    Result<bool> more = true;
+    while (more.ok() && *more && index_->whole()) {
+      more = go_on() ? IndexMore(log) : Status(Code::kCancelled, Msg("the index is made again"));
+    }
+    if (status.ok()) status = more.status();
+  }
+  if (!logs.empty() && index_->Lags().empty()) RETURN_IF_ERROR(index_->db().Flush());
+  if (index_files_->has_lost() && index_->whole()) {
+    LogWarning("index_rebuilt dir=\"{}\" logs_left={}", index_->db().dir(), index_->Lags().size());
+    RETURN_IF_ERROR(index_files_->Surveyed());
+  }
+  return status;
+}
+
+Status RocksStore::RebuildIndex(const std::function<bool()>& go_on) {
+  return IndexLogs(UINT64_MAX, go_on);
+}
+
+Status RocksStore::CheckIndexed(const std::string& log) const { return index_->CheckIndexed(log); }
+
+std::optional<uint64_t> RocksStore::IndexedTo(const std::string& log) const {
+  if (!index_->whole()) return 0;
+  const std::optional<IndexLag> lag = index_->LagOf(log);
+  return lag ? std::optional(lag->applied.last_index) : std::nullopt;
 }
 
 Result<std::map<uint64_t, uint64_t>> RocksStore::Unindexed(const std::string& log) const {
   std::map<uint64_t, uint64_t> gaps;
-  RETURN_IF_ERROR(index_->Read([&] {
+  RETURN_IF_ERROR(index_->Read(log, [&] {
     PrefixScan scan(index_->db(), Family::kPositions, keys::UnindexedPrefix(log));
     for (scan.SeekToFirst(); scan.Valid(); scan.Next()) {
       gaps[scan.Number()] = keys::Parser(scan.value()).Number();

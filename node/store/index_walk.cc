@@ -274,18 +274,19 @@ Result<std::optional<std::set<std::string>>> PackagesOfDocuments(const View& vie
 
 Status RocksStore::VisitItems(const std::string& log, const ItemRange& range,
                               const ItemVisitor& each) const {
-  return index_->Read([&] { return VisitStoredItems(log, range, each); });
+  return index_->Read(log, [&] { return VisitStoredItems(log, range, each); });
 }
 
 Result<uint64_t> RocksStore::NewestIndexOf(const std::string& log, const std::string& package,
                                            const std::string& item, uint64_t as_of) const {
+  RETURN_IF_ERROR(CheckIndexed(log));
   ASSIGN_OR_RETURN(uint64_t index,
                    index_->NewestUnstored(keys::ItemKey(log, package, item), as_of));
   const auto take = [&](const ItemVersion& version) {
     if (version.item == item) index = std::max(index, version.index);
     return Visit::kStop;
   };
-  RETURN_IF_ERROR(index_->ReadStored([&] {
+  RETURN_IF_ERROR(index_->ReadStored(log, [&] {
     return VisitStoredItems(log, {package, item, as_of}, take);
   }));
   return index;

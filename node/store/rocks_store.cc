@@ -86,7 +86,7 @@ Result<std::unique_ptr<RocksStore>> RocksStore::Open(const RocksOptions& options
   RETURN_IF_ERROR(store->CheckIdentity(options));
   if (lacks) RETURN_IF_ERROR(store->NoteLostEnds(options.now_us));
   RETURN_IF_ERROR(store->lost_ends_->BeginAt(store->db_->rocks()->GetLatestSequenceNumber()));
-  Status indexed = store->OpenIndex(common);
+  Status indexed = store->OpenIndex(common, options.index_at_open_max);
   if (const Code code = indexed.code();
       code == Code::kCorrupt || code == Code::kIo || code == Code::kInvalid) {
     // An index that is damaged, stale or in another format is rebuilt. If the log is damaged, this
@@ -97,7 +97,7 @@ Result<std::unique_ptr<RocksStore>> RocksStore::Open(const RocksOptions& options
     std::error_code error;
     fs::remove_all(options.dir + "/index", error);
     if (error) return FileError(Msg("delete {}/index", {options.dir}), error);
-    indexed = store->OpenIndex(common);
+    indexed = store->OpenIndex(common, options.index_at_open_max);
   }
   RETURN_IF_ERROR(indexed.Prepend(Msg("create the index of {}", {options.dir})));
   return store;
@@ -257,10 +257,13 @@ Status RocksStore::RecoverEnd(const View& view, const std::string& log, Recovere
 
 Result<Recovered> RocksStore::Recover(const std::string& log) const {
   Recovered out;
-  RETURN_IF_ERROR(index_->Read([&]() -> Status {  // first, because the log may grow
+  const Status read = index_->Read(log, [&]() -> Status {  // first, because the log may grow
     ASSIGN_OR_RETURN(out.positions, LastPositions(log));
     return {};
-  }));
+  });
+  if (read.code() != Code::kUnavailable) RETURN_IF_ERROR(read);
+  out.knows_positions = read.ok();
+  if (!read.ok()) out.positions.clear();
   const View view(*db_);
   ASSIGN_OR_RETURN(const auto hard, view.Get(Family::kMeta, keys::HardStateKey(log)));
   if (hard) {

@@ -6,8 +6,9 @@
 // Write.
 //
 // Open refuses a damaged write-ahead log, manifest or family `meta`, and a directory in a newer
-// format. A torn last write is not damage, because it was never reported as successful. Open
-// rebuilds the index from the log if necessary, which takes some seconds for a million records.
+// format. A torn last write is not damage, because it was never reported as successful. The index
+// is rebuilt from the log if necessary, which takes some seconds for a million records. Open does
+// that, or leaves it to RebuildIndex. Meanwhile a log can be written, and its records can be read.
 //
 // Records that the disk has damaged leave a gap. Reading them fails, and everything else goes on.
 //
@@ -18,6 +19,7 @@
 #include <atomic>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -49,6 +51,8 @@ struct RocksOptions {
   // A truncation copies records to quarantine in pieces of this size.
   size_t quarantine_chunk_bytes = size_t{4} << 20;
   bool salvage = false;  // give up what follows damage in the write-ahead log; see LostEnds
+  // Open indexes at most so many records. The logs that need more wait for RebuildIndex.
+  uint64_t index_at_open_max = UINT64_MAX;
 };
 
 class RocksDatabase;
@@ -86,6 +90,9 @@ class RocksStore final : public Store {
   const std::string& node_uuid() const override { return node_uuid_; }
   int64_t created_us() const { return created_us_; }  // wall clock when the directory was created
 
+  Status CheckIndexed(const std::string& log) const override;
+  // While the index of this log is being made: how many records it has.
+  std::optional<uint64_t> IndexedTo(const std::string& log) const;
   Status VisitItems(const std::string& log, const ItemRange& range,
                     const ItemVisitor& each) const override;
   Result<uint64_t> NewestIndexOf(const std::string& log, const std::string& package,
@@ -125,8 +132,9 @@ class RocksStore final : public Store {
   Result<std::map<uint64_t, uint64_t>> Unindexed(const std::string& log) const;
   // Indexes those of them that can be read now.
   Status IndexMended(const std::string& log) EXCLUDES(writing_);
-  // Makes the index again after it has lost entries. Its readers get kUnavailable until this has
-  // succeeded. `go_on` returns false to stop.
+  // Indexes the logs that Open has left, or all if the index has lost entries. Those that lack the
+  // fewest records come first. kCancelled: `go_on` returned false, and the next call goes on from
+  // there. One thread at a time may call this.
   Status RebuildIndex(const std::function<bool()>& go_on) EXCLUDES(writing_);
   // Whether Open has replaced an index that was damaged. Only the first call says so.
   bool TakeReplacedIndex() { return replaced_index_.exchange(false); }
@@ -150,10 +158,12 @@ class RocksStore final : public Store {
   Status CheckIdentity(const RocksOptions& options);
   Status NoteLostEnds(int64_t now_us);
   // `options` are those of the log's database.
-  Status OpenIndex(RocksDatabaseOptions options);
-  Status BringIndexUp(const std::string& log);
-  // Indexes some records after `*applied`, and moves that on. Returns false at the end of the log.
-  Result<bool> IndexMore(const std::string& log, LogEnd* applied);
+  Status OpenIndex(RocksDatabaseOptions options, uint64_t records_max);
+  Status FindEndOfIndex(const std::string& log);
+  Status EmptyIndex() EXCLUDES(writing_);
+  Status IndexLogs(uint64_t records_max, const std::function<bool()>& go_on) EXCLUDES(writing_);
+  // Indexes some more records of a log. Returns false when none is left.
+  Result<bool> IndexMore(const std::string& log) EXCLUDES(writing_);
   Status VisitStoredItems(const std::string& log, const ItemRange& range,
                           const ItemVisitor& each) const;
   Status OpenLog(const RocksDatabaseOptions& options);
@@ -176,6 +186,7 @@ class RocksStore final : public Store {
   mutable Mutex met_mutex_;
   mutable std::map<std::string, std::set<uint64_t>> met_ GUARDED_BY(met_mutex_);
   Mutex writing_;  // held during a Write, and while a repair needs a log that does not change
+  std::atomic<uint64_t> cuts_ = 0;  // counts the truncations and removals, under `writing_`
 
   // Only the thread that calls Write uses these.
   std::map<std::string, LogEnd> ends_;  // the end of each log written so far; saves a read

@@ -68,6 +68,7 @@ class RocksStore::WriteGroup {
     }
     batch_.Put(db_->family(Family::kMeta), keys::RemovedKey(log), rocksdb::Slice());
     store_->ends_.erase(log);
+    ++store_->cuts_;
     return store_->index_->Remove(log);
   }
 
@@ -88,7 +89,7 @@ class RocksStore::WriteGroup {
     }
     if (!batch.lost_edge.empty()) return LeaveGap(log, batch);
     PutBlocks(*db_, log, batch, nodes, &batch_, &index_entries_);
-    index_entries_.Add(log, records, *end);
+    if (!store_->index_->LagOf(log)) index_entries_.Add(log, records, *end);
     return {};
   }
 
@@ -101,6 +102,7 @@ class RocksStore::WriteGroup {
                  AsBytes(*node));
       index &= index - 1;
     }
+    if (store_->index_->LagOf(log)) return {};
     index_entries_.AddGap(log, batch.first_index, batch.last_index());
     index_entries_.ends[log] = {.last_index = batch.last_index(), .root = batch.root};
     return {};
@@ -111,6 +113,7 @@ class RocksStore::WriteGroup {
     const uint64_t last = end->last_index;
     CHECK_MSG(after <= last, "a truncation keeps records that are there");
     if (after == last) return {};
+    ++store_->cuts_;
     const View view(*db_);
     // Before anything is removed, this checks that the remaining history is whole.
     ASSIGN_OR_RETURN(const Digest root, merkle::RootAt(after, store_->Tree(view, log, last)));

@@ -118,7 +118,7 @@ bool Follower::GivesWay(const std::string& log, uint64_t commit) {
 // Gives the next records of a log to the folds. Returns true if more can be read at once.
 Result<bool> Follower::Turn(const std::string& log, bool compare) {
   const uint64_t commit = engine_->CommitIndex(log);
-  if (GivesWay(log, commit)) {
+  if (!engine_->store()->CheckIndexed(log).ok() || GivesWay(log, commit)) {
     due_.try_emplace(log, compare);
     return false;
   }

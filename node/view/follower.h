@@ -6,7 +6,8 @@
 // separately until it has caught up. When a log was truncated, its folds are rewound. A damaged
 // record is given as an empty frame, so that it does not hide the records after it; the store notes
 // the damage, which raises the alarm. When a log was
-// removed from this node, all folds forget it, on a thread of its own.
+// removed from this node, all folds forget it, on a thread of its own. The folds of a log wait
+// while its index is being made.
 //
 // Thread-safety: Start and Stop are for one thread, the others for any. Folds are called on the
 // follower's thread, except for Forget.

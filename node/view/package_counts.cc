@@ -251,6 +251,10 @@ void PackageCounter::Run() {
     }
     loose_pause_factor_ = std::max(kLoosePauseFactor, kLoosePauseFactorOfALog * std::ssize(round_));
     CountAwaited();
+  } else {
+    for (const std::string& name : Uncounted()) {
+      if (AwaitsFirstCount(name)) Hurry(name);
+    }
   }
   int64_t rest_us = 0;
   while (!round_.empty() && rest_us == 0 && !stopping_) {
@@ -261,15 +265,18 @@ void PackageCounter::Run() {
     }
   }
   if (round_.empty()) {
-    const auto is_unread = [this](const std::string& name) {
-      const auto log = logs_.find(name);
-      return log != logs_.end() && log->second.told.empty() && log->second.judged.as_of == 0 &&
-             engine_->CommitIndex(name) > 0;
-    };
-    const bool soon = std::ranges::any_of(Uncounted(), is_unread);
+    const bool soon =
+        std::ranges::any_of(Uncounted(), std::bind_front(&PackageCounter::AwaitsFirstCount, this));
     rest_us += std::min(options_.pause_ms, soon ? kAwaitedPauseMs : INT64_MAX) * 1'000;
   }
   RestUntil(Instant::clock::now() + std::chrono::microseconds(rest_us));
+}
+
+bool PackageCounter::AwaitsFirstCount(const std::string& name) const {
+  const auto log = logs_.find(name);
+  const bool tried =
+      log != logs_.end() && (!log->second.told.empty() || log->second.judged.as_of != 0);
+  return !tried && engine_->CommitIndex(name) > 0 && engine_->store()->CheckIndexed(name).ok();
 }
 
 void PackageCounter::RestUntil(Instant end) {
@@ -280,7 +287,9 @@ void PackageCounter::RestUntil(Instant end) {
   thread_.After(kRestingLookEvery, [this, end] {
     if (const auto statuses = engine_->ReadStatus({}); statuses.ok()) {  // or the engine stops
       for (const auto& [name, status] : *statuses) {
-        if (const auto last = Review(name, status); last && last->second) Hurry(name);
+        const auto last = Review(name, status);
+        const bool due = last && last->first.outdated && MonoUs() >= logs_[name].rested_us;
+        if (due || (last && last->second) || AwaitsFirstCount(name)) Hurry(name);
       }
     }
     RestUntil(end);
@@ -296,12 +305,13 @@ void PackageCounter::CountAwaited() {
   std::vector<Awaited> awaited;
   size_t unread = 0;
   for (const std::string& name : Uncounted()) {
-    if (!round_.contains(name)) continue;
+    if (!round_.contains(name) || !engine_->store()->CheckIndexed(name).ok()) continue;
     Log& log = logs_[name];
     if (!log.told.empty()) continue;  // its count fails, so it must be followed by a pause
     awaited.push_back({name, std::move(round_.extract(name).mapped()), &log});
     if (log.judged.as_of == 0) ++unread;
   }
+  std::ranges::sort(awaited, {}, [](const Awaited& one) { return one.status.last_index; });
   std::atomic<size_t> next = 0;
   const auto work = [&] {
     for (size_t i = next++; i < awaited.size() && !stopping_; i = next++) {
@@ -314,8 +324,15 @@ void PackageCounter::CountAwaited() {
 }
 
 bool PackageCounter::CountOrForget(const std::string& name, ReplicaStatus status, Log* log) {
+  if (!engine_->store()->CheckIndexed(name).ok()) return false;
+  const int64_t begin_us = MonoUs();
   const Result<bool> counted = Count(name, std::move(status), log);
   if (stopping_) return false;
+  if (!counted.ok() || *counted) {
+    // If each log rests like this, all together make no more load than the rounds do.
+    const int64_t factor = options_.pause_factor * std::ssize(logs_);
+    log->rested_us = MonoUs() + options_.pause_ms * 1'000 + factor * (MonoUs() - begin_us);
+  }
   const std::string before = std::exchange(log->told, counted.status().message());
   if (counted.ok()) return *counted;
   if (log->told != before) {

@@ -8,6 +8,7 @@
 // The first count after a start or a truncation reads the living items of the whole log. Verdicts
 // wait for the counts after a start, so several threads make them without a pause. A pause after
 // every other count keeps the load small. The pauses of one round over all logs share one budget.
+// The long pause after a large log holds up no small one, and no log whose index has become ready.
 // When a catch-up or a first copy ends, its log is counted at once. Daily work causes at most one
 // such count after each other one, so it at most doubles the load.
 //
@@ -115,7 +116,8 @@ class PackageCounter final : public Fold {
     uint64_t loose_rows = 0, loose_documents = 0;  // rows and documents without a package
     int64_t loose_next_us = 0;                     // when to count the loose ones again; monotonic
     bool loose_changed = true;                     // since they were counted
-    std::string told;                              // the error that was logged last
+    int64_t rested_us = 0;  // from then on it need not wait for the pause of another log
+    std::string told;       // the error that was logged last
   };
 
   struct LastCount {
@@ -134,8 +136,10 @@ class PackageCounter final : public Fold {
   Instant Hurry(const std::string& name);
   // Counts the next log of this round that has changed, then pauses.
   void Run();
-  // Pauses until then. A long pause still looks whether a catch-up has ended.
+  // Pauses until then. A long pause still counts the logs that need not wait for it.
   void RestUntil(Instant end);
+  // Whether the first count of this log can be made now.
+  bool AwaitsFirstCount(const std::string& name) const;
   // Counts the logs of this round for which a verdict waits.
   void CountAwaited();
   // Counts one log, and deals with a failure. False: there was nothing to do.
