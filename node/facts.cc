@@ -41,7 +41,8 @@ LogFacts Parts::FactsOf(const std::string& log, ReplicaStatus status,
   }
   facts.signing = notary->FactsOf(log, facts);
   facts.releases = releaser->AlarmsOf(log);
-  facts.filling = ledgers->FillingOf(log);
+  facts.packs_read_percent = blobs->PercentRecovered(log);
+  if (!facts.packs_read_percent) facts.filling = ledgers->FillingOf(log);
   facts.damage = repairs->DamageOf(log);
   facts.lost_end = store->lost_ends()->Of(log);
   if (facts.lost_end && SettlesLostEnd(*facts.lost_end, facts)) facts.lost_end->settled = true;

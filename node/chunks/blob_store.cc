@@ -86,6 +86,8 @@ struct BlobStore::Parts {
   Status OpenIndex(const BlobStoreOptions& options);
   Status OpenPacks(const BlobStoreOptions& options, BlobStore* store);
   Status MayLose(Family family);
+  // Whether a file was rescued, and the chunks of this log were not read since.
+  bool IsUnchecked(const std::string& log) const EXCLUDES(mutex);
   // kFull: after this many more bytes, less than `reserve` would be free.
   Status CheckRoom(uint64_t bytes, uint64_t reserve) const;
   Status Admit(const std::string& log, size_t chunks, uint64_t bytes);
@@ -102,8 +104,9 @@ struct BlobStore::Parts {
 
   mutable Mutex mutex;
   std::map<std::string, std::string> refused GUARDED_BY(mutex);
-  std::set<PackId> short_packs GUARDED_BY(mutex);  // their chunks have not been read yet
-  BlobStats totals GUARDED_BY(mutex);              // only what counts from the start
+  std::set<PackId> short_packs GUARDED_BY(mutex);             // their chunks have not been read yet
+  std::map<std::string, uint64_t> checked GUARDED_BY(mutex);  // `doubts` when a log was read
+  BlobStats totals GUARDED_BY(mutex);                         // only what counts from the start
 
   std::unique_ptr<RocksDatabase> db;
   std::unique_ptr<Rescue> files;
@@ -188,7 +191,10 @@ Status BlobStore::Parts::OpenPacks(const BlobStoreOptions& options, BlobStore* s
       .packs = packs.get(),
       .writer = writer.get(),
       .checks = checks.get(),
-      .index_is_whole = [this] { return !rescued && doubts == 0 && !recovery->pending(); },
+      .index_is_whole =
+          [this](const std::string& log) {
+            return !rescued && !IsUnchecked(log) && !recovery->pending(log);
+          },
       .check_room =
           [this](uint64_t bytes) {
             return CheckRoom(bytes, std::min(reserve_bytes / 16, kLeftByMovesBytes));
@@ -344,10 +350,25 @@ Status BlobStore::failure() const { return parts_->index->failure(); }
 
 // ---- Damage ------------------------------------------------------------------------------------
 
-bool BlobStore::recovering() const { return parts_->recovery->pending(); }
+bool BlobStore::recovering(const std::string& log) const { return parts_->recovery->pending(log); }
+
+std::optional<uint64_t> BlobStore::PercentRecovered(const std::string& log) const {
+  return parts_->recovery->PercentRead(log);
+}
+
+bool BlobStore::Parts::IsUnchecked(const std::string& log) const {
+  const MutexLock lock(&mutex);
+  return doubts != 0 && (!checked.contains(log) || checked.at(log) != doubts);
+}
+
+bool BlobStore::doubtful(const std::string& log) const {
+  if (parts_->IsUnchecked(log) || recovering(log)) return true;
+  const MutexLock lock(&parts_->mutex);
+  return std::ranges::count(parts_->short_packs, log, &PackId::log) > 0;
+}
 
 bool BlobStore::doubtful() const {
-  if (parts_->doubts != 0 || recovering()) return true;
+  if (parts_->doubts != 0 || parts_->recovery->pending()) return true;
   const MutexLock lock(&parts_->mutex);
   return !parts_->short_packs.empty();
 }
@@ -369,17 +390,28 @@ Result<bool> BlobStore::RescueFiles() {
 Status BlobStore::CheckAll(const std::function<bool()>& go_on) {
   uint64_t doubts = parts_->doubts;
   RETURN_IF_ERROR(parts_->recovery->Run(go_on));
-  RETURN_IF_ERROR(parts_->checks->CheckEach(
-      {}, [](const HeldChunk&) { return true; }, go_on));
-  parts_->doubts.compare_exchange_strong(doubts, 0);
+  std::multimap<uint64_t, std::string> logs;  // the smallest first
+  for (const auto& [log, held] : parts_->index->Counts()) logs.emplace(held.bytes, log);
+  Status first_error;
+  for (const auto& [bytes, log] : logs) {
+    Status read = parts_->checks->CheckEach(
+        keys::LogPrefix(log), [](const HeldChunk&) { return true; }, go_on);
+    if (read.code() == Code::kCancelled) return read;
+    if (first_error.ok()) first_error = read;
+    const MutexLock lock(&parts_->mutex);
+    if (read.ok()) parts_->checked[log] = doubts;
+  }
+  RETURN_IF_ERROR(first_error);
   const MutexLock lock(&parts_->mutex);
+  parts_->checked.clear();
+  parts_->doubts.compare_exchange_strong(doubts, 0);
   parts_->short_packs.clear();
   return {};
 }
 
 Status BlobStore::EndDoubts(const std::function<bool()>& go_on) {
   if (parts_->doubts != 0) return CheckAll(go_on);
-  if (recovering()) RETURN_IF_ERROR(parts_->recovery->Run(go_on));
+  if (parts_->recovery->pending()) RETURN_IF_ERROR(parts_->recovery->Run(go_on));
   MutexLock lock(&parts_->mutex);
   const std::set<PackId> suspects = parts_->short_packs;
   lock.Unlock();
@@ -432,7 +464,7 @@ Status BlobStore::CollectGivenUp(const std::string& log, const RecordsHere& here
 // Blob files are never rewritten, so the contents are cut out of them.
 Status BlobStore::DeleteReleased(const std::string& log, std::span<const Digest> digests,
                                  bool again) {
-  if (doubtful()) return {Code::kUnavailable, Msg("not all chunks were checked")};
+  if (doubtful(log)) return {Code::kUnavailable, Msg("not all chunks were checked")};
   ASSIGN_OR_RETURN(const std::set<std::string> gone,
                    parts_->collector->DeleteReleased(log, digests, again));
   const bool has_blobs = parts_->checks->aside() > 0 || !BlobFilesOf(*parts_->db).empty();

@@ -27,6 +27,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <span>
 #include <string>
@@ -161,10 +162,14 @@ class BlobStore {
   // was repaired since. Empty: there was none, or an earlier call has returned it.
   std::string TakeDamage(const std::string& log, const Digest& digest);
   // True when damaged files were found, so that chunks may be missing that count as held. It stays
-  // true until EndDoubts or CheckAll has read them all.
+  // true until EndDoubts or CheckAll has read them all. They end the doubt of one log after the
+  // other.
   bool doubtful() const;
+  bool doubtful(const std::string& log) const;
   // True while packs are read for the index. Chunks may be here that count as missing.
-  bool recovering() const;
+  bool recovering(const std::string& log) const;
+  // Meanwhile: how many of the log's packs are done, in percent.
+  std::optional<uint64_t> PercentRecovered(const std::string& log) const;
   // Reads every chunk. kCancelled: `go_on` returned false. Any other error is the first one that
   // does not concern a single chunk; all other chunks are read nevertheless.
   Status CheckAll(const std::function<bool()>& go_on);

@@ -15,6 +15,7 @@
 #include <memory>
 #include <set>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "node/chunks/pack_store.h"
@@ -25,6 +26,10 @@ namespace kembar {
 
 inline constexpr char kOwners[] = "owners/";
 inline constexpr char kBucketFile[] = "/bucket";  // in the data directory
+
+// The key of a pack's table of contents is that of the pack with this ending. So whatever erases
+// the keys that begin like the pack's also erases its table.
+inline constexpr std::string_view kTableEnding = ".toc";
 
 // The key of a pack inside the folder: "LOG/NUMBER.pack". LOG has "_XX" for each byte that is
 // neither a letter nor a digit.

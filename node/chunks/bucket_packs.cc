@@ -5,6 +5,7 @@
 #include <chrono>
 #include <utility>
 
+#include "node/chunks/pack_format.h"
 #include "node/service/clock.h"
 #include "node/service/log.h"
 #include "node/service/random.h"
@@ -253,6 +254,29 @@ Result<std::string> BucketPacks::ReadRemote(const PackId& pack, ObjectRange rang
   return BucketNotNow(fault);
 }
 
+// Nothing depends on a table, so its errors raise no alarm.
+Result<std::string> BucketPacks::ReadTable(const PackId& pack, uint64_t pack_bytes) {
+  const bool is_local =
+      local_->Read(pack, 0, 1, PackRead::kCached).status().code() != Code::kNotFound;
+  if (is_local || !claim_->made() || claim_->IsCondemned(pack)) return NeedsNoTable();
+  if (const MutexLock lock(&mutex_); !away_.ok()) return BucketNotNow(away_);
+  return bucket_->Get({claim_->prefix() + KeyOfPack(pack).append(kTableEnding)},
+                      {0, pack::TableBytesMax(pack_bytes)});
+}
+
+Status BucketPacks::WriteTable(const PackId& pack, std::string_view table) {
+  RETURN_IF_ERROR(claim_->Check());
+  return PutTable(pack, table);
+}
+
+Status BucketPacks::PutTable(const PackId& pack, std::string_view table) {
+  Status put =
+      bucket_->Put(claim_->prefix() + KeyOfPack(pack).append(kTableEnding), table, 0).status();
+  const MutexLock lock(&mutex_);
+  if (!put.ok()) ++counts_.failures;
+  return put;
+}
+
 // A pack that is here may be in the bucket too, because a crash can come between the two steps.
 Status BucketPacks::Delete(const PackId& pack) {
   const MutexLock changing(&changing_);
@@ -413,6 +437,7 @@ Status BucketPacks::Erase(const std::string& key) {
     const ObjectInfo& version = versions[(i + failed_erasures_) % versions.size()];
     ASSIGN_OR_RETURN(const bool hidden, EraseOrHide(bucket_.get(), version.name));
     if (hidden) LogWarning("pack_only_hidden key={}", PlainLine(version.name.key));
+    if (version.name.key.ends_with(kTableEnding)) continue;
     const MutexLock lock(&mutex_);
     ++counts_.deletions;
     if (!version.newest) continue;
@@ -454,6 +479,10 @@ Status BucketPacks::Upload(const PackId& pack) {
     // A copy of this data directory may have another pack of the same name.
     RETURN_IF_ERROR(claim_->Check());
     RETURN_IF_ERROR(bucket_->Put(claim_->prefix() + KeyOfPack(pack), *bytes, 0).status());
+    // A pack with a flaw gets no table, so that whoever needs its contents finds that flaw.
+    const pack::Piece all = pack::Parse(pack, 0, *bytes, /*last=*/true);
+    const Status put = all.flawed ? Status() : PutTable(pack, pack::EncodeTable(pack, all.entries));
+    if (!put.ok()) LogWarning("table_not_stored error=\"{}\"", put.ToString());
     // The only other copy goes now, so the bucket must still be the right one.
     RETURN_IF_ERROR(claim_->Check());
   }
@@ -470,16 +499,30 @@ Status BucketPacks::Upload(const PackId& pack) {
   return {};
 }
 
+// A table outlives its pack if the hub was lost between the two erasures. It goes now.
 Status BucketPacks::Count() {
-  uint64_t packs = 0, bytes = 0;
-  RETURN_IF_ERROR(bucket_->List(claim_->prefix(), [&](const ObjectInfo& object) {
-    ++packs;
-    bytes += object.size;
+  const std::string prefix = claim_->prefix();
+  std::map<PackId, uint64_t> packs;
+  std::vector<PackId> tables;
+  RETURN_IF_ERROR(bucket_->List(prefix, [&](const ObjectInfo& object) {
+    if (!object.name.key.starts_with(prefix)) return Status();
+    std::string key = object.name.key.substr(prefix.size());
+    const bool is_table = key.ends_with(kTableEnding);
+    if (is_table) key.resize(key.size() - kTableEnding.size());
+    const Result<PackId> pack = PackOfKey(key);
+    if (pack.ok() && is_table) tables.push_back(*pack);
+    if (pack.ok() && !is_table) packs[*pack] = object.size;
     return Status();
   }));
+  for (const PackId& pack : tables) {
+    if (!packs.contains(pack))
+      RETURN_IF_ERROR(claim_->Condemn(KeyOfPack(pack).append(kTableEnding)));
+  }
+  uint64_t bytes = 0;
+  for (const auto& [pack, size] : packs) bytes += size;
   count_at_ms_ = MonoMs() + kCountBucketEveryMs;
   const MutexLock lock(&mutex_);
-  counts_.packs = packs;
+  counts_.packs = packs.size();
   counts_.bytes = bytes;
   return {};
 }

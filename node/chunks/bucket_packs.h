@@ -4,6 +4,7 @@
 // A pack is written and synced on the local disk. Once it is sealed, a thread sends it to the
 // bucket, and deletes the local file after the bucket has confirmed it. So each byte is durable in
 // one of the two places at all times. pack_room.h bounds the local files.
+// The pack's table of contents follows it. If that fails, the scrub writes the table later.
 //
 // A bucket that is away is no damage. Reads of its packs are kUnavailable then, appends go on until
 // the room is full, and deletions are noted for later. A pack counts as lost only if the bucket
@@ -75,6 +76,8 @@ class BucketPacks final : public PackStore {
   uint64_t LocalBytes() const override { return local_->LocalBytes(); }
   bool has_remote() const override { return true; }
   Result<std::vector<PackInfo>> ListRemote() override;
+  Result<std::string> ReadTable(const PackId& pack, uint64_t pack_bytes) override;
+  Status WriteTable(const PackId& pack, std::string_view table) override;
   std::vector<PackId> WantedSealed() override;
 
  private:
@@ -83,6 +86,7 @@ class BucketPacks final : public PackStore {
 
   Status TakeRoom(uint64_t bytes);
   Result<std::string> ReadRemote(const PackId& pack, ObjectRange range);
+  Status PutTable(const PackId& pack, std::string_view table);
   Status Fault() const REQUIRES(mutex_);
   void Wake() REQUIRES(mutex_);
 

@@ -196,11 +196,31 @@ Result<size_t> ChunkChecks::CheckOldChunks(std::string* after, size_t bytes_max)
   return bytes;
 }
 
+bool ChunkChecks::CheckTable(const IndexedPack& pack, const std::vector<pack::Entry>& entries) {
+  const Result<std::string> table = packs_->ReadTable(pack.id, pack.bytes);
+  if (table.status().code() == Code::kPrecondition) return true;
+  const auto listed = table.ok() ? pack::DecodeTable(pack.id, pack.bytes, *table) : std::nullopt;
+  if (listed) return *listed == entries;
+  const auto kept = index_->KeepLog(pack.id.log);  // no pack is deleted meanwhile
+  // The pack may have grown since it was read, or be gone.
+  if (index_->FindPack(pack.id).value_or(IndexedPack()).bytes != pack.bytes) return true;
+  const Status written = packs_->WriteTable(pack.id, pack::EncodeTable(pack.id, entries));
+  if (!written.ok()) LogWarning("table_not_stored error=\"{}\"", written.ToString());
+  return true;
+}
+
 // A pack without a flaw holds what its writer has put there, so its chunks need no look-up.
+// But the index may have been made from its table, so that must agree.
 Result<uint64_t> ChunkChecks::CheckPiece(const IndexedPack& pack, uint64_t at) {
   std::string bytes;
   const Result<pack::Piece> piece = pack::ReadPiece(packs_, pack.id, at, pack.bytes, &bytes);
-  if (piece.ok() && !piece->flawed) return piece->next;
+  if (piece.ok() && !piece->flawed) {
+    if (!packs_->has_remote()) return piece->next;
+    if (at == 0) scrubbed_.clear();
+    scrubbed_.insert(scrubbed_.end(), piece->entries.begin(), piece->entries.end());
+    scrubbed_to_ = PlaceInPack(pack.id, piece->next);
+    if (piece->next < pack.bytes || CheckTable(pack, scrubbed_)) return piece->next;
+  }
   if (piece.status().code() != Code::kNotFound) RETURN_IF_ERROR(piece.status());
   RETURN_IF_ERROR(CheckEach(
       keys::LogPrefix(pack.id.log),
@@ -216,6 +236,7 @@ Result<uint64_t> ChunkChecks::CheckPiece(const IndexedPack& pack, uint64_t at) {
 }
 
 Result<size_t> ChunkChecks::CheckSome(std::string* after, size_t bytes_max) {
+  const MutexLock scrubbing(&scrubbing_);
   size_t bytes = 0;
   if (!after->starts_with(kAmongPacks)) {
     ASSIGN_OR_RETURN(bytes, CheckOldChunks(after, bytes_max));
@@ -229,7 +250,9 @@ Result<size_t> ChunkChecks::CheckSome(std::string* after, size_t bytes_max) {
       after->clear();
       break;
     }
-    uint64_t next = pack->id == from ? offset : 0;
+    // A table needs all entries of its pack, so after a restart that pack is read again.
+    const bool goes_on = pack->id == from && (!packs_->has_remote() || *after == scrubbed_to_);
+    uint64_t next = goes_on ? offset : 0;
     if (const uint64_t at = next; at < pack->bytes) {
       ASSIGN_OR_RETURN(next, CheckPiece(*pack, at));
       bytes += std::max<size_t>(next - at, kSeekBytes);

@@ -16,9 +16,11 @@
 #include <span>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "node/chunks/blob_store.h"
 #include "node/chunks/chunk_index.h"
+#include "node/chunks/pack_format.h"
 #include "node/chunks/pack_store.h"
 #include "node/service/mutex.h"
 #include "node/store/rescue.h"
@@ -61,7 +63,9 @@ class ChunkChecks {
   Status SetAside(const blob::ChunkId& chunk, PackRead how, std::string* content);
   Result<size_t> CheckOldChunks(std::string* after, size_t bytes_max);
   // Checks one piece of a pack, and returns where the next one begins.
-  Result<uint64_t> CheckPiece(const IndexedPack& pack, uint64_t at);
+  Result<uint64_t> CheckPiece(const IndexedPack& pack, uint64_t at) REQUIRES(scrubbing_);
+  // Gives a remote pack the table with these entries. False: its sound table names other chunks.
+  bool CheckTable(const IndexedPack& pack, const std::vector<pack::Entry>& entries);
 
   ChunkIndex* const index_;
   PackStore* const packs_;
@@ -70,6 +74,11 @@ class ChunkChecks {
   std::atomic<int64_t> blob_files_checked_ms_ = -1'000'000;
   std::atomic<uint64_t> aside_ = 0;
   std::atomic<uint64_t> failed_checks_ = 0;
+
+  Mutex scrubbing_;  // held during CheckSome; taken first
+  // The place that CheckSome has reached, and the entries of its pack before that place.
+  std::string scrubbed_to_ GUARDED_BY(scrubbing_);
+  std::vector<pack::Entry> scrubbed_ GUARDED_BY(scrubbing_);
 
   mutable Mutex mutex_;
   std::map<blob::ChunkId, std::string> damages_ GUARDED_BY(mutex_);  // kept until TakeDamage

@@ -205,8 +205,8 @@ Status Collector::Keep(const std::string& log, std::span<const Digest> digests) 
 // ---- Moving chunks -----------------------------------------------------------------------------
 
 std::set<PackId> Collector::Replaceable() const {
-  if (!parts_.index_is_whole()) return {};
   std::set<PackId> packs = parts_.index->Wasteful();
+  std::erase_if(packs, [this](const PackId& pack) { return !parts_.index_is_whole(pack.log); });
   for (const PackId& pack : parts_.index->DamagedPacks()) {
     if (parts_.checks->Awaits(pack.log)) packs.erase(pack);
   }

@@ -35,7 +35,8 @@ class Collector {
     PackStore* packs = nullptr;
     PackWriter* writer = nullptr;
     ChunkChecks* checks = nullptr;
-    std::function<bool()> index_is_whole;  // false: a pack may have chunks that the index lacks
+    // False: a pack of this log may have chunks that the index lacks.
+    std::function<bool(const std::string& log)> index_is_whole;
     std::function<Status(uint64_t bytes)> check_room;  // whether this much more may be written
   };
   explicit Collector(Parts parts) : parts_(std::move(parts)) {}

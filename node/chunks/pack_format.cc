@@ -10,6 +10,7 @@ namespace {
 
 constexpr std::string_view kPackWords = "kembar pack ";
 constexpr std::string_view kPackVersion = "1\n";
+constexpr std::string_view kTableWords = "kembar toc 1\n";
 constexpr std::string_view kEntryMark = "CHNK";
 constexpr size_t kEntryHeaderBytes = kEntryMark.size() + 4 + 8 + sizeof(Digest);
 constexpr size_t kSalvageBytes = size_t{16} << 10;
@@ -83,6 +84,43 @@ bool HasOtherVersion(std::string_view bytes) {
   const size_t digits = rest.find_first_not_of("0123456789");
   return digits != 0 && digits != rest.npos && rest[digits] == '\n' &&
          !rest.starts_with(kPackVersion);
+}
+
+std::string EncodeTable(const PackId& pack, std::span<const Entry> entries) {
+  std::string table;
+  ByteWriter out(&table);
+  out.Raw(kTableWords);
+  out.Str(pack.log);
+  out.U64(pack.number);
+  for (const Entry& entry : entries) {
+    out.Varint(entry.size);
+    out.Raw(AsBytes(entry.digest));
+  }
+  out.Raw(AsBytes(Sha256({table})));
+  return table;
+}
+
+// The entries of a pack follow each other without a gap, so their sizes give all offsets.
+std::optional<std::vector<Entry>> DecodeTable(const PackId& pack, uint64_t pack_bytes,
+                                              std::string_view table) {
+  if (table.size() < sizeof(Digest)) return std::nullopt;
+  const std::string_view body = table.substr(0, table.size() - sizeof(Digest));
+  ByteReader in(body);
+  if (!table.ends_with(AsBytes(Sha256({body}))) || in.Raw(kTableWords.size()) != kTableWords ||
+      in.Str() != pack.log || in.U64() != pack.number) {
+    return std::nullopt;
+  }
+  std::vector<Entry> entries;
+  uint64_t end = Header(pack).size();
+  while (!in.AtEnd()) {
+    const uint64_t size = in.Varint();
+    const std::string_view digest = in.Raw(sizeof(Digest));
+    if (!in.ok() || size == 0 || size > kChunkBytesMax) return std::nullopt;
+    entries.push_back({DigestFromBytes(digest), end + kEntryHeaderBytes, size});
+    end += kEntryHeaderBytes + size;
+  }
+  if (end != pack_bytes) return std::nullopt;
+  return entries;
 }
 
 Result<std::string> ReadAllThatIsLeft(PackStore* packs, const PackId& pack, uint64_t at,

@@ -7,6 +7,8 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -42,6 +44,14 @@ struct Piece {
 Piece Parse(const PackId& pack, uint64_t at, std::string_view bytes, bool last);
 // Whether these first bytes of a pack name another version of the layout.
 bool HasOtherVersion(std::string_view bytes);
+
+// The table of contents of a pack without a flaw. `entries` are all of its entries, in their order.
+std::string EncodeTable(const PackId& pack, std::span<const Entry> entries);
+// Nothing: the table is damaged, has another version, or is not that of this pack with this size.
+std::optional<std::vector<Entry>> DecodeTable(const PackId& pack, uint64_t pack_bytes,
+                                              std::string_view table);
+// No table of a pack with this size is larger.
+inline uint64_t TableBytesMax(uint64_t pack_bytes) { return pack_bytes + 2 * sizeof(Digest); }
 
 // Like PackStore::Read, but zeros stand for what the medium cannot read.
 Result<std::string> ReadAllThatIsLeft(PackStore* packs, const PackId& pack, uint64_t at,

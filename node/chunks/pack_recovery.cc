@@ -2,6 +2,7 @@
 #include "node/chunks/pack_recovery.h"
 
 #include <algorithm>
+#include <iterator>
 #include <set>
 #include <vector>
 
@@ -12,6 +13,7 @@ namespace kembar {
 namespace {
 
 constexpr char kUnlistedKey[] = "unlisted";
+constexpr size_t kAdoptedTogether = 4'096;  // entries of a table
 
 }  // namespace
 
@@ -58,8 +60,11 @@ Status PackRecovery::RecoverOpen(const PackInfo& pack, bool new_index) {
 void PackRecovery::Consider(const PackInfo& pack, bool wholly, bool after_crash) {
   const std::optional<IndexedPack> indexed = wholly ? std::nullopt : index_->FindPack(pack.id);
   if (indexed && indexed->bytes >= pack.bytes) return;
+  const uint64_t from = indexed ? indexed->bytes : 0;
+  const bool by_table =
+      from == 0 && packs_->has_remote() && !index_->DamagedPacks().contains(pack.id);
   const MutexLock lock(&mutex_);
-  unread_[pack.id] = {indexed ? indexed->bytes : 0, pack.bytes, after_crash};
+  unread_[pack.id] = {from, pack.bytes, after_crash, by_table};
 }
 
 void PackRecovery::ReadAgain(const PackId& pack) {
@@ -78,6 +83,22 @@ void PackRecovery::ReadAllAgain() {
 bool PackRecovery::pending() const {
   const MutexLock lock(&mutex_);
   return !listed_ || !unread_.empty();
+}
+
+bool PackRecovery::pending(const std::string& log) const {
+  const MutexLock lock(&mutex_);
+  const auto first = unread_.lower_bound({log, 0});
+  return !listed_ || (first != unread_.end() && first->first.log == log);
+}
+
+std::optional<uint64_t> PackRecovery::PercentRead(const std::string& log) const {
+  const MutexLock lock(&mutex_);
+  if (!listed_) return 0;
+  const auto left = static_cast<uint64_t>(
+      std::distance(unread_.lower_bound({log, 0}), unread_.upper_bound({log, UINT64_MAX})));
+  if (left == 0) return std::nullopt;
+  const uint64_t all = totals_.contains(log) ? std::max(totals_.at(log), left) : left;
+  return (all - left) * 100 / all;
 }
 
 void PackRecovery::Forget(const std::string& log) {
@@ -105,22 +126,52 @@ Status PackRecovery::List() {
   return {};
 }
 
-Status PackRecovery::Run(const std::function<bool()>& go_on) {
-  const MutexLock running(&running_);
-  bool has_read = false;
-  while (pending()) {
-    if (!go_on()) return {Code::kCancelled, Msg("not all packs were read")};
-    RETURN_IF_ERROR(List());
+std::vector<std::string> PackRecovery::SmallestFirst() {
+  std::map<std::string, uint64_t> bytes, packs;
+  const MutexLock lock(&mutex_);
+  for (const auto& [pack, unread] : unread_) {
+    bytes[pack.log] += unread.end - unread.from;
+    ++packs[pack.log];
+  }
+  if (totals_.empty() && !unread_.empty()) {
+    LogWarning("packs_are_read_for_the_index packs={}", unread_.size());
+  }
+  totals_.merge(packs);
+  std::vector<std::string> logs;
+  logs.reserve(bytes.size());
+  for (const auto& [log, size] : bytes) logs.push_back(log);
+  std::ranges::stable_sort(logs, {}, [&bytes](const std::string& log) { return bytes.at(log); });
+  return logs;
+}
+
+Status PackRecovery::ReadLog(const std::string& log, const std::function<bool()>& go_on) {
+  while (true) {
     MutexLock lock(&mutex_);
-    if (unread_.empty()) continue;
-    const PackId pack = unread_.begin()->first;
-    const size_t left = unread_.size();
+    const auto first = unread_.lower_bound({log, 0});
+    if (first == unread_.end() || first->first.log != log) return {};
+    const PackId pack = first->first;
     lock.Unlock();
-    if (!std::exchange(has_read, true)) LogWarning("packs_are_read_for_the_index packs={}", left);
+    if (!go_on()) return {Code::kCancelled, Msg("not all packs were read")};
     RETURN_IF_ERROR(index_->AllowPacks());
     RETURN_IF_ERROR(ReadPieceOf(pack));
   }
+}
+
+// A pack that cannot be read now holds up its own log only.
+Status PackRecovery::Run(const std::function<bool()>& go_on) {
+  const MutexLock running(&running_);
+  while (pending()) {
+    RETURN_IF_ERROR(List());
+    Status first_error;
+    for (const std::string& log : SmallestFirst()) {
+      const Status read = ReadLog(log, go_on);
+      if (first_error.ok()) first_error = read;
+      if (read.code() == Code::kCancelled) break;
+    }
+    RETURN_IF_ERROR(first_error);
+  }
   MutexLock lock(&mutex_);
+  totals_.clear();
   const bool unmark = std::exchange(unlisted_, false);
   lock.Unlock();
   if (unmark) {
@@ -131,12 +182,40 @@ Status PackRecovery::Run(const std::function<bool()>& go_on) {
   return index_->Save();
 }
 
+// The pack counts as covered only with its last entry, so after a crash its table is read again.
+Result<bool> PackRecovery::ReadTableOf(const PackId& pack, const Unread& unread) {
+  const Result<std::string> table = packs_->ReadTable(pack, unread.end);
+  const auto entries = table.ok() ? pack::DecodeTable(pack, unread.end, *table) : std::nullopt;
+  if (!entries || entries->empty()) return false;
+  pack::Piece piece;
+  for (const pack::Entry& entry : *entries) {
+    piece.entries.push_back(entry);
+    if (&entry == &entries->back()) piece.next = unread.end;
+    if (piece.next == 0 && piece.entries.size() < kAdoptedTogether) continue;
+    RETURN_IF_ERROR(Adopt(pack, std::exchange(piece, {}), unread));
+    RETURN_IF_ERROR(index_->SaveIfMany());
+  }
+  return true;
+}
+
+Result<bool> PackRecovery::IsSound(const PackId& pack, const pack::Entry& entry) const {
+  const Result<std::string> content =
+      pack::ReadAllThatIsLeft(packs_, pack, entry.offset, entry.size, PackRead::kFresh);
+  if (content.status().code() != Code::kNotFound) RETURN_IF_ERROR(content.status());
+  return content.ok() && Sha256({*content}) == entry.digest;
+}
+
 Status PackRecovery::ReadPieceOf(const PackId& pack) {
   MutexLock lock(&mutex_);
   const auto found = unread_.find(pack);
   if (found == unread_.end()) return {};
-  const Unread unread = found->second;
+  Unread unread = found->second;
   lock.Unlock();
+  if (unread.by_table && unread.from == 0) {
+    ASSIGN_OR_RETURN(const bool has_table, ReadTableOf(pack, unread));
+    if (has_table) return {};
+  }
+  unread.by_table = false;
   std::string bytes;
   const Result<pack::Piece> piece = pack::ReadPiece(packs_, pack, unread.from, unread.end, &bytes);
   if (piece.status().code() == Code::kNotFound) {
@@ -169,9 +248,19 @@ Status PackRecovery::Adopt(const PackId& pack, const pack::Piece& piece, const U
     const blob::ChunkId chunk{pack.log, entry.digest};
     const Result<std::optional<ChunkPlace>> before = index_->Find(chunk);
     if (status = before.status(); !status.ok()) break;
+    const ChunkPlace place{entry.size, pack.number, entry.offset};
+    if (unread.by_table && *before && **before != place) {
+      // The other copy will be deleted, so this one must be sound.
+      const Result<bool> sound = IsSound(pack, entry);
+      if (status = sound.status(); !status.ok()) break;
+      if (!*sound) {
+        index_->MarkWasteful(pack);
+        continue;
+      }
+    }
     if (!*before) fresh.push_back(entry.digest);
     if (!*before && unread.after_crash) index_->MarkUnnamed(chunk);
-    index_->Change(chunk, *before, ChunkPlace{entry.size, pack.number, entry.offset});
+    index_->Change(chunk, *before, place);
   }
   if (!fresh.empty()) found_(pack.log, fresh);
   RETURN_IF_ERROR(status);

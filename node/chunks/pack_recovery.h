@@ -3,10 +3,11 @@
 //
 // After a crash these are the last chunks of the open packs, and Start reads them. If the index was
 // lost or damaged, or if somebody has put a pack back, whole packs must be read. That may take
-// long, so Run does it while the node works.
+// long, so Run does it while the node works. It finishes one log after the other, the smallest
+// first. Of a remote pack it reads only the table of contents, if that is sound.
 //
 // A chunk that was just read and checked is the best copy. So it replaces the place that the index
-// has for it, which may be in a pack that is gone.
+// has for it, which may be in a pack that is gone. A table alone replaces no place.
 //
 // Thread-safety: Start first; then every method from any thread.
 #pragma once
@@ -14,8 +15,10 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "node/chunks/blob_store.h"
 #include "node/chunks/chunk_index.h"
@@ -43,6 +46,9 @@ class PackRecovery {
   void ReadAgain(const PackId& pack);
   // Whether the index may lack chunks that a pack has.
   bool pending() const;
+  bool pending(const std::string& log) const;
+  // While this log is pending: how many of its packs are done, in percent.
+  std::optional<uint64_t> PercentRead(const std::string& log) const;
   // Reads what is pending. kCancelled: `go_on` returned false. The next call goes on from there.
   Status Run(const std::function<bool()>& go_on);
   // Call this while the log is reserved for its removal.
@@ -53,12 +59,18 @@ class PackRecovery {
     uint64_t from = 0;
     uint64_t end = 0;
     bool after_crash = false;  // its new chunks may never get a record
+    bool by_table = false;     // its table of contents may stand for it
   };
 
   Status RecoverOpen(const PackInfo& pack, bool new_index);
   Status List() REQUIRES(running_);
   // Notes the part of a pack that must be read. `wholly`: also what the index covers.
   void Consider(const PackInfo& pack, bool wholly, bool after_crash);
+  std::vector<std::string> SmallestFirst();
+  Status ReadLog(const std::string& log, const std::function<bool()>& go_on);
+  // False: the pack has no table that counts.
+  Result<bool> ReadTableOf(const PackId& pack, const Unread& unread);
+  Result<bool> IsSound(const PackId& pack, const pack::Entry& entry) const;
   Status ReadPieceOf(const PackId& pack);
   Status Adopt(const PackId& pack, const pack::Piece& piece, const Unread& unread);
 
@@ -69,9 +81,10 @@ class PackRecovery {
   Mutex running_;  // held during Run; taken before mutex_
   mutable Mutex mutex_;
   std::map<PackId, Unread> unread_ GUARDED_BY(mutex_);
-  bool unlisted_ GUARDED_BY(mutex_) = false;  // the mark is set
-  bool listed_ GUARDED_BY(mutex_) = true;     // all packs that must be read are in unread_
-  uint64_t losses_ GUARDED_BY(mutex_) = 0;    // calls of ReadAllAgain that List has not served
+  std::map<std::string, uint64_t> totals_ GUARDED_BY(mutex_);  // how many each log had unread
+  bool unlisted_ GUARDED_BY(mutex_) = false;                   // the mark is set
+  bool listed_ GUARDED_BY(mutex_) = true;   // all packs that must be read are in unread_
+  uint64_t losses_ GUARDED_BY(mutex_) = 0;  // calls of ReadAllAgain that List has not served
 };
 
 }  // namespace kembar

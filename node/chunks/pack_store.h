@@ -2,7 +2,7 @@
 // pack_store.h — where the bytes of packs are kept. A pack is a large file with chunks of one log.
 // It grows at its end while it is *open*, and never changes after it was *sealed*.
 //
-// A PackStore knows nothing of what a pack contains. Its owner, the store of chunks, chooses the
+// The owner of a PackStore, the store of chunks, chooses the
 // names and decides when a pack is sealed or deleted. The owner writes the contents first and the
 // index second, and seals a pack only when the index of all its chunks is durable.
 //
@@ -78,9 +78,21 @@ class PackStore {
   virtual bool has_remote() const { return false; }
   // The packs at the remote place, in any order. The owner asks only when it has no index.
   virtual Result<std::vector<PackInfo>> ListRemote() { return std::vector<PackInfo>(); }
+  // A remote pack has a table of contents (pack_format.h), which is deleted with it. This reads the
+  // table of a pack with `pack_bytes`. kPrecondition: the pack is not remote, so it needs none.
+  virtual Result<std::string> ReadTable(const PackId& /*pack*/, uint64_t /*pack_bytes*/) {
+    return NeedsNoTable();
+  }
+  // Replaces a table that is missing or damaged. This counts as a change of the pack.
+  virtual Status WriteTable(const PackId& /*pack*/, std::string_view /*table*/) {
+    return NeedsNoTable();
+  }
   // The open packs that should be sealed before they are full, because local room is short. The
   // owner asks before each write and once in a second, so this must be quick.
   virtual std::vector<PackId> WantedSealed() { return {}; }
+
+ protected:
+  static Status NeedsNoTable() { return {Code::kPrecondition, Msg("the pack is in no bucket")}; }
 };
 
 struct HeldChunks {

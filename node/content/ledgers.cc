@@ -67,7 +67,7 @@ void Ledgers::SayWhatIsDue() {
 RecordsHere Ledgers::LedgerFacts(const std::string& log) const {
   return {.ledger_to = Covers(log),
           .commit_index = engine_->CommitIndex(log),
-          .in_doubt = blobs_->doubtful() || FirstUnreadable(log) != 0 ||
+          .in_doubt = blobs_->doubtful(log) || FirstUnreadable(log) != 0 ||
                       !engine_->store()->CheckIndexed(log).ok()};
 }
 
@@ -368,7 +368,7 @@ void Ledgers::Say(const std::string& log, size_t logs_lacking) {
     const auto known = logs_.find(log);
     if (known == logs_.end()) return;  // the log has just been removed
     Log& own = known->second;
-    Holding holding = blobs_->doubtful() || own.doubted ? Holding() : own.ledger.Statement();
+    Holding holding = blobs_->doubtful(log) || own.doubted ? Holding() : own.ledger.Statement();
     holding.cancelled = own.cancelled;
     own.say_ms = MonoMs() + options_.pause_ms;
     if (own.said == nullptr || holding != *own.said) {
@@ -422,8 +422,10 @@ void Ledgers::Receive(const std::string& peer, const std::string& log, Holding h
 DocumentsHere Ledgers::Documents(const std::string& log) const {
   MutexLock lock(&mutex_);
   const auto own = logs_.find(log);
-  DocumentsHere here = own == logs_.end() ? Ledger().Documents() : own->second.ledger.Documents();
-  if (blobs_->doubtful() || (own != logs_.end() && own->second.doubted)) here.checked_to = 0;
+  // While the packs are read, a document that seems to be missing is only not checked yet.
+  const bool unknown = own == logs_.end() || blobs_->recovering(log);
+  DocumentsHere here = unknown ? Ledger().Documents() : own->second.ledger.Documents();
+  if (blobs_->doubtful(log) || (own != logs_.end() && own->second.doubted)) here.checked_to = 0;
   if (own == logs_.end()) return here;
   here.damaged = own->second.damaged;
   here.released = own->second.released;

@@ -356,8 +356,7 @@ void BlobRunner::FetchMissing() {
   const std::vector<std::string> lacking = ledgers_->Lacking();  // sorted
   std::erase_if(starts_,
                 [&](const auto& one) { return !std::ranges::binary_search(lacking, one.first); });
-  // While the packs are read for the index, most of what seems to be missing is here.
-  if (lacking.empty() || blobs_->recovering()) return;
+  if (lacking.empty()) return;
   Room room;
   loop_.RunAndWait([&] {
     for (const auto& [peer, wanted] : exchange_.wanted_of()) {
@@ -377,6 +376,8 @@ void BlobRunner::FetchMissing() {
 // If no node can be asked now, nothing is taken from the ledger, because the ledger would not
 // return these chunks again for a while.
 bool BlobRunner::FetchSome(const std::string& log, Room* room) {
+  // While the packs are read for the index, most of what seems to be missing is here.
+  if (blobs_->recovering(log)) return false;
   auto statuses = engine_->ReadStatus(log);
   if (!statuses.ok()) return false;
   const ReplicaStatus& status = statuses->begin()->second;

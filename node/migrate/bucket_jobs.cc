@@ -64,8 +64,8 @@ Status TakeBucket(const BucketJob& job, const std::string& folder) {
   // The folder may lack packs. Without this file, the scrub reads everything as if it were late.
   RETURN_IF_ERROR(DeleteDurably(job.data + kScrubFile));
   job.say(Msg("The folder {} of {} belongs to this node now.", {folder, hub.bucket->where()}));
-  job.say(
-      Msg("Start the node. It reads all packs, and fetches what they lack from the other sites."));
+  job.say(Msg(
+      "Start the node. It finds out what the packs hold, and fetches the rest from other sites."));
   return {};
 }
 

@@ -63,7 +63,7 @@ class Releaser::Host final : public ReleaseHost {
     // A record that the ledger could not read may name any chunk.
     if (owner_.ledgers_->FirstUnreadable(log_) == 0)
       facts.ledger_to = owner_.ledgers_->Covers(log_);
-    facts.recovering = owner_.blobs_->recovering();
+    facts.recovering = owner_.blobs_->recovering(log_);
     facts.told = owner_.ledgers_->Others(log_);
     for (const Alarm& alarm : owner_.notary_->FactsOf(log_, facts.status).alarms) {
       if (!alarm.key.empty()) facts.dispute = AlarmText({alarm.condition, alarm.values});

@@ -354,7 +354,7 @@ class AdminService final : public v1::Admin::Service {
       RETURN_IF_ERROR(CheckOwnPerson(*call, kRemovesData));
       RETURN_IF_ERROR(engine_->store()->CheckIndexed(log));
       // Sound chunks count as missing then, so no copy can be known to have all that is here.
-      if (parts_.blobs != nullptr && parts_.blobs->doubtful()) {
+      if (parts_.blobs != nullptr && parts_.blobs->doubtful(log)) {
         return kembar::Status(Code::kPrecondition,
                               Msg("this node is still reading its documents after damage"),
                               Msg("wait until kembarctl verify ends, and type the command again"));

@@ -340,7 +340,7 @@ TEST_F(BlobPacksTest, RemotePacksThatAreAwayAreNoDamage) {
   LoseIndex();
   EXPECT_EQ(store_->EndDoubts(GoOn).code(), Code::kUnavailable);
   Open();
-  EXPECT_TRUE(store_->recovering());
+  EXPECT_TRUE(store_->recovering("tebo"));
   faults_.away = false;
   ASSERT_TRUE(store_->EndDoubts(GoOn).ok());
   EXPECT_EQ(Held(6), "hhhhhh");
