@@ -46,7 +46,7 @@ struct Position {
   uint64_t commit_index = 0;
   uint64_t probe_index = 0;
   bool probe_match = false;
-  bool busy = false;  // the sender is truncating its log; ask again later
+  bool busy = false;  // the sender truncates its log, or waits for its turn; ask again later
   // The link has sent the last heartbeat ahead of records that it still had to send. So records
   // that are missing here are not lost. The primary's link sets this; it is not sent.
   bool overtook = false;

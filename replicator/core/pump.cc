@@ -88,6 +88,7 @@ Status Pump::Remove(const std::string& log, const RemoveLog& order, Now now) {
   RETURN_IF_ERROR(slot->replica.CheckRemove(order, now));
   ticks_.erase(slot->tick);
   slots_.erase(found);
+  turns_.Forget(log);
   removing_[log] = order.ticket;
   owner_->OnWrites({LogWrite{.log = log, .remove = true}});
   return {};
@@ -114,7 +115,15 @@ void Pump::StepSlot(Slot* slot, Event event, Now now) {
 
 void Pump::Step(const std::string& log, Event event, Now now) {
   auto it = slots_.find(log);
-  if (it != slots_.end()) StepSlot(it->second.get(), std::move(event), now);
+  if (it == slots_.end()) return;
+  const Replica& replica = it->second->replica;
+  const auto* const received = std::get_if<Received>(&event);
+  const auto* const entries = received ? std::get_if<Entries>(&received->message) : nullptr;
+  if (entries != nullptr && !replica.IsStranger(received->peer) &&
+      !turns_.Admits(log, *entries, replica.last_index(), now.mono_ms)) {
+    return;
+  }
+  StepSlot(it->second.get(), std::move(event), now);
 }
 
 void Pump::Written(std::vector<WriteResult> results, Now now) {
@@ -124,6 +133,9 @@ void Pump::Written(std::vector<WriteResult> results, Now now) {
       continue;
     }
     Slot* slot = slots_.at(result.log).get();
+    CHECK(!slot->unwritten.empty());
+    unwritten_bytes_ -= slot->unwritten.front();
+    slot->unwritten.pop_front();
     if (result.recovered) slot->replica.Reload(*std::move(result.recovered));
     StepSlot(slot, Persisted{std::move(result.status)}, now);
   }
@@ -193,8 +205,11 @@ void Pump::Finish(Now now) {
     }
     for (Action& action : actions) {
       if (auto* persist = std::get_if<Persist>(&action)) {
+        const SharedBatch& batch = persist->write.batch;
+        unwritten_bytes_ += slot->unwritten.emplace_back(batch ? batch->bytes : 0);
         writes.push_back(std::move(persist->write));
       } else if (auto* send = std::get_if<Send>(&action)) {
+        if (auto* const own = std::get_if<Position>(&send->message)) turns_.Amend(slot->log, own);
         owner_->OnSend(slot->log, std::move(*send));
       } else if (auto* read = std::get_if<ReadAndSend>(&action)) {
         owner_->OnRead(slot->log, std::move(*read));
@@ -207,6 +222,7 @@ void Pump::Finish(Now now) {
       MoveTick(slot, std::min(slot->tick->first, now.mono_ms + pause_ms));
     }
   }
+  turns_.Tick(unwritten_bytes_, now.mono_ms);
   if (!writes.empty()) owner_->OnWrites(std::move(writes));
 }
 

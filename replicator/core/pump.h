@@ -16,12 +16,14 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <memory>
 #include <set>
 #include <string>
 #include <vector>
 
+#include "replicator/core/catch_up_turns.h"
 #include "replicator/core/invariants.h"
 #include "replicator/core/replica.h"
 #include "replicator/core/write_queue.h"
@@ -90,6 +92,7 @@ class Pump {
     std::multimap<int64_t, Slot*>::iterator tick = {};  // this slot's entry in ticks_
     uint64_t shown_commit = 0;
     Invariants invariants;
+    std::deque<size_t> unwritten = {};  // the bytes of each write that is not reported yet
   };
 
   Result<std::unique_ptr<Slot>> MakeSlot(const std::string& log, Now now) const;
@@ -110,6 +113,8 @@ class Pump {
   std::multimap<int64_t, Slot*> ticks_;  // by the time when they are due
   int64_t ticked_ms_ = 0;
   std::set<std::string> connected_;
+  CatchUpTurns turns_;
+  uint64_t unwritten_bytes_ = 0;  // of all slots
   DiskSpace all_refused_;
   std::map<std::string, DiskSpace> refused_;
 };
