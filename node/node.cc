@@ -223,8 +223,10 @@ Status Parts::StartEngine() {
   MakeNotary();
   MakeReleaser();
   follower = std::make_unique<Follower>(
-      engine.get(), std::vector<Fold*>{sources.get(), refused_writers.get(), package_counter.get(),
-                                       releaser.get(), ledgers.get()});
+      engine.get(),
+      std::vector<Fold*>{sources.get(), refused_writers.get(), package_counter.get(),
+                         releaser.get(), ledgers.get()},
+      FollowerOptions{.needs_no_index = ledgers.get()});
   blobs->OnStored([this](const std::string& log, std::span<const Digest> digests) {
     ledgers->OnStored(log, digests);
     runner->Stored(log, digests);

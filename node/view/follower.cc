@@ -118,13 +118,16 @@ bool Follower::GivesWay(const std::string& log, uint64_t commit) {
 // Gives the next records of a log to the folds. Returns true if more can be read at once.
 Result<bool> Follower::Turn(const std::string& log, bool compare) {
   const uint64_t commit = engine_->CommitIndex(log);
-  if (!engine_->store()->CheckIndexed(log).ok() || GivesWay(log, commit)) {
+  if (GivesWay(log, commit)) {
     due_.try_emplace(log, compare);
     return false;
   }
   std::map<uint64_t, std::vector<Fold*>> places;
   Status failed;  // the error of one fold; the others go on
+  const bool indexed = engine_->store()->CheckIndexed(log).ok();
+  if (!indexed) due_.try_emplace(log, false);
   for (Fold* fold : folds_) {
+    if (!indexed && fold != options_.needs_no_index) continue;
     const Result<uint64_t> place = PlaceOf(fold, log, commit, compare);
     if (place.ok()) places[*place].push_back(fold);
     if (!place.ok()) failed = place.status();

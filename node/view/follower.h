@@ -34,7 +34,8 @@ struct FollowerOptions {
   // If a log was truncated and has grown to the same length again, it looks unchanged. So its root
   // is compared this often in any case.
   int64_t compare_ms = 10'000;
-  size_t read_bytes = size_t{4} << 20;  // bytes of records that are given to a fold at once
+  size_t read_bytes = size_t{4} << 20;   // bytes of records that are given to a fold at once
+  const Fold* needs_no_index = nullptr;  // this fold goes on while an index is being made
 };
 
 class Follower {

@@ -57,6 +57,7 @@ class LogFinder {
     if (node == nullptr) {
       return Status(Code::kUnavailable, Msg("no reachable site holds log {}", {found_log_}));
     }
+    RETURN_IF_ERROR(node->CheckIndexed(found_log_));
     if (node->name != node_) {
       LogInfo("{}: log {} is read at node {}", who_, found_log_, node->name);
     }

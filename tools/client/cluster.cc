@@ -12,6 +12,7 @@
 #include "proto/wire/release.h"
 #include "proto/wire/rpc_status.h"
 #include "replicator/base/config_text.h"
+#include "replicator/health/conditions.h"
 
 namespace kembar::client {
 namespace {
@@ -20,6 +21,13 @@ constexpr int kDiscoveryRoundsMax = 4;
 // A call on a connection that stands gets at least this time: one slow round trip.
 constexpr Millis kRoundTripWait(3'000);
 constexpr Millis kSilentNodeWait(1'000);  // for a node whose time is over
+
+const v1::Alarm* AlarmOfNode(const NodeView& node, const std::string& log, Condition condition) {
+  for (const v1::Alarm& alarm : node.status.alarms()) {
+    if (alarm.log() == log && alarm.id() == InfoOf(condition).id) return &alarm;
+  }
+  return nullptr;
+}
 constexpr Millis kSecondCallPause(100);
 
 struct Mention {
@@ -258,6 +266,34 @@ Result<std::string> Cluster::ResolveLog(const std::string& wanted) const {
   if (logs.size() == 1) return *logs.begin();
   return Status(Code::kInvalid, Msg("there are {} {log|logs}; which one?", {logs.size()}),
                 Msg("--log {}, or once: export KEMBAR_LOG={}", {*logs.begin(), *logs.begin()}));
+}
+
+Status NodeView::CheckIndexed(const std::string& log) const {
+  const v1::Alarm* const alarm = AlarmOfNode(*this, log, Condition::kIndexBuilding);
+  if (alarm == nullptr) return {};
+  return {Code::kUnavailable, Msg::Finished(alarm->text()),
+          Msg("try again later, or ask another site")};
+}
+
+bool NodeView::MakesAnIndex(const std::string& log) const {
+  return !CheckIndexed(log).ok() || AlarmOfNode(*this, log, Condition::kPacksUnread) != nullptr;
+}
+
+Status Cluster::AwaitIndex(const NodeView& node, const std::string& log, const Deadline& deadline) {
+  Status indexed = node.CheckIndexed(log);
+  for (Backoff backoff; !indexed.ok() && backoff.Wait(deadline);) {
+    const NodeView fresh = Ask(node.name);
+    if (fresh.Log(log) == nullptr) continue;  // it may be restarting
+    indexed = fresh.CheckIndexed(log);
+    if (!indexed.ok()) continue;
+    v1::StatusResponse& known = nodes_.at(static_cast<size_t>(&node - nodes_.data())).status;
+    *known.mutable_alarms() = fresh.status.alarms();
+    known.set_wall_us(fresh.status.wall_us());
+    for (v1::LogStatus& one : *known.mutable_logs()) {
+      if (one.log() == log) one = *fresh.Log(log);
+    }
+  }
+  return indexed;
 }
 
 const NodeView* Cluster::Find(const std::string& name) const {

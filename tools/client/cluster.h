@@ -40,6 +40,11 @@ struct NodeView {
   const std::string& label() const { return name.empty() ? address : name; }
   // Returns the node's status of a log. Null: it did not answer, or does not hold the log.
   const v1::LogStatus* Log(const std::string& log) const;
+  // kUnavailable: the node is making the index of this log. Then it cannot be read, and its status
+  // lacks the sources, drills and archives.
+  Status CheckIndexed(const std::string& log) const;
+  // Whether it is making that index, or the index of the log's chunks.
+  bool MakesAnIndex(const std::string& log) const;
 };
 
 class Cluster {
@@ -60,6 +65,9 @@ class Cluster {
   Status Refresh(Millis longest = Millis::max());
   // Asks one of nodes() again. The list in nodes() does not change.
   NodeView Ask(const std::string& name) const;
+  // Waits until one of nodes() has the index of this log, and then renews its status of that log.
+  // Pointers to the node and to that status stay valid.
+  Status AwaitIndex(const NodeView& node, const std::string& log, const Deadline& deadline);
   const std::vector<NodeView>& nodes() const { return nodes_; }
 
   // The names of all logs that the nodes hold.

@@ -113,11 +113,20 @@ Result<const NodeView*> LogHandle::BestNode() const {
   const NodeView* node = cluster()->BestReader(connection_->log);
   if (node == nullptr)
     return Status(Code::kUnavailable, Msg("no reachable site holds log {}", {connection_->log}));
+  RETURN_IF_ERROR(AwaitIndex(*node));
   return node;
+}
+
+Status LogHandle::AwaitIndex(const NodeView& node) const {
+  const Status indexed = node.CheckIndexed(log());
+  if (indexed.ok()) return {};
+  audience_->Note(Msg("note: {}. This command waits for that", {indexed.what()}));
+  return cluster()->AwaitIndex(node, log(), deadline());
 }
 
 Result<std::shared_ptr<NodeStubs>> LogHandle::Reader() const {
   ASSIGN_OR_RETURN(const NodeView* node, at_.empty() ? BestNode() : Site(at_));
+  RETURN_IF_ERROR(AwaitIndex(*node));
   std::shared_ptr<NodeStubs> stubs = cluster()->Stubs(node->address);
   if (ignored_ && !stubs->ignored) stubs->ignored = ignored_;
   const v1::LogStatus* const status = node->Log(connection_->log);

@@ -58,7 +58,8 @@ class LogHandle {
   const std::string& log() const;
   // Returns the site with this name. Fails if it does not answer.
   Result<const NodeView*> Site(const std::string& name) const;
-  // Returns the primary, or else the node with the highest commit index.
+  // Returns the primary, or else the node with the highest commit index. If that node is making
+  // the index of the log, this waits for it until the timeout. So does Reader.
   Result<const NodeView*> BestNode() const;
   // Returns the node to read from: that of at(), or else BestNode. It reads past damage, if
   // losses() is set and no other site has mended the damage or could.
@@ -86,6 +87,7 @@ class LogHandle {
  private:
   struct Connection;
   LogHandle Anew(Options options) const;
+  Status AwaitIndex(const NodeView& node) const;
 
   Options options_;
   Audience* audience_ = nullptr;

@@ -43,6 +43,7 @@ Result<Answer> RunDueDrills(Context* context, const DrillOptions& options) {
   std::vector<std::pair<bool, std::string>>
       due;  // each log, after whether its last drill went wrong
   for (const v1::LogStatus& log : node->status.logs()) {
+    if (node->MakesAnIndex(log.log())) continue;  // its drill comes in the next night
     const bool chosen = context->globals.log.empty() || context->globals.log == log.log();
     const DrillsSeen seen = DrillsOf(log);
     if (chosen && log.role() == v1::ROLE_MIRROR && IsDrillDue(seen, every_days, WallUs()))

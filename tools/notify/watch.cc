@@ -139,6 +139,8 @@ void AddAlarmsOf(const admin::LogView& view, const std::string& site, Seen* seen
                           {MomentSentence(view.verdict, 0, Language::kEnglish),
                            MomentSentence(view.verdict, 0, Language::kIndonesian)}};
   for (const admin::AlarmRow& row : view.alarms) {
+    // Without the index a node cannot raise most alarms, so none of them counts as over.
+    if (row.id == InfoOf(Condition::kIndexBuilding).id) seen->unknown_logs.insert(view.log);
     // It runs right now, so the node's alarm is about to end.
     if (row.id == InfoOf(Condition::kNotifySilent).id && row.nodes == std::vector{site}) continue;
     // That is this program's own note, which it tells in its own words.

@@ -50,6 +50,7 @@ Result<std::list<AwaitedAgent>> LivingAgents(const client::LogHandle& handle) {
   ASSIGN_OR_RETURN(client::PrimaryFollower * follower, PresentPrimary(handle));
   ASSIGN_OR_RETURN(const client::NodeView* primary,
                    handle.cluster()->WaitForPrimary(handle.log(), handle.deadline()));
+  RETURN_IF_ERROR(handle.cluster()->AwaitIndex(*primary, handle.log(), handle.deadline()));
   std::list<AwaitedAgent> agents;
   for (const v1::SourceStatus& source : primary->Log(handle.log())->sources()) {
     if (source.retired()) continue;

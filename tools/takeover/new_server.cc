@@ -148,6 +148,7 @@ Status Succession::MakeWay(const v1::Candidacy& candidacy, bool ask) {
 
 Status AwaitFilling(const client::LogHandle& handle, const std::string& site) {
   RETURN_IF_ERROR(AwaitHolderOfLog(handle));
+  RETURN_IF_ERROR(handle.BestNode().status());  // it knows the agents only when it has its index
   ASSIGN_OR_RETURN(const client::NodeView* const node, handle.Site(site));
   const client::NodeView* const primary = handle.cluster()->Primary(handle.log());
   if (primary == nullptr && node->Log(handle.log()) == nullptr)
