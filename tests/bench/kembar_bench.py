@@ -126,6 +126,11 @@ def parse():
     local("bucket", "memory, local room, index and requests of a hub that keeps its documents in SeaweedFS",
           logs=(600, "logs of the hub; each gets one document"), files=(2_000, "more documents, in one log"),
           bytes=(200_000_000, "bytes in these"), room=(64, "the hub's local room in MiB"))
+    local("offices", "how soon a hub serves filled offices after a restart, with a new index, and after its loss",
+          records=(100_000, "records of each office"), size=(300, "bytes of a record"),
+          files=(1_000, "documents of each office"), bytes=(20_000_000, "bytes in these"),
+          cache=(64, "the hub's cache in MiB")
+          ).add_argument("--offices", type=int, nargs="+", default=[5, 50], help="each has a node and a link (5 50)")
     local("scrub", "what appends lose while the scrub reads at its default rate",
           bytes=(500_000_000, "bytes of the log's records"), size=(1000, "bytes of a record"),
           seconds=(2.0, "how long each load is measured in each round"),
@@ -210,6 +215,7 @@ def main():
     modules.update(years="years", idle="idle")
     modules["line"] = "line_rows"
     modules["bucket"] = "bucket"
+    modules["offices"] = "offices"
     modules["capture"] = "capture"
     module = __import__(modules.get(args.command, "measure"))
     try:

@@ -66,6 +66,14 @@ class Bench(ClusterTest):
         self.assertEqual((value["logs"], value["documents"]), (3, 23))
         self.assertGreater(value["packs sent"], 0)
 
+    def test_offices(self):
+        """Six offices of this size must take turns after the loss."""
+        figures = self.bench("offices", "--offices", 6, "--records", 4_000, "--size", 1_000, "--files", 21,
+                             "--bytes", 210_000, seconds=120)
+        self.assertEqual([figure["after"] for figure in figures], ["restart", "new index", "loss"])
+        self.assertEqual(figures[-1]["fetched_bytes"], 0)
+        self.assertTrue(0 < figures[-1]["tables_percent"] < 1, figures)
+
     def test_hub(self):
         figures = self.bench("hub", "--logs", "1", "3", "--seconds", "0.2", "--rounds", "1")
         self.assertEqual([figure["logs"] for figure in figures], [1, 3])
