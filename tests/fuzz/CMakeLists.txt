@@ -67,8 +67,9 @@ target_link_libraries(folds_fuzz PRIVATE kembar_service kembar_memory_store)
 target_link_libraries(replica_fuzz PRIVATE kembar_memory_store)
 target_link_libraries(hard_state_fuzz PRIVATE kembar_store)
 target_link_libraries(pack_fuzz PRIVATE kembar_content)
+target_link_libraries(pack_table_fuzz PRIVATE kembar_content)
 set_source_files_properties(${PROJECT_SOURCE_DIR}/node/chunks/pack_format.cc TARGET_DIRECTORY
-  kembar_content PROPERTIES SKIP_PRECOMPILE_HEADERS ON COMPILE_OPTIONS -fsanitize=fuzzer-no-link)
+  kembar_chunks PROPERTIES SKIP_PRECOMPILE_HEADERS ON COMPILE_OPTIONS -fsanitize=fuzzer-no-link)
 target_link_libraries(text_fuzz PRIVATE kembar_ctl kembar_node)
 # Only what wire_fuzz aims at: the library's precompiled header was compiled without these options.
 target_link_libraries(wire_fuzz PRIVATE kembar_rpc kembar_client)

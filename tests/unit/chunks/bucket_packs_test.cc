@@ -12,6 +12,7 @@
 
 #include "node/chunks/blob_store.h"
 #include "node/chunks/local_packs.h"
+#include "node/chunks/pack_format.h"
 #include "node/objects/directory.h"
 #include "node/service/clock.h"
 #include "node/service/random.h"
@@ -32,7 +33,7 @@ struct TestBucket {
   TempDir dir;
   const std::string top = RandomUuid() + "/";
   std::atomic<bool> away = false;
-  std::atomic<bool> lists_versions = true, deletes = true;
+  std::atomic<bool> lists_versions = true, deletes = true, takes_tables = true;
 };
 
 class SwitchedBucket final : public ObjectStore {
@@ -44,6 +45,7 @@ class SwitchedBucket final : public ObjectStore {
                   : s3_test::Opened(s3_test::ServerConfig("plain"))) {}
 
   Result<std::string> Put(const std::string& key, std::string_view bytes, int64_t lock) override {
+    if (!place_->takes_tables && key.ends_with(kTableEnding)) return Away();
     return place_->away ? Away() : real_->Put(place_->top + key, bytes, lock);
   }
   Result<std::string> Get(const ObjectName& name, ObjectRange range) override {
@@ -159,7 +161,35 @@ class BucketHubTest : public ::testing::Test {
     hub_.Restart();
     EXPECT_TRUE(hub_.EndDoubts());
   }
-  std::vector<std::string> Keys(const std::string& prefix = "packs/") {
+  // The keys of the packs, or of their tables.
+  std::vector<std::string> Keys() { return KeysEnding(".pack"); }
+  std::vector<std::string> Tables() { return KeysEnding(kTableEnding); }
+  std::vector<std::string> KeysEnding(std::string_view ending) {
+    std::vector<std::string> keys = Keys("packs/");
+    std::erase_if(keys, [ending](const std::string& key) { return !key.ends_with(ending); });
+    std::ranges::sort(keys);
+    return keys;
+  }
+  void LoseIndex() {
+    hub_.blobs.reset();
+    std::filesystem::remove_all(hub_.dir.path() + "/blobs");
+    hub_.Restart();
+  }
+  uint64_t PacksReadForANewIndex() {
+    LoseIndex();
+    EXPECT_TRUE(hub_.EndDoubts());
+    return hub_.packs->Facts().reads;
+  }
+  void Scrub() {
+    std::string place;
+    ASSERT_TRUE(hub_.blobs->CheckSome(&place, SIZE_MAX).ok());
+  }
+  void AlterEndOf(const std::string& key) {
+    std::string bytes = *objects_.Get({key}, {});
+    bytes.back() ^= 1;
+    ASSERT_TRUE(objects_.Put(key, bytes, 0).ok());
+  }
+  std::vector<std::string> Keys(const std::string& prefix) {
     std::vector<std::string> keys;
     const auto note = [&keys](const ObjectInfo& object) {
       keys.push_back(object.name.key);
@@ -258,6 +288,7 @@ TEST_F(BucketHubTest, TheCollectionErasesPacksFromTheBucket) {
   ASSERT_TRUE(hub_.blobs->CollectUnnamed("tebo", WallUs() + 8 * kDayUs).ok());
   EXPECT_TRUE(WaitUntil([&] { return hub_.blobs->Tend().ok() && Keys().size() == 1; }));
   EXPECT_EQ(hub_.Get("tebo", second_), Code::kOk);
+  EXPECT_TRUE(WaitUntil([&] { return Tables() == std::vector{Keys().at(0) + ".toc"}; }));
   EXPECT_EQ(hub_.blobs->Stats().bytes, second_.size());
 }
 
@@ -285,7 +316,7 @@ TEST_F(BucketHubTest, AServerWithoutVersionsPassesTheCheckAndErases) {
   EXPECT_THAT(Keys(), IsEmpty());
   hub_.Send("tebo", first_);
   ASSERT_TRUE(hub_.blobs->Remove("tebo").ok());
-  EXPECT_TRUE(WaitUntil([&] { return Keys().empty(); }));
+  EXPECT_TRUE(WaitUntil([&] { return Keys("packs/").empty(); }));
 }
 
 TEST_F(BucketHubTest, AFailedErasureHoldsUpNoUploadNotEvenOfTheSameLog) {
@@ -353,6 +384,80 @@ TEST_F(BucketHubTest, ANewIndexIsMadeFromTheBucketOnceItIsThere) {
   bucket_.away = false;
   EXPECT_TRUE(WaitUntil([&] { return hub_.EndDoubts(); }));
   EXPECT_TRUE(hub_.ComesToRead("kab_tebo.1", first_));
+}
+
+TEST_F(BucketHubTest, ANewIndexReadsOnlyTablesAndAChunkIsStillCheckedWhenItIsRead) {
+  hub_.Send("tebo", first_);
+  hub_.Send("tebo", second_);
+  AlterEndOf(Keys().at(1));
+  EXPECT_EQ(PacksReadForANewIndex(), 0u);
+  EXPECT_EQ(hub_.Get("tebo", first_), Code::kOk);
+  EXPECT_EQ(hub_.Get("tebo", second_), Code::kCorrupt);
+}
+
+TEST_F(BucketHubTest, AMissingOrDamagedTableCostsOnlyItsPackUntilTheScrubHasPassed) {
+  hub_.Send("tebo", first_);
+  hub_.Send("tebo", second_);
+  AlterEndOf(Tables().at(0));
+  bucket_.takes_tables = false;
+  hub_.Send("tebo", BucketHub::Chunk(3));
+  Scrub();
+  EXPECT_EQ(PacksReadForANewIndex(), 2u);
+  EXPECT_EQ(hub_.blobs->Stats().chunks, 3u);
+  bucket_.takes_tables = true;
+  Scrub();
+  EXPECT_EQ(hub_.packs->Facts().writes + hub_.blobs->FailedChecks(), 0u);
+  EXPECT_EQ(PacksReadForANewIndex(), 0u);
+  EXPECT_EQ(hub_.blobs->Stats().chunks, 3u);
+}
+
+TEST_F(BucketHubTest, TheTableOfALostOrShortPackDoesNotCount) {
+  hub_.Send("tebo", first_);
+  hub_.Send("tebo", second_);
+  const std::vector<std::string> keys = Keys();
+  ASSERT_TRUE(objects_.Delete({keys[0]}).ok());
+  ASSERT_TRUE(objects_.Put(keys[1], *objects_.Get({keys[1]}, {0, 1'000}), 0).ok());
+  EXPECT_EQ(PacksReadForANewIndex(), 1u);
+  EXPECT_EQ(hub_.blobs->Stats().chunks, 0u);
+  EXPECT_TRUE(WaitUntil([&] { return Tables() == std::vector{keys[1] + ".toc"}; }));
+}
+
+TEST_F(BucketHubTest, ATableNeverReplacesASoundCopyByADamagedOne) {
+  hub_.Send("tebo", first_);
+  AlterEndOf(Keys().at(0));
+  LoseIndex();
+  ASSERT_TRUE(hub_.Put("tebo", first_).ok());
+  ASSERT_TRUE(hub_.EndDoubts());
+  ASSERT_TRUE(hub_.blobs->Tend().ok());
+  EXPECT_EQ(hub_.Get("tebo", first_), Code::kOk);
+}
+
+TEST_F(BucketHubTest, TheScrubFindsATableThatNamesOtherChunks) {
+  hub_.Send("tebo", first_);
+  const pack::Entry other{.digest = Sha256({second_}), .size = second_.size()};
+  const PackId id = hub_.packs->ListRemote()->at(0).id;
+  ASSERT_TRUE(hub_.packs->WriteTable(id, pack::EncodeTable(id, {&other, 1})).ok());
+  EXPECT_EQ(PacksReadForANewIndex(), 0u);
+  Scrub();
+  EXPECT_EQ(hub_.blobs->Damaged().size(), 1u);
+}
+
+TEST_F(BucketHubTest, TheDoubtOfTheSmallestLogEndsFirstAndARestartGoesOn) {
+  hub_.Send("bungo", first_);
+  hub_.Send("bungo", second_);
+  hub_.Send("tebo", first_);
+  LoseIndex();
+  EXPECT_TRUE(hub_.blobs->doubtful("tebo"));
+  int steps = 2;
+  EXPECT_EQ(hub_.blobs->EndDoubts([&steps] { return steps-- > 0; }).code(), Code::kCancelled);
+  EXPECT_FALSE(hub_.blobs->doubtful("tebo"));
+  EXPECT_EQ(hub_.blobs->PercentRecovered("bungo"), 50u);
+  EXPECT_EQ(hub_.blobs->DeleteReleased("bungo", {}, false).code(), Code::kUnavailable);
+  hub_.Restart();
+  EXPECT_TRUE(hub_.blobs->doubtful("bungo"));
+  steps = 1;
+  EXPECT_TRUE(hub_.blobs->EndDoubts([&steps] { return steps-- > 0; }).ok());
+  EXPECT_EQ(hub_.blobs->Stats().chunks, 3u);
 }
 
 // These bytes are a stored format. They never change.
