@@ -27,6 +27,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <span>
 #include <string>
@@ -45,6 +46,7 @@ namespace kembar {
 
 class Quotas;
 class Rescue;
+class RocksDatabase;
 struct RecordsHere;
 
 struct BlobStoreOptions {
@@ -56,6 +58,7 @@ struct BlobStoreOptions {
   // Gets the packs in `dir`, and returns the store of packs that is used. Empty: these are used.
   std::function<Result<std::unique_ptr<PackStore>>(std::unique_ptr<PackStore> local)> wrap_packs =
       {};
+  const RocksDatabase* cache_of = nullptr;  // its cache is shared; null: the store has a small one
 };
 
 // The folder of the local packs, inside BlobStoreOptions::dir.
@@ -159,10 +162,14 @@ class BlobStore {
   // was repaired since. Empty: there was none, or an earlier call has returned it.
   std::string TakeDamage(const std::string& log, const Digest& digest);
   // True when damaged files were found, so that chunks may be missing that count as held. It stays
-  // true until EndDoubts or CheckAll has read them all.
+  // true until EndDoubts or CheckAll has read them all. They end the doubt of one log after the
+  // other.
   bool doubtful() const;
+  bool doubtful(const std::string& log) const;
   // True while packs are read for the index. Chunks may be here that count as missing.
-  bool recovering() const;
+  bool recovering(const std::string& log) const;
+  // Meanwhile: how many of the log's packs are done, in percent.
+  std::optional<uint64_t> PercentRecovered(const std::string& log) const;
   // Reads every chunk. kCancelled: `go_on` returned false. Any other error is the first one that
   // does not concern a single chunk; all other chunks are read nevertheless.
   Status CheckAll(const std::function<bool()>& go_on);
