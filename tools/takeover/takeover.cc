@@ -104,6 +104,7 @@ class TakeoverRun {
     RETURN_IF_ERROR(Agree(resumed));
     const Status done = RunSteps();
     if (done.ok()) return End();
+    if (!journal_.results.contains(kFailoverStep)) ResumeStoppedSources();
     return done.hint().empty() ? done.WithHint(Msg("type the same command again: it continues"))
                                : done;
   }
@@ -114,6 +115,7 @@ class TakeoverRun {
  private:
   const TakeoverOptions& options() const { return setting_.options; }
   LogView View() const { return MakeLogView(handle_.cluster()->nodes(), handle_.log()); }
+  bool LeavesSiteOut() const { return !options().without.empty() && survey_.facts.switches; }
 
   Status Lock() {
     const std::string& dir = options().config_dir;
@@ -186,9 +188,9 @@ class TakeoverRun {
     journal_.safe_until_us = view.verdict.UntilAt(options().to);
     const bool leads = view.primary == options().to;
     journal_.site_lost = !options().without.empty();
-    if (!journal_.site_lost) {
+    if (!journal_.site_lost || leads) {
       const std::set<std::string> lost = FindLostAgents(handle_, options().to);
-      journal_.site_lost = !lost.empty();
+      if (!lost.empty()) journal_.site_lost = true;
       an_agent_lives_ = std::ranges::any_of(view.sources, [&lost](const v1::SourceStatus& one) {
         return !one.retired() && !lost.contains(one.source());
       });
@@ -258,11 +260,6 @@ class TakeoverRun {
       handle_.audience()->Note(
           copied ? Msg("Stop SPSE at the other site before you go on. Then nothing is lost.")
                  : Msg("Stop SPSE at the other site before you go on."));
-      if (options().accept_loss) {
-        handle_.audience()->Note(
-            Msg("Warning: if its agent does not answer, you accept the loss of what it has not "
-                "recorded."));
-      }
     } else if (journal_.safe_until_us == 0) {
       handle_.audience()->Note(Msg("It is not known up to which moment {} has all data.", {site}));
     } else {
@@ -270,8 +267,15 @@ class TakeoverRun {
           Msg("{} gets all data up to {}. What SPSE accepted after that may be lost.",
               {site, MomentMsg(journal_.safe_until_us)}));
     }
-    if (journal_.site_lost && an_agent_lives_)
+    const bool waits_for_some =
+        journal_.site_lost && journal_.newest && an_agent_lives_ && !LeavesSiteOut();
+    if (waits_for_some)
       handle_.audience()->Note(Msg("Stop SPSE at the other site before you go on."));
+    if (options().accept_loss && (survey_.facts.waits || waits_for_some)) {
+      handle_.audience()->Note(
+          Msg("Warning: if its agent does not answer, you accept the loss of what it has not "
+              "recorded."));
+    }
     SayDoubts();
     handle_.audience()->Note(choices_);
   }
@@ -305,21 +309,28 @@ class TakeoverRun {
   Result<std::set<std::string>> SkippedSources() const {
     if (survey_.facts.waits) return std::set<std::string>();
     RETURN_IF_ERROR(handle_.cluster()->Refresh());
-    const bool just_left_out = !options().without.empty() && survey_.facts.switches;
-    if (journal_.newest && !just_left_out) return FindLostAgents(handle_, options().to);
-    std::set<std::string> all;
-    for (const v1::SourceStatus& source : View().sources) all.insert(source.source());
-    return all;
+    if (journal_.newest && !LeavesSiteOut()) return FindLostAgents(handle_, options().to);
+    ASSIGN_OR_RETURN(const client::NodeView* const node, handle_.BestNode());
+    const v1::LogStatus& log = *node->Log(handle_.log());
+    std::set<std::string> skipped;
+    for (const v1::SourceStatus& source : log.sources()) {
+      if (!journal_.newest || source.last_index() < log.control_index())
+        skipped.insert(source.source());
+    }
+    return skipped;
   }
 
-  // Nothing of a living agent may be lost. So if anything fails, it records on. With --without, the
-  // operator has said that a silent one is lost.
+  // Nothing of an agent that has outlived its site may be lost, also with --without.
   Status HandOver(bool then_switch) {
     ASSIGN_OR_RETURN(const std::set<std::string> skipped, SkippedSources());
+    ASSIGN_OR_RETURN(const auto writers, ReadWriters(handle_));
+    for (const auto& [source, items] : writers) {
+      if (!items.IsStopped()) stopped_.insert(source);
+    }
     ASSIGN_OR_RETURN(const std::vector<AwaitedSource> sources, StopSources(handle_, skipped));
     Status handed;
     for (const AwaitedSource& one : sources) {
-      if (one.why_not.empty() || !options().without.empty()) continue;
+      if (one.why_not.empty()) continue;
       handed_over_all_ = false;
       const Msg what =
           Msg("the newest data of {} may not be in the log: {}", {one.source, one.why_not});
@@ -333,11 +344,18 @@ class TakeoverRun {
     }
     if (handed.ok() && then_switch) handed = Switch();
     if (handed.ok()) return {};
-    for (const AwaitedSource& one : sources) {
-      if (Status resumed = ResumeSource(handle_, one.source); !resumed.ok())
+    // An interrupted takeover may have stopped one before it had caught up.
+    for (const AwaitedSource& one : sources) stopped_.insert(one.source);
+    return handed;
+  }
+
+  // No journal says yet that a takeover has begun, and it may never be typed again. So the old
+  // agents must record on.
+  void ResumeStoppedSources() const {
+    for (const std::string& source : stopped_) {
+      if (Status resumed = ResumeSource(handle_, source); !resumed.ok())
         handle_.audience()->Warn(resumed);
     }
-    return handed;
   }
 
   // Afterwards no agent adds anything to the log, and the journal has the moment.
@@ -484,6 +502,7 @@ class TakeoverRun {
   Survey survey_;
   TakeoverPlan plan_;
   bool an_agent_lives_ = false;
+  std::set<std::string> stopped_;  // the sources whose agents this run has told to stop
   PlannedSwitch switch_;
   bool outdated_ = false;
   bool handed_over_all_ = true;  // no agent was waited for in vain
@@ -501,7 +520,12 @@ Result<TakenOver> TakeOverOffice(const client::LogHandle& handle, const Takeover
   }
   handle.audience()->Note(
       Msg("The last records of the other site change the plan. Nothing is restored yet."));
-  return TakeoverRun(std::move(setting)).Run();
+  Result<TakenOver> done = TakeoverRun(setting).Run();
+  if (done.status().code() != Code::kCancelled) return done;
+  return Status(Code::kCancelled,
+                Msg("the takeover is not finished, but {} is the primary site now",
+                    {SiteName(setting.options.to)}),
+                Msg("see kembarctl status, and then type the same command again"));
 }
 
 }  // namespace kembar::admin
