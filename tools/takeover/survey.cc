@@ -13,6 +13,7 @@
 #include "replicator/schema/percent.h"
 #include "tools/postgres/catalog.h"
 #include "tools/recover/asked_past.h"
+#include "tools/recover/incidents.h"
 #include "tools/site/site_files.h"
 #include "tools/takeover/directory_builder.h"
 #include "tools/takeover/extensions.h"
@@ -101,6 +102,17 @@ Status LookAtContents(const TargetServer& server, const DatabaseCopy& copy,
   return {};
 }
 
+// A warm copy reads at the primary, so it may be ahead of what this site shows before the switch.
+// Returns the last record that the switch can bring into the takeover; 0: none.
+uint64_t ReachOfSwitch(const TakeoverSetting& setting) {
+  const TakeoverOptions& options = setting.options;
+  if (!options.as_of.empty() && options.as_of != kNewest) return 0;
+  const client::Cluster& cluster = *setting.handle.cluster();
+  const client::NodeView* const here = cluster.Find(options.to);
+  const v1::LogStatus* const held = here == nullptr ? nullptr : here->Log(setting.handle.log());
+  return held == nullptr || held->role() == v1::ROLE_PRIMARY ? 0 : held->durable_index();
+}
+
 Status LookAtServer(restore::LogReader* log, const TakeoverSetting& setting, bool resumed,
                     Survey* survey) {
   const DatabaseCopy& copy = *survey->copy.database;
@@ -119,7 +131,8 @@ Status LookAtServer(restore::LogReader* log, const TakeoverSetting& setting, boo
   RETURN_IF_ERROR(server.CheckAgentRole());
   RETURN_IF_ERROR(LookAtContents(server, copy, setting.options, &facts));
   ASSIGN_OR_RETURN(const auto standby, server.FindStandby(log, copy.source()));
-  bool is_usable = standby && standby->index <= copy.captured.boundary.index;
+  bool is_usable =
+      standby && standby->index <= std::max(copy.captured.boundary.index, ReachOfSwitch(setting));
   if (is_usable) {
     // A superuser must not add an extension where objects of the log are.
     ASSIGN_OR_RETURN(const auto inside, server.Connect(standby->database));

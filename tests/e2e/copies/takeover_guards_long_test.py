@@ -57,5 +57,31 @@ class TakeoverGuardsTest(TakeoverCase):
         self.assertEqual(jambi.server.sql(DATABASE, "SELECT DISTINCT usename FROM pg_stat_replication"), "kembar")
 
 
+class WarmCopyAheadTest(TakeoverCase):
+    def start_cluster(self, *names):
+        return super().start_cluster(*names, usual_times=True, limits="silence_ms = 30000")
+
+    def test_the_mirror_has_not_heard_of_the_last_commit(self):
+        self.start_warm_copies(self.jambi, "siaga")
+        primary, mirror = self.cluster["tebo"], self.cluster["jambi"]
+        mirror.pause()
+        last = primary.metric("kembar_log_durable_index") + 200
+        self.tebo.server.sql(DATABASE, "INSERT INTO paket (nama) SELECT 'baru' FROM generate_series(1, 200)")
+        wait_for("the rows at the primary", lambda: primary.metric("kembar_log_durable_index") > last)
+        primary.pause()
+        mirror.resume()
+        wait_for("the rows at the mirror", lambda: mirror.metric("kembar_log_durable_index") > last)
+        mirror.pause()
+        primary.resume()
+        wait_for("the warm copy", lambda: self.jambi.server.admin.sql("siaga", "SELECT count(*) FROM paket") == "250")
+        self.lose(self.tebo)
+        mirror.kill9()
+        mirror.start()
+        done = self.take_over(self.jambi, "--without", "tebo")
+        self.assertIn("can be read only after a failover", done.err)
+        self.assertTrue(done.json()["warm"]["database"], done.err)
+        self.assert_has(self.jambi, self.tebo.sums())
+
+
 if __name__ == "__main__":
     main()
