@@ -5,6 +5,7 @@ All servers share this machine, so each has a loopback address and a folder of i
 """
 import json
 import os
+import pty
 import re
 import shlex
 import subprocess
@@ -24,8 +25,8 @@ class Server(Daemon):
         self.address = f"{host}:{free_port()}"
         self.own = ["--dir", folder, "--data", os.path.join(folder, "data"), "--address", self.address]
 
-    def type(self, *words):
-        return subprocess.Popen([program("kembarctl"), *words], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+    def type(self, *words, stdin=subprocess.DEVNULL):
+        return subprocess.Popen([program("kembarctl"), *words], stdin=stdin, stdout=subprocess.PIPE,
                                 stderr=subprocess.PIPE, text=True, preexec_fn=die_with_parent)
 
     def boot(self):
@@ -42,10 +43,13 @@ class Server(Daemon):
         with open(os.path.join(self.folder, name), "w", encoding="utf-8") as file:
             file.write(text)
 
-    def ctl(self, *words):
+    def saved(self):
+        """The options that an installed kembarctl takes from its file."""
         saved = dict(re.findall(r'(?m)^(\S+) = "(.*)"$', self.read("kembarctl.toml")))
-        return run(program("kembarctl"), "--node", saved["node"], "--tls-cert", saved["tls-cert"], "--tls-ca",
-                   saved["tls-ca"], "--yes", "--output", "json", *words)
+        return [f"--{key}={saved[key]}" for key in ("node", "tls-cert", "tls-ca")]
+
+    def ctl(self, *words):
+        return run(program("kembarctl"), *self.saved(), "--yes", "--output", "json", *words)
 
     def status(self, log):
         done = self.ctl("--log", log, "status")
@@ -96,8 +100,16 @@ class InitCase(ClusterTest):
         self.addCleanup(server.stop)
         return server
 
-    def begin(self, server, *words):
-        process = self.enterContext(server.type(*words))
+    def terminal(self, typed=""):
+        """A standard input at which a person has typed this."""
+        keyboard, terminal = pty.openpty()
+        for end in (keyboard, terminal):
+            self.addCleanup(os.close, end)
+        os.write(keyboard, typed.encode())
+        return terminal
+
+    def begin(self, server, *words, **how):
+        process = self.enterContext(server.type(*words, **how))
         self.addCleanup(process.kill)
         return process
 
@@ -106,9 +118,9 @@ class InitCase(ClusterTest):
         self.assertEqual(process.returncode, 0, out + err)
         return out + err
 
-    def invite(self, server, name, *options):
+    def invite(self, server, name, *options, **how):
         """Returns the waiting command, and the words that it tells the other server to type."""
-        waiting = self.begin(server, "--output", "json", "invite", name, "--dir", server.folder, *options)
+        waiting = self.begin(server, "--output", "json", "invite", name, "--dir", server.folder, *options, **how)
         shown = json.loads(waiting.stdout.readline() or self.finish(waiting))
         if shown["logs"]:  # a hub shares none with a new office
             assert_keys_kept("invite", "invite", shown)

@@ -36,7 +36,7 @@ class NewServerCase(InitCase):
         wait_for("the first copy", self.moment_at_hub, 60, poll_s=0.3)
 
     def moment_at_hub(self):
-        return next(node["data_until"] for node in self.hub.status("tebo")["nodes"] if node["name"] == "hub")
+        return next(node["data_until"] for node in self.hub.status("tebo")["nodes"] if node["name"] == self.hub.name)
 
     def lose_node(self):
         self.old.kill9()

@@ -158,6 +158,9 @@ Result<Answer> RunInit(Context* context, const InitOptions& given) {
                   Msg("to test it: kembarctl doctor; to take another server in: kembarctl invite"));
   }
   RETURN_IF_ERROR(AskAll(context, &site));
+  site.is_hub = [context, access_file = site.dir + "/access.toml"](const std::string& name) {
+    return AskWhetherHub(*context, name, access_file);
+  };
   v1::Site other;
   ASSIGN_OR_RETURN(const bool leads, SetUpSite(context->handle, &site, &other));
   if (!leads && !site.hub) PrepareTakeover(site.dir, site.log, &context->terminal);
@@ -203,6 +206,23 @@ Result<Answer> RunInit(Context* context, const InitOptions& given) {
 }
 
 }  // namespace
+
+bool AskWhetherHub(const Context& context, const std::string& site,
+                   const std::string& access_file) {
+  Note(Msg("{} has an older version, which does not say whether it is a hub.", {SiteName(site)}));
+  if (context.terminal.CanAsk()) {
+    const Result<std::string> typed = context.terminal.Ask(
+        Msg("Type hub if it only keeps copies, or press Enter if it can run SPSE"), "",
+        kAnswerWait);
+    if (typed.ok() && client::IsSame(*typed, "hub")) return true;
+  }
+  Note(
+      Msg("Warning: its people get the rights of a mirror that can run SPSE. If it is a hub, write "
+          "this into their entry in {}:",
+          {access_file}));
+  Note(Msg::Plain(R"(  may = ["status", "read", "report"])"));
+  return false;
+}
 
 void AddInitCommands(CommandLine* line) {
   const auto o = std::make_shared<InitOptions>();

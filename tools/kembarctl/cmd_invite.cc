@@ -10,6 +10,7 @@
 #include "node/service/listener.h"
 #include "replicator/base/config_text.h"
 #include "tools/kembarctl/setup.h"
+#include "tools/settings/site_edits.h"
 #include "tools/site/addresses.h"
 #include "tools/site/disk_advice.h"
 #include "tools/site/invitation.h"
@@ -117,7 +118,7 @@ Result<Answer> RunInvite(Context* context, const InviteOptions& given) {
   ASSIGN_OR_RETURN(const HostPort listen, ParseHostPort(site.listen));
   ASSIGN_OR_RETURN(const HostPort reached, ParseHostPort(site.address));
   ASSIGN_OR_RETURN(const uint16_t port, InvitePort(listen, options.port));
-  Succession succession(own, plan);
+  Succession succession(own, plan, context->globals.yes);
   RETURN_IF_ERROR(succession.Agree());
   Invitation settled;
   std::set<std::string> office_leads;
@@ -128,7 +129,7 @@ Result<Answer> RunInvite(Context* context, const InviteOptions& given) {
   };
   host.admit = [&](const v1::Site& other, const v1::Candidacy& candidacy,
                    v1::Welcome* welcome) -> Result<std::string> {
-    const auto make_way = [&] { return succession.MakeWay(candidacy, context->globals.yes); };
+    const auto make_way = [&] { return succession.MakeWay(candidacy); };
     const Result<Invitation> taken =
         TakeIn(own, options.dir, options.allowed, plan, other, candidacy, make_way, welcome);
     if (!taken.ok())
@@ -140,7 +141,14 @@ Result<Answer> RunInvite(Context* context, const InviteOptions& given) {
   };
   ASSIGN_OR_RETURN(const v1::Site other,
                    WaitForSite(JoinHostPort(listen.host, port), host, std::chrono::hours(1)));
-  RETURN_IF_ERROR(EnterNewcomer(own, settled, other, office_leads));
+  const Msg& by_hand = succession.left_to_do();
+  if (!by_hand.empty()) {
+    Note(Msg("Warning: {}.", {Msg("{} gets nothing, because the log has no primary site",
+                                  {SiteName(other.name())})}));
+    Note(Msg("hint: {}", {by_hand}));
+  }
+  const Status entered = EnterNewcomer(own, settled, other, office_leads);
+  RETURN_IF_ERROR(by_hand.empty() ? entered : entered.WithHint(by_hand + "; " + entered.advice()));
   TellOfNewcomer(own, here, settled, other);
   if (succession.failed_over()) {
     Note(Msg("Next, at the new server: sudo kembarctl takeover --to {}", {other.name()}));
@@ -148,6 +156,14 @@ Result<Answer> RunInvite(Context* context, const InviteOptions& given) {
   }
   Note(Msg("Next: {}", {"kembarctl --log " + settled.logs.front() + " status"}));
   return Answer{};
+}
+
+// Rights that access.toml has already stay as they are.
+Result<bool> AreRightsUndecided(const SiteFiles& site, const Joined& joined) {
+  ASSIGN_OR_RETURN(const std::string institution, InstitutionOf(joined.site.authority()));
+  ASSIGN_OR_RETURN(const std::string text, ReadConfigFile(site.access_file));
+  return institution != site.institution &&
+         WithAccess(text, institution, joined.log, /*administer=*/true) != text;
 }
 
 }  // namespace
@@ -160,6 +176,7 @@ Result<Answer> JoinFromRunningSite(Context* context, const std::string& dir,
   ASSIGN_OR_RETURN(const SiteFiles site, ReadSiteFiles(dir));
   v1::Candidacy candidacy;
   candidacy.set_set_up(true);
+  candidacy.set_hub(WasSetUpAsHub(dir));
   for (const v1::LogStatus& log : here.logs()) {
     const bool chosen = context->globals.log.empty() || context->globals.log == log.log();
     if (chosen && log.role() == v1::ROLE_PRIMARY) candidacy.add_logs(log.log());
@@ -169,8 +186,12 @@ Result<Answer> JoinFromRunningSite(Context* context, const std::string& dir,
   RETURN_IF_ERROR(CheckWelcome(here, candidacy, joined));
   RETURN_IF_ERROR(site.CheckNewcomer(joined.site, allowed));
   ASSIGN_OR_RETURN(const bool hub, IsHubOf(dir, here, joined.site.name()));
-  RETURN_IF_ERROR(TrustSite(
-      dir, joined.site, {.log = joined.log, .administer = !joined.welcome.hub(), .ask_it = !hub}));
+  ASSIGN_OR_RETURN(const bool undecided, AreRightsUndecided(site, joined));
+  const bool joins_hub = undecided && MayBeUntoldHub(joined.welcome)
+                             ? AskWhetherHub(*context, joined.site.name(), site.access_file)
+                             : joined.welcome.hub();
+  RETURN_IF_ERROR(
+      TrustSite(dir, joined.site, {.log = joined.log, .administer = !joins_hub, .ask_it = !hub}));
   RETURN_IF_ERROR(ReloadNode(dir));
   const std::string& other = joined.site.name();
   if (joined.welcome.kind() == v1::Welcome::KIND_OFFICE) {

@@ -32,4 +32,8 @@ Result<Protection> AgreeOnProtection(Context* context, const client::LogHandle& 
 // Follows the plan, starts the agent, and returns when the first copy is finished.
 Result<Answer> ProtectAndCheck(Context* context, const Protection& protection);
 
+// For a site that has not said whether it is a hub. If nobody answers, it is taken for a mirror,
+// because scripts of a mirror need its rights. A warning says so.
+bool AskWhetherHub(const Context& context, const std::string& site, const std::string& access_file);
+
 }  // namespace kembar::admin

@@ -92,6 +92,12 @@ Status TryPutMember(const client::LogHandle& handle, const v1::Site& site) {
       .status();
 }
 
+bool IsPreparedForSpse(const std::string& dir) {
+  std::error_code error;
+  return std::filesystem::exists(dir + "/agent.toml", error) ||
+         std::filesystem::exists(dir + "/" + kTakeoverFile, error);
+}
+
 }  // namespace
 
 v1::Site SiteFiles::Describe(const std::string& site) const {
@@ -164,22 +170,25 @@ Result<SiteFiles> ReadSiteFiles(const std::string& dir) {
   return site;
 }
 
-// In every release, only a hub's draft names no log.
+// In every release, only a hub's draft names no log. People may have renamed the draft. But `init`
+// writes a peer above [mirror] unless the site begins alone, and later peers come at the end.
 bool WasSetUpAsHub(const std::string& dir) {
   const std::string draft = ContentOrNothing(dir + "/notify.draft.toml");
-  return draft.find("\nnodes = ") != draft.npos && draft.find("logs = ") == draft.npos;
+  if (draft.find("\nnodes = ") != draft.npos) return draft.find("logs = ") == draft.npos;
+  const std::string node = ContentOrNothing(dir + "/" + kNodeFile);
+  return node.starts_with("# Written by kembarctl init.") &&
+         node.find("\n[mirror]") < node.find("\n[[peer]]") && !IsPreparedForSpse(dir);
 }
 
 Result<bool> IsHubOf(const std::string& dir, const v1::StatusResponse& here,
                      const std::string& other) {
   if (here.logs_size() > 1 || WasSetUpAsHub(dir)) return true;
-  // The draft may be gone. But a hub has never asked its office, and is not prepared to run SPSE.
+  // People may have written the files. But a hub has never asked its office, and is not prepared to
+  // run SPSE.
   ASSIGN_OR_RETURN(const SiteFiles site, ReadSiteFiles(dir));
   ASSIGN_OR_RETURN(const SavedSites saved, ReadSavedSites(dir));
-  std::error_code error;
   return site.peers.contains(other) && saved.nodes.find(',') == std::string::npos &&
-         !std::filesystem::exists(dir + "/agent.toml", error) &&
-         !std::filesystem::exists(dir + "/" + kTakeoverFile, error);
+         !IsPreparedForSpse(dir);
 }
 
 Status TrustSite(const std::string& dir, const v1::Site& other, const Sharing& sharing) {
@@ -290,13 +299,15 @@ Result<Invitation> TakeIn(const client::LogHandle& own, const std::string& dir,
   }
   ASSIGN_OR_RETURN(const bool was_hub, IsHubOf(dir, here, other.name()));
   const bool hub = was_hub || settled.kind == v1::Welcome::KIND_OFFICE;
+  const bool hub_comes = candidacy.hub() && settled.kind == v1::Welcome::KIND_KNOWN_SITE;
   RETURN_IF_ERROR(make_way());
   for (const std::string& log : settled.logs) {
-    RETURN_IF_ERROR(TrustSite(dir, other, {.log = log, .ask_it = !hub}));
+    RETURN_IF_ERROR(TrustSite(dir, other, {.log = log, .administer = !hub_comes, .ask_it = !hub}));
   }
   RETURN_IF_ERROR(ReloadNode(dir));
   welcome->set_kind(settled.kind);
   welcome->set_hub(hub);
+  welcome->set_no_hub(!hub);
   return settled;
 }
 

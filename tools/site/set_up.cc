@@ -6,6 +6,7 @@
 #include "node/service/config_file.h"
 #include "node/service/own_address.h"
 #include "proto/wire/credentials.h"
+#include "tools/site/invitation.h"
 #include "tools/site/join.h"
 #include "tools/site/members.h"
 #include "tools/site/running_site.h"
@@ -120,7 +121,8 @@ Result<bool> SetUpSite(const client::LogHandle& handle, SetUp* site, v1::Site* o
   *other = joined.site;
   site->log = joined.log;
   site->replaces = joined.welcome.kind() == v1::Welcome::KIND_REPLACEMENT;
-  site->joins_hub = joined.welcome.hub();
+  site->joins_hub =
+      MayBeUntoldHub(joined.welcome) ? site->is_hub(other->name()) : joined.welcome.hub();
   const bool leads = site->join.empty() ? !site->hub && !site->alone
                                         : joined.welcome.kind() == v1::Welcome::KIND_OFFICE;
   if (leads) FindUsualSources(&site->recorded);

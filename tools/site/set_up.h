@@ -4,6 +4,7 @@
 // Thread-safety: none.
 #pragma once
 
+#include <functional>
 #include <string>
 
 #include "tools/client/log_handle.h"
@@ -18,6 +19,8 @@ struct SetUp : NewSite {
   bool hub = false;
   bool replaces = false;  // the other site has said that this server takes the place of an old one
   bool alone = false;     // no other site and no log: both were lost, and the log comes from a copy
+  // Decides about an inviting site that has not said whether it is a hub.
+  std::function<bool(const std::string& name)> is_hub;
 };
 
 // Makes the certificates, meets the `other` site, writes the configuration, and starts the node. It

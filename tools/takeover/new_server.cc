@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <vector>
 
 #include "replicator/log/epoch_history.h"
 #include "replicator/text/texts.h"
@@ -60,13 +61,16 @@ Status AwaitHolderOfLog(const client::LogHandle& handle) {
   return {};
 }
 
-// The `invite` of an older site does not fail over.
+Msg FailoverByHand(const std::string& log, const std::string& to) {
+  return Msg("if the old server is lost: kembarctl --log {} failover --to {}", {log, to});
+}
+
+// The `invite` of an older site does not fail over, and neither does that of a script.
 Status RefuseWithoutPrimary(const client::LogHandle& handle, const std::string& site) {
   ASSIGN_OR_RETURN(const client::NodeView* const holder, handle.BestNode());
   return {Code::kNotFound,
           Msg("{} gets nothing, because the log has no primary site", {SiteName(site)}),
-          Msg("if the old server is lost: kembarctl --log {} failover --to {}",
-              {handle.log(), holder->name})};
+          FailoverByHand(handle.log(), holder->name)};
 }
 
 }  // namespace
@@ -117,19 +121,34 @@ Status Succession::Agree() {
   for (const auto& [log, needed] : all) {
     // A site that answers with its log may join again. MakeWay refuses a new server in its place.
     if (!needed.request.without.empty() && needed.handle.Site(plan_.name).ok()) continue;
-    RETURN_IF_ERROR(AgreeTo(needed));
+    if (!IsUnattended()) {
+      RETURN_IF_ERROR(AgreeTo(needed));
+      continue;
+    }
+    own_.audience()->Note(
+        Msg("Warning: {} is silent, and a new server gets nothing without a failover. Without a "
+            "terminal, this command fails over only with --yes.",
+            {SiteName(plan_.name)}));
   }
   return {};
 }
 
-Status Succession::MakeWay(const v1::Candidacy& candidacy, bool ask) {
+Status Succession::MakeWay(const v1::Candidacy& candidacy) {
   ASSIGN_OR_RETURN(auto all, FindNeeded());
   // A server that is set up may have the log, unless it was seen to be empty.
   if (candidacy.set_up())
     std::erase_if(all, [](const auto& one) { return !one.second.request.without.empty(); });
+  if (IsUnattended()) {
+    std::vector<Msg> commands;
+    commands.reserve(all.size());
+    for (const auto& [log, needed] : all)
+      commands.push_back(FailoverByHand(log, needed.request.to));
+    left_to_do_ = all.empty() ? Msg() : Msg::Join(commands, "; ");
+    return {};
+  }
   for (const auto& [log, needed] : all) {
     if (agreed_.contains(log)) continue;
-    if (!ask) {
+    if (!yes_) {
       return {Code::kPrecondition,
               Msg("{} still answered when it was invited, so nobody has agreed to a failover",
                   {SiteName(plan_.name)}),

@@ -18,18 +18,21 @@ namespace kembar::admin {
 // The failovers of `invite`. `own` asks the node of the inviting site.
 class Succession {
  public:
-  Succession(client::LogHandle own, Invitation plan)
-      : own_(std::move(own)), plan_(std::move(plan)) {}
+  // `yes`: all is agreed in advance. Without that and without a terminal, it only says which
+  // failover is needed. Such a script may type that itself, so nothing is refused or read.
+  Succession(client::LogHandle own, Invitation plan, bool yes)
+      : own_(std::move(own)), plan_(std::move(plan)), yes_(yes) {}
 
   // If the invited site is a silent primary, shows the account of a failover, and asks. It changes
   // nothing, and refuses whatever `failover` would refuse.
   Status Agree();
   // Fails over as agreed, with all guards again. Call it when a server has come with the code.
-  // Nothing happens if it is the old one. `ask`: a primary that has fallen silent since may be
-  // asked about now.
-  Status MakeWay(const v1::Candidacy& candidacy, bool ask);
+  // Nothing happens if it is the old one.
+  Status MakeWay(const v1::Candidacy& candidacy);
   // Whether MakeWay has made this site the primary one.
   bool failed_over() const { return failed_over_; }
+  // What somebody must type, because MakeWay could ask nobody. Empty: nothing.
+  const Msg& left_to_do() const { return left_to_do_; }
 
  private:
   struct Needed {
@@ -38,9 +41,12 @@ class Succession {
   };
   Result<std::map<std::string, Needed>> FindNeeded() const;  // by log
   Status AgreeTo(const Needed& needed);
+  bool IsUnattended() const { return !yes_ && !own_.audience()->CanAsk(); }
 
   const client::LogHandle own_;
   const Invitation plan_;
+  const bool yes_;
+  Msg left_to_do_;
   std::map<std::string, Foreseen> agreed_;  // by log
   bool failed_over_ = false;
 };

@@ -2,12 +2,18 @@
 # SPDX-License-Identifier: Apache-2.0
 """When `invite` may not fail over, which agents a takeover waits for, and addresses that lead nowhere."""
 import os
+import re
 import shutil
+import subprocess
+import sys
 
-from cluster import free_port, main, program, run, wait_for
+from cluster import SOURCE, free_port, main, program, run, wait_for
 from init_case import CODE, join_new_server
 from new_server_case import NewServerCase
 from proxy import Proxy
+
+sys.path.append(os.path.join(SOURCE, "tests", "formats"))
+from releases import COMMITS, programs_of, using  # noqa: E402
 
 
 class GuardsTest(NewServerCase):
@@ -17,10 +23,11 @@ class GuardsTest(NewServerCase):
     def test_only_an_agreed_new_server_causes_a_failover(self):
         self.open_office()
         os.remove(f"{self.hub.folder}/notify.draft.toml")  # it is known as a hub all the same
-        _, early = self.invite(self.hub, "tebo")
+        _, early = self.invite(self.hub, "tebo", stdin=self.terminal())
         self.lose_node()
         self.assertIn("nobody has agreed", self.init(early).err)
-        self.assertIn("not confirmed", run(program("kembarctl"), "invite", "tebo", "--dir", self.hub.folder).err)
+        declined = self.begin(self.hub, "invite", "tebo", "--dir", self.hub.folder, stdin=self.terminal("no\n"))
+        self.assertRegex(declined.stderr.read(), "(?s)what is known.*not confirmed")
         _, words = self.invite(self.hub, "tebo", "--yes")
         self.assertIn("not the code", self.init([*words[:-1], CODE]).err)
         self.assertIn("belongs to the institution", self.init([w.replace("tebo.go", "bungo.go") for w in words]).err)
@@ -41,6 +48,7 @@ class GuardsTest(NewServerCase):
         command = "--log tebo failover --to hub --without tebo --accept-loss"
         self.assertIn("kembarctl " + command, self.hub.ctl("invite", "tebo", "--dir", self.hub.folder).err)
         self.assertEqual(self.hub.ctl(*command.split(), "--emergency").code, 0)
+        os.remove(f"{self.hub.folder}/notify.draft.toml")
         bungo = self.server("bungo")
         self.assertIn("for the log bungo", self.join(self.hub, bungo))  # and not the one that the hub leads
         self.assertNotIn("what is known", join_new_server(self.hub, self.new))
@@ -66,11 +74,111 @@ class GuardsTest(NewServerCase):
         self.agent.kill9()
         self.path("uploads/last.pdf", "kontrak")
         self.assertIn("start the agent there", self.take_over(self.hub).err)
+        self.assertIn("start the agent there", self.take_over(self.hub, "--without", "tebo").err)
         join_new_server(self.hub, self.new)
         wait_for("the new server to count", lambda: not self.hub.status("tebo")["left_out"], poll_s=0.5)
         self.assertIn("start the agent there", self.take_over(self.new).err)
         self.agent.start()
         self.assert_restored(self.take_over(self.new), "first.pdf", "second.pdf", "last.pdf")
+
+    def test_after_a_declined_second_plan_the_agent_records_on(self):
+        self.old, self.hub = self.pair()
+        takeover = self.begin(self.hub, *self.hub.saved(), "takeover", "--to", "jambi", "--dir", self.path("restored"),
+                              "--config-dir", self.hub.folder, "--no-start", stdin=subprocess.PIPE)
+        self.assertTrue(any("Stop SPSE" in line for line in takeover.stderr))
+        self.record_uploads()  # the first plan knows no files
+        wait_for("the source", lambda: "progress/documents" in self.hub.ctl("log", "read").out, 60, poll_s=0.5)
+        said = takeover.communicate("jambi\nno\n")[1]
+        self.assertIn("change the plan", said)
+        self.path("uploads/second.pdf", "adendum")
+        wait_for("the next upload", lambda: "second.pdf" in self.hub.ctl("log", "read").out, poll_s=1)
+        self.assertIn("not finished, but Jambi is the primary site now", said)
+        self.assert_restored(self.take_over(self.hub), "first.pdf", "second.pdf")
+
+    def test_a_slow_line_brings_the_advice_of_a_disk(self):
+        self.open_office()
+        self.record_uploads()
+        self.path("uploads/large.pdf", os.urandom(200_000).hex())
+        wait_for("the file", lambda: "large.pdf" in self.hub.ctl("log", "read", "--at", "hub").out, poll_s=0.5)
+        self.agent.kill9()
+        self.lose_node()
+        self.assertNotIn("import contents", join_new_server(self.hub, self.new))
+        self.new.kill9()
+        self.hub.write("kembard.toml", self.hub.read("kembard.toml") +
+                       '[[link_limit]]\nfrom = "00:00"\nto = "00:00"\ncatch_up = "1MiB"\nblobs = "1"\n')
+        newer = self.server("tebo")
+        advised = re.search(r"(?s)With link_limit.*kembarctl (import contents [^\n]*)",
+                            join_new_server(self.hub, newer))
+        wait_for("the log", lambda: newer.metric("kembar_log_commit_index"))
+        done = newer.ctl(*advised[1].replace("DIR", self.path("uploads")).split())
+        self.assertGreaterEqual(done.json()["stored_bytes"], 400_000)
+
+
+class ScriptTest(NewServerCase):
+    """A script has no terminal, gives no --yes, and may never close its standard input."""
+
+    def test_it_fails_over_by_itself_after_the_join(self):
+        self.open_office()
+        self.lose_node()
+        waiting, words = self.invite(self.hub, "tebo", stdin=subprocess.PIPE)
+        self.finish(self.begin(self.new, *words, *self.new.own))
+        self.new.boot()
+        hint = next(line for line in waiting.stderr if line.startswith("hint:"))
+        self.assertEqual(self.hub.status("tebo")["primary"], "tebo")
+        wait_for("the new server", lambda: "link_up" in self.new.log_tail())
+        done = self.hub.ctl(*hint.split("kembarctl ")[1].split())
+        self.assertEqual(done.code, 0, str(done))
+        self.finish(waiting)
+        wait_for("the log at the new server", lambda: self.new.metric("kembar_log_commit_index"))
+
+    def test_it_fails_over_by_itself_before_the_join(self):
+        self.open_office()
+        self.lose_node()
+        waiting, words = self.invite(self.hub, "tebo", stdin=subprocess.PIPE)
+        self.assertEqual(self.hub.ctl("failover", "--to", "hub", "--without", "tebo").code, 0)
+        self.finish(self.begin(self.new, *words, *self.new.own))
+        self.new.boot()
+        self.assertIn("only with --yes", self.finish(waiting))
+        self.new.sees("tebo", "tebo", "hub")
+
+
+class RightsTest(NewServerCase):
+    def setUp(self):
+        self.released = programs_of(COMMITS["0.3.0"])
+        with using(self.released):
+            super().setUp()
+            self.open_office()
+
+    def test_a_hub_that_has_joined_its_office_twice_before_its_upgrade(self):
+        with using(self.released):
+            self.join(self.hub, self.old)
+        os.rename(f"{self.hub.folder}/notify.draft.toml", f"{self.hub.folder}/notify.toml")
+        self.hub.stop()
+        self.hub.start()
+        self.lose_node()
+        join_new_server(self.hub, self.new)
+        self.assertNotIn("administer", self.new.read("access.toml"))
+
+    def test_a_hub_that_is_not_upgraded(self):
+        self.lose_node()
+        self.assertEqual(self.hub.ctl("failover", "--to", "hub", "--without", "tebo").code, 0)
+        for stdin, of_mirror in ((self.terminal("hub\n"), False), (subprocess.DEVNULL, True)):
+            new = self.server("tebo")
+            with using(self.released):
+                waiting, words = self.invite(self.hub, "tebo")
+            said = self.finish(self.begin(new, *words, *new.own, stdin=stdin))
+            self.finish(waiting)
+            self.assertEqual(("administer" in new.read("access.toml"), "If it is a hub" in said), (of_mirror,) * 2)
+
+    def test_a_hub_that_a_third_site_invites(self):
+        jambi = self.server("jambi")
+        self.join(self.old, jambi)
+        jambi.write("access.toml", "")  # nothing is decided about the hub
+        wait_for("the log", lambda: jambi.metric("kembar_log_commit_index") and
+                 not self.old.status("tebo")["left_out"], poll_s=0.5)
+        self.join(jambi, self.hub)
+        self.assertIn("hub.go.id/person/*", jambi.read("access.toml"))
+        self.assertNotIn("administer", jambi.read("access.toml"))
 
 
 class AddressTest(NewServerCase):
