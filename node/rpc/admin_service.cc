@@ -414,6 +414,7 @@ class AdminService final : public v1::Admin::Service {
         ASSIGN_OR_RETURN(const auto frames, engine_->store()->QuarantinedFrames(
                                                 log, found->id, next, kQuarantineReadBytes));
         if (frames.empty()) break;
+        Gate::NoteReading(*call, log);
         v1::ReadQuarantineResponse response;
         for (const std::string& frame : frames) {
           RETURN_IF_ERROR(FrameToProto(frame, /*with_frame=*/true, response.add_records())

@@ -76,6 +76,7 @@ struct BlobService final : v1::Blob::WithAsyncMethod_Ensure<v1::Blob::Service> {
       for (const Digest& digest : digests) {
         v1::GetResponse response;
         ASSIGN_OR_RETURN(*response.mutable_chunk(), parts.blobs->Get(log, digest));
+        Gate::NoteReading(*call, log);
         if (!writer->Write(response)) return CallerGone();
       }
       return Status();

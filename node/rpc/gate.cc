@@ -7,6 +7,7 @@
 #include <optional>
 #include <vector>
 
+#include "node/rpc/read_trace.h"
 #include "node/service/refusals.h"
 #include "proto/wire/credentials.h"
 #include "replicator/base/join.h"
@@ -168,6 +169,10 @@ Status Gate::CheckAuthors(const grpc::ServerContextBase& call, const std::string
 
 std::string Gate::Actor(const grpc::ServerContextBase& call, const std::string& said) const {
   return access_ == nullptr ? said : CallerOf(call);
+}
+
+void Gate::NoteReading(const grpc::ServerContextBase& call, const std::string& log) {
+  TraceReading(CallerOf(call), log);
 }
 
 grpc::Status Gate::Answer(const std::string& log, const Status& status,

@@ -66,7 +66,7 @@ class Gate {
   bool knows_callers() const { return access_ != nullptr; }
   // Returns who gives an order: the identity in the certificate, or without TLS the name `said`.
   std::string Actor(const grpc::ServerContextBase& call, const std::string& said) const;
-  // Call this before contents or rows are sent (node/service/read_trace.h).
+  // Call this before contents or rows are sent (node/rpc/read_trace.h).
   static void NoteReading(const grpc::ServerContextBase& call, const std::string& log);
 
   // Runs `handler` with the log that the call asks for, and returns the answer for its Status.

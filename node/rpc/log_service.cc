@@ -270,6 +270,7 @@ class ReadCall final : public Call {
     const uint64_t to = request_.to() == 0 ? UINT64_MAX : request_.to();
     const uint64_t commit = engine_->CommitIndex(log_);
     if (const uint64_t limit = std::min(to, commit); next_ <= limit) {
+      Gate::NoteReading(context, log_);
       if (const auto few = Recent(limit, kLoopBytesMax); !few.empty()) {
         return Send(few, limit, commit);
       }

@@ -9,6 +9,7 @@
 #include "kembar/v1/tender.grpc.pb.h"
 #include "node/rpc/lost_records.h"
 #include "node/rpc/proof_calls.h"
+#include "node/rpc/read_trace.h"
 #include "node/rpc/services.h"
 #include "node/rpc/space_calls.h"
 #include "node/service/clock.h"
@@ -169,6 +170,7 @@ class TenderService final : public v1::Tender::Service {
     return Stream(call, *request, writer, [&](InventoryScope scope, auto& answers) {
       RETURN_IF_ERROR(AddArrivals(*request, &scope));
       ASSIGN_OR_RETURN(const PackageInfo package, FindPackage(store_, scope, request->package()));
+      if (request->with_payload()) Gate::NoteReading(*call, scope.log);
       ToProto(package, answers.current()->mutable_package());
       ASSIGN_OR_RETURN(const std::vector<NeededDocument> documents,
                        DocumentsOfPackage(store_, scope, package.package));
@@ -193,6 +195,7 @@ class TenderService final : public v1::Tender::Service {
                               grpc::ServerWriter<v1::PackageHistoryResponse>* writer) override {
     return Stream(call, *request, writer, [&](const InventoryScope& scope, auto& answers) {
       RETURN_IF_ERROR(FindPackage(store_, scope, request->package()).status());
+      Gate::NoteReading(*call, scope.log);
       if (request->whole()) return ListHistory(scope, *request, &answers);
       const ItemQuery every_version{
           .package = request->package(), .as_of = scope.as_of, .versions_max = UINT64_MAX};
@@ -223,6 +226,10 @@ class TenderService final : public v1::Tender::Service {
                          grpc::ServerWriter<v1::ListItemsResponse>* writer) override {
     return Stream(call, *request, writer, [&](const InventoryScope& scope, auto& answers) {
       if (request->ignored()) return ListIgnored(scope, &answers);
+      if ((request->with_payload() || request->as_records()) &&
+          !IsOnlyBookkeeping(request->package(), request->item_prefix())) {
+        Gate::NoteReading(*call, scope.log);
+      }
       const ItemQuery query{.package = request->package(),
                             .package_prefix = request->package_prefix(),
                             .item_prefix = request->item_prefix(),
@@ -256,6 +263,7 @@ class TenderService final : public v1::Tender::Service {
       MarkAsJudged(response);
       ASSIGN_OR_RETURN(const ItemVersion version,
                        FindItem(store_, log, scope.as_of, request->package(), request->item()));
+      if (!IsOnlyBookkeeping(request->package(), request->item())) Gate::NoteReading(*call, log);
       Result<Record> record = ReadRecord(store_, log, version.index);
       const bool lost = record.status().code() == Code::kCorrupt && request->past_damage();
       if (lost) record = ReadStandIn(store_, log, version, response->add_lost_items());
@@ -272,6 +280,7 @@ class TenderService final : public v1::Tender::Service {
     return parts_.gate->Serve(call, Right::kRead, request->log(), [&](const std::string& log) {
       ASSIGN_OR_RETURN(const auto slot, parts_.gate->EnterStream(*call));
       ASSIGN_OR_RETURN(const std::string file, ProvePackage(parts_, log, *request));
+      Gate::NoteReading(*call, log);
       v1::ProveResponse answer;
       for (size_t at = 0; at < file.size(); at += kAnswerBytes) {
         answer.set_part(file.substr(at, kAnswerBytes));

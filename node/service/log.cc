@@ -19,4 +19,10 @@ void WriteLogLine(Loudness level, fmt::string_view pattern, fmt::format_args val
   if (level == Loudness::kCritical) logger->flush();
 }
 
+void LogAlways(fmt::string_view line) {
+  spdlog::logger unfiltered = *spdlog::default_logger_raw();
+  unfiltered.set_level(spdlog::level::info);
+  unfiltered.log(spdlog::source_loc(), spdlog::level::info, line);
+}
+
 }  // namespace kembar
