@@ -26,6 +26,25 @@ tests:
               summary: "no-primary, log tebo, says jambi"
               description: "kembarctl status says what to do"
 
+  - name: each node of a hub is judged by itself, also while an office is at two of them
+    interval: 1m
+    input_series:
+      - {series: 'up{job="kembar-hub", instance="hub1"}', values: '1x20'}
+      - {series: 'up{job="kembar-hub", instance="hub2"}', values: '1x20'}
+      - {series: 'up{job="kembar-hub", instance="hub3"}', values: '1 0x20'}
+      - {series: 'kembar_log_safe_until_timestamp_seconds{instance="hub1", log="tebo"}', values: '60+60x20'}
+      - {series: 'kembar_log_safe_until_timestamp_seconds{instance="hub2", log="tebo"}', values: '0x20'}
+      - {series: 'kembar_alarm{instance="hub1", id="bucket-away", severity="critical"}', values: '1x20'}
+      - {series: 'kembar_alarm{instance="hub2", id="bucket-away", severity="critical"}', values: '1x20'}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 18m
+        exp_samples:
+          - {labels: '{alertname="KembarDown", instance="hub3"}', value: 1}
+          - {labels: '{alertname="KembarNotProtected", instance="hub2"}', value: 1}
+          - {labels: '{alertname="KembarCritical", instance="hub1"}', value: 1}
+          - {labels: '{alertname="KembarCritical", instance="hub2"}', value: 1}
+
   - name: a warning waits, and ends when its reason does
     interval: 1m
     input_series:

@@ -10,6 +10,7 @@
 #include "tools/import/import.h"
 #include "tools/kembarctl/commands.h"
 #include "tools/site/members.h"
+#include "tools/status/staying_sites.h"
 
 namespace kembar::admin {
 namespace {
@@ -119,6 +120,28 @@ Result<Answer> RunAddMember(Context* context, const ConfigOptions& options) {
   return Change(context, config, "add " + member.name);
 }
 
+Config WithoutSite(Config config, const std::string& name) {
+  const auto is_it = [&](const Member& member) { return member.name == name; };
+  std::erase_if(config.members, is_it);
+  std::erase_if(config.left_out, is_it);
+  return config;
+}
+
+Status WarnBeforeRemoval(const client::LogHandle& handle, const Config& staying,
+                         const std::string& name) {
+  ASSIGN_OR_RETURN(const std::vector<Msg> lacks, FindLacksOfStayingSites(handle, staying));
+  for (const Msg& lack : lacks) Note(Msg("Warning: {}.", {lack}));
+  if (!lacks.empty()) {
+    Note(
+        Msg("Without {}, some data may have only one copy, or none. Remove it only when the other "
+            "sites lack nothing. See kembarctl status.",
+            {SiteName(name)}));
+  } else if (staying.members.size() + staying.left_out.size() == 1) {
+    Note(Msg("Warning: without {}, the log has only one copy.", {SiteName(name)}));
+  }
+  return {};
+}
+
 Result<Answer> RunRemoveMember(Context* context, const ConfigOptions& options) {
   ASSIGN_OR_RETURN(Config config, PresentConfig(context));
   const std::string name = context->handle.cluster()->NameOf(options.member);
@@ -126,11 +149,13 @@ Result<Answer> RunRemoveMember(Context* context, const ConfigOptions& options) {
     return Status(Code::kNotFound,
                   Msg("site {} does not belong to log {}", {name, context->handle.log()}));
   }
+  ASSIGN_OR_RETURN(const client::NodeView* const primary, context->handle.BestNode());
+  // The primary refuses to remove itself.
+  if (primary->name != name)
+    RETURN_IF_ERROR(WarnBeforeRemoval(context->handle, WithoutSite(config, name), name));
   RETURN_IF_ERROR(context->terminal.Confirm(Msg("Type the name of the site to remove:"), name));
-  const auto is_it = [&](const Member& member) { return member.name == name; };
-  std::erase_if(config.members, is_it);
-  std::erase_if(config.left_out, is_it);
-  return Change(context, config, "remove " + name);
+  ASSIGN_OR_RETURN(config, PresentConfig(context));  // a new site may have begun to count meanwhile
+  return Change(context, WithoutSite(config, name), "remove " + name);
 }
 
 // ---- append, log read --------------------------------------------------------------------------

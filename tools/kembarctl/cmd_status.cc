@@ -2,10 +2,12 @@
 // cmd_status.cc — `status`, `check`, `verify` and `source`: show the state of a log at each node,
 // and of the captures that feed it. `hub status`, `log list`: every log of the nodes that --node
 // names.
+#include <absl/strings/str_split.h>
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <future>
+#include <set>
 
 #include "proto/wire/convert.h"
 #include "replicator/base/escape.h"
@@ -16,6 +18,7 @@
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/page.h"
 #include "tools/kembarctl/status_text.h"
+#include "tools/site/running_site.h"
 #include "tools/status/log_view.h"
 #include "tools/status/verdict_facts.h"
 
@@ -38,7 +41,8 @@ struct HubLog {
   LogVerdict verdict = {};
 
   Severity severity() const { return alarm ? FromProto(alarm->severity()) : Severity::kOk; }
-  std::string name() const { return status->log().empty() ? node->name : status->log(); }
+  std::string name() const { return status->log().empty() ? node->label() : status->log(); }
+  bool silent() const { return !node->reachable; }
 };
 
 // An alarm of the whole node has a line of its own. It makes no log look worse, but none is safe.
@@ -50,6 +54,37 @@ void AddHubVerdict(HubLog* log) {
   if (reason == reasons.end() && log->node->status.alarms().empty()) reason = reasons.begin();
   if (reason == reasons.end() || log->severity() == Severity::kCritical) return;
   ToProto(*reason, log->node->name, &log->alarm.emplace());
+}
+
+// A node that --node names may hold logs that no other one knows. That is less likely if it is a
+// site of each log that is shown, and these then say how much it is missed.
+void AddSilentNodes(const client::LogHandle& handle, std::vector<HubLog>* logs) {
+  const std::set<std::string> named =
+      absl::StrSplit(handle.options().nodes, absl::ByAnyChar(", \t\r\n"));
+  for (const client::NodeView& node : handle.cluster()->nodes()) {
+    if (node.reachable || !named.contains(node.address)) continue;
+    const auto has_it = [&node](const HubLog& log) {
+      return log.status->log().empty() || std::ranges::count(SitesOf(*log.status), node.name) > 0;
+    };
+    const bool shown = !node.name.empty() && std::ranges::all_of(*logs, has_it);
+    const Alarm alarm{.condition = shown ? Condition::kNodeSilent : Condition::kNeededNodeSilent,
+                      .values = {node.label()}};
+    HubLog row{&node};
+    ToProto(alarm, node.label(), &row.alarm.emplace());
+    logs->push_back(std::move(row));
+  }
+}
+
+// Takes the rows of silent nodes out, and returns a sentence about each.
+std::vector<Msg> TakeSilentNodes(std::vector<HubLog>* logs) {
+  std::vector<Msg> sentences;
+  for (const HubLog& log : *logs) {
+    if (!log.silent()) continue;
+    sentences.push_back(Msg("{} does not answer, so its logs are not shown: {}",
+                            {log.name(), log.node->error.what()}));
+  }
+  std::erase_if(*logs, [](const HubLog& log) { return log.silent(); });
+  return sentences;
 }
 
 // Returns all logs, the worst first, and ignores --log. The result points into the cluster's nodes.
@@ -74,6 +109,7 @@ Result<std::vector<HubLog>> AllLogs(Context* context) {
   for (HubLog& log : logs) {
     if (!log.status->log().empty()) AddHubVerdict(&log);
   }
+  AddSilentNodes(context->handle, &logs);
   std::ranges::stable_sort(logs, IsWorse, &HubLog::severity);
   return logs;
 }
@@ -88,7 +124,7 @@ Json HubJson(const std::vector<HubLog>& logs) {
     const v1::Alarm& alarm = log.alarm ? *log.alarm : v1::Alarm::default_instance();
     const v1::PackageTotals& count = status.packages();
     return {{"log", status.log()},
-            {"node", log.node->name},
+            {"node", log.node->label()},
             {"primary", status.primary()},
             {"state", LogStateText(status.state())},
             {"severity", SeverityName(log.severity())},
@@ -103,34 +139,52 @@ Json HubJson(const std::vector<HubLog>& logs) {
   });
 }
 
-std::string HubText(const std::vector<HubLog>& logs) {
-  if (logs.empty()) {
-    return SeverityWord(Severity::kUnknown, ReaderLanguage()) + ": " +
-           Say("this node holds no log yet") + ".\n" + NextText("kembarctl invite NAME");
-  }
-  std::vector<Cells> table = {{Say("LOG"), Say("STATE"), Say("SINCE"), Say("SAFE UNTIL")}};
+std::string HubTable(const std::vector<HubLog>& logs, bool with_sites) {
+  std::vector<Cells> table = {
+      {Say("LOG"), Say("SITE"), Say("STATE"), Say("SINCE"), Say("SAFE UNTIL")}};
   for (const HubLog& log : logs) {
     if (!log.alarm) continue;
     std::optional<Alarm> alarm = FromProto(*log.alarm);
     std::string since;
     if (alarm && alarm->since_us != 0) since = FormatMoment(std::exchange(alarm->since_us, 0));
     const int64_t until_us = log.verdict.safe_until_us;
-    table.push_back({log.name(), alarm ? AlarmText(*alarm, ReaderLanguage()) : log.alarm->text(),
-                     since, until_us == 0 ? "" : FormatMoment(until_us)});
+    table.push_back({log.name(), log.node->name,
+                     alarm ? AlarmText(*alarm, ReaderLanguage()) : log.alarm->text(), since,
+                     until_us == 0 ? "" : FormatMoment(until_us)});
   }
-  const Severity worst = logs.front().severity();
-  std::string verdict = SeverityWord(worst, ReaderLanguage()) + ": " +
-                        Say("of {} logs, {} are critical and {} need a look",
-                            {CountMsg(logs.size()), CountMsg(Count(logs, Severity::kCritical)),
-                             CountMsg(Count(logs, Severity::kWarning))}) +
-                        ".\n";
-  if (worst == Severity::kOk) return verdict;
-  return verdict + "\n" + TableText(table, TerminalWidth()) + "\n" +
-         NextText("kembarctl --log " + ShellWord(logs.front().name()) + " status");
+  if (!with_sites) {
+    for (Cells& row : table) row.erase(row.begin() + 1);
+  }
+  return TableText(table, TerminalWidth());
+}
+
+std::string HubText(std::vector<HubLog> logs, bool several_nodes) {
+  if (logs.empty()) {
+    return SeverityWord(Severity::kUnknown, ReaderLanguage()) + ": " +
+           Say("this node holds no log yet") + ".\n" + NextText("kembarctl invite NAME");
+  }
+  std::string verdict = SeverityWord(logs.front().severity(), ReaderLanguage()) + ": ";
+  const std::vector<Msg> silent = TakeSilentNodes(&logs);
+  for (const Msg& sentence : silent) verdict += Say(sentence) + "\n";
+  const Msg counts = Msg("of {} logs, {} are critical and {} need a look",
+                         {CountMsg(logs.size()), CountMsg(Count(logs, Severity::kCritical)),
+                          CountMsg(Count(logs, Severity::kWarning))});
+  verdict += Say(silent.empty() ? counts : Msg("At the sites that answer: {}", {counts})) + ".\n";
+  if (logs.empty() || logs.front().severity() == Severity::kOk) return verdict;
+  const HubLog& worst = logs.front();
+  const std::string at = several_nodes ? "--node " + ShellWord(worst.node->address) + " " : "";
+  // The status of any of its logs explains an alarm of a whole node.
+  const auto& held = worst.node->status.logs();
+  const std::string log =
+      worst.status->log().empty() && !held.empty() ? held[0].log() : worst.status->log();
+  return verdict + "\n" + HubTable(logs, several_nodes) + "\n" +
+         NextText(log.empty() ? "kembarctl doctor"
+                              : "kembarctl " + at + "--log " + ShellWord(log) + " status");
 }
 
 Result<Answer> RunLogList(Context* context) {
-  ASSIGN_OR_RETURN(const std::vector<HubLog> logs, AllLogs(context));
+  ASSIGN_OR_RETURN(std::vector<HubLog> logs, AllLogs(context));
+  for (const Msg& silent : TakeSilentNodes(&logs)) Note(Msg("warning: {}", {silent}));
   return Answer{
       HubJson(logs),
       Stack({Rows("LOG {log} | PRIMARY SITE {primary} | STATE {severity} | PACKAGES {packages} | "
@@ -143,7 +197,7 @@ Result<Answer> RunLogList(Context* context) {
 // `status` gives the same answer if there are several logs and none is named.
 Result<Answer> RunHubStatus(Context* context) {
   ASSIGN_OR_RETURN(const std::vector<HubLog> logs, AllLogs(context));
-  return Answer{HubJson(logs), Fixed(HubText(logs))};
+  return Answer{HubJson(logs), Fixed(HubText(logs, context->handle.cluster()->nodes().size() > 1))};
 }
 
 Result<Answer> CheckHub(Context* context) {

@@ -293,6 +293,8 @@ class Hub(ClusterTest):
         self.check_nodes(cluster, {"hub", "tebo"})
         cluster["bungo"].kill9()  # its silence does not concern log tebo
         self.check_nodes(cluster, {"hub", "tebo"})
+        self.assertRegex(cluster.ctl("hub", "status").out, "^Critical: bungo does not answer")
+        self.assertNotIn("its logs are not shown", cluster.ctl("hub", "status", node="hub").out)
         cluster["tebo"].kill9()
         done = cluster.try_ctl("--log", "tebo", "verify")
         self.assertEqual(done.code, 1, str(done))
