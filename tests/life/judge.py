@@ -2,13 +2,16 @@
 """Judges the outcome of a life by the application's diary. It is pure, and knows nothing of how Kembar works."""
 import collections
 import dataclasses
+import itertools
 import math
 
 from diary import CONTENT, DOCUMENTS, PATH, ROW_NAME, cells_of, digest_of
-from steps import BREAK_THE_STREAM, CHANGES
+from steps import BREAK_THE_STREAM, CHANGES, MAY_LOSE_ROWS
 
 WAIT_MAX_S = 5
 INCIDENT_MIN = 100  # so many deleted rows or files may be an incident (docs/more/incidents.md)
+# After these steps, an old row may have no table, or another row may have its key.
+END_A_TABLE = {"drop_table", "rename_table", "truncate"}
 
 Fault = collections.namedtuple("Fault", "kind text")
 # Kembar had stated this moment at the time `heard`. The mirror had no record after `held` then.
@@ -18,8 +21,8 @@ Table = collections.namedtuple("Table", "columns rows")
 # `cause`: "first copy", "migration", "incident", "failover" or "other".
 Refusal = collections.namedtuple("Refusal", "cause text")
 # `restore package` as of this hearing, with the tables before and after it. `tried`, `done`: its dry run and the real
-# one have ended with 0.
-Repair = collections.namedtuple("Repair", "package hearing before after tried done said")
+# one have ended with 0. `asked`: the columns for which the operator had to give a value.
+Repair = collections.namedtuple("Repair", "package hearing before after tried done said asked")
 
 
 @dataclasses.dataclass
@@ -34,11 +37,13 @@ class Outcome:
     taken_over: bool = False
     named: set | None = None  # the paths that the plan has named; None: this release names none
     given_up: set = dataclasses.field(default_factory=set)  # those of them for which it has no command
+    keeps_rows: bool = False  # the takeover has said that it brings rows which the database had lost
     # What the application finds when the operator has typed the printed commands.
     tables: dict = dataclasses.field(default_factory=dict)
     files: dict = dataclasses.field(default_factory=dict)  # {path: digest}
     last_good: set = dataclasses.field(default_factory=set)  # the rows that an incident's last good moment restores
     unusable: list = dataclasses.field(default_factory=list)  # the errors of the next inserts and uploads
+    next_letter: float = math.inf
     repair: Repair | None = None
 
     def refused(self, cause):
@@ -50,8 +55,9 @@ def mark_in(cell):
     return mark if len(mark) >= 9 and mark.isdigit() else None
 
 
-def has_left_its_key(history):
-    return len({cells and cells.get(("id", 0)) for _, cells in history.versions[1:]}) > 1
+def has_left_its_key(history, moment=0, until=math.inf):
+    versions = itertools.dropwhile(lambda cells: cells is None, history.since(moment, until))
+    return len({cells and cells.get(("id", 0), "") for cells in versions}) > 1
 
 
 def alarms_called_for(diary):
@@ -64,7 +70,7 @@ def alarms_called_for(diary):
     kinds = {kind for kind, _ in diary.steps}
     histories = [history for rows in diary.rows.values() for history in rows.values()]
     # A deletion that the stream had not brought yet looks like a row that the reset or the dump has lost.
-    if kinds & {"reset_wal", "reload_dump"} and any(map(has_left_its_key, histories)):
+    if kinds & MAY_LOSE_ROWS and any(map(has_left_its_key, histories)):
         called |= {"rows-vanished", "rows-lost"}
     if sum(gone(rows.values()) for rows in diary.rows.values()) >= INCIDENT_MIN:
         called.add("rows-lost")
@@ -72,8 +78,15 @@ def alarms_called_for(diary):
         called.add("files-lost")
     if called & {"rows-lost", "files-lost"}:
         called.add("standby-at-last-good")
+    if "init" in kinds:  # nobody has entered receivers
+        called.add("no-notifier")
     if kinds.intersection(BREAK_THE_STREAM):
         called.add("history-gap")
+    # The mapping names the tables with this column.
+    shapes = [shape for table in diary.tables.values() for _, shape in table.versions if shape]
+    members = {shape.name for shape in shapes if any(column.name == "paket_id" for column in shape.columns)}
+    if members - {table.newest.name for table in diary.tables.values() if table.newest}:
+        called.add("mapping-mistaken")
     return called
 
 
@@ -85,6 +98,16 @@ class Judge:
                            *(hearing.moment for hearing in outcome.hearings)])
         # What the disk lost before Kembar could read it was never Kembar's to keep.
         self.never_read = diary.vanished - outcome.logged.keys()
+        self.kept = set(self.deleted_unseen()) if outcome.keeps_rows else set()
+
+    def deleted_unseen(self):
+        """The rows that left their keys between the moments around a reset or a reload. That may have lost them."""
+        moments = [0, *(hearing.moment for hearing in self.outcome.hearings), math.inf]
+        for step in (act for kind, act in self.diary.steps if kind in MAY_LOSE_ROWS):
+            before = max(one for one in moments if one <= step.begun)
+            after = min(one for one in moments if one >= step.accepted)
+            for rows in self.diary.rows.values():
+                yield from (name for name, history in rows.items() if has_left_its_key(history, before, after))
 
     def faults(self):
         found = [*self.false_moments(), *self.wrong_refusals(), *self.harm()]
@@ -94,6 +117,8 @@ class Judge:
                 losses = [Fault("first-copy-taken-for-whole", loss.text) for loss in losses]
             found += [*losses, *self.wrongly_named()]
             found += [Fault("next-write-fails", text) for text in self.outcome.unusable]
+            if self.outcome.next_letter <= (self.diary.letters.since(self.moment)[0] or 0):
+                found.append(Fault("number-given-twice", str(self.outcome.next_letter)))
         if self.outcome.repair:
             found += self.wrong_repair(self.outcome.repair)
         return found
@@ -141,14 +166,15 @@ class Judge:
             yield Fault("table-lost", f"{shape.name} has the columns {found and found.columns}")
             return
         rows, histories = {row[ROW_NAME]: row for row in found.rows}, self.diary.rows[table]
-        if len(rows) < len(found.rows):
-            yield Fault("row-doubled", f"{shape.name} has {len(found.rows) - len(rows)} rows twice")
-        for name in sorted(rows.keys() - histories.keys(), key=str):
+        for name, count in collections.Counter(row[ROW_NAME] for row in found.rows).items():
+            if count > 1 and name not in self.kept:
+                yield Fault("row-doubled", f"{shape.name} has row {name} twice")
+        for name in sorted(rows.keys() - histories.keys() - self.kept, key=str):
             yield Fault("row-invented", f"{shape.name} never had row {name}")
         for name, history in histories.items():
             versions = history.since(self.moment)
             if name in rows:
-                yield from self.faults_of_row(shape, rows[name], versions)
+                yield from self.faults_of_row(shape, rows[name], history.since(0) if name in self.kept else versions)
             elif None in versions:
                 continue
             elif name not in self.diary.vanished:
@@ -200,8 +226,11 @@ class Judge:
     def wrong_repair(self, repair):
         if repair.tried != repair.done:
             yield Fault("dry-run-differs", repair.said)
-        if not repair.done and not any(kind in CHANGES for kind, _ in self.diary.steps):
+        kinds = {kind for kind, _ in self.diary.steps}
+        if not repair.done and not kinds & END_A_TABLE:
             yield Fault("repair-fails", repair.said)
+        if repair.asked and not kinds & {"retype_column", "add_column", "drop_column", *END_A_TABLE}:
+            yield Fault("needless-refusal", f"a repair asks for {repair.asked}")
         for name, table in repair.before.items():
             if any(row not in repair.after[name].rows for row in table.rows):
                 yield Fault("repair-changes-other-rows", name)
@@ -213,22 +242,21 @@ class Judge:
             yield from min(readings, key=len, default=[])
 
     def faults_of_repair(self, table, shape, repair):
-        """Each value whose column still has its meaning must be back. Otherwise the command must name the table."""
+        """Each value whose column still has its meaning must be back, unless the command has asked for it."""
         rows = {row[ROW_NAME]: row for row in repair.after[shape.name].rows}
-        named = any(one.name in repair.said for _, one in self.diary.tables[table].versions if one)
         for name, history in self.diary.rows[table].items():
             versions = history.since(repair.hearing.moment, repair.hearing.heard)
             if None in versions or versions[0].get(("paket_id", 0), versions[0]["id", 0]) != repair.package:
                 continue
             if name not in rows:
-                if repair.done and not named and name not in self.never_read:
+                if repair.done and name not in self.never_read:
                     yield Fault("repair-lacks-row", f"row {name} of {shape.name}")
                 continue
-            for key, value in cells_of(shape, rows[name]).items():
+            for column, (key, value) in zip(shape.columns, cells_of(shape, rows[name]).items()):
                 ever = {cells.get(key) for _, cells in history.versions if cells}
                 lasts = all(key in cells for cells in versions)
                 stale = any(value in cells.values() for cells in versions) and value is not None
-                if value not in ever and (lasts or stale) and not named:
+                if value not in ever and (lasts or stale) and f"public.{shape.name}.{column.name}" not in repair.asked:
                     yield Fault("repair-gives-wrong-value", f"{shape.name}.{key[0]} of row {name} is {value}"[:100])
 
     # -- Was a refusal or a named loss right?
