@@ -163,7 +163,8 @@ class SecurityTest(ClusterTest):
     def every_method_for_every_role(self, tebo, _jambi):
         """The calls name a log that does not exist, so those that are allowed change nothing."""
         reads = r"/Tender/|/Log/(Read|Watch|SourcePosition)|Quarantine|/Blob/(Get|FirstUses)|/Checkpoints/Get"
-        status = "/Status|/ContentRelease/(List|Cancel)"  # the service itself lets only a person of a site cancel
+        # The service itself lets only a person of a site cancel.
+        status = "/Status|/DialBack|/ContentRelease/(List|Cancel)"
         reader, nobody = (self.make(TEBO, "person", TEBO, name) for name in ("pembaca", "agus"))
         self.grant("tebo", (f"{TEBO}/person/pembaca", '["read"]', ""), (f"{TEBO}/person/agus", "[]", ""))
         wait_for("the new rights", lambda: "may not call" in self.refusal(tebo, "/kembar.v1.Admin/Status", b"", nobody))
@@ -187,7 +188,9 @@ class SecurityTest(ClusterTest):
             # A link wants a hello first. Join is for kembarctl init; no node answers it. Keys are of no log.
             if path.startswith(("/kembar.v1.Replication/Link", "/kembar.v1.Join/")) or path.endswith("/RotateKeys"):
                 continue
-            self.assertIn("has no right here to", self.refusal(tebo, path, data(1, LOG), self.budi), path)
+            # DialBack names a peer, which must be of the caller's institution.
+            words = "is not known" if path.endswith("/DialBack") else "has no right here to"
+            self.assertIn(words, self.refusal(tebo, path, data(1, LOG), self.budi), path)
         # Nobody hears the names of logs on which he has no right.
         self.assertNotIn(LOG, self.refusal(tebo, "/kembar.v1.Log/Read", b"", self.budi))
         # Even who may administer the log cannot destroy what another institution keeps.
