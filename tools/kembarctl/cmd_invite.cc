@@ -129,7 +129,7 @@ Result<Answer> RunInvite(Context* context, const InviteOptions& given) {
   };
   host.admit = [&](const v1::Site& other, const v1::Candidacy& candidacy,
                    v1::Welcome* welcome) -> Result<std::string> {
-    const auto make_way = [&] { return succession.MakeWay(candidacy); };
+    const auto make_way = [&] { return succession.MakeWay(other, candidacy); };
     const Result<Invitation> taken =
         TakeIn(own, options.dir, options.allowed, plan, other, candidacy, make_way, welcome);
     if (!taken.ok())

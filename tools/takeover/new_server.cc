@@ -5,6 +5,7 @@
 #include <optional>
 #include <vector>
 
+#include "replicator/base/escape.h"
 #include "replicator/log/epoch_history.h"
 #include "replicator/text/texts.h"
 #include "tools/recover/lost_agents.h"
@@ -61,16 +62,13 @@ Status AwaitHolderOfLog(const client::LogHandle& handle) {
   return {};
 }
 
-Msg FailoverByHand(const std::string& log, const std::string& to) {
-  return Msg("if the old server is lost: kembarctl --log {} failover --to {}", {log, to});
-}
-
 // The `invite` of an older site does not fail over, and neither does that of a script.
 Status RefuseWithoutPrimary(const client::LogHandle& handle, const std::string& site) {
   ASSIGN_OR_RETURN(const client::NodeView* const holder, handle.BestNode());
   return {Code::kNotFound,
           Msg("{} gets nothing, because the log has no primary site", {SiteName(site)}),
-          FailoverByHand(handle.log(), holder->name)};
+          Msg("if the old server is lost: kembarctl --log {} failover --to {}",
+              {handle.log(), holder->name})};
 }
 
 }  // namespace
@@ -133,16 +131,20 @@ Status Succession::Agree() {
   return {};
 }
 
-Status Succession::MakeWay(const v1::Candidacy& candidacy) {
+Status Succession::MakeWay(const v1::Site& newcomer, const v1::Candidacy& candidacy) {
   ASSIGN_OR_RETURN(auto all, FindNeeded());
   // A server that is set up may have the log, unless it was seen to be empty.
   if (candidacy.set_up())
     std::erase_if(all, [](const auto& one) { return !one.second.request.without.empty(); });
   if (IsUnattended()) {
+    // The log still has the address of the old server.
+    const std::string nodes = ShellWord(own_.options().nodes + "," + newcomer.address());
     std::vector<Msg> commands;
     commands.reserve(all.size());
     for (const auto& [log, needed] : all)
-      commands.push_back(FailoverByHand(log, needed.request.to));
+      commands.push_back(
+          Msg("when the new node runs: kembarctl --node {} --log {} failover --to {}",
+              {nodes, log, needed.request.to}));
     left_to_do_ = all.empty() ? Msg() : Msg::Join(commands, "; ");
     return {};
   }

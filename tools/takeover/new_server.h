@@ -28,7 +28,7 @@ class Succession {
   Status Agree();
   // Fails over as agreed, with all guards again. Call it when a server has come with the code.
   // Nothing happens if it is the old one.
-  Status MakeWay(const v1::Candidacy& candidacy);
+  Status MakeWay(const v1::Site& newcomer, const v1::Candidacy& candidacy);
   // Whether MakeWay has made this site the primary one.
   bool failed_over() const { return failed_over_; }
   // What somebody must type, because MakeWay could ask nobody. Empty: nothing.

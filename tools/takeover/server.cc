@@ -220,7 +220,8 @@ bool TargetServer::HasLocale(const std::string& locale) const {
 }
 
 Result<std::optional<TargetServer::Standby>> TargetServer::FindStandby(
-    restore::LogReader* log, const std::string& source) const {
+    restore::LogReader* log, const std::string& source,
+    const std::function<bool(uint64_t index)>& comes) const {
   ASSIGN_OR_RETURN(const postgres::Rows databases,
                    admin_->Query("SELECT datname FROM pg_database WHERE datallowconn"
                                  " AND NOT datistemplate ORDER BY 1"));
@@ -240,7 +241,8 @@ Result<std::optional<TargetServer::Standby>> TargetServer::FindStandby(
     const auto boundary = restore::FindBoundary(log, restore::AtIndex(position->first), source);
     const bool is_ours = boundary.ok() && boundary->index == position->first &&
                          capture::FormatLsn(boundary->marker.lsn) == position->second;
-    if (!is_ours || (best && best->index >= position->first)) continue;
+    const bool is_ahead = boundary.status().code() == Code::kGap && comes && comes(position->first);
+    if ((!is_ours && !is_ahead) || (best && best->index >= position->first)) continue;
     best = {postgres::Text(row[0]), position->first, postgres::Text(sink[0][0]), sink[0][1] == "t"};
   }
   return best;

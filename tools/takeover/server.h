@@ -7,6 +7,7 @@
 // Thread-safety: none.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -58,8 +59,10 @@ class TargetServer {
     std::string owner = {};  // the role of its sink
     bool owner_is_superuser = false;
   };
-  Result<std::optional<Standby>> FindStandby(restore::LogReader* log,
-                                             const std::string& source) const;
+  // For a plan, `comes` accepts one at a record that can be read only after the switch.
+  Result<std::optional<Standby>> FindStandby(
+      restore::LogReader* log, const std::string& source,
+      const std::function<bool(uint64_t index)>& comes = {}) const;
 
   // What a local server lacks so that an agent can record any of its databases.
   Result<std::pair<PostgresFacts, PostgresPlan>> PlanSettings() const;

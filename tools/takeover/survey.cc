@@ -102,15 +102,10 @@ Status LookAtContents(const TargetServer& server, const DatabaseCopy& copy,
   return {};
 }
 
-// A warm copy reads at the primary, so it may be ahead of what this site shows before the switch.
-// Returns the last record that the switch can bring into the takeover; 0: none.
-uint64_t ReachOfSwitch(const TakeoverSetting& setting) {
-  const TakeoverOptions& options = setting.options;
-  if (!options.as_of.empty() && options.as_of != kNewest) return 0;
-  const client::Cluster& cluster = *setting.handle.cluster();
-  const client::NodeView* const here = cluster.Find(options.to);
-  const v1::LogStatus* const held = here == nullptr ? nullptr : here->Log(setting.handle.log());
-  return held == nullptr || held->role() == v1::ROLE_PRIMARY ? 0 : held->durable_index();
+bool HasRecordOnDisk(const TakeoverSetting& setting, uint64_t index) {
+  const client::NodeView here = setting.handle.cluster()->Ask(setting.options.to);
+  const v1::LogStatus* const held = here.Log(setting.handle.log());
+  return held != nullptr && held->durable_index() >= index;
 }
 
 Status LookAtServer(restore::LogReader* log, const TakeoverSetting& setting, bool resumed,
@@ -130,9 +125,12 @@ Status LookAtServer(restore::LogReader* log, const TakeoverSetting& setting, boo
   }
   RETURN_IF_ERROR(server.CheckAgentRole());
   RETURN_IF_ERROR(LookAtContents(server, copy, setting.options, &facts));
-  ASSIGN_OR_RETURN(const auto standby, server.FindStandby(log, copy.source()));
-  bool is_usable =
-      standby && standby->index <= std::max(copy.captured.boundary.index, ReachOfSwitch(setting));
+  // A warm copy reads at the primary, so it may be ahead of the plan. The newest moment is chosen
+  // again after the switch, and only then must the warm copy be exactly there.
+  const bool newest = setting.options.as_of.empty() || setting.options.as_of == kNewest;
+  const auto comes = [&](uint64_t index) { return newest && HasRecordOnDisk(setting, index); };
+  ASSIGN_OR_RETURN(const auto standby, server.FindStandby(log, copy.source(), comes));
+  bool is_usable = standby && (newest || standby->index <= copy.captured.boundary.index);
   if (is_usable) {
     // A superuser must not add an extension where objects of the log are.
     ASSIGN_OR_RETURN(const auto inside, server.Connect(standby->database));

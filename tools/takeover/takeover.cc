@@ -308,7 +308,6 @@ class TakeoverRun {
   // during the question.
   Result<std::set<std::string>> SkippedSources() const {
     if (survey_.facts.waits) return std::set<std::string>();
-    RETURN_IF_ERROR(handle_.cluster()->Refresh());
     if (journal_.newest && !LeavesSiteOut()) return FindLostAgents(handle_, options().to);
     ASSIGN_OR_RETURN(const client::NodeView* const node, handle_.BestNode());
     const v1::LogStatus& log = *node->Log(handle_.log());
@@ -322,6 +321,7 @@ class TakeoverRun {
 
   // Nothing of an agent that has outlived its site may be lost, also with --without.
   Status HandOver(bool then_switch) {
+    RETURN_IF_ERROR(handle_.cluster()->Refresh());
     ASSIGN_OR_RETURN(const std::set<std::string> skipped, SkippedSources());
     ASSIGN_OR_RETURN(const auto writers, ReadWriters(handle_));
     for (const auto& [source, items] : writers) {

@@ -152,7 +152,8 @@ class HubNodesTest(InitCase):
         self.wait_recorded()
         status = self.tebo.status("tebo")
         self.assertEqual((status["state"], {node["name"] for node in status["nodes"]}), ("protected", {"tebo", "hub2"}))
-        say(self.type(self.hub2, "* hub status").out + str(status["alarms"]))
+        self.assertEqual({alarm["id"] for alarm in status["alarms"]}, {"no-notifier"})
+        self.assertRegex(self.type(self.hub2, "* hub status").out, r"(?s)bungo +hub1 .*Next: kembarctl --node ")
         wait_all_sent(self.hub2)
         wait_for("the old packs to go", lambda: sum(self.s3.objects("hub").values()) < 1.1 * FILES * FILE_BYTES,
                  60, poll_s=1)

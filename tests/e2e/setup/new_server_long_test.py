@@ -3,6 +3,7 @@
 """When `invite` may not fail over, which agents a takeover waits for, and addresses that lead nowhere."""
 import os
 import re
+import shlex
 import shutil
 import subprocess
 import sys
@@ -126,10 +127,10 @@ class ScriptTest(NewServerCase):
         hint = next(line for line in waiting.stderr if line.startswith("hint:"))
         self.assertEqual(self.hub.status("tebo")["primary"], "tebo")
         wait_for("the new server", lambda: "link_up" in self.new.log_tail())
-        done = self.hub.ctl(*hint.split("kembarctl ")[1].split())
+        done = run(program("kembarctl"), *self.hub.saved()[1:], "--yes", *shlex.split(hint.split("kembarctl ")[1]))
         self.assertEqual(done.code, 0, str(done))
         self.finish(waiting)
-        wait_for("the log at the new server", lambda: self.new.metric("kembar_log_commit_index"))
+        self.new.sees("tebo", "tebo", "hub")
 
     def test_it_fails_over_by_itself_before_the_join(self):
         self.open_office()
