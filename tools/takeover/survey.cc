@@ -14,6 +14,7 @@
 #include "replicator/schema/percent.h"
 #include "tools/postgres/catalog.h"
 #include "tools/recover/asked_past.h"
+#include "tools/recover/incidents.h"
 #include "tools/site/site_files.h"
 #include "tools/takeover/directory_builder.h"
 #include "tools/takeover/extensions.h"
@@ -102,6 +103,12 @@ Status LookAtContents(const TargetServer& server, const DatabaseCopy& copy,
   return {};
 }
 
+bool HasRecordOnDisk(const TakeoverSetting& setting, uint64_t index) {
+  const client::NodeView here = setting.handle.cluster()->Ask(setting.options.to);
+  const v1::LogStatus* const held = here.Log(setting.handle.log());
+  return held != nullptr && held->durable_index() >= index;
+}
+
 Status LookAtServer(restore::LogReader* log, const TakeoverSetting& setting, bool resumed,
                     Survey* survey) {
   const DatabaseCopy& copy = *survey->copy.database;
@@ -119,8 +126,12 @@ Status LookAtServer(restore::LogReader* log, const TakeoverSetting& setting, boo
   }
   RETURN_IF_ERROR(server.CheckAgentRole());
   RETURN_IF_ERROR(LookAtContents(server, copy, setting.options, &facts));
-  ASSIGN_OR_RETURN(const auto standby, server.FindStandby(log, copy.source()));
-  bool is_usable = standby && standby->index <= copy.captured.boundary.index;
+  // A warm copy reads at the primary, so it may be ahead of the plan. The newest moment is chosen
+  // again after the switch, and only then must the warm copy be exactly there.
+  const bool newest = setting.options.as_of.empty() || setting.options.as_of == kNewest;
+  const auto comes = [&](uint64_t index) { return newest && HasRecordOnDisk(setting, index); };
+  ASSIGN_OR_RETURN(const auto standby, server.FindStandby(log, copy.source(), comes));
+  bool is_usable = standby && (newest || standby->index <= copy.captured.boundary.index);
   if (is_usable) {
     // A superuser must not add an extension where objects of the log are.
     ASSIGN_OR_RETURN(const auto inside, server.Connect(standby->database));
