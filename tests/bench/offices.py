@@ -38,8 +38,8 @@ def must(words: list[str]) -> None:
 def fill(office: Node, hub: Node, args: argparse.Namespace) -> None:
     must(command(office, "kembarctl", "log", "create", office.name, "--primary", f"{office.name}={office.address}",
                  "--mirror", f"hub={hub.address}"))
-    must(command(office, "kembar-load", "--clients", 1, "--batch", BATCH, "--records", max(args.records // BATCH, 1),
-                 "--size", args.size))
+    must(command(office, "kembar-load", "--stream", "--clients", 1, "--batch", BATCH, "--size", args.size,
+                 "--records", max(args.records // BATCH, 1)))
     with tempfile.TemporaryDirectory(dir=office.folder) as folder:
         names = [f"{number}.pdf" for number in range(args.files)]
         for name in names:

@@ -29,7 +29,7 @@ class IndexBuilding(ClusterTest):
     def test_the_small_log_is_safe_and_the_large_one_can_fail_over(self):
         cluster = self.start_cluster("tebo", "jambi")
         office, hub, large = cluster["tebo"], cluster["jambi"], cluster.log
-        filled = run(program("kembar-load"), "--node", office.address, "--clients", 1, "--batch", 500,
+        filled = run(program("kembar-load"), "--node", office.address, "--stream", "--clients", 1, "--batch", 500,
                      "--records", 50, "--size", 100, seconds=120)
         self.assertEqual(filled.code, 0, str(filled))
         cluster.ctl("log", "create", "bungo", "--primary", f"tebo={office.address}", "--mirror", f"jambi={hub.address}")

@@ -19,6 +19,7 @@
 #include "node/migrate/unpack.h"
 #include "node/service/clock.h"
 #include "node/store/format.h"
+#include "node/store/rescue.h"
 #include "replicator/base/bytes.h"
 #include "tests/unit/chunks/damage.h"
 #include "tests/unit/chunks/noise.h"
@@ -451,11 +452,14 @@ TEST_F(BlobStoreTest, AFlippedBitInASmallChunkDoesNotStopCompaction) {
   auto store = Open();
   const auto patience = std::chrono::steady_clock::now() + std::chrono::seconds(60);
   size_t tables = 12;
-  while (tables >= 12 && std::chrono::steady_clock::now() < patience) {
+  while (tables > 4 && std::chrono::steady_clock::now() < patience) {
     ASSERT_FINE(store->Get("log", Sha256({Noise(100, 300)})).status());
-    tables = Files(".sst").size();
+    tables = 0;
+    for (const auto& [name, file] : FilesOf(store->files().db())) {
+      if (file.is_table() && file.family == Family::kChunks) ++tables;
+    }
   }
-  EXPECT_LT(tables, 12u);
+  EXPECT_LE(tables, 4u);  // the compacted one, and three that came later
   EXPECT_EQ(store->Get("log", Sha256({small})).status().code(), Code::kCorrupt);
   ASSERT_FINE(PutOne(*store, small).status());
   EXPECT_EQ(*store->Get("log", Sha256({small})), small);
