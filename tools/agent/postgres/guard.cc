@@ -354,11 +354,12 @@ Status GuardOnce(const AgentConfig& config) {
   ASSIGN_OR_RETURN(const auto connection, ConnectGuard(source, &failure));
   ASSIGN_OR_RETURN(ServerFacts facts, ReadServerFacts(connection.get(), source));
   facts.stalled = !facts.streams && !facts.agent_runs;
+  // An agent that is frozen keeps its locks. This comes first, because behind a pooler a note that
+  // cannot be written ends the one transaction.
+  if (Status freed = LetGo(connection.get(), source, nullptr); !freed.ok()) failure = freed;
   if (Status removed = RemoveHarm(connection.get(), source, &facts); !removed.ok()) {
     failure = removed;
   }
-  // An agent that is frozen keeps its locks.
-  if (Status freed = LetGo(connection.get(), source, nullptr); !freed.ok()) failure = freed;
   if (connection->in_transaction()) RETURN_IF_ERROR(connection->Execute("COMMIT"));
   const std::vector<Alarm> alarms = HarmAlarms(facts, source);
   for (const Alarm& alarm : alarms) LogWarning("source={} {}", source.Source(), AlarmText(alarm));
