@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <functional>
 
 #include "node/service/clock.h"
 #include "replicator/base/escape.h"
@@ -17,6 +18,7 @@
 #include "tools/site/this_server.h"
 #include "tools/takeover/directory_builder.h"
 #include "tools/takeover/unknown_values.h"
+#include "tools/takeover/warm_files.h"
 
 namespace kembar::admin {
 namespace {
@@ -174,6 +176,7 @@ Status TakeoverSteps::MakeFiles() {
   }
   RETURN_IF_ERROR(StopAgent());
   RETURN_IF_ERROR(TakeWarmDirectory());
+  ASSIGN_OR_RETURN(trust_, FindTrustedFiles(handle_, files, *journal_));
   const documents::Arrangement arrangement = ArrangementHere(setting_, files, dir);
   ASSIGN_OR_RETURN(const DirectoryState state, LookAtDirectory(files, arrangement, dir));
   ASSIGN_OR_RETURN(const std::vector<std::string> asides,
@@ -183,7 +186,10 @@ Status TakeoverSteps::MakeFiles() {
   documents::Fetcher fetcher(handle_.log(), NodesOf(handle_, files.found));
   ASSIGN_OR_RETURN(
       const std::vector<documents::Trouble> troubles,
-      FillDirectory(&fetcher, files, arrangement, dir, /*sync=*/true, handle_.audience()));
+      FillDirectory(&fetcher, files, arrangement, dir, /*sync=*/true, handle_.audience(),
+                    std::bind_front(&documents::FileTrust::Trusts, trust_.get())));
+  ASSIGN_OR_RETURN(const documents::Tree tree, documents::Tree::Open(journal_->dir));
+  RETURN_IF_ERROR(trust_->NoteRestored(tree, files.found.documents, troubles));
   if (const size_t dangling = files.found.referenced.dangling.size(); dangling > 0) {
     Remark(Msg("Rows name {} files that never reached the log. See kembarctl package list.",
                {CountMsg(dangling)}));
@@ -235,7 +241,7 @@ Result<Msg> TakeoverSteps::CompareRows() {
   return Msg();
 }
 
-// The step before has read or written each byte, and checked its hash.
+// The step before has checked the hash of each file that it has not trusted.
 Result<Msg> TakeoverSteps::CompareFiles() {
   const FilesCopy& files = survey_->copy.files;
   const std::string& dir = journal_->dir;

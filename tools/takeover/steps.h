@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "tools/documents/trusted_files.h"
 #include "tools/takeover/database_builder.h"
 #include "tools/takeover/journal.h"
 #include "tools/takeover/survey.h"
@@ -51,6 +52,7 @@ class TakeoverSteps {
   Survey* const survey_;
   TakeoverJournal* const journal_;
   std::unique_ptr<restore::LogReader> log_;
+  std::unique_ptr<documents::FileTrust> trust_;
   std::optional<DatabaseBuilder> builder_;
   std::vector<restore::RefusedPart> refused_;  // not yet written to the file
 };

@@ -22,6 +22,7 @@
 #include "tools/takeover/not_brought.h"
 #include "tools/takeover/readiness.h"
 #include "tools/takeover/steps.h"
+#include "tools/takeover/warm_files.h"
 
 namespace kembar::admin {
 namespace {
@@ -412,6 +413,11 @@ class TakeoverRun {
   }
 
   TakenOver End() const {
+    if (!journal_.warm_dir) return LastLines();
+    return ReadTrustedFiles(handle_, survey_.copy.files, journal_.dir, LastLines());
+  }
+
+  TakenOver LastLines() const {
     Msg text = Msg("{} has taken over.", {SiteName(journal_.site)}) + "\n";
     if (!journal_.database.empty()) text += Msg("SPSE's database: {}", {journal_.database}) + "\n";
     if (!journal_.dir.empty()) text += Msg("SPSE's uploads: {}", {journal_.dir}) + "\n";
@@ -445,7 +451,7 @@ class TakeoverRun {
     return RunToEnd({"systemctl", resumed ? "restart" : "start", "kembar-agent"});
   }
 
-  // SPSE may be at work by now, so neither the database nor a file is touched.
+  // SPSE may be at work by now, so nothing is touched that it may have changed.
   Result<TakenOver> EndAgain() {
     handle_.audience()->Note(Msg("This takeover was finished before. Nothing is restored again."));
     RETURN_IF_ERROR(ResumeOwnSources());

@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/takeover/warm_files.h"
+
+#include <unordered_set>
+#include <utility>
+
+#include "node/service/clock.h"
+#include "tools/takeover/directory_builder.h"
+
+namespace kembar::admin {
+namespace {
+
+// The paths whose restored version is not the newest one of the new agent's source.
+Result<std::unordered_set<std::string>> PathsRecordedAgain(const std::string& log,
+                                                           const FilesCopy& files, bool newest) {
+  std::unordered_set<uint64_t> living;
+  if (!newest) {
+    const auto note = [&living](const documents::PlacedDocument& one) { living.insert(one.index); };
+    RETURN_IF_ERROR(documents::ForEachDocument(files.found.node.get(), log, {}, {}, note, nullptr));
+  }
+  std::unordered_set<std::string> paths;
+  for (const auto& placed : files.found.referenced.documents) paths.insert(placed.document.path);
+  for (const auto& placed : files.found.documents) {
+    const std::string& source = placed.document.source;
+    const bool is_other = !source.empty() && source != files.sources.front();
+    if (is_other || (!newest && !living.contains(placed.index))) paths.insert(placed.document.path);
+  }
+  return paths;
+}
+
+Status TroubleOfTrusted(const Result<documents::OwedReport>& report) {
+  if (report.ok() && report->damaged.empty()) return {};
+  if (!report.ok()) {
+    return report.status()
+        .Prepend(Msg("all else is done, but not all files were read"))
+        .WithHint(Msg("type the same command again: it continues"));
+  }
+  const documents::Trouble& first = report->damaged.front();
+  return {
+      Code::kCorrupt,
+      Msg("all else is done, but {} damaged {file was|files were} not repaired, such as {} ({})",
+          {CountMsg(report->damaged.size()), JsonPath(first.path), first.why}),
+      Msg("the log has the good version. For each file: kembarctl restore documents --to DIR "
+          "--overwrite --path FILE")};
+}
+
+}  // namespace
+
+Result<std::unique_ptr<documents::FileTrust>> FindTrustedFiles(const client::LogHandle& handle,
+                                                               const FilesCopy& files,
+                                                               const TakeoverJournal& journal) {
+  using documents::CheckedFiles;
+  CheckedFiles notes;
+  std::unordered_set<std::string> excepted;
+  if (journal.warm_dir) {
+    ASSIGN_OR_RETURN(const documents::Tree tree,
+                     documents::Tree::Open(journal.dir, /*create=*/true));
+    notes = CheckedFiles::Load(tree, CheckedFiles::From::kAnybody);
+    ASSIGN_OR_RETURN(excepted, PathsRecordedAgain(handle.log(), files, journal.newest));
+  }
+  return std::make_unique<documents::FileTrust>(std::move(notes), std::move(excepted),
+                                                WallNs() / kSecondNs);
+}
+
+TakenOver ReadTrustedFiles(const client::LogHandle& handle, const FilesCopy& files,
+                           const std::string& dir, TakenOver answer) {
+  const Result<documents::Tree> tree = documents::Tree::Open(dir);
+  if (!tree.ok() && answer.trouble.ok()) answer.trouble = TroubleOfTrusted(tree.status());
+  if (!tree.ok() || !documents::CheckedFiles::Load(*tree).HasOwed()) return answer;
+  Audience* const audience = handle.audience();
+  audience->Note(answer.text);
+  if (!answer.trouble.ok()) audience->Warn(answer.trouble);
+  audience->Note(
+      Msg("SPSE may start now. Do these tasks in a second terminal. Meanwhile this command "
+          "reads the warm files, and repairs damaged ones. If it is interrupted, type it again."));
+  documents::Fetcher fetcher(handle.log(), NodesOf(handle, files.found));
+  const Result<documents::OwedReport> report =
+      documents::ReadOwedFiles(&fetcher, files.found.documents, *tree, ShowFilling(audience));
+  if (report.ok() && !report->repaired.empty()) {
+    const Msg remark =
+        Msg("{} damaged {file was|files were} repaired from the log, such as {}. Check the disk.",
+            {CountMsg(report->repaired.size()), JsonPath(report->repaired.front())});
+    answer.json["remarks"].push_back(remark);
+    answer.text += Msg("Note: {}", {remark}) + "\n";
+  }
+  const Status trouble = TroubleOfTrusted(report);
+  if (trouble.ok()) audience->Note(Msg("The warm files are read. Here are the tasks once more."));
+  if (!trouble.ok() && !answer.trouble.ok()) audience->Warn(trouble);
+  if (answer.trouble.ok()) answer.trouble = trouble;
+  return answer;
+}
+
+}  // namespace kembar::admin
