@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // app.cc — reads the command line, runs the chosen command, and prints its answer or its error.
+#include <absl/strings/str_replace.h>
 #include <unistd.h>
 
 #include <CLI/CLI.hpp>
@@ -152,6 +153,7 @@ std::string HelpOf(CLI::App* command, size_t columns) {
   const std::string path = PathOf(command);
   std::string help = CLI::Formatter().make_help(command, path, CLI::AppFormatMode::Normal);
   help.erase(help.find_last_not_of('\n') + 1);
+  absl::StrReplaceAll({{" TEXT:{", " {"}}, &help);  // a list of choices must fit into one line
   for (const Words heading :
        {Words("Usage:"), Words("Positionals:"), Words("Options:"), Words("Subcommands:")}) {
     const size_t at = help.find("\n" + std::string(heading.english));
