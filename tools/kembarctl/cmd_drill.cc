@@ -18,7 +18,7 @@ namespace {
 
 // People read the kind of a drill beside its result.
 Json WithKindInResult(Json drill) {
-  drill["result"] = DrillResultMsg(DecodeDrill(Dump(drill), 0)).English();
+  drill["result"] = DrillResultMsg(DecodeDrill(Dump(drill), 0));
   return drill;
 }
 

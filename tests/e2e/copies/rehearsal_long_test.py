@@ -6,7 +6,7 @@ import os
 import signal
 import subprocess
 
-from cluster import main, say, wait_for
+from cluster import main, program, run, say, wait_for
 from pg_case import DATABASE
 from rehearsal_case import AGREED, CATALOG, RehearsalCase
 from takeover_case import tree
@@ -50,6 +50,8 @@ class RehearsalLongTest(RehearsalCase):
         self.assertEqual((jambi.server.rows("postgres", CATALOG), os.path.exists(places[1][1])), (before, False))
         self.assertEqual(self.drills(), [("rehearsal", "failed")])
         wait_for("the alarm", lambda: "drill-failed" in [one["id"] for one in self.cluster.status()["alarms"]])
+        told = run("env", "KEMBAR_LANG=id", program("kembarctl"), "--node", self.cluster.addresses, "status").out
+        self.assertIn("SPSE tidak berfungsi dengan data hasil pemulihan (geladi dengan SPSE)", " ".join(told.split()))
         self.assertIn("rehearse again", str(self.take_over(jambi, "--dry-run").json()["warnings"]))
 
         suspended = self.rehearse()
