@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <functional>
 
 #include "node/service/clock.h"
 #include "replicator/base/escape.h"
@@ -17,6 +18,7 @@
 #include "tools/site/this_server.h"
 #include "tools/takeover/directory_builder.h"
 #include "tools/takeover/unknown_values.h"
+#include "tools/takeover/warm_files.h"
 
 namespace kembar::admin {
 namespace {
@@ -143,6 +145,9 @@ Status TakeoverSteps::MakeDatabase() {
   ASSIGN_OR_RETURN(journal_->warm_database, PromoteStandby(builder));
   if (journal_->warm_database) return KeepRefused();
   journal_->built = WorkName(handle_.log());
+  // Not earlier, because this stops the agent that fills the warm copies.
+  if (!journal_->dir.empty() && !journal_->results.contains(kFilesStep))
+    RETURN_IF_ERROR(BeginFiles());
   RETURN_IF_ERROR(Save());
   RETURN_IF_ERROR(builder
                       ->Create(setting_.options.extensions,
@@ -164,7 +169,7 @@ Status TakeoverSteps::TakeWarmDirectory() {
   return taken.code() == Code::kNotFound ? Status() : taken;
 }
 
-Status TakeoverSteps::MakeFiles() {
+Status TakeoverSteps::BeginFiles() {
   const FilesCopy& files = survey_->copy.files;
   const std::string& dir = journal_->dir;
   if (const std::string& user = survey_->facts.directory->missing_user; !user.empty()) {
@@ -174,16 +179,25 @@ Status TakeoverSteps::MakeFiles() {
   }
   RETURN_IF_ERROR(StopAgent());
   RETURN_IF_ERROR(TakeWarmDirectory());
+  ASSIGN_OR_RETURN(trust_, FindTrustedFiles(handle_, files, *journal_));
   const documents::Arrangement arrangement = ArrangementHere(setting_, files, dir);
   ASSIGN_OR_RETURN(const DirectoryState state, LookAtDirectory(files, arrangement, dir));
   ASSIGN_OR_RETURN(const std::vector<std::string> asides,
                    SetFilesAside(state, dir, AsideSuffix(".before-%Y-%m-%d")));
   for (const std::string& aside : asides)
     Remark(Msg("Files that the log does not have are in {}.", {aside}));
-  documents::Fetcher fetcher(handle_.log(), NodesOf(handle_, files.found));
-  ASSIGN_OR_RETURN(
-      const std::vector<documents::Trouble> troubles,
-      FillDirectory(&fetcher, files, arrangement, dir, /*sync=*/true, handle_.audience()));
+  fill_.emplace(handle_, files, arrangement, dir,
+                std::bind_front(&documents::FileTrust::Trusts, trust_.get()));
+  return {};
+}
+
+Status TakeoverSteps::MakeFiles() {
+  const FilesCopy& files = survey_->copy.files;
+  if (!fill_) RETURN_IF_ERROR(BeginFiles());
+  ASSIGN_OR_RETURN(const std::vector<documents::Trouble> troubles,
+                   fill_->Finish(handle_.audience()));
+  ASSIGN_OR_RETURN(const documents::Tree tree, documents::Tree::Open(journal_->dir));
+  RETURN_IF_ERROR(trust_->NoteRestored(tree, files.found.documents, troubles));
   if (const size_t dangling = files.found.referenced.dangling.size(); dangling > 0) {
     Remark(Msg("Rows name {} files that never reached the log. See kembarctl package list.",
                {CountMsg(dangling)}));
@@ -235,7 +249,7 @@ Result<Msg> TakeoverSteps::CompareRows() {
   return Msg();
 }
 
-// The step before has read or written each byte, and checked its hash.
+// The step before has checked the hash of each file that it has not trusted.
 Result<Msg> TakeoverSteps::CompareFiles() {
   const FilesCopy& files = survey_->copy.files;
   const std::string& dir = journal_->dir;
