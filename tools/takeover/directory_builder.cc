@@ -8,7 +8,9 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <csignal>
 #include <cstdio>
+#include <cstdlib>
 #include <filesystem>
 
 #include "node/service/files.h"
@@ -87,6 +89,7 @@ std::string ObstacleTo(const Tree& tree, const documents::TreeScan& scan, const 
 
 Status TryMount(const std::string& dir) {
   ASSIGN_OR_RETURN(const Tree tree, Tree::Open(dir));
+  RemoveTrialFiles(tree);
   const std::string first = kTrialFile + std::to_string(::getpid()), second = first + "-moved";
   const Fd file(::openat(tree.root(), first.c_str(),
                          O_WRONLY | O_CREAT | O_NOFOLLOW | O_EXCL | O_CLOEXEC, 0600));
@@ -280,6 +283,16 @@ Result<DirectoryState> LookAtDirectory(const FilesCopy& copy, const Arrangement&
   }
   std::ranges::sort(state.surplus, std::greater{});
   return state;
+}
+
+void RemoveTrialFiles(const Tree& tree) {
+  std::vector<std::string> names;
+  documents::ListNames(tree.root(), &names);
+  for (const std::string& name : names) {
+    if (!name.starts_with(kTrialFile)) continue;
+    const auto pid = static_cast<pid_t>(std::strtol(&name[sizeof kTrialFile - 1], nullptr, 10));
+    if (pid > 0 && ::kill(pid, 0) != 0 && errno == ESRCH) ::unlinkat(tree.root(), name.c_str(), 0);
+  }
 }
 
 Result<std::vector<DiskFacts>> TryMounts(const DirectoryState& state, const std::string& dir) {

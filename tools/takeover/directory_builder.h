@@ -43,6 +43,8 @@ Result<DirectoryState> LookAtDirectory(const FilesCopy& copy,
 // Makes, renames and deletes a file in each mount that a takeover would change, and says what each
 // disk must take. If `dir` does not exist, the nearest directory above it is tried.
 Result<std::vector<DiskFacts>> TryMounts(const DirectoryState& state, const std::string& dir);
+// Removes the empty files that a killed TryMounts has left at the top of this tree.
+void RemoveTrialFiles(const documents::Tree& tree);
 
 // Moves the files that the log does not have into a directory whose name ends with `suffix`. It is
 // beside `dir`. A file of another mount is copied there. If room is short, it moves into a

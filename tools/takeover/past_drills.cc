@@ -38,6 +38,14 @@ Msg WhyNoSample(const PastDrills& past, const Releases& members) {
   return Msg("This drill restores all files, because an earlier one has failed.");
 }
 
+bool WouldMisleadOlderSite(const PastDrills& past, const Drill& next, const Releases& members) {
+  DrillBook book;
+  for (const auto& [index, drill] : past) book.Take(drill);
+  book.Take(next);
+  return next.result == DrillResult::kPassed && book.has_failure() &&
+         !MembersWithout(kSampleDrillsFeature, members).empty();
+}
+
 TakeoverTime ExpectTakeoverTime(const PastDrills& past, const TakeoverFacts& facts) {
   // One that has not passed may have ended early.
   const auto last = std::find_if(past.rbegin(), past.rend(), [&facts](const auto& one) {

@@ -22,6 +22,10 @@ Result<PastDrills> ReadPastDrills(const client::LogHandle& handle);
 // Says why the next drill must restore all files. Empty: a sample will do.
 Msg WhyNoSample(const PastDrills& past, const Releases& members);
 
+// An older site takes each drill for a whole one. Says whether `next` would end an alarm there that
+// must stay.
+bool WouldMisleadOlderSite(const PastDrills& past, const Drill& next, const Releases& members);
+
 struct TakeoverTime {
   std::optional<double> seconds;  // without warm copies; unset: it is not known
   Msg text;

@@ -19,6 +19,7 @@
 #include "tools/takeover/database_builder.h"
 #include "tools/takeover/directory_builder.h"
 #include "tools/takeover/drill_limits.h"
+#include "tools/takeover/past_drills.h"
 #include "tools/takeover/readiness.h"
 #include "tools/takeover/rehearsal_database.h"
 #include "tools/takeover/rehearsal_end.h"
@@ -41,12 +42,13 @@ class RehearsalRun {
     plan_.survey.server.reset();  // people may restart PostgreSQL
     plan_.survey.copy = {};
     if (restored.ok()) return Conclude(ask());
-    if (const Status ended = EndAndTell(setting_); !ended.ok()) handle_.audience()->Warn(ended);
+    if (const Status ended = EndAndTell(setting_, /*killed=*/false); !ended.ok())
+      handle_.audience()->Warn(ended);
     return restored;
   }
 
-  static Status EndAndTell(const TakeoverSetting& setting) {
-    ASSIGN_OR_RETURN(const std::vector<Msg> notes, EndRehearsal(setting));
+  static Status EndAndTell(const TakeoverSetting& setting, bool killed) {
+    ASSIGN_OR_RETURN(const std::vector<Msg> notes, EndRehearsal(setting, killed));
     for (const Msg& note : notes) setting.handle.audience()->Note(Msg("Note: {}", {note}));
     return {};
   }
@@ -198,6 +200,14 @@ class RehearsalRun {
       drill_.troubles.insert(drill_.troubles.begin(),
                              Msg("SPSE did not work on the restored data").English());
     }
+    ASSIGN_OR_RETURN(const PastDrills past, ReadPastDrills(handle_));
+    const LogView view = MakeLogView(handle_.cluster()->nodes(), handle_.log());
+    if (WouldMisleadOlderSite(past, drill_, ReleasesOf(view))) {
+      handle_.audience()->Note(
+          Msg("The answer is not recorded, because an older site would end the alarm of the failed "
+              "drill."));
+      return {};
+    }
     return handle_.Put(kNoPackage, kDrillPrefix + drill_.site, EncodeDrill(drill_))
         .status()
         .Prepend(Msg("the answer cannot be recorded"));
@@ -207,7 +217,7 @@ class RehearsalRun {
     Status trouble =
         answer ? Record(*answer)
                : Status(Code::kCancelled, Msg("nobody has answered, so nothing was recorded"));
-    const Result<std::vector<Msg>> ended = EndRehearsal(setting_);
+    const Result<std::vector<Msg>> ended = EndRehearsal(setting_, /*killed=*/false);
     if (!ended.ok()) {
       if (!trouble.ok()) handle_.audience()->Warn(trouble);
       trouble = ended.status();
@@ -246,7 +256,7 @@ Result<Rehearsed> Rehearse(const client::LogHandle& handle, TakeoverOptions opti
   ASSIGN_OR_RETURN(const TakeoverSetting setting, CompleteOptions(handle, options));
   ::umask(022);  // as in a takeover
   ASSIGN_OR_RETURN(const Fd lock, LockRehearsal(setting.options.config_dir));
-  RETURN_IF_ERROR(RehearsalRun::EndAndTell(setting));
+  RETURN_IF_ERROR(RehearsalRun::EndAndTell(setting, /*killed=*/true));
   ASSIGN_OR_RETURN(RehearsalPlan plan, PlanRehearsal(setting));
   if (options.remember) RETURN_IF_ERROR(RememberOptions(setting, options));
   return RehearsalRun(setting, std::move(plan)).Run(ask);

@@ -12,6 +12,8 @@
 namespace kembar::admin {
 namespace {
 
+enum class EndedBy : uint8_t { kItself, kNextRehearsal, kTakeover };
+
 // If the log cannot tell them, no file is deleted.
 std::vector<Document> RehearsedDocuments(const TakeoverSetting& setting,
                                          const RehearsalState& state) {
@@ -50,8 +52,9 @@ bool OfficeWorksOn(const TakeoverSetting& setting, const RehearsalState& state) 
          });
 }
 
-Status TakeRehearsalBack(const TakeoverSetting& setting, const RehearsalState& state,
-                         bool for_takeover, std::vector<Msg>* notes) {
+Status TakeRehearsalBack(const TakeoverSetting& setting, const RehearsalState& state, EndedBy by,
+                         std::vector<Msg>* notes) {
+  const bool for_takeover = by == EndedBy::kTakeover;
   if (!state.database.empty()) {
     ASSIGN_OR_RETURN(const TargetServer server,
                      TargetServer::Open(setting.options.dsn, setting.config.port));
@@ -59,8 +62,8 @@ Status TakeRehearsalBack(const TakeoverSetting& setting, const RehearsalState& s
     const Msg elsewhere =
         Msg("the rehearsal's database {} is in another PostgreSQL", {state.database});
     if (system == state.system) {
-      RETURN_IF_ERROR(
-          GiveDatabaseBack(server, state, for_takeover || !OfficeWorksOn(setting, state), notes));
+      RETURN_IF_ERROR(GiveDatabaseBack(
+          server, state, by != EndedBy::kItself || !OfficeWorksOn(setting, state), notes));
     } else if (for_takeover) {
       notes->push_back(Capitalised(elsewhere) + ".");
     } else {
@@ -82,20 +85,20 @@ Status TakeRehearsalBack(const TakeoverSetting& setting, const RehearsalState& s
       state, keeps_all ? std::vector<Document>() : RehearsedDocuments(setting, state), used, notes);
 }
 
-Result<std::vector<Msg>> EndAnyRehearsal(const TakeoverSetting& setting, bool for_takeover) {
+Result<std::vector<Msg>> EndAnyRehearsal(const TakeoverSetting& setting, EndedBy by) {
   std::vector<Msg> notes;
   ASSIGN_OR_RETURN(const auto state, ReadRehearsalState(setting.options.config_dir));
   if (!state) return notes;
   setting.handle.audience()->Note(
       Msg("Kembar ends the rehearsal of {}.", {MomentMsg(state->begun_us)}));
-  if (for_takeover) {
+  if (by == EndedBy::kTakeover) {
     notes.push_back(
         Msg("If SPSE still runs from the rehearsal, stop it. Undo what you have changed for the "
             "rehearsal in its configuration and in the firewall."));
   }
   const std::string path = RehearsalStatePath(setting.options.config_dir);
   RETURN_IF_ERROR(
-      TakeRehearsalBack(setting, *state, for_takeover, &notes)
+      TakeRehearsalBack(setting, *state, by, &notes)
           .Prepend(Msg("the rehearsal cannot be ended"))
           .WithHint(Msg(
               "remove the cause, and type the command again; to leave all as it is now, delete {}",
@@ -118,15 +121,18 @@ Status LookBehindDatabase(const TakeoverSetting& setting, const RehearsalState& 
 
 }  // namespace
 
-Result<std::vector<Msg>> EndRehearsal(const TakeoverSetting& setting) {
-  return EndAnyRehearsal(setting, /*for_takeover=*/false);
+Result<std::vector<Msg>> EndRehearsal(const TakeoverSetting& setting, bool killed) {
+  return EndAnyRehearsal(setting, killed ? EndedBy::kNextRehearsal : EndedBy::kItself);
 }
 
 Result<std::vector<Msg>> EndRehearsalForTakeover(const TakeoverSetting& setting) {
   RETURN_IF_ERROR(StopRehearsal(setting.options.config_dir));
-  ASSIGN_OR_RETURN(std::vector<Msg> notes, EndAnyRehearsal(setting, /*for_takeover=*/true));
+  ASSIGN_OR_RETURN(std::vector<Msg> notes, EndAnyRehearsal(setting, EndedBy::kTakeover));
   // The takeover may never come to its last lines.
   for (const Msg& note : notes) setting.handle.audience()->Note(Msg("Note: {}", {note}));
+  if (!notes.empty())
+    setting.handle.audience()->Note(
+        Msg("The rehearsal has ended, also if the takeover does not go on."));
   return notes;
 }
 

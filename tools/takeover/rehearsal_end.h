@@ -13,8 +13,9 @@
 namespace kembar::admin {
 
 // Takes back what rehearsal.state names, if that file exists. Returns what people must know. The
-// caller has the lock of a rehearsal.
-Result<std::vector<Msg>> EndRehearsal(const TakeoverSetting& setting);
+// caller has the lock of a rehearsal. `killed`: nobody knows what its database was used for, so
+// that is kept.
+Result<std::vector<Msg>> EndRehearsal(const TakeoverSetting& setting, bool killed);
 // Also ends the rehearsal's program, and keeps its data. The caller has the lock of a takeover.
 Result<std::vector<Msg>> EndRehearsalForTakeover(const TakeoverSetting& setting);
 

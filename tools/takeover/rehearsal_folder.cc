@@ -14,6 +14,7 @@
 #include "node/service/files.h"
 #include "tools/documents/naming.h"
 #include "tools/documents/tree.h"
+#include "tools/takeover/directory_builder.h"
 
 namespace kembar::admin {
 namespace {
@@ -121,6 +122,7 @@ class LentDirectory {
 
   Status GiveBack(const std::vector<Document>& restored) const {
     if (marked()) {
+      RemoveTrialFiles(tree_);
       if (!restored.empty()) RETURN_IF_ERROR(DeleteRestored(restored));
       RETURN_IF_ERROR(SetAllAside(RehearsedSuffix(*state_)));
       RETURN_IF_ERROR(ResetOwner());

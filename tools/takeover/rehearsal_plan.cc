@@ -99,43 +99,43 @@ TakeoverPlan JudgeForRehearsal(TakeoverFacts facts) {
   return PlanTakeover(facts);
 }
 
-// Names the newest file of a package, because SPSE's people remember that one best.
+// Names the oldest file of a package, because a new one may be a sealed bid.
 Msg OpeningTask(const client::LogHandle& handle, const OfficeCopy& copy) {
   const DocumentsOfMoment& found = copy.files.found;
-  const Document* newest = nullptr;
+  const Document* oldest = nullptr;
   std::string package;
   const auto item_of = [](const Document& one) { return DocumentItem(EncodePath(one.path)); };
   for (const documents::PlacedDocument& placed : found.documents) {
     const Document& document = placed.document;
-    if (document.size == 0 || (newest != nullptr && document.mtime_ns <= newest->mtime_ns))
+    if (document.size == 0 || (oldest != nullptr && document.mtime_ns >= oldest->mtime_ns))
       continue;
     const auto needing = found.referenced.packages.find(IdOfName(item_of(document)));
     const bool by_rows = needing != found.referenced.packages.end() && !needing->second.empty();
     const std::string& holder = by_rows ? needing->second.front() : placed.package;
     if (holder == kNoPackage) continue;
-    newest = &document;
+    oldest = &document;
     package = holder;
   }
-  if (newest == nullptr)
+  if (oldest == nullptr)
     return Msg(
-        "Open the newest tender, and one of its documents. The mapping gives no tender a file, so "
+        "Open an old tender, and one of its documents. The mapping gives no tender a file, so "
         "Kembar cannot name one.");
   auto request = client::RequestFor<v1::ShowPackageRequest>(handle.log());
   request.set_package(package);
   *request.mutable_as_of() = found.as_of;
   request.set_living(true);
   const auto shown = client::ReadWhole(found.node->tender, &v1::Tender::Stub::ShowPackage, request);
-  std::string name = JsonPath(documents::FileName(newest->path));
+  std::string name = JsonPath(documents::FileName(oldest->path));
   if (shown.ok()) {
     if (!shown->package().title().empty()) package += " (" + shown->package().title() + ")";
     for (const v1::NeededDocument& one : shown->documents()) {
-      if (one.item() == item_of(*newest) && !one.name().empty()) name = one.name();
+      if (one.item() == item_of(*oldest) && !one.name().empty()) name = one.name();
     }
   } else {
     handle.audience()->Warn(shown.status());
   }
   return Msg("Open the tender {}, and its document {} ({}).",
-             {package, name, BytesMsg(newest->size)});
+             {package, name, BytesMsg(oldest->size)});
 }
 
 Msg PointingTask(const std::string& from, const std::string& to) {
@@ -193,7 +193,7 @@ Msg RehearsalTasks(const client::LogHandle& handle, const RehearsalPlan& plan,
     add(why + PointingTask(plan.warm_database, facts.database->name));
   if (!plan.warm_dir.empty()) add(why + PointingTask(plan.warm_dir, facts.directory->dir));
   add(Msg("Start SPSE on this server, and log in."));
-  add(OpeningTask(handle, plan.survey.copy));
+  add(OpeningTask(handle, plan.survey.copy) + " " + Msg("Open no bid that is still sealed."));
   add(Msg("Upload a file. Kembar records nothing that you do here."));
   add(Msg("Stop SPSE on this server. Then answer here, and the rehearsal's data is removed."));
   return text;

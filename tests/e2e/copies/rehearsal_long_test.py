@@ -3,6 +3,7 @@
 """Rehearsals that are killed, that stand beside warm copies, or whose data people have changed."""
 import itertools
 import os
+import re
 import signal
 import subprocess
 
@@ -13,18 +14,27 @@ from takeover_case import tree
 
 
 class RehearsalLongTest(RehearsalCase):
+    def drop_kept(self, database):
+        server = self.jambi.server
+        self.assertEqual(server.admin.sql(database, "SELECT count(*) FROM paket"), "50")
+        roles = server.sql("postgres", "SELECT string_agg(rolname, ',') FROM pg_roles WHERE rolname ~ '_rehearsal_'")
+        server.sql("postgres", f"DROP DATABASE {database}; DROP ROLE {roles}")
+
     def test_a_kill_at_each_step(self):
         """Each change of a file is followed by a sync, and each one in PostgreSQL is sent."""
         self.install_spse()
         before = self.all_of_jambi()
-        for call, stride in (("fsync", 1), ("renameat", 2), ("unlinkat", 5), ("sendto", 30)):
+        for call, stride in (("renameat", 2), ("unlinkat", 5), ("sendto", 30), ("fsync", 1)):
             for number in itertools.count(self.random.randint(1, stride), stride):
                 done = subprocess.run(
                     ["strace", "-o", os.devnull, f"--trace={call}", f"--inject={call}:signal=KILL:when={number}",
                      *self.command(*AGREED)], input="yes\n", capture_output=True, text=True, check=False, timeout=120)
                 self.assertIn(done.returncode, (0, -signal.SIGKILL), done.stderr)
                 # Without the consent, the next one only ends the last one.
-                self.assertIn("not that of this office", self.take_over(self.jambi, "--rehearse", code=1).err)
+                told = self.take_over(self.jambi, "--rehearse", code=1).err
+                self.assertIn("not that of this office", told)
+                if kept := re.search(r"rehearsal's database is now called (\w+)", told):
+                    self.drop_kept(kept[1])
                 self.assertEqual((self.all_of_jambi(), self.files_aside()), (before, []), f"{call} {number}")
                 if done.returncode == 0:
                     break

@@ -15,7 +15,7 @@ class RehearsalTest(RehearsalCase):
         self.assertIn(f"--set-aside {DATABASE}", self.take_over(jambi, "--rehearse", code=1).err)
 
         rehearsal = self.rehearse(*AGREED)
-        self.assertRegex(rehearsal.shown, r"(?s)1\. First cut SPSE .*tender paket/2.* its document laporan\.pdf")
+        self.assertRegex(rehearsal.shown, r"(?s)1\. First cut SPSE .*tender paket/1.* its document penawaran\.pdf")
         self.assert_has(jambi, sums)
         self.store_bid(jambi)
         self.assertIn("another rehearsal is running", self.take_over(jambi, "--rehearse", code=1).err)

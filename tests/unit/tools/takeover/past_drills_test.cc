@@ -21,6 +21,15 @@ TEST(PastDrills, ASampleWaitsForAllMembersAndForAWholeDrill) {
   EXPECT_TRUE(WhyNoSample(past, today).empty());
 }
 
+TEST(PastDrills, ARehearsalEndsNoAlarmAtAnOlderSite) {
+  const Releases older = {{"tebo", Release{"0.3.0", 1, 4}}};
+  const PastDrills failed = {{1, {.result = DrillResult::kFailed}}};
+  const Drill passed{.kind = DrillKind::kRehearsal};
+  EXPECT_TRUE(WouldMisleadOlderSite(failed, passed, older));
+  EXPECT_FALSE(WouldMisleadOlderSite({}, passed, older));
+  EXPECT_FALSE(WouldMisleadOlderSite(failed, passed, {{"tebo", ThisRelease()}}));
+}
+
 TEST(PastDrills, OnlyAWholeDrillOfThisSiteTellsTheTime) {
   PastDrills past = {{3, {.site = "bungo", .seconds = 3}},
                      {4, {.site = "jambi", .seconds = 4, .kind = DrillKind::kSample}},
