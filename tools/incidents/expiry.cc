@@ -22,6 +22,9 @@ size_t StrayDeletionsAmong(size_t deletions) {
   return std::min(deletions / 50, kStrayDeletionsMax);
 }
 
+// Somebody may write a row or two while a table is emptied. So few rows show no limit of age.
+constexpr size_t kKeptRowsMin = 3;
+
 // Compares the deleted rows with the kept ones by one column. Times are in UTC, so their texts have
 // their order.
 class ColumnOfAges {
@@ -46,13 +49,15 @@ class ColumnOfAges {
       if (newest_deleted_.size() > kStrayDeletionsMax + 1)
         newest_deleted_.erase(newest_deleted_.begin());
     } else {
+      ++kept_;
       if (oldest_kept_.empty() || time < oldest_kept_) oldest_kept_ = time;
       newest_kept_ = std::max(newest_kept_, time);
     }
   }
 
-  bool ShowsExpiry(int64_t now_us) const {
-    if (!usable_ || deleted_ == 0 || *newest_deleted_.rbegin() >= newest_kept_) return false;
+  bool ShowsExpiry(int64_t now_us, size_t kept_min) const {
+    if (!usable_ || deleted_ == 0 || kept_ < kept_min || *newest_deleted_.rbegin() >= newest_kept_)
+      return false;
     const auto strays = std::ranges::count_if(
         newest_deleted_, [this](const std::string& time) { return time >= oldest_kept_; });
     return std::cmp_less_equal(strays, StrayDeletionsAmong(deleted_)) &&
@@ -71,7 +76,7 @@ class ColumnOfAges {
 
   std::string name_;
   bool numbers_, usable_;
-  size_t digits_ = 0, deleted_ = 0;
+  size_t digits_ = 0, deleted_ = 0, kept_ = 0;
   std::multiset<std::string> newest_deleted_;
   std::string oldest_kept_, newest_kept_;
 };
@@ -92,8 +97,10 @@ Result<bool> LostItsOldest(restore::LogReader* log, const v1::AsOf& as_of,
   };
   RETURN_IF_ERROR(log->List(
       {.item_prefix = RowPrefix(table.name), .as_of = as_of, .in_log_order = true}, take));
-  return outside && std::ranges::any_of(columns, [&question](const ColumnOfAges& column) {
-           return column.ShowsExpiry(question.loss.last_good.time_us);
+  // After a holiday, an accepted clean-up may leave a single login.
+  const size_t kept_min = question.routines.contains(table.name.Encoded()) ? 1 : kKeptRowsMin;
+  return outside && std::ranges::any_of(columns, [&](const ColumnOfAges& column) {
+           return column.ShowsExpiry(question.loss.last_good.time_us, kept_min);
          });
 }
 

@@ -21,6 +21,7 @@ struct CleanUp {
   std::string column = "note";  // of s.paket
   std::vector<std::string> values = {"a"};
   std::vector<int> also_deleted = {};
+  int rows = 300;
   ExpiryQuestion question = {.loss = {.tables = {"s.logins"}, .claimed = 200}, .deleted = {}};
 
   Incident Judged() {
@@ -38,7 +39,7 @@ struct CleanUp {
     table("paket", {column, "text"});
     log.Put("-", "mapping/postgres/a", mapping);
     log.Put("-", kPostDataItem, sql);
-    for (int n = 1; n <= 300; ++n) {
+    for (int n = 1; n <= rows; ++n) {
       const std::string id = key_prefix + std::to_string(n), item = "row/s.logins/" + id;
       log.Put("-", item, row(id, "seen", time + std::to_string(100 + n)));
       if (n <= 200 || std::ranges::count(also_deleted, n) > 0)
@@ -63,6 +64,12 @@ TEST(ExpiryTest, OnlyTheOldestRowsExpire) {
   EXPECT_TRUE(Expires({.also_deleted = {250}})) << "somebody has logged out meanwhile";
   EXPECT_FALSE(Expires({.also_deleted = {300}}));
   EXPECT_FALSE(Expires({.also_deleted = {210, 220, 230, 240, 250}}));
+}
+
+TEST(ExpiryTest, ATableThatKeepsHardlyARowIsEmptied) {
+  EXPECT_FALSE(Expires({.rows = 201}));
+  EXPECT_FALSE(Expires({.rows = 202}));
+  EXPECT_TRUE(Expires({.rows = 203}));
 }
 
 TEST(ExpiryTest, AgeComesFromAColumnOfTimes) {
@@ -104,6 +111,8 @@ TEST(ExpiryTest, AnAcceptanceSettlesChanceAndNothingElse) {
     return one.Judged().routine;
   };
   EXPECT_FALSE(CleanUp().Judged().routine);
+  EXPECT_TRUE(accepted({.rows = 201}));
+  EXPECT_FALSE(accepted({.rows = 200}));
   EXPECT_TRUE(accepted({.values = {"7"}}));
   EXPECT_FALSE(accepted({.column = "login_id", .values = {"7"}}));
   EXPECT_FALSE(accepted({.also_deleted = {300}}));
