@@ -191,8 +191,9 @@ class StatusPage : HtmlPage {
     } else {
       Section(Words("Takeover"), takeover_.Headline(*this));
     }
-    Paragraph(Say(Words("The takeover ended at {}. If SPSE does not answer yet, ask the IT staff."),
-                  {DatedMoment(takeover_.found->time_us)}));
+    Paragraph(Say(Words("The takeover ended at {}. SPSE now runs in {} if the IT staff has started "
+                        "it there. Ask them if it does not answer."),
+                  {DatedMoment(takeover_.found->time_us), SiteName(takeover_.found->site)}));
     Html("<p><b>{}</b></p>\n", {takeover_.SendAgain(*this)});
     LackingAfterTakeover();
     if (!leads) return EndSection();

@@ -84,8 +84,9 @@ TakeoverNews TakeoverNews::Of(const LogAccess& access, const std::string& only) 
   return news;
 }
 
+// A person starts SPSE after the takeover, and the log does not show when.
 std::string TakeoverNews::Headline(const Wording& wording) const {
-  return wording.Say(Words("SPSE now runs in {}."), {SiteName(found->site)});
+  return wording.Say(Words("SPSE has moved to {}."), {SiteName(found->site)});
 }
 
 std::string TakeoverNews::SendAgain(const Wording& wording) const {

@@ -31,7 +31,8 @@ class ShortfallTest(ShortfallCase):
         until = self.take_over(self.jambi, "--without", "tebo").json()["safe_until"]
         minute = datetime.datetime.fromisoformat(until).strftime(":%M:%S")
         first = page("/?lang=en").split("For the IT staff")[0]
-        self.assertRegex(first, f"(?s)SPSE now runs in Jambi.*got after [^<]*{minute}.*5 packages are incomplete")
+        self.assertRegex(first, f"(?s)SPSE has moved to Jambi.*got after [^<]*{minute}.*5 packages are incomplete")
+        self.assertNotRegex(first, "runs in Jambi(?! if )", "nobody has started SPSE")
         self.assertNotIn("The line is down", first)
         whole = page("/package?package=paket/5&lang=en")
         self.assertIn("This package is complete in Jambi.", whole)
