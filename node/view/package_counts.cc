@@ -187,7 +187,8 @@ void PackageCounter::Changes::Add(const RecordView& record) {
   if (record.index == 0) all = true;  // damaged, so its package is not known
   if (all || !IsItem(record.kind)) return;
   const std::string_view item = record.item;
-  assignment = assignment || IsDocument(item) || item.starts_with(kMappingPrefix) ||
+  all = item.starts_with(kMappingPrefix);  // its doubts concern each package
+  assignment = assignment || IsDocument(item) ||
                (item.starts_with(kProgressPrefix) &&
                 item.substr(sizeof kProgressPrefix - 1).starts_with(kDocumentsSources));
   if (record.package != kNoPackage) {

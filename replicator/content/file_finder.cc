@@ -382,6 +382,11 @@ Result<Assignment> AssignmentOfLog(const Store& store, const std::string& log, u
   return Assignment::kNotNeeded;
 }
 
+Result<bool> HasDoubtfulFiles(const Store& store, const std::string& log, uint64_t as_of) {
+  ASSIGN_OR_RETURN(const std::string mapping, NewestMappingText(store, log, as_of));
+  return mapping.find(kDoubtfulFiles) != std::string::npos;
+}
+
 Result<bool> PathsMayAssign(const Store& store, const std::string& log, uint64_t as_of) {
   ASSIGN_OR_RETURN(const std::string mapping, NewestMappingText(store, log, as_of));
   if (AssignmentOfMapping(mapping) != Assignment::kByRows || MappingHasRule(mapping, "document"))

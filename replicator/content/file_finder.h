@@ -132,6 +132,8 @@ class FileFinder {
 // How the log's mapping assigns documents to its captured packages. It needs no item that the
 // agents of the first releases did not write.
 Result<Assignment> AssignmentOfLog(const Store& store, const std::string& log, uint64_t as_of);
+// Whether that mapping has the line kDoubtfulFiles.
+Result<bool> HasDoubtfulFiles(const Store& store, const std::string& log, uint64_t as_of);
 // Whether a package may get a file that none of its rows names.
 Result<bool> PathsMayAssign(const Store& store, const std::string& log, uint64_t as_of);
 

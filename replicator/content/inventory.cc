@@ -233,12 +233,14 @@ class InventoryReader {
       NoteUnassigned(files, package);
       if (!assignment_) {
         ASSIGN_OR_RETURN(assignment_, AssignmentOfLog(store_, scope_.log, scope_.as_of));
+        ASSIGN_OR_RETURN(doubtful_files_, HasDoubtfulFiles(store_, scope_.log, scope_.as_of));
       }
       // A new mapping is recorded only after its rows.
       const bool refers =
           !files.ends.empty() ||
           std::ranges::any_of(needs_, [](const PackageNeed& need) { return !need.row.empty(); });
       package->assignment = refers ? Assignment::kByRows : *assignment_;
+      if (doubtful_files_) package->assignment = Assignment::kNone;
     }
     RETURN_IF_ERROR(FindArriving(*package));
     for (PackageNeed& need : needs_) {
@@ -365,6 +367,7 @@ class InventoryReader {
   Rewrites rewrites_;
   std::optional<Assignment> assignment_;   // that of the log; read when a package first needs it
   std::optional<FirstCopies> unfinished_;  // the same
+  bool doubtful_files_ = false;            // read with assignment_
   // The log as of scope_.arriving_after; made when a package first needs it.
   InventoryScope earlier_scope_;
   std::unique_ptr<InventoryReader> earlier_;

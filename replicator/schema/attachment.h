@@ -128,6 +128,10 @@ inline constexpr std::string_view kLaterRule = "#* ";
 inline constexpr std::string_view kRuleOf04 = "#[0.4] ";
 // That item ends with this if it has rules for files, but none of them begins at a package.
 inline constexpr std::string_view kNoRowLeadsToFiles = "\n# No row of a package leads to a file.\n";
+// A mapping and that item have this line if doubtful rules would give packages further files. The
+// log does not show which packages these are.
+inline constexpr std::string_view kDoubtfulFiles =
+    "# While this line is here, no package is complete. Delete it if the doubtful rules are wrong.";
 // Takes the payload of that item, of any release. Never returns kNotNeeded.
 Assignment AssignmentOfMapping(std::string_view stored);
 // Whether that mapping has a rule of this name, such as "document".

@@ -73,8 +73,8 @@ Msg CaveatMsg(Assignment assignment, uint64_t unchecked_documents, bool awaits_f
   }
   if (assignment == Assignment::kNone) {
     return Msg("rows complete, files not assigned") + ". " +
-           Msg("The mapping has no rule for documents, so nobody can tell whether the files "
-               "of this package are all there.");
+           Msg("The mapping has no rule for documents, or one that is not confirmed. So nobody can "
+               "tell whether the files of this package are all there.");
   }
   if (assignment == Assignment::kByPath) {
     return Msg("Only their paths assign the files, so a missing file cannot be noticed.");

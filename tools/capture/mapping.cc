@@ -94,6 +94,19 @@ bool NeedsFolders(const Mapping& mapping, std::string_view kind, size_t nth) {
   return rules.Find(rule.to)->is_folder || (!in_package && rules.Find(rule.table)->is_folder);
 }
 
+// A takeover makes its mapping from the stored one. So that keeps the doubts about files, and the
+// rules that a person can confirm to end them.
+std::string DoubtsToStore(const std::string& text) {
+  if (text.find(kDoubtfulFiles) == std::string::npos) return {};
+  std::string kept = "\n" + std::string(kDoubtfulFiles) + "\n";
+  if (text.find(kDoubtsAboutFiles) != std::string::npos) kept += kDoubtsAboutFiles;
+  std::istringstream lines(text);
+  for (std::string line; std::getline(lines, line);) {
+    if (line.starts_with(kDoubtMark)) kept += (line.ends_with("]]") ? "#\n" : "") + line + "\n";
+  }
+  return kept;
+}
+
 std::string ItemOf(const TableName& table, std::string_view key) {
   return RowItem(table, std::span(&key, 1));
 }
@@ -207,6 +220,7 @@ void Mapping::Store(const ConfigFile& file) {
         }
       }
     }
+    stored_ += DoubtsToStore(text_);
   }
   const auto in_package = [this](const DocumentColumn& column) {
     return FindPackage(column.table) != nullptr || FindMember(column.table) != nullptr;

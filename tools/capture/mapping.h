@@ -77,6 +77,9 @@ inline constexpr std::string_view kDoubtsAboutFiles =
     "# While this line is here, a package without files is unproven: doubtful rules lead to "
     "files.\n";
 
+// The lines of a doubtful rule begin with this.
+inline constexpr std::string_view kDoubtMark = "#? ";
+
 class Mapping {
  public:
   // kInvalid: a key is unknown, a table appears twice, a parent is neither a package nor a member,

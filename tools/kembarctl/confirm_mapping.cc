@@ -114,8 +114,9 @@ Result<MappingAnswer> AskAboutPackages(const Terminal& terminal, propose::Survey
   if (word == "no" || word == "tidak") answer.said = Likeness::kDifferent;
   if (word != "yes" && word != "ya") return answer;
   answer.said = Likeness::kSame;
-  if (!adds) return answer;
-  answer.text = confirmed;
+  if (!adds && (!trusting.ok() || mapping.text().find(kDoubtfulFiles) == std::string::npos))
+    return answer;
+  ASSIGN_OR_RETURN(answer.text, propose::MarkDoubtfulFiles(survey, confirmed));
   return answer;
 }
 

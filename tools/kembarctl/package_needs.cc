@@ -98,7 +98,9 @@ std::string FlawLines(const v1::ShowPackageResponse& shown) {
     const NeededDocument one = NeededOrArriving(sent);
     if (IsLack(one.flaw)) lines += Printable(TextIn(ReaderLanguage(), FlawMsg(one))) + "\n";
   }
-  if (shown.package().unassigned_documents().empty()) return lines;
+  if (shown.package().unassigned_documents().empty() &&
+      shown.package().assignment() != v1::ASSIGNMENT_NONE)
+    return lines;
   for (const std::string& item : shown.package().unassigned_documents()) {
     lines += Say("No rule assigns the file {}.", {Printable(PercentToBytes(ParseItem(item).key))}) +
              "\n";

@@ -2,6 +2,7 @@
 #include "tools/propose/proposal_text.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "replicator/base/config_text.h"
 #include "replicator/base/escape.h"
@@ -15,7 +16,7 @@ constexpr size_t kFoldersListed = 50;
 constexpr std::string_view kRestBegins = "\n# ---- What stays unassigned ----\n";
 constexpr std::string_view kRestEnds = "# ---- End of what stays unassigned ----\n";
 
-constexpr std::string_view kDoubtMark = "#? ";
+using capture::kDoubtMark;
 
 // Each line keeps its end.
 std::vector<std::string> LinesOfText(std::string_view text) {
@@ -61,6 +62,21 @@ std::string WithoutRest(std::string_view given) {
   }
   if (!text.ends_with('\n')) text += "\n";
   return text + std::string(given.substr(to + kRestEnds.size()));
+}
+
+std::string DoubtfulLines(const ProposedRule& rule) {
+  std::string text;
+  for (const std::string& line : LinesOfText(RuleLines(rule))) text.append(kDoubtMark).append(line);
+  return text;
+}
+
+// A rule that stands twice cannot be confirmed.
+void EraseDoubtful(const ProposedRule& rule, std::string* text) {
+  const std::string lines = DoubtfulLines(rule);
+  const size_t at = text->find(lines);
+  if (at != std::string::npos &&
+      text->compare(at + lines.size(), kDoubtMark.size(), kDoubtMark) != 0)
+    text->erase(at, lines.size());
 }
 
 std::string RestText(const Proposal& proposal) {
@@ -114,9 +130,7 @@ std::string RuleLines(const ProposedRule& rule) {
 std::string DoubtfulText(const std::vector<ProposedRule>& rules) {
   std::string text;
   for (const ProposedRule& rule : rules) {
-    text += "#\n" + TomlComment(rule.evidence);
-    for (const std::string& line : LinesOfText(RuleLines(rule)))
-      text.append(kDoubtMark).append(line);
+    text += "#\n" + TomlComment(rule.evidence) + DoubtfulLines(rule);
   }
   return text;
 }
@@ -176,7 +190,16 @@ std::string WithDoubtful(std::string_view text, const std::set<RuleMark>* marks)
   const size_t doubts = out.find(capture::kDoubtsAboutFiles);
   if (doubts != std::string::npos && !files_stay_doubtful)
     out.erase(doubts, capture::kDoubtsAboutFiles.size());
-  return out;
+  return WithDoubtfulFiles(std::move(out), false);
+}
+
+std::string WithDoubtfulFiles(std::string text, bool doubtful) {
+  const std::string line = std::string(kDoubtfulFiles) + "\n";
+  if (const size_t at = text.find(kDoubtfulFiles); at != std::string::npos)
+    text.erase(at, line.size());
+  const size_t rest = text.find(kRestBegins);
+  if (doubtful) text.insert(rest == std::string::npos ? 0 : rest + kRestBegins.size(), line);
+  return text;
 }
 
 std::string WithoutFileRules(std::string_view text) {
@@ -194,7 +217,9 @@ std::string WithoutFileRules(std::string_view text) {
 }
 
 std::string ProposalText(const Proposal& proposal, std::string_view given) {
-  std::string text = WithoutRest(given);
+  std::string text = WithDoubtfulFiles(WithoutRest(given), false);
+  for (const ProposedRule& rule : proposal.rules) EraseDoubtful(rule, &text);
+  for (const ProposedRule& rule : proposal.doubtful) EraseDoubtful(rule, &text);
   if (!text.empty() && !text.ends_with('\n')) text += "\n";
   if (!proposal.rules.empty()) {
     text += (text.empty() ? "" : "\n") +

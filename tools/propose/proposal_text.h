@@ -35,10 +35,13 @@ struct RuleMark {
 };
 // Puts doubtful rules in force, as confirmed ones: those with one of these marks, or all if null.
 std::string WithDoubtful(std::string_view text, const std::set<RuleMark>* marks);
+// Adds or removes the line kDoubtfulFiles. WithDoubtful and ProposalText remove it, too.
+std::string WithDoubtfulFiles(std::string text, bool doubtful);
 // Turns the rules of a proposal that give files to packages into doubtful ones.
 std::string WithoutFileRules(std::string_view text);
 
-// `given` stays as it is, but for the list of what an earlier proposal left unassigned.
+// `given` stays as it is, but for the list of what an earlier proposal left unassigned, and the
+// doubtful rules that are proposed again.
 std::string ProposalText(const Proposal& proposal, std::string_view given);
 
 }  // namespace kembar::propose

@@ -128,7 +128,40 @@ Result<ExampleFit> SettleExample(Study* study, const capture::Mapping& given,
   return fit;
 }
 
+// Adds the files that only `wider` gives to a package of `mapping`.
+Status AddFurtherFiles(Survey* survey, const capture::Mapping& mapping,
+                       const capture::Mapping& wider, MappingGap* gap) {
+  ASSIGN_OR_RETURN(const MappingTrial before, TryMapping(survey, mapping));
+  ASSIGN_OR_RETURN(const MappingTrial after, TryMapping(survey, wider));
+  std::set<std::pair<std::string_view, std::string_view>> assigned;
+  for (const PreviewPackage& package : before.packages) {
+    for (const auto& file : package.files) assigned.emplace(package.package, file.first);
+  }
+  for (const PreviewPackage& package : after.packages) {
+    const auto has_it = [&package](const capture::PackageTable& rule) {
+      return package.package.starts_with(rule.prefix);
+    };
+    if (std::ranges::none_of(mapping.packages(), has_it)) continue;
+    for (const auto& file : package.files) {
+      if (assigned.contains({package.package, file.first})) continue;
+      gap->files.insert(file.first);
+      gap->packages.insert(package.package);
+    }
+  }
+  return {};
+}
+
 }  // namespace
+
+Result<std::string> MarkDoubtfulFiles(Survey* survey, const std::string& text) {
+  ASSIGN_OR_RETURN(const auto mapping, capture::Mapping::Parse(text, "the proposal"));
+  // Doubtful rules that do not go with the others are only comments.
+  const auto wider = capture::Mapping::Parse(WithDoubtful(text, nullptr), "");
+  MappingGap gap;
+  if (wider.ok() && wider->text() != text)
+    RETURN_IF_ERROR(AddFurtherFiles(survey, mapping, *wider, &gap));
+  return WithDoubtfulFiles(text, !gap.files.empty());
+}
 
 Result<Proposal> ProposeMapping(Survey* survey, const capture::Mapping& given,
                                 const TenderExample& example) {
@@ -149,8 +182,8 @@ Result<Proposal> ProposeMapping(Survey* survey, const capture::Mapping& given,
   if (draft.doubts) {
     ASSIGN_OR_RETURN(RuleDraft more, DraftRules(&study, in_force, true, nullptr));
     proposal.doubtful = std::move(more.proposal.rules);
-    const auto wider = capture::Mapping::Parse(
-        WithDoubtful(in_force.text() + DoubtfulText(proposal.doubtful), nullptr), "");
+    const auto wider =
+        capture::Mapping::Parse(WithDoubtful(ProposalText(proposal, given.text()), nullptr), "");
     const auto gives_files = [&in_force](const ProposedRule& rule) {
       return MayGiveFiles(rule, in_force);
     };
@@ -178,6 +211,7 @@ Result<Proposal> ProposeMapping(Survey* survey, const capture::Mapping& given,
     }
   }
   RETURN_IF_ERROR(WriteProposal(given, &proposal).status());
+  ASSIGN_OR_RETURN(proposal.text, MarkDoubtfulFiles(survey, proposal.text));
   return std::move(proposal);
 }
 
@@ -198,27 +232,12 @@ Result<MappingGap> FindMappingGap(Survey* survey, const capture::Mapping& mappin
   ASSIGN_OR_RETURN(RuleDraft draft, DraftRules(&study, known, false, nullptr));
   std::vector<ProposedRule>& rules = draft.proposal.rules;
   RETURN_IF_ERROR(AddWatchedRules(study.fields, study.index, known, &rules));
-  if (rules.empty()) return gap;
+  const bool awaits_answer = mapping.text().find(kDoubtfulFiles) != std::string::npos;
+  if (rules.empty() && !awaits_answer) return gap;
   gap.text = mapping.text() + DoubtfulText(rules);
   const auto wider = capture::Mapping::Parse(WithDoubtful(gap.text, nullptr), "");
   if (!wider.ok()) return gap;  // TOML cannot add a rule to a list that is written in one line
-  ASSIGN_OR_RETURN(const MappingTrial before, TryMapping(survey, known));
-  ASSIGN_OR_RETURN(const MappingTrial after, TryMapping(survey, *wider));
-  std::set<std::pair<std::string_view, std::string_view>> assigned;
-  for (const PreviewPackage& package : before.packages) {
-    for (const auto& file : package.files) assigned.emplace(package.package, file.first);
-  }
-  for (const PreviewPackage& package : after.packages) {
-    const auto has_it = [&package](const capture::PackageTable& rule) {
-      return package.package.starts_with(rule.prefix);
-    };
-    if (std::ranges::none_of(mapping.packages(), has_it)) continue;
-    for (const auto& file : package.files) {
-      if (assigned.contains({package.package, file.first})) continue;
-      gap.files.insert(file.first);
-      gap.packages.insert(package.package);
-    }
-  }
+  RETURN_IF_ERROR(AddFurtherFiles(survey, awaits_answer ? mapping : known, *wider, &gap));
   return gap;
 }
 

@@ -81,6 +81,9 @@ struct MappingGap {
   Msg Told() const;  // if there are files
 };
 Result<MappingGap> FindMappingGap(Survey* survey, const capture::Mapping& mapping);
+// Returns the text of a mapping with the line kDoubtfulFiles, if its doubtful rules would give a
+// package a further file.
+Result<std::string> MarkDoubtfulFiles(Survey* survey, const std::string& text);
 
 std::vector<TableName> TablesOfMapping(const capture::Mapping& mapping);
 // A failed check: the mapping gives false answers. A warning: it only says too little.

@@ -75,7 +75,10 @@ Msg ProposalSummary(const propose::Proposal& proposal) {
     if (!rule.doubt.empty())
       summary = summary + "\n" + Msg("A rule for {} is doubtful: {}", {rule.table, rule.doubt});
   }
-  return summary;
+  if (proposal.text.find(kDoubtfulFiles) == std::string::npos) return summary;
+  return summary + "\n" +
+         Msg("Doubtful rules lead to further files. All packages are unproven until a person "
+             "confirms them, as with kembarctl mapping check.");
 }
 
 std::vector<Check> MappingChecks(const std::string& agent_file) {

@@ -101,6 +101,17 @@ TEST_F(WatchedPackage, AFileOfAnotherKindMakesItUnprovenAlsoAfterItsLoss) {
   EXPECT_EQ(Now().state, PackageState::kComplete);
 }
 
+TEST_F(WatchedPackage, ADoubtfulRuleMakesItUnprovenAlthoughItHasOtherFiles) {
+  Upload("ab", "x");
+  Write("surat", {{"jenis", "pdf"}, {"isi", "ab"}});
+  EXPECT_EQ(Now().state, PackageState::kComplete);
+  Put("mapping/postgres/db",
+      capture::Mapping::Parse(kWatchedMapping + std::string(kDoubtfulFiles), "m")->stored());
+  EXPECT_EQ(Now().state, PackageState::kUnproven);
+  Remove("ab");
+  EXPECT_EQ(Now().state, PackageState::kIncomplete);
+}
+
 TEST_F(WatchedPackage, NewColumnsAndNewOwnersAreWatched) {
   for (const char* path : {"a/1.pdf", "a/2.pdf", "a/3.pdf"}) Upload(path, "x");
   Write("isi", {{"letak", "a/1.pdf"}});

@@ -94,6 +94,32 @@ TEST_F(ProposalTrial, ARuleThatManyPackagesFailIsDoubtfulUnlessItIsWritten) {
   EXPECT_EQ(ProposeMapping(&survey_, Confirmed(few.text))->files_assigned, 1'190U);
 }
 
+TEST_F(ProposalTrial, ADoubtAboutFurtherFilesLastsUntilItIsConfirmedAlsoAfterATakeover) {
+  AddTenders(40);
+  survey_.Add("berkas", 40,
+              {Serial("id"), Serial("paket_id"), Texts("c1", PathOf),
+               Numbers("c2", [](int) { return 1; })});
+  survey_.Add(
+      "kontrak", 40,
+      {Serial("id"), Serial("paket_id"), Texts("c3", [](int n) { return PathOf(n + 40); })});
+  for (int n = 1; n <= 72; ++n) survey_.files[PathOf(n)] = "x";
+  const Proposal proposal = Propose();
+  EXPECT_EQ(proposal.files_assigned, 40U);
+  const std::string stored = capture::Mapping::Parse(proposal.text, "m")->stored();
+  const auto taken_over = *capture::Mapping::Parse(capture::Mapping::FromStored(stored), "m");
+  EXPECT_EQ(taken_over.stored(), stored);
+  EXPECT_EQ(FindMappingGap(&survey_, taken_over)->packages.size(), 40U);
+  const std::set<RuleMark> none;
+  const auto doubts = HasSubstr(std::string(kDoubtfulFiles));
+  for (const std::string& text :
+       {proposal.text, taken_over.text(), ProposeMapping(&survey_, taken_over)->text}) {
+    EXPECT_THAT(text, doubts);
+    EXPECT_THAT(*MarkDoubtfulFiles(&survey_, WithDoubtful(text, &none)), doubts);
+    EXPECT_THAT(*MarkDoubtfulFiles(&survey_, Confirmed(text).text()), Not(doubts));
+    EXPECT_EQ(Confirmed(text).document_columns().size(), 1U);
+  }
+}
+
 TEST_F(ProposalTrial, OfTwoConditionsNeitherIsSureAndTheWrongOneIsMended) {
   AddTenders(40);
   int sheet = 0;
