@@ -80,6 +80,12 @@ class RefusedTest(CaptureTest):
         self.wait_said(cluster, ALL_WELL, absent=["spse.baru"])
         say("somebody else's table: named with its reason, captured as soon as it can be; the rest goes on")
 
+    def test_another_owner_of_a_table_without_a_key(self):
+        server, cluster = self.start("SELECT 1")
+        self.wait_captured(self.start_agent(cluster, server, mapping=""))
+        server.admin.sql(DATABASE, "CREATE TABLE indeks (kata text)")
+        self.wait_said(cluster, "public.indeks", "it belongs to the role postgres", absent=["primary key"])
+
     def check_audits(self, cluster, server, agent):
         """No audit may pass in silence over a table that is not captured."""
         agent.process.send_signal(signal.SIGUSR1)

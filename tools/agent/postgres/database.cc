@@ -56,6 +56,23 @@ std::string WhyRefused(const postgres::TableInfo& table, int version) {
   return table.replica_identity == 'f' ? "" : kNoIdentity;
 }
 
+// A key would not help a table that belongs to another role, so its owner is the reason to tell.
+Status NameForeignOwners(postgres::Connection* connection, Inventory* inventory) {
+  for (const TableName& table : inventory->without_identity) {
+    ASSIGN_OR_RETURN(
+        const Value owner,
+        connection->QueryValue(
+            "SELECT tableowner FROM pg_catalog.pg_tables WHERE schemaname = $1 AND tablename = $2"
+            " AND NOT pg_catalog.pg_has_role(tableowner, 'USAGE')",
+            {table.schema, table.table}));
+    if (!owner) continue;
+    inventory->refused[table] =
+        Msg("it belongs to the role {}, and kembarctl doctor names the command for that", {*owner})
+            .English();
+  }
+  return {};
+}
+
 std::string SnapshotSlotPrefix(const PostgresConfig& config) {
   return config.slot.substr(0, 40) + "_";
 }
@@ -289,6 +306,7 @@ Result<Inventory> Database::PrepareTables() {
     ASSIGN_OR_RETURN(inventory, ReadInventory(connection(), config_));
   }
   RETURN_IF_ERROR(PublishTables(&inventory));
+  RETURN_IF_ERROR(NameForeignOwners(connection(), &inventory));
   return inventory;
 }
 
