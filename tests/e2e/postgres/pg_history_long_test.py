@@ -2,11 +2,16 @@
 # SPDX-License-Identifier: Apache-2.0
 """A package has one history: with each version of its files, and without Kembar's own rewrites as changes."""
 import hashlib
+import os
+import sys
 
-from cluster import main, wait_for
+from cluster import SOURCE, main, wait_for
 from documents_case import read
 from pg_case import DATABASE
 from shortfall_case import RULES, ShortfallCase
+
+sys.path.append(os.path.join(SOURCE, "tests", "formats"))
+from releases import COMMITS, programs_of, using  # noqa: E402
 
 
 class History(ShortfallCase):
@@ -60,6 +65,17 @@ class History(ShortfallCase):
         self.assertEqual(cluster.ctl_json("package", "list", "--state", "deleted"), [])
         self.assertNotIn("was deleted", cluster.ctl("report", "paket/4").out)
         self.assertNotIn("Deleted", cluster["tebo"].get("/?lang=en")[1])
+
+        # A program of 0.3.0 gets only states that it knows, and the lists that it has always got.
+        listed = cluster.ctl_json("package", "list")
+        self.assertEqual({one["package"].split("/")[0] for one in listed}, {"lelang"})
+        regrouped = [one["package"] for one in cluster.ctl_json("package", "list", "--state", "regrouped")]
+        with using(programs_of(COMMITS["0.3.0"])):
+            old = cluster.ctl_json("package", "show", "paket/4")
+            self.assertEqual((old["state"], old.keys() - shown.keys()), ("deleted", set()))
+            self.assertEqual([one["package"] for one in cluster.ctl_json("package", "list", "--state", "deleted")],
+                             regrouped)
+            self.assertEqual(len(cluster.ctl_json("package", "list")), len(listed))
 
 
 if __name__ == "__main__":
