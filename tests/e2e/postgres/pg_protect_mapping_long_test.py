@@ -7,15 +7,16 @@ import json
 import os
 import shutil
 
-from cluster import BIN, main, wait_for
+from cluster import BIN, PATIENCE, main, wait_for
+from documents_case import read
 from interfaces import assert_keys_kept
-from machine import Machine
+from machine import ADDRESSES, CODE, Machine, connect
 from pg_case import PgTest
 from pg_server import bin_dir
 from proposal_schemas import Messages, Spse
 
 UPLOADS = "/home/file/file_prod"
-# A script stands in for systemd. It can only start the agent.
+# A script stands in for systemd. It can only start the agent and the node, and reload the agent.
 SERVER = f"""
 id kembar || useradd --system kembar
 useradd appserv
@@ -24,7 +25,11 @@ cp -r /mnt/uploads {UPLOADS}; chown -R appserv: {UPLOADS}; chown postgres /srv/p
 cp /mnt/share/kembar/spse-mapping.toml /etc/kembar
 cat >/usr/bin/systemctl <<'END'
 #!/bin/sh
-[ "$1" != start ] || runuser -u kembar -- /mnt/bin/kembar-agent --config /etc/kembar/agent.toml >/srv/agent.log 2>&1 &
+[ "$1" != start ] ||
+  setsid -f runuser -u kembar -- /mnt/bin/kembar-agent --config /etc/kembar/agent.toml >/srv/agent.log 2>&1
+[ "$*" != "restart kembard" ] ||
+  setsid -f runuser -u kembar -- /mnt/bin/kembard --config /etc/kembar/kembard.toml >/srv/node.log 2>&1
+[ "$*" != "reload kembar-agent" ] || kill -HUP $(pidof kembar-agent)
 END
 chmod +x /usr/bin/systemctl; ln -sf /mnt/bin/kembarctl /usr/bin/kembarctl
 cd /srv
@@ -32,6 +37,9 @@ runuser -u postgres -- {bin_dir()}/initdb -D pg -A peer -E UTF8 --no-sync
 runuser -u postgres -- {bin_dir()}/pg_ctl -D pg -l pg/log -w start -o "-c wal_level=logical -k /run/postgresql"
 runuser -u postgres -- psql -c "CREATE ROLE appserv LOGIN" -c "CREATE DATABASE epns_prod OWNER appserv"
 runuser -u appserv -- psql -q -v ON_ERROR_STOP=1 epns_prod </mnt/spse.sql
+"""
+JOINED = f"""
+cd /srv
 node() {{
   printf '[node]\\nname="%s"\\nlisten="127.0.0.1:%s"\\nhttp=""\\ndata="kembar/%s"\\n' $1 $2 $1 >$1.toml
   printf '[[peer]]\\nname="%s"\\naddress="127.0.0.1:%s"\\n' $3 $4 >>$1.toml
@@ -59,7 +67,7 @@ STATE = f"""runuser -u appserv -- psql -At epns_prod -c 'TABLE paket ORDER BY 1'
 find {UPLOADS} -type f -printf '%p %u %g %m %s %T@\\n' | sort"""
 
 
-class ProtectMappingTest(PgTest):
+class ServerCase(PgTest):
     def setUp(self):
         super().setUp()
         if os.geteuid() != 0:
@@ -67,7 +75,7 @@ class ProtectMappingTest(PgTest):
         shared = self.path("shared")
         shutil.copytree(os.path.join(BIN, "../share"), os.path.join(shared, "share"))
         os.mkdir(os.path.join(shared, "bin"))
-        for name in ("kembard", "kembarctl", "kembar-agent"):
+        for name in ("kembard", "kembarctl", "kembar-agent", "kembar-certificates", "kembar-notify"):
             shutil.copy(os.path.join(BIN, name), os.path.join(shared, "bin"))
         self.application = Spse(os.path.join(shared, "uploads"))
         with open(os.path.join(shared, "spse.sql"), "w", encoding="utf-8") as file:
@@ -75,6 +83,46 @@ class ProtectMappingTest(PgTest):
         self.machine = Machine("tebo", self.path("tebo"), shared)
         self.addCleanup(self.machine.end)
         self.machine.shell(SERVER)
+
+    def add_messages(self):
+        """A second application in the database, whose tenders look less like tenders."""
+        messages = Messages(self.path("shared/messages"))
+        self.path("shared/messages.sql", messages.sql())
+        self.machine.shell(f"cp -r /mnt/messages/. {UPLOADS}; runuser -u appserv -- psql epns_prod </mnt/messages.sql")
+        return messages
+
+
+class InitMappingTest(ServerCase):
+    def test_init_asks_for_one_tender_after_its_other_questions(self):
+        needs = self.add_messages().needs["tiket/5"]
+        jambi = Machine("jambi", self.path("jambi"), self.path("shared"))
+        self.addCleanup(jambi.end)
+        jambi.shell(SERVER.split("cd /srv")[0])
+        connect(self.machine, jambi)
+        for machine in (self.machine, jambi):
+            machine.shell("install -d -o kembar -m 700 /var/lib/kembar")
+        init = (f"kembarctl init --code {CODE} --site tebo --institution tebo.go.id --address {ADDRESSES['tebo']}"
+                f" --database epns_prod --documents {UPLOADS}")
+        typed = "yes\\nno\\n2026000005\\nyes\\n"
+        tebo = self.machine.start(["sh", "-c", f"printf '{typed}' | script -qec '{init}' /dev/null"], "root")
+        wait_for("tebo to wait for jambi", lambda: ":7401" in self.machine.shell("ss -ltn"))
+        told = jambi.start_init("--join", f"{ADDRESSES['tebo']}:7401").communicate(timeout=60 * PATIENCE)[0]
+        self.assertIn("are joined", told)
+        tebo.wait(timeout=60 * PATIENCE)
+        self.assertRegex(" ".join(read(self.machine.log_path).decode().split()),
+                         "yes or no: .*no or later: .*to skip: .*tiket/5 Pembangunan.*The first copy is finished")
+
+        def has_its_files():
+            shown = jambi.try_shell("kembarctl --output json package show tiket/5")
+            return shown.code == 0 and (shown.json()["state"], shown.json()["documents"]) == ("complete", len(needs))
+
+        wait_for("the named tender to be complete", has_its_files, 60, poll_s=1)
+
+
+class ProtectMappingTest(ServerCase):
+    def setUp(self):
+        super().setUp()
+        self.machine.shell(JOINED)
         wait_for("the log", lambda: self.machine.try_shell(
             "kembarctl log create tebo --primary tebo=127.0.0.1:7401 --mirror jambi=127.0.0.1:7402").code == 0)
 
@@ -123,9 +171,7 @@ class ProtectMappingTest(PgTest):
         self.wait_complete()
 
     def test_one_tender_corrects_the_table_that_protect_has_chosen(self):
-        messages = Messages(self.path("shared/messages"))
-        self.path("shared/messages.sql", messages.sql())
-        self.machine.shell(f"cp -r /mnt/messages/. {UPLOADS}; runuser -u appserv -- psql epns_prod </mnt/messages.sql")
+        self.add_messages()
         typed = "yes\\nlater\\nTidak ada\\n2026000005\\nyes\\n"
         shown = self.machine.try_shell(f"printf '{typed}' | script -qec 'kembarctl protect' /dev/null").out
         self.assertRegex(" ".join(shown.split()), "no or later: .*to skip: .*no table has a tender.*to skip: "
