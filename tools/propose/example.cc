@@ -64,7 +64,7 @@ class ExampleSearch {
     for (const auto& [table, hit] : std::map(hits_)) {
       if (hit.parent_key.empty()) continue;
       hits_.erase(table);
-      hits_.try_emplace(TitledParent(table)->parent, Hit{.key = {hit.parent_key}});
+      hits_.try_emplace(TenderAbove(table)->parent, Hit{.key = {hit.parent_key}});
     }
     std::vector<std::pair<double, size_t>> ranked;
     for (const auto& [table, hit] : hits_) {
@@ -83,7 +83,7 @@ class ExampleSearch {
   struct Hit {
     const Field* field = nullptr;  // null: a child has the example
     std::vector<std::string> key = {};
-    std::string parent_key = {};  // see TitledParent
+    std::string parent_key = {};  // see TenderAbove
   };
 
   bool MayHoldExample(const Field& field) const {
@@ -107,9 +107,23 @@ class ExampleSearch {
     return part ? ExampleMatch::kSomeWords : ExampleMatch::kNone;
   }
 
+  // The titles may be in a table that has a row for each tender and language.
+  const Link* TranslatedParent(size_t table) const {
+    const std::vector<std::string>& key = fields_.table(table).key;
+    if (key.size() < 2 || files_.naming.contains(table) || TablesBelow(links_, table).size() > 1)
+      return nullptr;
+    const auto found = std::ranges::find_if(links_.found, [&](const Link& link) {
+      return link.child == table && link.certain && link.to_key && link.part == nullptr &&
+             std::ranges::count(key, link.value) > 0 &&
+             link.field->ids.size() * 4 > link.field->sample->size() &&
+             TitleOf(fields_, link.parent, files_) == nullptr;
+    });
+    return found == links_.found.end() ? nullptr : &*found;
+  }
+
   // A code may be that of one round of a tender, while the title is in the table above.
-  const Link* TitledParent(size_t table) const {
-    if (TitleOf(fields_, table, files_) != nullptr) return nullptr;
+  const Link* TenderAbove(size_t table) const {
+    if (TitleOf(fields_, table, files_) != nullptr) return TranslatedParent(table);
     const auto found = std::ranges::find_if(links_.found, [&](const Link& link) {
       return link.child == table && link.certain && link.to_key && link.part == nullptr &&
              link.field->ids.size() * 2 > link.field->sample->size() &&
@@ -127,7 +141,7 @@ class ExampleSearch {
       if (MayHoldExample(field)) columns.insert(asked.emplace_back(&field)->value);
     }
     if (asked.empty()) return {};
-    const Link* const up = TitledParent(table);
+    const Link* const up = TenderAbove(table);
     if (up != nullptr) columns.insert(up->field->value);
     return fields_.survey()->Scan(
         of.name, {columns.begin(), columns.end()}, [&](const capture::Row& row) {

@@ -146,6 +146,9 @@ class HolderSearch {
     if (fit.distinct == 0 &&
         std::ranges::count(fields_->table(number_.table).key, number_.value) == 0)
       return;
+    // Two columns with the same few values, such as the author, both refer to a third table.
+    const auto repeats = [](const Field& one) { return one.ids.size() * 4 < one.held; };
+    if (repeats(field) && repeats(number_) && fit.gaps < kBeyondChance) return;
     const bool among_others = fit.matched >= 3 && NamesAmongOthers(field, number_) &&
                               fit.matched * 10 >= CountFileNames(field) * 6;
     if ((fit.distinct > 0 && fit.share() < 0.6 && !among_others) || IsExplained(field, link))
@@ -339,11 +342,20 @@ class HolderSearch {
     return {};
   }
 
+  // Columns of that name may refer to something else in other tables.
+  bool NameMeansFiles(const Holder& holder) const {
+    const auto means_other = [&](const Link& link) {
+      return link.certain && link.field->held > 0 && link.field->value == holder.field->value &&
+             link.child != number_.table && link.parent != number_.table;
+    };
+    return !HoldsOtherTextsToo(holder, number_) && std::ranges::none_of(links_.found, means_other);
+  }
+
   // Returns a proven column whose own words end like those of this one: "…_attachment".
   const Field* ProvenNamesake(const Field& field) const {
     const std::vector<std::string> words = names_.OwnWords(field);
     for (const Suspect* const other : cover_.chosen) {
-      if (HoldsOtherTextsToo(other->holder, number_)) continue;
+      if (!NameMeansFiles(other->holder)) continue;
       const std::vector<std::string> its = names_.OwnWords(*other->holder.field);
       if (other->holder.proven && !words.empty() && !its.empty() && words.back() == its.back())
         return other->holder.field;
@@ -359,7 +371,7 @@ class HolderSearch {
     const std::vector<std::string> words = names_.OwnWords(field);
     for (const Suspect* const other : sure) {
       const Field& known = *other->holder.field;
-      if (HoldsOtherTextsToo(other->holder, number_)) continue;  // its name does not mean files
+      if (!NameMeansFiles(other->holder)) continue;
       const std::vector<std::string> its_words = names_.OwnWords(known);
       if (!words.empty() && !its_words.empty() && words.back() == its_words.back()) {
         return "Its name ends like that of " + fields_->NameOf(known) + ".";

@@ -2,6 +2,7 @@
 #include "tools/propose/links.h"
 
 #include <algorithm>
+#include <array>
 #include <cmath>
 #include <utility>
 
@@ -232,6 +233,50 @@ bool Linker::OnlyEchoes(const Link& link, const std::vector<Link>& all) const {
   });
 }
 
+std::optional<Linker::Candidate> Linker::NamedByWord(const Field& field,
+                                                     const std::string& word) const {
+  for (const Candidate& one : Rank(field, word, nullptr)) {
+    const Field& key = *one.target->field;
+    if (one.names == Agreement::kWhole && &key == fields_->KeyOf(key.table) &&
+        one.fit.share() >= 0.95)
+      return one;
+  }
+  return std::nullopt;
+}
+
+// A table of pairs may have the names of its two parents, while its columns say nothing:
+// "paket_berkas" with "kiri" and "kanan". The values must show which column means which parent.
+void Linker::LinkPairs(size_t table, Links* links) const {
+  const std::vector<std::string> words = WordsOfName(fields_->table(table).name.table);
+  const std::vector<Field>& two = fields_->Of(table);
+  const auto may_refer = [&](const Field& one) {
+    return CanHoldId(one) && one.ids.size() >= 5 && &one != fields_->KeyOf(table);
+  };
+  if (words.size() != 2 || two.size() != 2 || !std::ranges::all_of(two, may_refer)) return;
+  std::vector<std::pair<double, std::array<Candidate, 2>>> readings;
+  for (const size_t first : {0U, 1U}) {
+    const auto left = NamedByWord(two[0], words[first]),
+               right = NamedByWord(two[1], words[1 - first]);
+    if (left && right) readings.push_back({left->score + right->score, {*left, *right}});
+  }
+  std::ranges::sort(readings, std::greater{}, [](const auto& one) { return one.first; });
+  if (readings.empty() ||
+      (readings.size() > 1 && readings[0].first - readings[1].first < kBeyondChance))
+    return;
+  for (const size_t side : {0U, 1U}) {
+    const Field& field = two[side];
+    const Link* const known = links->Of(field);
+    if ((known != nullptr && known->certain) || HasForeignKey(fields_->table(table), field))
+      continue;
+    std::optional<Link> link = Decide(field, {readings[0].second[side]});
+    if (!link) continue;
+    link->evidence += " Its table is named after both parents.";
+    std::erase_if(links->found, [&field](const Link& one) { return one.field == &field; });
+    std::erase_if(links->doubts, [&field](const Doubt& one) { return one.field == &field; });
+    links->found.push_back(*std::move(link));
+  }
+}
+
 Links Linker::FindAll() const {
   Links links;
   for (size_t table = 0; table < fields_->table_count(); ++table) {
@@ -253,6 +298,7 @@ Links Linker::FindAll() const {
       }
       if (!doubt.parents.empty()) links.doubts.push_back(std::move(doubt));
     }
+    LinkPairs(table, &links);
   }
   for (size_t table = 0; table < fields_->table_count(); ++table) SplitByOwner(table, &links);
   const std::vector<Link> all = links.found;

@@ -88,6 +88,10 @@ class Linker {
   bool RunsThrough(const Field& field, const Candidate& candidate) const;
   std::optional<Link> Decide(const Field& field, const std::vector<Candidate>& ranked) const;
 
+  // Returns the best key for a column, among those of the tables that `word` names.
+  std::optional<Candidate> NamedByWord(const Field& field, const std::string& word) const;
+  void LinkPairs(size_t table, Links* links) const;
+
   // Returns the one candidate with whose rows those of `field` were written; null: there is none.
   const Candidate* WrittenWith(const Field& field, const std::vector<Candidate>& ranked) const;
 

@@ -102,8 +102,8 @@ Names::Names(const Fields& fields) : fields_(fields) {
   std::set<std::string> of_tables;
   AddCommonWords(tables, 3, &of_tables);
   for (const std::string& table : tables) {
-    if (const WordList words = WordsOfName(table); words.size() == 1 && words[0] == table) {
-      of_tables.erase(table);
+    if (const WordList words = WordsOfName(table); words.size() == 1 && table.ends_with(words[0])) {
+      of_tables.erase(words[0]);
     }
   }
   empty_words_.merge(of_tables);

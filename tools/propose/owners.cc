@@ -43,6 +43,15 @@ bool AreNamedAsPair(const Field& a, const Field& b, const SurveyedTable& table) 
   return std::ranges::count_if(table.columns, alike) == 2;
 }
 
+// "owner_type" speaks of "owner_id", and of no other column.
+bool HasNamedPartner(const Fields& fields, const Field& sorter) {
+  return std::ranges::any_of(fields.Of(sorter.table), [&](const Field& other) {
+    return &other != &sorter && other.ids.numeric && other.ids.size() >= 5 &&
+           &other != fields.KeyOf(sorter.table) &&
+           AreNamedAsPair(other, sorter, fields.table(sorter.table));
+  });
+}
+
 }  // namespace
 
 struct Linker::Kind {
@@ -212,7 +221,9 @@ void Linker::SplitByOwner(size_t table, Links* links) const {
       const bool paired = AreNamedAsPair(field, sorter, own);
       const bool fails = sure && !by_name && FailsForOneKind(*whole, sorter);
       if (!paired && !fails && (by_name || !field.ids.numeric || field.ids.size() < 5)) continue;
-      if (!paired && !fails && sorter.kind != ValueKind::kText) continue;
+      if (!paired && !fails &&
+          (sorter.kind != ValueKind::kText || HasNamedPartner(*fields_, sorter)))
+        continue;
       const std::vector<Kind> kinds = KindsBy(field, sorter, *links);
       const auto named = static_cast<size_t>(std::ranges::count_if(kinds, is_named));
       if (!fails && named == 0 &&

@@ -100,14 +100,10 @@ class TemplateSearch {
     };
     if (std::ssize(filled) - std::ranges::count_if(filled, is_other) >= 3)
       std::erase_if(filled, is_other);
-    const size_t tried = std::min(kRowsTried, filled.size());
-    for (size_t i = 0; i < tried; ++i) {
-      const size_t row = filled[i * filled.size() / tried];
-      const std::vector<uint32_t> named = files_.NamedBy(*(*anchor_.sample)[row]);
-      for (const uint32_t file : named) start_.push_back({rows_.size(), files_.paths()[file]});
-      if (!named.empty()) rows_.push_back(row);
-    }
-    if (rows_.empty() || rows_.size() * 4 < tried) return {};
+    const auto finds_files = [&](const char* form) { return FindFilesOfRows(filled, form); };
+    // A path may have only the hash of a key or of a name.
+    constexpr const char* kForms[] = {"{v}", "{v:md5}", "{v:sha1}", "{v:sha256}"};
+    if (std::ranges::none_of(kForms, finds_files)) return {};
     needed_ = (rows_.size() + 1) / 2;
     if (rows_.size() > 1) needed_ = std::max<size_t>(needed_, 2);
     for (const Field& field : fields_.Of(anchor_.table)) AddPieces(field);
@@ -116,6 +112,23 @@ class TemplateSearch {
   }
 
  private:
+  // Looks for the files of some of these rows. `form` is a template in which v is the anchor.
+  // Returns whether enough rows have files.
+  bool FindFilesOfRows(const std::vector<size_t>& filled, const char* form) {
+    rows_.clear();
+    start_.clear();
+    const capture::RowTemplate value = *capture::RowTemplate::Parse(form);
+    const size_t tried = std::min(kRowsTried, filled.size());
+    for (size_t i = 0; i < tried; ++i) {
+      const size_t row = filled[i * filled.size() / tried];
+      const std::vector<uint32_t> named =
+          files_.NamedBy(value.Of({{"v"}, {(*anchor_.sample)[row]}}).value_or(""));
+      for (const uint32_t file : named) start_.push_back({rows_.size(), files_.paths()[file]});
+      if (!named.empty()) rows_.push_back(row);
+    }
+    return !rows_.empty() && rows_.size() * 4 >= tried;
+  }
+
   void AddPieces(const Field& field) {
     if (field.filled == 0 || !FitsTemplate(field.column->name)) return;
     if (field.kind == ValueKind::kTime) {
