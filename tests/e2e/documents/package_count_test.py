@@ -1,6 +1,8 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """The count of packages agrees with the verdict above it: in a first copy, after it, and after a catch-up."""
+import os
+
 from cluster import main, wait_for
 from documents_case import DocumentsCase
 
@@ -19,7 +21,7 @@ class PackageCountTest(DocumentsCase):
         cluster = self.start_cluster("tebo", "jambi")
         for number in range(PACKAGES):
             self.write(f"paket/{number}/a.pdf", self.content(100))
-        self.write("paket/1/large.pdf", self.content(8 << 20))
+        os.utime(self.write("paket/1/large.pdf", self.content(8 << 20)), (1e9, 1e9))  # the oldest file goes last
         agent = self.start_agent(cluster, 'upload_limit = "64KiB"')
         wait_for("the small files", lambda: [one["state"] for one in cluster.packages()] == ["unproven"] * PACKAGES)
         agent.kill9()
