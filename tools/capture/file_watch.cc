@@ -60,6 +60,17 @@ bool EndsLikeColumn(std::string_view name, std::string_view known) {
          (name.size() == end.size() || name[name.size() - end.size() - 1] == '_');
 }
 
+// "kontrak_berkas_id" and "kontrak_id_berkas" mean the table "berkas".
+bool IsNamedAsKeyOf(const std::string& name, const TableName& table) {
+  if (name.find("id") == name.npos || name.find(table.table.substr(0, 3)) == name.npos)
+    return false;
+  const std::string words = "_" + name + "_";
+  const auto has = [&words](const std::string& word) {
+    return words.ends_with("_" + word + "_id_") || words.ends_with("_id_" + word + "_");
+  };
+  return has(table.table) || has(SingularOf(table));
+}
+
 void WatchNumbers(const AttachmentColumn& rule, std::string_view value, WatchedFiles* watched) {
   for (std::string& number : NumbersIn(value)) {
     if (number != rule.none && watched->numbers.size() < kWatchedPerRowMax)
@@ -123,8 +134,9 @@ WatchedFiles Mapping::WatchedIn(const TableName& root, const Row& row) const {
     const std::string& column = row.columns[i];
     const Value& text = row.values[i];
     if (!text) continue;
-    const auto namesake = std::ranges::find_if(holders, [&column](const AttachmentColumn* rule) {
-      return EndsLikeColumn(column, rule->written);
+    const auto namesake = std::ranges::find_if(holders, [&](const AttachmentColumn* rule) {
+      return EndsLikeColumn(column, rule->written) ||
+             (rule->to != root && IsNamedAsKeyOf(column, rule->to));
     });
     const bool path = MayBePathOfFile(*text) && (!has_path || text->find('/') != std::string::npos);
     if (!path && namesake == holders.end()) continue;

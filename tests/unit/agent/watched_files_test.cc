@@ -112,6 +112,15 @@ TEST_F(WatchedPackage, ADoubtfulRuleMakesItUnprovenAlthoughItHasOtherFiles) {
   EXPECT_EQ(Now().state, PackageState::kIncomplete);
 }
 
+TEST_F(WatchedPackage, AColumnThatIsNamedAfterTheTableOfFilesIsWatched) {
+  Upload("a/1.pdf", "x");
+  Write("isi", {{"letak", "a/1.pdf"}});
+  Write("surat", {{"revisi_id", "1"}, {"isi_jenis_id", "1"}});
+  EXPECT_EQ(Now().state, PackageState::kComplete);
+  Write("surat", {{"kontrak_isi_id", "1"}});
+  EXPECT_EQ(Now().state, PackageState::kUnproven);
+}
+
 TEST_F(WatchedPackage, NewColumnsAndNewOwnersAreWatched) {
   for (const char* path : {"a/1.pdf", "a/2.pdf", "a/3.pdf"}) Upload(path, "x");
   Write("isi", {{"letak", "a/1.pdf"}});
