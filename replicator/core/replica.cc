@@ -54,6 +54,7 @@ void Replica::Reload(Recovered recovered) {
   control_ = std::move(recovered.control);
   control_index_ = recovered.control_index;
   positions_ = std::move(recovered.positions);
+  knows_positions_ = recovered.knows_positions;
   durable_index_ = last_index_;
   durable_root_ = frontier_.Root();
   following_.verified_index = 0;
@@ -105,6 +106,7 @@ void Replica::OnConnection(const std::string& peer, bool connected) {
   if (known == nullptr) return;
   known->connected = connected;
   known->no_room.clear();
+  known->no_contents.clear();
   known->progress.BecomeProbing(At());
   if (connected) SendHeartbeat(known);
 }
@@ -132,6 +134,7 @@ void Replica::OnMessage(const Received& received) {
 
 void Replica::OnTick() {
   if (!stopped_.ok()) return;
+  LearnPositions().IgnoreError();  // an append tries again, and gets the error
   if (resume_) Resume();
   if (asking_) {
     Ask();
@@ -254,6 +257,20 @@ void Replica::ApplyRecord(std::string_view frame, const RecordView& record) {
   }
 }
 
+// Only appends need the positions, so a mirror works while its index is being made. A position in
+// memory is never older than the stored one. After a truncation, Reload replaces all of them.
+Status Replica::LearnPositions() {
+  if (knows_positions_) return {};
+  RETURN_IF_ERROR(store_->CheckIndexed(options_.log));
+  ASSIGN_OR_RETURN(Recovered stored, store_->Recover(options_.log));
+  if (!stored.knows_positions) {
+    return {Code::kUnavailable, Msg("the index is made again"), Msg("retry in a moment")};
+  }
+  positions_.merge(stored.positions);
+  knows_positions_ = true;
+  return {};
+}
+
 // Moves the commit index to the last end of a batch at or below `limit`.
 void Replica::SetCommit(uint64_t limit) {
   while (!batch_ends_.empty() && batch_ends_.front() <= limit) {
@@ -323,6 +340,7 @@ ReplicaStatus Replica::status(Now now) const {
   if (!primary_) return s;
   for (const auto& [name, peer] : primary_->peers) {
     const Member* member = control_.config.Find(name);
+    const std::string& refuses = peer.no_room.empty() ? peer.no_contents : peer.no_room;
     s.peers.push_back({.name = name,
                        .address = member ? member->address : "",
                        .member = Counts(peer),
@@ -332,7 +350,7 @@ ReplicaStatus Replica::status(Now now) const {
                        .in_sync_ms_ago = ago(peer.progress.in_sync_ms()),
                        .contact_ms_ago = ago(peer.contact_ms),
                        .lag_bytes = LagBytes(peer.progress.match()),
-                       .trouble = peer.trouble.empty() ? peer.no_room : peer.trouble});
+                       .trouble = peer.trouble.empty() ? refuses : peer.trouble});
   }
   return s;
 }
