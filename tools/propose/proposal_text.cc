@@ -190,6 +190,7 @@ std::string WithDoubtful(std::string_view text, const std::set<RuleMark>* marks)
   const size_t doubts = out.find(capture::kDoubtsAboutFiles);
   if (doubts != std::string::npos && !files_stay_doubtful)
     out.erase(doubts, capture::kDoubtsAboutFiles.size());
+  if (out.find(kDoubtMark) != std::string::npos) return out;
   return WithDoubtfulFiles(std::move(out), false);
 }
 

@@ -35,7 +35,7 @@ struct RuleMark {
 };
 // Puts doubtful rules in force, as confirmed ones: those with one of these marks, or all if null.
 std::string WithDoubtful(std::string_view text, const std::set<RuleMark>* marks);
-// Adds or removes the line kDoubtfulFiles. WithDoubtful and ProposalText remove it, too.
+// Adds or removes the line kDoubtfulFiles. WithDoubtful removes it with the last doubtful rule.
 std::string WithDoubtfulFiles(std::string text, bool doubtful);
 // Turns the rules of a proposal that give files to packages into doubtful ones.
 std::string WithoutFileRules(std::string_view text);
