@@ -197,7 +197,7 @@ std::string WithDoubtful(std::string_view text, const std::set<RuleMark>* marks)
 std::string WithDoubtfulFiles(std::string text, bool doubtful) {
   const std::string line = std::string(kDoubtfulFiles) + "\n";
   if (const size_t at = text.find(kDoubtfulFiles); at != std::string::npos)
-    text.erase(at, line.size());
+    text.erase(at, std::min(text.find('\n', at), text.size()) + 1 - at);
   const size_t rest = text.find(kRestBegins);
   if (doubtful) text.insert(rest == std::string::npos ? 0 : rest + kRestBegins.size(), line);
   return text;

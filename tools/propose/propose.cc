@@ -128,6 +128,11 @@ Result<ExampleFit> SettleExample(Study* study, const capture::Mapping& given,
   return fit;
 }
 
+bool HasLineOfDoubt(const std::string& text) {
+  return text.find(kDoubtfulFiles) != text.npos ||
+         text.find(capture::kDoubtsAboutFiles) != text.npos;
+}
+
 // Adds the files that only `wider` gives to a package of `mapping`.
 Status AddFurtherFiles(Survey* survey, const capture::Mapping& mapping,
                        const capture::Mapping& wider, MappingGap* gap) {
@@ -155,11 +160,11 @@ Status AddFurtherFiles(Survey* survey, const capture::Mapping& mapping,
 
 Result<std::string> MarkDoubtfulFiles(Survey* survey, const std::string& text) {
   ASSIGN_OR_RETURN(const auto mapping, capture::Mapping::Parse(text, "the proposal"));
-  // Doubtful rules that do not go with the others are only comments.
   const auto wider = capture::Mapping::Parse(WithDoubtful(text, nullptr), "");
+  // Rules that do not go with the others cannot be tried, so the doubt stays.
+  if (!wider.ok()) return WithDoubtfulFiles(text, HasLineOfDoubt(text));
   MappingGap gap;
-  if (wider.ok() && wider->text() != text)
-    RETURN_IF_ERROR(AddFurtherFiles(survey, mapping, *wider, &gap));
+  if (wider->text() != text) RETURN_IF_ERROR(AddFurtherFiles(survey, mapping, *wider, &gap));
   return WithDoubtfulFiles(text, !gap.files.empty());
 }
 
@@ -232,7 +237,7 @@ Result<MappingGap> FindMappingGap(Survey* survey, const capture::Mapping& mappin
   ASSIGN_OR_RETURN(RuleDraft draft, DraftRules(&study, known, false, nullptr));
   std::vector<ProposedRule>& rules = draft.proposal.rules;
   RETURN_IF_ERROR(AddWatchedRules(study.fields, study.index, known, &rules));
-  const bool awaits_answer = mapping.text().find(kDoubtfulFiles) != std::string::npos;
+  const bool awaits_answer = HasLineOfDoubt(mapping.text());
   if (rules.empty() && !awaits_answer) return gap;
   gap.text = mapping.text() + DoubtfulText(rules);
   const auto wider = capture::Mapping::Parse(WithDoubtful(gap.text, nullptr), "");

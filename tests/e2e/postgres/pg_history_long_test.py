@@ -68,7 +68,7 @@ class History(ShortfallCase):
 
         # A program of 0.3.0 gets only states that it knows, and the lists that it has always got.
         listed = cluster.ctl_json("package", "list")
-        self.assertEqual({one["package"].split("/")[0] for one in listed}, {"lelang"})
+        self.assertEqual([one for one in listed if one["state"] == "regrouped"], [])
         regrouped = [one["package"] for one in cluster.ctl_json("package", "list", "--state", "regrouped")]
         with using(programs_of(COMMITS["0.3.0"])):
             old = cluster.ctl_json("package", "show", "paket/4")

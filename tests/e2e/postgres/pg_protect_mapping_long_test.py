@@ -101,9 +101,9 @@ class InitMappingTest(ServerCase):
         connect(self.machine, jambi)
         for machine in (self.machine, jambi):
             machine.shell("install -d -o kembar -m 700 /var/lib/kembar")
-        init = (f"kembarctl init --code {CODE} --site tebo --institution tebo.go.id --address {ADDRESSES['tebo']}"
+        init = (f"kembarctl init --code {CODE} --institution tebo.go.id --address {ADDRESSES['tebo']}"
                 f" --database epns_prod --documents {UPLOADS}")
-        typed = "yes\\nno\\n2026000005\\nyes\\n"
+        typed = "tebo\\nyes\\nno\\n2026000005\\nyes\\n"
         tebo = self.machine.start(["sh", "-c", f"printf '{typed}' | script -qec '{init}' /dev/null"], "root")
         wait_for("tebo to wait for jambi", lambda: ":7401" in self.machine.shell("ss -ltn"))
         told = jambi.start_init("--join", f"{ADDRESSES['tebo']}:7401").communicate(timeout=60 * PATIENCE)[0]
