@@ -135,10 +135,18 @@ Loss LossLedger::Missing(uint32_t number) const {
     return step != &held_ && step->before.index < claim.last_good.index;
   });
   std::unordered_map<uint32_t, int64_t> fewer;  // by group, than at the last good moment
+  // The last good moment may be long before a table's loss. Rows that came before the loss do not
+  // make up for it.
+  std::map<uint32_t, int64_t> since_loss;
   for (const Step* step : steps) {
     for (const Gain& gain : step->gains) fewer[gain.group] -= gain.count;
-    for (const Gone& gone : step->gone) ++fewer[gone.group];
+    for (const Gone& gone : step->gone) {
+      const int64_t rows = ++fewer[gone.group];
+      if (of_ == Of::kRows && gone.claim == number && claim.lost_us.contains(gone.group))
+        since_loss[gone.group] = std::max(since_loss[gone.group], rows);
+    }
   }
+  for (const auto& [table, rows] : since_loss) fewer[table] = std::max(fewer[table], rows);
   Loss loss{.last_good = claim.last_good};
   bool was_held = false;  // a missing file
   for (const Step* step : steps) {

@@ -83,6 +83,21 @@ TEST_F(JudgeTest, ALossThatLastsIsAnIncident) {
   EXPECT_EQ(Newest().loss.lost, 600U);
 }
 
+TEST_F(JudgeTest, RowsThatCameBeforeTheCopyOfATableDoNotMakeUpForItsLoss) {
+  const TableName bids{"public", "bids"};
+  Append(TableItem(bids), capture::EncodeTable({bids, bids, {{"id", "text"}}, {"id"}, ""}), true,
+         false);
+  Commit();
+  Rows(600, 400, "new");
+  Commit();
+  Pass(1);
+  Rows(0, 350, "");
+  Commit();
+  Pass(70);
+  EXPECT_EQ(Newest().loss.lost, 350U);
+  EXPECT_EQ(Newest().loss.packages.size(), 1U);
+}
+
 TEST_F(JudgeTest, ItemsThatOnlyLookLikeRowsAreNoTable) {
   for (const bool put : {true, false}) {
     for (int n = 0; n < 600; ++n) Append("row/kas/" + std::to_string(n), "", put, false);
