@@ -90,7 +90,9 @@ class VanishedSearch {
     if (now_ == nullptr || equal_rows_ > 0 || now_->oid <= was.table ||
         now_->shape.identity.database != was.database)
       return false;
-    std::map<TableName, uint32_t> first_oids;
+    // With other columns no row is equal, so a key in common must do.
+    if (rows_ > absence_.unknown && now_->shape.columns != past_.ShapeAt(0).columns) return false;
+    std::map<TableName, uint32_t> first_oids;  // the oldest record of a name comes last
     for (const TableRecord& record : job_.damage->records.value()) {
       if (record.shape && record.shape->identity.database == was.database)
         first_oids[record.name] = OidOf(*record.shape);
