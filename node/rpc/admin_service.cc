@@ -352,8 +352,9 @@ class AdminService final : public v1::Admin::Service {
                          v1::OrderResponse* /*response*/) override {
     return gate_.Serve(call, Right::kAdminister, request->log(), [&](const std::string& log) {
       RETURN_IF_ERROR(CheckOwnPerson(*call, kRemovesData));
+      RETURN_IF_ERROR(engine_->store()->CheckIndexed(log));
       // Sound chunks count as missing then, so no copy can be known to have all that is here.
-      if (parts_.blobs != nullptr && parts_.blobs->doubtful()) {
+      if (parts_.blobs != nullptr && parts_.blobs->doubtful(log)) {
         return kembar::Status(Code::kPrecondition,
                               Msg("this node is still reading its documents after damage"),
                               Msg("wait until kembarctl verify ends, and type the command again"));
@@ -414,6 +415,7 @@ class AdminService final : public v1::Admin::Service {
         ASSIGN_OR_RETURN(const auto frames, engine_->store()->QuarantinedFrames(
                                                 log, found->id, next, kQuarantineReadBytes));
         if (frames.empty()) break;
+        Gate::NoteReading(*call, log);
         v1::ReadQuarantineResponse response;
         for (const std::string& frame : frames) {
           RETURN_IF_ERROR(FrameToProto(frame, /*with_frame=*/true, response.add_records())
