@@ -86,8 +86,13 @@ void CheckedFiles::Note(CheckMark mark, const FileCheck& check) {
   if (std::exchange(checks_[mark], check) != check) AppendCheck(mark, check, &unsaved_);
 }
 
-void CheckedFiles::ForgiveOwed() {
-  for (const auto& [mark, check] : checks_) Note(mark, {check.time_s});
+uint64_t CheckedFiles::ForgiveOwed() {
+  uint64_t count = 0;
+  for (const auto& [mark, check] : checks_) {
+    if (check.owed) ++count;
+    Note(mark, {check.time_s});
+  }
+  return count;
 }
 
 void CheckedFiles::KeepOnly(const std::unordered_set<CheckMark>& marks) {

@@ -47,8 +47,8 @@ class CheckedFiles {
 
   // The file's content must be on the disk already. An empty `check` takes a note back.
   void Note(CheckMark mark, const FileCheck& check);
-  // The files that are still owed were changed or deleted.
-  void ForgiveOwed();
+  // The files that are still owed were changed or deleted. Returns their number.
+  uint64_t ForgiveOwed();
   void KeepOnly(const std::unordered_set<CheckMark>& marks);
   // Returns when all notes are on the disk.
   Status Save(const Tree& tree);

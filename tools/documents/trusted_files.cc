@@ -18,6 +18,49 @@ CheckMark MarkWithoutCtime(const Document& document, FileFacts facts) {
   return MarkOfFile(document.path, document.sha256, facts);
 }
 
+// The default signal of a lease would end this process.
+bool TakeReadLease(const Fd& file) {
+  return !IsRemote(file.get()) && fcntl(file.get(), F_SETSIG, SIGURG) == 0 &&
+         fcntl(file.get(), F_SETLEASE, F_RDLCK) == 0;
+}
+
+// Tries the steps of a repair with two empty files beside `path`.
+bool CanRepairBeside(const std::string& dir, const std::string& path) {
+  constexpr char kOne[] = ".kembar-trial-1", kOther[] = ".kembar-trial-2";
+  const Result<Tree> tree = Tree::Open(dir);
+  if (!tree.ok()) return false;
+  const Result<Fd> parent = tree->OpenParent(path);
+  if (!parent.ok()) return false;
+  const int at = parent->get(), flags = O_RDONLY | O_CREAT | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC;
+  const Fd one(openat(at, kOne, flags, 0600)), other(openat(at, kOther, flags, 0600));
+  const bool works = one.ok() && other.ok() && TakeReadLease(one) &&
+                     renameat2(at, kOne, at, kOther, RENAME_EXCHANGE) == 0;
+  for (const char* name : {kOne, kOther}) unlinkat(at, name, 0);
+  return works;
+}
+
+// No restore removes a file of this name, because it may be the application's for an instant.
+std::string RepairPathOf(const std::string& path) {
+  return path.substr(0, path.rfind('/') + 1) + ".kembar-repair-" +
+         ToHex(Sha256({path})).substr(0, 16);
+}
+
+Status ChangedDuringRepair(const std::string& other) {
+  return {Code::kIo, Msg("it was changed during the repair; compare it with {}", {other})};
+}
+
+// A repair that was killed has left the good or the damaged file, or one of the application.
+Status CleanUpRepair(const Tree& tree, const Document& document) {
+  const std::string path = RepairPathOf(document.path);
+  const Result<FileFacts> left = tree.Stat(path);
+  if (!left.ok()) return {};
+  if (!LooksRestored(*left, document)) return ChangedDuringRepair(path);
+  ASSIGN_OR_RETURN(const Fd parent, tree.OpenParent(path));
+  return unlinkat(parent.get(), FileName(path).c_str(), 0) == 0
+             ? Status()
+             : SystemError(Msg("delete {}", {path}));
+}
+
 // A lease makes each program wait that wants to write into the damaged file. The exchange shows
 // which file had the name at that instant. If either shows a change, the names are exchanged again.
 // `spare` says whether the file under the name `good` may be deleted afterwards.
@@ -32,12 +75,9 @@ Result<bool> ExchangeUnchanged(const Tree& tree, int parent, const std::string& 
     return renameat2(parent, FileName(good).c_str(), parent, FileName(path).c_str(),
                      RENAME_EXCHANGE) == 0;
   };
-  const Status in_use(Code::kUnavailable, Msg("another program may be writing to it"));
+  Status in_use(Code::kUnavailable, Msg("another program may be writing to it"));
   const Result<Fd> old = tree.OpenFile(path);
-  // The default signal of a lease would end this process.
-  const bool leased = old.ok() && !IsRemote(old->get()) &&
-                      fcntl(old->get(), F_SETSIG, SIGURG) == 0 &&
-                      fcntl(old->get(), F_SETLEASE, F_RDLCK) == 0;
+  const bool leased = old.ok() && TakeReadLease(*old);
   if (!is_damaged_one(path, /*moved=*/false)) return false;
   RETURN_IF_ERROR(old.status());
   if (!leased) return in_use;
@@ -46,11 +86,10 @@ Result<bool> ExchangeUnchanged(const Tree& tree, int parent, const std::string& 
   const bool unchanged = is_damaged_one(good, /*moved=*/true);
   if (unchanged && fcntl(old->get(), F_GETLEASE) == F_RDLCK) return true;
   *spare = false;
-  const Status kept(Code::kIo, Msg("it was changed during the repair; compare it with {}", {good}));
-  if (!exchange()) return kept;
+  if (!exchange()) return ChangedDuringRepair(good);
   const Result<FileFacts> back = tree.Stat(good);
   *spare = back.ok() && back->inode == fetched.inode && back->mtime_ns == fetched.mtime_ns;
-  if (!*spare) return kept;
+  if (!*spare) return ChangedDuringRepair(good);
   return unchanged ? Result<bool>(in_use) : Result<bool>(false);
 }
 
@@ -73,8 +112,10 @@ bool FileTrust::Trusts(const Document& document, const FileFacts& facts) {
   if (!check.IsTrusted(now_s_)) return false;
   const CheckMark mark = MarkWithoutCtime(document, facts);
   const std::lock_guard lock(mutex_);
-  trusted_[mark] = check.time_s;
-  return true;
+  const auto [device, is_new] = repairable_.try_emplace(facts.device);
+  if (is_new) device->second = CanRepairBeside(dir_, document.path);
+  if (device->second) trusted_[mark] = check.time_s;
+  return device->second;
 }
 
 Status FileTrust::NoteRestored(const Tree& tree, const std::vector<PlacedDocument>& documents,
@@ -104,10 +145,8 @@ Result<bool> RepairUnchanged(Fetcher* fetcher, const PlacedDocument& placed, con
   if (now.status().code() == Code::kIo) return now.status();
   if (!now.ok() || *now != damaged) return false;
   ASSIGN_OR_RETURN(const Fd parent, tree.OpenParent(path));
-  // No restore removes a file of this name, because it may be the application's for an instant.
-  const std::string name = ".kembar-repair-" + std::to_string(damaged.inode);
   PlacedDocument good = placed;
-  good.document.path = path.substr(0, path.rfind('/') + 1) + name;
+  good.document.path = RepairPathOf(path);
   const auto check = [](const PlacedDocument&, const Result<bool>& written) {
     return written.status();
   };
@@ -116,7 +155,7 @@ Result<bool> RepairUnchanged(Fetcher* fetcher, const PlacedDocument& placed, con
   bool spare = true;
   Result<bool> done =
       ExchangeUnchanged(tree, parent.get(), good.document.path, path, damaged, &spare);
-  if (spare) unlinkat(parent.get(), name.c_str(), 0);
+  if (spare) unlinkat(parent.get(), FileName(good.document.path).c_str(), 0);
   if (fsync(parent.get()) != 0) return SystemError(Msg("sync a folder"));
   return done;
 }
@@ -130,7 +169,8 @@ Result<OwedReport> ReadOwedFiles(Fetcher* fetcher, const std::vector<PlacedDocum
   for (const PlacedDocument& placed : documents) {
     const Document& document = placed.document;
     progress(std::exchange(done, done + document.size), total);
-    const Result<FileFacts> facts = tree.Stat(document.path);
+    const Status clean = CleanUpRepair(tree, document);
+    const Result<FileFacts> facts = clean.ok() ? tree.Stat(document.path) : clean;
     if (facts.status().code() == Code::kIo)
       report.damaged.push_back({placed.package, document.path, facts.status().what()});
     if (!facts.ok()) continue;
@@ -144,11 +184,12 @@ Result<OwedReport> ReadOwedFiles(Fetcher* fetcher, const std::vector<PlacedDocum
       notes.Note(mark, {.time_s = 1, .owed = true});
       report.damaged.push_back({placed.package, document.path, repaired.status().what()});
     } else if (*repaired) {
+      notes.Note(mark, {});
       report.repaired.push_back(document.path);
     }
     RETURN_IF_ERROR(notes.SaveNowAndThen(tree));
   }
-  if (report.damaged.empty()) notes.ForgiveOwed();
+  if (report.damaged.empty()) report.changed = notes.ForgiveOwed();
   RETURN_IF_ERROR(notes.Save(tree));
   return report;
 }

@@ -21,10 +21,14 @@ namespace kembar::documents {
 class FileTrust {
  public:
   // The new agent records the `excepted` paths again. Their damage would become a new version.
-  FileTrust(CheckedFiles notes, std::unordered_set<std::string> excepted, int64_t now_s)
-      : notes_(std::move(notes)), excepted_(std::move(excepted)), now_s_(now_s) {}
+  FileTrust(std::string dir, CheckedFiles notes, std::unordered_set<std::string> excepted,
+            int64_t now_s)
+      : dir_(std::move(dir)),
+        notes_(std::move(notes)),
+        excepted_(std::move(excepted)),
+        now_s_(now_s) {}
 
-  // For RestoreRules::trusts.
+  // For RestoreRules::trusts. It trusts no file that could not be repaired later.
   bool Trusts(const Document& document, const FileFacts& facts);
   // Call it when the restore has given the files away and synced them. It notes them with their new
   // ctimes. So the agent reads none of them for its moment, and takes another content for damage.
@@ -32,17 +36,20 @@ class FileTrust {
                       const std::vector<Trouble>& failed);
 
  private:
+  const std::string dir_;
   const CheckedFiles notes_;
   const std::unordered_set<std::string> excepted_;
   const int64_t now_s_;
   std::mutex mutex_;
   // When each trusted file was checked, by its mark without a ctime. Guarded by mutex_.
   std::unordered_map<CheckMark, int64_t> trusted_;
+  std::unordered_map<uint64_t, bool> repairable_;  // by device; guarded by mutex_
 };
 
 struct OwedReport {
   std::vector<std::string> repaired;
   std::vector<Trouble> damaged;  // these could not be repaired, and are still owed
+  uint64_t changed = 0;          // so many were not read, because a program has changed them
 };
 // Reads the files that a takeover has trusted, and that nobody has changed since. After an
 // interruption it goes on where it was.

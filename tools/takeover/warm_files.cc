@@ -58,7 +58,7 @@ Result<std::unique_ptr<documents::FileTrust>> FindTrustedFiles(const client::Log
     notes = CheckedFiles::Load(tree, CheckedFiles::From::kAnybody);
     ASSIGN_OR_RETURN(excepted, PathsRecordedAgain(handle.log(), files, journal.newest));
   }
-  return std::make_unique<documents::FileTrust>(std::move(notes), std::move(excepted),
+  return std::make_unique<documents::FileTrust>(journal.dir, std::move(notes), std::move(excepted),
                                                 WallNs() / kSecondNs);
 }
 
@@ -76,15 +76,21 @@ TakenOver ReadTrustedFiles(const client::LogHandle& handle, const FilesCopy& fil
   documents::Fetcher fetcher(handle.log(), NodesOf(handle, files.found));
   const Result<documents::OwedReport> report =
       documents::ReadOwedFiles(&fetcher, files.found.documents, *tree, ShowFilling(audience));
+  const auto remark = [&answer](const Msg& text) {
+    answer.json["remarks"].push_back(text);
+    answer.text += Msg("Note: {}", {text}) + "\n";
+  };
   if (report.ok() && !report->repaired.empty()) {
-    const Msg remark =
+    remark(
         Msg("{} damaged {file was|files were} repaired from the log, such as {}. Check the disk.",
-            {CountMsg(report->repaired.size()), JsonPath(report->repaired.front())});
-    answer.json["remarks"].push_back(remark);
-    answer.text += Msg("Note: {}", {remark}) + "\n";
+            {CountMsg(report->repaired.size()), JsonPath(report->repaired.front())}));
+  }
+  if (report.ok() && report->changed > 0) {
+    remark(Msg("{} warm {file was|files were} changed meanwhile, and so not compared with the log.",
+               {CountMsg(report->changed)}));
   }
   const Status trouble = TroubleOfTrusted(report);
-  if (trouble.ok()) audience->Note(Msg("The warm files are read. Here are the tasks once more."));
+  if (trouble.ok()) audience->Note(Msg("The reading has ended. Here are the tasks once more."));
   if (!trouble.ok() && !answer.trouble.ok()) audience->Warn(trouble);
   if (answer.trouble.ok()) answer.trouble = trouble;
   return answer;

@@ -65,12 +65,12 @@ class CheckedFilesTest : public SourceCase {
     return damaged;
   }
   bool Trusted(int64_t day) const {
-    return FileTrust(CheckedFiles::Load(tree_), {}, today_ + day * kDay)
+    return FileTrust(options_.dir, CheckedFiles::Load(tree_), {}, today_ + day * kDay)
         .Trusts(listed_[0].document, Facts());
   }
   void TakeOverRotten() {
     Rot();
-    FileTrust trust(CheckedFiles::Load(tree_), {}, today_);
+    FileTrust trust(options_.dir, CheckedFiles::Load(tree_), {}, today_);
     ASSERT_TRUE(trust.Trusts(listed_[0].document, Facts()));
     Chown();
     ASSERT_TRUE(trust.NoteRestored(tree_, listed_, {}).ok());
@@ -105,8 +105,8 @@ TEST_F(CheckedFilesTest, AFileStaysTrustedOnlyWhileItIsReadEachWeek) {
 
 TEST_F(CheckedFilesTest, AFileThatTheAgentWillRecordIsNotTrusted) {
   ReadWarm(0);
-  EXPECT_FALSE(
-      FileTrust(CheckedFiles::Load(tree_), {"a/bid"}, today_).Trusts(listed_[0].document, Facts()));
+  EXPECT_FALSE(FileTrust(options_.dir, CheckedFiles::Load(tree_), {"a/bid"}, today_)
+                   .Trusts(listed_[0].document, Facts()));
   listed_[0].document.open = true;
   EXPECT_FALSE(Trusted(0));
 }
@@ -174,9 +174,19 @@ TEST_F(CheckedFilesTest, AFileOfTheApplicationIsNeverOverwritten) {
   const FileFacts damaged = Facts();
   Rewrite("mine");
   EXPECT_FALSE(*RepairUnchanged(&fetcher_, listed_[0], tree_, damaged));
-  EXPECT_EQ(ReadOwed().repaired, Paths());
+  EXPECT_EQ(ReadOwed().changed, 1U);
   EXPECT_EQ(Content(), "mine");
   EXPECT_EQ(tree_.Scan("a", {}).files.size(), 1U);
+}
+
+TEST_F(CheckedFilesTest, WhatAKilledRepairHasLeftGoesUnlessItIsNew) {
+  const std::string left = "a/.kembar-repair-" + ToHex(Sha256({"a/bid"})).substr(0, 16);
+  Write(left, "of the application");
+  EXPECT_EQ(ReadOwed().damaged.size(), 1U);
+  EXPECT_TRUE(std::filesystem::remove(root_ / left));
+  std::filesystem::create_hard_link(root_ / "a/bid", root_ / left);
+  EXPECT_TRUE(ReadOwed().damaged.empty());
+  EXPECT_FALSE(tree_.Stat(left).ok());
 }
 
 // With this limit, the agent can read one slice, and then nothing for days.
