@@ -124,7 +124,10 @@ Result<bool> Follower::Turn(const std::string& log, bool compare) {
   }
   std::map<uint64_t, std::vector<Fold*>> places;
   Status failed;  // the error of one fold; the others go on
+  const bool indexed = engine_->store()->CheckIndexed(log).ok();
+  if (!indexed) due_.try_emplace(log, false);
   for (Fold* fold : folds_) {
+    if (!indexed && fold != options_.needs_no_index) continue;
     const Result<uint64_t> place = PlaceOf(fold, log, commit, compare);
     if (place.ok()) places[*place].push_back(fold);
     if (!place.ok()) failed = place.status();

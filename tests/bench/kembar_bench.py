@@ -126,6 +126,11 @@ def parse():
     local("bucket", "memory, local room, index and requests of a hub that keeps its documents in SeaweedFS",
           logs=(600, "logs of the hub; each gets one document"), files=(2_000, "more documents, in one log"),
           bytes=(200_000_000, "bytes in these"), room=(64, "the hub's local room in MiB"))
+    local("offices", "how soon a hub serves filled offices after a restart, with a new index, and after its loss",
+          records=(100_000, "records of each office"), size=(300, "bytes of a record"),
+          files=(1_000, "documents of each office"), bytes=(20_000_000, "bytes in these"),
+          cache=(64, "the hub's cache in MiB")
+          ).add_argument("--offices", type=int, nargs="+", default=[5, 50], help="each has a node and a link (5 50)")
     local("scrub", "what appends lose while the scrub reads at its default rate",
           bytes=(500_000_000, "bytes of the log's records"), size=(1000, "bytes of a record"),
           seconds=(2.0, "how long each load is measured in each round"),
@@ -139,6 +144,12 @@ def parse():
           "the time from the failover until an application works at the other site, with its rows and files",
           files=(2_000, "uploaded files"), bytes=(200_000_000, "bytes in all files"),
           rows=(200_000, "rows of the database"))
+    takeover = local("takeover", "the runbook's takeover, cold and warm, beside pg_restore and rsync; it needs root",
+                     rows=(2_000_000, "rows of the database"), tables=(200, "its tables"),
+                     files=(100_000, "uploaded files"))
+    takeover.add_argument("--file-bytes", type=int, default=8_000, help="the mean size of a file (8000)")
+    takeover.add_argument("--only", nargs="+", choices=["cold", "warm"], default=["cold", "warm"], metavar="PART",
+                          help="measure only these of cold, warm")
     comparing("catch-up", "how fast an empty mirror gets a log, beside cp and rsync, and how long live records take meanwhile",
               bytes=(200_000_000, "bytes of the log's records"), mbit=(5, "the slow line's megabits a second"),
               seconds=(5, "how long live records are measured"), rounds=(3, "how often it catches up; medians are shown"))
@@ -207,9 +218,10 @@ def main():
                "documents": "transfer", "certificates": "compare", "attack": "attack", "scrub": "scrub"}
     modules["signatures"] = "signatures"
     modules["archive"] = "archive_speed"
-    modules.update(years="years", idle="idle")
+    modules.update(years="years", idle="idle", takeover="takeover_speed")
     modules["line"] = "line_rows"
     modules["bucket"] = "bucket"
+    modules["offices"] = "offices"
     modules["capture"] = "capture"
     module = __import__(modules.get(args.command, "measure"))
     try:
