@@ -67,15 +67,18 @@ class History(ShortfallCase):
         self.assertNotIn("Deleted", cluster["tebo"].get("/?lang=en")[1])
 
         # A program of 0.3.0 gets only states that it knows, and the lists that it has always got.
-        listed = cluster.ctl_json("package", "list")
-        self.assertEqual([one for one in listed if one["state"] == "regrouped"], [])
+        def listed():
+            return {one["package"]: one["state"] for one in cluster.ctl_json("package", "list")}
+
+        new = listed()
+        self.assertEqual((new["paket/6"], new.get("paket/4")), ("regrouped", None), "only the first has a file left")
         regrouped = [one["package"] for one in cluster.ctl_json("package", "list", "--state", "regrouped")]
         with using(programs_of(COMMITS["0.3.0"])):
             old = cluster.ctl_json("package", "show", "paket/4")
             self.assertEqual((old["state"], old.keys() - shown.keys()), ("deleted", set()))
             self.assertEqual([one["package"] for one in cluster.ctl_json("package", "list", "--state", "deleted")],
                              regrouped)
-            self.assertEqual(len(cluster.ctl_json("package", "list")), len(listed))
+            self.assertEqual(listed(), new | {"paket/6": "deleted"})
 
 
 if __name__ == "__main__":
