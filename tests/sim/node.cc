@@ -31,6 +31,12 @@ Node::Node(World* world, std::string name)
   store_.hold_writes(true);
 }
 
+void Node::set_clock(int64_t wall_offset_us) {
+  wall_offset_us_ = wall_offset_us;
+  for (const std::string& log : world_->options().logs)
+    world_->truth(log).OnClockSet(name_, now().wall_us);
+}
+
 Now Node::now() const {
   const int64_t us = world_->now_us();
   return {.mono_ms = us / 1000 + us * drift_per_mille_ / 1'000'000,

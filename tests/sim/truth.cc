@@ -131,6 +131,10 @@ void Truth::Truncate(const std::string& node, Disk* disk, const Truncation& cut,
   disk->log.resize(cut.after);
 }
 
+void Truth::OnClockSet(const std::string& node, int64_t wall_us) {
+  clocks_us_[node] = std::max(clocks_us_[node], wall_us);
+}
+
 void Truth::CheckHardGrows(const std::string& node, const HardState& before,
                            const HardState& after) const {
   const bool same = after.promised_epoch == before.promised_epoch;
@@ -140,7 +144,9 @@ void Truth::CheckHardGrows(const std::string& node, const HardState& before,
          " to " + before.promised_to + ", now " + EpochText(after.promised_epoch) + " to " +
          after.promised_to);
   }
-  if (!FenceMayRaise(after.promised_epoch, 0)) {  // the simulated clocks are before 2026
+  // The limit grows from 2026 on. Only a clock that was set ahead gets that far.
+  const int64_t wall_us = clocks_us_.contains(node) ? clocks_us_.at(node) + time_->now_us() : 0;
+  if (!FenceMayRaise(after.promised_epoch, wall_us)) {
     Fail("P2: " + node + " promises epoch " + EpochText(after.promised_epoch) +
          ", which is too high");
   }

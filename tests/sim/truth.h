@@ -58,6 +58,7 @@ class Truth {
   void OnRestored(const std::string& node);  // and put back
 
   // ---- What nodes do ----
+  void OnClockSet(const std::string& node, int64_t wall_us);
   void OnSend(const std::string& node, const Message& message);
   void OnFenceAnswered(const std::string& node, uint64_t epoch, const std::string& candidate);
   void OnCommit(const std::string& node, uint64_t commit, bool primary, const Config& config);
@@ -179,6 +180,7 @@ class Truth {
   std::map<uint64_t, Vertex> begun_;                   // by epoch
   std::map<std::string, Disk> disks_;
   std::map<std::string, Disk> saved_;
+  std::map<std::string, int64_t> clocks_us_;  // the latest time to which each node was set
   std::vector<Vertex> assured_;      // the first records of the epochs that stand on an assurance
   std::set<std::string> forgetful_;  // nodes with an old disk, until they hold everything again
   std::map<Vertex, History> histories_;                                  // by their last record
