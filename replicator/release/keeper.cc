@@ -24,6 +24,10 @@ bool IsOpenRelease(ReleaseState state) {
   return state == ReleaseState::kOrdered || state == ReleaseState::kWaiting;
 }
 
+Status LedgerIsBehind() {
+  return {Code::kUnavailable, Msg("this site has not checked all its documents yet")};
+}
+
 Status LeftToAnUpload() {
   return {Code::kPrecondition,
           Msg("an upload has asked for some parts. If it gets no record, they go within a week")};
@@ -298,7 +302,7 @@ Status ReleaseKeeper::TryNextStep(const std::string& id, Order* order) {
 // The ledger must know every record that an upload may have appended before it had to ask.
 Status ReleaseKeeper::CheckLedger() const {
   if (facts_.ledger_to >= last_seen_) return {};
-  return {Code::kUnavailable, Msg("this site has not checked all its documents yet")};
+  return LedgerIsBehind();
 }
 
 Result<ReleaseSurvey> ReleaseKeeper::Survey(const ReleaseOrder& order) const {
@@ -414,9 +418,11 @@ Status ReleaseKeeper::Sweep(const std::string& id, Order* order) {
   }
   if (!order->own.done) return {};
   RETURN_IF_ERROR(CheckLedger());
+  // Records after the ledger keep their chunks, so the order's own must not be among them.
+  if (facts_.ledger_to < order->own.size) return LedgerIsBehind();
   ASSIGN_OR_RETURN(const ReleaseSurvey survey, SurveyRelease(then, order->own.puts));
   ASSIGN_OR_RETURN(const std::vector<Digest> chunks,
-                   ChunksOutsideQuarantine(AsOf(facts_.status.commit_index), survey));
+                   ChunksUnneededOutsideLedger(AsOf(facts_.ledger_to), survey));
   if (order->left > 0) {
     ASSIGN_OR_RETURN(const size_t left, CountLeft(chunks));
     if (left == order->left) return LeftToAnUpload();

@@ -287,11 +287,11 @@ Status CheckNobodyNeeds(const LogAsOf& log, const ReleaseSurvey& survey, const s
       });
 }
 
-Result<std::vector<Digest>> ChunksOutsideQuarantine(const LogAsOf& log,
-                                                    const ReleaseSurvey& survey) {
+Result<std::vector<Digest>> ChunksUnneededOutsideLedger(const LogAsOf& log,
+                                                        const ReleaseSurvey& survey) {
   std::set<Digest> others;
   for (const auto& [digest, size] : survey.chunks) others.insert(digest);
-  RETURN_IF_ERROR(SpareQuarantined(log, &others));
+  RETURN_IF_ERROR(SpareOutsideLedger(log, &others));
   return std::vector<Digest>(others.begin(), others.end());
 }
 

@@ -55,9 +55,9 @@ Result<ReleaseSurvey> SurveyRelease(const LogAsOf& log, std::span<const uint64_t
 // reads all living items. A living file with the same content is no obstacle, because its chunks
 // stay (docs/more/release.md).
 Status CheckNobodyNeeds(const LogAsOf& log, const ReleaseSurvey& survey, const std::string& id);
-// The chunks of the survey that no quarantined record names.
-Result<std::vector<Digest>> ChunksOutsideQuarantine(const LogAsOf& log,
-                                                    const ReleaseSurvey& survey);
+// The chunks of the survey that no record after `log.index` names, and none in quarantine.
+Result<std::vector<Digest>> ChunksUnneededOutsideLedger(const LogAsOf& log,
+                                                        const ReleaseSurvey& survey);
 
 // kPrecondition: an incident is open.
 Status CheckNoIncident(const LogAsOf& log);

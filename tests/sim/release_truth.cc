@@ -64,7 +64,10 @@ void CheckDoneMeansGone(const ReleaseSite& site, const std::string& id, const st
   if (!own.ok() || !own->swept || DecodeOwnRelease(site.saved.at(id))->swept) return;
   std::set<Digest> needed;
   for (const auto& [chunk, put] : site.references) needed.insert(chunk);
-  for (const std::string& frame : site.quarantined) {
+  std::vector<std::string> outside = site.quarantined;
+  for (uint64_t index = std::max(site.ledger_to(), own->size); index < site.size(); ++index)
+    outside.push_back(site.frames[index]);
+  for (const std::string& frame : outside) {
     for (const Digest& chunk : ChunksOfFrame(frame)) needed.insert(chunk);
   }
   for (const uint64_t put : own->puts) {
@@ -118,8 +121,7 @@ void ReleaseTruth::CheckDeletion(const ReleaseSite& site, const Digest& chunk) c
   for (uint64_t index = 1; index <= site.size(); ++index) {
     if (!names_it(site.frames[index - 1])) continue;
     ordered = ordered || done.contains(index);
-    // An upload that has not asked this site does not rely on it.
-    if (!let_go.contains(index) && index <= site.ledger_to()) {
+    if (!let_go.contains(index)) {
       Fail(what + "put " + N(index) + " needs");
     }
   }

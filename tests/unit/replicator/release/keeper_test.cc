@@ -297,6 +297,16 @@ TEST_F(ReleaseKeeperTest, APartThatWasStillOnTheLineGetsNoWeekUnlessAnUploadAsks
   EXPECT_EQ(KeptAt(), "tebo ");
 }
 
+TEST_F(ReleaseKeeperTest, ARecordThatHasJustArrivedKeepsItsContent) {
+  Agree();
+  Pass(kWaitS);
+  jambi_.Add(FrameOfDraft(DraftOfFile("new.pdf", {dump_}), jambi_.size() + 1, kFirstEpoch, 999));
+  now_ms_ += 3'000;
+  ASSERT_TRUE(jambi_.Look().ok());
+  EXPECT_EQ(View(&jambi_).state, ReleaseState::kDone);
+  EXPECT_TRUE(jambi_.chunks.contains(dump_));
+}
+
 TEST_F(ReleaseKeeperTest, AQuarantinedRecordKeepsItsContent) {
   Agree();
   jambi_.Add(FrameOfDraft(DraftOfFile("lost.pdf", {dump_}), jambi_.size() + 1, kFirstEpoch, 999));
