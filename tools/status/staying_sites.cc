@@ -33,7 +33,7 @@ Msg LackOfStayingSite(const client::NodeView& site, const std::string& log, uint
       !held->hard().alarm().empty() || std::ranges::any_of(site.status.alarms(), hides_contents)) {
     return Msg("{} has an alarm about its copy", {name});
   }
-  if (held->documents().checked_to() < until)
+  if (held->documents().checked_to() < until || site.MakesAnIndex(log))
     return Msg("{} has not checked yet whether it has all contents", {name});
   if (std::ranges::count(held->control().config().members(), site.name, &v1::Member::name) == 0)
     return Msg("{} does not count as a copy yet", {name});
