@@ -46,7 +46,8 @@ std::optional<StillToCome> LookAtFilling(const client::LogHandle& handle, const 
                      .documents = more(held->documents().missing(), all.documents().missing()),
                      .unchecked = more(until, held->documents().checked_to()),
                      .stored_bytes = held->chunk_bytes(),
-                     .counts = std::ranges::any_of(held->control().config().members(), is_it)};
+                     .counts = held->commit_index() >= held->control_index() &&
+                               std::ranges::any_of(held->control().config().members(), is_it)};
 }
 
 // A node needs some seconds until it trusts a server that has just joined.
@@ -177,7 +178,12 @@ Status AwaitFilling(const client::LogHandle& handle, const std::string& site) {
   if (primary == nullptr || primary == node) return {};
   const uint64_t until = primary->Log(handle.log())->commit_index();
   StillToCome left = LookAtFilling(handle, site, until).value_or(StillToCome());
-  if (left.IsNothing() || FindLostAgents(handle, site).empty()) return {};
+  if (left.IsNothing()) return {};
+  // If a member has only got a new disk, the log shows the loss when that disk counts.
+  const auto& members = primary->Log(handle.log())->control().config().members();
+  const bool new_disk =
+      !left.counts && std::ranges::count(members, node->name, &v1::Member::name) > 0;
+  if (!new_disk && FindLostAgents(handle, site).empty()) return {};
   Audience* const audience = handle.audience();
   audience->Note(
       Msg("{} is still fetching the data from {}. The takeover waits for that. You may press "

@@ -65,6 +65,25 @@ class GuardsTest(NewServerCase):
         self.join(self.hub, self.old, "--yes")
         self.assert_restored(self.take_over(self.old), "first.pdf")
 
+    def test_a_takeover_waits_until_an_emptied_server_is_filled(self):
+        self.open_office()
+        self.record_uploads()
+        self.agent.kill9()
+        self.lose_node()
+        shutil.rmtree(f"{self.old.folder}/data")
+        usual = self.old.read("kembard.toml")
+        self.old.write("kembard.toml", usual.replace('["tebo"]', '["lain"]'))  # this holds the records back
+        self.old.start()
+        self.hub.ctl("--timeout", "5", "failover", "--to", "hub")
+        self.assertEqual(self.hub.status("tebo")["primary"], "hub")
+        takeover = self.begin(self.old, *self.old.saved(), "--yes", "takeover", "--to", "tebo", "--no-start",
+                              "--dir", self.path("restored"), "--config-dir", self.old.folder)
+        self.assertIn("still fetching", takeover.stderr.readline())
+        self.old.write("kembard.toml", usual)
+        self.old.reload()
+        self.assertIn("send again what they sent after", self.finish(takeover))
+        self.assertIn("first.pdf", os.listdir(self.path("restored")))
+
     def test_an_agent_that_has_reported_since_is_not_skipped(self):
         self.open_office()
         self.record_uploads()
