@@ -12,6 +12,7 @@ WAIT_MAX_S = 5
 INCIDENT_MIN = 100  # so many deleted rows or files may be an incident (docs/more/incidents.md)
 # After these steps, an old row may have no table, or another row may have its key.
 END_A_TABLE = {"drop_table", "rename_table", "truncate"}
+MAKE_TABLES_ANEW = {"reload_dump", "rebuild_table"}
 
 Fault = collections.namedtuple("Fault", "kind text")
 # Kembar had stated this moment at the time `heard`. The mirror had no record after `held` then.
@@ -244,6 +245,11 @@ class Judge:
     def faults_of_repair(self, table, shape, repair):
         """Each value whose column still has its meaning must be back, unless the command has asked for it."""
         rows = {row[ROW_NAME]: row for row in repair.after[shape.name].rows}
+        unknown = {name.removeprefix(f"public.{shape.name}.") for name in repair.asked}
+        # A table that is made anew hides what has just happened to its columns. The command must say so.
+        if "by-name" in repair.said and any(kind in MAKE_TABLES_ANEW for kind, _ in self.diary.steps):
+            first = {(one.name, one.identity, one.meaning) for one in self.diary.tables[table].versions[1][1].columns}
+            unknown |= {one.name for one in shape.columns if (one.name, one.identity, one.meaning) not in first}
         for name, history in self.diary.rows[table].items():
             versions = history.since(repair.hearing.moment, repair.hearing.heard)
             if None in versions or versions[0].get(("paket_id", 0), versions[0]["id", 0]) != repair.package:
@@ -256,7 +262,7 @@ class Judge:
                 ever = {cells.get(key) for _, cells in history.versions if cells}
                 lasts = all(key in cells for cells in versions)
                 stale = any(value in cells.values() for cells in versions) and value is not None
-                if value not in ever and (lasts or stale) and f"public.{shape.name}.{column.name}" not in repair.asked:
+                if value not in ever and (lasts or stale) and column.name not in unknown:
                     yield Fault("repair-gives-wrong-value", f"{shape.name}.{key[0]} of row {name} is {value}"[:100])
 
     # -- Was a refusal or a named loss right?
