@@ -27,6 +27,7 @@ struct Spoiled {
     kReplaced,  // their newest versions are not whole, or are not those that the rows describe
     kRows,      // changed rows lead to these files, which the log lacks
     kShrunk,    // a row has lost a large value, which may be in a file that no rule ties to it
+    kLate,      // the file was written before the chosen moment, and recorded after it
   };
   Kind kind = Kind::kRows;
   std::string package;

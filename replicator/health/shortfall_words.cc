@@ -35,6 +35,10 @@ Msg Spoiled::What() const {
         "back.",
         {where, count});
   }
+  if (kind == Kind::kLate) {
+    return Msg("In {}, a file was written before the chosen moment, and has arrived after it.",
+               {where});
+  }
   if (kind == Kind::kShrunk) {
     return Msg(
         "In {}, a row has lost a large value. It may have moved into a file that has not arrived, "

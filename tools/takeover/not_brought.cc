@@ -6,7 +6,9 @@
 #include <vector>
 
 #include "replicator/base/escape.h"
+#include "replicator/health/late_files.h"
 #include "tools/recover/asked_past.h"
+#include "tools/recover/incidents.h"
 #include "tools/settings/saved_sites.h"
 
 namespace kembar::admin {
@@ -65,16 +67,58 @@ Result<std::vector<std::string>> PackagesThatLack(const TakeoverSetting& setting
   return names;
 }
 
+// The time of the last transaction, or else that of the newest file.
+int64_t TimeOfCopy(const OfficeCopy& copy) {
+  if (copy.database) return copy.database->captured.boundary.time_us;
+  int64_t time_us = 0;
+  for (const auto& placed : copy.files.found.documents) time_us = std::max(time_us, placed.time_us);
+  return time_us;
+}
+
+int64_t ClaimedMoment(const OfficeCopy& copy, int64_t safe_until_us) {
+  return safe_until_us == 0 ? TimeOfCopy(copy) : std::min(safe_until_us, TimeOfCopy(copy));
+}
+
+Result<LateFiles> LateFilesOfSurvey(const TakeoverSetting& setting, const Survey& survey,
+                                    int64_t safe_until_us) {
+  ShortfallScope scope{.as_of = survey.copy.index,
+                       .safe_until_us = ClaimedMoment(survey.copy, safe_until_us)};
+  ASSIGN_OR_RETURN(scope.last, NewestIndexAt(setting.handle, setting.options.to));
+  AskedPast past(survey.copy.files.found.node, setting.handle.log());
+  return FindLateFiles(&past, scope);
+}
+
 Result<Shortfall> ShortfallOfSurvey(const TakeoverSetting& setting, const Survey& survey,
                                     int64_t safe_until_us) {
   ShortfallScope scope{.as_of = survey.copy.index, .safe_until_us = safe_until_us};
   ASSIGN_OR_RETURN(scope.last, NewestIndexAt(setting.handle, setting.options.to));
   ASSIGN_OR_RETURN(scope.lacking, PackagesThatLack(setting, survey.copy));
   AskedPast past(survey.copy.files.found.node, setting.handle.log());
-  return FindShortfall(&past, scope, survey.past_captures);
+  Shortfall found = FindShortfall(&past, scope, survey.past_captures);
+  // Around an incident, a late file may be the first one that was spoiled.
+  const std::string& chosen = setting.options.as_of;
+  if (chosen.empty() || chosen == "newest" || chosen == "last-good") return found;
+  ASSIGN_OR_RETURN(const std::vector<Incident> open, OpenIncidents(setting.handle));
+  if (!open.empty()) return found;
+  const Result<LateFiles> late = LateFilesOfSurvey(setting, survey, safe_until_us);
+  if (late.ok()) {
+    found.spoiled.insert(found.spoiled.end(), late->known.begin(), late->known.end());
+  } else {
+    found.unknown = late.status().what();
+  }
+  return found;
 }
 
 }  // namespace
+
+int64_t MomentOfEarlierCopy(const TakeoverSetting& setting, const Survey& survey,
+                            int64_t safe_until_us) {
+  const int64_t claimed_us = ClaimedMoment(survey.copy, safe_until_us);
+  const Result<LateFiles> late = LateFilesOfSurvey(setting, survey, safe_until_us);
+  if (!late.ok()) setting.handle.audience()->Warn(late.status());
+  return late.ok() && !late->possible ? claimed_us
+                                      : std::min(claimed_us, survey.past_captures.until_us);
+}
 
 NotBrought FindNotBrought(const TakeoverSetting& setting, const Survey& survey,
                           int64_t safe_until_us, bool other_site_lives) {

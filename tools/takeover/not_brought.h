@@ -16,6 +16,11 @@ namespace kembar::admin {
 NotBrought FindNotBrought(const TakeoverSetting& setting, const Survey& survey,
                           int64_t safe_until_us, bool other_site_lives);
 
+// The moment up to which a copy with --as-of has everything; 0: not known. `safe_until_us` is that
+// of the whole log.
+int64_t MomentOfEarlierCopy(const TakeoverSetting& setting, const Survey& survey,
+                            int64_t safe_until_us);
+
 // Whether a capture has recorded anything after the record `after`, up to `to`.
 Result<bool> HasCapturedBetween(const client::LogHandle& handle, uint64_t after, uint64_t to);
 

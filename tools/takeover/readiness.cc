@@ -150,12 +150,13 @@ Result<Readiness> CheckReadiness(const client::LogHandle& given, const TakeoverO
   }
   if (!options.without.empty() || (!options.due && view.primary_reachable))
     PreviewSwitch(setting, survey, &plan);
-  Json json = DryRunJson(survey, plan, view.verdict.UntilAt(site));
+  const int64_t until_us = view.verdict.UntilAt(site);
+  Json json = DryRunJson(survey, plan,
+                         index == 0 ? until_us : MomentOfEarlierCopy(setting, survey, until_us));
   const bool lives = index == 0 && options.without.empty() && !survey.facts.leaving.empty() &&
                      (options.due || FindLostAgents(handle, site).empty());
-  const NotBrought not_brought =
-      FindNotBrought(setting, survey, view.verdict.UntilAt(site),
-                     lives || options.due || (survey.runs_here && index == 0));
+  const NotBrought not_brought = FindNotBrought(
+      setting, survey, until_us, lives || options.due || (survey.runs_here && index == 0));
   json["shortfall"] = not_brought.json;
   json["expected_seconds"] = OrNull(time.seconds);
   json["seconds"] = SecondsSince(start_ns);

@@ -29,14 +29,6 @@
 namespace kembar::admin {
 namespace {
 
-// The time of the last transaction, or else that of the newest file.
-int64_t TimeOfCopy(const OfficeCopy& copy) {
-  if (copy.database) return copy.database->captured.boundary.time_us;
-  int64_t time_us = 0;
-  for (const auto& placed : copy.files.found.documents) time_us = std::max(time_us, placed.time_us);
-  return time_us;
-}
-
 Msg RestForPeople(const TakeoverJournal& journal, const std::string& config_dir) {
   std::vector<Msg> tasks;
   if (!journal.results.contains(kAgentStep) || journal.results.at(kAgentStep) != kStepDone) {
@@ -248,12 +240,8 @@ class TakeoverRun {
 
   void SayWhatCanBeLost() {
     const std::string site = SiteName(options().to);
-    if (!journal_.newest) {
-      const int64_t until_us = TimeOfCopy(survey_.copy);
-      if (journal_.safe_until_us == 0 || until_us < journal_.safe_until_us) {
-        journal_.safe_until_us = until_us;
-      }
-    }
+    if (!journal_.newest)
+      journal_.safe_until_us = MomentOfEarlierCopy(setting_, survey_, journal_.safe_until_us);
     const bool copied = survey_.facts.unfinished_sources.empty();
     if (!copied) journal_.safe_until_us = 0;
     if (survey_.facts.waits) {

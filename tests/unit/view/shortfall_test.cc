@@ -12,6 +12,7 @@
 
 #include "node/view/stored_past.h"
 #include "replicator/content/first_copies.h"
+#include "replicator/health/late_files.h"
 #include "replicator/health/reports.h"
 #include "replicator/schema/items.h"
 #include "replicator/schema/writer.h"
@@ -45,10 +46,14 @@ class ShortfallTest : public ::testing::Test, protected MemoryLog {
         EncodeAttachment({"row/s.blob/7", kNoPackage, {}, DocumentItem(path), {size}}));
     return Row("7", "7");
   }
-  void File(const std::string& path, const std::string& content) {
+  void File(const std::string& path, const std::string& content, int64_t written_us = 0) {
     const Digest hash = Sha256({content});
     Put(kFiles, DocumentItem(path),
-        EncodeDocument({.path = path, .size = content.size(), .sha256 = hash, .chunks = {hash}}));
+        EncodeDocument({.path = path,
+                        .size = content.size(),
+                        .sha256 = hash,
+                        .chunks = {hash},
+                        .ctime_ns = written_us * 1'000}));
   }
   void Delete(const std::string& path) {
     Record record{.source = kFiles, .package = kNoPackage, .item = DocumentItem(path)};
@@ -102,6 +107,23 @@ TEST_F(ShortfallTest, AFirstCopyEndsWithItsLastFileOnceAReportSaysSo) {
   EXPECT_EQ(Unfinished(copied), Said());
   Report(0);  // an agent that starts with a wrong clock knows no moment
   EXPECT_EQ(Unfinished(last_), Said());
+}
+
+TEST_F(ShortfallTest, AnEarlierRecordLacksTheFilesThatWereOnTheirWay) {
+  Report(10);
+  const uint64_t chosen = Row("1", "bid");
+  Report(20);
+  File("before", "1", 25);
+  const uint64_t arrived = last_;
+  File("after", "2", 35);
+  Report(40);
+  File("wrong clock", "3", 5);
+  StoredPast past(&store_, {.log = kLog});
+  EXPECT_FALSE(FindLateFiles(&past, {chosen, last_, 20})->possible);
+  const LateFiles late = *FindLateFiles(&past, {chosen, last_, 30});
+  EXPECT_TRUE(late.possible);
+  ASSERT_EQ(late.known.size(), 1U);
+  EXPECT_EQ(late.known[0].Command(), FileBack("before", arrived));
 }
 
 TEST_F(ShortfallTest, ThePlanAndThePackagesAgreeOnFirstCopies) {
