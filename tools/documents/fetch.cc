@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/documents/fetch.h"
 
+#include <algorithm>
 #include <map>
-#include <tuple>
 #include <utility>
 
 #include "replicator/base/check.h"
@@ -65,27 +65,34 @@ Status FindNearest(client::NodeStubs* node, v1::ListItemsRequest request, const 
   request.set_versions_max(UINT32_MAX);
   request.set_with_payload(true);
   request.set_as_records(true);
-  // By package, item and age, so that the newest version of an item comes first.
-  std::map<std::tuple<std::string, std::string, uint64_t>, v1::ItemVersion> versions;
+  struct InPackage {
+    Wanted nearest;
+    uint64_t newest_then = 0;  // its version at `as_of`, which may be a deletion
+  };
+  std::map<std::pair<std::string, std::string>, InPackage> found;  // by item and package
   const auto take = [&](const v1::ItemVersion& version) {
-    if (by_item->contains(version.item()))
-      versions[{version.package(), version.item(), ~version.index()}] = version;
+    if (!by_item->contains(version.item())) return true;
+    auto& [nearest, newest_then] = found[{version.item(), version.package()}];
+    const auto rank = IsBefore(as_of, version) ? Wanted::kBefore : Wanted::kAfter;
+    if (rank == Wanted::kBefore) newest_then = std::max(newest_then, version.index());
+    if (version.kind() != v1::RECORD_KIND_PUT) return true;
+    Result<Document> document = DecodeDocument(version.payload());
+    if (document.ok() && nearest.IsWorseThan(rank, version.index())) {
+      nearest.rank = rank;
+      nearest.best = {version.package(), version.index(), *std::move(document), version.time_us()};
+    }
     return true;
   };
   RETURN_IF_ERROR(
       client::ListItems(node, request, take).Prepend(Msg("list all versions of documents")));
-  std::pair<std::string, std::string> known;  // the last item whose state at `as_of` was seen
-  for (const auto& [place, version] : versions) {
-    Wanted& wanted = by_item->at(version.item());
-    auto rank = IsBefore(as_of, version) ? Wanted::kBefore : Wanted::kAfter;
-    std::pair name(version.package(), version.item());
-    if (rank == Wanted::kBefore && std::exchange(known, name) != name) rank = Wanted::kLiving;
-    if (version.kind() != v1::RECORD_KIND_PUT) continue;
-    Result<Document> document = DecodeDocument(version.payload());
-    if (document.ok() && wanted.IsWorseThan(rank, version.index())) {
-      wanted.rank = rank;
-      wanted.best = {version.package(), version.index(), *std::move(document), version.time_us()};
-    }
+  for (auto& [name, one] : found) {
+    Wanted& wanted = by_item->at(name.first);
+    Wanted& nearest = one.nearest;
+    if (nearest.rank == Wanted::kBefore && nearest.best.index == one.newest_then)
+      nearest.rank = Wanted::kLiving;
+    if (!wanted.IsWorseThan(nearest.rank, nearest.best.index)) continue;
+    wanted.rank = nearest.rank;
+    wanted.best = std::move(nearest.best);
   }
   return {};
 }
