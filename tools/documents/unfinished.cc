@@ -42,7 +42,8 @@ bool SyncfsReportsErrors(std::string_view release) {
   std::pair<int, int> version;
   char dot = 0;
   std::istringstream(std::string(release)) >> version.first >> dot >> version.second;
-  return version >= std::pair(5, 8);
+  // It reports those of contents since 5.8, and those of the file system's journal since 5.17.
+  return version >= std::pair(5, 17);
 }
 
 SharedSync::SharedSync() {
@@ -82,6 +83,9 @@ Status SharedSync::Sync() {
   }
   for (const auto& [device, folder] : folders) {
     if (syncfs(folder->get()) != 0) return SystemError(Msg("sync the file system"));
+    // This reports a journal or a disk's cache that has failed. Not every folder can be synced.
+    if (!reports_errors_ && fsync(folder->get()) != 0 && errno != EINVAL)
+      return SystemError(Msg("sync a folder"));
   }
   return {};
 }

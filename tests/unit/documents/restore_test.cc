@@ -224,10 +224,10 @@ TEST_F(RestoreFilesTest, ABadFileCostsNoOtherFileOfItsCall) {
 }
 
 TEST(SharedSyncTest, AnOldOrUnknownLinuxIsAskedForEachFile) {
-  for (const char* old : {"3.10.0-1160.el7.x86_64", "4.18.0", "5.4.0-150-generic", "", "x"}) {
+  for (const char* old : {"3.10.0-1160.el7.x86_64", "4.18.0", "5.9.0-150-generic", "", "x"}) {
     EXPECT_FALSE(SyncfsReportsErrors(old)) << old;
   }
-  for (const char* young : {"5.8", "5.10.0-28-amd64", "6.1.0", "10.0"}) {
+  for (const char* young : {"5.17", "6.1.0-28-amd64", "10.0"}) {
     EXPECT_TRUE(SyncfsReportsErrors(young)) << young;
   }
 }
