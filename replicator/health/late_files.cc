@@ -19,7 +19,7 @@ Result<LateFiles> FindLateFiles(LogPast* log, const ShortfallScope& scope) {
   };
   std::set<std::string> behind;  // the items of those reports that have not passed the moment
   const PastQuery reports{.package = kNoPackage,
-                          .prefix = std::string(kProgressPrefix) + kDocumentsSources,
+                          .prefix = kProgressPrefix + std::string(kDocumentsSources),
                           .as_of = scope.as_of,
                           .with_payload = true};
   RETURN_IF_ERROR(log->Versions(reports, [&](const PastVersion& one) {
