@@ -182,7 +182,7 @@ void Parts::MakeReleaser() {
                                         ledgers.get(), notary.get());
 }
 
-Status Parts::StartEngine() {
+Status Parts::MakeEngine() {
   const auto send = [this](const std::string& peer, const std::string& log, auto message) {
     links->Send(peer, log, std::move(message));
   };
@@ -233,7 +233,11 @@ Status Parts::StartEngine() {
   });
   blobs->OnDamage(std::bind_front(&Ledgers::OnDamage, ledgers.get()));
   MakeRepairs();
-  RETURN_IF_ERROR(MakeLinks());
+  return MakeLinks();
+}
+
+Status Parts::StartEngine() {
+  RETURN_IF_ERROR(MakeEngine());
   RETURN_IF_ERROR(engine->Start());
   RETURN_IF_ERROR(ledgers->Start());
   repairs->Start();

@@ -48,6 +48,7 @@ struct Parts {
   void MakeRepairs();
   void MakeNotary();
   void MakeReleaser();
+  Status MakeEngine();
   Status StartEngine();
   Status StartServer();
   std::shared_ptr<const NodeConfig> Current() const {

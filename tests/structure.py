@@ -73,7 +73,7 @@ LAYERS = {
     "tools/json": [*TOOL, *WIRE],
     "tools/import": TOOL,
     "tools/capture": TOOL,
-    "tools/client": [*RECORDS, "replicator/text", *WIRE],
+    "tools/client": [*RECORDS, "replicator/text", "replicator/health", *WIRE],
     "tools/archive": [*TOOL, "replicator/health", *nodes("objects copy")],
     "tools/postgres": [*TOOL, "tools/capture"],
     "tools/propose": [*TOOL, "tools/capture"],

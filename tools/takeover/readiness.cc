@@ -61,6 +61,17 @@ TakeoverTime LookAhead(const client::LogHandle& handle, const Survey& survey, Ta
   return ExpectTakeoverTime(*past, survey.facts);
 }
 
+std::vector<std::string> LastingLacks(const TakeoverPlan& plan) {
+  std::vector<std::string> lacks;
+  lacks.reserve(plan.lacks.size());
+  for (const Check& lack : plan.lacks) {
+    // The verdict tells of these, and a recorded lack would outlast them until the next night.
+    if (lack.what != kFirstCopyOfFiles && lack.what != kMigrationLack)
+      lacks.push_back(lack.result.message());
+  }
+  return lacks;
+}
+
 Json DryRunJson(const Survey& survey, const TakeoverPlan& plan, int64_t safe_until_us) {
   const TakeoverFacts& facts = survey.facts;
   const auto unknowns = facts.database ? facts.database->unknowns : restore::Unknowns();
@@ -128,13 +139,6 @@ Result<Readiness> CheckReadiness(const client::LogHandle& given, const TakeoverO
     ASSIGN_OR_RETURN(plan.warnings.emplace_back(), DescribeChoices(handle, open));
   }
   RETURN_IF_ERROR(AddKeptRows(handle, index == 0 ? newest : index, &plan.warnings));
-  std::vector<std::string> lacks;
-  lacks.reserve(plan.lacks.size());
-  for (const Check& lack : plan.lacks) {
-    // The verdict tells of these, and a recorded lack would outlast them until the next night.
-    if (lack.what != kFirstCopyOfFiles && lack.what != kMigrationLack)
-      lacks.push_back(lack.result.message());
-  }
   // Another place, or another user, says nothing about the takeover that this site was set up for.
   const bool as_set_up = options.remember || (options.dir.empty() && options.database.empty() &&
                                               options.owner.empty() && options.set_aside.empty() &&
@@ -143,7 +147,7 @@ Result<Readiness> CheckReadiness(const client::LogHandle& given, const TakeoverO
   const bool is_set_up = setting.config.exists || options.remember;
   if (view.primary_reachable && (counts || setting.options.config_dir != kConfigDir)) {
     const Status told =
-        RecordReadiness(handle, site, is_set_up ? lacks : std::vector<std::string>());
+        RecordReadiness(handle, site, is_set_up ? LastingLacks(plan) : std::vector<std::string>());
     if (!told.ok())
       handle.audience()->Note(
           Msg("Note: {}", {Msg("the other site was not told: {}", {told.what()})}));
