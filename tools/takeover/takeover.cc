@@ -76,6 +76,7 @@ class TakeoverRun {
   Result<TakenOver> Run() {
     RETURN_IF_ERROR(Lock());
     ASSIGN_OR_RETURN(journal_.remarks, EndRehearsalForTakeover(setting_));
+    ended_rehearsal_ = !journal_.remarks.empty();
     ASSIGN_OR_RETURN(const TakeoverJournal found, ReadJournal(options().config_dir));
     ASSIGN_OR_RETURN(const bool repeated, RepeatsEnded(found));
     if (repeated) return survey_.facts.switches ? KeepRunningHere() : EndAgain();
@@ -281,7 +282,10 @@ class TakeoverRun {
     handle_.audience()->Note(LacksText(plan_.lacks));
     if (!resumed) SayWhatCanBeLost();
     handle_.audience()->Note(NotBroughtText(journal_.not_brought));
-    return handle_.audience()->Confirm(Msg("Type {} to continue:", {options().to}), options().to);
+    const Msg refusal = ended_rehearsal_ ? Msg("not confirmed; only the rehearsal was ended")
+                                         : Msg("not confirmed; nothing was changed");
+    return handle_.audience()->Confirm(Msg("Type {} to continue:", {options().to}), options().to,
+                                       refusal);
   }
 
   Status Switch() {
@@ -489,6 +493,7 @@ class TakeoverRun {
   const client::LogHandle handle_;
   TakeoverSetting setting_;
   const std::string as_of_;  // as it was typed
+  bool ended_rehearsal_ = false;
   const int64_t start_ns_ = MonoNs();
   Fd lock_;
   TakeoverJournal journal_;
