@@ -9,6 +9,8 @@
 #include <tuple>
 #include <utility>
 
+#include "replicator/base/decimal.h"
+
 namespace kembar::propose {
 namespace {
 
@@ -54,8 +56,14 @@ struct FolderTrial {
   std::set<std::string> folders = {};  // those that have files
   int64_t last_id = 0, last_id_with_files = 0;
 
-  // Such as this year, which no column has.
+  // Such as this year, which no column has, or a quotient that is 0 for all rows so far.
   bool HasFixedNumber() const {
+    const size_t at = table.path.find(":/");
+    uint64_t divisor = 0;
+    if (at != std::string::npos &&
+        ReadNumber(table.path.substr(at + 2, table.path.find('}', at) - at - 2), &divisor) &&
+        std::cmp_less(last_id_with_files, divisor))
+      return true;
     return FixedTextOf(table.path).find_first_of("0123456789") != std::string::npos;
   }
 };

@@ -108,10 +108,28 @@ class TemplateSearch {
     if (rows_.size() > 1) needed_ = std::max<size_t>(needed_, 2);
     for (const Field& field : fields_.Of(anchor_.table)) AddPieces(field);
     Continue({}, start_);
-    return std::move(found_);
+    std::vector<PathTemplate> all;
+    for (const PathTemplate& found : found_) {
+      AddCountingFolders(found, &all);
+      all.push_back(found);
+    }
+    return all;
   }
 
  private:
+  // A folder "0" before a row's number is mostly the first of several, and the rows that were tried
+  // do not show when the next begins. The most common size comes first, so that it wins a tie.
+  void AddCountingFolders(const PathTemplate& found, std::vector<PathTemplate>* all) const {
+    const size_t zero = ("/" + found.path).rfind("/0/");
+    const Field* const number = anchor_.ids.numeric ? &anchor_ : fields_.KeyOf(anchor_.table);
+    if (zero == kNowhere || number == nullptr || !number->ids.numeric) return;
+    const std::string own = "{" + number->value, below = found.path.substr(zero);
+    const bool named = below.find(own + "}") != kNowhere || below.find(own + ":0") != kNowhere;
+    if (!named || found.path.find(":/") != kNowhere) return;
+    for (const char* size : {":/1000}", ":/10000}", ":/100}"})
+      all->emplace_back(found).path.replace(zero, 1, own + size);
+  }
+
   // Looks for the files of some of these rows. `form` is a template in which v is the anchor.
   // Returns whether enough rows have files.
   bool FindFilesOfRows(const std::vector<size_t>& filled, const char* form) {
