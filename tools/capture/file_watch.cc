@@ -105,14 +105,81 @@ bool IsTableWatched(const Mapping& mapping, const TableName& root) {
          std::ranges::none_of(mapping.members(), refuses);
 }
 
+// Without any rule for files, no package is complete anyway.
+bool HasRulesForFiles(const Mapping& mapping) {
+  return !mapping.attachments().columns().empty() || !mapping.document_columns().empty() ||
+         !mapping.documents().empty();
+}
+
+// "paket" for "paket_id" and "id_paket". Empty: the column is not named like a key.
+std::string_view StemOfKeyColumn(std::string_view column) {
+  if (column.ends_with("_id")) return column.substr(0, column.size() - 3);
+  return column.starts_with("id_") ? column.substr(3) : std::string_view();
+}
+
+// "pkt" is short for "paket", and "parent" is not.
+bool IsShortForTable(std::string_view stem, std::string_view table) {
+  if (!table.starts_with(stem.front())) return false;
+  for (const char c : table) {
+    if (stem.starts_with(c)) stem.remove_prefix(1);
+  }
+  return stem.empty();
+}
+
+std::optional<Mapping> ParseWithDoubtfulRules(std::string text) {
+  // With kDoubtfulFiles, no package is complete anyway.
+  if (text.find(kDoubtsAboutFiles) == text.npos || text.find(kDoubtfulFiles) != text.npos)
+    return std::nullopt;
+  const std::string mark = "\n" + std::string(kDoubtMark);
+  for (size_t at = text.find(mark); at != text.npos; at = text.find(mark, at + 1))
+    text.erase(at + 1, kDoubtMark.size());
+  // Doubtful rules that no longer go with the others, after an edit, are only comments.
+  Result<Mapping> parsed = Mapping::Parse(text, "");
+  if (!parsed.ok()) return std::nullopt;
+  return *std::move(parsed);
+}
+
+// The mapping with its doubtful rules in force; null: none of them is watched. The result is valid
+// until this thread asks about another mapping.
+const Mapping* TrustingMapping(const Mapping& mapping) {
+  if (!mapping.stored().ends_with(kNoRowLeadsToFiles) || !HasRulesForFiles(mapping)) return nullptr;
+  thread_local std::string text;
+  thread_local std::optional<Mapping> trusting;
+  if (text != mapping.text()) {
+    text = mapping.text();
+    trusting = ParseWithDoubtfulRules(text);
+  }
+  return trusting ? &*trusting : nullptr;
+}
+
+// Adds what the row leads to by `trusting`, unless its package needs that already.
+void WatchDoubtfulRules(const Mapping& trusting, const TableName& root, const Row& row,
+                        Placement* placement) {
+  Attachment& says = placement->attachments.attachment;
+  const auto add = [placement](const auto& one, const auto& needed, auto* watched) {
+    if (placement->package != kNoPackage && std::ranges::count(needed, one) > 0) return false;
+    if (watched->size() < kWatchedPerRowMax && std::ranges::count(*watched, one) == 0)
+      watched->push_back(one);
+    return true;
+  };
+  const RowAttachments would = trusting.attachments().Of(root, row);
+  std::vector<std::string> documents = trusting.DocumentsOf(root, row);
+  const std::string own = would.attachment.document.value_or("");
+  for (const AttachmentNumber& one : would.attachment.numbers) {
+    // If the [[files]] is doubtful too, a node cannot follow the row's own number.
+    if (add(one, says.numbers, &says.watched.numbers) && !says.document && !own.empty() &&
+        would.holder == HolderOfNumber(one.table, one.number))
+      documents.push_back(own);
+  }
+  for (const std::string& item : documents)
+    add(item, placement->documents, &says.watched.documents);
+}
+
 }  // namespace
 
 WatchedFiles Mapping::WatchedIn(const TableName& root, const Row& row) const {
   WatchedFiles watched;
-  // Without any rule for files, no package is complete anyway.
-  const bool has_rules =
-      !attachments_.columns().empty() || !document_columns_.empty() || !documents_.empty();
-  if (!has_rules || !IsTableWatched(*this, root)) return watched;
+  if (!HasRulesForFiles(*this) || !IsTableWatched(*this, root)) return watched;
   std::vector<const AttachmentColumn*> holders;
   for (const AttachmentColumn& rule : attachments_.columns()) {
     if (!attachments_.Find(rule.to)->has_files) continue;
@@ -178,6 +245,56 @@ std::optional<std::pair<TableName, std::string>> Mapping::UnruledOwner(const Tab
     if (is_named(one.table, kind)) return std::pair(one.table, key);
   }
   return std::nullopt;
+}
+
+std::optional<std::pair<TableName, std::string>> Mapping::OwnerByName(
+    const TableName& root, const std::vector<std::string>& columns) const {
+  if (!HasRulesForFiles(*this) || Rank(root) != kUnmapped) return std::nullopt;
+  for (const std::string& column : columns) {
+    const std::string_view stem = StemOfKeyColumn(column);
+    if (stem.empty()) continue;
+    // Another schema may have a table of the same name.
+    const auto is_named = [&](const TableName& table) {
+      return table.table.starts_with(stem.front()) && table.schema == root.schema &&
+             (table.table == stem || SingularOf(table) == SmallLettersOf(stem));
+    };
+    for (const PackageTable& one : packages_) {
+      if (one.watch && is_named(one.table)) return std::pair(one.table, column);
+    }
+    for (const MemberTable& one : members_) {
+      if (one.watch && is_named(one.table)) return std::pair(one.table, column);
+      if (one.column == column && one.table.schema == root.schema &&
+          IsShortForTable(stem, one.parent.table) && IsTableWatched(*this, one.parent))
+        return std::pair(one.parent, column);
+    }
+  }
+  return std::nullopt;
+}
+
+bool PackageIndex::WatchesUnmapped(const TableName& root,
+                                   const std::vector<std::string>& columns) const {
+  const Mapping* const trusting = TrustingMapping(*mapping_);
+  return (trusting != nullptr && trusting->FindMember(root) != nullptr) ||
+         mapping_->OwnerByName(root, columns).has_value();
+}
+
+void PackageIndex::Watch(const TableName& root, const Row& row, Placement* placement) const {
+  RowAttachments& says = placement->attachments;
+  const Mapping* const trusting = TrustingMapping(*mapping_);
+  if (placement->package == kNoPackage) {
+    if (!says.attachment.watched.empty()) return;  // its kind of owner has no rule
+    says.watched_for = kNoPackage;
+    if (const MemberTable* rule = trusting != nullptr ? trusting->MemberFor(root, row) : nullptr) {
+      says.watched_for = OfParent(rule->parent, rule->KeyIn(row).value_or(""));
+    } else if (const auto owner = mapping_->OwnerByName(root, row.columns)) {
+      if (const ValueView key = row.Text(owner->second))
+        says.watched_for = OfParent(owner->first, *key);
+    }
+    if (says.watched_for == kNoPackage) return;
+  }
+  says.attachment.watched = mapping_->WatchedIn(root, row);
+  if (trusting != nullptr && IsTableWatched(*mapping_, root))
+    WatchDoubtfulRules(*trusting, root, row, placement);
 }
 
 }  // namespace kembar::capture

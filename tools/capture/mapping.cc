@@ -97,14 +97,15 @@ bool NeedsFolders(const Mapping& mapping, std::string_view kind, size_t nth) {
 // A takeover makes its mapping from the stored one. So that keeps the doubts about files, and the
 // rules that a person can confirm to end them.
 std::string DoubtsToStore(const std::string& text) {
-  if (text.find(kDoubtfulFiles) == std::string::npos) return {};
-  std::string kept = "\n" + std::string(kDoubtfulFiles) + "\n";
+  std::string kept;
+  if (text.find(kDoubtfulFiles) != std::string::npos) kept = std::string(kDoubtfulFiles) + "\n";
   if (text.find(kDoubtsAboutFiles) != std::string::npos) kept += kDoubtsAboutFiles;
+  if (kept.empty()) return {};
   std::istringstream lines(text);
   for (std::string line; std::getline(lines, line);) {
     if (line.starts_with(kDoubtMark)) kept += (line.ends_with("]]") ? "#\n" : "") + line + "\n";
   }
-  return kept;
+  return "\n" + kept;
 }
 
 std::string ItemOf(const TableName& table, std::string_view key) {
@@ -553,15 +554,15 @@ Placement PackageIndex::Place(const TableShape& table, const std::string& item, 
     if (says.watched_for != kNoPackage)
       says.attachment.watched = {says.attachment.numbers, placement.documents};
   }
-  if (placement.package != kNoPackage)
-    placement.attachments.attachment.watched = mapping_->WatchedIn(known, row);
+  Watch(known, row, &placement);
   return placement;
 }
 
 Placement PackageIndex::Place(const TableShape& table, const std::string& item,
                               const std::vector<std::string>& columns,
                               std::span<const ValueView> values) {
-  if (mapping_->Rank(mapping_->RuleTable(table)) == Mapping::kUnmapped) return {};
+  const TableName& known = mapping_->RuleTable(table);
+  if (mapping_->Rank(known) == Mapping::kUnmapped && !WatchesUnmapped(known, columns)) return {};
   return Place(table, item, {columns, std::vector<Value>(values.begin(), values.end())});
 }
 

@@ -133,6 +133,10 @@ class Mapping {
   // For a row that no rule places: the table and the key of an owner of a kind that has no rule.
   std::optional<std::pair<TableName, std::string>> UnruledOwner(const TableName& root,
                                                                 const Row& row) const;
+  // For a table without a rule: the table of the mapping whose key a column holds by its name, and
+  // that column.
+  std::optional<std::pair<TableName, std::string>> OwnerByName(
+      const TableName& root, const std::vector<std::string>& columns) const;
   // The text that was parsed.
   const std::string& text() const { return text_; }
   // The payload of the item `mapping/SOURCE`: text(), if the first releases can read that.
@@ -195,7 +199,8 @@ class PackageIndex {
 
   // Finds the package of a row whose name is `item`. Call Set to remember the result.
   Placement Place(const TableShape& table, const std::string& item, const Row& row);
-  // Does the same for values that are not a Row. They are copied only if the table is mapped.
+  // Does the same for values that are not a Row. They are copied only if the table is mapped
+  // or watched.
   Placement Place(const TableShape& table, const std::string& item,
                   const std::vector<std::string>& columns, std::span<const ValueView> values);
   // Returns the package that Set has remembered for the item, or else "-".
@@ -206,6 +211,9 @@ class PackageIndex {
  private:
   std::string OfParent(const TableName& parent, std::string_view value) const;
   std::string UnitOf(ValueView value) const;
+  // These two are in file_watch.cc.
+  bool WatchesUnmapped(const TableName& root, const std::vector<std::string>& columns) const;
+  void Watch(const TableName& root, const Row& row, Placement* placement) const;
 
   const Mapping* mapping_;
   std::map<TableName, std::set<TableName>> partitions_;  // root table -> its partitions

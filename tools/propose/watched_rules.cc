@@ -20,7 +20,7 @@ class WatchedRuleFinder {
       : index_(index), mapping_(mapping), table_(table), rules_(rules) {}
 
   void Take(const capture::Row& row) {
-    if (mapping_.FindPackage(table_) == nullptr && mapping_.MemberFor(table_, row) == nullptr)
+    if (mapping_.FindMember(table_) != nullptr && mapping_.MemberFor(table_, row) == nullptr)
       return TakeOwner(row);
     const WatchedFiles watched = mapping_.WatchedIn(table_, row);
     if (watched.empty()) return;
@@ -102,6 +102,27 @@ class WatchedRuleFinder {
   std::set<std::pair<std::string, std::string>> seen_;
 };
 
+// The [[member]] for each table that the agent watches without a rule, unless `rules` give it
+// files.
+std::map<TableName, ProposedRule> MembersByName(const Fields& fields,
+                                                const capture::Mapping& mapping,
+                                                const std::vector<ProposedRule>& rules) {
+  std::map<TableName, ProposedRule> members;
+  for (size_t table = 0; table < fields.table_count(); ++table) {
+    const TableName& name = fields.table(table).name;
+    std::vector<std::string> columns;
+    for (const Field& field : fields.Of(table)) columns.push_back(field.column->name);
+    const auto owner = mapping.OwnerByName(name, columns);
+    const auto settles = [&name](const ProposedRule& rule) {
+      return rule.table == name.Display() && rule.kind != "member" && rule.kind != "files";
+    };
+    if (!owner || std::ranges::any_of(rules, settles)) continue;
+    members[name] = {"member", name.Display(), "The column is named after this parent.",
+                     KeyLine("column", owner->second) + KeyLine("parent", owner->first.Display())};
+  }
+  return members;
+}
+
 }  // namespace
 
 Status AddWatchedRules(const Fields& fields, const FileIndex& index,
@@ -111,6 +132,8 @@ Status AddWatchedRules(const Fields& fields, const FileIndex& index,
   for (const capture::PackageTable& rule : mapping.packages()) watched[rule.table] = rule.watch;
   for (const capture::MemberTable& rule : mapping.members())
     watched.try_emplace(rule.table, true).first->second &= rule.watch;
+  const std::map<TableName, ProposedRule> members = MembersByName(fields, mapping, *rules);
+  for (const auto& member : members) watched[member.first] = true;
   for (const auto& [name, watch] : watched) {
     const std::optional<size_t> table = fields.IndexOf(name);
     if (!watch) {
@@ -127,9 +150,15 @@ Status AddWatchedRules(const Fields& fields, const FileIndex& index,
         columns.push_back(field.value);
     }
     if (columns.empty()) continue;
+    const size_t before = rules->size();
     WatchedRuleFinder finder(index, mapping, name, rules);
     RETURN_IF_ERROR(fields.survey()->Scan(
         name, columns, [&finder](const capture::Row& row) { finder.Take(row); }));
+    const auto places_it = [text = name.Display()](const ProposedRule& rule) {
+      return rule.table == text && rule.kind == "member";
+    };
+    if (rules->size() > before && members.contains(name) && std::ranges::none_of(*rules, places_it))
+      rules->push_back(members.at(name));
   }
   return {};
 }

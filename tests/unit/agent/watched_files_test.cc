@@ -45,8 +45,9 @@ class WatchedPackage : public testing::Test, protected MemoryLog {
       row.values.emplace_back(value);
     }
     const std::string item = "row/s." + table + "/1";
-    const capture::Placement place =
-        index_.Place({.name = {"s", table}, .root = {"s", table}, .key = {"id"}}, item, row);
+    const std::vector<capture::ValueView> views(row.values.begin(), row.values.end());
+    const capture::Placement place = index_.Place(
+        {.name = {"s", table}, .root = {"s", table}, .key = {"id"}}, item, row.columns, views);
     index_.Set(item, place.package);
     AppendRecord({.package = place.package, .item = item, .documents = place.documents});
     for (const v1::Draft& draft : items_.Change(item, place, &undo_)) {
@@ -82,7 +83,7 @@ class WatchedPackage : public testing::Test, protected MemoryLog {
                         "paket/1");
   }
 
-  const capture::Mapping mapping_ = *capture::Mapping::Parse(kWatchedMapping, "m");
+  capture::Mapping mapping_ = *capture::Mapping::Parse(kWatchedMapping, "m");
   capture::PackageIndex index_{&mapping_};
   AttachmentItems items_;
   UndoLog undo_;
@@ -135,6 +136,52 @@ TEST_F(WatchedPackage, NewColumnsAndNewOwnersAreWatched) {
   Write("paket", {{"dok_id_berkas", "1"}});
   EXPECT_THAT(Now().unassigned_documents,
               testing::ElementsAre("document/a/2.pdf", "document/a/3.pdf"));
+}
+
+TEST_F(WatchedPackage, ANewTableIsWatchedIfAColumnNamesItsOwner) {
+  for (const char* path : {"a/1.pdf", "a/2.pdf", "a/3.pdf"}) Upload(path, "x");
+  Write("isi", {{"letak", "a/1.pdf"}});
+  Write("surat", {{"jenis", "pdf"}, {"isi", "a/3.pdf"}});
+  Write("unduhan", {{"paket_id", "1"}, {"letak", "a/3.pdf"}});
+  Write("rekanan", {{"owner", "1"}, {"last_paket_id", "1"}, {"logo", "a/2.pdf"}});
+  EXPECT_EQ(Now().state, PackageState::kComplete);
+  Write("sanggah", {{"paket_id", "1"}, {"sgh_id_berkas", "1"}});
+  Write("balasan", {{"id_surat", "1"}, {"letak", "a/2.pdf"}});
+  EXPECT_THAT(Now().unassigned_documents,
+              testing::ElementsAre("document/a/1.pdf", "document/a/2.pdf"));
+}
+
+TEST_F(WatchedPackage, DoubtfulRulesAreWatchedAlsoAfterATakeover) {
+  const std::string rules = R"(
+package = [{table = "s.paket", prefix = "paket/"}]
+files = [{table = "s.isi", number = "id", path = "letak"}]
+document_column = [{table = "s.paket", column = "letak"}]
+#? [[member]]
+#? table = "s.nota"
+#? column = "c1"
+#? parent = "s.paket"
+#? [[attachment]]
+#? table = "s.nota"
+#? column = "c2"
+#? [[attachment]]
+#? table = "s.paket"
+#? column = "c2"
+)";
+  for (const char* path : {"a", "b"}) Upload(path, "x");
+  const std::string text = rules + std::string(capture::kDoubtsAboutFiles);
+  const std::string stored = capture::Mapping::Parse(text, "m")->stored();
+  EXPECT_EQ(capture::Mapping::Parse(stored, "m")->stored(), stored);
+  for (const std::string& one : {text, capture::Mapping::FromStored(stored), rules}) {
+    mapping_ = *capture::Mapping::Parse(one, "m");
+    Put("mapping/postgres/db", mapping_.stored());
+    Write("isi", {{"letak", "b"}});
+    for (const char* table : {"paket", "nota"}) {
+      Write(table, {{"letak", "a"}, {"c1", "1"}, {"c2", "1"}});
+      EXPECT_EQ(Now().state, one == rules ? PackageState::kComplete : PackageState::kUnproven);
+      Write(table, {{"letak", "a"}, {"c1", "1"}});
+      EXPECT_EQ(Now().state, PackageState::kComplete);
+    }
+  }
 }
 
 TEST_F(WatchedPackage, AFolderMissesADeletedFileButNotARenamedOne) {

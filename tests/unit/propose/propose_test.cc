@@ -228,6 +228,31 @@ TEST_F(ProposeTest, PathsAreFoundInEachLayout) {
   }
 }
 
+TEST_F(ProposeTest, TheFolderZeroIsTheFirstOfSeveral) {
+  for (const auto& [rows, size] : {std::pair(80, 1'000), {102, 100}, {1'200, 10'000}}) {
+    survey_ = {};
+    AddPackages(40);
+    const auto path = [each = size](int n) {
+      return "berkas/" + std::to_string(n / each) + "/f" + std::to_string(n);
+    };
+    AddFiles(rows, path, {Numbers("paket_id", [](int n) { return n % 40 + 1; })});
+    EXPECT_THAT(ProposeMapping(&survey_, {})->text,
+                testing::HasSubstr("\npath = \"berkas/{id:/" + std::to_string(size) + "}/f{id}"));
+  }
+}
+
+TEST_F(ProposeTest, RulesAreFoundForTheFirstFileOfANewTable) {
+  AddPackages(40);
+  AddFiles(120, PlainPath,
+           {Numbers("pkt_id", [](int n) { return (n + 2) / 3; }), Texts("c1", PlainPath)});
+  const auto mapping = *capture::Mapping::Parse(ProposeMapping(&survey_, {})->text, "m");
+  survey_.files["sanggah/a.pdf"] = "x";
+  survey_.Add("sanggah", 30, {Serial("id"), Serial("pkt_id"), Texts("c1", [](int n) {
+                                return n == 7 ? "sanggah/a.pdf" : "tidak ada";
+                              })});
+  EXPECT_THAT(FindMappingGap(&survey_, mapping)->files, testing::Contains("sanggah/a.pdf"));
+}
+
 TEST_F(ProposeTest, ATableWithPathsMayBeAnOrdinaryMember) {
   AddPackages(40);
   AddFiles(120, PlainPath,
