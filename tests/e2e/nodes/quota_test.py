@@ -45,6 +45,8 @@ class Quota(ClusterTest):
         wait_for("the refusal", lambda: "over its quota" in cluster.node_status("jambi")["trouble"])
         held = cluster.node_status("jambi")["durable_index"] - first
         self.assertLessEqual(held * BATCH_BYTES, LIMIT_BYTES + 4 * BATCH_BYTES)  # a message may hold several appends
+        # The node refuses at once, and raises the alarm when it next measures its room.
+        wait_for("the alarm", lambda: cluster["jambi"].labelled("kembar_alarm", id="no-room"))
         alarms = {alarm["id"] for alarm in cluster.status()["alarms"]}
         self.assertEqual(alarms & {"quota-full", "no-room", "log-stopped"}, {"quota-full", "no-room"})
         wait_for("the primary's alarm", lambda: cluster["tebo"].labelled("kembar_alarm", id="peer-trouble"))
