@@ -126,32 +126,6 @@ bool IsShortForTable(std::string_view stem, std::string_view table) {
   return stem.empty();
 }
 
-std::optional<Mapping> ParseWithDoubtfulRules(std::string text) {
-  // With kDoubtfulFiles, no package is complete anyway.
-  if (text.find(kDoubtsAboutFiles) == text.npos || text.find(kDoubtfulFiles) != text.npos)
-    return std::nullopt;
-  const std::string mark = "\n" + std::string(kDoubtMark);
-  for (size_t at = text.find(mark); at != text.npos; at = text.find(mark, at + 1))
-    text.erase(at + 1, kDoubtMark.size());
-  // Doubtful rules that no longer go with the others, after an edit, are only comments.
-  Result<Mapping> parsed = Mapping::Parse(text, "");
-  if (!parsed.ok()) return std::nullopt;
-  return *std::move(parsed);
-}
-
-// The mapping with its doubtful rules in force; null: none of them is watched. The result is valid
-// until this thread asks about another mapping.
-const Mapping* TrustingMapping(const Mapping& mapping) {
-  if (!mapping.stored().ends_with(kNoRowLeadsToFiles) || !HasRulesForFiles(mapping)) return nullptr;
-  thread_local std::string text;
-  thread_local std::optional<Mapping> trusting;
-  if (text != mapping.text()) {
-    text = mapping.text();
-    trusting = ParseWithDoubtfulRules(text);
-  }
-  return trusting ? &*trusting : nullptr;
-}
-
 // Adds what the row leads to by `trusting`, unless its package needs that already.
 void WatchDoubtfulRules(const Mapping& trusting, const TableName& root, const Row& row,
                         Placement* placement) {
@@ -176,6 +150,21 @@ void WatchDoubtfulRules(const Mapping& trusting, const TableName& root, const Ro
 }
 
 }  // namespace
+
+void Mapping::ReadDoubtfulRules() {
+  // With kDoubtfulFiles, no package is complete anyway.
+  const size_t line = text_.find(kDoubtsAboutFiles);
+  if (line == text_.npos || text_.find(kDoubtfulFiles) != text_.npos || !HasRulesForFiles(*this))
+    return;
+  std::string text = text_;
+  const std::string mark = "\n" + std::string(kDoubtMark);
+  for (size_t at = text.find(mark); at != text.npos; at = text.find(mark, at))
+    text.erase(at + 1, kDoubtMark.size());
+  if (text == text_) return;
+  // After an edit, doubtful rules may not go with the others. Then they are only comments.
+  Result<Mapping> parsed = Parse(text, "");
+  if (parsed.ok()) trusting_ = std::make_shared<const Mapping>(*std::move(parsed));
+}
 
 WatchedFiles Mapping::WatchedIn(const TableName& root, const Row& row) const {
   WatchedFiles watched;
@@ -273,14 +262,14 @@ std::optional<std::pair<TableName, std::string>> Mapping::OwnerByName(
 
 bool PackageIndex::WatchesUnmapped(const TableName& root,
                                    const std::vector<std::string>& columns) const {
-  const Mapping* const trusting = TrustingMapping(*mapping_);
+  const Mapping* const trusting = mapping_->trusting();
   return (trusting != nullptr && trusting->FindMember(root) != nullptr) ||
          mapping_->OwnerByName(root, columns).has_value();
 }
 
 void PackageIndex::Watch(const TableName& root, const Row& row, Placement* placement) const {
   RowAttachments& says = placement->attachments;
-  const Mapping* const trusting = TrustingMapping(*mapping_);
+  const Mapping* const trusting = mapping_->trusting();
   if (placement->package == kNoPackage) {
     if (!says.attachment.watched.empty()) return;  // its kind of owner has no rule
     says.watched_for = kNoPackage;

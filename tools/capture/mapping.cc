@@ -141,6 +141,7 @@ Result<Mapping> Mapping::Parse(std::string_view text, const std::string& name) {
   ASSIGN_OR_RETURN(mapping.attachments_, AttachmentRules::Read(file, in_packages));
   mapping.NameColumns(file);
   mapping.Store(file);
+  mapping.ReadDoubtfulRules();
   return mapping;
 }
 

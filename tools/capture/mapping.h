@@ -10,6 +10,7 @@
 
 #include <cstddef>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -137,6 +138,8 @@ class Mapping {
   // that column.
   std::optional<std::pair<TableName, std::string>> OwnerByName(
       const TableName& root, const std::vector<std::string>& columns) const;
+  // This mapping with its doubtful rules in force; null: none of them is watched.
+  const Mapping* trusting() const { return trusting_.get(); }
   // The text that was parsed.
   const std::string& text() const { return text_; }
   // The payload of the item `mapping/SOURCE`: text(), if the first releases can read that.
@@ -154,6 +157,7 @@ class Mapping {
   Status ReadColumn(const ConfigSection& section);
   void NameColumns(const ConfigFile& file);
   void Store(const ConfigFile& file);
+  void ReadDoubtfulRules();
 
   // A column that the file names, and where: "mapping.toml:7: package.title: ".
   struct NamedColumn {
@@ -171,6 +175,7 @@ class Mapping {
   std::vector<DocumentRule> documents_;
   std::vector<DocumentColumn> document_columns_;
   AttachmentRules attachments_;
+  std::shared_ptr<const Mapping> trusting_;
 };
 
 // The package of one row, and its details. All texts are UTF-8, whatever the row contains.
