@@ -224,11 +224,20 @@ class Proposer {
            given_.attachments().Find(fields_.table(table).name) != nullptr;
   }
 
+  // Such a column of a placed table does not say that its parent has a file.
+  bool NamesItsParent(const Field& field, size_t parent) const {
+    if (const Link* const link = PlaceOf(field.table)->link)
+      return link->field == &field && link->parent == parent;
+    const capture::MemberTable* const rule = given_.FindMember(fields_.table(field.table).name);
+    return rule != nullptr && rule->column == field.value &&
+           rule->parent == fields_.table(parent).name;
+  }
+
   void AddFileRules(const FileTable& table, const Holders& holders) {
     const Placed* const placed = PlaceOf(table.table);
     const bool has_rule = HasNumberRule(table.table);
-    const auto in_package = [this](const Holder& one) {
-      return PlaceOf(one.field->table) != nullptr;
+    const auto in_package = [&](const Holder& one) {
+      return PlaceOf(one.field->table) != nullptr && !NamesItsParent(*one.field, table.table);
     };
     MarkNamed(table);
     if (std::ranges::any_of(holders.columns, in_package) && (table.kept || !has_rule)) {

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""One tender names the packages, whose rows name folders. Later a new column leads to a file, and the printed command
-mends the mapping."""
+"""One tender names the packages, whose rows name folders. Later a new column and a new table lead to files, and the
+printed command mends the mapping."""
 import os
 import signal
 
@@ -30,13 +30,22 @@ class WatchTest(ProposalCase):
         self.assertRegex(" ".join(self.cluster.ctl("package", "show", "tiket/3").out.split()),
                          "No rule assigns the file kontrak/tiga.pdf.*kembarctl mapping check")
         self.assertNotEqual(self.cluster.ctl_json("package", "show", "tiket/3")["state"], "complete")
+        self.write("sanggah/empat.pdf", b"sanggah")
+        self.server.sql(DATABASE, "CREATE TABLE sanggah (id int PRIMARY KEY, tiket_id int, surat text);"
+                                  "GRANT SELECT ON sanggah TO pembaca;"
+                                  "INSERT INTO sanggah VALUES (1, 4, 'sanggah/empat.pdf')")
+        wait_for("the new table", lambda: self.cluster.ctl_json("package", "show", "tiket/4")["unassigned_documents"],
+                 60, poll_s=0.3)
 
-        self.path(os.path.join(os.path.dirname(self.agent.config_path), "mapping.toml"), self.confirmed(mapping))
+        mended = self.confirmed(mapping)
+        self.assertIn('\n[[member]]\ntable = "public.sanggah"', mended)
+        self.path(os.path.join(os.path.dirname(self.agent.config_path), "mapping.toml"), mended)
         self.agent.process.send_signal(signal.SIGHUP)
         os.remove(os.path.join(self.uploads, min(needs["tiket/1"])))
         self.write(min(needs["tiket/2"]), b"")
         self.wait_incomplete({"tiket/1", "tiket/2"})
         self.assertIn("kontrak/tiga.pdf", self.files_of("tiket/3"))
+        self.assertIn("sanggah/empat.pdf", self.files_of("tiket/4"))
         self.assertEqual(self.cluster.ctl_json("package", "show", "tiket/2")["flaws"][0]["flaw"], "emptied")
         wait_for("the alarm to end", lambda: "files-unassigned" not in self.alarms(), 60, poll_s=0.3)
 
