@@ -27,7 +27,7 @@ std::vector<ShownFormerFile> ShowFormerFiles(const LogAccess& access, const Word
     one.end =
         wording.Say(kEnds[static_cast<size_t>(file.end)], {wording.DatedMoment(file.ended_us)});
     if (named.foreign) file = {.item = "", .end = file.end, .ended_us = file.ended_us};
-    if (file.sha256 != Digest()) {
+    if (file.sha256 != Digest{}) {
       one.received = wording.DatedMoment(file.received_us);
       one.size = BytesText(file.size, wording.language);
       one.sha256 = ToHex(file.sha256);

@@ -18,12 +18,12 @@ class AgentTraces {
  public:
   AgentTraces(const client::LogHandle& handle, const client::NodeView& node)
       : handle_(handle),
-        status_(*node.Log(handle.log())),
+        log_status_(*node.Log(handle.log())),
         node_(handle.cluster()->Stubs(node.address)) {}
 
   // `leads`: the site that takes over is the primary one already.
   Result<bool> IsLost(const v1::SourceStatus& source, bool leads) {
-    if (source.last_index() >= status_.control_index()) return false;
+    if (source.last_index() >= log_status_.control_index()) return false;
     ASSIGN_OR_RETURN(const uint64_t last_sign, LastSignOf(source));
     ASSIGN_OR_RETURN(const std::vector<ControlState> epochs, EpochsSince(last_sign));
     if (leads && WasSiteLeftOutSince(epochs)) return true;
@@ -84,7 +84,7 @@ class AgentTraces {
   }
 
   const client::LogHandle& handle_;
-  const v1::LogStatus& status_;
+  const v1::LogStatus& log_status_;
   const std::shared_ptr<client::NodeStubs> node_;
 };
 
