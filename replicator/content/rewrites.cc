@@ -22,6 +22,8 @@ using MaybeVersion = std::optional<ItemVersion>;
 constexpr size_t kRenamedRowTriesMax = 100'000;
 constexpr size_t kSingleRowSearchesMax = 16;
 
+}  // namespace
+
 // All that the log has said about one table.
 struct ShapesOfTable {
   struct Form {
@@ -58,6 +60,8 @@ struct ShapesOfTable {
     return best;
   }
 };
+
+namespace {
 
 // A new column says nothing new if it is NULL, or has the value that all older rows got.
 bool HasFittedValues(const capture::Row& fitted, const capture::Row& row,
