@@ -4,6 +4,7 @@
 import os
 
 from cluster import main, wait_for
+from pg_case import DATABASE
 from shortfall_case import ShortfallCase
 from takeover_case import USER, tree
 
@@ -22,6 +23,21 @@ class ShortfallLongTest(ShortfallCase):
 
     def test_files_ahead_warm(self):
         self.check(rows_ahead=False, warm=True)
+
+    def test_half_of_a_transaction_hides_no_file(self):
+        self.start_agents()
+        self.wait_safe()
+        os.rename(f"{self.tebo.dir}/2.doc", f"{self.tebo.dir}/renamed.doc")
+        self.wait_safe()
+        self.tebo.server.sql(DATABASE, "BEGIN; UPDATE penawaran SET berkas = 'renamed.doc' WHERE id = 2;"
+                                       "INSERT INTO penawaran (id) SELECT generate_series(100, 5000); COMMIT")
+        self.wait_safe()
+        records = self.cluster.ctl("--output", "json", "log", "read").json_lines()
+        half = max(one["index"] for one in records if one["item"].startswith("transaction-part/"))
+        self.lose_tebo()
+        self.take_over(self.jambi, "--without", "tebo", "--as-of", str(half))
+        self.assertEqual(self.jambi.server.sql(DATABASE, "SELECT berkas FROM penawaran WHERE id = 2"), "2.doc")
+        self.assertEqual(self.unreadable(), [])
 
     def test_during_the_first_copy(self):
         self.tebo.upload("paket/1/gambar.zip", self.random.randbytes(60_000_000))
