@@ -79,6 +79,8 @@ target_compile_options(kembar_warnings INTERFACE
   -Wno-missing-field-initializers
   # clang's -Wshadow also warns of the variable in RETURN_IF_ERROR.
   $<$<CXX_COMPILER_ID:GNU>:-Wshadow>
+  # In a build of several files at once, g++ takes each of them for a header.
+  $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>
   # What g++ 12 finds only while it optimises is mostly false (GCC bugs 105329 and 105651), and
   # changes with every inlining. It must not stop a user's build; the sanitizers look for these faults.
   "$<$<CXX_COMPILER_ID:GNU>:-Wno-restrict;-Wno-stringop-overflow;-Wno-stringop-overread>"
