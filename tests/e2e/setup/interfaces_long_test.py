@@ -22,6 +22,7 @@ class Recovery(TakeoverCase, Finder):
         self.incident()
         self.ask("support", "--to", self.path("support.txt"), "--dir", self.tebo.config_dir)
         self.takeover()
+        self.ask("report")
         self.ask("source leave", "--config-dir", self.tebo.config_dir)
         self.compare("recovery")
 
@@ -32,7 +33,7 @@ class Recovery(TakeoverCase, Finder):
         self.path(f"{self.tebo.dir}/paket/2/laporan.pdf", "a newer one")
         self.sql("BEGIN; DELETE FROM paket WHERE id IN (1, 3); DELETE FROM sesi WHERE nama = '1'; COMMIT;"
                  "UPDATE paket SET nama = 'lain' WHERE id = 2")
-        for command in ("package show", "report"):
+        for command in ("package show", "package history", "report"):
             self.ask(command, "paket/1")
         self.ask("restore package", "paket/1", *places)
         self.ask("restore package", "paket/2", *places, "--as-of", before)
@@ -53,6 +54,7 @@ class Recovery(TakeoverCase, Finder):
         [incident] = wait_for("the incident", lambda: self.ask("incident list"))
         self.ask("incident close", incident["id"], "--reason", "it was wanted")
         self.ask("incident list")
+        self.ask("incident accept", "--folder", "lain", "--reason", "they are made anew")
 
     def takeover(self):
         wait_for("a moment", lambda: self.cluster.node_status("jambi")["data_until"])
