@@ -97,6 +97,8 @@ class GuardsTest(NewServerCase):
         self.assertIn("start the agent there", self.take_over(self.hub, "--without", "tebo").err)
         join_new_server(self.hub, self.new)
         wait_for("the new server to count", lambda: not self.hub.status("tebo")["left_out"], poll_s=0.5)
+        wait_for("its documents", lambda: all(node["documents"]["missing"] == 0
+                                              for node in self.hub.status("tebo")["nodes"]), 60, poll_s=0.5)
         self.assertIn("start the agent there", self.take_over(self.new).err)
         self.agent.start()
         self.assert_restored(self.take_over(self.new), "first.pdf", "second.pdf", "last.pdf")
