@@ -47,20 +47,21 @@ Result<Shortfall> ShortfallOf(const LogAccess& access, const Outage& outage,
   ShortfallScope scope{outage.left_at, outage.left_at,
                        outage.cause == OutageCause::kIncident ? 0 : outage.safe_until_us};
   std::set<std::string> allowed = {only};
-  const auto note = [&scope](const PackageInfo& one) {
-    if (one.missing_documents > 0) scope.lacking.push_back(one.package);
-    return true;
-  };
-  if (only.empty()) {
-    ASSIGN_OR_RETURN(const LogAccess::Seen seen, access.Tenders(outage.left_at));
-    std::ranges::for_each(seen.list->tenders, note);
-    for (const TenderInfo* tender : seen.tenders) allowed.insert(tender->package);
-  } else {
-    const InventoryScope then{
-        .log = access.log(), .as_of = outage.left_at, .documents = access.sight.scope.documents};
-    RETURN_IF_ERROR(ForPackages(*access.sight.store, then, {only}, note));
-  }
   StoredPast past(access.sight.store, access.sight.scope);
+  if (only.empty()) {
+    // If this fails, FindShortfall says so.
+    const Result<std::optional<uint64_t>> cut = EndBeforeCut(&past, scope.as_of);
+    for (const uint64_t index :
+         std::set{scope.as_of, cut.ok() ? cut->value_or(scope.as_of) : scope.as_of}) {
+      ASSIGN_OR_RETURN(const LogAccess::Seen seen, access.Tenders(index));
+      for (const PackageInfo& one : seen.list->tenders) {
+        if (one.missing_documents > 0) scope.lacking.push_back(one.package);
+      }
+      for (const TenderInfo* tender : seen.tenders) allowed.insert(tender->package);
+    }
+  } else {
+    scope.lacking = {only};
+  }
   const Result<PastCaptures> copies = FindPastCaptures(&past, scope.as_of, scope.last);
   Shortfall found = copies.ok() ? FindShortfall(&past, scope, *copies)
                                 : Shortfall{.unknown = copies.status().what()};

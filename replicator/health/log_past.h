@@ -29,6 +29,9 @@ struct PastVersion {
   std::string source = {};  // only LogPast::Records sets it
 };
 
+// For a tool that has chosen no record: the last one that the node has committed.
+inline constexpr uint64_t kNewestRecord = UINT64_MAX;
+
 struct PastQuery {
   std::string package;  // empty: all
   std::string prefix;

@@ -99,19 +99,25 @@ class PastFiles {
 // Judges one package. A document is "lost" if no content in the log fits it, not even a later one.
 class SpoilFinder {
  public:
-  // What was lost already at the record `safe` was not whole at the moment.
+  // What was lost already at the record `safe` was not whole at the moment. The rows are restored
+  // as of the record `rows_to`.
   SpoilFinder(LogPast* log, PastFiles* files, const std::string& package,
-              const ShortfallScope& scope, uint64_t safe)
-      : log_(log), files_(files), scope_(scope), safe_(safe), rows_{.package = package} {}
+              const ShortfallScope& scope, uint64_t safe, uint64_t rows_to)
+      : log_(log),
+        files_(files),
+        scope_(scope),
+        safe_(safe),
+        rows_to_(rows_to),
+        rows_{.package = package} {}
 
   // `named` gets the items of the documents that the package needs and lacks.
   Status Run(Shortfall* found, std::set<std::string>* named) {
-    ASSIGN_OR_RETURN(now_, At(scope_.as_of));
+    ASSIGN_OR_RETURN(now_, Restored());
     LackedFiles lacked{package()};
-    for (const auto& [name, document] : *now_) {
+    for (const auto& [name, document] : now_) {
       if (document.flaw == Flaw::kNotWhole) broken_.insert(document.index);
     }
-    for (const auto& [name, document] : *now_) {
+    for (const auto& [name, document] : now_) {
       if (!IsLack(document.flaw)) continue;
       named->insert(document.item);
       if (document.flaw == Flaw::kReleased) {
@@ -136,15 +142,33 @@ class SpoilFinder {
 
   Result<const Needed*> At(uint64_t index) {
     constexpr size_t kStatesKept = 256;
-    if (states_.size() >= kStatesKept) {
-      std::erase_if(states_, [this](const auto& state) { return &state.second != now_; });
-    }
+    if (states_.size() >= kStatesKept) states_.clear();
     const auto [state, is_new] = states_.try_emplace(index);
     if (is_new && index != 0) {
       ASSIGN_OR_RETURN(const auto documents, log_->Documents(package(), index));
       for (const NeededDocument& one : documents) state->second[NameOfNeeded(one)] = one;
     }
-    return &state->second;  // only now_ stays valid after the next call
+    return &state->second;  // it is valid until the next call
+  }
+
+  // What the package needs after the restore, whose files may be newer than its rows.
+  Result<Needed> Restored() {
+    ASSIGN_OR_RETURN(const Needed* const newest, At(scope_.as_of));
+    Needed restored = *newest;
+    if (rows_to_ == scope_.as_of) return restored;
+    ASSIGN_OR_RETURN(const Needed* const then, At(rows_to_));
+    std::erase_if(restored, [then](const auto& one) {
+      return IsRowItem(one.second.row) && !then->contains(one.first);
+    });
+    for (const auto& [name, document] : *then) {
+      if (!IsRowItem(document.row)) continue;
+      const NeededDocument later = std::exchange(restored[name], document);
+      if (later.flaw == Flaw::kNotWhole) broken_.insert(later.index);
+      // FindHelp tells whether the file's later content fits the earlier row.
+      if (later.index != document.index && !IsLack(document.flaw))
+        restored[name].flaw = Flaw::kHashDiffers;
+    }
+    return restored;
   }
 
   Result<Rows> RowsAt(const std::string& home, const std::string& prefix, uint64_t index) const {
@@ -203,7 +227,7 @@ class SpoilFinder {
   // False: neither the restore nor a command after it makes up for the document.
   Result<bool> FindHelp(const NeededDocument& document) {
     ASSIGN_OR_RETURN(const PastContents all, files_->Of(document.item));
-    ASSIGN_OR_RETURN(const PastContents fitting, Fitting(all, document, scope_.as_of));
+    ASSIGN_OR_RETURN(const PastContents fitting, Fitting(all, document, rows_to_));
     if (fitting.empty()) return FindEarlierRows(document);
     // A restore takes the newest content until its moment, or else the first one after it.
     const auto until_then = std::ranges::find_if(
@@ -233,12 +257,12 @@ class SpoilFinder {
 
   // A file may have been moved several times, and none of its names has arrived.
   Result<uint64_t> BeforeAllLosses(const NeededDocument& document) {
-    uint64_t before = scope_.as_of;
+    uint64_t before = rows_to_;
     for (std::string lost = NameOfNeeded(document); !lost.empty() && before != 0;) {
       ASSIGN_OR_RETURN(before, BeforeLoss(std::exchange(lost, {}), before));
       ASSIGN_OR_RETURN(const Needed* const then, At(before));
       for (const auto& [name, earlier] : *then) {
-        if (earlier.row != document.row || now_->contains(name)) continue;
+        if (earlier.row != document.row || now_.contains(name)) continue;
         ASSIGN_OR_RETURN(const bool is_lost, IsLost(earlier, before));
         if (is_lost) lost = name;
       }
@@ -253,11 +277,11 @@ class SpoilFinder {
   Result<Displaced> HasDisplaced(const NeededDocument& document, uint64_t before) {
     ASSIGN_OR_RETURN(const Needed* const needed, At(before));
     for (const auto& [name, earlier] : *needed) {
-      if (!earlier.row.empty() && earlier.row == document.row && !now_->contains(name))
+      if (!earlier.row.empty() && earlier.row == document.row && !now_.contains(name))
         return Displaced::kSurely;
     }
     ASSIGN_OR_RETURN(const Rows then, RowsAt(package(), kRowPrefix, before));
-    ASSIGN_OR_RETURN(const Rows now, RowsAt(package(), kRowPrefix, scope_.as_of));
+    ASSIGN_OR_RETURN(const Rows now, RowsAt(package(), kRowPrefix, rows_to_));
     Displaced displaced = Displaced::kNothing;
     for (const auto& [item, row] : then) {
       if (!IsRowItem(item)) continue;
@@ -266,10 +290,10 @@ class SpoilFinder {
       if (item == document.row && later != now.end() && later->second.sha256 != row.sha256)
         return Displaced::kSurely;
     }
-    ASSIGN_OR_RETURN(const std::vector<Attachment> outside, RowsOfFile(document, scope_.as_of));
+    ASSIGN_OR_RETURN(const std::vector<Attachment> outside, RowsOfFile(document, rows_to_));
     for (const Attachment& one : outside) {
       ASSIGN_OR_RETURN(Rows was, RowsAt(one.package, one.row, before));
-      ASSIGN_OR_RETURN(Rows is, RowsAt(one.package, one.row, scope_.as_of));
+      ASSIGN_OR_RETURN(Rows is, RowsAt(one.package, one.row, rows_to_));
       const bool changed = was.contains(one.row) && was[one.row].sha256 != is[one.row].sha256;
       if (changed && then.contains(document.row)) return Displaced::kSurely;
     }
@@ -295,7 +319,7 @@ class SpoilFinder {
     ASSIGN_OR_RETURN(const Rows then, RowsAt(package(), kRowPrefix, rows_.as_of));
     std::map<uint64_t, PastVersion> deleted, added;  // `deleted` has the versions before
     PastVersion later;
-    const PastQuery rows{package(), kRowPrefix, scope_.as_of, /*older=*/true};
+    const PastQuery rows{package(), kRowPrefix, rows_to_, /*older=*/true};
     RETURN_IF_ERROR(log_->Versions(rows, [&](const PastVersion& one) {
       const bool was_there = then.contains(one.item);
       if (was_there && later.item == one.item && later.deleted) deleted[later.index] = one;
@@ -312,7 +336,7 @@ class SpoilFinder {
       const auto leads_to_file = [&](const auto& one) {
         return one.second.row == next->second.item && IsLack(one.second.flaw);
       };
-      if (same_table && most - least <= kKeyBytesMax && std::ranges::none_of(*now_, leads_to_file))
+      if (same_table && most - least <= kKeyBytesMax && std::ranges::none_of(now_, leads_to_file))
         rekeyed.insert(row.item);
     }
     return rekeyed;
@@ -324,10 +348,10 @@ class SpoilFinder {
     ASSIGN_OR_RETURN(const Needed* const then, At(rows_.as_of));
     ASSIGN_OR_RETURN(std::set<std::string> keep, RekeyedRows());
     std::set<std::string> spoiled_rows;
-    for (const std::string& name : rows_.files) spoiled_rows.insert(now_->at(name).row);
+    for (const std::string& name : rows_.files) spoiled_rows.insert(now_.at(name).row);
     for (const auto& [name, document] : *then) {
-      const auto now = now_->find(name);
-      const bool is_whole_now = now != now_->end() && !IsLack(now->second.flaw);
+      const auto now = now_.find(name);
+      const bool is_whole_now = now != now_.end() && !IsLack(now->second.flaw);
       if (is_whole_now && !IsLack(document.flaw) && now->second.index == document.index) continue;
       ASSIGN_OR_RETURN(PastContents fitting, files_->Of(document.item));
       ASSIGN_OR_RETURN(fitting, Fitting(std::move(fitting), document, rows_.as_of));
@@ -336,7 +360,7 @@ class SpoilFinder {
         const bool is_restored =
             fitting.front().index <= scope_.as_of && scope_.as_of <= fitting.front().until;
         if (!is_restored) files_->BringBack(Spoiled::Kind::kReplaced, package(), fitting.front());
-      } else if (fitting.empty() && (is_whole_now || now == now_->end()) &&
+      } else if (fitting.empty() && (is_whole_now || now == now_.end()) &&
                  !spoiled_rows.contains(document.row)) {
         keep.insert({document.item, document.row});
         ASSIGN_OR_RETURN(const auto outside, RowsOfFile(document, rows_.as_of));
@@ -351,10 +375,10 @@ class SpoilFinder {
   LogPast* const log_;
   PastFiles* const files_;
   const ShortfallScope& scope_;
-  const uint64_t safe_;
+  const uint64_t safe_, rows_to_;
   Spoiled rows_;
   std::map<uint64_t, Needed> states_;  // by record
-  const Needed* now_ = nullptr;
+  Needed now_;
   std::set<uint64_t> broken_;  // the records of contents of which this site lacks a part
 };
 
@@ -486,12 +510,15 @@ Status FindInPackages(LogPast* log, const ShortfallScope& scope, const PastCaptu
   if (copies.until_us != 0) {
     ASSIGN_OR_RETURN(safe, log->IndexAt(moment_us, safe));
   }
+  ASSIGN_OR_RETURN(const std::optional<uint64_t> cut, EndBeforeCut(log, scope.as_of));
+  const uint64_t rows_to = cut.value_or(scope.as_of);
   PastFiles files(log, scope.last);
   std::set<std::string> named;
   // One package that cannot be read must not hide the others.
   Status failed;
-  for (const std::string& package : scope.lacking) {
-    const Status judged = SpoilFinder(log, &files, package, scope, safe).Run(found, &named);
+  for (const std::string& package : std::set(scope.lacking.begin(), scope.lacking.end())) {
+    const Status judged =
+        SpoilFinder(log, &files, package, scope, safe, rows_to).Run(found, &named);
     if (judged.code() != Code::kCorrupt) RETURN_IF_ERROR(judged);
     if (failed.ok()) failed = judged;
   }
@@ -501,7 +528,7 @@ Status FindInPackages(LogPast* log, const ShortfallScope& scope, const PastCaptu
     return true;
   });
   if (late.ok() && copies.folders_reported_at != 0) {
-    late = FindShrunkRows(log, safe, scope.as_of, changes, found);
+    late = FindShrunkRows(log, safe, rows_to, changes, found);
   }
   if (late.ok())
     late = FindLateDeletions(log, safe, scope.as_of, named, std::move(changes), &files);
@@ -510,6 +537,22 @@ Status FindInPackages(LogPast* log, const ShortfallScope& scope, const PastCaptu
 }
 
 }  // namespace
+
+Result<std::optional<uint64_t>> EndBeforeCut(LogPast* log, uint64_t as_of) {
+  ASSIGN_OR_RETURN(const uint64_t end, TransactionEndUpTo(log, as_of));
+  bool cut = false;
+  const auto look = [&](const PastVersion& one) {
+    const bool of_row = one.source.starts_with(kDatabaseSources) &&
+                        (IsRowItem(one.item) || one.item.starts_with(kAttachmentPrefix));
+    cut = one.index > end && (of_row || one.item.starts_with(kTransactionPartPrefix));
+    return !cut;
+  };
+  if (end != 0) RETURN_IF_ERROR(log->Versions({kNoPackage, kTransactionPartPrefix, as_of}, look));
+  // A person may have chosen a record inside the transaction's first batch.
+  if (end != 0 && !cut && as_of != kNewestRecord)
+    RETURN_IF_ERROR(log->Records(as_of - 1, as_of, look));
+  return cut ? std::optional(end) : std::nullopt;
+}
 
 Shortfall FindShortfall(LogPast* log, const ShortfallScope& scope, const PastCaptures& copies) {
   Shortfall found{.unfinished = copies.unfinished};
@@ -525,7 +568,8 @@ Result<std::optional<Spoiled>> FindSpoiledRows(LogPast* log, const std::string& 
   PastFiles files(log, scope.last);
   Shortfall found;
   std::set<std::string> named;
-  RETURN_IF_ERROR(SpoilFinder(log, &files, package, scope, /*safe=*/0).Run(&found, &named));
+  RETURN_IF_ERROR(
+      SpoilFinder(log, &files, package, scope, /*safe=*/0, scope.as_of).Run(&found, &named));
   if (found.spoiled.empty()) return std::optional<Spoiled>();
   // No other command brings these files.
   Spoiled& rows = found.spoiled.front();

@@ -63,11 +63,15 @@ struct Shortfall {
   Msg unknown = {};                          // why the last two are not known; empty: they are
 };
 
+// The record `as_of` may be inside a transaction, whose rows no restore brings. Then this returns
+// the end of the transaction before it.
+Result<std::optional<uint64_t>> EndBeforeCut(LogPast* log, uint64_t as_of);
+
 struct ShortfallScope {
   uint64_t as_of = 0;                     // the state that is restored
   uint64_t last = 0;                      // the last record from which a restore can take a file
   int64_t safe_until_us = 0;              // 0: not known, so the reports in the log tell
-  std::vector<std::string> lacking = {};  // the packages that lack a document at `as_of`
+  std::vector<std::string> lacking = {};  // packages that lack a document there, or at EndBeforeCut
 };
 // It never fails, because a damaged record must not prevent a takeover.
 Shortfall FindShortfall(LogPast* log, const ShortfallScope& scope, const PastCaptures& copies);

@@ -176,8 +176,17 @@ Result<std::vector<PlacedDocument>> ListDocuments(client::NodeStubs* node, const
 
 Result<Referenced> FindReferenced(client::NodeStubs* node, const std::string& log,
                                   const v1::AsOf& as_of, const std::vector<std::string>& packages,
-                                  std::vector<PlacedDocument>* living) {
+                                  std::vector<PlacedDocument>* living,
+                                  std::optional<uint64_t> end_before_cut) {
   ASSIGN_OR_RETURN(client::Needs needs, client::FindNeeds(node, log, as_of, packages));
+  if (end_before_cut) {
+    v1::AsOf then;
+    then.set_index(*end_before_cut);
+    ASSIGN_OR_RETURN(client::Needs restored, client::FindNeeds(node, log, then, packages));
+    restored.documents.merge(needs.documents);
+    restored.packages.merge(needs.packages);
+    needs = std::move(restored);
+  }
   Referenced found{.packages = std::move(needs.packages)};
   for (const PlacedDocument& placed : *living) {
     const auto need = needs.documents.extract(DocumentItem(EncodePath(placed.document.path)));

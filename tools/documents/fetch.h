@@ -82,10 +82,12 @@ struct Referenced {
 // Finds the documents that the rows of `packages` (empty: all rows) lead to at `as_of`, and that
 // are not in `living`, the documents of these packages. Adds them to `living` if they were there at
 // that moment, in another package. If a restore writes all documents that this returns, the only
-// missing files are those in `dangling`.
+// missing files are those in `dangling`. If `as_of` cuts a transaction, the rows at
+// `end_before_cut` count too, and files are compared with what those state.
 Result<Referenced> FindReferenced(client::NodeStubs* node, const std::string& log,
                                   const v1::AsOf& as_of, const std::vector<std::string>& packages,
-                                  std::vector<PlacedDocument>* living);
+                                  std::vector<PlacedDocument>* living,
+                                  std::optional<uint64_t> end_before_cut = {});
 
 using client::Fetcher, client::Nodes;
 

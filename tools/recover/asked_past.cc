@@ -18,6 +18,7 @@ namespace kembar::admin {
 Status AskedPast::Versions(const PastQuery& query, const Each& each) {
   v1::ListItemsRequest request =
       client::ItemsRequest(log_, restore::AtIndex(query.as_of), query.package, query.prefix);
+  if (query.as_of == kNewestRecord) request.clear_as_of();
   request.set_versions_max(query.older ? restore::kAllVersions : 1);
   request.set_with_payload(query.with_payload);
   // A damaged version is skipped. It is no loss of the restore, which notes its own.

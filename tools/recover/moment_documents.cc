@@ -11,6 +11,7 @@
 #include "tools/client/released.h"
 #include "tools/documents/naming.h"
 #include "tools/documents/tree.h"
+#include "tools/recover/asked_past.h"
 
 namespace kembar::admin {
 
@@ -76,8 +77,12 @@ Result<DocumentsOfMoment> ListDocumentsOfMoment(const client::LogHandle& handle,
   const std::string& log = handle.log();
   ASSIGN_OR_RETURN(found.documents, documents::ListDocuments(found.node.get(), log, as_of,
                                                              {packages}, &found.unreadable));
-  ASSIGN_OR_RETURN(found.referenced, documents::FindReferenced(found.node.get(), log, as_of,
-                                                               packages, &found.documents));
+  AskedPast past(found.node, log);
+  ASSIGN_OR_RETURN(found.end_before_cut,
+                   EndBeforeCut(&past, as_of.has_index() ? as_of.index() : kNewestRecord));
+  ASSIGN_OR_RETURN(found.referenced,
+                   documents::FindReferenced(found.node.get(), log, as_of, packages,
+                                             &found.documents, found.end_before_cut));
   found.documents.insert(found.documents.end(), found.referenced.documents.begin(),
                          found.referenced.documents.end());
   // The log may never have had them, so this is no fault of a restore, a comparison or a drill.
@@ -97,6 +102,7 @@ bool BringForward(const v1::Record& record, DocumentsOfMoment* found) {
   const std::string& item = record.item();
   if (item.starts_with(kAttachmentPrefix) || item.starts_with(kReleaseItems)) return false;
   if (!record.documents().empty()) return false;
+  if (found->end_before_cut && item.starts_with(kTransactionPrefix)) return false;
   if (!item.starts_with(kDocumentPrefix)) {
     // A row may have stopped naming a file. That matters only if the file is not there as it
     // states.

@@ -36,6 +36,7 @@ struct DocumentsOfMoment {
   documents::Referenced referenced = {};
   std::vector<documents::Trouble> unreadable = {};
   std::vector<ReleasedDocument> released = {};  // for the result of TakeReleased
+  std::optional<uint64_t> end_before_cut = {};  // see EndBeforeCut
 };
 
 // `packages` are whole names; none means all.

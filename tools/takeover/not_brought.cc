@@ -2,11 +2,13 @@
 #include "tools/takeover/not_brought.h"
 
 #include <algorithm>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "replicator/base/escape.h"
 #include "replicator/health/late_files.h"
+#include "replicator/log/record.h"
 #include "tools/recover/asked_past.h"
 #include "tools/recover/incidents.h"
 #include "tools/settings/saved_sites.h"
@@ -60,9 +62,16 @@ Result<std::vector<std::string>> PackagesThatLack(const TakeoverSetting& setting
   ASSIGN_OR_RETURN(const auto log, restore::OpenLog(handle));
   v1::ListPackagesRequest search;
   search.set_lacking(true);
-  ASSIGN_OR_RETURN(const auto packages, log->Packages(restore::AtIndex(copy.index), search));
-  for (const v1::Package& package : packages) {
-    if (package.missing_documents() > 0) names.push_back(package.package());
+  for (const uint64_t index :
+       std::set{copy.index, copy.files.found.end_before_cut.value_or(copy.index)}) {
+    ASSIGN_OR_RETURN(const auto packages, log->Packages(restore::AtIndex(index), search));
+    for (const v1::Package& package : packages) {
+      if (package.missing_documents() > 0) names.push_back(package.package());
+    }
+  }
+  // Each of the two states may be whole, and the rows of one not fit the files of the other.
+  for (const documents::Trouble& one : referenced.differing) {
+    if (copy.files.found.end_before_cut && one.package != kNoPackage) names.push_back(one.package);
   }
   return names;
 }
@@ -97,7 +106,7 @@ Result<Shortfall> ShortfallOfSurvey(const TakeoverSetting& setting, const Survey
   Shortfall found = FindShortfall(&past, scope, survey.past_captures);
   // Around an incident, a late file may be the first one that was spoiled.
   const std::string& chosen = setting.options.as_of;
-  if (chosen.empty() || chosen == "newest" || chosen == "last-good") return found;
+  if (chosen.empty() || chosen == kNewest || chosen == kLastGood) return found;
   ASSIGN_OR_RETURN(const std::vector<Incident> open, OpenIncidents(setting.handle));
   if (!open.empty()) return found;
   const Result<LateFiles> late = LateFilesOfSurvey(setting, survey, safe_until_us);

@@ -3,7 +3,6 @@
 
 #include <algorithm>
 #include <map>
-#include <set>
 
 #include "node/service/clock.h"
 #include "replicator/base/json.h"
@@ -113,40 +112,10 @@ Result<DocumentsOfMoment> ListDocumentsAfter(const client::LogHandle& handle, ui
   return std::move(found);
 }
 
-// The log may end inside a transaction, whose rows are not restored. Then the rows before it can
-// lead to files that the newest rows do not need.
-Status AddFilesOfRestoredRows(const client::LogHandle& handle, restore::LogReader* log,
-                              const restore::Boundary& rows, DocumentsOfMoment* found) {
-  bool unfinished = false;
-  const restore::ListQuery parts{.package = kNoPackage,
-                                 .item_prefix = TransactionItem(rows.source, false),
-                                 .as_of = found->as_of};
-  RETURN_IF_ERROR(log->List(parts, [&](const restore::Version& part) {
-    unfinished = unfinished || part.index > rows.index;
-    return Status();
-  }));
-  if (!unfinished) return {};
-  ASSIGN_OR_RETURN(documents::Referenced more,
-                   documents::FindReferenced(found->node.get(), handle.log(),
-                                             restore::AtIndex(rows.index), {}, &found->documents));
-  for (auto* const list : {&found->documents, &found->referenced.documents})
-    list->insert(list->end(), more.documents.begin(), more.documents.end());
-  std::set<std::string> named;
-  for (const documents::Trouble& one : found->referenced.dangling) named.insert(one.path);
-  for (documents::Trouble& one : more.dangling) {
-    if (!named.contains(one.path)) found->referenced.dangling.push_back(std::move(one));
-  }
-  return {};
-}
-
 Result<FilesCopy> ReadFilesCopy(const client::LogHandle& handle, restore::LogReader* log,
-                                const LogView& view, const OfficeCopy& office, OfficeCopy earlier) {
-  const uint64_t index = office.index;
+                                const LogView& view, uint64_t index, OfficeCopy earlier) {
   FilesCopy copy;
   ASSIGN_OR_RETURN(copy.found, ListDocumentsAfter(handle, index, std::move(earlier)));
-  if (office.database)
-    RETURN_IF_ERROR(
-        AddFilesOfRestoredRows(handle, log, office.database->captured.boundary, &copy.found));
   copy.found.released = TakeReleased(handle, copy.found.node, &copy.found.documents);
   ASSIGN_OR_RETURN(copy.places, documents::ListPlaces(copy.found.node.get(), handle.log(),
                                                       restore::AtIndex(index)));
@@ -232,7 +201,7 @@ Result<OfficeCopy> ReadOfficeCopy(const client::LogHandle& handle, uint64_t inde
     return true;
   };
   if (index != 0) RETURN_IF_ERROR(AllRecordsPass(handle, index, index, stamp).status());
-  ASSIGN_OR_RETURN(copy.files, ReadFilesCopy(handle, log.get(), view, copy, std::move(earlier)));
+  ASSIGN_OR_RETURN(copy.files, ReadFilesCopy(handle, log.get(), view, index, std::move(earlier)));
   return copy;
 }
 

@@ -10,6 +10,15 @@
 #include "tools/read/log_reader.h"
 
 namespace kembar::admin {
+namespace {
+
+DrillBook BookOfDrills(const PastDrills& past) {
+  DrillBook book;
+  for (const auto& [index, drill] : past) book.Take(drill);
+  return book;
+}
+
+}  // namespace
 
 Result<PastDrills> ReadPastDrills(const client::LogHandle& handle) {
   ASSIGN_OR_RETURN(const auto log, restore::OpenLog(handle));
@@ -32,15 +41,12 @@ Msg WhyNoSample(const PastDrills& past, const Releases& members) {
         "This drill restores all files. Samples wait for {}, whose version is older or not known.",
         {AndMsg(older)});
   }
-  DrillBook book;
-  for (const auto& [index, drill] : past) book.Take(drill);
-  if (!book.has_failure()) return {};
+  if (!BookOfDrills(past).has_failure()) return {};
   return Msg("This drill restores all files, because an earlier one has failed.");
 }
 
 bool WouldMisleadOlderSite(const PastDrills& past, const Drill& next, const Releases& members) {
-  DrillBook book;
-  for (const auto& [index, drill] : past) book.Take(drill);
+  DrillBook book = BookOfDrills(past);
   book.Take(next);
   return next.result == DrillResult::kPassed && book.has_failure() &&
          !MembersWithout(kSampleDrillsFeature, members).empty();

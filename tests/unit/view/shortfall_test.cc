@@ -189,6 +189,36 @@ TEST_F(ShortfallTest, RowsGoBackOnlyToJustBeforeTheChangeThatSpoils) {
   EXPECT_EQ(Found(), Said());
 }
 
+TEST_F(ShortfallTest, HalfOfATransactionNeitherSpoilsNorHides) {
+  const auto half = [this](std::vector<std::string> documents) {
+    Record row{.source = kRows, .package = kTender, .item = "row/s.bid/1"};
+    row.documents = std::move(documents);
+    AppendRecord(row);
+  };
+  Row("1", "bid");
+  Safe();
+  half({DocumentItem("a.pdf")});
+  EXPECT_EQ(Found(), Said());
+  const uint64_t whole = Row("1", "bid");
+  Safe();
+  Row("1", "", "a.pdf");
+  half({});
+  Put(kRows, TransactionItem(kRows, false));
+  File("other", "1");
+  EXPECT_EQ(Found(), Said{RowsBack(whole)});
+}
+
+TEST_F(ShortfallTest, AReplacedFileMayFitOnlyHalfOfATransaction) {
+  File("a", "bid");
+  const uint64_t whole = RowOfFile("a", 3);
+  Safe();
+  File("a", "longer");
+  Put(kRows, AttachmentItem({HolderOfNumber("s.blob", "7"), 1}),
+      EncodeAttachment({"row/s.blob/7", kNoPackage, {}, DocumentItem("a"), {6}}));
+  Put(kRows, TransactionItem(kRows, false));
+  EXPECT_EQ(Found(), Said{FileBack("a", whole + 1)});
+}
+
 TEST_F(ShortfallTest, GoingBackDoesNotDoubleARowWithAnotherKey) {
   Row("2", "price");
   const uint64_t whole = Row("1", "bid");
