@@ -66,6 +66,25 @@ Result<std::map<std::string, uint64_t>> CountLastChanges(const Inquiry& inquiry,
   return counts;
 }
 
+// Counts the files that were deleted or written again in the source's last day. New files lose
+// nothing. This reads only the index, while a judge reads all records of that day.
+Result<uint64_t> CountChangedFiles(const Inquiry& inquiry, const std::string& source,
+                                   const LogMoment& newest) {
+  ASSIGN_OR_RETURN(const uint64_t from, IndexOfDayBefore(inquiry, source, newest.time_us));
+  auto request =
+      client::ItemsRequest(inquiry.log, restore::AtIndex(newest.index), "", kDocumentPrefix);
+  request.set_versions_max(2);
+  uint64_t changed = 0;
+  std::string recent;  // the item of the version before, if that is of this day
+  const auto count = [&](const v1::ItemVersion& version) {
+    if (version.item() == recent) ++changed;
+    recent = version.index() > from ? version.item() : "";
+    return true;
+  };
+  RETURN_IF_ERROR(client::ListItems(inquiry.node.get(), request, count));
+  return changed;
+}
+
 }  // namespace
 
 Result<v1::Record> Inquiry::RecordAt(uint64_t index) const {
@@ -128,8 +147,14 @@ Result<std::vector<Incident>> Inquiry::FindUnwritten(const IncidentBook& book,
   if (book.watched().empty()) return found;
   ASSIGN_OR_RETURN(auto counts, CountLastChanges(*this, book, newest));
   for (const auto& [source, note] : book.watched()) {
-    if (counts[source] < std::min(note.rules.min, kAlwaysMuch)) continue;
+    const uint64_t much = std::min(note.rules.min, kAlwaysMuch);
+    if (counts[source] < much) continue;
     ASSIGN_OR_RETURN(const v1::Record last, RecordAt(newest));
+    if (source.starts_with(kDocumentsSources)) {
+      ASSIGN_OR_RETURN(const uint64_t changed,
+                       CountChangedFiles(*this, source, {newest, RecordTime(last)}));
+      if (changed < much) continue;
+    }
     ASSIGN_OR_RETURN(const std::unique_ptr<Judge> judge,
                      Prepare(source, note, book, {newest, RecordTime(last)}, {}));
     auto request = client::RequestFor<v1::ReadRequest>(log);
