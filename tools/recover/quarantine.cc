@@ -5,8 +5,10 @@
 #include <tuple>
 
 #include "replicator/base/digest.h"
+#include "replicator/log/record.h"
 #include "replicator/schema/authors.h"
 #include "replicator/schema/items.h"
+#include "replicator/schema/writer.h"
 #include "tools/client/ignored.h"
 
 namespace kembar::admin {
@@ -36,6 +38,38 @@ Status ReadNode(const client::LogHandle& handle, client::NodeStubs* stubs, const
             .Prepend(Msg("quarantine {} of {}", {entry.id(), name})));
   }
   return Status::Ok();
+}
+
+Result<SourceInLog> AskAboutSource(const client::LogHandle& handle, client::NodeStubs* node,
+                                   const std::string& source) {
+  auto request = client::RequestFor<v1::SourcePositionRequest>(handle.log());
+  request.set_source(source);
+  ASSIGN_OR_RETURN(const v1::SourcePositionResponse last,
+                   client::Call(node->log.get(), &v1::Log::Stub::SourcePosition, request,
+                                handle.timeout(), Msg("position of {}", {source})));
+  SourceInLog found{.last = last.index()};
+  const std::string item = WriterItemName(source, WriterItem::kMove);
+  const auto take = [&](const v1::ItemVersion& version) {
+    if (version.item() == item) found.moved = version.index();
+    return true;
+  };
+  RETURN_IF_ERROR(
+      client::ListItems(node, client::ItemsRequest(handle.log(), {}, kNoPackage, item), take));
+  return found;
+}
+
+Result<bool> LogHadContent(client::NodeStubs* node, const std::string& log, const Newest& newest) {
+  const v1::Record& record = *newest.record;
+  v1::ListItemsRequest request = client::ItemsRequest(log, {}, record.package(), record.item());
+  request.set_versions_max(UINT32_MAX);
+  const Digest content = Sha256({record.payload()});
+  bool had = false;
+  RETURN_IF_ERROR(client::ListItems(node, request, [&](const v1::ItemVersion& version) {
+    if (version.item() != record.item()) return false;
+    had = version.kind() == record.kind() && version.payload_sha256() == AsBytes(content);
+    return !had && version.index() >= newest.diverged_at;
+  }));
+  return had;
 }
 
 }  // namespace
@@ -88,16 +122,18 @@ std::map<ItemKey, Newest> NewestOfItems(const std::vector<SetAside>& asides) {
   return items;
 }
 
-Standing StandingOf(const Newest& newest, const v1::ItemVersion* latest, uint64_t source_index) {
+Standing StandingOf(const Newest& newest, const v1::ItemVersion* latest, const SourceInLog& log) {
   const v1::Record& record = *newest.record;
   const bool same = latest != nullptr && latest->kind() == record.kind() &&
                     latest->payload_sha256() == AsBytes(Sha256({record.payload()}));
-  if (latest != nullptr && latest->index() >= newest.diverged_at)
-    return same ? Standing::kPresent : Standing::kSuperseded;
+  const bool written = latest != nullptr && latest->index() >= newest.diverged_at;
+  if (written && same) return Standing::kPresent;
+  // After a move, the newer version comes from an application that never saw the record.
+  if (written && (log.moved < newest.diverged_at || log.had_content)) return Standing::kSuperseded;
   const std::string& source = record.source();
   const bool capture =
       source.starts_with(kDatabaseSources) || source.starts_with(kDocumentsSources);
-  if (!capture || source_index < newest.diverged_at) return Standing::kAbsent;
+  if (!written && (!capture || log.last < newest.diverged_at)) return Standing::kAbsent;
   const ItemName name = ParseItem(record.item());
   const bool of_office = name.kind == ItemKind::kRow
                              ? name.table.schema != "kembar"
@@ -110,7 +146,7 @@ Standing StandingOf(const Newest& newest, const v1::ItemVersion* latest, uint64_
 Result<NewestItems> JudgeQuarantine(const client::LogHandle& handle,
                                     const std::vector<SetAside>& asides, client::NodeStubs* node) {
   NewestItems items = NewestOfItems(asides);
-  std::map<std::string, uint64_t> sources;  // source -> index of its last record
+  std::map<std::string, SourceInLog> sources;
   for (auto& [name, newest] : items) {
     auto request = client::RequestFor<v1::GetItemRequest>(handle.log());
     request.set_package(name.first);
@@ -124,14 +160,13 @@ Result<NewestItems> JudgeQuarantine(const client::LogHandle& handle,
     if (latest.status().code() != Code::kNotFound) RETURN_IF_ERROR(latest.status());
     const std::string& source = newest.record->source();
     if (!sources.contains(source)) {
-      auto of_source = client::RequestFor<v1::SourcePositionRequest>(handle.log());
-      of_source.set_source(source);
-      ASSIGN_OR_RETURN(const v1::SourcePositionResponse last,
-                       client::Call(node->log.get(), &v1::Log::Stub::SourcePosition, of_source,
-                                    handle.timeout(), Msg("position of {}", {source})));
-      sources[source] = last.index();
+      ASSIGN_OR_RETURN(sources[source], AskAboutSource(handle, node, source));
     }
-    newest.standing = StandingOf(newest, latest.ok() ? &latest->item() : nullptr, sources[source]);
+    SourceInLog log = sources[source];
+    if (log.moved >= newest.diverged_at) {
+      ASSIGN_OR_RETURN(log.had_content, LogHadContent(node, handle.log(), newest));
+    }
+    newest.standing = StandingOf(newest, latest.ok() ? &latest->item() : nullptr, log);
   }
   return items;
 }

@@ -7,8 +7,9 @@
 //   - the log got a version after the two histories separated;
 //   - the same capture has appended anything since: a running capture keeps the log equal to its
 //     database or directory.
-// In these cases, the old record would undo newer data. In the last case, the log may also lack a
-// row or a file for good, because the application lacks it since a takeover. That is said.
+// In these cases, the old record would undo newer data. The log may also lack a row or a file
+// for good, because the application lacks it since a takeover. That is said, also if a new row has
+// got the number of the lost one.
 //
 // Thread-safety: none.
 #pragma once
@@ -58,9 +59,16 @@ struct Newest {
 // hides none that does. `asides` must outlive the result.
 std::map<ItemKey, Newest> NewestOfItems(const std::vector<SetAside>& asides);
 
+// What the log says about the source and the content of a record in quarantine.
+struct SourceInLog {
+  uint64_t last = 0;   // the source's last record; 0: there is none
+  uint64_t moved = 0;  // its last move to another database or directory; 0: there was none
+  // The item had this content when the histories separated, or later. It matters only after a move.
+  bool had_content = false;
+};
 // Judges an item's newest record in quarantine. `latest` is the item's latest version in the log
-// (null: none). `source_index` is the index of the same source's last record in the log (0: none).
-Standing StandingOf(const Newest& newest, const v1::ItemVersion* latest, uint64_t source_index);
+// (null: none).
+Standing StandingOf(const Newest& newest, const v1::ItemVersion* latest, const SourceInLog& log);
 
 using NewestItems = std::map<ItemKey, Newest>;
 // The newest record of each item in quarantine, with its standing in the log as `node` holds it.

@@ -38,7 +38,7 @@ Standing After(const std::string& payload, uint64_t index,
   latest.set_kind(kind);
   latest.set_index(index);
   latest.set_payload_sha256(std::string(AsBytes(Sha256({payload}))));
-  return StandingOf(NewestOfItems(asides).begin()->second, &latest, 0);
+  return StandingOf(NewestOfItems(asides).begin()->second, &latest, {});
 }
 
 TEST(Quarantine, RecordsOfTheLogItselfStayBehind) {
@@ -62,7 +62,7 @@ TEST(Quarantine, OfEachItemTheNewestCounts) {
 
 TEST(Quarantine, WhatTheLogSaidSinceTheHistoriesPartedDecides) {
   const std::vector<SetAside> asides = {Aside("tebo", {Row(2, 11, "row", "a")})};
-  EXPECT_EQ(StandingOf(NewestOfItems(asides).begin()->second, nullptr, 0), Standing::kAbsent);
+  EXPECT_EQ(StandingOf(NewestOfItems(asides).begin()->second, nullptr, {}), Standing::kAbsent);
   EXPECT_EQ(After("before", kPartedAt - 1), Standing::kAbsent);
   EXPECT_EQ(After("a", kPartedAt), Standing::kPresent);
   EXPECT_EQ(After("newer", kPartedAt), Standing::kSuperseded);
@@ -74,7 +74,7 @@ TEST(Quarantine, ABidThatOnlyTheLostSiteHadIsMissing) {
     v1::Record row = Row(2, 11, item, "a");
     row.set_source("postgres/spse");
     const std::vector<SetAside> asides = {Aside("tebo", {row})};
-    return StandingOf(NewestOfItems(asides).begin()->second, nullptr, kPartedAt);
+    return StandingOf(NewestOfItems(asides).begin()->second, nullptr, {kPartedAt});
   };
   EXPECT_EQ(standing("row/public.bid/7"), Standing::kMissing);
   EXPECT_EQ(standing("document/bid.pdf"), Standing::kMissing);
@@ -82,12 +82,24 @@ TEST(Quarantine, ABidThatOnlyTheLostSiteHadIsMissing) {
   EXPECT_EQ(standing("transaction/postgres/spse"), Standing::kSuperseded);
 }
 
+TEST(Quarantine, ANewRowWithTheNumberOfALostBidDoesNotSupersedeIt) {
+  v1::Record row = Row(2, 11, "row/public.bid/7", "a");
+  row.set_source("postgres/spse");
+  const Newest lost{&row, kPartedAt};
+  v1::ItemVersion other;
+  other.set_kind(v1::RECORD_KIND_PUT);
+  other.set_index(20);
+  EXPECT_EQ(StandingOf(lost, &other, {.last = 20, .moved = 12}), Standing::kMissing);
+  EXPECT_EQ(StandingOf(lost, &other, {.last = 20, .moved = 5}), Standing::kSuperseded);
+  EXPECT_EQ(StandingOf(lost, &other, {20, 12, /*had_content=*/true}), Standing::kSuperseded);
+}
+
 TEST(Quarantine, ACaptureThatWentOnHasSaidEverything) {
   v1::Record row = Row(2, 11, "row", "a");
   const auto standing = [&row](const std::string& source, uint64_t source_index) {
     row.set_source(source);
     const std::vector<SetAside> asides = {Aside("tebo", {row})};
-    return StandingOf(NewestOfItems(asides).begin()->second, nullptr, source_index);
+    return StandingOf(NewestOfItems(asides).begin()->second, nullptr, {source_index});
   };
   EXPECT_EQ(standing("postgres/spse", kPartedAt), Standing::kSuperseded);
   EXPECT_EQ(standing("postgres/spse", kPartedAt - 1), Standing::kAbsent) << "it has ended";
