@@ -44,7 +44,7 @@ class ShortfallLongTest(ShortfallCase):
     def test_a_lost_bid_is_missing_although_its_number_is_used_again(self):
         self.start_agents()
         self.wait_safe()
-        self.cluster.ctl("--yes", "mode", "set", "max-performance")
+        self.cluster.ctl("--yes", "config", "set", "--mode", "max-performance")
         self.cluster.wait_level()
         self.cluster["jambi"].kill9()
         self.tebo.server.sql(DATABASE, "INSERT INTO penawaran VALUES (8, 1, 'only in Tebo')")
