@@ -8,6 +8,7 @@ The other commands start nodes and servers with the harness of the end-to-end te
 import argparse
 import json
 import os
+import statistics
 import subprocess
 import sys
 import tempfile
@@ -84,6 +85,8 @@ def parse():
         command = commands.add_parser(name, parents=[shared], help=about)
         command.add_argument("--dir", default=tempfile.gettempdir(),
                              help="where to make directories: on the disk that is measured")
+        command.add_argument("--repeat", type=int, default=1,
+                             help="run the whole measurement so often; medians are shown (1)")
         for option, (value, meaning) in numbers.items():
             command.add_argument(f"--{option}", type=type(value), default=value, help=f"{meaning} ({value})")
         return command
@@ -181,6 +184,8 @@ def parse():
         parser.error(f"{rest[0]} is not known")
     if args.command is None:
         parser.error("a command is needed")
+    if getattr(args, "repeat", 1) < 1:
+        parser.error("--repeat must be at least 1")
     return args, rest
 
 
@@ -188,6 +193,16 @@ def append(args, rest):
     """Replaces this process by kembar-load, so that a signal to it stops the load."""
     given = [f"--{name}={value}" for name, value in vars(args).items() if name != "command"]
     os.execv(LOAD, [LOAD, *given, *rest])
+
+
+def medians(results):
+    """Joins results of one shape. Each number is a median of its own."""
+    first = results[0]
+    if isinstance(first, dict):
+        return {key: medians([one[key] for one in results if key in one]) for key in first}
+    if isinstance(first, list):
+        return [medians(parts) for parts in zip(*results)]
+    return statistics.median_low(results) if all(isinstance(one, (int, float)) for one in results) else first
 
 
 def cell(value):
@@ -225,7 +240,8 @@ def main():
     modules["capture"] = "capture"
     module = __import__(modules.get(args.command, "measure"))
     try:
-        result = getattr(module, args.command.replace("-", "_"))(args)
+        measure = getattr(module, args.command.replace("-", "_"))
+        result = medians([measure(args) for _ in range(getattr(args, "repeat", 1))])
     except (AssertionError, OSError, subprocess.SubprocessError) as error:
         print("error:", " ".join(str(error).split()), file=sys.stderr)
         return 1

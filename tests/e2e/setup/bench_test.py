@@ -102,7 +102,7 @@ class Bench(ClusterTest):
         self.assertEqual([(row["calls"], row["ratio"] > 0) for row in figures], [("unary", True), ("stream", True)])
 
     def test_length(self):
-        short, long = self.bench("length", "--records", "400000")
+        short, long = self.bench("length", "--records", "400000", "--repeat", "2")
         self.assertEqual((short["records"], long["records"]), (4000, 400_000))
         self.assertGreater(long["disk_mb"], short["disk_mb"])
         say(f"length: {long['disk_mb']} MB for 400,000 records")
