@@ -84,8 +84,9 @@ def main() -> int:
     parser.add_argument("--report", action="append", default=[], metavar="FILE", help="a report of ctest")
     parser.add_argument("--passed", action="append", default=[], metavar="NAME", help="another check that passed")
     parser.add_argument("--failed", action="append", default=[], metavar="NAME", help="another check that failed")
+    parser.add_argument("--skipped", action="append", default=[], metavar="WHY", help="another check that did not run")
     options = parser.parse_args()
-    tally = Tally(passed=len(options.passed), failed=options.failed)
+    tally = Tally(passed=len(options.passed), failed=options.failed, skipped=options.skipped)
     for path in options.report:
         add_report(tally, path)
     for text in tally.skipped:

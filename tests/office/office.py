@@ -27,7 +27,7 @@ from application import DATABASE, SELDOM, UPLOADS, Application, file_sums, row_s
 from cluster import BIN, SOURCE, Awaited, die_with_parent, run, wait_for
 from guide import Reader, install_command
 from printed import INSTALL, printed
-from roots import debian_root
+from roots import POSTGRES, debian_root
 from runbook import WAY_HOME, commands
 from servers import Network, Server, Terminal, require_servers
 
@@ -37,8 +37,8 @@ PACKAGES = {"Debian 12": "debian", "another Debian, or Ubuntu": "deb"}
 
 
 class DebianPostgres:
-    """PostgreSQL 15, as Debian 12 installs it."""
-    programs, service, shared = "/usr/lib/postgresql/15/bin", "postgresql@15-main", {}
+    """PostgreSQL, as Debian installs it."""
+    programs, service, shared = f"/usr/lib/postgresql/{POSTGRES}/bin", f"postgresql@{POSTGRES}-main", {}
 
     def install(self, server):
         server.shell("apt-get install --yes --no-install-recommends postgresql")

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The system that the servers of the test bed start from: a minimal Debian 12 with systemd, made by debootstrap.
+"""The system that the servers of the test bed start from: a minimal Debian with systemd, made by debootstrap.
+It has the version of this machine, because the programs need the libraries that they were built with.
 
 The servers have no way out. So the root also holds apt's lists and the packages that a server will ask for. They are
 downloaded, but not installed: `apt install` on a server does that, as it would with a mirror.
@@ -8,6 +9,7 @@ A second root has Redmine installed. Both are kept in KEMBAR_OFFICE_ROOTS for la
 import contextlib
 import fcntl
 import os
+import platform
 import shutil
 import tempfile
 import unittest
@@ -16,7 +18,8 @@ from cluster import run
 from servers import Network, Server, must
 
 CACHE = os.environ.get("KEMBAR_OFFICE_ROOTS", "/var/tmp/kembar-office")
-RELEASE = "bookworm"
+RELEASE = platform.freedesktop_os_release().get("VERSION_CODENAME", "bookworm")
+POSTGRES = 17 if RELEASE == "trixie" else 15
 INSTALLED = ["systemd", "systemd-sysv", "dbus", "sudo", "iproute2", "procps"]
 REDMINE = ["redmine", "redmine-pgsql", "puma"]
 FRESH_REDMINE = "/var/backups/fresh-redmine.sql"
@@ -98,7 +101,8 @@ def install_redmine(root):
         must(*server.command(
             f"{install} postgresql; echo redmine redmine/instances/default/database-type select pgsql |"
             f" debconf-set-selections; {install} {' '.join(REDMINE)};"
-            f"runuser -u postgres -- pg_dumpall >{FRESH_REDMINE}; pg_dropcluster --stop 15 main"), seconds=1200)
+            f"runuser -u postgres -- pg_dumpall >{FRESH_REDMINE}; pg_dropcluster --stop {POSTGRES} main"),
+             seconds=1200)
         server.power_off()
         must(*server.place.enter, "cp", "-ax", os.path.join(server.folder.name, "root"), root, seconds=600)
 
