@@ -391,10 +391,12 @@ std::vector<v1::Draft> ReportDiary::LookAtBoth(Capture files, Capture rows, bool
 void ReportDiary::AddTrouble(const Report& report, LookTime now, std::vector<v1::Draft>* drafts) {
   const std::vector<Alarm> lasting = Lasting(report, now.wall_us);
   std::string trouble = lasting.empty() ? std::string() : EncodeTrouble(lasting);
-  const bool begins_or_ends = trouble.empty() != recorded_.empty();
-  if (trouble == recorded_ || (!begins_or_ends && now.mono_ms - trouble_written_ms_ < kRewriteMs)) {
-    return;
-  }
+  if (trouble == recorded_) return;
+  const bool only_texts_differ =
+      !trouble.empty() && !recorded_.empty() &&
+      std::ranges::is_permutation(DecodeTrouble(trouble, ""), DecodeTrouble(recorded_, ""), {},
+                                  &Alarm::condition, &Alarm::condition);
+  if (only_texts_differ && now.mono_ms - trouble_written_ms_ < kRewriteMs) return;
   const std::string item = kTroublePrefix + report.source;
   drafts->push_back(trouble.empty() ? DeleteDraft(item) : PutDraft(item, trouble));
   recorded_ = std::move(trouble);

@@ -110,6 +110,14 @@ TEST_F(ReportDiaryTest, WritesAnAlarmThatLasts) {
   EXPECT_EQ(Look(39, 0), "-trouble");
 }
 
+TEST_F(ReportDiaryTest, AnAlarmDoesNotWaitBehindAnother) {
+  const Alarm gap{Condition::kHistoryGap}, fails{Condition::kCaptureFails, {"timeout"}};
+  Look(0, 0, {gap});
+  EXPECT_EQ(Look(5, 0, {gap, fails}), "+trouble");
+  EXPECT_EQ(Look(10, 0, {gap, fails}), "+trouble");
+  EXPECT_EQ(Look(11, 0, {gap}), "+trouble");
+}
+
 TEST_F(ReportDiaryTest, GoesOnWithWhatTheLogHolds) {
   const Alarm old{Condition::kCaptureFails, {"timeout"}, {}, {}, kBegin - 500 * kSecond};
   diary_.Load(EncodeTrouble({old}), "", At(0));

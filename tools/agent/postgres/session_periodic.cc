@@ -80,7 +80,9 @@ Status Session::PollServer() {
   // Under load, the server is always ahead. So measure when we pass an earlier position of it.
   const bool caught_up = in_sync || (target_us_ != 0 && safe >= target_wal_);
   if (caught_up) stats_.caught_up_us = in_sync ? now_us : target_us_;
-  if (caught_up || safe > stats_.reached_lsn) stats_.NoteProgress(now_us);
+  const bool on_trial =
+      !stats_.trouble.empty() && std::abs(now_us - context_->began_us) <= kSessionWorksAfterUs;
+  if ((caught_up || safe > stats_.reached_lsn) && !on_trial) stats_.NoteProgress(now_us);
   stats_.reached_lsn = std::max(stats_.reached_lsn, safe);
   if (caught_up || target_us_ == 0) {
     target_wal_ = slot->written;

@@ -19,10 +19,8 @@ namespace {
 
 SessionPause::Reach ReachOf(const SourceStats& stats, int64_t began_us) {
   using enum SessionPause::Reach;
-  constexpr int64_t kWorksAfterUs =
-      1'500'000;  // a session's first look at the server proves little
   if (stats.state == "starting") return kNotBegun;
-  return stats.progress_us > began_us + kWorksAfterUs ? kWorked : kBegun;
+  return stats.progress_us > began_us + kSessionWorksAfterUs ? kWorked : kBegun;
 }
 
 // Starts one session after the other, until `stop` or until an error must end the agent.

@@ -30,6 +30,9 @@ std::string SubjectOf(const std::string& name, const LeftOutTable& table);
 // What a person needs to reach the database. The log and its alarms must not have a password.
 std::string DsnForPeople(const std::string& dsn);
 
+// A session's first look at the server proves little.
+inline constexpr int64_t kSessionWorksAfterUs = 1'500'000;
+
 struct SourceStats {
   std::string state = "starting";  // "starting", "copying", "streaming", "waiting"
   // Why the last attempt ended. Only progress clears it; a new session alone does not.
