@@ -75,7 +75,8 @@ Status DumpFailure(const std::string& section, const ProgramEnd& end) {
   const auto says = [&why](std::string_view words) { return why.find(words) != std::string::npos; };
   Msg hint;
   if (says("permission denied")) hint = Msg("the agent's role must be able to read every table");
-  const bool away = says("connection to server") || says("canceling statement due to lock") ||
+  // pg_dump limits its wait for a lock with statement_timeout.
+  const bool away = says("connection to server") || says("canceling statement") ||
                     says("terminating connection") || says("server closed the connection") ||
                     says("snapshot");
   return {away ? Code::kUnavailable : Code::kInvalid, Msg("pg_dump of {}: {}", {section, why}),

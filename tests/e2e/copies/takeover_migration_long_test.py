@@ -88,6 +88,21 @@ class MigrationCase(TakeoverCase):
 
 
 class InMigration(MigrationCase):
+    def test_a_column_is_renamed_while_the_dump_fails(self):
+        def said():
+            return pathlib.Path(self.tebo.agent.log_path).read_text()
+
+        self.make_tables(["kolom"])
+        self.tebo.server.admin.sql(DATABASE, "CREATE TABLE temp_asing (id int)")
+        wait_for("the dump to fail", lambda: "the dump failed" in said(), 60)
+        before = len(said())
+        self.sql(KNOWN["kolom"].format("kolom"))
+        wait_for("the copy to end", lambda: re.search("snapshot is dropped|reconciled tables", said()[before:]), 60)
+        self.cluster.wait_level()
+        self.lose(self.tebo)
+        self.take_over(self.jambi, "--without", "tebo")
+        self.assertEqual(self.jambi.server.sql(DATABASE, "SELECT count(a) FROM kolom"), "9")
+
     def test_cold(self):
         self.make_tables(KNOWN)
         self.lose_and_compare(self.migrate(KNOWN))

@@ -52,7 +52,7 @@ class ShortfallLongTest(ShortfallCase):
         self.of_files.stop()
         self.lose(self.tebo)
         self.cluster["jambi"].start()
-        self.take_over(self.jambi, "--without", "tebo", "--accept-loss")
+        self.take_over(self.jambi, "--without", "tebo", "--accept-loss", "--emergency")
         self.jambi.agent.start(wait=False)
         self.jambi.server.sql(DATABASE, "INSERT INTO penawaran VALUES (8, 1, 'of another bidder')")
         self.wait_recorded(self.jambi, level=False)
