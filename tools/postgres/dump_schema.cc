@@ -78,7 +78,8 @@ Status DumpFailure(const std::string& section, const ProgramEnd& end) {
   // pg_dump limits its wait for a lock with statement_timeout.
   const bool away = says("connection to server") || says("canceling statement") ||
                     says("terminating connection") || says("server closed the connection") ||
-                    says("snapshot");
+                    says("snapshot") || says("cache lookup failed") ||
+                    says("could not open relation");
   return {away ? Code::kUnavailable : Code::kInvalid, Msg("pg_dump of {}: {}", {section, why}),
           hint};
 }

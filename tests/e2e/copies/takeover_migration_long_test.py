@@ -93,7 +93,7 @@ class InMigration(MigrationCase):
             return pathlib.Path(self.tebo.agent.log_path).read_text()
 
         self.make_tables(["kolom"])
-        self.tebo.server.admin.sql(DATABASE, "CREATE TABLE temp_asing (id int)")
+        self.tebo.server.admin.sql(DATABASE, "ALTER FUNCTION pg_get_triggerdef(oid, bool) RENAME TO hilang")
         wait_for("the dump to fail", lambda: "the dump failed" in said(), 60)
         before = len(said())
         self.sql(KNOWN["kolom"].format("kolom"))

@@ -31,7 +31,9 @@ class LargeTable(CaptureTest):
 
     def test_it(self):
         self.check_audit()
-        self.check_rewritten_table()
+        self.check_rewritten_table("v", copies=3, corrections=5, readings=1)
+        # Five keys are gone, so a second reading must show that no row has vanished.
+        self.check_rewritten_table("id", copies=4, corrections=10, readings=2)
         self.check_comparison()
 
     def check_audit(self):
@@ -55,12 +57,13 @@ class LargeTable(CaptureTest):
         server.set(synchronous_standby_names="")
         server.reload()
 
-    def check_rewritten_table(self):
+    def check_rewritten_table(self, column, copies, corrections, readings):
         before, rows = self.readings(), self.agent.metric("kembar_agent_reconciled_rows_total")
-        self.server.sql(DATABASE, "ALTER TABLE akses ALTER id TYPE int USING CASE WHEN id <= 5 THEN -id ELSE id END")
-        self.wait_metric("reconciliations_total", 3)
-        self.assertEqual(self.agent.metric("kembar_agent_reconciled_rows_total") - rows, 10)
-        self.assertEqual(self.readings() - before, 1)
+        self.server.sql(DATABASE, f"ALTER TABLE akses ALTER {column} TYPE int"
+                                  f" USING CASE WHEN id <= 5 THEN -id ELSE {column} END")
+        self.wait_metric("reconciliations_total", copies)
+        self.assertEqual(self.agent.metric("kembar_agent_reconciled_rows_total") - rows, corrections)
+        self.assertEqual(self.readings() - before, readings)
 
     def check_comparison(self):
         self.server.wait_confirmed("kembar_uji")
