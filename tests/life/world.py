@@ -85,7 +85,7 @@ class World(contextlib.ExitStack):
         drop = (f"SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = '{DATABASE}';"
                 f"DROP DATABASE {DATABASE}")
         wait_for("the database to be dropped", lambda: self.office.try_sql("postgres", drop).code == 0)
-        self.office.create_database(DATABASE)
+        self.office.create_database(DATABASE, options="OWNER epns")
         self.office.admin.sql(DATABASE, dump.out)
 
     def _copy(self, name, template):
