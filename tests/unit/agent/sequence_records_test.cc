@@ -35,6 +35,13 @@ TEST_F(RecordedSequences, ADroppedOneStaysAsLongAsItsSql) {
   EXPECT_EQ(records_.Take({}, false), (Changes{{old_, std::nullopt}}));
 }
 
+TEST_F(RecordedSequences, ANewOneWithAnOldNameWaitsForItsSql) {
+  records_.TakeSql({{6, old_}});
+  EXPECT_EQ(See(old_, "4"), Changes());
+  records_.TakeSql({{7, old_}});
+  EXPECT_EQ(See(old_, "4"), Put(old_, "4"));
+}
+
 TEST_F(RecordedSequences, ANewBeginningWaitsForTheStream) {
   EXPECT_EQ(See(old_, "1", 100, 90), Changes());
   EXPECT_EQ(See(old_, "2", 200, 100), Put(old_, "2"));

@@ -18,12 +18,14 @@ SequenceRecords::Changes SequenceRecords::TakeSql(Names in_sql) {
 }
 
 // A sequence that begins anew must not overtake the deletion of the rows that have its numbers.
+// If it has only the name of one in the log's SQL, these rows leave with the next SQL.
 bool SequenceRecords::MustWait(const TableName& name, const capture::SequenceState& state,
-                               bool descends, const Look& look) {
+                               bool descends, bool is_namesake, const Look& look) {
   if (logged_.contains(name)) {
     const auto was = postgres::Number<int64_t>(logged_.at(name).last_value);
     const auto is = postgres::Number<int64_t>(state.last_value);
     const bool behind = descends ? is > was : is < was;
+    if (behind && is_namesake) return true;
     if (behind && look.covered < set_back_.try_emplace(name, look.written).first->second)
       return true;
   }
@@ -41,16 +43,17 @@ SequenceRecords::Changes SequenceRecords::Take(const Look& look, bool repeat) {
       names.try_emplace(name, name);
     }
   }
+  std::set<TableName> created;
+  for (const auto& [oid, name] : in_sql_) created.insert(name);
   Changes changes;
   for (const auto& [name, there] : names) {
     if (!seen.readable.contains(there)) continue;  // the log keeps its last value
     const capture::SequenceState& state = seen.readable.at(there);
-    if (MustWait(name, state, seen.descending.contains(there), look)) continue;
+    const bool is_namesake = created.contains(name) && !in_sql_.contains(seen.oids.at(there));
+    if (MustWait(name, state, seen.descending.contains(there), is_namesake, look)) continue;
     // A new sequence differs, too, because its value is never empty.
     if (std::exchange(logged_[name], state) != state || repeat) changes[name] = state;
   }
-  std::set<TableName> created;
-  for (const auto& [oid, name] : in_sql_) created.insert(name);
   std::erase_if(logged_, [&](const auto& entry) {
     if (names.contains(entry.first) || created.contains(entry.first)) return false;
     changes[entry.first] = std::nullopt;

@@ -39,7 +39,7 @@ class SequenceRecords {
 
  private:
   bool MustWait(const TableName& name, const capture::SequenceState& state, bool descends,
-                const Look& look);
+                bool is_namesake, const Look& look);
 
   States logged_;
   Names in_sql_;
