@@ -363,6 +363,8 @@ Status MarkUnread(const Reconciliation& job, TableShape shape, const Status& why
 // Reconciles a captured table, unless it must wait for the next snapshot.
 Result<TableDifference> ReconcileIfPossible(const Reconciliation& job, const TableName& name,
                                             ListedTables* listed) {
+  if (job.withheld.contains(name))
+    return TableDifference{.table = name, .failure = job.withheld.at(name)};
   CapturedState& state = *job.state;
   if (job.snapshot->is_lost() || HasParentAmong(job, name, state.interrupted)) {
     state.interrupted.insert(name);
@@ -441,7 +443,9 @@ Result<std::vector<TableDifference>> Reconcile(const Reconciliation& job,
   for (const TableName& name : ended) {
     TableDifference last{.table = name, .failure = CopyInterrupted()};
     // Its rows may have moved into a table that is not copied yet.
-    if (!job.snapshot->is_lost() || !job.state->tables.contains(name)) {
+    if (job.withheld.contains(name)) {
+      last.failure = job.withheld.at(name);
+    } else if (!job.snapshot->is_lost() || !job.state->tables.contains(name)) {
       ASSIGN_OR_RETURN(last, TableReconciler(job, name, &listed).Run(nullptr));
     }
     if (!last.failure.ok()) {  // the rows stay until the table can be read under its new name

@@ -86,6 +86,7 @@ struct Reconciliation {
   // Up to this record, rows with details of their package are written again even if they are equal,
   // because a new mapping may give other details.
   uint64_t restate_until = 0;
+  std::map<TableName, Status> withheld = {};  // these stay unread, each with its reason
 };
 
 // The failure of a table whose snapshot has ended, as when the guard has let go of it.

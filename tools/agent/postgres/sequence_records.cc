@@ -18,7 +18,7 @@ SequenceRecords::Changes SequenceRecords::TakeSql(Names in_sql) {
 }
 
 // A sequence that begins anew must not overtake the deletion of the rows that have its numbers.
-// If it has only the name of one in the log's SQL, these rows leave with the next SQL.
+// A new sequence with an old name waits for the next SQL, because the log still has the old table.
 bool SequenceRecords::MustWait(const TableName& name, const capture::SequenceState& state,
                                bool descends, bool is_namesake, const Look& look) {
   if (logged_.contains(name)) {

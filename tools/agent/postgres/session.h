@@ -206,6 +206,7 @@ class Session : private CaptureHost {
   Status AddSequences(bool repeat, std::vector<v1::Draft>* drafts);
   Status AddSqlTables(const Result<postgres::SchemaTexts>& dump, std::vector<v1::Draft>* drafts);
   Status MarkNewTables();
+  Result<std::map<TableName, Status>> TablesWithoutSql(const std::set<TableName>& tables);
   Status RecordUnread(const std::vector<TableDifference>& differences);
 
   // session_office.cc

@@ -150,6 +150,38 @@ Status Session::MarkNewTables() {
   return {};
 }
 
+// A restore fits only unread tables to an older SQL. So while the dump fails, the tables that this
+// SQL describes wrongly must stay unread. Otherwise a renamed column would come back empty.
+Result<std::map<TableName, Status>> Session::TablesWithoutSql(const std::set<TableName>& tables) {
+  std::map<TableName, Status> withheld;
+  const Status why = snapshot_->dump.get().status();
+  if (why.ok() || recorded_.pre_data.empty()) return withheld;
+  std::map<TableName, TableShape> in_sql;
+  if (const Result<capture::SqlTables> sql = capture::DecodeSqlTables(sql_tables_); sql.ok()) {
+    for (const TableShape& shape : sql->changed) in_sql[shape.name] = shape;
+  }
+  // Any other table is in the SQL as it was last copied.
+  const restore::ListQuery newest_first{.package = kNoPackage,
+                                        .item_prefix = kTablePrefix,
+                                        .versions_max = restore::kAllVersions,
+                                        .with_payload = true,
+                                        .deleted = true};
+  RETURN_IF_ERROR(log_.List(newest_first, [&in_sql](const restore::Version& version) {
+    const Result<TableShape> shape = capture::DecodeTable(version.payload);  // a deletion has none
+    if (!shape.ok() || !shape->storage.empty())
+      in_sql.try_emplace(ParseItem(version.item).table, shape.ok() ? *shape : TableShape());
+    return Status::Ok();
+  }));
+  for (const TableName& name : tables) {
+    const auto now = inventory_.captured.find(name);
+    const bool differs = now == inventory_.captured.end()
+                             ? state_.tables.contains(name)
+                             : !now->second.shape.HasFormOf(in_sql[name]);
+    if (differs) withheld[name] = why;
+  }
+  return withheld;
+}
+
 // Ends a reconciliation. The log gets the snapshot's SQL also for tables that could not be read.
 Status Session::RecordUnread(const std::vector<TableDifference>& differences) {
   for (const TableDifference& difference : differences) {

@@ -23,8 +23,7 @@ constexpr seconds kPauseLongest{600};
 constexpr seconds kSayEvery{10};
 constexpr char kBeingReplaced[] = "\n# This mapping is being replaced.\n";
 constexpr int kComparisonsMax = 3;  // after this many failures, an audit holds the stream
-constexpr int kDumpsMax =
-    3;  // after this many failures, a copy of everything does without the schema
+constexpr int kDumpsMax = 3;  // after this many failures, rows are captured without the schema
 
 // docs/more/audit.md has the format. An uncaptured table is unequal, unless the cause is temporary.
 std::string EncodeAudit(Lsn lsn, int64_t time_us, const std::vector<TableDifference>& tables,
@@ -141,19 +140,16 @@ Status Session::AdvanceSnapshot() {
     // An idle server reports its position only when we ask.
     return Clock::now() - feedback_at_ >= kAskEvery ? Feedback(true) : Status::Ok();
   }
-  // A restore fits only unread tables to an older SQL. So a changed table is not copied without its
-  // new SQL, or a renamed column would come back empty.
-  const bool needs_sql = complete_ && !recorded_.pre_data.empty() && !DueTables().empty();
   if (snapshot.purpose == Purpose::kCompare) {
     RETURN_IF_ERROR(BeginComparing());
   } else if (!snapshot.dumped) {
     return {};
-  } else if (NoteSchema(snapshot.dump.get().status()) && (snapshot.dump.get().ok() || !needs_sql)) {
+  } else if (NoteSchema(snapshot.dump.get().status())) {
     RETURN_IF_ERROR(UseSnapshot());
   } else {
     // Nothing was appended yet; the stream goes on.
     LogWarning("source={} the snapshot is dropped; a new one follows soon", source_);
-    snapshot_after_ = Clock::now() + kAfterFailure * std::clamp(dump_failures_ / kDumpsMax, 1, 12);
+    snapshot_after_ = Clock::now() + kAfterFailure;
   }
   // A check of the schema may have seen something newer than this snapshot.
   if (snapshot.purpose == Purpose::kEndAudit) context_->schema_wanted = true;
@@ -372,6 +368,7 @@ Status Session::WriteSnapshot(postgres::Connection* connection, const std::set<T
                      .index = log_.as_of(),
                      .record = std::bind_front(&Session::RecordVanished, this),
                      .note_unseen = std::bind_front(&Session::RecordUnseen, this)};
+  ASSIGN_OR_RETURN(auto withheld, TablesWithoutSql(tables));
   const Reconciliation job{
       .snapshot = connection,
       .lsn = snapshot_->slot->consistent_point,
@@ -386,7 +383,8 @@ Status Session::WriteSnapshot(postgres::Connection* connection, const std::set<T
       .unrepaired = &unrepaired,
       .tick = [this] { return CopyTick(); },
       .damage = &damage,
-      .restate_until = rewrite_packages_ ? context_->earlier_rows.value_or(0) : 0};
+      .restate_until = rewrite_packages_ ? context_->earlier_rows.value_or(0) : 0,
+      .withheld = std::move(withheld)};
   ASSIGN_OR_RETURN(const std::vector<TableDifference> differences, Reconcile(job, tables));
   ASSIGN_OR_RETURN(const bool anew, MustBeginAnew(*connection));
   if (anew) return {};
