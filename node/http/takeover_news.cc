@@ -51,14 +51,13 @@ Result<Shortfall> ShortfallOf(const LogAccess& access, const Outage& outage,
   if (only.empty()) {
     // If this fails, FindShortfall says so.
     const Result<std::optional<uint64_t>> cut = EndBeforeCut(&past, scope.as_of);
-    for (const uint64_t index :
-         std::set{scope.as_of, cut.ok() ? cut->value_or(scope.as_of) : scope.as_of}) {
-      ASSIGN_OR_RETURN(const LogAccess::Seen seen, access.Tenders(index));
-      for (const PackageInfo& one : seen.list->tenders) {
-        if (one.missing_documents > 0) scope.lacking.push_back(one.package);
-      }
-      for (const TenderInfo* tender : seen.tenders) allowed.insert(tender->package);
+    ASSIGN_OR_RETURN(const LogAccess::Seen seen, access.Tenders(scope.as_of));
+    for (const PackageInfo& one : seen.list->tenders) {
+      // Half of a transaction can make a package look whole.
+      if (one.missing_documents > 0 || (cut.ok() && cut->has_value()))
+        scope.lacking.push_back(one.package);
     }
+    for (const TenderInfo* tender : seen.tenders) allowed.insert(tender->package);
   } else {
     scope.lacking = {only};
   }

@@ -157,9 +157,13 @@ class SpoilFinder {
     Needed restored = *newest;
     if (rows_to_ == scope_.as_of) return restored;
     ASSIGN_OR_RETURN(const Needed* const then, At(rows_to_));
-    std::erase_if(restored, [then](const auto& one) {
-      return IsRowItem(one.second.row) && !then->contains(one.first);
-    });
+    for (const auto& [name, document] : Needed(restored)) {
+      if (!IsRowItem(document.row) || then->contains(name)) continue;
+      // A restored row may name the folder of a later file.
+      ASSIGN_OR_RETURN(const auto naming, RowsOfFile(document, rows_to_));
+      if (std::ranges::all_of(naming, [](const Attachment& row) { return row.folder.empty(); }))
+        restored.erase(name);
+    }
     for (const auto& [name, document] : *then) {
       if (!IsRowItem(document.row)) continue;
       const NeededDocument later = std::exchange(restored[name], document);

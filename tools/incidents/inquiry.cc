@@ -41,6 +41,20 @@ Result<uint64_t> IndexOfDayBefore(const Inquiry& inquiry, const std::string& sou
   return sign.index;
 }
 
+uint64_t LastRecordOf(const Incident& incident) {
+  return std::max(incident.index, incident.end ? incident.end->index : 0);
+}
+
+// No incident may be cut in two. The newest comes first, because it may reach into an older one.
+uint64_t BeforeIncidents(const std::vector<Incident>& all, uint64_t from) {
+  for (auto incident = all.rbegin(); incident != all.rend(); ++incident) {
+    if (IsFoundByCapture(incident->kind)) continue;
+    if ((!incident->end && !incident->expiry) || LastRecordOf(*incident) > from)
+      from = std::min(from, incident->last_good_index);
+  }
+  return from;
+}
+
 // Counts the last records of each source that may have lost something: deletions and files.
 // Those that came before an open incident was written are its own.
 Result<std::map<std::string, uint64_t>> CountLastChanges(const Inquiry& inquiry,
@@ -66,16 +80,17 @@ Result<std::map<std::string, uint64_t>> CountLastChanges(const Inquiry& inquiry,
   return counts;
 }
 
-// Counts the files that were deleted or written again in the source's last day. New files lose
-// nothing. This reads only the index, while a judge reads all records of that day.
+// Counts the files that were deleted or written again since a judge would begin. New files lose
+// nothing. This reads only the index, while a judge reads all those records.
 Result<uint64_t> CountChangedFiles(const Inquiry& inquiry, const std::string& source,
-                                   const LogMoment& newest) {
-  ASSIGN_OR_RETURN(const uint64_t from, IndexOfDayBefore(inquiry, source, newest.time_us));
+                                   const IncidentBook& book, const LogMoment& newest) {
+  ASSIGN_OR_RETURN(uint64_t from, IndexOfDayBefore(inquiry, source, newest.time_us));
+  from = BeforeIncidents(book.AllAndExpiries(source), from);
   auto request =
       client::ItemsRequest(inquiry.log, restore::AtIndex(newest.index), "", kDocumentPrefix);
   request.set_versions_max(2);
   uint64_t changed = 0;
-  std::string recent;  // the item of the version before, if that is of this day
+  std::string recent;  // the item of the version before, if that came after `from`
   const auto count = [&](const v1::ItemVersion& version) {
     if (version.item() == recent) ++changed;
     recent = version.index() > from ? version.item() : "";
@@ -108,15 +123,12 @@ Result<std::unique_ptr<Judge>> Inquiry::Prepare(const std::string& source, const
   ASSIGN_OR_RETURN(uint64_t from, IndexOfDayBefore(*this, source, newest.time_us));
   from = std::clamp<uint64_t>(std::max(from, note.since), 1, newest.index);
   Judge::Start start;
-  // No incident may be cut in two. The newest comes first, because it may reach into an older one.
-  std::vector<Incident> all = book.AllAndExpiries(source);
-  for (auto incident = all.rbegin(); incident != all.rend(); ++incident) {
-    if (IsFoundByCapture(incident->kind)) continue;
-    const uint64_t last = std::max(incident->index, incident->end ? incident->end->index : 0);
-    start.quiet_until = std::max(start.quiet_until, last);
-    if ((!incident->end && !incident->expiry) || last > from)
-      from = std::min(from, incident->last_good_index);
+  const std::vector<Incident> all = book.AllAndExpiries(source);
+  for (const Incident& incident : all) {
+    if (!IsFoundByCapture(incident.kind))
+      start.quiet_until = std::max(start.quiet_until, LastRecordOf(incident));
   }
+  from = BeforeIncidents(all, from);
   const v1::AsOf as_of = restore::AtIndex(from);
   ASSIGN_OR_RETURN(const v1::Record first, RecordAt(from));
   start.moment = {from, RecordTime(first)};
@@ -152,7 +164,7 @@ Result<std::vector<Incident>> Inquiry::FindUnwritten(const IncidentBook& book,
     ASSIGN_OR_RETURN(const v1::Record last, RecordAt(newest));
     if (source.starts_with(kDocumentsSources)) {
       ASSIGN_OR_RETURN(const uint64_t changed,
-                       CountChangedFiles(*this, source, {newest, RecordTime(last)}));
+                       CountChangedFiles(*this, source, book, {newest, RecordTime(last)}));
       if (changed < much) continue;
     }
     ASSIGN_OR_RETURN(const std::unique_ptr<Judge> judge,

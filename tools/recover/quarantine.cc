@@ -41,7 +41,7 @@ Status ReadNode(const client::LogHandle& handle, client::NodeStubs* stubs, const
 }
 
 Result<SourceInLog> AskAboutSource(const client::LogHandle& handle, client::NodeStubs* node,
-                                   const std::string& source) {
+                                   const std::string& source, uint64_t diverged_at) {
   auto request = client::RequestFor<v1::SourcePositionRequest>(handle.log());
   request.set_source(source);
   ASSIGN_OR_RETURN(const v1::SourcePositionResponse last,
@@ -50,15 +50,19 @@ Result<SourceInLog> AskAboutSource(const client::LogHandle& handle, client::Node
   SourceInLog found{.last = last.index()};
   const std::string item = WriterItemName(source, WriterItem::kMove);
   const auto take = [&](const v1::ItemVersion& version) {
-    if (version.item() == item) found.moved = version.index();
+    if (version.item() == item && version.kind() == v1::RECORD_KIND_PUT &&
+        version.index() >= diverged_at)
+      found.moved = version.index();
     return true;
   };
-  RETURN_IF_ERROR(
-      client::ListItems(node, client::ItemsRequest(handle.log(), {}, kNoPackage, item), take));
+  v1::ListItemsRequest newest_first = client::ItemsRequest(handle.log(), {}, kNoPackage, item);
+  newest_first.set_versions_max(UINT32_MAX);
+  RETURN_IF_ERROR(client::ListItems(node, newest_first, take));
   return found;
 }
 
-Result<bool> LogHadContent(client::NodeStubs* node, const std::string& log, const Newest& newest) {
+Result<bool> LogHadContent(client::NodeStubs* node, const std::string& log, const Newest& newest,
+                           uint64_t moved) {
   const v1::Record& record = *newest.record;
   v1::ListItemsRequest request = client::ItemsRequest(log, {}, record.package(), record.item());
   request.set_versions_max(UINT32_MAX);
@@ -66,7 +70,8 @@ Result<bool> LogHadContent(client::NodeStubs* node, const std::string& log, cons
   bool had = false;
   RETURN_IF_ERROR(client::ListItems(node, request, [&](const v1::ItemVersion& version) {
     if (version.item() != record.item()) return false;
-    had = version.kind() == record.kind() && version.payload_sha256() == AsBytes(content);
+    had = (version.kind() == record.kind() && version.payload_sha256() == AsBytes(content)) ||
+          (version.index() >= newest.diverged_at && version.index() < moved);
     return !had && version.index() >= newest.diverged_at;
   }));
   return had;
@@ -129,7 +134,7 @@ Standing StandingOf(const Newest& newest, const v1::ItemVersion* latest, const S
   const bool written = latest != nullptr && latest->index() >= newest.diverged_at;
   if (written && same) return Standing::kPresent;
   // After a move, the newer version comes from an application that never saw the record.
-  if (written && (log.moved < newest.diverged_at || log.had_content)) return Standing::kSuperseded;
+  if (written && (log.moved == 0 || log.had_content)) return Standing::kSuperseded;
   const std::string& source = record.source();
   const bool capture =
       source.starts_with(kDatabaseSources) || source.starts_with(kDocumentsSources);
@@ -146,7 +151,7 @@ Standing StandingOf(const Newest& newest, const v1::ItemVersion* latest, const S
 Result<NewestItems> JudgeQuarantine(const client::LogHandle& handle,
                                     const std::vector<SetAside>& asides, client::NodeStubs* node) {
   NewestItems items = NewestOfItems(asides);
-  std::map<std::string, SourceInLog> sources;
+  std::map<std::pair<std::string, uint64_t>, SourceInLog> sources;
   for (auto& [name, newest] : items) {
     auto request = client::RequestFor<v1::GetItemRequest>(handle.log());
     request.set_package(name.first);
@@ -158,13 +163,13 @@ Result<NewestItems> JudgeQuarantine(const client::LogHandle& handle,
       if (!corrected.ok()) latest = std::move(corrected);
     }
     if (latest.status().code() != Code::kNotFound) RETURN_IF_ERROR(latest.status());
-    const std::string& source = newest.record->source();
+    const std::pair source(newest.record->source(), newest.diverged_at);
     if (!sources.contains(source)) {
-      ASSIGN_OR_RETURN(sources[source], AskAboutSource(handle, node, source));
+      ASSIGN_OR_RETURN(sources[source], AskAboutSource(handle, node, source.first, source.second));
     }
     SourceInLog log = sources[source];
-    if (log.moved >= newest.diverged_at) {
-      ASSIGN_OR_RETURN(log.had_content, LogHadContent(node, handle.log(), newest));
+    if (log.moved != 0) {
+      ASSIGN_OR_RETURN(log.had_content, LogHadContent(node, handle.log(), newest, log.moved));
     }
     newest.standing = StandingOf(newest, latest.ok() ? &latest->item() : nullptr, log);
   }

@@ -61,9 +61,10 @@ std::map<ItemKey, Newest> NewestOfItems(const std::vector<SetAside>& asides);
 
 // What the log says about the source and the content of a record in quarantine.
 struct SourceInLog {
-  uint64_t last = 0;   // the source's last record; 0: there is none
-  uint64_t moved = 0;  // its last move to another database or directory; 0: there was none
-  // The item had this content when the histories separated, or later. It matters only after a move.
+  uint64_t last = 0;  // the source's last record; 0: there is none
+  // Its first move to another database or directory since the histories separated; 0: none.
+  uint64_t moved = 0;
+  // The log has had this content since they separated, or got a newer one before that move.
   bool had_content = false;
 };
 // Judges an item's newest record in quarantine. `latest` is the item's latest version in the log

@@ -90,7 +90,7 @@ TEST(Quarantine, ANewRowWithTheNumberOfALostBidDoesNotSupersedeIt) {
   other.set_kind(v1::RECORD_KIND_PUT);
   other.set_index(20);
   EXPECT_EQ(StandingOf(lost, &other, {.last = 20, .moved = 12}), Standing::kMissing);
-  EXPECT_EQ(StandingOf(lost, &other, {.last = 20, .moved = 5}), Standing::kSuperseded);
+  EXPECT_EQ(StandingOf(lost, &other, {.last = 20}), Standing::kSuperseded);
   EXPECT_EQ(StandingOf(lost, &other, {20, 12, /*had_content=*/true}), Standing::kSuperseded);
 }
 
