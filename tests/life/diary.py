@@ -64,6 +64,8 @@ class Diary:
         self.documents = collections.defaultdict(History)
         self.opened = 0.0  # what was accepted before this time is the matter of the first copy
         self.vanished = set()  # the rows that the disk has lost; nobody has deleted them
+        # Those that were all rows of a table on PostgreSQL 10. After a rewrite, nothing tells that from a TRUNCATE.
+        self.emptied_on_10 = set()
         self.letters = History()  # the last number of LETTERS
         self.steps = []  # (kind, Act) of each step that has begun
         self.waits = []  # (seconds, statement) for each statement that has waited for a lock of Kembar

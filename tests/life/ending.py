@@ -167,8 +167,10 @@ class Ending:
                 words += [f"--set={column}=1" for column in asked]
                 tried = self._type(*words, "--dry-run")
             done = self._type(*words)
+            taken = tried.json().get("taken_rows", []) if tried.out else []
             self.outcome.repair = Repair(str(package), first, before, await tables_of(connection), tried.code == 0,
-                                         done.code == 0, done.err + done.out, asked)
+                                         done.code == 0, done.err + done.out, asked,
+                                         [(row["table"], row["package"]) for row in taken])
 
     async def _use_database(self):
         try:

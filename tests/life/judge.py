@@ -12,6 +12,7 @@ WAIT_MAX_S = 5
 INCIDENT_MIN = 100  # so many deleted rows or files may be an incident (docs/more/incidents.md)
 # After these steps, an old row may have no table, or another row may have its key.
 END_A_TABLE = {"drop_table", "rename_table", "truncate"}
+REWRITE_A_TABLE = {"vacuum_full", "retype_column", "add_column"}
 MAKE_TABLES_ANEW = {"reload_dump", "rebuild_table"}
 
 Fault = collections.namedtuple("Fault", "kind text")
@@ -23,7 +24,7 @@ Table = collections.namedtuple("Table", "columns rows")
 Refusal = collections.namedtuple("Refusal", "cause text")
 # `restore package` as of this hearing, with the tables before and after it. `tried`, `done`: its dry run and the real
 # one have ended with 0. `asked`: the columns for which the operator had to give a value.
-Repair = collections.namedtuple("Repair", "package hearing before after tried done said asked")
+Repair = collections.namedtuple("Repair", "package hearing before after tried done said asked taken", defaults=[()])
 
 
 @dataclasses.dataclass
@@ -99,6 +100,8 @@ class Judge:
                            *(hearing.moment for hearing in outcome.hearings)])
         # What the disk lost before Kembar could read it was never Kembar's to keep.
         self.never_read = diary.vanished - outcome.logged.keys()
+        rewritten = any(kind in REWRITE_A_TABLE for kind, _ in diary.steps)
+        self.as_if_truncated = diary.emptied_on_10 if rewritten else set()
         self.kept = set(self.deleted_unseen()) if outcome.keeps_rows else set()
 
     def deleted_unseen(self):
@@ -180,7 +183,7 @@ class Judge:
                 continue
             elif name not in self.diary.vanished:
                 yield Fault("row-lost", f"{shape.name} lacks row {name}")
-            elif name not in self.never_read | self.outcome.last_good:
+            elif name not in self.never_read | self.as_if_truncated | self.outcome.last_good:
                 yield Fault("damage-deletes-row", f"{shape.name} lacks row {name}, which nobody has deleted")
 
     def faults_of_row(self, shape, row, versions):
@@ -233,7 +236,10 @@ class Judge:
         if repair.asked and not kinds & {"retype_column", "add_column", "drop_column", *END_A_TABLE}:
             yield Fault("needless-refusal", f"a repair asks for {repair.asked}")
         for name, table in repair.before.items():
-            if any(row not in repair.after[name].rows for row in table.rows):
+            # --overwrite replaces a row that has got an old row's key. The dry run must name its package.
+            changed = collections.Counter((f"public.{name}", f"paket/{row.get('paket_id')}") for row in table.rows
+                                          if row not in repair.after[name].rows)
+            if changed - collections.Counter(repair.taken):
                 yield Fault("repair-changes-other-rows", name)
         for table in ("paket", "penawaran", DOCUMENTS):
             shapes = self.diary.tables[table].since(self.moment)

@@ -19,6 +19,8 @@ class Room:
         deadline = time.monotonic() + 2 * HANG_S * PATIENCE
         words = ("--yes", "--output", "json", "--timeout", "3", *words)
         while (done := await asyncio.to_thread(self.world.cluster.try_ctl, *words)).code != 0:
+            if "its recovery may need old versions" in done.err:  # the judge asks whether that incident is right
+                raise NothingToDo
             assert time.monotonic() < deadline, str(done)
             await asyncio.sleep(2)
         return done.json()

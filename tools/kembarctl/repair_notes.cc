@@ -67,12 +67,18 @@ Json WithRepairNotes(const restore::RepairReport& report, Json json) {
   json["raised_sequences"] = ListOf(report.sequences, [](const restore::LowSequence& one) -> Json {
     return {{"name", one.name.Display()}, {"from", one.database}, {"to", one.needed}};
   });
+  json["taken_rows"] = ListOf(report.taken, [](const restore::RowNote& one) -> Json {
+    return {{"package", one.package}, {"table", one.table.Display()}, {"key", one.key}};
+  });
   return json;
 }
 
 Layout RepairNotes(const restore::RepairReport& report) {
   std::vector<Layout> parts = {
-      Rows("raised_sequences", "RAISED SEQUENCE {name} | FROM {from} | TO {to}")};
+      Rows("raised_sequences", "RAISED SEQUENCE {name} | FROM {from} | TO {to}"),
+      If("taken_rows", Line("Warning: rows of other packages have these keys now, and --overwrite "
+                            "replaces them. The log keeps their values.")),
+      Rows("taken_rows", "PACKAGE {package} | TABLE {table} | KEY {key}")};
   uint64_t as_of = UINT64_MAX;
   bool may_set = false;
   for (const auto& [misfit, count] : report.misfits) {

@@ -6,6 +6,7 @@
 #include <optional>
 #include <utility>
 
+#include "replicator/log/record.h"
 #include "replicator/schema/row.h"
 #include "tools/postgres/catalog.h"
 #include "tools/postgres/foreign_keys.h"
@@ -74,6 +75,7 @@ class Repairer {
     ASSIGN_OR_RETURN(Plan logged, DecodeAndLock(rows));
     RETURN_IF_ERROR(Judge(rows, std::move(logged)));
     if (!report_.refused.empty() && !rules_.keep_refused) return std::move(report_);
+    if (rules_.overwrite) RETURN_IF_ERROR(NoteTakenRows());
     RETURN_IF_ERROR(AddParents());
     for (const PlannedRow& row : plan_) {
       TableRepair& count = report_.tables[row.table->name];
@@ -267,6 +269,29 @@ class Repairer {
       } else {
         (row.deleted ? report_.deleted_in_log : report_.refused).push_back(NoteOf(row));
       }
+    }
+    return {};
+  }
+
+  // A row may have moved to another package, or a row there may have got its key.
+  Status NoteTakenRows() {
+    std::map<TableName, std::set<RowKey>> keys;
+    std::map<std::string, const PlannedRow*> replaced;  // by today's item
+    for (const PlannedRow& row : plan_) {
+      if (row.columns.empty() || row.package == kNoPackage) continue;
+      keys[row.table->name].insert(row.key);
+      replaced[row.found_as] = &row;
+    }
+    const auto look = [&](const Version& now) {
+      const auto row = replaced.extract(now.item);
+      if (row && now.package != kNoPackage && now.package != row.mapped()->package)
+        report_.taken.emplace_back(NoteOf(*row.mapped())).package = now.package;
+      return Status::Ok();
+    };
+    for (const auto& [name, of_table] : keys) {
+      const capture::TableShape& table = present_.at(name);
+      for (const std::string& prefix : PrefixesOf(table, table.key, of_table))
+        RETURN_IF_ERROR(log_->List({.item_prefix = prefix}, look));
     }
     return {};
   }

@@ -54,6 +54,8 @@ struct RepairReport {
   std::vector<RowNote> refused;
   // Rows that are deleted in the log but still exist in the database. They were kept.
   std::vector<RowNote> deleted_in_log;
+  // Replaced rows that another package has now, each with that package.
+  std::vector<RowNote> taken;
   std::set<std::string> parents;  // the items of the rows that were added because others need them
   std::vector<LowSequence> sequences;  // those that were raised
   std::map<Misfit, MisfitRows> misfits;

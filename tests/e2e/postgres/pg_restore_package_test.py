@@ -63,6 +63,7 @@ class RestorePackageTest(AttachmentsCase):
         self.check_a_whole_package()
         self.check_one_file()
         self.check_newer_data_stays()
+        self.check_a_row_of_another_package_is_named()
         self.check_inherited_and_left_rows()
 
     def check_a_whole_package(self):
@@ -143,6 +144,15 @@ class RestorePackageTest(AttachmentsCase):
         self.assertEqual(self.restore("3", "--as-of", moment, "--overwrite").code, 0)
         self.assertEqual(self.state()[:2], before[:2])
         wait_for("the package to be whole again", lambda: self.show(3)["deleted"] is None)
+
+    def check_a_row_of_another_package_is_named(self):
+        self.wait_recorded()
+        words = ["3", "--as-of", str(self.cluster.status()["commit_index"]), "--overwrite"]
+        self.sql("UPDATE peserta SET lls_id = 2 WHERE psr_id = 3")
+        self.wait_recorded()
+        for more in (["--dry-run"], []):
+            self.assertRegex(self.restore(*words, *more).out, r"(?s)other packages.*paket/2 +public\.peserta +3")
+        self.wait_recorded()
 
     def check_inherited_and_left_rows(self):
         self.sql("SET ROLE epns; CREATE TABLE peserta_2025 (PRIMARY KEY (psr_id)) INHERITS (peserta);"
