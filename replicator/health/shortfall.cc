@@ -128,15 +128,24 @@ class SpoilFinder {
       if (!helped) lacked.files.push_back(name);
     }
     if (!lacked.files.empty()) found->incomplete.push_back(std::move(lacked));
-    if (rows_.files.empty()) return {};
-    RETURN_IF_ERROR(FindKept());
-    found->spoiled.push_back(rows_);
+    // The command that goes back furthest is typed last. It keeps what the others have brought.
+    const auto first = std::ssize(found->spoiled);
+    while (!ways_back_.empty()) {
+      RETURN_IF_ERROR(TakeEarliestWays());
+      RETURN_IF_ERROR(FindKept());
+      found->spoiled.insert(found->spoiled.begin() + first, rows_);
+    }
     return {};
   }
 
  private:
   using Needed = std::map<std::string, NeededDocument>;  // by NameOfNeeded
   using Rows = std::map<std::string, PastVersion>;       // the living ones, by item
+  struct WayBack {
+    const NeededDocument* document = nullptr;  // in now_
+    uint64_t whole_at = 0;
+    bool by_other_rows = false;
+  };
 
   const std::string& package() const { return rows_.package; }
 
@@ -309,11 +318,39 @@ class SpoilFinder {
     if (before == 0) return false;
     ASSIGN_OR_RETURN(const Displaced displaced, HasDisplaced(document, before));
     if (displaced == Displaced::kNothing) return false;
-    rows_.by_other_rows =
-        displaced == Displaced::kPerhaps && (rows_.files.empty() || rows_.by_other_rows);
-    rows_.as_of = rows_.files.empty() ? before : std::min(rows_.as_of, before);
-    rows_.files.push_back(NameOfNeeded(document));
+    ways_back_.push_back({&document, before, displaced == Displaced::kPerhaps});
     return true;
+  }
+
+  // How many documents of this row are not lost at the record `index`, and how many are.
+  Result<std::pair<size_t, size_t>> FilesOfRow(const std::string& row, uint64_t index) {
+    std::pair<size_t, size_t> counts;
+    ASSIGN_OR_RETURN(const Needed* const then, At(index));
+    for (const auto& [name, document] : *then) {
+      if (row.empty() || document.row != row) continue;
+      ASSIGN_OR_RETURN(const bool lost, IsLost(document, index));
+      ++(lost ? counts.second : counts.first);
+    }
+    return counts;
+  }
+
+  // Makes rows_ the command for the earliest of the ways back, and for all that it serves as well.
+  // Two rows may never have been whole at the same record.
+  Status TakeEarliestWays() {
+    rows_.as_of = std::ranges::min(ways_back_, {}, &WayBack::whole_at).whole_at;
+    rows_.files.clear();
+    rows_.by_other_rows = true;
+    for (const WayBack& way : std::exchange(ways_back_, {})) {
+      ASSIGN_OR_RETURN(const auto own, FilesOfRow(way.document->row, way.whole_at));
+      ASSIGN_OR_RETURN(const auto then, FilesOfRow(way.document->row, rows_.as_of));
+      if (way.whole_at != rows_.as_of && (then.first < own.first || then.second > own.second)) {
+        ways_back_.push_back(way);
+        continue;
+      }
+      rows_.files.push_back(NameOfNeeded(*way.document));
+      rows_.by_other_rows = rows_.by_other_rows && way.by_other_rows;
+    }
+    return {};
   }
 
   // A row that has only got another key would be there twice. In the log, its deletion stands
@@ -380,6 +417,7 @@ class SpoilFinder {
   PastFiles* const files_;
   const ShortfallScope& scope_;
   const uint64_t safe_, rows_to_;
+  std::vector<WayBack> ways_back_;  // those that have no command yet
   Spoiled rows_;
   std::map<uint64_t, Needed> states_;  // by record
   Needed now_;
@@ -576,7 +614,7 @@ Result<std::optional<Spoiled>> FindSpoiledRows(LogPast* log, const std::string& 
       SpoilFinder(log, &files, package, scope, /*safe=*/0, scope.as_of).Run(&found, &named));
   if (found.spoiled.empty()) return std::optional<Spoiled>();
   // No other command brings these files.
-  Spoiled& rows = found.spoiled.front();
+  Spoiled& rows = found.spoiled.back();
   for (const Spoiled& other : files.spoiled()) {
     for (const std::string& path : other.files) std::erase(rows.keep, DocumentItem(path));
   }

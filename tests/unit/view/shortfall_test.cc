@@ -219,6 +219,21 @@ TEST_F(ShortfallTest, AReplacedFileMayFitOnlyHalfOfATransaction) {
   EXPECT_EQ(Found(), Said{FileBack("a", whole + 1)});
 }
 
+TEST_F(ShortfallTest, TwoRowsThatWereWholeAtDifferentRecordsGetTwoCommands) {
+  File("a0", "one");
+  File("b0", "two");
+  Row("1", "", "a0");
+  Row("2", "", "b0");
+  Safe();
+  const uint64_t first = Row("2", "", "b1");
+  Row("1", "", "a1");
+  File("b2", "two");
+  const uint64_t second = Row("2", "", "b2");
+  Row("2", "", "b3");
+  EXPECT_EQ(Found(),
+            (Said{RowsBack(second), RowsBack(first) + " --keep document/b1 --keep row/s.bid/2"}));
+}
+
 TEST_F(ShortfallTest, GoingBackDoesNotDoubleARowWithAnotherKey) {
   Row("2", "price");
   const uint64_t whole = Row("1", "bid");
