@@ -148,7 +148,7 @@ class RestorePackageTest(AttachmentsCase):
     def check_a_row_of_another_package_is_named(self):
         self.wait_recorded()
         words = ["3", "--as-of", str(self.cluster.status()["commit_index"]), "--overwrite"]
-        self.sql("UPDATE peserta SET lls_id = 2 WHERE psr_id = 3")
+        self.sql("UPDATE peserta SET lls_id = 2, rkn_id = 2 WHERE psr_id = 3")
         self.wait_recorded()
         for more in (["--dry-run"], []):
             self.assertRegex(self.restore(*words, *more).out, r"(?s)other packages.*paket/2 +public\.peserta +3")
