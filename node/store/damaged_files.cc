@@ -222,6 +222,7 @@ Status Blank(const DatabaseFile& table, const BadBlock& block) {
 Status ReplaceByEmptyTable(const DatabaseFile& table) {
   DatabaseFile empty{.path = table.path + ".empty.sst"};
   rocksdb::BlockBasedTableOptions layout;
+  layout.format_version = 5;  // a later one ties each checksum to its place in the file
   layout.checksum = rocksdb::kXXH3;
   rocksdb::Options options;
   options.compression = rocksdb::kNoCompression;

@@ -6,6 +6,7 @@
 #include <rocksdb/listener.h>
 #include <rocksdb/perf_level.h>
 #include <rocksdb/table.h>
+#include <rocksdb/version.h>
 
 #include <array>
 #include <cerrno>
@@ -102,6 +103,9 @@ rocksdb::DBOptions OptionsOf(const RocksDatabaseOptions& options) {
   db.max_open_files = options.open_files_max;
   // Files of many items have no such id, and a file that stands in for a lost one has another.
   db.verify_sst_unique_id_in_manifest = false;
+#if ROCKSDB_MAJOR * 100 + ROCKSDB_MINOR >= 805
+  db.compaction_verify_record_count = false;  // a rescued table lacks the entries of its bad blocks
+#endif
   // Without a write-ahead log, the index's saved progress must never be ahead of its entries.
   db.atomic_flush = !options.logged;
   // Each flush then writes a new manifest, which is the only way to replace a damaged one.
