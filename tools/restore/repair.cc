@@ -30,21 +30,6 @@ std::vector<std::string> ColumnsToRead(const PlannedRow& row) {
   return row.deleted && row.key.empty() ? PayloadColumns(*row.table) : row.row.columns;
 }
 
-// Returns prefixes of items that cover the rows of `table` with these values in `columns`. The node
-// searches all packages for each prefix, so for many rows it is faster to read the whole table.
-std::vector<std::string> PrefixesOf(const capture::TableShape& table,
-                                    const std::vector<std::string>& columns,
-                                    const std::set<RowKey>& rows) {
-  constexpr size_t kPrefixesMax = 16;
-  if (columns != table.key || rows.size() > kPrefixesMax) return {RowPrefix(table.name)};
-  std::vector<std::string> items;
-  items.reserve(rows.size());
-  for (const RowKey& key : rows) {
-    items.push_back(RowItem(table.name, std::vector<std::string_view>(key.begin(), key.end())));
-  }
-  return items;
-}
-
 // Lists the triggers and foreign keys of the tables $1. For each, it returns the SQL that suspends
 // it until all rows are written, and the SQL that restores it.
 constexpr char kSuspendRules[] =

@@ -57,6 +57,19 @@ void SettleRenamed(std::vector<PlannedRow>* rows) {
   });
 }
 
+std::vector<std::string> PrefixesOf(const capture::TableShape& table,
+                                    const std::vector<std::string>& columns,
+                                    const std::set<RowKey>& rows) {
+  constexpr size_t kPrefixesMax = 16;
+  if (columns != table.key || rows.size() > kPrefixesMax) return {RowPrefix(table.name)};
+  std::vector<std::string> items;
+  items.reserve(rows.size());
+  for (const RowKey& key : rows) {
+    items.push_back(RowItem(table.name, std::vector<std::string_view>(key.begin(), key.end())));
+  }
+  return items;
+}
+
 Status WithAdviceFor(const std::string& sqlstate, const Status& error) {
   if (sqlstate == "23505" || sqlstate == "23P01")
     return error.WithHint(

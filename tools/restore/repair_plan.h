@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -35,6 +36,12 @@ Result<PlannedRow> PlanRow(OldRows* old_rows, const FloatText& floats, const Ver
 // In the middle of a migration the log has a row under several names. Its newest record counts.
 // Rows without a key may have become equal, so these get other numbers.
 void SettleRenamed(std::vector<PlannedRow>* rows);
+
+// Returns prefixes of items that cover the rows of `table` with these values in `columns`. The node
+// searches all packages for each prefix, so for many rows it is faster to read the whole table.
+std::vector<std::string> PrefixesOf(const capture::TableShape& table,
+                                    const std::vector<std::string>& columns,
+                                    const std::set<RowKey>& rows);
 
 // Gives a hint to the errors of the server after which the same restore would fail again.
 Status WithAdviceFor(const std::string& sqlstate, const Status& error);

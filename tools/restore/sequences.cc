@@ -298,7 +298,9 @@ class SequenceContinuer {
           return Status::Ok();
         }));
     std::set<std::string> prefixes;
-    const uint64_t recorded = pasts_[column.sequence].index;
+    // But an unread table may still have the rows from before its sequence began anew.
+    const uint64_t recorded =
+        captured_.incomplete.contains(table.name) ? 0 : pasts_[column.sequence].index;
     for (const auto& [item, number] : ahead) {
       if (recorded != 0)
         prefixes.insert(ahead.size() > kAskedApartMax ? RowPrefix(table.name) : item);
