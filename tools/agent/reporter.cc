@@ -369,6 +369,7 @@ std::vector<v1::Draft> ReportDiary::LookAtBoth(Capture files, Capture rows, bool
     rows.diary->worked_us_ = std::max(rows.diary->worked_us_, files.diary->written_.departed_us);
   }
   if (joint) files.diary->worked_us_ = rows.diary->worked_us_;
+  files.diary->worked_us_ = std::max(files.diary->worked_us_, rows.report->departed_us);
   bool files_due = files.diary->IsProgressDue(*files.report, now);
   bool rows_due = rows.diary->IsProgressDue(*rows.report, now);
   if (joint && (files_due || rows_due)) {

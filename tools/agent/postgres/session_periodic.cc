@@ -110,6 +110,9 @@ Status Session::AdvanceMoment(CaptureMoment::Look look) {
   const LogWriter::Progress log = writer_->progress();
   look.batches_acknowledged = log.batches;
   look.batches_sent = log.batches + log.waiting;
+  // An earlier process may have copied a table just before it ended. A clock may be set back.
+  stats_.copied_us =
+      std::min(stats_.copied_us != 0 ? stats_.copied_us : stats_.started_us, look.time_us);
   stats_.captured_us = moment_.Advance(look).value_or(stats_.captured_us);
   return {};
 }

@@ -359,6 +359,7 @@ Status Session::WriteSnapshot(postgres::Connection* connection, const std::set<T
                               const std::set<TableName>& unrepaired) {
   const auto begun = Clock::now();
   const std::set<TableName> awaited = state_.pending;
+  if (!complete_ || !awaited.empty()) stats_.copied_us = WallUs();
   RETURN_IF_ERROR(BeginWriting());
   ASSIGN_OR_RETURN(const std::optional<capture::Mapping> before, BeginNewMapping());
   DamageWatch damage{.stream = batches_.open.marker.stream,

@@ -135,6 +135,7 @@ Report ReportOf(const SourceStats& s, const PostgresConfig& config, int64_t now_
                 .work = s.counts.transactions - s.counts.canaries + s.reconciliations,
                 .copied = s.copy_steps,
                 .to_copy = s.rows_estimate};
+  report.departed_us = s.copied_us;
   // Progress is reported only as long as the canary reaches the log, too.
   if (s.canary_on && s.canary_us != 0) {
     const int64_t next_canary_us = s.canary_us + config.canary_every_s * 1'000'000;
