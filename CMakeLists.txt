@@ -93,7 +93,7 @@ find_package(Threads REQUIRED)
 find_package(OpenSSL REQUIRED)
 find_package(PkgConfig REQUIRED)
 # A node reads RocksDB's error texts and rewrites its damaged files, so the version matters.
-set(KEMBAR_TESTED_ROCKSDB 7.8)
+set(KEMBAR_TESTED_ROCKSDB 7.8 9.10)
 find_package(RocksDB REQUIRED)
 if(NOT "${RocksDB_VERSION_MAJOR}.${RocksDB_VERSION_MINOR}" IN_LIST KEMBAR_TESTED_ROCKSDB)
   message(WARNING "Kembar is tested with RocksDB ${KEMBAR_TESTED_ROCKSDB}, and this is ${RocksDB_VERSION}. "

@@ -63,11 +63,13 @@ class ShortfallCase(TakeoverCase):
         self.of_files = Agent("files", site.config_dir)
         self.agents.append(self.of_files)
 
-    def start_agents(self, documents=""):
+    def start_agents(self, documents="", rows=True):
         tebo, mapping = self.tebo, self.path("mapping.toml", RULES)
         often = "".join(f"{key} = {value}\n" for key, value in OFTEN.items())
         dsn = tebo.server.dsn(DATABASE, user="kembar", password="rahasia")
-        tebo.agent.write_config(self.cluster, dsn, mapping, often).start()
+        tebo.agent.write_config(self.cluster, dsn, mapping, often)
+        if rows:
+            tebo.agent.start()
         self.of_files.write_sections(self.cluster, f'[documents]\nname = "file_prod"\ndir = "{tebo.dir}"\n'
                                      f'mapping = "{mapping}"\nsettle_ms = 200\ncanary_every_s = 1\n{documents}').start()
 

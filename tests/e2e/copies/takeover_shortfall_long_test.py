@@ -61,6 +61,19 @@ class ShortfallLongTest(ShortfallCase):
         done = self.cluster.ctl("--yes", "--output", "json", "quarantine", "resubmit").json()
         self.assertEqual({one["item"] for one in done["missing"]}, {f"row/public.penawaran/{n}" for n in range(8, 108)})
 
+    def test_a_content_leaves_its_row_before_the_table_is_copied(self):
+        self.start_agents(rows=False)
+        self.wait_safe()
+        self.of_files.stop()
+        self.run_job()
+        self.tebo.agent.start()
+        wait_for("the moment of the rows", lambda: any(
+            one["item"].startswith("progress/postgres/") and "until" in one["payload"]
+            for one in self.cluster.records("jambi")))
+        self.assertIsNone(self.cluster.node_status("jambi")["data_until"])
+        self.of_files.start()
+        self.wait_safe()
+
     def test_during_the_first_copy(self):
         self.tebo.upload("paket/1/gambar.zip", self.random.randbytes(60_000_000))
         self.start_agents('upload_limit = "200KiB"\n')
