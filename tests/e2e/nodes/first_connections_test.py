@@ -1,6 +1,8 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """kembarctl opens its connections to all sites at once. Each must get the certificates, whichever thread is slow."""
+import re
+
 from cluster import ClusterTest, main, program, run
 
 # Delays the step in which a provider of gRPC hands its certificates to the first connection that waits for them.
@@ -21,7 +23,12 @@ void Lock(void* mutex) {
   real(mutex);
 }
 """
-ABSEIL_LOCK = "_ZN4absl7debian35Mutex4LockEv"
+
+
+def abseil_lock():
+    """Its name has the version of Debian's Abseil."""
+    library = run("c++", "-print-file-name=libgrpc.so").out.strip()
+    return re.search(r"_ZN4absl\w+5Mutex4LockEv", run("nm", "-D", library).out)[0]
 
 
 class FirstConnectionsTest(ClusterTest):
@@ -29,7 +36,7 @@ class FirstConnectionsTest(ClusterTest):
 
     def test_every_living_node_answers(self):
         cluster = self.start_cluster("tebo", "jambi", "padang")
-        slow = self.preloaded(SLOW_PROVIDER % (ABSEIL_LOCK, ABSEIL_LOCK))
+        slow = self.preloaded(SLOW_PROVIDER % (2 * (abseil_lock(),)))
         for _ in range(3):
             done = run(program("kembarctl"), "--node", cluster.addresses, "--output", "json", "status", env=slow)
             self.assertIn("delayed", done.err)
