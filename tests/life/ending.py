@@ -125,7 +125,7 @@ class Ending:
 
     async def _restore_last_good(self):
         dsn = self.world.there.create_database("lama")
-        self._type("restore", "postgres", "--at", "jambi", "--as-of", "last-good", "--dsn", dsn)
+        self._type("restore", "postgres", "--trust-schema", "--at", "jambi", "--as-of", "last-good", "--dsn", dsn)
         with Connection(dsn) as connection:
             tables = await tables_of(connection)
         self.outcome.last_good = {row[ROW_NAME] for table in tables.values() for row in table.rows}
