@@ -34,7 +34,9 @@ class Room:
             raise NothingToDo
         async with self.trouble.alone(disk):
             with open(f"{disk}/ballast", "wb") as ballast:
-                os.posix_fallocate(ballast.fileno(), 0, shutil.disk_usage(disk).free - (free_mb << 20))
+                # In small steps, because the node takes room meanwhile.
+                while (spare := shutil.disk_usage(disk).free - (free_mb << 20)) > 0:
+                    os.posix_fallocate(ballast.fileno(), os.path.getsize(ballast.name), min(spare, 1 << 20))
             try:
                 await asyncio.sleep(seconds)
             finally:
