@@ -228,6 +228,9 @@ class PgServer:
             self.sql("postgres", f'GRANT CREATE ON DATABASE "{name}" TO kembar')
         return self.dsn(name)
 
+    def major(self):
+        return int(self.sql("postgres", "SHOW server_version_num")) // 10_000
+
     def drop_database(self, name):
         self.sql("postgres", f'DROP DATABASE IF EXISTS "{name}" WITH (FORCE)')
 

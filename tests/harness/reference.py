@@ -67,6 +67,8 @@ def tables():
 def helps(command, *words):
     """The help of a command, and of each one below it. `words` run it."""
     text = output_of(*words, "--help-all" if command == "kembarctl" else "--help")
+    # Debian 13's CLI11 puts a default in brackets.
+    text = re.sub(r"^(  --\S+ \S+) \[(\S+)\] (.*)", lambda at: f"{at[1]}={at[2]}   {at[3]}".rstrip(), text, flags=re.M)
     yield command, text.replace(words[0], command.split()[0]).strip()
     for body in re.findall(r"^Subcommands:\n((?: .*\n)*)", text, re.M):
         for name in sorted(re.findall(r"^  (\S+)", body, re.M)):

@@ -14,8 +14,10 @@ class OldRows(OldRowsCase):
                     "UPDATE tawar SET sah = 1; ALTER TABLE tawar ALTER sah SET NOT NULL;"
                     "ALTER TABLE tawar RENAME id TO nomor; ALTER TABLE tawar RENAME TO penawaran")
         self.assertIsNone(self.cluster.ctl_json("package", "show", "paket/8")["deleted"])
+        # PostgreSQL 17 also marks the columns after a converted one as changed.
+        also = {"public.penawaran.paket": "cast"} if self.server.major() >= 17 else {}
         self.assertEqual(self.fitted("package", "paket/7", "--dry-run"),
-                         {"public.tawar.berkas": "no-column", "public.penawaran.sah": "filled",
+                         {"public.tawar.berkas": "no-column", "public.penawaran.sah": "filled", **also,
                           "public.penawaran.harga": "cast", "public.penawaran.nomor": "cast"})
         self.assertEqual(self.sql("SELECT count(*) FROM paket"), "19")
         self.assertIn("public.tawar.berkas", self.repair("package", "paket/7").out)

@@ -63,8 +63,8 @@ class RestorePackageTest(AttachmentsCase):
         self.check_a_whole_package()
         self.check_one_file()
         self.check_newer_data_stays()
-        self.check_a_row_of_another_package_is_named()
         self.check_inherited_and_left_rows()
+        self.check_a_row_of_another_package_is_named()
 
     def check_a_whole_package(self):
         self.sql("INSERT INTO lelang_seleksi (lls_id, pkt_id, lls_versi_lelang) VALUES (10074391000, 1, 2)")
@@ -152,7 +152,6 @@ class RestorePackageTest(AttachmentsCase):
         self.wait_recorded()
         for more in (["--dry-run"], []):
             self.assertRegex(self.restore(*words, *more).out, r"(?s)other packages.*paket/2 +public\.peserta +3")
-        self.wait_recorded()
 
     def check_inherited_and_left_rows(self):
         self.sql("SET ROLE epns; CREATE TABLE peserta_2025 (PRIMARY KEY (psr_id)) INHERITS (peserta);"

@@ -89,7 +89,8 @@ class Restore(CaptureTest):
     def test_what_the_server_refuses(self):
         self.OFFICE = None  # only a superuser can make these objects
         self.capture(PAKET)
-        self.source.sql(DATABASE, ODD)
+        # From PostgreSQL 17 on, the function of an index finds no names without a schema.
+        self.source.sql(DATABASE, ODD.replace("SELECT rapi", "SELECT public.rapi") if self.source.major() >= 17 else ODD)
         self.wait_schema()
         fresh, file = self.start_server("baru"), os.path.join(self.folder, "sisa.sql")
         done = self.try_restore(fresh, "ketat", "--strict")

@@ -109,7 +109,9 @@ class PgSecurityTest(PgTest):
                                      "--source", source)["index"]
 
     def powerful_roles_are_refused(self):
-        for dsn in (*(self.database(f"milik_{user}", user) for user in ("postgres", "anggota", "pembuat", "penyalin", "pengintip")),
+        # From PostgreSQL 16 on, CREATEROLE cannot grant itself the server's own roles.
+        users = ["postgres", "anggota", "penyalin", "pengintip"] + ["pembuat"] * (self.server.major() < 16)
+        for dsn in (*(self.database(f"milik_{user}", user) for user in users),
                     self.database("samaran", "postgres", options="-crole=pemilik")):
             self.assertIn("the role is a superuser", self.restore_as(dsn).err)
             self.assertIn("the role is a superuser", self.cluster.try_ctl("sink", "promote", "--dsn", dsn).err)
