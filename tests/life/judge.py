@@ -239,6 +239,8 @@ class Judge:
             # --overwrite replaces a row that has got an old row's key. The dry run must name its package.
             changed = collections.Counter((f"public.{name}", f"paket/{row.get('paket_id')}") for row in table.rows
                                           if row not in repair.after[name].rows)
+            if "truncate" in kinds:  # the trial insert after the takeover may have such a key, and has no package
+                changed[f"public.{name}", "paket/None"] -= "paket_id" in dict(table.columns)
             if changed - collections.Counter(repair.taken):
                 yield Fault("repair-changes-other-rows", name)
         for table in ("paket", "penawaran", DOCUMENTS):
