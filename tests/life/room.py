@@ -2,6 +2,7 @@
 """The steps in which a site has no room, and in which the sites release a content."""
 import asyncio
 import os
+import re
 import shutil
 import time
 
@@ -19,7 +20,7 @@ class Room:
         deadline = time.monotonic() + 2 * HANG_S * PATIENCE
         words = ("--yes", "--output", "json", "--timeout", "3", *words)
         while (done := await asyncio.to_thread(self.world.cluster.try_ctl, *words)).code != 0:
-            if "its recovery may need old versions" in done.err:  # the judge asks whether that incident is right
+            if re.search(r"incident \d+ is open", done.err):  # the judge asks whether that incident is right
                 raise NothingToDo
             assert time.monotonic() < deadline, str(done)
             await asyncio.sleep(2)
