@@ -122,6 +122,8 @@ Result<Shortfall> ShortfallOfSurvey(const TakeoverSetting& setting, const Survey
 
 int64_t MomentOfEarlierCopy(const TakeoverSetting& setting, const Survey& survey,
                             int64_t safe_until_us) {
+  // The time of a transaction proves nothing alone. The agent may not have seen a migration yet.
+  if (safe_until_us == 0) return 0;
   const int64_t claimed_us = ClaimedMoment(survey.copy, safe_until_us);
   const Result<LateFiles> late = LateFilesOfSurvey(setting, survey, safe_until_us);
   if (!late.ok()) setting.handle.audience()->Warn(late.status());

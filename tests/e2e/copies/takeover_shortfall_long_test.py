@@ -71,8 +71,9 @@ class ShortfallLongTest(ShortfallCase):
             one["item"].startswith("progress/postgres/") and "until" in one["payload"]
             for one in self.cluster.records("jambi")))
         self.assertIsNone(self.cluster.node_status("jambi")["data_until"])
-        self.of_files.start()
-        self.wait_safe()
+        index = str(self.cluster.node_status("jambi")["commit_index"])
+        self.lose_tebo()
+        self.assertIsNone(self.take_over(self.jambi, "--without", "tebo", "--as-of", index).json()["safe_until"])
 
     def test_during_the_first_copy(self):
         self.tebo.upload("paket/1/gambar.zip", self.random.randbytes(60_000_000))
