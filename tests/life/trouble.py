@@ -131,7 +131,7 @@ class Trouble:
             with Connection(server.dsn(DATABASE)) as admin:
                 # The recovery may have written the page again. An index must not lead to the page's next rows.
                 left = await admin.run(f"REINDEX TABLE {name}; SELECT {ROW_NAME} FROM {name}")
-                if not left and await admin.run("SELECT 1 WHERE current_setting('server_version') LIKE '10.%'"):
+                if not left and server.major() == 10:
                     diary.emptied_on_10.update(row[ROW_NAME] for row in rows)
             diary.vanished.difference_update(row[ROW_NAME] for row in left)
         if audit:

@@ -97,7 +97,7 @@ class InMigration(MigrationCase):
         wait_for("the dump to fail", lambda: "the dump failed" in said(), 60)
         before = len(said())
         self.sql(KNOWN["kolom"].format("kolom"))
-        wait_for("the copy to end", lambda: re.search("snapshot is dropped|reconciled tables", said()[before:]), 60)
+        wait_for("the copy to end", lambda: "reconciled tables" in said()[before:], 60)
         self.cluster.wait_level()
         self.lose(self.tebo)
         self.take_over(self.jambi, "--without", "tebo")
