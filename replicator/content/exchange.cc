@@ -7,6 +7,7 @@
 #include <set>
 #include <utility>
 
+#include "replicator/content/incoming.h"
 #include "replicator/content/push.h"
 #include "replicator/content/send_order.h"
 #include "replicator/health/disk_space.h"
@@ -18,8 +19,6 @@ namespace kembar::blob {
 struct Exchange::Impl {
   explicit Impl(ExchangeOptions options) : options_(options) {}
 
-  // Chunks that we ask one peer for at a time. The number grows with each chunk that arrives.
-  static constexpr size_t kAskedMin = 8, kAskedMax = 32;
   static constexpr size_t kAskedUrgent = 8;  // urgent ones come on top
   static constexpr size_t kServedMax = 64;   // chunks that one peer may ask us for at a time
   // Chunks in memory for one peer: one is being sent, and the next ones are being read.
@@ -36,22 +35,6 @@ struct Exchange::Impl {
   static constexpr int64_t kFullWaitUs = 10'000'000;  // the pause after a chunk was not saved
   static constexpr int64_t kSavedUs = 100'000;  // unused rate is saved up for at most this time
 
-  // The chunks that come from a peer.
-  struct Incoming {
-    std::set<ChunkId> assigned;  // all chunks that this peer should send
-    // By log, the chunks that were not yet asked for; some may no longer be wanted. None is empty.
-    std::map<std::string, std::deque<Digest>> pending;
-    std::deque<ChunkId> urgent;  // those of them that go first, the newest offer before the others
-    std::string last_log;        // the log whose turn was last
-    // Chunks that were requested and are not saved yet, each with the bytes received so far.
-    std::map<ChunkId, std::string> asked;
-    size_t asked_max = kAskedMin;
-    uint64_t seen = 0;  // highest Piece::sent that has arrived
-    int64_t heard_us = 0;
-    std::deque<Offer> offered;    // not yet looked up
-    bool looking = false;         // one Look at a time
-    bool looks_urgently = false;  // the offer of that Look is urgent
-  };
   struct Peer {
     std::string name;
     bool packets = false;
@@ -251,6 +234,15 @@ struct Exchange::Impl {
   void AskAgain(Peer* peer) {
     for (const auto& [id, data] : peer->in.asked) {
       if (!wanted_.at(id).saving) Emit(Send{peer->name, Request{id.log, {id.digest}}});
+    }
+  }
+
+  // A link with packets has no end mark. The peer ignores a request for a chunk that still waits.
+  void AskForOverdue(Peer* peer) {
+    if (!peer->packets) return;
+    for (const ChunkId& id : peer->in.TakeOverdue(now_us_)) {
+      const size_t offset = peer->in.asked.at(id).size();
+      if (!wanted_.at(id).saving) Emit(Send{peer->name, Request{id.log, {id.digest}, offset}});
     }
   }
 
@@ -531,6 +523,7 @@ struct Exchange::Impl {
         Emit(Send{name, Piece{.sent = out.sent}});
       }
       AskMore(&peer);
+      AskForOverdue(&peer);
       if (now_us_ - peer.in.heard_us <= kStallUs) continue;
       for (const auto& [id, data] : peer.in.asked) lost.emplace_back(name, id);
       peer.in.heard_us = now_us_;

@@ -208,6 +208,26 @@ TEST_F(ExchangeTest, WithPacketsOnlyTheRestOfAChunkIsRequestedAfterACut) {
   EXPECT_EQ(jambi.exchange.counters().received_bytes, kChunkBytesMax);
 }
 
+TEST_F(ExchangeTest, ChunksThatKeepArrivingDoNotHideOneThatWasDroppedHalfway) {
+  World::Node& tebo = world_.Add("tebo");
+  World::Node& jambi = world_.Add("jambi");
+  world_.packets = true;
+  world_.link_bytes_per_s = 30'000;
+  world_.Link("tebo", "jambi", true);
+  const std::string chunk = Noise(1'000, kChunkBytesMax);
+  tebo.held[Sha256({chunk})] = chunk;
+  world_.Do("tebo", Ensure{1, "log", {Sha256({chunk})}, {"jambi"}, 1});
+  ASSERT_TRUE(world_.Run([&] { return jambi.exchange.counters().received_bytes > 0; }));
+  // The mirror drops its part, and asks again while the primary still sends the rest.
+  world_.Do("jambi", Saved{{"log", Sha256({chunk})}, Status(Code::kFull, Msg("full"))});
+  world_.Do("tebo", Ensure{2, "log", {Sha256({chunk})}, {"jambi"}, 1});
+  for (uint64_t id = 3; id < 100 && !tebo.ensured.contains(1); ++id) {
+    world_.Do("tebo", Ensure{id, "log", Give("tebo", 1, 1'000), {"jambi"}, 1, id});
+    world_.Run([] { return false; }, 2'000'000);
+  }
+  EXPECT_TRUE(tebo.ensured.contains(1));
+}
+
 TEST_F(ExchangeTest, TheLogsOfOnePeerTakeTurns) {
   World::Node& tebo = world_.Add("tebo");
   World::Node& jambi = world_.Add("jambi");
