@@ -13,6 +13,7 @@
 #include "replicator/health/reports.h"
 #include "replicator/log/items.h"
 #include "replicator/schema/items.h"
+#include "replicator/schema/unread_table.h"
 #include "replicator/schema/writer.h"
 
 namespace kembar {
@@ -30,7 +31,7 @@ class FirstCopyReader {
     }
     FirstCopies unfinished;
     ASSIGN_OR_RETURN(unfinished.of_rows, OfRows());
-    ASSIGN_OR_RETURN(unfinished.of_files, OfFiles());
+    ASSIGN_OR_RETURN(unfinished.of_files, OneReportsFirstCopy(kDocumentsSources));
     if (unfinished.of_files) {
       ASSIGN_OR_RETURN(unfinished.by_paths, PathsMayAssign(store_, log_, as_of_));
     }
@@ -59,14 +60,28 @@ class FirstCopyReader {
   Result<bool> OfRows() const {
     ASSIGN_OR_RETURN(const Indices begun, Newest(kTransactionPartPrefix, kDatabaseSources));
     ASSIGN_OR_RETURN(const Indices ended, Newest(kTransactionPrefix, kDatabaseSources));
-    return std::ranges::any_of(begun, [&](const auto& one) {
+    const bool copies = std::ranges::any_of(begun, [&](const auto& one) {
       return !ended.contains(one.first) && !signs_.IsRetired(one.first, one.second);
     });
+    if (copies) return true;
+    ASSIGN_OR_RETURN(const bool has_no_moment, OneReportsFirstCopy(kDatabaseSources));
+    return has_no_moment ? HasUnreadTable() : Result<bool>(false);
   }
 
-  Result<bool> OfFiles() const {
+  // The first transaction leaves out a table that could not be read then.
+  Result<bool> HasUnreadTable() const {
+    ASSIGN_OR_RETURN(const Indices tables, Newest(kTablePrefix, ""));
+    for (const auto& [name, index] : tables) {
+      const Result<Record> record = ReadRecord(store_, log_, index);
+      if (record.status().code() != Code::kCorrupt) RETURN_IF_ERROR(record.status());
+      if (!record.ok() || IsUnreadTable(record->payload)) return true;
+    }
+    return false;
+  }
+
+  Result<bool> OneReportsFirstCopy(std::string_view sources) const {
     for (const auto& [source, index] : signs_.Reports()) {
-      if (!source.starts_with(kDocumentsSources)) continue;
+      if (!source.starts_with(sources)) continue;
       ASSIGN_OR_RETURN(const bool copies, ReportsFirstCopy(source, index));
       if (copies) return true;
     }

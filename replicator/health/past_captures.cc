@@ -8,6 +8,7 @@
 #include "replicator/health/reports.h"
 #include "replicator/log/record.h"
 #include "replicator/schema/items.h"
+#include "replicator/schema/unread_table.h"
 #include "replicator/schema/writer.h"
 
 namespace kembar {
@@ -45,6 +46,17 @@ Result<bool> OnlyItsReportFollows(LogPast* log, const std::string& source, uint6
     return !reported && !copies;
   }));
   return reported;
+}
+
+// The first transaction of a database leaves out a table that could not be read then.
+Result<bool> WereAllTablesRead(LogPast* log, uint64_t as_of) {
+  bool all = true;
+  const PastQuery tables{kNoPackage, kTablePrefix, as_of, /*older=*/false, /*with_payload=*/true};
+  RETURN_IF_ERROR(log->Versions(tables, [&all](const PastVersion& one) {
+    all = all && !IsUnreadTable(one.payload);
+    return all;
+  }));
+  return all;
 }
 
 }  // namespace
@@ -100,10 +112,11 @@ Result<PastCaptures> FindPastCaptures(LogPast* log, uint64_t as_of, uint64_t las
     RETURN_IF_ERROR(log->Versions(reports, take));
     reports.older = true;
     if (!finished) RETURN_IF_ERROR(log->Versions(reports, take));
-    if (is_folder && !finished) {
-      ASSIGN_OR_RETURN(finished, OnlyItsReportFollows(log, source, as_of, last));
+    if (!finished) {
+      ASSIGN_OR_RETURN(finished, is_folder ? OnlyItsReportFollows(log, source, as_of, last)
+                                           : WereAllTablesRead(log, as_of));
     }
-    if (!(is_folder ? finished : has_schema)) copies.unfinished.push_back(source);
+    if (!finished || (!is_folder && !has_schema)) copies.unfinished.push_back(source);
   }
   return copies;
 }

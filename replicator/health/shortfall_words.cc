@@ -82,7 +82,9 @@ std::vector<Msg> ShortfallSentences(const Shortfall& found) {
   for (const std::string& source : found.unfinished) {
     sentences.push_back(
         source.starts_with(kDatabaseSources)
-            ? Msg("The first copy of {} was not finished. The database is missing.", {source})
+            ? Msg("The first copy of {} was not finished. The database is missing, or lacks rows "
+                  "of any age.",
+                  {source})
             : Msg("The first copy of {} was not finished. Any package may lack files of any age.",
                   {source}));
   }

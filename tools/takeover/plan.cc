@@ -32,12 +32,17 @@ void AddLack(TakeoverPlan* plan, bool blocks, const Msg& what, const Msg& hint) 
 void JudgeFirstCopies(const TakeoverFacts& facts, TakeoverPlan* plan) {
   for (const std::string& source : facts.unfinished_sources) {
     const bool of_files = source.starts_with(kDocumentsSources);
-    AddLack(
-        plan, !facts.accept_loss, Msg("the first copy of {} is not finished", {source}),
-        of_files
-            ? Msg("wait for it; if that site is lost, --accept-loss goes on without the files that "
-                  "were not copied")
-            : Msg("wait for it; if that site is lost, --accept-loss goes on without the database"));
+    Msg hint = Msg("wait for it; if that site is lost, --accept-loss goes on without the database");
+    if (of_files) {
+      hint =
+          Msg("wait for it; if that site is lost, --accept-loss goes on without the files that "
+              "were not copied");
+    } else if (facts.database) {
+      hint =
+          Msg("wait for it; if that site is lost, --accept-loss goes on without the rows that were "
+              "not copied");
+    }
+    AddLack(plan, !facts.accept_loss, Msg("the first copy of {} is not finished", {source}), hint);
     if (of_files) plan->lacks.back().what = kFirstCopyOfFiles;
   }
 }

@@ -60,9 +60,8 @@ class ShortfallTest : public ::testing::Test, protected MemoryLog {
     record.kind = RecordKind::kDelete;
     AppendRecord(record);
   }
-  void Report(int64_t until_us) {
-    Put("agent/spse", kProgressPrefix + std::string(kFiles),
-        EncodeCaptureReport({.until_us = until_us}));
+  void Report(int64_t until_us, const std::string& source = kFiles) {
+    Put("agent/spse", kProgressPrefix + source, EncodeCaptureReport({.until_us = until_us}));
   }
   void Safe() { Report(time_us_); }
 
@@ -107,6 +106,21 @@ TEST_F(ShortfallTest, AFirstCopyEndsWithItsLastFileOnceAReportSaysSo) {
   EXPECT_EQ(Unfinished(copied), Said());
   Report(0);  // an agent that starts with a wrong clock knows no moment
   EXPECT_EQ(Unfinished(last_), Said());
+}
+
+TEST_F(ShortfallTest, AFirstCopyOfRowsEndsWithItsLastTable) {
+  const auto expect = [this](const std::string& table, const Said& sources) {
+    Put(kRows, "table/s.bid", table);
+    Row("1", "bid");
+    EXPECT_EQ(Unfinished(last_), sources) << last_;
+    EXPECT_EQ(UnfinishedFirstCopies(store_, kLog, last_)->of_rows, !sources.empty()) << last_;
+  };
+  Report(0, kRows);
+  Put(kRows, kPostDataItem, "SELECT");
+  expect("{}", {kRows});
+  expect(R"({"storage": "1"})", {});
+  Report(time_us_, kRows);
+  expect("{}", {});  // a later migration is no first copy
 }
 
 TEST_F(ShortfallTest, AnEarlierRecordLacksTheFilesThatWereOnTheirWay) {
