@@ -47,4 +47,20 @@ Result<LateFiles> FindLateFiles(LogPast* log, const ShortfallScope& scope) {
   return late;
 }
 
+Result<bool> MayLackMigration(LogPast* log, const std::string& source,
+                              const ShortfallScope& scope) {
+  bool found = false;
+  RETURN_IF_ERROR(log->Records(scope.as_of, scope.last, [&](const PastVersion& one) {
+    if (one.package != kNoPackage) return true;
+    found = one.source == source &&
+            (one.item.starts_with(kTablePrefix) || one.item.starts_with(kSchemaPrefix));
+    if (!one.item.starts_with(kProgressPrefix)) return !found;
+    const auto report = one.item == kProgressPrefix + source
+                            ? DecodeCaptureReport(one.payload)
+                            : DecodeCarriedReports(one.item, one.payload)[source];
+    return !report || report->until_us < scope.safe_until_us;
+  }));
+  return found;
+}
+
 }  // namespace kembar

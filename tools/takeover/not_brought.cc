@@ -88,13 +88,15 @@ int64_t ClaimedMoment(const OfficeCopy& copy, int64_t safe_until_us) {
   return safe_until_us == 0 ? TimeOfCopy(copy) : std::min(safe_until_us, TimeOfCopy(copy));
 }
 
-Result<LateFiles> LateFilesOfSurvey(const TakeoverSetting& setting, const Survey& survey,
-                                    int64_t safe_until_us) {
-  ShortfallScope scope{.as_of = survey.copy.index,
-                       .safe_until_us = ClaimedMoment(survey.copy, safe_until_us)};
+// Whether the restore of an earlier record may lack something that SPSE did before `moment_us`.
+Result<bool> MayLackEarlierWork(const TakeoverSetting& setting, const Survey& survey,
+                                int64_t moment_us) {
+  ShortfallScope scope{.as_of = survey.copy.index, .safe_until_us = moment_us};
   ASSIGN_OR_RETURN(scope.last, NewestIndexAt(setting.handle, setting.options.to));
   AskedPast past(survey.copy.files.found.node, setting.handle.log());
-  return FindLateFiles(&past, scope);
+  ASSIGN_OR_RETURN(const LateFiles late, FindLateFiles(&past, scope));
+  if (late.possible || !survey.copy.database) return late.possible;
+  return MayLackMigration(&past, survey.copy.database->captured.boundary.source, scope);
 }
 
 Result<Shortfall> ShortfallOfSurvey(const TakeoverSetting& setting, const Survey& survey,
@@ -109,7 +111,8 @@ Result<Shortfall> ShortfallOfSurvey(const TakeoverSetting& setting, const Survey
   if (chosen.empty() || chosen == kNewest || chosen == kLastGood) return found;
   ASSIGN_OR_RETURN(const std::vector<Incident> open, OpenIncidents(setting.handle));
   if (!open.empty()) return found;
-  const Result<LateFiles> late = LateFilesOfSurvey(setting, survey, safe_until_us);
+  scope.safe_until_us = ClaimedMoment(survey.copy, safe_until_us);
+  const Result<LateFiles> late = FindLateFiles(&past, scope);
   if (late.ok()) {
     found.spoiled.insert(found.spoiled.end(), late->known.begin(), late->known.end());
   } else {
@@ -125,10 +128,9 @@ int64_t MomentOfEarlierCopy(const TakeoverSetting& setting, const Survey& survey
   // The time of a transaction proves nothing alone. The agent may not have seen a migration yet.
   if (safe_until_us == 0) return 0;
   const int64_t claimed_us = ClaimedMoment(survey.copy, safe_until_us);
-  const Result<LateFiles> late = LateFilesOfSurvey(setting, survey, safe_until_us);
+  const Result<bool> late = MayLackEarlierWork(setting, survey, claimed_us);
   if (!late.ok()) setting.handle.audience()->Warn(late.status());
-  return late.ok() && !late->possible ? claimed_us
-                                      : std::min(claimed_us, survey.past_captures.until_us);
+  return late.ok() && !*late ? claimed_us : std::min(claimed_us, survey.past_captures.until_us);
 }
 
 NotBrought FindNotBrought(const TakeoverSetting& setting, const Survey& survey,

@@ -140,6 +140,16 @@ TEST_F(ShortfallTest, AnEarlierRecordLacksTheFilesThatWereOnTheirWay) {
   EXPECT_EQ(late.known[0].Command(), FileBack("before", arrived));
 }
 
+TEST_F(ShortfallTest, AnEarlierRecordLacksAMigrationThatWasSeenLater) {
+  const uint64_t chosen = Row("1", "bid");
+  Report(20, kRows);
+  Put(kRows, "table/s.new", "{}");
+  Report(40, kRows);
+  StoredPast past(&store_, {.log = kLog});
+  EXPECT_FALSE(*MayLackMigration(&past, kRows, {chosen, last_, 20}));
+  EXPECT_TRUE(*MayLackMigration(&past, kRows, {chosen, last_, 30}));
+}
+
 TEST_F(ShortfallTest, ThePlanAndThePackagesAgreeOnFirstCopies) {
   const auto expect = [this](const Said& sources) {
     EXPECT_EQ(Unfinished(last_), sources) << last_;
