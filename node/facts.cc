@@ -31,7 +31,7 @@ bool Parts::GetsFirstCopy(const std::string& log) const {
 }
 
 // If some facts cannot be read, `unreadable` receives the reason.
-LogFacts Parts::FactsOf(const std::string& log, ReplicaStatus status,
+LogFacts Parts::FactsOf(const std::string& log, ReplicaStatus status, int64_t wall_us,
                         std::string* unreadable) const {
   LogFacts facts{std::move(status)};
   if (const auto quarantines = store->Quarantines(log); quarantines.ok()) {
@@ -52,8 +52,8 @@ LogFacts Parts::FactsOf(const std::string& log, ReplicaStatus status,
     facts.followed = false;
     return facts;
   }
-  facts.refused_writers = refused_writers->Of(log, WallUs());
-  Status followed = sources->Describe(log, &facts);
+  facts.refused_writers = refused_writers->Of(log, wall_us);
+  Status followed = sources->Describe(log, &facts, wall_us);
   if (followed.ok()) followed = follower->status(log);
   facts.followed = followed.ok();
   if (!followed.ok()) {
@@ -95,7 +95,8 @@ NodeFacts Parts::Facts(Engine::Statuses logs) const {
   const std::shared_ptr<const NodeConfig> at = Current();
   const DiskLimits limits{.shares = at->shares};
   for (auto& [log, status] : logs) {
-    LogFacts& known = facts.logs[log] = FactsOf(log, std::move(status), &facts.unreadable);
+    LogFacts& known = facts.logs[log] =
+        FactsOf(log, std::move(status), facts.wall_us, &facts.unreadable);
     if (counts.contains(log) && !known.indexed_to) known.packages = counts.at(log);
     known.uncounted = uncounted.contains(log) || known.indexed_to.has_value();
     if (space.logs.contains(log)) known.space = space.logs.at(log);

@@ -269,9 +269,8 @@ void Sources::Take(const Record& record, Log* state) const {
   if (is_progress) TakeCarried(record, state);
 }
 
-std::vector<SourceSeen> Sources::Of(const std::string& log) const {
+std::vector<SourceSeen> Sources::Of(const std::string& log, int64_t wall_us) const {
   std::vector<SourceSeen> sources;
-  const int64_t wall_us = WallUs();
   const int64_t now_ms = MonoMs();
   MutexLock lock(&mutex_);
   const auto known = logs_.find(log);
@@ -294,8 +293,8 @@ std::vector<SourceSeen> Sources::Of(const std::string& log) const {
   return sources;
 }
 
-Status Sources::Describe(const std::string& log, LogFacts* facts) const {
-  facts->sources = Of(log);
+Status Sources::Describe(const std::string& log, LogFacts* facts, int64_t wall_us) const {
+  facts->sources = Of(log, wall_us);
   {
     const MutexLock lock(&mutex_);
     if (const auto known = logs_.find(log); known != logs_.end()) {
@@ -314,7 +313,7 @@ Status Sources::Describe(const std::string& log, LogFacts* facts) const {
   if (facts->sources.empty()) {
     for (const auto& [name, source] : state.sources) {
       facts->sources.emplace_back(source.seen).silent_ms =
-          std::max<int64_t>(WallUs() - source.seen.time_us, 0) / 1'000;
+          std::max<int64_t>(wall_us - source.seen.time_us, 0) / 1'000;
     }
     FitSources(&facts->sources);
   }

@@ -22,6 +22,7 @@
 #include <utility>
 #include <vector>
 
+#include "node/service/clock.h"
 #include "node/service/mutex.h"
 #include "replicator/health/alarms.h"
 #include "replicator/log/fold.h"
@@ -38,10 +39,10 @@ class Sources final : public Fold {
   Sources(const Store* store, std::string node, std::string institution)
       : store_(store), node_(std::move(node)), institution_(std::move(institution)) {}
 
-  // Returns the captures of a log, ordered by name.
-  std::vector<SourceSeen> Of(const std::string& log) const;
+  // Returns the captures of a log, ordered by name. Their silence is measured up to `wall_us`.
+  std::vector<SourceSeen> Of(const std::string& log, int64_t wall_us = WallUs()) const;
   // Adds the sources, the drills and the acknowledgements to `facts`, which has the log's status.
-  Status Describe(const std::string& log, LogFacts* facts) const;
+  Status Describe(const std::string& log, LogFacts* facts, int64_t wall_us = WallUs()) const;
 
   // Raises alarms of a capture for a while, beside those in the log. They replace those of the last
   // call. `trouble` is as in the log; empty: there are none.
