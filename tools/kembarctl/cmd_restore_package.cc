@@ -118,11 +118,21 @@ class PackageRestorer {
     if (options_.dir.empty()) {
       return WrongUsage(Msg("--dir is missing"), Msg("name the folder with SPSE's uploads"));
     }
-    replaced_ = ReplacedFilesJson(*context_, package_, as_of, options_.dir);
     ASSIGN_OR_RETURN(tree_, documents::Tree::Open(options_.dir));
+    FindReplaced(as_of);
     ASSIGN_OR_RETURN(ownership_.places, documents::ListPlaces(node.get(), context_->handle.log(),
                                                               wanted_.before_files));
     return {};
+  }
+
+  // A file that has left the package may belong to another one now, and must not be overwritten.
+  void FindReplaced(const v1::AsOf& as_of) {
+    std::set<std::string> own;
+    for (const documents::PlacedDocument& one : wanted_.documents) own.insert(one.document.path);
+    for (const documents::Trouble& one : wanted_.lost) own.insert(one.path);
+    replaced_ = ReplacedFilesJson(
+        *context_, package_, as_of, options_.dir,
+        [&](const std::string& path) { return !own.contains(path) && tree_->Stat(path).ok(); });
   }
 
   // The content of a missing file may be in an earlier version of its row, or in an earlier file.

@@ -14,7 +14,8 @@
 namespace kembar::admin {
 
 Json ReplacedFilesJson(const Context& context, const std::string& package, const v1::AsOf& as_of,
-                       const std::string& dir) {
+                       const std::string& dir,
+                       const std::function<bool(const std::string& path)>& is_foreign) {
   const auto history = ReadPackageHistory(context.handle, package, as_of);
   if (!history.ok()) {
     Note(Msg("warning: {}", {history.status().what()}));
@@ -24,7 +25,9 @@ Json ReplacedFilesJson(const Context& context, const std::string& package, const
   if (!context.handle.options().log.empty()) rest += " --log " + ShellWord(context.handle.log());
   const std::string program =
       ApplicationCommand("").starts_with("sudo") ? "sudo kembarctl " : "kembarctl ";
-  return ListOf(ReplacedFiles(*history), [&](const ReplacedFile& one) -> Json {
+  std::vector<ReplacedFile> files = ReplacedFiles(*history);
+  std::erase_if(files, [&](const ReplacedFile& one) { return is_foreign(one.document.path); });
+  return ListOf(files, [&](const ReplacedFile& one) -> Json {
     const std::string path = EncodePath(one.document.path);
     const Spoiled way{Spoiled::Kind::kReplaced, package, {path}, one.index};
     return {{"path", path},

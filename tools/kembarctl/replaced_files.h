@@ -4,6 +4,7 @@
 // Thread-safety: none.
 #pragma once
 
+#include <functional>
 #include <string>
 
 #include "tools/kembarctl/context.h"
@@ -13,7 +14,8 @@ namespace kembar::admin {
 // A list of {path, as_of, time, bytes, sha256, command}, the newest first. Each command writes into
 // `dir`. After a warning it is null, because no restore must fail for it.
 Json ReplacedFilesJson(const Context& context, const std::string& package, const v1::AsOf& as_of,
-                       const std::string& dir);
+                       const std::string& dir,
+                       const std::function<bool(const std::string& path)>& is_foreign);
 std::string ReplacedFilesText(const Json& files);
 
 }  // namespace kembar::admin

@@ -152,6 +152,11 @@ class RestorePackageTest(AttachmentsCase):
         self.wait_recorded()
         for more in (["--dry-run"], []):
             self.assertRegex(self.restore(*words, *more).out, r"(?s)other packages.*paket/2 +public\.peserta +3")
+        self.wait_recorded()
+        # The row has taken its replaced file to the other package and back.
+        for package, paths in (("2", []), ("3", ["2026/3/harga.rhs"])):
+            offered = self.restore(package, "--dry-run", "--output", "json").json()["replaced_files"]
+            self.assertEqual([one["path"] for one in offered], paths)
 
     def check_inherited_and_left_rows(self):
         self.sql("SET ROLE epns; CREATE TABLE peserta_2025 (PRIMARY KEY (psr_id)) INHERITS (peserta);"
