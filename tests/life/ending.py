@@ -75,6 +75,8 @@ class Ending:
         new = sites.server("tebo", f"{self.world.folder}/tebo-new", 3)
         self.world.callback(new.stop)
         sites.sit_at(jambi)
+        # Nobody sets up a new server before the old one is missed. Until then, `init --join` is rightly refused.
+        wait_for("Jambi to miss Tebo", lambda: jambi.status("tebo")["state"] == "no-primary", poll_s=0.5)
         try:
             self.say(join_new_server(jambi, new))
         except AssertionError as refusal:

@@ -74,6 +74,9 @@ def alarms_called_for(diary):
     # A deletion that the stream had not brought yet looks like a row that the reset or the dump has lost.
     if kinds & MAY_LOSE_ROWS and any(map(has_left_its_key, histories)):
         called |= {"rows-vanished", "rows-lost"}
+    # A dump ends the identity of a table. So one that also has a new name looks like a table that the dump has lost.
+    if {"reload_dump", "rename_table"} <= kinds:
+        called |= {"rows-vanished", "rows-lost"}
     if sum(gone(rows.values()) for rows in diary.rows.values()) >= INCIDENT_MIN:
         called.add("rows-lost")
     if gone(diary.documents.values()) >= INCIDENT_MIN:

@@ -144,6 +144,13 @@ class JudgeTest(unittest.TestCase):
         self.diary.steps.append(("lose_slot", BEFORE))
         self.expect()
 
+    def test_a_new_name_looks_like_a_loss_only_after_a_dump(self):
+        self.outcome.alarms = {"rows-lost": ""}
+        self.diary.steps.append(("rename_table", BEFORE))
+        self.expect("alarm-left")
+        self.diary.steps.append(("reload_dump", BEFORE))
+        self.expect()
+
     def test_a_number_is_given_once(self):
         self.diary.letters.add(BEFORE, 300)
         self.outcome.next_letter = 300
