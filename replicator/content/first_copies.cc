@@ -12,8 +12,8 @@
 #include "replicator/health/past_captures.h"
 #include "replicator/health/reports.h"
 #include "replicator/log/items.h"
+#include "replicator/schema/facts.h"
 #include "replicator/schema/items.h"
-#include "replicator/schema/unread_table.h"
 #include "replicator/schema/writer.h"
 
 namespace kembar {
@@ -74,7 +74,9 @@ class FirstCopyReader {
     for (const auto& [name, index] : tables) {
       const Result<Record> record = ReadRecord(store_, log_, index);
       if (record.status().code() != Code::kCorrupt) RETURN_IF_ERROR(record.status());
-      if (!record.ok() || IsUnreadTable(record->payload)) return true;
+      if (!record.ok()) return true;  // until it is repaired
+      const auto table = capture::DecodeTable(record->payload);
+      if (table.ok() && table->storage.empty()) return true;
     }
     return false;
   }

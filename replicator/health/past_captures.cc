@@ -7,8 +7,8 @@
 
 #include "replicator/health/reports.h"
 #include "replicator/log/record.h"
+#include "replicator/schema/facts.h"
 #include "replicator/schema/items.h"
-#include "replicator/schema/unread_table.h"
 #include "replicator/schema/writer.h"
 
 namespace kembar {
@@ -53,7 +53,8 @@ Result<bool> WereAllTablesRead(LogPast* log, uint64_t as_of) {
   bool all = true;
   const PastQuery tables{kNoPackage, kTablePrefix, as_of, /*older=*/false, /*with_payload=*/true};
   RETURN_IF_ERROR(log->Versions(tables, [&all](const PastVersion& one) {
-    all = all && !IsUnreadTable(one.payload);
+    const auto table = capture::DecodeTable(one.payload);  // a deletion has none
+    if (table.ok() && table->storage.empty()) all = false;
     return all;
   }));
   return all;

@@ -14,6 +14,7 @@
 #include "replicator/content/first_copies.h"
 #include "replicator/health/late_files.h"
 #include "replicator/health/reports.h"
+#include "replicator/schema/facts.h"
 #include "replicator/schema/items.h"
 #include "replicator/schema/writer.h"
 #include "tests/unit/node/memory_log.h"
@@ -109,18 +110,19 @@ TEST_F(ShortfallTest, AFirstCopyEndsWithItsLastFileOnceAReportSaysSo) {
 }
 
 TEST_F(ShortfallTest, AFirstCopyOfRowsEndsWithItsLastTable) {
-  const auto expect = [this](const std::string& table, const Said& sources) {
-    Put(kRows, "table/s.bid", table);
+  const auto expect = [this](const std::string& storage, const Said& sources) {
+    Put(kRows, "table/s.bid",
+        capture::EncodeTable({{"s", "bid"}, {"s", "bid"}, {{"id", "text"}}, {}, storage}));
     Row("1", "bid");
     EXPECT_EQ(Unfinished(last_), sources) << last_;
     EXPECT_EQ(UnfinishedFirstCopies(store_, kLog, last_)->of_rows, !sources.empty()) << last_;
   };
   Report(0, kRows);
   Put(kRows, kPostDataItem, "SELECT");
-  expect("{}", {kRows});
-  expect(R"({"storage": "1"})", {});
+  expect("", {kRows});
+  expect("1", {});
   Report(time_us_, kRows);
-  expect("{}", {});  // a later migration is no first copy
+  expect("", {});  // a later migration is no first copy
 }
 
 TEST_F(ShortfallTest, AnEarlierRecordLacksTheFilesThatWereOnTheirWay) {
