@@ -12,7 +12,6 @@
 #include "replicator/health/past_captures.h"
 #include "replicator/health/reports.h"
 #include "replicator/log/items.h"
-#include "replicator/schema/facts.h"
 #include "replicator/schema/items.h"
 #include "replicator/schema/writer.h"
 
@@ -74,9 +73,7 @@ class FirstCopyReader {
     for (const auto& [name, index] : tables) {
       const Result<Record> record = ReadRecord(store_, log_, index);
       if (record.status().code() != Code::kCorrupt) RETURN_IF_ERROR(record.status());
-      if (!record.ok()) return true;  // until it is repaired
-      const auto table = capture::DecodeTable(record->payload);
-      if (table.ok() && table->storage.empty()) return true;
+      if (!record.ok() || AwaitsCopy(record->payload)) return true;
     }
     return false;
   }
@@ -92,10 +89,8 @@ class FirstCopyReader {
 
   Result<uint64_t> LostAt() const {
     std::set<uint64_t, std::greater<>> moves;
-    const ItemRange range{.package = kNoPackage,
-                          .item_prefix = kWriterPrefix + std::string(kDocumentsSources),
-                          .as_of = as_of_,
-                          .brief = true};
+    const ItemRange range{
+        .package = kNoPackage, .item_prefix = kWriterPrefix, .as_of = as_of_, .brief = true};
     RETURN_IF_ERROR(store_.VisitItems(log_, range, [&moves](const ItemVersion& version) {
       if (SourceOfWriterItem(version.item, WriterItem::kMove).empty()) return Visit::kNextItem;
       moves.insert(version.index);
@@ -108,6 +103,8 @@ class FirstCopyReader {
       WriterItems items;
       items.Add(record->item, record->payload, index, 0);
       if (!items.move || !items.move->first_copy_lost) continue;
+      if (SourceOfWriterItem(record->item, WriterItem::kMove).starts_with(kDatabaseSources))
+        return index;
       ASSIGN_OR_RETURN(const bool by_paths, PathsMayAssign(store_, log_, index));
       if (by_paths) return index;
     }

@@ -14,10 +14,10 @@
 namespace kembar {
 
 struct FirstCopies {
-  bool of_rows = false;   // a database has not ended its first transaction
+  bool of_rows = false;   // a database has not copied each of its tables once
   bool of_files = false;  // a directory has not named a moment
   bool by_paths = false;  // and its files may belong to a package whose rows do not name them
-  uint64_t lost_at = 0;   // the record at which a takeover has given up such files; 0: none has
+  uint64_t lost_at = 0;   // the record at which a takeover has given up rows or such files, or 0
   bool operator==(const FirstCopies&) const = default;
 };
 

@@ -53,14 +53,18 @@ Result<bool> WereAllTablesRead(LogPast* log, uint64_t as_of) {
   bool all = true;
   const PastQuery tables{kNoPackage, kTablePrefix, as_of, /*older=*/false, /*with_payload=*/true};
   RETURN_IF_ERROR(log->Versions(tables, [&all](const PastVersion& one) {
-    const auto table = capture::DecodeTable(one.payload);  // a deletion has none
-    if (table.ok() && table->storage.empty()) all = false;
+    all = all && !AwaitsCopy(one.payload);
     return all;
   }));
   return all;
 }
 
 }  // namespace
+
+bool AwaitsCopy(std::string_view table) {
+  const Result<capture::TableShape> shape = capture::DecodeTable(table);  // a deletion has none
+  return shape.ok() && shape->storage.empty() && shape->identity.table != 0;
+}
 
 void CaptureSigns::Add(const std::string& item, uint64_t index) {
   const ItemName name = ParseItem(item);

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <map>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "replicator/health/log_past.h"
@@ -32,6 +33,10 @@ class CaptureSigns {
   };
   std::map<std::string, Signs> signs_;
 };
+
+// Whether this payload of a table says that the agent is going to read its rows. A table that the
+// agent refuses has an alarm instead, and no wait brings it.
+bool AwaitsCopy(std::string_view table);
 
 struct PastCaptures {
   std::vector<std::string> unfinished = {};  // the names of the sources

@@ -379,15 +379,18 @@ Status TakeoverSteps::MoveSources() {
   if (journal_->site_lost || !journal_->newest || setting_.options.accept_loss) {
     note.until_us = journal_->safe_until_us;
   }
+  const auto lacks = [this](std::string_view sources) {
+    return std::ranges::any_of(
+        survey_->facts.unfinished_sources,
+        [sources](const std::string& one) { return one.starts_with(sources); });
+  };
   if (const std::optional<DatabaseCopy>& database = survey_->copy.database) {
-    RETURN_IF_ERROR(MoveSource(handle_, database->source(), client::HostName(), false, note));
+    RETURN_IF_ERROR(
+        MoveSource(handle_, database->source(), client::HostName(), lacks(kDatabaseSources), note));
   }
   if (journal_->dir.empty()) return {};
-  const bool lacks_files = std::ranges::any_of(survey_->facts.unfinished_sources, [](auto& one) {
-    return one.starts_with(kDocumentsSources);
-  });
-  return MoveSource(handle_, survey_->copy.files.sources.front(), client::HostName(), lacks_files,
-                    note);
+  return MoveSource(handle_, survey_->copy.files.sources.front(), client::HostName(),
+                    lacks(kDocumentsSources), note);
 }
 
 Status TakeoverSteps::StartAgent() {

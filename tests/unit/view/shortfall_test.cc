@@ -110,19 +110,26 @@ TEST_F(ShortfallTest, AFirstCopyEndsWithItsLastFileOnceAReportSaysSo) {
 }
 
 TEST_F(ShortfallTest, AFirstCopyOfRowsEndsWithItsLastTable) {
-  const auto expect = [this](const std::string& storage, const Said& sources) {
-    Put(kRows, "table/s.bid",
-        capture::EncodeTable({{"s", "bid"}, {"s", "bid"}, {{"id", "text"}}, {}, storage}));
+  capture::TableShape table{{"s", "bid"}, {"s", "bid"}, {}, {}};
+  const auto expect = [&](const std::string& storage, const Said& sources) {
+    table.storage = storage;
+    Put(kRows, "table/s.bid", capture::EncodeTable(table));
     Row("1", "bid");
     EXPECT_EQ(Unfinished(last_), sources) << last_;
     EXPECT_EQ(UnfinishedFirstCopies(store_, kLog, last_)->of_rows, !sources.empty()) << last_;
   };
   Report(0, kRows);
   Put(kRows, kPostDataItem, "SELECT");
+  expect("", {});  // the agent refuses this table
+  table.identity.database = "1/2";
+  table.identity.table = 7;
   expect("", {kRows});
   expect("1", {});
   Report(time_us_, kRows);
   expect("", {});  // a later migration is no first copy
+  Put("kembarctl/siti", WriterItemName(kRows, WriterItem::kMove),
+      EncodeWriterOrder({.first_copy_lost = true}));
+  EXPECT_EQ(UnfinishedFirstCopies(store_, kLog, last_)->lost_at, last_);
 }
 
 TEST_F(ShortfallTest, AnEarlierRecordLacksTheFilesThatWereOnTheirWay) {
