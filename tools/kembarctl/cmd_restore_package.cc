@@ -130,6 +130,7 @@ class PackageRestorer {
     std::set<std::string> own;
     for (const documents::PlacedDocument& one : wanted_.documents) own.insert(one.document.path);
     for (const documents::Trouble& one : wanted_.lost) own.insert(one.path);
+    for (const ReleasedDocument& one : released_) own.insert(one.placed.document.path);
     replaced_ = ReplacedFilesJson(
         *context_, package_, as_of, options_.dir,
         [&](const std::string& path) { return !own.contains(path) && tree_->Stat(path).ok(); });
