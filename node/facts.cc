@@ -31,7 +31,7 @@ bool Parts::GetsFirstCopy(const std::string& log) const {
 }
 
 // If some facts cannot be read, `unreadable` receives the reason.
-LogFacts Parts::FactsOf(const std::string& log, ReplicaStatus status, int64_t wall_us,
+LogFacts Parts::FactsOf(const std::string& log, ReplicaStatus status, StatusTime now,
                         std::string* unreadable) const {
   LogFacts facts{std::move(status)};
   if (const auto quarantines = store->Quarantines(log); quarantines.ok()) {
@@ -52,8 +52,8 @@ LogFacts Parts::FactsOf(const std::string& log, ReplicaStatus status, int64_t wa
     facts.followed = false;
     return facts;
   }
-  facts.refused_writers = refused_writers->Of(log, wall_us);
-  Status followed = sources->Describe(log, &facts, wall_us);
+  facts.refused_writers = refused_writers->Of(log, now.wall_us);
+  Status followed = sources->Describe(log, &facts, now);
   if (followed.ok()) followed = follower->status(log);
   facts.followed = followed.ok();
   if (!followed.ok()) {
@@ -86,7 +86,8 @@ NodeFacts Parts::Facts(Engine::Statuses logs) const {
   NodeFacts facts;
   facts.node = config.name;
   facts.node_uuid = store->node_uuid();
-  facts.wall_us = WallUs();
+  const StatusTime now;
+  facts.wall_us = now.wall_us;
   spot_checks->AddTroubles(&logs);
   std::set<std::string> uncounted = package_counter->Uncounted();
   const std::map<std::string, PackageCounts> counts = package_counter->CountsNow(logs);
@@ -95,8 +96,7 @@ NodeFacts Parts::Facts(Engine::Statuses logs) const {
   const std::shared_ptr<const NodeConfig> at = Current();
   const DiskLimits limits{.shares = at->shares};
   for (auto& [log, status] : logs) {
-    LogFacts& known = facts.logs[log] =
-        FactsOf(log, std::move(status), facts.wall_us, &facts.unreadable);
+    LogFacts& known = facts.logs[log] = FactsOf(log, std::move(status), now, &facts.unreadable);
     if (counts.contains(log) && !known.indexed_to) known.packages = counts.at(log);
     known.uncounted = uncounted.contains(log) || known.indexed_to.has_value();
     if (space.logs.contains(log)) known.space = space.logs.at(log);

@@ -64,7 +64,7 @@ struct Parts {
   void CheckQuotas(const NodeConfig& at);
   void SettleEnds();
   void LookAtCertificates();
-  LogFacts FactsOf(const std::string& log, ReplicaStatus status, int64_t wall_us,
+  LogFacts FactsOf(const std::string& log, ReplicaStatus status, StatusTime now,
                    std::string* unreadable) const;
   // Collects the facts that decide the alarms of these logs and of the node itself.
   NodeFacts Facts(Engine::Statuses logs) const;

@@ -269,20 +269,20 @@ void Sources::Take(const Record& record, Log* state) const {
   if (is_progress) TakeCarried(record, state);
 }
 
-std::vector<SourceSeen> Sources::Of(const std::string& log, int64_t wall_us) const {
+std::vector<SourceSeen> Sources::Of(const std::string& log, StatusTime now) const {
   std::vector<SourceSeen> sources;
-  const int64_t now_ms = MonoMs();
   MutexLock lock(&mutex_);
   const auto known = logs_.find(log);
   if (known == logs_.end()) return sources;
   for (const auto& [name, source] : known->second.sources) {
     SourceSeen& seen = sources.emplace_back(source.seen);
     // The primary's clock may be ahead of this one, or may have been.
-    seen.silent_ms = std::max((wall_us - seen.time_us) / 1'000, now_ms - source.read_ms);
+    seen.silent_ms =
+        std::max<int64_t>({(now.wall_us - seen.time_us) / 1'000, now.mono_ms - source.read_ms, 0});
     const auto of_log = raised_.find(log);
     if (of_log == raised_.end() || !of_log->second.contains(name)) continue;
     const Raised& raised = of_log->second.at(name);
-    if (now_ms >= raised.until_ms) continue;
+    if (now.mono_ms >= raised.until_ms) continue;
     for (const Alarm& alarm : raised.alarms) {
       std::erase_if(seen.alarms,
                     [&](const Alarm& old) { return old.condition == alarm.condition; });
@@ -293,8 +293,8 @@ std::vector<SourceSeen> Sources::Of(const std::string& log, int64_t wall_us) con
   return sources;
 }
 
-Status Sources::Describe(const std::string& log, LogFacts* facts, int64_t wall_us) const {
-  facts->sources = Of(log, wall_us);
+Status Sources::Describe(const std::string& log, LogFacts* facts, StatusTime now) const {
+  facts->sources = Of(log, now);
   {
     const MutexLock lock(&mutex_);
     if (const auto known = logs_.find(log); known != logs_.end()) {
@@ -313,7 +313,7 @@ Status Sources::Describe(const std::string& log, LogFacts* facts, int64_t wall_u
   if (facts->sources.empty()) {
     for (const auto& [name, source] : state.sources) {
       facts->sources.emplace_back(source.seen).silent_ms =
-          std::max<int64_t>(wall_us - source.seen.time_us, 0) / 1'000;
+          std::max<int64_t>(now.wall_us - source.seen.time_us, 0) / 1'000;
     }
     FitSources(&facts->sources);
   }

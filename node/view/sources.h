@@ -31,6 +31,12 @@
 
 namespace kembar {
 
+// One reading of both clocks for a whole status. With two, its moment would go back by their gap.
+struct StatusTime {
+  int64_t wall_us = WallUs();
+  int64_t mono_ms = MonoMs();
+};
+
 class Sources final : public Fold {
  public:
   // The store must outlive this object. Only people of `institution` can end the alarms of `node`.
@@ -39,10 +45,10 @@ class Sources final : public Fold {
   Sources(const Store* store, std::string node, std::string institution)
       : store_(store), node_(std::move(node)), institution_(std::move(institution)) {}
 
-  // Returns the captures of a log, ordered by name. Their silence is measured up to `wall_us`.
-  std::vector<SourceSeen> Of(const std::string& log, int64_t wall_us = WallUs()) const;
+  // Returns the captures of a log, ordered by name. Their silence is measured up to `now`.
+  std::vector<SourceSeen> Of(const std::string& log, StatusTime now = {}) const;
   // Adds the sources, the drills and the acknowledgements to `facts`, which has the log's status.
-  Status Describe(const std::string& log, LogFacts* facts, int64_t wall_us = WallUs()) const;
+  Status Describe(const std::string& log, LogFacts* facts, StatusTime now = {}) const;
 
   // Raises alarms of a capture for a while, beside those in the log. They replace those of the last
   // call. `trouble` is as in the log; empty: there are none.
