@@ -85,6 +85,15 @@ TEST_F(SourcesTest, OnlyProgressCounts) {
   EXPECT_EQ(Text(0), "");
 }
 
+TEST_F(SourcesTest, SilenceEndsAtTheTimeOfTheStatus) {
+  Put("agent/spse", "progress/postgres/epns");
+  const StatusTime began{.wall_us = 3 * kSecond};
+  Sources sources(&store_, "tebo", "");
+  ASSERT_TRUE(sources.Rewind(kLog, {last_, *store_.RootAt(kLog, last_)}).ok());
+  EXPECT_EQ(sources.Of(kLog, began).at(0).silent_ms, 2'000);
+  EXPECT_EQ(sources.Of(kLog, {0, began.mono_ms - 500}).at(0).silent_ms, 0);
+}
+
 TEST_F(SourcesTest, ACaptureThatHasLeftOnlyItsClaimIsShown) {
   Put("documents/f", "writer/documents/f/claim");
   Put("agent/spse", "writer/documents/g/question");
