@@ -12,7 +12,7 @@ WAIT_MAX_S = 5
 INCIDENT_MIN = 100  # so many deleted rows or files may be an incident (docs/more/incidents.md)
 # After these steps, an old row may have no table, or another row may have its key.
 END_A_TABLE = {"drop_table", "rename_table", "truncate"}
-REWRITE_A_TABLE = {"vacuum_full", "retype_column", "add_column"}
+REWRITE_A_TABLE = {"vacuum_full", "retype_column", "add_column", "truncate"}
 MAKE_TABLES_ANEW = {"reload_dump", "rebuild_table"}
 
 Fault = collections.namedtuple("Fault", "kind text")
