@@ -68,7 +68,8 @@ class DocumentsSource::Capture {
   Status Turn() {
     if (!recorder_.loaded()) {
       RETURN_IF_ERROR(recorder_.Load());
-      last_root_.reset();
+      reconcile_at_ns_ = std::min(reconcile_at_ns_, MonoNs());  // not 0: the events still hold
+      writer_.LookAgain();
       places_.Forget();
     }
     RETURN_IF_ERROR(auditor_.Load());
@@ -557,7 +558,7 @@ class DocumentsSource::Capture {
   std::set<std::string> unreadable_;
   CtimeKeeper ctimes_{{options_, recorder_, auditor_, rereader_, candidates_, unreadable_}};
   std::optional<Tree::Id> root_;       // only deletions in this directory are recorded
-  std::optional<Tree::Id> last_root_;  // the last turn's directory; unset: scan again
+  std::optional<Tree::Id> last_root_;  // the last turn's directory
   std::set<std::string> last_mounts_;  // what was mounted below it
   bool other_root_ = false;            // the path leads to a directory other than root_
   ConfirmationFile confirmation_;

@@ -119,6 +119,8 @@ class Moment(DocumentsCase):
         for _ in range(30_000):
             for path in (large, self.first):
                 os.chown(path, os.geteuid(), -1)
+        # After this, the agent reads the log's list of files again, and scans the folder.
+        wait_for("an append to time out", lambda: "not acknowledged" in self.agent.log_tail(20))
         self.cluster["jambi"].resume()
         self.wait_moment(time.time())
         self.assertEqual(self.agent.documents("events_lost_total"), 0)
