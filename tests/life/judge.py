@@ -74,6 +74,9 @@ def alarms_called_for(diary):
     # A deletion that the stream had not brought yet looks like a row that the reset or the dump has lost.
     if kinds & MAY_LOSE_ROWS and any(map(has_left_its_key, histories)):
         called |= {"rows-vanished", "rows-lost"}
+    # The log keeps such a row, and then rightly misses the file that was deleted with it.
+    if kinds & MAY_LOSE_ROWS and gone(diary.rows.get(DOCUMENTS, {}).values()):
+        called.add("packages-incomplete")
     # A dump ends the identity of a table. So one that also has a new name looks like a table that the dump has lost.
     if {"reload_dump", "rename_table"} <= kinds:
         called |= {"rows-vanished", "rows-lost"}

@@ -151,6 +151,13 @@ class JudgeTest(unittest.TestCase):
         self.diary.steps.append(("reload_dump", BEFORE))
         self.expect()
 
+    def test_only_a_kept_row_may_lack_its_file(self):
+        self.outcome.alarms = {"packages-incomplete": ""}
+        self.diary.steps.append(("reload_dump", BEFORE))
+        self.expect("alarm-left")
+        self.diary.rows["dokumen"][ATTACHMENT].add(AFTER, None)
+        self.expect()
+
     def test_a_number_is_given_once(self):
         self.diary.letters.add(BEFORE, 300)
         self.outcome.next_letter = 300
