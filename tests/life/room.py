@@ -60,5 +60,9 @@ class Room:
         await self._type("restore", "documents", "--path", dump.name, "--to", f"{self.world.folder}/dumps")
         dump.unlink()
         order = await self._type("release", "order", "--path", dump.name, "--reason", "a mistake")
-        for site in ("tebo", "jambi"):
-            await self._type("release", "sign", order["id"], "--at", site)
+        try:
+            for site in ("tebo", "jambi"):
+                await self._type("release", "sign", order["id"], "--at", site)
+        except NothingToDo:
+            await self._type("release", "cancel", order["id"])
+            raise
