@@ -40,19 +40,6 @@ std::set<std::string> CapturedState::TakeOrphans(const std::string& parent) {
   return children;
 }
 
-void CapturedState::NoteInserted(const TableName& table, const std::string& item) {
-  constexpr size_t kRowsMax = 100'000;
-  const auto known = tables.find(table);
-  if (known == tables.end() || !known->second.storage.empty()) return;
-  if (inserted[table].size() < kRowsMax) inserted[table].insert(IdOfName(item));
-}
-
-void CapturedState::NoteDeleted(const std::string& item) {
-  if (inserted.empty()) return;
-  const auto rows = inserted.find(ParseItem(item).table);
-  if (rows != inserted.end()) rows->second.erase(IdOfName(item));
-}
-
 std::vector<Digest> Touches::KeylessRows(const TableName& table, Lsn since) const {
   const std::string prefix = RowPrefix(table);
   std::vector<Digest> rows;

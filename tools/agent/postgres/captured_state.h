@@ -120,12 +120,6 @@ struct CapturedState {
       interrupted;                // their copy has let go of its snapshot, or waits for such a one
   std::set<TableName> contested;  // it was reading these at that moment
 
-  // Rows that the stream has inserted since their table was marked. After a converted key, the log
-  // cannot tell them from old rows under new names. Some may be lacking here.
-  std::map<TableName, std::set<NameId>> inserted;
-  void NoteInserted(const TableName& table, const std::string& item);
-  void NoteDeleted(const std::string& item);
-
   // The stream has changed this row. If it had vanished, a reconciliation must look at its
   // incident.
   void NoteChange(const std::string& item) {
@@ -140,7 +134,6 @@ struct CapturedState {
     if (known == table && known.identity == table.identity) return false;
     if (!table.storage.empty()) {
       former.erase(table.name);
-      inserted.erase(table.name);
     } else if (known.columns != table.columns) {
       former[table.name].push_back(known);
     }

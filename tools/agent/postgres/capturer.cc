@@ -60,6 +60,12 @@ std::vector<capture::ValueView> ValuesOf(const postgres::Tuple& row) {
 // Only Capturer::OnChange sees this error.
 Status Unusable() { return {Code::kCorrupt, Msg("the change cannot be recorded")}; }
 
+// A row that is deleted and put again at once counts neither as deleted nor as added.
+bool EndsWithDeletionOf(const Batch& batch, const std::string& item) {
+  return !batch.drafts.empty() && batch.drafts.back().kind() == v1::RECORD_KIND_DELETE &&
+         batch.drafts.back().item() == item;
+}
+
 }  // namespace
 
 v1::Draft PutDraft(const std::string& item, std::string payload,
@@ -82,8 +88,9 @@ v1::Draft TableDraft(const TableShape& table) {
   return PutDraft(TableItem(table.name), capture::EncodeTable(table));
 }
 
-v1::Draft MarkerDraft(const std::string& source, const Marker& marker) {
-  return PutDraft(TransactionItem(source, marker.last), capture::EncodeMarker(marker));
+v1::Draft MarkerDraft(const std::string& source, const Marker& marker,
+                      const capture::AddedRows& added) {
+  return PutDraft(TransactionItem(source, marker.last), capture::EncodeMarker(marker, added));
 }
 
 void BatchWriter::Add(v1::Draft draft) {
@@ -142,7 +149,7 @@ Status BatchWriter::End(bool last) {
 }
 
 Status BatchWriter::EndAside() {
-  Add(MarkerDraft(config_.Source(), ended));
+  Add(MarkerDraft(config_.Source(), ended, open.added));
   Batch batch = std::exchange(open, {.marker = open.marker});
   batch.marker = ended;
   return host_->Emit(std::move(batch));
@@ -431,15 +438,20 @@ Status Capturer::PutRow(const Relation& relation, const std::string& was, const 
   // A new row may still be in a package of the log, too. It must not exist twice.
   const bool existed = !was.empty() || old_package != kNoPackage;
   const bool moved = old_package != place.package;
+  const bool adds = was != item && !EndsWithDeletionOf(batches_->open, item);
   if (existed && (moved || old_item != item)) DeleteRow(old_item, old_package);
   WriteRow(item, std::move(payload), place);
-  if (was.empty()) state_->NoteInserted(table, item);
   if (old_item != item) DropAttachments(old_item);
   if (table == kCanaryTable) batches_->open.canary = true;
   if (place.package != kNoPackage) RETURN_IF_ERROR(AdoptChildren(relation.shape, item));
   const bool left_package = !was.empty() && moved && old_package != kNoPackage;
-  if (!left_package || !config_.mapping.IsParent(relation.shape)) return {};
-  return MoveDescendants(old_package);
+  if (left_package && config_.mapping.IsParent(relation.shape))
+    RETURN_IF_ERROR(MoveDescendants(old_package));
+  // This comes last, because a change that ends a batch may be made again.
+  const auto recorded = state_->tables.find(table);
+  if (adds && recorded != state_->tables.end() && recorded->second.storage.empty())
+    ++batches_->open.added[{relation.message.id, place.package}];
+  return {};
 }
 
 // Moves the rows that came before this parent into its package, and then their own children.
@@ -529,7 +541,6 @@ void Capturer::DropAttachments(const std::string& item) {
 void Capturer::DeleteRow(const std::string& item, const std::string& package) {
   state_->SetPackage(item, kNoPackage);
   state_->wide.Forget(item);
-  state_->NoteDeleted(item);
   state_->NoteChange(item);
   if (touches_ != nullptr) touches_->Row(item, current_.lsn);
   batches_->Add(DeleteDraft(item, package));

@@ -33,7 +33,8 @@ v1::Draft DeleteDraft(const std::string& item, const std::string& package = kNoP
 // Returns the record that describes a table's shape.
 v1::Draft TableDraft(const TableShape& table);
 // Returns the record that ends a transaction, or a part of it.
-v1::Draft MarkerDraft(const std::string& source, const Marker& marker);
+v1::Draft MarkerDraft(const std::string& source, const Marker& marker,
+                      const capture::AddedRows& added = {});
 
 // The records of one atomic append. The last draft is the marker.
 struct Batch {
@@ -41,6 +42,7 @@ struct Batch {
   size_t bytes = 0;  // the size of the drafts' items and payloads
   Marker marker;
   bool canary = false;  // the batch contains the canary row
+  capture::AddedRows added = {};
 };
 
 // Does the input and output for a Capturer and a BatchWriter.

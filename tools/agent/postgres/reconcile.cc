@@ -455,7 +455,6 @@ Result<std::vector<TableDifference>> Reconcile(const Reconciliation& job,
     }
     job.state->oids.erase(name);
     job.state->interrupted.erase(name);
-    job.state->inserted.erase(name);
     if (job.state->keyless.contains(name)) job.state->SetEqualRows(name, {});
     job.state->tables.erase(name);
     RETURN_IF_ERROR(job.batches->AddChange(DeleteDraft(TableItem(name))));

@@ -49,15 +49,38 @@ Status TraceByKey(const Reconciliation& job, const TablePast& past, const postgr
   });
 }
 
-// The table must have its old rows and the inserted ones, less one for each later deletion.
+// Adds the rows that the stream has added since the table was marked, and that the snapshot has.
+Status CountAddedRows(const Reconciliation& job, const TablePast& past,
+                      std::map<std::string, int64_t>* by_package) {
+  const uint64_t marked = past.FirstMark();
+  if (marked >= job.damage->index) return {};
+  const auto take = [&](const restore::Version& record) -> Status {
+    if (record.item != TransactionItem(record.source, true) &&
+        record.item != TransactionItem(record.source, false))
+      return job.tick();
+    if (record.deleted) return {};
+    ASSIGN_OR_RETURN(const Marker marker, capture::DecodeMarker(record.payload));
+    // A part names the beginning of the commit record, and the last batch names its end.
+    if (marker.last ? marker.lsn > job.lsn : marker.lsn >= job.lsn) return {};
+    ASSIGN_OR_RETURN(const capture::AddedRows added, capture::DecodeAddedRows(record.payload));
+    for (const auto& [place, rows] : added) {
+      if (place.first == OidOf(past.whole)) (*by_package)[place.second] += rows;
+    }
+    return {};
+  };
+  return job.log->ReadFrom(marked, job.damage->index, take);
+}
+
+// The table must have its old rows and the added ones, less one for each later deletion.
 Status TraceByCount(const Reconciliation& job, const TablePast& past,
-                    const postgres::TableInfo& now, const Tracing& tracing,
+                    const postgres::TableInfo& now, const Tracing& tracing, uint64_t absent,
                     const LaterChanges& later, KeptRows* found) {
   std::map<std::string, int64_t> lacking = later.replaced();  // by package
   RETURN_IF_ERROR(ListSettledRows(job, past.whole.name, [&](const restore::Version& row) {
-    if (row.index <= tracing.named_until || later.IsNew(row.item)) ++lacking[row.package];
+    if (row.index <= tracing.named_until) ++lacking[row.package];
     return Status();
   }));
+  RETURN_IF_ERROR(CountAddedRows(job, past, &lacking));
   const std::vector<std::string> columns = restore::PayloadColumns(now.shape);
   uint64_t present = 0;
   const auto count = [&](const restore::FoundRow& row) {
@@ -68,6 +91,8 @@ Status TraceByCount(const Reconciliation& job, const TablePast& past,
   RETURN_IF_ERROR(ReadSnapshotTable(job.snapshot, now, count, &found->failure));
   int64_t lost = -static_cast<int64_t>(later.deletions());
   for (const auto& [package, rows] : lacking) lost += rows;
+  // A TRUNCATE deletes too few records if an added row has taken the former name of another one.
+  lost = std::min(lost, static_cast<int64_t>(absent));
   if (!found->failure.ok() || lost <= 0) return {};
   // After a TRUNCATE, the stream has brought each row that the table has.
   const bool certain = !tracing.may_be_emptied || present > later.puts();
@@ -87,7 +112,6 @@ Status LaterChanges::Read(const Reconciliation& job, const TablePast& past, uint
   if (after >= job.damage->index) return {};
   std::set<TableName> names = {past.whole.name};
   for (const auto& [index, shape] : past.elsewhere) names.insert(shape.name);
-  if (job.state->inserted.contains(past.whole.name)) new_ = job.state->inserted.at(past.whole.name);
   const std::string own = RowPrefix(past.whole.name);
   std::vector<std::pair<uint64_t, NameId>> deleted, put;  // each with its index
   std::pair<std::string, std::string> changed;  // package and item of the last later version
@@ -97,7 +121,6 @@ Status LaterChanges::Read(const Reconciliation& job, const TablePast& past, uint
       if (is_replaced && !row.deleted && row.item.starts_with(own) &&
           !job.touches->HasRow(row.item, job.lsn)) {
         ++replaced_[row.package];
-        new_.erase(IdOfName(row.item));
       }
       return job.tick();
     }
@@ -120,7 +143,7 @@ Status LaterChanges::Read(const Reconciliation& job, const TablePast& past, uint
   std::ranges::sort(put);
   for (const auto& [index, name] : deleted) {
     if (std::ranges::binary_search(put, std::pair(index + 1, name))) {
-      new_.erase(name);
+      moves_.insert(index + 1);
     } else {
       ++deletions_;
     }
@@ -136,12 +159,15 @@ bool LaterChanges::Deletes(const std::string& key, uint64_t index) const {
 
 Status TraceRenamedRows(const Reconciliation& job, const TablePast& past,
                         const postgres::TableInfo& now, const Absence& absence, KeptRows* found) {
-  const Tracing tracing = HowToTrace(past, now.shape, absence);
+  Tracing tracing = HowToTrace(past, now.shape, absence);
   if (tracing.by == Tracing::By::kNothing) return {};
+  // The added rows are counted from the first mark, so the old ones must end there.
+  if (tracing.by == Tracing::By::kCount)
+    tracing.named_until = std::min(tracing.named_until, past.FirstMark());
   LaterChanges later;
   RETURN_IF_ERROR(later.Read(job, past, tracing.named_until));
   if (tracing.by == Tracing::By::kKey) return TraceByKey(job, past, now, later, found);
-  return TraceByCount(job, past, now, tracing, later, found);
+  return TraceByCount(job, past, now, tracing, absence.absent, later, found);
 }
 
 }  // namespace kembar::agent

@@ -26,14 +26,14 @@ class LaterChanges {
   uint64_t puts() const { return puts_; }
   // The rows that the table had at record `after`, and that have changed since. By package.
   const std::map<std::string, int64_t>& replaced() const { return replaced_; }
-  // Whether a row of CapturedState::inserted is one more than the table had at that record.
-  bool IsNew(const std::string& item) const { return new_.contains(IdOfName(item)); }
+  // Whether this record may only have moved its row to another package.
+  bool IsMove(uint64_t index) const { return moves_.contains(index); }
 
  private:
   std::unordered_map<NameId, uint64_t> newest_;  // the index, by key
   uint64_t deletions_ = 0, puts_ = 0;
   std::map<std::string, int64_t> replaced_;
-  std::set<NameId> new_;
+  std::set<uint64_t> moves_;
 };
 
 // Adds the rows that are certainly lost to the dropped ones of `found`, or sets its failure.

@@ -128,6 +128,12 @@ std::vector<std::string> TablePast::SteadyColumns(const capture::TableShape& now
   return steady;
 }
 
+uint64_t TablePast::FirstMark() const {
+  const auto other = elsewhere.upper_bound(whole_index);
+  return std::min(marked_index == 0 ? UINT64_MAX : marked_index,
+                  other == elsewhere.end() ? UINT64_MAX : other->first);
+}
+
 bool TablePast::AnySince(const std::function<bool(const capture::TableShape&)>& test) const {
   return std::ranges::any_of(later, test) ||
          std::ranges::any_of(elsewhere, [&test](const auto& one) { return test(one.second); });

@@ -62,6 +62,8 @@ struct TablePast {
   const capture::TableShape& ShapeAt(uint64_t index) const;
   // The columns of `now` whose values no migration has changed.
   std::vector<std::string> SteadyColumns(const capture::TableShape& now) const;
+  // The first record since the whole one, under any name. UINT64_MAX: there is none.
+  uint64_t FirstMark() const;
   // Whether any record since the whole one, under any name, passes the test.
   bool AnySince(const std::function<bool(const capture::TableShape&)>& test) const;
 
