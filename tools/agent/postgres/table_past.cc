@@ -54,6 +54,14 @@ uint64_t LastBeforeConversion(const TablePast& past, const capture::TableShape& 
   return plain ? marked : std::min(marked, std::max(past.whole_index, absence.newest_absent));
 }
 
+// Whether each deletion has a record under the key that its row has in the log.
+bool WasStreamedByName(const TablePast& past, const capture::TableShape& now,
+                       const Absence& absence) {
+  if (!WasStreamed(past, now, absence)) return false;
+  if (HadOtherKey(past, now) || MayBeRenamed(past, now, absence)) return false;
+  return StorageParts::Of(past.whole).types == StorageParts::Of(now).types || !KeyShowsNames(now);
+}
+
 }  // namespace
 
 // The text is OID/FILE/NUMBERS/MEMBERSHIP-OPTIONS, with up to two hashes before its last part.
@@ -260,11 +268,14 @@ bool KeepsCount(const TablePast& past, const capture::TableShape& now, const Abs
          (absence.streams_truncate || !past.WasRewritten(now));
 }
 
+bool MayLackOnlyTruncate(const TablePast& past, const capture::TableShape& now,
+                         const Absence& absence) {
+  return !absence.streams_truncate && past.WasRewritten(now) && RecordsAreExact(past, now) &&
+         WasStreamedByName(past, now, absence);
+}
+
 bool IsExplained(const TablePast& past, const capture::TableShape& now, const Absence& absence) {
-  const StorageParts was = StorageParts::Of(past.whole), is = StorageParts::Of(now);
-  if (!WasStreamed(past, now, absence)) return true;
-  if (HadOtherKey(past, now) || MayBeRenamed(past, now, absence)) return true;
-  if (was.types != is.types && KeyShowsNames(now)) return true;
+  if (!WasStreamedByName(past, now, absence)) return true;
   if (absence.streams_truncate || !past.WasRewritten(now)) return false;
   // Under a new name, the rows that were inserted again cannot be told from the old ones.
   if (now.name != past.whole.name) return true;

@@ -108,6 +108,9 @@ Tracing HowToTrace(const TablePast& past, const capture::TableShape& now, const 
 bool MayBeRenamed(const TablePast& past, const capture::TableShape& now, const Absence& absence);
 // Whether the log and the table must have equally many rows, although these have other names.
 bool KeepsCount(const TablePast& past, const capture::TableShape& now, const Absence& absence);
+// Whether the log has each change of the table's rows, except perhaps a TRUNCATE.
+bool MayLackOnlyTruncate(const TablePast& past, const capture::TableShape& now,
+                         const Absence& absence);
 // False: the rows have vanished.
 bool IsExplained(const TablePast& past, const capture::TableShape& now, const Absence& absence);
 

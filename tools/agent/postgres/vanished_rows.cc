@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "tools/agent/postgres/refilled_rows.h"
 #include "tools/agent/postgres/renamed_rows.h"
 #include "tools/agent/postgres/row_migration.h"
 #include "tools/restore/objects.h"
@@ -51,8 +52,11 @@ class VanishedSearch {
     }
     explained_ = IsExplained(past_, now_->shape, absence_);
     if (absence_.absent == 0) return std::move(found_);
-    if (explained_ && !doubted_ && incident_ == nullptr) {
-      if (HadOtherKey(past_, now_->shape)) {
+    const bool emptied = explained_ && MayLackOnlyTruncate(past_, now_->shape, absence_);
+    if (emptied && !IsRenamed() && past_.elsewhere.empty()) {
+      RETURN_IF_ERROR(FindRefilledRows());
+    } else if (explained_ && !doubted_ && incident_ == nullptr) {
+      if (emptied || HadOtherKey(past_, now_->shape)) {
         RETURN_IF_ERROR(CountRenamed());
       } else if (WasUnseen()) {
         found_.unseen = absent_;
@@ -203,6 +207,20 @@ class VanishedSearch {
     return {};
   }
 
+  Status FindRefilledRows() {
+    RETURN_IF_ERROR(later_.Read(job_, past_, past_.whole_index));
+    const auto take = [&](const restore::Version& row) -> Status {
+      if (!row.source.starts_with(kDatabaseSources) || job_.touches->HasRow(row.item, job_.lsn))
+        return job_.tick();
+      ASSIGN_OR_RETURN(const bool absent, IsAbsent(row));
+      refilled_.Take(KeyIn(row.item), row.index, !absent, later_.IsMove(row.index));
+      return {};
+    };
+    RETURN_IF_ERROR(job_.log->List({.item_prefix = prefix_, .in_log_order = true}, take));
+    refilled_.Finish();
+    return {};
+  }
+
   bool Matters(const restore::Version& row) const {
     return IsOfPackage(job_, past_.ShapeAt(row.index), row.package);
   }
@@ -212,7 +230,8 @@ class VanishedSearch {
     if (doubted_ && Matters(row)) return true;
     if (doubted_ || (Matters(row) && WasUnseen()))
       found_.unseen.AddRow(row.package, found_.summary.table.Display());
-    return !doubted_ && !explained_;
+    return !doubted_ && (!explained_ || refilled_.MustBePresent(KeyIn(row.item), row.index,
+                                                                later_.IsMove(row.index)));
   }
 
   bool HasVanished(const restore::Version& row) {
@@ -315,6 +334,7 @@ class VanishedSearch {
   bool explained_ = false, doubted_ = false, replaced_ = false;
   UnseenDeletions absent_;  // the absent rows of packages
   LaterChanges later_;
+  RefilledRows refilled_;
   KeptRows found_;
 };
 
