@@ -43,6 +43,13 @@ struct PackageFiles {
   uint64_t bytes = 0, there = 0;
 };
 
+std::set<std::string> PathsOf(const WantedPackage& package) {
+  std::set<std::string> paths;
+  for (const documents::PlacedDocument& one : package.documents) paths.insert(one.document.path);
+  for (const documents::Trouble& one : package.lost) paths.insert(one.path);
+  return paths;
+}
+
 class PackageRestorer {
  public:
   PackageRestorer(Context* context, PackageRestoreOptions options)
@@ -119,21 +126,30 @@ class PackageRestorer {
       return WrongUsage(Msg("--dir is missing"), Msg("name the folder with SPSE's uploads"));
     }
     ASSIGN_OR_RETURN(tree_, documents::Tree::Open(options_.dir));
-    FindReplaced(as_of);
+    FindReplaced(wish);
     ASSIGN_OR_RETURN(ownership_.places, documents::ListPlaces(node.get(), context_->handle.log(),
                                                               wanted_.before_files));
     return {};
   }
 
   // A file that has left the package may belong to another one now, and must not be overwritten.
-  void FindReplaced(const v1::AsOf& as_of) {
-    std::set<std::string> own;
-    for (const documents::PlacedDocument& one : wanted_.documents) own.insert(one.document.path);
-    for (const documents::Trouble& one : wanted_.lost) own.insert(one.path);
-    for (const ReleasedDocument& one : released_) own.insert(one.placed.document.path);
-    replaced_ = ReplacedFilesJson(
-        *context_, package_, as_of, options_.dir,
-        [&](const std::string& path) { return !own.contains(path) && tree_->Stat(path).ok(); });
+  void FindReplaced(PackageWish wish) {
+    const v1::AsOf as_of = std::exchange(wish.as_of, {});
+    std::optional<std::set<std::string>> own;
+    if (std::exchange(wish.with_deleted, true)) {
+      own = PathsOf(wanted_);
+      for (const ReleasedDocument& one : released_) own->insert(one.placed.document.path);
+    }
+    const auto is_foreign = [&](const std::string& path) {
+      if (!tree_->Stat(path).ok()) return false;
+      if (!own) {
+        const Result<WantedPackage> now = FindWantedPackage(context_->handle, package_, wish);
+        if (!now.ok()) Note(Msg("warning: {}", {now.status().what()}));
+        own = now.ok() ? PathsOf(*now) : std::set<std::string>();
+      }
+      return !own->contains(path);
+    };
+    replaced_ = ReplacedFilesJson(*context_, package_, as_of, options_.dir, is_foreign);
   }
 
   // The content of a missing file may be in an earlier version of its row, or in an earlier file.

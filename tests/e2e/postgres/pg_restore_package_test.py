@@ -148,8 +148,11 @@ class RestorePackageTest(AttachmentsCase):
     def check_a_row_of_another_package_is_named(self):
         self.wait_recorded()
         words = ["3", "--as-of", str(self.cluster.status()["commit_index"]), "--overwrite"]
+        offer = [*words, "--dry-run", "--output", "json"]
+        self.assertEqual(len(self.restore(*offer).json()["replaced_files"]), 1)
         self.sql("UPDATE peserta SET lls_id = 2, rkn_id = 2 WHERE psr_id = 3")
         self.wait_recorded()
+        self.assertEqual(self.restore(*offer).json()["replaced_files"], [])
         for more in (["--dry-run"], []):
             self.assertRegex(self.restore(*words, *more).out, r"(?s)other packages.*paket/2 +public\.peserta +3")
         self.wait_recorded()
