@@ -191,7 +191,9 @@ Result<SqlTables> DecodeSqlTables(std::string_view payload) {
   });
 }
 
-std::string EncodeMarker(const Marker& marker, const AddedRows& added) {
+std::string EncodeMarker(const Marker& marker) { return EncodeMarkerWith(marker, {}); }
+
+std::string EncodeMarkerWith(const Marker& marker, const AddedRows& added) {
   // A server's clock may show anything. A time that could not be read back counts as unknown.
   const std::string committed = JsonTime(marker.committed_us);
   const bool known = marker.committed_us != 0 && ParseTime(committed).ok();

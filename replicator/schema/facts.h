@@ -126,7 +126,8 @@ struct Marker {
 // How many rows a batch has added to tables that await a copy, by OID and package. It is no part of
 // Marker, because later batches may repeat that.
 using AddedRows = std::map<std::pair<uint32_t, std::string>, uint32_t>;
-std::string EncodeMarker(const Marker& marker, const AddedRows& added = {});
+std::string EncodeMarker(const Marker& marker);
+std::string EncodeMarkerWith(const Marker& marker, const AddedRows& added);
 Result<Marker> DecodeMarker(std::string_view payload);
 Result<AddedRows> DecodeAddedRows(std::string_view marker);
 

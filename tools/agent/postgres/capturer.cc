@@ -90,7 +90,7 @@ v1::Draft TableDraft(const TableShape& table) {
 
 v1::Draft MarkerDraft(const std::string& source, const Marker& marker,
                       const capture::AddedRows& added) {
-  return PutDraft(TransactionItem(source, marker.last), capture::EncodeMarker(marker, added));
+  return PutDraft(TransactionItem(source, marker.last), capture::EncodeMarkerWith(marker, added));
 }
 
 void BatchWriter::Add(v1::Draft draft) {

@@ -10,6 +10,12 @@
 namespace kembar::agent {
 namespace {
 
+// The payload may also count added rows.
+bool IsMarker(const std::string& payload, const Marker& marker) {
+  const Result<Marker> read = capture::DecodeMarker(payload);
+  return read.ok() && capture::EncodeMarker(*read) == capture::EncodeMarker(marker);
+}
+
 class RowLoader {
  public:
   RowLoader(const PostgresConfig& config, const std::stop_token& stop, LogClient* log,
@@ -24,7 +30,7 @@ class RowLoader {
     return log_->ReadFrom(point.index, log_->as_of(), [&](const restore::Version& record) {
       if (record.index > point.index) return Follow(record);
       const bool same = record.item == TransactionItem(config_.Source(), true) &&
-                        record.payload == capture::EncodeMarker(point.marker);
+                        IsMarker(record.payload, point.marker);
       return same ? Status() : diverged();
     });
   }
