@@ -129,10 +129,7 @@ Result<Moments::Reading> ReadCaptureReport(const Store& store, const std::string
   ASSIGN_OR_RETURN(const std::optional<Record> read, ReadIfWhole(store, log, index));
   if (!read) return Moments::Reading{};
   const Record& record = *read;
-  std::optional<CaptureReport> report =
-      record.item == kProgressPrefix + source
-          ? DecodeCaptureReport(record.payload)
-          : DecodeCarriedReports(record.item, record.payload)[source];
+  std::optional<CaptureReport> report = DecodeReportOf(source, record.item, record.payload);
   if (report) {
     const int64_t by_primary_us = RecordTime(record) - report->behind_ms * 1'000;
     report->departed_us -=

@@ -55,9 +55,7 @@ Result<bool> MayLackMigration(LogPast* log, const std::string& source,
     found = one.source == source &&
             (one.item.starts_with(kTablePrefix) || one.item.starts_with(kSchemaPrefix));
     if (!one.item.starts_with(kProgressPrefix)) return !found;
-    const auto report = one.item == kProgressPrefix + source
-                            ? DecodeCaptureReport(one.payload)
-                            : DecodeCarriedReports(one.item, one.payload)[source];
+    const auto report = DecodeReportOf(source, one.item, one.payload);
     return !report || report->until_us < scope.safe_until_us;
   }));
   return found;

@@ -84,6 +84,12 @@ CarriedReports DecodeCarriedReports(std::string_view item, std::string_view payl
   return {};
 }
 
+std::optional<CaptureReport> DecodeReportOf(const std::string& source, std::string_view item,
+                                            std::string_view payload) {
+  if (item == kProgressPrefix + source) return DecodeCaptureReport(payload);
+  return DecodeCarriedReports(item, payload)[source];
+}
+
 bool MeansDataIsLacking(Condition condition) {
   using enum Condition;
   return std::ranges::count(

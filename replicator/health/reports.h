@@ -47,6 +47,9 @@ std::string EncodeCaptureReport(const CaptureReport& report, const CarriedReport
 std::optional<CaptureReport> DecodeCaptureReport(std::string_view payload);
 // The reports that a version of this item carries. Those that name no moment are left out.
 CarriedReports DecodeCarriedReports(std::string_view item, std::string_view payload);
+// The report of a source in a version of this item: its own one, or a carried one.
+std::optional<CaptureReport> DecodeReportOf(const std::string& source, std::string_view item,
+                                            std::string_view payload);
 
 // Whether a capture with this alarm may lack data, although it makes progress.
 bool MeansDataIsLacking(Condition condition);
