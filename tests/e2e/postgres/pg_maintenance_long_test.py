@@ -16,6 +16,7 @@ import tempfile
 from cluster import main, run, wait_for
 from pg_case import DATABASE, SLOT, CaptureTest
 from pg_server import bin_dir
+from pg_session import ask, open_session
 from proxied_case import ProxiedTest
 from standby_case import STANDBY, StandbyCase
 
@@ -23,18 +24,6 @@ TABLE = "CREATE TABLE isi (id int PRIMARY KEY, t text)"
 # 60 MB that cannot be compressed much, which is more than the agent holds in its memory.
 LARGE = ("INSERT INTO isi SELECT n, (SELECT string_agg(md5((n * 400 + k)::text), '') FROM generate_series(1, 310) k)"
          " FROM generate_series(1, 6000) n")
-
-
-def open_session(test, server):
-    session = subprocess.Popen(server.psql_args(DATABASE), stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
-    test.addCleanup(session.communicate)
-    test.addCleanup(session.kill)
-    return session
-
-
-def ask(session, sql):
-    print(sql + "; SELECT 'done';", file=session.stdin, flush=True)
-    assert session.stdout.readline() == "done\n", sql
 
 
 class Shutdown(CaptureTest, ProxiedTest):

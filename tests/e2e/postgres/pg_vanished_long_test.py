@@ -9,6 +9,7 @@ from cluster import main, run, wait_for
 from incident_case import MAPPING, STANDBY
 from pg_case import DATABASE, PUBLICATION, SLOT
 from pg_releases import fetch
+from pg_session import ask, open_session
 from takeover_case import TakeoverCase
 from vanished_case import VanishedCase, flip, spoil
 
@@ -121,6 +122,62 @@ class Vanished(VanishedCase):
 
     def test_a_converted_key_hides_no_damage_on_postgres_10(self):
         self.check_converted_key(self.old_programs())
+
+    def convert_and_restart(self):
+        """An open transaction holds the copy back, so the first agent records only the stream."""
+        self.agent.stop()
+        self.sql("ALTER TABLE tawaran ALTER id TYPE int USING -id; UPDATE tawaran SET id = 9000 WHERE id = -3;"
+                 "INSERT INTO tawaran (paket_id) SELECT 1 FROM generate_series(1, 200);"
+                 "DELETE FROM tawaran WHERE id BETWEEN 640 AND 650;"
+                 "BEGIN; DELETE FROM tawaran WHERE id = 500; INSERT INTO tawaran VALUES (500, 2), (9999, 2); COMMIT")
+        session = open_session(self, self.server)
+        ask(session, "BEGIN; UPDATE paket SET pagu = 5 WHERE id = 1")
+        self.agent.start()
+        wait_for("the last row", lambda: "row/public.tawaran/9999" in self.agent.tail.update().latest, 60)
+        self.agent.stop()
+        ask(session, "COMMIT")
+        self.assertEqual(self.incidents(), [])
+        self.agent.start()
+        self.audit()
+
+    def test_a_restart_after_a_converted_key_hides_no_damage(self):
+        self.capture()
+        lost = self.damage()
+        self.convert_and_restart()
+        self.assertEqual(self.wait_open("rows-vanished", lost)["packages"], 30)
+
+    def test_a_restart_after_a_converted_key_is_no_damage(self):
+        self.capture()
+        self.convert_and_restart()
+        self.assertEqual((self.incidents(), self.at_mirror(COUNT)), ([], "640"))
+
+    def check_refilled(self, table, sql):
+        self.capture(KEYLESS, self.old_programs())
+        self.cluster.ctl("incident", "expect", "--for", "1h")
+        self.agent.stop()
+        self.sql(f"TRUNCATE {table}; {sql}")
+        count = f"SELECT count(*) FROM {table}"
+        spoil(self.server, table)
+        lost = 500 - int(self.sql(count))
+        self.agent.start()
+        self.audit()
+        self.wait_open("rows-vanished", lost)
+        self.assertEqual(self.at_mirror(count), "500")
+        self.type_advice()
+        self.assertEqual(self.sql(count), "500")
+
+    def test_a_truncate_of_postgres_10_hides_no_later_damage(self):
+        bids = "INSERT INTO tawaran (paket_id) SELECT 1 FROM generate_series(1, 500)"
+        self.check_refilled("tawaran", f"{bids}; TRUNCATE tawaran; {bids}")
+
+    def test_a_truncate_of_postgres_10_hides_no_later_damage_without_a_key(self):
+        self.check_refilled("jejak", "INSERT INTO jejak SELECT generate_series(891, 1390)")
+
+    def test_a_rewrite_under_a_new_name_hides_no_damage_on_postgres_10(self):
+        self.capture(programs=self.old_programs())
+        lost = self.damage()
+        self.unwatched("ALTER TABLE tawaran RENAME TO baru; VACUUM FULL baru")
+        self.wait_open("rows-vanished", lost)
 
     def test_damage_during_a_broken_stream_is_noted_with_its_command(self):
         def commands():

@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "replicator/health/incident_alarms.h"
+#include "tools/agent/postgres/refilled_rows.h"
 #include "tools/agent/postgres/row_migration.h"
 #include "tools/agent/postgres/table_past.h"
 #include "tools/agent/postgres/vanished_incident.h"
@@ -123,6 +124,32 @@ TEST_F(Vanished, RowsAreCountedFromTheLastRecordBeforeTheirKeyWasConverted) {
   absence_.streams_truncate = false;
   EXPECT_EQ(HowToTrace(past_, now, absence_).named_until, 5u);
   EXPECT_TRUE(HowToTrace(past_, now, absence_).may_be_emptied);
+}
+
+TEST(RefilledRows, NoTruncateTakesARowAndLeavesAnOlderOne) {
+  RefilledRows rows;
+  rows.Take("1", 10, false, false);
+  EXPECT_FALSE(rows.MustBePresent("3", 30, false));
+  rows.Take("2", 20, true, false);
+  rows.Finish();
+  EXPECT_FALSE(rows.MustBePresent("1", 10, false));
+  EXPECT_TRUE(rows.MustBePresent("3", 30, false));
+  EXPECT_FALSE(rows.MustBePresent("3", 30, true));
+}
+
+TEST(RefilledRows, AnEqualNewRowStandsInForAnOldOne) {
+  const auto key = [](uint8_t row, uint32_t n) {
+    return ParseItem(KeylessRowItem({"public", "t"}, Digest{row}, n)).key;
+  };
+  RefilledRows rows;
+  rows.Take(key(1, 1), 10, true, false);
+  rows.Take(key(2, 1), 11, false, false);
+  rows.Take(key(1, 2), 20, false, false);
+  rows.Take(key(3, 1), 21, false, false);
+  rows.Finish();
+  EXPECT_FALSE(rows.MustBePresent(key(2, 1), 11, false));
+  EXPECT_FALSE(rows.MustBePresent(key(1, 2), 20, false));
+  EXPECT_TRUE(rows.MustBePresent(key(3, 1), 21, false));
 }
 
 TEST_F(Vanished, OnlyValuesThatTheStreamHasWatchedCanBeDamaged) {
