@@ -129,6 +129,7 @@ class Vanished(VanishedCase):
         self.sql("ALTER TABLE tawaran ALTER id TYPE int USING -id; UPDATE tawaran SET id = 9000 WHERE id = -3;"
                  "INSERT INTO tawaran (paket_id) SELECT 1 FROM generate_series(1, 200);"
                  "DELETE FROM tawaran WHERE id BETWEEN 640 AND 650;"
+                 "BEGIN; DELETE FROM tawaran WHERE id = -5; UPDATE tawaran SET id = -5 WHERE id = -6; COMMIT;"
                  "BEGIN; DELETE FROM tawaran WHERE id = 500; INSERT INTO tawaran VALUES (500, 2), (9999, 2); COMMIT")
         session = open_session(self, self.server)
         ask(session, "BEGIN; UPDATE paket SET pagu = 5 WHERE id = 1")
@@ -149,7 +150,24 @@ class Vanished(VanishedCase):
     def test_a_restart_after_a_converted_key_is_no_damage(self):
         self.capture()
         self.convert_and_restart()
-        self.assertEqual((self.incidents(), self.at_mirror(COUNT)), ([], "640"))
+        self.assertEqual((self.incidents(), self.at_mirror(COUNT)), ([], "639"))
+
+    def check_refilling_is_no_damage(self, programs):
+        self.capture("INSERT INTO tawaran VALUES (0, NULL);", programs)
+        self.cluster.ctl("incident", "expect", "--for", "1h")
+        convert = "ALTER TABLE tawaran ALTER id TYPE int USING id + 1000;"
+        refill = "TRUNCATE tawaran; INSERT INTO tawaran VALUES (0, 1), (1, 1);"
+        for sql in (refill, "TRUNCATE tawaran; INSERT INTO tawaran VALUES (7, NULL), (8, 1);"
+                    "TRUNCATE tawaran; INSERT INTO tawaran VALUES (7, 1), (9, 1)",
+                    convert + "INSERT INTO tawaran VALUES (7, 1);" + refill + convert):
+            self.unwatched(sql)
+            self.assertEqual((self.incidents(), self.at_mirror(COUNT)), ([], "2"), sql)
+
+    def test_refilling_is_no_damage(self):
+        self.check_refilling_is_no_damage(None)
+
+    def test_refilling_is_no_damage_on_postgres_10(self):
+        self.check_refilling_is_no_damage(self.old_programs())
 
     def check_refilled(self, table, sql):
         self.capture(KEYLESS, self.old_programs())

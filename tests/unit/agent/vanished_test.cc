@@ -150,6 +150,12 @@ TEST(RefilledRows, AnEqualNewRowStandsInForAnOldOne) {
   EXPECT_FALSE(rows.MustBePresent(key(2, 1), 11, false));
   EXPECT_FALSE(rows.MustBePresent(key(1, 2), 20, false));
   EXPECT_TRUE(rows.MustBePresent(key(3, 1), 21, false));
+  RefilledRows again;
+  again.Take(key(1, 1), 10, true, false);
+  again.Take(key(2, 1), 11, false, false);
+  again.TakeDeleted(key(1, 2), 30);
+  again.Finish();
+  EXPECT_FALSE(again.MustBePresent(key(2, 1), 11, false));
 }
 
 TEST_F(Vanished, OnlyValuesThatTheStreamHasWatchedCanBeDamaged) {

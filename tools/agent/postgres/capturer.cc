@@ -60,6 +60,11 @@ std::vector<capture::ValueView> ValuesOf(const postgres::Tuple& row) {
 // Only Capturer::OnChange sees this error.
 Status Unusable() { return {Code::kCorrupt, Msg("the change cannot be recorded")}; }
 
+bool IsMarked(const CapturedState& state, const TableName& table) {
+  const auto recorded = state.tables.find(table);
+  return recorded != state.tables.end() && recorded->second.storage.empty();
+}
+
 // A row that is deleted and put again at once counts neither as deleted nor as added.
 bool EndsWithDeletionOf(const Batch& batch, const std::string& item) {
   return !batch.drafts.empty() && batch.drafts.back().kind() == v1::RECORD_KIND_DELETE &&
@@ -321,7 +326,13 @@ void Capturer::MarkGap(TableShape table) {
 
 Status Capturer::WriteChange(const Relation& relation, const postgres::ChangeMessage& change) {
   using Kind = postgres::ChangeMessage::Kind;
-  if (change.kind == Kind::kTruncate) return Truncate(relation.message.name);
+  if (change.kind == Kind::kTruncate) {
+    RETURN_IF_ERROR(Truncate(relation.message.name));
+    if (!IsMarked(*state_, relation.message.name) || batches_->open.drafts.empty()) return {};
+    // The log may have had more or fewer rows than the table, so their count begins again here.
+    batches_->open.added[{relation.message.id, kNoPackage}] = 0;
+    return batches_->Flush();
+  }
   if (change.kind == Kind::kDelete) {
     ASSIGN_OR_RETURN(const std::string item, TakeOldItem(relation, change.old_row, change.before));
     DeleteRow(item, state_->packages.Of(item));
@@ -438,7 +449,7 @@ Status Capturer::PutRow(const Relation& relation, const std::string& was, const 
   // A new row may still be in a package of the log, too. It must not exist twice.
   const bool existed = !was.empty() || old_package != kNoPackage;
   const bool moved = old_package != place.package;
-  const bool adds = was != item && !EndsWithDeletionOf(batches_->open, item);
+  const bool adds = was.empty() ? !EndsWithDeletionOf(batches_->open, item) : was != item;
   if (existed && (moved || old_item != item)) DeleteRow(old_item, old_package);
   WriteRow(item, std::move(payload), place);
   if (old_item != item) DropAttachments(old_item);
@@ -448,9 +459,9 @@ Status Capturer::PutRow(const Relation& relation, const std::string& was, const 
   if (left_package && config_.mapping.IsParent(relation.shape))
     RETURN_IF_ERROR(MoveDescendants(old_package));
   // This comes last, because a change that ends a batch may be made again.
-  const auto recorded = state_->tables.find(table);
-  if (adds && recorded != state_->tables.end() && recorded->second.storage.empty())
-    ++batches_->open.added[{relation.message.id, place.package}];
+  if (adds && IsMarked(*state_, table) &&
+      ++batches_->open.added[{relation.message.id, place.package}] == 1)
+    batches_->open.bytes += place.package.size();
   return {};
 }
 

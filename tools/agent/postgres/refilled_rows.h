@@ -32,6 +32,13 @@ class RefilledRows {
     equal.newest = std::max(equal.newest, index);
     equal.present = equal.present || present;
   }
+  // An interrupted copy may have deleted the newer one of two equal rows.
+  void TakeDeleted(const std::string& key, uint64_t index) {
+    if (const auto keyless = ParseKeylessKey(key)) {
+      Equal& equal = equal_[keyless->digest];
+      equal.newest = std::max(equal.newest, index);
+    }
+  }
   // Call it after the last Take.
   void Finish() {
     for (const auto& [digest, equal] : equal_) {

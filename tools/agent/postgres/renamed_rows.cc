@@ -49,38 +49,51 @@ Status TraceByKey(const Reconciliation& job, const TablePast& past, const postgr
   });
 }
 
-// Adds the rows that the stream has added since the table was marked, and that the snapshot has.
-Status CountAddedRows(const Reconciliation& job, const TablePast& past,
-                      std::map<std::string, int64_t>* by_package) {
-  const uint64_t marked = past.FirstMark();
-  if (marked >= job.damage->index) return {};
+// The rows that the stream has added since the table was marked, and that the snapshot has.
+struct Additions {
+  std::map<std::string, int64_t> by_package;
+  uint64_t emptied_at = 0;  // if not 0, the table was empty at this record, and they came later
+};
+
+Result<Additions> ReadAdditions(const Reconciliation& job, const TablePast& past) {
+  Additions found;
   const auto take = [&](const restore::Version& record) -> Status {
-    if (record.item != TransactionItem(record.source, true) &&
-        record.item != TransactionItem(record.source, false))
-      return job.tick();
-    if (record.deleted) return {};
+    RETURN_IF_ERROR(job.tick());
+    if (record.deleted || (record.item != TransactionItem(record.source, true) &&
+                           record.item != TransactionItem(record.source, false)))
+      return {};
     ASSIGN_OR_RETURN(const Marker marker, capture::DecodeMarker(record.payload));
     // A part names the beginning of the commit record, and the last batch names its end.
     if (marker.last ? marker.lsn > job.lsn : marker.lsn >= job.lsn) return {};
     ASSIGN_OR_RETURN(const capture::AddedRows added, capture::DecodeAddedRows(record.payload));
     for (const auto& [place, rows] : added) {
-      if (place.first == OidOf(past.whole)) (*by_package)[place.second] += rows;
+      if (place.first != OidOf(past.whole)) continue;
+      found.by_package[place.second] += rows;
+      if (rows == 0) found.emptied_at = record.index;
     }
+    if (found.emptied_at == record.index) found.by_package.clear();
     return {};
   };
-  return job.log->ReadFrom(marked, job.damage->index, take);
+  const Status read = job.log->ReadFrom(past.FirstMark(), job.damage->index, take);
+  // A damaged record has its own alarm, and must not stop the capture.
+  if (read.code() != Code::kCorrupt) RETURN_IF_ERROR(read);
+  return read.ok() ? found : Additions();
 }
 
 // The table must have its old rows and the added ones, less one for each later deletion.
 Status TraceByCount(const Reconciliation& job, const TablePast& past,
-                    const postgres::TableInfo& now, const Tracing& tracing, uint64_t absent,
-                    const LaterChanges& later, KeptRows* found) {
+                    const postgres::TableInfo& now, const Tracing& tracing, KeptRows* found) {
+  ASSIGN_OR_RETURN(const Additions added, ReadAdditions(job, past));
+  const uint64_t old_until =
+      std::max(added.emptied_at, std::min(tracing.named_until, past.FirstMark()));
+  LaterChanges later;
+  RETURN_IF_ERROR(later.Read(job, past, old_until));
   std::map<std::string, int64_t> lacking = later.replaced();  // by package
+  for (const auto& [package, rows] : added.by_package) lacking[package] += rows;
   RETURN_IF_ERROR(ListSettledRows(job, past.whole.name, [&](const restore::Version& row) {
-    if (row.index <= tracing.named_until) ++lacking[row.package];
+    if (row.index <= old_until) ++lacking[row.package];
     return Status();
   }));
-  RETURN_IF_ERROR(CountAddedRows(job, past, &lacking));
   const std::vector<std::string> columns = restore::PayloadColumns(now.shape);
   uint64_t present = 0;
   const auto count = [&](const restore::FoundRow& row) {
@@ -91,8 +104,6 @@ Status TraceByCount(const Reconciliation& job, const TablePast& past,
   RETURN_IF_ERROR(ReadSnapshotTable(job.snapshot, now, count, &found->failure));
   int64_t lost = -static_cast<int64_t>(later.deletions());
   for (const auto& [package, rows] : lacking) lost += rows;
-  // A TRUNCATE deletes too few records if an added row has taken the former name of another one.
-  lost = std::min(lost, static_cast<int64_t>(absent));
   if (!found->failure.ok() || lost <= 0) return {};
   // After a TRUNCATE, the stream has brought each row that the table has.
   const bool certain = !tracing.may_be_emptied || present > later.puts();
@@ -159,15 +170,12 @@ bool LaterChanges::Deletes(const std::string& key, uint64_t index) const {
 
 Status TraceRenamedRows(const Reconciliation& job, const TablePast& past,
                         const postgres::TableInfo& now, const Absence& absence, KeptRows* found) {
-  Tracing tracing = HowToTrace(past, now.shape, absence);
+  const Tracing tracing = HowToTrace(past, now.shape, absence);
   if (tracing.by == Tracing::By::kNothing) return {};
-  // The added rows are counted from the first mark, so the old ones must end there.
-  if (tracing.by == Tracing::By::kCount)
-    tracing.named_until = std::min(tracing.named_until, past.FirstMark());
+  if (tracing.by == Tracing::By::kCount) return TraceByCount(job, past, now, tracing, found);
   LaterChanges later;
   RETURN_IF_ERROR(later.Read(job, past, tracing.named_until));
-  if (tracing.by == Tracing::By::kKey) return TraceByKey(job, past, now, later, found);
-  return TraceByCount(job, past, now, tracing, absence.absent, later, found);
+  return TraceByKey(job, past, now, later, found);
 }
 
 }  // namespace kembar::agent

@@ -274,6 +274,10 @@ bool MayLackOnlyTruncate(const TablePast& past, const capture::TableShape& now,
          WasStreamedByName(past, now, absence);
 }
 
+bool KeepsNames(const TablePast& past, const capture::TableShape& now) {
+  return now.name == past.whole.name && past.elsewhere.empty() && !WasKeyAltered(past.whole, now);
+}
+
 bool IsExplained(const TablePast& past, const capture::TableShape& now, const Absence& absence) {
   if (!WasStreamedByName(past, now, absence)) return true;
   if (absence.streams_truncate || !past.WasRewritten(now)) return false;

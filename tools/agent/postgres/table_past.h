@@ -111,6 +111,8 @@ bool KeepsCount(const TablePast& past, const capture::TableShape& now, const Abs
 // Whether the log has each change of the table's rows, except perhaps a TRUNCATE.
 bool MayLackOnlyTruncate(const TablePast& past, const capture::TableShape& now,
                          const Absence& absence);
+// Whether no DDL has touched the table's name or the columns that name its rows.
+bool KeepsNames(const TablePast& past, const capture::TableShape& now);
 // False: the rows have vanished.
 bool IsExplained(const TablePast& past, const capture::TableShape& now, const Absence& absence);
 

@@ -53,10 +53,10 @@ class VanishedSearch {
     explained_ = IsExplained(past_, now_->shape, absence_);
     if (absence_.absent == 0) return std::move(found_);
     const bool emptied = explained_ && MayLackOnlyTruncate(past_, now_->shape, absence_);
-    if (emptied && !IsRenamed() && past_.elsewhere.empty()) {
+    if (emptied && KeepsNames(past_, now_->shape) && absence_.older_present) {
       RETURN_IF_ERROR(FindRefilledRows());
     } else if (explained_ && !doubted_ && incident_ == nullptr) {
-      if (emptied || HadOtherKey(past_, now_->shape)) {
+      if ((emptied && !KeepsNames(past_, now_->shape)) || HadOtherKey(past_, now_->shape)) {
         RETURN_IF_ERROR(CountRenamed());
       } else if (WasUnseen()) {
         found_.unseen = absent_;
@@ -185,6 +185,11 @@ class VanishedSearch {
       if (row.deleted || job_.touches->HasRow(row.item, job_.lsn)) return job_.tick();
       ASSIGN_OR_RETURN(const bool absent, IsAbsent(row));
       ++(absent ? absence_.absent : present);
+      if (!absent && !absence_.streams_truncate) {
+        // After a TRUNCATE, the same key may have come again in another package.
+        ASSIGN_OR_RETURN(const LoggedRows::Left left, logged_->IsLeft(row.item, row.package));
+        if (left == LoggedRows::Left::kTwin) return {};
+      }
       if (row.index <= old_until) ++absence_.old_rows;
       if (row.index <= old_until && !absent) ++absence_.old_present;
       if (absent && Matters(row)) absent_.AddRow(row.package, found_.summary.table.Display());
@@ -210,13 +215,15 @@ class VanishedSearch {
   Status FindRefilledRows() {
     RETURN_IF_ERROR(later_.Read(job_, past_, past_.whole_index));
     const auto take = [&](const restore::Version& row) -> Status {
-      if (!row.source.starts_with(kDatabaseSources) || job_.touches->HasRow(row.item, job_.lsn))
-        return job_.tick();
-      ASSIGN_OR_RETURN(const bool absent, IsAbsent(row));
-      refilled_.Take(KeyIn(row.item), row.index, !absent, later_.IsMove(row.index));
-      return {};
+      if (row.deleted && row.index > past_.whole_index)
+        refilled_.TakeDeleted(KeyIn(row.item), row.index);
+      if (row.deleted || job_.touches->HasRow(row.item, job_.lsn)) return job_.tick();
+      ASSIGN_OR_RETURN(const LoggedRows::Left left, logged_->IsLeft(row.item, row.package));
+      refilled_.Take(KeyIn(row.item), row.index, left == LoggedRows::Left::kTaken,
+                     later_.IsMove(row.index));
+      return job_.tick();
     };
-    RETURN_IF_ERROR(job_.log->List({.item_prefix = prefix_, .in_log_order = true}, take));
+    RETURN_IF_ERROR(job_.log->List({.item_prefix = prefix_, .deleted = true}, take));
     refilled_.Finish();
     return {};
   }
