@@ -134,7 +134,7 @@ class Vanished(VanishedCase):
         session = open_session(self, self.server)
         ask(session, "BEGIN; UPDATE paket SET pagu = 5 WHERE id = 1")
         self.agent.start()
-        wait_for("the last row", lambda: "row/public.tawaran/9999" in self.agent.tail.update().latest, 60)
+        wait_for("the last row", lambda: any(one["item"].endswith("/9999") for one in self.cluster.records()), 60)
         self.agent.stop()
         ask(session, "COMMIT")
         self.assertEqual(self.incidents(), [])
