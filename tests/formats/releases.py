@@ -53,10 +53,10 @@ def unpack_source(commit, folder):
 
 
 def _build(commit, optimised, home):
-    print(f"building commit {commit} in {home}, once; this takes some minutes", file=sys.stderr)
     source = os.path.join(home, "source")
     shutil.rmtree(home, ignore_errors=True)
     unpack_source(commit, source)
+    print(f"building commit {commit} in {home}, once; this takes some minutes", file=sys.stderr)
     _step("deploy/install-deps.sh", cwd=source)
     _step("cmake", "--preset", "release", *([] if optimised else UNOPTIMISED), cwd=source)
     targets = DAEMONS if optimised else PROGRAMS
