@@ -159,7 +159,9 @@ class Vanished(VanishedCase):
         refill = "TRUNCATE tawaran; INSERT INTO tawaran VALUES (0, 1), (1, 1);"
         for sql in (refill, "TRUNCATE tawaran; INSERT INTO tawaran VALUES (7, NULL), (8, 1);"
                     "TRUNCATE tawaran; INSERT INTO tawaran VALUES (7, 1), (9, 1)",
-                    convert + "INSERT INTO tawaran VALUES (7, 1);" + refill + convert):
+                    convert + "INSERT INTO tawaran VALUES (7, 1);" + refill + convert,
+                    convert + "INSERT INTO tawaran VALUES (1000, 1), (1001, 1); DELETE FROM tawaran WHERE id < 2000;" +
+                    refill + convert):
             self.unwatched(sql)
             self.assertEqual((self.incidents(), self.at_mirror(COUNT)), ([], "2"), sql)
 
@@ -168,6 +170,16 @@ class Vanished(VanishedCase):
 
     def test_refilling_is_no_damage_on_postgres_10(self):
         self.check_refilling_is_no_damage(self.old_programs())
+
+    def test_rows_are_counted_from_a_truncate_before_a_converted_key(self):
+        self.capture()
+        self.cluster.ctl("incident", "expect", "--for", "1h")
+        self.agent.stop()
+        self.sql("BEGIN; TRUNCATE tawaran; INSERT INTO tawaran (paket_id) SELECT 1 FROM generate_series(1, 500); COMMIT")
+        spoil(self.server, "tawaran")
+        self.sql("ALTER TABLE tawaran ALTER id TYPE int USING -id")
+        self.agent.start()
+        self.wait_open("rows-vanished", 500 - int(self.sql(COUNT)))
 
     def check_refilled(self, table, sql):
         self.capture(KEYLESS, self.old_programs())

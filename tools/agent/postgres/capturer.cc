@@ -65,6 +65,12 @@ bool IsMarked(const CapturedState& state, const TableName& table) {
   return recorded != state.tables.end() && recorded->second.storage.empty();
 }
 
+// The log may have had more or fewer rows than the table, so their count begins again here.
+void NoteEmptied(uint32_t table, Batch* batch) {
+  std::erase_if(batch->added, [table](const auto& one) { return one.first.first == table; });
+  batch->emptied[table] = batch->drafts.size();
+}
+
 // A row that is deleted and put again at once counts neither as deleted nor as added.
 bool EndsWithDeletionOf(const Batch& batch, const std::string& item) {
   return !batch.drafts.empty() && batch.drafts.back().kind() == v1::RECORD_KIND_DELETE &&
@@ -154,6 +160,9 @@ Status BatchWriter::End(bool last) {
 }
 
 Status BatchWriter::EndAside() {
+  for (const auto& [table, before] : open.emptied) {
+    open.added[{table, kEmptied}] = static_cast<uint32_t>(open.drafts.size() - before);
+  }
   Add(MarkerDraft(config_.Source(), ended, open.added));
   Batch batch = std::exchange(open, {.marker = open.marker});
   batch.marker = ended;
@@ -211,7 +220,8 @@ Status Capturer::OnCommit(const postgres::CommitMessage& commit) {
   if (logged.last && logged.xid == current_.xid && logged.lsn == current_.lsn) {
     expects_resent_ = false;
   }
-  if (batches_->open.drafts.empty() && current_.part == 1) return {};  // nothing was captured
+  if (batches_->open.drafts.empty() && batches_->open.emptied.empty() && current_.part == 1)
+    return {};  // nothing was captured
   ++counts_->transactions;
   if (batches_->open.canary) ++counts_->canaries;
   current_.changes = changes_;
@@ -328,10 +338,8 @@ Status Capturer::WriteChange(const Relation& relation, const postgres::ChangeMes
   using Kind = postgres::ChangeMessage::Kind;
   if (change.kind == Kind::kTruncate) {
     RETURN_IF_ERROR(Truncate(relation.message.name));
-    if (!IsMarked(*state_, relation.message.name) || batches_->open.drafts.empty()) return {};
-    // The log may have had more or fewer rows than the table, so their count begins again here.
-    batches_->open.added[{relation.message.id, kNoPackage}] = 0;
-    return batches_->Flush();
+    if (IsMarked(*state_, relation.message.name)) NoteEmptied(relation.message.id, &batches_->open);
+    return {};
   }
   if (change.kind == Kind::kDelete) {
     ASSIGN_OR_RETURN(const std::string item, TakeOldItem(relation, change.old_row, change.before));

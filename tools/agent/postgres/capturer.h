@@ -43,7 +43,10 @@ struct Batch {
   Marker marker;
   bool canary = false;  // the batch contains the canary row
   capture::AddedRows added = {};
+  std::map<uint32_t, size_t> emptied = {};  // by OID: how many drafts there were after its TRUNCATE
 };
+// In place of a package, it counts the records between a table's TRUNCATE and the marker.
+inline constexpr char kEmptied[] = "";
 
 // Does the input and output for a Capturer and a BatchWriter.
 class CaptureHost {

@@ -66,12 +66,12 @@ Result<Additions> ReadAdditions(const Reconciliation& job, const TablePast& past
     // A part names the beginning of the commit record, and the last batch names its end.
     if (marker.last ? marker.lsn > job.lsn : marker.lsn >= job.lsn) return {};
     ASSIGN_OR_RETURN(const capture::AddedRows added, capture::DecodeAddedRows(record.payload));
+    const uint32_t table = OidOf(past.whole);
+    if (const auto after = added.find({table, kEmptied}); after != added.end())
+      found = {.by_package = {}, .emptied_at = record.index - 1 - after->second};
     for (const auto& [place, rows] : added) {
-      if (place.first != OidOf(past.whole)) continue;
-      found.by_package[place.second] += rows;
-      if (rows == 0) found.emptied_at = record.index;
+      if (place.first == table && place.second != kEmptied) found.by_package[place.second] += rows;
     }
-    if (found.emptied_at == record.index) found.by_package.clear();
     return {};
   };
   const Status read = job.log->ReadFrom(past.FirstMark(), job.damage->index, take);
@@ -82,7 +82,8 @@ Result<Additions> ReadAdditions(const Reconciliation& job, const TablePast& past
 
 // The table must have its old rows and the added ones, less one for each later deletion.
 Status TraceByCount(const Reconciliation& job, const TablePast& past,
-                    const postgres::TableInfo& now, const Tracing& tracing, KeptRows* found) {
+                    const postgres::TableInfo& now, const Tracing& tracing, const Absence& absence,
+                    KeptRows* found) {
   ASSIGN_OR_RETURN(const Additions added, ReadAdditions(job, past));
   const uint64_t old_until =
       std::max(added.emptied_at, std::min(tracing.named_until, past.FirstMark()));
@@ -104,9 +105,13 @@ Status TraceByCount(const Reconciliation& job, const TablePast& past,
   RETURN_IF_ERROR(ReadSnapshotTable(job.snapshot, now, count, &found->failure));
   int64_t lost = -static_cast<int64_t>(later.deletions());
   for (const auto& [package, rows] : lacking) lost += rows;
-  if (!found->failure.ok() || lost <= 0) return {};
   // After a TRUNCATE, the stream has brought each row that the table has.
   const bool certain = !tracing.may_be_emptied || present > later.puts();
+  // Then a row that came again is counted twice, although the log has it once.
+  if (!certain)
+    lost = std::min(lost,
+                    static_cast<int64_t>(absence.absent) - static_cast<int64_t>(absence.unknown));
+  if (!found->failure.ok() || lost <= 0) return {};
   for (const auto& [package, rows] : lacking) {
     if (rows > 0 && certain) found->summary.packages.insert(package);
     if (rows > 0 && !certain && IsOfPackage(job, now.shape, package))
@@ -172,7 +177,8 @@ Status TraceRenamedRows(const Reconciliation& job, const TablePast& past,
                         const postgres::TableInfo& now, const Absence& absence, KeptRows* found) {
   const Tracing tracing = HowToTrace(past, now.shape, absence);
   if (tracing.by == Tracing::By::kNothing) return {};
-  if (tracing.by == Tracing::By::kCount) return TraceByCount(job, past, now, tracing, found);
+  if (tracing.by == Tracing::By::kCount)
+    return TraceByCount(job, past, now, tracing, absence, found);
   LaterChanges later;
   RETURN_IF_ERROR(later.Read(job, past, tracing.named_until));
   return TraceByKey(job, past, now, later, found);
