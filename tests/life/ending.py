@@ -107,11 +107,19 @@ class Ending:
             if cause == "failover":  # --accept-loss would accept all other doubts too, so the operator reads them
                 for lack in self._type_takeover("--dry-run").json()["lacks"]:
                     self._note_refusal(f"{lack['what']} {lack['hint']}", options)
+            if USER and self.outcome.refused("first copy") and self._plan_asks_for_owner(options):
+                options["--owner"] = f"--owner {USER}:{USER}"
         if EMPTY_LOG in done.err:
             self.outcome.refusals.append(Refusal("first copy", EMPTY_LOG))
             return None
         self.outcome.keeps_rows = "the database had lost" in " ".join(done.err.split())
         return done.json()
+
+    def _plan_asks_for_owner(self, options):
+        """A log without any file cannot know SPSE's user. With a file, it must."""
+        plan = self._type_takeover("--dry-run", *" ".join(options.values()).split())
+        return "SPSE's user with --owner" in plan.out and not any(
+            record["item"].startswith("document/") for record in self._type("log", "read").json_lines())
 
     def _note_refusal(self, text, options):
         """Adds the printed option, and returns the cause. None: the text shows no new way on."""
