@@ -107,6 +107,15 @@ class Vanished(VanishedCase):
         self.assertEqual(self.wait_open("rows-vanished", lost)["packages"], 30)
         self.assertEqual(self.at_mirror(COUNT, "--as-of", "last-good"), "749")
 
+    def test_earlier_inserts_hide_no_damage_when_the_old_key_is_dropped(self):
+        self.capture()
+        self.sql("INSERT INTO tawaran (paket_id) SELECT 1 FROM generate_series(1, 300);"
+                 "UPDATE tawaran SET harga = 0 WHERE id IN (1, 700); UPDATE tawaran SET paket_id = 9 WHERE id = 701;"
+                 "DELETE FROM tawaran WHERE id IN (2, 702); UPDATE tawaran SET id = -id WHERE id IN (3, 703)")
+        lost = self.damage()
+        self.unwatched("ALTER TABLE tawaran DROP id, ADD kode serial PRIMARY KEY")
+        self.wait_open("rows-vanished", lost)
+
     def check_converted_key(self, programs):
         self.capture(programs=programs)
         bids = "INSERT INTO tawaran (paket_id) SELECT 1 FROM generate_series(1, 200);"
@@ -175,7 +184,8 @@ class Vanished(VanishedCase):
         self.capture()
         self.cluster.ctl("incident", "expect", "--for", "1h")
         self.agent.stop()
-        self.sql("BEGIN; TRUNCATE tawaran; INSERT INTO tawaran (paket_id) SELECT 1 FROM generate_series(1, 500); COMMIT")
+        self.sql("BEGIN; TRUNCATE tawaran;"
+                 "INSERT INTO tawaran (paket_id) SELECT 1 FROM generate_series(1, 500); COMMIT")
         spoil(self.server, "tawaran")
         self.sql("ALTER TABLE tawaran ALTER id TYPE int USING -id")
         self.agent.start()

@@ -90,6 +90,7 @@ Status TraceByCount(const Reconciliation& job, const TablePast& past,
   LaterChanges later;
   RETURN_IF_ERROR(later.Read(job, past, old_until));
   std::map<std::string, int64_t> lacking = later.replaced();  // by package
+  for (const auto& [package, rows] : later.inserted()) lacking[package] += rows;
   for (const auto& [package, rows] : added.by_package) lacking[package] += rows;
   RETURN_IF_ERROR(ListSettledRows(job, past.whole.name, [&](const restore::Version& row) {
     if (row.index <= old_until) ++lacking[row.package];
@@ -131,7 +132,11 @@ Status LaterChanges::Read(const Reconciliation& job, const TablePast& past, uint
   const std::string own = RowPrefix(past.whole.name);
   std::vector<std::pair<uint64_t, NameId>> deleted, put;  // each with its index
   std::pair<std::string, std::string> changed;  // package and item of the last later version
+  std::map<uint64_t, std::string> fresh;        // the package of each put that replaced no row
+  uint64_t newer = 0;                           // the index of the last later version
   const auto take = [&](const restore::Version& row) {
+    if (!row.deleted && changed.first == row.package && changed.second == row.item)
+      fresh.erase(newer);
     if (row.index <= after) {
       const bool is_replaced = std::exchange(changed, {}) == std::pair(row.package, row.item);
       if (is_replaced && !row.deleted && row.item.starts_with(own) &&
@@ -141,7 +146,12 @@ Status LaterChanges::Read(const Reconciliation& job, const TablePast& past, uint
       return job.tick();
     }
     changed = {row.package, row.item};
+    newer = row.index;
     if (row.index > job.damage->index) return job.tick();
+    // Without a package, an update under a converted key looks like an insert.
+    if (!row.deleted && row.index < past.FirstMark() && row.package != kNoPackage &&
+        row.item.starts_with(own) && !job.touches->HasRow(row.item, job.lsn))
+      fresh[row.index] = row.package;
     (row.deleted ? deleted : put).emplace_back(row.index, IdOfName(row.item));
     if (row.deleted) {
       uint64_t& newest = newest_[IdOfName(ParseItem(row.item).key)];
@@ -163,6 +173,9 @@ Status LaterChanges::Read(const Reconciliation& job, const TablePast& past, uint
     } else {
       ++deletions_;
     }
+  }
+  for (const auto& [index, package] : fresh) {
+    if (!IsMove(index)) ++inserted_[package];
   }
   puts_ = put.size();
   return {};

@@ -26,13 +26,15 @@ class LaterChanges {
   uint64_t puts() const { return puts_; }
   // The rows that the table had at record `after`, and that have changed since. By package.
   const std::map<std::string, int64_t>& replaced() const { return replaced_; }
+  // The rows of packages that were inserted before the table's first mark. By package.
+  const std::map<std::string, int64_t>& inserted() const { return inserted_; }
   // Whether this record may only have moved its row to another package.
   bool IsMove(uint64_t index) const { return moves_.contains(index); }
 
  private:
   std::unordered_map<NameId, uint64_t> newest_;  // the index, by key
   uint64_t deletions_ = 0, puts_ = 0;
-  std::map<std::string, int64_t> replaced_;
+  std::map<std::string, int64_t> replaced_, inserted_;
   std::set<uint64_t> moves_;
 };
 
