@@ -109,12 +109,21 @@ class Vanished(VanishedCase):
 
     def test_earlier_inserts_hide_no_damage_when_the_old_key_is_dropped(self):
         self.capture()
-        self.sql("INSERT INTO tawaran (paket_id) SELECT 1 FROM generate_series(1, 300);"
+        self.sql("INSERT INTO tawaran (paket_id) SELECT nullif(n % 2, 0) FROM generate_series(1, 300) n;"
                  "UPDATE tawaran SET harga = 0 WHERE id IN (1, 700); UPDATE tawaran SET paket_id = 9 WHERE id = 701;"
                  "DELETE FROM tawaran WHERE id IN (2, 702); UPDATE tawaran SET id = -id WHERE id IN (3, 703)")
         lost = self.damage()
         self.unwatched("ALTER TABLE tawaran DROP id, ADD kode serial PRIMARY KEY")
         self.wait_open("rows-vanished", lost)
+
+    def test_updates_between_two_migrations_are_no_inserts(self):
+        self.capture("CREATE TABLE rekanan (id int PRIMARY KEY, n int);"
+                     "INSERT INTO rekanan SELECT generate_series(1, 9);")
+        for more in ("ADD x int", "DROP id, ADD kode serial PRIMARY KEY"):
+            self.sql("BEGIN; ALTER TABLE rekanan ALTER id TYPE int USING -id; UPDATE rekanan SET n = id;"
+                     f"ALTER TABLE rekanan {more}; COMMIT")
+            self.audit()
+            self.assertEqual((self.incidents(), self.at_mirror("SELECT count(*) FROM rekanan")), ([], "9"))
 
     def check_converted_key(self, programs):
         self.capture(programs=programs)

@@ -271,7 +271,11 @@ Result<bool> Capturer::HasOtherValues(const TableShape& known) {
   ASSIGN_OR_RETURN(const bool may_differ, host_->MayDiffer(known.identity));
   if (!may_differ) return false;
   ASSIGN_OR_RETURN(const std::optional<TableShape> now, host_->VisibleShape(known.identity.table));
-  return now && capture::LookAlike(known, *now) && !capture::RowFit(known, *now).ChangesNothing();
+  if (!now) return false;
+  if (capture::LookAlike(known, *now)) return !capture::RowFit(known, *now).ChangesNothing();
+  // A further migration may hide a converted key. No row with such a key may come before the mark.
+  if (now->identity.file != known.identity.file && !known.storage.empty()) MarkPending(known);
+  return false;
 }
 
 // Compares a relation with its table's record in the log. This happens at its first change that is

@@ -148,9 +148,9 @@ Status LaterChanges::Read(const Reconciliation& job, const TablePast& past, uint
     changed = {row.package, row.item};
     newer = row.index;
     if (row.index > job.damage->index) return job.tick();
-    // Without a package, an update under a converted key looks like an insert.
-    if (!row.deleted && row.index < past.FirstMark() && row.package != kNoPackage &&
-        row.item.starts_with(own) && !job.touches->HasRow(row.item, job.lsn))
+    // After the mark, an update under a converted key may look like an insert.
+    if (!row.deleted && row.index < past.FirstMark() && row.item.starts_with(own) &&
+        !job.touches->HasRow(row.item, job.lsn))
       fresh[row.index] = row.package;
     (row.deleted ? deleted : put).emplace_back(row.index, IdOfName(row.item));
     if (row.deleted) {

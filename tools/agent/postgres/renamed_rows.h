@@ -26,7 +26,7 @@ class LaterChanges {
   uint64_t puts() const { return puts_; }
   // The rows that the table had at record `after`, and that have changed since. By package.
   const std::map<std::string, int64_t>& replaced() const { return replaced_; }
-  // The rows of packages that were inserted before the table's first mark. By package.
+  // The rows that were inserted before the table's first mark. By package.
   const std::map<std::string, int64_t>& inserted() const { return inserted_; }
   // Whether this record may only have moved its row to another package.
   bool IsMove(uint64_t index) const { return moves_.contains(index); }
