@@ -119,7 +119,7 @@ class Ending:
         """A log without any file cannot know SPSE's user. With a file, it must."""
         plan = self._type_takeover("--dry-run", *" ".join(options.values()).split())
         return "SPSE's user with --owner" in plan.out and not any(
-            record["item"].startswith("document/") for record in self._type("log", "read").json_lines())
+            record["item"].startswith("document/") for record in self._ask_for_log().json_lines())
 
     def _note_refusal(self, text, options):
         """Adds the printed option, and returns the cause. None: the text shows no new way on."""
@@ -140,9 +140,12 @@ class Ending:
             tables = await tables_of(connection)
         self.outcome.last_good = {row[ROW_NAME] for table in tables.values() for row in table.rows}
 
+    def _ask_for_log(self):
+        return self.world.cluster.ctl("--output", "json", "log", "read", "--at", "jambi", node="jambi")
+
     def _read_log(self):
         """Looks for marks and digests in the bytes of the records, so it needs to know no format."""
-        done = self.world.cluster.ctl("--output", "json", "log", "read", "--at", "jambi", node="jambi")
+        done = self._ask_for_log()
         pathlib.Path(self.world.folder, "records.json").write_text(done.out, encoding="utf-8")
         for record in done.json_lines():
             if "payload" in record or "payload_base64" in record:
