@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Rows that a damaged database has lost stay in the log, whatever follows. Ordinary work is not taken for damage."""
+import random
 import re
 import shlex
 import signal
@@ -10,6 +11,7 @@ from incident_case import MAPPING, STANDBY
 from pg_case import DATABASE, PUBLICATION, SLOT
 from pg_releases import fetch
 from pg_session import ask, open_session
+from rot_case import flip_where
 from takeover_case import TakeoverCase
 from vanished_case import VanishedCase, flip, spoil
 
@@ -141,7 +143,7 @@ class Vanished(VanishedCase):
     def test_a_converted_key_hides_no_damage_on_postgres_10(self):
         self.check_converted_key(self.old_programs())
 
-    def convert_and_restart(self):
+    def convert_and_restart(self, meanwhile=lambda: None):
         """An open transaction holds the copy back, so the first agent records only the stream."""
         self.agent.stop()
         self.sql("ALTER TABLE tawaran ALTER id TYPE int USING -id; UPDATE tawaran SET id = 9000 WHERE id = -3;"
@@ -156,6 +158,7 @@ class Vanished(VanishedCase):
         self.agent.stop()
         ask(session, "COMMIT")
         self.assertEqual(self.incidents(), [])
+        meanwhile()
         self.agent.start()
         self.audit()
 
@@ -164,6 +167,26 @@ class Vanished(VanishedCase):
         lost = self.damage()
         self.convert_and_restart()
         self.assertEqual(self.wait_open("rows-vanished", lost)["packages"], 30)
+
+    def damage_a_record(self):
+        """Each of the records has a block of RocksDB for itself. A start moves them into tables."""
+        payloads = [random.Random(seed).randbytes(20_000) for seed in range(3)]
+        for payload in payloads:
+            self.cluster.ctl("append", "--package", "lain", "--item", "catatan", "--file", self.path("row", payload))
+        for damages in (False, True):
+            self.cluster.wait_level()
+            for node in self.cluster:
+                self.assertEqual(node.terminate(), 0)
+                if damages:
+                    flip_where(node, "**/*.sst", payloads[1])
+            self.cluster.start()
+
+    def test_a_damaged_record_after_a_converted_key_hides_no_damage(self):
+        self.capture()
+        lost = self.damage()
+        self.convert_and_restart(self.damage_a_record)
+        self.wait_open("rows-vanished", lost)
+        self.assertTrue(self.said("damaged records of the log may hide rows"))
 
     def test_a_restart_after_a_converted_key_is_no_damage(self):
         self.capture()

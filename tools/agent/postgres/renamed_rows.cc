@@ -7,6 +7,8 @@
 #include <utility>
 #include <vector>
 
+#include "node/service/log.h"
+
 namespace kembar::agent {
 namespace {
 
@@ -49,22 +51,43 @@ Status TraceByKey(const Reconciliation& job, const TablePast& past, const postgr
   });
 }
 
-// The rows that the stream has added since the table was marked, and that the snapshot has.
+// Passes on the records from `next` up to this reconciliation, and returns how many are damaged.
+// Those have their own alarm, and must not stop the capture.
+Result<uint64_t> ReadPastDamage(const Reconciliation& job, uint64_t next,
+                                const std::function<Status(const restore::Version&)>& each) {
+  Status ticked;
+  const auto take = [&](const restore::Version& record) -> Status {
+    ticked = job.tick();
+    RETURN_IF_ERROR(ticked);
+    RETURN_IF_ERROR(each(record));
+    next = record.index + 1;
+    return {};
+  };
+  for (uint64_t damaged = 0;; ++damaged, ++next) {
+    const Status read = job.log->ReadFrom(next, job.damage->index, take);
+    if (read.ok()) return damaged;
+    if (read.code() != Code::kCorrupt || !ticked.ok()) return read;
+    RETURN_IF_ERROR(job.tick());
+  }
+}
+
+// The rows that the stream has added since the table was marked.
 struct Additions {
   std::map<std::string, int64_t> by_package;
   uint64_t emptied_at = 0;  // if not 0, the table was empty at this record, and they came later
+  uint64_t unread = 0;      // damaged records, which may have counted further rows
 };
 
-Result<Additions> ReadAdditions(const Reconciliation& job, const TablePast& past) {
+// Counts the transactions that have committed up to `until`.
+Result<Additions> ReadAdditions(const Reconciliation& job, const TablePast& past, Lsn until) {
   Additions found;
   const auto take = [&](const restore::Version& record) -> Status {
-    RETURN_IF_ERROR(job.tick());
     if (record.deleted || (record.item != TransactionItem(record.source, true) &&
                            record.item != TransactionItem(record.source, false)))
       return {};
     ASSIGN_OR_RETURN(const Marker marker, capture::DecodeMarker(record.payload));
     // A part names the beginning of the commit record, and the last batch names its end.
-    if (marker.last ? marker.lsn > job.lsn : marker.lsn >= job.lsn) return {};
+    if (marker.last ? marker.lsn > until : marker.lsn >= until) return {};
     ASSIGN_OR_RETURN(const capture::AddedRows added, capture::DecodeAddedRows(record.payload));
     const uint32_t table = OidOf(past.whole);
     if (const auto after = added.find({table, kEmptied}); after != added.end())
@@ -74,17 +97,19 @@ Result<Additions> ReadAdditions(const Reconciliation& job, const TablePast& past
     }
     return {};
   };
-  const Status read = job.log->ReadFrom(past.FirstMark(), job.damage->index, take);
-  // A damaged record has its own alarm, and must not stop the capture.
-  if (read.code() != Code::kCorrupt) RETURN_IF_ERROR(read);
-  return read.ok() ? found : Additions();
+  ASSIGN_OR_RETURN(found.unread, ReadPastDamage(job, past.FirstMark(), take));
+  return found;
 }
 
 // The table must have its old rows and the added ones, less one for each later deletion.
 Status TraceByCount(const Reconciliation& job, const TablePast& past,
                     const postgres::TableInfo& now, const Tracing& tracing, const Absence& absence,
                     KeptRows* found) {
-  ASSIGN_OR_RETURN(const Additions added, ReadAdditions(job, past));
+  ASSIGN_OR_RETURN(const Additions added, ReadAdditions(job, past, job.lsn));
+  if (added.unread > 0) {
+    LogWarning("{} damaged records of the log may hide rows that {} has lost", added.unread,
+               now.shape.name.Display());
+  }
   const uint64_t old_until =
       std::max(added.emptied_at, std::min(tracing.named_until, past.FirstMark()));
   LaterChanges later;
