@@ -143,6 +143,35 @@ class Vanished(VanishedCase):
     def test_a_converted_key_hides_no_damage_on_postgres_10(self):
         self.check_converted_key(self.old_programs())
 
+    def check_one_converted_key(self, programs):
+        self.capture("INSERT INTO tawaran VALUES (451, NULL);", programs)
+        convert = "ALTER TABLE tawaran ALTER id TYPE int USING CASE id WHEN {0} THEN -id ELSE id END;"
+        update, delete = "UPDATE tawaran SET harga = 0 WHERE id = -{0};", "DELETE FROM tawaran WHERE id = -{0};"
+        renamed = "ALTER TABLE tawaran RENAME TO t; DELETE FROM t WHERE id = -{0}; ALTER TABLE t RENAME TO tawaran"
+        for row, sql in ((451, update), (450, update), (449, delete), (448, renamed)):
+            self.unwatched((convert + sql).format(row))
+            self.assertEqual(self.incidents(), [], sql)
+        self.assertEqual(self.at_mirror(COUNT), "449")
+        lost = self.damage()
+        self.unwatched((convert + update).format(447))
+        self.wait_open("rows-vanished", lost)
+
+    def test_work_on_the_only_converted_key_is_no_damage(self):
+        self.check_one_converted_key(None)
+
+    def test_work_on_the_only_converted_key_is_no_damage_on_postgres_10(self):
+        self.check_one_converted_key(self.old_programs())
+
+    def test_lost_rows_stay_through_work_after_a_wider_key(self):
+        self.capture()
+        lost = self.damage()
+        self.unwatched("ALTER TABLE tawaran ALTER id TYPE bigint; UPDATE tawaran SET paket_id = 9 WHERE id = 1;"
+                       "INSERT INTO tawaran (paket_id) VALUES (1), (NULL), (2); UPDATE tawaran SET id = 0 WHERE id = 2;"
+                       "DELETE FROM tawaran WHERE id IN (3, 453); UPDATE tawaran SET harga = 0 WHERE id IN (4, 452)")
+        self.wait_open("rows-vanished", lost)
+        self.type_advice()
+        self.assertEqual(self.sql(COUNT), "451")
+
     def convert_and_restart(self, meanwhile=lambda: None):
         """An open transaction holds the copy back, so the first agent records only the stream."""
         self.agent.stop()

@@ -90,6 +90,9 @@ TEST_F(Vanished, AKeyIsKnownByItsColumnsAndValues) {
   now.key[0] = now.columns[0].name = "number";
   now.identity.columns[0].altered_by = 44;
   EXPECT_FALSE(Explains(now));
+  absence_.new_names = true;
+  EXPECT_TRUE(Explains(now));
+  absence_.new_names = false;
   absence_.unknown = 1;
   EXPECT_TRUE(Explains(now));
 }

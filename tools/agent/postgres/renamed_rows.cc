@@ -24,6 +24,50 @@ Status ListSettledRows(const Reconciliation& job, const TableName& table,
       });
 }
 
+// Lists the rows under each name of the table. The versions of a row come the newest first.
+Status ListAllVersions(const Reconciliation& job, const TablePast& past,
+                       const std::function<Status(const restore::Version&)>& each) {
+  std::set<TableName> names = {past.whole.name};
+  for (const auto& [index, shape] : past.elsewhere) names.insert(shape.name);
+  for (const TableName& name : names) {
+    RETURN_IF_ERROR(job.log->List(
+        {.item_prefix = RowPrefix(name), .versions_max = restore::kAllVersions, .deleted = true},
+        each));
+  }
+  return {};
+}
+
+// How many more keys the log has of the table than at record `after`.
+Result<int64_t> GrowthSince(const Reconciliation& job, const TablePast& past, uint64_t after) {
+  struct Newest {
+    uint64_t index = 0;
+    bool lives = false;
+  };
+  struct Key {
+    Newest then, now;
+  };
+  std::unordered_map<NameId, Key> changed;
+  const auto note = [](const restore::Version& row, Newest* newest) {
+    if (row.index > newest->index) *newest = {row.index, !row.deleted};
+  };
+  // Two passes need memory only for the keys that have changed.
+  RETURN_IF_ERROR(ListAllVersions(job, past, [&](const restore::Version& row) {
+    if (row.index > after && row.index <= job.damage->index)
+      note(row, &changed[IdOfName(ParseItem(row.item).key)].now);
+    return job.tick();
+  }));
+  const std::string own = RowPrefix(past.whole.name);
+  RETURN_IF_ERROR(ListAllVersions(job, past, [&](const restore::Version& row) {
+    const auto key = changed.find(IdOfName(ParseItem(row.item).key));
+    if (key != changed.end() && row.index <= after && row.item.starts_with(own))
+      note(row, &key->second.then);
+    return job.tick();
+  }));
+  int64_t growth = 0;
+  for (const auto& [id, key] : changed) growth += int64_t{key.now.lives} - int64_t{key.then.lives};
+  return growth;
+}
+
 // Each row of the log has the values of the new key, so it can be looked up.
 Status TraceByKey(const Reconciliation& job, const TablePast& past, const postgres::TableInfo& now,
                   const LaterChanges& later, KeptRows* found) {
@@ -152,8 +196,6 @@ Status TraceByCount(const Reconciliation& job, const TablePast& past,
 
 Status LaterChanges::Read(const Reconciliation& job, const TablePast& past, uint64_t after) {
   if (after >= job.damage->index) return {};
-  std::set<TableName> names = {past.whole.name};
-  for (const auto& [index, shape] : past.elsewhere) names.insert(shape.name);
   const std::string own = RowPrefix(past.whole.name);
   std::vector<std::pair<uint64_t, NameId>> deleted, put;  // each with its index
   std::pair<std::string, std::string> changed;  // package and item of the last later version
@@ -184,11 +226,7 @@ Status LaterChanges::Read(const Reconciliation& job, const TablePast& past, uint
     }
     return job.tick();
   };
-  for (const TableName& name : names) {
-    RETURN_IF_ERROR(job.log->List(
-        {.item_prefix = RowPrefix(name), .versions_max = restore::kAllVersions, .deleted = true},
-        take));
-  }
+  RETURN_IF_ERROR(ListAllVersions(job, past, take));
   // A row that moves into a package is deleted and put again. So is one that is updated under a
   // name which the log did not know.
   std::ranges::sort(put);
@@ -209,6 +247,23 @@ Status LaterChanges::Read(const Reconciliation& job, const TablePast& past, uint
 bool LaterChanges::Deletes(const std::string& key, uint64_t index) const {
   const auto found = newest_.find(IdOfName(key));
   return found != newest_.end() && found->second > index;
+}
+
+// An update under a new name adds a key without an insert, and a deletion there takes none away.
+Result<bool> StreamShowsNewNames(const Reconciliation& job, const TablePast& past,
+                                 const TableShape& now, const Absence& absence) {
+  if (absence.absent == 0 || now.key.empty() || past.FirstMark() > job.damage->index ||
+      !MayHaveConvertedKey(past, now) || MayBeRenamed(past, now, absence) ||
+      HowToTrace(past, now, absence).by == Tracing::By::kNothing)
+    return false;
+  ASSIGN_OR_RETURN(const Additions added, ReadAdditions(job, past, UINT64_MAX));
+  if (added.unread > 0) return false;
+  const uint64_t after = std::max(added.emptied_at, past.FirstMark());
+  LaterChanges later;
+  RETURN_IF_ERROR(later.Read(job, past, after));
+  ASSIGN_OR_RETURN(int64_t surplus, GrowthSince(job, past, after));
+  for (const auto& [package, rows] : added.by_package) surplus -= rows;
+  return surplus + static_cast<int64_t>(later.deletions()) > 0;
 }
 
 Status TraceRenamedRows(const Reconciliation& job, const TablePast& past,

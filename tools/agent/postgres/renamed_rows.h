@@ -38,6 +38,11 @@ class LaterChanges {
   std::set<uint64_t> moves_;
 };
 
+// Finds Absence::new_names, where it decides whether absent rows may be renamed. False if the log
+// cannot tell, because the rows then stay.
+Result<bool> StreamShowsNewNames(const Reconciliation& job, const TablePast& past,
+                                 const TableShape& now, const Absence& absence);
+
 // Adds the rows that are certainly lost to the dropped ones of `found`, or sets its failure.
 Status TraceRenamedRows(const Reconciliation& job, const TablePast& past,
                         const postgres::TableInfo& now, const Absence& absence, KeptRows* found);

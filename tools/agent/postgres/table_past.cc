@@ -250,12 +250,15 @@ Tracing HowToTrace(const TablePast& past, const capture::TableShape& now, const 
   return tracing;
 }
 
+bool MayHaveConvertedKey(const TablePast& past, const capture::TableShape& now) {
+  return past.IsTable(now) && past.WasRewritten(now) && WasKeyAltered(past.whole, now);
+}
+
 bool MayBeRenamed(const TablePast& past, const capture::TableShape& now, const Absence& absence) {
   if (!past.HasKeyOf(now)) return true;
-  if (!past.IsTable(now) || !past.WasRewritten(now) || !WasKeyAltered(past.whole, now))
-    return false;
+  if (!MayHaveConvertedKey(past, now)) return false;
   // The stream may have brought or deleted the renamed rows already. Then none of them is unknown.
-  return absence.unknown > 0 || (absence.absent > 0 && !absence.older_present);
+  return absence.unknown > 0 || absence.new_names || (absence.absent > 0 && !absence.older_present);
 }
 
 // With a key, the stream may have written a row under its new name, beside the old one.

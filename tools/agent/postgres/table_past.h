@@ -86,6 +86,7 @@ struct Absence {
   bool older_present = false;  // the database has a row that is older than an absent one
   uint64_t newest_absent = 0;  // the index of the newest absent row
   uint64_t old_until = 0;      // the rows up to this record are `old_rows`
+  bool new_names = false;  // the stream has updated or deleted rows under keys that the log lacked
 };
 
 // Whether the log has a record of each deletion since the table was whole.
@@ -104,6 +105,8 @@ struct Tracing {
 };
 Tracing HowToTrace(const TablePast& past, const capture::TableShape& now, const Absence& absence);
 
+// Whether the table was rewritten, and DDL has touched a column that names its rows.
+bool MayHaveConvertedKey(const TablePast& past, const capture::TableShape& now);
 // Whether the rows may only have other names now, as after ALTER … USING on the key.
 bool MayBeRenamed(const TablePast& past, const capture::TableShape& now, const Absence& absence);
 // Whether the log and the table must have equally many rows, although these have other names.

@@ -44,6 +44,9 @@ class VanishedSearch {
     if (now_ != nullptr && IsRenamed()) RETURN_IF_ERROR(ReadKeysUnderNewName());
     if (!found_.failure.ok()) return std::move(found_);
     if (now_ != nullptr || doubted_) RETURN_IF_ERROR(CountRows());
+    if (now_ != nullptr) {
+      ASSIGN_OR_RETURN(absence_.new_names, StreamShowsNewNames(job_, past_, now_->shape, absence_));
+    }
     if (now_ == nullptr || MayBeRenamed(past_, now_->shape, absence_) || MayShowOtherText()) {
       RETURN_IF_ERROR(CountRenamed());
       // The rows of an incident have no place in the database any more.
