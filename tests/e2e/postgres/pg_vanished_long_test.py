@@ -172,7 +172,7 @@ class Vanished(VanishedCase):
         self.type_advice()
         self.assertEqual(self.sql(COUNT), "451")
 
-    def convert_and_restart(self, meanwhile=lambda: None):
+    def convert_and_stop(self):
         """An open transaction holds the copy back, so the first agent records only the stream."""
         self.agent.stop()
         self.sql("ALTER TABLE tawaran ALTER id TYPE int USING -id; UPDATE tawaran SET id = 9000 WHERE id = -3;"
@@ -187,7 +187,9 @@ class Vanished(VanishedCase):
         self.agent.stop()
         ask(session, "COMMIT")
         self.assertEqual(self.incidents(), [])
-        meanwhile()
+
+    def convert_and_restart(self):
+        self.convert_and_stop()
         self.agent.start()
         self.audit()
 
@@ -213,7 +215,9 @@ class Vanished(VanishedCase):
     def test_a_damaged_record_after_a_converted_key_hides_no_damage(self):
         self.capture()
         lost = self.damage()
-        self.convert_and_restart(self.damage_a_record)
+        self.convert_and_stop()
+        self.damage_a_record()
+        self.agent.start()
         self.wait_open("rows-vanished", lost)
         self.assertTrue(self.said("damaged records of the log may hide rows"))
 
