@@ -172,14 +172,38 @@ class Vanished(VanishedCase):
         self.type_advice()
         self.assertEqual(self.sql(COUNT), "451")
 
+    def test_a_missed_update_of_a_converted_row_is_no_damage_and_hides_none(self):
+        self.capture("ALTER TABLE tawaran ADD isi text; ALTER TABLE tawaran ALTER isi SET STORAGE EXTERNAL;"
+                     "UPDATE tawaran SET isi = repeat('x', 9000) WHERE id > 448;")
+        sql = ("ALTER TABLE tawaran ALTER id TYPE int USING CASE id WHEN {0} THEN -id ELSE id END;"
+               "UPDATE tawaran SET harga = 0 WHERE id < 0; DELETE FROM tawaran WHERE id < 0")
+        self.unwatched(sql.format(450))
+        self.assertEqual((self.incidents(), self.at_mirror(COUNT)), ([], "449"))
+        lost = self.damage()
+        self.unwatched(sql.format(449))
+        self.wait_open("rows-vanished", lost)
+
+    def test_an_insert_is_counted_after_a_table_got_its_name_back(self):
+        self.capture()
+        lost = self.damage()
+        self.stream_without_copy("ALTER TABLE tawaran RENAME TO t; UPDATE t SET harga = 0 WHERE id = 1;"
+                                 "ALTER TABLE t RENAME TO tawaran; INSERT INTO tawaran VALUES (9999, 2)")
+        self.sql("ALTER TABLE tawaran ALTER id TYPE bigint")
+        self.agent.start()
+        self.wait_open("rows-vanished", lost)
+
     def convert_and_stop(self):
-        """An open transaction holds the copy back, so the first agent records only the stream."""
+        self.stream_without_copy(
+            "ALTER TABLE tawaran ALTER id TYPE int USING -id; UPDATE tawaran SET id = 9000 WHERE id = -3;"
+            "INSERT INTO tawaran (paket_id) SELECT 1 FROM generate_series(1, 200);"
+            "DELETE FROM tawaran WHERE id BETWEEN 640 AND 650;"
+            "BEGIN; DELETE FROM tawaran WHERE id = -5; UPDATE tawaran SET id = -5 WHERE id = -6; COMMIT;"
+            "BEGIN; DELETE FROM tawaran WHERE id = 500; INSERT INTO tawaran VALUES (500, 2), (9999, 2); COMMIT")
+
+    def stream_without_copy(self, sql):
+        """An open transaction holds the copy back, so the agent records only the stream, up to row 9999."""
         self.agent.stop()
-        self.sql("ALTER TABLE tawaran ALTER id TYPE int USING -id; UPDATE tawaran SET id = 9000 WHERE id = -3;"
-                 "INSERT INTO tawaran (paket_id) SELECT 1 FROM generate_series(1, 200);"
-                 "DELETE FROM tawaran WHERE id BETWEEN 640 AND 650;"
-                 "BEGIN; DELETE FROM tawaran WHERE id = -5; UPDATE tawaran SET id = -5 WHERE id = -6; COMMIT;"
-                 "BEGIN; DELETE FROM tawaran WHERE id = 500; INSERT INTO tawaran VALUES (500, 2), (9999, 2); COMMIT")
+        self.sql(sql)
         session = open_session(self, self.server)
         ask(session, "BEGIN; UPDATE paket SET pagu = 5 WHERE id = 1")
         self.agent.start()
@@ -219,7 +243,7 @@ class Vanished(VanishedCase):
         self.damage_a_record()
         self.agent.start()
         self.wait_open("rows-vanished", lost)
-        self.assertTrue(self.said("damaged records of the log may hide rows"))
+        self.assertTrue(self.said("damaged records of the log make the count"))
 
     def test_a_restart_after_a_converted_key_is_no_damage(self):
         self.capture()

@@ -65,6 +65,14 @@ bool IsMarked(const CapturedState& state, const TableName& table) {
   return recorded != state.tables.end() && recorded->second.storage.empty();
 }
 
+// A table that got its name back fits its record, although rows came under the other name.
+bool IsMarkedElsewhere(const CapturedState& state, const RelationMessage& table) {
+  return std::ranges::any_of(state.tables, [&table](const auto& one) {
+    return one.second.identity.table == table.id && one.first != table.name &&
+           one.second.storage.empty();
+  });
+}
+
 // The log may have had more or fewer rows than the table, so their count begins again here.
 void NoteEmptied(uint32_t table, Batch* batch) {
   std::erase_if(batch->added, [table](const auto& one) { return one.first.first == table; });
@@ -309,7 +317,7 @@ Status Capturer::Check(Relation* relation) {
   }
   if (unseen && relation->shape.identity.width != 0)
     changed = relation->shape.identity.unseen = true;
-  if (changed) MarkPending(relation->shape);
+  if (changed || IsMarkedElsewhere(*state_, message)) MarkPending(relation->shape);
   relation->key.clear();
   for (const std::string& column : relation->shape.key) {
     const auto at = std::ranges::find(relation->columns, column);

@@ -142,6 +142,10 @@ Result<Additions> ReadAdditions(const Reconciliation& job, const TablePast& past
     return {};
   };
   ASSIGN_OR_RETURN(found.unread, ReadPastDamage(job, past.FirstMark(), take));
+  if (found.unread > 0) {
+    LogWarning("{} damaged records of the log make the count of the rows of {} uncertain",
+               found.unread, past.whole.name.Display());
+  }
   return found;
 }
 
@@ -150,10 +154,6 @@ Status TraceByCount(const Reconciliation& job, const TablePast& past,
                     const postgres::TableInfo& now, const Tracing& tracing, const Absence& absence,
                     KeptRows* found) {
   ASSIGN_OR_RETURN(const Additions added, ReadAdditions(job, past, job.lsn));
-  if (added.unread > 0) {
-    LogWarning("{} damaged records of the log may hide rows that {} has lost", added.unread,
-               now.shape.name.Display());
-  }
   const uint64_t old_until =
       std::max(added.emptied_at, std::min(tracing.named_until, past.FirstMark()));
   LaterChanges later;
@@ -175,8 +175,9 @@ Status TraceByCount(const Reconciliation& job, const TablePast& past,
   RETURN_IF_ERROR(ReadSnapshotTable(job.snapshot, now, count, &found->failure));
   int64_t lost = -static_cast<int64_t>(later.deletions());
   for (const auto& [package, rows] : lacking) lost += rows;
-  // After a TRUNCATE, the stream has brought each row that the table has.
-  const bool certain = !tracing.may_be_emptied || present > later.puts();
+  // After a TRUNCATE, the stream has brought each row that the table has. A damaged record may have
+  // told of one.
+  const bool certain = (!tracing.may_be_emptied && added.unread == 0) || present > later.puts();
   // Then a row that came again is counted twice, although the log has it once.
   if (!certain)
     lost = std::min(lost,

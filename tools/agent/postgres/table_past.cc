@@ -220,7 +220,11 @@ bool HadOtherKey(const TablePast& past, const capture::TableShape& now) {
 
 Tracing HowToTrace(const TablePast& past, const capture::TableShape& now, const Absence& absence) {
   const capture::TableShape& was = past.whole;
-  if (!WasStreamed(past, now, absence) || !RecordsAreExact(past, now)) return {};
+  const auto is_other = [&now](const auto& one) {
+    return one.identity.table != now.identity.table;
+  };
+  // A missed change that takes a row away is a gap. No other one spoils the count.
+  if (!WasStreamed(past, now, absence) || past.AnySince(is_other)) return {};
   if (was.identity.width == 0) return {};
   Tracing tracing{.by = Tracing::By::kCount};
   if (!past.elsewhere.empty()) tracing.named_until = past.elsewhere.begin()->first;
@@ -244,7 +248,7 @@ Tracing HowToTrace(const TablePast& past, const capture::TableShape& now, const 
   };
   if (!std::ranges::all_of(was.key, stays)) {
     tracing.named_until = std::min(tracing.named_until, LastBeforeConversion(past, now, absence));
-  } else if (at_once && std::ranges::all_of(now.key, stays)) {
+  } else if (at_once && RecordsAreExact(past, now) && std::ranges::all_of(now.key, stays)) {
     tracing.by = Tracing::By::kKey;
   }
   return tracing;
