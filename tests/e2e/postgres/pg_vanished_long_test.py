@@ -241,6 +241,7 @@ class Vanished(VanishedCase):
         lost = self.damage()
         self.convert_and_stop()
         self.damage_a_record()
+        self.sql("UPDATE tawaran SET harga = 1")
         self.agent.start()
         self.wait_open("rows-vanished", lost)
         self.assertTrue(self.said("damaged records of the log make the count"))

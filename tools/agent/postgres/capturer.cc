@@ -67,9 +67,9 @@ bool IsMarked(const CapturedState& state, const TableName& table) {
 
 // A table that got its name back fits its record, although rows came under the other name.
 bool IsMarkedElsewhere(const CapturedState& state, const RelationMessage& table) {
-  return std::ranges::any_of(state.tables, [&table](const auto& one) {
-    return one.second.identity.table == table.id && one.first != table.name &&
-           one.second.storage.empty();
+  return std::ranges::any_of(state.pending, [&](const TableName& name) {
+    return name != table.name && IsMarked(state, name) &&
+           state.tables.at(name).identity.table == table.id;
   });
 }
 

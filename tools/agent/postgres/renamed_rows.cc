@@ -161,8 +161,12 @@ Status TraceByCount(const Reconciliation& job, const TablePast& past,
   std::map<std::string, int64_t> lacking = later.replaced();  // by package
   for (const auto& [package, rows] : later.inserted()) lacking[package] += rows;
   for (const auto& [package, rows] : added.by_package) lacking[package] += rows;
+  // A damaged record may have told of a TRUNCATE, but that leaves no old row in the log.
+  bool unread_truncate = added.unread > 0;
   RETURN_IF_ERROR(ListSettledRows(job, past.whole.name, [&](const restore::Version& row) {
-    if (row.index <= old_until) ++lacking[row.package];
+    if (row.index > old_until) return Status();
+    ++lacking[row.package];
+    unread_truncate = false;
     return Status();
   }));
   const std::vector<std::string> columns = restore::PayloadColumns(now.shape);
@@ -175,9 +179,8 @@ Status TraceByCount(const Reconciliation& job, const TablePast& past,
   RETURN_IF_ERROR(ReadSnapshotTable(job.snapshot, now, count, &found->failure));
   int64_t lost = -static_cast<int64_t>(later.deletions());
   for (const auto& [package, rows] : lacking) lost += rows;
-  // After a TRUNCATE, the stream has brought each row that the table has. A damaged record may have
-  // told of one.
-  const bool certain = (!tracing.may_be_emptied && added.unread == 0) || present > later.puts();
+  // After a TRUNCATE, the stream has brought each row that the table has.
+  const bool certain = !(tracing.may_be_emptied || unread_truncate) || present > later.puts();
   // Then a row that came again is counted twice, although the log has it once.
   if (!certain)
     lost = std::min(lost,

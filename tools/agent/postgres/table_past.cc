@@ -223,7 +223,7 @@ Tracing HowToTrace(const TablePast& past, const capture::TableShape& now, const 
   const auto is_other = [&now](const auto& one) {
     return one.identity.table != now.identity.table;
   };
-  // A missed change that takes a row away is a gap. No other one spoils the count.
+  // A missed update does not spoil the count.
   if (!WasStreamed(past, now, absence) || past.AnySince(is_other)) return {};
   if (was.identity.width == 0) return {};
   Tracing tracing{.by = Tracing::By::kCount};
