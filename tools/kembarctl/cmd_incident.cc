@@ -5,6 +5,7 @@
 #include <set>
 #include <utility>
 
+#include "replicator/base/bytes.h"
 #include "replicator/base/escape.h"
 #include "replicator/health/incident_alarms.h"
 #include "replicator/log/record.h"

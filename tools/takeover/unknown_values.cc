@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <functional>
 
+#include "tools/restore/sql.h"
+
 namespace kembar::admin {
 
 Msg UnknownValuesText(const restore::ColumnsByTable& values) {
