@@ -205,9 +205,11 @@ Result<SchemaTexts> DumpSchema(const std::string& dsn, std::string snapshot) {
       connection->Query("SELECT c.oid, nspname, relname FROM pg_class c JOIN pg_namespace n"
                         " ON n.oid = relnamespace WHERE relkind = 'S' AND relpersistence <> 't'"));
   ASSIGN_OR_RETURN(const std::string pg_dump, FindPgDump(connection->server_version()));
+  // It holds locks while it waits. It gives up well before the server's deadlock_timeout, at which
+  // the server would end a statement of the application.
   Program dump{.words = {pg_dump, "--schema-only", "--no-publications", "--no-subscriptions",
                          "--no-tablespaces", "--encoding=UTF8", "--no-password",
-                         "--lock-wait-timeout=1000", "--snapshot=" + snapshot},
+                         "--lock-wait-timeout=300", "--snapshot=" + snapshot},
                .environment = {"LC_ALL=C"}};  // we match its English messages
   dump.environment.push_back(std::string("PGAPPNAME=") + kSchemaReader);
   RETURN_IF_ERROR(AddDsn(dsn, &dump));

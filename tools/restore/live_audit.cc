@@ -60,7 +60,13 @@ Result<bool> LockWhole(postgres::Connection* connection) {
   if (tables.empty()) return true;
   const std::string list =
       CommaList(tables, [](const auto& table) { return "ONLY " + QuoteTable(table.shape.name); });
-  const Status locked = connection->Execute("LOCK TABLE " + list + " IN ACCESS SHARE MODE");
+  // It lets go well before the server's deadlock_timeout, so that no migration is ended for it.
+  const std::string lock = "SET LOCAL lock_timeout = 300; LOCK TABLE " + list +
+                           " IN ACCESS SHARE MODE; SET LOCAL lock_timeout = 0";
+  Status locked = connection->Execute("SAVEPOINT locks; " + lock);
+  while (locked.code() == Code::kUnavailable && connection->sqlstate() == "55P03" &&
+         !connection->is_lost())
+    locked = connection->Execute("ROLLBACK TO SAVEPOINT locks; " + lock);
   if (connection->sqlstate() == "42P01") return false;  // a table was dropped since
   RETURN_IF_ERROR(locked.Prepend(Msg("lock the tables")));
   ASSIGN_OR_RETURN(const std::set<uint32_t> rewritten, postgres::ListRewritten(connection));

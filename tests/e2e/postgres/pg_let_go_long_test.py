@@ -1,11 +1,13 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """A copy on a thin line lets go of its table when SPSE waits for it, and goes on later."""
+import concurrent.futures
 import time
 
 from cluster import main, say, wait_for
 from incident_case import TABLES
 from pg_case import DATABASE
+from pg_session import ask, open_session
 from proxied_case import ProxiedTest
 from vanished_case import VanishedCase, spoil
 
@@ -52,6 +54,22 @@ class LetGo(VanishedCase, ProxiedTest):
         sent = sum(one["item"].startswith("row/public.surat/") for one in self.cluster.records())
         self.assertEqual((sent, self.agent.metric("kembar_agent_reconnects_total"), self.incidents()),
                          (times * ROWS, 0, []))
+
+    def test_a_dump_that_holds_one_table_lets_go_before_a_deadlock(self):
+        self.prepare(schema_check_s=1)
+        self.wait_captured(self.agent.start())
+        first, second = open_session(self, self.server), open_session(self, self.server)
+        ask(first, "BEGIN; LOCK paket")
+        ask(second, "BEGIN; LOCK tawaran")
+        self.sql("CREATE VIEW baru AS SELECT 1 AS n")
+        queued = ("DO $$ BEGIN WHILE NOT EXISTS (SELECT FROM pg_locks WHERE relation = 'paket'::regclass"
+                  " AND NOT granted AND mode = '{}') LOOP PERFORM pg_sleep(0.005); END LOOP; END $$;")
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            # The dump gets paket and waits for tawaran, whose holder has queued for paket behind it.
+            freed = pool.submit(ask, first, queued.format("AccessExclusiveLock") + "COMMIT")
+            ask(second, queued.format("AccessShareLock") + "LOCK paket; DELETE FROM paket WHERE id = 1; COMMIT")
+            freed.result()
+        self.assertEqual(self.at_mirror("SELECT count(*) FROM paket"), "29")
 
     def test_the_first_copy(self):
         self.prepare()
