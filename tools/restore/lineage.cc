@@ -54,6 +54,14 @@ bool RenamesRows(const TableShape& was, const TableShape& now) {
       now.key, [&](const std::string& column) { return notes.unknown.contains(column); });
 }
 
+// Whether the catalog has shown all DDL before the table got its new file, as by VACUUM FULL.
+bool ShowsPlainRewrite(const TableShape& before, const TableShape& between,
+                       const TableShape& after) {
+  return between.identity.width != 0 && between.identity.file == before.identity.file &&
+         between.identity.file != after.identity.file && between.name == after.name &&
+         between.key == after.key && capture::RowFit(between, after).ChangesNothing();
+}
+
 }  // namespace
 
 Result<TableShapes> ReadTableShapes(postgres::Connection* connection) {
@@ -131,13 +139,23 @@ TableStage Lineage::StageOf(const TableName& table, const std::vector<std::strin
 
 void Lineage::AddOwnStages(TableWay* way) const {
   const TableShape* whole = nullptr;
+  std::vector<const TableShape*> marks;  // the table's records since `whole`
   for (const ShapeRecord& record : records_) {
     TableStage& last = way->back();
-    if (!IsCompleteCopy(record) || !IsOneTable(*record.shape, last.shape)) continue;
+    if (!record.shape || !IsOneTable(*record.shape, last.shape)) continue;
+    if (!IsCompleteCopy(record)) {
+      marks.push_back(&*record.shape);
+      continue;
+    }
     if (record.index > last.index) {
       if (whole != nullptr) last.shape = capture::WithNumbers(last.shape, *whole, *record.shape);
+      const auto between = std::ranges::find_if(marks, [&](const TableShape* mark) {
+        return ShowsPlainRewrite(last.shape, *mark, *record.shape);
+      });
+      if (between != marks.end()) way->push_back({**between, record.index});
       way->push_back({*record.shape, record.index});
     }
+    marks.clear();
     whole = &*record.shape;
   }
   for (const TableShape& shape : last_sql_) {

@@ -6,6 +6,7 @@ import re
 from cluster import main, wait_for
 from old_rows_case import OldRowsCase
 from pg_case import SLOT
+from pg_session import ask, open_session
 
 NUMBERED = """
 CREATE SEQUENCE kode START 40; CREATE TABLE lelang (id bigint PRIMARY KEY DEFAULT nextval('kode') * 1000 + 391);
@@ -45,6 +46,19 @@ class Migrations(OldRowsCase):
         self.agent.stop()
         self.sql("ALTER TABLE tawar DROP harga, ALTER berkas TYPE varchar(5); ALTER TABLE tawar RENAME baru TO harga")
         self.assertIn("public.tawar.berkas, public.tawar.harga", self.repair("package", "paket/7", code=1).err)
+
+    def test_a_rename_before_a_rewrite_is_no_conversion(self):
+        self.open_office()
+        self.sql("DELETE FROM paket WHERE id = 7")
+        session = open_session(self, self.server)
+        ask(session, "BEGIN; UPDATE paket SET nama = 'menahan salinan' WHERE id = 1")
+        self.sql("ALTER TABLE tawar RENAME harga TO nilai; UPDATE tawar SET nilai = 0 WHERE id = 1")
+        wait_for("the new name", lambda: b"nilai" in self.agent.tail.update().latest["table/public.tawar"])
+        self.sql("VACUUM FULL tawar")
+        ask(session, "COMMIT")
+        self.change("SELECT 1")
+        self.repair("package", "paket/7")
+        self.assertEqual(self.sql("SELECT nilai FROM tawar WHERE id = 7"), "70")
 
     def test_new_names_and_keys(self):
         self.open_office("CREATE TABLE nilai (tawar int REFERENCES tawar ON DELETE CASCADE, juri text, skor int);"
