@@ -46,7 +46,27 @@ struct ComparedTable {
   std::vector<std::string> columns;            // the columns that both sides have
   bool read = false;  // the table exists with its key and holds rows itself
   TableFinding finding;
+  // Without a key, a changed row counts as missing and as extra. These sums of their values tell
+  // in which columns such rows differ.
+  std::map<std::string, uint64_t> missing_sums = {}, extra_sums = {};
+
+  bool IsKeyless() const { return shape != nullptr && shape->key.empty(); }
 };
+
+void SumValues(const capture::Row& row, std::map<std::string, uint64_t>* sums) {
+  for (size_t i = 0; i < row.columns.size(); ++i)
+    (*sums)[row.columns[i]] += row.values[i] ? HashOf(*row.values[i]) : 1;
+}
+
+TableFinding FindingOf(ComparedTable table) {
+  if (table.IsKeyless() && table.finding.missing == table.finding.extra) {
+    for (const std::string& column : PayloadColumns(*table.shape)) {
+      if (table.missing_sums[column] != table.extra_sums[column])
+        table.finding.columns_differing.insert(column);
+    }
+  }
+  return std::move(table.finding);
+}
 
 class Comparer {
  public:
@@ -298,7 +318,13 @@ class Comparer {
   Status AddMissing(const Version& version, const ItemName& name) {
     ASSIGN_OR_RETURN(const std::vector<std::string> owners, OwnersOf(version, name));
     if (owners.empty()) return {};
-    ++tables_[name.table].finding.missing;
+    ComparedTable& compared = tables_[name.table];
+    ++compared.finding.missing;
+    if (compared.IsKeyless()) {
+      // What is no row adds nothing, so all columns differ.
+      const Result<capture::Row> row = capture::DecodeRow(version.payload);
+      if (row.ok()) SumValues(*row, &compared.missing_sums);
+    }
     for (const std::string& owner : owners) {
       Add({RowState::kMissing, name.table, name.key, {}}, &packages_[owner].differing);
     }
@@ -355,6 +381,7 @@ class Comparer {
     ASSIGN_OR_RETURN(const std::string package, placer_.Place(*table.shape, item, row));
     if (!Wanted(package)) return {};
     ++table.finding.extra;
+    if (table.IsKeyless()) SumValues(row, &table.extra_sums);
     Add({RowState::kExtra, name.table, name.key, {}}, &packages_[package].extra);
     return {};
   }
@@ -421,7 +448,7 @@ class Comparer {
       if (differs) list.push_back(std::move(package.differing));
       if (extra) report_.extra.push_back(std::move(package.extra));
     }
-    for (auto& [name, table] : tables_) report_.tables.push_back(std::move(table.finding));
+    for (auto& [name, table] : tables_) report_.tables.push_back(FindingOf(std::move(table)));
   }
 
   postgres::Connection* const connection_;

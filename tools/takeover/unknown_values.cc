@@ -33,7 +33,10 @@ void JudgeUnknownValues(const restore::Unknowns& unknowns, bool accept_loss, Tak
 }
 
 bool IsExcused(const restore::TableFinding& table, const DatabaseFacts& planned) {
-  if (table.missing != 0 || table.extra != 0) return false;
+  // Only rows without a key differ in columns while they count as missing and as extra.
+  const bool paired =
+      table.missing == table.extra && table.differing == 0 && !table.columns_differing.empty();
+  if (!paired && (table.missing != 0 || table.extra != 0)) return false;
   // The log has no row of it.
   if (table.rows == 0 && restore::Contains(planned.incomplete, table.name.Display())) return true;
   const auto named = planned.unknowns.values.find(table.name);

@@ -21,5 +21,17 @@ TEST(UnknownValues, AComparisonExcusesOnlyTheNamedColumns) {
   EXPECT_FALSE(IsExcused(table, planned));
 }
 
+TEST(UnknownValues, RowsWithoutAKeyMayDifferInTheNamedColumns) {
+  DatabaseFacts planned{.name = "spse"};
+  restore::TableFinding table{.name = {"s", "t"}, .rows = 2};
+  planned.unknowns.values[table.name] = {"a"};
+  table.missing = table.extra = 2;
+  EXPECT_FALSE(IsExcused(table, planned));
+  table.columns_differing = {"a"};
+  EXPECT_TRUE(IsExcused(table, planned));
+  table.columns_differing.insert("b");
+  EXPECT_FALSE(IsExcused(table, planned));
+}
+
 }  // namespace
 }  // namespace kembar::admin
