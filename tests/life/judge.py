@@ -239,7 +239,9 @@ class Judge:
         kinds = {kind for kind, _ in self.diary.steps}
         if not repair.done and not kinds & END_A_TABLE:
             yield Fault("repair-fails", repair.said)
-        if repair.asked and not kinds & {"retype_column", "add_column", "drop_column", *END_A_TABLE}:
+        # In a table that was made anew, nothing tells a renamed column from a new one.
+        nameless = "rename_column" in kinds and kinds & MAKE_TABLES_ANEW
+        if repair.asked and not nameless and not kinds & {"retype_column", "add_column", "drop_column", *END_A_TABLE}:
             yield Fault("needless-refusal", f"a repair asks for {repair.asked}")
         for name, table in repair.before.items():
             # --overwrite replaces a row that has got an old row's key. The dry run must name its package.
