@@ -56,7 +56,7 @@ class LetGo(VanishedCase, ProxiedTest):
                          (times * ROWS, 0, []))
 
     def test_a_dump_that_holds_one_table_lets_go_before_a_deadlock(self):
-        self.prepare(schema_check_s=1)
+        self.prepare(schema_check_every_s=1)
         self.wait_captured(self.agent.start())
         first, second = open_session(self, self.server), open_session(self, self.server)
         ask(first, "BEGIN; LOCK paket")
