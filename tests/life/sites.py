@@ -1,8 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """The nodes of a life that ends on a new server. `kembarctl init` sets them up, with two institutions."""
+import contextlib
 import os
 import pathlib
 import re
+import shutil
+import tempfile
+from unittest import mock
 
 from cluster import PATIENCE, RUN_S, program, run
 from init_case import CODE, Server
@@ -25,10 +29,21 @@ def sit_at(site):
     os.environ.update(KEMBAR_TLS_CERT=f"{site.folder}/person-admin.pem", KEMBAR_TLS_CA=f"{site.folder}/authorities.pem")
 
 
+@contextlib.contextmanager
+def certificates_of_yesterday():
+    """An office is older than the seconds of a life. A node rightly refuses a certificate from its clock's future."""
+    with tempfile.TemporaryDirectory(dir="/tmp") as folder:
+        openssl = pathlib.Path(folder, "openssl")
+        openssl.write_text(f'#!/bin/sh\nexec faketime -f -1d {shutil.which("openssl")} "$@"\n', encoding="utf-8")
+        openssl.chmod(0o755)
+        with mock.patch.dict(os.environ, PATH=f"{folder}:{os.environ['PATH']}"):
+            yield
+
+
 def join(cluster, line):
     """Leaves both nodes stopped. From then on, only Jambi dials, and it uses the line."""
     tebo, jambi = cluster
-    with tebo.type("init", "--site", "tebo", "--code", CODE, *tebo.own) as first:
+    with certificates_of_yesterday(), tebo.type("init", "--site", "tebo", "--code", CODE, *tebo.own) as first:
         try:
             assert any(CODE in said for said in first.stderr)
             joined = run(program("kembarctl"), "init", "--site", "jambi", "--code", CODE, "--join", tebo.address,
