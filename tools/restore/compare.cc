@@ -46,11 +46,9 @@ struct ComparedTable {
   std::vector<std::string> columns;            // the columns that both sides have
   bool read = false;  // the table exists with its key and holds rows itself
   TableFinding finding;
-  // Without a key, a changed row counts as missing and as extra. These sums of their values tell
-  // in which columns such rows differ.
+  // A changed row counts as missing and as extra if it has no key, or another one. The sums of such
+  // rows tell which columns have other values. They do not show values that rows have swapped.
   std::map<std::string, uint64_t> missing_sums = {}, extra_sums = {};
-
-  bool IsKeyless() const { return shape != nullptr && shape->key.empty(); }
 };
 
 void SumValues(const capture::Row& row, std::map<std::string, uint64_t>* sums) {
@@ -59,7 +57,7 @@ void SumValues(const capture::Row& row, std::map<std::string, uint64_t>* sums) {
 }
 
 TableFinding FindingOf(ComparedTable table) {
-  if (table.IsKeyless() && table.finding.missing == table.finding.extra) {
+  if (table.shape != nullptr && table.finding.missing == table.finding.extra) {
     for (const std::string& column : PayloadColumns(*table.shape)) {
       if (table.missing_sums[column] != table.extra_sums[column])
         table.finding.columns_differing.insert(column);
@@ -320,11 +318,9 @@ class Comparer {
     if (owners.empty()) return {};
     ComparedTable& compared = tables_[name.table];
     ++compared.finding.missing;
-    if (compared.IsKeyless()) {
-      // What is no row adds nothing, so all columns differ.
-      const Result<capture::Row> row = capture::DecodeRow(version.payload);
-      if (row.ok()) SumValues(*row, &compared.missing_sums);
-    }
+    // What is no row adds nothing, so all columns differ.
+    if (const auto row = capture::DecodeRow(version.payload); row.ok())
+      SumValues(*row, &compared.missing_sums);
     for (const std::string& owner : owners) {
       Add({RowState::kMissing, name.table, name.key, {}}, &packages_[owner].differing);
     }
@@ -381,7 +377,7 @@ class Comparer {
     ASSIGN_OR_RETURN(const std::string package, placer_.Place(*table.shape, item, row));
     if (!Wanted(package)) return {};
     ++table.finding.extra;
-    if (table.IsKeyless()) SumValues(row, &table.extra_sums);
+    SumValues(row, &table.extra_sums);
     Add({RowState::kExtra, name.table, name.key, {}}, &packages_[package].extra);
     return {};
   }

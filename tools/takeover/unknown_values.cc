@@ -33,9 +33,8 @@ void JudgeUnknownValues(const restore::Unknowns& unknowns, bool accept_loss, Tak
 }
 
 bool IsExcused(const restore::TableFinding& table, const DatabaseFacts& planned) {
-  // Only rows without a key differ in columns while they count as missing and as extra.
-  const bool paired =
-      table.missing == table.extra && table.differing == 0 && !table.columns_differing.empty();
+  // Rows count as missing and as extra if they differ in their key, or have none.
+  const bool paired = table.missing == table.extra && !table.columns_differing.empty();
   if (!paired && (table.missing != 0 || table.extra != 0)) return false;
   // The log has no row of it.
   if (table.rows == 0 && restore::Contains(planned.incomplete, table.name.Display())) return true;

@@ -103,16 +103,22 @@ class InMigration(MigrationCase):
         self.take_over(self.jambi, "--without", "tebo")
         self.assertEqual(self.jambi.server.sql(DATABASE, "SELECT count(a) FROM kolom"), "9")
 
-    def test_an_accepted_column_of_a_table_without_a_key(self):
+    def check_accepted_column(self, column):
         self.sql("CREATE TABLE tanpa AS SELECT n AS id, n AS a FROM generate_series(1, 9) n")
         self.wait_copied(["tanpa"])
         self.keep_open()
-        self.sql(UNKNOWN["acak"].format("tanpa") + "; CREATE VIEW selesai AS SELECT 1 AS n")
+        self.sql(f"ALTER TABLE tanpa ADD c {column}; CREATE VIEW selesai AS SELECT 1 AS n")
         wait_for("the new SQL", lambda: b"selesai" in self.tebo.agent.tail.update().latest["schema/pre-data"], 60)
         self.cluster.wait_level()
         self.lose(self.tebo)
         self.assertIn("public.tanpa.c", self.take_over(self.jambi, "--without", "tebo", "--accept-loss").err)
         self.assertEqual(self.jambi.server.sql(DATABASE, "SELECT sum(a) FROM tanpa"), "45")
+
+    def test_an_accepted_column_of_a_table_without_a_key(self):
+        self.check_accepted_column("float DEFAULT random()")
+
+    def test_an_accepted_column_that_is_the_new_key(self):
+        self.check_accepted_column("serial PRIMARY KEY")
 
     def test_cold(self):
         self.make_tables(KNOWN)
