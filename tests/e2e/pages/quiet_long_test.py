@@ -3,14 +3,32 @@
 """An upload, a file of nobody and a restart disturb nobody. A person can accept an old gap, and each new loss is told
 with its name all the same. Audits come also if the agent never runs for a whole period.
 """
+import contextlib
 import datetime
 import os
+import threading
 import time
 
 from attachments_case import FILES, AttachmentsCase
 from cluster import main, wait_for
 from notify_case import NotifyCase, Webhook, webhook_to
 from pg_case import DATABASE
+
+
+@contextlib.contextmanager
+def still_written(file):
+    """The agent records an open file that has not changed for 30 s."""
+    def touch():
+        while not ended.wait(5):
+            os.utime(file.fileno())
+
+    ended, thread = threading.Event(), threading.Thread(target=touch)
+    thread.start()
+    try:
+        yield
+    finally:
+        ended.set()
+        thread.join()
 
 
 class QuietTest(AttachmentsCase, NotifyCase):
@@ -44,12 +62,12 @@ class QuietTest(AttachmentsCase, NotifyCase):
         self.assertRegex(chat.received[0], "(?s)all is well.*Note: tebo: at least 33 % of the documents belong to no")
 
         # The file is still being written when its row is there.
-        with open(os.path.join(self.uploads, "3.pdf"), "wb", buffering=0) as file:
+        with open(os.path.join(self.uploads, "3.pdf"), "wb", buffering=0) as file, still_written(file):
             file.write(b"the beginning")
             content = self.announce(3, "3.pdf")
             self.attach(3, 3)
             self.wait_states(["complete", "complete", "arriving"])
-            self.assertEqual(self.cluster.try_ctl("check").code, 0)
+            self.cluster.ctl("check")
             self.assertIn("1 file is on its way", self.text(3))
             self.assertNotIn("ask the committee", self.text(3))
             index = str(self.cluster.status()["commit_index"])
@@ -70,6 +88,8 @@ class QuietTest(AttachmentsCase, NotifyCase):
         for node in self.cluster:
             node.terminate()
             node.start()
+        restarted = time.strftime("%Y-%m-%dT%H:%M:%S", time.gmtime(time.time() + 1))
+        wait_for("the captures to be back", lambda: (self.cluster.status()["safe_until"] or "") > restarted, 90, 1)
         self.wait_safe()
         self.notify(minutes=20)
 
