@@ -58,6 +58,11 @@ class MigrationCase(TakeoverCase):
         print("BEGIN; INSERT INTO sesi VALUES ('a'); SELECT 'open';", file=self.session.stdin, flush=True)
         self.assertEqual(self.session.stdout.readline(), "open\n")
 
+    def wait_new_sql(self):
+        self.sql("CREATE VIEW selesai AS SELECT 1 AS n")
+        wait_for("the new SQL", lambda: b"selesai" in self.tebo.agent.tail.update().latest["schema/pre-data"], 60)
+        self.cluster.wait_level()
+
     def migrate(self, steps):
         """Also changes some rows afterwards. Returns the new names of the tables."""
         self.keep_open()
@@ -65,9 +70,7 @@ class MigrationCase(TakeoverCase):
         for (old, step), table in zip(steps.items(), tables):
             self.sql(step.format(old) + f"; UPDATE {table} SET b = 'diubah' WHERE id = 1;"
                      f"DELETE FROM {table} WHERE id = 2; INSERT INTO {table} VALUES (20, 'k', 'x', 'y')")
-        self.sql("CREATE VIEW selesai AS SELECT 1 AS n")
-        wait_for("the new SQL", lambda: b"selesai" in self.tebo.agent.tail.update().latest["schema/pre-data"], 60)
-        self.cluster.wait_level()
+        self.wait_new_sql()
         return tables
 
     def rows(self, site, tables, database=DATABASE):
@@ -107,9 +110,8 @@ class InMigration(MigrationCase):
         self.sql("CREATE TABLE tanpa AS SELECT n AS id, n AS a FROM generate_series(1, 9) n")
         self.wait_copied(["tanpa"])
         self.keep_open()
-        self.sql(f"ALTER TABLE tanpa ADD c {column}; CREATE VIEW selesai AS SELECT 1 AS n")
-        wait_for("the new SQL", lambda: b"selesai" in self.tebo.agent.tail.update().latest["schema/pre-data"], 60)
-        self.cluster.wait_level()
+        self.sql(f"ALTER TABLE tanpa ADD c {column}")
+        self.wait_new_sql()
         self.lose(self.tebo)
         self.assertIn("public.tanpa.c", self.take_over(self.jambi, "--without", "tebo", "--accept-loss").err)
         self.assertEqual(self.jambi.server.sql(DATABASE, "SELECT sum(a) FROM tanpa"), "45")
