@@ -84,19 +84,21 @@ LAYERS = {
     "tools/settings": [*TOOL, *WIRE, *tools("capture documents")],
     "tools/room": [*CLIENT, *tools("capture documents postgres settings")],
     "tools/status": [*CLIENT, "tools/json"],
+    "tools/target": [*CLIENT, *tools("capture documents postgres read restore")],
     "tools/site": [*CLIENT, *nodes("config transfer"),
-                   *tools("json documents postgres propose read restore room settings status")],
+                   *tools("json documents postgres propose read restore room settings status target")],
     "tools/recover": [*CLIENT, "replicator/failover",
                       *tools("json capture documents incidents postgres read restore settings status")],
-    "tools/copies": [*CLIENT, "node/copy", *tools("json archive capture documents import read recover")],
-    "tools/takeover": [*CLIENT, *tools("json capture documents postgres read recover restore settings site status")],
+    "tools/copies": [*CLIENT, "node/copy", *tools("json archive capture documents import read recover target")],
+    "tools/takeover": [*CLIENT,
+                       *tools("json capture documents postgres read recover restore settings site status target")],
     "tools/terminal": [*CLIENT, "tools/json"],
     # The programs.
     "tools/agent": [*CLIENT, *tools("capture documents incidents postgres read restore room settings")],
     "tools/notify": [*CLIENT, "node/transfer", *tools("settings status")],
     "tools/kembarctl": [*CLIENT, "replicator/checkpoints", "replicator/proof",
                         *tools("json archive capture copies documents import postgres propose read recover restore "
-                               "settings site status takeover terminal")],
+                               "settings site status takeover target terminal")],
     "tests": ["replicator", "node", "tools", "tests", *WIRE],
 }
 

@@ -14,15 +14,9 @@
 #include "node/service/finding.h"
 #include "replicator/base/status.h"
 #include "tools/restore/migration.h"
+#include "tools/target/occupant.h"
 
 namespace kembar::admin {
-
-// What this server has under the name, or at the place, that the office needs.
-enum class Occupant : uint8_t {
-  kNone,
-  kEarlier,  // an earlier copy of this office, or what is empty or agreed; it is set aside
-  kForeign,  // something else; it is never touched
-};
 
 struct ExtensionFacts {
   std::vector<std::string> missing = {};     // this server does not have them
