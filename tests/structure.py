@@ -84,7 +84,7 @@ LAYERS = {
     "tools/settings": [*TOOL, *WIRE, *tools("capture documents")],
     "tools/room": [*CLIENT, *tools("capture documents postgres settings")],
     "tools/status": [*CLIENT, "tools/json"],
-    "tools/target": [*CLIENT, *tools("capture documents postgres read restore")],
+    "tools/target": [*CLIENT, *tools("capture documents postgres read settings")],
     "tools/site": [*CLIENT, *nodes("config transfer"),
                    *tools("json documents postgres propose read restore room settings status target")],
     "tools/recover": [*CLIENT, "replicator/failover",
@@ -94,7 +94,7 @@ LAYERS = {
                        *tools("json capture documents postgres read recover restore settings site status target")],
     "tools/terminal": [*CLIENT, "tools/json"],
     # The programs.
-    "tools/agent": [*CLIENT, *tools("capture documents incidents postgres read restore room settings")],
+    "tools/agent": [*CLIENT, *tools("capture documents incidents postgres read restore room settings target")],
     "tools/notify": [*CLIENT, "node/transfer", *tools("settings status")],
     "tools/kembarctl": [*CLIENT, "replicator/checkpoints", "replicator/proof",
                         *tools("json archive capture copies documents import postgres propose read recover restore "

@@ -70,13 +70,16 @@ kembar_tool_library(settings kembar_documents kembar_config kembar_postgres)
 # kembar-notify needs this file, and not what the others need.
 set_source_files_properties(settings/saved_sites.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
+# Whose a folder, a file or a database is: for all that write there.
+kembar_tool_library(target kembar_settings kembar_read)
+
 # Whether a copy fits at the sites: for the agent, and for `protect`.
 kembar_tool_library(room kembar_settings)
 
 file(GLOB AGENT_SOURCES CONFIGURE_DEPENDS agent/*.cc agent/postgres/*.cc)
 list(REMOVE_ITEM AGENT_SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/agent/main.cc)
 add_library(kembar_agent_core STATIC ${AGENT_SOURCES})
-target_link_libraries(kembar_agent_core PUBLIC kembar_room kembar_incidents
+target_link_libraries(kembar_agent_core PUBLIC kembar_room kembar_incidents kembar_target
   nlohmann_json::nlohmann_json)
 target_precompile_headers(kembar_agent_core REUSE_FROM kembar_grpc_pch)
 add_executable(kembar-agent agent/main.cc)
@@ -88,10 +91,10 @@ kembar_tool_library(json kembar_client)
 kembar_tool_library(status kembar_json)
 kembar_tool_library(site kembar_room kembar_status kembar_propose kembar_transfer OpenSSL::Crypto)
 kembar_tool_library(recover kembar_status kembar_settings kembar_incidents)
-kembar_tool_library(takeover kembar_recover kembar_site)
-kembar_tool_library(copies kembar_archive kembar_import kembar_documents kembar_recover)
+kembar_tool_library(takeover kembar_recover kembar_site kembar_target)
+kembar_tool_library(copies kembar_archive kembar_import kembar_documents kembar_recover kembar_target)
 kembar_tool_library(terminal kembar_json)
-kembar_optimise_less(kembar_room)
+kembar_optimise_less(kembar_room kembar_target)
 kembar_optimise_less(kembar_json kembar_settings kembar_status kembar_site kembar_recover kembar_takeover kembar_copies
   kembar_terminal)
 
@@ -103,7 +106,7 @@ target_precompile_headers(kembar_ctl REUSE_FROM kembar_grpc_pch)
 kembar_optimise_less(kembar_ctl)
 kembar_join(kembar_tools_joined kembar_grpc_pch kembar_client kembar_read kembar_documents kembar_restore
   kembar_incidents kembar_settings kembar_room kembar_agent_core kembar_json kembar_status kembar_site kembar_recover
-  kembar_takeover kembar_copies kembar_terminal kembar_ctl)
+  kembar_target kembar_takeover kembar_copies kembar_terminal kembar_ctl)
 add_executable(kembarctl kembarctl/main.cc)
 target_link_libraries(kembarctl PRIVATE kembar_allocator kembar_ctl)
 target_precompile_headers(kembarctl REUSE_FROM kembar_grpc_pch)

@@ -30,6 +30,7 @@
 #include "tools/client/cluster.h"
 #include "tools/client/reader.h"
 #include "tools/documents/deletions.h"
+#include "tools/target/folder.h"
 
 namespace kembar::agent {
 namespace {
@@ -465,9 +466,15 @@ Component MakeSink(const AgentConfig& agent) {
 Component MakeDocumentsSink(const AgentConfig& agent) {
   const DocumentsSinkConfig& config = *agent.documents_sink;
   const auto find = [finder = std::make_shared<LogFinder>(agent, config, "documents sink"),
-                     source = config.source]() -> Result<documents::FoundCapture> {
+                     source = config.source, dir = config.options.dir,
+                     looked = std::make_shared<bool>()]() -> Result<documents::FoundCapture> {
     ASSIGN_OR_RETURN(const FoundLog log, finder->Find());
     ASSIGN_OR_RETURN(const std::string name, documents::FindCapture(log.status, source));
+    if (!*looked) {
+      restore::LogReader reader(log.node, log.status.log());
+      RETURN_IF_ERROR(admin::CheckFolderForWarmCopy(&reader, dir));
+      *looked = true;
+    }
     return documents::FoundCapture{log.node, log.status.log(), name,
                                    [finder] { return finder->Newest(); }};
   };

@@ -151,7 +151,7 @@ Status WriterWatch::Refuse(Ruling ruling) {
   const MutexLock lock(&mutex_);
   shared_.holds = shared_.speaks = false;
   shared_.refusal = Alarm{condition, {seat.host, seat.place}};
-  shared_.refused_item = kRefusedPrefix + source_ + "/" + SeatFingerprint(seat.machine, seat.place);
+  shared_.refused_item = RefusedItem(source_, seat);
   return {Code::kPrecondition, Msg("nothing is recorded: {}", {why}), hint};
 }
 

@@ -2,6 +2,7 @@
 #include "tools/copies/export.h"
 
 #include <algorithm>
+#include <filesystem>
 
 #include "node/copy/log_copy.h"
 #include "node/service/clock.h"
@@ -14,6 +15,7 @@
 #include "tools/client/released.h"
 #include "tools/read/frames.h"
 #include "tools/recover/quarantine.h"
+#include "tools/target/folder.h"
 
 namespace kembar::admin {
 namespace {
@@ -206,6 +208,11 @@ Result<Exported> ExportLog(const client::LogHandle& handle, const std::string& d
                            bool read_whole) {
   ASSIGN_OR_RETURN(const std::shared_ptr<client::NodeStubs> node, handle.Reader());
   const std::string& log = handle.log();
+  // An export that is there already goes on, because the agent may leave its folder out.
+  if (std::error_code error; !std::filesystem::exists(dir + "/" + log + ".records", error)) {
+    restore::LogReader reader(node, log);
+    RETURN_IF_ERROR(CheckFolderIsUnused(&reader, dir));
+  }
   ASSIGN_OR_RETURN(LogCopy copy, read_whole ? LogCopy::Open(dir, log, /*write=*/true)
                                             : LogCopy::Resume(dir, log, WallUs()));
   ASSIGN_OR_RETURN(

@@ -26,14 +26,23 @@
 namespace kembar::documents {
 namespace {
 
-// The file has one line, "INDEX WAITING OWNER", which is written in one piece.
-constexpr char kClaimFile[] = ".kembar-sink";
 constexpr size_t kClaimBytesMax = 512;
 // How long a session lasts. The next one compares the whole directory with the log again.
 constexpr client::Millis kSession{600'000};
 constexpr int64_t kTryAgainNs = 10 * kSecondNs;
 
 Status ClaimFailed(const Msg& doing) { return SystemError(Msg("{} {}", {doing, kClaimFile})); }
+
+Result<ClaimStanding> ReadClaimStanding(int fd) {
+  std::string text(kClaimBytesMax, '\0');
+  const ssize_t size = pread(fd, text.data(), text.size(), 0);
+  if (size < 0) return ClaimFailed(Msg("read"));
+  std::istringstream line(text.substr(0, std::min(text.find('\n'), static_cast<size_t>(size))));
+  ClaimStanding standing;
+  line >> standing.index >> standing.waiting >> std::ws;
+  // A line that a power cut has damaged is read as the claim of a sink that has just started.
+  return std::getline(line, standing.owner) ? standing : ClaimStanding();
+}
 
 // Deletes a file, and the directories above it that are empty then: their names may be needed for
 // files, and the log does not know directories.
@@ -63,15 +72,15 @@ Result<Claim> Claim::Lock(const Tree& tree) {
   struct stat facts {};
   if (fstat(claim.fd_.get(), &facts) != 0) return ClaimFailed(Msg("look at"));
   if (facts.st_nlink == 0) return none;  // it was deleted before we locked it
-  std::string text(kClaimBytesMax, '\0');
-  const ssize_t size = pread(claim.fd_.get(), text.data(), text.size(), 0);
-  if (size < 0) return ClaimFailed(Msg("read"));
-  std::istringstream line(text.substr(0, std::min(text.find('\n'), static_cast<size_t>(size))));
-  ClaimStanding standing;
-  line >> standing.index >> standing.waiting >> std::ws;
-  // A line that a power cut has damaged is read as the claim of a sink that has just started.
-  if (std::getline(line, standing.owner)) claim.standing_ = standing;
+  ASSIGN_OR_RETURN(claim.standing_, ReadClaimStanding(claim.fd_.get()));
   return claim;
+}
+
+std::optional<ClaimStanding> Claim::Peek(const Tree& tree) {
+  if (!tree.Stat(kClaimFile).ok()) return std::nullopt;
+  const Result<Fd> file = tree.OpenFile(kClaimFile);
+  const Result<ClaimStanding> standing = file.ok() ? ReadClaimStanding(file->get()) : file.status();
+  return standing.ok() ? *standing : ClaimStanding();
 }
 
 Result<Claim> Claim::Make(const Tree& tree, const std::string& owner) {

@@ -16,6 +16,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <stop_token>
 #include <string>
 
@@ -24,6 +25,9 @@
 #include "tools/documents/plan.h"
 
 namespace kembar::documents {
+
+// The file has one line, "INDEX WAITING OWNER", which is written in one piece.
+inline constexpr char kClaimFile[] = ".kembar-sink";
 
 // The contents of a directory's claim (see Claim).
 struct ClaimStanding {
@@ -41,6 +45,8 @@ class Claim {
   // Locks the claim of a directory, until this object ends. kNotFound: there is none. kUnavailable:
   // another process has locked it.
   static Result<Claim> Lock(const Tree& tree);
+  // Reads the claim without its lock. nullopt: there is none.
+  static std::optional<ClaimStanding> Peek(const Tree& tree);
   // Claims a directory, which must hold no files (kExists).
   static Result<Claim> Make(const Tree& tree, const std::string& owner);
 

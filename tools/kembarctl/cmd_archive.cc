@@ -19,6 +19,7 @@
 #include "tools/copies/archive_source.h"
 #include "tools/site/service_folders.h"
 #include "tools/site/this_server.h"
+#include "tools/target/folder.h"
 
 namespace kembar::admin {
 namespace {
@@ -166,8 +167,19 @@ void AddTroubleOfLog(const std::string& log, const Status& status, Answer* answe
   answer->trouble = status.Prepend(Msg("log {}", {log}));
 }
 
+// An archive that is there already goes on, because the agent may leave its folder out.
+Status CheckArchiveFolder(const archive::Setup& setup) {
+  Status unused = setup.on_disk() ? CheckFolderIsUnused(nullptr, setup.config.directory) : Status();
+  if (unused.ok()) return {};
+  const auto store = setup.OpenStore();
+  if (!store.ok()) return unused;
+  const auto logs = archive::FindLogs(store->get(), setup.key);
+  return logs.ok() && !logs->empty() ? Status() : unused;
+}
+
 Result<Answer> RunArchiveRun(Context* context, const ArchiveOptions& options) {
   ASSIGN_OR_RETURN(const archive::Setup setup, archive::ReadSetup(options.config));
+  RETURN_IF_ERROR(CheckArchiveFolder(setup));
   ASSIGN_OR_RETURN(const Fd alone, WaitForOtherRun(options.config));
   ASSIGN_OR_RETURN(const std::vector<std::string> logs, LogsToArchive(context, setup.config));
   if (logs.size() > 1 && (options.orders.new_history || options.orders.from_step != 0)) {
@@ -373,6 +385,7 @@ Status LackOfRestore(const archive::End& end, const archive::Reading& read) {
 }
 
 Result<Answer> RunArchiveRestore(Context* context, const ArchiveOptions& options) {
+  RETURN_IF_ERROR(CheckFolderIsUnused(nullptr, options.to));
   ASSIGN_OR_RETURN(const archive::Setup setup, archive::ReadSetup(options.config));
   ASSIGN_OR_RETURN(const auto store, setup.OpenStore());
   ASSIGN_OR_RETURN(const auto logs, ArchivedLogs(*context, store.get(), setup.key));

@@ -14,6 +14,7 @@
 #include "tools/recover/cut.h"
 #include "tools/status/audits.h"
 #include "tools/status/log_view.h"
+#include "tools/target/database.h"
 
 namespace kembar::admin {
 namespace {
@@ -187,6 +188,7 @@ Status AuditDatabase(Context* context, const AuditOptions& options, AuditFinding
   ASSIGN_OR_RETURN(const auto log, restore::OpenLog(context->handle));
   const std::string& chosen = context->selected.source;
   const std::string source = chosen.starts_with(kDocumentsSources) ? "" : chosen;
+  RETURN_IF_ERROR(CheckDatabaseToRepair(log.get(), options.dsn));  // an audit writes a canary
   ASSIGN_OR_RETURN(const auto audit,
                    restore::AuditSource(log.get(), options.dsn, source, context->handle.timeout(),
                                         ShowProgress(Msg("audit"))));

@@ -18,6 +18,7 @@
 #include "tools/recover/cut.h"
 #include "tools/recover/package_names.h"
 #include "tools/site/this_server.h"
+#include "tools/target/file.h"
 
 namespace kembar::admin {
 namespace {
@@ -93,6 +94,8 @@ Result<Answer> RunProve(Context* context, const ProveOptions& options) {
   if (options.to.empty() || (exists(target) && !is_regular_file(target))) {
     return WrongUsage(Msg("--to must name an ordinary file"), Msg("--to paket.proof"));
   }
+  RETURN_IF_ERROR(CheckFileIsFree(
+      options.to, [](std::string_view start) { return start.starts_with(proof::kProofStart); }));
   RETURN_IF_ERROR(context->handle.Open());
   ASSIGN_OR_RETURN(const std::string package, CompletePackage(context->handle, options.package));
   auto request = client::RequestFor<v1::ProveRequest>(context->handle.log());

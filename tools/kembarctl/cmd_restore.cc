@@ -11,6 +11,7 @@
 #include "tools/documents/fetch.h"
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/deletions.h"
+#include "tools/kembarctl/left_out_report.h"
 #include "tools/kembarctl/repair_notes.h"
 #include "tools/kembarctl/unknowns.h"
 #include "tools/read/log_reader.h"
@@ -23,6 +24,9 @@
 #include "tools/restore/restore.h"
 #include "tools/restore/standby.h"
 #include "tools/settings/application.h"
+#include "tools/target/aside.h"
+#include "tools/target/database.h"
+#include "tools/target/folder.h"
 
 namespace kembar::admin {
 namespace {
@@ -48,60 +52,6 @@ Result<Answer> WithCheckedAsOf(Context* context, const TargetOptions& options) {
 }
 
 // ---- restore postgres --------------------------------------------------------------------------
-
-Layout ShowLeftOut() { return Rows("left_out", "LEFT OUT {type} | NAME {name} | WHY {reason}"); }
-
-// Collects what the server refused, and writes its SQL to a file that can be run after the causes
-// are fixed.
-class LeftOut {
- public:
-  explicit LeftOut(const TargetOptions& options)
-      : file_(options.left_out, {.plain_role = OwnIdentity() != nullptr && !options.trust_schema}),
-        strict_(options.strict) {}
-
-  Status operator()(const restore::RefusedPart& refused) {
-    const std::string what = refused.object.type + " " + refused.object.name;
-    if (strict_) {
-      return {Code::kPrecondition, Msg("{}: {}", {what, refused.reason}),
-              Msg("without --strict, everything else is restored")};
-    }
-    Json& list = refused.not_valid ? not_valid_ : list_;
-    if (refused.not_valid || ++count_ <= kListed) {
-      list.push_back({{"type", refused.object.type},
-                      {"name", refused.object.name},
-                      {"reason", refused.reason}});
-    }
-    if (refused.not_valid) return {};
-    file_.Add(refused);
-    return {};
-  }
-
-  Answer AddTo(Answer answer) const {
-    const Status written = file_.Finish();
-    answer.json["left_out"] = list_;
-    answer.json["left_out_file"] = OrNull(count_ > 0 && written.ok(), file_.path());
-    answer.json["not_valid"] = not_valid_;
-    if (count_ == 0) return answer;
-    answer.trouble = Status(
-        Code::kDiverged,
-        Msg("restore: everything else is in the database, but the server refused {} {part|parts}, "
-            "such as {}: {}",
-            {CountMsg(count_), list_[0]["name"].get<std::string>(),
-             list_[0]["reason"].get<std::string>()}),
-        written.ok() ? Msg("fix the causes, then run {} with psql", {file_.path()})
-                     : Msg("their SQL cannot be written to {}, see --left-out", {file_.path()}));
-    return answer;
-  }
-
- private:
-  static constexpr size_t kListed = 1000;
-
-  restore::LeftOutFile file_;
-  const bool strict_;
-  uint64_t count_ = 0;
-  Json list_ = Json::array();
-  Json not_valid_ = Json::array();
-};
 
 Json TablesJson(const std::map<TableName, uint64_t>& tables) {
   return ListOf(tables, [](const auto& table) -> Json {
@@ -159,7 +109,8 @@ Result<Answer> RestoreDatabase(Context* context, const TargetOptions& options,
                                const v1::AsOf& as_of) {
   const int64_t start_ns = MonoNs();
   ASSIGN_OR_RETURN(const auto log, restore::OpenLog(context->handle));
-  LeftOut left_out(options);
+  RETURN_IF_ERROR(CheckLeftOutPath(options.left_out));
+  LeftOut left_out(options.left_out, options.trust_schema, options.strict);
   const restore::RestoreOptions rules{.dsn = options.dsn,
                                       .as_of = as_of,
                                       .source = context->selected.source,
@@ -233,6 +184,8 @@ Layout ShowNotes(const std::string& path, Layout title) {
 Result<Answer> RepairDatabase(Context* context, const restore::RepairOptions& options) {
   const int64_t start_ns = MonoNs();
   ASSIGN_OR_RETURN(const auto log, restore::OpenLog(context->handle));
+  RETURN_IF_ERROR(CheckDatabaseToRepair(log.get(), options.dsn).Prepend(Msg("restore")));
+  RETURN_IF_ERROR(RebuildDamagedIndexes(context->handle, options.dsn, options.tables));
   ASSIGN_OR_RETURN(const restore::RepairReport report,
                    restore::Repair(log.get(), options).Prepend(Msg("restore")));
   Json json = WithRepairNotes(report, RepairedJson(report, SecondsSince(start_ns)));
@@ -284,7 +237,6 @@ Result<Answer> RunRestorePostgres(Context* context, const TargetOptions& options
   RETURN_IF_ERROR(RequireChoice(context->handle, context->selected.as_of));
   ASSIGN_OR_RETURN(const v1::AsOf as_of, context->AsOf());
   if (whole) return RestoreDatabase(context, options, as_of);
-  RETURN_IF_ERROR(RebuildDamagedIndexes(context->handle, options.dsn, tables));
   return RepairDatabase(context, {.dsn = options.dsn,
                                   .as_of = as_of,
                                   .source = selected.source,
@@ -430,6 +382,10 @@ Result<Answer> RunRestoreDocuments(Context* context, const TargetOptions& option
     rules.arrangement = &*arrangement;
     owner = UsualOwner(*arrangement, found);
   }
+  restore::LogReader log(found.node, context->handle.log());
+  ASSIGN_OR_RETURN(const TargetLook look, LookAtFolderToRepair(&log, options.dir));
+  if (options.overwrite)
+    RETURN_IF_ERROR(KeepForeignFiles(look, options.dir, found.documents, &context->terminal));
   documents::Fetcher fetcher(context->handle.log(), NodesOf(context->handle, found));
   Result<documents::RestoreReport> report = documents::RestoreDocuments(
       &fetcher, found.documents, options.dir, rules, ShowProgress(Msg("restore documents")));
@@ -470,7 +426,7 @@ Result<Answer> RunRestoreDocuments(Context* context, const TargetOptions& option
 Result<Answer> PromoteDatabase(Context* context, const TargetOptions& options) {
   ASSIGN_OR_RETURN(const auto log, restore::OpenLog(context->handle));
   ASSIGN_OR_RETURN(const v1::AsOf as_of, context->AsOf());
-  LeftOut left_out(options);
+  LeftOut left_out(options.left_out, options.trust_schema, options.strict);
   const restore::PromoteOptions rules{.dsn = options.dsn,
                                       .source = context->selected.source,
                                       .as_of = as_of,
@@ -499,12 +455,22 @@ Result<Json> PromoteDirectory(Context* context, const TargetOptions& options) {
   return Json{{"dir", options.dir}, {"index", standing.index}, {"incomplete", standing.waiting}};
 }
 
+// Both are looked at before one is promoted.
+Status CheckWarmCopies(Context* context, const TargetOptions& options) {
+  ASSIGN_OR_RETURN(const auto log, restore::OpenLog(context->handle));
+  if (!options.dir.empty()) RETURN_IF_ERROR(LookAtFolderToRepair(log.get(), options.dir).status());
+  if (options.dsn.empty()) return {};
+  RETURN_IF_ERROR(CheckLeftOutPath(options.left_out));
+  return CheckDatabaseToRepair(log.get(), options.dsn);
+}
+
 Result<Answer> RunPromote(Context* context, const TargetOptions& options) {
   if (options.dsn.empty() && options.dir.empty()) {
     return WrongUsage(Msg("nothing to promote"),
                       Msg("name the warm copy with --dsn, --dir or both"));
   }
   RETURN_IF_ERROR(CheckPromotion(context->handle, context->selected.as_of));
+  RETURN_IF_ERROR(CheckWarmCopies(context, options).Prepend(Msg("promote")));
   Json directory;
   if (!options.dir.empty()) {
     ASSIGN_OR_RETURN(directory, PromoteDirectory(context, options).Prepend(Msg("promote")));

@@ -26,6 +26,9 @@
 #include "tools/recover/package_names.h"
 #include "tools/recover/package_past.h"
 #include "tools/settings/application.h"
+#include "tools/target/aside.h"
+#include "tools/target/database.h"
+#include "tools/target/folder.h"
 
 namespace kembar::admin {
 namespace {
@@ -98,6 +101,7 @@ class PackageRestorer {
       ASSIGN_OR_RETURN(connection_, postgres::OpenForOperator(options_.dsn));
       // The application would have to queue behind a lock that this command waits for.
       RETURN_IF_ERROR(connection_->Execute("SET lock_timeout = '5s'"));
+      RETURN_IF_ERROR(CheckDatabaseToRepair(log_.get(), connection_.get()));
       ASSIGN_OR_RETURN(wish.keys, postgres::ListForeignKeys(connection_.get()));
       ASSIGN_OR_RETURN(wish.tables, restore::ReadTableShapes(connection_.get()));
       ASSIGN_OR_RETURN(wish.heirs, postgres::ListHeirs(connection_.get()));
@@ -125,6 +129,7 @@ class PackageRestorer {
     if (options_.dir.empty()) {
       return WrongUsage(Msg("--dir is missing"), Msg("name the folder with SPSE's uploads"));
     }
+    ASSIGN_OR_RETURN(folder_, LookAtFolderToRepair(log_.get(), options_.dir));
     ASSIGN_OR_RETURN(tree_, documents::Tree::Open(options_.dir));
     FindReplaced(wish);
     ASSIGN_OR_RETURN(ownership_.places, documents::ListPlaces(node.get(), context_->handle.log(),
@@ -225,6 +230,7 @@ class PackageRestorer {
           staged.emplace(*tree_, ownership_)
               .Fetch(&fetcher, files_.write, ShowProgress(Msg("restore package")));
       RETURN_IF_ERROR(fetched.Prepend(Msg("nothing was changed")));
+      RETURN_IF_ERROR(KeepForeignFiles(folder_, options_.dir, files_.write, &context_->terminal));
     }
     const auto place = [&] { return staged ? staged->Place(options_.overwrite) : Status(); };
     if (rows_.Written() == 0) {
@@ -376,6 +382,7 @@ class PackageRestorer {
   std::unique_ptr<restore::LogReader> log_;
   std::unique_ptr<postgres::Connection> connection_;
   std::optional<documents::Tree> tree_;
+  TargetLook folder_;
   WantedPackage wanted_;
   Json earlier_, replaced_ = Json::array();
   size_t never_had_ = 0;  // the missing files for which earlier_ has nothing

@@ -63,6 +63,8 @@ class LogReader {
       : node_(std::move(node)), log_(std::move(log)), stop_(std::move(stop)) {}
   virtual ~LogReader() = default;
 
+  const std::string& name() const { return log_; }
+
   // An error from `each` ends the listing, and is returned. Tests replace this method.
   using EachVersion = std::function<Status(Version)>;
   virtual Status List(const ListQuery& query, const EachVersion& each);

@@ -104,6 +104,15 @@ std::string LeftOutText(const RefusedPart& part, const LeftOutRules& rules,
          (sql.ends_with('\n') ? "" : "\n") + inner + "); END" + outer + ";\n\n";
 }
 
+// The first releases began with the type of the first part, in capitals, and with the reason.
+bool IsLeftOutFile(std::string_view start) {
+  if (start.starts_with("-- Written by Kembar")) return true;
+  const std::string_view first = TakeSqlLine(&start);
+  const auto is_capital = [](char c) { return c >= 'A' && c <= 'Z'; };
+  return first.size() > 6 && first.starts_with("-- ") && start.starts_with("-- ") &&
+         std::ranges::all_of(first.substr(3, 2), is_capital);
+}
+
 Status LeftOutFile::Begin() {
   struct stat there {};
   const bool exists = ::lstat(path_.c_str(), &there) == 0;

@@ -29,6 +29,9 @@ std::string LeftOutHead(const LeftOutRules& rules);
 std::string LeftOutText(const RefusedPart& part, const LeftOutRules& rules,
                         const std::string& mark);
 
+// Whether a file that begins like this was written for that purpose, by any release.
+bool IsLeftOutFile(std::string_view start);
+
 class LeftOutFile {
  public:
   // Nothing is written before the first part comes. Only its owner can read the file. The path may

@@ -18,6 +18,10 @@ std::string SeatFingerprint(const std::string& a, const std::string& b) {
   return ToHex(Sha256({"kembar writer\n", a, "\n", b})).substr(0, 24);
 }
 
+std::string RefusedItem(const std::string& source, const Seat& seat) {
+  return kRefusedPrefix + source + "/" + SeatFingerprint(seat.machine, seat.place);
+}
+
 Seat SeatOfThisProcess() {
   Seat seat;
   char host[256] = "";

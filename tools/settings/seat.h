@@ -12,6 +12,8 @@ namespace kembar {
 
 // The identity of a machine must not be shown to others, so only its hash gets into the log.
 std::string SeatFingerprint(const std::string& a, const std::string& b);
+// The item in which the agent at this seat says that it may not record the source.
+std::string RefusedItem(const std::string& source, const Seat& seat);
 // Without a place and an object.
 Seat SeatOfThisProcess();
 // True only if that is certain. A reload ends a capture before it starts the next one.

@@ -31,34 +31,10 @@ bool HasSystemd() {
   return std::filesystem::exists("/run/systemd/system", error);
 }
 
-std::optional<std::string> ConfigOfDaemon(const std::vector<std::string>& words,
-                                          const std::string& program) {
-  if (words.empty() || std::filesystem::path(words.front()).filename() != program) return {};
-  constexpr std::string_view kJoined = "--config=";
-  std::optional<std::string> config;
-  for (size_t i = 1; i < words.size(); ++i) {
-    if (words[i] == "--check" || words[i] == "--print-config" || words[i] == "--guard" ||
-        words[i].starts_with("--removal"))
-      return {};
-    if (words[i - 1] == "--config") config = words[i];
-    if (words[i].starts_with(kJoined)) config = words[i].substr(kJoined.size());
-  }
-  return config;
-}
-
 int DaemonProcess(const std::string& program, const std::string& config) {
-  std::error_code error;
-  for (const auto& process : std::filesystem::directory_iterator("/proc", error)) {
-    std::istringstream line(ContentOrNothing(process.path() / "cmdline"));
-    std::vector<std::string> words;
-    for (std::string word; std::getline(line, word, '\0');) words.push_back(word);
-    const std::optional<std::string> its = ConfigOfDaemon(words, program);
-    // An absolute path replaces what stands before it.
-    int id = 0;
-    if (its && std::filesystem::equivalent(process.path() / "cwd" / *its, config, error) &&
-        ReadNumber(process.path().filename().string(), &id)) {
-      return id;
-    }
+  for (const RunningDaemon& one : RunningDaemons(program)) {
+    if (std::error_code error; std::filesystem::equivalent(one.config, config, error))
+      return one.process;
   }
   return 0;
 }

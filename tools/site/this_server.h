@@ -15,6 +15,7 @@
 #include "node/service/users.h"
 #include "replicator/base/status.h"
 #include "tools/settings/agent_file.h"
+#include "tools/settings/running_daemons.h"
 #include "tools/settings/saved_sites.h"
 
 namespace kembar::admin {
@@ -27,10 +28,6 @@ inline Status RunToEnd(const std::vector<std::string>& arguments) {
 }
 bool HasSystemd();
 
-// Whether the words of a process's command line start `program` as a daemon. If so, returns the
-// value of --config. Pure.
-std::optional<std::string> ConfigOfDaemon(const std::vector<std::string>& words,
-                                          const std::string& program);
 // The process that runs `program` as a daemon with this configuration file. 0: there is none.
 int DaemonProcess(const std::string& program, const std::string& config);
 inline bool DaemonRuns(const std::string& program, const std::string& config) {

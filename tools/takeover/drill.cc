@@ -27,6 +27,7 @@
 #include "tools/takeover/directory_builder.h"
 #include "tools/takeover/drill_limits.h"
 #include "tools/takeover/past_drills.h"
+#include "tools/target/folder.h"
 
 namespace kembar::admin {
 namespace {
@@ -104,6 +105,7 @@ class Driller {
     const DrillRoom reserve = DrillReserve(config_.reserve_bytes, node->status.room_needed_bytes());
     const LogView view = MakeLogView(handle_.cluster()->nodes(), name);
     ASSIGN_OR_RETURN(log_, restore::OpenLog(handle_));
+    RETURN_IF_ERROR(CheckFolderIsUnused(log_.get(), options_.directory));
     // Restore rows and documents as of the same index, even if new records arrive meanwhile.
     RETURN_IF_ERROR(ReadCopy(status->commit_index(), view.verdict));
     RETURN_IF_ERROR(TakeSample(view));

@@ -6,6 +6,7 @@
 // Thread-safety: none.
 #pragma once
 
+#include <algorithm>
 #include <map>
 #include <string>
 #include <vector>
@@ -31,6 +32,10 @@ struct LocalAgent {
   bool other_log = false;             // it is about another log
   std::string warm_dir;               // of any file
   std::vector<std::string> standbys;  // their names in the log
+
+  bool KeepsWarmDatabase() const {
+    return std::ranges::any_of(standbys, [](auto& one) { return one.ends_with("/database"); });
+  }
 };
 LocalAgent ReadLocalAgent(const std::string& config_dir, const std::string& log);
 

@@ -33,13 +33,6 @@ Status ForEachVersionOf(restore::LogReader* log, const std::string& item, const 
   });
 }
 
-DatabasePlace PlaceInIdentity(const std::string& payload) try {
-  const Json json = ParseJson<Json>(payload);
-  return {json.value("system_identifier", ""), json.value("database", "")};
-} catch (const Json::exception&) {
-  return {};
-}
-
 Result<DatabaseCopy> ReadDatabaseCopy(restore::LogReader* log, const restore::Boundary& boundary) {
   ASSIGN_OR_RETURN(restore::Captured captured, restore::ReadCaptured(log, boundary));
   DatabaseCopy copy{.captured = std::move(captured)};
@@ -52,11 +45,8 @@ Result<DatabaseCopy> ReadDatabaseCopy(restore::LogReader* log, const restore::Bo
       copy.oldest_version = had;
     }
   }));
-  const auto note_place = [&copy](const restore::Version& version) {
-    if (copy.places.empty()) copy.place = PlaceInIdentity(version.payload);
-    copy.places.insert(PlaceInIdentity(version.payload));
-  };
-  RETURN_IF_ERROR(ForEachVersionOf(log, kIdentityPrefix + boundary.source, {}, note_place));
+  ASSIGN_OR_RETURN(const auto places, ReadDatabasePlaces(log, boundary.source));
+  if (!places.empty()) copy.place = places.front();
   // An older agent has named the database only there.
   if (copy.office.name.empty()) copy.office.name = copy.place.second;
   if (!capture::IsPlainSqlName(copy.office.name)) copy.office.name = "spse";

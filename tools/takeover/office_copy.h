@@ -13,19 +13,16 @@
 
 #include "tools/capture/office.h"
 #include "tools/recover/moment_documents.h"
+#include "tools/target/evidence.h"
 
 namespace kembar::admin {
-
-// The system identifier of a PostgreSQL server, and the name of a database there.
-using DatabasePlace = std::pair<std::string, std::string>;
 
 struct DatabaseCopy {
   restore::Captured captured;
   capture::DatabaseOffice office = {};  // its name is always set
-  // These three cover the whole log, also after the moment.
-  DatabasePlace place = {};             // where it was recorded last
-  std::set<DatabasePlace> places = {};  // everywhere it was ever recorded
-  int oldest_version = 0;               // of all servers that it has had; 0: not known
+  // These two cover the whole log, also after the moment.
+  DatabasePlace place = {};  // where it was recorded last
+  int oldest_version = 0;    // of all servers that it has had; 0: not known
 
   const std::string& source() const { return captured.boundary.source; }
 };

@@ -113,7 +113,9 @@ void JudgeExtensions(const TakeoverFacts& facts, TakeoverPlan* plan) {
 void JudgeOccupant(const TakeoverFacts& facts, TakeoverPlan* plan) {
   const DatabaseFacts& database = *facts.database;
   const Msg other_name = Choosing(facts, "--database", database.name.substr(0, 50) + "_kembar");
-  if (database.occupant == Occupant::kForeign) {
+  if (database.occupant == Occupant::kInUse) {
+    AddLack(plan, true, database.refusal.what(), other_name);
+  } else if (database.occupant == Occupant::kForeign) {
     AddLack(plan, true,
             Msg("the database {} exists, and is not that of this office", {database.name}),
             database.can_set_aside
@@ -210,6 +212,8 @@ void JudgeDatabase(const TakeoverFacts& facts, TakeoverPlan* plan) {
 
 void JudgeDirectory(const TakeoverFacts& facts, TakeoverPlan* plan) {
   const DirectoryFacts& directory = *facts.directory;
+  if (directory.occupant == Occupant::kInUse)
+    return AddLack(plan, true, directory.refusal.what(), directory.refusal.advice());
   if (directory.trouble.code() == Code::kDenied && !directory.trouble.advice().empty())
     return AddLack(plan, true, directory.trouble.what(), directory.trouble.advice());
   if (!directory.trouble.ok())

@@ -50,6 +50,7 @@ struct DatabaseFacts {
   std::string missing_locale = {};
   std::vector<std::string> shared_roles = {}, powerful_roles = {};  // as in RolePlan
   Occupant occupant = Occupant::kNone;
+  Status refusal = {};        // says who has it, if it is in use
   bool can_set_aside = true;  // false: PostgreSQL itself needs the occupant
   uint64_t sessions = 0;      // of other programs in the occupant
   uint64_t prepared = 0;      // its prepared transactions, which prevent a new name
@@ -65,6 +66,8 @@ struct DirectoryFacts {
   std::vector<DiskFacts> disks = {};
   std::string in_the_way = {};  // a link or a mount where the log has a file or a directory
   Occupant occupant = Occupant::kNone;
+  Status refusal = {};  // says who has it, if it is in use or shared
+  bool shared = false;  // it is the very folder that the office's agent reads, or has read last
   uint64_t other_files = 0;
   std::string owner = {};         // who gets the files; empty: the user who types the command
   std::string missing_user = {};  // the usual owner, if this machine does not have him

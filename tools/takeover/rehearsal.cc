@@ -26,6 +26,7 @@
 #include "tools/takeover/rehearsal_folder.h"
 #include "tools/takeover/rehearsal_plan.h"
 #include "tools/takeover/unknown_values.h"
+#include "tools/target/folder.h"
 
 namespace kembar::admin {
 namespace {
@@ -171,6 +172,11 @@ class RehearsalRun {
     const std::string& dir = state_.dir;
     handle_.audience()->Note(Msg("The rehearsal restores the files into {}.", {dir}));
     const documents::Arrangement arrangement = ArrangementHere(setting_, files, dir);
+    // The database may have taken long, and somebody may have mounted the uploads meanwhile.
+    ASSIGN_OR_RETURN(const auto log, restore::OpenLog(handle_));
+    ASSIGN_OR_RETURN(const TargetLook look,
+                     LookThroughFolder(log.get(), dir, files.found.documents));
+    if (look.occupant == Occupant::kInUse) return FolderRefusal(look, dir);
     RETURN_IF_ERROR(BorrowFolder(&state_, [this] { return Save(); }));
     ASSIGN_OR_RETURN(const DirectoryState empty, LookAtDirectory(files, arrangement, dir));
     ASSIGN_OR_RETURN(const std::vector<DiskFacts> disks, TryMounts(empty, dir));

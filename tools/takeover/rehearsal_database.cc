@@ -68,9 +68,9 @@ Result<bool> RemoveRehearsed(const TargetServer& server, const RehearsalState& s
   const std::string& name = postgres::Text(found[0][0]);
   const bool half_dropped = found[0][1] == "t";
   if (name != kept) {
-    ASSIGN_OR_RETURN(const bool recorded, HasReplicationSlot(server, name));
+    ASSIGN_OR_RETURN(const TargetLook look, server.LookAt(nullptr, name));
     ASSIGN_OR_RETURN(const bool warm, IsWarmDatabase(server, name));
-    if (recorded || warm || (name != built && name != state.database)) {
+    if (look.occupant == Occupant::kInUse || warm || (name != built && name != state.database)) {
       notes->push_back(
           Msg("The rehearsal's database {} was renamed, or an agent uses it now. So it stays.",
               {name}));
@@ -128,13 +128,6 @@ Result<uint64_t> OidOfDatabase(const TargetServer& server, const std::string& na
   return postgres::Number(oid);
 }
 
-Result<bool> HasReplicationSlot(const TargetServer& server, const std::string& name) {
-  ASSIGN_OR_RETURN(
-      const postgres::Value slot,
-      server.admin()->QueryValue("SELECT 1 FROM pg_replication_slots WHERE database = $1", {name}));
-  return slot.has_value();
-}
-
 Result<bool> IsWarmDatabase(const TargetServer& server, const std::string& name) {
   ASSIGN_OR_RETURN(
       const postgres::Value owner,
@@ -143,10 +136,8 @@ Result<bool> IsWarmDatabase(const TargetServer& server, const std::string& name)
                                  {name}));
   if (!owner) return false;
   if (owner->starts_with("kembar_standby")) return true;
-  ASSIGN_OR_RETURN(const auto inside, server.Connect(name));
-  ASSIGN_OR_RETURN(const postgres::Value table,
-                   inside->QueryValue("SELECT pg_catalog.to_regclass('kembar.sink_position')"));
-  return table.has_value();
+  ASSIGN_OR_RETURN(const TargetLook look, server.LookAt(nullptr, name));
+  return look.warm;
 }
 
 std::string NameWithSuffix(const std::string& name, const std::string& suffix) {

@@ -19,7 +19,6 @@ namespace kembar::admin {
 Result<std::string> SystemIdentifierOf(const TargetServer& server);
 // 0: there is no such database.
 Result<uint64_t> OidOfDatabase(const TargetServer& server, const std::string& name);
-Result<bool> HasReplicationSlot(const TargetServer& server, const std::string& name);
 // Whether it is the warm copy of any log, also one that is not filled yet.
 Result<bool> IsWarmDatabase(const TargetServer& server, const std::string& name);
 

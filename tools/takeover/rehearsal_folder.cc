@@ -15,13 +15,13 @@
 #include "tools/documents/naming.h"
 #include "tools/documents/tree.h"
 #include "tools/takeover/directory_builder.h"
+#include "tools/target/folder.h"
 
 namespace kembar::admin {
 namespace {
 
 using documents::FileFacts, documents::FileName, documents::ParentOf, documents::Tree;
 
-constexpr char kWarmCopyMark[] = ".kembar-sink";
 constexpr char kInnerShelf[] = ".kembar-aside";
 
 std::string RehearsalMark(const RehearsalState& state) {
@@ -50,21 +50,6 @@ Result<std::vector<std::string>> EntriesOf(const Tree& tree) {
   if (!documents::ListNames(tree.root(), &names))
     return SystemError(Msg("read {}", {tree.real_path()}));
   return names;
-}
-
-// Whether a warm copy is in the folder, or the folder in a warm copy. Also finds the mounts.
-bool MeetsWarmCopy(const std::string& dir, std::set<std::string>* mounts) {
-  bool warm = false;
-  for (std::string path = PathWithoutLinks(dir); !path.empty(); path = ParentOf(path)) {
-    warm = warm || HasEntry(AT_FDCWD, path + "/" + kWarmCopyMark);
-  }
-  const auto skip = [&warm](const std::string& path) {
-    warm = warm || FileName(path) == kWarmCopyMark;
-    return warm || documents::IsOwnFile(path);
-  };
-  if (const Result<Tree> tree = Tree::Open(dir); tree.ok())
-    *mounts = tree->Scan("", {.skip = skip}).mounts;
-  return warm;
 }
 
 // A directory for what is set aside.
@@ -274,11 +259,6 @@ bool DirectoriesMeet(const std::string& one, const std::string& other) {
 }
 
 Status BorrowFolder(RehearsalState* state, const std::function<Status()>& save) {
-  std::set<std::string> mounts;
-  if (MeetsWarmCopy(state->dir, &mounts)) {
-    return {Code::kPrecondition, Msg("a rehearsal in {} would touch a warm copy", {state->dir}),
-            Msg("--dir names another directory")};
-  }
   for (std::string path = state->dir; !path.empty() && !HasEntry(AT_FDCWD, path);
        path = ParentOf(path)) {
     state->made.push_back(path);
@@ -286,7 +266,7 @@ Status BorrowFolder(RehearsalState* state, const std::function<Status()>& save) 
   RETURN_IF_ERROR(save());
   ASSIGN_OR_RETURN(const Tree tree, Tree::Open(state->dir, /*create=*/true));
   std::set<std::string> paths = {""};
-  for (std::string path : mounts) {
+  for (std::string path : tree.Scan("", {.skip = documents::IsOwnFile}).mounts) {
     while (paths.insert(path).second) path = ParentOf(path);
   }
   for (const std::string& path : paths) {
@@ -311,8 +291,8 @@ bool IsFolderBorrowed(const RehearsalState& state) {
 Status GiveFolderBack(const RehearsalState& state, const std::vector<Document>& restored, bool used,
                       std::vector<Msg>* notes) {
   if (state.fixed.empty() && state.made.empty()) return {};
-  std::set<std::string> mounts;
-  const bool taken = used || MeetsWarmCopy(state.dir, &mounts);
+  ASSIGN_OR_RETURN(const TargetLook look, LookThroughFolder(nullptr, state.dir, {}));
+  const bool taken = used || look.occupant == Occupant::kInUse;
   bool all_ours = !taken;
   for (const FixedDirectory& fixed : state.fixed) {
     const Result<LentDirectory> lent = LentDirectory::Open(state, fixed);

@@ -21,7 +21,7 @@ namespace kembar::admin {
 // Whether one of the directories is the other, or lies in it. An empty name meets nothing.
 bool DirectoriesMeet(const std::string& one, const std::string& other);
 
-// Makes or empties `state->dir`. `save` writes the state. It refuses to touch a warm copy.
+// Makes or empties `state->dir`. `save` writes the state.
 Status BorrowFolder(RehearsalState* state, const std::function<Status()>& save);
 // Whether the folder is still lent to this rehearsal.
 bool IsFolderBorrowed(const RehearsalState& state);

@@ -19,29 +19,25 @@ namespace kembar::admin {
 namespace {
 
 // Another name or another folder does not help, because the SPSE of this server is the real one.
-Result<bool> IsRecordedHere(const TakeoverSetting& setting, const Survey& survey,
-                            const std::map<std::string, WriterItems>& writers) {
+Result<bool> IsRecordedHere(const TakeoverSetting& setting, const Survey& survey) {
   if (survey.runs_here || !setting.local.sources.empty()) return true;
-  const TakeoverFacts& facts = survey.facts;
-  for (const auto& [source, items] : writers) {
-    if (!items.claim || items.claim->seat.host != client::HostName()) continue;
-    if (facts.directory && source.starts_with(kDocumentsSources) &&
-        DirectoriesMeet(items.claim->seat.place, facts.directory->dir))
+  if (!survey.facts.database) return false;
+  const std::string& chosen = survey.facts.database->name;
+  ASSIGN_OR_RETURN(const auto log, restore::OpenLog(setting.handle));
+  for (const std::string& name : std::set{chosen, survey.copy.database->place.second}) {
+    ASSIGN_OR_RETURN(const TargetLook look, survey.server->LookAt(log.get(), name));
+    if (look.occupant == Occupant::kInUse && !look.warm &&
+        (name == chosen || look.whose == Whose::kThisOffice))
       return true;
   }
-  if (!facts.database) return false;
-  const DatabasePlace& place = survey.copy.database->place;
-  ASSIGN_OR_RETURN(const std::string system, SystemIdentifierOf(*survey.server));
-  ASSIGN_OR_RETURN(const bool as_at_office, HasReplicationSlot(*survey.server, place.second));
-  if (system == place.first && as_at_office) return true;
-  return HasReplicationSlot(*survey.server, facts.database->name);
+  return false;
 }
 
 Status CheckServerIsFree(const TakeoverSetting& setting, const Survey& survey) {
   const TakeoverFacts& facts = survey.facts;
   if (facts.database) RETURN_IF_ERROR(facts.database->trouble);
   ASSIGN_OR_RETURN(const auto writers, ReadWriters(setting.handle));
-  ASSIGN_OR_RETURN(const bool recorded, IsRecordedHere(setting, survey, writers));
+  ASSIGN_OR_RETURN(const bool recorded, IsRecordedHere(setting, survey));
   if (recorded) {
     return {Code::kPrecondition,
             Msg("SPSE is recorded on this server, so no rehearsal may run here"),
@@ -64,10 +60,9 @@ Status AvoidWarmCopies(TakeoverSetting setting, RehearsalPlan* plan) {
     const std::string& name = facts.database->name;
     ASSIGN_OR_RETURN(const bool warm, IsWarmDatabase(*plan->survey.server, name));
     // An agent that has not begun may be about to fill this database.
-    const bool may_be_warm =
-        facts.database->standby.empty() && facts.database->occupant != Occupant::kNone &&
-        std::ranges::any_of(setting.local.standbys,
-                            [](const std::string& one) { return one.ends_with("/database"); });
+    const bool may_be_warm = facts.database->standby.empty() &&
+                             facts.database->occupant != Occupant::kNone &&
+                             setting.local.KeepsWarmDatabase();
     if (warm || may_be_warm) {
       plan->warm_database = name;
       setting.options.database = NameWithSuffix(name, "_rehearsal");
@@ -90,12 +85,13 @@ Status AvoidWarmCopies(TakeoverSetting setting, RehearsalPlan* plan) {
   return CheckServerIsFree(setting, plan->survey);
 }
 
-// A rehearsal uses no warm copy, starts no agent, and adds no user.
+// A rehearsal uses no warm copy, starts and stops no agent, and adds no user.
 TakeoverPlan JudgeForRehearsal(TakeoverFacts facts) {
   facts.no_start = true;
   facts.remember = absl::StrReplaceAll(facts.remember, {{"--dry-run --remember", "--rehearse"}});
   if (facts.database) facts.database->standby.clear();
   if (facts.directory) facts.directory->can_add_user = false;
+  if (facts.directory && facts.directory->shared) facts.directory->occupant = Occupant::kInUse;
   return PlanTakeover(facts);
 }
 

@@ -12,6 +12,7 @@
 #include "tools/postgres/connection.h"
 #include "tools/site/local_postgres.h"
 #include "tools/site/site_files.h"
+#include "tools/target/database.h"
 
 namespace kembar::admin {
 namespace {
@@ -39,23 +40,6 @@ Result<std::string> ChooseLocalPort(const std::string& wanted) {
   }
   return Status(Code::kUnavailable, Msg("PostgreSQL does not run here"),
                 Msg("systemctl start {}", {host.PostgresService()}));
-}
-
-// Returns the position that a sink has written into this database; 0: none. COPY calls no function
-// of the log, whatever the table is.
-Result<std::pair<uint64_t, std::string>> SinkPositionIn(postgres::Connection* connection,
-                                                        const std::string& source) {
-  std::pair<uint64_t, std::string> position;
-  RETURN_IF_ERROR(
-      connection->CopyOut("COPY kembar.sink_position (source, log_index, lsn) TO STDOUT",
-                          [&](std::span<const postgres::ValueView> row) {
-                            if (row.size() == 3 && row[0] == source) {
-                              ReadNumber(row[1].value_or(""), &position.first);
-                              position.second = row[2].value_or("");
-                            }
-                            return Status::Ok();
-                          }));
-  return position;
 }
 
 }  // namespace
@@ -219,6 +203,18 @@ bool TargetServer::HasLocale(const std::string& locale) const {
   return admin_->Execute("SELECT set_config('lc_time', $1, true)", {locale}).ok();
 }
 
+Result<TargetLook> TargetServer::LookAt(restore::LogReader* log,
+                                        const std::string& database) const {
+  ASSIGN_OR_RETURN(const bool exists, Has(database));
+  if (!exists) return TargetLook();
+  // A takeover must be able to replace a database that is too damaged for a look inside.
+  if (const auto inside = Connect(database); inside.ok()) {
+    Result<TargetLook> look = LookAtDatabase(log, inside->get(), database);
+    if (look.ok()) return look;
+  }
+  return LookAtDatabase(log, admin(), database);
+}
+
 Result<std::optional<TargetServer::Standby>> TargetServer::FindStandby(
     restore::LogReader* log, const std::string& source,
     const std::function<bool(uint64_t index)>& comes) const {
@@ -235,15 +231,11 @@ Result<std::optional<TargetServer::Standby>> TargetServer::FindStandby(
                                  " = relowner WHERE c.oid = to_regclass('kembar.sink_position')"
                                  " AND relkind = 'r'"));
     if (sink.empty()) continue;
-    const auto position = SinkPositionIn(connection->get(), source);
-    if (!position.ok() || position->first == 0) continue;
-    // Another office may have a source of the same name.
-    const auto boundary = restore::FindBoundary(log, restore::AtIndex(position->first), source);
-    const bool is_ours = boundary.ok() && boundary->index == position->first &&
-                         capture::FormatLsn(boundary->marker.lsn) == position->second;
-    const bool is_ahead = boundary.status().code() == Code::kGap && comes && comes(position->first);
-    if ((!is_ours && !is_ahead) || (best && best->index >= position->first)) continue;
-    best = {postgres::Text(row[0]), position->first, postgres::Text(sink[0][0]), sink[0][1] == "t"};
+    ASSIGN_OR_RETURN(const auto standings, ReadWarmStandings(log, connection->get()));
+    const auto at = std::ranges::find(standings, source, &WarmStanding::source);
+    if (at == standings.end() || (best && best->index >= at->index)) continue;
+    if (!at->at_boundary && !(at->ahead && comes && comes(at->index))) continue;
+    best = {postgres::Text(row[0]), at->index, postgres::Text(sink[0][0]), sink[0][1] == "t"};
   }
   return best;
 }

@@ -19,6 +19,8 @@
 #include "tools/takeover/directory_builder.h"
 #include "tools/takeover/extensions.h"
 #include "tools/takeover/new_server.h"
+#include "tools/target/database.h"
+#include "tools/target/folder.h"
 
 namespace kembar::admin {
 namespace {
@@ -39,19 +41,23 @@ bool IsOfPostgres(const std::string& database) {
   return database == "postgres" || database.starts_with("template");
 }
 
-Result<Occupant> OccupantOf(const TargetServer& server, const DatabaseCopy& copy,
-                            const DatabasePlace& place, const std::string& agreed) {
-  const std::string& name = place.second;
-  ASSIGN_OR_RETURN(const bool exists, server.Has(name));
-  if (!exists) return Occupant::kNone;
-  if (IsOfPostgres(name)) return Occupant::kForeign;
-  if (name == agreed || copy.places.contains(place)) return Occupant::kEarlier;
-  const auto inside = server.Connect(name);
-  if (!inside.ok()) return Occupant::kForeign;
-  ASSIGN_OR_RETURN(const postgres::Value filled,
-                   (*inside)->QueryValue("SELECT 1 FROM pg_class WHERE oid >= 16384 UNION ALL"
-                                         " SELECT 1 FROM pg_largeobject_metadata LIMIT 1"));
-  return filled ? Occupant::kForeign : Occupant::kEarlier;
+// A takeover stops the agents of its own office, so only another office's use is in its way.
+Status FindDatabaseOccupant(restore::LogReader* log, const TakeoverSetting& setting,
+                            const TargetServer& server, DatabaseFacts* facts) {
+  ASSIGN_OR_RETURN(const bool exists, server.Has(facts->name));
+  if (!exists) return {};
+  ASSIGN_OR_RETURN(const TargetLook look, server.LookAt(log, facts->name));
+  // After a failover with a loss, this site's own warm copy has a state that the log lacks.
+  if (look.occupant == Occupant::kInUse && look.whose == Whose::kAnotherOffice &&
+      !(look.warm && setting.local.KeepsWarmDatabase())) {
+    facts->occupant = Occupant::kInUse;
+    facts->refusal = DatabaseRefusal(look);
+    return {};
+  }
+  const bool may_go = facts->name == setting.options.set_aside ||
+                      look.whose == Whose::kThisOffice || look.occupant == Occupant::kNone;
+  facts->occupant = may_go && !IsOfPostgres(facts->name) ? Occupant::kEarlier : Occupant::kForeign;
+  return {};
 }
 
 // Returns the system identifier.
@@ -138,16 +144,18 @@ Status LookAtServer(restore::LogReader* log, const TakeoverSetting& setting, boo
     ASSIGN_OR_RETURN(is_usable, HasExtensions(inside.get(), copy.captured));
   }
   if (is_usable) facts.standby = standby->database;
-  if (resumed) {
-    facts.shared_roles.clear();
-    return {};
-  }
+  if (resumed) facts.shared_roles.clear();
   if (standby && standby->database == facts.name) {
-    if (!is_usable) facts.occupant = Occupant::kEarlier;
+    if (!is_usable && !resumed) facts.occupant = Occupant::kEarlier;
     return {};
   }
-  ASSIGN_OR_RETURN(facts.occupant,
-                   OccupantOf(server, copy, {system, facts.name}, setting.options.set_aside));
+  RETURN_IF_ERROR(FindDatabaseOccupant(log, setting, server, &facts));
+  if (facts.occupant == Occupant::kInUse) {
+    survey->runs_here = false;
+  } else if (resumed) {
+    facts.occupant = Occupant::kNone;
+    return {};
+  }
   facts.can_set_aside = !IsOfPostgres(facts.name);
   ASSIGN_OR_RETURN(const postgres::Value prepared,
                    server.admin()->QueryValue(
@@ -223,12 +231,20 @@ std::string ChooseDirectory(const TakeoverSetting& setting, const FilesCopy& fil
   return local.former_dir.empty() ? kUsualUploads : local.former_dir;
 }
 
-DirectoryFacts SurveyDirectory(const TakeoverSetting& setting, const FilesCopy& files,
-                               bool resumed) {
+Result<DirectoryFacts> SurveyDirectory(restore::LogReader* log, const TakeoverSetting& setting,
+                                       const FilesCopy& files, bool resumed) {
   const LocalAgent& local = setting.local;
   DirectoryFacts facts{.dir = ChooseDirectory(setting, files), .office_dir = files.office.dir};
-  std::error_code error;
-  facts.warm = std::filesystem::exists(facts.dir + "/.kembar-sink", error);
+  ASSIGN_OR_RETURN(const TargetLook look, LookThroughFolder(log, facts.dir, files.found.documents));
+  facts.warm = look.warm && !look.nested;
+  facts.refusal = FolderRefusal(look, facts.dir);
+  // A takeover stops the agents of its own office, so it may use their very folder.
+  const bool in_use = look.occupant == Occupant::kInUse;
+  if (in_use && (look.nested || look.whose != Whose::kThisOffice)) {
+    facts.occupant = Occupant::kInUse;
+    return facts;
+  }
+  facts.shared = in_use && !look.warm;
   facts.other_sources.assign(files.sources.begin() + 1, files.sources.end());
   const documents::Arrangement arrangement = ArrangementHere(setting, files, facts.dir);
   LookAtUsers(setting, files, arrangement, &facts);
@@ -243,9 +259,12 @@ DirectoryFacts SurveyDirectory(const TakeoverSetting& setting, const FilesCopy& 
   facts.lacking_bytes = state->lacking_bytes;
 
   facts.other_files = state->other.size();
-  const bool is_ours = resumed || state->equal > 0 || facts.dir == local.dir ||
-                       facts.dir == local.warm_dir || facts.dir == local.former_dir;
-  if (!state->other.empty()) facts.occupant = is_ours ? Occupant::kEarlier : Occupant::kForeign;
+  // The files that nobody claims are set aside, if this site has chosen the folder before.
+  const bool chosen = resumed || facts.dir == local.dir || facts.dir == local.warm_dir ||
+                      facts.dir == local.former_dir;
+  if (!state->other.empty())
+    facts.occupant =
+        chosen || look.whose == Whose::kThisOffice ? Occupant::kEarlier : Occupant::kForeign;
   return facts;
 }
 
@@ -416,7 +435,9 @@ Result<Survey> MakeSurvey(const TakeoverSetting& setting, uint64_t index, bool r
   SurveySites(setting, MakeLogView(handle.cluster()->nodes(), handle.log()), &facts);
   SurveyAgent(setting, writers, &facts);
   const FilesCopy& files = survey.copy.files;
-  if (!files.sources.empty()) facts.directory = SurveyDirectory(setting, files, resumed);
+  if (!files.sources.empty()) {
+    ASSIGN_OR_RETURN(facts.directory, SurveyDirectory(log.get(), setting, files, resumed));
+  }
   if (survey.copy.database) {
     RETURN_IF_ERROR(SurveyDatabase(log.get(), setting, resumed, &survey));
   } else {

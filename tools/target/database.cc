@@ -1,0 +1,179 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/target/database.h"
+
+#include <algorithm>
+#include <array>
+
+#include "replicator/base/time.h"
+#include "tools/postgres/local_login.h"
+#include "tools/read/captured.h"
+#include "tools/settings/agent_config.h"
+#include "tools/target/evidence.h"
+
+namespace kembar::admin {
+namespace {
+
+// COPY calls no function, whatever somebody has made of the table. A table that is missing, damaged
+// or closed to this role has no rows here, because it must not prevent a repair.
+Result<postgres::Rows> CopyOwnTable(postgres::Connection* connection, const std::string& table,
+                                    const std::string& columns) {
+  postgres::Rows rows;
+  ASSIGN_OR_RETURN(
+      const postgres::Value readable,
+      connection->QueryValue(
+          "SELECT 1 FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE nspname ="
+          " 'kembar' AND relname = $1 AND relkind = 'r' AND NOT relrowsecurity AND"
+          " has_schema_privilege(n.oid, 'USAGE') AND has_table_privilege(c.oid, 'SELECT')",
+          {table}));
+  if (!readable) return rows;
+  RETURN_IF_ERROR(connection->Execute("BEGIN; SET LOCAL lock_timeout = '5s'"));
+  const Status copied = connection->CopyOut("COPY kembar." + table + " (" + columns + ") TO STDOUT",
+                                            [&rows](std::span<const postgres::ValueView> row) {
+                                              rows.emplace_back(row.begin(), row.end());
+                                              return Status();
+                                            });
+  RETURN_IF_ERROR(connection->Execute("ROLLBACK"));
+  if (!copied.ok()) rows.clear();
+  return rows;
+}
+
+// All of Kembar's sessions have the zone UTC. 0: the text is no such time.
+int64_t CanaryTimeUs(std::string_view text) {
+  if (!text.ends_with("+00")) return 0;
+  const Result<int64_t> time_us = ParseTime(std::string(text.substr(0, text.size() - 3)) + " UTC");
+  return time_us.ok() ? *time_us : 0;
+}
+
+// The best sign among the rows of its canary.
+Result<CanarySign> ReadDatabaseCanary(restore::LogReader* log, postgres::Connection* connection) {
+  ASSIGN_OR_RETURN(const postgres::Rows rows, CopyOwnTable(connection, "canary", "source, at"));
+  CanarySign best = CanarySign::kNone;
+  for (const auto& row : rows) {
+    const int64_t written_us = CanaryTimeUs(postgres::Text(row.at(1)));
+    if (written_us == 0) continue;
+    const std::array<std::string_view, 1> key = {postgres::Text(row[0])};
+    ASSIGN_OR_RETURN(const ItemVersions canaries,
+                     ReadCanaries(log, RowItem(agent::kCanaryTable, key), written_us));
+    best = std::max(best, CanarySign::kAhead);
+    for (const restore::Version& version : canaries) {
+      const Result<capture::Row> canary = capture::DecodeRow(version.payload);
+      const int64_t logged_us = canary.ok() ? CanaryTimeUs(canary->Text("at").value_or("")) : 0;
+      if (logged_us == written_us) return CanarySign::kEarlier;
+      if (logged_us > written_us) best = CanarySign::kStrange;
+    }
+  }
+  return best;
+}
+
+Status ReadSignsOfServer(restore::LogReader* log, postgres::Connection* connection,
+                         const std::string& name, DatabaseSigns* signs) {
+  ASSIGN_OR_RETURN(
+      const postgres::Rows slots,
+      connection->Query("SELECT slot_name::text ~ '^kembar', plugin = 'pgoutput', active"
+                        " FROM pg_replication_slots WHERE database = $1",
+                        {name}));
+  for (const auto& slot : slots) {
+    const bool of_agent = slot[0] == "t" || (slot[1] == "t" && signs->canary != CanarySign::kNone);
+    signs->has_slot = true;
+    signs->has_agent |= of_agent;
+    signs->agent_reads |= of_agent && slot[2] == "t";
+  }
+  if (log == nullptr) return {};
+  ASSIGN_OR_RETURN(
+      const postgres::Rows server,
+      connection->Query("SELECT extract(epoch FROM pg_postmaster_start_time()),"
+                        " has_function_privilege('pg_control_system()'::text, 'EXECUTE'::text)"));
+  ASSIGN_OR_RETURN(const std::vector<PastSeat> seats, ReadSeats(log, kDatabaseSources));
+  const std::string run = postgres::Text(server.at(0)[0]) + " " + name;
+  signs->known_run =
+      std::ranges::any_of(seats, [&run](const PastSeat& one) { return one.seat.object == run; });
+  // The agents of the first releases made no claims, so a clone cannot be told from the office.
+  if (seats.empty()) signs->agent_reads = false;
+  if (server[0][1] != "t") return {};
+  ASSIGN_OR_RETURN(const postgres::Value system,
+                   connection->QueryValue("SELECT (pg_control_system()).system_identifier"));
+  ASSIGN_OR_RETURN(const std::vector<DatabasePlace> places, ReadDatabasePlaces(log, ""));
+  signs->known_place = std::ranges::count(places, DatabasePlace{postgres::Text(system), name}) != 0;
+  return {};
+}
+
+Status ReadSignsInside(restore::LogReader* log, postgres::Connection* connection,
+                       DatabaseSigns* signs) {
+  ASSIGN_OR_RETURN(
+      const postgres::Rows rows,
+      connection->Query(
+          "SELECT EXISTS (SELECT FROM pg_class WHERE oid >= 16384::oid) OR EXISTS (SELECT FROM"
+          " pg_largeobject_metadata), EXISTS (SELECT FROM pg_tables WHERE schemaname = 'kembar' AND"
+          " tablename = 'sink_position')"));
+  signs->filled = rows.at(0)[0] == "t";
+  signs->warm = rows.at(0)[1] == "t";
+  if (log == nullptr) return {};
+  ASSIGN_OR_RETURN(signs->canary, ReadDatabaseCanary(log, connection));
+  ASSIGN_OR_RETURN(const std::vector<WarmStanding> standings, ReadWarmStandings(log, connection));
+  signs->at_boundary = std::ranges::any_of(standings, &WarmStanding::at_boundary);
+  return {};
+}
+
+}  // namespace
+
+Result<std::vector<WarmStanding>> ReadWarmStandings(restore::LogReader* log,
+                                                    postgres::Connection* connection) {
+  ASSIGN_OR_RETURN(const postgres::Rows rows,
+                   CopyOwnTable(connection, "sink_position", "source, log_index, lsn"));
+  std::vector<WarmStanding> standings;
+  for (const auto& row : rows) {
+    WarmStanding one{.source = postgres::Text(row.at(0)), .index = postgres::Number(row.at(1))};
+    if (one.index == 0) continue;
+    // Another office may have a source of the same name.
+    const auto boundary = restore::FindBoundary(log, restore::AtIndex(one.index), one.source);
+    one.at_boundary = boundary.ok() && boundary->index == one.index &&
+                      capture::FormatLsn(boundary->marker.lsn) == row.at(2);
+    one.ahead = boundary.status().code() == Code::kGap;
+    standings.push_back(std::move(one));
+  }
+  return standings;
+}
+
+Result<TargetLook> LookAtDatabase(restore::LogReader* log, postgres::Connection* connection,
+                                  const std::string& name) {
+  DatabaseSigns signs;
+  ASSIGN_OR_RETURN(const postgres::Value here, connection->QueryValue("SELECT current_database()"));
+  if (here == name) RETURN_IF_ERROR(ReadSignsInside(log, connection, &signs));
+  RETURN_IF_ERROR(ReadSignsOfServer(log, connection, name, &signs));
+  TargetLook look = JudgeDatabaseSigns(signs);
+  look.place = name;
+  return look;
+}
+
+Status DatabaseRefusal(const TargetLook& look) {
+  if (look.warm) {
+    return {
+        Code::kPrecondition,
+        Msg("the database {} is a warm copy, and this log does not have its state", {look.place}),
+        Msg("check the database and --log")};
+  }
+  if (look.occupant == Occupant::kInUse) {
+    return {Code::kPrecondition,
+            Msg("the agent of another office records the database {}", {look.place}),
+            Msg("check the database and --log; only if no other office needs it, drop its "
+                "replication slot")};
+  }
+  return {Code::kPrecondition,
+          Msg("the database {} has a canary that this log never had, so it may be another office's",
+              {look.place}),
+          Msg("check the database and --log; only if it is this office's: DELETE FROM "
+              "kembar.canary")};
+}
+
+Status CheckDatabaseToRepair(restore::LogReader* log, postgres::Connection* connection) {
+  ASSIGN_OR_RETURN(const postgres::Value name, connection->QueryValue("SELECT current_database()"));
+  ASSIGN_OR_RETURN(const TargetLook look, LookAtDatabase(log, connection, postgres::Text(name)));
+  return look.whose == Whose::kAnotherOffice ? DatabaseRefusal(look) : Status();
+}
+
+Status CheckDatabaseToRepair(restore::LogReader* log, const std::string& dsn) {
+  ASSIGN_OR_RETURN(const auto connection, postgres::OpenForOperator(dsn));
+  return CheckDatabaseToRepair(log, connection.get());
+}
+
+}  // namespace kembar::admin

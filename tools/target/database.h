@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: Apache-2.0
+// database.h — the look at a database into which a command would write. It changes nothing, needs
+// no special right, and calls no function that the database or a log has brought.
+//
+// Thread-safety: the functions use the connections and the reader that they are given.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "tools/postgres/connection.h"
+#include "tools/read/log_reader.h"
+#include "tools/target/signs.h"
+
+namespace kembar::admin {
+
+// Looks at the database `name`, which exists. If it lets nobody in, `connection` may lead to
+// another database of its server. Without a `log`, it tells only whether somebody uses it.
+Result<TargetLook> LookAtDatabase(restore::LogReader* log, postgres::Connection* connection,
+                                  const std::string& name);
+
+// Says which other office has the database, and what the operator can do.
+Status DatabaseRefusal(const TargetLook& look);
+
+// For a repair, which writes into its own office's database. It refuses that of another office.
+Status CheckDatabaseToRepair(restore::LogReader* log, postgres::Connection* connection);
+Status CheckDatabaseToRepair(restore::LogReader* log, const std::string& dsn);
+
+// Where a warm database stands.
+struct WarmStanding {
+  std::string source;
+  uint64_t index = 0;
+  bool at_boundary = false;  // this log has that transaction there
+  bool ahead = false;        // this log does not reach so far
+};
+// Empty: it is no warm copy, or this role cannot read its position.
+Result<std::vector<WarmStanding>> ReadWarmStandings(restore::LogReader* log,
+                                                    postgres::Connection* connection);
+
+}  // namespace kembar::admin
