@@ -95,7 +95,7 @@ LAYERS = {
     "tools/terminal": [*CLIENT, "tools/json"],
     # The programs.
     "tools/agent": [*CLIENT, *tools("capture documents incidents postgres read restore room settings target")],
-    "tools/notify": [*CLIENT, "node/transfer", *tools("settings status")],
+    "tools/notify": [*CLIENT, "node/transfer", *tools("settings status target")],
     "tools/kembarctl": [*CLIENT, "replicator/checkpoints", "replicator/proof",
                         *tools("json archive capture copies documents import postgres propose read recover restore "
                                "settings site status takeover target terminal")],

@@ -72,6 +72,7 @@ set_source_files_properties(settings/saved_sites.cc PROPERTIES SKIP_UNITY_BUILD_
 
 # Whose a folder, a file or a database is: for all that write there.
 kembar_tool_library(target kembar_settings kembar_read)
+set_source_files_properties(target/file.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)  # for kembar-notify, too
 
 # Whether a copy fits at the sites: for the agent, and for `protect`.
 kembar_tool_library(room kembar_settings)
@@ -112,6 +113,6 @@ target_link_libraries(kembarctl PRIVATE kembar_allocator kembar_ctl)
 target_precompile_headers(kembarctl REUSE_FROM kembar_grpc_pch)
 
 add_executable(kembar-notify notify/main.cc notify/watch.cc)
-target_link_libraries(kembar-notify PRIVATE kembar_notify kembar_settings kembar_status)
+target_link_libraries(kembar-notify PRIVATE kembar_notify kembar_settings kembar_status kembar_target)
 target_precompile_headers(kembar-notify REUSE_FROM kembar_grpc_pch)
 kembar_optimise_less(kembar-notify)

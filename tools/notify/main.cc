@@ -22,6 +22,7 @@
 #include "tools/notify/round.h"
 #include "tools/notify/watch.h"
 #include "tools/settings/saved_sites.h"
+#include "tools/target/file.h"
 
 namespace kembar::notify {
 namespace {
@@ -112,6 +113,15 @@ Status LeaveNote(const NotifyOptions& options, const std::vector<std::string>& t
   return WriteFile(std::filesystem::path(options.state).replace_filename(kUndeliveredNote), note);
 }
 
+// The usual name is Kembar's own, so a damaged memory there is replaced.
+Status CheckStateFile(const std::string& state) {
+  using std::filesystem::path;
+  if (path(state).filename() == path(NotifyOptions().state).filename()) return {};
+  return admin::CheckFileIsFree(state, [](std::string_view start) {
+    return start.starts_with('{') && start.substr(0, 16).find("\"alarms\"") != start.npos;
+  });
+}
+
 int Notify(const NotifyOptions& options) {
   const Result<Config> config = LoadConfig(options.config);
   std::vector<std::string> troubles;
@@ -120,7 +130,9 @@ int Notify(const NotifyOptions& options) {
     troubles.push_back(fault.ToString());
   }
   if (options.test && !troubles.empty()) return kWrongSetUp;
-  std::vector<Status> written;
+  // A wrong --state must not silence an alarm.
+  std::vector<Status> written = {options.test ? Status() : CheckStateFile(options.state)};
+  const bool writes = !options.test && written.front().ok();
   Memory memory;
   if (config.ok()) {
     for (const Status& warning : config->warnings) Complain(warning.Told(), false);
@@ -133,9 +145,9 @@ int Notify(const NotifyOptions& options) {
       Complain(Msg::Plain(notice.text.In(ReaderLanguage())));
       troubles.push_back(notice.text.english);
     }
-    if (!options.test) written.push_back(WriteFile(options.state, EncodeMemory(memory)));
+    if (writes) written.push_back(WriteFile(options.state, EncodeMemory(memory)));
   }
-  if (!options.test) written.push_back(LeaveNote(options, troubles));
+  if (writes) written.push_back(LeaveNote(options, troubles));
   std::erase_if(written, [](const Status& status) { return status.ok(); });
   for (const Status& failure : written) Complain(failure.Told());
   if (!config.ok()) return kWrongSetUp;

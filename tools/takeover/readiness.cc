@@ -61,6 +61,15 @@ TakeoverTime LookAhead(const client::LogHandle& handle, const Survey& survey, Ta
   return ExpectTakeoverTime(*past, survey.facts);
 }
 
+// A choice that lacks something is remembered, because the operator mends one lack after the other.
+// But a slip is not.
+bool HasTargetOfOthers(const TakeoverFacts& facts, const TakeoverOptions& typed) {
+  return !facts.foreign_agent.ok() ||
+         (!typed.dir.empty() && facts.directory && facts.directory->occupant == Occupant::kInUse) ||
+         (!(typed.database + typed.set_aside).empty() && facts.database &&
+          facts.database->occupant == Occupant::kInUse);
+}
+
 std::vector<std::string> LastingLacks(const TakeoverPlan& plan) {
   std::vector<std::string> lacks;
   lacks.reserve(plan.lacks.size());
@@ -129,7 +138,8 @@ Result<Readiness> CheckReadiness(const client::LogHandle& given, const TakeoverO
   std::vector<Msg> of_rehearsal;
   ASSIGN_OR_RETURN(const Survey survey,
                    SurveyBehindRehearsal(setting, index == 0 ? newest : index, &of_rehearsal));
-  if (options.remember) RETURN_IF_ERROR(RememberOptions(setting, options));
+  const bool remembers = options.remember && !HasTargetOfOthers(survey.facts, options);
+  if (remembers) RETURN_IF_ERROR(RememberOptions(setting, options));
   const LogView view = MakeLogView(handle.cluster()->nodes(), handle.log());
   TakeoverPlan plan = survey.runs_here ? TakeoverPlan() : PlanTakeover(survey.facts);
   plan.warnings.insert(plan.warnings.end(), of_rehearsal.begin(), of_rehearsal.end());
@@ -140,11 +150,11 @@ Result<Readiness> CheckReadiness(const client::LogHandle& given, const TakeoverO
   }
   RETURN_IF_ERROR(AddKeptRows(handle, index == 0 ? newest : index, &plan.warnings));
   // Another place, or another user, says nothing about the takeover that this site was set up for.
-  const bool as_set_up = options.remember || (options.dir.empty() && options.database.empty() &&
-                                              options.owner.empty() && options.set_aside.empty() &&
-                                              options.extensions.empty());
+  const bool as_set_up =
+      remembers || (options.dir.empty() && options.database.empty() && options.owner.empty() &&
+                    options.set_aside.empty() && options.extensions.empty());
   const bool counts = as_set_up && (!options.dsn.empty() || ::geteuid() == 0);
-  const bool is_set_up = setting.config.exists || options.remember;
+  const bool is_set_up = setting.config.exists || remembers;
   if (view.primary_reachable && (counts || setting.options.config_dir != kConfigDir)) {
     const Status told =
         RecordReadiness(handle, site, is_set_up ? LastingLacks(plan) : std::vector<std::string>());
@@ -170,9 +180,9 @@ Result<Readiness> CheckReadiness(const client::LogHandle& given, const TakeoverO
     text = Msg("SPSE is recorded on this server already.") + "\n";
     if (index != 0) text += NotBroughtText(not_brought);
   } else if (plan.lacks.empty()) {
-    text += (options.remember ? Msg("{} could take over. Your choice is in {}.",
-                                    {name, setting.options.config_dir + "/" + kTakeoverFile})
-                              : Msg("{} could take over. Nothing was changed.", {name})) +
+    text += (remembers ? Msg("{} could take over. Your choice is in {}.",
+                             {name, setting.options.config_dir + "/" + kTakeoverFile})
+                       : Msg("{} could take over. Nothing was changed.", {name})) +
             "\n";
   } else {
     text += Msg("{} is not ready to take over:", {name}) + "\n" + LacksText(plan.lacks);
