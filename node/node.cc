@@ -19,6 +19,7 @@
 #include "proto/wire/signed_order.h"
 #include "replicator/base/config_text.h"
 #include "replicator/base/time.h"
+#include "replicator/content/chunk_rule.h"
 #include "replicator/health/disk_space.h"
 
 namespace kembar {
@@ -309,6 +310,7 @@ void Parts::CheckDisk() {
           "disk_space full={} free_bytes={} refused_logs={}", space.full, space.free_bytes,
           refused.size());
   }
+  MakeWay(space);
   const std::set<std::string> given_up = blobs->LogsWithGivenUp();
   std::map<std::string, DiskSpace> rooms;
   for (const auto& [log, one] : space.logs) {
@@ -319,6 +321,21 @@ void Parts::CheckDisk() {
   }
   if (std::exchange(told_rooms, rooms) == rooms && !changed) return;
   engine->SetRefused({space.full ? kDiskNearlyFull : ""}, std::move(rooms));
+}
+
+// Tells the ledgers whose carried chunks must give way. Chunks in a bucket take no room on the
+// disk.
+void Parts::MakeWay(const DiskUse& space) {
+  const bool on_disk = !bucket.Facts(), nearly_full = blobs->Stats().disk_full;
+  const std::vector<std::string> lacking = ledgers->Lacking();
+  std::map<std::string, RoomOfLog> rooms;
+  for (const auto& [log, one] : space.logs) {
+    rooms[log] = {.over_quota = one.quota_bytes != 0 && one.bytes > one.quota_bytes,
+                  .disk_refuses = on_disk && (nearly_full || !one.refused.empty()),
+                  .waits = !one.refused.empty() || std::ranges::binary_search(lacking, log) ||
+                           blobs->AwaitsNeeded(log)};
+  }
+  ledgers->SetGivingWay(LogsThatGiveWay(rooms));
 }
 
 // Measures the logs exactly at the start, and when one may have reached its quota.

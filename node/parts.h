@@ -61,6 +61,7 @@ struct Parts {
   }
   void Watch();
   void CheckDisk();
+  void MakeWay(const DiskUse& space);
   void CheckQuotas(const NodeConfig& at);
   void SettleEnds();
   void LookAtCertificates();

@@ -273,8 +273,10 @@ Result<std::vector<Digest>> BlobStore::PutAsked(const std::string& log,
                                                 const blob::UploadClaim& claim) {
   std::vector<Digest> digests;
   const std::vector<HashedChunk> hashed = HashEachChunk(chunks, &digests);
-  RETURN_IF_ERROR(NoteAsked(log, digests, claim));
+  RETURN_IF_ERROR(parts_->collector->NoteAsked(log, digests, claim));
   RETURN_IF_ERROR(PutHashed(log, hashed));
+  // After a crash, the pack alone would not tell that these chunks must give way.
+  if (claim.uploader == kCarrier) RETURN_IF_ERROR(parts_->index->Save());
   return digests;
 }
 
@@ -447,7 +449,13 @@ Status BlobStore::NoteAsked(const std::string& log, std::span<const Digest> dige
 
 Status BlobStore::NoteAsked(const std::string& log, std::span<const Digest> digests,
                             const blob::UploadClaim& claim) {
-  return parts_->collector->NoteAsked(log, digests, claim);
+  if (claim.uploader != kCarrier) return parts_->collector->NoteAsked(log, digests, claim);
+  // A disk may have far more than fits. To await all that would make the site forget who has asked.
+  ASSIGN_OR_RETURN(std::vector<Digest> missing, Missing(log, digests));
+  std::ranges::sort(missing);
+  std::vector<Digest> held(digests.begin(), digests.end());
+  std::erase_if(held, [&](const Digest& one) { return std::ranges::binary_search(missing, one); });
+  return parts_->collector->NoteAsked(log, held, claim);
 }
 
 void BlobStore::Abandon(blob::Abandon abandon) { parts_->collector->Abandon(std::move(abandon)); }
@@ -459,6 +467,14 @@ std::set<std::string> BlobStore::LogsWithGivenUp() const {
 Status BlobStore::CollectGivenUp(const std::string& log, const RecordsHere& here, int64_t now_us,
                                  const Spare& spare) {
   return parts_->collector->CollectGivenUp(log, here, now_us, spare);
+}
+
+bool BlobStore::AwaitsNeeded(const std::string& log) const {
+  return parts_->collector->AwaitsNeeded(log);
+}
+
+Status BlobStore::CollectCarried(const std::string& log, int64_t now_us, const Spare& spare) {
+  return parts_->collector->CollectCarried(log, now_us, spare);
 }
 
 // Blob files are never rewritten, so the contents are cut out of them.

@@ -147,6 +147,10 @@ class BlobStore {
   std::set<std::string> LogsWithGivenUp() const;
   Status CollectGivenUp(const std::string& log, const RecordsHere& here, int64_t now_us,
                         const Spare& spare);
+  // Whether an upload has asked for a chunk that has not come. A carried disk is no upload.
+  bool AwaitsNeeded(const std::string& log) const;
+  // Deletes the chunks that came on a disk, unless anybody else has named them or asked for them.
+  Status CollectCarried(const std::string& log, int64_t now_us, const Spare& spare);
   // Call this once in a second. It saves the index, seals packs that the store of packs asks for,
   // and moves the chunks out of some packs that have deleted or damaged ones. A later call deletes
   // these packs.

@@ -189,6 +189,26 @@ Status Collector::CollectGivenUp(const std::string& log, const RecordsHere& here
   return swept;
 }
 
+bool Collector::AwaitsNeeded(const std::string& log) {
+  const MutexLock lock(&uploads_mutex_);
+  return uploads_[log].awaits_needed();
+}
+
+Status Collector::CollectCarried(const std::string& log, int64_t now_us,
+                                 const BlobStore::Spare& spare) {
+  MutexLock lock(&uploads_mutex_);
+  if (!uploads_[log].TakeCarried()) return {};
+  lock.Unlock();
+  Shelf shelf(parts_, log);
+  Status swept = SweepMarked(&shelf, {ChunkSweep::Cause::kNoRoom, now_us}, spare);
+  if (!shelf.gone().empty()) {
+    LogWarning("carried_chunks_gave_way log={} chunks={}", log, shelf.gone().size());
+  }
+  lock.Lock();
+  if (!swept.ok()) uploads_[log].SweepAgain();
+  return swept;
+}
+
 Status Collector::CollectUnnamed(const std::string& log, int64_t now_us,
                                  const BlobStore::Spare& spare) {
   Shelf shelf(parts_, log);

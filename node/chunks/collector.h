@@ -52,6 +52,8 @@ class Collector {
   std::set<std::string> LogsWithGivenUp();
   Status CollectGivenUp(const std::string& log, const RecordsHere& here, int64_t now_us,
                         const BlobStore::Spare& spare);
+  bool AwaitsNeeded(const std::string& log);
+  Status CollectCarried(const std::string& log, int64_t now_us, const BlobStore::Spare& spare);
   // Returns the keys of those chunks that are not here any more.
   Result<std::set<std::string>> DeleteReleased(const std::string& log,
                                                std::span<const Digest> digests, bool again);

@@ -19,7 +19,7 @@ namespace {
 // Steps without documents are saved only after this many records, which are quick to read again.
 constexpr uint64_t kRecordsBetweenSaves = 50'000;
 constexpr std::chrono::hours kCollectEvery{1};
-constexpr std::chrono::seconds kCollectGivenUpEvery{2};
+constexpr std::chrono::seconds kCollectEarlyEvery{2};
 constexpr std::chrono::minutes kUnreadableRetriedEvery{1};
 constexpr size_t kBacklogReadTogether = 128;  // records
 
@@ -44,7 +44,10 @@ Status Ledgers::Start() {
     for (auto& [log, own] : logs_) own.ledger.backlog().RetryUnreadable();
   });
   thread_.Every(kCollectEvery, [this] { CollectUnnamed(WallUs()); });
-  thread_.Every(kCollectGivenUpEvery, [this] { CollectGivenUp(WallUs()); });
+  thread_.Every(kCollectEarlyEvery, [this] {
+    CollectGivenUp(WallUs());
+    CollectCarried(WallUs());
+  });
   return {};
 }
 
@@ -98,6 +101,25 @@ void Ledgers::CollectGivenUp(int64_t now_us) {
     here.durable_index = statuses->at(log).durable_index;
     here.last_epoch = statuses->at(log).history.LastEpoch();
     const Status done = blobs_->CollectGivenUp(log, here, now_us, SpareAfter(log, here.ledger_to));
+    if (!done.ok()) LogError("chunks_not_collected log={} error=\"{}\"", log, done.ToString());
+  }
+}
+
+void Ledgers::SetGivingWay(std::set<std::string> logs) {
+  const MutexLock lock(&mutex_);
+  giving_way_ = std::move(logs);
+}
+
+// A full site may take no records, so this does not wait for those of the primary. No record was
+// acknowledged because of these chunks: its upload would have asked for them here.
+void Ledgers::CollectCarried(int64_t now_us) {
+  MutexLock lock(&mutex_);
+  const std::set<std::string> logs = giving_way_;
+  lock.Unlock();
+  for (const std::string& log : logs) {
+    const RecordsHere here = LedgerFacts(log);
+    if (here.in_doubt || here.ledger_to == 0) continue;
+    const Status done = blobs_->CollectCarried(log, now_us, SpareAfter(log, here.ledger_to));
     if (!done.ok()) LogError("chunks_not_collected log={} error=\"{}\"", log, done.ToString());
   }
 }

@@ -59,6 +59,10 @@ class Ledgers final : public Fold {
   void CollectUnnamed(int64_t now_us);
   // Deletes the chunks that their uploader has given up. After Start, it runs every two seconds.
   void CollectGivenUp(int64_t now_us);
+  // Takes the answer of LogsThatGiveWay. CollectCarried deletes the carried chunks of these logs.
+  // After Start, it runs every two seconds.
+  void SetGivingWay(std::set<std::string> logs);
+  void CollectCarried(int64_t now_us);
 
   // The methods of Fold.
   Applied applied(const std::string& log) const override;
@@ -142,6 +146,7 @@ class Ledgers final : public Fold {
   // What was said about logs that this node does not hold yet, by peer and by log.
   std::map<std::string, std::map<std::string, Holding>> early_ GUARDED_BY(mutex_);
   std::set<std::string> linked_ GUARDED_BY(mutex_);
+  std::set<std::string> giving_way_ GUARDED_BY(mutex_);
   EventLoop thread_{"kembar-ledgers"};  // the last member, so that it stops first
 };
 

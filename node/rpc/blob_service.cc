@@ -8,6 +8,7 @@
 #include "node/rpc/services.h"
 #include "proto/wire/limits.h"
 #include "replicator/base/bytes.h"
+#include "replicator/schema/carrier.h"
 
 namespace kembar {
 namespace {
@@ -40,11 +41,18 @@ struct BlobService final : v1::Blob::WithAsyncMethod_Ensure<v1::Blob::Service> {
     return {ReadBigEndian64(AsBytes(mixed)) | 1, in.run(), in.round()};
   }
 
+  // Only for Missing and Put. Who calls Ensure relies on his chunks, so they must not give way.
+  blob::UploadClaim ClaimOrCarrier(const grpc::ServerContextBase& call,
+                                   const v1::UploadClaim& in) const {
+    return in.uploader() == kCarrier ? blob::UploadClaim{kCarrier} : ClaimOf(call, in);
+  }
+
   grpc::Status Missing(grpc::ServerContext* call, const v1::ChunksRequest* request,
                        v1::MissingResponse* response) override {
     return parts.gate->Serve(call, Right::kAppend, request->log(), [&](const std::string& log) {
       ASSIGN_OR_RETURN(const std::vector<Digest> digests, ReadDigests(request->digests()));
-      RETURN_IF_ERROR(parts.blobs->NoteAsked(log, digests, ClaimOf(*call, request->claim())));
+      RETURN_IF_ERROR(
+          parts.blobs->NoteAsked(log, digests, ClaimOrCarrier(*call, request->claim())));
       ASSIGN_OR_RETURN(const std::vector<Digest> missing, parts.blobs->Missing(log, digests));
       for (const Digest& digest : missing) response->add_digests(std::string(AsBytes(digest)));
       return Status();
@@ -61,10 +69,13 @@ struct BlobService final : v1::Blob::WithAsyncMethod_Ensure<v1::Blob::Service> {
       if (bytes > kPutBytesMax) {
         return Status(Code::kInvalid, Msg("chunks: more than {} bytes together", {kPutBytesMax}));
       }
-      const blob::UploadClaim claim = ClaimOf(*call, request->claim());
+      const blob::UploadClaim claim = ClaimOrCarrier(*call, request->claim());
       ASSIGN_OR_RETURN(std::vector<Digest> digests, parts.blobs->PutAsked(log, chunks, claim));
-      // After a small Put, the caller's Ensure comes at once.
-      if (bytes > kChunkBytesMax) parts.runner->OfferAhead(log, std::move(digests), claim);
+      // After a small Put, the caller's Ensure comes at once. A carried disk may have foreign
+      // files.
+      if (bytes > kChunkBytesMax && claim.uploader != kCarrier) {
+        parts.runner->OfferAhead(log, std::move(digests), claim);
+      }
       return Status();
     });
   }

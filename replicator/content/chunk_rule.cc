@@ -56,8 +56,10 @@ Status ForEachUnneeded(ChunkShelf* shelf, const ChunkSweep& sweep, std::span<con
     if (!sweep.MayGo(chunk, mark)) return {};
     ASSIGN_OR_RETURN(const bool is_named, shelf->IsNamed(chunk));
     if (!is_named) return act(chunk);
-    // Its record came first. A mark that was given up may still guard a record against a release.
-    if (sweep.cause != ChunkSweep::Cause::kGivenUp) shelf->SetMark(chunk, std::nullopt);
+    // Its record came first. Before its week ends, a mark may still guard a record against a
+    // release.
+    using enum ChunkSweep::Cause;
+    if (sweep.cause != kGivenUp && sweep.cause != kNoRoom) shelf->SetMark(chunk, std::nullopt);
     return {};
   });
 }
@@ -156,6 +158,7 @@ void ChunkUploads::Stored(const Digest& chunk) {
   const auto awaited = awaited_.extract(chunk);
   if (!awaited) return;
   const blob::UploadClaim& claim = awaited.mapped();
+  if (claim.uploader == kCarrier) has_carried_ = true;
   const auto heard = heard_.find(claim.uploader);
   if (heard != heard_.end() && GivesUp(heard->second.abandon, chunk, claim))
     heard->second.swept = false;
@@ -171,7 +174,7 @@ Status ChunkUploads::NoteUnwanted(ChunkShelf* shelf, const Digest& chunk) {
 
 void ChunkUploads::Hear(blob::Abandon abandon, int64_t now_us) {
   const blob::UploadClaim claim = abandon.claim;
-  if (claim.uploader == 0) return;
+  if (claim.uploader == 0 || claim.uploader == kCarrier) return;
   if (const auto known = heard_.find(claim.uploader); known != heard_.end()) {
     const blob::Abandon& old = known->second.abandon;
     const bool is_newer =
@@ -207,13 +210,32 @@ std::vector<blob::Abandon> ChunkUploads::TakeDue(const RecordsHere& here, int64_
 }
 
 void ChunkUploads::SweepAgain() {
-  came_late_ = true;
+  came_late_ = has_carried_ = true;
   for (auto& [uploader, heard] : heard_) heard.swept = false;
 }
+
+bool ChunkUploads::awaits_needed() const {
+  return std::ranges::any_of(awaited_,
+                             [](const auto& one) { return one.second.uploader != kCarrier; });
+}
+
+bool ChunkUploads::TakeCarried() { return std::exchange(has_carried_, false); }
 
 // ---- Deleting ----------------------------------------------------------------------------------
 
 bool RecordsHere::KnowsCommitted() const { return !in_doubt && ledger_to == commit_index; }
+
+// A log that is over its quota gains nothing from the room of another log.
+std::set<std::string> LogsThatGiveWay(const std::map<std::string, RoomOfLog>& logs) {
+  const bool disk_lacks = std::ranges::any_of(logs, [](const auto& log) {
+    return log.second.waits && log.second.disk_refuses && !log.second.over_quota;
+  });
+  std::set<std::string> giving;
+  for (const auto& [log, room] : logs) {
+    if (disk_lacks || (room.waits && room.over_quota)) giving.insert(log);
+  }
+  return giving;
+}
 
 bool ChunkSweep::MayGo(const Digest& chunk, const std::optional<ChunkMark>& mark) const {
   if (!mark) return cause == Cause::kRelease || cause == Cause::kReleaseAgain;
@@ -224,6 +246,7 @@ bool ChunkSweep::MayGo(const Digest& chunk, const std::optional<ChunkMark>& mark
              std::ranges::any_of(given_up, [&](const blob::Abandon& one) {
                return GivesUp(one, chunk, mark->claim);
              });
+    case Cause::kNoRoom: return mark->claim.uploader == kCarrier;
     // A chunk that was fetched after its record has a mark, although it waits for nothing.
     case Cause::kRelease: return !mark->asked;
     case Cause::kReleaseAgain: return false;

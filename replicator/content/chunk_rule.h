@@ -4,12 +4,13 @@
 //
 // A chunk never goes while a record needs it: one in the ledger, one after it, or one in
 // quarantine. Between an upload's question and its record, only the chunk's *mark* protects it. A
-// chunk that no record needs goes for one of three causes:
+// chunk that no record needs goes for one of four causes:
 //
 //   the week     nobody has stored it or asked for it for a week
 //   a release    its records are released, and no upload has asked for it since the order
 //   given up     one uploader alone has asked for it and has given it up, and this site holds all
 //                records that the primary had then
+//   no room      only `import contents` has asked for it, and needed data lacks the room
 //
 // Pure: the caller passes the time in. Thread-safety: none.
 #pragma once
@@ -26,6 +27,7 @@
 
 #include "replicator/base/status.h"
 #include "replicator/content/message.h"
+#include "replicator/schema/carrier.h"
 
 namespace kembar {
 
@@ -77,6 +79,16 @@ struct RecordsHere {
   bool KnowsCommitted() const;
 };
 
+// The room of one log at a site.
+struct RoomOfLog {
+  bool over_quota = false;
+  bool disk_refuses = false;  // the disk with the chunks of all logs has no room for this log
+  bool waits = false;         // it needs chunks that are not here, or its records are refused
+};
+// The logs whose carried chunks must go. All of them go at once: nobody knows which disk was the
+// wrong one, and a pack that loses all its chunks gives room back without needing any.
+std::set<std::string> LogsThatGiveWay(const std::map<std::string, RoomOfLog>& logs);
+
 // What a site remembers about the uploads of one log. A restart may forget all of it.
 class ChunkUploads {
  public:
@@ -101,6 +113,12 @@ class ChunkUploads {
   std::vector<blob::Abandon> TakeDue(const RecordsHere& here, int64_t now_us);
   void SweepAgain();
 
+  // Whether anybody but kCarrier has asked for a chunk that has not come.
+  bool awaits_needed() const;
+  // Whether carried chunks may have come since the last call. If their sweep fails, call
+  // SweepAgain.
+  bool TakeCarried();
+
  private:
   struct Heard {
     blob::Abandon abandon;
@@ -117,6 +135,7 @@ class ChunkUploads {
   std::map<uint64_t, Heard> heard_;  // by uploader
   std::set<Digest> unwanted_;        // see NoteUnwanted; nobody has asked for them since
   bool came_late_ = false;           // one of these was stored after the last sweep
+  bool has_carried_ = true;          // see TakeCarried
 };
 
 // One pass that deletes chunks.
@@ -124,6 +143,7 @@ struct ChunkSweep {
   enum class Cause : uint8_t {
     kWeek,
     kGivenUp,
+    kNoRoom,
     kRelease,
     kReleaseAgain,  // a release that was carried out earlier, so that uploads were not noted since
   };
@@ -137,7 +157,7 @@ struct ChunkSweep {
 
 // Takes out the chunks that records outside the ledger need (outside_ledger.h). May be empty.
 using SpareChunks = std::function<Status(std::set<Digest>* chunks)>;
-// For the week, and for what was given up. A chunk that is spared waits for another week.
+// For all causes but a release. A chunk that is spared waits for another week.
 Status SweepMarked(ChunkShelf* shelf, const ChunkSweep& sweep, const SpareChunks& spare);
 // For a release. Its keeper has spared what records outside the ledger need.
 Status SweepThese(ChunkShelf* shelf, const ChunkSweep& sweep, std::span<const Digest> chunks);

@@ -10,6 +10,7 @@
 
 #include "proto/wire/limits.h"
 #include "replicator/log/release_book.h"
+#include "replicator/schema/carrier.h"
 #include "replicator/schema/limits.h"
 #include "replicator/text/texts.h"
 #include "tools/copies/carried_disk.h"
@@ -209,6 +210,7 @@ class ContentsImporter {
     std::set<Digest> missing;
     for (size_t first = 0; first == 0 || first < digests.size(); first += kCarriedChunksInCall) {
       auto request = client::RequestFor<v1::ChunksRequest>(handle_.log());
+      request.mutable_claim()->set_uploader(kCarrier);
       for (size_t i = first; i < std::min(digests.size(), first + kCarriedChunksInCall); ++i) {
         request.add_digests(std::string(AsBytes(digests[i])));
       }
@@ -294,7 +296,7 @@ class ContentsImporter {
   }
 
   Status TakeChunk(const Digest& digest, std::string_view bytes) {
-    // A primary offers the chunks of a larger call to its mirrors, also those of a foreign file.
+    // An older primary offers the chunks of a larger call to its mirrors, also foreign ones.
     const size_t most = FeedsPrimary() ? kChunkBytesMax : kPutBytesMax;
     if (waiting_bytes_ + bytes.size() > most || waiting_.size() == kCarriedChunksInCall) {
       RETURN_IF_ERROR(Flush());
@@ -318,6 +320,7 @@ class ContentsImporter {
     for (const auto& [digest, bytes] : waiting_) digests.push_back(digest);
     ASSIGN_OR_RETURN(std::set<Digest> missing, MissingOf(digests));
     auto request = client::RequestFor<v1::PutRequest>(handle_.log());
+    request.mutable_claim()->set_uploader(kCarrier);
     waiting_bytes_ = 0;
     for (auto& [digest, bytes] : std::exchange(waiting_, {})) {
       ASSIGN_OR_RETURN(const ChunkUse use, UseOf(digest));

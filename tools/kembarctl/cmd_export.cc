@@ -142,8 +142,9 @@ Result<Answer> RunImportContents(Context* context, const CopyOptions& options) {
                                     "stays for bids. Use --exclude, or give the log more room.")),
            If("unread",
               Line("warning: {unread} {file or folder was|files or folders were} not read whole.")),
-           If("first_copy", Line("The first copy is not finished. What no record names within a "
-                                 "week is deleted again.")),
+           If("first_copy",
+              Line("The first copy is not finished. What no record names within a "
+                   "week is deleted again. It goes earlier if needed data lacks room.")),
            LeftForTheLine(done)}),
       done.no_room_bytes == 0 ? kExitOk : kExitFailed};
 }

@@ -38,6 +38,19 @@ class CarriedDiskGuardsTest(CarriedCase):
         self.write("paket/99/penawaran.pdf", self.content(500_000))
         self.wait_first_copy(self.cluster)
 
+    def test_a_wrong_disk_gives_way_to_bids(self):
+        self.limit(0, at_jambi='[[log]]\nid = "*"\nquota = "30MiB"\n')
+        self.put_on_disk("paket/500/foreign.pdf", foreign := self.content(26 * MIB))
+        self.assertEqual(self.carry("jambi")["stored_bytes"], len(foreign))
+        self.jambi.kill9()
+        self.jambi.start()
+        self.cluster.wait_level()
+        self.write("paket/1/penawaran.pdf", self.content(20 * MIB))
+        self.start_agent(self.cluster)
+        wait_for("the room of the wrong disk", lambda: not self.stores(self.jambi, foreign), 30, poll_s=1)
+        self.wait_first_copy(self.cluster)
+        self.wait_filled("jambi")
+
     def test_a_running_first_copy_tells_its_rest_and_ends_by_the_disk(self):
         self.limit(TRICKLE)
         for number in range(12):

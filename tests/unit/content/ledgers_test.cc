@@ -11,6 +11,7 @@
 #include "replicator/base/time.h"
 #include "replicator/log/merkle.h"
 #include "replicator/release/keeper.h"
+#include "replicator/schema/carrier.h"
 #include "tests/unit/chunks/damage.h"
 #include "tests/unit/chunks/payload.h"
 #include "tests/unit/node/engine_fixture.h"
@@ -307,7 +308,7 @@ class LedgersCollectTest : public LedgersTest {
     committed_ = Record("a", "committed");
     Start();
     ASSERT_TRUE(Checked(committed_));
-    for (const char* content : {"committed", "late", "forgotten"}) Put(content);
+    Fill();
     Recovered log = *node_.store.Recover("log");
     const std::string frame =
         EncodeRecord({.index = committed_ + 1,
@@ -328,8 +329,14 @@ class LedgersCollectTest : public LedgersTest {
     write.batch = std::make_shared<FrameBatch>(std::move(batch));
     ASSERT_TRUE(node_.store.Write({&write, 1}).ok());
   }
+  virtual void Fill() {
+    for (const char* content : {"committed", "late", "forgotten"}) Put(content);
+  }
   std::vector<std::string> HeldAfterAWeek() {
     ledgers_->CollectUnnamed(WallUs() + 8 * kDayUs);
+    return Held();
+  }
+  std::vector<std::string> Held() {
     std::vector<std::string> held{"committed", "late", "forgotten"};
     std::erase_if(held, [this](auto& one) { return !blobs_->Get("log", Sha256({one})).ok(); });
     return held;
@@ -364,6 +371,32 @@ TEST_F(LedgersCollectTest, TheContentOfAQuarantinedRecordStays) {
 TEST_F(LedgersCollectTest, NothingGoesWhileARecordCannotBeRead) {
   ASSERT_TRUE(node_.store.CorruptFrame("log", committed_ + 1));
   EXPECT_THAT(HeldAfterAWeek(), ElementsAre("committed", "late", "forgotten"));
+}
+
+class LedgersCarriedTest : public LedgersCollectTest {
+ protected:
+  void Fill() override {
+    std::vector<Digest> dump(17'000);  // more than a site can await
+    for (size_t i = 0; i < dump.size(); ++i) dump[i] = Sha256({std::to_string(i)});
+    ASSERT_TRUE(blobs_->NoteAsked("log", dump, {kCarrier}).ok());
+    const std::vector<std::string_view> disk = {"committed", "late", "forgotten"};
+    ASSERT_TRUE(blobs_->PutAsked("log", disk, {kCarrier}).ok());
+  }
+  std::vector<std::string> HeldWhenFull(const std::string& log) {
+    ledgers_->Stop();  // so that its thread does not take this sweep
+    ledgers_->SetGivingWay({log});
+    ledgers_->CollectCarried(WallUs());
+    return Held();
+  }
+};
+
+TEST_F(LedgersCarriedTest, OnlyWhatNoRecordNeedsGivesWayAlsoAfterARestart) {
+  EXPECT_THAT(HeldWhenFull("other"), ElementsAre("committed", "late", "forgotten"));
+  Restart([] {});
+  ASSERT_TRUE(Checked(committed_));
+  Put("uploaded");
+  EXPECT_THAT(HeldWhenFull("log"), ElementsAre("committed", "late"));
+  EXPECT_TRUE(blobs_->Get("log", Sha256({"uploaded"})).ok());
 }
 
 }  // namespace

@@ -20,7 +20,7 @@ TEST(ChunkMarks, AClaimEndsWhenAnOlderProgramChangesItsMark) {
 
 TEST(ChunkMarks, OneThatCannotBeReadKeepsItsChunk) {
   using enum ChunkSweep::Cause;
-  for (const ChunkSweep::Cause cause : {kWeek, kGivenUp, kRelease, kReleaseAgain}) {
+  for (const ChunkSweep::Cause cause : {kWeek, kGivenUp, kNoRoom, kRelease, kReleaseAgain}) {
     const ChunkSweep sweep{cause, INT64_MAX, {{"log", {1, 2, 3}}}};
     EXPECT_FALSE(sweep.MayGo({}, DecodeChunkMark("odd")));
   }
@@ -68,6 +68,50 @@ TEST_F(GivenUpChunkTest, ASiteThatHasForgottenWhoAskedKeepsTheWeek) {
   for (int i = 0; i < 20'000; ++i) site_.Ask(Sha256({std::to_string(i)}));
   Send({7, 1, 0});
   EXPECT_TRUE(StaysAfter({7, 1, 1}));
+}
+
+class CarriedChunkTest : public GivenUpChunkTest {
+ protected:
+  bool StaysWithoutRoom() {
+    EXPECT_TRUE(SweepMarked(&site_, {ChunkSweep::Cause::kNoRoom}, {}).ok());
+    return site_.chunks.contains(chunk_);
+  }
+};
+
+TEST_F(CarriedChunkTest, NobodyCanGiveItUpButItGivesWay) {
+  Send({kCarrier});
+  Send({kCarrier});
+  EXPECT_TRUE(StaysAfter({kCarrier, 9, 9}));
+  EXPECT_FALSE(StaysWithoutRoom());
+}
+
+TEST_F(CarriedChunkTest, ItStaysIfAnUploadHasAwaitedIt) {
+  site_.Ask(chunk_, {kCarrier});
+  EXPECT_FALSE(site_.uploads.awaits_needed());
+  site_.Ask(chunk_, {7, 1, 0});
+  EXPECT_TRUE(site_.uploads.awaits_needed());
+  Send({kCarrier});
+  EXPECT_FALSE(site_.uploads.awaits_needed());
+  EXPECT_TRUE(StaysWithoutRoom());
+}
+
+TEST_F(CarriedChunkTest, ASecondImportDoesNotUndoTheQuestionOfAnUpload) {
+  Send({kCarrier});
+  site_.Ask(chunk_);
+  Send({kCarrier});
+  EXPECT_TRUE(StaysWithoutRoom());
+}
+
+TEST(CarriedChunks, GiveWayOnlyWhereThatHelpsSomebodyWhoWaits) {
+  using Logs = std::set<std::string>;
+  const auto giving = [](const RoomOfLog& room) {
+    return LogsThatGiveWay({{"own", room}, {"other", {}}});
+  };
+  EXPECT_EQ(giving({.waits = true}), Logs());
+  EXPECT_EQ(giving({.over_quota = true}), Logs());
+  EXPECT_EQ(giving({.disk_refuses = true}), Logs());
+  EXPECT_EQ(giving({.over_quota = true, .disk_refuses = true, .waits = true}), Logs{"own"});
+  EXPECT_EQ(giving({.disk_refuses = true, .waits = true}), (Logs{"other", "own"}));
 }
 
 }  // namespace
