@@ -191,9 +191,10 @@ void BlobRunner::Do(blob::GaveUp& action) {
   const bool has_claim = waiting != waiting_.end() && waiting->second.claim.uploader != 0;
   lock.Unlock();
   if (action.no_room && has_claim) {
-    return Finish(action.id,
-                  Status(Code::kFull, action.lacking,
-                         Msg("make room at that site; see what takes it: kembarctl space")));
+    return Finish(
+        action.id,
+        Status(Code::kFull, action.lacking,
+               Msg("make room at that site; see what takes it: kembarctl space --at SITE")));
   }
   Finish(
       action.id,

@@ -114,7 +114,13 @@ Msg AdviceOf(const Alarm& alarm) {
         "their files, bring a copy of them: kembarctl import contents DIR --at SITE");
   }
   if (alarm.command.empty()) return RemedyOf(alarm).advice;
-  return Msg("call that site; only if it is lost: {}", {alarm.command});
+  switch (RemedyOf(alarm).condition) {
+    case Condition::kQuotaFull:
+      return Msg("raise the quota, or free room; see what takes it: {}", {alarm.command});
+    case Condition::kNoRoom:
+      return Msg("make room at that site; see what takes it: {}", {alarm.command});
+    default: return Msg("call that site; only if it is lost: {}", {alarm.command});
+  }
 }
 
 std::string LostSiteCommand(const std::string& lost, const std::string& heir, bool captures) {

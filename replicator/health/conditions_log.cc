@@ -108,9 +108,9 @@ constexpr ConditionInfo kLogRows[] = {
         Words("raise the quota, or tell the office: above the quota, new data is refused")),
     Row(kQuotaFull, "quota-full", kCritical, 4,
         Words("the log has used its quota of {} MiB, and no new documents are stored here"),
-        Words("raise the quota, or free room; see what takes it: kembarctl space")),
+        Words("raise the quota, or free room; see what takes it: kembarctl space --at SITE")),
     Row(kNoRoom, "no-room", kCritical, 4, Words("{} has no room for new records: {}"),
-        Words("make room at that site; see what takes it: kembarctl space")),
+        Words("make room at that site; see what takes it: kembarctl space --at SITE")),
     AsNote(
         Row(kNoPackages, "no-packages", kWarning, 0,
             Words("data is recorded, but none of it belongs to a tender package"),

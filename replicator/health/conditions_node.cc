@@ -6,8 +6,8 @@
 namespace kembar::condition_table {
 namespace {
 
-constexpr Words kFindWhatGrows =
-    Words("see what takes the room: kembarctl space. Enlarge the disk, or order a new one");
+constexpr Words kFindWhatGrows = Words(
+    "see what takes the room: kembarctl space --at SITE. Enlarge the disk, or order a new one");
 
 constexpr ConditionInfo kNodeRows[] = {
     Row(kStoreClosed, "store-closed", kCritical, 9,

@@ -10,6 +10,7 @@
 #include "proto/wire/proof.h"
 #include "proto/wire/release.h"
 #include "proto/wire/rpc_status.h"
+#include "replicator/base/escape.h"
 #include "replicator/base/json.h"
 #include "replicator/health/alarms.h"
 #include "replicator/log/epoch_history.h"
@@ -185,6 +186,18 @@ void AddSaid(const v1::Alarm& alarm, bool is_note, LogView* view) {
   row->nodes.push_back(alarm.node());
 }
 
+// Without --at, `space` reads the primary. A node does not send this command, because an older tool
+// would take it for that of a failover.
+void LeadToFullSite(const std::string& log, AlarmRow* row) {
+  if (!row->alarm || row->nodes.empty()) return;
+  Alarm& alarm = *row->alarm;
+  const Condition remedy = RemedyOf(alarm).condition;
+  if (remedy != Condition::kQuotaFull && remedy != Condition::kNoRoom) return;
+  const bool of_peer = alarm.condition == Condition::kPeerTrouble;
+  const std::string& site = of_peer ? alarm.values.front() : row->nodes.front();
+  alarm.command = "kembarctl space --at " + ShellWord(site) + " --log " + ShellWord(log);
+}
+
 // Adds the alarms and the notes of the nodes. Ignores nodes that were removed from the log.
 void AddNodeAlarms(const std::vector<NodeView>& nodes, LogView* view) {
   for (size_t i = 0; i < nodes.size(); ++i) {
@@ -195,6 +208,7 @@ void AddNodeAlarms(const std::vector<NodeView>& nodes, LogView* view) {
   // The mirror with the most records should take over, and an older node names no command.
   const NodeRow* const heir = BestMirror(*view);
   for (AlarmRow& row : view->alarms) {
+    LeadToFullSite(view->log, &row);
     if (heir == nullptr || !row.alarm || row.alarm->condition != Condition::kNoPrimary) continue;
     row.alarm->command = LostSiteCommand(view->primary, heir->name, !view->sources.empty());
   }

@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """What a carried disk must not bring, and `kembard --restore` at a node that has joined."""
 import os
+import re
 import shutil
 
 from carried_case import TRICKLE, CarriedCase
@@ -50,6 +51,14 @@ class CarriedDiskGuardsTest(CarriedCase):
         wait_for("the room of the wrong disk", lambda: not self.stores(self.jambi, foreign), 30, poll_s=1)
         self.wait_first_copy(self.cluster)
         self.wait_filled("jambi")
+
+    def test_the_advice_leads_to_the_full_site(self):
+        self.put_on_disk("paket/500/foreign.pdf", self.content(3_000_000))
+        self.carry("jambi")
+        self.limit(0, at_jambi='[[log]]\nid = "*"\nquota = "2MiB"\n')  # nothing waits, so the contents stay
+        advised = wait_for("the advice", lambda: re.search(r"kembarctl (space.*)", self.cluster.try_ctl("status").out),
+                           poll_s=0.5)
+        self.assertRegex(self.cluster.ctl(*advised[1].split()).out, r"MB +other +contents without a record")
 
     def test_a_running_first_copy_tells_its_rest_and_ends_by_the_disk(self):
         self.limit(TRICKLE)
