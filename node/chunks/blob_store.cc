@@ -503,6 +503,10 @@ Status BlobStore::CollectUnnamed(const std::string& log, int64_t now_us, const S
   return parts_->collector->CollectUnnamed(log, now_us, spare);
 }
 
+Status BlobStore::BeginWeekOfFound(const std::string& log, int64_t now_us) {
+  return parts_->collector->BeginWeekOfFound(log, now_us);
+}
+
 Result<uint64_t> BlobStore::MoveOldChunks(size_t bytes_max) {
   return parts_->collector->MoveOldChunks(bytes_max);
 }

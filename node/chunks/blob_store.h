@@ -141,6 +141,8 @@ class BlobStore {
   // `spare` first takes out those that other records need; these wait for another week.
   using Spare = std::function<Status(std::set<Digest>* chunks)>;
   Status CollectUnnamed(const std::string& log, int64_t now_us, const Spare& spare = {});
+  // Chunks that were found in packs wait for this call. See RecordsHere::HasAllRecords.
+  Status BeginWeekOfFound(const std::string& log, int64_t now_us);
   // Notes what an uploader has given up. CollectGivenUp deletes it as soon as the rule for chunks
   // allows that (replicator/content/chunk_rule.h). Until then its log is among LogsWithGivenUp.
   void Abandon(blob::Abandon abandon);

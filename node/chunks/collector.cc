@@ -140,10 +140,17 @@ void Collector::NoteFound(const std::string& log, std::span<const Digest> digest
   const MutexLock lock(&uploads_mutex_);
   ChunkUploads& uploads = uploads_[log];
   for (const Digest& digest : digests) {
-    const ChunkMark fresh = uploads.FreshMark(digest, WallUs());
-    if (fresh.asked) parts_.index->MarkUnnamed({log, digest}, fresh);
+    const Result<std::optional<ChunkMark>> before = parts_.index->MarkOf({log, digest});
+    if (!before.ok()) LogError("chunks_unreadable error=\"{}\"", before.status().ToString());
+    parts_.index->SetMark({log, digest}, MarkOfFound(before.ok() ? *before : DecodeChunkMark({}),
+                                                     uploads.FreshMark(digest, WallUs())));
     uploads.Stored(digest);
   }
+}
+
+Status Collector::BeginWeekOfFound(const std::string& log, int64_t now_us) {
+  Shelf shelf(parts_, log);
+  return kembar::BeginWeekOfFound(&shelf, now_us);
 }
 
 void Collector::Forget(const std::string& log) {

@@ -44,6 +44,7 @@ class Collector {
   // These are those of BlobStore.
   Status Keep(const std::string& log, std::span<const Digest> digests);
   Status CollectUnnamed(const std::string& log, int64_t now_us, const BlobStore::Spare& spare);
+  Status BeginWeekOfFound(const std::string& log, int64_t now_us);
   Result<uint64_t> MoveOldChunks(size_t bytes_max);
   void NoteAsks(const std::string& log, bool on);
   Status NoteAsked(const std::string& log, std::span<const Digest> digests,

@@ -86,9 +86,12 @@ BlobStore::Spare Ledgers::SpareAfter(const std::string& log, uint64_t ledger_to)
 // This also deletes chunks that another node sent for a log just while the log was removed.
 void Ledgers::CollectUnnamed(int64_t now_us) {
   for (const auto& [log, held] : blobs_->Stats().logs) {
+    const auto statuses = engine_->ReadStatus(log);  // it fails for a log that is not here
     const RecordsHere here = LedgerFacts(log);
     if (!here.KnowsCommitted()) continue;
-    const Status done = blobs_->CollectUnnamed(log, now_us, SpareAfter(log, here.ledger_to));
+    const bool has_all = statuses.ok() && here.HasAllRecords(statuses->at(log));
+    Status done = has_all ? blobs_->BeginWeekOfFound(log, now_us) : Status();
+    if (done.ok()) done = blobs_->CollectUnnamed(log, now_us, SpareAfter(log, here.ledger_to));
     if (!done.ok()) LogError("chunks_not_collected log={} error=\"{}\"", log, done.ToString());
   }
 }

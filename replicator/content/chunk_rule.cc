@@ -7,6 +7,7 @@
 
 #include "replicator/base/bytes.h"
 #include "replicator/base/time.h"
+#include "replicator/core/replica.h"
 
 namespace kembar {
 namespace {
@@ -20,6 +21,8 @@ constexpr size_t kUploadersHeardMax = 16;
 constexpr size_t kUnwantedChunksMax = 262'144;
 // As ChunkMark::since_us: it has arrived after it was released or given up, so it gets no week.
 constexpr int64_t kCameLateUs = 1;
+// As ChunkMark::since_us: it was found in a pack, and its week has not begun.
+constexpr int64_t kFoundInPackUs = INT64_MAX - 1;
 constexpr std::string_view kAskedMark = "asked";
 constexpr size_t kMarkNumberBytes = sizeof(uint64_t);
 
@@ -104,6 +107,11 @@ ChunkMark MarkOfStored(const std::optional<ChunkMark>& before, ChunkMark fresh) 
   fresh.asked = fresh.asked || before->asked;
   fresh.claim = JointClaim(before->claim, fresh.claim);
   return fresh;
+}
+
+ChunkMark MarkOfFound(const std::optional<ChunkMark>& before, const ChunkMark& fresh) {
+  if (!before) return {.since_us = kFoundInPackUs, .asked = fresh.asked};
+  return fresh.asked ? MarkOfStored(before, fresh) : *before;
 }
 
 bool RecordEndsMarks(uint64_t index, uint64_t ordered_to) { return index > ordered_to; }
@@ -225,6 +233,17 @@ bool ChunkUploads::TakeCarried() { return std::exchange(has_carried_, false); }
 
 bool RecordsHere::KnowsCommitted() const { return !in_doubt && ledger_to == commit_index; }
 
+// A log is protected only while the roots of two sites agree at its end, and a restart forgets
+// that. If this site has taken the log over with a loss, its packs may be the last of what was
+// lost.
+bool RecordsHere::HasAllRecords(const ReplicaStatus& status) const {
+  const bool took_loss = std::ranges::any_of(status.history.entries(), [&](const EpochEntry& one) {
+    return one.lossy && BegunBy(one.epoch, status.directory);
+  });
+  return status.state == LogState::kProtected && !took_loss && !in_doubt && ledger_to != 0 &&
+         ledger_to >= status.commit_index;
+}
+
 // A log that is over its quota gains nothing from the room of another log.
 std::set<std::string> LogsThatGiveWay(const std::map<std::string, RoomOfLog>& logs) {
   const bool disk_lacks = std::ranges::any_of(logs, [](const auto& log) {
@@ -249,9 +268,24 @@ bool ChunkSweep::MayGo(const Digest& chunk, const std::optional<ChunkMark>& mark
     case Cause::kNoRoom: return mark->claim.uploader == kCarrier;
     // A chunk that was fetched after its record has a mark, although it waits for nothing.
     case Cause::kRelease: return !mark->asked;
-    case Cause::kReleaseAgain: return false;
+    case Cause::kReleaseAgain: return mark->since_us == kFoundInPackUs && !mark->asked;
   }
   return false;
+}
+
+Status BeginWeekOfFound(ChunkShelf* shelf, int64_t now_us) {
+  std::vector<Digest> found;
+  RETURN_IF_ERROR(shelf->ForEachMark([&found](const Digest& chunk, const ChunkMark& mark) {
+    if (mark.since_us == kFoundInPackUs) found.push_back(chunk);
+  }));
+  return shelf->ChangeEach(found, [&](const Digest& chunk) -> Status {
+    ASSIGN_OR_RETURN(std::optional<ChunkMark> mark, shelf->MarkOf(chunk));
+    if (!mark || mark->since_us != kFoundInPackUs) return {};
+    ASSIGN_OR_RETURN(const bool is_named, shelf->IsNamed(chunk));
+    mark->since_us = now_us;
+    shelf->SetMark(chunk, is_named && !mark->asked ? std::nullopt : mark);
+    return {};
+  });
 }
 
 Status SweepThese(ChunkShelf* shelf, const ChunkSweep& sweep, std::span<const Digest> chunks) {

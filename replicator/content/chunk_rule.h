@@ -12,6 +12,9 @@
 //                records that the primary had then
 //   no room      only `import contents` has asked for it, and needed data lacks the room
 //
+// A chunk that was *found* in a pack may belong to a record that has not come back yet. So its week
+// begins only when the site has proven that it holds the records of the log.
+//
 // Pure: the caller passes the time in. Thread-safety: none.
 #pragma once
 
@@ -31,6 +34,8 @@
 
 namespace kembar {
 
+struct ReplicaStatus;
+
 // Says that a chunk waits for a record. docs/internals/formats.md has its bytes.
 struct ChunkMark {
   int64_t since_us = 0;
@@ -46,6 +51,8 @@ ChunkMark DecodeChunkMark(std::string_view bytes, std::string_view claim = {});
 
 // The mark of a chunk that is stored now. It may have been here before, and got lost.
 ChunkMark MarkOfStored(const std::optional<ChunkMark>& before, ChunkMark fresh);
+// The mark of a chunk that the index has lacked, and that was found in a pack.
+ChunkMark MarkOfFound(const std::optional<ChunkMark>& before, const ChunkMark& fresh);
 // Whether this record takes the marks of its chunks away. `ordered_to` is as in ReleaseNews.
 bool RecordEndsMarks(uint64_t index, uint64_t ordered_to);
 
@@ -77,6 +84,8 @@ struct RecordsHere {
 
   // Whether the ledger is good enough for the sweep of the week.
   bool KnowsCommitted() const;
+  // Whether this site has the records of the log, as another site confirms now.
+  bool HasAllRecords(const ReplicaStatus& status) const;
 };
 
 // The room of one log at a site.
@@ -159,6 +168,8 @@ struct ChunkSweep {
 using SpareChunks = std::function<Status(std::set<Digest>* chunks)>;
 // For all causes but a release. A chunk that is spared waits for another week.
 Status SweepMarked(ChunkShelf* shelf, const ChunkSweep& sweep, const SpareChunks& spare);
+// Begins the week of the found chunks that the ledger does not name. HasAllRecords must hold.
+Status BeginWeekOfFound(ChunkShelf* shelf, int64_t now_us);
 // For a release. Its keeper has spared what records outside the ledger need.
 Status SweepThese(ChunkShelf* shelf, const ChunkSweep& sweep, std::span<const Digest> chunks);
 

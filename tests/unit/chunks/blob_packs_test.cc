@@ -219,7 +219,7 @@ TEST_F(BlobPacksTest, TheIndexIsMadeAgainFromThePacks) {
   LoseIndex();
   EXPECT_FALSE(store_->doubtful());
   EXPECT_EQ(Held(10), "h-hhhhhhhh");
-  Collect();  // nobody knows any more which of them a quarantine needs
+  Collect();  // their week has not begun
   Settle();
   Open();
   EXPECT_EQ(Held(10), "h-hhhhhhhh");

@@ -6,6 +6,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <filesystem>
+
 #include "node/service/clock.h"
 #include "node/view/follower.h"
 #include "replicator/base/time.h"
@@ -30,7 +32,6 @@ class LedgersTest : public ::testing::Test {
  protected:
   LedgersTest() {
     OpenBlobs();
-    EXPECT_TRUE(node_.engine->Start().ok());
     for (const char* log : {"log", "other"}) {
       const auto state = MakeControl({"tebo", "jambi"}, Mode::kMaxPerformance);
       EXPECT_TRUE(node_.Order(log, CreateLog{.state = state}).status.ok());
@@ -108,7 +109,8 @@ class LedgersTest : public ::testing::Test {
 
   TempDir dir_;
   std::unique_ptr<BlobStore> blobs_;
-  TestNode node_{"tebo", nullptr};
+  fixture::Nodes nodes_;
+  TestNode& node_ = nodes_.Add("tebo");
   Mutex mutex_;
   std::map<std::string, std::vector<Holding>> said_ GUARDED_BY(mutex_);
   std::unique_ptr<Ledgers> ledgers_;
@@ -299,6 +301,32 @@ TEST_F(LedgersTest, AReleasedPutIsNotMissingAlsoWhenTheLogIsReadAgain) {
   EXPECT_THAT(Missing(), ElementsAre(b, c));
   EXPECT_EQ(ledgers_->DeleteReleased("log", document.chunks, false, c + 1).code(),
             Code::kUnavailable);
+}
+
+TEST_F(LedgersTest, TheWeekOfFoundChunksBeginsWhenAnotherSiteConfirmsTheRecords) {
+  for (const char* content : {"named", "unnamed"}) Put(content);
+  Put("of an absent log", "absent");
+  const uint64_t last = Record("a", "named");
+  Restart([this] {
+    for (const auto& entry : std::filesystem::directory_iterator(blob_dir())) {
+      if (entry.is_regular_file()) std::filesystem::remove(entry.path());  // only the packs stay
+    }
+  });
+  const auto held_on_day = [&](int64_t day) {
+    EXPECT_TRUE(Checked(last));
+    ledgers_->CollectUnnamed(WallUs() + day * kDayUs);
+    Restart([] {});
+    return blobs_->Stats().chunks;
+  };
+  EXPECT_EQ(held_on_day(10), 3u);
+  EXPECT_EQ(held_on_day(20), 3u);
+  nodes_.Add("jambi");
+  nodes_.Link("tebo", "jambi", true);
+  ASSERT_TRUE(WaitUntil([&] { return node_.StatusOf("log").state == LogState::kProtected; }));
+  EXPECT_EQ(held_on_day(30), 3u);
+  EXPECT_EQ(held_on_day(36), 3u);
+  EXPECT_EQ(held_on_day(38), 2u);
+  EXPECT_EQ(blobs_->Get("log", Sha256({"unnamed"})).status().code(), Code::kNotFound);
 }
 
 // The log ends with a record that is stored but not committed, so the ledger has not read it.

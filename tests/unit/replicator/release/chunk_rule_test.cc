@@ -114,5 +114,33 @@ TEST(CarriedChunks, GiveWayOnlyWhereThatHelpsSomebodyWhoWaits) {
   EXPECT_EQ(giving({.disk_refuses = true, .waits = true}), (Logs{"other", "own"}));
 }
 
+TEST(FoundChunks, OnlyAnotherSiteProvesThatTheRecordsAreHere) {
+  const RecordsHere here{.ledger_to = 9};
+  ReplicaStatus status;
+  status.directory = 5;
+  status.commit_index = 9;
+  using enum LogState;
+  for (const LogState state : {kNoPrimary, kCatchingUp, kStalled, kSolo, kProtected}) {
+    status.state = state;
+    EXPECT_EQ(here.HasAllRecords(status), state == kProtected);
+  }
+  EXPECT_FALSE(RecordsHere{.ledger_to = 8}.HasAllRecords(status));
+  EXPECT_FALSE((RecordsHere{.ledger_to = 9, .in_doubt = true}.HasAllRecords(status)));
+  status.history.Append({.epoch = MakeEpoch(2, 4), .first_index = 3, .lossy = true});
+  EXPECT_TRUE(here.HasAllRecords(status));
+  status.history.Append({.epoch = MakeEpoch(3, 5), .first_index = 7, .lossy = true});
+  EXPECT_FALSE(here.HasAllRecords(status));
+}
+
+TEST(FoundChunks, AReleaseTakesThemUnlessAnUploadHasAsked) {
+  using enum ChunkSweep::Cause;
+  for (const ChunkSweep::Cause cause : {kWeek, kGivenUp, kNoRoom, kRelease, kReleaseAgain}) {
+    const ChunkSweep sweep{cause, INT64_MAX, {{"log", {1, 2, 3}}}};
+    EXPECT_EQ(sweep.MayGo({}, MarkOfFound({}, {.claim = {kCarrier}})),
+              cause == kRelease || cause == kReleaseAgain);
+    EXPECT_FALSE(sweep.MayGo({}, MarkOfFound({}, {.asked = true})));
+  }
+}
+
 }  // namespace
 }  // namespace kembar
