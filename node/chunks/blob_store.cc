@@ -354,6 +354,8 @@ Status BlobStore::failure() const { return parts_->index->failure(); }
 
 bool BlobStore::recovering(const std::string& log) const { return parts_->recovery->pending(log); }
 
+bool BlobStore::adopting() const { return parts_->recovery->unlisted(); }
+
 std::optional<uint64_t> BlobStore::PercentRecovered(const std::string& log) const {
   return parts_->recovery->PercentRead(log);
 }

@@ -176,6 +176,8 @@ class BlobStore {
   bool recovering(const std::string& log) const;
   // Meanwhile: how many of the log's packs are done, in percent.
   std::optional<uint64_t> PercentRecovered(const std::string& log) const;
+  // True until a new index lists all packs of its bucket. This survives a restart.
+  bool adopting() const;
   // Reads every chunk. kCancelled: `go_on` returned false. Any other error is the first one that
   // does not concern a single chunk; all other chunks are read nevertheless.
   Status CheckAll(const std::function<bool()>& go_on);

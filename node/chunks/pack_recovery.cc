@@ -80,6 +80,11 @@ void PackRecovery::ReadAllAgain() {
   listed_ = false;
 }
 
+bool PackRecovery::unlisted() const {
+  const MutexLock lock(&mutex_);
+  return unlisted_;
+}
+
 bool PackRecovery::pending() const {
   const MutexLock lock(&mutex_);
   return !listed_ || !unread_.empty();

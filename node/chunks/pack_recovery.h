@@ -44,6 +44,8 @@ class PackRecovery {
   void ReadAllAgain();
   // Chunks of this pack were set aside. Somebody may have mended or replaced it since.
   void ReadAgain(const PackId& pack);
+  // Whether the mark of MarkUnlisted is set.
+  bool unlisted() const;
   // Whether the index may lack chunks that a pack has.
   bool pending() const;
   bool pending(const std::string& log) const;

@@ -44,7 +44,9 @@ void Scrub::Start() {
     begun_us_ = 0;
   }
   scrubbed_us_ = scrubbed_us;
-  if (!text.ok()) Save();
+  const bool has_unread_packs = blobs_->adopting();
+  if (has_unread_packs) BeginPass();
+  if (has_unread_packs || !text.ok()) Save();
   thread_.Run([this] { Turn(); });
 }
 
@@ -68,6 +70,13 @@ void Scrub::Save() {
   save_at_ms_ = MonoMs() + kScrubSaveMs;
 }
 
+void Scrub::BeginPass() {
+  begun_us_ = WallUs();
+  part_ = kLogFiles;
+  place_.clear();
+  bytes_ = index_ = 0;
+}
+
 void Scrub::Turn() {
   // A reading in the future means that the clock was set back.
   const int64_t age_us = WallUs() - scrubbed_us_;
@@ -75,11 +84,14 @@ void Scrub::Turn() {
     thread_.After(kScrubIdle, [this] { Turn(); });
     return;
   }
-  if (begun_us_ == 0) {
-    begun_us_ = WallUs();
-    part_ = kLogFiles;
-    place_.clear();
-    bytes_ = index_ = 0;
+  if (begun_us_ == 0) BeginPass();
+  // Only the packs that the index lists are read, and only they set the pace.
+  if (part_ == kChunks && place_.empty()) {
+    bytes_ = 0;
+    if (blobs_->adopting()) {
+      thread_.After(kScrubIdle, [this] { Turn(); });
+      return;
+    }
   }
   // The records are read twice: as files, and as records. Packs may be on another machine.
   if (bytes_ == 0) {

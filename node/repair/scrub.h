@@ -5,6 +5,7 @@
 // A pass reads the files of the three databases from the disk, then all records with their tree
 // nodes, and then all packs. It begins when a third of `node.scrub_every_s` has passed since the
 // last one began, and is paced to take another third. The file DATA/scrub says how far it has come.
+// A node that has taken packs over begins a pass at once, because it has never read them.
 //
 // Thread-safety: every method from any thread; Start and Stop by one.
 #pragma once
@@ -49,6 +50,7 @@ class Scrub {
   enum Part : uint8_t { kLogFiles, kIndexFiles, kChunkFiles, kRecords, kChunks, kParts };
 
   // These run on the thread of `thread_`.
+  void BeginPass();
   void Turn();
   Status Step();
   Status StepInRecords();
