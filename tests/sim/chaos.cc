@@ -126,6 +126,13 @@ void Chaos::Lie(const std::string& log) {
   world_.node(to).Post(Received{from, std::move(lie)}, log);
 }
 
+void Chaos::NoteEarlyEpoch(EarlyEpoch lie, uint64_t true_epoch) {
+  const Node& hearer = world_.node(lie.node);
+  lie.wall_offset_us = hearer.wall_offset_us();
+  if (PeerMayRaise(lie.epoch, true_epoch, hearer.wall_us() - lie.wall_offset_us)) return;
+  if (PeerMayRaise(lie.epoch, 0, hearer.wall_us())) early_epochs_.push_back(std::move(lie));
+}
+
 Message Chaos::MakeLie(const std::string& log, const std::string& from, const std::string& to) {
   const std::string reigning = world_.ReigningNode(log);
   ReplicaStatus known;
@@ -133,6 +140,7 @@ Message Chaos::MakeLie(const std::string& log, const std::string& from, const st
   const uint64_t far = uint64_t{1} << random_.Below(64);
   const uint64_t step = random_.Percent(30) ? uint64_t{1} << 62 : far;  // beyond every limit
   const uint64_t epoch = random_.Percent(50) ? known.epoch : known.epoch + step;
+  if (world_.nodes().contains(from)) NoteEarlyEpoch({to, log, epoch}, known.epoch);
   const uint64_t index = random_.Percent(50) ? known.last_index : far;
   Digest root{};
   root[0] = static_cast<uint8_t>(random_.Below(256));

@@ -33,6 +33,12 @@ class Chaos {
 
  private:
   using Names = std::set<std::string>;
+  // A member has named an epoch to `node` that only its wrong clock has allowed.
+  struct EarlyEpoch {
+    std::string node, log;
+    uint64_t epoch = 0;
+    int64_t wall_offset_us = 0;  // of that clock
+  };
 
   // chaos.cc: nodes and the network
   void DrawClients();
@@ -44,6 +50,7 @@ class Chaos {
   void RestartLater(const std::string& name);
   void Flicker(const std::string& name, int times);
   void Lie(const std::string& log);
+  void NoteEarlyEpoch(EarlyEpoch lie, uint64_t true_epoch);
   Message MakeLie(const std::string& log, const std::string& from, const std::string& to);
   int64_t Duration() { return random_.Between(faults_.down_us / 4, faults_.down_us * 2); }
 
@@ -85,6 +92,7 @@ class Chaos {
   void Heal();
   std::string WhyNotAtRest(const std::string& log);
   bool NeedsOperator(const std::string& log);
+  void AwaitClocksAfterLies();
   void ComeToRest();
   void CheckEnd();
   void DemandProgress(const std::string& log, const std::string& why);
@@ -106,6 +114,7 @@ class Chaos {
     uint64_t index = 0;  // 0: no rotten record is the last copy
   };
   LastCopy last_copy_;
+  std::vector<EarlyEpoch> early_epochs_;
   uint64_t crashes_ = 0;
   uint64_t wipes_ = 0;
   uint64_t restores_ = 0;

@@ -68,6 +68,20 @@ bool Chaos::NeedsOperator(const std::string& log) {
   return false;
 }
 
+// The limit in docs/internals/protocol.md, "A lie to a node whose clock is far ahead". Only the
+// wait for the other clocks is excused. After it, the run must keep all its promises.
+void Chaos::AwaitClocksAfterLies() {
+  for (const EarlyEpoch& lie : early_epochs_) {
+    const Node& hearer = world_.node(lie.node);
+    if (!hearer.up() || hearer.status(lie.log).hard.promised_epoch < lie.epoch) continue;
+    for (const auto& [name, node] : world_.nodes()) {
+      if (PeerMayRaise(lie.epoch, 0, node->wall_us())) continue;
+      world_.Say("the clock of " + name + " reaches the epoch of a lie", true);
+      node->set_clock(lie.wall_offset_us);
+    }
+  }
+}
+
 // Within bounded time after the last fault the log is whole again; where the status asks for an
 // operator, one order is enough.
 void Chaos::ComeToRest() {
@@ -77,6 +91,7 @@ void Chaos::ComeToRest() {
     world_.RunFor(kSecond / 2);
     if (last_copy_.index != 0) return;
     LookAtDisks();
+    AwaitClocksAfterLies();
     why.clear();
     if (IsBusy()) why = "an operator is still at work";
     for (const std::string& log : options_.logs) {

@@ -75,6 +75,8 @@ class Node final : public PumpOwner {
 
   void set_slow_disk(bool slow) { slow_disk_ = slow; }
   void set_clock(int64_t wall_offset_us);
+  int64_t wall_offset_us() const { return wall_offset_us_; }
+  int64_t wall_us() const { return now().wall_us; }
   void set_drift(int64_t per_mille) { drift_per_mille_ = per_mille; }  // before Start
   void set_clients_cut(bool cut) { clients_cut_ = cut; }
   bool clients_cut() const { return clients_cut_; }
