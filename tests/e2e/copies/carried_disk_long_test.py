@@ -52,6 +52,23 @@ class CarriedDiskGuardsTest(CarriedCase):
         self.wait_first_copy(self.cluster)
         self.wait_filled("jambi")
 
+    def test_a_wrong_disk_gives_way_on_a_full_disk(self):
+        self.jambi.kill9()
+        small = self.small_disk(256)
+        self.jambi.data = os.path.join(small, "data")
+        self.limit(0)
+        self.jambi.start()
+        self.cluster.wait_level()
+        self.put_on_disk("paket/500/foreign.pdf", self.content(50 * MIB))
+        self.assertEqual(self.carry("jambi")["stored_bytes"], 50 * MIB)
+        with open(os.path.join(small, "other"), "wb") as other:  # the reserve is 16 MiB
+            os.posix_fallocate(other.fileno(), 0, shutil.disk_usage(small).free - 3 * MIB)
+        self.write("paket/1/penawaran.pdf", self.content(5 * MIB))
+        self.start_agent(self.cluster)
+        wait_for("the room of the wrong disk", lambda: shutil.disk_usage(small).free > 40 * MIB, 30)
+        self.wait_first_copy(self.cluster)
+        self.wait_filled("jambi")
+
     def test_the_advice_leads_to_the_full_site(self):
         self.put_on_disk("paket/500/foreign.pdf", self.content(3_000_000))
         self.carry("jambi")
