@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // main.cc — kembard, the program that runs one node of Kembar.
+#include <sys/stat.h>
+
 #include <cstdio>
 
 #include "node/chunk_bucket.h"
@@ -7,6 +9,7 @@
 #include "node/migrate/bucket_jobs.h"
 #include "node/migrate/from_copy.h"
 #include "node/migrate/migrate.h"
+#include "node/migrate/owner.h"
 #include "node/node.h"
 #include "node/service/language.h"
 #include "replicator/text/catalog.h"
@@ -24,29 +27,44 @@ Status MigrateDirectoryOf(const std::string& file, const std::string& /*value*/)
   return migrate::Migrate(config.data, config.name, SayLine);
 }
 
+// The service could not open the files that root would leave. A plain start learns the name of the
+// directory's node when it opens the store.
+Status EnterDataDirectory(const NodeConfig& config, bool rebuilds) {
+  if (struct stat last{};
+      ::stat((config.data + "/CURRENT").c_str(), &last) == 0 && last.st_uid != 0)
+    RETURN_IF_ERROR(migrate::BecomeOwnerOf(config.data));
+  return rebuilds ? migrate::CheckNodeOf(config.data, config.name) : Status();
+}
+
+Result<NodeConfig> LoadConfigOfOwner(const std::string& file) {
+  ASSIGN_OR_RETURN(NodeConfig config, LoadConfig(file));
+  RETURN_IF_ERROR(migrate::CheckNodeOf(config.data, config.name));
+  return config;
+}
+
 migrate::BucketJob BucketJobOf(const NodeConfig& config) {
   return {config.data, config.name, config.blobs.bucket, kBlobReserves * config.disk_reserve_bytes,
           SayLine};
 }
 
 Status TakeBucketOf(const std::string& file, const std::string& folder) {
-  ASSIGN_OR_RETURN(const NodeConfig config, LoadConfig(file));
+  ASSIGN_OR_RETURN(const NodeConfig config, LoadConfigOfOwner(file));
   return migrate::TakeBucket(BucketJobOf(config), folder);
 }
 
 Status LeaveBucketOf(const std::string& file, const std::string& /*value*/) {
-  ASSIGN_OR_RETURN(const NodeConfig config, LoadConfig(file));
+  ASSIGN_OR_RETURN(const NodeConfig config, LoadConfigOfOwner(file));
   return migrate::LeaveBucket(BucketJobOf(config));
 }
 
 Status MigrateBackDirectoryOf(const std::string& file, const std::string& /*value*/) {
-  ASSIGN_OR_RETURN(const NodeConfig config, LoadConfig(file));
+  ASSIGN_OR_RETURN(const NodeConfig config, LoadConfigOfOwner(file));
   RETURN_IF_ERROR(CheckNoBucket(config.data));
   return migrate::MigrateBack(config.data, SayLine);
 }
 
 Status RestoreDirectoryOf(const std::string& file, const std::string& copy) {
-  ASSIGN_OR_RETURN(const NodeConfig config, LoadConfig(file));
+  ASSIGN_OR_RETURN(const NodeConfig config, LoadConfigOfOwner(file));
   const auto open_chunks = [&config] { return ChunkBucket::OpenForCommand(config); };
   return migrate::RestoreFromCopy({copy, config.data, config.name, open_chunks, SayLine});
 }
@@ -55,9 +73,10 @@ Status RestoreDirectoryOf(const std::string& file, const std::string& copy) {
 }  // namespace kembar
 
 int main(int argc, char** argv) {
-  const auto node = kembar::NewNode(
-      {}, kembar::EndDaemon,
-      {.prepare = kembar::migrate::PrepareStart, .check = kembar::migrate::CheckFormatOf});
+  const auto node = kembar::NewNode({}, kembar::EndDaemon,
+                                    {.prepare = kembar::migrate::PrepareStart,
+                                     .check = kembar::migrate::CheckFormatOf,
+                                     .enter = kembar::EnterDataDirectory});
   return kembar::RunDaemon(
       argc, argv,
       {.name = "kembard",

@@ -469,6 +469,7 @@ class Node final : public Daemon {
   std::string LogLevel() const override { return config_.log_level; }
 
   Result<std::string> Start(const std::set<std::string>& options) override {
+    if (older_.enter) RETURN_IF_ERROR(older_.enter(config_, options.contains(kRebuildOption)));
     std::string aside;
     if (options.contains(kRebuildOption)) {
       ASSIGN_OR_RETURN(aside, SetDataAside(config_, WallUs() / 1'000'000));

@@ -148,6 +148,16 @@ Status ReplaceFormat1(const format1::Conversion& conversion) {
 
 }  // namespace
 
+Status CheckNodeOf(const std::string& dir, const std::string& node) {
+  Part names = LogPart(dir);
+  names.key = keys::NodeKey("node_name");
+  const Result<std::string> owner = ReadFormat(names);
+  if (!owner.ok() || owner->empty() || *owner == node) return {};
+  return {Code::kPrecondition,
+          Msg("data directory {} belongs to node {}, not to {}", {dir, *owner, node}),
+          Msg("nothing was changed; correct node.data")};
+}
+
 Status PrepareStart(const std::string& dir) {
   RETURN_IF_ERROR(CheckNotRestoring(dir));
   if (IsSwapping(dir)) {

@@ -19,6 +19,10 @@ namespace kembar::migrate {
 inline constexpr char kMigrateOption[] = "--migrate";
 inline constexpr char kMigrateBackOption[] = "--migrate-back";
 
+// Refuses the directory of another node, and changes nothing. One that is too damaged to name its
+// node passes, because --rebuild is made for that.
+Status CheckNodeOf(const std::string& dir, const std::string& node);
+
 // Call this before the store is opened. kPrecondition: the directory has format 1, or a restore
 // into it has not ended.
 Status PrepareStart(const std::string& dir);
