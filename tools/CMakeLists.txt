@@ -90,7 +90,7 @@ target_precompile_headers(kembar-agent REUSE_FROM kembar_grpc_pch)
 # The work of kembarctl. These libraries print nothing.
 kembar_tool_library(json kembar_client)
 kembar_tool_library(status kembar_json)
-kembar_tool_library(site kembar_room kembar_status kembar_propose kembar_transfer OpenSSL::Crypto)
+kembar_tool_library(site kembar_target kembar_room kembar_status kembar_propose kembar_transfer OpenSSL::Crypto)
 kembar_tool_library(recover kembar_status kembar_settings kembar_incidents)
 kembar_tool_library(takeover kembar_recover kembar_site kembar_target)
 kembar_tool_library(copies kembar_archive kembar_import kembar_documents kembar_recover kembar_target)

@@ -15,6 +15,7 @@
 #include "tools/site/local_postgres.h"
 #include "tools/site/mappings.h"
 #include "tools/status/log_view.h"
+#include "tools/target/uploads_mark.h"
 
 namespace kembar::admin {
 namespace {
@@ -149,6 +150,10 @@ Status Protect(const Protection& protection, Audience* audience) {
   ASSIGN_OR_RETURN(const CopyAmount amount, MeasureCopy(protection));
   RETURN_IF_ERROR(StartAgent());
   ASSIGN_OR_RETURN(const AgentFile file, ReadAgentFile(AgentFilePath()));
+  if (!file.documents.empty() && !file.config.log.empty()) {
+    if (Status marked = MarkUploads(file.documents, file.config.log); !marked.ok())
+      audience->Warn(marked);
+  }
   if (file.http.empty()) {
     return Status(Code::kPrecondition,
                   Msg("the agent runs, but it cannot be asked for its progress"),

@@ -292,7 +292,7 @@ Status GiveFolderBack(const RehearsalState& state, const std::vector<Document>& 
                       std::vector<Msg>* notes) {
   if (state.fixed.empty() && state.made.empty()) return {};
   ASSIGN_OR_RETURN(const TargetLook look, LookThroughFolder(nullptr, state.dir, {}));
-  const bool taken = used || look.occupant == Occupant::kInUse;
+  const bool taken = used || look.warm || !look.agent.empty();
   bool all_ours = !taken;
   for (const FixedDirectory& fixed : state.fixed) {
     const Result<LentDirectory> lent = LentDirectory::Open(state, fixed);

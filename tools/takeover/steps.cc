@@ -19,6 +19,7 @@
 #include "tools/takeover/directory_builder.h"
 #include "tools/takeover/unknown_values.h"
 #include "tools/takeover/warm_files.h"
+#include "tools/target/uploads_mark.h"
 
 namespace kembar::admin {
 namespace {
@@ -313,6 +314,10 @@ Status TakeoverSteps::Compare() {
 
 Status TakeoverSteps::Configure() {
   RETURN_IF_ERROR(StopAgent());
+  if (setting_.starts_agent && !journal_->dir.empty()) {
+    if (Status marked = MarkUploads(journal_->dir, handle_.log()); !marked.ok())
+      handle_.audience()->Warn(marked);
+  }
   if (!survey_->copy.database) return WriteAgent();
   const TargetServer& server = *survey_->server;
   ASSIGN_OR_RETURN(const bool unnamed, server.Has(journal_->built));

@@ -14,6 +14,7 @@
 #include "tools/site/this_server.h"
 #include "tools/takeover/leave.h"
 #include "tools/takeover/local_files.h"
+#include "tools/target/uploads_mark.h"
 
 namespace kembar::admin {
 namespace {
@@ -297,6 +298,7 @@ Result<Unprotected> Unprotect(const client::LogHandle& handle, const std::string
         DropOwnSlot(server.connection.get(), slot, handle.deadline()).status().WithHint(again));
   }
   if (has_agent) RETURN_IF_ERROR(RetireAgentFile(config_dir));
+  if (Status gone = UnmarkUploads(file.documents); !gone.ok()) handle.audience()->Warn(gone);
   if (server.connection)
     RETURN_IF_ERROR(FollowUnprotectPlan(handle, server, done.plan).WithHint(again));
   return done;

@@ -19,6 +19,7 @@
 #include "tools/settings/running_daemons.h"
 #include "tools/settings/seat.h"
 #include "tools/target/evidence.h"
+#include "tools/target/uploads_mark.h"
 
 namespace kembar::admin {
 namespace {
@@ -124,7 +125,10 @@ class FolderLooker {
   TargetLook LookOf(const Tree& tree, const FolderSigns& signs) const {
     TargetLook look = JudgeFolderSigns(signs);
     look.place = tree.real_path();
-    if (signs.strange_agent) look.agent = strange_agents_.at(tree.id());
+    if (strange_agents_.contains(tree.id())) look.agent = strange_agents_.at(tree.id());
+    look.mark = look.warm             ? documents::kClaimFile
+                : signs.strange_agent ? kUploadsMark
+                                      : kCanaryFile;
     return look;
   }
 
@@ -167,7 +171,8 @@ class FolderLooker {
     size_t seen = 0;
     const auto skip = [&](const std::string& path) {
       const std::string name = documents::FileName(path);
-      if (name != path && (name == kCanaryFile || name == documents::kClaimFile))
+      if (name != path &&
+          (name == kCanaryFile || name == kUploadsMark || name == documents::kClaimFile))
         marked->insert(documents::ParentOf(path));
       return documents::IsOwnFile(path) || path == "lost+found" ||
              (recorded_ == nullptr && ++seen > kEnoughForSample);
@@ -177,7 +182,10 @@ class FolderLooker {
 
   // The signs that need no scan.
   Result<FolderSigns> ReadMarks(const Tree& tree) const {
-    FolderSigns signs{.strange_agent = strange_agents_.contains(tree.id())};
+    const std::string marked = LogOfUploads(tree);
+    const bool has_our_mark = log_ != nullptr && marked == log_->name();
+    FolderSigns signs{.strange_agent = strange_agents_.contains(tree.id()) ||
+                                       (!marked.empty() && !has_our_mark)};
     if (const auto claim = documents::Claim::Peek(tree)) {
       signs.warm = true;
       signs.warm_of_other_log =
@@ -196,7 +204,8 @@ class FolderLooker {
       const bool runs = here && same_boot && !HasEnded(seat, self_);
       const bool mounted = !here && tree.id().second > kRootInodesMax;
       signs.was_seat |= runs || (here && (same_boot || signs.canary == CanarySign::kNone));
-      signs.is_read |= present && (runs || (mounted && signs.canary == CanarySign::kCurrent));
+      signs.is_read |=
+          present && (runs || (mounted && signs.canary == CanarySign::kCurrent) || has_our_mark);
     }
     size_t left = kFilesSampled;
     for (auto one = by_ctime_.begin(); one != by_ctime_.end() && left > 0; ++one, --left) {
@@ -321,7 +330,7 @@ Status FolderRefusal(const TargetLook& look, const std::string& dir) {
                            : Msg("an agent keeps a warm copy in {}", {look.place}))
       : other     ? Msg("the agent of another office records the uploads in {}", {look.place})
                   : Msg("an agent records the uploads in {}", {look.place});
-  const std::string mark = look.place + "/" + (look.warm ? documents::kClaimFile : kCanaryFile);
+  const std::string mark = look.place + "/" + look.mark;
   return {Code::kPrecondition, Msg("{} cannot be used: {}", {dir, why}),
           !other ? Msg("choose a folder outside it")
           : look.agent.empty()

@@ -20,6 +20,7 @@ struct TargetLook {
   bool warm = false;       // it is a warm copy
   std::string place = {};  // the folder or database of which all this is said
   std::string agent = {};  // the configuration of the strange agent that reads `place`
+  std::string mark = {};   // the file in `place` that speaks for another office
   bool nested = false;     // `place` is not the target, but lies around it or in it
 };
 
@@ -37,7 +38,7 @@ struct FolderSigns {
   bool canary_made_here = false;  // an agent has written this very file; it is no copy
   bool warm = false;
   bool warm_of_other_log = false;
-  bool strange_agent = false;  // an agent of this machine reads it, and the log does not know it
+  bool strange_agent = false;  // a process or a mark shows an agent that the log does not know
   bool was_seat = false;       // an agent of this log has read this inode of this machine
   bool is_read = false;        // the log's present writer reads these very inodes
   // A sample of its files. `known` are versions that the log has. `originals` of them also have the

@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/target/uploads_mark.h"
+
+#include <unistd.h>
+
+#include <sstream>
+
+namespace kembar::admin {
+namespace {
+
+// The application may own the way to the folder, so the path leads through the open folder.
+std::string PathOfUploadsMark(const documents::Tree& tree) {
+  return "/proc/self/fd/" + std::to_string(tree.root()) + "/" + kUploadsMark;
+}
+
+}  // namespace
+
+Status MarkUploads(const std::string& dir, const std::string& log) {
+  ASSIGN_OR_RETURN(const documents::Tree tree, documents::Tree::Open(dir));
+  if (LogOfUploads(tree) == log || ::faccessat(tree.root(), ".", W_OK, 0) != 0) return {};
+  const std::string line = std::to_string(tree.id().second) + " " + log + "\n";
+  return WriteFile(PathOfUploadsMark(tree), line, {.mode = 0644}).Prepend(Msg::Plain(dir));
+}
+
+Status UnmarkUploads(const std::string& dir) {
+  const Result<documents::Tree> tree = documents::Tree::Open(dir);
+  if (dir.empty() || !tree.ok() || LogOfUploads(*tree).empty()) return {};
+  const bool gone = ::unlinkat(tree->root(), kUploadsMark, 0) == 0 && ::fsync(tree->root()) == 0;
+  return gone ? Status() : SystemError(Msg("delete {}", {dir + "/" + kUploadsMark}));
+}
+
+std::string LogOfUploads(const documents::Tree& tree) {
+  constexpr size_t kMarkBytesMax = 512;
+  const Result<Fd> file = tree.OpenFile(kUploadsMark);
+  const Result<std::string> text =
+      file.ok() ? ReadToEnd(file->get(), kUploadsMark, kMarkBytesMax) : file.status();
+  uint64_t inode = 0;
+  std::string log;
+  if (text.ok()) std::istringstream(*text) >> inode >> log;
+  return inode == tree.id().second ? log : "";
+}
+
+}  // namespace kembar::admin
