@@ -11,6 +11,7 @@
 #include "replicator/log/record.h"
 #include "tools/incidents/references.h"
 #include "tools/read/captured.h"
+#include "tools/read/folder_cover.h"
 
 namespace kembar::incidents {
 namespace {
@@ -166,18 +167,26 @@ Result<bool> HaveRowsExpired(restore::LogReader* log, const ExpiryQuestion& ques
 Result<bool> HaveFilesExpired(restore::LogReader* log, const ExpiryQuestion& question) {
   const Loss& loss = question.loss;
   const v1::AsOf as_of = restore::AtIndex(loss.last_good.index);
-  std::unordered_set<uint64_t> others(loss.files.begin(), loss.files.end());
-  const size_t all = others.size();
+  std::set<std::string> folders = question.routines;
+  std::erase_if(folders, [](const std::string& place) { return !place.ends_with('/'); });
+  const std::unordered_set<uint64_t> lost(loss.files.begin(), loss.files.end());
+  const auto is_lost = [&lost](const std::string& item) { return lost.contains(LossId(item)); };
+  // A loss in other folders must not wait until all rows are read.
+  std::unordered_set<uint64_t> others = lost;
   const auto take = [&others](const restore::Version& file) {
     others.erase(LossId(file.item));
     return Status();
   };
-  for (const std::string& place : question.routines) {
-    if (!place.ends_with('/')) continue;
+  for (const std::string& folder : folders) {
     RETURN_IF_ERROR(log->List(
-        {.package = kNoPackage, .item_prefix = kDocumentPrefix + place, .as_of = as_of}, take));
+        {.package = kNoPackage, .item_prefix = kDocumentPrefix + folder, .as_of = as_of}, take));
   }
-  if (all == 0 || others.size() > StrayDeletionsAmong(all)) return false;
+  if (lost.empty() || others.size() > StrayDeletionsAmong(lost.size())) return false;
+  ASSIGN_OR_RETURN(const restore::FileCovers files,
+                   restore::FindCover(log, as_of, folders, is_lost));
+  for (const auto& [item, cover] : files) {
+    if (cover == restore::FileCover::kNeeded) return false;
+  }
   return HasAnyPackage(log, as_of, "");
 }
 

@@ -2,8 +2,8 @@
 // expiry.h — tells the application's own clean-up from a disaster (docs/more/incidents.md,
 // "Expiry"). In doubt, a loss is no expiry.
 //
-// It reads the log as of the last good moment, so the same loss gets the same answer at any later
-// time. It reads all rows of the database, but only if nothing else has spoken against an expiry.
+// It reads the log as of the last good moment, so an incident never becomes an expiry
+// later. It reads all rows of the database, but only if nothing else has spoken against an expiry.
 //
 // Thread-safety: it uses the reader that it is given.
 #pragma once

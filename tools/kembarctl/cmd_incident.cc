@@ -2,6 +2,7 @@
 // cmd_incident.cc — `incident list`, `close`, `accept` and `expect`
 // (docs/more/incidents.md).
 #include <algorithm>
+#include <map>
 #include <set>
 #include <utility>
 
@@ -12,6 +13,7 @@
 #include "replicator/schema/percent.h"
 #include "tools/client/incident_book.h"
 #include "tools/kembarctl/commands.h"
+#include "tools/read/folder_cover.h"
 #include "tools/recover/incidents.h"
 
 namespace kembar::admin {
@@ -190,6 +192,43 @@ Result<std::string> PlaceOfRoutine(const client::LogHandle& handle,
       Msg("check the name; a loss in the packages cannot be accepted for good"));
 }
 
+// Counts the files of an accepted folder, for itself and for each folder directly in it. The
+// fullest ones come first.
+Result<Json> CountCoveredFiles(const client::LogHandle& handle, const std::string& place) {
+  struct Counts {
+    uint64_t covered = 0, needed = 0;
+  };
+  const std::string prefix = kDocumentPrefix + place;
+  const auto is_in_it = [&prefix](const std::string& item) { return item.starts_with(prefix); };
+  ASSIGN_OR_RETURN(const auto log, restore::OpenLog(handle));
+  ASSIGN_OR_RETURN(const restore::FileCovers files,
+                   restore::FindCover(log.get(), {}, {place}, is_in_it));
+  std::map<std::string, Counts> by_name;
+  for (const auto& [item, cover] : files) {
+    const std::string rest = item.substr(prefix.size());
+    Counts& counts = by_name[place + rest.substr(0, rest.find('/') + 1)];
+    ++(cover == restore::FileCover::kNeeded ? counts.needed : counts.covered);
+  }
+  std::vector<std::pair<std::string, Counts>> folders(by_name.begin(), by_name.end());
+  std::ranges::stable_sort(folders, std::greater(),
+                           [](const auto& one) { return one.second.covered + one.second.needed; });
+  return ListOf(folders, [](const auto& one) {
+    return Json{
+        {"name", one.first}, {"covered", one.second.covered}, {"needed", one.second.needed}};
+  });
+}
+
+std::string CoveredFilesText(const Json& answer) {
+  constexpr size_t kShownMax = 20;
+  const Json& all = answer.at("folders");
+  Json shown = Json::array();
+  for (size_t i = 0; i < std::min(all.size(), kShownMax); ++i) shown.push_back(all[i]);
+  std::string text = Rows("FOLDER {name} | MAY BE LOST {covered} | STILL WATCHED {needed}")(shown);
+  if (all.size() > kShownMax)
+    text += Say("--output json shows all {} folders.", {all.size()}) + "\n";
+  return text;
+}
+
 Result<Answer> RunIncidentAccept(Context* context, const IncidentOptions& options) {
   const std::string& reason = context->selected.reason;
   if (!options.undo && reason.find_first_not_of(" \t") == std::string::npos) {
@@ -202,7 +241,7 @@ Result<Answer> RunIncidentAccept(Context* context, const IncidentOptions& option
   ASSIGN_OR_RETURN(const IncidentBook book, client::ReadIncidentBook(node.get(), handle.log(), {}));
   RETURN_IF_ERROR(
       handle.Put(kNoPackage, RoutineItem(place), EncodeRoutine(!options.undo, reason)).status());
-  const Json answer = {{"name", place}, {"accepted", !options.undo}};
+  Json answer = {{"name", place}, {"accepted", !options.undo}};
   if (options.undo) return Answer{answer, Line("The clean-ups of {name} are told again.")};
   std::set<std::string> accepted = book.routines();
   accepted.insert(place);
@@ -211,9 +250,19 @@ Result<Answer> RunIncidentAccept(Context* context, const IncidentOptions& option
   RETURN_IF_ERROR(EndExpiriesOf(accepted, told, *context));
   std::vector<Layout> lines = {
       options.table.empty()
-          ? Line("From now on, nobody is told when {name} loses files that no package needs.")
+          ? Line("From now on, nobody is told when {name} loses files that no package needs and no "
+                 "row names. That includes new subfolders. --undo takes it back.")
           : Line("From now on, nobody is told when {name} loses only its oldest rows, as long as "
                  "nothing refers to it.")};
+  if (options.table.empty()) {
+    // The acceptance holds without the counts, because each loss is judged anew.
+    if (const Result<Json> folders = CountCoveredFiles(handle, place); folders.ok()) {
+      answer["folders"] = *folders;
+      lines.emplace_back(CoveredFilesText);
+    } else {
+      Note(Msg("Its files could not be counted: {}", {folders.status().what()}));
+    }
+  }
   for (const Incident& open : book.Open()) {
     lines.push_back(
         Fixed(Say("Incident {} stays open. See: kembarctl incident list", {open.id}) + "\n"));

@@ -72,6 +72,24 @@ class Expiry(IncidentCase):
         shutil.rmtree(f"{self.uploads}/mini")
         self.wait_alarm("jambi", "files-lost")
 
+    def test_a_folder_that_is_accepted_too_high(self):
+        self.uploads = self.path("uploads")
+        for number in range(1, 151):
+            self.upload(f"berkas/mini/{number}.png", f"gambar {number}")
+            self.upload(f"berkas/surat/{number}.pdf", f"surat {number}")
+        self.open_office(more="CREATE TABLE surat (nama text PRIMARY KEY); "
+                              "INSERT INTO surat SELECT 'surat/' || n || '.pdf' FROM generate_series(1, 150) n;")
+        accept = ("incident", "accept", "--folder", "berkas", "--reason", "dibuat ulang")
+        self.assertRegex(self.cluster.ctl(*accept).out, r"berkas/surat/ +0 +150")
+        self.assertEqual(self.cluster.ctl("--output", "json", *accept).json()["folders"],
+                         [{"name": "berkas/mini/", "covered": 150, "needed": 0},
+                          {"name": "berkas/surat/", "covered": 0, "needed": 150}])
+        shutil.rmtree(f"{self.uploads}/berkas/mini")
+        self.wait_warm(contents(self.uploads))
+        self.assertEqual((self.alarms(), self.incidents()), ([], []))
+        shutil.rmtree(f"{self.uploads}/berkas/surat")
+        self.wait_alarm("jambi", "files-lost")
+
 
 if __name__ == "__main__":
     main()

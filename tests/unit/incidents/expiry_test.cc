@@ -118,9 +118,51 @@ TEST(ExpiryTest, AnAcceptanceSettlesChanceAndNothingElse) {
   EXPECT_FALSE(accepted({.also_deleted = {300}}));
 }
 
+std::string RowWithNote(const std::string& note) {
+  return capture::EncodeRow(std::vector<std::string>{"note"},
+                            std::vector<capture::ValueView>{note});
+}
+
+// The folder `files` is accepted, and loses this file.
+bool ExpiresBeside(const std::string& item, const std::string& payload, const std::string& file) {
+  restore::FakeLog log;
+  log.Put("paket/1", "document/paket/1/photo.png", "");
+  log.Put("-", item, payload);
+  const std::string lost = "document/files/" + file;
+  const Loss loss{.last_good = {log.Put("-", lost, "")}, .files = {LossId(lost)}};
+  Incident incident{.kind = IncidentKind::kFilesLost};
+  EXPECT_TRUE(JudgeExpiry(&log, {loss, {}, {"files/"}}, &incident).ok());
+  return incident.expiry;
+}
+
+TEST(ExpiryTest, AnAcceptedFolderCoversNoFileThatARowNames) {
+  const auto expires = [](const std::string& note, const std::string& file) {
+    return ExpiresBeside("row/s.unmapped/1", RowWithNote(note), file);
+  };
+  for (const char* note :
+       {"files/7/a b.pdf", "/srv/files/7/a b.pdf", "7/a b.pdf", "a b.pdf", "files/7/",
+        R"({"f":"files\/7\/a b.pdf"})", "see /get?f=files/7/a%20b.pdf&x"}) {
+    EXPECT_FALSE(expires(note, "7/a%20b.pdf")) << note;
+  }
+  for (const char* note : {"7", "files", "/", "files/70", "other/7/a b.pdf", "b.pdf"}) {
+    EXPECT_TRUE(expires(note, "7/a%20b.pdf")) << note;
+  }
+  EXPECT_FALSE(expires(std::string(32, 'e'), std::string(32, 'e') + ".pdf"));
+  EXPECT_TRUE(expires("7", "7"));
+  EXPECT_TRUE(expires("photo.png", "photo.png")) << "the row means the original";
+  EXPECT_FALSE(expires("files/photo.png", "photo.png"));
+}
+
+TEST(ExpiryTest, AnAcceptedFolderCoversNoFileOfATableOfFiles) {
+  const std::string row =
+      EncodeAttachment({.row = "row/s.content/7", .package = "-", .document = "document/files/7"});
+  EXPECT_FALSE(ExpiresBeside(AttachmentItem({1, 1}), row, "7"));
+  EXPECT_TRUE(ExpiresBeside(AttachmentItem({1, 1}), row, "8"));
+}
+
 TEST(ExpiryTest, FilesExpireOnlyInAnAcceptedFolder) {
   restore::FakeLog log;
-  log.Put("paket/1", "row/s.paket/1", "{}");
+  log.Put("paket/1", "row/s.paket/1", RowWithNote("a"));
   log.Put("-", "document/thumbs/1", "");
   const uint64_t good = log.Put("-", "document/thumbs2/1", "");
   const auto expires = [&](const std::string& path, Incident incident) {
