@@ -42,9 +42,9 @@ constexpr ConditionInfo kAgentRows[] = {
               "changing, are too large, or their path is too long or taken by another directory: "
               "see the agent's journal. Mend them, or name them in exclude")),
     Row(kUploadDamaged, "upload-damaged", kCritical, 0,
-        Words("the disk has damaged {} {file|files} among the uploads, such as {}"),
-        Words("the log has the good version. For each file: kembarctl restore documents --to DIR "
-              "--overwrite --path FILE")),
+        Words("the disk may have damaged {} {file|files} among the uploads, such as {}"),
+        Words("open each file. If it is right: touch FILE. If not, restore it, with any options "
+              "behind its name: kembarctl restore documents --to DIR --overwrite --path FILE")),
     Acceptable(Row(kFilesKeepChanging, "files-keep-changing", kWarning, 4,
                    Words("the versions of {} take {} a day at each site. In [documents] of "
                          "agent.toml, the line {} ends that"),

@@ -239,7 +239,8 @@ constexpr Meaning kRows[] = {
     {kTablesNotCaptured, Words("The log lacks the newest state of these, so a takeover would not "
                                "bring it back. All the rest is copied as usual.")},
     {kUploadDamaged, Words("The contents of these files have changed on the server of SPSE, "
-                           "although nobody wrote to them. That disk may be failing.")},
+                           "although the agent saw nobody write to them. That disk may be failing. "
+                           "The log keeps the earlier version.")},
     {kFilesKeepChanging,
      Words("Nothing is lost. But every version of these files is kept, so they fill the disks and "
            "the line. A log file or a dump does not belong among the uploads.")},

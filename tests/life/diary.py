@@ -66,6 +66,7 @@ class Diary:
         self.vanished = set()  # the rows that the disk has lost; nobody has deleted them
         # Those that were all rows of a table on PostgreSQL 10. After a rewrite, nothing tells that from a TRUNCATE.
         self.emptied_on_10 = set()
+        self.disguised = False  # a file has got another content under its size and time
         self.letters = History()  # the last number of LETTERS
         self.steps = []  # (kind, Act) of each step that has begun
         self.waits = []  # (seconds, statement) for each statement that has waited for a lock of Kembar

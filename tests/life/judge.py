@@ -13,6 +13,8 @@ INCIDENT_MIN = 100  # so many deleted rows or files may be an incident (docs/mor
 # After these steps, an old row may have no table, or another row may have its key.
 END_A_TABLE = {"drop_table", "rename_table", "truncate"}
 REWRITE_A_TABLE = {"vacuum_full", "retype_column", "add_column", "truncate"}
+# They begin the capture of the files anew, or its watch of a file.
+MAY_HIDE_A_WRITE = {"kill", "wrong_clock", "reload_dump", "remap", "audit", "move"}
 MAKE_TABLES_ANEW = {"reload_dump", "rebuild_table"}
 
 Fault = collections.namedtuple("Fault", "kind text")
@@ -86,6 +88,9 @@ def alarms_called_for(diary):
         called.add("files-lost")
     if called & {"rows-lost", "files-lost"}:
         called.add("standby-at-last-good")
+    # Unless the agent sees such a write, it looks like damage and a `chown`.
+    if diary.disguised and kinds & MAY_HIDE_A_WRITE:
+        called.add("upload-damaged")
     if "init" in kinds:  # nobody has entered receivers
         called.add("no-notifier")
     if kinds.intersection(BREAK_THE_STREAM):

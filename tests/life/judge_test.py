@@ -151,6 +151,15 @@ class JudgeTest(unittest.TestCase):
         self.diary.steps.append(("reload_dump", BEFORE))
         self.expect()
 
+    def test_only_a_hidden_write_looks_like_damage(self):
+        self.outcome.alarms = {"upload-damaged": ""}
+        self.diary.disguised = True
+        self.expect("alarm-left")
+        self.diary.steps.append(("kill", BEFORE))
+        self.expect()
+        self.diary.disguised = False
+        self.expect("alarm-left")
+
     def test_only_a_kept_row_may_lack_its_file(self):
         self.outcome.alarms = {"packages-incomplete": ""}
         self.diary.steps.append(("reload_dump", BEFORE))

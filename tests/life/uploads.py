@@ -138,6 +138,7 @@ class Uploads:
                         os.rename(f"{path}.baru", path)
                     elif how == "same size and time":
                         os.utime(path, ns=(before.st_atime_ns, before.st_mtime_ns))
+                        self.spse.diary.disguised = True
 
     async def move(self, dice, files, how):
         folder = self.spse.name("arsip")

@@ -37,10 +37,12 @@ std::vector<Alarm> FileAlarms(const documents::SourceStatus& status, const std::
          .subjects = NamesThatFit(status.unrecorded, kSubjectsBytesMax)});
   }
   if (!status.damaged.empty()) {
+    std::vector<std::string> paths = NamesThatFit(status.damaged, kSubjectsBytesMax);
+    for (std::string& path : paths) path = path.substr(0, path.find(' '));
     alarms.push_back(
         {.condition = Condition::kUploadDamaged,
          .values = {std::to_string(status.damaged.size()), SomeFilesText(status.damaged)},
-         .subjects = NamesThatFit(status.damaged, kSubjectsBytesMax)});
+         .subjects = paths});
   }
   return alarms;
 }

@@ -98,32 +98,35 @@ Status Auditor::Load() {
     if (file.until_ns < verified_us_ * 1'000) recorder_->SetUntil(path, verified_us_ * 1'000);
   }
   damaged_ = logged.damaged;
-  for (const auto& [path, ctime_ns] : damaged_) recorder_->SetUntil(path, ctime_ns);
-  for (const auto& [path, ctime_ns] : damaged_) facts_->damaged.push_back(EncodePath(path));
+  for (const auto& [path, ctime_ns] : damaged_) recorder_->RecallDamage(path, ctime_ns);
+  NameSuspects();
   loaded_ = true;
   return {};
 }
 
-void Auditor::NoteDamaged(const Tree& tree, const std::string& path) {
-  candidates_->Erase(path);
-  if (const Result<FileFacts> facts = tree.Stat(path); facts.ok())
-    AddDamaged(path, facts->ctime_ns);
+void Auditor::NoteDamaged(const std::string& path) {
+  candidates_->NoteRecorded(path);  // it stays a candidate if it has changed since it was read
+  differing.erase(path);
+  AddDamaged(path, recorder_->known().at(path).until_ns);
 }
 
-bool Auditor::StaysDamaged(const Tree& tree, const std::string& path) {
+void Auditor::NoteCtime(const std::string& path, int64_t ctime_ns) {
+  if (damaged_.contains(path)) AddDamaged(path, ctime_ns);
+}
+
+bool Auditor::IsStillDamaged(const std::string& path, const FileFacts& facts) const {
   const auto file = damaged_.find(path);
-  if (file == damaged_.end()) return false;
-  const Result<FileFacts> facts = tree.Stat(path);
-  if (!facts.ok()) return false;
-  file->second = facts->ctime_ns;
-  recorder_->SetCtime(path, facts->ctime_ns);
-  unwritten_ = true;
-  return true;
+  const auto known = recorder_->known().find(path);
+  return file != damaged_.end() && file->second == facts.ctime_ns &&
+         known != recorder_->known().end() && HasSizeAndTime(known->second, facts);
 }
 
 // The log is told at once, because an audit may run for hours.
 void Auditor::AddDamaged(const std::string& path, int64_t ctime_ns) {
-  if (!damaged_.insert_or_assign(path, ctime_ns).second) return;
+  recorder_->SetCtime(path, ctime_ns);
+  const auto [file, is_new] = damaged_.try_emplace(path, ctime_ns);
+  if (std::exchange(file->second, ctime_ns) != ctime_ns) unwritten_ = true;
+  if (!is_new) return;
   unwritten_ = true;
   note_(false, EncodePath(path) + " is damaged: its content has changed, but not its times");
 }
@@ -135,12 +138,33 @@ void Auditor::ForgetMended(const Tree& tree) {
     if (known == recorder_->known().end()) return true;
     const Result<FileFacts> facts = tree.Stat(file.first);
     if (!facts.ok()) return false;
-    // A new ctime alone may come from a `chown`. The source will read the file.
-    const bool unjudged =
-        MayBeRewritten(known->second, *facts) && facts->inode == known->second.inode;
-    return (facts->ctime_ns != file.second && !unjudged) || !IsAsKnown(known->second, *facts);
+    // A new ctime mends nothing, until the file has had the log's content with it.
+    const bool is_read =
+        facts->ctime_ns <= known->second.until_ns && !WentBack(known->second, *facts);
+    return (facts->ctime_ns != file.second && is_read) || !HasSizeAndTime(known->second, *facts);
   };
-  if (std::erase_if(damaged_, is_mended) > 0) unwritten_ = true;
+  for (auto next = damaged_.begin(); next != damaged_.end();) {
+    const auto file = next++;
+    if (!is_mended(*file)) continue;
+    recorder_->NoteMended(file->first);
+    damaged_.erase(file);
+    unwritten_ = true;
+  }
+}
+
+// An alarm has room for few names, so the journal has them all.
+void Auditor::NameSuspects() {
+  const auto told = std::exchange(doubtful_, recorder_->suspects().Recorded(recorder_->known()));
+  facts_->damaged.clear();
+  for (const auto& [path, options] : doubtful_) {
+    facts_->damaged.push_back(EncodePath(path) + " (" + options + ")");
+    if (told.contains(path)) continue;
+    note_(false,
+          EncodePath(path) + " may be damaged, and is recorded; the version before: " + options);
+  }
+  for (const auto& [path, ctime_ns] : damaged_) {
+    if (!doubtful_.contains(path)) facts_->damaged.push_back(EncodePath(path));
+  }
 }
 
 Status Auditor::Begin(const Tree& tree) {
@@ -170,6 +194,7 @@ Status Auditor::Continue(const Tree& tree, const IsHeldFn& is_held) {
   });
   if (repaired > 0 && differing.empty()) unwritten_ = true;
   ForgetMended(tree);
+  NameSuspects();
   return unwritten_ ? Write() : Status::Ok();
 }
 
@@ -178,10 +203,8 @@ Status Auditor::Write() {
   if (report.time_us == 0) report.time_us = WallUs();  // damage was found before the first audit
   report.damaged = damaged_;
   report.verified_us = verified_us_;
-  facts_->damaged.clear();
   for (const auto& [path, ctime_ns] : damaged_) {
     report.troubles.push_back({recorder_->known().at(path).package, path, "content"});
-    facts_->damaged.push_back(EncodePath(path));
   }
   RETURN_IF_ERROR(recorder_->RecordFact(kAuditPrefix + options_.Source(),
                                         EncodeAudit(report, kTroublesRecorded)));
@@ -233,10 +256,15 @@ Status Auditor::ReadSlice(const Tree& tree, const IsHeldFn& is_held) {
 // Compares the file next_ with the log. `read` says how reading it has ended.
 Status Auditor::Compare(const Tree& tree, const Status& read, const Known& known, bool is_held) {
   if (IsOwnFile(next_) || differing.contains(next_)) return {};
-  if (read.ok() && IsAsKnown(known, reader_->facts()) && !WentBack(known, reader_->facts())) {
+  const bool is_settled = IsAsKnown(known, reader_->facts()) && !WentBack(known, reader_->facts());
+  if (read.ok() && (is_settled || IsStillDamaged(next_, reader_->facts()))) {
     const Digest sha256 = reader_->Finish();
-    ASSIGN_OR_RETURN(const bool damaged, recorder_->IsDamaged(next_, sha256, reader_->facts()));
-    if (!damaged && damaged_.erase(next_) > 0) unwritten_ = true;
+    ASSIGN_OR_RETURN(const bool damaged,
+                     recorder_->CheckForDamage(next_, sha256, reader_->facts()));
+    if (!damaged && damaged_.erase(next_) > 0) {
+      recorder_->NoteMended(next_);
+      unwritten_ = true;
+    }
     if (sha256 == known.sha256) {
       recorder_->SetUntil(next_, reader_->facts().ctime_ns);
     } else if (damaged) {

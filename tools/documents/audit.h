@@ -35,7 +35,7 @@ struct AuditReport {
   uint64_t files = 0;      // files that were compared
   uint64_t unsettled = 0;  // files that were changing, so that they could not be compared
   std::vector<Difference> troubles;
-  // The troubles that are damage (Recorder::IsDamaged), each path with its ctime.
+  // The troubles that are damage (JudgeContent), each path with its ctime.
   std::map<std::string, int64_t> damaged = {};
   // Each other file with a ctime up to this time has had the log's content. 0: that is not known.
   int64_t verified_us = 0;
@@ -58,11 +58,12 @@ class Auditor {
 
   // Reads what the last audit of the log has found, once. The recorder is loaded.
   Status Load();
-  // Takes a file whose content is not that of the log, although it is untouched.
-  void NoteDamaged(const Tree& tree, const std::string& path);
-  // Takes a file with a new ctime that has not got the log's content back. True: it was damaged,
-  // and so it still is.
-  bool StaysDamaged(const Tree& tree, const std::string& path);
+  // Takes a file that the recorder has refused as damaged.
+  void NoteDamaged(const std::string& path);
+  // Takes a file that has got a new ctime, and no new content.
+  void NoteCtime(const std::string& path, int64_t ctime_ns);
+  // Whether the file was found damaged, and nothing has happened to it since.
+  bool IsStillDamaged(const std::string& path, const FileFacts& facts) const;
 
   // When the next audit, or the next slice of the running one, is due; by the steady clock.
   int64_t due_ns() const { return due_ns_; }
@@ -84,6 +85,7 @@ class Auditor {
   Status Compare(const Tree& tree, const Status& read, const Known& known, bool is_held);
   void AddDamaged(const std::string& path, int64_t ctime_ns);
   void ForgetMended(const Tree& tree);
+  void NameSuspects();
   Status Write();
   void Finish();
   void PlanNext();
@@ -99,7 +101,8 @@ class Auditor {
   std::optional<ContentReader> reader_;     // reads the file next_; unset: reading has not begun
   AuditReport last_;                        // the last result, without repaired troubles and damage
   std::map<std::string, int64_t> damaged_;  // as in AuditReport
-  int64_t verified_us_ = 0;                 // as in AuditReport
+  std::map<std::string, std::string> doubtful_;  // of SuspectContents::Recorded
+  int64_t verified_us_ = 0;                      // as in AuditReport
   bool loaded_ = false;
   bool unwritten_ = false;  // last_ is not in the log yet
 };

@@ -112,7 +112,7 @@ std::set<std::string> CtimeKeeper::Explain(const Tree& tree, const Hints& hints,
   std::set<std::string> paths;
   for (const auto& [path, ctime_ns] : files) {
     NoteEqual(path, ctime_ns);
-    parts_.auditor.StaysDamaged(tree, path);
+    parts_.auditor.NoteCtime(path, ctime_ns);
     paths.insert(path);
   }
   return paths;

@@ -104,6 +104,7 @@ Status Recorder::Load(const DiffersFn& differs) {
     return Status();
   };
   RETURN_IF_ERROR(ForEachLiving(as_of, kNoPackage, kMountsPrefix + source_, take_mounts));
+  RETURN_IF_ERROR(LoadSuspects(as_of));
 
   Adopt(std::move(others), differs);
   mounts_.clear();
@@ -115,6 +116,7 @@ Status Recorder::Load(const DiffersFn& differs) {
   unreadable_ = unreadable.size();
   position_ = last.position();
   loaded_as_of_ = as_of;
+  known_at_ = as_of.index();
   loaded_ = true;
   return {};
 }
@@ -267,20 +269,6 @@ Result<std::vector<Document>> Recorder::ReadVersions(const std::string& package,
   return versions;
 }
 
-Result<bool> Recorder::IsDamaged(const std::string& path, const Digest& sha256,
-                                 const FileFacts& facts) {
-  const auto known = known_.find(path);
-  if (known == known_.end() || known->second.sha256 == sha256 ||
-      !IsUntouched(known->second, facts)) {
-    return false;
-  }
-  ASSIGN_OR_RETURN(const std::vector<Document> versions, ReadVersions(known->second.package, path));
-  // An old content under a newer time is damage: the disk has lost a write.
-  return std::ranges::none_of(versions, [&](const Document& version) {
-    return version.sha256 == sha256 && version.mtime_ns == facts.mtime_ns;
-  });
-}
-
 // When the log got this content under this path; 0: its newest version has another content.
 Result<int64_t> Recorder::ReceivedBefore(const Document& document) {
   const auto known = known_.find(document.path);
@@ -309,8 +297,8 @@ void Recorder::Put(const Document& document, Batch* batch) const {
   batch->changes.emplace_back(document.path, KnownFrom(package, document));
 }
 
-Result<Outcomes> Recorder::Record(const Tree& tree, Candidates* candidates,
-                                  const IsOpenFn& is_open) {
+Result<Outcomes> Recorder::Record(const Tree& tree, Candidates* candidates, const IsOpenFn& is_open,
+                                  const VanishedFiles& vanished) {
   bool knows_others = false;
   const auto admit = [&](const std::string& path, Status* refusal) -> Status {
     if (!std::exchange(knows_others, true)) RETURN_IF_ERROR(FindOtherDirectories());
@@ -321,7 +309,7 @@ Result<Outcomes> Recorder::Record(const Tree& tree, Candidates* candidates,
   Outcomes outcomes;
   ASSIGN_OR_RETURN(std::vector<ReadFileVersion> arrived,
                    transfers_.Continue(tree, candidates, {admit, is_open}, &outcomes));
-  const Status appended = AppendArrived(&arrived, &outcomes);
+  const Status appended = AppendArrived(vanished, &arrived, &outcomes);
   for (const auto& [document, facts] : arrived) {
     SetInode(document.path, facts.inode);
     if (!appended.ok()) transfers_.NoteLeftover(document);
@@ -330,11 +318,24 @@ Result<Outcomes> Recorder::Record(const Tree& tree, Candidates* candidates,
   return outcomes;
 }
 
-Status Recorder::AppendArrived(std::vector<ReadFileVersion>* arrived, Outcomes* outcomes) {
+Status Recorder::AppendArrived(const VanishedFiles& vanished, std::vector<ReadFileVersion>* arrived,
+                               Outcomes* outcomes) {
+  if (arrived->empty()) return {};
+  std::map<int64_t, std::vector<const KnownFile*>> gone;  // by the mtimes that have arrived
+  for (const auto& [document, facts] : *arrived) gone.try_emplace(facts.mtime_ns);
+  for (const auto& [path, since_ns] : vanished) {
+    const auto file = known_.find(path);
+    if (file != known_.end() && gone.contains(file->second.mtime_ns))
+      gone[file->second.mtime_ns].push_back(&*file);
+  }
   Batch batch;
+  std::map<std::string, int64_t> damaged;  // with their ctimes
   for (auto& [document, facts] : *arrived) {
-    ASSIGN_OR_RETURN(const bool damaged, IsDamaged(document.path, document.sha256, facts));
-    if (damaged) {
+    ASSIGN_OR_RETURN(const ContentVerdict verdict,
+                     Judge(document.path, document.sha256, facts, gone[facts.mtime_ns], &batch));
+    if (verdict == ContentVerdict::kDamaged) {
+      damaged[document.path] = facts.ctime_ns;
+      transfers_.NoteLeftover(document);
       outcomes->emplace_back(document.path, Status(Code::kCorrupt, Msg("the disk has damaged it")));
       continue;
     }
@@ -344,7 +345,9 @@ Status Recorder::AppendArrived(std::vector<ReadFileVersion>* arrived, Outcomes* 
     Put(document, &batch);
     outcomes->emplace_back(document.path, Status());
   }
-  return batch.changes.empty() ? Status() : Append(std::move(batch));
+  if (!batch.request.drafts().empty()) RETURN_IF_ERROR(Append(std::move(batch)));
+  for (const auto& [path, ctime_ns] : damaged) SetCtime(path, ctime_ns);
+  return {};
 }
 
 Status Recorder::SetAside(const Status& why, Candidates* candidates) {
@@ -465,6 +468,11 @@ Status Recorder::Append(Batch batch) {
   }
   on_waiting(Status::Ok());
   ++position_;
+  known_at_ = answer->index();
+  for (const SuspectContent& suspect : batch.suspects) {
+    suspects_.Add(suspect);
+    unhashed_.erase(suspect.path);
+  }
   for (auto& [path, known] : batch.changes) {
     if (known) {
       known_.insert_or_assign(path, *std::move(known));

@@ -20,8 +20,10 @@
 #include "tools/capture/mapping.h"
 #include "tools/client/claims.h"
 #include "tools/documents/plan.h"
+#include "tools/documents/suspects.h"
 #include "tools/documents/transfers.h"
 #include "tools/documents/uploader_name.h"
+#include "tools/documents/watcher.h"
 
 namespace kembar::documents {
 
@@ -58,20 +60,31 @@ class Recorder {
   // another package, or compares it by a hash that its record lacks.
   bool IsOutdated(const std::string& path, const Known& known) const;
 
-  // Whether the disk has damaged a file that has this content now: it is not the log's, although
-  // the file IsUntouched. An earlier version that has come back is no damage.
-  Result<bool> IsDamaged(const std::string& path, const Digest& sha256, const FileFacts& facts);
+  // Notes which files a program has written. That counts for as long as they are candidates.
+  void NoteEvents(const Tree& tree, const std::vector<FileEvent>& events);
+  void ForgetWrites(const Candidates& candidates);
+  // Whether this content of a known file is damage (JudgeContent). The log then remembers its hash.
+  Result<bool> CheckForDamage(const std::string& path, const Digest& sha256,
+                              const FileFacts& facts);
+  // An earlier process has found this file damaged. If it has left no hash, the content that is
+  // read next is taken for that damage, unless the file is mended before.
+  void RecallDamage(const std::string& path, int64_t ctime_ns);
+  void NoteMended(const std::string& path) { unhashed_.erase(path); }
+  const SuspectContents& suspects() const { return suspects_; }
 
   // Sends one slice of the ready `candidates`, and records the files of one slice that has arrived.
-  // It takes a second or two. `is_open` says which files get Document::open.
+  // It takes a second or two. `is_open` says which files get Document::open. A new file may be
+  // one of the `vanished` ones.
   //
   // Returns the results of the files that are done with. kOk: it is recorded. kNotFound: it does
   // not exist any more. kUnavailable: it changed while it was read; try again. kIo, kInvalid: it
   // cannot be read, for example because of permissions or a bad disk, or because it is too large.
-  // kCorrupt: it is damaged (IsDamaged). kExists: another directory has another file under this
-  // path. After an error, no file is done with.
+  // kCorrupt: it is damaged, and Known::until_ns is the ctime with which it was read. kExists:
+  // another directory has another file under this path. After an error, no file is done with.
+  using VanishedFiles = std::map<std::string, int64_t>;
   using IsOpenFn = std::function<bool(const std::string& path)>;
-  Result<Outcomes> Record(const Tree& tree, Candidates* candidates, const IsOpenFn& is_open);
+  Result<Outcomes> Record(const Tree& tree, Candidates* candidates, const IsOpenFn& is_open,
+                          const VanishedFiles& vanished = {});
   // After kFull from Record: stops all transfers, and sets the ready files aside. Returns `why`
   // with the name of the largest one that was on its way.
   Status SetAside(const Status& why, Candidates* candidates);
@@ -102,6 +115,7 @@ class Recorder {
   struct Batch {
     v1::AppendRequest request;
     std::vector<std::pair<std::string, std::optional<Known>>> changes;  // nullopt: deleted
+    std::vector<SuspectContent> suspects;
   };
 
   // Calls `read` with the primary.
@@ -115,7 +129,15 @@ class Recorder {
   Result<std::optional<Document>> OfOtherDirectory(const std::string& path);
   Result<bool> LeaveToOther(const std::string& package, const std::string& path);
   Result<int64_t> ReceivedBefore(const Document& document);
-  Status AppendArrived(std::vector<ReadFileVersion>* arrived, Outcomes* outcomes);
+  Status LoadSuspects(const v1::AsOf& as_of);
+  Result<bool> IsEarlierVersion(const KnownFile& file, const Digest& sha256);
+  TrustedVersion LastTrusted(const KnownFile& file) const;
+  // Adds a content that is newly suspected to `batch`.
+  Result<ContentVerdict> Judge(const std::string& path, const Digest& sha256,
+                               const FileFacts& facts,
+                               const std::vector<const KnownFile*>& vanished, Batch* batch);
+  Status AppendArrived(const VanishedFiles& vanished, std::vector<ReadFileVersion>* arrived,
+                       Outcomes* outcomes);
   void Put(const Document& document, Batch* batch) const;
   Status Append(Batch batch);
 
@@ -134,6 +156,10 @@ class Recorder {
   uint64_t position_ = 0;
   v1::AsOf loaded_as_of_;
   KnownFiles known_;
+  uint64_t known_at_ = 0;  // known_ is the state as of this record
+  SuspectContents suspects_;
+  std::set<std::string> written_;   // see NoteEvents
+  std::set<std::string> unhashed_;  // see RecallDamage
   std::set<std::string> mounts_;
   uint64_t unreadable_ = 0;
   std::set<std::string> others_;  // the other directories of the log that are not retired

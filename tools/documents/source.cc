@@ -104,10 +104,10 @@ class DocumentsSource::Capture {
     }
     if (!other_root_) RETURN_IF_ERROR(Audit(tree));
     for (const std::string& path : rereader_.Continue(tree)) {
-      if (auditor_.StaysDamaged(tree, path)) continue;
       rewritten_.insert(path);
       candidates_.Add(path);
     }
+    recorder_.ForgetWrites(candidates_);
     // Removes an unused confirmation. Otherwise it would confirm the next loss.
     if (confirmed_ && vanished_.empty() && MonoNs() < reconcile_at_ns_) SpendConfirmation(tree);
     AdvanceMoment(began_us);
@@ -211,6 +211,7 @@ class DocumentsSource::Capture {
   }
 
   bool Differs(const std::string& path, const FileFacts& facts) const {
+    if (auditor_.IsStillDamaged(path, facts)) return false;
     const auto known = known_.find(path);
     return known == known_.end() || !IsAsKnown(known->second, facts) ||
            WentBack(known->second, facts) || recorder_.IsOutdated(path, known->second) ||
@@ -236,10 +237,7 @@ class DocumentsSource::Capture {
       if (const Result<Fd> fd = tree.OpenDirectory(path); fd.ok())
         watcher_.HearReads(path, fd->get());
     }
-    // A file system gives the inode of a deleted file to the next one.
-    for (const FileEvent& event : hints.events) {
-      if (event.kind == FileEvent::Kind::kRemoved) recorder_.SetInode(event.path, 0);
-    }
+    recorder_.NoteEvents(tree, hints.events);
     std::set<std::string> same;
     if (HearsAll() && reconcile_at_ns_ != 0)
       same = ctimes_.Explain(tree, hints, &watcher_, &hints_);
@@ -317,7 +315,7 @@ class DocumentsSource::Capture {
   // Scans the whole tree with new watches, and so finds everything that events missed.
   Status Reconcile(const Tree& tree) {
     RETURN_IF_ERROR(watcher_.Reset());
-    hints_ = {};  // the scan finds all that
+    recorder_.NoteEvents(tree, std::exchange(hints_, {}).events);  // the scan finds all that
     lineage_.Forget();
     Publish("reconciling");
     scan_began_us_ = WallUs();
@@ -410,7 +408,7 @@ class DocumentsSource::Capture {
     const auto is_open = [&](const std::string& path) {
       return WriterOf(tree, path) == Writer::kSome;
     };
-    const Result<Outcomes> outcomes = recorder_.Record(tree, &candidates_, is_open);
+    const Result<Outcomes> outcomes = recorder_.Record(tree, &candidates_, is_open, vanished_);
     if (outcomes.status().code() == Code::kFull) {
       // Deletions and smaller files go on.
       no_room_ = recorder_.SetAside(outcomes.status(), &candidates_);
@@ -421,7 +419,7 @@ class DocumentsSource::Capture {
       switch (status.code()) {
         case Code::kOk: NoteRecorded(tree, path); break;
         case Code::kCorrupt:
-          auditor_.NoteDamaged(tree, path);
+          auditor_.NoteDamaged(path);
           rewritten_.erase(path);
           break;
         case Code::kUnavailable:

@@ -71,6 +71,7 @@ struct SourceStatus {
   uint64_t unreadable = 0;  // files and directories that could not be read
   uint64_t restless = 0;    // files that do not settle
   // The first paths of these two, and all damaged files. They are percent-encoded.
+  // Behind one that is recorded stand a blank, and the options that restore its trusted version.
   std::vector<std::string> unrecorded = {}, damaged = {};
   uint64_t unreadable_records = 0;  // records of any source that cannot be decoded
   uint64_t watches = 0;

@@ -115,7 +115,7 @@ class DocumentsAuditTest(DocumentsCase):
         self.assertEqual((found["differing"], found["troubles"]), (1, [trouble]))
         wait_for("the next audit to be equal", lambda: self.audits()[-1]["equal"])
         self.assertEqual(agent.documents("audit_repaired_total"), 1)
-        wait_for("no alarm", lambda: agent.get("/healthz")[0] == 200)
+        wait_for("the doubt", lambda: "paket/1/a.pdf (--as-of" in agent.get("/healthz")[1])
         recorded = [r for r in self.cluster.records()
                     if r["item"].startswith("document/") and int(r["index"]) > index]
         self.assertEqual([r["package"] for r in recorded], ["paket/1"], "recorded anew, and nothing else")
@@ -125,6 +125,8 @@ class DocumentsAuditTest(DocumentsCase):
         target, _ = self.restore_documents(self.cluster)
         for name in ("paket/1/a.pdf", "paket/2/a.pdf"):
             self.assertEqual(read(os.path.join(target, name)), read(os.path.join(self.uploads, name)))
+        os.utime(os.path.join(self.uploads, "paket/1/a.pdf"))
+        wait_for("no alarm", lambda: agent.get("/healthz")[0] == 200)
         say("bytes changed with size, mode and time put back: named by both audits, recorded anew")
 
     def test_what_the_log_lost_or_has_too_much(self):

@@ -4,6 +4,7 @@
 path a second directory has."""
 import mmap
 import os
+import re
 import shutil
 import signal
 import tempfile
@@ -31,14 +32,17 @@ class Unrecorded(DocumentsCase):
     def restored(self):
         return read(os.path.join(self.restore_documents(self.cluster)[0], BID))
 
-    def rot(self, agent):
-        """In a tmpfs, a write into a mapped page that was read before changes no time. An audit then finds it."""
-        path = os.path.join(self.uploads, BID)
+    def spoil(self, name):
+        """In a tmpfs, a write into a mapped page that was read before changes no time."""
+        path = os.path.join(self.uploads, name)
         before = os.stat(path).st_ctime_ns
         with open(path, "r+b") as file, mmap.mmap(file.fileno(), 0) as page:
             page[0] = page[0] ^ 1
         if os.stat(path).st_ctime_ns != before:
             self.skipTest("this kernel notes the write")
+
+    def rot(self, agent):
+        self.spoil(BID)
         agent.process.send_signal(signal.SIGUSR1)
         self.wait_named("upload-damaged", BID)
 
@@ -70,6 +74,88 @@ class Unrecorded(DocumentsCase):
         os.utime(path)
         self.wait_ended("upload-damaged")
         self.identical(self.cluster)
+
+    def open_in_memory(self, *names):
+        """Returns the agent, and the content of each file."""
+        self.uploads = tempfile.mkdtemp(dir="/dev/shm")
+        self.addCleanup(shutil.rmtree, self.uploads)
+        good = {name: read(self.write(name, self.content(4096))) for name in names}
+        agent = self.start_agent(self.cluster)
+        self.identical(self.cluster)
+        return agent, good
+
+    def at(self, name):
+        return os.path.join(self.uploads, name)
+
+    def wait_suspects(self, agent, *names):
+        """The agent has judged all that came before, and names exactly these. Returns the options behind each."""
+        marker = self.content(8).hex()
+        self.write(marker, b"baru")
+        wait_for("the new file", lambda: any(one["item"] == "document/" + marker for one in self.cluster.records()))
+        wait_for("the agent to rest", lambda: agent.documents("pending") == 0, 60)
+
+        def named():
+            return dict(re.findall(r"([\w/]+\.pdf)(?: \((--.*?)\))?", self.alarm("upload-damaged")))
+
+        wait_for(f"the alarm to name {names}", lambda: named().keys() == set(names), 60)
+        return {name: options.split() for name, options in named().items()}
+
+    def put_back(self, *options):
+        self.cluster.ctl("restore", "documents", "--to", self.uploads, "--overwrite", *options)
+
+    def test_known_damage_outlasts_new_modes_and_names(self):
+        agent, good = self.open_in_memory(BID)
+        self.rot(agent)
+        os.chmod(self.at(BID), 0o660)
+        self.wait_suspects(agent, BID)
+        self.assertEqual(self.restored(), good[BID])
+        agent.kill9()
+        os.chmod(self.at(BID), 0o600)
+        os.link(self.at(BID), self.at("tautan.pdf"))
+        agent.start()
+        self.assertEqual(self.wait_suspects(agent, BID, "tautan.pdf")[BID], [], "it is not recorded")
+        os.remove(self.at("tautan.pdf"))
+        os.rename(self.at("paket"), self.at("arsip"))
+        moved = BID.replace("paket", "arsip")
+        self.put_back(*self.wait_suspects(agent, moved)[moved])
+        os.rename(self.at(BID), self.at(moved))
+        self.wait_suspects(agent)
+        self.assertEqual(read(self.at(moved)), good[BID])
+        self.identical(self.cluster)
+
+    def test_unknown_damage_is_recorded_and_named(self):
+        agent, good = self.open_in_memory("owner.pdf", "mode.pdf", "name.pdf", "later.pdf", "sound.pdf")
+        agent.terminate()
+        for name in good.keys() - {"sound.pdf"}:
+            self.spoil(name)
+        os.chown(self.at("owner.pdf"), os.getuid(), os.getgid())
+        os.chmod(self.at("mode.pdf"), 0o660)
+        os.rename(self.at("name.pdf"), self.at("new.pdf"))
+        os.rename(self.at("sound.pdf"), self.at("moved.pdf"))
+        agent.start()
+        self.wait_suspects(agent, "owner.pdf", "mode.pdf", "new.pdf")
+        os.rename(self.at("later.pdf"), self.at("heard.pdf"))
+        self.identical(self.cluster)
+        agent.kill9()
+        os.chmod(self.at("owner.pdf"), 0o600)
+        agent.start()
+        options = self.wait_suspects(agent, "owner.pdf", "mode.pdf", "new.pdf", "heard.pdf")
+        self.put_back("--path", "owner.pdf", *options["owner.pdf"])
+        self.assertEqual(read(self.at("owner.pdf")), good["owner.pdf"])
+        os.utime(self.at("mode.pdf"))
+        os.remove(self.at("new.pdf"))
+        self.wait_suspects(agent, "heard.pdf")
+
+    def test_a_write_that_is_seen_is_no_damage(self):
+        agent, good = self.open_in_memory("copied.pdf", "replaced.pdf")
+        for name, put in zip(good, (shutil.copy2, os.rename)):
+            with tempfile.TemporaryDirectory(dir="/dev/shm") as outside:
+                other = self.write(os.path.join(outside, name), self.content(4096))
+                shutil.copystat(self.at(name), other)
+                put(other, self.at(name))
+        self.identical(self.cluster)
+        self.assertEqual([one for one in self.cluster.records() if "/suspect/" in one["item"]], [])
+        self.wait_suspects(agent)
 
     def test_a_link_and_a_second_directory(self):
         self.write(BID, b"pertama")

@@ -162,6 +162,18 @@ TEST_F(CheckedFilesTest, KnownDamageOutlastsAChownThatNobodyHasHeard) {
   EXPECT_EQ(Versions(), 1U);
 }
 
+TEST_F(CheckedFilesTest, DamageThatTheLogKnowsWithoutItsHashOutlastsAChmod) {
+  Rewrite("g00d");
+  node_.Put("-", "audit/documents/uji",
+            R"({"damaged":{"a/bid":)" + std::to_string(Facts().ctime_ns) + "}}");
+  Chown();
+  ASSERT_EQ(chmod((root_ / "a/bid").c_str(), 0700), 0);
+  Start();
+  ASSERT_TRUE(MomentPasses());
+  EXPECT_EQ(source_->status().damaged, Paths{"a/bid"});
+  EXPECT_EQ(Versions(), 1U);
+}
+
 TEST_F(CheckedFilesTest, AFileOfTheApplicationIsNeverOverwritten) {
   TakeOverRotten();
   {
