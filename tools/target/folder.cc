@@ -204,8 +204,8 @@ class FolderLooker {
       const bool runs = here && same_boot && !HasEnded(seat, self_);
       const bool mounted = !here && tree.id().second > kRootInodesMax;
       signs.was_seat |= runs || (here && (same_boot || signs.canary == CanarySign::kNone));
-      signs.is_read |=
-          present && (runs || (mounted && signs.canary == CanarySign::kCurrent) || has_our_mark);
+      signs.is_read |= present && (runs || (mounted && signs.canary == CanarySign::kCurrent) ||
+                                   ((mounted || here) && has_our_mark));
     }
     size_t left = kFilesSampled;
     for (auto one = by_ctime_.begin(); one != by_ctime_.end() && left > 0; ++one, --left) {
