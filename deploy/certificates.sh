@@ -64,6 +64,27 @@ names_in() {  # file
   ssl x509 -in "$1" -noout -ext subjectAltName
 }
 
+institution_of() {  # authority
+  names_in "$1" | sed -n 's|.*URI:spiffe://||p'
+}
+
+is_signed_here() {  # file
+  (ssl verify -no_check_time -trusted "$authority" "$1") >/dev/null 2>&1
+}
+
+is_own_page() {
+  [[ $(ssl x509 -in page.pem -noout -issuer -nameopt sep_comma_plus 2>/dev/null) == issuer=O=Kembar,* ]]
+}
+
+# For a file that this script could not make again.
+keep_copy() {  # file
+  local number=1
+  while [ -e "$1.before-$number" ] || [ -L "$1.before-$number" ]; do number=$((number + 1)); done
+  cp -p "$1" "$1.before-$number" 2>/dev/null || fail "$1 cannot be kept, and was not replaced (hint: do it as root)"
+  sync "$1.before-$number" . 2>/dev/null || sync
+  echo "A file was in the way, and is kept as $1.before-$number." >&2
+}
+
 # Whether the certificate is still valid after this many days.
 outlasts() {  # file, days
   (ssl x509 -in "$1" -noout -checkend $(($2 * day))) >/dev/null 2>&1
@@ -133,12 +154,16 @@ make_certificate() {  # kind, institution, name, days (optional)
   [ "$1" != person ] || days=90
   days=${4:-$days}
   [ "$1" != node ] || names+=",DNS:node.kembar"
+  if [ -e "$file" ] && [ "$(institution_of "$authority")" != "$2" ]; then
+    fail "$file was not replaced, because the authority here is not that of $2 (hint: type $(institution_of "$authority"))"
+  fi
   new=$(mktemp -d ./.kembar-new-XXXXXXXX)
   trap 'rm -rf "$new"' EXIT
   new_key -new -subj "/O=$2/CN=$3" -keyout "$new/key" -out "$new/request"
   ssl x509 -req -in "$new/request" -CA "$authority" -CAkey "$authority_key" -days "$days" -out "$new/certificate" \
     -extfile <(printf '%s\n' "subjectAltName=$names" "basicConstraints=critical,CA:FALSE" \
       "keyUsage=critical,digitalSignature" "extendedKeyUsage=serverAuth,clientAuth")
+  [ ! -e "$file" ] || is_signed_here "$file" || keep_copy "$file"
   put_in_place "$file"
   [ "$1" != person ] || [ ! -e "person-$3.crt" ] || put_public_part "$file" "person-$3.crt"
   echo "made $file for spiffe://$2/$1/$3, valid for $days days"
@@ -155,6 +180,7 @@ make_page_certificate() {  # host...
   new_key -x509 -days 825 -subj "/O=Kembar/CN=${1:0:64}" -addext "subjectAltName=${names#,}" \
     -addext "basicConstraints=critical,CA:FALSE" -addext "extendedKeyUsage=serverAuth" \
     -keyout "$new/key" -out "$new/certificate"
+  [ ! -e page.pem ] || is_own_page || keep_copy page.pem
   put_in_place page.pem
   echo "made page.pem for $*, valid for 825 days; a node without a page takes it with: systemctl reload kembard"
   echo "Compare this in the browser: $(ssl x509 -in page.pem -noout -fingerprint -sha256)"
@@ -199,7 +225,7 @@ renew_authority() {  # institution
 # Browsers must accept a new one again, so it stays while it outlasts the next renewal.
 renew_page() {
   if [ ! -e page.pem ] || outlasts page.pem 400; then return; fi
-  if [[ $(ssl x509 -in page.pem -noout -issuer -nameopt sep_comma_plus) != issuer=O=Kembar,* ]]; then
+  if ! is_own_page; then
     afterwards+=("page.pem was not made by Kembar, and was not renewed. Its issuer must renew it within 400 days.")
     return
   fi
@@ -219,15 +245,14 @@ renew() {  # key
   authority_key=$1
   find_authority
   local institution file uri kind name own=() afterwards=()
-  institution=$(names_in "$authority" | sed -n 's|.*URI:spiffe://||p')
+  institution=$(institution_of "$authority")
   for file in {node,agent,person}-*.pem person-*.crt; do
     [ -e "$file" ] || continue
     [[ $file == *.pem ]] || [ ! -e "${file%.crt}.pem" ] || continue
     kind=${file%%-*} name=${file#*-} name=${name%.*}
     [ -r "$file" ] || fail "$file cannot be read (hint: type the command with sudo)"
     uri=$(names_in "$file" 2>/dev/null | grep -o 'spiffe://[^, ]*') || uri=
-    if [ "$uri" != "spiffe://$institution/$kind/$name" ] ||
-      ! (ssl verify -no_check_time -trusted "$authority" "$file") >/dev/null 2>&1; then
+    if [ "$uri" != "spiffe://$institution/$kind/$name" ] || ! is_signed_here "$file"; then
       afterwards+=("$file was not renewed, because it is not $kind/$name of this authority.")
     elif [ "$kind" = person ] && grep -qi "$(ssl x509 -in "$file" -noout -serial | cut -d= -f2)" authorities.pem; then
       afterwards+=("$file was not renewed, because it is revoked.")
