@@ -101,7 +101,9 @@ Status ChooseRecorded(const client::LogHandle& handle, const Questions& question
     const std::optional<Recorded> unedited = RecordedIfUnedited(file);
     bool keep = !unedited || DaemonRuns("kembar-agent", AgentFilePath());
     if (!keep) {
-      ASSIGN_OR_RETURN(keep, LogHasSources(handle));
+      // The file says whose it is. --log may name the empty log of another office.
+      const std::string& its = file.config.log;
+      ASSIGN_OR_RETURN(keep, LogHasSources(its.empty() ? handle : handle.OfLog(its)));
     }
     if (keep) {
       ASSIGN_OR_RETURN(protection->recorded, KeepAgentFile(file, given));
