@@ -56,10 +56,28 @@ Status FetchPack(ObjectStore* bucket, const std::string& key, const std::filesys
   return WriteFile(file, bytes, kPrivateFile);
 }
 
+// A folder is called after the node that has made it. To shut out an earlier server of this node is
+// what was ordered. Any other node must have stopped, and one that runs keeps renewing its token.
+Status CheckNoOtherNodeUses(const BucketJob& job, const std::string& folder, ObjectStore* bucket) {
+  constexpr int64_t kQuietMinutes = 3;
+  const std::string maker = folder.substr(folder.find('-') + 1);
+  const auto own = BucketClaim::Open(job.data, job.node, bucket);
+  if (maker == job.node || (own.ok() && (*own)->made())) return {};  // it takes only its own again
+  return bucket->List(kOwners, [&](const ObjectInfo& token) -> Status {
+    if (token.name.key != kOwners + folder ||
+        WallUs() - token.modified_us > kQuietMinutes * 60'000'000)
+      return {};
+    return {Code::kPrecondition,
+            Msg("the folder {} is that of node {}, and is in use", {folder, maker}),
+            Msg("if that node is lost, type the command again in {} minutes", {kQuietMinutes})};
+  });
+}
+
 }  // namespace
 
 Status TakeBucket(const BucketJob& job, const std::string& folder) {
   ASSIGN_OR_RETURN(const StoppedHub hub, OpenStoppedHub(job));
+  RETURN_IF_ERROR(CheckNoOtherNodeUses(job, folder, hub.bucket.get()));
   RETURN_IF_ERROR(BucketClaim::Take(job.data, folder, hub.bucket.get()));
   // The folder may lack packs. Without this file, the scrub reads everything as if it were late.
   RETURN_IF_ERROR(DeleteDurably(job.data + kScrubFile));

@@ -157,6 +157,14 @@ Status RocksStore::MoveAside(const std::string& dir, const std::string& to) {
         Code::kNotFound, Msg("data directory {} does not exist", {dir}),
         Msg("there is nothing to rebuild; without --rebuild the node starts as an empty mirror")};
   }
+  // Damage may have taken some of these files, but hardly all.
+  bool of_node = fs::is_empty(dir, error);
+  for (const char* name : {"LOCK", "CURRENT", "IDENTITY", "written", "blobs/LOCK", "index/LOCK"})
+    of_node = of_node || fs::exists(fs::path(dir) / name, error) || error;
+  if (!of_node) {
+    return {Code::kPrecondition, Msg("{} is not the data directory of a node", {dir}),
+            Msg("nothing was changed; correct node.data")};
+  }
   if (fs::exists(to, error))
     return {Code::kExists, Msg("{} exists already", {to}), Msg("try again")};
   ASSIGN_OR_RETURN(const auto lock, LockDirectory(dir));

@@ -120,7 +120,8 @@ class BucketOfHub(DocumentsCase):
     def test_a_new_server_takes_the_packs_of_a_lost_one(self):
         cluster = self.make_cluster("tebo", "hub")
         hub = cluster["hub"]
-        set_blobs(hub, S3 + self.bucket("taken"))
+        blobs = S3 + self.bucket("taken")
+        set_blobs(hub, blobs)
         cluster.start()
         cluster.create_log("tebo")
         self.write("paket/1/a.pdf", self.content(1_500_000))
@@ -128,12 +129,16 @@ class BucketOfHub(DocumentsCase):
         self.identical(cluster)
         agent.terminate()
         wait_all_sent(hub)
+        other = self.make_cluster("hub2")["hub2"]
+        set_blobs(other, blobs)
+        refused = kembard(other, "--take-bucket", "unknown")
+        self.assert_one_line_error(refused, "has no folder unknown")
+        folder = re.search(r"it has these: ([\w-]+)", refused.err)[1]
+        self.assert_one_line_error(kembard(other, "--take-bucket", folder), "of node hub, and is in use")
         hub.kill9()
         shutil.rmtree(hub.data)
 
-        refused = kembard(hub, "--take-bucket", "unknown")
-        self.assert_one_line_error(refused, "has no folder unknown")
-        taken = kembard(hub, "--take-bucket", re.search(r"it has these: ([\w-]+)", refused.err)[1])
+        taken = kembard(hub, "--take-bucket", folder)
         self.assertEqual(taken.code, 0, str(taken))
         hub.start()
         cluster.wait_level()

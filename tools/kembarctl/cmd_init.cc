@@ -20,6 +20,7 @@
 #include "tools/site/local_postgres.h"
 #include "tools/site/running_site.h"
 #include "tools/site/set_up.h"
+#include "tools/site/site_look.h"
 #include "tools/takeover/readiness.h"
 
 namespace kembar::admin {
@@ -149,15 +150,12 @@ Result<Answer> RunInit(Context* context, const InitOptions& given) {
   site.dir = fs::absolute(site.dir, error).string();
   fs::create_directories(site.dir, error);
   if (error) return FileError(Msg("cannot use {}", {site.dir}), error);
-  if (fs::exists(site.dir + "/kembard.toml", error) && !site.join.empty()) {
+  if (IsConfigured(site.dir) && !site.join.empty()) {
     RETURN_IF_ERROR(AskCode(*context, &site));
     return JoinFromRunningSite(context, site.dir, site.join, site.code, site.allowed);
   }
-  if (fs::exists(site.dir + "/kembard.toml", error)) {
-    return Status(Code::kExists, Msg("this server is set up already: {}/kembard.toml", {site.dir}),
-                  Msg("to test it: kembarctl doctor; to take another server in: kembarctl invite"));
-  }
-  RETURN_IF_ERROR(AskAll(context, &site));
+  // SetUpSite refuses a server that is set up, whatever the answers would be.
+  if (!IsConfigured(site.dir)) RETURN_IF_ERROR(AskAll(context, &site));
   site.is_hub = [context, access_file = site.dir + "/access.toml"](const std::string& name) {
     return AskWhetherHub(*context, name, access_file);
   };

@@ -16,6 +16,7 @@
 #include "tools/site/invitation.h"
 #include "tools/site/join.h"
 #include "tools/site/running_site.h"
+#include "tools/site/site_look.h"
 #include "tools/takeover/new_server.h"
 
 namespace kembar::admin {
@@ -50,6 +51,16 @@ void TellOtherSitesToInvite(const std::vector<std::string>& sites, const std::st
   }
 }
 
+void TellOfKnownName(const client::LogHandle& own, const v1::StatusResponse& here,
+                     const SiteFiles& site, const Invitation& plan) {
+  if (!site.peers.contains(plan.name) && LogsOfSite(here, plan.name).empty()) return;
+  if (plan.replaces) return NameHandedPackages(own, here, plan.name);
+  Note(
+      Msg("Warning: this site knows {} already, and will refuse any other server of that name. For "
+          "another office, press Ctrl-C, and choose another name.",
+          {plan.name}));
+}
+
 void ShowInvitation(const Context& context, const SiteFiles& site, const Invitation& plan,
                     const std::string& address, const std::string& code) {
   std::string command = "sudo kembarctl init --join " + address + " --site " + plan.name;
@@ -60,11 +71,13 @@ void ShowInvitation(const Context& context, const SiteFiles& site, const Invitat
   const bool office = plan.kind == v1::Welcome::KIND_OFFICE;
   const Json json = {{"site", plan.name},  {"office", office},   {"logs", plan.logs},
                      {"address", address}, {"command", command}, {"code", code}};
-  const Layout layout =
-      Stack({office ? Line("{site} brings a log of its own, and this site keeps a copy of it.")
-                    : Line("{site} becomes a site of the log {logs}, and gets all its data."),
-             Line("At {site}, within an hour:"), Line("  {command}"),
-             Line("It asks for this code:  {code}")});
+  Layout becomes = office
+                       ? Line("{site} brings a log of its own, and this site keeps a copy of it.")
+                       : Line("{site} becomes a site of the log {logs}, and gets all its data.");
+  if (plan.kind == v1::Welcome::KIND_KNOWN_SITE)
+    becomes = Line("{site} may join again, for the log {logs}.");
+  const Layout layout = Stack({becomes, Line("At {site}, within an hour:"), Line("  {command}"),
+                               Line("It asks for this code:  {code}")});
   Print(context.globals.output == "json" ? Dump(json) + "\n" : layout(json));
   Note(Msg("Waiting for {}. The port of {} must be open for it.", {plan.name, address}));
 }
@@ -112,12 +125,12 @@ Result<Answer> RunInvite(Context* context, const InviteOptions& given) {
   ASSIGN_OR_RETURN(const client::LogHandle own, OpenSite(context->handle, options.dir));
   ASSIGN_OR_RETURN(const v1::StatusResponse here, AskOwnNode(own));
   ASSIGN_OR_RETURN(const SiteFiles site, ReadSiteFiles(options.dir));
-  // A hub leads a log while it fills a new server. A new office must not get that log.
-  if (options.log.empty() && WasSetUpAsHub(options.dir)) options.office = true;
+  options.at_hub = WasSetUpAsHub(options.dir);
   ASSIGN_OR_RETURN(const Invitation plan, PlanInvitation(here, options));
   ASSIGN_OR_RETURN(const HostPort listen, ParseHostPort(site.listen));
   ASSIGN_OR_RETURN(const HostPort reached, ParseHostPort(site.address));
   ASSIGN_OR_RETURN(const uint16_t port, InvitePort(listen, options.port));
+  TellOfKnownName(own, here, site, plan);
   Succession succession(own, plan, context->globals.yes);
   RETURN_IF_ERROR(succession.Agree());
   Invitation settled;
@@ -127,16 +140,24 @@ Result<Answer> RunInvite(Context* context, const InviteOptions& given) {
     ShowInvitation(*context, site, plan, JoinHostPort(reached.host, port), code);
     AdviseDiskIfSlow(here, plan, options.dir);
   };
-  host.admit = [&](const v1::Site& other, const v1::Candidacy& candidacy,
+  const auto take_in = [&](const v1::Site& other, const v1::Candidacy& candidacy, bool binding,
+                           v1::Welcome* welcome) -> Result<Invitation> {
+    ASSIGN_OR_RETURN(const Admission admission, PrepareAdmission(own, options.dir, options.allowed,
+                                                                 plan, other, candidacy, welcome));
+    if (!binding) return admission.settled;
+    RETURN_IF_ERROR(succession.MakeWay(other, candidacy));
+    RETURN_IF_ERROR(admission.changes.Write([&options] { return ReloadNode(options.dir); }));
+    return admission.settled;
+  };
+  host.admit = [&](const v1::Site& other, const v1::Candidacy& candidacy, bool binding,
                    v1::Welcome* welcome) -> Result<std::string> {
-    const auto make_way = [&] { return succession.MakeWay(other, candidacy); };
-    const Result<Invitation> taken =
-        TakeIn(own, options.dir, options.allowed, plan, other, candidacy, make_way, welcome);
+    const Result<Invitation> taken = take_in(other, candidacy, binding, welcome);
     if (!taken.ok())
       Note(Msg("{} has come, but cannot join. The invitation stays.", {other.name()}));
     if (!taken.ok()) PrintError(taken.status());
     ASSIGN_OR_RETURN(settled, taken);
-    if (welcome->hub()) office_leads = {candidacy.logs().begin(), candidacy.logs().end()};
+    if (binding && welcome->hub())
+      office_leads = {candidacy.logs().begin(), candidacy.logs().end()};
     return settled.logs.front();
   };
   ASSIGN_OR_RETURN(const v1::Site other,
@@ -156,6 +177,17 @@ Result<Answer> RunInvite(Context* context, const InviteOptions& given) {
   }
   Note(Msg("Next: {}", {"kembarctl --log " + settled.logs.front() + " status"}));
   return Answer{};
+}
+
+// The new server of a lost site may be the one that invites. But it would not offer a log that has
+// never had this site.
+Result<Occupant> LookAtHost(const SiteFiles& site, const v1::StatusResponse& here,
+                            const Joined& offer, const std::string& allowed) {
+  v1::Candidacy host;
+  host.set_set_up(true);
+  ASSIGN_OR_RETURN(const std::string its, InstitutionOf(offer.site.authority()));
+  const bool replace = offer.welcome.kind() != v1::Welcome::KIND_FURTHER_SITE || its == allowed;
+  return LookAtNewcomer(site, here, offer.site, host, {replace, allowed});
 }
 
 // Rights that access.toml has already stay as they are.
@@ -181,17 +213,24 @@ Result<Answer> JoinFromRunningSite(Context* context, const std::string& dir,
     const bool chosen = context->globals.log.empty() || context->globals.log == log.log();
     if (chosen && log.role() == v1::ROLE_PRIMARY) candidacy.add_logs(log.log());
   }
-  ASSIGN_OR_RETURN(const Joined joined,
-                   JoinSite(address, code, site.Describe(site.name), candidacy));
-  RETURN_IF_ERROR(CheckWelcome(here, candidacy, joined));
-  RETURN_IF_ERROR(site.CheckNewcomer(joined.site, allowed));
+  Occupant replaced = Occupant::kNone;
+  JoinGuest guest{.self = site.Describe(site.name), .code = code, .candidacy = candidacy};
+  guest.agree = [&](const Joined& offer) -> Status {
+    RETURN_IF_ERROR(CheckWelcome(here, candidacy, offer));
+    ASSIGN_OR_RETURN(replaced, LookAtHost(site, here, offer, allowed));
+    return SiteChanges().Trust(dir, offer.site, {.log = offer.log});  // whether the files allow it
+  };
+  ASSIGN_OR_RETURN(const Joined joined, JoinSite(address, &guest));
+  if (replaced == Occupant::kEarlier) NameHandedPackages(own, here, joined.site.name());
   ASSIGN_OR_RETURN(const bool hub, IsHubOf(dir, here, joined.site.name()));
   ASSIGN_OR_RETURN(const bool undecided, AreRightsUndecided(site, joined));
   const bool joins_hub = undecided && MayBeUntoldHub(joined.welcome)
                              ? AskWhetherHub(*context, joined.site.name(), site.access_file)
                              : joined.welcome.hub();
-  RETURN_IF_ERROR(
-      TrustSite(dir, joined.site, {.log = joined.log, .administer = !joins_hub, .ask_it = !hub}));
+  SiteChanges changes;
+  RETURN_IF_ERROR(changes.Trust(dir, joined.site,
+                                {.log = joined.log, .administer = !joins_hub, .ask_it = !hub}));
+  RETURN_IF_ERROR(changes.Write());
   RETURN_IF_ERROR(ReloadNode(dir));
   const std::string& other = joined.site.name();
   if (joined.welcome.kind() == v1::Welcome::KIND_OFFICE) {
@@ -228,9 +267,9 @@ void AddInviteCommand(CommandLine* line) {
       .Option("--allow-institution", &o->allowed,
               Msg("It may bring a further authority of this institution, which is known here"))
       .Option("--dir", &o->dir, Msg("Where the configuration is stored"))
-      .Footer(Msg("A site that a log here knows is replaced by the new server. At a primary site, "
-                  "or with --log, any other becomes one more mirror. At a site that only keeps "
-                  "copies, it is an office with a log of its own."));
+      .Footer(Msg("A site that a log here knows is replaced by the new server, but never with "
+                  "--office. At a primary site, or with --log, any other becomes one more mirror. "
+                  "At a site that only keeps copies, it is an office with a log of its own."));
 }
 
 }  // namespace kembar::admin

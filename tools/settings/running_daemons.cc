@@ -36,8 +36,7 @@ std::vector<RunningDaemon> RunningDaemons(const std::string& program) {
     if (!its) continue;
     // An absolute path replaces what stands before it.
     RunningDaemon one{.config = process.path() / "cwd" / *its};
-    if (std::filesystem::is_regular_file(one.config, error) &&
-        ReadNumber(process.path().filename().string(), &one.process))
+    if (ReadNumber(process.path().filename().string(), &one.process))
       daemons.push_back(std::move(one));
   }
   return daemons;

@@ -17,7 +17,12 @@ std::optional<std::string> ConfigOfDaemon(const std::vector<std::string>& words,
 
 struct RunningDaemon {
   int process = 0;
-  std::string config;  // an ordinary file
+  std::string config;  // the file may be gone
+
+  // The path that leads to what this daemon has under `path`. In a container, that is another file.
+  std::string Sees(const std::string& path) const {
+    return path.starts_with("/proc/") ? path : "/proc/" + std::to_string(process) + "/root" + path;
+  }
 };
 std::vector<RunningDaemon> RunningDaemons(const std::string& program);
 

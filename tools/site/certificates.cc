@@ -31,16 +31,19 @@ Status GiveToService(const std::string& path) {
   return SystemError(Msg("cannot give {} to user kembar", {path}));
 }
 
-Status Certificates::SetAside(const std::string& name) {
-  const std::string path = dir_ + "/" + name;
-  if (!NameIsTaken(path)) return {};
+Result<std::string> SetFileAside(const std::string& path) {
+  if (!NameIsTaken(path)) return std::string();
   int number = 1;
   while (NameIsTaken(path + ".before-" + std::to_string(number))) ++number;
-  const std::string aside = path + ".before-" + std::to_string(number);
+  std::string aside = path + ".before-" + std::to_string(number);
   if (std::rename(path.c_str(), aside.c_str()) != 0)
     return SystemError(Msg("set {} aside", {path}));
-  kept_.push_back(aside);
-  return SyncDirectory(dir_);
+  RETURN_IF_ERROR(SyncParentDirectory(path));
+  return aside;
+}
+
+Status Certificates::SetAside(const std::string& name) const {
+  return SetFileAside(dir_ + "/" + name).status();
 }
 
 // The program writes into the current directory.
@@ -49,12 +52,15 @@ Result<std::string> Certificates::RunMaker(std::vector<std::string> words) const
   return OutputOf({.words = std::move(words), .directory = dir_});
 }
 
-Status Certificates::MakeAuthority() {
+bool Certificates::HasAuthority() const {
   const std::string authority = ContentOrNothing(dir_ + "/authority.pem");
   const Result<std::string> its = InstitutionOf(authority);
-  if (its.ok() && *its == institution_ &&
-      IsKeyOf(ContentOrNothing(dir_ + "/authority.key"), authority))
-    return {};
+  return its.ok() && *its == institution_ &&
+         IsKeyOf(ContentOrNothing(dir_ + "/authority.key"), authority);
+}
+
+Status Certificates::MakeAuthority() {
+  if (HasAuthority()) return {};
   RETURN_IF_ERROR(SetAside("authority.key"));
   RETURN_IF_ERROR(SetAside("authority.pem"));
   return RunMaker({"authority", institution_}).status();

@@ -8,6 +8,7 @@
 #pragma once
 
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "replicator/base/status.h"
@@ -20,6 +21,8 @@ class Certificates {
   Certificates(std::string dir, std::string institution)
       : dir_(std::move(dir)), institution_(std::move(institution)) {}
 
+  // Whether the folder has an authority of this institution, with its key.
+  bool HasAuthority() const;
   Status MakeAuthority();
   // `kind` is "node" or "agent". Only the services, and root, may read the file KIND-NAME.pem.
   Status MakeForService(const std::string& kind, const std::string& name);
@@ -31,18 +34,16 @@ class Certificates {
   // Returns the SHA-256 fingerprint. The certificate signs itself, so people need that to trust it.
   Result<std::string> MakeForPage(const std::string& host);
 
-  // The new paths of the files that were in the way.
-  const std::vector<std::string>& kept() const { return kept_; }
-
  private:
   Status Make(const std::string& kind, const std::string& name);
   Result<std::string> RunMaker(std::vector<std::string> words) const;
-  Status SetAside(const std::string& name);
+  Status SetAside(const std::string& name) const;
 
   const std::string dir_, institution_;
-  std::vector<std::string> kept_;
 };
 
+// Renames a file to PATH.before-N, and returns that path. Empty: there is no such file.
+Result<std::string> SetFileAside(const std::string& path);
 // Gives a file or a folder to the user of the services, if this process is root.
 Status GiveToService(const std::string& path);
 

@@ -13,16 +13,6 @@ const v1::LogStatus* HeldLog(const v1::StatusResponse& here, const std::string& 
   return found == here.logs().end() ? nullptr : &*found;
 }
 
-bool HearsSite(const v1::StatusResponse& here, const std::string& name) {
-  return std::ranges::any_of(here.logs(), [&name](const v1::LogStatus& log) {
-    const bool follows = log.role() == v1::ROLE_MIRROR && log.state() != v1::LOG_STATE_NO_PRIMARY;
-    if (follows && log.primary() == name) return true;
-    return std::ranges::any_of(log.peers(), [&name](const v1::PeerStatus& peer) {
-      return peer.name() == name && peer.connected();
-    });
-  });
-}
-
 }  // namespace
 
 Result<Invitation> PlanInvitation(const v1::StatusResponse& here, const Invited& invited) {
@@ -30,7 +20,10 @@ Result<Invitation> PlanInvitation(const v1::StatusResponse& here, const Invited&
     return Status(Code::kInvalid, Msg("{} is this site", {invited.name}),
                   Msg("name the site that is to join"));
   }
-  Invitation known{v1::Welcome::KIND_REPLACEMENT, invited.name};
+  Invitation known{invited.office ? v1::Welcome::KIND_KNOWN_SITE : v1::Welcome::KIND_REPLACEMENT,
+                   invited.name,
+                   {},
+                   !invited.office};
   std::vector<std::string> offered;
   for (const v1::LogStatus& log : here.logs()) {
     if (!invited.log.empty() && !client::IsSame(log.log(), invited.log)) continue;
@@ -42,15 +35,18 @@ Result<Invitation> PlanInvitation(const v1::StatusResponse& here, const Invited&
     }
   }
   if (!known.logs.empty()) return known;
-  if (invited.office || (offered.empty() && invited.log.empty())) {
-    return Invitation{v1::Welcome::KIND_OFFICE, invited.name};
+  // A server may be lost before any log knows it. A site of another log was not meant.
+  const bool replaces = !invited.office && LogsOfSite(here, invited.name).empty();
+  // A hub leads a log while it fills a new server. A new office must not get that log.
+  if (invited.office || (invited.log.empty() && (offered.empty() || invited.at_hub))) {
+    return Invitation{v1::Welcome::KIND_OFFICE, invited.name, {}, replaces};
   }
   if (offered.empty()) {
     return Status(Code::kNotFound, Msg("this site does not hold the log {}", {invited.log}),
                   Msg("kembarctl log list"));
   }
   if (offered.size() == 1 && (here.logs_size() == 1 || !invited.log.empty())) {
-    return Invitation{v1::Welcome::KIND_FURTHER_SITE, invited.name, offered};
+    return Invitation{v1::Welcome::KIND_FURTHER_SITE, invited.name, offered, replaces};
   }
   return Status(Code::kInvalid, Msg("this site holds several logs"),
                 Msg("for a new office add --office; for a mirror of one log add --log"));
@@ -63,11 +59,9 @@ Result<Invitation> SettleInvitation(const v1::StatusResponse& here, Invitation p
                   Msg("the invitation is for {}, not for {}", {plan.name, name}),
                   Msg("at the new site, type the command again with --site {}", {plan.name}));
   }
-  if (plan.kind == v1::Welcome::KIND_REPLACEMENT) {
+  if (plan.kind == v1::Welcome::KIND_REPLACEMENT || plan.kind == v1::Welcome::KIND_KNOWN_SITE) {
     if (candidacy.set_up()) plan.kind = v1::Welcome::KIND_KNOWN_SITE;
-    if (candidacy.set_up() || !HearsSite(here, name)) return plan;
-    return Status(Code::kPrecondition, Msg("the old server of {} still answers", {name}),
-                  Msg("stop kembard there first"));
+    return plan;
   }
   if (plan.kind == v1::Welcome::KIND_FURTHER_SITE && candidacy.new_log().empty()) return plan;
   std::string log = candidacy.new_log().empty() ? name : candidacy.new_log();
@@ -84,7 +78,7 @@ Result<Invitation> SettleInvitation(const v1::StatusResponse& here, Invitation p
                   Msg("another office has a log called {} at {}", {log, here.node()}),
                   Msg("choose another name with --id"));
   }
-  return Invitation{v1::Welcome::KIND_OFFICE, name, {log}};
+  return Invitation{v1::Welcome::KIND_OFFICE, name, {log}, plan.replaces};
 }
 
 std::vector<std::string> LogsOfSilentPrimary(const v1::StatusResponse& here,
@@ -95,6 +89,15 @@ std::vector<std::string> LogsOfSilentPrimary(const v1::StatusResponse& here,
     return log == nullptr || log->control().primary() != plan.name ||
            log->state() != v1::LOG_STATE_NO_PRIMARY;
   });
+  return logs;
+}
+
+std::vector<std::string> LogsOfSite(const v1::StatusResponse& here, const std::string& name) {
+  const auto is_it = [&name](const std::string& site) { return client::IsSame(site, name); };
+  std::vector<std::string> logs;
+  for (const v1::LogStatus& log : here.logs()) {
+    if (std::ranges::any_of(SitesOf(log), is_it)) logs.push_back(log.log());
+  }
   return logs;
 }
 

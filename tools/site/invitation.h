@@ -19,6 +19,7 @@ struct Invited {
   std::string name;
   std::string log = {};  // it is to hold this log; empty: not said
   bool office = false;   // it is to bring a log of its own
+  bool at_hub = false;   // this site was set up as a hub
 };
 
 struct Invitation {
@@ -26,11 +27,13 @@ struct Invitation {
   std::string name;
   // The first is told to the other site. An office that has not chosen one gets its own name.
   std::vector<std::string> logs = {};
+  bool replaces = false;  // a new server may take the place of a lost one of this name
 };
 
 // What the invitation grants, as it is shown before anybody comes. A site that the logs here know
-// is replaced. Any other becomes a mirror of the log that this site leads. A site that leads none
-// hands out no log unless it is told to, so the other one is an office.
+// is replaced; with `office`, only that site itself may come again. Any other becomes a mirror of
+// the log that this site leads. A site that leads none hands out no log unless it is told to, so
+// the other one is an office.
 Result<Invitation> PlanInvitation(const v1::StatusResponse& here, const Invited& invited);
 // What follows when that site has come. It never grants more than the plan.
 Result<Invitation> SettleInvitation(const v1::StatusResponse& here, Invitation plan,
@@ -40,6 +43,8 @@ Result<Invitation> SettleInvitation(const v1::StatusResponse& here, Invitation p
 std::vector<std::string> LogsOfSilentPrimary(const v1::StatusResponse& here,
                                              const Invitation& plan);
 
+// The logs here that have a site of this name, in upper or lower case.
+std::vector<std::string> LogsOfSite(const v1::StatusResponse& here, const std::string& name);
 // The sites of the log, apart from this one and the newcomer.
 std::vector<std::string> OtherSitesOf(const v1::StatusResponse& here, const std::string& log,
                                       const std::string& newcomer);

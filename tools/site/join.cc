@@ -68,6 +68,11 @@ std::string ProofOfMore(const std::string& key, const std::string& proof, const 
   return Proof(key, "more", proof, v1::Site(), more);
 }
 
+// An older host takes a question for a wrong code, and changes nothing. It would overlook a field.
+std::string ProofOfGuest(const std::string& key, const v1::JoinRequest& request, bool binding) {
+  return Proof(key, binding ? "joins" : "asks", request.nonce(), request.site(), "");
+}
+
 class Service final : public v1::Join::Service {
  public:
   explicit Service(const JoinHost& host) : key_(KeyOf(host.code)), host_(host) {}
@@ -75,9 +80,10 @@ class Service final : public v1::Join::Service {
   grpc::Status Exchange(grpc::ServerContext* context, const v1::JoinRequest* request,
                         v1::JoinResponse* response) override {
     const std::lock_guard lock(mutex_);
-    const Status joined = Admit(*request, response);
+    const bool binding = Same(request->proof(), ProofOfGuest(key_, *request, /*binding=*/true));
+    const Status joined = Admit(*request, binding, response);
     // A site that has given up gets no answer, so it must be able to come again.
-    if (joined.ok() && !context->IsCancelled()) {
+    if (binding && joined.ok() && !context->IsCancelled()) {
       joined_ = true;
       site_.set_value(request->site());
     }
@@ -87,12 +93,12 @@ class Service final : public v1::Join::Service {
   std::future<v1::Site> site() { return site_.get_future(); }
 
  private:
-  Status Admit(const v1::JoinRequest& request, v1::JoinResponse* response) {
+  Status Admit(const v1::JoinRequest& request, bool binding, v1::JoinResponse* response) {
     const v1::Site& other = request.site();
     const std::string& name = host_.self.name();
     v1::Candidacy candidacy;
     const bool has_more = !request.candidacy().empty() || !request.candidacy_proof().empty();
-    if (!Same(request.proof(), Proof(key_, "joins", request.nonce(), other, "")) ||
+    if (!Same(request.proof(), ProofOfGuest(key_, request, binding)) ||
         (has_more && !Same(request.candidacy_proof(),
                            ProofOfMore(key_, request.proof(), request.candidacy()))) ||
         !candidacy.ParseFromString(request.candidacy())) {
@@ -109,7 +115,7 @@ class Service final : public v1::Join::Service {
     }
     if (joined_) return {Code::kExists, Msg("another site has joined already")};
     v1::Welcome welcome;
-    ASSIGN_OR_RETURN(const std::string log, host_.admit(other, candidacy, &welcome));
+    ASSIGN_OR_RETURN(const std::string log, host_.admit(other, candidacy, binding, &welcome));
     *response->mutable_site() = host_.self;
     response->mutable_site()->set_wall_us(WallUs());
     response->set_log(log);
@@ -141,6 +147,44 @@ Result<v1::JoinResponse> ExchangeAt(const std::string& address, const v1::JoinRe
   const auto join = v1::Join::NewStub(channel);
   return client::Call(join.get(), &v1::Join::Stub::Exchange, request, kAdmissionWait,
                       Msg::Plain(address));
+}
+
+Result<Joined> AskHost(const std::string& address, const std::string& key, const JoinGuest& guest,
+                       bool binding) {
+  v1::JoinRequest request;
+  *request.mutable_site() = guest.self;
+  request.mutable_site()->set_wall_us(WallUs());
+  request.set_nonce(RandomBytes(16));
+  request.set_proof(ProofOfGuest(key, request, binding));
+  request.set_candidacy(guest.candidacy.SerializeAsString());
+  request.set_candidacy_proof(ProofOfMore(key, request.proof(), request.candidacy()));
+  Result<v1::JoinResponse> response = ExchangeAt(address, request);
+  const auto nobody_waits = [](const Status& status) {
+    return status.code() == Code::kUnavailable || status.code() == Code::kUnimplemented;
+  };
+  if (nobody_waits(response.status())) {
+    const Status first = response.status();
+    if (const Result<HostPort> at = ParseHostPort(address); at.ok() && at->port < UINT16_MAX) {
+      response = ExchangeAt(JoinHostPort(at->host, static_cast<uint16_t>(at->port + 1)), request);
+    }
+    if (nobody_waits(response.status()) || response.status().code() == Code::kTimeout) {
+      return first.WithHint(
+          Msg("the other site must wait in `kembarctl init` or `kembarctl invite`, and the port "
+              "that it shows must be open"));
+    }
+  }
+  RETURN_IF_ERROR(response.status());
+  Joined joined{response->site(), response->log(), {}};
+  const bool invited = !response->welcome().empty();
+  const std::string proof =
+      Proof(key, invited ? "invites" : "waits", request.nonce(), joined.site, joined.log);
+  if (!Same(response->proof(), proof) ||
+      (invited && !Same(response->welcome_proof(), ProofOfMore(key, proof, response->welcome()))) ||
+      !joined.welcome.ParseFromString(response->welcome())) {
+    return Status(Code::kInvalid, Msg("the answer of {} does not match this code", {address}),
+                  Msg("somebody may be intercepting the connection: call the other site"));
+  }
+  return joined;
 }
 
 }  // namespace
@@ -186,42 +230,18 @@ Result<v1::Site> WaitForSite(const std::string& listen, const JoinHost& host, cl
                 Msg("type the same command again"));
 }
 
-Result<Joined> JoinSite(const std::string& address, const std::string& code, const v1::Site& self,
-                        const v1::Candidacy& candidacy) {
-  const std::string key = KeyOf(code);
-  v1::JoinRequest request;
-  *request.mutable_site() = self;
-  request.mutable_site()->set_wall_us(WallUs());
-  request.set_nonce(RandomBytes(16));
-  request.set_proof(Proof(key, "joins", request.nonce(), request.site(), ""));
-  request.set_candidacy(candidacy.SerializeAsString());
-  request.set_candidacy_proof(ProofOfMore(key, request.proof(), request.candidacy()));
-  Result<v1::JoinResponse> response = ExchangeAt(address, request);
-  const auto nobody_waits = [](const Status& status) {
-    return status.code() == Code::kUnavailable || status.code() == Code::kUnimplemented;
-  };
-  if (nobody_waits(response.status())) {
-    const Status first = response.status();
-    if (const Result<HostPort> at = ParseHostPort(address); at.ok() && at->port < UINT16_MAX) {
-      response = ExchangeAt(JoinHostPort(at->host, static_cast<uint16_t>(at->port + 1)), request);
-    }
-    if (nobody_waits(response.status()) || response.status().code() == Code::kTimeout) {
-      return first.WithHint(
-          Msg("the other site must wait in `kembarctl init` or `kembarctl invite`, and the port "
-              "that it shows must be open"));
-    }
+Result<Joined> JoinSite(const std::string& address, JoinGuest* guest) {
+  const std::string key = KeyOf(guest->code);
+  const Result<Joined> offered = AskHost(address, key, *guest, /*binding=*/false);
+  if (offered.status().code() != Code::kDenied) {
+    RETURN_IF_ERROR(offered.status());
+    RETURN_IF_ERROR(guest->agree(*offered));
   }
-  RETURN_IF_ERROR(response.status());
-  Joined joined{response->site(), response->log(), {}};
-  const bool invited = !response->welcome().empty();
-  const std::string proof =
-      Proof(key, invited ? "invites" : "waits", request.nonce(), joined.site, joined.log);
-  if (!Same(response->proof(), proof) ||
-      (invited && !Same(response->welcome_proof(), ProofOfMore(key, proof, response->welcome()))) ||
-      !joined.welcome.ParseFromString(response->welcome())) {
-    return Status(Code::kInvalid, Msg("the answer of {} does not match this code", {address}),
-                  Msg("somebody may be intercepting the connection: call the other site"));
-  }
+  Result<Joined> joined = AskHost(address, key, *guest, /*binding=*/true);
+  const Code code = joined.status().code();
+  guest->may_be_trusted =
+      code != Code::kDenied && code != Code::kPrecondition && code != Code::kExists;
+  if (joined.ok()) RETURN_IF_ERROR(guest->agree(*joined));
   return joined;
 }
 

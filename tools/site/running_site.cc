@@ -17,11 +17,14 @@
 #include "node/service/own_address.h"
 #include "proto/wire/convert.h"
 #include "replicator/base/config_text.h"
+#include "replicator/base/escape.h"
 #include "replicator/base/utf8.h"
 #include "replicator/schema/limits.h"
+#include "replicator/text/texts.h"
 #include "tools/client/log_handle.h"
 #include "tools/settings/site_edits.h"
 #include "tools/settings/takeover_file.h"
+#include "tools/site/site_look.h"
 #include "tools/site/this_server.h"
 
 namespace kembar::admin {
@@ -29,35 +32,13 @@ namespace {
 
 constexpr char kNodeFile[] = "kembard.toml";
 constexpr client::Millis kMemberWait = std::chrono::minutes(2);
+constexpr size_t kHandedNamedMax = 5;
 
-// The new texts of files. Nothing is written before all of them are known to be well-formed.
-class SiteChanges {
- public:
-  Status Edit(const std::string& file, const std::function<std::string(std::string)>& edit) {
-    std::error_code error;
-    if (!std::filesystem::exists(file, error)) return {};
-    ASSIGN_OR_RETURN(const std::string before, ReadConfigFile(file));
-    std::string after = edit(before);
-    if (after == before) return {};
-    if (file.ends_with(".toml")) {
-      RETURN_IF_ERROR(ConfigFile::Parse(after, file, {kTopOfFile}).status());
-    }
-    texts_.emplace_back(file, std::move(after));
-    return {};
-  }
-  Status Write() const {
-    for (const auto& [file, text] : texts_) {
-      ASSIGN_OR_RETURN(const NewFile as_before, LikeFile(file));  // notify.toml may hold a password
-      const Status written = WriteFile(file, text, as_before);
-      RETURN_IF_ERROR(::geteuid() == 0 ? written
-                                       : written.WithHint(Msg("type the command with sudo")));
-    }
-    return {};
-  }
-
- private:
-  std::vector<std::pair<std::string, std::string>> texts_;
-};
+Status RewriteSiteFile(const std::string& file, const std::string& text) {
+  ASSIGN_OR_RETURN(const NewFile as_before, LikeFile(file));  // notify.toml may hold a password
+  const Status written = WriteFile(file, text, as_before);
+  return ::geteuid() == 0 ? written : written.WithHint(Msg("type the command with sudo"));
+}
 
 // Adds an address to the key `node` of kembarctl.toml.
 std::string WithSeed(std::string text, const std::string& address) {
@@ -112,40 +93,6 @@ v1::Site SiteFiles::Describe(const std::string& site) const {
   return described;
 }
 
-Status SiteFiles::CheckNewcomer(const v1::Site& other, const std::string& allowed) const {
-  ASSIGN_OR_RETURN(const std::string its, InstitutionOf(other.authority()));
-  RETURN_IF_ERROR(kName.check(other.name()));
-  RETURN_IF_ERROR(kDial.check(other.address()));
-  const auto peer = peers.find(other.name());
-  const std::string expected = peer == peers.end() ? "" : peer->second.institution;
-  if (its == allowed || its == expected) return {};
-  if (!expected.empty()) {
-    return {Code::kPrecondition,
-            Msg("site {} belongs to the institution {}, not to {}", {other.name(), expected, its}),
-            Msg("at the new site, type the command again with --institution {}", {expected})};
-  }
-  // A renewed authority has the key that it had before.
-  const std::vector<std::string> known = AuthoritiesOf(authorities, its);
-  const auto is_known = [&known](const std::string& one) {
-    return std::ranges::any_of(known, [&one](const auto& old) { return HaveSameKey(old, one); });
-  };
-  if (known.empty() || std::ranges::all_of(AuthoritiesOf(other.authority(), its), is_known))
-    return {};
-  return {Code::kPrecondition,
-          Msg("the institution {} is known at {} with another authority", {its, name}),
-          Msg("if {} really belongs to it, add at {} the option --allow-institution {}",
-              {other.name(), name, its})};
-}
-
-Status CheckWouldTrust(const v1::Site& newcomer, const v1::Candidacy& candidacy,
-                       const v1::Site& known) {
-  if (!candidacy.only_own_authority()) return {};
-  SiteFiles its;
-  its.name = newcomer.name();
-  its.authorities = newcomer.authority();
-  return its.CheckNewcomer(known, "");
-}
-
 Result<SiteFiles> ReadSiteFiles(const std::string& dir) {
   const std::string file = dir + "/" + kNodeFile;
   ASSIGN_OR_RETURN(const std::string text, ReadConfigFile(file));
@@ -191,7 +138,41 @@ Result<bool> IsHubOf(const std::string& dir, const v1::StatusResponse& here,
          !IsPreparedForSpse(dir);
 }
 
-Status TrustSite(const std::string& dir, const v1::Site& other, const Sharing& sharing) {
+Status SiteChanges::Edit(const std::string& file,
+                         const std::function<std::string(std::string)>& edit) {
+  std::error_code error;
+  if (!std::filesystem::exists(file, error)) return {};
+  auto text = std::ranges::find(texts_, file, &Text::file);
+  if (text == texts_.end()) {
+    ASSIGN_OR_RETURN(const std::string before, ReadConfigFile(file));
+    text = texts_.insert(text, Text{file, before, before});
+  }
+  text->after = edit(text->after);
+  if (text->after == text->before || !file.ends_with(".toml")) return {};
+  return ConfigFile::Parse(text->after, file, {kTopOfFile}).status();
+}
+
+Status SiteChanges::Write(const std::function<Status()>& then) const {
+  // A failover may lie between, and another invitation may have ended meanwhile.
+  for (const Text& text : texts_) {
+    ASSIGN_OR_RETURN(const std::string now, ReadConfigFile(text.file));
+    if (now == text.before) continue;
+    return {Code::kPrecondition, Msg("somebody else has just changed {}", {text.file}),
+            Msg("type the same command again")};
+  }
+  Status done;
+  for (const Text& text : texts_) {
+    if (done.ok() && text.after != text.before) done = RewriteSiteFile(text.file, text.after);
+  }
+  if (done.ok()) done = then();
+  for (auto text = texts_.rbegin(); !done.ok() && text != texts_.rend(); ++text) {
+    if (text->after != text->before && ContentOrNothing(text->file) == text->after)
+      RETURN_IF_ERROR(RewriteSiteFile(text->file, text->before).Prepend(done.what()));
+  }
+  return done;
+}
+
+Status SiteChanges::Trust(const std::string& dir, const v1::Site& other, const Sharing& sharing) {
   ASSIGN_OR_RETURN(const SiteFiles site, ReadSiteFiles(dir));
   ASSIGN_OR_RETURN(const std::string institution, InstitutionOf(other.authority()));
   if (!IsPlainName(sharing.log, kLogIdBytesMax)) {
@@ -201,30 +182,29 @@ Status TrustSite(const std::string& dir, const v1::Site& other, const Sharing& s
   const auto moved = [&](std::string text) {
     return WithAddress(std::move(text), old_address, other.address());
   };
-  SiteChanges changes;
   // The rights come before the authority, because a node that has no entry may copy every log.
-  RETURN_IF_ERROR(changes.Edit(site.access_file, [&](const std::string& text) {
+  RETURN_IF_ERROR(Edit(site.access_file, [&](const std::string& text) {
     if (institution == site.institution) return text;
     if (sharing.may_be_hub) return WithAccessForNow(text, institution, sharing.log);
     return WithAccess(text, institution, sharing.log, sharing.administer);
   }));
-  RETURN_IF_ERROR(changes.Edit(site.authorities_file, [&](std::string pem) {
+  RETURN_IF_ERROR(Edit(site.authorities_file, [&](std::string pem) {
     return WithAuthorities(std::move(pem), other.authority(), institution);
   }));
-  RETURN_IF_ERROR(changes.Edit(dir + "/" + kSavedSitesFile, [&](const std::string& text) {
+  RETURN_IF_ERROR(Edit(dir + "/" + kSavedSitesFile, [&](const std::string& text) {
     return sharing.ask_it ? WithSeed(moved(text), other.address()) : moved(text);
   }));
-  RETURN_IF_ERROR(changes.Edit(dir + "/agent.toml", moved));
+  RETURN_IF_ERROR(Edit(dir + "/agent.toml", moved));
   for (const char* file : {"notify.toml", "notify.draft.toml"}) {
-    RETURN_IF_ERROR(changes.Edit(dir + "/" + file, [&](const std::string& text) {
+    RETURN_IF_ERROR(Edit(dir + "/" + file, [&](const std::string& text) {
       return WithListValue(moved(text), "logs", sharing.log);
     }));
   }
-  RETURN_IF_ERROR(changes.Edit(dir + "/" + kNodeFile, [&](const std::string& text) {
+  RETURN_IF_ERROR(Edit(dir + "/" + kNodeFile, [&](const std::string& text) {
     return WithListValue(WithPeer(text, other.name(), other.address(), institution), "accept_logs",
                          sharing.log);
   }));
-  return changes.Write();
+  return {};
 }
 
 Status ReloadNode(const std::string& dir) {
@@ -238,8 +218,7 @@ Status ReloadNode(const std::string& dir) {
 }
 
 Result<client::LogHandle> OpenSite(const client::LogHandle& handle, const std::string& dir) {
-  std::error_code error;
-  if (!std::filesystem::exists(dir + "/" + kNodeFile, error)) {
+  if (!IsConfigured(dir)) {
     return Status(Code::kNotFound, Msg("this server is not set up"), Msg("sudo kembarctl init"));
   }
   if (::access(dir.c_str(), W_OK) != 0) {
@@ -282,14 +261,49 @@ Status PutMember(const client::LogHandle& handle, const std::string& log, const 
   }
 }
 
-Result<Invitation> TakeIn(const client::LogHandle& own, const std::string& dir,
-                          const std::string& allowed, const Invitation& plan, const v1::Site& other,
-                          const v1::Candidacy& candidacy, const std::function<Status()>& make_way,
-                          v1::Welcome* welcome) {
+void NameHandedPackages(const client::LogHandle& own, const v1::StatusResponse& here,
+                        const std::string& name) {
+  Audience* const audience = own.audience();
+  audience->Note(
+      Msg("This site knows {} already. A new server of that name takes its place and its "
+          "rights. Another office needs another name.",
+          {name}));
+  client::ChannelPool channels;
+  for (const std::string& log : LogsOfSite(here, name)) {
+    std::vector<v1::Package> packages;
+    const auto add = [&packages](const v1::ListPackagesResponse& part) {
+      packages.insert(packages.end(), part.packages().begin(), part.packages().end());
+      return true;
+    };
+    const Status listed = client::ReadStream(
+        channels.Get(own.options().nodes)->tender, &v1::Tender::Stub::ListPackages,
+        client::RequestFor<v1::ListPackagesRequest>(log), add, own.deadline());
+    if (!listed.ok()) {  // a person who invites may lack the right to read
+      audience->Note(Msg("It gets all packages of the log {}. They cannot be listed: {}",
+                         {log, listed.what()}));
+      continue;
+    }
+    std::erase_if(packages, [](const v1::Package& one) { return one.package() == "-"; });
+    if (packages.empty()) continue;
+    audience->Note(Msg("It gets {} {package|packages} of the log {}, with all bids. The newest:",
+                       {CountMsg(packages.size()), log}));
+    std::ranges::sort(packages, std::greater(), &v1::Package::last_index);
+    packages.resize(std::min(packages.size(), kHandedNamedMax));
+    for (const v1::Package& one : packages) {
+      const std::string title = one.title().empty() ? "" : "  " + one.title();
+      audience->Note(Msg::Plain("  " + PlainLine(one.package() + title)));
+    }
+  }
+}
+
+Result<Admission> PrepareAdmission(const client::LogHandle& own, const std::string& dir,
+                                   const std::string& allowed, const Invitation& plan,
+                                   const v1::Site& other, const v1::Candidacy& candidacy,
+                                   v1::Welcome* welcome) {
   ASSIGN_OR_RETURN(const v1::StatusResponse here, AskOwnNode(own));
   ASSIGN_OR_RETURN(const SiteFiles site, ReadSiteFiles(dir));
   ASSIGN_OR_RETURN(const Invitation settled, SettleInvitation(here, plan, other.name(), candidacy));
-  RETURN_IF_ERROR(site.CheckNewcomer(other, allowed));
+  RETURN_IF_ERROR(LookAtNewcomer(site, here, other, candidacy, {plan.replaces, allowed}).status());
   RETURN_IF_ERROR(CheckWouldTrust(other, candidacy, site.Describe(site.name)));
   for (const std::string& name : OtherSitesOf(here, settled.logs.front(), other.name())) {
     const v1::Site third = site.Describe(name);
@@ -300,15 +314,15 @@ Result<Invitation> TakeIn(const client::LogHandle& own, const std::string& dir,
   ASSIGN_OR_RETURN(const bool was_hub, IsHubOf(dir, here, other.name()));
   const bool hub = was_hub || settled.kind == v1::Welcome::KIND_OFFICE;
   const bool hub_comes = candidacy.hub() && settled.kind == v1::Welcome::KIND_KNOWN_SITE;
-  RETURN_IF_ERROR(make_way());
+  Admission admission{settled, {}};
   for (const std::string& log : settled.logs) {
-    RETURN_IF_ERROR(TrustSite(dir, other, {.log = log, .administer = !hub_comes, .ask_it = !hub}));
+    RETURN_IF_ERROR(admission.changes.Trust(
+        dir, other, {.log = log, .administer = !hub_comes, .ask_it = !hub}));
   }
-  RETURN_IF_ERROR(ReloadNode(dir));
   welcome->set_kind(settled.kind);
   welcome->set_hub(hub);
   welcome->set_no_hub(!hub);
-  return settled;
+  return admission;
 }
 
 }  // namespace kembar::admin

@@ -29,16 +29,8 @@ struct SiteFiles {
 
   // This site or one of its peers, as another site must know it. Without an authority: unknown.
   v1::Site Describe(const std::string& site) const;
-  // Whether `other` may be trusted. An authority can vouch for all of its institution, so a second
-  // one for a known institution needs a reason: it replaces the peer of this name, or a person has
-  // `allowed` that institution.
-  Status CheckNewcomer(const v1::Site& other, const std::string& allowed) const;
 };
 Result<SiteFiles> ReadSiteFiles(const std::string& dir);
-// Whether a new server will trust the site `known`. The site that takes it in asks this before it
-// changes a file, so that no site is left half joined.
-Status CheckWouldTrust(const v1::Site& newcomer, const v1::Candidacy& candidacy,
-                       const v1::Site& known);
 
 // Whether `init --hub` has set this site up.
 bool WasSetUpAsHub(const std::string& dir);
@@ -52,8 +44,23 @@ struct Sharing {
   bool ask_it = true;       // kembarctl asks that site, too. A hub does not ask all its offices.
   bool may_be_hub = false;  // it has not said yet what it is, so `administer` waits for that
 };
-// Writes into the files that this site trusts `other`, and shares a log with it.
-Status TrustSite(const std::string& dir, const v1::Site& other, const Sharing& sharing);
+// The new texts of a site's files. Nothing is written before all are known to be well-formed.
+class SiteChanges {
+ public:
+  // Prepares that the site in `dir` trusts `other`, and shares a log with it.
+  Status Trust(const std::string& dir, const v1::Site& other, const Sharing& sharing);
+  // Writes the files, and calls `then`. If either fails, it writes the old texts again. The changes
+  // take no right and no authority away, so a kill between two files does not either.
+  Status Write(const std::function<Status()>& then = [] { return Status(); }) const;
+
+ private:
+  struct Text {
+    std::string file, before, after;
+  };
+  Status Edit(const std::string& file, const std::function<std::string(std::string)>& edit);
+
+  std::vector<Text> texts_;
+};
 // Tells the running node to read its files again.
 Status ReloadNode(const std::string& dir);
 
@@ -65,11 +72,19 @@ std::vector<std::string> SitesOf(const v1::LogStatus& log);
 // Adds a site to the log, or gives it its new address. It waits for up to two minutes.
 Status PutMember(const client::LogHandle& handle, const std::string& log, const v1::Site& site);
 
-// Changes the files of the site that `own` asks, before the `other` gets its answer. `allowed` is
-// as for CheckNewcomer. `make_way` is called after all checks, and before the first change.
-Result<Invitation> TakeIn(const client::LogHandle& own, const std::string& dir,
-                          const std::string& allowed, const Invitation& plan, const v1::Site& other,
-                          const v1::Candidacy& candidacy, const std::function<Status()>& make_way,
-                          v1::Welcome* welcome);
+// Tells which packages a server gets that takes the place of the site `name`.
+void NameHandedPackages(const client::LogHandle& own, const v1::StatusResponse& here,
+                        const std::string& name);
+
+struct Admission {
+  Invitation settled;
+  SiteChanges changes;
+};
+// Makes all checks of the site that `own` asks, and prepares its files. It changes nothing.
+// `allowed` is the institution that may bring a further authority.
+Result<Admission> PrepareAdmission(const client::LogHandle& own, const std::string& dir,
+                                   const std::string& allowed, const Invitation& plan,
+                                   const v1::Site& other, const v1::Candidacy& candidacy,
+                                   v1::Welcome* welcome);
 
 }  // namespace kembar::admin

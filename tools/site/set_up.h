@@ -23,9 +23,10 @@ struct SetUp : NewSite {
   std::function<bool(const std::string& name)> is_hub;
 };
 
-// Makes the certificates, meets the `other` site, writes the configuration, and starts the node. It
-// completes `site` by what the other has said. Returns whether this site leads the log, and so has
-// SPSE. Then the log is created, and this program has the new certificate of its person.
+// Prepares the keys apart, meets the `other` site, installs the files when both have agreed, and
+// starts the node. It completes `site` by what the other has said. Returns whether this site leads
+// the log, and so has SPSE. Then the log is created, and this program has the new certificate of
+// its person.
 Result<bool> SetUpSite(const client::LogHandle& handle, SetUp* site, v1::Site* other);
 
 }  // namespace kembar::admin

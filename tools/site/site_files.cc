@@ -37,26 +37,9 @@ Status WriteSiteFile(const std::string& dir, const char* name, const std::string
   return WriteFile(dir + "/" + name, text, {.mode = 0644});
 }
 
-void TellOfKept(const Certificates& certificates, Audience* audience) {
-  for (const std::string& path : certificates.kept())
-    audience->Note(Msg("A file was in the way, and is kept as {}.", {path}));
-}
-
-Status MakePageCertificate(const NewSite& site, Audience* audience) {
-  ASSIGN_OR_RETURN(const HostPort at, ParseHostPort(site.listen));
-  Certificates certificates(site.dir, site.institution);
-  const Result<std::string> fingerprint =
-      certificates.MakeForPage(IsWildcard(at.host) ? client::HostName() : at.host);
-  TellOfKept(certificates, audience);
-  RETURN_IF_ERROR(fingerprint.status());
-  audience->Note(
-      Msg("{}\n  {}", {Msg("The SHA-256 fingerprint of the page's certificate:"), *fingerprint}));
-  return {};
-}
-
 // Gives the other institution the rights that the runbook needs, but only on the log that both
 // sites hold.
-Status WriteAccess(const NewSite& site, const std::string& institution) {
+Status WriteAccess(const NewSite& site, const std::string& institution, const std::string& draft) {
   std::string text = Fill(
       "# Written by kembarctl init. Who may do what at this site: docs/auditor/security.md\n"
       "# A change counts from the next call on. Nothing has to be restarted.\n#\n"
@@ -66,16 +49,17 @@ Status WriteAccess(const NewSite& site, const std::string& institution) {
   text += OwnDrillEntry(site.institution);
   if (institution != site.institution)
     text += AccessEntries(institution, site.log, !site.joins_hub);
-  return WriteSiteFile(site.dir, "access.toml", text);
+  return WriteSiteFile(draft, "access.toml", text);
 }
 
-Status WriteNode(const NewSite& site, const v1::Site& other, const std::string& institution) {
+Status WriteNode(const NewSite& site, const v1::Site& other, const std::string& institution,
+                 const std::string& draft) {
   const std::string peer =
       other.name().empty() ? "" : WithPeer("", other.name(), other.address(), institution);
   const std::string logs = site.log.empty() ? "" : Quoted(site.log);
   const std::string announced =
       site.address == site.listen ? "" : "\naddress = " + Quoted(site.address);
-  return WriteSiteFile(site.dir, "kembard.toml",
+  return WriteSiteFile(draft, "kembard.toml",
                        "# Written by kembarctl init. Every key: docs/reference/configuration.md\n"
                        "[node]\nname = " +
                            Quoted(site.site) + "\nlisten = " + Quoted(site.listen) + announced +
@@ -107,9 +91,9 @@ Status PrepareDataFolder(const std::string& data) {
 }
 
 // Everything but the receivers is filled in. The file counts only when it is called notify.toml.
-Status WriteNotifyDraft(const NewSite& site, const v1::Site& other) {
+Status WriteNotifyDraft(const NewSite& site, const v1::Site& other, const std::string& draft) {
   return WriteSiteFile(
-      site.dir, "notify.draft.toml",
+      draft, "notify.draft.toml",
       Fill("# Whom Kembar tells that something is wrong: docs/more/notify.md\n"
            "site = {}\nnodes = {}\n{}certificate = {}\nauthorities = {}\n\n"
            "# Enter your own addresses and your mail server.\n"
@@ -169,42 +153,46 @@ std::string PersonName() {
   return name == nullptr ? "admin" : name;
 }
 
-Status MakeCertificates(const NewSite& site, Audience* audience) {
-  Certificates certificates(site.dir, site.institution);
-  Status made = certificates.MakeAuthority();
-  if (made.ok()) made = certificates.MakeForService("node", site.site);
-  if (made.ok()) made = certificates.MakeForPerson(PersonName());
-  // Only a second person can approve of a loss.
-  if (made.ok())
-    made = certificates.MakeForPerson(PersonName() == "colleague" ? "admin" : "colleague");
-  if (made.ok()) made = certificates.MakeForDrill();
+std::vector<std::string> FirstPeople() {
+  return {PersonName(), PersonName() == "colleague" ? "admin" : "colleague"};
+}
+
+Result<std::string> MakeCertificates(const NewSite& site, const std::string& draft) {
+  Certificates certificates(draft, site.institution);
+  RETURN_IF_ERROR(certificates.MakeAuthority());
+  RETURN_IF_ERROR(certificates.MakeForService("node", site.site));
+  for (const std::string& person : FirstPeople())
+    RETURN_IF_ERROR(certificates.MakeForPerson(person));
+  RETURN_IF_ERROR(certificates.MakeForDrill());
   // A takeover needs this one, and authority.key will be offline on that day.
-  if (made.ok()) made = certificates.MakeForService("agent", "spse");
-  TellOfKept(certificates, audience);
-  return made;
+  RETURN_IF_ERROR(certificates.MakeForService("agent", "spse"));
+  ASSIGN_OR_RETURN(const HostPort at, ParseHostPort(site.listen));
+  return certificates.MakeForPage(IsWildcard(at.host) ? client::HostName() : at.host);
+}
+
+Status PrepareData(const NewSite& site) {
+  const std::string data = BesideFile(site.data, site.dir + "/kembard.toml");
+  RETURN_IF_ERROR(PrepareDataFolder(data));
+  return site.dir == kConfigDir ? OpenDataFolder(data) : Status();
 }
 
 Status WriteConfiguration(const NewSite& site, const v1::Site& self, const v1::Site& other,
-                          Audience* audience) {
+                          const std::string& draft) {
   ASSIGN_OR_RETURN(const std::string institution,
                    InstitutionOf((other.name().empty() ? self : other).authority()));
-  RETURN_IF_ERROR(WriteSiteFile(site.dir, "authorities.pem",
+  RETURN_IF_ERROR(WriteSiteFile(draft, "authorities.pem",
                                 WithAuthorities(self.authority(), other.authority(), institution)));
-  const std::string data = BesideFile(site.data, site.dir + "/kembard.toml");
-  RETURN_IF_ERROR(PrepareDataFolder(data));
-  if (site.dir == kConfigDir) RETURN_IF_ERROR(OpenDataFolder(data));
   if (!site.recorded.empty()) {
     RETURN_IF_ERROR(
-        WriteAgent(site.dir, AgentSections(LocalAddressOf(site.listen), other.address(), site.log),
+        WriteAgent(draft, AgentSections(LocalAddressOf(site.listen), other.address(), site.log),
                    site.recorded));
   }
-  RETURN_IF_ERROR(WriteNotifyDraft(site, other));
-  RETURN_IF_ERROR(WriteAccess(site, institution));
-  RETURN_IF_ERROR(MakePageCertificate(site, audience));
+  RETURN_IF_ERROR(WriteNotifyDraft(site, other, draft));
+  RETURN_IF_ERROR(WriteAccess(site, institution, draft));
   RETURN_IF_ERROR(WriteSavedSites(
-      site.dir, {AddressesOf(site, other), site.site, site.dir + "/person-" + PersonName() + ".pem",
-                 site.dir + "/agent-drill.pem", site.dir + "/authorities.pem"}));
-  return WriteNode(site, other, institution);  // last: with this file the server counts as set up
+      draft, {AddressesOf(site, other), site.site, site.dir + "/person-" + PersonName() + ".pem",
+              site.dir + "/agent-drill.pem", site.dir + "/authorities.pem"}));
+  return WriteNode(site, other, institution, draft);
 }
 
 // While PostgreSQL is down, any user could put a socket of his own into /tmp.

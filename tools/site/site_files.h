@@ -6,6 +6,7 @@
 
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "kembar/v1/join.pb.h"
 #include "replicator/base/status.h"
@@ -45,13 +46,17 @@ std::string PageListenOf(const std::string& address);
 
 // The name in the certificate of the person who types the command.
 std::string PersonName();
+// This person and a colleague. Only a second person can approve of a loss.
+std::vector<std::string> FirstPeople();
 
-// Creates the institution's authority, and certificates for the node, the agents and this person.
-Status MakeCertificates(const NewSite& site, Audience* audience);
-// Writes all files of the configuration. The server then counts as set up. A new hub has an
-// empty `other`, and no log.
+// Creates in the folder `draft` the institution's authority, and certificates for the node, the
+// agents, the first people and the page. Returns the fingerprint of the page's certificate.
+Result<std::string> MakeCertificates(const NewSite& site, const std::string& draft);
+// Makes the data directory, if the node could not, and lets the service reach it.
+Status PrepareData(const NewSite& site);
+// Writes all files of the configuration into `draft`. A new hub has an empty `other`, and no log.
 Status WriteConfiguration(const NewSite& site, const v1::Site& self, const v1::Site& other,
-                          Audience* audience);
+                          const std::string& draft);
 
 // The part of a DSN that names this folder of sockets. Pure.
 std::string SocketKeywords(const std::string& socket_dir);

@@ -6,7 +6,6 @@
 #include <algorithm>
 #include <filesystem>
 #include <memory>
-#include <sstream>
 
 #include "node/service/config_file.h"
 #include "node/service/files.h"
@@ -37,6 +36,14 @@ int DaemonProcess(const std::string& program, const std::string& config) {
       return one.process;
   }
   return 0;
+}
+
+bool DaemonRunsIn(const std::string& program, const std::string& dir) {
+  return std::ranges::any_of(RunningDaemons(program), [&dir](const RunningDaemon& one) {
+    std::error_code error;
+    return std::filesystem::equivalent(std::filesystem::path(one.Sees(one.config)).parent_path(),
+                                       dir, error);
+  });
 }
 
 Result<std::string> FetchPage(const std::string& address, const std::string& path) {

@@ -33,6 +33,8 @@ int DaemonProcess(const std::string& program, const std::string& config);
 inline bool DaemonRuns(const std::string& program, const std::string& config) {
   return DaemonProcess(program, config) != 0;
 }
+// Whether its configuration file was in `dir` when it started. That file may be gone.
+bool DaemonRunsIn(const std::string& program, const std::string& dir);
 
 // Asks a daemon of this server for a page such as "/metrics". kUnavailable: it does not answer.
 Result<std::string> FetchPage(const std::string& address, const std::string& path);

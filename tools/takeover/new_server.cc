@@ -119,7 +119,8 @@ Status Succession::Agree() {
   ASSIGN_OR_RETURN(const auto all, FindNeeded());
   for (const auto& [log, needed] : all) {
     // A site that answers with its log may join again. MakeWay refuses a new server in its place.
-    if (!needed.request.without.empty() && needed.handle.Site(plan_.name).ok()) continue;
+    const bool only_itself = !plan_.replaces || needed.handle.Site(plan_.name).ok();
+    if (!needed.request.without.empty() && only_itself) continue;
     if (!IsUnattended()) {
       RETURN_IF_ERROR(AgreeTo(needed));
       continue;

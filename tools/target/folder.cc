@@ -97,9 +97,12 @@ class FolderLooker {
   // An agent often has no right to write a canary. On its own machine, its process tells of it.
   Status FindAgents() {
     for (const RunningDaemon& daemon : RunningDaemons("kembar-agent")) {
+      if (std::error_code error; !std::filesystem::is_regular_file(daemon.config, error)) continue;
       const Result<AgentFile> file = ReadAgentFile(daemon.config);
       struct stat facts {};
-      if (!file.ok() || ::stat(file->documents.c_str(), &facts) != 0) continue;
+      if (!file.ok() || file->documents.empty() ||
+          ::stat(daemon.Sees(file->documents).c_str(), &facts) != 0)
+        continue;
       ASSIGN_OR_RETURN(const bool known, KnowsAgent(daemon.process, *file));
       if (!known) strange_agents_.emplace(Tree::Id(facts.st_dev, facts.st_ino), daemon.config);
     }

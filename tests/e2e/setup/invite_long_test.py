@@ -9,8 +9,6 @@ from cluster import main, program, run, wait_for
 from init_case import CODE, InitCase
 from page_case import Visitor
 
-KEPT = "A file was in the way"  # the keys of an attempt under another name
-
 
 class InviteTest(InitCase):
     def test_a_second_authority_of_the_own_institution_needs_both_sites(self):
@@ -54,7 +52,7 @@ class InviteTest(InitCase):
         for right, wrong, error in ((words[-1], CODE, "not the code"), ("tebo", "bungo", "invitation is for tebo"),
                                     ("tebo.go.id", "jambi.go.id", "belongs to the institution tebo.go.id")):
             typed = [wrong if word == right else word for word in words]
-            self.assert_one_line_error(run(program("kembarctl"), *typed, *tebo.own), error, notes=KEPT)
+            self.assert_one_line_error(run(program("kembarctl"), *typed, *tebo.own), error)
         self.assertEqual(jambi.read("authorities.pem"), before)
         self.finish(self.begin(tebo, *words, *tebo.own))
         tebo.boot()
@@ -88,7 +86,7 @@ class InviteTest(InitCase):
         thief = self.server("sarolangun")
         waiting, words = self.invite(hub, thief.name)
         for more, error in ((["--id", "bungo"], "another office"), (["--institution", "bungo.go.id"], "authority")):
-            self.assert_one_line_error(run(program("kembarctl"), *words, *thief.own, *more), error, notes=KEPT)
+            self.assert_one_line_error(run(program("kembarctl"), *words, *thief.own, *more), error)
         waiting.kill()
 
         tebo, _ = self.pair()

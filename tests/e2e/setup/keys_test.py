@@ -24,10 +24,10 @@ class KeysTest(ClusterTest):
     def keys_now(self):
         return {path.name: path.read_text() for path in self.etc.iterdir() if "PRIVATE KEY" in path.read_text()}
 
-    def init(self, institution):
+    def init(self, institution, code=0):
         done = run(program("kembarctl"), "init", "--alone", "--site", "tebo", "--institution", institution,
                    "--address", "127.0.0.1:7401", "--dir", self.etc, "--data", self.path("data"))
-        self.assertEqual(done.code, 0, str(done))
+        self.assertEqual(done.code, code, str(done))
         return done
 
     def test_init_for_another_institution_keeps_each_key_and_says_where(self):
@@ -53,6 +53,26 @@ class KeysTest(ClusterTest):
         for words, name in ((("site", "tebokab.go.id", "node/tebo"), "node-tebo.pem"),
                             (("authority", "tebokab.go.id"), "authority.pem")):
             self.assert_one_line_error(self.certificates(*words), name, "there already")
+        self.assertEqual(self.keys_now(), before)
+
+    def test_a_mistyped_domain_replaces_no_certificate(self):
+        self.assert_one_line_error(self.certificates("node", "tebo.go.id", "tebo"), "not replaced", "tebokab.go.id")
+        self.assertEqual(self.keys_now(), self.keys)
+
+    def test_a_key_of_another_issuer_is_kept(self):
+        (self.etc / "page.pem").write_text(self.keys["node-tebo.pem"])
+        (self.etc / "node-tebo.pem").write_text(self.keys["page.pem"])
+        for words in 2 * (("page", "tebo"), ("node", "tebokab.go.id", "tebo")):
+            self.assertEqual(self.certificates(*words).code, 0)
+        self.assertEqual({name: key for name, key in self.keys_now().items() if ".before-" in name}, {
+            "page.pem.before-1": self.keys["node-tebo.pem"], "node-tebo.pem.before-1": self.keys["page.pem"]})
+
+    def test_init_knows_a_site_by_its_keys(self):
+        self.init("tebokab.go.id")
+        for name in ("kembard.toml", "authority.key"):
+            (self.etc / name).unlink()
+        before = self.keys_now()
+        self.assertIn("was set up before", self.init("tebokab.go.id", code=1).err)
         self.assertEqual(self.keys_now(), before)
 
 

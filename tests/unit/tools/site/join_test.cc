@@ -22,9 +22,12 @@ v1::Site SiteCalled(const std::string& name) {
 }
 
 // Asks until the first site listens.
-Result<Joined> Join(const std::string& address, const std::string& name) {
+Result<Joined> Join(const std::string& address, const std::string& name,
+                    const Status& verdict = {}) {
+  JoinGuest guest{.self = SiteCalled(name), .code = kCode};
+  guest.agree = [&verdict](const Joined&) { return verdict; };
   while (true) {
-    Result<Joined> joined = JoinSite(address, kCode, SiteCalled(name));
+    Result<Joined> joined = JoinSite(address, &guest);
     if (joined.status().code() != Code::kUnavailable) return joined;
   }
 }
@@ -34,7 +37,7 @@ TEST(Join, RefusesASecondSiteOfTheSameNameAndWaitsOn) {
   const std::string address = ListeningSocket::Open("127.0.0.1:0")->address();
   auto other = std::async(std::launch::async, [&address] {
     JoinHost host{.self = SiteCalled("lpse"), .code = kCode};
-    host.admit = [](const auto&, const auto&, auto*) { return std::string("lpse"); };
+    host.admit = [](const auto&, const auto&, bool, auto*) { return std::string("lpse"); };
     return WaitForSite(address, host, std::chrono::minutes(1));
   });
   EXPECT_THAT(Join(address, "LPSE").status().message(),
@@ -45,6 +48,24 @@ TEST(Join, RefusesASecondSiteOfTheSameNameAndWaitsOn) {
   const Result<v1::Site> joiner = other.get();
   ASSERT_TRUE(joiner.ok()) << joiner.status().ToString();
   EXPECT_EQ(joiner->name(), "jambi");
+}
+
+TEST(Join, TakesNobodyInWhoRefusesTheAnswer) {
+  const std::string address = ListeningSocket::Open("127.0.0.1:0")->address();
+  std::vector<std::string> taken;
+  auto other = std::async(std::launch::async, [&] {
+    JoinHost host{.self = SiteCalled("hub"), .code = kCode};
+    host.admit = [&taken](const v1::Site& site, const auto&, bool binding, auto*) {
+      if (binding) taken.push_back(site.name());
+      return site.name();
+    };
+    return WaitForSite(address, host, std::chrono::minutes(1));
+  });
+  EXPECT_EQ(Join(address, "bungo", {Code::kExists, Msg::Plain("no")}).status().code(),
+            Code::kExists);
+  EXPECT_TRUE(Join(address, "tebo").ok());
+  EXPECT_TRUE(other.get().ok());
+  EXPECT_THAT(taken, ::testing::ElementsAre("tebo"));
 }
 
 }  // namespace
