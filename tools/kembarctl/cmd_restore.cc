@@ -215,7 +215,7 @@ Result<Answer> RepairDatabase(Context* context, const restore::RepairOptions& op
       Msg("--overwrite takes the log's state for all of them"));
   const Layout refused =
       ShowNotes("refused", Line("In a state that the log does not know (newer, or not ours):"));
-  return Answer{std::move(json), Stack({deleted, refused}), kExitFailed, trouble};
+  return Answer{std::move(json), Stack({deleted, refused, TakenNotes()}), kExitFailed, trouble};
 }
 
 Result<Answer> RunRestorePostgres(Context* context, const TargetOptions& options) {

@@ -12,6 +12,7 @@
 #include <set>
 
 #include "replicator/base/escape.h"
+#include "replicator/schema/percent.h"
 #include "tools/documents/staged.h"
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/deletions.h"
@@ -42,7 +43,7 @@ struct PackageRestoreOptions : Application {
 struct PackageFiles {
   std::vector<documents::PlacedDocument> write;
   Json listed = Json::array();  // those of `write`
-  Json newer = Json::array();
+  Json newer = Json::array(), taken = Json::array();
   uint64_t bytes = 0, there = 0;
 };
 
@@ -146,6 +147,7 @@ class PackageRestorer {
       for (const ReleasedDocument& one : released_) own->insert(one.placed.document.path);
     }
     const auto is_foreign = [&](const std::string& path) {
+      if (wanted_.rules.taken.contains(DocumentItem(EncodePath(path)))) return true;
       if (!tree_->Stat(path).ok()) return false;
       if (!own) {
         const Result<WantedPackage> now = FindWantedPackage(context_->handle, package_, wish);
@@ -172,6 +174,21 @@ class PackageRestorer {
     }
   }
 
+  // A row may lead another package to a file that the log has not seen yet.
+  Result<bool> NoteIfTaken(const std::string& path, bool differs) {
+    const std::string item = DocumentItem(EncodePath(path));
+    std::string taker;
+    if (wanted_.rules.taken.contains(item)) {
+      taker = wanted_.rules.taken.at(item);
+    } else if (differs) {
+      ASSIGN_OR_RETURN(taker, wanted_.takers->Of(item));
+    }
+    if (taker.empty()) return false;
+    files_.taken.push_back({{"package", taker}, {"path", JsonPath(path)}});
+    if (!options_.overwrite) wanted_.rules.files_away.insert(item);
+    return true;
+  }
+
   Status CompareFiles() {
     using documents::Occupant;
     for (const documents::PlacedDocument& placed : wanted_.documents) {
@@ -184,14 +201,18 @@ class PackageRestorer {
       }
       if (occupant == Occupant::kSame) {
         ++files_.there;
-      } else if (occupant == Occupant::kOtherFile && !options_.overwrite) {
+        continue;
+      }
+      const bool differs = occupant == Occupant::kOtherFile;
+      ASSIGN_OR_RETURN(const bool taken, NoteIfTaken(document.path, differs));
+      if ((differs || taken) && !options_.overwrite) {
         files_.newer.push_back({{"path", path}});
       } else {
         ASSIGN_OR_RETURN(const documents::Owner owner, OwnerFor(document.path));
         files_.listed.push_back({{"path", path},
                                  {"bytes", document.size},
                                  {"owner", owner.Text()},
-                                 {"replaces", occupant == Occupant::kOtherFile}});
+                                 {"replaces", differs}});
         files_.write.push_back(placed);
         files_.bytes += document.size;
       }
@@ -311,6 +332,7 @@ class PackageRestorer {
             {"documents", refused ? Json::array() : files_.listed},
             {"newer_rows", newer_rows},
             {"newer_files", files_.newer},
+            {"taken_files", files_.taken},
             {"missing", missing},
             {"earlier", earlier_},
             {"replaced_files", replaced_},
@@ -323,9 +345,12 @@ class PackageRestorer {
   Answer MakeAnswer() const {
     const Layout newer =
         Stack({Rows("newer_rows", "CHANGED ROW {table} | KEY {key} | COLUMNS {columns}"),
-               Rows("newer_files", "CHANGED FILE {path}")});
+               Rows("newer_files", "CHANGED FILE {path}"),
+               If("taken_files", Line("Warning: other packages have these paths now, and "
+                                      "--overwrite replaces their files.")),
+               Rows("taken_files", "PACKAGE {package} | FILE {path}")});
     if (Refused()) {
-      return {Facts(), newer, kExitFailed,
+      return {Facts(), Stack({newer, TakenNotes()}), kExitFailed,
               Status(Code::kDiverged,
                      Msg("SPSE has rows or files of {} in another state; nothing was changed",
                          {package_}),
@@ -333,8 +358,10 @@ class PackageRestorer {
                          "what has changed"))};
     }
     const bool nothing = rows_.Written() == 0 && files_.write.empty();
+    const bool lacks = !earlier_.is_null() || !rows_.misfits.empty() || !rows_.taken.empty() ||
+                       !rows_.tied.empty() || !files_.taken.empty();
     const Layout summary =
-        nothing && (!earlier_.is_null() || !rows_.misfits.empty()) ? Line("Nothing was restored.")
+        nothing && lacks ? Line("Nothing was restored.")
         : nothing ? Line("Nothing was restored: SPSE lacks nothing that the log has of {package}.")
         : options_.dry_run
             ? Line(

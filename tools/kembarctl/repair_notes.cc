@@ -70,15 +70,25 @@ Json WithRepairNotes(const restore::RepairReport& report, Json json) {
   json["taken_rows"] = ListOf(report.taken, [](const restore::RowNote& one) -> Json {
     return {{"package", one.package}, {"table", one.table.Display()}, {"key", one.key}};
   });
+  json["tied_rows"] = ListOf(report.tied, [](const restore::RowNote& one) -> Json {
+    return {{"table", one.table.Display()}, {"key", one.key}};
+  });
   return json;
+}
+
+Layout TakenNotes() {
+  return Stack(
+      {If("taken_rows", Line("Warning: rows of other packages have these keys now, and --overwrite "
+                             "replaces them. The log keeps the values that it has recorded.")),
+       Rows("taken_rows", "PACKAGE {package} | TABLE {table} | KEY {key}"),
+       If("tied_rows", Line("Warning: these rows stay away, because they would lead to a row or a "
+                            "file of another package.")),
+       Rows("tied_rows", "TABLE {table} | KEY {key}")});
 }
 
 Layout RepairNotes(const restore::RepairReport& report) {
   std::vector<Layout> parts = {
-      Rows("raised_sequences", "RAISED SEQUENCE {name} | FROM {from} | TO {to}"),
-      If("taken_rows", Line("Warning: rows of other packages have these keys now, and --overwrite "
-                            "replaces them. The log keeps their values.")),
-      Rows("taken_rows", "PACKAGE {package} | TABLE {table} | KEY {key}")};
+      Rows("raised_sequences", "RAISED SEQUENCE {name} | FROM {from} | TO {to}"), TakenNotes()};
   uint64_t as_of = UINT64_MAX;
   bool may_set = false;
   for (const auto& [misfit, count] : report.misfits) {

@@ -15,9 +15,10 @@ inline constexpr Words kSetValueHelp(
     "SCHEMA.TABLE.COLUMN=VALUE in SQL, for old rows that lack today's value; may be repeated");
 Result<restore::GivenValues> ParseGivenValues(const std::vector<std::string>& options);
 
-// Adds the keys "fitted" and "raised_sequences".
+// Adds the keys "fitted", "raised_sequences", "taken_rows" and "tied_rows".
 Json WithRepairNotes(const restore::RepairReport& report, Json json);
-// It needs these keys.
+// Both need these keys. The first is a part of the second.
+Layout TakenNotes();
 Layout RepairNotes(const restore::RepairReport& report);
 // Whether rows stay away because their table is gone.
 bool LeavesRows(const restore::RepairReport& report);

@@ -2,13 +2,11 @@
 #include "tools/recover/package_past.h"
 
 #include <algorithm>
-#include <filesystem>
 #include <iterator>
 #include <tuple>
 #include <utility>
 
 #include "node/service/language.h"
-#include "replicator/base/check.h"
 #include "replicator/base/escape.h"
 #include "replicator/log/record.h"
 #include "replicator/schema/attachment.h"
@@ -16,7 +14,6 @@
 #include "replicator/schema/percent.h"
 #include "replicator/text/texts.h"
 #include "tools/capture/mapping.h"
-#include "tools/capture/path_pattern.h"
 #include "tools/client/ignored.h"
 #include "tools/client/needs.h"
 #include "tools/recover/incidents.h"
@@ -30,18 +27,7 @@ namespace kembar::admin {
 namespace {
 
 using restore::AtIndex, restore::Version;
-using Versions = std::vector<Version>;  // of one item, the newest first
-
-bool IsAtOrBefore(const Version& version, const v1::AsOf& as_of) {
-  CHECK(!as_of.has_time_us());  // ChooseMoment gives an index
-  return !as_of.has_index() || version.index <= as_of.index();
-}
-
-const Version* NewestPut(const Versions& versions, const v1::AsOf& as_of) {
-  const auto found = std::ranges::find_if(
-      versions, [&as_of](const Version& one) { return !one.deleted && IsAtOrBefore(one, as_of); });
-  return found == versions.end() ? nullptr : &*found;
-}
+using Versions = ItemVersions;
 
 // Reads the history of one package, and of what it needs outside.
 class PastReader {
@@ -50,28 +36,6 @@ class PastReader {
       : node_(std::move(node)), name_(log), log_(node_, log), package_(std::move(package)) {}
 
   restore::LogReader* log() { return &log_; }
-
-  // Returns all versions of all items that begin with `prefix`. An empty package means all.
-  Result<std::map<std::string, Versions>> List(const std::string& package,
-                                               const std::string& prefix, const v1::AsOf& as_of,
-                                               bool with_payload) {
-    std::map<std::string, Versions> items;
-    const restore::ListQuery query{.package = package,
-                                   .item_prefix = prefix,
-                                   .as_of = as_of,
-                                   .versions_max = restore::kAllVersions,
-                                   .with_payload = with_payload,
-                                   .deleted = true};
-    RETURN_IF_ERROR(log_.List(query, [&items](Version version) {
-      Versions& versions = items[version.item];
-      versions.push_back(std::move(version));
-      return Status::Ok();
-    }));
-    for (auto& [item, versions] : items) {
-      std::ranges::sort(versions, std::greater{}, &Version::index);
-    }
-    return items;
-  }
 
   // Whether one of the package's own items is deleted. It reads no older versions.
   Result<bool> HasDeleted(const v1::AsOf& as_of) {
@@ -89,7 +53,7 @@ class PastReader {
   Result<Versions> VersionsOf(const std::string& item) {
     Versions all;
     for (const std::string& package : {package_, std::string(kNoPackage)}) {
-      ASSIGN_OR_RETURN(auto listed, List(package, item, {}, true));
+      ASSIGN_OR_RETURN(auto listed, ListVersions(&log_, package, item, {}, true));
       std::ranges::move(listed[item], std::back_inserter(all));
     }
     std::ranges::sort(all, std::greater{}, &Version::index);
@@ -98,15 +62,16 @@ class PastReader {
       ASSIGN_OR_RETURN(const auto moves, FindMoves({{all.front().index, item}}));
       if (moves.empty()) return all;
     }
-    ASSIGN_OR_RETURN(auto listed, List("", item, {}, true));
+    ASSIGN_OR_RETURN(auto listed, ListVersions(&log_, "", item, {}, true));
     return std::move(listed[item]);
   }
 
   // The rows of the table of files that had this number when it lost the last of them.
   Result<std::vector<std::pair<restore::ItemChange, Attachment>>> LastRowsOf(
       const std::string& table, const std::string& number, const v1::AsOf& as_of) {
-    ASSIGN_OR_RETURN(const auto items,
-                     List(kNoPackage, AttachmentsOf(HolderOfNumber(table, number)), as_of, true));
+    ASSIGN_OR_RETURN(
+        const auto items,
+        ListVersions(&log_, kNoPackage, AttachmentsOf(HolderOfNumber(table, number)), as_of, true));
     int64_t last_us = 0;
     for (const auto& [item, versions] : items) last_us = std::max(last_us, versions[0].time_us);
     std::vector<std::pair<restore::ItemChange, Attachment>> rows;
@@ -224,7 +189,7 @@ class PastReader {
   Result<std::optional<restore::ItemChange>> EndOutside(const Versions& inside,
                                                         const v1::Record& left,
                                                         const v1::AsOf& as_of) {
-    ASSIGN_OR_RETURN(auto listed, List(kNoPackage, left.item(), as_of, false));
+    ASSIGN_OR_RETURN(auto listed, ListVersions(&log_, kNoPackage, left.item(), as_of, false));
     const Versions& outside = listed[left.item()];
     const Version* const was = NewestPut(inside, {});
     std::optional<restore::ItemChange> end;
@@ -278,12 +243,15 @@ class WantedFinder {
     } else if (captured.status().code() != Code::kNotFound || !source.empty()) {
       return captured.status();
     }
-    ASSIGN_OR_RETURN(own_, past_->List(package_, "", {}, true));
+    wanted_.takers = std::make_unique<PackageTakers>(*past_->log(), package_);
+    if (as_of_.has_index())
+      held_ = {as_of_.index(), wanted_.captured ? wanted_.captured->boundary.time_us : 0};
+    ASSIGN_OR_RETURN(own_, ListVersions(past_->log(), package_, "", {}, true));
     for (const auto& [item, versions] : own_) {
       const v1::AsOf& moment = IsDocument(item) ? as_of_ : rows_as_of_;
       const auto then = std::ranges::find_if(
           versions, [&moment](const Version& one) { return IsAtOrBefore(one, moment); });
-      if (then != versions.end() && !then->deleted) RETURN_IF_ERROR(AddOwn(item));
+      if (then != versions.end() && !then->deleted) AddOwn(item, held_);
     }
     if (wanted_.captured) RETURN_IF_ERROR(AddNeeds(rows_as_of_));
     if (wish.with_deleted) RETURN_IF_ERROR(AddDeleted());
@@ -292,6 +260,7 @@ class WantedFinder {
           wanted_.rules.earlier != 0 ? wanted_.rules.earlier : rows_as_of_.index();
       RETURN_IF_ERROR(AddDependents(wish));
       RETURN_IF_ERROR(AddLeft(wish.also));
+      RETURN_IF_ERROR(NoteTakenNumbers());
     }
     for (const std::string& item : wish.keep) {
       if (wanted_.rows.erase(item) + documents_.erase(item) > 0) continue;
@@ -304,19 +273,26 @@ class WantedFinder {
   }
 
  private:
-  Status AddOwn(const std::string& item) {
+  void AddOwn(const std::string& item, const HeldUntil& held) {
+    wanted_.takers->NoteHeld(item, held);
     if (IsDocument(item)) documents_.try_emplace(item);
-    if (IsRowItem(item) && wanted_.captured) AddRow(item, own_.at(item));
-    return {};
+    if (IsRowItem(item) && wanted_.captured) AddRow(item, own_.at(item), UINT64_MAX);
   }
 
-  // Takes the newest version that was written until the moment, even if it was deleted since.
-  void AddRow(const std::string& item, const Versions& versions) {
-    const Version* const put = NewestPut(versions, rows_as_of_);
+  // Returns what the application states about the file.
+  std::vector<StatedFile>& Want(const std::string& document, const HeldUntil& held) {
+    wanted_.takers->NoteHeld(document, held);
+    return documents_[document];
+  }
+
+  // Takes the newest version until the moment and until `last`, even if it was deleted since.
+  void AddRow(const std::string& item, const Versions& versions, uint64_t last) {
+    const Version* const put = NewestPut(versions, AtIndex(std::min(last, rows_as_of_.index())));
     if (put == nullptr || wanted_.rows.contains(item)) return;
     restore::RowHistory& row = wanted_.rows[item];
     row.newest = put->index;
     row.put = *put;
+    for (const std::string& document : put->documents) wanted_.rules.ties[document].insert(item);
     for (const Version& version : versions) {
       if (version.index > put->index) row.until = std::min(row.until, version.index - 1);
       if (version.deleted) continue;
@@ -325,17 +301,40 @@ class WantedFinder {
     }
   }
 
-  Status AddOutsideRow(const std::string& item) {
+  Status AddOutsideRow(const std::string& item, const HeldUntil& held) {
     if (wanted_.rows.contains(item)) return {};
-    ASSIGN_OR_RETURN(const Versions versions, past_->VersionsOf(item));
-    AddRow(item, versions);
+    wanted_.takers->NoteHeld(item, held);
+    ASSIGN_OR_RETURN(outside_[item], past_->VersionsOf(item));
+    AddRow(item, outside_[item], LastOwnVersion(outside_[item], held.index));
+    return {};
+  }
+
+  // What another package has written into a row of a table of files is no state of ours.
+  Status NoteTakenNumbers() {
+    restore::RowRules& rules = wanted_.rules;
+    RETURN_IF_ERROR(wanted_.takers->FollowNumbers(wanted_.before_rows, &rules));
+    for (const auto& [item, versions] : outside_) {
+      const uint64_t held = wanted_.takers->Held(item).index;
+      const Version* const then = NewestPut(versions, AtIndex(held));
+      if (then == nullptr || !rules.ties.contains(item)) continue;
+      if (LastOwnVersion(versions, held) != versions[0].index) rules.ended.insert(item);
+      if (versions[0].deleted || versions[0].sha256 == then->sha256) continue;
+      ASSIGN_OR_RETURN(const std::string taker, wanted_.takers->Of(item));
+      if (taker.empty()) continue;
+      rules.taken[item] = taker;
+      wanted_.rows.erase(item);
+      AddRow(item, versions, held);
+    }
     return {};
   }
 
   Status AddNeeds(const v1::AsOf& moment) {
     ASSIGN_OR_RETURN(const client::Needs needs, past_->Needs(moment));
-    for (const auto& row : needs.rows) RETURN_IF_ERROR(AddOutsideRow(row.first));
-    for (const auto& [item, need] : needs.documents) documents_.try_emplace(item, need.stated);
+    for (const auto& row : needs.rows) RETURN_IF_ERROR(AddOutsideRow(row.first, held_));
+    for (const auto& [item, need] : needs.documents) {
+      documents_.try_emplace(item, need.stated);
+      Want(item, held_);
+    }
     for (const client::LostNumber& lost : needs.lost) {
       RETURN_IF_ERROR(AddNumber(lost.what.table, lost.what.number, moment));
     }
@@ -351,12 +350,14 @@ class WantedFinder {
     }
     for (const auto& found : rows) {
       const Attachment& row = found.second;
-      RETURN_IF_ERROR(AddOutsideRow(row.row));
-      if (row.document && !row.document->empty()) documents_[*row.document].push_back(row.stated);
+      const HeldUntil held =
+          found.first.deleted ? HeldUntil{found.first.index - 1, found.first.time_us} : held_;
+      RETURN_IF_ERROR(AddOutsideRow(row.row, held));
+      if (row.document && !row.document->empty()) Want(*row.document, held).push_back(row.stated);
       if (!row.folder.empty() && found.first.deleted) {  // its files, as they were with the row
         ASSIGN_OR_RETURN(const client::Needs then, past_->Needs(AtIndex(found.first.index - 1)));
         for (const auto& file : then.documents) {
-          if (file.first.starts_with(row.folder)) documents_.try_emplace(file.first);
+          if (file.first.starts_with(row.folder)) Want(file.first, held);
         }
       }
       for (const AttachmentNumber& next : row.numbers) {
@@ -370,7 +371,7 @@ class WantedFinder {
     ASSIGN_OR_RETURN(const auto deletion, past_->OwnDeletion(own_, {}));
     if (!deletion || !deletion->standing) return {};
     for (const restore::ItemChange& change : deletion->items) {
-      RETURN_IF_ERROR(AddOwn(change.item));
+      AddOwn(change.item, {change.index - 1, change.time_us});
       const auto detached = past_->detached().find(change.item);
       if (detached != past_->detached().end() && wanted_.rows.contains(change.item)) {
         wanted_.rows.at(change.item).digests.insert(detached->second);
@@ -378,38 +379,55 @@ class WantedFinder {
     }
     // A row may have left the package before it was deleted. The earlier record counts.
     uint64_t first = UINT64_MAX;
+    int64_t lost_us = INT64_MAX;
     for (const restore::ItemChange& change : deletion->items) {
-      if (!IsDocument(change.item)) first = std::min(first, own_.at(change.item).front().index);
+      if (IsDocument(change.item)) continue;
+      first = std::min(first, own_.at(change.item).front().index);
+      lost_us = std::min(lost_us, change.time_us);
     }
     if (first == UINT64_MAX || !wanted_.captured) return {};
     ASSIGN_OR_RETURN(
         const restore::Boundary before,
         restore::FindBoundary(past_->log(), AtIndex(first - 1), wanted_.captured->boundary.source));
     wanted_.rules.earlier = before.index;
+    held_ = {before.index, lost_us};
     return AddNeeds(AtIndex(before.index));
   }
 
-  Status AddDependents(const PackageWish& wish) {
-    std::vector<Version> rows;
-    for (const auto& [item, row] : wanted_.rows) {
-      if (row.put.package == package_) rows.push_back(row.put);
+  Status AddChildren(const PackageWish& wish, std::vector<Version> rows, uint64_t index,
+                     const HeldUntil& held) {
+    ASSIGN_OR_RETURN(const auto found, restore::FindDependents(past_->log(), wish.tables, wish.keys,
+                                                               index, std::move(rows)));
+    for (const Version& row : found) {
+      wanted_.rules.dependents[row.item] = package_;
+      RETURN_IF_ERROR(AddOutsideRow(row.item, held));
     }
+    return {};
+  }
+
+  Status AddDependents(const PackageWish& wish) {
+    std::vector<Version> rows, living;
+    for (const auto& [item, row] : wanted_.rows) {
+      if (row.put.package != package_) continue;
+      rows.push_back(row.put);
+      if (wanted_.rules.earlier != 0 && row.until == UINT64_MAX) living.push_back(row.put);
+    }
+    // What hangs on the rest of the package is still its own, even if it was written anew.
+    if (!living.empty())
+      RETURN_IF_ERROR(AddChildren(wish, std::move(living), rows_as_of_.index(), {}));
     const uint64_t index = wanted_.before_rows;
     ASSIGN_OR_RETURN(
         const auto inherited,
         restore::FindInherited(past_->log(), *wanted_.captured, wish.heirs, index, package_, rows));
     for (const restore::InheritedRow& row : inherited) {
       rows.push_back(row.version);
-      RETURN_IF_ERROR(AddOutsideRow(row.version.item));
-      for (const std::string& document : row.place.documents) documents_.try_emplace(document);
+      RETURN_IF_ERROR(AddOutsideRow(row.version.item, held_));
+      for (const std::string& document : row.place.documents) Want(document, held_);
       for (const AttachmentNumber& one : row.place.attachments.attachment.numbers) {
         if (!one.optional) RETURN_IF_ERROR(AddNumber(one.table, one.number, AtIndex(index)));
       }
     }
-    ASSIGN_OR_RETURN(const auto found, restore::FindDependents(past_->log(), wish.tables, wish.keys,
-                                                               index, std::move(rows)));
-    for (const Version& row : found) RETURN_IF_ERROR(AddOutsideRow(row.item));
-    return {};
+    return AddChildren(wish, std::move(rows), index, held_);
   }
 
   // A row that has come back since still shows when it was deleted.
@@ -427,39 +445,33 @@ class WantedFinder {
     if (also.empty()) return {};
     RETURN_IF_ERROR(wanted_.left.status());
     for (const std::string& item : std::exchange(wanted_.left->items, {})) {
-      if (also.contains(ParseItem(item).table)) RETURN_IF_ERROR(AddOutsideRow(item));
+      if (also.contains(ParseItem(item).table)) RETURN_IF_ERROR(AddOutsideRow(item, held_));
       if (!wanted_.rows.contains(item)) wanted_.left->items.insert(item);
     }
     return {};
   }
 
-  // Takes the newest version until the moment, or else the first one after it: a file is recorded
-  // some seconds after its row. A version with the size and hash that the application states wins.
   Status AddDocument(const std::string& item, const std::vector<StatedFile>& stated) {
     const auto own = own_.find(item);
     const bool here = own != own_.end() && !own->second.front().deleted;
     ASSIGN_OR_RETURN(const Versions versions,
                      here ? Result<Versions>(own->second) : past_->VersionsOf(item));
-    std::optional<documents::PlacedDocument> best;
-    std::pair<bool, bool> best_rank;
-    for (const Version& version : versions) {
-      if (version.deleted) continue;
-      Result<Document> document = DecodeDocument(version.payload);
-      if (!document.ok()) continue;  // any client can append such a record
-      const auto contradicts = [&document](const StatedFile& one) {
-        return IsLack(CompareWithStated(*document, one));
-      };
-      const std::pair rank(std::ranges::none_of(stated, contradicts),
-                           IsAtOrBefore(version, as_of_));
-      if (best && (rank < best_rank || (rank == best_rank && rank.second))) continue;
-      best = {version.package, version.index, *std::move(document), version.time_us};
-      best_rank = rank;
+    auto best = ChooseDocument(versions, stated, as_of_, wanted_.takers->Held(item));
+    std::string taker;
+    if (best && (best->followed || best->doubtful)) {
+      ASSIGN_OR_RETURN(taker, wanted_.takers->Of(item));
+      const std::string& now = versions[0].package;
+      if (!versions[0].deleted && now != kNoPackage && now != package_ &&
+          now != best->placed.package)
+        taker = now;
+      if (!taker.empty()) wanted_.rules.taken[item] = taker;
     }
-    if (!best) {
+    if (!best || (best->doubtful && !taker.empty())) {
+      if (best) wanted_.rules.files_away.insert(item);
       wanted_.lost.push_back({package_, ShownItem(item), Msg("the log never had it")});
-    } else if (const std::string& by = best->document.source;
+    } else if (const std::string& by = best->placed.document.source;
                by.empty() || by.starts_with(kDocumentsSources)) {  // not those of an import
-      wanted_.documents.push_back(*std::move(best));
+      wanted_.documents.push_back(std::move(best->placed));
       if (versions[0].deleted) first_deleted_ = std::min(first_deleted_, versions[0].index);
     }
     return {};
@@ -469,52 +481,13 @@ class WantedFinder {
   const std::string package_;
   const v1::AsOf as_of_;
   v1::AsOf rows_as_of_;  // the end of the last transaction until as_of_
-  std::map<std::string, Versions> own_;
+  HeldUntil held_;       // until when the package had what is being added
+  std::map<std::string, Versions> own_, outside_;
   std::map<std::string, std::vector<StatedFile>> documents_;
   std::set<std::pair<std::string, std::string>> numbers_;
   uint64_t first_deleted_ = UINT64_MAX;  // the oldest deletion of one of the documents
   WantedPackage wanted_;
 };
-
-// Returns the spellings that a typed path may have in the log: as it is, or as `package show`
-// prints it.
-std::vector<std::string> MeantPaths(const std::string& typed, const std::string& dir) {
-  std::error_code error;
-  const std::string base =
-      (std::filesystem::absolute(dir, error).lexically_normal() / "").generic_string();
-  std::vector<std::string> paths;
-  if (const auto plain = capture::CleanPath(typed, base)) paths.push_back(*plain);
-  const size_t skip = typed.starts_with(kDocumentPrefix) ? std::size(kDocumentPrefix) - 1 : 0;
-  if (const auto decoded = DecodePath(typed.substr(skip))) paths.push_back(*decoded);
-  return paths;
-}
-
-// Finds the file, or the files below the folder. Deleted ones count only if no other is left.
-Result<std::vector<documents::PlacedDocument>> DocumentsAtPath(PastReader* past, Audience* audience,
-                                                               const std::string& path,
-                                                               const v1::AsOf& as_of) {
-  const std::string name = DocumentItem(EncodePath(path));
-  ASSIGN_OR_RETURN(const auto items, past->List("", name, as_of, true));
-  std::vector<documents::PlacedDocument> living, deleted;
-  int64_t deleted_us = 0;
-  for (const auto& [item, versions] : items) {
-    const Version* const put = NewestPut(versions, {});
-    if (put == nullptr || (item != name && !item.starts_with(name + "/"))) continue;
-    ASSIGN_OR_RETURN(Document document, DecodeDocument(put->payload).Prepend(put->Which()));
-    (versions[0].deleted ? deleted : living)
-        .push_back({put->package, put->index, std::move(document), put->time_us});
-    if (versions[0].deleted) deleted_us = std::max(deleted_us, versions[0].time_us);
-  }
-  if (deleted.empty() || as_of.at_case() != v1::AsOf::AT_NOT_SET) return living;
-  if (living.empty()) {
-    audience->Note(
-        Msg("{} was deleted at {}. This is its last version.", {path, MomentMsg(deleted_us)}));
-    return deleted;
-  }
-  audience->Note(Msg("Deleted files below {} are left out: {}. Name them, or use --as-of.",
-                     {path, CountMsg(deleted.size())}));
-  return living;
-}
 
 }  // namespace
 
@@ -532,7 +505,7 @@ Result<Json> DeletionJson(const client::LogHandle& handle, const std::string& pa
   std::map<std::string, Versions> items;
   ASSIGN_OR_RETURN(const bool has_deleted, past.HasDeleted(as_of));
   if (has_deleted) {
-    ASSIGN_OR_RETURN(items, past.List(package, "", as_of, false));
+    ASSIGN_OR_RETURN(items, ListVersions(past.log(), package, "", as_of, false));
   }
   ASSIGN_OR_RETURN(const auto own, past.OwnDeletion(items, as_of));
   ASSIGN_OR_RETURN(const auto needed, past.NeededDeletions(as_of));
@@ -568,33 +541,6 @@ Result<WantedPackage> FindWantedPackage(const client::LogHandle& handle, const s
   ASSIGN_OR_RETURN(auto node, handle.Reader());
   PastReader past(std::move(node), handle.log(), package);
   return WantedFinder(&past, package, wish.as_of).Run(wish);
-}
-
-Result<DocumentsOfMoment> ListDocumentsAtPaths(const client::LogHandle& handle,
-                                               const std::vector<std::string>& paths,
-                                               const std::string& dir, const v1::AsOf& as_of) {
-  DocumentsOfMoment found{.as_of = as_of};
-  ASSIGN_OR_RETURN(found.node, handle.Reader());
-  PastReader past(found.node, handle.log(), kNoPackage);
-  std::set<uint64_t> taken;
-  for (const std::string& typed : paths) {
-    std::vector<documents::PlacedDocument> here;
-    for (const std::string& path : MeantPaths(typed, dir)) {
-      if (!here.empty()) break;
-      ASSIGN_OR_RETURN(here, DocumentsAtPath(&past, handle.audience(), path, as_of));
-    }
-    if (here.empty()) {
-      const bool then = as_of.at_case() != v1::AsOf::AT_NOT_SET;
-      return Status(Code::kNotFound,
-                    (then ? Msg("the log has no file {} at that moment", {typed})
-                          : Msg("the log has no file {}", {typed})),
-                    Msg("give the path below the uploads folder, such as 2026/07/bid.pdf"));
-    }
-    for (documents::PlacedDocument& placed : here) {
-      if (taken.insert(placed.index).second) found.documents.push_back(std::move(placed));
-    }
-  }
-  return found;
 }
 
 }  // namespace kembar::admin

@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -15,6 +16,7 @@
 #include "tools/postgres/foreign_keys.h"
 #include "tools/recover/left_rows.h"
 #include "tools/recover/moment_documents.h"
+#include "tools/recover/package_takers.h"
 #include "tools/restore/repair.h"
 
 namespace kembar::admin {
@@ -29,7 +31,8 @@ std::string ShownItem(const std::string& item);
 struct WantedPackage {
   std::optional<restore::Captured> captured;  // unset: the log holds no database
   restore::RowHistories rows;
-  restore::RowRules rules;  // has `changed_later` and `earlier`
+  restore::RowRules rules;  // has what the log says, but no choice of the person
+  std::unique_ptr<PackageTakers> takers;
   std::vector<documents::PlacedDocument> documents;
   v1::AsOf before_files;  // a moment at which the deleted documents and their folders were there
   std::vector<documents::Trouble> lost;  // what the package needs, and the log never had

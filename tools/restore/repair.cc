@@ -15,6 +15,7 @@
 #include "tools/restore/float_text.h"
 #include "tools/restore/objects.h"
 #include "tools/restore/repair_plan.h"
+#include "tools/restore/taken_rows.h"
 
 namespace kembar::restore {
 namespace {
@@ -53,14 +54,16 @@ class Repairer {
         lineage_(lineage),
         floats_(floats),
         rules_(rules),
+        taken_(connection, log, present, keys_, rules),
         report_{.boundary = present.boundary} {}
 
   Result<RepairReport> Run(const RowHistories& rows) {
     RETURN_IF_ERROR(FindNames(connection_));
     ASSIGN_OR_RETURN(Plan logged, DecodeAndLock(rows));
+    ASSIGN_OR_RETURN(keys_, postgres::ListForeignKeys(connection_));
     RETURN_IF_ERROR(Judge(rows, std::move(logged)));
+    if (rules_.named.empty()) RETURN_IF_ERROR(LeaveTied());
     if (!report_.refused.empty() && !rules_.keep_refused) return std::move(report_);
-    if (rules_.overwrite) RETURN_IF_ERROR(NoteTakenRows());
     RETURN_IF_ERROR(AddParents());
     for (const PlannedRow& row : plan_) {
       TableRepair& count = report_.tables[row.table->name];
@@ -210,83 +213,86 @@ class Repairer {
     return false;
   }
 
-  // Decides what to do with each row. A row that equals no version in the log is kept.
+  // Decides what to do with each row.
   Status Judge(const RowHistories& rows, Plan logged) {
     ASSIGN_OR_RETURN(const auto found, Find(logged));
-    Plan odd;
-    std::set<std::string> odd_items;
+    Plan contested;
     for (PlannedRow& row : logged) {
       const std::string& there = found.at(row.item);
-      const Digest digest = capture::StoredDigest(there);
       for (const std::string& column : row.unknown) {
         if (!there.empty() && !row.deleted)
           NoteMisfit(row, {Misfit::Kind::kKept, row.NameOf(column)});
       }
       if (there.empty()) {
-        if (!row.deleted) plan_.push_back(std::move(row));
-      } else if (!row.deleted && digest == row.sha256) {
+        if (row.deleted) continue;
+        (rules_.taken.contains(row.item) ? contested : plan_).push_back(std::move(row));
+      } else if (!row.deleted && capture::StoredDigest(there) == row.sha256) {
         ++report_.tables[row.table->name].unchanged;
       } else {
         ASSIGN_OR_RETURN(const capture::Row now, capture::DecodeRow(there));
         if (!row.deleted) row.columns = DifferingColumns(row.row, now);
-        if (!rules_.overwrite && rules_.changed_later.contains(row.item)) {
-          report_.refused.push_back(NoteOf(row));
-          continue;
-        }
-        const bool clear =
-            !row.deleted && (rules_.overwrite || rows.at(row.item).digests.contains(digest));
-        if (!clear) odd_items.insert(row.item);
-        (clear ? plan_ : odd).push_back(std::move(row));
+        contested.push_back(std::move(row));
       }
     }
-    // Rows move between packages. Another package may have this version, or may have the row now.
-    ASSIGN_OR_RETURN(const auto all, FindHistories(log_, report_.boundary.index, odd_items));
-    for (const PlannedRow& row : odd) {
-      const RowHistory& history = all.at(row.item);
-      if (row.deleted && !history.deleted()) continue;
-      const Digest digest = capture::StoredDigest(found.at(row.item));
-      bool known = history.digests.contains(digest);
-      if (!known) {
-        ASSIGN_OR_RETURN(known, HadInOtherText(row, digest, history));
+    return JudgeContested(rows, std::move(contested), found);
+  }
+
+  Status JudgeContested(const RowHistories& rows, Plan contested,
+                        const std::map<std::string, std::string>& found) {
+    ASSIGN_OR_RETURN(const auto takers, taken_.FindTakers(contested, found));
+    const auto is_own = [&](const PlannedRow& row) {
+      return rows.at(row.item).digests.contains(capture::StoredDigest(found.at(row.item)));
+    };
+    // A named table is repaired in all packages.
+    const auto is_newer = [&](const PlannedRow& row) {
+      return rules_.changed_later.contains(row.item) ||
+             (rules_.named.empty() && takers.contains(row.item) &&
+              !takers.at(row.item).may_be_older);
+    };
+    // A row may have come from another package, or may have gone to one.
+    std::set<std::string> odd;
+    for (const PlannedRow& row : contested) {
+      if (row.deleted || (!rules_.overwrite && !is_newer(row) && !is_own(row)))
+        odd.insert(row.item);
+    }
+    ASSIGN_OR_RETURN(const auto all, FindHistories(log_, report_.boundary.index, odd));
+    for (PlannedRow& row : contested) {
+      if (row.deleted && !all.at(row.item).deleted()) continue;
+      bool older = !is_newer(row) && is_own(row);
+      if (!older && !is_newer(row) && odd.contains(row.item)) {
+        const RowHistory& history = all.at(row.item);
+        const Digest digest = capture::StoredDigest(found.at(row.item));
+        older = (row.deleted || history.put.index == row.index) && history.digests.contains(digest);
+        if (!older) {
+          ASSIGN_OR_RETURN(older, HadInOtherText(row, digest, history));
+        }
       }
-      if (known && (!row.deleted || (rules_.overwrite && !row.key.empty()))) {
-        plan_.push_back(row);
-      } else {
-        (row.deleted ? report_.deleted_in_log : report_.refused).push_back(NoteOf(row));
+      const bool taken = !row.deleted && takers.contains(row.item) && (rules_.overwrite || !older);
+      if (taken) report_.taken.emplace_back(NoteOf(row)).package = takers.at(row.item).package;
+      if (row.deleted ? older && rules_.overwrite && !row.key.empty() : older || rules_.overwrite) {
+        plan_.push_back(std::move(row));
+        continue;
       }
+      (row.deleted ? report_.deleted_in_log : report_.refused).push_back(NoteOf(row));
+      if (taken || rules_.ended.contains(row.item)) taken_.StayAway(row);
     }
     return {};
   }
 
-  // A row may have moved to another package, or a row there may have got its key.
-  Status NoteTakenRows() {
-    std::map<TableName, std::set<RowKey>> keys;
-    std::map<std::string, const PlannedRow*> replaced;  // by today's item
-    for (const PlannedRow& row : plan_) {
-      if (row.columns.empty() || row.package == kNoPackage) continue;
-      keys[row.table->name].insert(row.key);
-      replaced[row.found_as] = &row;
-    }
-    const auto look = [&](const Version& now) {
-      const auto row = replaced.extract(now.item);
-      if (row && now.package != kNoPackage && now.package != row.mapped()->package)
-        report_.taken.emplace_back(NoteOf(*row.mapped())).package = now.package;
-      return Status::Ok();
-    };
-    for (const auto& [name, of_table] : keys) {
-      const capture::TableShape& table = present_.at(name);
-      for (const std::string& prefix : PrefixesOf(table, table.key, of_table))
-        RETURN_IF_ERROR(log_->List({.item_prefix = prefix}, look));
-    }
+  // Only an option of the person lets the other rows come back without these.
+  Status LeaveTied() {
+    ASSIGN_OR_RETURN(const Plan tied, taken_.TakeTied(&plan_));
+    for (const PlannedRow& row : tied) report_.tied.push_back(NoteOf(row));
+    const bool has_conflict = !report_.refused.empty() || !rules_.files_away.empty();
+    if (!has_conflict && !rules_.overwrite && !rules_.keep_refused) report_.refused = report_.tied;
     return {};
   }
 
   // Adds the rows that the planned rows refer to and that the database lacks, and their parents.
   Status AddParents() {
-    ASSIGN_OR_RETURN(const auto keys, postgres::ListForeignKeys(connection_));
     for (size_t from = 0; from < plan_.size();) {
       const size_t next = plan_.size();
-      for (const auto& key : keys) RETURN_IF_ERROR(AddParentsBy(key, from, next));
+      for (const auto& key : keys_) RETURN_IF_ERROR(AddParentsBy(key, from, next));
       from = next;
     }
     return {};
@@ -515,19 +521,11 @@ class Repairer {
   OldRows old_rows_{connection_,  log_,         lineage_,        present_,
                     rules_.given, rules_.named, rules_.overwrite};
   std::map<uint64_t, std::vector<TableWay>> ways_;  // from each index to today
+  std::vector<postgres::ForeignKey> keys_;
+  TakenRows taken_;
   Plan plan_;
   RepairReport report_;
 };
-
-Status CheckGivenColumns(GivenValues given, const TableShapes& tables) {
-  for (const auto& [name, table] : tables) {
-    for (const std::string& column : PayloadColumns(table))
-      given.erase(name.Display() + "." + column);
-  }
-  if (given.empty()) return {};
-  return {Code::kNotFound, Msg("--set: the database has no column {}", {given.begin()->first}),
-          Msg("write SCHEMA.TABLE.COLUMN=VALUE")};
-}
 
 // A table may have had another name at that moment.
 Result<std::set<TableName>> TablesAsTheyWere(postgres::Connection* connection, LogReader* log,
@@ -565,7 +563,12 @@ Result<RepairReport> RepairRows(postgres::Connection* connection, LogReader* log
                                 const RowRules& rules) {
   RETURN_IF_ERROR(connection->Execute(rules.dry_run ? "BEGIN READ ONLY" : "BEGIN"));
   ASSIGN_OR_RETURN(const Lineage lineage, Lineage::Read(log));
-  Captured present{.boundary = captured.boundary};
+  Captured present{.boundary = captured.boundary, .mapping = captured.mapping};
+  if (rules.earlier != 0) {
+    ASSIGN_OR_RETURN(const Captured then,
+                     ReadCaptured(log, AtIndex(rules.earlier), captured.boundary.source));
+    present.mapping = then.mapping;
+  }
   ASSIGN_OR_RETURN(present.tables, ReadTableShapes(connection));
   RETURN_IF_ERROR(CheckGivenColumns(rules.given, present.tables));
   ASSIGN_OR_RETURN(const FloatText floats, FloatText::Find(connection, present));

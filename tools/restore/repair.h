@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // repair.h — restores single packages or tables into a database in use, in one transaction.
 //
-// A row that equals no version in the log is overwritten only if `overwrite` is set. Such a row may
-// be newer than the log, or may belong to somebody else.
+// A row is overwritten only if it is an older state of the wanted one, or if `overwrite` is set.
+// Any other row may be newer than the log, or may belong to another package.
 //
 // Thread-safety: functions use the reader they are given.
 #pragma once
@@ -50,12 +50,14 @@ struct MisfitRows {
 struct RepairReport {
   Boundary boundary;
   std::map<TableName, TableRepair> tables;
-  // Rows that equal no version in the log. If there are any, nothing was written.
+  // Rows that are newer, or of another package. If there are any, nothing was written.
   std::vector<RowNote> refused;
   // Rows that are deleted in the log but still exist in the database. They were kept.
   std::vector<RowNote> deleted_in_log;
-  // Replaced rows that another package has now, each with that package.
+  // Refused or replaced rows whose key another package has now, each with that package.
   std::vector<RowNote> taken;
+  // Rows that are not written, because they would lead to a row or a file of another package.
+  std::vector<RowNote> tied;
   std::set<std::string> parents;  // the items of the rows that were added because others need them
   std::vector<LowSequence> sequences;  // those that were raised
   std::map<Misfit, MisfitRows> misfits;
@@ -95,6 +97,15 @@ struct RowRules {
   std::set<TableName> named = {};  // the tables that the person has named
   // Items of which the log has a later version. They are refused even if they equal an older one.
   std::set<std::string> changed_later = {};
+  // Rows that only foreign keys tie to a package, each with that package.
+  std::map<std::string, std::string> dependents = {};
+  // Files, and rows of tables of files, that another package has taken; each with that package.
+  std::map<std::string, std::string> taken = {};
+  // Rows of tables of files that were deleted. A different row with such a key is another file.
+  std::set<std::string> ended = {};
+  // For each file, number, and row of a table of files: what cannot come back without it.
+  std::map<std::string, std::set<std::string>> ties = {};
+  std::set<std::string> files_away = {};  // taken files that are not replaced
   // Parents and large objects that the log lacks at the boundary are taken as of this index.
   uint64_t earlier = 0;
   // Is called when all rows are written and checked. Its error leaves the database as it was.

@@ -70,6 +70,16 @@ std::vector<std::string> PrefixesOf(const capture::TableShape& table,
   return items;
 }
 
+Status CheckGivenColumns(GivenValues given, const TableShapes& tables) {
+  for (const auto& [name, table] : tables) {
+    for (const std::string& column : PayloadColumns(table))
+      given.erase(name.Display() + "." + column);
+  }
+  if (given.empty()) return {};
+  return {Code::kNotFound, Msg("--set: the database has no column {}", {given.begin()->first}),
+          Msg("write SCHEMA.TABLE.COLUMN=VALUE")};
+}
+
 Status WithAdviceFor(const std::string& sqlstate, const Status& error) {
   if (sqlstate == "23505" || sqlstate == "23P01")
     return error.WithHint(

@@ -43,6 +43,9 @@ std::vector<std::string> PrefixesOf(const capture::TableShape& table,
                                     const std::vector<std::string>& columns,
                                     const std::set<RowKey>& rows);
 
+// kNotFound: a value is given for a column that these tables lack.
+Status CheckGivenColumns(GivenValues given, const TableShapes& tables);
+
 // Gives a hint to the errors of the server after which the same restore would fail again.
 Status WithAdviceFor(const std::string& sqlstate, const Status& error);
 

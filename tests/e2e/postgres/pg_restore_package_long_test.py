@@ -1,0 +1,153 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""`restore package` beside the work that has gone on since package 1 was deleted."""
+import os
+import re
+
+from attachments_case import FILES, AttachmentsCase
+from cluster import SOURCE, main
+from documents_case import read, snapshot
+from interfaces import assert_keys_kept
+from pg_case import DATABASE
+
+BID = "2026/harga.rhs"
+TABLES = ("paket", "lelang_seleksi", "peserta", "dok_penawaran", "content", "catatan", "balasan")
+NEW_BIDDER = "INSERT INTO peserta (psr_id, lls_id, rkn_id) VALUES (1, 2, 2)"
+NO_RULE = """
+SET ROLE epns;
+CREATE TABLE catatan (id int PRIMARY KEY, pkt_id numeric REFERENCES paket ON DELETE CASCADE, nomor text UNIQUE);
+CREATE TABLE balasan (id int PRIMARY KEY, catatan int REFERENCES catatan ON DELETE CASCADE);
+INSERT INTO catatan VALUES (1, 1, 'BA-1'); INSERT INTO balasan VALUES (1, 1);
+"""
+
+
+class DeletedPackage(AttachmentsCase):
+    RULES = re.sub(r"(size|hash|algorithm) = .*\n", "", FILES)  # nothing in a row tells two files apart
+
+    def setUp(self):
+        super().setUp()
+        self.open_office(2)
+        self.sql(NO_RULE)
+        self.upload(1, BID)
+        self.attach(1, 1)
+        self.use_mapping(read(os.path.join(SOURCE, "deploy/config/spse-mapping.toml")).decode() + self.RULES)
+        self.dsn = self.server.dsn(DATABASE, user="epns")
+        self.moment, self.whole = self.recorded(), self.state()
+        self.sql("BEGIN; DELETE FROM paket WHERE pkt_id = 1; DELETE FROM content; COMMIT")
+        os.remove(os.path.join(self.uploads, BID))
+        self.recorded()
+
+    def recorded(self):
+        self.wait_captured(self.agent)
+        self.identical(self.cluster)
+        return str(self.cluster.status()["commit_index"])
+
+    def state(self):
+        rows = self.sql("".join(f"SELECT '{table}', t::text FROM {table} t;" for table in TABLES))
+        return set(rows.splitlines()) | {str(file) for file in snapshot(self.uploads).items()}
+
+    def run_restore(self, *words):
+        return self.cluster.try_ctl("restore", "package", "1", *words, "--dsn", self.dsn, "--dir", self.uploads)
+
+    def restore(self, *words, code=0):
+        done = self.run_restore(*words, "--output", "json")
+        self.assertEqual(done.code, code, str(done))
+        return done.json()
+
+    def expect_conflict(self, taken, tied):
+        """`taken` are the tables and paths in which package 2 must be named. Rows of the tables `tied` stay away."""
+        def named(answer):
+            return {(one["package"], one.get("path") or one["table"].removeprefix("public."))
+                    for one in answer["taken_rows"] + answer["taken_files"]}
+
+        before, expected = self.state(), {("paket/2", one) for one in taken}
+        for words in ([], ["--dry-run"], ["--as-of", self.moment]):
+            self.assertEqual(named(self.restore(*words, code=1)), expected)
+        self.assertEqual("paket/2" in self.run_restore().out, bool(taken))
+        self.assertEqual(named(self.restore("--overwrite", "--dry-run")), expected)
+        self.assertEqual(self.state(), before)
+        kept = self.restore("--keep-newer")
+        self.assertEqual({one["table"] for one in kept["tied_rows"]}, {f"public.{table}" for table in tied})
+        self.assertLess(before, self.state())
+        self.assertEqual({row.split("|")[0] for row in self.state() - before} & {*taken, *tied}, set())
+        self.assertEqual(named(self.restore("--as-of", self.moment, "--overwrite")), expected)
+        self.assertLessEqual(self.whole, self.state())
+        return kept
+
+
+class Taken(DeletedPackage):
+    def test_keys(self):
+        self.sql(f"{NEW_BIDDER}; INSERT INTO catatan VALUES (1, 2)")
+        self.recorded()
+        self.expect_conflict(["peserta", "catatan"], ["dok_penawaran", "balasan"])
+
+    def test_keys_that_the_log_has_not_seen(self):
+        self.agent.stop()
+        self.sql(f"{NEW_BIDDER}; INSERT INTO catatan VALUES (1, 2)")
+        refused = self.cluster.try_ctl("restore", "postgres", "--dsn", self.dsn, "--package", "1", "--as-of",
+                                       self.moment)
+        self.assertEqual((refused.code, "paket/2" in refused.out), (1, True), str(refused))
+        spared = self.restore("--overwrite", "--keep", "row/public.peserta/1", "--dry-run")
+        self.assertEqual(spared["tied_rows"], [{"table": "public.dok_penawaran", "key": "101"}])
+        self.expect_conflict(["peserta", "catatan"], ["dok_penawaran", "balasan"])
+
+    def test_a_path(self):
+        self.upload(7, BID)
+        self.attach(7, 2)
+        self.recorded()
+        self.expect_conflict([BID], ["content", "dok_penawaran"])
+
+    def test_a_number_with_its_key_and_path(self):
+        self.upload(1, BID)
+        self.attach(1, 2)
+        self.recorded()
+        kept = self.expect_conflict(["content", BID], ["dok_penawaran"])
+        assert_keys_kept("taken keys", "restore package", {key: kept[key] for key in (
+            "taken_rows", "taken_files", "tied_rows")})
+
+    def test_a_number_under_another_key(self):
+        self.upload(1, "lain.rhs", version=2)
+        self.attach(1, 2)
+        self.recorded()
+        self.expect_conflict(["content"], ["dok_penawaran"])
+
+    def test_a_number_that_the_log_has_not_seen(self):
+        self.agent.stop()
+        self.upload(1, BID)
+        self.attach(1, 2)
+        self.expect_conflict([], ["dok_penawaran"])
+
+    def test_a_taker_that_is_gone_again(self):
+        self.sql(f"{NEW_BIDDER}; INSERT INTO catatan VALUES (1, 2)")
+        self.upload(1, BID)
+        self.attach(1, 2)
+        self.recorded()
+        self.sql("DELETE FROM peserta WHERE psr_id = 1; TRUNCATE dok_penawaran, content, catatan CASCADE")
+        os.remove(os.path.join(self.uploads, BID))
+        self.recorded()
+        self.restore()
+        self.assertEqual(self.state(), self.whole)
+
+    def test_a_unique_value(self):
+        self.sql("INSERT INTO catatan VALUES (2, 2, 'BA-1')")
+        before = self.state()
+        for words in ([], ["--keep-newer"], ["--overwrite"]):
+            self.assert_one_line_error(self.run_restore(*words), "BA-1")
+        self.assertEqual(self.state(), before)
+
+
+class TakenFolder(DeletedPackage):
+    RULES = re.sub(r"path = .*\nbase = .*\n", 'folder = "202{ctn_versi}"\n', DeletedPackage.RULES)
+
+    def upload(self, number, path, version=6):
+        super().upload(number, path, version)
+
+    def test_no_file_goes_into_the_folder_of_another_package(self):
+        self.upload(7, "2026/lain.rhs")
+        self.attach(7, 2)
+        self.recorded()
+        self.expect_conflict([BID], ["content", "dok_penawaran"])
+
+
+if __name__ == "__main__":
+    main()
