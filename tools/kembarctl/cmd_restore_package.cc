@@ -26,6 +26,7 @@
 #include "tools/recover/moment_documents.h"
 #include "tools/recover/package_names.h"
 #include "tools/recover/package_past.h"
+#include "tools/restore/repair_plan.h"
 #include "tools/settings/application.h"
 #include "tools/target/aside.h"
 #include "tools/target/database.h"
@@ -71,11 +72,7 @@ class PackageRestorer {
     RETURN_IF_ERROR(RunRepair());
     const bool has_work = rows_.Written() > 0 || !files_.write.empty();
     if (has_work && !Refused() && !options_.dry_run) RETURN_IF_ERROR(Write());
-    if (options_.dry_run && !Refused() && rows_.Written() > 0) {
-      wanted_.rules.dry_run = false;
-      wanted_.rules.rehearses = true;
-      RETURN_IF_ERROR(RunRepair());
-    }
+    if (options_.dry_run && !Refused() && rows_.Written() > 0) RETURN_IF_ERROR(TryWrite());
     Answer answer = MakeAnswer();
     answer.json = WithRepairNotes(rows_, std::move(answer.json));
     return answer;
@@ -238,6 +235,20 @@ class PackageRestorer {
     return {};
   }
 
+  // The answer of a dry run stands without this. So it needs no right to write, and never waits.
+  Status TryWrite() {
+    RETURN_IF_ERROR(connection_->Execute("SET lock_timeout = '1ms'"));
+    wanted_.rules.dry_run = false;
+    wanted_.rules.rehearses = true;
+    Status tried = RunRepair();
+    write_tried_ = tried.ok();
+    if (write_tried_) return {};
+    not_tried_ = restore::WhyNoTrial(connection_->sqlstate(), tried);
+    if (!not_tried_) return tried;
+    connection_.reset();  // this frees its locks
+    return {};
+  }
+
   bool Refused() const {
     return !options_.keep_newer && (!rows_.refused.empty() || !files_.newer.empty());
   }
@@ -324,6 +335,7 @@ class PackageRestorer {
     const bool refused = Refused();
     return {{"package", package_},
             {"dry_run", options_.dry_run},
+            {"write_tried", write_tried_},
             {"rows", refused ? 0 : rows_.Written()},
             {"files", refused ? 0 : files_.write.size()},
             {"bytes", refused ? 0 : files_.bytes},
@@ -382,6 +394,12 @@ class PackageRestorer {
     if (!rows_.refused.empty() || !files_.newer.empty()) {
       parts.push_back(Line("The changed rows and files stay as they are."));
     }
+    if (not_tried_) {
+      parts.push_back(Fixed(Msg("Note: the write was not tried, because {}. So it is not known "
+                                "whether the database accepts these rows.",
+                                {*not_tried_}) +
+                            "\n"));
+    }
     parts.push_back(LeftLayout());
     parts.push_back(Rows("released", "RELEASED {path} | ORDER {order}"));
     parts.push_back(If("released", Line("The sites have released the contents of {released:size} "
@@ -415,6 +433,8 @@ class PackageRestorer {
   size_t never_had_ = 0;  // the missing files for which earlier_ has nothing
   PackageFiles files_;
   restore::RepairReport rows_;
+  bool write_tried_ = false;      // a dry run has written its rows, and rolled them back
+  std::optional<Msg> not_tried_;  // why it could not
 };
 
 Result<Answer> RunRestorePackage(Context* context, const PackageRestoreOptions& given) {

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -48,5 +49,7 @@ Status CheckGivenColumns(GivenValues given, const TableShapes& tables);
 
 // Gives a hint to the errors of the server after which the same restore would fail again.
 Status WithAdviceFor(const std::string& sqlstate, const Status& error);
+// Why this session cannot write now, whatever the rows are. Nothing: the error has another cause.
+std::optional<Msg> WhyNoTrial(const std::string& sqlstate, const Status& error);
 
 }  // namespace kembar::restore

@@ -9,6 +9,7 @@ from cluster import SOURCE, main
 from documents_case import read, snapshot
 from interfaces import assert_keys_kept
 from pg_case import DATABASE
+from pg_session import ask, open_session
 
 BID = "2026/harga.rhs"
 TABLES = ("paket", "lelang_seleksi", "peserta", "dok_penawaran", "content", "catatan", "balasan")
@@ -147,6 +148,30 @@ class TakenFolder(DeletedPackage):
         self.attach(7, 2)
         self.recorded()
         self.expect_conflict([BID], ["content", "dok_penawaran"])
+
+
+class DryRun(DeletedPackage):
+    def expect_no_trial(self, why):
+        answer = self.restore("--dry-run")
+        self.assertEqual((answer["rows"], answer["files"], answer["write_tried"]), (7, 1, False))
+        self.assertIn(f"not tried, because {why}", " ".join(self.run_restore("--dry-run").out.split()))
+
+    def test_it_answers_where_it_cannot_write(self):
+        self.agent.stop()
+        before = self.state()
+        self.assertTrue(self.restore("--dry-run")["write_tried"])
+        session = open_session(self, self.server)
+        for work in ("UPDATE paket SET pkt_nama = 'Baru'", "SELECT count(*) FROM peserta"):
+            ask(session, f"BEGIN; {work}")
+            self.expect_no_trial("these tables are in use")
+            ask(session, "ROLLBACK")
+        self.sql("ALTER ROLE epns SET default_transaction_read_only = on; CREATE ROLE pembaca LOGIN")
+        self.expect_no_trial("this database can only be read")
+        self.dsn = self.server.dsn(DATABASE, user="pembaca")
+        for rights in ("SELECT", "ALL"):  # only an owner can suspend the foreign keys
+            self.sql(f"GRANT {rights} ON ALL TABLES IN SCHEMA public TO pembaca")
+            self.expect_no_trial("this role lacks the rights")
+        self.assertEqual(self.state(), before)
 
 
 if __name__ == "__main__":
