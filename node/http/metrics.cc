@@ -7,6 +7,7 @@
 
 #include "node/service/metrics_page.h"
 #include "node/service/refusals.h"
+#include "replicator/health/full_site.h"
 #include "replicator/health/verdict.h"
 #include "replicator/log/epoch_history.h"
 
@@ -209,7 +210,7 @@ void AddContents(const MetricGroup& m, const LogFacts& log, int64_t now_us) {
 
 // A log without alarms exports its two counts as 0, so that an alert rule always finds them.
 void AddAlarms(const MetricGroup& m, const NodeSnapshot& snapshot) {
-  const std::vector<Alarm> alarms = NodeAlarms(snapshot);
+  const std::vector<Alarm> alarms = AlarmsForPrograms(NodeAlarms(snapshot));
   m.Gauge("healthy", "Whether /healthz answers 200.", !IsUnhealthy(alarms));
   std::map<std::pair<std::string, Condition>, uint64_t> counts;
   std::map<std::pair<std::string, Severity>, uint64_t> of_log;

@@ -26,6 +26,7 @@
 #include "proto/wire/rpc_status.h"
 #include "proto/wire/signed_order.h"
 #include "replicator/base/utf8.h"
+#include "replicator/health/full_site.h"
 #include "replicator/log/items.h"
 #include "replicator/schema/items.h"
 
@@ -72,7 +73,7 @@ void AddAlarmsAndNotes(const NodeFacts& facts, v1::StatusResponse* out) {
   const size_t bytes_max =
       std::clamp<size_t>((size_t{1} << 20) / std::max<size_t>(facts.logs.size(), 1),
                          size_t{1} << 10, size_t{256} << 10);
-  for (Alarm& alarm : NodeAlarms(facts)) {
+  for (Alarm& alarm : AlarmsForPrograms(NodeAlarms(facts))) {
     alarm.subjects = FewSubjects(alarm.subjects, bytes_max);
     ToProto(alarm, facts.node, out->add_alarms());
   }

@@ -13,6 +13,7 @@
 #include "node/service/log.h"
 #include "node/service/program.h"
 #include "replicator/base/join.h"
+#include "replicator/health/full_site.h"
 
 namespace kembar {
 namespace {
@@ -37,7 +38,7 @@ HookState HookStateOf(const NodeFacts& facts) {
   for (const auto& [log, status] : facts.logs) {
     state[{"role", log}] = status.role == Role::kPrimary ? "primary" : "mirror";
   }
-  for (const Alarm& alarm : NodeAlarms(facts)) {  // the worst first
+  for (const Alarm& alarm : AlarmsForPrograms(NodeAlarms(facts))) {  // the worst first
     if (alarm.condition == Condition::kHookFailed) continue;
     state.try_emplace(
         {"alarm", alarm.log.empty() ? "-" : alarm.log, std::string(InfoOf(alarm.condition).id)},

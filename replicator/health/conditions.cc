@@ -91,7 +91,7 @@ bool IsNote(const Alarm& alarm) {
   return InfoOf(alarm.condition).demand == Demand::kNothing || !alarm.accepted_by.empty();
 }
 
-// A node of an older version says `log-stopped` also when it is only full.
+// A node says `log-stopped` also when it is only full (full_site.h).
 const ConditionInfo& RemedyOf(const Alarm& alarm) {
   const bool is_full =
       IsAmong(alarm.condition, {Condition::kLogStopped, Condition::kPeerTrouble}) &&

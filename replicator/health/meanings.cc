@@ -91,7 +91,9 @@ constexpr Meaning kRows[] = {
                         "days, and nobody would notice.")},
     {kLogStopped,
      Words("This site has found that it must not go on with the log, for example because the two "
-           "sites hold different records. It keeps all that it has, and waits for a person.")},
+           "sites hold different records. It keeps all that it has, and waits for a person. "
+           "Metrics, hooks and JSON also have this alarm beside quota-full and no-room. Then "
+           "follow their advice.")},
     {kNoPrimary,
      Words("This site does not hear the primary site, and gets no new data. The line may be down, "
            "or that server may be lost. Kembar never takes over by itself.")},

@@ -13,6 +13,7 @@
 #include "replicator/base/escape.h"
 #include "replicator/base/json.h"
 #include "replicator/health/alarms.h"
+#include "replicator/health/full_site.h"
 #include "replicator/log/epoch_history.h"
 #include "tools/status/verdict_facts.h"
 
@@ -162,11 +163,11 @@ NodeRow MakeRow(const NodeView& node, const std::vector<NodeReport>& reports, co
 }
 
 // What several nodes say alike has one row, with the subjects of all.
-void AddSaid(const v1::Alarm& alarm, bool is_note, LogView* view) {
+void AddSaid(const v1::Alarm& alarm, std::vector<AlarmRow>* list, LogView* view) {
   if (!alarm.log().empty() && alarm.log() != view->log) return;
   const std::optional<Alarm> known = FromProto(alarm);
   // An older node raises as an alarm what is a note today.
-  std::vector<AlarmRow>& rows = is_note || (known && IsNote(*known)) ? view->notes : view->alarms;
+  std::vector<AlarmRow>& rows = known && IsNote(*known) ? view->notes : *list;
   // Compare the values too: the texts differ if two nodes noticed the alarm at different times.
   auto row = std::ranges::find_if(rows, [&](const AlarmRow& r) {
     const bool same = known && r.alarm && r.alarm->values == known->values &&
@@ -202,8 +203,14 @@ void LeadToFullSite(const std::string& log, AlarmRow* row) {
 void AddNodeAlarms(const std::vector<NodeView>& nodes, LogView* view) {
   for (size_t i = 0; i < nodes.size(); ++i) {
     if (view->nodes[i].role == NodeRole::kRemoved) continue;
-    for (const v1::Alarm& alarm : nodes[i].status.alarms()) AddSaid(alarm, false, view);
-    for (const v1::Alarm& note : nodes[i].status.notes()) AddSaid(note, true, view);
+    std::vector<Alarm> before;  // a node names the cause first
+    for (const v1::Alarm& alarm : nodes[i].status.alarms()) {
+      std::optional<Alarm> known = alarm.log() == view->log ? FromProto(alarm) : std::nullopt;
+      const bool told = known && IsOnlyForPrograms(*known, before);
+      AddSaid(alarm, told ? &view->for_programs : &view->alarms, view);
+      if (known) before.push_back(*std::move(known));
+    }
+    for (const v1::Alarm& note : nodes[i].status.notes()) AddSaid(note, &view->notes, view);
   }
   // The mirror with the most records should take over, and an older node names no command.
   const NodeRow* const heir = BestMirror(*view);
@@ -490,6 +497,8 @@ Json SourcesJson(const LogView& view) {
 Json StatusJson(const LogView& view) {
   std::vector<AlarmRow> open = view.alarms;
   std::erase_if(open, [](const AlarmRow& row) { return row.gap; });
+  open.insert(open.end(), view.for_programs.begin(), view.for_programs.end());
+  std::ranges::stable_sort(open, IsWorse, &AlarmRow::severity);
   const Json alarms = ListOf(open, [](const AlarmRow& row) -> Json {
     return {
         {"id", row.id},

@@ -93,7 +93,8 @@ struct LogView {
   // The captures that feed the log, sorted by name. Each has the newest report of any node, with
   // the longest silence.
   std::vector<v1::SourceStatus> sources;
-  std::vector<AlarmRow> alarms;  // why the log is not safe, the worst first
+  std::vector<AlarmRow> alarms;             // why the log is not safe, the worst first
+  std::vector<AlarmRow> for_programs = {};  // only JSON has these; `alarms` tell people the same
   DrillsSeen drills;
   LogVerdict verdict = {};
   std::vector<AlarmRow> notes = {};          // they ask nobody to act

@@ -48,7 +48,11 @@ class Quota(ClusterTest):
         # The node refuses at once, and raises the alarm when it next measures its room.
         wait_for("the alarm", lambda: cluster["jambi"].labelled("kembar_alarm", id="no-room"))
         alarms = {alarm["id"] for alarm in cluster.status()["alarms"]}
-        self.assertEqual(alarms & {"quota-full", "no-room", "log-stopped"}, {"quota-full", "no-room"})
+        self.assertLessEqual({"quota-full", "no-room", "log-stopped"}, alarms)
+        self.assertEqual(cluster["jambi"].labelled("kembar_alarm", id="log-stopped"), 1)
+        for told in (cluster.try_ctl("status").out, cluster.try_ctl("check").out, cluster["jambi"].get("/")[1]):
+            self.assertRegex(told, r"no\s+room\s+for")
+            self.assertNotRegex(told, r"takes\s+no\s+more\s+data")
         wait_for("the primary's alarm", lambda: cluster["tebo"].labelled("kembar_alarm", id="peer-trouble"))
 
 

@@ -6,6 +6,7 @@
 #include <gtest/gtest.h>
 
 #include "proto/wire/convert.h"
+#include "replicator/health/full_site.h"
 #include "tests/unit/tools/node_views.h"
 #include "tools/kembarctl/status_text.h"
 
@@ -177,6 +178,20 @@ TEST(Check, UnknownLagIsAWarning) {
   const Verdict verdict = Judge(nodes);
   EXPECT_EQ(verdict.severity, Severity::kWarning);
   EXPECT_THAT(verdict.line, HasSubstr("'lag_seconds_jambi'=U"));
+}
+
+TEST(Check, OnlyProgramsGetAFullSiteTwice) {
+  for (const Alarm& full : {Alarm{Condition::kQuotaFull, {"2"}, "lpse"},
+                            Alarm{Condition::kNoRoom, {"jambi", "nearly full"}, "lpse"}}) {
+    const std::vector<Alarm> said = AlarmsForPrograms({full});
+    std::vector<client::NodeView> nodes = Both();
+    for (const Alarm& alarm : said) RaiseAt(&nodes[0], alarm);
+    EXPECT_EQ(MakeLogView(nodes, "lpse").alarms.size(), 1u);
+    EXPECT_EQ(StatusJson(MakeLogView(nodes, "lpse"))["alarms"][1]["id"], "log-stopped");
+    RaiseAt(&nodes[0], {Condition::kLogStopped, {"record 7 differs"}, "lpse"});
+    RaiseAt(&nodes[1], said.back());  // an older node says only this
+    EXPECT_EQ(MakeLogView(nodes, "lpse").alarms.size(), 3u);
+  }
 }
 
 TEST(Check, NodesWithTheSameAlarmShareALine) {

@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: Apache-2.0
+// full_site.h — programs know a full site as `log-stopped`, too. People read only the alarm that
+// names the cause.
+//
+// Pure.
+#pragma once
+
+#include <algorithm>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "replicator/health/conditions.h"
+#include "replicator/health/disk_space.h"
+
+namespace kembar {
+
+inline bool SaysSiteIsFull(const Alarm& alarm) {
+  return alarm.condition == Condition::kNoRoom || alarm.condition == Condition::kQuotaFull;
+}
+
+// The alarms of one node for metrics, hooks and gRPC: each full log also has one `log-stopped`.
+inline std::vector<Alarm> AlarmsForPrograms(const std::vector<Alarm>& alarms) {
+  std::vector<Alarm> all = alarms;
+  std::set<std::string> logs;
+  for (const Alarm& alarm : alarms) {
+    if (!SaysSiteIsFull(alarm) || !logs.insert(alarm.log).second) continue;
+    const Msg why = alarm.condition == Condition::kNoRoom
+                        ? Msg("{}: new records are refused", {alarm.values.back()})
+                        : Msg("over its quota of {}", {alarm.values.back() + " MiB"});
+    all.push_back({Condition::kLogStopped, {why.English()}, alarm.log});
+  }
+  return WorstFirst(std::move(all));
+}
+
+// Whether another alarm of the same node tells people of this one. A node of 0.3.0 has no other.
+inline bool IsOnlyForPrograms(const Alarm& alarm, const std::vector<Alarm>& of_node) {
+  const auto tells = [&alarm](const Alarm& one) {
+    return one.log == alarm.log && SaysSiteIsFull(one);
+  };
+  return alarm.condition == Condition::kLogStopped &&
+         std::ranges::any_of(alarm.values, IsLackOfRoom) && std::ranges::any_of(of_node, tells);
+}
+
+}  // namespace kembar
