@@ -364,8 +364,8 @@ class SpoilFinder {
 
 // What the records after the moment have done.
 struct LateChanges {
-  std::map<std::string, PastVersion> deleted;  // documents, by item
-  std::map<std::string, Digest> written;       // the same
+  std::map<std::string, PastVersion> deleted;                 // documents, by item
+  std::map<std::string, std::pair<Digest, int64_t>> written;  // the same: content and mtime
   // The package and the prefix of changed items that can name documents.
   std::set<std::pair<std::string, std::string>> naming;
 
@@ -380,7 +380,7 @@ struct LateChanges {
     if (record.deleted) {
       deleted[record.item] = record;
     } else if (const Result<Document> document = DecodeDocument(record.payload); document.ok()) {
-      written[record.item] = document->sha256;
+      written[record.item] = {document->sha256, document->mtime_ns};
     }
   }
 };
@@ -425,6 +425,24 @@ Result<uint64_t> RowsArrivedTo(LogPast* log, uint64_t as_of) {
   return until_us ? log->IndexAt(*until_us, as_of) : Result<uint64_t>(as_of);
 }
 
+// The contents of the files that lie in this package. For the files of no package, which are many,
+// it takes only those that came after the moment.
+Result<std::set<Digest>> ContentsLeftIn(LogPast* log, const std::string& package, uint64_t as_of,
+                                        const LateChanges& changes) {
+  std::set<Digest> contents;
+  if (package == kNoPackage) {
+    for (const auto& [item, file] : changes.written) contents.insert(file.first);
+    return contents;
+  }
+  const PastQuery query{package, kDocumentPrefix, as_of, /*older=*/false, /*with_payload=*/true};
+  RETURN_IF_ERROR(log->Versions(query, [&contents](const PastVersion& one) {
+    if (const Result<Document> file = DecodeDocument(one.payload); file.ok())
+      contents.insert(file->sha256);
+    return true;
+  }));
+  return contents;
+}
+
 // Where no row names a file, nothing tells its deletion from the first half of a conversion.
 Status FindLateDeletions(LogPast* log, uint64_t safe, uint64_t as_of,
                          const std::set<std::string>& named, LateChanges changes,
@@ -434,16 +452,23 @@ Status FindLateDeletions(LogPast* log, uint64_t safe, uint64_t as_of,
   RETURN_IF_ERROR(ForgetLeftByRows(log, safe, as_of, &changes));
   if (changes.deleted.empty()) return {};
   ASSIGN_OR_RETURN(const uint64_t rows_to, RowsArrivedTo(log, as_of));
-  std::set<Digest> moved;
-  for (const auto& [item, sha256] : changes.written) moved.insert(sha256);
+  // An equal file in another package is the same file only if it also has its time.
+  std::set<std::pair<Digest, int64_t>> moved;
+  for (const auto& [item, file] : changes.written) moved.insert(file);
+  std::map<std::string, std::set<Digest>> left;  // by package
   std::map<std::pair<std::string, uint64_t>, std::string> in_order;
   for (const auto& [item, one] : changes.deleted) in_order[{one.package, one.index}] = item;
   for (const auto& [place, item] : in_order) {
     ASSIGN_OR_RETURN(const PastContents contents, files->Of(item));
     const auto last = std::ranges::find(contents, place.second - 1, &PastContent::until);
-    if (last == contents.end() || moved.contains(last->document.sha256)) continue;
+    if (last == contents.end() || moved.contains({last->document.sha256, last->document.mtime_ns}))
+      continue;
     // An agent that notes ctimes records a deletion only after all files that may be its copy.
     if (last->document.ctime_ns != 0 && place.second <= rows_to) continue;
+    if (!left.contains(place.first)) {
+      ASSIGN_OR_RETURN(left[place.first], ContentsLeftIn(log, place.first, as_of, changes));
+    }
+    if (left[place.first].contains(last->document.sha256)) continue;
     files->BringBack(Spoiled::Kind::kDeleted, place.first, *last);
   }
   return {};

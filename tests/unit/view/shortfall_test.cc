@@ -347,6 +347,24 @@ TEST_F(ShortfallTest, ALateDeletionIsNamedUnlessTheContentHasAnotherName) {
   EXPECT_EQ(Found(), Said{FileBack("document/-a --path b", whole)});
 }
 
+TEST_F(ShortfallTest, ADeletionIsNoLossWhileItsOwnPackageHasTheContent) {
+  const auto record = [this](const char* package, const std::string& path, RecordKind kind) {
+    Record one{.source = kFiles, .package = package, .item = DocumentItem(path)};
+    one.kind = kind;
+    if (kind == RecordKind::kPut)
+      one.payload = EncodeDocument({.path = path, .mtime_ns = time_us_});
+    AppendRecord(one);
+  };
+  for (const char* path : {"new", "archived"}) record(kTender, path, RecordKind::kPut);
+  record("p/2", "form", RecordKind::kPut);
+  Safe();
+  record(kTender, "new", RecordKind::kDelete);
+  EXPECT_EQ(Found(), Said());
+  record("p/3", "equal", RecordKind::kPut);
+  record("p/2", "form", RecordKind::kDelete);
+  EXPECT_EQ(Found(), Said{FileBack("form", last_ - 1)});
+}
+
 TEST_F(ShortfallTest, ADeletionThatHasWaitedForItsCopiesIsRealOnceTheRowsHavePassedIt) {
   const auto report_rows = [this] {
     Put("agent/spse", "progress/postgres/db", EncodeCaptureReport({.until_us = time_us_}));
