@@ -332,6 +332,8 @@ class Sink::Session {
 
   // After a failover that lost records, the log may hold other records at the database's position.
   Status Resume(const Boundary& newest) {
+    const Status ours = CheckFollowsLog(connection_.get(), log_->name());
+    RETURN_IF_ERROR(ours.code() == Code::kExists ? Incurable(ours) : ours);
     if (facts_.newest_index < position_.index) {
       return Status(Code::kUnavailable,
                     Msg("the database is at index {}, but this node holds the log only up to {}",
@@ -362,6 +364,7 @@ class Sink::Session {
 
   // The database is at the boundary of `captured`. Later records are applied from now on.
   Status FollowFrom(Captured captured) {
+    RETURN_IF_ERROR(NoteFollowedLog(connection_.get(), log_->name()));
     RETURN_IF_ERROR(FinishUnlinking(connection_.get()));
     RETURN_IF_ERROR(FindNames(connection_.get()));
     ASSIGN_OR_RETURN(const auto tables, postgres::ListTables(connection_.get()));

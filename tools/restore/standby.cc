@@ -180,6 +180,21 @@ Status MakeSinkTables(postgres::Connection* connection, const std::vector<Refuse
   return {};
 }
 
+Status CheckFollowsLog(postgres::Connection* connection, const std::string& log) {
+  ASSIGN_OR_RETURN(
+      const postgres::Value its,
+      connection->QueryValue(
+          "SELECT pg_catalog.obj_description('kembar.sink_position'::regclass, 'pg_class')"));
+  if (!its || its == log) return {};
+  return {Code::kExists, Msg("it follows {}, not {}", {*its, log}),
+          Msg("a warm copy needs a database of its own that is empty: createdb")};
+}
+
+Status NoteFollowedLog(postgres::Connection* connection, const std::string& log) {
+  return connection->Execute("COMMENT ON TABLE kembar.sink_position IS " +
+                             postgres::QuoteLiteral(log));
+}
+
 Result<std::vector<RefusedPart>> ReadLeftOut(postgres::Connection* connection) {
   std::vector<RefusedPart> left_out;
   ASSIGN_OR_RETURN(const postgres::Value there,

@@ -44,6 +44,9 @@ Status CommitAt(postgres::Connection* connection, const Boundary& boundary);
 
 // Creates the sink's tables if necessary, and saves what the server refused during a filling.
 Status MakeSinkTables(postgres::Connection* connection, const std::vector<RefusedPart>& left_out);
+// The comment of kembar.sink_position names the log. kExists: it names another one.
+Status CheckFollowsLog(postgres::Connection* connection, const std::string& log);
+Status NoteFollowedLog(postgres::Connection* connection, const std::string& log);
 Result<std::vector<RefusedPart>> ReadLeftOut(postgres::Connection* connection);
 
 // Drops the captured schemas of both `before` and `after`, inside the caller's transaction.

@@ -119,10 +119,11 @@ Status StopOwnAgent(const std::string& config_dir, const client::Deadline& deadl
   return {};
 }
 
-Status RetireAgentFile(const std::string& config_dir) {
+Status RetireAgentFile(const std::string& config_dir, Audience* audience) {
   const std::string path = config_dir + "/agent.toml";
   const std::string retired = config_dir + "/" + kRetiredAgentFile;
   if (std::rename(path.c_str(), retired.c_str()) != 0) return SystemError(Msg("rename {}", {path}));
+  audience->Note(Msg("The agent's configuration is kept as {}.", {retired}));
   return SyncDirectory(config_dir);
 }
 
@@ -213,7 +214,7 @@ Result<Left> LeaveSources(const client::LogHandle& handle, const std::string& co
     ASSIGN_OR_RETURN(const bool dropped, DropOwnSlot(connection.get(), slot, handle.deadline()));
     if (dropped) left.slot = slot;
   }
-  RETURN_IF_ERROR(RetireAgentFile(config_dir));
+  RETURN_IF_ERROR(RetireAgentFile(config_dir, audience));
   if (const Status told = ForgetRefusals(HandleOfAgent(handle, file)); !told.ok())
     audience->Warn(told);
   return left;

@@ -66,6 +66,6 @@ Status StopOwnAgent(const std::string& config_dir, const client::Deadline& deadl
 Result<bool> DropOwnSlot(postgres::Connection* connection, const std::string& slot,
                          const client::Deadline& deadline);
 // Renames agent.toml. The guard needs that file, so the slot must be gone.
-Status RetireAgentFile(const std::string& config_dir);
+Status RetireAgentFile(const std::string& config_dir, Audience* audience);
 
 }  // namespace kembar::admin

@@ -297,7 +297,7 @@ Result<Unprotected> Unprotect(const client::LogHandle& handle, const std::string
     RETURN_IF_ERROR(
         DropOwnSlot(server.connection.get(), slot, handle.deadline()).status().WithHint(again));
   }
-  if (has_agent) RETURN_IF_ERROR(RetireAgentFile(config_dir));
+  if (has_agent) RETURN_IF_ERROR(RetireAgentFile(config_dir, handle.audience()));
   if (Status gone = UnmarkUploads(file.documents); !gone.ok()) handle.audience()->Warn(gone);
   if (server.connection)
     RETURN_IF_ERROR(FollowUnprotectPlan(handle, server, done.plan).WithHint(again));

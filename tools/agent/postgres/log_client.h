@@ -63,6 +63,8 @@ class LogClient {
   uint64_t as_of() const { return as_of_; }
   // Returns the item's payload; nullopt: the item does not exist or is deleted.
   Result<std::optional<std::string>> Get(const std::string& package, const std::string& item);
+  // Calls `read` with a reader of the log and with the moment that `read` must ask for.
+  Status Read(const std::function<Status(restore::LogReader*, const v1::AsOf&)>& read);
   // Like restore::LogReader::List, but ignores `query.as_of`.
   Status List(restore::ListQuery query, const restore::LogReader::EachVersion& each);
   // Passes the records from index `from` up to `to` to `each`, as LogReader::Watch does.
@@ -76,8 +78,6 @@ class LogClient {
 
  private:
   friend class LogWriter;
-  // Calls `read` with a reader of the log and with the moment that `read` must ask for.
-  Status Read(const std::function<Status(restore::LogReader*, const v1::AsOf&)>& read);
 
   const std::string source_;
   const client::Millis timeout_;

@@ -4,6 +4,7 @@
 #include "tools/agent/postgres/identity.h"
 #include "tools/agent/postgres/session.h"
 #include "tools/agent/postgres/start_facts.h"
+#include "tools/target/database.h"
 
 namespace kembar::agent {
 
@@ -29,6 +30,18 @@ Result<std::vector<v1::Draft>> Session::BecomeWriter(const postgres::SystemIdent
                                                      const Marker& marker) {
   const postgres::SystemIdentity known = recorded ? DecodeIdentity(*recorded) : server;
   ASSIGN_OR_RETURN(const Trace trace, TraceOf(server, known, marker));
+  // A person may accept another database, but not one that the agent of another office records.
+  if (CheckSameDatabase(source_, known, server).code() == Code::kInvalid) {
+    admin::TargetLook look;
+    RETURN_IF_ERROR(log_.Read([&](restore::LogReader* log, const v1::AsOf&) -> Status {
+      ASSIGN_OR_RETURN(look, admin::LookAtDatabase(log, database_.connection(), server.database));
+      return {};
+    }));
+    if (look.occupant == admin::Occupant::kInUse && look.whose == admin::Whose::kAnotherOffice) {
+      const Status refusal = admin::DatabaseRefusal(look);
+      return NoteWrongSetup({Code::kInvalid, refusal.what(), refusal.advice()});
+    }
+  }
   ASSIGN_OR_RETURN(const postgres::Value started,
                    database_.connection()->QueryValue(
                        "SELECT extract(epoch FROM pg_catalog.pg_postmaster_start_time())"));
