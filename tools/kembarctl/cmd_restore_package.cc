@@ -235,9 +235,10 @@ class PackageRestorer {
     return {};
   }
 
-  // The answer of a dry run stands without this. So it needs no right to write, and never waits.
+  // The answer of a dry run stands without this. So it needs no right to write. It waits only as
+  // long as a short query, such as one of the agent, holds its lock.
   Status TryWrite() {
-    RETURN_IF_ERROR(connection_->Execute("SET lock_timeout = '1ms'"));
+    RETURN_IF_ERROR(connection_->Execute("SET lock_timeout = '100ms'"));
     wanted_.rules.dry_run = false;
     wanted_.rules.rehearses = true;
     Status tried = RunRepair();
