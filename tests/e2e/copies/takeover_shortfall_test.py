@@ -4,6 +4,7 @@
 import datetime
 
 from cluster import main
+from interfaces import assert_keys_kept
 from pg_case import DATABASE
 from shortfall_case import ShortfallCase
 
@@ -17,6 +18,12 @@ class ShortfallTest(ShortfallCase):
             said = self.cluster.try_ctl(*words).out
             self.assertIn(commands[0].split(" --dsn")[0], said)
             self.assertNotRegex(said, "never had|to upload")
+            command, answer = " ".join(words[:2]), self.cluster.try_ctl("--output", "json", *words).json()
+            assert_keys_kept(f"earlier of {command}", command, {"earlier": answer["earlier"]})
+        stated = self.cluster.try_ctl("--output", "json", "report").json()["statement"]
+        assert_keys_kept("stated shortfall", "report", {"statement": {"shortfall": stated["shortfall"]}})
+        assert_keys_kept("shortfall", "takeover",
+                         {"shortfall": self.take_over(self.jambi, "--without", "tebo").json()["shortfall"]})
         self.assertIn("never had 1 of", self.cluster.try_ctl("restore", "package", "paket/7", *here).out)
 
         self.type_all([commands[0] + " --keep row/public.penawaran/1", *commands[1:]])

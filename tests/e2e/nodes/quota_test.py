@@ -50,7 +50,8 @@ class Quota(ClusterTest):
         alarms = {alarm["id"] for alarm in cluster.status()["alarms"]}
         self.assertLessEqual({"quota-full", "no-room", "log-stopped"}, alarms)
         self.assertEqual(cluster["jambi"].labelled("kembar_alarm", id="log-stopped"), 1)
-        for told in (cluster.try_ctl("status").out, cluster.try_ctl("check").out, cluster["jambi"].get("/")[1]):
+        page = cluster["jambi"].get("/?lang=en")[1]
+        for told in (cluster.try_ctl("status").out, cluster.try_ctl("check").out, page):
             self.assertRegex(told, r"no\s+room\s+for")
             self.assertNotRegex(told, r"takes\s+no\s+more\s+data")
         wait_for("the primary's alarm", lambda: cluster["tebo"].labelled("kembar_alarm", id="peer-trouble"))

@@ -14,6 +14,7 @@ import unittest
 import browser
 from attachments_case import FILES, AttachmentsCase
 from cluster import main, program, run, wait_for
+from interfaces import assert_keys_kept
 from page_case import add_page
 
 TENDERS = """
@@ -171,6 +172,7 @@ class CommitteeInBrowser(AttachmentsCase):
         self.assertEqual((after["cause"], after["safe_until"]), ("failover", failover["safe_until"]))
         self.assertTrue(alive < seconds(after["start"]) < lost < taken < seconds(after["end"]), after)
         self.assertEqual([one["code"] for one in after["open"]["list"]], ["10074002509", CODE, "10074003509"])
+        assert_keys_kept("open tenders", "report", {"statement": {"open": after["open"]}})
         self.assertIn("In all 3 packages, worth Rp 27,765,400,000.", self.report())
         self.assertNotRegex(self.report(language="id"), ENGLISH)
         stated = self.cluster.ctl_json("report", "--from", after["start"], "--until", after["end"])["statement"]

@@ -81,8 +81,10 @@ class Migrations(OldRowsCase):
     def test_a_conflict_and_a_dropped_table(self):
         self.open_office()
         moment = self.change("DELETE FROM paket WHERE id = 7; INSERT INTO paket (nama) VALUES ('Jalan 7')")
+        self.agent.stop()  # beside one of its locks, the dry run would not try the write
         for words in (["package", "paket/7", "--dry-run"], ["postgres", "--table", "public.paket", "--as-of", moment]):
             self.assertIn("another row has this value now", self.repair(*words, code=1).err)
+        self.wait_captured(self.agent.start())
         self.change("DELETE FROM paket WHERE id = 21; DROP TABLE tawar")
         told = self.repair("package", "paket/7", code=1).out
         self.assertIn("no table public.tawar", told)

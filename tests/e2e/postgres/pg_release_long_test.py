@@ -6,6 +6,7 @@ import os
 
 from cluster import Agent, main, wait_for
 from documents_case import DocumentsAgent
+from interfaces import assert_keys_kept
 from pg_case import DATABASE, OFTEN, LogTail, PgTest
 from release_case import SHORT_WAIT, ReleaseCase
 
@@ -59,7 +60,11 @@ class PgReleaseTest(PgTest, ReleaseCase):
         self.wait_erased(self.card)
         self.wait_recorded(order)
 
-        self.assertIn(f"RELEASED by the order {order}", self.try_verify(self.prove("paket/1")).out)
+        proof = self.prove("paket/1")
+        self.assertIn(f"RELEASED by the order {order}", self.try_verify(proof).out)
+        released = [{"released": one["released"]} for file in self.verified(proof)["documents"]
+                    for one in file["versions"]]
+        assert_keys_kept("released in a proof", "verify-proof", {"documents": [{"versions": released}]})
         self.assertIn(f"was released by the order {order}",
                       self.cluster.try_ctl("package", "show", "paket/1", "--as-of", then).out)
         wait_for("the package", lambda: self.cluster.packages()[0]["state"] == "complete")
@@ -70,6 +75,7 @@ class PgReleaseTest(PgTest, ReleaseCase):
                                     "--dir", self.uploads)
         self.assertEqual((done.code, done.json()["rows"], done.json()["missing"]), (1, 1, []), str(done))
         self.assertEqual([(one["path"], one["order"]) for one in done.json()["released"]], [(CARD, order)])
+        assert_keys_kept("released files", "restore package", {"released": done.json()["released"]})
         self.assertEqual(os.listdir(os.path.join(self.uploads, "2026")), ["penawaran.pdf"])
 
     def check_the_warm_copy(self):

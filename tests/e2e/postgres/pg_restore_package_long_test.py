@@ -5,7 +5,7 @@ import os
 import re
 
 from attachments_case import FILES, AttachmentsCase
-from cluster import SOURCE, main
+from cluster import SOURCE, main, wait_for
 from documents_case import read, snapshot
 from interfaces import assert_keys_kept
 from pg_case import DATABASE
@@ -161,17 +161,43 @@ class DryRun(DeletedPackage):
         before = self.state()
         self.assertTrue(self.restore("--dry-run")["write_tried"])
         session = open_session(self, self.server)
-        for work in ("UPDATE paket SET pkt_nama = 'Baru'", "SELECT count(*) FROM peserta"):
+        for work in ("UPDATE paket SET pkt_nama = 'Baru'", "LOCK peserta IN ACCESS SHARE MODE"):
             ask(session, f"BEGIN; {work}")
             self.expect_no_trial("these tables are in use")
             ask(session, "ROLLBACK")
-        self.sql("ALTER ROLE epns SET default_transaction_read_only = on; CREATE ROLE pembaca LOGIN")
-        self.expect_no_trial("this database can only be read")
+        self.server.admin.sql(DATABASE, "CREATE ROLE pembaca LOGIN")
         self.dsn = self.server.dsn(DATABASE, user="pembaca")
         for rights in ("SELECT", "ALL"):  # only an owner can suspend the foreign keys
             self.sql(f"GRANT {rights} ON ALL TABLES IN SCHEMA public TO pembaca")
             self.expect_no_trial("this role lacks the rights")
         self.assertEqual(self.state(), before)
+        self.path(os.path.join(self.server.data, "standby.signal"), "on")
+        os.chmod(os.path.join(self.server.data, "standby.signal"), 0o666)
+        self.server.stop()
+        self.server.start(wait=False)
+        wait_for("the standby", lambda: self.server.try_sql(DATABASE, "SELECT 1").code == 0)
+        self.dsn = self.server.dsn(DATABASE, user="epns")
+        self.expect_no_trial("this database can only be read")
+
+
+class Keys(DeletedPackage):
+    def test_the_keys_of_rare_answers(self):
+        self.upload(7, "lain.rhs")
+        self.attach(7, 2)
+        self.attach(8, 2)  # no row has this number
+        self.sql("SET ROLE epns; CREATE SEQUENCE urut; SELECT setval('urut', 50)")
+        self.recorded()
+        self.write("lain.rhs", b"a second version")
+        self.recorded()
+        wait_for("the sequence", lambda: b"50" in self.agent.tail.update().latest.get("sequence/public.urut", b""))
+        assert_keys_kept("needed files", "package show", {"items": self.show(2)["items"]})
+        self.agent.stop()
+        self.sql("UPDATE peserta SET rkn_id = 2, psr_id = 1; ALTER TABLE peserta ADD baru int")
+        for command, words in (("restore package", ["2", "--dir", self.uploads, "--dry-run"]),
+                               ("restore postgres", ["--package", "1", "--as-of", self.moment])):
+            self.sql("SELECT setval('urut', 1)")
+            done = self.cluster.try_ctl("--output", "json", *command.split(), *words, "--dsn", self.dsn, "--overwrite")
+            assert_keys_kept(f"rare keys of {command}", command, done.json())
 
 
 if __name__ == "__main__":

@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Interfaces only grow. Finds the commands, options, configuration keys, JSON keys, routes, metrics and protobuf
-fields of the real programs. Fails if a line of tests/interfaces.txt has gone or has changed its type.
-It also fails for a new command, option, configuration key, route or field that the list lacks.
+"""Interfaces only grow. Finds the commands, options, configuration keys, JSON keys, routes, metrics, alarms and
+protobuf fields of the real programs. Fails if a line of tests/interfaces.txt has gone or has changed its type.
+It also fails for a new command, option, configuration key, route, alarm or field that the list lacks.
 
 It also compares each metric that it meets with its row in docs/reference/metrics.md.
 
@@ -21,6 +21,7 @@ import threading
 import unittest
 
 import interfaces
+import reference
 from cluster import LOG, SOURCE, Agent, die_with_parent, free_port, main, program, run, wait_for
 from hub_case import set_refusing_bucket
 from interfaces_case import Finder
@@ -187,6 +188,11 @@ class Definitions(Finder):
         for names in re.findall(r"^(?:Usage:| {6}) \S+ ([a-z|]+) ", run(CERTIFICATES, "--help").out, re.M):
             self.found.update(f"command kembar-certificates {name}" for name in names.split("|"))
         self.compare("commands")
+
+    def test_alarms(self):
+        for one in reference.tables()["alarms"]["en"]:
+            self.found.add(f"alarm {one['id']}: {'note' if one['note'] else one['severity'].lower()}")
+        self.compare("alarms")
 
     def test_protobuf(self):
         cluster = self.make_cluster("tebo")

@@ -34,6 +34,13 @@ TEST(HookState, SaysRolesAndAlarms) {
                           Pair(ElementsAre("role", "tebo"), "primary")));
 }
 
+TEST(HookStateOf, AFullLogIsStoppedToo) {
+  NodeFacts facts;
+  facts.logs["tebo"].space.refused = kDiskNearlyFull;
+  EXPECT_TRUE(HookStateOf(facts).contains({"alarm", "tebo", "no-room"}));
+  EXPECT_TRUE(HookStateOf(facts).contains({"alarm", "tebo", "log-stopped"}));
+}
+
 TEST(FirstChange, TellsWhatBeganChangedAndEnded) {
   const HookState none;
   const HookState mirror = {{{"role", "tebo"}, "mirror"}};
