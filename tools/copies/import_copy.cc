@@ -128,6 +128,17 @@ Result<ImportedCopy> ImportCopy(const client::LogHandle& handle, const std::stri
   }
   RETURN_IF_ERROR(copy.LeaveOutReleased());
   ASSIGN_OR_RETURN(const CopyPlan plan, PlanCopy(handle, &copy));
+  // No record ever leaves a log again. In doubt, a typed --from is the order.
+  const Whose whose = plan.WhoseCopy();
+  if (whose == Whose::kAnotherOffice || (whose == Whose::kUnknown && name.empty())) {
+    return Status(Code::kPrecondition,
+                  Msg("nothing was imported: {} has other tenders than this log, so it may be the "
+                      "export of another office",
+                      {dir}),
+                  whose == Whose::kUnknown
+                      ? Msg("only if it is this office's, add --from {}", {from})
+                      : Msg("import it into a new log"));
+  }
   ImportedCopy done;
   RETURN_IF_ERROR(AppendCopy(handle, plan, &copy, &done)
                       .Prepend(Msg("import {}", {dir}))

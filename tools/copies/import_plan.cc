@@ -2,6 +2,7 @@
 #include "tools/copies/import_plan.h"
 
 #include "replicator/log/record_time.h"
+#include "replicator/schema/document.h"
 #include "replicator/schema/items.h"
 
 namespace kembar::admin {
@@ -13,20 +14,38 @@ Digest IdentityOf(const RecordView& record) {
   return Sha256({source, " ", std::to_string(record.position), " ", record.payload});
 }
 
+// All offices have the same rows outside their packages, such as the list of provinces.
+std::optional<Digest> CapturedContentOf(const RecordView& record) {
+  if (record.kind != RecordKind::kPut) return std::nullopt;
+  if (record.source.starts_with(kDatabaseSources) && record.package != kNoPackage &&
+      record.item.starts_with(kRowPrefix))
+    return Sha256({record.payload});
+  if (!record.source.starts_with(kDocumentsSources) || !IsDocument(record.item))
+    return std::nullopt;
+  const Result<Document> file = DecodeDocument(record.payload);
+  return file.ok() && file->path != kCanaryFile ? std::optional(file->sha256) : std::nullopt;
+}
+
 }  // namespace
 
 Status CopyPlan::AddNewest(std::string_view frame) {
   ASSIGN_OR_RETURN(const RecordView record, ViewRecord(frame));
-  items_[{std::string(record.package), std::string(record.item)}] = {.identity = IdentityOf(record),
-                                                                     .time_us = RecordTime(record)};
+  items_[{std::string(record.package), std::string(record.item)}] = {
+      .identity = IdentityOf(record),
+      .time_us = RecordTime(record),
+      .content = CapturedContentOf(record)};
   return {};
 }
 
 Status CopyPlan::AddCopied(std::string_view frame) {
   ASSIGN_OR_RETURN(const RecordView record, ViewRecord(frame));
   const auto at = items_.find({std::string(record.package), std::string(record.item)});
+  const std::optional<Digest> content = CapturedContentOf(record);
+  copy_is_captured_ = copy_is_captured_ || content;
   if (at == items_.end()) return {};
   Newest& newest = at->second;
+  newest.met = true;
+  newest.alike = newest.alike || newest.content == content;
   if (newest.identity == IdentityOf(record)) {
     newest.copied = true;
     newest.known_to = record.index;
@@ -34,6 +53,23 @@ Status CopyPlan::AddCopied(std::string_view frame) {
     newest.known_to = record.index;
   }
   return {};
+}
+
+Whose CopyPlan::WhoseCopy() const {
+  uint64_t captured = 0, met = 0, alike = 0;
+  for (const auto& [name, newest] : items_) {
+    // Only these two have something that no other office has by chance: a time, or a server's id.
+    if (newest.copied && (IsDocument(name.second) ? newest.content.has_value()
+                                                  : name.second.starts_with(kIdentityPrefix)))
+      return Whose::kThisOffice;
+    if (!newest.content) continue;
+    ++captured;
+    met += newest.met;
+    alike += newest.alike;
+  }
+  if (captured == 0 || !copy_is_captured_) return Whose::kThisOffice;
+  if (2 * alike < met) return Whose::kAnotherOffice;
+  return 4 * alike >= captured ? Whose::kThisOffice : Whose::kUnknown;
 }
 
 std::string SourceOfImported(const std::string& source) {

@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -14,6 +15,7 @@
 #include "replicator/base/digest.h"
 #include "replicator/log/record.h"
 #include "tools/import/import.h"
+#include "tools/target/signs.h"
 
 namespace kembar::admin {
 
@@ -32,6 +34,9 @@ class CopyPlan {
   Status AddNewest(std::string_view frame);
   Status AddCopied(std::string_view frame);
   bool Lacks(const RecordView& record) const;
+  // Whose the copy is, by the captured rows of packages and the files that both have. It counts as
+  // this office's if one of the two has none.
+  Whose WhoseCopy() const;
 
  private:
   struct Newest {
@@ -39,8 +44,11 @@ class CopyPlan {
     int64_t time_us = 0;
     uint64_t known_to = 0;  // the log lacks the item's versions after this index of the copy
     bool copied = false;
+    std::optional<Digest> content = {};  // only for captured data
+    bool met = false, alike = false;     // the copy has this item; it has had this content
   };
   std::map<std::pair<std::string, std::string>, Newest> items_;
+  bool copy_is_captured_ = false;
 };
 
 // Returns "import/FORMAT/HASH", so that the same file is always imported as the same source.
