@@ -22,7 +22,6 @@ namespace kembar::admin {
 namespace {
 
 constexpr char kAgentCertificate[] = "agent-spse.pem";
-constexpr char kKeptSuffix[] = ".before-takeover";
 
 void TakeAgentFile(const std::filesystem::path& path, const std::string& log, LocalAgent* local) {
   const Result<AgentFile> file = ReadAgentFile(path);

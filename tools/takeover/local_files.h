@@ -20,6 +20,8 @@ namespace kembar::admin {
 
 // `source leave` gives agent.toml this name.
 inline constexpr char kRetiredAgentFile[] = "agent.toml.retired";
+// A takeover keeps a file that it replaces under a name that ends with this.
+inline constexpr char kKeptSuffix[] = ".before-takeover";
 
 // What the configurations of agents in a directory say about one log.
 struct LocalAgent {

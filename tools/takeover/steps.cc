@@ -367,7 +367,11 @@ Status TakeoverSteps::WriteAgent() {
     agent.sources.push_back(
         {files.sources.front(), journal_->dir, files.office.mapping, files.office.keys});
   }
+  const std::string file = config_dir + "/agent.toml", earlier = ContentOrNothing(file);
   ASSIGN_OR_RETURN(std::vector<Msg> remarks, WriteAgentFiles(config_dir, std::move(agent)));
+  if (!earlier.empty() && earlier != ContentOrNothing(file))
+    handle_.audience()->Note(
+        Msg("A file was in the way, and is kept as {}.", {file + kKeptSuffix}));
   for (Msg& remark : remarks) Remark(std::move(remark));
   return {};
 }

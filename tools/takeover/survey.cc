@@ -41,9 +41,10 @@ bool IsOfPostgres(const std::string& database) {
   return database == "postgres" || database.starts_with("template");
 }
 
-// A takeover stops the agents of its own office, so only another office's use is in its way.
 Status FindDatabaseOccupant(restore::LogReader* log, const TakeoverSetting& setting,
-                            const TargetServer& server, DatabaseFacts* facts) {
+                            Survey* survey) {
+  const TargetServer& server = *survey->server;
+  DatabaseFacts* const facts = &*survey->facts.database;
   ASSIGN_OR_RETURN(const bool exists, server.Has(facts->name));
   if (!exists) return {};
   ASSIGN_OR_RETURN(const TargetLook look, server.LookAt(log, facts->name));
@@ -52,6 +53,15 @@ Status FindDatabaseOccupant(restore::LogReader* log, const TakeoverSetting& sett
       !(look.warm && setting.local.KeepsWarmDatabase())) {
     facts->occupant = Occupant::kInUse;
     facts->refusal = DatabaseRefusal(look);
+    survey->runs_here = false;  // it is a clone
+    return {};
+  }
+  // Only the agent of this server can be made to leave, and the rename needs that.
+  if (look.streams && setting.local.sources.empty()) {
+    facts->occupant = Occupant::kInUse;
+    facts->refusal = {
+        Code::kPrecondition,
+        Msg("the database {} is in use by the agent of another server", {facts->name})};
     return {};
   }
   const bool may_go = facts->name == setting.options.set_aside ||
@@ -149,10 +159,8 @@ Status LookAtServer(restore::LogReader* log, const TakeoverSetting& setting, boo
     if (!is_usable && !resumed) facts.occupant = Occupant::kEarlier;
     return {};
   }
-  RETURN_IF_ERROR(FindDatabaseOccupant(log, setting, server, &facts));
-  if (facts.occupant == Occupant::kInUse) {
-    survey->runs_here = false;
-  } else if (resumed) {
+  RETURN_IF_ERROR(FindDatabaseOccupant(log, setting, survey));
+  if (resumed && facts.occupant != Occupant::kInUse) {
     facts.occupant = Occupant::kNone;
     return {};
   }

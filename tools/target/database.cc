@@ -142,6 +142,7 @@ Result<TargetLook> LookAtDatabase(restore::LogReader* log, postgres::Connection*
   RETURN_IF_ERROR(ReadSignsOfServer(log, connection, name, &signs));
   TargetLook look = JudgeDatabaseSigns(signs);
   look.place = name;
+  look.streams = signs.agent_reads;
   return look;
 }
 

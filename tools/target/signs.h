@@ -18,6 +18,7 @@ struct TargetLook {
   Occupant occupant = Occupant::kNone;
   Whose whose = Whose::kUnknown;
   bool warm = false;       // it is a warm copy
+  bool streams = false;    // an agent reads the stream of this database now
   std::string place = {};  // the folder or database of which all this is said
   std::string agent = {};  // the configuration of the strange agent that reads `place`
   std::string mark = {};   // the file in `place` that speaks for another office
