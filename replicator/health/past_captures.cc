@@ -50,6 +50,16 @@ Result<bool> OnlyItsReportFollows(LogPast* log, const std::string& source, uint6
 
 // The first transaction of a database leaves out a table that could not be read then.
 Result<bool> WereAllTablesRead(LogPast* log, uint64_t as_of) {
+  bool begun = false, ended = false;
+  const auto find = [&](const char* prefix, bool* found) {
+    return log->Versions({kNoPackage, prefix, as_of}, [found](const PastVersion&) {
+      *found = true;
+      return false;
+    });
+  };
+  RETURN_IF_ERROR(find(kTransactionPartPrefix, &begun));
+  RETURN_IF_ERROR(find(kTransactionPrefix, &ended));
+  if (begun && !ended) return false;  // no restore brings a part of that transaction
   bool all = true;
   const PastQuery tables{kNoPackage, kTablePrefix, as_of, /*older=*/false, /*with_payload=*/true};
   RETURN_IF_ERROR(log->Versions(tables, [&all](const PastVersion& one) {

@@ -347,6 +347,15 @@ TEST_F(ShortfallTest, ALateDeletionIsNamedUnlessTheContentHasAnotherName) {
   EXPECT_EQ(Found(), Said{FileBack("document/-a --path b", whole)});
 }
 
+TEST_F(ShortfallTest, AFirstCopyIsUnfinishedUntilItsLastBatch) {
+  Report(0, kRows);
+  Put(kRows, kPostDataItem, "sql");
+  Put(kRows, TransactionItem(kRows, false));
+  EXPECT_EQ(Unfinished(last_), Said{kRows});
+  Put(kRows, TransactionItem(kRows, true));
+  EXPECT_EQ(Unfinished(last_), Said());
+}
+
 TEST_F(ShortfallTest, ADeletionIsNoLossWhileItsOwnPackageHasTheContent) {
   const auto record = [this](const char* package, const std::string& path, RecordKind kind) {
     Record one{.source = kFiles, .package = package, .item = DocumentItem(path)};
