@@ -18,7 +18,7 @@ from frozen import unpack_sites, without_new_keys
 from history import files_of
 from reader_case import read_export
 from release_case import DUMP, SHORT_WAIT, ReleaseCase
-from releases import programs_of, using
+from releases import COMMITS, programs_of, using
 
 SCAN, BID = "paket/1/ktp.pdf", "paket/1/penawaran.pdf"
 PLACE = 'directory = "disk"\n'
@@ -43,10 +43,12 @@ class ContentsCase(ReleaseCase):
         self.cluster.wait_level()
 
 
-class FrozenContentsTest(ContentsCase):
+class Of030(ContentsCase):
+    VERSION = "0.3.0"
+
     def setUp(self):
         super().setUp()
-        self.cluster = unpack_sites(self, "5898c7f1-contents")
+        self.cluster = unpack_sites(self, f"{COMMITS[self.VERSION]}-contents")
         self.example = self.cluster.folder
         self.said = json.loads(read(f"{self.example}/said.json"))
         self.archive = Archive(self.path("archive"), PLACE)
@@ -106,6 +108,10 @@ class FrozenContentsTest(ContentsCase):
         proof = f"{self.example}/paket.proof"
         self.assertEqual(without_new_keys(self.verified(proof), self.said["proof"]), self.said["proof"])
         self.assertIn(named, self.try_verify(proof).out)
+
+
+class Of040(Of030):
+    VERSION = "0.4.0"
 
 
 class Freeze(ContentsCase):

@@ -9,7 +9,7 @@ from cluster import BIN, Agent, main, program, run, say, wait_for
 from frozen import kembard, read, root_of
 from load import Load, check_acked
 from pg_case import PgTest
-from releases import programs_of, using
+from releases import RELEASES, programs_of, using
 
 TODAY = BIN
 
@@ -65,8 +65,8 @@ class VersionsTest(PgTest):
             acknowledged = check_acked(self, load.acked(), cluster.records(site), site)
         say(f"{acknowledged} appends were acknowledged during the upgrade; both sites hold all")
 
-    def test_two_versions_fail_over_in_both_directions_with_either_tool(self):
-        old = programs_of("b027521b")
+    def fail_over_in_both_directions_with_either_tool(self, old):
+        """In the end, tebo and the agent have today's programs."""
         cluster, office = self.start_office(old)
         versions = {"tebo": TODAY, "jambi": old}
         self.restart(cluster["tebo"], TODAY)
@@ -82,6 +82,20 @@ class VersionsTest(PgTest):
             with using(versions[lost]):
                 cluster[lost].start()
             wait_for(f"{lost} to count again", lambda: (cluster.status() or {}).get("left_out") == [], 60)
+        return cluster, office
+
+    def test_the_newest_release_fails_over_with_today_and_comes_back(self):
+        old = programs_of(RELEASES[-1])
+        cluster, office = self.fail_over_in_both_directions_with_either_tool(old)
+        for daemon in (cluster["tebo"], office.agent):
+            self.restart(daemon, old)
+        with using(old):
+            self.work(office, "kembali")
+            cluster.ctl("verify")
+
+    def test_a_release_without_packs_fails_over_with_today_and_comes_back(self):
+        old = programs_of("b027521b")
+        cluster, office = self.fail_over_in_both_directions_with_either_tool(old)
         # The way back: the old programs refuse packs, and open everything else that today's have written.
         self.assertEqual(cluster["tebo"].terminate(), 0)
         with using(old):

@@ -252,6 +252,10 @@ class From030(OldOffice):
         self.assert_all_goes_on()
 
 
+class From040(From030):
+    VERSION = "0.4.0"
+
+
 class From020(OldOffice):
     VERSION, WARM_ROLE = "0.2.0", ("kembar", "REPLICATION")
 
