@@ -207,12 +207,16 @@ class SeaweedFS(S3Server):
 class Minio(S3Server):
     """Kembar's key is that of its root user. It also answers for BUCKET.localhost."""
 
+    SETTINGS = {"MINIO_ROOT_USER": ACCESS_KEY, "MINIO_ROOT_PASSWORD": SECRET_KEY, "MINIO_UPDATE": "off",
+                "MINIO_BROWSER": "off", "MINIO_DOMAIN": "localhost"}
+
+    @staticmethod
+    def program():
+        return os.path.join(_from_conda_forge("minio", "minio-server>=2025"), "bin", "minio")
+
     def start(self):
-        home = _from_conda_forge("minio", "minio-server>=2025")
-        self._spawn(os.path.join(home, "bin", "minio"), "server", "--address", self.address,
-                    os.path.join(self.folder, "objects"),
-                    env={"MINIO_ROOT_USER": ACCESS_KEY, "MINIO_ROOT_PASSWORD": SECRET_KEY, "MINIO_UPDATE": "off",
-                         "MINIO_BROWSER": "off", "MINIO_DOMAIN": "localhost"})
+        self._spawn(self.program(), "server", "--address", self.address, os.path.join(self.folder, "objects"),
+                    env=self.SETTINGS)
         return self._wait_until_it_stores()
 
 
