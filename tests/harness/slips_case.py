@@ -27,11 +27,14 @@ def cases_of(row):
 class SlipsCase(unittest.TestCase):
     @classmethod
     def add_cases(cls, rows, only=None):
+        """Returns the names of all tests, in the order of the table."""
         cases = [case for row in rows for case in cases_of(row)]
         by_name = dict(cases)
+        order = [f"test_{name}" for name in by_name]
         assert len(by_name) == len(cases), "two cases have the same name"
         for name in only or by_name:
             setattr(cls, f"test_{name}", lambda self, name=name, row=by_name[name]: self.run_case(name, row))
+        return order
 
     @classmethod
     def setUpClass(cls):

@@ -292,6 +292,8 @@ ALONE = "kembarctl --yes failover --accept-loss --emergency --reason test"
 TWO_HISTORIES = [lost("tebo"), f"jambi: {ALONE} --to jambi --without tebo; {APPEND} jambi", stop("jambi"),
                  start("tebo"), [f"tebo: {ALONE} --to tebo --without jambi; {APPEND} tebo"] * 2, start("jambi"),
                  until("jambi: kembarctl --output json status | grep log-stopped")]
+FAILED_OVER = [lost("tebo"), "jambi: kembarctl --yes failover --to jambi --without tebo", start("tebo"),
+               until("tebo: kembarctl --output json status | grep 'acknowledge tebo'")]
 REJOINED = until("""tebo: kembarctl --output json status | grep -E '"left_out": ?\\[\\]'""")
 
 

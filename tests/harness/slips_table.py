@@ -119,53 +119,63 @@ def among_uploads(below=""):
 
 
 WRONG_FOR_COPY = [*among_uploads("/copy"), Slip("beside_other", "theirs", done("theirs"), [OTHER_EXPORT]),
-                  Slip("namesake", "export", refused("?"), [steps.namesake])]
+                  Slip("namesake", "export", refused("an empty directory"), [steps.namesake])]
 MANUAL = file("manual.csv", "package,title,unit,value,method,vendor,contract_number,contract_date,recommendation_letter"
                             "\nmanual/1,Meja,Dinas PUPR,1000,Pengadaan Langsung,CV Maju,027/SPK,2019-08-05,123/LKPP")
 SOURCE = "documents/file_prod"
 
 RECORDS = [
-    on_log("account add", "siti --all", done("?"), refused("?")),
-    on_log("account remove", "agus", done("?"), refused("?"),
+    on_log("account add", "siti --all", done("can log in"), refused("an account siti already")),
+    on_log("account remove", "agus", done("cannot log in"), refused("no account agus"),
            given=["tebo: kembarctl account add agus --all --replace"]),
-    on_log("acknowledge", "tebo --id no-notifier --reason test", done("?"), done("?")),
-    on_log("append", "--package catatan/1 --item a --file note --source kas --position 1", done("?"), done("?"),
-           given=[file("note", "paid")]),
-    on_log("approve", "tebo", done("?"), done("?")),
-    on_log("archive give-up", "--reason test", done("?"), refused("?"), given=ARCHIVED, then=[end_copies]),
-    on_log("config set", "--solo-after 60", done("?"), done("?")),
-    on_log("import isb", "isb.json", done("?"), done("?"),
+    on_log("acknowledge", "tebo --reason test", done("[1-9] alarms? of tebo"), done("0 alarms of tebo"), last=True,
+           own_given=steps.FAILED_OVER, then=[steps.acknowledged]),
+    on_log("append", "--package catatan/1 --item a --file note --source kas --position 1", done("held at 2 sites"),
+           done("already had"), given=[file("note", "paid")]),
+    on_log("approve", "tebo", done("a colleague may"), done("a colleague may")),
+    on_log("archive give-up", "--reason test", done("is given up"), refused("has no archive"), given=ARCHIVED,
+           then=[end_copies]),
+    on_log("config set", "--solo-after 60", done("changed by record"), done("changed by record")),
+    on_log("import isb", "isb.json", done("appended 1"), done("unchanged 1"),
            given=[file("isb.json", '[{"kd_tender": 71, "nama_paket": "Jalan", "status_tender": "Selesai"}]')]),
-    on_log("import manual", "manual.csv", done("?"), done("?"), given=[MANUAL]),
-    on_log("import ocds", "ocds.json", done("?"), done("?"),
+    on_log("import manual", "manual.csv", done("appended 1"), done("unchanged 1"), given=[MANUAL]),
+    on_log("import ocds", "ocds.json", done("appended 1"), done("unchanged 1"),
            given=[file("ocds.json", '{"releases": [{"ocid": "ocds-72", "id": "1"}]}')]),
-    on_log("import rup", "rup.json", done("?"), done("?"),
+    on_log("import rup", "rup.json", done("appended 1"), done("unchanged 1"),
            given=[file("rup.json", '[{"id": 73, "nama": "Jalan", "total_pagu": 1000}]')]),
-    Row("kembarctl import export", "{}", done("?"), done("?"), "copy", given=[OWN_EXPORT], slips=[
-        Slip("other", "theirs", refused("?"), [OTHER_EXPORT]),
-        Slip("namesake", "export", refused("?"), [steps.namesake]),
-        Slip("other_named", "theirs --from bungo", refused("?"), [OTHER_EXPORT])]),
-    Row("kembarctl import contents", "{} --at jambi", done("?"), done("?"), "copy", at="jambi", given=[OWN_EXPORT],
-        slips=[Slip("other", OTHER_DIR, done("?")), Slip("live", LIVE_DIR, done("?"))]),
-    on_log("incident accept", "--folder gambar --reason test", done("?"), done("?")),
-    on_log("incident close", "$(<id) --reason test", done("?"), done("?"), given=[file("id", "40")],
-           own_given=steps.INCIDENT, last=True),
-    on_log("incident expect", "--for 1h", done("?"), done("?"), then=["tebo: kembarctl incident expect --for 0"]),
-    on_log("manual entered", "--package manual/1 --contract 027/SPK", done("?"), done("?"),
+    Row("kembarctl import export", "{}", done("appended 0"), done("appended 0"), "copy", given=[OWN_EXPORT], slips=[
+        Slip("other", "theirs", refused("tebo.records"), [OTHER_EXPORT]),
+        Slip("namesake", "export", refused("another office"), [steps.namesake]),
+        Slip("other_named", "theirs --from bungo", refused("another office"), [OTHER_EXPORT])]),
+    Row("kembarctl import contents", "{} --at jambi", done("has taken"), done("has taken"), "copy", at="jambi",
+        given=[OWN_EXPORT],
+        slips=[Slip("other", OTHER_DIR, done("has taken 0 B")), Slip("live", LIVE_DIR, done("has taken 0 B"))]),
+    on_log("incident accept", "--folder gambar --reason test", done("nobody is told"), done("nobody is told")),
+    on_log("incident close", "$(<id) --reason test", done("is closed"), done("closed already"),
+           given=[file("id", "40")], own_given=steps.INCIDENT, last=True),
+    on_log("incident expect", "--for 1h", done("raise no incident"), done("raise no incident"),
+           then=["tebo: kembarctl incident expect --for 0"]),
+    on_log("manual entered", "--package manual/1 --contract 027/SPK", done("is marked"), done("is marked"),
            given=[MANUAL, "tebo: kembarctl import manual manual.csv"]),
-    on_log("page set", "--office Tebo", done("?"), done("?")),
-    on_log("quarantine resubmit", "", done("?"), done("?"), given=[steps.quarantine]),
-    on_log("release cancel", "$(<id)", done("?"), done("?"), given=steps.ORDER, then=[steps.cancel_orders]),
-    Row("kembarctl release order", "--reason test --path {}", done("?"), done("?"), "paket/3/dump.sql",
-        own_given=steps.DUMP, then=[steps.cancel_orders], slips=[
-            OTHER_LOG._replace(target=f"paket {OTHER_LOG.target}"), Slip("live", "gambar/logo.png", refused("?"))]),
-    on_log("release sign", "$(<id)", done("?"), done("?"), given=steps.ORDER, then=[steps.cancel_orders]),
-    on_log("source move", SOURCE, done("?"), done("?"), then=[f"tebo: kembarctl --yes source resume {SOURCE}"]),
-    on_log("source resume", SOURCE, done("?"), done("?"), own_given=[f"tebo: kembarctl --yes source move {SOURCE}"]),
-    on_log("source retire", SOURCE, done("?"), done("?"), last=True),
-    on_log("verify", "", done("?"), done("?")),
-    Row("kembarctl audit", "{}", done("?"), done("?"), f"--dir {LIVE_DIR} --dsn '{LIVE_DB}'",
-        slips=[Slip("other", f"--dir {OTHER_DIR} --dsn '{OTHER_DB}'", refused("?"))]),
+    on_log("page set", "--office Tebo", done("Office: Tebo"), done("Office: Tebo")),
+    on_log("quarantine resubmit", "", done("1 record resubmitted"), done("0 records resubmitted"),
+           given=[steps.quarantine]),
+    on_log("release cancel", "$(<id)", done("is cancelled"), done("is cancelled"), given=steps.ORDER,
+           then=[steps.cancel_orders]),
+    Row("kembarctl release order", "--reason test --path {}", done("is in the log"), done("is in the log"),
+        "paket/3/dump.sql", own_given=steps.DUMP, then=[steps.cancel_orders], slips=[
+            OTHER_LOG._replace(target=f"paket {OTHER_LOG.target}"),
+            Slip("live", "gambar/logo.png", refused("is still there"))]),
+    on_log("release sign", "$(<id)", done("has agreed"), done("has agreed"), given=steps.ORDER,
+           then=[steps.cancel_orders]),
+    on_log("source move", SOURCE, done("The next agent"), done("The next agent"),
+           then=[f"tebo: kembarctl --yes source resume {SOURCE}"]),
+    on_log("source resume", SOURCE, done("stays with"), done("stays with"),
+           own_given=[f"tebo: kembarctl --yes source move {SOURCE}"]),
+    on_log("source retire", SOURCE, done("is retired"), done("is retired"), last=True),
+    on_log("verify", "", done("CHUNKS ERRORS"), done("CHUNKS ERRORS")),
+    Row("kembarctl audit", "{}", done("equal: yes"), done("equal: yes"), f"--dir {LIVE_DIR} --dsn '{LIVE_DB}'",
+        slips=[Slip("other", f"--dir {OTHER_DIR} --dsn '{OTHER_DB}'", refused("another office"))]),
 ]
 
 NOTIFY = file("notify.toml", f'site = "tebo"\nnodes = "{ADDRESS["tebo"]}:7401"\n'
@@ -173,24 +183,29 @@ NOTIFY = file("notify.toml", f'site = "tebo"\nnodes = "{ADDRESS["tebo"]}:7401"\n
                              'authorities = "/mnt/tebo/etc/authorities.pem"\n'
                              '[[webhook]]\nname = "chat"\nurl = "http://127.0.0.1:8080/"')
 FILES = [
-    Row("kembarctl archive key", "--to {}", done("holds a new key"), refused("exists"), "new.key", wrong_files(refused("exists"))),
-    Row("kembarctl prove", "--package paket/1 --to {}", done("proves . records"), done("proves . records"), "paket.proof",
-        wrong_files(refused("exists")), replaces=["disk/paket.proof"]),
-    Row("kembarctl support", "--to {}", done("is written"), refused("exists"), "support.txt", wrong_files(refused("exists"))),
+    Row("kembarctl archive key", "--to {}", done("holds a new key"), refused("exists"), "new.key",
+        wrong_files(refused("exists"))),
+    Row("kembarctl prove", "--package paket/1 --to {}", done("proves [0-9]+ records"), done("proves [0-9]+ records"),
+        "paket.proof", wrong_files(refused("exists")), replaces=["disk/paket.proof"]),
+    Row("kembarctl support", "--to {}", done("is written"), refused("exists"), "support.txt",
+        wrong_files(refused("exists"))),
     Row("kembarctl quarantine export", "--file {}", done("records exported"), refused("exists"), "records.jsonl",
         wrong_files(refused("exists")), given=[steps.quarantine]),
-    Row("kembar-notify", "--config notify.toml --state {}", done("?"), done("?"), "state.json",
-        wrong_files(refused("no earlier result")), at="spare", given=[NOTIFY, steps.webhook], replaces=["disk/state.json"]),
-    Row("kembarctl doctor", "--dir {}", done("checks of this server passed"), done("checks of this server passed"), "/etc/kembar"),
-    Row("kembarctl export", "--to {}", done("has all"), done("has all"), "copy", WRONG_FOR_COPY, replaces=["disk/copy/*"]),
-    Row("kembarctl archive restore", "--config ours.toml --to {}", done("has all"), done("has all"), "copy", WRONG_FOR_COPY,
-        given=ARCHIVED, then=[end_copies], replaces=["disk/copy/*"]),
-    Row("kembarctl archive run", "--config {}.toml", done("The archive has"), done("The archive has"), "ours", given=[archive("ours", "arsip")],
-        then=[end_copies], slips=[
+    Row("kembar-notify", "--config notify.toml --state {}", done("^$"), done("^$"), "state.json",
+        wrong_files(refused("no earlier result")), at="spare", given=[NOTIFY, steps.webhook],
+        replaces=["disk/state.json"]),
+    Row("kembarctl doctor", "--dir {}", done("checks of this server passed"), done("checks of this server passed"),
+        "/etc/kembar"),
+    Row("kembarctl export", "--to {}", done("has all"), done("has all"), "copy", WRONG_FOR_COPY,
+        replaces=["disk/copy/*"]),
+    Row("kembarctl archive restore", "--config ours.toml --to {}", done("has all"), done("has all"), "copy",
+        WRONG_FOR_COPY, given=ARCHIVED, then=[end_copies], replaces=["disk/copy/*"]),
+    Row("kembarctl archive run", "--config {}.toml", done("The archive has"), done("The archive has"), "ours",
+        given=[archive("ours", "arsip")], then=[end_copies], slips=[
             Slip("other", "wrong", refused(OTHER_DIR), [archive("wrong", f"{OTHER_DIR}/gambar")]),
             Slip("live", "wrong", refused(LIVE_DIR), [archive("wrong", f"{LIVE_DIR}/gambar")]),
-            Slip("beside_other", "ours", done("The archive has"), [
-                archive("theirs", "arsip", "bungo"), "bungo: kembarctl archive run --config theirs.toml"])]),
+            Slip("beside_other", "ours", done("The archive has"),
+                 [archive("theirs", "arsip", "bungo"), "bungo: kembarctl archive run --config theirs.toml"])]),
 ]
 
 FIRST_BID = [f"tebo/home/file_prod/{BID}", "tebo/pg/epns_prod/public.tawaran/1"]
@@ -200,10 +215,12 @@ WRONG_FOR_TAKEOVER = [
     Slip("other_folder", f"--dir {OTHER_DIR}", refused(OTHER_DIR)),
     Slip("below_live_folder", f"--dir {LIVE_DIR}/new", refused(LIVE_DIR)),
     Slip("above_live_folder", "--dir /mnt/tebo/home", refused("/mnt/tebo/home")),
-    Slip("other_database", f"--dsn '{OTHER_DB} dbname=postgres' --set-aside epns_prod", refused("another office|is recorded on this server")),
-    Slip("live_database", f"--dsn '{LIVE_DB} dbname=postgres' --set-aside epns_prod", refused("in use|is recorded on this server")),
-    Slip("other_settings", "--config-dir /mnt/bungo/etc", refused("?")),
-    Slip("live_settings", "--config-dir /mnt/tebo/etc", refused("?"))]
+    Slip("other_database", f"--dsn '{OTHER_DB} dbname=postgres' --set-aside epns_prod",
+         refused("another office|is recorded on this server")),
+    Slip("live_database", f"--dsn '{LIVE_DB} dbname=postgres' --set-aside epns_prod",
+         refused("in use|is recorded on this server")),
+    Slip("other_settings", "--config-dir /mnt/bungo/etc", refused("another office|is recorded on this server")),
+    Slip("live_settings", "--config-dir /mnt/tebo/etc", refused("agent.toml|is recorded on this server"))]
 WARM_FOLDER, WARM_DATABASE = "--dir /home/file/warm_bungo", "--database warm_bungo --set-aside warm_bungo"
 FRESH_SPSE = [steps.STALE_COPY, database("epns_prod"), sql("jambi", "CREATE TABLE pemasang AS SELECT 1 AS id")]
 SHARED = "jambi: mount --bind /mnt/tebo/home /home/file"
@@ -211,33 +228,44 @@ PROMOTE = "--trust-schema --accept-behind --timeout 3"
 # The agent's own tables go, and the others get their owner.
 PROMOTED = [f"jambi/pg/warm_tebo/{name}" for name in ("kembar*", "public.paket", "public.sesi", "public.tawaran")]
 RESTORES = [
-    Row("kembarctl restore documents", "--to {}", done("; 0 were there"), done(" 0 files restored"), "files", at="jambi",
+    Row("kembarctl restore documents", "--to {}", done("; 0 were there"), done(" 0 files restored"), "files",
+        at="jambi",
         slips=[Slip("other", OTHER_DIR, refused(OTHER_DIR)), Slip("live", LIVE_DIR, done(" 0 files restored"))]),
-    Row("kembarctl restore documents --overwrite", "--as-of $(<then) --to {}", done("1 files? restored"), done(" 0 files restored"), LIVE_DIR,
-        at="jambi", given=steps.CHANGED, then=[recorded], replaces=FIRST_BID, slips=[
+    Row("kembarctl restore documents --overwrite", "--as-of $(<then) --to {}", done("1 files? restored"),
+        done(" 0 files restored"), LIVE_DIR, at="jambi", given=steps.CHANGED, then=[recorded], replaces=FIRST_BID,
+        slips=[
             Slip("other", OTHER_DIR, refused(OTHER_DIR)),
             Slip("other_warm", "/home/file/warm_bungo", refused("warm_bungo"), **OTHER_WARM),
-            Slip("other_copy", "theirs", done("replaced stay in"), ["bungo: kembarctl restore documents --to theirs"])]),
-    Row("kembarctl restore package", "paket/2 {}", done("got back 2 rows and 1 file"), done("Nothing was restored"), f"--dir {LIVE_DIR} --dsn '{LIVE_DB}'",
-        WRONG_FOR_REPAIR, given=steps.DELETED, then=["tebo: kembarctl --yes restore package paket/2", recorded]),
-    Row("kembarctl restore package --overwrite", "paket/1 --as-of $(<then) {}", done("got back 1 row and 1 file"), done("Nothing was restored"),
-        slips=WRONG_FOR_REPAIR, given=steps.CHANGED, then=[recorded], replaces=FIRST_BID),
-    Row("kembarctl restore postgres", "--trust-schema --dsn '{}'", done("restored as of"), refused("is not empty"), "dbname=pulih", at="jambi",
-        given=[database("pulih")], slips=[Slip("other", OTHER_DB, refused("is not empty")), Slip("live", LIVE_DB, refused("is not empty"))]),
-    Row("kembarctl restore postgres --overwrite", "--table public.tawaran --as-of $(<then) --dsn '{}'", done("repaired as of"),
-        done("Nothing was restored"), LIVE_DB, at="jambi", given=steps.CHANGED, then=[recorded], replaces=FIRST_BID, slips=[
+            Slip("other_copy", "theirs", done("replaced stay in"),
+                 ["bungo: kembarctl restore documents --to theirs"])]),
+    Row("kembarctl restore package", "paket/2 {}", done("got back 2 rows and 1 file"), done("Nothing was restored"),
+        f"--dir {LIVE_DIR} --dsn '{LIVE_DB}'", WRONG_FOR_REPAIR, given=steps.DELETED,
+        then=["tebo: kembarctl --yes restore package paket/2", recorded]),
+    Row("kembarctl restore package --overwrite", "paket/1 --as-of $(<then) {}", done("got back 1 row and 1 file"),
+        done("Nothing was restored"), slips=WRONG_FOR_REPAIR, given=steps.CHANGED, then=[recorded], replaces=FIRST_BID),
+    Row("kembarctl restore postgres", "--trust-schema --dsn '{}'", done("restored as of"), refused("is not empty"),
+        "dbname=pulih", at="jambi", given=[database("pulih")],
+        slips=[Slip("other", OTHER_DB, refused("is not empty")), Slip("live", LIVE_DB, refused("is not empty"))]),
+    Row("kembarctl restore postgres --overwrite", "--table public.tawaran --as-of $(<then) --dsn '{}'",
+        done("repaired as of"), done("Nothing was restored"), LIVE_DB, at="jambi", given=steps.CHANGED, then=[recorded],
+        replaces=FIRST_BID, slips=[
             Slip("other", OTHER_DB, refused("another office")),
             Slip("other_warm", "dbname=warm_bungo user=kembar_standby", refused("is a warm copy"), **OTHER_WARM)]),
-    Row("kembarctl restore postgres --left-out", "{} --trust-schema --dsn dbname=pulih", done_in_part("run left.sql"), refused("is not empty"), "left.sql",
-        wrong_files(refused("exists")), at="jambi", given=[database("pulih"), steps.without_foreign_keys("pulih")]),
-    Row("kembarctl drill run", "--dir {}", done("drill: passed"), done("drill: passed"), "/mnt/disk", among_uploads(), at="jambi"),
-    Row("kembarctl takeover --dry-run", "--remember --config-dir {}", done("Your choice is in"), done("Your choice is in"), "/etc/kembar", at="jambi",
-        replaces=["jambi/etc/takeover.toml"], slips=[Slip("other", "/mnt/bungo/etc", refused("belongs to another office"))]),
-    Row("kembarctl takeover --rehearse", "{}", done("has passed"), done("has passed"), at="jambi", how=steps.after("echo yes |"),
-        slips=[*WRONG_FOR_TAKEOVER, Slip("live_folder", f"--dir {LIVE_DIR}", refused("an agent records the uploads")),
-               Slip("other_warm_folder", WARM_FOLDER, done("warm_bungo.rehearsal"), **OTHER_WARM),
-               Slip("other_warm_database", WARM_DATABASE, done("warm_bungo_rehearsal"), **OTHER_WARM),
-               Slip("stale_copy", "--set-aside epns_prod", done("has passed"), FRESH_SPSE)]),
+    Row("kembarctl restore postgres --left-out", "{} --trust-schema --dsn dbname=pulih", done_in_part("run left.sql"),
+        refused("is not empty"), "left.sql", wrong_files(refused("exists")), at="jambi",
+        given=[database("pulih"), steps.without_foreign_keys("pulih")]),
+    Row("kembarctl drill run", "--dir {}", done("drill: passed"), done("drill: passed"), "/mnt/disk", among_uploads(),
+        at="jambi"),
+    Row("kembarctl takeover --dry-run", "--remember --config-dir {}", done("Your choice is in"),
+        done("Your choice is in"), "/etc/kembar", at="jambi", replaces=["jambi/etc/takeover.toml"],
+        slips=[Slip("other", "/mnt/bungo/etc", refused("belongs to another office"))]),
+    Row("kembarctl takeover --rehearse", "{}", done("has passed"), done("has passed"), at="jambi",
+        how=steps.after("echo yes |"), slips=[
+            *WRONG_FOR_TAKEOVER,
+            Slip("live_folder", f"--dir {LIVE_DIR}", refused("an agent records the uploads")),
+            Slip("other_warm_folder", WARM_FOLDER, done("warm_bungo.rehearsal"), **OTHER_WARM),
+            Slip("other_warm_database", WARM_DATABASE, done("warm_bungo_rehearsal"), **OTHER_WARM),
+            Slip("stale_copy", "--set-aside epns_prod", done("has passed"), FRESH_SPSE)]),
     Row("kembarctl takeover", "--to jambi {}", done("has taken over"), done("has taken over"), at="jambi", last=True,
         then=[steps.follow_takeover], slips=[
             *WRONG_FOR_TAKEOVER,
@@ -254,46 +282,54 @@ RESTORES = [
             Slip("other_database", "--dsn dbname=warm_bungo", refused("warm_bungo"), **OTHER_WARM),
             Slip("live_folder", f"--dir {LIVE_DIR}", refused("not a warm copy")),
             Slip("live_database", f"--dsn '{LIVE_DB}'", refused("not a warm copy"))]),
-    Row("kembarctl sink promote --left-out", f"{{}} {PROMOTE} --dsn dbname=warm_tebo", done_in_part("run left.sql"), refused("not a warm copy"),
-        "left.sql", wrong_files(refused("exists")), at="jambi", then=[end_copies], replaces=PROMOTED,
-        given=steps.resting_warm("tebo", steps.without_foreign_keys("warm_tebo"))),
+    Row("kembarctl sink promote --left-out", f"{{}} {PROMOTE} --dsn dbname=warm_tebo", done_in_part("run left.sql"),
+        refused("not a warm copy"), "left.sql", wrong_files(refused("exists")), at="jambi", then=[end_copies],
+        replaces=PROMOTED, given=steps.resting_warm("tebo", steps.without_foreign_keys("warm_tebo"))),
 ]
 
 WITHOUT_AGENT = {"given": [stop("tebo", "kembar-agent")], "then": [start("tebo", "kembar-agent"), recorded]}
 MAPPED = 'mapping = "/etc/kembar/spse-mapping.toml"'
 OWN_AGENT, OTHER_AGENT = "/etc/kembar/agent.toml", "/mnt/bungo/etc/agent.toml"
 AGENTS = [
-    Row("kembar-agent [documents_sink]", 'dir = "{}"', done("warm follows"), done("warm follows"), "/home/file/warm", at="jambi",
-        how=steps.as_agent, given=["jambi: mkdir /home/file/warm"], then=[end_copies],
+    Row("kembar-agent [documents_sink]", 'dir = "{}"', done("warm follows"), done("warm follows"), "/home/file/warm",
+        at="jambi", how=steps.as_agent, given=["jambi: mkdir /home/file/warm"], then=[end_copies],
         replaces=["jambi/home/warm/.kembar-*"], slips=[
-            *among_uploads(), Slip("other_warm", "/home/file/warm_bungo", refused("warm_bungo"), **OTHER_WARM),
+            *among_uploads(),
+            Slip("other_warm", "/home/file/warm_bungo", refused("warm_bungo"), **OTHER_WARM),
             Slip("below_live", f"{LIVE_DIR}/new", refused(LIVE_DIR), [f"tebo: mkdir {UPLOADS}/new"],
                  [f"tebo: rmdir {UPLOADS}/new"])]),
-    Row("kembar-agent [sink]", 'dsn = "{} user=kembar_standby"', done("warm follows"), done("warm follows"), "dbname=warm", at="jambi",
-        how=steps.as_agent, given=[steps.warm_role("jambi"), database("warm", "kembar_standby")], then=[end_copies],
+    Row("kembar-agent [sink]", 'dsn = "{} user=kembar_standby"', done("warm follows"), done("warm follows"),
+        "dbname=warm", at="jambi", how=steps.as_agent,
+        given=[steps.warm_role("jambi"), database("warm", "kembar_standby")], then=[end_copies],
         replaces=["jambi/pg/warm/kembar.*"], slips=[
             Slip("other", OTHER_DB, refused("is not empty"), [steps.warm_role("bungo")]),
             Slip("live", LIVE_DB, refused("is not empty"), [steps.warm_role("tebo")]),
             Slip("other_warm", "dbname=warm_bungo", refused("warm copy"), **OTHER_WARM)]),
-    Row("kembar-agent [documents]", f'name = "file_prod"; {MAPPED}; dir = "{{}}"', done("agent ready"), done("agent ready"), UPLOADS,
-        [Slip("other", OTHER_DIR, refused("belongs to the agent"))], how=steps.as_agent, **WITHOUT_AGENT),
-    *(Row(f"kembar-agent {option}[postgres]", f'name = "epns_prod"; {MAPPED}; dsn = "{{}} user=kembar"', done("streaming"),
-          done("streaming"), "dbname=epns_prod", [Slip("other", OTHER_DB, refused(why))], how=steps.as_agent, **WITHOUT_AGENT)
+    Row("kembar-agent [documents]", f'name = "file_prod"; {MAPPED}; dir = "{{}}"', done("agent ready"),
+        done("agent ready"), UPLOADS, [Slip("other", OTHER_DIR, refused("belongs to the agent"))], how=steps.as_agent,
+        **WITHOUT_AGENT),
+    *(Row(f"kembar-agent {option}[postgres]", f'name = "epns_prod"; {MAPPED}; dsn = "{{}} user=kembar"',
+          done("streaming"), done("streaming"), "dbname=epns_prod", [Slip("other", OTHER_DB, refused(why))],
+          how=steps.as_agent, **WITHOUT_AGENT)
       for option, why in (("", "holds another database"), ("--accept-new-database ", "another office"))),
     Row("kembar-agent --guard", "--config {}", done("^$"), done("^$"), OWN_AGENT),
     Row("kembar-agent --removal", "release --config {}", done("is dropped"), done("^$"), OWN_AGENT, **WITHOUT_AGENT,
-        replaces=["tebo/pg/slot/*"], last=True,
-        slips=[Slip("live", OWN_AGENT, refused("still uses slot"), [start("tebo", "kembar-agent"), steps.assert_safe])]),
-    Row("kembarctl protect", "--documents {}", done("copy is finished"), done("copy is finished"), UPLOADS, **WITHOUT_AGENT,
-        slips=[Slip("other", OTHER_DIR, refused("names another")), Slip("live", LIVE_DIR, refused("names another"))]),
-    Row("kembarctl unprotect", "--config-dir {}", done("takes this back"), done("records nothing"), "/etc/kembar", last=True,
-        then=["tebo: kembarctl --yes protect"], slips=[Slip("other", "/mnt/bungo/etc", refused("another agent reads"))],
+        replaces=["tebo/pg/slot/*"], last=True, slips=[
+            Slip("live", OWN_AGENT, refused("still uses slot"), [start("tebo", "kembar-agent"), steps.assert_safe])]),
+    Row("kembarctl protect", "--documents {}", done("copy is finished"), done("copy is finished"), UPLOADS,
+        **WITHOUT_AGENT, slips=[
+            Slip("other", OTHER_DIR, refused("names another")),
+            Slip("live", LIVE_DIR, refused("names another"))]),
+    Row("kembarctl unprotect", "--config-dir {}", done("takes this back"), done("records nothing"), "/etc/kembar",
+        last=True, then=["tebo: kembarctl --yes protect"],
+        slips=[Slip("other", "/mnt/bungo/etc", refused("another agent reads"))],
         replaces=["tebo/pg/slot/*", "tebo/pg/*kembar*", "tebo/pg/*.conf", "tebo/pg/epns_prod",
                   "tebo/home/file_prod/.kembar-uploads"]),
-    Row("kembarctl source leave", "--config-dir {}", done("is switched off"), done("no agent any more"), "/etc/kembar", last=True,
-        replaces=["tebo/pg/slot/*"], slips=[Slip("other", "/mnt/bungo/etc", refused("no log bungo")),
-                                            Slip("live", "/mnt/tebo/etc", refused("still needed"))],
-        own_given=["jambi: kembarctl --yes takeover --to jambi"], then=[steps.follow_takeover]),
+    Row("kembarctl source leave", "--config-dir {}", done("is switched off"), done("no agent any more"), "/etc/kembar",
+        last=True, replaces=["tebo/pg/slot/*"], own_given=["jambi: kembarctl --yes takeover --to jambi"],
+        then=[steps.follow_takeover], slips=[
+            Slip("other", "/mnt/bungo/etc", refused("no log bungo")),
+            Slip("live", "/mnt/tebo/etc", refused("still needed"))]),
 ]
 
 TRUST = ["jambi/etc/kembard.toml", "jambi/etc/notify.draft.toml"]
@@ -303,14 +339,14 @@ RENAMED = {"given": ["tebo: mv /etc/kembar/{kembard.toml,authority.key} ."],
            "then": ["tebo: mv kembard.toml authority.key /etc/kembar"]}
 CHANGED = done("changed by record")
 SITES = [
-    Row("kembarctl init", f"--alone --site tebo --address {ADDRESS['spare']} {{}}", done("is set up, and waits"), refused("set up already"), at="spare",
-        given=[spare], slips=[
+    Row("kembarctl init", f"--alone --site tebo --address {ADDRESS['spare']} {{}}", done("is set up, and waits"),
+        refused("set up already"), at="spare", given=[spare], slips=[
             Slip("other", "--dir /mnt/bungo/etc", refused("set up already")),
             Slip("live", "--dir /mnt/tebo/etc", refused("was set up before|set up already"), **RENAMED),
             Slip("other_data", "--data /mnt/bungo/lib/data", refused("a running node uses")),
             Slip("live_data", "--data /mnt/tebo/lib/data", refused("a running node uses"))]),
-    Row("kembarctl invite", "{}", done("has joined"), done("has joined"), "spare --office", at="jambi", how=steps.with_guest,
-        given=[spare], replaces=TRUST, last=True, slips=[
+    Row("kembarctl invite", "{}", done("has joined"), done("has joined"), "spare --office", at="jambi",
+        how=steps.with_guest, given=[spare], replaces=TRUST, last=True, slips=[
             Slip("other", "bungo --office", refused("knows another site"), steps.lost("bungo"), [start("bungo")]),
             Slip("live", "tebo", refused("still answers"))]),
     # Tebo may not know that Jambi has a log called bungo. Its own log of that name must never get there.
@@ -318,12 +354,13 @@ SITES = [
         own_given=[f"""{site}: sed -i 's/logs = .*"tebo"/&, "second"/' /etc/kembar/{{kembard,access}}.toml;"""
                    "systemctl restart kembard" for site in ("tebo", "jambi")] + [steps.assert_safe],
         slips=[Slip("other", "bungo", done("is created")), Slip("live", "tebo", refused("exists on node"))]),
-    Row("kembarctl log remove", "--log tebo --at spare --to {}", done("is deleted from"), refused("does not hold log"), "copy", WRONG_FOR_COPY,
-        at="spare", given=steps.DISMISSED, last=True),
+    Row("kembarctl log remove", "--log tebo --at spare --to {}", done("is deleted from"), refused("does not hold log"),
+        "copy", WRONG_FOR_COPY, at="spare", given=steps.DISMISSED, last=True),
     # Jambi still mirrors both logs. So the command makes its copy, and deletes nothing.
-    Row("kembarctl log remove --at jambi", "--to copy {}", done_in_part("nothing was deleted"), done_in_part("nothing was deleted"), at="jambi",
-        own_given=[steps.approved("jambi", "tebo")], replaces=["disk/copy/*"],
-        slips=[Slip("other", "--log bungo", done_in_part("nothing was deleted"), [steps.approved("jambi", "bungo")])]),
+    Row("kembarctl log remove --at jambi", "--to copy {}", done_in_part("nothing was deleted"),
+        done_in_part("nothing was deleted"), at="jambi", own_given=[steps.approved("jambi", "tebo")],
+        replaces=["disk/copy/*"], slips=[
+            Slip("other", "--log bungo", done_in_part("nothing was deleted"), [steps.approved("jambi", "bungo")])]),
     # A wrong member is accepted, but it never gets a record.
     Row("kembarctl member add", "{}:7401", CHANGED, refused("a member already"), f"spare={ADDRESS['spare']}",
         own_given=steps.FORMER_SITE, slips=[
@@ -335,14 +372,17 @@ SITES = [
                     then=[f"tebo: kembarctl --yes member add jambi={ADDRESS['jambi']}:7401"])]),
     Row("kembarctl switchover", "--to {}", done("lost: none"), refused("the primary already"), "jambi", last=True,
         slips=[Slip("other", "bungo", refused("does not belong"))]),
-    Row("kembarctl failover", "--to jambi {}", done("lost: none"), done("lost: none"), "--without tebo", at="jambi", last=True,
-        own_given=steps.lost("tebo"), then=[start("tebo"), steps.acknowledged], slips=[
-            Slip("other", "--log bungo --without bungo", refused("bungo answers")), Slip("live", "--without tebo", refused("tebo answers"))]),
-    Row("kembarctl repair", "--reason test --node {}", done("are in quarantine"), refused("nothing to repair"), "jambi", at="jambi", last=True,
-        own_given=steps.TWO_HISTORIES, then=[steps.acknowledged],
-        slips=[Slip("other", "bungo", refused("no site is called")), Slip("live", "tebo", refused("is the primary"))]),
-    Row("kembarctl rotate-keys", "{}", done("with new keys"), done("with new keys"), "tebo", [Slip("other", "jambi", refused("only people of jambi"))],
-        replaces=["tebo/lib/data/checkpoints/private-keys"], then=[steps.acknowledged]),
+    Row("kembarctl failover", "--to jambi {}", done("lost: none"), done("lost: none"), "--without tebo", at="jambi",
+        last=True, own_given=steps.lost("tebo"), then=[start("tebo"), steps.acknowledged], slips=[
+            Slip("other", "--log bungo --without bungo", refused("bungo answers")),
+            Slip("live", "--without tebo", refused("tebo answers"))]),
+    Row("kembarctl repair", "--reason test --node {}", done("are in quarantine"), refused("nothing to repair"), "jambi",
+        at="jambi", last=True, own_given=steps.TWO_HISTORIES, then=[steps.acknowledged], slips=[
+            Slip("other", "bungo", refused("no site is called")),
+            Slip("live", "tebo", refused("is the primary"))]),
+    Row("kembarctl rotate-keys", "{}", done("with new keys"), done("with new keys"), "tebo",
+        [Slip("other", "jambi", refused("only people of jambi"))], replaces=["tebo/lib/data/checkpoints/private-keys"],
+        then=[steps.acknowledged]),
 ]
 
 
@@ -375,7 +415,8 @@ NODES = [
     on_data("--migrate", NO_NEED, [slip._replace(outcome=NO_NEED) for slip in WRONG_DATA]),
     on_data("--migrate-back", done("have format 2 now"), WRONG_DATA),
     on_data("--restore copy", done("Log tebo is restored"),
-            [*WRONG_DATA, Slip("namesake", "kembard", refused("?"), [steps.namesake, "tebo: rm -r copy; mv export copy"])],
+            [*WRONG_DATA, Slip("namesake", "kembard", refused("another history"),
+                               [steps.namesake, "tebo: rm -r copy; mv export copy"])],
             [OWN_EXPORT], NEW_DISK, own_given=["jambi: rm -r /var/lib/kembar/data"]),
     on_data("--take-bucket $(<folder)", done("^$"), WRONG_DATA, [steps.bucket]),
     on_data("--leave-bucket", done("All packs are on the local disk"), WRONG_DATA, [steps.bucket]),

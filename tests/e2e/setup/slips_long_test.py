@@ -3,6 +3,8 @@
 """An operator's slip destroys nothing: all rows of tests/harness/slips_table.py. It prints the table of outcomes.
 
 `-k test_prove` chooses one row, and `-k test_prove_other` one case."""
+import unittest
+
 from cluster import main
 from slips_case import SlipsCase
 from slips_table import ROWS
@@ -12,7 +14,8 @@ class Slips(SlipsCase):
     pass
 
 
-Slips.add_cases(ROWS)
+ORDER = Slips.add_cases(ROWS)
 
 if __name__ == "__main__":
+    unittest.defaultTestLoader.sortTestMethodsUsing = lambda one, other: ORDER.index(one) - ORDER.index(other)
     main()
