@@ -272,7 +272,8 @@ RESTORES = [
             Slip("other_warm_folder", WARM_FOLDER, refused("warm_bungo"), **OTHER_WARM),
             Slip("other_warm_database", WARM_DATABASE, refused("warm_bungo"), **OTHER_WARM),
             Slip("live_folder", f"--dir {UPLOADS}", done("has taken over"), [SHARED]),  # it stops their agent first
-            Slip("stale_copy", f"--dir {UPLOADS} --set-aside epns_prod", done("has taken over"), FRESH_SPSE),
+            Slip("stale_copy", f"--dir {UPLOADS} --set-aside epns_prod", done("has taken over"), FRESH_SPSE,
+                 replaces=["jambi/home/file_prod/.kembar-uploads"]),
             Slip("shared_storage", f"--without tebo --dir {UPLOADS}", done("has taken over"), [
                 stop("tebo", "kembar-agent"), steps.lost("tebo"), SHARED])]),
     Row("kembarctl sink promote", f"{PROMOTE} {{}}", done("no agent writes to it"), refused("not a warm copy"),
