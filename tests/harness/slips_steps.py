@@ -227,13 +227,14 @@ def resting_warm(office, *before):
 
 
 def acknowledged(offices):
-    """Both sites of Tebo's log confirm their warnings, such as that about a new primary. These come one by one."""
+    """All sites confirm their warnings, such as that about a new primary. These come one by one."""
     def safe():
-        for site in ("tebo", "jambi"):
-            offices[site].ask(f"acknowledge {site} --reason test")
-        return offices["tebo"].works("kembarctl check")
+        for office in OFFICES:
+            for site in (office, "jambi"):
+                offices[site].ask(f"--log {office} acknowledge {site} --reason test")
+        return all(offices[office].works("kembarctl check") for office in OFFICES)
 
-    wait_for("Tebo to be Safe after all warnings are confirmed", safe, poll_s=0.5)
+    wait_for("both offices to be Safe after all warnings are confirmed", safe, poll_s=0.5)
 
 
 def approved(site, log):
@@ -292,8 +293,10 @@ ALONE = "kembarctl --yes failover --accept-loss --emergency --reason test"
 TWO_HISTORIES = [lost("tebo"), f"jambi: {ALONE} --to jambi --without tebo; {APPEND} jambi", stop("jambi"),
                  start("tebo"), [f"tebo: {ALONE} --to tebo --without jambi; {APPEND} tebo"] * 2, start("jambi"),
                  until("jambi: kembarctl --output json status | grep log-stopped")]
-FAILED_OVER = [lost("tebo"), "jambi: kembarctl --yes failover --to jambi --without tebo", start("tebo"),
-               until("tebo: kembarctl --output json status | grep 'acknowledge tebo'")]
+# Tebo warns that its disk may have lost writes.
+SALVAGED = [stop("tebo"),
+            lambda offices: as_node(offices, offices["tebo"], "kembard --config /etc/kembar/kembard.toml --salvage"),
+            start("tebo"), until("tebo: kembarctl status | grep 'once lost'")]
 REJOINED = until("""tebo: kembarctl --output json status | grep -E '"left_out": ?\\[\\]'""")
 
 

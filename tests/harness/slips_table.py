@@ -129,7 +129,7 @@ RECORDS = [
     on_log("account remove", "agus", done("cannot log in"), refused("no account agus"),
            given=["tebo: kembarctl account add agus --all --replace"]),
     on_log("acknowledge", "tebo --reason test", done("[1-9] alarms? of tebo"), done("0 alarms of tebo"), last=True,
-           own_given=steps.FAILED_OVER, then=[steps.acknowledged]),
+           own_given=steps.SALVAGED, then=[steps.acknowledged]),
     on_log("append", "--package catatan/1 --item a --file note --source kas --position 1", done("held at 2 sites"),
            done("already had"), given=[file("note", "paid")]),
     on_log("approve", "tebo", done("a colleague may"), done("a colleague may")),
@@ -410,7 +410,8 @@ NEW_DISK = [steps.without_notifier("jambi", "tebo", "bungo")]
 NODES = [
     on_data("", READY, [*WRONG_DATA, OTHER_DATA._replace(name="other_as_root", how=steps.as_node_of_root)],
             how=steps.as_node),
-    on_data("--salvage", READY, WRONG_DATA, how=steps.as_node, replaces=["jambi/lib/data/lost-ends"], last=True),
+    on_data("--salvage", READY, WRONG_DATA, how=steps.as_node, replaces=["jambi/lib/data/lost-ends"], last=True,
+            then=[steps.acknowledged]),
     on_data("--rebuild", READY, [*WRONG_DATA, Slip("as_root", "kembard", READY, how=steps.as_node_of_root)],
             then=NEW_DISK, how=steps.as_node),
     on_data("--migrate", NO_NEED, [slip._replace(outcome=NO_NEED) for slip in WRONG_DATA]),
