@@ -129,7 +129,7 @@ RECORDS = [
     on_log("account remove", "agus", done("cannot log in"), refused("no account agus"),
            given=["tebo: kembarctl account add agus --all --replace"]),
     on_log("acknowledge", "tebo --reason test", done("[1-9] alarms? of tebo"), done("0 alarms of tebo"), last=True,
-           own_given=steps.SALVAGED, then=[steps.acknowledged]),
+           own_given=steps.SALVAGED, then=[steps.acknowledged], replaces=["tebo/lib/data/lost-ends"]),
     on_log("append", "--package catatan/1 --item a --file note --source kas --position 1", done("held at 2 sites"),
            done("already had"), given=[file("note", "paid")]),
     on_log("approve", "tebo", done("a colleague may"), done("a colleague may")),
@@ -420,7 +420,7 @@ NODES = [
             [*WRONG_DATA, Slip("namesake", "kembard", refused("another history"),
                                [steps.namesake, "tebo: rm -r copy; mv export copy"])],
             [OWN_EXPORT], NEW_DISK, own_given=["jambi: rm -r /var/lib/kembar/data"]),
-    on_data("--take-bucket $(<folder)", done("^$"), WRONG_DATA, [steps.bucket]),
+    on_data("--take-bucket $(<folder)", done("belongs to this node now"), WRONG_DATA, [steps.bucket]),
     on_data("--leave-bucket", done("All packs are on the local disk"), WRONG_DATA, [steps.bucket]),
 ]
 
