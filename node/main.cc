@@ -29,11 +29,11 @@ Status MigrateDirectoryOf(const std::string& file, const std::string& /*value*/)
 
 // The service could not open the files that root would leave. A plain start learns the name of the
 // directory's node when it opens the store.
-Status EnterDataDirectory(const NodeConfig& config, bool rebuilds) {
+Status EnterDataDirectory(const NodeConfig& config, bool repairs) {
   if (struct stat last{};
       ::stat((config.data + "/CURRENT").c_str(), &last) == 0 && last.st_uid != 0)
     RETURN_IF_ERROR(migrate::BecomeOwnerOf(config.data));
-  return rebuilds ? migrate::CheckNodeOf(config.data, config.name) : Status();
+  return repairs ? migrate::CheckNodeOf(config.data, config.name) : Status();
 }
 
 Result<NodeConfig> LoadConfigOfOwner(const std::string& file) {

@@ -469,7 +469,8 @@ class Node final : public Daemon {
   std::string LogLevel() const override { return config_.log_level; }
 
   Result<std::string> Start(const std::set<std::string>& options) override {
-    if (older_.enter) RETURN_IF_ERROR(older_.enter(config_, options.contains(kRebuildOption)));
+    const bool repairs = options.contains(kRebuildOption) || options.contains(kSalvageOption);
+    if (older_.enter) RETURN_IF_ERROR(older_.enter(config_, repairs));
     std::string aside;
     if (options.contains(kRebuildOption)) {
       ASSIGN_OR_RETURN(aside, SetDataAside(config_, WallUs() / 1'000'000));

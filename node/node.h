@@ -39,7 +39,7 @@ Status WithWayOut(const NodeConfig& config, const Status& damage);
 struct OlderFormats {
   std::function<Status(const std::string&)> prepare;  // runs before the store is opened
   std::function<Check(const std::string&)> check;
-  std::function<Status(const NodeConfig&, bool rebuilds)> enter = {};  // runs before any change
+  std::function<Status(const NodeConfig&, bool repairs)> enter = {};  // runs before any change
 };
 
 // Creates the node of kembard. Load replaces `config`. If Start fails, nothing is left running.
