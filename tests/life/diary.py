@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What the application did, and when: each version of each table, row and document.
+"""What the application did at one site, and when: its commits in their order, its files, and the trouble that it had.
 
 Each value that the application writes begins with a number of nine or more digits that it uses only once: its *mark*.
 """
@@ -11,6 +11,12 @@ import math
 # `identity` lasts as long as the column. `meaning` counts the migrations that have computed its values anew.
 Column = collections.namedtuple("Column", "name type identity meaning", defaults=[0])
 Shape = collections.namedtuple("Shape", "name columns")
+# `rows`: {ROW_NAME: cells}. A table that is made anew gets another `oid`, and a rewritten one another `file`.
+# `lines` are its part of the schema.
+Table = collections.namedtuple("Table", "name columns rows oid file lines")
+# The whole database after a transaction. `tables` are by their identities. `schema` is PostgreSQL's own description,
+# as a set of (the name of a table or of another object, one line).
+Commit = collections.namedtuple("Commit", "act xid schema tables")
 # `path` is None while the content lies in the row. `row` is None for a file that no row names.
 Document = collections.namedtuple("Document", "path digest mark row package")
 # Each table has this column, which tells its rows apart and never changes.
@@ -25,10 +31,18 @@ def digest_of(content):
     return hashlib.sha256(content).hexdigest()
 
 
+def key_of(column):
+    return column.identity, column.meaning
+
+
 def cells_of(shape, row):
     """A row by the identities and meanings of its columns. A scale does not change a number."""
-    return {(column.identity, column.meaning): row[column.name] and row[column.name].removesuffix(".00")
-            for column in shape.columns}
+    return {key_of(column): row[column.name] and row[column.name].removesuffix(".00") for column in shape.columns}
+
+
+def package_of(table, cells):
+    number = cells.get(("id" if table == "paket" else "paket_id", 0))
+    return number and f"paket/{number}"
 
 
 @dataclasses.dataclass
@@ -36,6 +50,15 @@ class Act:
     """It took effect between these two times."""
     begun: float
     accepted: float = math.inf
+
+
+@dataclasses.dataclass
+class Cause:
+    """A trouble, with the alarms that it calls for. alarms.py has them by `kind`."""
+    kind: str
+    act: Act
+    about: str = ""  # the site or the table that its alarm names
+    due: bool = False  # it was bad enough that its alarm must come
 
 
 class History:
@@ -57,17 +80,43 @@ class History:
         return [self.versions[first][1]] + [value for act, value in self.versions[first + 1:] if act.begun <= until]
 
 
+def histories():
+    return collections.defaultdict(History)
+
+
 class Diary:
     def __init__(self):
-        self.tables = collections.defaultdict(History)  # by the table's identity
-        self.rows = collections.defaultdict(lambda: collections.defaultdict(History))  # by that, and by ROW_NAME
-        self.documents = collections.defaultdict(History)
+        self.commits = []
+        self.tables = histories()  # the shapes, by the table's identity
+        self.rows = collections.defaultdict(histories)  # by that, and by ROW_NAME
+        self.files = histories()  # the digests, by path
+        self.documents = histories()  # each keeps its name when it is moved or converted
         self.opened = 0.0  # what was accepted before this time is the matter of the first copy
-        self.vanished = set()  # the rows that the disk has lost; nobody has deleted them
-        # Those that were all rows of a table on PostgreSQL 10. After a rewrite, nothing tells that from a TRUNCATE.
-        self.emptied_on_10 = set()
-        self.disguised = False  # a file has got another content under its size and time
-        self.letters = History()  # the last number of LETTERS
-        self.steps = []  # (kind, Act) of each step that has begun
+        self.waiting_since = math.inf  # from then on, commits wait for both sites
+        self.vanished = {}  # the rows that the disk has lost, each with that time. The commits keep them.
+        self.on_postgres_10 = False
+        self.letter = 0  # the last number of LETTERS
+        self.causes = []
+        self.done = 0.0  # when the last step or transaction has ended
         self.waits = []  # (seconds, statement) for each statement that has waited for a lock of Kembar
         self.errors = []  # of statements
+
+    def add_commit(self, act, xid, schema, storage):
+        """The histories have the new versions already. `storage`: {a table's name: (oid, file)}."""
+        tables = {identity: Table(*shape.newest, {name: row.newest for name, row in self.rows[identity].items()
+                                                  if row.newest}, *storage[shape.newest.name],
+                                  frozenset(one for one in schema if one[0] == shape.newest.name))
+                  for identity, shape in self.tables.items() if shape.newest}
+        self.commits.append(Commit(act, xid, schema, tables))
+
+    def commits_since(self, moment):
+        """The last one that was accepted before the moment, and all later ones."""
+        return self.commits[max((n for n, one in enumerate(self.commits) if one.act.accepted < moment), default=0):]
+
+    def states_since(self, moment, table):
+        """The table at each of these commits. None: it does not exist."""
+        return [commit.tables.get(table) for commit in self.commits_since(moment)]
+
+    def has_changed(self, moment, table, what):
+        """Whether `what(state)` has changed since the moment, or the table has come or gone."""
+        return len({state and what(state) for state in self.states_since(moment, table)}) > 1

@@ -1,20 +1,22 @@
 # SPDX-License-Identifier: Apache-2.0
 """The operator takes over, and types what Kembar prints. Then the application looks at what it has got."""
-import datetime
+import asyncio
 import math
 import os
 import pathlib
 import re
 import shlex
 import subprocess
+import time
 
 import sites
+from catalog import database_of
 from cluster import payload_of, wait_for
-from diary import LETTERS, RESERVED, ROW_NAME, digest_of
+from diary import LETTERS, RESERVED, ROW_NAME, Act, Cause, digest_of
 from init_case import join_new_server
-from judge import Hearing, Refusal, Repair, Table
 from libpq import Connection, Refused
-from uploads import USER
+from outcome import Hearing, MirrorLog, Record, Refusal, Repair, seconds_of
+from uploads import USER, files_below
 from witness import metric
 from world import DATABASE
 
@@ -25,186 +27,184 @@ WAYS_ON = (("first copy", "first copy", "--accept-loss"),
            ("migration", "changing its tables", r"--as-of \d+|--accept-loss"))
 # No agent has reached the log. The plan says so, and only the primary site changes.
 EMPTY_LOG = "The log holds no database and no directory."
-COLUMNS = """SELECT relname, attname, format_type(atttypid, atttypmod) AS type FROM pg_class c
-  JOIN pg_attribute ON attrelid = c.oid AND attnum > 0 AND NOT attisdropped
-  WHERE relnamespace = 'public'::regnamespace AND relkind = 'r' ORDER BY attnum"""
-
-
-async def tables_of(connection):
-    tables = {}
-    for column in await connection.run(COLUMNS):
-        tables.setdefault(column["relname"], Table([], [])).columns.append((column["attname"], column["type"]))
-    for name, table in tables.items():
-        table.rows.extend(await connection.run(f"SELECT * FROM {name}"))
-    return tables
 
 
 class Ending:
-    def __init__(self, world, diary, outcome, say):
-        self.world, self.diary, self.outcome, self.say = world, diary, outcome, say
-        self.here = "jambi"  # where SPSE will run
+    def __init__(self, chapter, meanwhile=asyncio.sleep):
+        """`meanwhile` is as for Keyboard.type."""
+        self.chapter, self.meanwhile = chapter, meanwhile
+        self.world, self.diary, self.seen = chapter.world, chapter.diary, chapter.seen
+        self.place = chapter.other  # where SPSE will run
+        self.lost = not self.seen.planned  # the command must leave the other site out
 
-    def _type(self, *words):
-        done = self.world.cluster.try_ctl("--yes", "--output", "json", *words,
-                                          node="jambi" if self.here == "jambi" else None)
-        self.say(f"kembarctl {shlex.join(words)}\n{done.err}{done.out}ended with {done.code}")
-        return done
+    async def _type(self, *words):
+        return await self.chapter.keyboard.type(*words, node="jambi" if self.lost else None, meanwhile=self.meanwhile)
+
+    def _connect(self):
+        return Connection(self.place.server.dsn(DATABASE, user="epns"))
 
     async def run(self):
-        jambi = self.world.cluster["jambi"]
+        jambi, seen = self.world.cluster["jambi"], self.seen
         wait_for("Jambi to answer", lambda: metric(jambi.get("/metrics")[1], "durable_index"))
         if self.world.plan.new_server:
-            self._join_new_server(jambi)
-        answer = await self._take_over()
-        self._read_log()
-        if answer:
-            self.outcome.taken_over = True
-            if answer["safe_until"]:
-                moment = datetime.datetime.fromisoformat(answer["safe_until"]).timestamp()
-                self.outcome.hearings.append(Hearing(moment, math.inf, math.inf))
-            if "shortfall" in answer:
-                self._follow(answer["shortfall"])
-            if answer["database"]:
-                await self._use_database()
-            if answer["dir"]:
-                self._use_files()
-            if answer["database"] and self.world.plan.repair:
-                await self._repair(self.world.plan.repair)
+            await self._join_new_server(jambi)
+        self.diary.causes.append(Cause("takeover", Act(time.time())))
+        seen.answer = await self._take_over()
+        if seen.answer and not seen.planned:
+            self.diary.causes.append(Cause("lost site", Act(time.time()), due=self.lost))
+        if seen.answer:
+            await self.chapter.listener.ask("after the takeover")
+        seen.log = self._read_log()
+        if not seen.answer:
+            return
+        if seen.answer["safe_until"]:
+            seen.hearings.append(Hearing(seconds_of(seen.answer["safe_until"]), math.inf, math.inf, "takeover"))
+        seen.database, seen.files = await self._look()
+        await self._follow(seen.answer["shortfall"])
+        seen.mended_database, seen.mended_files = await self._look()
+        if seen.database:
+            await self._use_database()
+        if seen.answer["dir"]:
+            self._use_files()
+        if seen.database and self.world.plan.repair:
+            await self._repair(self.world.plan.repair)
 
-    def _join_new_server(self, jambi):
+    async def _look(self):
+        files = {path: digest_of(content) for path, content in files_below(self.place.uploads).items()}
+        if not self.seen.answer["database"]:
+            return None, files
+        with self._connect() as connection:
+            return await database_of(connection), files
+
+    async def _join_new_server(self, jambi):
         new = sites.server("tebo", f"{self.world.folder}/tebo-new", 3)
         self.world.callback(new.stop)
         sites.sit_at(jambi)
         # Nobody sets up a new server before the old one is missed. Until then, `init --join` is rightly refused.
         wait_for("Jambi to miss Tebo", lambda: jambi.status("tebo")["state"] == "no-primary", poll_s=0.5)
         try:
-            self.say(join_new_server(jambi, new))
+            self.chapter.say(join_new_server(jambi, new))
         except AssertionError as refusal:
             if not (printed := re.search(r"kembarctl (failover [-\w ]*--accept-loss)", str(refusal))):
                 raise
-            self.outcome.refusals.append(Refusal("failover", str(refusal)))
-            self._type(*printed[1].split(), "--emergency", "--reason", "a fire")
-            self.say(join_new_server(jambi, new))
-        self.here, self.world.cluster.nodes["tebo"] = "tebo", new
+            self.seen.refusals.append(Refusal("failover", str(refusal)))
+            await self._type(*printed[1].split(), "--emergency", "--reason", "a fire")
+            self.chapter.say(join_new_server(jambi, new))
+        self.world.cluster.nodes["tebo"] = new
+        self.place, self.lost = self.place._replace(site="tebo", agent=new), False
         sites.sit_at(new)
 
-    def _type_takeover(self, *options):
-        world = self.world
-        where = (["--without", "tebo", "--config-dir", world.warm.folder] if self.here == "jambi" else
-                 ["--config-dir", world.cluster["tebo"].folder])
-        return self._type("takeover", "--to", self.here, *where, "--dsn", world.there.dsn("postgres"),
-                          "--dir", world.restored, "--no-start", *options)
+    async def _type_takeover(self, *more):
+        site, server, uploads, agent = self.place
+        options = [word for option in self.seen.options.items() for word in option if word]
+        return await self._type("takeover", "--to", site, *["--without", "tebo"] * self.lost, "--config-dir",
+                                agent.folder, "--dsn", server.dsn("postgres"), "--dir", uploads, "--no-start",
+                                *options, *more)
 
     async def _take_over(self):
         """Returns the answer. None: Kembar refuses, and shows no way on."""
-        options = {}
-        while (done := self._type_takeover(*" ".join(options.values()).split())).code != 0:
-            cause = self._note_refusal(done.err.rpartition("error:")[2], options)
+        while (done := await self._type_takeover()).code != 0:
+            # --accept-loss would accept all other doubts too, so the operator reads the whole plan first.
+            shown = await self._type_takeover("--dry-run")
+            plan = shown.json() if shown.out else {"lacks": [], "unknown_values": []}
+            self.seen.unknown += plan["unknown_values"]
+            cause = self._note_refusal(done.err.rpartition("error:")[2])
             if not cause:
                 return None
             if cause == "incident":
                 await self._restore_last_good()
-            if cause == "failover":  # --accept-loss would accept all other doubts too, so the operator reads them
-                for lack in self._type_takeover("--dry-run").json()["lacks"]:
-                    self._note_refusal(f"{lack['what']} {lack['hint']}", options)
-            if USER and self.outcome.refused("first copy") and self._plan_asks_for_owner(options):
-                options["--owner"] = f"--owner {USER}:{USER}"
+            for lack in plan["lacks"] if cause == "failover" else []:
+                self._note_refusal(f"{lack['what']} {lack['hint']}")
+            # A log without any file cannot know SPSE's user. With a file, it must.
+            if USER and "SPSE's user with --owner" in shown.out and not self._read_log().files:
+                self.seen.options["--owner"] = f"{USER}:{USER}"
         if EMPTY_LOG in done.err:
-            self.outcome.refusals.append(Refusal("first copy", EMPTY_LOG))
+            self.seen.refusals.append(Refusal("first copy", EMPTY_LOG))
             return None
-        self.outcome.keeps_rows = "the database had lost" in " ".join(done.err.split())
         return done.json()
 
-    def _plan_asks_for_owner(self, options):
-        """A log without any file cannot know SPSE's user. With a file, it must."""
-        plan = self._type_takeover("--dry-run", *" ".join(options.values()).split())
-        return "SPSE's user with --owner" in plan.out and not any(
-            record["item"].startswith("document/") for record in self._ask_for_log().json_lines())
-
-    def _note_refusal(self, text, options):
+    def _note_refusal(self, text):
         """Adds the printed option, and returns the cause. None: the text shows no new way on."""
         text = " ".join(text.split())
-        cause, option = next(((cause, re.search(option, text)) for cause, words, option in WAYS_ON
-                              if re.search(words, text)), ("other", None))
-        again = self.outcome.refused(cause)
-        self.outcome.refusals.append(Refusal(cause, text))
-        if again or not option:
+        cause, options = next(((cause, re.findall(option, text)) for cause, words, option in WAYS_ON
+                               if re.search(words, text)), ("other", []))
+        again = self.seen.refused(cause)
+        self.seen.refusals.append(Refusal(cause, text))
+        if again or not options:
             return None
-        options[option[0].split()[0]] = option[0]
+        name, _, value = options[-1 if self.world.plan.accepts else 0].partition(" ")
+        self.seen.options[name] = value
         return cause
 
     async def _restore_last_good(self):
-        dsn = self.world.there.create_database("lama")
-        self._type("restore", "postgres", "--trust-schema", "--at", "jambi", "--as-of", "last-good", "--dsn", dsn)
+        dsn = self.place.server.create_database(self.chapter.spse.name("lama"))
+        await self._type("restore", "postgres", "--trust-schema", "--at", "jambi", "--as-of", "last-good", "--dsn", dsn,
+                         "--left-out", f"{self.world.folder}/left-out.log")
         with Connection(dsn) as connection:
-            tables = await tables_of(connection)
-        self.outcome.last_good = {row[ROW_NAME] for table in tables.values() for row in table.rows}
-
-    def _ask_for_log(self):
-        return self.world.cluster.ctl("--output", "json", "log", "read", "--at", "jambi", node="jambi")
+            tables = (await database_of(connection)).tables
+        self.seen.last_good = {row[ROW_NAME] for table in tables.values() for row in table.rows}
 
     def _read_log(self):
-        """Looks for marks and digests in the bytes of the records, so it needs to know no format."""
-        done = self._ask_for_log()
+        done = self.world.cluster.ctl("--output", "json", "log", "read", "--at", "jambi", node="jambi")
         pathlib.Path(self.world.folder, "records.json").write_text(done.out, encoding="utf-8")
-        for record in done.json_lines():
-            if "payload" in record or "payload_base64" in record:
-                for mark in re.findall(rb"\b[0-9a-f]{9,64}\b", payload_of(record)):
-                    self.outcome.logged.setdefault(mark.decode(), record["index"])
+        records = [Record(one["index"], one["package"], one["item"],
+                          payload_of(one).decode(errors="replace") if one["kind"] == "put" else None)
+                   for one in done.json_lines()]
+        return MirrorLog(records)
 
-    def _follow(self, shortfall):
-        self.outcome.given_up = {path for package in shortfall["incomplete"] for path in package["files"]}
-        self.outcome.named = self.outcome.given_up | {path for one in shortfall["spoiled"] for path in one["files"]}
+    async def _follow(self, shortfall):
         # Where Kembar leaves it to the committee, that asks for the documents which were changed and not withdrawn.
         wanted = {one.path for history in self.diary.documents.values() if history.newest and len(history.versions) > 2
                   for _, one in history.versions if one}
         for package in shortfall["spoiled"]:
-            if not package.get("doubtful") or wanted.intersection(package["files"]):
-                self._type(*shlex.split(package["command"])[1:])
+            if not package["doubtful"] or wanted.intersection(package["files"]):
+                self.seen.typed.append(package)
+                await self._type(*shlex.split(package["command"])[1:])
 
     async def _repair(self, package):
         """Deletes a tender by mistake, and brings it back from before all migrations."""
-        first = min(self.outcome.hearings, key=lambda hearing: hearing.held, default=None)
+        first = min(self.seen.hearings, key=lambda hearing: hearing.held, default=None)
         if not first or first.held == math.inf:
             return
-        words = ["restore", "package", f"paket/{package}", "--as-of", str(first.held), "--overwrite", "--dsn",
-                 self.world.there.dsn(DATABASE, user="kembar"), "--dir", self.world.restored]
-        with Connection(self.world.there.dsn(DATABASE, user="epns")) as connection:
-            for name, table in self.outcome.tables.items():
-                if "paket_id" in dict(table.columns):
+        words = ["restore", "package", f"paket/{package}", "--as-of", first.held, "--overwrite", "--dsn",
+                 self.place.server.dsn(DATABASE, user="kembar"), "--dir", self.place.uploads]
+        with self._connect() as connection:
+            for name, table in self.seen.database.tables.items():
+                if any(column.name == "paket_id" for column in table.columns):
                     await connection.run(f"DELETE FROM {name} WHERE paket_id = {package}")
             await connection.run(f"DELETE FROM paket WHERE id = {package}")
-            before = await tables_of(connection)
-            tried = self._type(*words, "--dry-run")
+            before = await database_of(connection)
+            tried = await self._type(*words, "--dry-run")
             if asked := re.findall(r"--set\s+(\S+)=VALUE", tried.err):
                 words += [f"--set={column}=1" for column in asked]
-                tried = self._type(*words, "--dry-run")
-            done = self._type(*words)
-            taken = tried.json().get("taken_rows", []) if tried.out else []
-            self.outcome.repair = Repair(str(package), first, before, await tables_of(connection), tried.code == 0,
-                                         done.code == 0, done.err + done.out, asked,
-                                         [(row["table"], row["package"]) for row in taken])
+                tried = await self._type(*words, "--dry-run")
+            done = await self._type(*words)
+            self.seen.repair = Repair(f"paket/{package}", first, before, await database_of(connection), tried.code == 0,
+                                      done.code == 0, done.err + done.out + tried.out, asked,
+                                      tried.json() if tried.out else {})
 
     async def _use_database(self):
+        """It commits nothing."""
         try:
-            with Connection(self.world.there.dsn(DATABASE, user="epns")) as connection:
-                self.outcome.tables = await tables_of(connection)
-                for name, table in self.outcome.tables.items():
-                    columns = [column for column, _ in table.columns if column not in ("id", "paket_id")]
+            with self._connect() as connection:
+                await connection.run("BEGIN")
+                for name, table in self.seen.mended_database.tables.items():
+                    columns = [column.name for column in table.columns if column.name not in ("id", "paket_id")]
                     (new,) = await connection.run(f"INSERT INTO {name} ({', '.join(columns)}) "
                                                   f"VALUES ({', '.join('1' * len(columns))}) RETURNING id")
                     if any(RESERVED > int(row["id"]) >= int(new["id"]) for row in table.rows):
-                        self.outcome.unusable.append(f"the sequence of {name} is behind its rows, at {new['id']}")
+                        self.seen.unusable.append(f"the sequence of {name} is behind its rows, at {new['id']}")
                     if int(new["id"]) > RESERVED:
-                        self.outcome.unusable.append(f"the sequence of {name} has jumped to {new['id']}")
-                self.outcome.next_letter = int((await connection.run(f"SELECT nextval('{LETTERS}')"))[0]["nextval"])
+                        self.seen.unusable.append(f"the sequence of {name} has jumped to {new['id']}")
+                self.seen.next_letter = int((await connection.run(f"SELECT nextval('{LETTERS}')"))[0]["nextval"])
+                await connection.run("ROLLBACK")
         except Refused as error:
-            self.outcome.unusable.append(str(error))
+            self.seen.unusable.append(str(error))
 
     def _use_files(self):
-        top = pathlib.Path(self.world.restored)
-        files = [path for path in top.rglob("*") if path.is_file() and not path.name.startswith(".kembar")]
-        self.outcome.files = {os.path.relpath(path, top): digest_of(path.read_bytes()) for path in files}
-        done = subprocess.run(["touch", top / "baru", *files, *{path.parent / "baru" for path in files}], user=USER,
-                              group=USER, capture_output=True, text=True, check=False)
-        self.outcome.unusable += done.stderr.splitlines()
+        """It changes nothing."""
+        paths = {".", *self.seen.mended_files, *filter(None, map(os.path.dirname, self.seen.mended_files))}
+        done = subprocess.run(["sh", "-c", 'for one; do [ -r "$one" -a -w "$one" ] || echo "$one is closed"; done', "-",
+                               *(f"{self.place.uploads}/{path}" for path in paths)], user=USER, group=USER,
+                              capture_output=True, text=True, check=True)
+        self.seen.unusable += done.stdout.splitlines()

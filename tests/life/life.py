@@ -1,111 +1,137 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Lives one plan: opens the office, lets its steps overlap, loses the site, and asks the judge."""
+"""Lives one plan: opens the office, loses the site, and asks the judge. Some lives then go home, and lose it again."""
 import asyncio
-import contextlib
-import random
+import collections
+import concurrent.futures
+import pickle
 import time
 
-from cluster import HANG_S, PATIENCE
-from diary import Act, Diary
+from chapter import Chapter
+from diary import Act, Cause
 from ending import Ending
-from judge import Judge, Outcome, alarms_called_for
-from libpq import Refused
-from listener import Listener
-from migrations import Migrations
-from room import Room
-from spse import NothingToDo, Spse, until
-from trouble import Trouble
-from uploads import Uploads
-from world import DATABASE, World
+from judge import judge
+from keyboard import Keyboard
+from planted import plant
+from world import World
 
 
 class Life:
     def __init__(self, world, story):
-        self.world, self.plan, self.story = world, world.plan, story
-        self.diary, self.outcome = Diary(), Outcome()
-        self.spse = Spse(world.office.dsn(DATABASE, user="epns"), self.diary)
-        self.uploads, self.trouble = Uploads(self.spse, world.uploads), Trouble(world, self.spse)
-        self.actors = (self.spse, self.uploads, Migrations(self.spse), self.trouble,
-                       Room(world, self.trouble, self.uploads))
-        self.listener = Listener(world.cluster, self.outcome.hearings)
+        self.world, self.plan, self.story, self.began = world, world.plan, story, time.time()
+        self.keyboard = Keyboard(world, self.say)
+        self.chapters, self.faults, self.excused = [], [], collections.Counter()
 
     def say(self, text):
-        print(f"{time.strftime('%H:%M:%S')} {time.time() - self.diary.opened:6.2f} s  {text}", file=self.story)
+        print(f"{time.strftime('%H:%M:%S')} {time.time() - self.began:6.2f} s  {text}", file=self.story)
+
+    def _open(self, here, other):
+        self.chapters.append(Chapter(self, here, other))
+        return self.chapters[-1]
+
+    def _passes(self, chapter):
+        moments = (f"{one.moment - chapter.diary.opened:.2f} s ({one.held})" for one in chapter.seen.hearings)
+        self.say(f"moments, with the mirror's last record: {', '.join(moments)}")
+        with open(f"{self.world.folder}/chapter-{len(self.chapters)}.pickle", "wb") as file:
+            pickle.dump((chapter.diary, chapter.seen), file)
+        faults, excused = judge(chapter.diary, chapter.seen)
+        self.faults += [one._replace(text=f"takeover {len(self.chapters)}: {one.text}") for one in faults]
+        self.excused += excused
+        return not faults
 
     async def run(self):
-        dice = random.Random(self.plan.seed)
-        await self.spse.install(dice)
-        await self.uploads.install(dice, kb=300 if self.plan.first_copy else 5)
-        self.diary.opened = time.time()
-        if self.plan.new_server:
-            self.diary.steps.append(("init", Act(0, self.diary.opened)))
-        self.world.start_agents()
-        async with asyncio.TaskGroup() as group:
-            listening = [group.create_task(self.listener.listen_to(name)) for name in ("tebo", "jambi")]
-            if not self.plan.first_copy:
-                await self._await_moment()
-            steps = [group.create_task(self._take(step)) for step in self.plan.steps]
-            if self.plan.lost_at is None:
-                await asyncio.wait_for(asyncio.gather(*steps), 3 * HANG_S * PATIENCE)
-                await self._rest()
-            else:
-                await asyncio.sleep(self.plan.lost_at)
-                if self.plan.rows_copied:
-                    await asyncio.to_thread(self.world.await_copied_rows)
-            self.outcome.ended = [f"{one.name}: {one.log_tail(2)}" for one in self.trouble.ended_programs()]
-            self.world.lose_tebo()
-            self.say("the site is lost")
-            for task in listening + steps:
-                task.cancel()
-        self.trouble.end_in_jambi()
-        await Ending(self.world, self.diary, self.outcome, self.say).run()
-        self.say("moments, with the mirror's last record: " +
-                 ", ".join(f"{one.moment - self.diary.opened:.2f} s ({one.held})" for one in self.outcome.hearings))
-
-    async def _take(self, step):
-        (action,) = (getattr(actor, step.kind) for actor in self.actors if hasattr(actor, step.kind))
-        await asyncio.sleep(step.at)
-        act = Act(time.time())
-        self.diary.steps.append((step.kind, act))
-        try:
-            await action(random.Random(step.dice), **step.arguments)
-            self.say(f"done: {step}")
-        except NothingToDo:
-            self.say(f"without effect: {step}")
-        except Refused as error:
-            self.say(f"failed: {step}")
-            self.diary.errors.append(str(error))
-        act.accepted = time.time()
-
-    async def _await_moment(self):
-        """Waits until the moment has passed all that was done. The wait goes on while files cross the line."""
-        done = max((act.accepted for _, act in self.diary.steps), default=self.diary.opened)
-        for _ in range(5):
-            carried = self.world.line.backward.bytes
-            with contextlib.suppress(TimeoutError):
-                await asyncio.wait_for(until(lambda: self.listener.moment > done), HANG_S * PATIENCE)
-            if self.world.line.backward.bytes < carried + 500_000:
-                break
-        self.outcome.stalled |= self.listener.moment <= done
-
-    async def _rest(self):
-        """Waits until no alarm is left that the steps do not call for."""
-        await self._await_moment()
-        deadline, pause = time.monotonic() + HANG_S * PATIENCE, 0.5
-        while True:
-            status = await asyncio.to_thread(self.world.cluster.status)
-            self.outcome.alarms = {alarm["id"]: alarm["text"] for alarm in status["alarms"]}
-            self.say(f"alarms: {self.outcome.alarms}")
-            if (self.outcome.alarms.keys() <= alarms_called_for(self.diary) or self.outcome.stalled
-                    or time.monotonic() > deadline):
+        asyncio.get_running_loop().set_default_executor(concurrent.futures.ThreadPoolExecutor(16))
+        for chapter in (self._in_tebo, self._in_jambi, self._at_home)[:3 if self.plan.goes_home else 1]:
+            await chapter()
+            if not self._passes(self.chapters[-1]):
                 return
-            await asyncio.sleep(pause := min(2 * pause, 8))
+
+    async def _in_tebo(self):
+        plan, chapter = self.plan, self._open(self.world.tebo, self.world.jambi)
+        await chapter.spse.install(chapter.dice)
+        await chapter.uploads.install(chapter.dice, kb=300 if plan.first_copy else 5)
+        self.began = chapter.diary.opened = time.time()
+        chapter.diary.causes.append(Cause("first copy", Act(0, self.began)))
+        if plan.new_server:
+            chapter.diary.causes.append(Cause("init", Act(0, self.began), due=True))
+        self.world.start_agents()
+        async with chapter.running():
+            if not plan.first_copy:
+                await chapter.await_moment()
+            if plan.waiting:
+                await chapter.trouble.let_commits_wait()
+            await chapter.work(plan.steps, plan.lost_at)
+            if plan.lost_at is None:
+                await chapter.rest()
+            elif plan.rows_copied:
+                await asyncio.to_thread(self.world.await_copied_rows)
+            self._lose_tebo(chapter)
+        await self._take_over_in_jambi(chapter)
+
+    def _lose_tebo(self, chapter):
+        chapter.seen.ended = chapter.trouble.last_words()
+        self.world.lose_tebo()
+        self.say("the site is lost")
+
+    async def _take_over_in_jambi(self, chapter):
+        await chapter.spse.stop(last_letter=True)
+        chapter.trouble.end_in_jambi()
+        await Ending(chapter).run()
+
+    async def _move_in(self, here, other):
+        """SPSE goes on with what the takeover has brought, and the agent starts with the file that it has written."""
+        lasting = [one for one in self.chapters[-1].diary.causes if one.kind == "mapped table gone"]
+        chapter = self._open(here, other)
+        chapter.uploads.take_stock(await chapter.spse.take_stock(here.uploads))
+        self.began = chapter.diary.opened = time.time()
+        self.say(f"SPSE runs in {here.site}")
+        chapter.diary.causes += [*lasting, Cause("earlier chapter", Act(0, self.began))]
+        self.world.start_written_agent(here)
+        return chapter
+
+    async def _leave(self, place):
+        """It is refused until the new agent has taken the sources."""
+        await self.keyboard.insist("source", "leave", "--config-dir", place.agent.folder)
+
+    async def _in_jambi(self):
+        """Page 9 of the guide, with the old disk."""
+        self.chapters[-1].trouble.end_in_tebo()
+        chapter = await self._move_in(self.world.jambi, self.world.tebo)
+        async with chapter.running():
+            with chapter.trouble.cause("takeover"), chapter.trouble.cause("lost site"):
+                await chapter.work(self.plan.in_jambi)
+                await asyncio.to_thread(self.world.cluster.start, "tebo")
+                await self._leave(self.world.tebo)
+                await chapter.await_moment()
+                await self.keyboard.type("acknowledge", "tebo", "--reason", "the takeover is known")
+            await chapter.rest()
+            await chapter.work(())
+            chapter.seen.ended = chapter.trouble.last_words()
+
+        async def work_on(seconds):
+            end = time.monotonic() + seconds
+            await chapter.work_steadily(lambda: time.monotonic() > end)
+
+        chapter.seen.planned = True
+        await Ending(chapter, work_on if self.plan.works_on else asyncio.sleep).run()
+        await chapter.spse.stop()
+
+    async def _at_home(self):
+        chapter = await self._move_in(self.world.tebo, self.world.jambi)
+        async with chapter.running():
+            with chapter.trouble.cause("takeover"):
+                await chapter.await_moment()
+                await self._leave(self.world.jambi)
+            await chapter.work(self.plan.at_home, max((step.at for step in self.plan.at_home), default=0) + 2)
+            self._lose_tebo(chapter)
+        await self._take_over_in_jambi(chapter)
 
 
 def live(plan, folder, office_template, there_template):
-    """Returns the faults, and the outcome. The folder gets the logs of all programs, and the story of the life."""
+    """Returns the life. The folder gets the logs of all programs, the story, and what the judge was given."""
     with World(folder, plan) as world, open(f"{folder}/story.log", "w", encoding="utf-8", buffering=1) as story:
         world.start(office_template, there_template)
         life = Life(world, story)
+        if plan.planted:
+            plant(life)
         asyncio.run(life.run())
-    return Judge(life.diary, life.outcome).faults(), life.outcome
+    return life

@@ -46,7 +46,7 @@ class Migrations:
         return self.spse.transaction(dice, self.spse.pick(table, lasting), alone=True, seconds=seconds)
 
     async def add_table(self, dice, key, seconds):
-        async with self.spse.transaction(dice, "paket", seconds=seconds) as work:
+        async with self.spse.transaction(dice, None, alone=True, seconds=seconds) as work:
             await work.create(self.spse.name("tabel"), key)
             await work.insert(6)
 
@@ -149,3 +149,4 @@ class Migrations:
         table = self.spse.pick(table)
         async with self.spse.session(table, alone=True) as connection:
             await self.spse.run(connection, f"VACUUM FULL {self.spse.diary.tables[table].newest.name}")
+            await self.spse.note_storage(connection)

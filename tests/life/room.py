@@ -1,30 +1,17 @@
 # SPDX-License-Identifier: Apache-2.0
 """The steps in which a site has no room, and in which the sites release a content."""
-import asyncio
+import contextlib
 import os
-import re
 import shutil
-import time
 
-from cluster import HANG_S, PATIENCE
 from sites import edit_config
 from spse import NothingToDo
 
 
 class Room:
-    def __init__(self, world, trouble, uploads):
-        self.world, self.trouble, self.uploads = world, trouble, uploads
-
-    async def _type(self, *words):
-        """The operator tries again while the sites are in trouble. Returns the answer."""
-        deadline = time.monotonic() + 2 * HANG_S * PATIENCE
-        words = ("--yes", "--output", "json", "--timeout", "3", *words)
-        while (done := await asyncio.to_thread(self.world.cluster.try_ctl, *words)).code != 0:
-            if re.search(r"incident \d+ is open", done.err):  # the judge asks whether that incident is right
-                raise NothingToDo
-            assert time.monotonic() < deadline, str(done)
-            await asyncio.sleep(2)
-        return done.json()
+    def __init__(self, world, trouble, uploads, keyboard):
+        self.world, self.trouble, self.uploads, self._type = world, trouble, uploads, keyboard.insist
+        self._signed = set()
 
     # -- steps
 
@@ -39,7 +26,8 @@ class Room:
                 while (spare := shutil.disk_usage(disk).free - (free_mb << 20)) > 0:
                     os.posix_fallocate(ballast.fileno(), os.path.getsize(ballast.name), min(spare, 1 << 20))
             try:
-                await asyncio.sleep(seconds)
+                with self.trouble.cause("full disk", site) as cause:
+                    await self.trouble.last(cause, seconds, due=free_mb < 16)
             finally:
                 os.remove(ballast.name)
 
@@ -47,8 +35,9 @@ class Room:
         async with self.trouble.program(site) as node:
             edit_config(node, r"\Z", f'\n[[log]]\nid = "tebo"\nquota = "{kb}KiB"\n')
             try:
-                await self.trouble.restart(node)
-                await asyncio.sleep(seconds)
+                with self.trouble.cause("full quota", site) as cause:
+                    await self.trouble.restart(node)
+                    await self.trouble.last(cause, seconds, due=kb <= 100 and bool(self.trouble.seen.moment))
             finally:
                 edit_config(node, r"^\[\[log\]\]\n.*\n.*\n", "")
                 self.trouble.misconfigured.add(node)
@@ -58,11 +47,15 @@ class Room:
         """A dump lies among the uploads for a while. With `copy`, a bid has the same content, and must keep it."""
         dump = self.uploads.write_dump(dice, copy)
         await self._type("restore", "documents", "--path", dump.name, "--to", f"{self.world.folder}/dumps")
-        dump.unlink()
-        order = await self._type("release", "order", "--path", dump.name, "--reason", "a mistake")
-        try:
-            for site in ("tebo", "jambi"):
-                await self._type("release", "sign", order["id"], "--at", site)
-        except NothingToDo:
-            await self._type("release", "cancel", order["id"])
-            raise
+        self.uploads.remove(dump.name)
+        async with self.trouble.alone("release"):
+            with self.trouble.cause("release"):
+                with contextlib.suppress(NothingToDo):
+                    order = await self._type("release", "order", "--path", dump.name, "--reason", "a mistake")
+                    for site in ("tebo", "jambi"):
+                        await self._type("release", "sign", order["id"], "--at", site)
+                    self._signed.add(order["id"])
+                # An incident may have stopped the order, and a killed command may have left a second one.
+                for one in await self._type("release", "list"):
+                    if one["id"] not in self._signed and one["state"] != "cancelled":
+                        await self._type("release", "cancel", one["id"])

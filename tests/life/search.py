@@ -7,6 +7,7 @@ import itertools
 import multiprocessing.connection
 import os
 import pathlib
+import re
 import shutil
 import signal
 import sys
@@ -17,19 +18,34 @@ import cluster
 import pg_releases
 import pg_server
 import steps
-from judge import Fault
+from exceptions import EXCEPTIONS
 from life import live
+from outcome import Fault
+from planted import PLANTED
+from switched_off import OFF, switch_off
 from world import make_template
 
 IN_MEMORY = "/dev/shm"
 ROOM_FOR_A_LIFE = 400 << 20
 
-# `endings`: what the takeover has refused or named. `kept`: the folder with the plan and the logs.
-Result = collections.namedtuple("Result", "plan faults endings kept")
+# `endings`: what the takeovers have refused or named. `kept`: the folder with the plan and the logs.
+Result = collections.namedtuple("Result", "plan faults excused endings kept")
+
+
+def kind_of(fault):
+    return f"{fault.rule}: {fault.kind}"
 
 
 def kinds_of(result):
-    return collections.Counter(fault.kind for fault in result.faults)
+    return collections.Counter(map(kind_of, result.faults))
+
+
+def endings_of(life):
+    outcomes = [chapter.seen for chapter in life.chapters]
+    named = any(seen.answer["shortfall"][key] for seen in outcomes if seen.answer for key in ("spoiled", "incomplete"))
+    return (sorted({f"a refusal ({refusal.cause})" for seen in outcomes for refusal in seen.refusals})
+            + ["a named loss"] * named + ["a killed command"] * bool(life.keyboard.killed)
+            + ["a second disaster"] * (len(outcomes) == 3))
 
 
 class Search(contextlib.ExitStack):
@@ -62,19 +78,18 @@ class Search(contextlib.ExitStack):
         with tempfile.TemporaryDirectory() as folder:
             os.chmod(folder, 0o755)
             try:
-                faults, outcome = live(plan, folder, *templates)
-                endings = sorted({f"a refusal ({refusal.cause})" for refusal in outcome.refusals})
-                endings += ["a named loss"] * bool(outcome.named)
+                life = live(plan, folder, *templates)
+                faults, excused, endings = life.faults, life.excused, endings_of(life)
             except Exception:  # a life that could not be judged has failed
-                faults, endings = [Fault("not-judged", traceback.format_exc())], []
-            kept = self._keep(plan, folder) if faults or os.environ.get("KEMBAR_KEEP") else None
-        pipe.send(Result(plan, faults, endings, kept))
+                faults, excused, endings = [Fault("not-judged", traceback.format_exc(), rule="no rule")], {}, []
+            kept = self._keep(plan, folder) if faults or plan.planted or os.environ.get("KEMBAR_KEEP") else None
+        pipe.send(Result(plan, faults, excused, endings, kept))
 
     def _keep(self, plan, folder):
         os.makedirs(self.keep, exist_ok=True)
         kept = pathlib.Path(tempfile.mkdtemp(prefix=f"{plan.name}-", dir=self.keep))
         (kept / "plan.json").write_text(plan.to_json(), encoding="utf-8")
-        for pattern in ("*.json", "*.log", "*/*.log"):
+        for pattern in ("*.json", "*.pickle", "*.log", "*/*.log"):
             for path in pathlib.Path(folder).glob(pattern):
                 shutil.copy(path, kept / "-".join(path.relative_to(folder).parts))
         return kept
@@ -97,7 +112,7 @@ class Search(contextlib.ExitStack):
 
     def shorten(self, result):
         """Leaves steps out for as long as the first kind of fault stays."""
-        kind, plans = result.faults[0].kind, steps.shorter(result.plan)
+        kind, plans = kind_of(result.faults[0]), steps.shorter(result.plan)
         while some := list(itertools.islice(plans, self.jobs)):
             if failed := [one for one in self.results(some) if kind in kinds_of(one)]:
                 result = min(failed, key=lambda one: len(one.plan.steps))
@@ -105,12 +120,21 @@ class Search(contextlib.ExitStack):
         return result
 
 
+def as_planted(result):
+    """A life with a planted fault passes if the right rule has found that fault."""
+    wanted = PLANTED[result.plan.planted].caught_by
+    if any(re.match(wanted, kind) for kind in kinds_of(result)):
+        shutil.rmtree(result.kept)
+        return result._replace(faults=[], endings=[f"its fault found by {kind}" for kind in kinds_of(result)])
+    return result._replace(faults=[Fault("not-found", wanted, rule="planted"), *result.faults])
+
+
 def show(result):
     lines = [", ".join([f"life {result.plan.name} {'FAILED' if result.faults else 'passed'}", *result.endings])]
     if result.faults:
         lines += str(result.plan).splitlines()
         for kind, count in kinds_of(result).items():
-            lines.append(f"{kind} ({count}): {next(fault.text for fault in result.faults if fault.kind == kind)}")
+            lines.append(f"{kind} ({count}): {next(one.text for one in result.faults if kind_of(one) == kind)}")
         lines.append(f"again: tests/life/run.sh --replay {result.kept}/plan.json")
     cluster.say("\n    ".join(lines))
 
@@ -118,9 +142,13 @@ def show(result):
 def sum_up(results):
     spent, failed = os.times(), sum(bool(result.faults) for result in results)
     print(f"The lives took {sum(spent[:4]):.0f} s of processor time.")
-    print(f"{sum(bool(result.endings) for result in results)} ended in a refusal or a named loss.")
     for ending, count in sorted(collections.Counter(one for result in results for one in result.endings).items()):
-        print(f"    {count} in {ending}")
+        print(f"{count:4} had {ending}")
+    print("Exceptions, with their lives and their differences:")
+    for name in EXCEPTIONS:
+        counts = [result.excused[name] for result in results if name in result.excused]
+        print(f"{len(counts):4} {sum(counts):6}  {name}")
+    print(f"Switched off: {', '.join(OFF) or 'nothing'}.")
     for kind in sorted({kind for result in results for kind in kinds_of(result)}):
         names = sorted(result.plan.name for result in results if kind in kinds_of(result))
         print(f"{len(names)} had the fault {kind}: {' '.join(names[:12])}")
@@ -141,6 +169,8 @@ def read_options():
     parser.add_argument("--postgres", default="", metavar="VERSION", help="the office's PostgreSQL, such as 10.6")
     parser.add_argument("--replay", nargs="+", type=argparse.FileType(), metavar="FILE",
                         help="live the plans in these files, and draw none")
+    parser.add_argument("--planted", nargs="*", metavar="NAME",
+                        help="live with these faults of planted.py, or with all; each must be found")
     parser.add_argument("--shorten", action="store_true", help="look for a shorter form of each life that fails")
     parser.add_argument("--jobs", type=positive, default=min(3 * len(os.sched_getaffinity(0)), 24), metavar="N",
                         help="how many lives run at once")
@@ -151,14 +181,17 @@ def read_options():
         parser.error(f"{cluster.BIN} has no kembard: build the programs, or set KEMBAR_BIN")
     if pg_server.absent():
         parser.error(pg_server.absent())
+    if unknown := set(options.planted or []) - PLANTED.keys():
+        parser.error(f"planted.py has no fault {min(unknown)}")
     return options
 
 
 def main():
     options = read_options()
-    old = " 0.3." in cluster.run(cluster.program("kembarctl"), "--version").out
     plans = ([steps.Plan.from_json(file.read()) for file in options.replay] if options.replay else
-             [steps.draw(options.base + n, options.postgres, old) for n in range(options.seeds)])
+             [switch_off(steps.draw(options.base + n, options.postgres)) for n in range(options.seeds)])
+    if options.planted is not None:
+        plans = [PLANTED[name].plan for name in options.planted or PLANTED]
     # Debian's pg_dump in PATH is a script that costs more than the dump.
     os.environ.update(PATH=f"{pg_server.bin_dir()}:{os.environ['PATH']}", LC_ALL="C.UTF-8")
     os.umask(0o022)
@@ -166,8 +199,8 @@ def main():
     results = []
     with Search(options.jobs, options.keep) as search:
         for result in search.results(plans):
-            show(result)
-            results.append(result)
+            results.append(as_planted(result) if result.plan.planted else result)
+            show(results[-1])
         for result in results:
             if options.shorten and result.faults:
                 cluster.say(f"Life {result.plan.name} is being shortened.")

@@ -5,14 +5,30 @@ import base64
 import collections
 import contextlib
 import itertools
+import os
 import time
 
-from diary import CONTENT, DOCUMENTS, LETTERS, PATH, RESERVED, ROW_NAME, Act, Column, Shape, cells_of
-from libpq import Connection
+from catalog import database_of, schema_of, storage_of
+from diary import CONTENT, DOCUMENTS, LETTERS, PATH, RESERVED, ROW_NAME, Act, Cause, Column, Shape, cells_of
+from libpq import Connection, Refused
 
 PACKAGES = 8
 # The mapping and the judge need these columns, so no step changes them by chance.
-FIXED_COLUMNS = ("id", ROW_NAME, "paket_id", PATH, CONTENT)
+FIXED_COLUMNS = ("id", ROW_NAME, "paket_id", PATH, CONTENT, "cap")
+# A restore that lets the trigger fire gets other values.
+FURNITURE = f"""
+CREATE FUNCTION beri_cap() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN NEW.cap = random() * 99999; RETURN NEW; END';
+CREATE TRIGGER beri_cap BEFORE INSERT OR UPDATE ON penawaran FOR EACH ROW EXECUTE PROCEDURE beri_cap();
+ALTER TABLE paket ADD UNIQUE ({ROW_NAME});
+ALTER TABLE {DOCUMENTS} ADD UNIQUE ({ROW_NAME});
+CREATE INDEX ON penawaran (paket_id);
+CREATE INDEX ON {DOCUMENTS} (lower({PATH})) WHERE {PATH} IS NOT NULL;
+CREATE VIEW rekap AS SELECT p.id, count({PATH}) FROM paket p JOIN {DOCUMENTS} ON paket_id = p.id GROUP BY 1;
+GRANT SELECT ON rekap TO PUBLIC;
+COMMENT ON TABLE paket IS 'Paket tender'"""
+LETTERS_MAX = 990  # a restore leaves a margin of at least 1,000 numbers (docs/more/restore.md)
+INCIDENT_MIN = 100  # so many deleted rows may be an incident (docs/more/incidents.md)
+MARKS, NAMES = itertools.count(700_000_001), itertools.count(1)
 BLOCKED_BY_KEMBAR = "SELECT 1 FROM pg_stat_activity WHERE usename = 'kembar' AND pid = ANY (pg_blocking_pids({}))"
 
 
@@ -34,12 +50,15 @@ class NothingToDo(Exception):
 
 
 class Transaction:
-    """It works on one table. Its notes reach the diary when it commits."""
+    """It works on one table at a time. Its notes reach the diary when it commits."""
 
     def __init__(self, spse, connection, table, dice):
         self.spse, self.connection, self.dice = spse, connection, dice
-        self.table, self.shape = table, table and spse.diary.tables[table].newest
         self.notes, self.taken = {}, set()
+        self.turn_to(table)
+
+    def turn_to(self, table):
+        self.table, self.shape = table, table and self.spse.diary.tables[table].newest
 
     async def run(self, sql):
         return await self.spse.run(self.connection, sql)
@@ -71,7 +90,8 @@ class Transaction:
 
     async def create(self, name, key=True, **columns):
         """Makes a table, and goes on in that one."""
-        columns = {ROW_NAME: "bigint", **columns, "harga": "numeric", "jumlah": "bigint", "uraian": "text"}
+        columns = {ROW_NAME: f"bigint CHECK ({ROW_NAME} > 0)", **columns,
+                   "harga": "numeric", "jumlah": "bigint", "uraian": "text"}
         await self.run(f"CREATE TABLE {name} (id serial {'PRIMARY KEY' * key}, "
                        + ", ".join(f"{column} {kind}" for column, kind in columns.items()) + ")")
         self.table = self.spse.name(name) if name in self.spse.diary.tables else name
@@ -97,8 +117,8 @@ class Transaction:
         self.note_rows(await self.run(f"UPDATE {self.shape.name} SET {change} WHERE {ROW_NAME} = {row} RETURNING *"))
 
     async def delete(self, row):
-        await self.run(f"DELETE FROM {self.shape.name} WHERE {ROW_NAME} = {row}")
-        self.notes[self.spse.diary.rows[self.table][row]] = None
+        if await self.run(f"DELETE FROM {self.shape.name} WHERE {ROW_NAME} = {row} RETURNING 1"):
+            self.notes[self.spse.diary.rows[self.table][row]] = None
 
 
 class Spse:
@@ -110,13 +130,15 @@ class Spse:
         self.taken = set()  # the rows on which a step works
         self._users, self._migrating, self._closed = collections.Counter(), set(), False
         self._idle = []
-        self._marks, self._names = itertools.count(700_000_001), itertools.count(1)
+        self._committing = asyncio.Lock()  # so the diary knows the order of the commits
+        self._catalog = None  # the schema and the storage of the last commit
+        self._letters = self._deleted = 0
 
     def mark(self):
-        return str(next(self._marks))
+        return str(next(MARKS))
 
     def name(self, stem):
-        return f"{stem}_{next(self._names)}"
+        return f"{stem}_{next(NAMES)}"
 
     def content(self, dice, size):
         return (self.mark().encode() + b" " + base64.b64encode(dice.randbytes(size * 3 // 4))).strip()
@@ -156,19 +178,46 @@ class Spse:
         act = Act(time.time())
         for history, value in notes.items():
             history.add(act, value)
-        yield
+        yield act
         act.accepted = time.time()
 
+    async def commit(self, work, migrates):
+        catalog = (await schema_of(work), await storage_of(work)) if migrates else None
+        (row,) = await work.run("SELECT txid_current_if_assigned() AS xid")
+        async with self._committing:
+            self._catalog = catalog or self._catalog
+            with self.accepting(work.notes) as act:
+                self.diary.add_commit(act, row["xid"] and int(row["xid"]), *self._catalog)
+                self._note_causes(act)
+                await work.run("COMMIT")
+
+    def _note_causes(self, act):
+        before, now = self.diary.commits[-2:][0].tables, self.diary.commits[-1].tables
+        for table, was in before.items():
+            gone = len(was.rows.keys() - (now[table].rows if table in now else ()))
+            self._deleted += gone
+            if gone and self._deleted >= INCIDENT_MIN:
+                self.diary.causes.append(Cause("many rows deleted", act))
+            if is_member(was) and was.name not in {one.name for one in now.values()}:
+                self.diary.causes.append(Cause("mapped table gone", act, was.name))
+
+    async def note_storage(self, connection):
+        """For a step that has given tables new files outside a transaction."""
+        work = Transaction(self, connection, None, None)
+        await work.run("BEGIN")
+        await self.commit(work, migrates=True)
+
     @contextlib.asynccontextmanager
-    async def session(self, table, alone):
-        """A migration has its table alone, so that each step knows the table's shape."""
-        await until(lambda: not (self._closed or table in self._migrating or alone and self._users[table]))
-        if not self.diary.tables[table].newest:
+    async def session(self, *tables, alone):
+        """A migration has its table alone, and meets no other one. So each step knows the shapes of its tables."""
+        await until(lambda: not (self._closed or self._migrating.intersection(tables)
+                                 or alone and (self._migrating or self._users[tables[0]])))
+        if not all(self.diary.tables[table].newest for table in tables if table):
             raise NothingToDo
         connection = self._idle.pop() if self._idle else Connection(self.dsn)
-        self._users[table] += 1
+        self._users.update(tables)
         if alone:
-            self._migrating.add(table)
+            self._migrating.update(tables)
         try:
             yield connection
             self._idle.append(connection)
@@ -176,20 +225,19 @@ class Spse:
             connection.close()
             raise
         finally:
-            self._users[table] -= 1
-            self._migrating.discard(table)
+            self._users.subtract(tables)
+            self._migrating.difference_update(tables)
 
     @contextlib.asynccontextmanager
-    async def transaction(self, dice, table, alone=False, seconds=0):
-        """It stays open for `seconds` after its last statement."""
-        async with self.session(table, alone) as connection:
-            work = Transaction(self, connection, table, dice)
+    async def transaction(self, dice, *tables, alone=False, seconds=0):
+        """It begins in the first table, and stays open for `seconds` after its last statement."""
+        async with self.session(*tables, alone=alone) as connection:
+            work = Transaction(self, connection, tables[0], dice)
             try:
                 await work.run("BEGIN")
                 yield work
                 await asyncio.sleep(seconds)
-                with self.accepting(work.notes):
-                    await work.run("COMMIT")
+                await self.commit(work, migrates=alone)
             finally:
                 self.taken -= work.taken
 
@@ -208,14 +256,61 @@ class Spse:
     async def install(self, dice):
         member = {"paket_id": "integer REFERENCES paket"}
         work = Transaction(self, Connection(self.dsn), None, dice)
-        await work.run(f"CREATE SEQUENCE {LETTERS}")
+        await work.run(f"BEGIN; CREATE SEQUENCE {LETTERS}")
+        self.diary.on_postgres_10 = (await work.run("SHOW server_version"))[0]["server_version"].startswith("10.")
         for name, rows, key, columns in (
-                ("paket", PACKAGES, True, {}), ("penawaran", 40, True, member), ("rekanan", 10, True, {}),
-                ("riwayat", 6, False, {}), (DOCUMENTS, 0, True, {**member, PATH: "text", CONTENT: "text"})):
+                ("paket", PACKAGES, True, {}), ("penawaran", 40, True, {**member, "cap": "integer"}),
+                ("rekanan", 10, True, {}), ("riwayat", 6, False, {}),
+                (DOCUMENTS, 0, True, {**member, PATH: "text", CONTENT: "text"})):
             await work.create(name, key, **columns)
             await work.insert(rows)
-        with self.accepting(work.notes):
-            self._idle.append(work.connection)
+        await work.run(FURNITURE)
+        await self.commit(work, migrates=True)
+        self._idle.append(work.connection)
+
+    async def take_stock(self, uploads):
+        """Begins the diary with a restored database, and returns the rows of the documents.
+
+        The committee first deletes the rows whose files were lost, and those that have come back twice."""
+        work = Transaction(self, Connection(self.dsn), None, None)
+        await work.run("BEGIN")
+        for row in await work.run(f"SELECT * FROM {DOCUMENTS} WHERE {PATH} IS NOT NULL"):
+            if not os.path.exists(f"{uploads}/{row[PATH]}"):
+                await work.run(f"DELETE FROM {DOCUMENTS} WHERE id = {row['id']}")
+        for name, table in (await database_of(work)).tables.items():
+            if len({row[ROW_NAME] for row in table.rows}) < len(table.rows):
+                await work.run(f"DELETE FROM {name} a USING {name} b WHERE a.{ROW_NAME} = b.{ROW_NAME} AND a.id < b.id")
+            work.table, work.shape = name, Shape(name, tuple(table.columns))
+            await work.note_shape()
+        await self.commit(work, migrates=True)
+        self._idle.append(work.connection)
+        return await work.run(f"SELECT * FROM {DOCUMENTS}")
+
+    async def stop(self, last_letter=False):
+        """With `last_letter`, it has given a number that no agent has seen, unless its server was down."""
+        while self._idle:
+            self._idle.pop().close()
+        with contextlib.suppress(Refused), Connection(self.dsn) as connection:
+            await connection.run("BEGIN")
+            await self._draw_letters(connection, int(last_letter), LETTERS_MAX + 1)
+
+    async def _draw_letters(self, work, count, most=LETTERS_MAX):
+        if count and self._letters + count <= most:
+            self._letters += count
+            (drawn,) = await work.run(f"SELECT max(nextval('{LETTERS}')) FROM generate_series(1, {count})")
+            self.diary.letter = max(self.diary.letter, int(drawn["max"]))
+
+    async def serve(self, dice):
+        """One transaction of the steady work, in several tables."""
+        free = sorted({self.pick(number) for number in range(len(self.diary.tables))} - self._migrating)
+        tables = dice.sample(free, min(dice.choice((2, 3)), len(free)))
+        async with self.transaction(dice, *tables) as work:
+            await self._draw_letters(work, 1)
+            for table in tables:
+                work.turn_to(table)
+                await work.insert(table not in self.LASTING and dice.random() < 0.5)
+                for row in work.take(1):
+                    await (work.update if table in self.LASTING or dice.random() < 0.85 else work.delete)(row)
 
     # -- steps
 
@@ -235,6 +330,7 @@ class Spse:
     async def keep_open(self, dice, table, seconds, commit):
         async with self.transaction(dice, self.pick(table)) as work:
             await work.insert(2)
+            self.diary.causes.append(Cause("open transaction", Act(time.time(), time.time() + seconds)))
             await asyncio.sleep(seconds)
             for row in work.take(12):
                 await work.update(row)
@@ -247,5 +343,4 @@ class Spse:
 
     async def number_letters(self, dice, letters):
         async with self.transaction(dice, "paket") as work:
-            (drawn,) = await work.run(f"SELECT max(nextval('{LETTERS}')) FROM generate_series(1, {letters})")
-            work.notes[self.diary.letters] = int(drawn["max"])
+            await self._draw_letters(work, letters)

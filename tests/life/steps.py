@@ -61,9 +61,9 @@ TROUBLE = {
     "full_quota": dict(site=SITES, kb=(100, 1000), seconds=(3, 6)),
     "release": dict(copy=(False, True)),
 }
-KINDS = {**ROWS, **FILES, **CHANGES, **TROUBLE}
-MAY_LOSE_ROWS = {"reset_wal", "reload_dump"}
-BREAK_THE_STREAM = {"lose_slot", *MAY_LOSE_ROWS}
+KINDS = {**ROWS, **FILES, **CHANGES, **TROUBLE, "spoil_warm": dict(how=("crash", "row", "file"))}
+BREAK_THE_STREAM = {"lose_slot", "reset_wal", "reload_dump"}
+LISTS_OF_STEPS = ("steps", "in_jambi", "at_home")
 # Kinds with many forms are drawn more often.
 WEIGHTS = dict(upload=2, move=3, add_column=2, rename_column=3, retype_column=2, kill=2)
 # Each sort of day: how many kinds it may have of FILES, of CHANGES and of TROUBLE, and what is going on from its start.
@@ -98,28 +98,49 @@ class Plan:
     warm: bool = False
     new_server: bool = False  # Jambi does not run SPSE, but fills a new server in Tebo
     repair: int = 0  # after the takeover, this package is deleted, and brought back as it was at the first moment
+    waiting: bool = False  # commits wait for both sites
+    accepts: bool = False  # where the takeover offers both, the operator types --accept-loss, and not --as-of
+    kills: bool = False  # the operator's commands are killed, and typed again
+    goes_home: bool = False  # SPSE then takes the steps `in_jambi`, goes home, takes those `at_home`, and is lost again
+    in_jambi: tuple = ()
+    at_home: tuple = ()
+    works_on: bool = False  # SPSE works in Jambi again after the way home was killed
+    usual_periods: bool = False
     schema_check_s: int = 2
     batch_records: int = 4096
     upload_kb_per_s: int = 0
     postgres: str = ""  # the office's version; empty: the installed one
+    planted: str = ""  # a fault of planted.py
     seed: int = 0
     name: str = ""
 
     def __str__(self):
-        settings = [f"{key}={value!r}" for key, value in vars(self).items() if key not in ("steps", "lost_at", "name")]
+        settings = [f"{key}={value!r}" for key, value in self._settings().items() if key not in ("lost_at", "name")]
         end = "at rest" if self.lost_at is None else f"{self.lost_at:5.1f} s"
-        return "\n".join([" ".join(settings), *map(str, self.steps), f"{end}  the site is lost"])
+        later = [*self.in_jambi, "at rest  SPSE goes home", *self.at_home] * self.goes_home
+        return "\n".join(map(str, [" ".join(settings), *self.steps, f"{end}  the site is lost", *later]))
+
+    def _settings(self):
+        return {key: value for key, value in vars(self).items()
+                if key not in LISTS_OF_STEPS and (key == "name" or value != getattr(Plan, key))}
 
     def to_json(self):
         """With one line for each step."""
-        fields = dataclasses.asdict(self)
-        steps = ",".join("\n  " + json.dumps(step) for step in fields.pop("steps"))
-        return f'{json.dumps(fields)[:-1]}, "steps": [{steps}]}}\n'
+        lists = {name: ",".join("\n  " + json.dumps(vars(step)) for step in getattr(self, name))
+                 for name in LISTS_OF_STEPS[:3 if self.goes_home else 1]}
+        return json.dumps(self._settings())[:-1] + "".join(f', "{key}": [{one}]' for key, one in lists.items()) + "}\n"
 
     @staticmethod
     def from_json(text):
         fields = json.loads(text)
-        return Plan(**{**fields, "steps": tuple(Step(**step) for step in fields["steps"])})
+        return Plan(**fields | {name: tuple(Step(**step) for step in fields.get(name, ())) for name in LISTS_OF_STEPS})
+
+    def has(self, *kinds):
+        return any(step.kind in kinds for step in self.steps)
+
+    def without(self, is_off):
+        return dataclasses.replace(self, **{name: tuple(step for step in getattr(self, name) if not is_off(step))
+                                            for name in LISTS_OF_STEPS})
 
 
 def draw_kinds(dice, counts):
@@ -136,8 +157,7 @@ def draw_step(dice, kind, latest, **narrowed):
     return Step(round(dice.uniform(0, latest), 1), kind, arguments, dice.randrange(1 << 30))
 
 
-def draw(seed, postgres="", old_programs=False):
-    """`old_programs`: those of 0.3.0, which cannot fill a new server, or fit a package to other tables."""
+def draw(seed, postgres=""):
     dice = random.Random(seed)
     length = dice.uniform(4, 10)
     tables = dice.sample(PICK, dice.choice((1, 2, 5)))
@@ -151,13 +171,32 @@ def draw(seed, postgres="", old_programs=False):
     lost_at = round(dice.uniform(0.5, length) if first_copy else steps[-1].at + dice.choice((0.3, 1, 2, 4, 6)), 1)
     kinds, ending = {step.kind for step in steps}, dice.random()
     # The sites of `init` keep their usual wait for a release, and their usual reserve.
-    new_server = ending > 0.85 and not kinds & {"release", "full_disk"} and not old_programs
-    repair = dice.randint(1, 8) * (dice.random() < 0.5 and bool(kinds & CHANGES.keys()) and not old_programs)
-    return Plan(steps=tuple(step for step in steps if rests or step.at < lost_at), lost_at=None if rests else lost_at,
+    new_server = ending > 0.85 and not kinds & {"release", "full_disk"}
+    repair = dice.randint(1, 8) * (dice.random() < 0.5 and bool(kinds & CHANGES.keys()))
+    plan = Plan(steps=tuple(step for step in steps if rests or step.at < lost_at), lost_at=None if rests else lost_at,
                 first_copy=first_copy, warm=ending < 0.3, new_server=new_server, repair=repair,
                 schema_check_s=dice.choice((2, 5) if rests or first_copy else (2, 2, 5, 60)),
                 batch_records=dice.choice((4096, 4096, 8)), upload_kb_per_s=dice.choice((0, 0, 300)),
                 rows_copied=first_copy and dice.random() < 0.5, postgres=postgres, seed=seed, name=str(seed))
+    return draw_circumstances(dice, plan)
+
+
+def draw_circumstances(dice, plan):
+    more = dict(accepts=dice.random() < 0.5, kills=dice.random() < 0.35, usual_periods=dice.random() < 0.12)
+    # docs/reference/postgresql.md says when commits must not wait.
+    more["waiting"] = dice.random() < 0.25 and not (
+        plan.first_copy or plan.has(*BREAK_THE_STREAM) or plan.postgres and plan.has("truncate"))
+    if plan.warm and dice.random() < 0.7:
+        step = draw_step(dice, dice.choice(("kill", "freeze", "spoil_warm", "spoil_warm")), plan.lost_at or 6,
+                         program=["warm"])
+        more["steps"] = tuple(sorted((*plan.steps, step), key=lambda one: one.at))
+    # An older PostgreSQL may refuse the schema of a newer one (docs/more/takeover.md).
+    if dice.random() < 0.25 and not (plan.first_copy or plan.new_server or plan.postgres):
+        work, trouble = [*ROWS, *FILES, *FILES, *CHANGES], dice.choice(("kill", "freeze", "cut_line", "thin_line"))
+        more.update(goes_home=True, repair=0, works_on=dice.random() < 0.5, kills=dice.random() < 0.6,
+                    in_jambi=tuple(draw_step(dice, kind, 3) for kind in dice.sample(work, 3)),
+                    at_home=tuple(draw_step(dice, kind, 4) for kind in (*dice.sample(work, 3), trouble)))
+    return dataclasses.replace(plan, **more)
 
 
 def shorter(plan):
@@ -167,6 +206,7 @@ def shorter(plan):
         for first in range(0, len(plan.steps), size):
             yield dataclasses.replace(plan, steps=plan.steps[:first] + plan.steps[first + size:])
         size //= 2
-    for name in ("warm", "new_server", "repair", "first_copy", "batch_records", "upload_kb_per_s"):
+    for name in ("goes_home", "in_jambi", "at_home", "kills", "waiting", "usual_periods", "warm", "new_server",
+                 "repair", "first_copy", "batch_records", "upload_kb_per_s"):
         if getattr(plan, name) != getattr(Plan, name):
             yield dataclasses.replace(plan, **{name: getattr(Plan, name)})

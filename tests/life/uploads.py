@@ -6,7 +6,7 @@ import os
 import pathlib
 import shutil
 
-from diary import CONTENT, DOCUMENTS, PATH, ROW_NAME, Document, digest_of
+from diary import CONTENT, DOCUMENTS, PATH, ROW_NAME, Cause, Document, digest_of
 from spse import PACKAGES
 
 USER = "daemon" if os.geteuid() == 0 else None  # the application's user, if that is not our own
@@ -15,6 +15,12 @@ USER = "daemon" if os.geteuid() == 0 else None  # the application's user, if tha
 def give_away(path):
     if USER:
         shutil.chown(path, USER, USER)
+
+
+def files_below(top):
+    """{path: content}, without Kembar's own files."""
+    paths = (os.path.relpath(path, top) for path in pathlib.Path(top).rglob("*") if path.is_file())
+    return {path: pathlib.Path(top, path).read_bytes() for path in paths if ".kembar" not in path}
 
 
 class Uploads:
@@ -42,9 +48,24 @@ class Uploads:
         self._make_folder((self.top / path).parent)
         return document._replace(path=path)
 
+    def _changing(self, digests):
+        """The files with these paths get these contents in this block. None: the file goes."""
+        return self.spse.accepting({self.spse.diary.files[path]: digest for path, digest in digests.items()})
+
+    def remove(self, path):
+        with self._changing({path: None}):
+            os.remove(self.top / path)
+
+    def _rename(self, old, new):
+        """A file, or a folder."""
+        below = {path: one.newest for path, one in self.spse.diary.files.items()
+                 if one.newest and f"{path}/".startswith(f"{old}/")}
+        with self._changing({**dict.fromkeys(below), **{new + path[len(old):]: one for path, one in below.items()}}):
+            os.rename(self.top / old, self.top / new)
+
     async def _write(self, document, seconds=0, suffix=""):
-        content = self._contents[document.digest]
-        with open(self.top / (document.path + suffix), "wb", buffering=0) as file:
+        content, path = self._contents[document.digest], document.path + suffix
+        with self._changing({path: document.digest}), open(self.top / path, "wb", buffering=0) as file:
             give_away(file.name)
             file.write(content[:len(content) // 2])
             await asyncio.sleep(seconds)
@@ -78,9 +99,9 @@ class Uploads:
         old = history.newest
         async with self._storing(dice, history, new):
             if old and not old.row:
-                os.remove(self.top / old.path)
+                self.remove(old.path)
         if old and old.row and old.path:
-            os.remove(self.top / old.path)
+            self.remove(old.path)
 
     @contextlib.contextmanager
     def _holding(self, histories):
@@ -105,10 +126,29 @@ class Uploads:
         for where, size in (("row", 1), ("named", 10), ("folder", kb), ("folder", kb)):
             await self.upload(dice, 4, size, where, 0)
 
+    def take_stock(self, rows):
+        """Begins the diary with a restored folder, and with the rows of the documents."""
+        files = files_below(self.top)
+        found = [(row[PATH], files.get(row[PATH]) or row[CONTENT].encode(), row[ROW_NAME], row["paket_id"])
+                 for row in rows if row[PATH] or row[CONTENT]]
+        found += [(path, content, None, path.split("/")[1]) for path, content in files.items()
+                  if path.startswith("paket/") and path.endswith(".pdf")]
+        notes = {self.documents[self.spse.name("document")]:
+                 Document(path, digest_of(content), content.split()[0].decode(), row, int(package))
+                 for path, content, row, package in found}
+        with self.spse.accepting(notes), self._changing({path: digest_of(one) for path, one in files.items()}):
+            self._contents = {digest_of(content): content for _, content, _, _ in found}
+
+    async def bid(self, dice):
+        """A small upload of the steady work. No step takes it, because the steps are after their own files."""
+        self._taken.update(await self.upload(dice, 1, 1, "named", 0))
+
     def write_dump(self, dice, copy):
         """A file that is no document. Returns its path."""
         path = self.top / f"{self.spse.name('dump')}.sql"
-        path.write_bytes(dice.choice(list(self._contents.values())) if copy else dice.randbytes(100_000))
+        content = dice.choice(list(self._contents.values())) if copy else dice.randbytes(100_000)
+        with self._changing({path.name: digest_of(content)}):
+            path.write_bytes(content)
         give_away(path)
         return path
 
@@ -125,6 +165,7 @@ class Uploads:
                     new = self._moved(new, folder)
                     await self._write(new, seconds / files)
                 await self._store(dice, history, new)
+        return histories
 
     async def replace(self, dice, files, how, seconds):
         with self._some(dice, files) as histories:
@@ -132,13 +173,13 @@ class Uploads:
                 new = self._renewed(dice, history.newest)
                 path = self.top / new.path
                 before = path.stat()
-                with self.spse.accepting({history: new}):
+                with self.spse.accepting({history: new}) as act:
                     await self._write(new, seconds / files, ".baru" if how == "by rename" else "")
                     if how == "by rename":
-                        os.rename(f"{path}.baru", path)
+                        self._rename(f"{new.path}.baru", new.path)
                     elif how == "same size and time":
                         os.utime(path, ns=(before.st_atime_ns, before.st_mtime_ns))
-                        self.spse.diary.disguised = True
+                        self.spse.diary.causes.append(Cause("write with the old time", act, new.path))
 
     async def move(self, dice, files, how):
         folder = self.spse.name("arsip")
@@ -148,11 +189,12 @@ class Uploads:
             for history in histories:
                 old, new = history.newest, self._moved(history.newest, folder)
                 if how == "link":
-                    os.link(self.top / old.path, self.top / new.path)
+                    with self._changing({new.path: new.digest}):
+                        os.link(self.top / old.path, self.top / new.path)
                     await self._store(dice, history, new)
                 else:
                     async with self._storing(dice, history, new):
-                        os.rename(self.top / old.path, self.top / new.path)
+                        self._rename(old.path, new.path)
 
     def _move_folder(self, dice, name):
         with self._some(dice, 1, lambda document: not document.row) as histories:
@@ -163,7 +205,7 @@ class Uploads:
                      for one in self.documents.values() if one.newest and os.path.dirname(one.newest.path or "") == old}
             if not self._taken & notes.keys() and len(notes) == len(os.listdir(self.top / old)):
                 with self.spse.accepting(notes):
-                    os.rename(self.top / old, self.top / new)
+                    self._rename(old, new)
 
     async def convert(self, dice, files):
         """Only a row can say that two files with different names and contents are one document."""

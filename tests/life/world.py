@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The two sites of a life: their nodes, agents and PostgreSQL servers, and the line between them."""
+import collections
 import contextlib
 import os
 
@@ -13,6 +14,8 @@ from proxy import Proxy
 DATABASE = "epns"
 # No life cuts the power of the machine, so PostgreSQL need not sync.
 SETTINGS = {"fsync": "off", "shared_buffers": "8MB", "autovacuum": "off", "dynamic_shared_memory_type": "mmap"}
+# Where SPSE can run: the site's name, its PostgreSQL, its folder, and its agent.
+Place = collections.namedtuple("Place", "site server uploads agent")
 
 
 def make_template(office, programs=None):
@@ -47,15 +50,18 @@ class World(contextlib.ExitStack):
                                   for number, node in enumerate(self.cluster, 1)}
         self.disks = {}  # the mount points of the sites that have a disk of their own
         self.agent, self.warm = Agent("spse", f"{folder}/tebo-etc"), Agent("siaga", f"{folder}/jambi-etc")
-        self.warm.config_path = f"{self.warm.folder}/agent.toml"
+        for agent in (self.agent, self.warm):
+            agent.config_path = f"{agent.folder}/agent.toml"
         self.programs = {**self.cluster.nodes, "agent": self.agent, **({"warm": self.warm} if plan.warm else {})}
-        self.office = self.there = self.line = None
+        self.office = self.there = self.line = self.tebo = self.jambi = None
 
     def start(self, office_template, there_template):
         self.office, self.there = self._copy("office", office_template), self._copy("there", there_template)
+        self.tebo = Place("tebo", self.office, self.uploads, self.agent)
+        self.jambi = Place("jambi", self.there, self.restored, self.warm)
         # Jambi dials, so the line carries Tebo's data backward.
         self.line = Proxy(free_port(), self.cluster["tebo"].address)
-        for thing in (self.line, *self.programs.values()):
+        for thing in (self.line, self.warm, *self.programs.values()):
             self.callback(thing.stop)
         if self.plan.new_server:
             sites.join(self.cluster, self.line)
@@ -105,8 +111,10 @@ class World(contextlib.ExitStack):
         os.rename(file.name, f"{self.agent.folder}/mapping.toml")
 
     def start_agents(self):
-        """The periods are short, because a life has seconds where an office has minutes."""
+        """Most lives have short periods, because they have seconds where an office has minutes."""
         plan = self.plan
+        of_rows, of_files = ("", "") if plan.usual_periods else (
+            f"canary_every_s = 2\nschema_check_every_s = {plan.schema_check_s}", "canary_every_s = 2\nsettle_ms = 500")
         self.write_mapping(["penawaran"], folders=True)
         self.agent.write_sections(self.cluster, f"""
 [postgres]
@@ -114,14 +122,12 @@ name = "spse"
 dsn = "{self.office.dsn(DATABASE, user="kembar")}"
 mapping = "mapping.toml"
 set_replica_identity = true
-canary_every_s = 2
-schema_check_every_s = {plan.schema_check_s}
+{of_rows}
 transaction_records_max = {plan.batch_records}
 [documents]
 name = "uploads"
 dir = "{self.uploads}"
-canary_every_s = 2
-settle_ms = 500
+{of_files}
 upload_limit = "{plan.upload_kb_per_s}KiB"
 """).start()
         if plan.warm:
@@ -134,6 +140,13 @@ at = "jambi"
 dir = "{self.restored}"
 at = "jambi"
 """).start()
+
+    def start_written_agent(self, place):
+        """The takeover has written its file. Only the port changes, because all lives share one machine."""
+        place.agent.stop()
+        sites.edit_config(place.agent, r"^(log = .*\n)(http = .*\n)?",
+                          rf'\1http = "127.0.0.1:{place.agent.http_port}"\n')
+        self.programs = {**self.cluster.nodes, "agent": place.agent.start()}
 
     def await_copied_rows(self):
         wait_for("the first copy of the rows", lambda: self.agent.labelled("kembar_agent_state", state="streaming"),

@@ -1,0 +1,237 @@
+# SPDX-License-Identifier: Apache-2.0
+"""All that the judge excuses. Each entry quotes its sentence of docs/auditor/guarantees.md, and covers only the rows,
+columns or files concerned. planted.py has a fault just outside each one."""
+import collections
+import itertools
+
+from alarms import INCIDENT
+from diary import DOCUMENTS, PATH, key_of, package_of
+
+Excuse = collections.namedtuple("Excuse", "sentence kinds covers")
+EXCEPTIONS = {}
+OF_ROWS = "row-missing row-extra value-differs "
+
+
+def exception(sentence, kinds):
+    """The function says whether it covers a fault of one of these kinds."""
+    def add(covers):
+        EXCEPTIONS[covers.__name__.replace("_", " ")] = Excuse(sentence, set(kinds.split()), covers)
+    return add
+
+
+def excuse_for(diary, seen, fault):
+    return next((name for name, one in EXCEPTIONS.items()
+                 if fault.kind in one.kinds and one.covers(diary, seen, fault)), None)
+
+
+def had_since(diary, moment, fault):
+    """Whether the row was as it is found, at that moment or later."""
+    versions = diary.rows[fault.table][fault.row].since(moment)
+    if fault.kind == "row-missing":
+        return None in versions
+    found = fault.value if fault.kind == "row-extra" else {fault.column: fault.value}
+    return any(found.keys() & cells.keys() and all(cells.get(key, value) == value for key, value in found.items())
+               for cells in filter(None, versions))
+
+
+def column_came_or_went(diary, moment, fault):
+    return diary.has_changed(moment, fault.table, lambda state: fault.column in map(key_of, state.columns))
+
+
+def is_named(diary, names, fault):
+    return any(f"public.{shape.name}.{one.name}" in names for shape in diary.tables[fault.table].since(0) if shape
+               for one in shape.columns if one.identity == fault.column[0])
+
+
+@exception("An unfinished first copy has no commit: the takeover brings only what has arrived.",
+           OF_ROWS + "database-missing file-missing document-lost no-takeover")
+def first_copy(diary, seen, fault):
+    if seen.moment or not seen.refused("first copy"):
+        return False
+    if not seen.answer:
+        return not seen.log.files and not seen.log.xids
+    unfinished = {source.partition("/")[0] for source in seen.answer["shortfall"]["unfinished"]}
+    if fault.kind in ("file-missing", "document-lost"):
+        return ("documents" in unfinished and fault.value and not seen.log.file_at(fault.value)
+                or "postgres" in unfinished and fault.row)
+    return "postgres" in unfinished and (fault.kind.endswith("-missing") or had_since(diary, 0, fault))
+
+
+@exception("The rows are those of one commit, and the schema is that of any commit since the moment.",
+           "schema-of-another-commit value-differs")
+def late_schema(diary, seen, fault):
+    """A column that the migration has ended keeps a row's last value. It is empty if the row was written since."""
+    if fault.kind == "schema-of-another-commit":
+        return True
+    versions = list(filter(None, diary.rows[fault.table][fault.row].since(seen.moment)))
+    later = [cells for cells in versions if fault.column not in cells]
+    last = [cells[fault.column] for cells in versions if fault.column in cells][-1:]
+    if not later or fault.column in versions[-1]:
+        return False
+    return [fault.value] == last or fault.value is None and (not last or len(later) > 1)
+
+
+@exception("A table that was made, made anew or dropped since the moment has each row as at the moment or later.",
+           OF_ROWS + "needlessly-unknown")
+def uncopied_table(diary, seen, fault):
+    """PostgreSQL 10 shows a TRUNCATE only as a new file."""
+    if not fault.table or not diary.has_changed(seen.moment, fault.table,
+                                                lambda state: (state.oid, diary.on_postgres_10 and state.file)):
+        return False
+    return fault.kind == "needlessly-unknown" or had_since(diary, seen.moment, fault)
+
+
+@exception("After a table is rewritten, PostgreSQL does not tell a renamed or altered column from a converted one.",
+           "needlessly-unknown")
+def altered_and_rewritten(diary, seen, fault):
+    def lines_of(state, column):
+        names = {one.name for one in state.columns if one.identity == column}
+        return frozenset(line.split(" ", 2)[2] for _, line in state.lines
+                         if line.startswith("column ") and line.split()[2] in names)
+
+    return any(diary.has_changed(seen.moment, table, lambda state: state.file)
+               and diary.has_changed(seen.moment, table, lambda state: lines_of(state, column))
+               for table, column in fault.value)
+
+
+@exception("With `--accept-loss`, the columns and tables that the takeover has named may have old or empty values.",
+           OF_ROWS)
+def accepted_values(diary, seen, fault):
+    names = seen.unknown if "--accept-loss" in seen.options else []
+    if any(shape and f"public.{shape.name}" in names for shape in diary.tables[fault.table].since(seen.moment)):
+        return had_since(diary, seen.moment, fault) or fault.column and column_came_or_went(diary, seen.moment, fault)
+    return fault.column and is_named(diary, names, fault)
+
+
+def hides_damage(diary, seen, table, row):
+    """Whether the table has awaited a copy, or has got one, since the last moment before the row has vanished."""
+    since = seen.moment_by(diary.vanished[row])
+    return not since or diary.has_changed(since, table, lambda state: (state.oid, state.columns))
+
+
+@exception("What a disk destroys before the agent has copied it is lost.",
+           OF_ROWS + "moment-passes-row repair-lacks-row alarm-missing")
+def damage_before_the_copy(diary, seen, fault):
+    """A row that the log has had stays, or the incident's last good moment has it."""
+    def never_read(table, row):
+        since = seen.moment_by(diary.vanished[row])
+        return not since or diary.has_changed(since, table, lambda state: state.oid)
+
+    if fault.kind == "alarm-missing":
+        return fault.value.kind == "damage" and any(
+            never_read(table, row) for table, rows in diary.rows.items() for row in rows.keys() & diary.vanished.keys()
+            if diary.vanished[row] == fault.value.act.begun)
+    if fault.row not in diary.vanished or not hides_damage(diary, seen, fault.table, fault.row):
+        return False
+    since = seen.moment_by(diary.vanished[fault.row])
+    if fault.kind == "value-differs":
+        return column_came_or_went(diary, since, fault) or (
+            never_read(fault.table, fault.row) and had_since(diary, since, fault))
+    if fault.kind in ("row-missing", "repair-lacks-row"):
+        return never_read(fault.table, fault.row) or fault.row in seen.last_good
+    return fault.kind == "moment-passes-row" or had_since(diary, since, fault)
+
+
+@exception("On PostgreSQL 10, a small table loses all its rows, and is then rewritten.", "row-missing alarm-missing")
+def like_a_truncate(diary, seen, fault):
+    def is_emptied(table, time):
+        state = diary.states_since(time, table)[0]
+        return (state and time in map(diary.vanished.get, state.rows) and state.rows.keys() <= diary.vanished.keys()
+                and diary.has_changed(seen.moment_by(time), table, lambda one: one.file))
+
+    if not diary.on_postgres_10:
+        return False
+    if fault.kind == "alarm-missing":
+        return any(is_emptied(table, fault.value.act.begun) for table in diary.tables)
+    return fault.row in diary.vanished and is_emptied(fault.table, diary.vanished[fault.row])
+
+
+def deleted_unseen(diary, seen):
+    """{row: (its table, its versions)} for those that left their keys between the moments around a reset."""
+    rows = {}
+    for act in (cause.act for cause in diary.causes if cause.kind == "reset"):
+        before, after = seen.moment_by(act.begun), seen.heard_after(act.accepted)
+        for table, histories in diary.rows.items():
+            for name, history in histories.items():
+                versions = list(itertools.dropwhile(lambda cells: not cells, history.since(before, after)))
+                if len({cells and cells["id", 0] for cells in versions}) > 1:
+                    rows.setdefault(name, (table, list(filter(None, versions))))
+    return rows
+
+
+@exception("A row that SPSE deletes around `pg_resetwal` or a reloaded dump cannot be told from one that was lost.",
+           "row-extra alarm-without-cause needless-refusal complete-not-said")
+def deleted_around_a_reset(diary, seen, fault):
+    rows = deleted_unseen(diary, seen)
+    with_files = {package_of(table, versions[0]) for table, versions in rows.values()
+                  if table == DOCUMENTS and any(cells[PATH, 0] for cells in versions)}
+    if fault.kind == "row-extra":
+        told = seen.refused("incident") or any(
+            one["id"] == "rows-vanished" for words in seen.words[-1:] for one in words.status["alarms"])
+        return fault.row in rows and told and any(
+            all(cells.get(key, value) == value for key, value in fault.value.items()) for cells in rows[fault.row][1])
+    if fault.kind == "alarm-without-cause":
+        alarm = fault.value["id"]
+        return with_files if alarm == "packages-incomplete" else rows and alarm in INCIDENT.split()
+    return fault.package in with_files or rows and fault.value == "incident"
+
+
+@exception("A file that is deleted, or a large value that is cut, may have moved into something that has not arrived.",
+           "needless-doubt")
+def late_deletion(diary, seen, fault):
+    since = seen.moment_by(seen.named_moment)
+    if fault.value:
+        versions = diary.files[fault.value].since(since)
+        contents = list(filter(None, versions))
+        kept = [digest for path, digest in seen.files.items() if path.startswith(fault.package + "/")]
+        return contents and versions[-1] is None and not set(contents) <= set(kept)
+    sizes = ([sum(len(value or "") for value in cells.values()) for cells in history.since(since)
+              if cells and package_of(table, cells) == fault.package]
+             for table, rows in diary.rows.items() for history in rows.values())
+    return any(first > later + 900 for row in sizes for first, later in itertools.combinations(row, 2))
+
+
+@exception("A write that keeps the size and the time of a file looks like damage, unless the agent has seen it.",
+           "alarm-without-cause")
+def unseen_write(diary, seen, fault):
+    blind = [(seen.moment_by(cause.act.begun), seen.heard_after(cause.act.accepted)) for cause in diary.causes
+             if cause.kind == "stopped agent"]
+    unseen = {cause.about for cause in diary.causes if cause.kind == "write with the old time"
+              and any(since < cause.act.accepted and cause.act.begun < until for since, until in blind)}
+    paths = ({one.path for one in history.since(0) if one} for history in diary.documents.values())
+    return fault.value["id"] == "upload-damaged" and unseen and set(fault.value["subjects"]) <= {
+        path for names in paths if names & unseen for path in names}
+
+
+@exception("A mirror that has no record of a primary since that one's restart cannot prove that it is complete.",
+           "needless-refusal")
+def restarted_primary(diary, seen, fault):
+    return fault.value == "failover" and any(
+        cause.kind == "killed node" and cause.about == "tebo" and cause.act.accepted > seen.moment
+        for cause in diary.causes)
+
+
+@exception("A repair cannot know the value of a column that a later migration has made or converted.",
+           "repair-asks repair-value-differs repair-lacks-row")
+def migrated_since(diary, seen, fault):
+    """It asks, or gives the default. In a table that was made anew, it says that it goes by the columns' names."""
+    repair, since = seen.repair, seen.repair.hearing.moment
+    if not fault.table:
+        return False
+    if fault.kind == "repair-lacks-row":
+        return None in diary.states_since(since, fault.table)
+    by_name = diary.has_changed(since, fault.table, lambda state: state.oid)
+    changed = diary.has_changed(since, fault.table, lambda state: tuple(
+        (one.type, by_name and one.name) for one in state.columns if key_of(one) == fault.column))
+    if fault.kind == "repair-asks" or is_named(diary, repair.asked, fault) or by_name and "by-name" in repair.said:
+        return changed
+    stale = fault.value is not None and fault.value in diary.rows[fault.table][fault.row].since(since)[0].values()
+    return column_came_or_went(diary, since, fault) and not stale
+
+
+@exception("With `--overwrite`, a repair replaces another package's row that has an old row's key, and names it.",
+           "repair-replaces-row")
+def taken_key(diary, seen, fault):
+    name, row = fault.value
+    return any((one["table"], one["package"]) == (f"public.{name}", f"paket/{row.get('paket_id')}")
+               and row["id"] in str(one["key"]) for one in seen.repair.plan.get("taken_rows", []))

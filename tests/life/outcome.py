@@ -1,0 +1,114 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What was seen of Kembar up to one takeover, and the form of a fault."""
+import collections
+import dataclasses
+import datetime
+import json
+import math
+import re
+
+# `rule` is a key of judge.RULES. The last fields say what it is about; `table` and `column` are identities.
+Fault = collections.namedtuple("Fault", "kind text table row column value package rule", defaults=[None] * 6)
+# `by` had stated this moment at the time `heard`. The mirror had no record after `held` then.
+Hearing = collections.namedtuple("Hearing", "moment heard held by")
+# The JSON of `status` and of `package list`; None: no answer. `when`: "at work", "at rest" or "after the takeover".
+Words = collections.namedtuple("Words", "when asked heard held status packages")
+# `cause`: "first copy", "migration", "incident", "failover" or "other".
+Refusal = collections.namedtuple("Refusal", "cause text")
+# `restore package` as of this hearing, with the tables before and after it. `tried`, `done`: its dry run and the real
+# one have ended with 0. `asked`: the columns for which the operator had to give a value. `plan`: the dry run's JSON.
+Repair = collections.namedtuple("Repair", "package hearing before after tried done said asked plan")
+# `text` is None for a deletion.
+Record = collections.namedtuple("Record", "index package item text")
+
+
+def seconds_of(text):
+    return datetime.datetime.fromisoformat(text).timestamp()
+
+
+class MirrorLog:
+    """The mirror's records. Of docs/internals/formats.md, it knows only the names of items and the markers."""
+
+    def __init__(self, records=()):
+        self.first = {}  # the first record with each mark and each digest
+        self.xids = collections.defaultdict(list)  # the whole transactions, each with its times of commit
+        self.files = collections.defaultdict(list)  # the records of each path
+        self.rows = collections.defaultdict(list)  # the records of rows, by package
+        for record in records:
+            kind, _, name = record.item.partition("/")
+            for mark in re.findall(r"\b[0-9a-f]{9,64}\b", record.text or ""):
+                self.first.setdefault(mark, record.index)
+            if kind == "transaction" and (marker := json.loads(record.text))["xid"]:
+                self.xids[marker["xid"]].append(seconds_of(marker["committed"]))
+            elif kind == "document" and not name.startswith(".kembar"):
+                self.files[name].append(record)
+            elif kind == "row":
+                self.rows[record.package].append(record)
+
+    def has(self, mark, held=math.inf):
+        return mark in self.first and self.first[mark] <= held
+
+    def has_commit(self, commit):
+        """Another server, or one that was reset, gives the same xid again."""
+        return any(commit.act.begun <= time <= commit.act.accepted for time in self.xids.get(commit.xid, []))
+
+    def file_at(self, path, index=math.inf):
+        """The text of its record; None: the log has no such file then. A file may move between packages."""
+        texts = {one.package: one.text for one in self.files.get(path, []) if one.index <= index}
+        return next(filter(None, texts.values()), None)
+
+    def lacked_files(self, package, index, held):
+        """The paths that the package's rows name at `index`, and that have no file from there to `held`."""
+        rows = {one.item: one.text for one in self.rows[package] if one.index <= index}
+        paths = re.findall(r"berkas/[\w/]+\.pdf", " ".join(filter(None, rows.values())))
+        return [path for path in paths if not self.file_at(path, index)
+                and not any(index < one.index <= held and one.text for one in self.files.get(path, []))]
+
+
+@dataclasses.dataclass
+class Outcome:
+    hearings: list = dataclasses.field(default_factory=list)
+    words: list = dataclasses.field(default_factory=list)
+    log: MirrorLog = dataclasses.field(default_factory=MirrorLog)
+    stalled: bool = False  # the moment has not passed the last step, although the office had time for that
+    ended: list = dataclasses.field(default_factory=list)  # the last words of programs that ended by themselves
+    # The takeover.
+    planned: bool = False  # both sites have lived, so nothing may be lost
+    refusals: list = dataclasses.field(default_factory=list)
+    unknown: list = dataclasses.field(default_factory=list)  # the columns that its plan has called unknown
+    options: dict = dataclasses.field(default_factory=dict)  # those that the operator has added
+    answer: dict | None = None  # None: it has not taken over
+    database: object = None  # a catalog.Database, before any repair
+    files: dict = dataclasses.field(default_factory=dict)  # {path: digest}, before any repair
+    last_good: set = dataclasses.field(default_factory=set)  # the rows that an incident's last good moment restores
+    # When the operator has typed the printed commands.
+    typed: list = dataclasses.field(default_factory=list)  # those entries of the answer's `spoiled`
+    mended_database: object = None
+    mended_files: dict = dataclasses.field(default_factory=dict)
+    unusable: list = dataclasses.field(default_factory=list)  # the errors of the next inserts and uploads
+    next_letter: float = math.inf
+    repair: Repair | None = None
+
+    def refused(self, cause):
+        return any(refusal.cause == cause for refusal in self.refusals)
+
+    @property
+    def went_back(self):
+        return self.options.get("--as-of", "newest") != "newest"
+
+    @property
+    def moment(self):
+        """The latest one that was stated."""
+        return max((hearing.moment for hearing in self.hearings), default=0)
+
+    @property
+    def named_moment(self):
+        return max((hearing.moment for hearing in self.hearings if hearing.by == "takeover"), default=0)
+
+    def moment_by(self, time):
+        """All before this moment had reached the mirror at that time."""
+        return max((hearing.moment for hearing in self.hearings if hearing.heard < time), default=0)
+
+    def heard_after(self, time):
+        """When it was first heard that the moment had passed that time."""
+        return min((hearing.heard for hearing in self.hearings if hearing.moment > time), default=math.inf)
