@@ -113,10 +113,15 @@ Result<Shortfall> ShortfallOfSurvey(const TakeoverSetting& setting, const Survey
   if (!open.empty()) return found;
   scope.safe_until_us = ClaimedMoment(survey.copy, safe_until_us);
   const Result<LateFiles> late = FindLateFiles(&past, scope);
-  if (late.ok()) {
-    found.spoiled.insert(found.spoiled.end(), late->known.begin(), late->known.end());
-  } else {
+  if (!late.ok()) {
     found.unknown = late.status().what();
+    return found;
+  }
+  std::set<uint64_t> brought;  // the restore takes a later file itself if a row leads to it
+  for (const auto& placed : survey.copy.files.found.referenced.documents)
+    brought.insert(placed.index);
+  for (const Spoiled& file : late->known) {
+    if (!brought.contains(file.as_of)) found.spoiled.push_back(file);
   }
   return found;
 }

@@ -75,6 +75,22 @@ class ShortfallLongTest(ShortfallCase):
         self.lose_tebo()
         self.assertIsNone(self.take_over(self.jambi, "--without", "tebo", "--as-of", index).json()["safe_until"])
 
+    def test_a_late_file_is_named_only_if_no_row_brings_it(self):
+        self.start_agents()
+        self.wait_safe()
+        self.of_files.stop()
+        for path in ("new.doc", "paket/6/late.doc"):
+            self.tebo.upload(path, b"late")
+        self.tebo.server.sql(DATABASE, "INSERT INTO penawaran VALUES (7, 7, NULL, 'new.doc', NULL)")
+        self.wait_equal("postgres")
+        index = str(self.cluster.node_status("tebo")["commit_index"])
+        self.of_files.start()
+        self.wait_safe()
+        self.lose_tebo()
+        named = self.take_over(self.jambi, "--without", "tebo", "--as-of", index).json()["shortfall"]
+        self.assertTrue(os.path.exists(f"{self.jambi.dir}/new.doc"))
+        self.assertEqual([one["files"] for one in named["spoiled"] + named["incomplete"]], [["paket/6/late.doc"]])
+
     def test_during_the_first_copy(self):
         self.tebo.upload("paket/1/gambar.zip", self.random.randbytes(60_000_000))
         self.start_agents('upload_limit = "200KiB"\n')
