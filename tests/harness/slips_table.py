@@ -219,8 +219,7 @@ WRONG_FOR_TAKEOVER = [
          refused("another office|is recorded on this server")),
     Slip("live_database", f"--dsn '{LIVE_DB} dbname=postgres' --set-aside epns_prod",
          refused("in use|is recorded on this server")),
-    Slip("other_settings", "--config-dir /mnt/bungo/etc", refused("another office|is recorded on this server")),
-    Slip("live_settings", "--config-dir /mnt/tebo/etc", refused("agent.toml|is recorded on this server"))]
+    Slip("other_settings", "--config-dir /mnt/bungo/etc", refused("another office|is recorded on this server"))]
 WARM_FOLDER, WARM_DATABASE = "--dir /home/file/warm_bungo", "--database warm_bungo --set-aside warm_bungo"
 FRESH_SPSE = [steps.STALE_COPY, database("epns_prod"), sql("jambi", "CREATE TABLE pemasang AS SELECT 1 AS id")]
 SHARED = "jambi: mount --bind /mnt/tebo/home /home/file"
@@ -263,6 +262,7 @@ RESTORES = [
         how=steps.after("echo yes |"), slips=[
             *WRONG_FOR_TAKEOVER,
             Slip("live_folder", f"--dir {LIVE_DIR}", refused("an agent records the uploads")),
+            Slip("live_settings", "--config-dir /mnt/tebo/etc", refused("is recorded on this server")),
             Slip("other_warm_folder", WARM_FOLDER, done("warm_bungo.rehearsal"), **OTHER_WARM),
             Slip("other_warm_database", WARM_DATABASE, done("warm_bungo_rehearsal"), **OTHER_WARM),
             Slip("stale_copy", "--set-aside epns_prod", done("has passed"), FRESH_SPSE)]),
@@ -272,6 +272,9 @@ RESTORES = [
             Slip("other_warm_folder", WARM_FOLDER, refused("warm_bungo"), **OTHER_WARM),
             Slip("other_warm_database", WARM_DATABASE, refused("warm_bungo"), **OTHER_WARM),
             Slip("live_folder", f"--dir {UPLOADS}", done("has taken over"), [SHARED]),  # it stops their agent first
+            Slip("live_settings", "--config-dir /mnt/tebo/etc", done("agent.toml.before-takeover"),
+                 then=["tebo: cd /etc/kembar; for f in *.before-takeover; do cp $f ${f%.*}; done",
+                       "jambi: kembarctl --yes takeover --to jambi"]),
             Slip("stale_copy", f"--dir {UPLOADS} --set-aside epns_prod", done("has taken over"), FRESH_SPSE,
                  replaces=["jambi/home/file_prod/.kembar-uploads"]),
             Slip("shared_storage", f"--without tebo --dir {UPLOADS}", done("has taken over"), [
@@ -310,9 +313,9 @@ AGENTS = [
         done("agent ready"), UPLOADS, [Slip("other", OTHER_DIR, refused("belongs to the agent"))], how=steps.as_agent,
         **WITHOUT_AGENT),
     *(Row(f"kembar-agent {option}[postgres]", f'name = "epns_prod"; {MAPPED}; dsn = "{{}} user=kembar"',
-          done("streaming"), done("streaming"), "dbname=epns_prod", [Slip("other", OTHER_DB, refused(why))],
-          how=steps.as_agent, **WITHOUT_AGENT)
-      for option, why in (("", "holds another database"), ("--accept-new-database ", "another office"))),
+          done("streaming"), done("streaming"), "dbname=epns_prod",
+          [Slip("other", OTHER_DB, refused("another office"))], how=steps.as_agent, **WITHOUT_AGENT)
+      for option in ("", "--accept-new-database ")),
     Row("kembar-agent --guard", "--config {}", done("^$"), done("^$"), OWN_AGENT),
     Row("kembar-agent --removal", "release --config {}", done("is dropped"), done("^$"), OWN_AGENT, **WITHOUT_AGENT,
         replaces=["tebo/pg/slot/*"], last=True, slips=[

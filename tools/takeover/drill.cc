@@ -65,9 +65,10 @@ class Driller {
   Driller(const client::LogHandle& handle, const DrillOptions& options)
       : handle_(handle), options_(options) {}
 
-  // Never fails: an error becomes a part of the result.
-  Drill Run() {
+  // It fails only for a wrong folder. Any other error becomes a part of the result.
+  Result<Drill> Run() {
     Status status = Prepare();
+    if (wrong_folder_) return status;
     const bool prepared = status.ok();
     if (prepared && copy_.database)
       status = RestoreRows().Prepend(Msg::Plain(copy_.database->source()));
@@ -105,7 +106,9 @@ class Driller {
     const DrillRoom reserve = DrillReserve(config_.reserve_bytes, node->status.room_needed_bytes());
     const LogView view = MakeLogView(handle_.cluster()->nodes(), name);
     ASSIGN_OR_RETURN(log_, restore::OpenLog(handle_));
-    RETURN_IF_ERROR(CheckFolderIsUnused(log_.get(), options_.directory));
+    const Status unused = CheckFolderIsUnused(log_.get(), options_.directory);
+    wrong_folder_ = unused.code() == Code::kPrecondition;
+    RETURN_IF_ERROR(unused);
     // Restore rows and documents as of the same index, even if new records arrive meanwhile.
     RETURN_IF_ERROR(ReadCopy(status->commit_index(), view.verdict));
     RETURN_IF_ERROR(TakeSample(view));
@@ -295,6 +298,7 @@ class Driller {
   const DrillOptions& options_;
   Drill drill_{.site = handle_.at(), .time_us = WallUs()};
   DrillConfig config_;
+  bool wrong_folder_ = false;
   std::vector<std::string> extensions_;  // that the operator has agreed to
   std::unique_ptr<restore::LogReader> log_;
   OfficeCopy copy_;
@@ -319,7 +323,7 @@ Result<std::string> SiteToTry(const client::LogHandle& handle) {
 
 Result<Drill> DrillAndRecord(const client::LogHandle& handle, const DrillOptions& options) {
   ASSIGN_OR_RETURN(const std::string site, SiteToTry(handle));
-  Drill drill = Driller(handle.At(site), options).Run();
+  ASSIGN_OR_RETURN(Drill drill, Driller(handle.At(site), options).Run());
   const auto recorded = handle.Put(kNoPackage, kDrillPrefix + drill.site, EncodeDrill(drill));
   RETURN_IF_ERROR(recorded.status().Prepend(
       Msg("the drill {}, but cannot be recorded", {DrillResultMsg(drill)})));
