@@ -33,6 +33,8 @@ SYSTEMS = {"tebo": "another Debian, or Ubuntu", "jambi": "Debian 12"}
 AGENT, NEW = "/etc/kembar/agent.toml", "/srv/baru"
 WARM_DATABASE, WARM_DIRECTORY, WARM_PASSWORD = "epns_siaga", "/home/file/file_siaga", "sandi-siaga"
 DRILL_AGE_MAX_S = 60
+# Until the next release, today's programs have the number of the last one.
+RUNNING_NODE = "grep -om1 '/.*/kembard$' /proc/$(systemctl show -p MainPID --value kembard)/maps | xargs sha256sum"
 CHECK = "kembarctl check --warn-source 60 --crit-source 90"
 # The whole answer must stay, because it is about the past, or about what nobody changes.
 SETTLED = ("package list --as-of {then} --at {site}", "package show paket/7 --as-of {then} --at {site}",
@@ -209,11 +211,11 @@ class OldOffice(OfficeTest):
     # ---- With today's programs ----
 
     def upgrade(self, server, folder=NEW, options=""):
-        before = server.shell(printed(PAGE, "kembard --version"))
+        before = server.shell(RUNNING_NODE)
         command = re.search(rf"\| {SYSTEMS[server.name]} \| `(.*?)` \|", text_of(PAGE))[1]
         Terminal(server, f"cd {folder}; {command} {options}").finish()
         version = server.shell(printed(PAGE, "kembard --version")).split()[1]
-        self.assertNotIn(version, before)
+        self.assertNotEqual(server.shell(RUNNING_NODE), before)
         self.wait_status(f"the node to run {version}", lambda: (server.name, version) in [
             (node["name"], node["version"]) for node in self.status(server)["nodes"]])
         self.step(f"{server.name} has {version}")
