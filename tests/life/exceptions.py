@@ -97,8 +97,15 @@ def altered_and_rewritten(diary, seen, fault):
 @exception("With `--accept-loss`, the columns and tables that the takeover has named may have old or empty values.",
            OF_ROWS)
 def accepted_values(diary, seen, fault):
-    names = seen.unknown if "--accept-loss" in seen.options else []
-    if any(shape and f"public.{shape.name}" in names for shape in diary.tables[fault.table].since(seen.moment)):
+    """The old values of a named table include the rows of the table that had its name before."""
+    def named_as(table):
+        return {f"public.{shape.name}" for shape in diary.tables[table].since(seen.moment) if shape} & names
+
+    names = set(seen.unknown if "--accept-loss" in seen.options else [])
+    if fault.kind == "row-extra":
+        return any(had_since(diary, seen.moment, fault._replace(table=table)) for table in diary.tables
+                   if named_as(table) & named_as(fault.table))
+    if named_as(fault.table):
         return had_since(diary, seen.moment, fault) or fault.column and column_came_or_went(diary, seen.moment, fault)
     return fault.column and is_named(diary, names, fault)
 
