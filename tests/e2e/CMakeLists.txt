@@ -65,3 +65,5 @@ foreach(folder e2e office formats life)
     endif()
   endforeach()
 endforeach()
+# Many of its cases need new offices.
+set_property(TEST e2e_slips_long_test PROPERTY TIMEOUT 5400)

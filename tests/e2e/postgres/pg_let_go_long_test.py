@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """A copy on a thin line lets go of its table when SPSE waits for it, and goes on later."""
 import concurrent.futures
+import pathlib
 import time
 
 from cluster import main, say, wait_for
@@ -70,6 +71,19 @@ class LetGo(VanishedCase, ProxiedTest):
             ask(second, queued.format("AccessShareLock") + "LOCK paket; DELETE FROM paket WHERE id = 1; COMMIT")
             freed.result()
         self.assertEqual(self.at_mirror("SELECT count(*) FROM paket"), "29")
+
+    def test_a_dump_whose_table_is_dropped_is_repeated_without_an_alarm(self):
+        self.prepare(schema_check_every_s=1)
+        self.sql("CREATE TABLE lama (id int PRIMARY KEY)")
+        self.wait_captured(self.agent.start())
+        session, log = open_session(self, self.server), pathlib.Path(self.agent.log_path)
+        ask(session, "BEGIN; LOCK lama")
+        self.sql("CREATE VIEW baru AS SELECT 1 AS n")
+        ask(session, "SET statement_timeout = '60s'")
+        ask(session, "DO $$ BEGIN WHILE NOT EXISTS (SELECT FROM pg_locks WHERE relation = 'lama'::regclass"
+                     " AND NOT granted) LOOP PERFORM pg_sleep(0.005); END LOOP; END $$; DROP TABLE lama; COMMIT")
+        wait_for("the dump to be repeated", lambda: "the dump is repeated: lama" in log.read_text(), 30)
+        self.assertNotIn("does not exist", log.read_text())
 
     def test_the_first_copy(self):
         self.prepare()
