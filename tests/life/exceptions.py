@@ -51,6 +51,8 @@ def first_copy(diary, seen, fault):
     if not seen.answer:
         return not seen.log.files and not seen.log.xids
     unfinished = {source.partition("/")[0] for source in seen.answer["shortfall"]["unfinished"]}
+    if not any(seen.log.rows.values()):  # that capture has not begun, so the log does not know its name
+        unfinished.add("postgres")
     if fault.kind in ("file-missing", "document-lost"):
         return ("documents" in unfinished and fault.value and not seen.log.file_at(fault.value)
                 or "postgres" in unfinished and fault.row)
@@ -202,7 +204,7 @@ def late_deletion(diary, seen, fault):
            "alarm-without-cause")
 def unseen_write(diary, seen, fault):
     blind = [(seen.moment_by(cause.act.begun), seen.heard_after(cause.act.accepted)) for cause in diary.causes
-             if cause.kind == "stopped agent"]
+             if cause.kind in ("stopped agent", "earlier chapter")]  # after a takeover, SPSE starts with the agent
     unseen = {cause.about for cause in diary.causes if cause.kind == "write with the old time"
               and any(since < cause.act.accepted and cause.act.begun < until for since, until in blind)}
     paths = ({one.path for one in history.since(0) if one} for history in diary.documents.values())
