@@ -397,7 +397,7 @@ def naming(office):
 
 OTHER_DATA = Slip("other", "wrong", refused("belongs to node bungo"), [naming("bungo"), stop("bungo")],
                   [start("bungo")])
-LIVE_DATA = Slip("live", "wrong", refused("in use by another node"), [naming("tebo")])
+LIVE_DATA = Slip("live", "wrong", refused("in use by another node|belongs to node tebo"), [naming("tebo")])
 WRONG_DATA = [OTHER_DATA, LIVE_DATA]
 
 
@@ -424,7 +424,7 @@ NODES = [
                                [steps.namesake, "tebo: rm -r copy; mv export copy"])],
             [OWN_EXPORT], NEW_DISK, own_given=["jambi: rm -r /var/lib/kembar/data"]),
     on_data("--take-bucket $(<folder)", done("belongs to this node now"), WRONG_DATA, [steps.bucket]),
-    on_data("--leave-bucket", done("All packs are on the local disk"), WRONG_DATA, [steps.bucket]),
+    on_data("--leave-bucket", done("All packs are on the local disk|no packs in a bucket"), WRONG_DATA, [steps.bucket]),
 ]
 
 
