@@ -29,6 +29,9 @@ set(short_rot_random_test KEMBAR_DAMAGES=8)
 set(busy_tests bench_test chaos_test documents_test documents_sink_test kill_primary_test life_test pg_chaos_test
   pg_sync_test rot_random_test)
 
+# These set up many offices, and get more time than the others of the second tier.
+set(longest_tests planted_long_test slips_long_test)
+
 # Further arguments are more environment, or the cases to run.
 function(kembar_e2e name script)
   set(settings ${ARGN})
@@ -63,7 +66,8 @@ foreach(folder e2e office formats life)
     else()
       kembar_e2e(${folder}_${name} ${script})
     endif()
+    if(name IN_LIST longest_tests)
+      set_property(TEST ${folder}_${name} PROPERTY TIMEOUT 5400)
+    endif()
   endforeach()
 endforeach()
-# Many of its cases need new offices.
-set_property(TEST e2e_slips_long_test PROPERTY TIMEOUT 5400)
