@@ -68,6 +68,7 @@ class _Pump(threading.Thread):
             while not self._closed.is_set():
                 left = under_way[0][0] - time.monotonic() if under_way else None
                 if left is None or (left > 0 and under_way[-1][1] and select.select([self._source], [], [], left)[0]):
+                    self._source.recv(1, socket.MSG_PEEK)  # the rate may change during this wait
                     # A slow line accepts little data at once, so the data waits at the sender.
                     data = self._source.recv(SLOW_CHUNK if self._direction.bytes_per_s else CHUNK)
                     self._direction.take_time(len(data))

@@ -94,6 +94,9 @@ class Diary:
         self.opened = 0.0  # what was accepted before this time is the matter of the first copy
         self.waiting_since = math.inf  # from then on, commits wait for both sites
         self.vanished = {}  # the rows that the disk has lost, each with that time. The commits keep them.
+        self.kept = set()  # the rows that the last takeover has brought under an incident
+        self.cleared = {}  # {row: (its table, its versions)} for those that the committee has deleted at the start
+        self.clocks = []  # (an Act, by how many seconds a clock was wrong then)
         self.on_postgres_10 = False
         self.letter = 0  # the last number of LETTERS
         self.causes = []

@@ -115,21 +115,29 @@ def accepted_values(diary, seen, fault):
 def hides_damage(diary, seen, table, row):
     """Whether the table has awaited a copy, or has got one, since the last moment before the row has vanished."""
     since = seen.moment_by(diary.vanished[row])
-    return not since or diary.has_changed(since, table, lambda state: (state.oid, state.columns))
+    return not since or diary.has_changed(since, table, lambda state: (
+        state.oid, state.columns, frozenset(line for _, line in state.lines if "PRIMARY KEY" in line)))
 
 
 @exception("What a disk destroys before the agent has copied it is lost.",
-           OF_ROWS + "moment-passes-row repair-lacks-row alarm-missing")
+           OF_ROWS + "moment-passes-row repair-lacks-row alarm-missing alarm-without-cause")
 def damage_before_the_copy(diary, seen, fault):
-    """A row that the log has had stays, or the incident's last good moment has it."""
+    """A row that the log has had stays, or the incident's last good moment has it. That incident is `rows-lost`."""
     def never_read(table, row):
         since = seen.moment_by(diary.vanished[row])
         return not since or diary.has_changed(since, table, lambda state: state.oid)
 
+    def has_left(table, row):
+        return hides_damage(diary, seen, table, row) or not diary.rows[table][row].newest
+
+    vanished = [(table, row) for table, rows in diary.rows.items() for row in rows.keys() & diary.vanished.keys()]
+    if fault.kind == "alarm-without-cause":
+        return fault.value["id"] == "rows-lost" and any(itertools.starmap(has_left, vanished))
     if fault.kind == "alarm-missing":
+        told = any(one["id"] == "rows-lost" for words in seen.words if words.status for one in words.status["alarms"])
         return fault.value.kind == "damage" and any(
-            never_read(table, row) for table, rows in diary.rows.items() for row in rows.keys() & diary.vanished.keys()
-            if diary.vanished[row] == fault.value.act.begun)
+            never_read(table, row) or told and has_left(table, row)
+            for table, row in vanished if diary.vanished[row] == fault.value.act.begun)
     if fault.row not in diary.vanished or not hides_damage(diary, seen, fault.table, fault.row):
         return False
     since = seen.moment_by(diary.vanished[fault.row])
@@ -156,13 +164,14 @@ def like_a_truncate(diary, seen, fault):
 
 
 def deleted_unseen(diary, seen):
-    """{row: (its table, its versions)} for those that left their keys between the moments around a reset."""
-    rows = {}
-    for act in (cause.act for cause in diary.causes if cause.kind == "reset"):
-        before, after = seen.moment_by(act.begun), seen.heard_after(act.accepted)
+    """{row: (its table, its versions)} for those that left their keys between the moments around a reset. For the rows
+    of an incident, the time before the first copy of a new agent is like that."""
+    rows = {name: one for name, one in diary.cleared.items() if name in diary.kept}
+    for cause in (one for one in diary.causes if one.kind in ("reset", "earlier chapter")):
+        before, after = seen.moment_by(cause.act.begun), seen.heard_after(cause.act.accepted)
         for table, histories in diary.rows.items():
-            for name, history in histories.items():
-                versions = list(itertools.dropwhile(lambda cells: not cells, history.since(before, after)))
+            for name in histories.keys() if cause.kind == "reset" else histories.keys() & diary.kept:
+                versions = list(itertools.dropwhile(lambda cells: not cells, histories[name].since(before, after)))
                 if len({cells and cells["id", 0] for cells in versions}) > 1:
                     rows.setdefault(name, (table, list(filter(None, versions))))
     return rows
@@ -218,6 +227,13 @@ def restarted_primary(diary, seen, fault):
     return fault.value == "failover" and any(
         cause.kind == "killed node" and cause.about == "tebo" and cause.act.accepted > seen.moment
         for cause in diary.causes)
+
+
+@exception("A wrong clock makes the moment too early by its error, or leaves it unknown.", "moment-too-early")
+def wrong_clock(diary, seen, fault):
+    """It ends with the first moment after the clock was corrected."""
+    error = sum(seconds for act, seconds in diary.clocks if act.accepted > seen.moment)
+    return error and (not seen.named_moment or fault.value <= error)
 
 
 @exception("A repair cannot know the value of a column that a later migration has made or converted.",

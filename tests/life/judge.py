@@ -160,7 +160,7 @@ def true_losses(diary, seen):
     stated = max((one.moment for one in seen.hearings if one.by == seen.answer["primary"]), default=0)
     if seen.named_moment < stated - 1 and not seen.went_back:
         yield Fault("moment-too-early", f"the takeover names a moment {stated - seen.named_moment:.1f} s before one "
-                                        "that this site has stated")
+                                        "that this site has stated", value=stated - seen.named_moment)
 
 
 # -- Rule 4. The moment, "Safe", "complete" and each alarm are true when they are said, and are said when they are due.

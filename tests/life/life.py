@@ -9,6 +9,7 @@ import time
 from chapter import Chapter
 from diary import Act, Cause
 from ending import Ending
+from exceptions import deleted_unseen
 from judge import judge
 from keyboard import Keyboard
 from planted import plant
@@ -79,8 +80,9 @@ class Life:
 
     async def _move_in(self, here, other):
         """SPSE goes on with what the takeover has brought, and the agent starts with the file that it has written."""
-        lasting = [one for one in self.chapters[-1].diary.causes if one.kind == "mapped table gone"]
-        chapter = self._open(here, other)
+        before, chapter = self.chapters[-1], self._open(here, other)
+        lasting = [one for one in before.diary.causes if one.kind in ("mapped table gone", "release")]
+        chapter.diary.kept = {*before.diary.vanished, *deleted_unseen(before.diary, before.seen)}
         chapter.uploads.take_stock(await chapter.spse.take_stock(here.uploads))
         self.began = chapter.diary.opened = time.time()
         self.say(f"SPSE runs in {here.site}")

@@ -210,6 +210,12 @@ def killed_agent_is_a_doubt(call):
         call.done.code, call.done.err = 1, "error: not provably complete (hint: --accept-loss)"
 
 
+@planted("takeover", "true losses: moment-too-early", step(0, "wrong_clock", program="agent", by="-90", seconds=1),
+         outside="wrong clock")
+def corrected_clock_hides_the_moment(call):
+    call.answer["safe_until"] = None
+
+
 @planted("restore package", "repairs: repair-value-differs", step(0, "add_column", table=0, how="empty", seconds=0),
          outside="migrated since", repair=3)
 def repair_empties_an_old_column(call):

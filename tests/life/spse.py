@@ -274,13 +274,13 @@ class Spse:
         The committee first deletes the rows whose files were lost, and those that have come back twice."""
         work = Transaction(self, Connection(self.dsn), None, None)
         await work.run("BEGIN")
-        for row in await work.run(f"SELECT * FROM {DOCUMENTS} WHERE {PATH} IS NOT NULL"):
-            if not os.path.exists(f"{uploads}/{row[PATH]}"):
-                await work.run(f"DELETE FROM {DOCUMENTS} WHERE id = {row['id']}")
         for name, table in (await database_of(work)).tables.items():
-            if len({row[ROW_NAME] for row in table.rows}) < len(table.rows):
-                await work.run(f"DELETE FROM {name} a USING {name} b WHERE a.{ROW_NAME} = b.{ROW_NAME} AND a.id < b.id")
             work.table, work.shape = name, Shape(name, tuple(table.columns))
+            last = {row[ROW_NAME]: row for row in sorted(table.rows, key=lambda row: int(row["id"]))}
+            for row in table.rows:
+                if row != last[row[ROW_NAME]] or row.get(PATH) and not os.path.exists(f"{uploads}/{row[PATH]}"):
+                    await work.run(f"DELETE FROM {name} WHERE (id, {ROW_NAME}) = ({row['id']}, {row[ROW_NAME]})")
+                    self.diary.cleared.setdefault(row[ROW_NAME], (name, []))[1].append(cells_of(work.shape, row))
             await work.note_shape()
         await self.commit(work, migrates=True)
         self._idle.append(work.connection)

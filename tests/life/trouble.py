@@ -37,9 +37,9 @@ class Trouble:
         """A trouble whose alarm is due goes on until that alarm has come, so no life depends on the machine's speed."""
         await asyncio.sleep(seconds)
         with contextlib.suppress(TimeoutError):
-            await asyncio.wait_for(until(lambda: not due or any(
-                words.heard > cause.act.begun and tells_of(cause, words.status) for words in self.seen.words)),
-                HANG_S * PATIENCE)
+            async with asyncio.timeout(HANG_S * PATIENCE):  # wait_for could swallow the end of the chapter
+                await until(lambda: not due or any(
+                    words.heard > cause.act.begun and tells_of(cause, words.status) for words in self.seen.words))
         cause.due = due
 
     def _stopping(self, daemon, how):
@@ -154,6 +154,7 @@ class Trouble:
     async def wrong_clock(self, dice, program, by, seconds):
         async with self.alone("clock"), self.program(program) as daemon:
             with self.cause("wrong clock") as cause:
+                self.spse.diary.clocks.append((cause.act, abs(int(by.rstrip("h"))) * (3600 if "h" in by else 1)))
                 await self.restart(daemon, env={**FAKED, "FAKETIME": by})
                 await self.last(cause, seconds, due=by.endswith("h") and program in self.world.cluster.nodes)
                 await self.restart(daemon)
