@@ -144,15 +144,14 @@ constexpr char kNamesInDump[] =
     " UNION ALL SELECT concat('n', oid), nspname, 0 FROM pg_namespace";
 
 // pg_dump takes the names of objects from its snapshot, but the server writes expressions with the
-// names of now. After a rename in between, the two do not fit together (kDiverged). A drop tears
-// only a dump that has `failed`, because pg_dump could not lock that table.
-Status CheckNamesStayed(Connection* connection, const Rows& before, bool failed) {
+// names of now. After a rename or a drop in between, the two do not fit together (kDiverged).
+Status CheckNamesStayed(Connection* connection, const Rows& before) {
   ASSIGN_OR_RETURN(const Rows rows, connection->Query(kNamesInDump));
   std::map<Value, std::vector<Value>> now;
   for (const auto& row : rows) now[row[0]] = row;
   for (const auto& row : before) {
     const auto found = now.find(row[0]);
-    if (found == now.end() ? !failed : found->second == row) continue;
+    if (found != now.end() && found->second == row) continue;
     return Status(Code::kDiverged, Msg("it was changed after the snapshot"))
         .Prepend(Msg::Plain(Text(row[1])));
   }
@@ -232,7 +231,7 @@ Result<SchemaTexts> DumpSchema(const std::string& dsn, std::string snapshot) {
   const Result<std::string> pre_data = DumpSection(dump, "pre-data");
   const Result<std::string> post_data = pre_data.ok() ? DumpSection(dump, "post-data") : pre_data;
   RETURN_IF_ERROR(connection->Execute("COMMIT"));
-  RETURN_IF_ERROR(CheckNamesStayed(connection.get(), names, !post_data.ok()));
+  RETURN_IF_ERROR(CheckNamesStayed(connection.get(), names));
   RETURN_IF_ERROR(post_data.status());
   ASSIGN_OR_RETURN(const Value end, connection->QueryValue("SELECT pg_current_wal_flush_lsn()"));
   ASSIGN_OR_RETURN(const capture::Lsn lsn, capture::ParseLsn(Text(end)));
