@@ -60,9 +60,10 @@ class Recorder {
   // another package, or compares it by a hash that its record lacks.
   bool IsOutdated(const std::string& path, const Known& known) const;
 
-  // Notes which files a program has written. That counts for as long as they are candidates.
+  // Notes which files a program has written. That counts until their content or deletion is
+  // recorded.
   void NoteEvents(const Tree& tree, const std::vector<FileEvent>& events);
-  void ForgetWrites(const Candidates& candidates);
+  void ForgetWrites(const Candidates& candidates, const std::map<std::string, int64_t>& vanished);
   // Whether this content of a known file is damage (JudgeContent). The log then remembers its hash.
   Result<bool> CheckForDamage(const std::string& path, const Digest& sha256,
                               const FileFacts& facts);

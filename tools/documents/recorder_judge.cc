@@ -51,8 +51,11 @@ void Recorder::NoteEvents(const Tree& tree, const std::vector<FileEvent>& events
   }
 }
 
-void Recorder::ForgetWrites(const Candidates& candidates) {
-  std::erase_if(written_, [&](const std::string& path) { return !candidates.Has(path); });
+void Recorder::ForgetWrites(const Candidates& candidates,
+                            const std::map<std::string, int64_t>& vanished) {
+  std::erase_if(written_, [&](const std::string& path) {
+    return !candidates.Has(path) && !vanished.contains(path);
+  });
 }
 
 void Recorder::RecallDamage(const std::string& path, int64_t ctime_ns) {
@@ -97,11 +100,14 @@ Result<ContentVerdict> Recorder::Judge(const std::string& path, const Digest& sh
                                       ? &*own
                                       : FindFormerName(vanished, path, sha256, facts);
   const SuspectContent* const suspect = suspects_.Find(path, sha256, facts.mtime_ns);
+  // No event ties the two names if the file was moved into a folder that had no watch yet.
+  const bool written =
+      written_.contains(path) || (before != nullptr && written_.contains(before->first));
   ContentEvidence evidence{.sha256 = sha256,
                            .facts = facts,
                            .before = before != nullptr ? &before->second : nullptr,
                            .renamed = before != nullptr && before->first != path,
-                           .written = written_.contains(path),
+                           .written = written,
                            .suspected = suspect != nullptr};
   TrustedVersion good = suspect != nullptr ? suspect->good : TrustedVersion();
   if (before != nullptr && before->second.sha256 != sha256) {

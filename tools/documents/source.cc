@@ -107,7 +107,7 @@ class DocumentsSource::Capture {
       rewritten_.insert(path);
       candidates_.Add(path);
     }
-    recorder_.ForgetWrites(candidates_);
+    recorder_.ForgetWrites(candidates_, vanished_);
     // Removes an unused confirmation. Otherwise it would confirm the next loss.
     if (confirmed_ && vanished_.empty() && MonoNs() < reconcile_at_ns_) SpendConfirmation(tree);
     AdvanceMoment(began_us);

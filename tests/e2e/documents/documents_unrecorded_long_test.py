@@ -157,6 +157,19 @@ class Unrecorded(DocumentsCase):
         self.assertEqual([one for one in self.cluster.records() if "/suspect/" in one["item"]], [])
         self.wait_suspects(agent)
 
+    def test_a_seen_write_follows_its_file_into_a_new_folder(self):
+        agent, _ = self.open_in_memory("moved.pdf")
+        before = os.stat(self.at("moved.pdf"))
+        agent.pause()  # so that folder has no watch yet
+        with open(self.at("moved.pdf"), "r+b") as file:
+            file.write(self.content(4096))
+        os.utime(file.name, ns=(before.st_atime_ns, before.st_mtime_ns))
+        os.mkdir(self.at("new"))
+        os.rename(file.name, self.at("new/moved.pdf"))
+        agent.resume()
+        self.identical(self.cluster)
+        self.assertEqual([one for one in self.cluster.records() if "/suspect/" in one["item"]], [])
+
     def test_a_link_and_a_second_directory(self):
         self.write(BID, b"pertama")
         self.start_agent(self.cluster)
