@@ -12,7 +12,10 @@ namespace {
 
 class CsvReader {
  public:
-  CsvReader(std::string_view text, char separator) : text_(text), separator_(separator) {
+  CsvReader(std::string_view text, char separator, CsvQuotes quotes)
+      : text_(text),
+        separator_(separator),
+        special_(quotes == CsvQuotes::kBackslash ? "\"\\" : "\"") {
     // Only a file whose first line ends with CR alone has such line breaks.
     const size_t first = text.find_first_of("\r\n");
     const size_t after = text.find_first_not_of('\r', first);
@@ -70,12 +73,16 @@ class CsvReader {
     }
     while (true) {
       const size_t begin = at_ + 1;  // after the opening quote, or the second one of a pair
-      const size_t quote = text_.find('"', begin);
+      const size_t quote = text_.find_first_of(special_, begin);
       if (quote == text_.npos) return Msg("has a quote that is never closed");
       field->append(text_.substr(begin, quote - begin));
       at_ = quote + 1;
-      if (done() || text_[at_] != '"') break;
-      field->push_back('"');
+      if (text_[quote] == '"') {
+        if (done() || text_[at_] != '"') break;
+      } else if (done() || special_.find(text_[at_]) == special_.npos) {
+        at_ = quote;  // this backslash stands for itself
+      }
+      field->push_back(text_[at_]);
     }
     SkipSpaces();
     return AtFieldEnd() ? Msg() : Msg("has text between the closing quote and the next separator");
@@ -83,6 +90,7 @@ class CsvReader {
 
   const std::string_view text_;
   const char separator_;
+  const std::string_view special_;  // within quotes
   char line_end_ = '\n';
   size_t at_ = 0;
   SheetBudget budget_;
@@ -105,8 +113,8 @@ Status SheetBudget::AddCell(size_t bytes) {
   return PastLimit(Msg("has more than {} cells", {kTableCellsMax}));
 }
 
-Result<Sheet> ReadCsv(std::string_view text, char separator, size_t rows_max) {
-  CsvReader reader(text, separator);
+Result<Sheet> ReadCsv(std::string_view text, char separator, size_t rows_max, CsvQuotes quotes) {
+  CsvReader reader(text, separator, quotes);
   Sheet sheet;
   for (uint64_t number = 1; !reader.done() && sheet.rows.size() < rows_max; ++number) {
     SheetRow row{.number = number};

@@ -54,9 +54,12 @@ class SheetBudget {
   size_t bytes_ = 0;
 };
 
+// How a cell in quotes writes a quote. With kBackslash, two backslashes stand for one.
+enum class CsvQuotes : uint8_t { kDoubled, kBackslash };
 // Reads separated values (RFC 4180), up to `rows_max` rows that hold something. Rows end with LF,
 // CRLF or CR. A row with a wrong quote is `broken`, and reading continues at the next line.
-Result<Sheet> ReadCsv(std::string_view text, char separator, size_t rows_max = SIZE_MAX);
+Result<Sheet> ReadCsv(std::string_view text, char separator, size_t rows_max = SIZE_MAX,
+                      CsvQuotes quotes = CsvQuotes::kDoubled);
 
 inline bool IsZipArchive(std::string_view bytes) { return bytes.starts_with("PK\x03\x04"); }
 // Reads the visible sheets of an .xlsx file. kInvalid also names other kinds of zip archives.

@@ -57,6 +57,24 @@ char ChooseSeparator(std::string_view* text, const KnownColumn& is_known) {
   return best;
 }
 
+// One kind of quoting holds for the whole file. The backslash counts only if it reads more rows.
+Result<Sheet> ReadWithItsQuotes(std::string_view text, Table* table) {
+  const auto is_whole = [](const SheetRow& row) { return row.broken.empty(); };
+  ASSIGN_OR_RETURN(Sheet usual, ReadCsv(text, table->separator));
+  if (std::ranges::all_of(usual.rows, is_whole) || text.find("\\\"") == text.npos) return usual;
+  Result<Sheet> other = ReadCsv(text, table->separator, SIZE_MAX, CsvQuotes::kBackslash);
+  if (!other.ok()) return usual;
+  const auto count = [&](const Sheet& sheet, bool whole) {
+    return std::ranges::count(sheet.rows, whole, is_whole);
+  };
+  // A cell that ends with a backslash could swallow a broken row.
+  if (count(*other, false) >= count(usual, false) || count(*other, true) <= count(usual, true))
+    return usual;
+  table->notes.push_back(
+      {0, Msg("has a backslash before the quotes inside its cells, and is read so")});
+  return other;
+}
+
 Result<Sheet> ReadTextSheet(std::string_view bytes, const KnownColumn& is_known, Table* table) {
   std::string converted;
   ASSIGN_OR_RETURN(std::string_view text, FromUnicode(bytes, &converted));
@@ -67,7 +85,7 @@ Result<Sheet> ReadTextSheet(std::string_view bytes, const KnownColumn& is_known,
   }
   if (text.ends_with('\x1a')) text.remove_suffix(1);  // the end of a file in DOS
   table->separator = ChooseSeparator(&text, is_known);
-  return ReadCsv(text, table->separator);
+  return ReadWithItsQuotes(text, table);
 }
 
 // Returns the one sheet that has a header and rows below it. If there is none, the best of the

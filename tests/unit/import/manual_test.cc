@@ -78,6 +78,27 @@ TEST(Csv, IsLinear) {
   EXPECT_FALSE(ReadCsv(bytes, ',')->rows.empty());
 }
 
+TEST(Manual, ABackslashQuotesOnlyIfThatReadsMoreRows) {
+  const auto titles = [](const std::vector<std::string>& cells, size_t notes) {
+    std::string bytes = kHeader;
+    for (const std::string& cell : cells)
+      bytes += "paket/7,\"" + cell + "\",Dinas,1,PL,CV A," + std::to_string(bytes.size()) +
+               ",2019-08-05,,\n";
+    const ImportFile file = Contracts(bytes);
+    const auto is_told = [](const auto& note) {
+      return note.reason.English().starts_with("has a backslash");
+    };
+    EXPECT_EQ(static_cast<size_t>(std::ranges::count_if(file.notes, is_told)), notes);
+    std::string all;
+    for (const RowDraft& row : file.drafts) all += row.title + "|";
+    return all;
+  };
+  EXPECT_EQ(titles({R"(4\" a)", R"(\"b\", c)", R"(24\")", R"(D:\\)", R"(a\b)"}, 1),
+            R"(4" a|"b", c|24"|D:\|a\b|)");
+  EXPECT_EQ(titles({R"(D:\)", R"(6"" \\)"}, 0), R"(D:\|6" \\|)");
+  EXPECT_EQ(titles({R"(D:\)", R"(a"b)", "c"}, 0), R"(D:\|c|)");
+}
+
 TEST(Manual, ReadsARow) {
   const ImportFile file = Contracts(
       std::string(kHeader) +
