@@ -76,6 +76,9 @@ Result<ListeningSocket> ListeningSocket::Open(const std::string& listen) {
   Fd fd(::socket(found->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
   Set(fd.get(), SOL_SOCKET, SO_REUSEADDR, 1);
   Set(fd.get(), IPPROTO_TCP, TCP_NODELAY, 1);  // accepted connections have it too
+  // A tunnel with a wrong MTU drops large packets without a word. Both ends keep to this size,
+  // which fits the smallest MTU of IPv6.
+  Set(fd.get(), IPPROTO_TCP, TCP_MAXSEG, 1'220);
   Set(fd.get(), IPPROTO_TCP, TCP_DEFER_ACCEPT, kSilentSeconds);
   sockaddr_storage bound{};
   socklen_t size = sizeof bound;
