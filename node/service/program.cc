@@ -110,13 +110,20 @@ std::string WaitForProgram(pid_t child) {
   return status == 0 ? "" : Msg("exit status {}", {WEXITSTATUS(status)}).English();
 }
 
-Result<ProgramEnd> RunProgram(Program program) {
+Result<ProgramEnd> RunProgram(Program program, const std::stop_token& stop) {
   // Files, because a program would wait when a pipe is full.
   ASSIGN_OR_RETURN(const Fd output, MakeOutputFile());
   ASSIGN_OR_RETURN(const Fd errors, MakeOutputFile());
   program.output = output.get();
   program.errors = errors.get();
   ASSIGN_OR_RETURN(const pid_t child, StartProgram(program));
+  if (stop.stop_possible()) {
+    const std::stop_callback kill(stop, [child] { ::kill(child, SIGKILL); });
+    siginfo_t ended{};  // with WNOWAIT, no other process can get its number meanwhile
+    while (::waitid(P_PID, static_cast<id_t>(child), &ended, WEXITED | WNOWAIT) < 0) {
+      if (errno != EINTR) break;
+    }
+  }
   ProgramEnd end;
   end.failure = WaitForProgram(child);
   ASSIGN_OR_RETURN(end.output, ReadProgramOutput(output, program.words[0]));

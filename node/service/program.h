@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include <cstdint>
+#include <stop_token>
 #include <string>
 #include <vector>
 
@@ -44,7 +45,7 @@ struct ProgramEnd {
   std::string failure;  // how it has failed, such as "exit status 3"; empty: it has succeeded
   std::string output, errors;
 };
-// Runs a program to its end, and returns what it has written.
-Result<ProgramEnd> RunProgram(Program program);
+// Runs a program to its end, and returns what it has written. `stop` kills it.
+Result<ProgramEnd> RunProgram(Program program, const std::stop_token& stop = {});
 
 }  // namespace kembar

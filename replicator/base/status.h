@@ -56,6 +56,7 @@ enum class Cause : uint8_t {
   kNoFormatNumber,  // a database has data, but no format
   kNoHeader,        // a table to import has no header
   kPasswordWanted,  // PostgreSQL asks for a password, or has refused one
+  kServerDown,      // PostgreSQL does not run, or is starting or stopping
 };
 
 class [[nodiscard]] Status {

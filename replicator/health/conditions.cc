@@ -215,8 +215,15 @@ bool IsWorse(Severity a, Severity b) {
   return b != Severity::kCritical && (a == Severity::kCritical || a > b);
 }
 
+bool StopsApplication(Condition condition) {
+  using enum Condition;
+  return IsAmong(condition, {kCommitsWait, kCommitsWaitForOther, kStatementsWait});
+}
+
 std::vector<Alarm> WorstFirst(std::vector<Alarm> alarms) {
   std::ranges::stable_sort(alarms, IsWorse, SeverityOf);
+  std::ranges::stable_sort(alarms, {},
+                           [](const Alarm& one) { return !StopsApplication(one.condition); });
   return alarms;
 }
 

@@ -162,6 +162,8 @@ enum class Condition : uint8_t {
   kSlotGivenUp,
   kSlotLeftBehind,
   kCommitsWait,
+  kCommitsWaitForOther,
+  kStatementsWait,
   kUpdatesFail,
   kHistoryGap,
   kDeletionsUnseen,
@@ -258,6 +260,8 @@ std::vector<Alarm> DecodeTrouble(std::string_view payload, const std::string& so
 
 // Whether `a` must be shown before `b`. Critical comes before unknown, because it is certain.
 bool IsWorse(Severity a, Severity b);
+// Whether SPSE stands still. Such an alarm comes first wherever alarms are shown.
+bool StopsApplication(Condition condition);
 // The worst first, otherwise in the given order.
 std::vector<Alarm> WorstFirst(std::vector<Alarm> alarms);
 // kOk when there is none.

@@ -87,6 +87,15 @@ constexpr ConditionInfo kAgentRows[] = {
         Words("the application stands still, because its commits wait for the agent: {}"),
         Words("to go on without waiting, in psql: ALTER SYSTEM SET synchronous_standby_names TO "
               "''; SELECT pg_reload_conf()")),
+    Row(kCommitsWaitForOther, "commits-wait-for-other", kCritical, 0,
+        Words("the application stands still, because its commits wait for a standby that is not "
+              "Kembar: {}"),
+        Words("start that standby, or correct synchronous_standby_names; kembarctl doctor shows "
+              "the agent's name")),
+    Row(kStatementsWait, "statements-wait", kCritical, 0,
+        Words("the application stands still behind a lock of Kembar: {}"),
+        Words("end that session, in psql: SELECT pg_terminate_backend(NUMBER). Kembar loses "
+              "nothing by that")),
     Row(kUpdatesFail, "updates-fail", kCritical, 0,
         Words("the database refuses updates and deletes in captured tables without a key: {}"),
         Words("take them out of the publication: kembarctl doctor shows the command")),

@@ -265,6 +265,10 @@ constexpr Meaning kRows[] = {
            "can go on. The other site lacks them until the tables are copied again.")},
     {kCommitsWait, Words("PostgreSQL is set to wait for both sites, and gets no answer. Users of "
                          "SPSE can save nothing.")},
+    {kCommitsWaitForOther, Words("PostgreSQL is set to wait for another server, and gets no "
+                                 "answer. Users of SPSE can save nothing.")},
+    {kStatementsWait, Words("Kembar uses a table that a migration or a maintenance job needs for "
+                            "itself. Users of SPSE may wait behind that job.")},
     {kUpdatesFail, Words("Users of SPSE get errors when they change these tables. PostgreSQL "
                          "cannot report such a change without a key.")},
     {kHistoryGap, Words("The log has today's state of the database again. It lacks the steps in "

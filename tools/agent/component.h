@@ -8,6 +8,7 @@
 
 #include <functional>
 #include <initializer_list>
+#include <optional>
 #include <stop_token>
 #include <string>
 #include <vector>
@@ -46,6 +47,8 @@ struct Report {
   // A capture of a database sets this. While tables are not captured, it is told which of them a
   // person has accepted, so that they do not hold its moment back.
   std::function<void(AcceptedGaps)> on_accepted = {};
+  // When it was last sure whether SPSE stands still, by the steady clock. Unset: it never was.
+  std::optional<int64_t> sure_ms = {};
 };
 
 struct Component {

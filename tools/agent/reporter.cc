@@ -27,6 +27,7 @@ constexpr int64_t kProgressEveryS = 30;  // for a capture without its own period
 constexpr int64_t kMomentEveryMs = 30'000, kMomentSoonMs = 5'000;
 constexpr int64_t kRaiseEveryMs = 10'000;
 constexpr int64_t kRaisedForMs = 150'000;  // the guard's timer tells them every minute
+constexpr int64_t kAwayAfterMs = 7'000;    // less than the timer allows the watch
 constexpr int64_t kDeniedPauseMs = 60'000;
 
 // The agents of two institutions may have the same name.
@@ -218,13 +219,19 @@ class LogReporter {
     report.on_accepted(std::move(tables));
   }
 
+  // The guard's timer raises the same alarms while this agent does not look. So they are corrected
+  // when it looks again, and when one ends.
   void RaiseHarm(const Report& report, bool log_is_closed, LookTime now) {
-    std::vector<Alarm> alarms;
-    if (log_is_closed) alarms = report.alarms;
+    std::vector<Alarm> alarms = report.alarms;
     std::erase_if(alarms, [](const Alarm& alarm) { return !IsHarm(alarm.condition); });
-    if (alarms.empty() ? !raised_ms_ : raised_ms_ && now.mono_ms - *raised_ms_ < kRaiseEveryMs) {
-      return;
-    }
+    const std::optional<int64_t> before_ms = std::exchange(sure_ms_, report.sure_ms);
+    const bool returns = sure_ms_ && (!before_ms || *sure_ms_ - *before_ms > kAwayAfterMs);
+    if (returns && before_ms) loaded_.erase(report.source);
+    const bool ended = std::exchange(harms_, alarms.size()) > alarms.size();
+    if (!log_is_closed) alarms.clear();
+    const bool due = alarms.empty() ? raised_ms_.has_value()
+                                    : !raised_ms_ || now.mono_ms - *raised_ms_ >= kRaiseEveryMs;
+    if (!due && !returns && !ended) return;
     raised_ms_ = alarms.empty() ? std::nullopt : std::optional(now.mono_ms);
     const Status raised = RaiseAtNodes(config_, report.source, alarms);
     if (!raised.ok()) LogDebug("cannot tell any node of alarms: {}", raised.ToString());
@@ -237,6 +244,8 @@ class LogReporter {
   std::set<std::string> standbys_;              // the items of standbys that the log holds
   size_t last_count_ = 0;                       // how many reports the last look had
   std::optional<int64_t> raised_ms_;            // when the nodes were last told of harm directly
+  std::optional<int64_t> sure_ms_;              // these two are those of the last report
+  size_t harms_ = 0;
   int64_t denied_until_ms_ = 0;
   int64_t ask_accepted_ms_ = 0;
   int64_t ask_primary_ms_ = 0;
@@ -267,12 +276,22 @@ void ReportDiary::Load(const std::string& trouble, const std::optional<std::stri
 std::vector<Alarm> ReportDiary::Lasting(const Report& report, int64_t now_us) {
   std::map<Condition, int64_t> since_us;
   std::vector<Alarm> lasting;
-  for (Alarm alarm : report.alarms) {
+  std::vector<Alarm> alarms = report.alarms;
+  // Only a look ends the alarm of an earlier process that SPSE stands still.
+  for (Alarm& old : report.sure_ms || report.source.empty() || recorded_.empty()
+                        ? std::vector<Alarm>()
+                        : DecodeTrouble(recorded_, "")) {
+    if (StopsApplication(old.condition) &&
+        std::ranges::count(alarms, old.condition, &Alarm::condition) == 0)
+      alarms.insert(alarms.begin(), std::move(old));
+  }
+  for (Alarm& alarm : alarms) {
     const auto known = since_us_.find(alarm.condition);
     // The clock may have been set back.
     alarm.since_us = known == since_us_.end() ? now_us : std::min(known->second, now_us);
     since_us[alarm.condition] = alarm.since_us;
-    if (now_us - alarm.since_us >= kLastsUs) lasting.push_back(std::move(alarm));
+    if (now_us - alarm.since_us >= kLastsUs || StopsApplication(alarm.condition))
+      lasting.push_back(std::move(alarm));
   }
   since_us_ = std::move(since_us);
   return lasting;

@@ -165,16 +165,13 @@ CarriedKeys KeysToCarry(const std::vector<ConfigKey>& keys,
 }
 
 std::string EncodeOffice(const DatabaseOffice& office) {
-  return DumpOffice({{"version", office.version},
-                     {"name", office.name},
-                     {"owner", office.owner},
-                     {"encoding", office.encoding},
-                     {"collate", office.collate},
-                     {"ctype", office.ctype},
-                     {"icu", office.icu},
-                     {"bytes", office.bytes},
-                     {"settings", office.settings},
-                     {"keys", KeysAsJson(office.keys)}});
+  OfficeJson json = {{"version", office.version},   {"name", office.name},
+                     {"owner", office.owner},       {"encoding", office.encoding},
+                     {"collate", office.collate},   {"ctype", office.ctype},
+                     {"icu", office.icu},           {"bytes", office.bytes},
+                     {"settings", office.settings}, {"keys", KeysAsJson(office.keys)}};
+  if (!office.standby_names.empty()) json["standby_names"] = office.standby_names;
+  return DumpOffice(json);
 }
 
 DatabaseOffice DecodeDatabaseOffice(std::string_view payload) {
@@ -185,7 +182,8 @@ DatabaseOffice DecodeDatabaseOffice(std::string_view payload) {
                         .collate = LocaleIn(json, "collate"),
                         .ctype = LocaleIn(json, "ctype"),
                         .icu = LocaleIn(json, "icu"),
-                        .keys = KeysIn(json)};
+                        .keys = KeysIn(json),
+                        .standby_names = TextIn(json, "standby_names")};
   constexpr uint64_t kVersionMax = 9'999'999;
   const OfficeJson& version = FieldIn(json, "version");
   if (version.is_number_unsigned() && version.get<uint64_t>() <= kVersionMax) {

@@ -43,6 +43,7 @@ struct DatabaseOffice {
   uint64_t bytes = 0;    // about how much room it takes; 0: not known, or less than 64 MiB
   std::map<std::string, std::string> settings = {};
   CarriedKeys keys = {};
+  std::string standby_names = {};  // for an agent that cannot look; no other server gets them
 };
 std::string EncodeOffice(const DatabaseOffice& office);
 // Never fails: what cannot be read is not known.

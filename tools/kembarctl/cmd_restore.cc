@@ -181,7 +181,8 @@ Layout ShowNotes(const std::string& path, Layout title) {
   return If(path, Stack({std::move(title), notes}));
 }
 
-Result<Answer> RepairDatabase(Context* context, const restore::RepairOptions& options) {
+Result<Answer> RepairDatabase(Context* context, restore::RepairOptions options) {
+  options.on_wait = [](const Msg& text) { Note(text); };
   const int64_t start_ns = MonoNs();
   ASSIGN_OR_RETURN(const auto log, restore::OpenLog(context->handle));
   RETURN_IF_ERROR(CheckDatabaseToRepair(log.get(), options.dsn).Prepend(Msg("restore")));

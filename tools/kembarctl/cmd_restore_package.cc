@@ -67,6 +67,7 @@ class PackageRestorer {
     wanted_.rules.overwrite = options_.overwrite;
     wanted_.rules.keep_refused = options_.keep_newer;
     wanted_.rules.given = given;
+    wanted_.rules.on_wait = [](const Msg& text) { Note(text); };
     wanted_.rules.leaves_dropped_tables = true;
     wanted_.rules.dry_run = true;
     RETURN_IF_ERROR(RunRepair());

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <set>
+#include <utility>
 
 #include "node/service/clock.h"
 #include "replicator/log/epoch_history.h"
@@ -133,7 +134,7 @@ Summary ExplainVersions(const LogView& view, const AlarmRow& row) {
       .covered = {Condition::kVersionsDiffer, Condition::kNoPrimary, Condition::kLagUnknown}};
 }
 
-Summary Summarise(const LogView& view) {
+Summary ExplainLog(const LogView& view) {
   if (view.alarms.empty()) return ExplainSafe(view);
   for (const AlarmRow& row : view.alarms) {
     if (!row.alarm || row.alarm->condition != Condition::kSecondPrimary) continue;
@@ -167,6 +168,21 @@ Summary Summarise(const LogView& view) {
   Summary summary{.verdict = AlarmOf(worst, view)};
   summary.next = Printable(Say(AdviceFor(worst)));
   return WithMoment(view, std::move(summary));
+}
+
+// If SPSE stands still, that and its way out come first. What is wrong with the sites follows.
+Summary Summarise(const LogView& view) {
+  Summary summary = ExplainLog(view);
+  if (view.alarms.empty()) return summary;
+  const AlarmRow& first = view.alarms.front();
+  if (!first.alarm || !StopsApplication(first.alarm->condition)) return summary;
+  const std::string other = std::exchange(summary.verdict, AlarmOf(first, view));
+  if (other == summary.verdict) return summary;
+  summary.lines.insert(summary.lines.begin(),
+                       SeverityWord(first.severity, ReaderLanguage()) + ": " + other + ".");
+  summary.next = Printable(Say(AdviceFor(first))) + "\n  " + Say("Then: {}", {summary.next});
+  summary.covered.insert(first.alarm->condition);
+  return summary;
 }
 
 std::string OtherAlarms(const LogView& view, const Summary& summary) {

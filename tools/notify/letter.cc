@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <map>
 #include <set>
+#include <tuple>
 
 #include "replicator/base/escape.h"
 #include "replicator/base/time.h"
@@ -90,11 +91,13 @@ void AddAlarmLines(const Memory& memory, const News& news, Tense tense, Language
   const std::vector<std::string>& keys =
       tense == Tense::kBegunNow ? news.begun
                                 : (tense == Tense::kOverNow ? news.over : news.lasting);
-  std::map<std::pair<bool, std::string>, std::vector<std::string>> kinds;  // critical ones first
+  std::map<std::tuple<bool, bool, std::string>, std::vector<std::string>> kinds;  // the worst first
   for (const std::string& key : keys) {
     const Notice& alarm = memory.alarms.at(key);
     const bool alike = sum_up && !alarm.log.empty();
-    kinds[{alarm.severity != "critical", alike ? alarm.id : key}].push_back(key);
+    const ConditionInfo* const info = FindCondition(alarm.id);
+    const bool stops = info != nullptr && StopsApplication(info->condition);
+    kinds[{!stops, alarm.severity != "critical", alike ? alarm.id : key}].push_back(key);
   }
   for (const auto& [kind, alarms] : kinds) {
     const std::string& key = alarms.front();

@@ -77,7 +77,8 @@ struct SchemaTexts {
 Result<std::string> FindPgDump(int server_version);
 // Runs pg_dump, which must be at least as new as the server. An empty `snapshot` means a new one.
 // Leaves out publications, subscriptions, tablespaces, psql commands, and the tables that this role
-// may not read. The same database always gives the same texts.
-Result<SchemaTexts> DumpSchema(const std::string& dsn, std::string snapshot);
+// may not read. The same database always gives the same texts. `let_go` ends it at once.
+Result<SchemaTexts> DumpSchema(const std::string& dsn, std::string snapshot,
+                               const std::stop_token& let_go);
 
 }  // namespace kembar::postgres

@@ -2,6 +2,7 @@
 #include "tools/postgres/connection.h"
 
 #include <libpq-fe.h>
+#include <sys/socket.h>
 
 #include <algorithm>
 #include <array>
@@ -9,6 +10,7 @@
 #include <filesystem>
 #include <utility>
 
+#include "node/service/files.h"
 #include "replicator/base/bytes.h"
 #include "replicator/base/check.h"
 #include "replicator/base/escape.h"
@@ -22,16 +24,21 @@ namespace {
 // to an early release of PostgreSQL 10 or 11 accepts only one.
 constexpr char kSetForSession[] = "SELECT pg_catalog.set_config(name, value, false)";
 constexpr char kSetForTransaction[] = "BEGIN; SELECT pg_catalog.set_config(name, value, true)";
-constexpr char kFromSettings[] =
-    " FROM (VALUES "
-    "('client_encoding', 'UTF8'), ('datestyle', 'ISO, YMD'), ('intervalstyle', 'postgres'), "
-    "('timezone', 'UTC'), ('extra_float_digits', '3'), ('bytea_output', 'hex'), "
-    "('xmlbinary', 'base64'), ('lc_monetary', 'C'), ('standard_conforming_strings', 'on'), "
-    "('search_path', ''), ('row_security', 'off'), ('synchronize_seqscans', 'off'), "
-    "('array_nulls', 'on'), ('default_transaction_read_only', 'off'), ('statement_timeout', '0'), "
-    "('lock_timeout', '0'), ('idle_in_transaction_session_timeout', '0'), "
-    "('idle_session_timeout', '0'), ('transaction_timeout', '0')) settings (name, value) "
-    "WHERE pg_catalog.current_setting(name, true) IS NOT NULL";
+std::string FromSettings(const ConnectOptions& options) {
+  return " FROM (VALUES "
+         "('client_encoding', 'UTF8'), ('datestyle', 'ISO, YMD'), ('intervalstyle', 'postgres'), "
+         "('timezone', 'UTC'), ('extra_float_digits', '3'), ('bytea_output', 'hex'), "
+         "('xmlbinary', 'base64'), ('lc_monetary', 'C'), ('standard_conforming_strings', 'on'), "
+         "('search_path', ''), ('row_security', 'off'), ('synchronize_seqscans', 'off'), "
+         "('array_nulls', 'on'), ('default_transaction_read_only', 'off'), ('statement_timeout', "
+         "'0'), "
+         "('lock_timeout', '" +
+         std::to_string(options.lock_wait_ms) + "'), ('synchronous_commit', '" +
+         (options.syncs ? "local" : "off") +
+         "'), ('idle_in_transaction_session_timeout', '0'), "
+         "('idle_session_timeout', '0'), ('transaction_timeout', '0')) settings (name, value) "
+         "WHERE pg_catalog.current_setting(name, true) IS NOT NULL";
+}
 
 // Lists the UTF-8 forms of the bytes 128 to 255 in hex, each followed by a comma.
 constexpr char kListForms[] =
@@ -96,6 +103,7 @@ bool HasSocketInTmp(PGconn* conn) {
 Status ConnectFailure(PGconn* conn) {
   const std::string why = OneLine(PQerrorMessage(conn));
   const auto says = [&why](std::string_view words) { return why.find(words) != why.npos; };
+  const bool absent = says("Connection refused") || says("No such file or directory");
   Msg hint;
   if (says("pg_hba.conf")) {
     hint = Msg("add a line for this user and database to pg_hba.conf");
@@ -107,7 +115,7 @@ Status ConnectFailure(PGconn* conn) {
                {ShellWord(name.substr(0, name.find('"')))});
   } else if (says("No such file or directory") && HasSocketInTmp(conn)) {
     hint = Msg("its socket is in /tmp; write host=/tmp into the DSN");
-  } else if (says("Connection refused") || says("No such file or directory")) {
+  } else if (absent) {
     hint = Msg("is the server running, and does it listen there (listen_addresses, port)?");
   } else if (says("number of requested standby connections exceeds max_wal_senders")) {
     hint = Msg("raise max_wal_senders");
@@ -117,7 +125,10 @@ Status ConnectFailure(PGconn* conn) {
                                          says("no password supplied") || says("permission denied"));
   const Status failed(refused ? Code::kInvalid : Code::kUnavailable,
                       Msg("cannot connect to {}: {}", {WhereOf(conn), why}), hint);
-  return says("password") ? failed.Because(Cause::kPasswordWanted) : failed;
+  if (says("password")) return failed.Because(Cause::kPasswordWanted);
+  // A name may have several addresses, of which only one has a server.
+  const bool down = says("FATAL") ? says("the database system is") : absent && !says("timeout");
+  return down ? failed.Because(Cause::kServerDown) : failed;
 }
 
 Code CodeOf(std::string_view sqlstate) {
@@ -268,6 +279,7 @@ Status Connection::Connect(const ConnectOptions& options, bool replication) {
   CHECK_MSG(conn_ != nullptr, "libpq is out of memory");
   where_ = WhereOf(conn_);
   if (PQstatus(conn_) != CONNECTION_OK) return ConnectFailure(conn_);
+  if (options.let_go.stop_possible()) RETURN_IF_ERROR(BreakOffOn(options.let_go));
   const auto ignore = [](void*, const char*) {};
   PQsetNoticeProcessor(conn_, ignore, nullptr);
   if (const int version = server_version(); version < 100000) {
@@ -280,14 +292,25 @@ Status Connection::Connect(const ConnectOptions& options, bool replication) {
   if (Number<int>(server.at(0).at(0)) != PQbackendPID(conn_)) {
     return BeginBehindPooler(options, Text(server[0].at(1)));
   }
-  RETURN_IF_ERROR(Execute(std::string(kSetForSession) + kFromSettings));
+  RETURN_IF_ERROR(Execute(kSetForSession + FromSettings(options)));
   return ChooseEncoding(options, replication);
+}
+
+// A server that waits to send would not notice the shutdown of a TCP socket. It gets a reset when
+// that socket is connected to no address.
+Status Connection::BreakOffOn(const std::stop_token& let_go) {
+  socket_ = Fd(::fcntl(PQsocket(conn_), F_DUPFD_CLOEXEC, 0));
+  if (!socket_.ok()) return SystemError(Msg::Plain(where_));
+  on_let_go_.emplace(let_go, [this] {
+    const sockaddr none{.sa_family = AF_UNSPEC, .sa_data = {}};
+    if (::connect(socket_.get(), &none, sizeof none) != 0) ::shutdown(socket_.get(), SHUT_RDWR);
+  });
+  return {};
 }
 
 // A client cannot tell whether the pooler keeps its session, so every mode counts as shared.
 Status Connection::BeginBehindPooler(const ConnectOptions& options, const std::string& port) {
-  if (options.one_transaction_will_do)
-    return Execute(std::string(kSetForTransaction) + kFromSettings);
+  if (options.one_transaction_will_do) return Execute(kSetForTransaction + FromSettings(options));
   return {Code::kInvalid,
           Msg("{} is a pooler, such as PgBouncer; Kembar's settings would stay on its connections, "
               "and break the application",
@@ -340,7 +363,39 @@ Status Connection::LearnCharset() {
   return {};
 }
 
+Status Connection::BeginReading(const std::string& snapshot) {
+  RETURN_IF_ERROR(Execute("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY"));
+  reading_ = true;
+  return snapshot.empty() ? Status()
+                          : Execute("SET TRANSACTION SNAPSHOT " + QuoteLiteral(snapshot));
+}
+
+Result<std::string> Connection::ExportSnapshot() {
+  ASSIGN_OR_RETURN(const Rows rows, Send("SELECT pg_catalog.pg_export_snapshot()"));
+  return Text(rows.at(0).at(0));
+}
+
+Result<std::string> Connection::CommitLikeApplication() {
+  ASSIGN_OR_RETURN(
+      const Value standbys,
+      QueryValue("RESET synchronous_commit; SELECT current_setting('synchronous_standby_names')"
+                 " WHERE current_setting('synchronous_commit') NOT IN ('local', 'off')"));
+  return Text(standbys);
+}
+
 Result<Rows> Connection::Query(const std::string& sql, const std::vector<ValueView>& parameters) {
+  if (!reading_ || !in_transaction()) return Send(sql, parameters);
+  RETURN_IF_ERROR(Execute("SAVEPOINT one_query"));
+  Result<Rows> rows = Send(sql, parameters);
+  if (is_lost()) return rows;
+  std::string sqlstate = sqlstate_;
+  RETURN_IF_ERROR(Execute("ROLLBACK TO SAVEPOINT one_query; RELEASE SAVEPOINT one_query"));
+  sqlstate_ = std::move(sqlstate);
+  return rows;
+}
+
+Result<Rows> Connection::Send(const std::string& sql, const std::vector<ValueView>& parameters) {
+  if (!in_transaction()) reading_ = false;
   sqlstate_.clear();
   std::vector<std::string> texts;
   std::vector<const char*> values;

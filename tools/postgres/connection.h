@@ -8,6 +8,9 @@
 // client uses that too, because such a database may hold any bytes. For an encoding with bytes
 // that have no UTF-8 form, the client converts (charset.h); callers see only UTF-8.
 //
+// No commit waits for a standby, which may be Kembar itself, or may be lost. Only a caller of
+// CommitLikeApplication changes that.
+//
 // Behind a pooler, such as PgBouncer, these settings would stay on a connection that the
 // application gets next, and Kembar would lose them. So a pooler is refused before anything is set.
 //
@@ -19,10 +22,12 @@
 #include <memory>
 #include <optional>
 #include <span>
+#include <stop_token>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "node/service/fd.h"
 #include "replicator/base/decimal.h"
 #include "replicator/base/status.h"
 #include "replicator/schema/items.h"
@@ -54,6 +59,10 @@ T Number(const Value& value) {
   return number;
 }
 
+// Who holds a lock waits only so long for another. After a second, the server looks for a deadlock,
+// and may end the application's side of it.
+inline constexpr int kBelowDeadlockMs = 250;
+
 struct ConnectOptions {
   std::string dsn;                          // as libpq takes it: "host=… dbname=…" or a URI
   std::string application_name = "kembar";  // what synchronous_standby_names matches
@@ -61,6 +70,10 @@ struct ConnectOptions {
   // A pooler is accepted. Behind it, the connection begins a transaction, and its settings end with
   // that. The caller must commit, and may then do nothing more.
   bool one_transaction_will_do = false;
+  int lock_wait_ms = 0;  // 0: it waits for ever
+  bool syncs = true;     // false: a crash of the server may lose its last commits
+  // Breaks the connection off at once, from any thread. The server then frees its locks.
+  std::stop_token let_go = {};
 };
 
 // Whether the server runs but lets nobody in, as it does while it shuts down or starts.
@@ -82,8 +95,16 @@ class Connection {
   // Returns the first value of the first row. nullopt: it is NULL, or there is no row.
   Result<Value> QueryValue(const std::string& sql, const std::vector<ValueView>& parameters = {});
   Status Execute(const std::string& sql, const std::vector<ValueView>& parameters = {}) {
-    return Query(sql, parameters).status();
+    return Send(sql, parameters).status();
   }
+  // Begins a transaction that only reads, and may last long. It sees the exported snapshot of this
+  // name, or else a new one. Until its end, Query frees its locks before it returns. A kept lock on
+  // a catalog would hold up VACUUM FULL, and every login behind that.
+  Status BeginReading(const std::string& snapshot = {});
+  // Returns the name under which other sessions can use the snapshot of that transaction.
+  Result<std::string> ExportSnapshot();
+  // From now on, commits wait as the server says. Returns the standbys that they wait for, if any.
+  Result<std::string> CommitLikeApplication();
   // Runs one statement without parameters. The server refuses a text that has two.
   Status ExecuteOne(const std::string& sql);
   // The SQLSTATE of the last failure, such as "55P03"; empty if the server gave none.
@@ -125,12 +146,17 @@ class Connection {
   std::optional<Charset> charset_;  // unset: the server converts
 
  private:
+  Result<Rows> Send(const std::string& sql, const std::vector<ValueView>& parameters = {});
+  Status BreakOffOn(const std::stop_token& let_go);
   Status BeginBehindPooler(const ConnectOptions& options, const std::string& port);
   Status ChooseEncoding(const ConnectOptions& options, bool replication);
   Status LearnCharset();
 
   std::string where_;
   std::string sqlstate_;
+  bool reading_ = false;  // see BeginReading
+  Fd socket_;             // a copy for other threads, because libpq may close its own
+  std::optional<std::stop_callback<std::function<void()>>> on_let_go_;
 };
 
 // Joins a message of libpq or of a PostgreSQL program into one line.

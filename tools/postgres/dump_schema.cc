@@ -123,9 +123,10 @@ Result<std::string> DumpRolesAndSettings(Connection* connection) {
   return text;
 }
 
-Result<std::string> DumpSection(Program dump, const std::string& section) {
+Result<std::string> DumpSection(Program dump, const std::string& section,
+                                const std::stop_token& let_go) {
   dump.words.push_back("--section=" + section);
-  const Result<ProgramEnd> end = RunProgram(dump);
+  const Result<ProgramEnd> end = RunProgram(dump, let_go);
   RETURN_IF_ERROR(end.status());
   if (!end->failure.empty()) return DumpFailure(section, *end);
   return Tidy(end->output);
@@ -189,14 +190,15 @@ Result<std::string> FindPgDump(int server_version) {
 
 // Both sections come from one snapshot. Otherwise one could have a constraint on a table that the
 // other lacks, and a restore would fail.
-Result<SchemaTexts> DumpSchema(const std::string& dsn, std::string snapshot) {
-  ASSIGN_OR_RETURN(const auto connection, Connection::Open({dsn, kSchemaReader}));
-  RETURN_IF_ERROR(connection->Execute("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY"));
+Result<SchemaTexts> DumpSchema(const std::string& dsn, std::string snapshot,
+                               const std::stop_token& let_go) {
+  ASSIGN_OR_RETURN(const auto connection, Connection::Open({.dsn = dsn,
+                                                            .application_name = kSchemaReader,
+                                                            .lock_wait_ms = kBelowDeadlockMs,
+                                                            .let_go = let_go}));
+  RETURN_IF_ERROR(connection->BeginReading(snapshot));
   if (snapshot.empty()) {
-    ASSIGN_OR_RETURN(const Value exported, connection->QueryValue("SELECT pg_export_snapshot()"));
-    snapshot = Text(exported);
-  } else {
-    RETURN_IF_ERROR(connection->Execute("SET TRANSACTION SNAPSHOT " + QuoteLiteral(snapshot)));
+    ASSIGN_OR_RETURN(snapshot, connection->ExportSnapshot());
   }
   ASSIGN_OR_RETURN(std::vector<TableInfo> tables, ListTables(connection.get()));
   ASSIGN_OR_RETURN(const Rows names, connection->Query(kNamesInDump));
@@ -205,11 +207,10 @@ Result<SchemaTexts> DumpSchema(const std::string& dsn, std::string snapshot) {
       connection->Query("SELECT c.oid, nspname, relname FROM pg_class c JOIN pg_namespace n"
                         " ON n.oid = relnamespace WHERE relkind = 'S' AND relpersistence <> 't'"));
   ASSIGN_OR_RETURN(const std::string pg_dump, FindPgDump(connection->server_version()));
-  // It holds locks while it waits. It gives up well before the server's deadlock_timeout, at which
-  // the server would end a statement of the application.
   Program dump{.words = {pg_dump, "--schema-only", "--no-publications", "--no-subscriptions",
                          "--no-tablespaces", "--encoding=UTF8", "--no-password",
-                         "--lock-wait-timeout=300", "--snapshot=" + snapshot},
+                         "--lock-wait-timeout=" + std::to_string(kBelowDeadlockMs),
+                         "--snapshot=" + snapshot},
                .environment = {"LC_ALL=C"}};  // we match its English messages
   dump.environment.push_back(std::string("PGAPPNAME=") + kSchemaReader);
   RETURN_IF_ERROR(AddDsn(dsn, &dump));
@@ -228,8 +229,9 @@ Result<SchemaTexts> DumpSchema(const std::string& dsn, std::string snapshot) {
       connection->QueryValue("SELECT 1 FROM pg_namespace n WHERE NOT " + OutsideRepack("n.oid")));
   if (repacks) dump.words.emplace_back("--exclude-schema=repack");
   ASSIGN_OR_RETURN(const std::string roles, DumpRolesAndSettings(connection.get()));
-  const Result<std::string> pre_data = DumpSection(dump, "pre-data");
-  const Result<std::string> post_data = pre_data.ok() ? DumpSection(dump, "post-data") : pre_data;
+  const Result<std::string> pre_data = DumpSection(dump, "pre-data", let_go);
+  const Result<std::string> post_data =
+      pre_data.ok() ? DumpSection(dump, "post-data", let_go) : pre_data;
   RETURN_IF_ERROR(connection->Execute("COMMIT"));
   RETURN_IF_ERROR(CheckNamesStayed(connection.get(), names));
   RETURN_IF_ERROR(post_data.status());

@@ -8,6 +8,13 @@
 
 namespace kembar::postgres {
 
+Msg WaitsFor(const std::string& standby_names) {
+  return Msg(
+      "Like SPSE's commits, this one waits for {} (synchronous_standby_names). If it "
+      "does not end, see kembarctl status.",
+      {standby_names});
+}
+
 std::vector<std::string> StandbyNames(std::string_view text) {
   std::vector<std::string> names(1);
   bool quoted = false;

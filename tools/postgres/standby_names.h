@@ -8,7 +8,16 @@
 #include <string_view>
 #include <vector>
 
+#include "replicator/base/msg.h"
+
 namespace kembar::postgres {
+
+// The command that lets commits return without any standby.
+inline constexpr Words kReleaseCommits(
+    "sudo -u postgres psql -c \"ALTER SYSTEM SET synchronous_standby_names = ''\" -c "
+    "'SELECT pg_reload_conf()'");
+// Says that the next commit waits for these standbys.
+Msg WaitsFor(const std::string& standby_names);
 
 // Returns the names in "a, b" or in "FIRST 2 (a, "b c")".
 std::vector<std::string> StandbyNames(std::string_view text);

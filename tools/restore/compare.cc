@@ -540,7 +540,7 @@ Result<CompareReport> Compare(LogReader* log, const CompareOptions& options,
                               const OnProgress& progress) {
   ASSIGN_OR_RETURN(const Boundary boundary, FindBoundary(log, options.as_of, options.source));
   ASSIGN_OR_RETURN(const auto connection, postgres::OpenForOperator(options.dsn));
-  RETURN_IF_ERROR(connection->Execute("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY"));
+  RETURN_IF_ERROR(connection->BeginReading());
   return CompareDatabase(connection.get(), log, boundary, options.packages, progress);
 }
 

@@ -17,11 +17,9 @@ namespace {
 constexpr int kPollMs = 200;
 constexpr int kSnapshotsMax = 10;
 
-// Commits one change, so that the capture gets a transaction that ends after the snapshot. It does
-// not wait for a synchronous standby, which may be the capture itself.
+// Commits one change, so that the capture gets a transaction that ends after the snapshot.
 Status Nudge(const std::string& dsn) {
   ASSIGN_OR_RETURN(const auto connection, postgres::OpenForOperator(dsn));
-  RETURN_IF_ERROR(connection->Execute("SET synchronous_commit = local"));
   ASSIGN_OR_RETURN(const postgres::Value canary,
                    connection->QueryValue("SELECT to_regclass('kembar.canary')"));
   constexpr char kWrite[] =
@@ -43,9 +41,7 @@ Result<capture::Lsn> TakeSnapshot(postgres::Connection* connection, const std::s
   while (!deadline.expired()) {
     ASSIGN_OR_RETURN(const auto slot, stream->PollCreatedSlot(kPollMs));
     if (!slot) continue;
-    RETURN_IF_ERROR(connection->Execute("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY"));
-    RETURN_IF_ERROR(
-        connection->Execute("SET TRANSACTION SNAPSHOT " + QuoteLiteral(slot->snapshot)));
+    RETURN_IF_ERROR(connection->BeginReading(slot->snapshot));
     return slot->consistent_point;
   }
   return Status(Code::kTimeout, Msg("the server did not come to a consistent point"),
@@ -60,9 +56,9 @@ Result<bool> LockWhole(postgres::Connection* connection) {
   if (tables.empty()) return true;
   const std::string list =
       CommaList(tables, [](const auto& table) { return "ONLY " + QuoteTable(table.shape.name); });
-  // It lets go well before the server's deadlock_timeout, so that no migration is ended for it.
-  const std::string lock = "SET LOCAL lock_timeout = 300; LOCK TABLE " + list +
-                           " IN ACCESS SHARE MODE; SET LOCAL lock_timeout = 0";
+  const std::string lock =
+      "SET LOCAL lock_timeout = " + std::to_string(postgres::kBelowDeadlockMs) + "; LOCK TABLE " +
+      list + " IN ACCESS SHARE MODE; SET LOCAL lock_timeout = 0";
   Status locked = connection->Execute("SAVEPOINT locks; " + lock);
   while (locked.code() == Code::kUnavailable && connection->sqlstate() == "55P03" &&
          !connection->is_lost())

@@ -10,7 +10,7 @@
 #include "replicator/schema/row.h"
 #include "tools/postgres/catalog.h"
 #include "tools/postgres/foreign_keys.h"
-#include "tools/postgres/local_login.h"
+#include "tools/postgres/standby_names.h"
 #include "tools/restore/compare.h"
 #include "tools/restore/float_text.h"
 #include "tools/restore/objects.h"
@@ -527,40 +527,12 @@ class Repairer {
   RepairReport report_;
 };
 
-// A table may have had another name at that moment.
-Result<std::set<TableName>> TablesAsTheyWere(postgres::Connection* connection, LogReader* log,
-                                             uint64_t index, const std::set<TableName>& tables) {
-  ASSIGN_OR_RETURN(const TableShapes present, ReadTableShapes(connection));
-  ASSIGN_OR_RETURN(const Lineage lineage, Lineage::Read(log));
-  std::set<TableName> former, others = tables;
-  for (const TableWay& way : lineage.FollowAll(index, present)) {
-    if (!tables.contains(way.back().shape.name)) continue;
-    former.insert(way.front().shape.name);
-    others.erase(way.back().shape.name);
-  }
-  former.merge(others);
-  return former;
-}
-
 }  // namespace
-
-Result<RepairReport> Repair(LogReader* log, const RepairOptions& options) {
-  ASSIGN_OR_RETURN(const Captured captured, ReadCaptured(log, options.as_of, options.source));
-  ASSIGN_OR_RETURN(const auto connection, postgres::OpenForOperator(options.dsn));
-  ASSIGN_OR_RETURN(const postgres::Heirs heirs, postgres::ListHeirs(connection.get()));
-  RepairOptions then = options;
-  ASSIGN_OR_RETURN(then.tables, TablesAsTheyWere(connection.get(), log, captured.boundary.index,
-                                                 options.tables));
-  ASSIGN_OR_RETURN(const RowHistories rows,
-                   ReadHistories(log, captured.boundary.index, then, heirs));
-  return RepairRows(
-      connection.get(), log, captured, rows,
-      {.overwrite = options.overwrite, .given = options.given, .named = options.tables});
-}
 
 Result<RepairReport> RepairRows(postgres::Connection* connection, LogReader* log,
                                 const Captured& captured, const RowHistories& rows,
                                 const RowRules& rules) {
+  ASSIGN_OR_RETURN(const std::string standbys, connection->CommitLikeApplication());
   RETURN_IF_ERROR(connection->Execute(rules.dry_run ? "BEGIN READ ONLY" : "BEGIN"));
   ASSIGN_OR_RETURN(const Lineage lineage, Lineage::Read(log));
   Captured present{.boundary = captured.boundary, .mapping = captured.mapping};
@@ -583,6 +555,7 @@ Result<RepairReport> RepairRows(postgres::Connection* connection, LogReader* log
   for (const LowSequence& low : report->sequences) {
     if (written) RETURN_IF_ERROR(RaiseSequence(connection, low.name, low.needed));
   }
+  if (written && !standbys.empty() && rules.on_wait) rules.on_wait(postgres::WaitsFor(standbys));
   RETURN_IF_ERROR(connection->Execute(written ? "COMMIT" : "ROLLBACK").Prepend(Msg("commit")));
   return report;
 }

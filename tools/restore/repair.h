@@ -21,6 +21,9 @@
 
 namespace kembar::restore {
 
+// Is told before a commit that waits for a standby, as the application's commits do.
+using OnWait = std::function<void(const Msg&)>;
+
 struct RepairOptions {
   std::string dsn;
   v1::AsOf as_of;
@@ -29,6 +32,7 @@ struct RepairOptions {
   std::set<TableName> tables;  // used instead of packages; their rows must fit into memory
   bool overwrite = false;
   GivenValues given = {};
+  OnWait on_wait = {};
 };
 
 struct RowNote {
@@ -110,6 +114,7 @@ struct RowRules {
   uint64_t earlier = 0;
   // Is called when all rows are written and checked. Its error leaves the database as it was.
   std::function<Status()> before_commit = {};
+  OnWait on_wait = {};
 };
 // Does the work of Repair for any rows. After an error, close the connection.
 Result<RepairReport> RepairRows(postgres::Connection* connection, LogReader* log,

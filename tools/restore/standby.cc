@@ -114,15 +114,15 @@ Status TakeSinkRole(postgres::Connection* connection) {
 }
 
 Result<std::unique_ptr<postgres::Connection>> ConnectStandby(const std::string& dsn) {
-  ASSIGN_OR_RETURN(auto connection,
-                   postgres::Connection::Open({.dsn = dsn, .application_name = "kembar-sink"}));
+  // If the server crashes, it loses changes and position together, so they are applied again.
+  ASSIGN_OR_RETURN(
+      auto connection,
+      postgres::Connection::Open({.dsn = dsn, .application_name = "kembar-sink", .syncs = false}));
   ASSIGN_OR_RETURN(const postgres::Value locked, connection->QueryValue(kLock));
   if (locked != "t") {
     return Status(Code::kUnavailable, Msg("{}: another agent works on it", {connection->where()}));
   }
   RETURN_IF_ERROR(TakeSinkRole(connection.get()));
-  // If the server crashes, it loses changes and position together, so they are applied again.
-  RETURN_IF_ERROR(connection->Execute("SET synchronous_commit = off"));
   return connection;
 }
 

@@ -229,7 +229,9 @@ Result<AdminConnection> ConnectToLocal(const FoundDatabase& database) {
   postgres::AppendOption("dbname", database.name, &dsn);
   AdminConnection connection;
   const Status opened = AsPostgresUser([&]() -> Status {
-    ASSIGN_OR_RETURN(connection, postgres::Connection::Open({dsn, "kembarctl"}));
+    ASSIGN_OR_RETURN(connection,
+                     postgres::Connection::Open(
+                         {.dsn = dsn, .application_name = "kembarctl", .lock_wait_ms = 1'000}));
     return {};
   });
   if (opened.cause() == Cause::kPasswordWanted) {
@@ -238,7 +240,6 @@ Result<AdminConnection> ConnectToLocal(const FoundDatabase& database) {
             "kembarctl protect"));
   }
   RETURN_IF_ERROR(opened);
-  RETURN_IF_ERROR(connection->Execute("SET lock_timeout = '1s'; SET synchronous_commit = local"));
   return connection;
 }
 

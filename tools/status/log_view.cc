@@ -278,7 +278,9 @@ void JudgeReach(LogView* view) {
 // the table of conditions, because `status` gives advice for the first one.
 void SortAlarms(std::vector<AlarmRow>* alarms) {
   const auto place = [](const AlarmRow& row) {
-    return row.alarm ? static_cast<size_t>(row.alarm->condition) : Conditions().size();
+    if (!row.alarm) return std::pair(true, Conditions().size());
+    return std::pair(!StopsApplication(row.alarm->condition),
+                     static_cast<size_t>(row.alarm->condition));
   };
   std::ranges::stable_sort(*alarms, [&](const AlarmRow& a, const AlarmRow& b) {
     return a.severity == b.severity ? place(a) < place(b) : IsWorse(a.severity, b.severity);

@@ -159,6 +159,7 @@ void JudgeDisks(const TakeoverFacts& facts, TakeoverPlan* plan) {
 }
 
 void JudgeContents(const DatabaseFacts& database, TakeoverPlan* plan) {
+  for (const Msg& setting : database.stopping_settings) plan->warnings.push_back(setting);
   if (!database.missing_locale.empty()) {
     plan->warnings.push_back(
         Msg("This server lacks the locale {}, so text is sorted in another order. Install that "

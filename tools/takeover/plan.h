@@ -44,6 +44,7 @@ struct DatabaseFacts {
   int version = 0;
   bool can_be_recorded = true;  // its settings allow that
   bool can_be_restarted = false;
+  std::vector<Msg> stopping_settings = {};  // SPSE could save nothing with them
   std::optional<uint64_t> free_bytes = {};
   uint64_t device = 0;  // of its disk; 0: not known
   ExtensionFacts extensions = {};

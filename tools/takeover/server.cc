@@ -71,8 +71,7 @@ Result<std::unique_ptr<postgres::Connection>> TargetServer::Connect(
   ASSIGN_OR_RETURN(std::unique_ptr<postgres::Connection> connection,
                    local() ? ConnectToLocal({database, port_})
                            : postgres::Connection::Open({dsn_, "kembarctl", database}));
-  RETURN_IF_ERROR(connection->Execute(
-      "SET lock_timeout = 0; SET synchronous_commit = local; SET client_min_messages = error"));
+  RETURN_IF_ERROR(connection->Execute("SET lock_timeout = 0; SET client_min_messages = error"));
   return connection;
 }
 

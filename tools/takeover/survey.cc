@@ -15,6 +15,7 @@
 #include "tools/postgres/catalog.h"
 #include "tools/recover/asked_past.h"
 #include "tools/recover/incidents.h"
+#include "tools/restore/stopping_settings.h"
 #include "tools/site/site_files.h"
 #include "tools/takeover/directory_builder.h"
 #include "tools/takeover/extensions.h"
@@ -88,6 +89,7 @@ Result<std::string> LookAtSettings(const TargetServer& server, DatabaseFacts* fa
           " FROM pg_replication_slots WHERE slot_name !~ '^kembar') >= 2 AND"
           " current_setting('max_wal_senders')::int >= 2, current_setting('data_directory')"));
   const std::vector<postgres::Value>& row = rows.at(0);
+  ASSIGN_OR_RETURN(facts->stopping_settings, restore::FindStoppingSettings(admin));
   facts->version = admin->server_version();
   facts->can_be_recorded = row[1] == "t";
   // The server may be on another machine.

@@ -88,6 +88,9 @@ class TakeoverRun {
     plan_ = PlanTakeover(survey_.facts);
     RETURN_IF_ERROR(AddKeptRows(handle_, journal_.index, &plan_.warnings));
     if (!resumed) {
+      if (const auto& database = survey_.facts.database) {
+        for (const Msg& setting : database->stopping_settings) journal_.remarks.push_back(setting);
+      }
       for (const Msg& warning : LoginWarnings(survey_)) journal_.remarks.push_back(warning);
       ASSIGN_OR_RETURN(switch_, PlanSwitch(setting_, survey_.facts));
       journal_.may_lose_files = switch_.foreseen.lacks_documents;

@@ -208,7 +208,7 @@ Status ChangeBetweenLocks(postgres::Connection* connection, const std::string& s
 Status FollowUnprotectPlan(const client::LogHandle& handle, const TracedServer& server,
                            const UnprotectPlan& plan) {
   postgres::Connection* const connection = server.connection.get();
-  RETURN_IF_ERROR(connection->Execute("SET lock_timeout = 200; SET synchronous_commit = local"));
+  RETURN_IF_ERROR(connection->Execute("SET lock_timeout = 200"));
   for (const std::string& statements : plan.objects)
     RETURN_IF_ERROR(ChangeBetweenLocks(connection, statements, handle.deadline()));
   for (const std::string& line : plan.hba_lines)

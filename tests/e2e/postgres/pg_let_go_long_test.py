@@ -2,9 +2,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """A copy on a thin line lets go of its table when SPSE waits for it, and goes on later."""
 import concurrent.futures
+import os
 import pathlib
+import shlex
+import signal
+import subprocess
 import time
 
+import pg_releases
 from cluster import main, say, wait_for
 from incident_case import TABLES
 from pg_case import DATABASE
@@ -22,9 +27,9 @@ COPYING = ("SELECT 1 FROM pg_locks JOIN pg_stat_activity USING (pid)"
 
 
 class LetGo(VanishedCase, ProxiedTest):
-    def prepare(self, **settings):
+    def prepare(self, programs=None, **settings):
         self.cluster, self.line = self.start_proxied()
-        self.server = self.start_server()
+        self.server = self.start_server(programs=programs)
         self.server.create_database(DATABASE)
         self.sql(TABLES + LETTERS)
         self.agent = self.make_agent(self.cluster, self.server, mapping="", transaction_records_max=4, **settings)
@@ -84,6 +89,68 @@ class LetGo(VanishedCase, ProxiedTest):
                      " AND NOT granted) LOOP PERFORM pg_sleep(0.005); END LOOP; END $$; DROP TABLE lama; COMMIT")
         wait_for("the dump to be repeated", lambda: "the dump is repeated: lama" in log.read_text(), 30)
         self.assertNotIn("does not exist", log.read_text())
+
+    def test_a_dump_whose_sequence_is_dropped_is_repeated(self):
+        self.prepare()
+        # The migration comes after the snapshot, and before pg_dump reads the defaults.
+        migration = shlex.join([*self.server.psql_args(DATABASE), "-c", "DROP SEQUENCE IF EXISTS paket_id_seq CASCADE"])
+        os.chmod(self.path("pg_dump", f'#!/bin/sh\n{migration} >&2\nexec {self.server.programs}/pg_dump "$@"\n'), 0o755)
+        self.wait_captured(self.agent.start(env={"PATH": f"{self.folder}:{os.environ['PATH']}"}))
+        self.assertEqual(self.said("the dump is repeated: paket_id_seq"), 1)
+
+    def test_a_copy_holds_no_catalog_and_lets_go_when_the_watch_is_blind(self):
+        self.prepare()
+        self.on_thin_line(self.agent.start)
+        wait_for("the copy to wait for the line", lambda: self.server.admin.sql(
+            DATABASE, COPYING + " AND wait_event = 'ClientWrite'"))
+        self.assertEqual(self.sql(COPYING.replace("= 'surat'::regclass", "< 16384")), "")
+        watch = int(self.sql("SELECT pid FROM pg_stat_activity WHERE application_name = 'epns-watch'"))
+        self.line.backward.hold()
+        os.kill(watch, signal.SIGSTOP)
+        try:
+            self.sql("BEGIN; LOCK surat; COMMIT")
+        finally:
+            os.kill(watch, signal.SIGCONT)
+        self.assertGreater(self.said("the watch is blind"), 0)
+        self.line.backward.bytes_per_s = 0
+        self.line.heal()
+        self.wait_copied()
+        self.assertEqual(self.at_mirror("SELECT count(*) FROM surat"), str(ROWS))
+
+    def longest_login(self, before_each):
+        """During 20 runs of `vacuumdb --full`. Each login also saves a bid."""
+        longest = 0
+        for _ in range(20):
+            before_each()
+            with subprocess.Popen([f"{self.server.programs}/vacuumdb", "-qf", self.server.dsn(DATABASE)]) as job:
+                while job.poll() is None:
+                    began = time.monotonic()
+                    self.server.sql(DATABASE, "INSERT INTO tawaran (paket_id) VALUES (1)", seconds=60)
+                    longest = max(longest, time.monotonic() - began)
+            self.assertEqual(job.returncode, 0)
+        return longest
+
+    def maintain_beside_a_copy(self, version):
+        """The pause of a copy grows each time it lets go. So each run meets a new agent's copy."""
+        def copy_again():
+            self.agent.stop()
+            self.on_thin_line(lambda: self.agent.start(env={"PATH": f"{self.server.programs}:{os.environ['PATH']}"}))
+
+        self.prepare(programs=version and (pg_releases.fetch(version) or self.skipTest(f"no PostgreSQL {version}")))
+        alone, beside = self.longest_login(lambda: None), self.longest_login(copy_again)
+        say(f"PostgreSQL {self.server.major()}: the longest login took {alone:.2f} s alone, {beside:.2f} s with Kembar")
+        self.line.backward.bytes_per_s = 0
+        self.wait_copied()
+        self.assertEqual(self.at_mirror("SELECT count(*) FROM tawaran"), self.sql("SELECT count(*) FROM tawaran"))
+
+    def test_maintenance_on_10(self):
+        self.maintain_beside_a_copy("10.6")
+
+    def test_maintenance_on_the_installed_version(self):
+        self.maintain_beside_a_copy(None)
+
+    def test_maintenance_on_18(self):
+        self.maintain_beside_a_copy("18.6")
 
     def test_the_first_copy(self):
         self.prepare()

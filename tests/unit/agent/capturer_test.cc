@@ -87,11 +87,15 @@ class FakeHost : public CaptureHost {
     }
     return {};
   }
-  Result<std::optional<TableShape>> VisibleShape(uint32_t) override { return visible; }
+  Result<std::optional<TableShape>> VisibleShape(uint32_t) override {
+    RETURN_IF_ERROR(look);
+    return visible;
+  }
 
   std::vector<Batch> batches;
   std::map<std::string, std::string> held;
   std::optional<TableShape> visible;
+  Status look;
   int payloads_asked = 0;
 };
 
@@ -181,6 +185,18 @@ TEST_F(CapturerTest, ATransactionIsOneBatchThatEndsWithItsMarker) {
   EXPECT_EQ(marker->xid, 1'000u);
   EXPECT_EQ(marker->changes, 2u);
   EXPECT_TRUE(marker->last);
+}
+
+TEST_F(CapturerTest, AFailedLookAtTheCatalogCountsAsAChange) {
+  state_.tables.at({"public", "paket"}).identity.width = 3;
+  host_.look = {Code::kUnavailable, Msg::Plain("locked")};
+  Transaction(1'000, {pg::Insert(kPaket, {"1", "Jalan", "500"})});
+  EXPECT_THAT(Lines(host_.batches.at(0)),
+              ElementsAre("put - table/public.paket", "put paket/1 row/public.paket/1"));
+  capturer_->doubts_files = true;
+  Transaction(2'000, {pg::Insert(kPeserta, {"7", "1", "x"})});
+  EXPECT_EQ(Lines(host_.batches.at(1)).front(), "put - table/public.peserta");
+  EXPECT_THAT(state_.pending, SizeIs(2));
 }
 
 TEST_F(CapturerTest, NothingOfOursGivesNoBatch) {

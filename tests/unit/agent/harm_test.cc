@@ -95,20 +95,6 @@ TEST_F(HarmTest, GivesUpAnotherSlotOnlyIfItIsLeftBehind) {
   EXPECT_EQ(Alarms(), "");
 }
 
-TEST_F(HarmTest, AStallIsHarmOnlyIfCommitsWait) {
-  facts_.stalled = true;
-  EXPECT_EQ(Alarms(), "");
-  facts_.standby_names = "replika, epns";
-  EXPECT_EQ(Alarms(), "");
-  facts_.commit_waits = true;
-  EXPECT_EQ(Alarms(), "commits-wait ");
-  facts_.commit_waits = false;
-  facts_.standby_names = "epns";
-  facts_.lock = "jadwal_pkey, which session 7 holds";
-  ASSERT_EQ(Alarms(), "commits-wait ");
-  EXPECT_THAT(AlarmText(HarmAlarms(facts_, config_).front()), ::testing::HasSubstr("session 7"));
-}
-
 TEST_F(HarmTest, ReadsEveryFormOfTheStandbyNames) {
   for (const char* names : {"epns", "EPNS", "a, epns", "*", "2 (a,epns)", "FIRST 1 (epns , b)",
                             "ANY 2 (a, \"epns\")", "\"a(b\", epns", "\"*\""}) {

@@ -54,6 +54,16 @@ TEST_F(ReportDiaryTest, WritesProgressNowAndThen) {
   EXPECT_EQ(Look(61, -3'600), "+progress") << "the clock was set back";
 }
 
+TEST_F(ReportDiaryTest, AStandstillIsToldAtOnceAndOnlyALookEndsIt) {
+  EXPECT_EQ(Look(0, 0, {{Condition::kCommitsWait, {"why"}}}), "+progress+trouble");
+  diary_ = {};
+  diary_.Load(payload_, "", At(1));
+  EXPECT_EQ(Look(1, 0), "+progress");
+  EXPECT_EQ(Written(diary_.Look(
+                {.source = "postgres/epns", .progress_us = kBegin, .sure_ms = 2'000}, At(2))),
+            "-trouble");
+}
+
 TEST_F(ReportDiaryTest, WritesAMomentSoonerIfItCoversNewData) {
   EXPECT_EQ(LookAtMoment(At(2), 0), "+progress");
   EXPECT_EQ(DecodeCaptureReport(payload_)->until_us, kBegin);

@@ -10,6 +10,7 @@
 #include "tests/unit/tools/node_views.h"
 #include "tools/agent/churn.h"
 #include "tools/agent/component.h"
+#include "tools/agent/postgres/standstill.h"
 #include "tools/agent/postgres/stats.h"
 
 namespace kembar::agent_causes {
@@ -35,6 +36,14 @@ inline std::vector<Alarm> OfPostgres(const std::function<void(agent::SourceStats
   config.retained_wal_critical_bytes = 200;
   MetricsPage page;
   return agent::ReportOf(stats, config, kNow, &page).alarms;
+}
+
+inline std::vector<Alarm> AfterWaiting(const agent::SessionWait& wait,
+                                       const std::string& standbys) {
+  agent::Standstill standstill("epns");
+  for (const int64_t ms : {0, 10'000})
+    standstill.Take({.waits = {wait}, .standby_names = standbys}, ms);
+  return standstill.Alarms(10'000, 0);
 }
 
 constexpr int64_t Ago(int64_t seconds) { return kNow - seconds * 1'000'000; }
@@ -77,9 +86,12 @@ inline std::map<Condition, std::vector<Alarm>> AgentAlarms() {
       {Condition::kSlotLeftBehind, OfPostgres([](auto* s) {
          s->server.slots.push_back(agent::KembarSlot{.name = "kembar_a", .own = false});
        })},
-      {Condition::kCommitsWait, OfPostgres([](auto* s) {
-         s->server.standby_names = "*";
-         s->server.stalled = s->server.commit_waits = true;
+      {Condition::kCommitsWait,
+       OfPostgres([](auto* s) { s->server.standstill = AfterWaiting({"1"}, "epns"); })},
+      {Condition::kCommitsWaitForOther,
+       OfPostgres([](auto* s) { s->server.standstill = AfterWaiting({"1"}, "replika"); })},
+      {Condition::kStatementsWait, OfPostgres([](auto* s) {
+         s->server.standstill = AfterWaiting({"1", "7", "kembar"}, "");
        })},
       {Condition::kUpdatesFail, OfPostgres([](auto* s) {
          s->server.failing.push_back(TableName{"public", "a"});

@@ -254,7 +254,8 @@ Status Capturer::OnChange(uint32_t id, const postgres::ChangeMessage& change) {
   if (!relation.captured) return {};
   // End a full batch before a change and not after it, so that the last batch is never empty.
   RETURN_IF_ERROR(batches_->MakeRoom());
-  if (!relation.checked) RETURN_IF_ERROR(Check(&relation));
+  if (!relation.checked) Check(&relation);
+  if (doubts_files) MarkPending(relation.shape);
   const bool takes_row = change.kind == postgres::ChangeMessage::Kind::kTruncate ||
                          change.old_row != postgres::OldRow::kNone;
   // The rows that the log has under a former name get no record of a TRUNCATE.
@@ -288,7 +289,7 @@ Result<bool> Capturer::HasOtherValues(const TableShape& known) {
 
 // Compares a relation with its table's record in the log. This happens at its first change that is
 // not skipped, because skipped changes may be older than the record.
-Status Capturer::Check(Relation* relation) {
+void Capturer::Check(Relation* relation) {
   const RelationMessage& message = relation->message;
   const TableShape streamed = ShapeFrom(message, nullptr);
   const auto fits = [&](const TableShape& shape) {
@@ -301,16 +302,19 @@ Status Capturer::Check(Relation* relation) {
   bool changed =
       known == nullptr || !fits(*known) || (relation->altered && known->identity.table == 0);
   // A commit that waits for this agent is not visible yet. Ask this before the catalog is read.
-  ASSIGN_OR_RETURN(const bool unseen, relation->described
-                                          ? host_->IsHeldBy(message.id, current_.xid)
-                                          : Result<bool>(false));
-  if (std::exchange(relation->described, false) && !changed) {
-    ASSIGN_OR_RETURN(changed, HasOtherValues(*known));
+  const Result<bool> held =
+      relation->described ? host_->IsHeldBy(message.id, current_.xid) : Result<bool>(false);
+  bool unseen = !held.ok() || *held;
+  if (std::exchange(relation->described, false) && !changed && held.ok()) {
+    const Result<bool> other = HasOtherValues(*known);
+    changed = other.ok() && *other;
+    unseen = unseen || !other.ok();
   }
   if (!changed) {
     relation->shape = *known;
   } else {
-    ASSIGN_OR_RETURN(const std::optional<TableShape> shape, host_->VisibleShape(message.id));
+    const Result<std::optional<TableShape>> visible = host_->VisibleShape(message.id);
+    const std::optional<TableShape> shape = visible.ok() ? *visible : std::nullopt;
     if (shape) known = &*shape;
     relation->shape = shape && fits(*shape) ? *shape : ShapeFrom(message, known);
     relation->shape.name = message.name;
@@ -333,7 +337,6 @@ Status Capturer::Check(Relation* relation) {
     if (oid == message.id && name != message.name) relation->former.push_back(name);
   }
   relation->checked = true;
-  return {};
 }
 
 void Capturer::MarkPending(const TableShape& table) {

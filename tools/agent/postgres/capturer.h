@@ -59,6 +59,8 @@ class CaptureHost {
                                                             const std::string& item) = 0;
   // Lists the items as they are after all emitted batches. `each` may emit more batches.
   virtual Status List(restore::ListQuery query, const restore::LogReader::EachVersion& each) = 0;
+
+  // These three look at the catalog. A look that fails counts as a change of the table.
   // Returns the table as the catalog shows it now; nullopt: it is not visible there.
   virtual Result<std::optional<TableShape>> VisibleShape(uint32_t oid) = 0;
   // False: the table still has this file and this width, so VisibleShape need not be asked.
@@ -130,6 +132,8 @@ class Capturer {
   }
   // Notes all further changes in `touches`. Null stops this.
   void NoteTouches(Touches* touches) { touches_ = touches; }
+  // Any table may have been truncated unseen, so each is marked before its next change.
+  bool doubts_files = false;
 
   // Handles one message of the stream. The caller handles keepalives itself.
   Status Handle(const postgres::PgMessage& message);
@@ -154,7 +158,7 @@ class Capturer {
   Status OnCommit(const postgres::CommitMessage& commit);
   void OnRelation(const postgres::RelationMessage& message);
   Status OnChange(uint32_t id, const postgres::ChangeMessage& change);
-  Status Check(Relation* relation);
+  void Check(Relation* relation);
   Result<bool> HasOtherValues(const TableShape& known);
   void MarkPending(const TableShape& table);
   // The same for a table in which the log may now have rows that were deleted.

@@ -28,6 +28,8 @@ constexpr int kVersionTruncate = 110'000;
 constexpr int kVersionWalStatus = 130'000;
 constexpr int kVersionViaRoot = 130'000;
 constexpr int kVersionRowFilter = 150'000;
+constexpr int kAgentLockWaitMs = 1'500;  // autovacuum gives way after a second
+constexpr int kReaderLockWaitMs = 1'000;
 constexpr char kFindCanary[] = "SELECT pg_catalog.to_regclass('kembar.canary')";
 constexpr char kNoIdentity[] = "it has neither a primary key nor REPLICA IDENTITY FULL";
 
@@ -120,10 +122,28 @@ postgres::ConnectOptions Database::Options(const std::string& role) const {
   return {config_.dsn, config_.application_name + (role.empty() ? "" : "-" + role)};
 }
 
+Result<std::unique_ptr<postgres::Connection>> Database::OpenReader(
+    const std::string& snapshot, const std::stop_token& let_go) const {
+  postgres::ConnectOptions options = Options("copy");
+  options.lock_wait_ms = kReaderLockWaitMs;
+  options.let_go = let_go;
+  ASSIGN_OR_RETURN(auto connection, postgres::Connection::Open(options));
+  RETURN_IF_ERROR(connection->BeginReading(snapshot));
+  return connection;
+}
+
 Status Database::Connect() {
-  ASSIGN_OR_RETURN(connection_, postgres::Connection::Open(Options("agent")));
-  RETURN_IF_ERROR(
-      connection_->Execute("SET synchronous_commit = 'local'; SET lock_timeout = '5s'"));
+  postgres::ConnectOptions options = Options("agent");
+  options.lock_wait_ms = kAgentLockWaitMs;
+  ASSIGN_OR_RETURN(auto opened, postgres::Connection::Open(options));
+  ASSIGN_OR_RETURN(
+      const Value place,
+      opened->QueryValue("SELECT concat(pg_postmaster_start_time(), current_database())"));
+  if (place_ && place != place_)
+    return {Code::kPrecondition,
+            Msg("{}: the server was restarted or replaced", {opened->where()})};
+  place_ = place;
+  connection_ = std::move(opened);
   const std::string& where = connection_->where();
   ASSIGN_OR_RETURN(
       const Rows rows,
@@ -282,20 +302,22 @@ Status Database::SetReplicaIdentityFull(const std::vector<TableName>& tables) {
     if (before.empty()) continue;
     note.identities[postgres::Number<uint32_t>(before[0][0])] = Text(before[0][1]);
     const Status status = connection_->Execute(
-        "SET lock_timeout = '200ms'; ALTER TABLE ONLY " + QuoteTable(table) +
-        " REPLICA IDENTITY FULL; " + postgres::CommentStatement(config_.publication, note) +
-        "; SET lock_timeout = '5s'");
+        "SET lock_timeout = " + std::to_string(postgres::kBelowDeadlockMs) + "; ALTER TABLE ONLY " +
+        QuoteTable(table) + " REPLICA IDENTITY FULL; " +
+        postgres::CommentStatement(config_.publication, note) +
+        "; SET lock_timeout = " + std::to_string(kAgentLockWaitMs));
     if (connection_->sqlstate().empty()) RETURN_IF_ERROR(status);  // the connection is gone
   }
   return {};
 }
 
+Status Database::PublicationDropped() const {
+  return {Code::kUnavailable, Msg("publication {} was dropped", {config_.publication})};
+}
+
 Result<Inventory> Database::PrepareTables() {
   ASSIGN_OR_RETURN(const Publication publication, ReadPublication(/*ours=*/true));
-  if (publication == Publication::kMissing) {
-    // A reload of the database begins like this. The next session finds out.
-    return Status(Code::kUnavailable, Msg("publication {} was dropped", {config_.publication}));
-  }
+  if (publication == Publication::kMissing) return PublicationDropped();
   ASSIGN_OR_RETURN(Inventory inventory, ReadInventory(connection(), config_));
   if (!inventory.without_identity.empty() && config_.set_replica_identity) {
     RETURN_IF_ERROR(SetReplicaIdentityFull(inventory.without_identity));
@@ -520,8 +542,9 @@ Result<std::string> Database::OpenTransactions() {
   return Text(rows.at(0).at(0));
 }
 
-SchemaDump BeginSchemaDump(const std::string& dsn, const std::string& snapshot) {
-  return std::async(std::launch::async, postgres::DumpSchema, dsn, snapshot);
+SchemaDump BeginSchemaDump(const std::string& dsn, const std::string& snapshot,
+                           const std::stop_token& let_go) {
+  return std::async(std::launch::async, postgres::DumpSchema, dsn, snapshot, let_go);
 }
 
 }  // namespace kembar::agent

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "tools/postgres/catalog.h"
+#include "tools/postgres/standby_names.h"
 #include "tools/settings/agent_config.h"
 
 namespace kembar::agent {
@@ -22,10 +23,7 @@ using capture::Lsn;
 
 // From this version on, a generated column in a replica identity makes updates and deletes fail.
 inline constexpr int kVersionGeneratedIdentity = 180'000;
-// The command that lets commits return without this agent.
-inline constexpr Words kReleaseCommits(
-    "sudo -u postgres psql -c \"ALTER SYSTEM SET synchronous_standby_names = ''\" -c "
-    "'SELECT pg_reload_conf()'");
+using postgres::kReleaseCommits;
 
 // Lists the tables to capture, and those that cannot be captured.
 struct Inventory {
@@ -71,18 +69,21 @@ struct TableFiles {
   bool Includes(uint32_t xid) const;
 };
 
-// One ordinary connection. Its commits never wait for a synchronous standby, which may be this
-// agent itself. It waits only briefly for a lock that would block an application.
+// One ordinary connection. It waits only briefly for a lock, because the stream waits meanwhile.
 class Database {
  public:
   explicit Database(const PostgresConfig& config) : config_(config) {}
 
   // Connects, and checks wal_level and the role's privileges. kInvalid: the error says what to set.
+  // A later call replaces the connection. kPrecondition: that would lead to another database.
   Status Connect();
   // Null if the server could not be reached.
   postgres::Connection* connection() { return connection_.get(); }
   // Returns the options for a further connection. `role` is added to its application_name.
   postgres::ConnectOptions Options(const std::string& role) const;
+  // Opens a further connection for a long reading, as of this snapshot or of a new one.
+  Result<std::unique_ptr<postgres::Connection>> OpenReader(const std::string& snapshot,
+                                                           const std::stop_token& let_go) const;
 
   bool StreamsTruncate() const;
   Result<TableFiles> ReadTableFiles();
@@ -98,6 +99,8 @@ class Database {
   enum class Publication : uint8_t { kMissing, kRight, kWrongOptions, kAllTables };
   // Fails as PreparePublication does, but changes nothing.
   Result<Publication> ReadPublication(bool ours);
+  // A reload of the database begins with this error. The next session finds out.
+  Status PublicationDropped() const;
   // Creates the publication. `ours`: the agent has used it before, so it corrects wrong options.
   // Otherwise, wrong options give kInvalid, because the publication may belong to somebody else.
   Status PreparePublication(bool ours);
@@ -134,6 +137,7 @@ class Database {
 
   const PostgresConfig& config_;
   std::unique_ptr<postgres::Connection> connection_;
+  postgres::Value place_;  // tells its database, and the start of its server
   bool must_repeat_correction_ = false;
 };
 
@@ -155,7 +159,8 @@ std::string NamesText(const std::vector<TableName>& tables);
 // destructor of the last copy of a SchemaDump waits for the thread.
 using SchemaDump = std::shared_future<Result<postgres::SchemaTexts>>;
 // If `snapshot` is empty, a new snapshot is taken.
-SchemaDump BeginSchemaDump(const std::string& dsn, const std::string& snapshot);
+SchemaDump BeginSchemaDump(const std::string& dsn, const std::string& snapshot,
+                           const std::stop_token& let_go);
 inline bool IsDone(const SchemaDump& dump) {
   return dump.valid() && dump.wait_for(std::chrono::seconds(0)) == std::future_status::ready;
 }

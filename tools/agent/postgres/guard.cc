@@ -10,6 +10,7 @@
 #include <filesystem>
 #include <iterator>
 #include <sstream>
+#include <thread>
 #include <utility>
 
 #include "node/service/clock.h"
@@ -17,6 +18,7 @@
 #include "node/service/log.h"
 #include "replicator/base/time.h"
 #include "tools/agent/postgres/database.h"
+#include "tools/agent/postgres/last_known.h"
 #include "tools/agent/postgres/log_client.h"
 #include "tools/agent/postgres/publish.h"
 #include "tools/agent/reporter.h"
@@ -31,7 +33,9 @@ using postgres::Text;
 
 constexpr std::chrono::seconds kWatchEvery{2};
 constexpr int kLooksBetweenPings = 3;
-constexpr int64_t kStalledAfterNs = 10'000'000'000;
+constexpr client::Millis kLookAgain{500};  // while a session waits
+constexpr int64_t kLetGoAfterMs = 1'000;
+constexpr int64_t kBlindAfterMs = 4'000;
 
 std::optional<WalDisk> MeasureDirectory(const std::string& directory) {
   struct statvfs disk {};
@@ -75,16 +79,7 @@ Status ReadKembarSlots(Connection* connection, const PostgresConfig& config, Ser
     if (!own && (temporary || (name != config.slot && !name.starts_with("kembar_")))) continue;
     facts->slots.push_back({name, Text(row[1]), own, row[4].has_value(), postgres::Number(row[5])});
     if (!streamed) continue;
-    facts->streams = row[4].has_value();
     if (const auto lsn = capture::ParseLsn(Text(row[6])); lsn.ok()) facts->confirmed = *lsn;
-    if (!facts->streams || facts->standby_names.empty()) continue;
-    ASSIGN_OR_RETURN(
-        const postgres::Value lock,
-        connection->QueryValue("SELECT relation::regclass || ', which session ' ||"
-                               " array_to_string(pg_blocking_pids(pid), ' and ') || ' holds'"
-                               " FROM pg_locks WHERE pid = $1::int AND NOT granted",
-                               {Text(row[4])}));
-    facts->lock = Text(lock);
   }
   return {};
 }
@@ -174,40 +169,17 @@ Status RemoveHarm(Connection* connection, const PostgresConfig& config, ServerFa
   return failure;
 }
 
-// Ends the agent's reading sessions for which a statement has waited a second. Cancelling would not
-// do: the server ignores that while it waits to send rows, and CREATE INDEX CONCURRENTLY waits for
-// the snapshot itself. Every role may see these columns, and may end its own sessions.
-Status LetGo(Connection* connection, const PostgresConfig& config, std::atomic<uint64_t>* count) {
-  const std::string in_the_way =
-      " FROM pg_stat_activity WHERE usename = session_user AND datname = current_database()"
-      " AND application_name IN (left($1, 63), left($2, 63), $3) AND pid IN"
-      " (SELECT pg_catalog.unnest(pg_blocking_pids(pid)) FROM pg_locks WHERE NOT granted)";
-  const Database names(config);
-  const std::string copy = names.Options("copy").application_name;
-  const std::string snapshot = names.Options("snapshot").application_name;
-  std::vector<postgres::ValueView> readers = {copy, snapshot, postgres::kSchemaReader};
-  ASSIGN_OR_RETURN(const postgres::Value seen,
-                   connection->QueryValue("SELECT array_agg(pid)" + in_the_way, readers));
-  if (!seen) return {};
-  RETURN_IF_ERROR(connection->Execute("SELECT pg_sleep(1)"));
-  readers.emplace_back(*seen);
-  ASSIGN_OR_RETURN(const Rows still,
-                   connection->Query("SELECT pid" + in_the_way + " AND pid = ANY ($4)", readers));
-  for (const auto& row : still) {
-    if (count != nullptr) ++*count;
+// Ends reading sessions of the agent. Cancelling would not do: the server ignores that while it
+// waits to send rows, and CREATE INDEX CONCURRENTLY waits for the snapshot itself. Every role may
+// end its own sessions.
+Status LetGo(Connection* connection, const PostgresConfig& config,
+             const std::vector<std::string>& readers) {
+  for (const std::string& reader : readers) {
     LogInfo("source={} a statement waits for the agent, so it lets go and reads on later",
             config.Source());
-    RETURN_IF_ERROR(connection->Execute("SELECT pg_terminate_backend($1)", {Text(row[0])}));
+    RETURN_IF_ERROR(connection->Execute("SELECT pg_terminate_backend($1)", {reader}));
   }
   return {};
-}
-
-Result<std::unique_ptr<Connection>> OpenForGuard(const postgres::ConnectOptions& options) {
-  ASSIGN_OR_RETURN(auto connection, Connection::Open(options));
-  const std::string set = connection->in_transaction() ? "SET LOCAL " : "SET ";
-  RETURN_IF_ERROR(
-      connection->Execute(set + "synchronous_commit = 'local'; " + set + "lock_timeout = 200"));
-  return connection;
 }
 
 // A "smart" shutdown lets nobody in, and waits until all clients have gone. The capture goes on
@@ -227,7 +199,6 @@ Result<bool> ShutdownWaitsForAgent(Connection* connection, const PostgresConfig&
 
 // Replaces the alarms about harm among those that the log has of this capture.
 Status ReportHarm(const AgentConfig& config, std::vector<Alarm> alarms) {
-  RETURN_IF_ERROR(UseTls(config.tls));
   LogClient log(config, "agent/" + config.name, client::Millis(3'000));
   RETURN_IF_ERROR(log.Connect());
   const std::string item = kTroublePrefix + config.postgres->Source();
@@ -246,25 +217,53 @@ Status ReportHarm(const AgentConfig& config, std::vector<Alarm> alarms) {
   return trouble == recorded ? Status::Ok() : log.Append({PutDraft(item, std::move(trouble))});
 }
 
-}  // namespace
-
-// The agent refuses a pooler. But an earlier release may have made a slot through one.
-Result<std::unique_ptr<Connection>> ConnectGuard(const PostgresConfig& config,
-                                                 Status* database_trouble) {
-  postgres::ConnectOptions options = Database(config).Options("guard");
-  options.one_transaction_will_do = true;
-  Result<std::unique_ptr<Connection>> connection = OpenForGuard(options);
-  *database_trouble = connection.status();
-  if (connection.ok()) return connection;
-  // A database that was renamed still has its slot, and every database shows it.
-  options.database = "postgres";
-  connection = OpenForGuard(options);
-  if (!connection.ok()) return *database_trouble;
-  return connection;
+// The log's item belongs to an agent that may still write it. So beside one, only the nodes are
+// told.
+void TellOfHarm(const AgentConfig& config, std::vector<Alarm> alarms, bool agent_may_run) {
+  const Status tls = UseTls(config.tls);
+  if (tls.ok() && !agent_may_run) {
+    const Status told = ReportHarm(config, alarms);
+    if (told.ok()) alarms.clear();
+    if (!told.ok()) LogWarning("cannot write the alarms to the log: {}", told.ToString());
+  }
+  const Status raised = tls.ok() ? RaiseAtNodes(config, config.postgres->Source(), alarms) : tls;
+  if (!raised.ok()) LogWarning("cannot tell any node of the alarms: {}", raised.ToString());
 }
 
+// While commits wait for the agent, each canary is a transaction in the log.
+Status TellWithoutLook(const AgentConfig& config) {
+  constexpr int64_t kUsualCanaryS = 30;
+  const PostgresConfig& source = *config.postgres;
+  RETURN_IF_ERROR(UseTls(config.tls));
+  ASSIGN_OR_RETURN(const LastKnown known, ReadLastKnown(config));
+  const int64_t canary_s = source.canary_every_s > 0 ? source.canary_every_s : kUsualCanaryS;
+  if ((WallUs() - known.transaction_us) / 1'000 < canary_s * 1'000 + kStandstillMs) return {};
+  const std::vector<Alarm> alarms =
+      StandstillWithoutLook(known.standby_names, source.application_name);
+  for (const Alarm& alarm : alarms) LogWarning("source={} {}", source.Source(), AlarmText(alarm));
+  return alarms.empty() ? Status() : RaiseAtNodes(config, source.Source(), alarms);
+}
+
+// Looks until the answer is sure. An agent that is frozen keeps its locks, so its readers are
+// ended.
+Result<WaitLook> LookUntilSure(const PostgresConfig& config, Lookout* lookout,
+                               Standstill* standstill) {
+  const client::Deadline deadline = client::Deadline::After(client::Millis(3 * kStandstillMs));
+  while (true) {
+    ASSIGN_OR_RETURN(WaitLook look, lookout->Look());
+    standstill->Take(look, MonoMs());
+    const Status freed =
+        LetGo(lookout->connection(), config, standstill->ReadersInTheWay(kLetGoAfterMs));
+    if (!freed.ok()) LogError("source={} {}", config.Source(), freed.ToString());
+    RETURN_IF_ERROR(lookout->Rest());
+    if (standstill->sure_ms() || deadline.expired()) return look;
+    client::WaitUnlessStopped({}, std::chrono::steady_clock::now() + kLookAgain);
+  }
+}
+
+}  // namespace
+
 Result<ServerFacts> ReadServerFacts(Connection* connection, const PostgresConfig& config) {
-  const Database names(config);
   ASSIGN_OR_RETURN(
       const Rows rows,
       connection->Query(
@@ -273,10 +272,8 @@ Result<ServerFacts> ReadServerFacts(Connection* connection, const PostgresConfig
           " (SELECT setting FROM pg_settings WHERE name = 'data_directory'),"
           " inet_client_addr() IS NOT DISTINCT FROM inet_server_addr()"
           " OR inet_server_addr() << '127.0.0.0/8',"
-          " (SELECT obj_description(oid, 'pg_publication') FROM pg_publication WHERE pubname = $1),"
-          " EXISTS (SELECT FROM pg_stat_activity WHERE application_name = left($2, 63)),"
-          " EXISTS (SELECT FROM pg_stat_activity WHERE wait_event = 'SyncRep')",
-          {config.publication, names.Options("watch").application_name}));
+          " (SELECT obj_description(oid, 'pg_publication') FROM pg_publication WHERE pubname = $1)",
+          {config.publication}));
   const std::vector<postgres::Value>& row = rows.at(0);
   ServerFacts facts;
   facts.version = connection->server_version();
@@ -289,87 +286,140 @@ Result<ServerFacts> ReadServerFacts(Connection* connection, const PostgresConfig
     facts.disk = MeasureWalDisk(Text(row[3]) + "/pg_wal");
   }
   facts.given_up = postgres::ParsePublicationNote(Text(row[5])).given_up;
-  facts.agent_runs = row[6] == "t";
-  facts.commit_waits = row[7] == "t";
   RETURN_IF_ERROR(ReadKembarSlots(connection, config, &facts));
   ASSIGN_OR_RETURN(facts.failing, ReadFailingTables(connection, config));
   return facts;
 }
 
-void ServerWatch::Run(const std::stop_token& stop, const PostgresConfig& config,
-                      const Hooks& hooks) {
+void ServerWatch::Run(const std::stop_token& stop, const Hooks& hooks) {
+  // A look may hang in a login, so this has a thread of its own.
+  const std::jthread blind(std::bind_front(&ServerWatch::LetGoWhenBlind, this));
   std::string said;
+  const auto next = [this] {
+    return std::chrono::steady_clock::now() + (reader_in_the_way_ ? kLookAgain : kWatchEvery);
+  };
   do {
-    const Status ended = WatchUntilFailure(stop, config, hooks);
-    if (ended.code() == Code::kUnavailable && !stop.stop_requested() &&
-        postgres::RejectsEverybody(Database(config).Options("watch"))) {
-      hooks.on_shutdown();
+    const Status watched = Watch(hooks);
+    if (std::exchange(said, watched.message()) != watched.message() && !watched.ok()) {
+      LogWarning("source={} the server is not watched: {}", config_.Source(), watched.ToString());
     }
-    if (!ended.ok() && std::exchange(said, ended.message()) != ended.message()) {
-      LogWarning("source={} the server is not watched: {}", config.Source(), ended.ToString());
-    }
-  } while (client::WaitUnlessStopped(stop, std::chrono::steady_clock::now() + kWatchEvery));
+  } while (client::WaitUnlessStopped(stop, next()));
+  lookout_.Leave();
 }
 
-Status ServerWatch::WatchUntilFailure(const std::stop_token& stop, const PostgresConfig& config,
-                                      const Hooks& hooks) {
-  ASSIGN_OR_RETURN(const auto connection, OpenForGuard(Database(config).Options("watch")));
-  std::optional<Lsn> awaited;  // what was confirmed at the last look, if the server was ahead
-  int64_t moved_ns = MonoNs();
-  int64_t uncopied_ns = MonoNs();
-  uint64_t looks = 0;
-  do {
-    if (++looks % kLooksBetweenPings == 0) {
-      ASSIGN_OR_RETURN(const bool awaited_to_go, ShutdownWaitsForAgent(connection.get(), config));
-      if (awaited_to_go) return {Code::kUnavailable, kServerShutsDown};
-    }
-    if (Status freed = LetGo(connection.get(), config, &let_go_); !freed.ok()) {
-      if (connection->is_lost()) return freed;
-      LogError("source={} {}", config.Source(), freed.ToString());
-    }
-    ASSIGN_OR_RETURN(ServerFacts facts, ReadServerFacts(connection.get(), config));
-    if (awaited != facts.confirmed) moved_ns = MonoNs();
-    awaited = facts.confirmed < facts.written ? std::optional(facts.confirmed) : std::nullopt;
-    facts.stalled = awaited && MonoNs() - moved_ns >= kStalledAfterNs;
-    // The alarm outlasts the new copy, because it can reach the log only when the line is back.
-    if (facts.given_up.empty() || !facts.streams || !hooks.is_copied()) uncopied_ns = MonoNs();
-    const bool told = MonoNs() - uncopied_ns >= 2 * config.lag_warn_s * 1'000'000'000;
-    Status status = told ? NoteGivenUp(connection.get(), config, "") : Status::Ok();
-    const size_t failing = facts.failing.size();
-    if (Status removed = RemoveHarm(connection.get(), config, &facts); !removed.ok()) {
-      status = removed;
-    }
-    if (facts.failing.size() < failing) hooks.on_unpublished();
-    if (!status.ok()) LogError("source={} {}", config.Source(), status.ToString());
+Status ServerWatch::Watch(const Hooks& hooks) {
+  const Result<WaitLook> look = Look();
+  // The words of a refusal may be in any language, so the server is asked.
+  bool shuts_down = !look.ok() && lookout_.is_outside() &&
+                    postgres::RejectsEverybody(Database(config_).Options("watch"));
+  if (look.ok() && !look->catalog_locked && ++looks_ % kLooksBetweenPings == 0) {
+    ASSIGN_OR_RETURN(shuts_down, ShutdownWaitsForAgent(lookout_.connection(), config_));
+  }
+  if (shuts_down) {
+    lookout_.Leave();
+    hooks.on_shutdown();
+    return {Code::kUnavailable, kServerShutsDown};
+  }
+  RETURN_IF_ERROR(lookout_.trouble());
+  return Guard(*look, hooks);
+}
+
+Result<WaitLook> ServerWatch::Look() {
+  {
     const MutexLock lock(&mutex_);
-    seen_ = {std::move(facts), WallUs()};
-  } while (client::WaitUnlessStopped(stop, std::chrono::steady_clock::now() + kWatchEvery));
+    standstill_.NoteAsking(MonoMs());
+  }
+  Result<WaitLook> look = lookout_.Look();
+  std::vector<std::string> readers;
+  {
+    const MutexLock lock(&mutex_);
+    const bool down = look.status().cause() == Cause::kServerDown;
+    if (down) standstill_.NoteDown(MonoMs());
+    if (look.ok()) standstill_.Take(*look, MonoMs());
+    // A role that may never look must still be able to copy.
+    if (look.ok() || down || look.status().code() == Code::kInvalid) {
+      sight_ms_ = MonoMs();
+      if (readers_.stop_requested()) readers_ = {};
+    }
+    reader_in_the_way_ = look.ok() && !standstill_.ReadersInTheWay(0).empty();
+    if (look.ok()) readers = standstill_.ReadersInTheWay(kLetGoAfterMs);
+  }
+  let_go_ += readers.size();
+  const Status freed = LetGo(lookout_.connection(), config_, readers);
+  if (!freed.ok()) LogError("source={} {}", config_.Source(), freed.ToString());
+  return look;
+}
+
+Status ServerWatch::Guard(const WaitLook& look, const Hooks& hooks) {
+  Connection* const connection = lookout_.connection();
+  ASSIGN_OR_RETURN(ServerFacts facts, ReadServerFacts(connection, config_));
+  // The alarm outlasts the new copy, because it can reach the log only when the line is back.
+  if (facts.given_up.empty() || !look.streams || !hooks.is_copied()) uncopied_ms_ = MonoMs();
+  const bool told = MonoMs() - uncopied_ms_ >= 2 * config_.lag_warn_s * 1'000;
+  Status status = told ? NoteGivenUp(connection, config_, "") : Status::Ok();
+  const size_t failing = facts.failing.size();
+  if (Status removed = RemoveHarm(connection, config_, &facts); !removed.ok()) status = removed;
+  if (facts.failing.size() < failing) hooks.on_unpublished();
+  if (!status.ok()) LogError("source={} {}", config_.Source(), status.ToString());
+  const MutexLock lock(&mutex_);
+  seen_.facts = std::move(facts);
+  seen_.time_us = WallUs();
   return {};
+}
+
+void ServerWatch::LetGoWhenBlind(const std::stop_token& stop) {
+  client::Millis left(0);
+  while (client::WaitUnlessStopped(stop,
+                                   std::chrono::steady_clock::now() + std::max(left, kLookAgain))) {
+    const MutexLock lock(&mutex_);
+    left = client::Millis(sight_ms_ + kBlindAfterMs - MonoMs());
+    if (left.count() > 0 || readers_.stop_requested()) continue;
+    LogInfo("source={} the watch is blind, so all readers let go", config_.Source());
+    ++let_go_;
+    readers_.request_stop();
+  }
+}
+
+ServerWatch::Seen ServerWatch::seen() {
+  const MutexLock lock(&mutex_);
+  seen_.facts.standstill = standstill_.Alarms(MonoMs(), moved_ms_);
+  seen_.sure_ms = standstill_.sure_ms();
+  return seen_;
+}
+
+void ServerWatch::Recall(const std::string& standby_names) {
+  const MutexLock lock(&mutex_);
+  standstill_.Recall(standby_names);
+}
+
+std::stop_token ServerWatch::ForReader() const {
+  const MutexLock lock(&mutex_);
+  return readers_.get_token();
 }
 
 Status GuardOnce(const AgentConfig& config) {
   if (!config.postgres) return {};
   const PostgresConfig& source = *config.postgres;
-  Status failure;
-  ASSIGN_OR_RETURN(const auto connection, ConnectGuard(source, &failure));
-  ASSIGN_OR_RETURN(ServerFacts facts, ReadServerFacts(connection.get(), source));
-  facts.stalled = !facts.streams && !facts.agent_runs;
-  // An agent that is frozen keeps its locks. This comes first, because behind a pooler a note that
-  // cannot be written ends the one transaction.
-  if (Status freed = LetGo(connection.get(), source, nullptr); !freed.ok()) failure = freed;
-  if (Status removed = RemoveHarm(connection.get(), source, &facts); !removed.ok()) {
-    failure = removed;
+  Lookout lookout(source, Lookout::Kind::kOnce);
+  Standstill standstill(source.application_name);
+  const Result<WaitLook> look = LookUntilSure(source, &lookout, &standstill);
+  if (!look.ok() && look.status().cause() != Cause::kServerDown) {
+    const Status told = TellWithoutLook(config);
+    if (!told.ok()) LogWarning("cannot tell whether commits wait: {}", told.ToString());
   }
-  if (connection->in_transaction()) RETURN_IF_ERROR(connection->Execute("COMMIT"));
+  RETURN_IF_ERROR(look.status());
+  ServerFacts facts;
+  const Status read = lookout.Ask([&](Connection* connection) -> Status {
+    ASSIGN_OR_RETURN(facts, ReadServerFacts(connection, source));
+    return {};
+  });
+  const Status removed = read.ok() ? RemoveHarm(lookout.connection(), source, &facts) : read;
+  const Status committed = lookout.Rest();
+  facts.standstill = standstill.Alarms(MonoMs(), MonoMs());
   const std::vector<Alarm> alarms = HarmAlarms(facts, source);
   for (const Alarm& alarm : alarms) LogWarning("source={} {}", source.Source(), AlarmText(alarm));
-  if (const Status told = facts.agent_runs ? Status::Ok() : ReportHarm(config, alarms);
-      !told.ok()) {
-    LogWarning("cannot write the alarms to the log: {}", told.ToString());
-    const Status raised = RaiseAtNodes(config, source.Source(), alarms);
-    if (!raised.ok()) LogWarning("cannot tell any node of them: {}", raised.ToString());
-  }
-  RETURN_IF_ERROR(failure);
+  if (!look->agent_looks) TellOfHarm(config, alarms, look->agent_runs || !read.ok());
+  for (const Status& status : {committed, removed, lookout.trouble()}) RETURN_IF_ERROR(status);
   for (const KembarSlot& slot : facts.slots) {
     if ((!slot.own && slot.active) || !FillsDisk(slot, facts, source)) continue;
     return {Code::kFull,

@@ -5,15 +5,19 @@
 //
 // It needs only the server, never the log. The running agent does this work on a thread of its own.
 // `kembar-agent --guard` does the same once, so that a timer can do it while the agent is dead.
-// harm.h has the decisions.
+// harm.h and standstill.h have the decisions.
 #pragma once
 
 #include <atomic>
 #include <functional>
+#include <optional>
 #include <stop_token>
+#include <string>
 
+#include "node/service/clock.h"
 #include "node/service/mutex.h"
 #include "tools/agent/postgres/harm.h"
+#include "tools/agent/postgres/lookout.h"
 #include "tools/postgres/connection.h"
 
 namespace kembar::agent {
@@ -21,23 +25,18 @@ namespace kembar::agent {
 inline constexpr Words kServerShutsDown(
     "PostgreSQL shuts down, so the agent leaves it; the slot keeps what was not recorded");
 
-// Connects for one look at the server. If the captured database cannot be entered,
-// `database_trouble` says why, and another database is used. If the connection is in a transaction,
-// the caller must commit it.
-Result<std::unique_ptr<postgres::Connection>> ConnectGuard(const PostgresConfig& config,
-                                                           Status* database_trouble);
-
-// Changes nothing. It leaves `stalled` false, because one look cannot tell.
+// Changes nothing. It leaves `standstill` empty, because one look cannot tell.
 Result<ServerFacts> ReadServerFacts(postgres::Connection* connection, const PostgresConfig& config);
 
 // Guards the server every two seconds.
 //
-// Thread-safety: Run belongs to one thread. Any thread may call seen and let_go.
+// Thread-safety: Run belongs to one thread. Any thread may call the other methods.
 class ServerWatch {
  public:
   struct Seen {
     ServerFacts facts;
-    int64_t time_us = 0;  // 0: the server has not answered yet
+    int64_t time_us = 0;             // 0: the server has not answered yet
+    std::optional<int64_t> sure_ms;  // see Standstill
   };
   struct Hooks {
     std::function<bool()> is_copied;       // whether the log is complete, and the agent streams
@@ -46,26 +45,44 @@ class ServerWatch {
     std::function<void()> on_shutdown;
   };
 
-  // Works until `stop`. After a failure it connects again.
-  void Run(const std::stop_token& stop, const PostgresConfig& config, const Hooks& hooks);
-  Seen seen() const {
-    const MutexLock lock(&mutex_);
-    return seen_;
-  }
+  explicit ServerWatch(const PostgresConfig& config) : config_(config) {}
+
+  // Works until `stop`.
+  void Run(const std::stop_token& stop, const Hooks& hooks);
+  Seen seen();
+  void Recall(const std::string& standby_names);  // see Standstill
+  void NoteStreamMoved() { moved_ms_ = MonoMs(); }
+
+  // It is stopped while the watch is blind. A reader cannot know then who waits for it.
+  std::stop_token ForReader() const;
   // How often it has ended a read of the agent. It counts before it does so.
   uint64_t let_go() const { return let_go_; }
 
  private:
-  Status WatchUntilFailure(const std::stop_token& stop, const PostgresConfig& config,
-                           const Hooks& hooks);
+  Status Watch(const Hooks& hooks);
+  Result<WaitLook> Look();
+  Status Guard(const WaitLook& look, const Hooks& hooks);
+  void LetGoWhenBlind(const std::stop_token& stop);
+
+  const PostgresConfig& config_;
+  // Only Run uses these four.
+  Lookout lookout_{config_, Lookout::Kind::kWatch};
+  uint64_t looks_ = 0;
+  bool reader_in_the_way_ = false;
+  int64_t uncopied_ms_ = MonoMs();
 
   std::atomic<uint64_t> let_go_ = 0;
+  std::atomic<int64_t> moved_ms_ = MonoMs();
   mutable Mutex mutex_;
   Seen seen_ GUARDED_BY(mutex_);
+  Standstill standstill_ GUARDED_BY(mutex_){config_.application_name};
+  int64_t sight_ms_ GUARDED_BY(mutex_) = MonoMs();
+  std::stop_source readers_ GUARDED_BY(mutex_);
 };
 
-// Guards the server once. If no agent runs, it also writes its alarms into the log. An error: the
-// server could not be guarded, or its disk fills and the slot must stay.
+// Guards the server once. It takes ten seconds if a session waits. Unless the agent looks itself,
+// it also raises the alarms. An error: the server could not be guarded, or its disk fills and the
+// slot must stay.
 Status GuardOnce(const AgentConfig& config);
 
 }  // namespace kembar::agent

@@ -17,12 +17,6 @@ constexpr uint64_t kKeptBlindlyBytes = uint64_t{32} << 30;
 
 std::string WholeMiB(uint64_t bytes) { return std::to_string(bytes >> 20); }
 
-std::string WhyCommitsWait(const ServerFacts& facts) {
-  if (!facts.lock.empty()) return Msg("its stream waits for a lock on {}", {facts.lock}).English();
-  return facts.streams ? Msg("it does not confirm them").English()
-                       : Msg("it does not read its slot").English();
-}
-
 bool IsAtOrBelow(const std::string& path, const std::string& directory) {
   return directory == "/" || (path + "/").starts_with(directory + "/");
 }
@@ -69,7 +63,7 @@ std::vector<KembarSlot> SlotsToGiveUp(const ServerFacts& facts, const PostgresCo
 }
 
 std::vector<Alarm> HarmAlarms(const ServerFacts& facts, const PostgresConfig& config) {
-  std::vector<Alarm> alarms;
+  std::vector<Alarm> alarms = facts.standstill;
   uint64_t kept = 0;
   bool fills = false;
   std::vector<std::string> left;
@@ -87,12 +81,6 @@ std::vector<Alarm> HarmAlarms(const ServerFacts& facts, const PostgresConfig& co
   }
   if (!left.empty()) alarms.push_back({Condition::kSlotLeftBehind, {restore::NamesText(left)}});
   if (!facts.given_up.empty()) alarms.push_back({Condition::kSlotGivenUp, {facts.given_up}});
-  // If the setting names others, too, one of them may be confirming the commits.
-  const std::vector<std::string> names = postgres::StandbyNames(facts.standby_names);
-  const bool waits = facts.commit_waits || (names.size() == 1 && names.front() != "*");
-  if (facts.stalled && waits && NamesStandby(facts.standby_names, config.application_name)) {
-    alarms.push_back({Condition::kCommitsWait, {WhyCommitsWait(facts)}});
-  }
   std::vector<std::string> failing;
   failing.reserve(facts.failing.size());
   for (const TableName& table : facts.failing) failing.push_back(table.Display());
@@ -103,7 +91,7 @@ std::vector<Alarm> HarmAlarms(const ServerFacts& facts, const PostgresConfig& co
 bool IsHarm(Condition condition) {
   using enum Condition;
   return condition == kWalFillsDisk || condition == kWalKept || condition == kSlotLeftBehind ||
-         condition == kSlotGivenUp || condition == kCommitsWait || condition == kUpdatesFail;
+         condition == kSlotGivenUp || condition == kUpdatesFail || StopsApplication(condition);
 }
 
 bool IsOnDiskOf(std::string_view mountinfo, const std::string& above, const std::string& path) {

@@ -43,16 +43,12 @@ struct ServerFacts {
   std::optional<WalDisk> disk;  // unset: it cannot be measured from here
   bool limits_wal = false;      // max_slot_wal_keep_size is set
   std::string standby_names;    // synchronous_standby_names
-  bool agent_runs = false;
-  bool commit_waits = false;  // a session that this role can see waits for a standby
 
-  // These four describe the slot that the agent streams.
-  bool streams = false;
+  // These two describe the slot that the agent streams.
   capture::Lsn confirmed = 0;
   capture::Lsn written = 0;  // the server has written WAL up to here
-  std::string lock;          // the lock for which the stream waits; empty: none
 
-  bool stalled = false;            // for some time nothing was confirmed, although the server wrote
+  std::vector<Alarm> standstill;   // see standstill.h
   std::string given_up;            // when and why the slot was given up; empty: it was not
   std::vector<TableName> failing;  // published tables that the server refuses to update
 

@@ -16,9 +16,9 @@ struct PublishWaits {
   int writers_ms;      // for open transactions that wrote to the table; new writers wait, too
 };
 constexpr PublishWaits kPublishAtOnce{.maintenance_ms = 50, .writers_ms = 1};
-// Autovacuum gives way after a second. The wait for writers is shorter than the server's
-// deadlock_timeout, so that the server never ends a transaction of the application for us.
-constexpr PublishWaits kPublishPatiently{.maintenance_ms = 1'500, .writers_ms = 250};
+// Autovacuum gives way after a second.
+constexpr PublishWaits kPublishPatiently{.maintenance_ms = 1'500,
+                                         .writers_ms = postgres::kBelowDeadlockMs};
 
 // Returns the statements that keep writers away from the tables. LOCK needs the right to change
 // rows, which an owner may have given up. Then a change of the owner to itself takes a lock.
@@ -47,9 +47,8 @@ Status PublishWithin(postgres::Connection* connection, const PostgresConfig& con
     return "ONLY " + postgres::QuoteTable(table.shape.name);
   });
   Status status = connection->Execute(
-      "BEGIN; SET LOCAL synchronous_commit = 'local'; SET LOCAL lock_timeout = " +
-      std::to_string(waits.maintenance_ms) + "; ALTER PUBLICATION " +
-      postgres::QuoteIdent(config.publication) + " ADD TABLE " + names +
+      "BEGIN; SET LOCAL lock_timeout = " + std::to_string(waits.maintenance_ms) +
+      "; ALTER PUBLICATION " + postgres::QuoteIdent(config.publication) + " ADD TABLE " + names +
       "; SET LOCAL lock_timeout = " + std::to_string(waits.writers_ms) + "; " + locks + " COMMIT");
   if (!status.ok()) RETURN_IF_ERROR(connection->Execute("ROLLBACK"));
   return status;

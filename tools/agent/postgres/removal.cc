@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/agent/postgres/removal.h"
 
+#include <algorithm>
 #include <optional>
 
 #include "node/service/log.h"
@@ -59,12 +60,12 @@ Status ReleaseServer(postgres::Connection* connection, const PostgresConfig& sou
 Status RemovalStep(const PostgresConfig& source, const std::string& file, bool releases) {
   const Msg way_out = Msg("if this server has no slot there any more: mv {} {}",
                           {ShellWord(file), ShellWord(file + ".retired")});
-  Status database_trouble;
-  const auto connection = ConnectGuard(source, &database_trouble);
-  if (!connection.ok() && !releases) return {};
+  Lookout lookout(source, Lookout::Kind::kOnce);
+  const Status entered = lookout.Ask([](postgres::Connection*) { return Status(); });
+  postgres::Connection* const connection = lookout.connection();
+  if (!entered.ok() && !releases) return {};
   // `init` writes the configuration, and only `protect` makes the role.
-  if (connection.status().message().find("role \"kembar\" does not exist") != std::string::npos)
-    return {};
+  if (entered.message().find("role \"kembar\" does not exist") != std::string::npos) return {};
   const auto must_stay = [&](const Status& why) {
     return why.Prepend(Msg("the package stays, because slot {} needs its guard", {source.slot}))
         .WithHint(
@@ -72,11 +73,11 @@ Status RemovalStep(const PostgresConfig& source, const std::string& file, bool r
                 ? Msg("start PostgreSQL, and remove the package again; {}", {way_out})
                 : Msg("drop the slot yourself: {}; {}", {DropSlotCommand(source.slot), way_out}));
   };
-  if (!connection.ok()) return must_stay(connection.status());
+  if (!entered.ok()) return must_stay(entered);
   const client::Deadline deadline = client::Deadline::After(kAgentGoesWithin);
   for (client::Backoff backoff;;) {
-    RETURN_IF_ERROR((*connection)->Execute("SELECT pg_stat_clear_snapshot()"));
-    const Result<ServerFacts> read = ReadServerFacts(connection->get(), source);
+    RETURN_IF_ERROR(connection->Execute("SELECT pg_stat_clear_snapshot()"));
+    const Result<ServerFacts> read = ReadServerFacts(connection, source);
     if (!read.ok()) return releases ? must_stay(read.status()) : Status();
     const ServerFacts& facts = *read;
     if (NamesStandby(facts.standby_names, source.application_name)) {
@@ -84,8 +85,11 @@ Status RemovalStep(const PostgresConfig& source, const std::string& file, bool r
               Msg("to end this: {}", {kReleaseCommits})};
     }
     if (!releases) return {};
-    if (!facts.streams && !facts.agent_runs)
-      return ReleaseServer(connection->get(), source, facts, !database_trouble.ok());
+    const Result<WaitLook> look = ReadWaits(connection, source);
+    if (!look.ok()) return must_stay(look.status());
+    const auto is_read = [](const KembarSlot& slot) { return slot.own && slot.active; };
+    if (std::ranges::none_of(facts.slots, is_read) && !look->agent_runs)
+      return ReleaseServer(connection, source, facts, !lookout.trouble().ok());
     if (!backoff.Wait(deadline)) {
       return {Code::kPrecondition,
               Msg("the package stays, because an agent still uses slot {}", {source.slot}),

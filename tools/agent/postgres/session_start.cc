@@ -9,6 +9,7 @@
 #include "replicator/schema/protocols.h"
 #include "tools/agent/incident_watcher.h"
 #include "tools/agent/postgres/identity.h"
+#include "tools/agent/postgres/last_known.h"
 #include "tools/agent/postgres/load_rows.h"
 #include "tools/agent/postgres/session.h"
 #include "tools/agent/postgres/start_facts.h"
@@ -21,6 +22,20 @@ SessionPause::Reach ReachOf(const SourceStats& stats, int64_t began_us) {
   using enum SessionPause::Reach;
   if (stats.state == "starting") return kNotBegun;
   return stats.progress_us > began_us + kSessionWorksAfterUs ? kWorked : kBegun;
+}
+
+// Learns what an earlier process knew. If the log does not answer, the session will report that.
+bool Recall(SessionContext* context) {
+  const Result<LastKnown> known = ReadLastKnown(context->config);
+  if (!known.ok()) return false;
+  context->watch.Recall(known->standby_names);
+  context->stats.earlier_us = known->transaction_us;
+  return true;
+}
+
+Status RunSession(SessionContext* context, const std::stop_token& stop) {
+  SessionShared shared{context, stop};
+  return Session(&shared).Run();
 }
 
 // Starts one session after the other, until `stop` or until an error must end the agent.
@@ -41,13 +56,13 @@ Status RunSessions(SessionContext* context, const std::stop_token& stop) {
                                        ++context->shutdowns;
                                        context->wakeup.Wake();
                                      }};
-  const std::jthread watch([context, &hooks](const std::stop_token& ends) {
-    context->watch.Run(ends, *context->config.postgres, hooks);
-  });
+  const std::jthread watch(
+      [context, &hooks](const std::stop_token& ends) { context->watch.Run(ends, hooks); });
   SourceStats& stats = context->stats;
   SessionPause pauses;
-  while (true) {
-    Status status = Session(context, stop).Run();
+  for (bool recalled = false;;) {
+    recalled = recalled || Recall(context);
+    Status status = RunSession(context, stop);
     if (status.ok() || stop.stop_requested()) return {};
     if (stats.wrong_setup && context->first.may_refuse) return status;
     if (status.code() == Code::kDiverged) context->diverged = true;
@@ -84,6 +99,7 @@ Component MakePostgres(const AgentConfig& config, FirstStart first) {
     stats.NoteServer(std::move(seen.facts), seen.time_us);
     stats.accepted = context->accepted_tables;
     Report said = ReportOf(stats, *context->config.postgres, WallUs(), page);
+    said.sure_ms = seen.sure_ms;
     said.on_accepted = [context](AcceptedGaps tables) {
       const MutexLock accepting(&context->mutex);
       context->accepted_tables = std::move(tables);
@@ -108,10 +124,11 @@ Component MakePostgres(const AgentConfig& config, FirstStart first) {
 Status Session::Run() {
   stats_.state = "starting";
   stats_.waits_for.clear();
+  stats_.side_trouble.clear();
   context_->Publish();
   RETURN_IF_ERROR(NoteWrongSetup(database_.Connect()));
-  ASSIGN_OR_RETURN(stream_, postgres::ReplicationStream::Open(database_.Options("")));
-  ASSIGN_OR_RETURN(const postgres::SystemIdentity identity, stream_->IdentifySystem());
+  ASSIGN_OR_RETURN(stream_.connection, postgres::ReplicationStream::Open(database_.Options("")));
+  ASSIGN_OR_RETURN(const postgres::SystemIdentity identity, stream_.connection->IdentifySystem());
   RETURN_IF_ERROR(log_.Connect());
 
   // These checks can refuse the start, before anything is written to the server or the log.
@@ -130,7 +147,7 @@ Status Session::Run() {
   if (recorded != EncodeIdentity(identity)) {
     drafts.push_back(PutDraft(kIdentityPrefix + source_, EncodeIdentity(identity)));
   }
-  RETURN_IF_ERROR(AddOffice(&drafts));
+  RETURN_IF_ERROR(office_.AddOffice(&drafts));
   ASSIGN_OR_RETURN(const LogStanding standing,
                    log_.Fence(drafts, plan.discontinues ? std::optional(plan.stream) : std::nullopt,
                               before.position));
@@ -144,16 +161,12 @@ Status Session::Run() {
   }
   RETURN_IF_ERROR(PrepareServer(standing.marker));
   RETURN_IF_ERROR(PrepareSlot(plan, facts));
-  RETURN_IF_ERROR(LoadLog());
-  RETURN_IF_ERROR(LoadVanished());
-  RETURN_IF_ERROR(LoadUnseen());
+  RETURN_IF_ERROR(LoadLog(plan));
+  RETURN_IF_ERROR(vanished_.Load(plan.verdict == Beginning::Verdict::kAccept));
   RETURN_IF_ERROR(StartStream(standing));
   Status ended = Loop();
-  stream_.reset();  // the server must not wait until the other parts have ended
-  CountAcknowledged();
-  // The next session repeats an audit that was not finished.
-  if (comparing_ || compared_ || (snapshot_ && snapshot_->purpose == Purpose::kCompare))
-    context_->audit_wanted = true;
+  stream_.connection.reset();  // the server must not wait until the other parts have ended
+  progress_.CountAcknowledged();
   return ended;
 }
 
@@ -198,11 +211,11 @@ Status Session::AwaitReload() {
 
 // Reads what the log holds. That includes the package of each row, and the counts of equal rows in
 // tables without a key.
-Status Session::LoadLog() {
-  ASSIGN_OR_RETURN(recorded_, log_.ReadCaptured());
-  state_.BeginSession(std::move(recorded_.tables));
-  RETURN_IF_ERROR(LoadShapes());
-  rewrite_packages_ = recorded_.mapping != postgres_.mapping.stored();
+Status Session::LoadLog(const Beginning& plan) {
+  ASSIGN_OR_RETURN(restore::Captured recorded, log_.ReadCaptured());
+  state_.BeginSession(std::exchange(recorded.tables, {}));
+  RETURN_IF_ERROR(schema_.LoadShapes(recorded));
+  snapshots_.Load(recorded.mapping, plan.stream);
   RETURN_IF_ERROR(LoadRows(postgres_, stop_, &log_, &state_));
   if (!context_->earlier_rows) context_->earlier_rows = state_.tables.empty() ? 0 : log_.as_of();
   const std::optional<capture::UnitTable>& units = postgres_.mapping.unit_table();
@@ -220,7 +233,7 @@ Status Session::PrepareServer(const Marker& logged) {
   if (postgres_.canary_every_s > 0) {
     Status status = database_.PrepareCanary();
     if (status.code() == Code::kUnavailable) return status;
-    SetCanary(status);
+    progress_.SetCanary(status);
   }
   RETURN_IF_ERROR(NoteWrongSetup(database_.PreparePublication(/*ours=*/logged.lsn != 0)));
   if (const Status shared = database_.ShareOwnObjects(); !shared.ok()) {
@@ -236,9 +249,6 @@ Status Session::PrepareServer(const Marker& logged) {
 }
 
 Status Session::PrepareSlot(const Beginning& plan, const StartFacts& facts) {
-  complete_ = plan.way == Beginning::Way::kStream;
-  continuity_ = plan.stream;
-  accepted_ = plan.verdict == Beginning::Verdict::kAccept;
   ends_set_back_ = plan.verdict == Beginning::Verdict::kEndByStream;
   if (plan.new_slot) {
     ASSIGN_OR_RETURN(const std::optional<SlotState> slot, database_.ReadSlot());
@@ -251,37 +261,14 @@ Status Session::PrepareSlot(const Beginning& plan, const StartFacts& facts) {
     ++stats_.slots_lost;
     if (plan.expected) ++stats_.slots_lost_accepted;
   }
-  if (!complete_) return plan.new_slot ? CreateSlot() : Status::Ok();
-  const Marker& logged = batches_.ended = facts.marker;
-  if (logged.last) confirmed_ = logged.lsn;
-  // The stream starts at the slot's position. The server sends again what the log holds beyond it.
-  if (facts.confirmed < logged.lsn) capturer_.ExpectResent();
+  if (plan.way != Beginning::Way::kStream)
+    return plan.new_slot ? snapshots_.CreateSlot() : Status::Ok();
+  stream_.Continue(facts.marker, facts.confirmed);
   return {};
 }
 
-Status Session::CreateSlot() {
-  LogInfo("source={} creating slot {}", source_, postgres_.slot);
-  say_at_ = Clock::now() + std::chrono::seconds(2);
-  RETURN_IF_ERROR(stream_->BeginCreateSlot(postgres_.slot, false));
-  while (!stop_.stop_requested()) {
-    ASSIGN_OR_RETURN(const auto slot, PollSlot(stream_.get(), 200));
-    if (slot) return {};
-  }
-  return {Code::kCancelled, Msg("stopping")};
-}
-
 Status Session::StartStream(const LogStanding& standing) {
-  writer_.emplace(log_, standing, &context_->wakeup);
-  RETURN_IF_ERROR(NoteStreamFailure(stream_->Start(postgres_.slot, postgres_.publication)));
-  if (complete_ && standing.marker.stream == capture::Continuity::kUnbroken) {
-    // A copy was interrupted. It ends here, and its tables are still marked in the log.
-    batches_.open.marker = standing.marker;
-    ++batches_.open.marker.part;
-    RETURN_IF_ERROR(batches_.End(true));
-  } else if (complete_ && standing.marker.last) {
-    state_.undo.Mark(0, standing.marker);
-    state_.undo.Settle(0, log_.as_of());
-  }
+  RETURN_IF_ERROR(stream_.Start(standing));
   context_->first = {};
   context_->began_us = WallUs();
   if (standing.marker.last && standing.marker.committed_us != 0) {
@@ -289,11 +276,11 @@ Status Session::StartStream(const LogStanding& standing) {
   }
   LogInfo("source={} streaming from {} log={} position={} packages={}{}", source_,
           capture::FormatLsn(batches_.ended.lsn), log_.log(), standing.position,
-          state_.packages.size(), complete_ ? "" : ", after a copy of everything");
-  stats_.state = complete_ ? "streaming" : "copying";
-  if (!complete_) stats_.canary_us = 0;  // no canary is written during the copy
+          state_.packages.size(), stream_.complete() ? "" : ", after a copy of everything");
+  stats_.state = stream_.complete() ? "streaming" : "copying";
+  if (!stream_.complete()) stats_.canary_us = 0;  // no canary is written during the copy
   context_->Publish();
-  return ends_set_back_ ? Status() : CheckSchema();
+  return ends_set_back_ ? Status() : schema_.CheckSchema();
 }
 
 }  // namespace kembar::agent

@@ -60,29 +60,4 @@ Result<std::vector<v1::Draft>> Session::BecomeWriter(const postgres::SystemIdent
   return std::move(admission->claim);
 }
 
-Status Session::CheckStillWriter() const {
-  if (context_->writer->holds()) return {};
-  return {Code::kUnavailable,
-          Msg("this agent was told to stop, or another one has taken the source")};
-}
-
-// A person waits for the last row. The stream lacks sequences, large objects and the schema, so
-// these are read now, whatever their periods are.
-Status Session::Flush() {
-  // A commit that does not wait for the disk is written within this time.
-  constexpr int64_t kWrittenUs = 700'000;
-  const int64_t asked_us = context_->writer->flush_us();
-  if (asked_us == 0) return {};
-  if (std::exchange(flush_us_, asked_us) != asked_us) {
-    sequences_.done = large_objects_.done = schema_.done = std::nullopt;
-  }
-  const auto waits = [](const Period& period) { return period.every_s > 0 && !period.done; };
-  const bool done = !waits(sequences_) && !waits(large_objects_) && !waits(schema_) &&
-                    !schema_dump_.valid() && state_.pending.empty() &&
-                    stats_.caught_up_us >= asked_us + kWrittenUs;
-  if (done) RETURN_IF_ERROR(WaitIdle());
-  context_->writer->Flushed(asked_us, done ? 0 : 1 + stats_.lag_bytes + state_.pending.size());
-  return {};
-}
-
 }  // namespace kembar::agent

@@ -3,10 +3,12 @@
 
 #include <algorithm>
 #include <string>
+#include <utility>
 
 #include "node/service/clock.h"
 #include "replicator/base/escape.h"
 #include "replicator/schema/writer.h"
+#include "tools/agent/postgres/commit_checks.h"
 #include "tools/agent/postgres/guard.h"
 #include "tools/agent/postgres/identity.h"
 #include "tools/agent/postgres/log_client.h"
@@ -18,7 +20,6 @@ namespace kembar::agent {
 namespace {
 
 constexpr int kVersionWalLimit = 130'000;
-constexpr int kVersionSynchronousTruncate = 140'000;
 
 // Asks the log what the running agent says of its sessions. A report may be a few seconds old, so
 // an agent that has just recovered gets the time to take it back.
@@ -32,7 +33,7 @@ Status CheckRunningCapture(const PostgresConfig& source, Database* database, Log
              alarm.condition == Condition::kCaptureBlocked;
     });
     if (fails == alarms.end()) return {};
-    ASSIGN_OR_RETURN(const ServerFacts server, ReadServerFacts(database->connection(), source));
+    ASSIGN_OR_RETURN(const WaitLook server, ReadWaits(database->connection(), source));
     if (!server.agent_runs) return {};
     if (deadline.expired())
       return {Code::kPrecondition, AlarmMsg(*fails), Msg("journalctl -u kembar-agent")};
@@ -129,28 +130,6 @@ Status CheckLeftBehind(const ServerFacts& facts) {
   return {};
 }
 
-Check CheckCommits(const ServerFacts& facts, const PostgresConfig& config) {
-  Check check{.what = "commits", .result = {}};
-  if (!NamesStandby(facts.standby_names, config.application_name)) return check;
-  if (facts.confirmed == 0 || !facts.lock.empty()) {
-    check.result = {
-        Code::kPrecondition,
-        Msg("commits wait for this agent, and it cannot confirm them: {}",
-            {facts.lock.empty() ? Msg("it has no slot yet")
-                                : Msg("its stream waits for a lock on {}", {facts.lock})}),
-        kReleaseCommits};
-    return check;
-  }
-  Msg text = Msg(
-      "commits wait for this agent, so the application stops while the agent or a site is down");
-  if (facts.version < kVersionSynchronousTruncate) {
-    text = Msg("{}; and before PostgreSQL 14, one TRUNCATE stops every commit until somebody helps",
-               {text});
-  }
-  check.warning = {Code::kPrecondition, text, Msg("to end this: {}", {kReleaseCommits})};
-  return check;
-}
-
 Check CheckStatements(const ServerFacts& facts, const PostgresConfig& config, Database* database) {
   Check check{.what = "statements", .result = {}};
   if (!facts.failing.empty()) {
@@ -196,7 +175,8 @@ std::vector<Check> CheckCapture(const AgentConfig& config, Database* database, b
   }
   checks.push_back(CheckRoomForWal(*facts, source));
   checks.push_back({Msg("other slots").English(), CheckLeftBehind(*facts)});
-  checks.push_back(CheckCommits(*facts, source));
+  for (Check& check : CheckCommits(database->connection(), source))
+    checks.push_back(std::move(check));
   checks.push_back(CheckStatements(*facts, source, database));
   return checks;
 }

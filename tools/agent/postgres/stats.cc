@@ -42,7 +42,12 @@ std::vector<Alarm> PostgresAlarms(const SourceStats& s, const PostgresConfig& co
     const int64_t since_us =
         s.failing_since_us != 0 ? s.failing_since_us : std::max(s.progress_us, s.started_us);
     const bool stuck = !copies && AgeSeconds(since_us, now_us) >= critical_lag;
-    add(stuck ? Condition::kNotCopied : Condition::kFirstCopy);
+    if (s.earlier_us == 0 || s.state == "copying") {
+      add(stuck ? Condition::kNotCopied : Condition::kFirstCopy);
+    } else {
+      add(stuck ? Condition::kCaptureFarBehind : Condition::kCaptureBehind,
+          {WholeSeconds(AgeSeconds(s.earlier_us, now_us))});
+    }
   } else if (lag >= static_cast<double>(config.lag_warn_s)) {
     add(lag >= critical_lag && !copies ? Condition::kCaptureFarBehind : Condition::kCaptureBehind,
         {WholeSeconds(lag)});
@@ -50,6 +55,8 @@ std::vector<Alarm> PostgresAlarms(const SourceStats& s, const PostgresConfig& co
   for (Alarm& alarm : HarmAlarms(s.server, config)) alarms.push_back(std::move(alarm));
   if (!s.trouble.empty()) {
     add(s.wrong_setup ? Condition::kCaptureBlocked : Condition::kCaptureFails, {s.trouble});
+  } else if (!s.side_trouble.empty()) {
+    add(Condition::kCaptureFails, {s.side_trouble});
   }
   if (s.slots_lost > s.slots_lost_accepted) add(Condition::kHistoryGap);
   AddUnseenNotes(s, config, now_us, &alarms);

@@ -37,10 +37,12 @@ struct SourceStats {
   std::string state = "starting";  // "starting", "copying", "streaming", "waiting"
   // Why the last attempt ended. Only progress clears it; a new session alone does not.
   std::string trouble;
+  std::string side_trouble;  // why a side job keeps failing, while the stream goes on
   bool wrong_setup = false;  // an operator must correct the cause of `trouble`
 
   // Times are microseconds since 1970 UTC; 0: never.
   int64_t started_us = 0;
+  int64_t earlier_us = 0;        // when an earlier process has recorded its last whole transaction
   int64_t progress_us = 0;       // when the lag last shrank, or the log was last in sync
   int64_t failing_since_us = 0;  // when it first failed after progress_us
   int64_t caught_up_us = 0;      // the log has all that the server had written at this time

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// session_snapshot.cc — see session.h: reconciliations and audits against a snapshot.
+#include "tools/agent/postgres/snapshot_job.h"
 
 #include <algorithm>
 #include <functional>
@@ -9,7 +9,6 @@
 #include "node/service/clock.h"
 #include "node/service/log.h"
 #include "replicator/base/time.h"
-#include "tools/agent/postgres/session.h"
 
 namespace kembar::agent {
 namespace {
@@ -17,13 +16,11 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-constexpr milliseconds kAskEvery{100};
 constexpr seconds kAfterFailure{5};
 constexpr seconds kPauseLongest{600};
 constexpr seconds kSayEvery{10};
 constexpr char kBeingReplaced[] = "\n# This mapping is being replaced.\n";
 constexpr int kComparisonsMax = 3;  // after this many failures, an audit holds the stream
-constexpr int kDumpsMax = 3;  // after this many failures, rows are captured without the schema
 
 // docs/more/audit.md has the format. An uncaptured table is unequal, unless the cause is temporary.
 std::string EncodeAudit(Lsn lsn, int64_t time_us, const std::vector<TableDifference>& tables,
@@ -51,16 +48,55 @@ std::string EncodeAudit(Lsn lsn, int64_t time_us, const std::vector<TableDiffere
 
 }  // namespace
 
-Status Session::PlanSnapshot() {
-  if (comparing_ && comparing_->done()) EndComparing();
-  if (Clock::now() < snapshot_after_) return {};
-  if (!complete_ || rewrite_packages_ || !DueTables().empty()) return BeginSnapshot(Purpose::kCopy);
-  if (compared_) return BeginSnapshot(Purpose::kEndAudit);
-  const bool audits = !comparing_ && (context_->audit_wanted || audit_.Due());
-  return audits ? BeginSnapshot(Purpose::kCompare) : Status::Ok();
+SnapshotJob::~SnapshotJob() {
+  if (comparing_ || compared_ || (snapshot_ && snapshot_->purpose == Purpose::kCompare))
+    context_->audit_wanted = true;
 }
 
-Status Session::BeginSnapshot(Purpose purpose) {
+void SnapshotJob::Load(std::string mapping, capture::Continuity continuity) {
+  logged_mapping_ = std::move(mapping);
+  rewrite_packages_ = logged_mapping_ != postgres_.mapping.stored();
+  continuity_ = continuity;
+}
+
+std::optional<SnapshotJob::Purpose> SnapshotJob::NextPurpose() const {
+  if (!stream_.complete() || rewrite_packages_ || !DueTables().empty()) return Purpose::kCopy;
+  if (compared_) return Purpose::kEndAudit;
+  const bool due = postgres_.audit_every_s > 0 &&
+                   Clock::now() - audit_began_ >= seconds(postgres_.audit_every_s);
+  if (!comparing_ && (context_->audit_wanted || due)) return Purpose::kCompare;
+  return std::nullopt;
+}
+
+bool SnapshotJob::HasWork() const {
+  return !snapshot_ && ((comparing_ && comparing_->done()) || NextPurpose());
+}
+
+Status SnapshotJob::Step() {
+  if (!snapshot_ && comparing_ && comparing_->done()) {
+    EndComparing();
+    return {};
+  }
+  const std::optional<Purpose> purpose = snapshot_ ? snapshot_->purpose : NextPurpose();
+  if (!purpose) return {};
+  Status status = snapshot_ ? AdvanceSnapshot() : BeginSnapshot(*purpose);
+  if (status.ok()) return {};
+  if (purpose == Purpose::kCompare) context_->audit_wanted = true;
+  const bool gave_way = snapshot_ && HasLetGo() && !batches_.in_transaction;
+  Drop();
+  if (!gave_way) return status;
+  LogInfo("source={} the snapshot is dropped: {}", source_, status.ToString());
+  return stream_.failure();
+}
+
+void SnapshotJob::Drop() {
+  stream_.capturer.NoteTouches(nullptr);
+  stream_.on_copy = nullptr;
+  stats_.waits_for.clear();
+  snapshot_.reset();
+}
+
+Status SnapshotJob::BeginSnapshot(Purpose purpose) {
   auto snapshot = std::make_unique<Snapshot>();
   snapshot->purpose = purpose;
   snapshot->let_go = context_->watch.let_go();
@@ -71,7 +107,7 @@ Status Session::BeginSnapshot(Purpose purpose) {
   snapshot->follows_correction = database_.must_repeat_correction();
   if (purpose == Purpose::kCompare) {
     context_->audit_wanted = false;
-    audit_.done = Clock::now();
+    audit_began_ = Clock::now();
   }
   ASSIGN_OR_RETURN(snapshot->connection,
                    postgres::ReplicationStream::Open(database_.Options("snapshot")));
@@ -79,23 +115,35 @@ Status Session::BeginSnapshot(Purpose purpose) {
   say_at_ = Clock::now() + seconds(2);
   RETURN_IF_ERROR(snapshot->connection->BeginCreateSlot(name, true));
   snapshot_ = std::move(snapshot);
-  capturer_.NoteTouches(&snapshot_->touches);
+  stream_.capturer.NoteTouches(&snapshot_->touches);
+  stream_.on_copy = [this] { NoteCopyMoved(); };
   return {};
 }
 
 // A full copy includes all earlier changes, so the stream waits for it from the start. If the log
 // is complete, the stream continues until it has reached the snapshot's LSN. The end of an audit
 // comes every day, so there it also continues while pg_dump runs.
-bool Session::HoldsStream() const {
-  if (!complete_) return true;
-  return snapshot_ && snapshot_->slot && covered_ >= snapshot_->slot->consistent_point &&
+bool SnapshotJob::HoldsStream() const {
+  if (!stream_.complete()) return true;
+  return snapshot_ && snapshot_->slot && stream_.covered() >= snapshot_->slot->consistent_point &&
          (snapshot_->purpose != Purpose::kEndAudit || snapshot_->dumped);
+}
+
+Status SnapshotJob::CreateSlot() {
+  LogInfo("source={} creating slot {}", source_, postgres_.slot);
+  say_at_ = Clock::now() + std::chrono::seconds(2);
+  RETURN_IF_ERROR(stream_.connection->BeginCreateSlot(postgres_.slot, false));
+  while (!stop_.stop_requested()) {
+    ASSIGN_OR_RETURN(const auto slot, PollSlot(stream_.connection.get(), 200));
+    if (slot) return {};
+  }
+  return {Code::kCancelled, Msg("stopping")};
 }
 
 // Returns nullopt until the server has created the slot. The server waits for all open transactions
 // that have written something, so the agent's log and its status name them.
-Result<std::optional<postgres::CreatedSlot>> Session::PollSlot(postgres::ReplicationStream* stream,
-                                                               int timeout_ms) {
+Result<std::optional<postgres::CreatedSlot>> SnapshotJob::PollSlot(
+    postgres::ReplicationStream* stream, int timeout_ms) {
   ASSIGN_OR_RETURN(std::optional<postgres::CreatedSlot> slot, stream->PollCreatedSlot(timeout_ms));
   std::string open;
   if (!slot) {
@@ -109,22 +157,7 @@ Result<std::optional<postgres::CreatedSlot>> Session::PollSlot(postgres::Replica
   return slot;
 }
 
-// Notes the result of pg_dump. Returns false if it should run again, because the cause is
-// temporary, such as a lock. The first few such failures raise no alarm.
-bool Session::NoteSchema(const Status& status) {
-  // A migration has torn the dump. That is no fault, and rows must not be copied without their SQL.
-  if (status.code() == Code::kDiverged) {
-    LogInfo("source={} the dump is repeated: {}", source_, status.ToString());
-    return false;
-  }
-  dump_failures_ = status.ok() ? 0 : dump_failures_ + 1;
-  if (!status.ok()) LogWarning("source={} the dump failed: {}", source_, status.ToString());
-  if (status.code() == Code::kUnavailable && dump_failures_ < kDumpsMax) return false;
-  stats_.schema_trouble = status.ok() ? "" : status.ToString();
-  return true;
-}
-
-Status Session::AdvanceSnapshot() {
+Status SnapshotJob::AdvanceSnapshot() {
   Snapshot& snapshot = *snapshot_;
   if (!snapshot.slot) {
     ASSIGN_OR_RETURN(snapshot.slot, PollSlot(snapshot.connection.get(), 0));
@@ -132,39 +165,35 @@ Status Session::AdvanceSnapshot() {
     LogDebug("source={} snapshot at {}", source_,
              capture::FormatLsn(snapshot.slot->consistent_point));
     if (snapshot.purpose != Purpose::kCompare) {
-      snapshot.dump = BeginSchemaDump(postgres_.dsn, snapshot.slot->snapshot);
+      snapshot.dump =
+          BeginSchemaDump(postgres_.dsn, snapshot.slot->snapshot, context_->watch.ForReader());
     }
   }
   snapshot.dumped = IsDone(snapshot.dump);
-  if (!HoldsStream()) {
-    // An idle server reports its position only when we ask.
-    return Clock::now() - feedback_at_ >= kAskEvery ? Feedback(true) : Status::Ok();
-  }
+  if (!HoldsStream()) return stream_.AskServer();
   if (snapshot.purpose == Purpose::kCompare) {
     RETURN_IF_ERROR(BeginComparing());
   } else if (!snapshot.dumped) {
     return {};
-  } else if (NoteSchema(snapshot.dump.get().status())) {
+  } else if (schema_.NoteSchema(snapshot.dump.get().status())) {
     RETURN_IF_ERROR(UseSnapshot());
   } else {
     // Nothing was appended yet; the stream goes on.
     LogWarning("source={} the snapshot is dropped; a new one follows soon", source_);
-    snapshot_after_ = Clock::now() + kAfterFailure;
+    Pause(kAfterFailure);
   }
   // A check of the schema may have seen something newer than this snapshot.
-  if (snapshot.purpose == Purpose::kEndAudit) context_->schema_wanted = true;
-  const bool repeats = snapshot.follows_correction;
-  capturer_.NoteTouches(nullptr);
-  snapshot_.reset();
-  if (!repeats) return {};
-  RETURN_IF_ERROR(database_.RepeatCorrection());
-  return CheckSchema();
+  if (snapshot.purpose == Purpose::kEndAudit || snapshot.follows_correction)
+    jobs_.Want(SideJob::kSchema);
+  if (snapshot.follows_correction) schema_.RepeatCorrectionAtNextCheck();
+  Drop();
+  return {};
 }
 
 // A table that could not be read stays as it is in the log, and is tried again.
-void Session::LeaveOut(const TableName& table, const Status& why) {
+void SnapshotJob::LeaveOut(const TableName& table, const Status& why) {
   const bool passes = why.code() == Code::kUnavailable;
-  Failure& failure = failures_[table];
+  UnreadTable& failure = shared_.unread[table];
   failure.why = why;
   failure.pause = passes ? seconds(1) : std::clamp(2 * failure.pause, kAfterFailure, kPauseLongest);
   failure.retry_at = Clock::now() + failure.pause;
@@ -174,27 +203,24 @@ void Session::LeaveOut(const TableName& table, const Status& why) {
 
 // Returns the tables that must be reconciled, except those that have just failed. A table that is
 // not published yet waits, too, because its copy would be outdated at once.
-std::set<TableName> Session::DueTables() const {
+std::set<TableName> SnapshotJob::DueTables() const {
   std::set<TableName> due = state_.pending;
   std::erase_if(due, [this](const TableName& table) {
     const auto found = inventory_.captured.find(table);
     if (found != inventory_.captured.end() && found->second.shape.storage.empty()) return true;
-    const auto failure = failures_.find(table);
-    return failure != failures_.end() && Clock::now() < failure->second.retry_at;
+    const auto failure = shared_.unread.find(table);
+    return failure != shared_.unread.end() && Clock::now() < failure->second.retry_at;
   });
   return due;
 }
 
 // Returns a connection whose transaction uses the snapshot, and reads the tables that it shows. The
 // log has then committed all that the stream has brought.
-Result<std::unique_ptr<postgres::Connection>> Session::OpenSnapshot(Inventory* inventory) {
-  RETURN_IF_ERROR(capturer_.VerifyResent());
-  RETURN_IF_ERROR(WaitIdle());
-  ASSIGN_OR_RETURN(auto connection, postgres::Connection::Open(database_.Options("copy")));
-  RETURN_IF_ERROR(connection->Execute("SET lock_timeout = '1s'"));
-  RETURN_IF_ERROR(connection->Execute(
-      "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SET TRANSACTION SNAPSHOT " +
-      postgres::QuoteLiteral(snapshot_->slot->snapshot)));
+Result<std::unique_ptr<postgres::Connection>> SnapshotJob::OpenSnapshot(Inventory* inventory) {
+  RETURN_IF_ERROR(stream_.Fail(stream_.capturer.VerifyResent()));
+  RETURN_IF_ERROR(stream_.WaitIdle());
+  ASSIGN_OR_RETURN(auto connection,
+                   database_.OpenReader(snapshot_->slot->snapshot, context_->watch.ForReader()));
   ASSIGN_OR_RETURN(*inventory, ReadInventory(connection.get(), postgres_));
   // A table that the server does not publish is also left out of the snapshot.
   for (const auto& [table, why] : inventory_.refused) inventory->Refuse(table, why);
@@ -204,7 +230,7 @@ Result<std::unique_ptr<postgres::Connection>> Session::OpenSnapshot(Inventory* i
 }
 
 // The stream stands still now. So the log's last index and the touches belong together.
-Status Session::BeginComparing() {
+Status SnapshotJob::BeginComparing() {
   TableAudit::Task task{.lsn = snapshot_->slot->consistent_point};
   ASSIGN_OR_RETURN(task.snapshot, OpenSnapshot(&task.inventory));
   for (const auto& [name, table] : task.inventory.captured) {
@@ -221,14 +247,14 @@ Status Session::BeginComparing() {
   return {};
 }
 
-void Session::EndComparing() {
+void SnapshotJob::EndComparing() {
   const std::unique_ptr<TableAudit> audit = std::move(comparing_);
   TableAudit::Differences differences = audit->Take();
   if (!differences.ok()) {
     LogWarning("source={} the audit is repeated: {}", source_, differences.status().ToString());
     if (++compare_failures_ < kComparisonsMax) {
       context_->audit_wanted = true;
-      snapshot_after_ = Clock::now() + kAfterFailure;
+      Pause(kAfterFailure);
       return;
     }
     differences = std::vector<TableDifference>();
@@ -236,19 +262,20 @@ void Session::EndComparing() {
   compare_failures_ = 0;
   std::erase_if(*differences, [this](const TableDifference& table) {
     return !table.failure.ok() || (table.records > 0 && postgres_.audit_repair) ||
-           table.extra > 0 || table.differing > 0 || keeping_.contains(table.table.Display());
+           table.extra > 0 || table.differing > 0 ||
+           vanished_.keeping().contains(table.table.Display());
   });
   compared_ = Compared{audit->lsn(), *std::move(differences)};
 }
 
-Status Session::UseSnapshot() {
+Status SnapshotJob::UseSnapshot() {
   Inventory inventory;
   ASSIGN_OR_RETURN(const auto connection, OpenSnapshot(&inventory));
   inventory_ = std::move(inventory);
-  const bool copies_all = rewrite_packages_ || !complete_;
+  const bool copies_all = rewrite_packages_ || !stream_.complete();
   if (!copies_all) {
     // The log gets the snapshot's SQL, so it also needs the rows of every table that has changed.
-    for (const TableShape& table : Changed()) state_.pending.insert(table.name);
+    for (const TableShape& table : schema_.Changed()) state_.pending.insert(table.name);
     if (snapshot_->purpose == Purpose::kCopy)
       return WriteSnapshot(connection.get(), DueTables(), {});
   }
@@ -270,17 +297,17 @@ Status Session::UseSnapshot() {
 
 // After an interruption, a copy first compares rows that are already in the log. So it counts as
 // progress only when it gets further than every earlier attempt.
-Status Session::CopyTick() {
+Status SnapshotJob::CopyTick() {
   ++copy_steps_;
   if (copy_steps_ % 4'096 == 0 && copy_steps_ > stats_.copy_steps) {
     stats_.copy_steps = copy_steps_;
     stats_.NoteProgress(WallUs());
     NoteCopyMoved();
   }
-  return copy_steps_ % 256 == 0 ? Tick() : Status::Ok();
+  return copy_steps_ % 256 == 0 ? stream_.Tick() : Status::Ok();
 }
 
-void Session::NoteCopyMoved() {
+void SnapshotJob::NoteCopyMoved() {
   if (snapshot_->explains_lag) stats_.copy_moved_us = WallUs();
   context_->Publish();
 }
@@ -288,9 +315,9 @@ void Session::NoteCopyMoved() {
 // Returns the mapping by which the log's rows were placed, if it is being replaced and is known.
 // The log gets a note first. If this change is interrupted and the old mapping comes back, the note
 // makes it differ from that of the log, so the rows are assigned anew all the same.
-Result<std::optional<capture::Mapping>> Session::BeginNewMapping() {
+Result<std::optional<capture::Mapping>> SnapshotJob::BeginNewMapping() {
   std::optional<capture::Mapping> before;
-  const std::string& logged = recorded_.mapping;
+  const std::string& logged = logged_mapping_;
   if (!rewrite_packages_ || state_.tables.empty() || logged.ends_with(kBeingReplaced))
     return before;
   RETURN_IF_ERROR(batches_.AddChange(PutDraft(kMappingPrefix + source_, logged + kBeingReplaced)));
@@ -301,37 +328,29 @@ Result<std::optional<capture::Mapping>> Session::BeginNewMapping() {
 
 // Opens the transaction of a reconciliation, and records the snapshot's SQL. From then on, the log
 // describes its tables rightly after each batch. So the stream can go on after an interruption.
-Status Session::BeginWriting() {
+Status SnapshotJob::BeginWriting() {
   batches_.in_transaction = true;
   // The log may be past the snapshot; its boundary never goes back.
   batches_.open.marker = {.lsn = std::max(snapshot_->slot->consistent_point, batches_.ended.lsn),
                           .committed_us = WallUs()};
-  if (!complete_) batches_.open.marker.stream = continuity_;
-  for (const TableShape& table : complete_ ? Changed() : std::vector<TableShape>()) {
-    if (state_.MarkPending(table))
-      RETURN_IF_ERROR(batches_.AddChange(TableDraft(state_.tables.at(table.name))));
-  }
-  RETURN_IF_ERROR(MarkNewTables());
-  std::vector<v1::Draft> sql = NewSchema(snapshot_->dump.get());
-  if (complete_) RETURN_IF_ERROR(AddSqlTables(snapshot_->dump.get(), &sql));
-  for (v1::Draft& text : sql) RETURN_IF_ERROR(batches_.AddChange(std::move(text)));
-  schema_outdated_ = true;
-  if (complete_) batches_.open.marker.stream = capture::Continuity::kUnbroken;
+  if (!stream_.complete()) batches_.open.marker.stream = continuity_;
+  RETURN_IF_ERROR(schema_.BeginReconciling(snapshot_->dump.get()));
+  if (stream_.complete()) batches_.open.marker.stream = capture::Continuity::kUnbroken;
   return {};
 }
 
 // A copy that has let go of its snapshot leaves its other tables for the next one. A copy of
 // everything begins anew instead, so that the log's first boundary has all rows. It does so only a
 // few times, because one table must not hold up the stream for ever.
-Result<bool> Session::MustBeginAnew(const postgres::Connection& connection) {
+Result<bool> SnapshotJob::MustBeginAnew(const postgres::Connection& connection) {
   constexpr int kBeginningsMax = 3, kDoublingsMax = 6;
   if (!connection.is_lost()) {
     interruptions_ = 0;
     return false;
   }
   if (!HasLetGo()) return CopyInterrupted();
-  snapshot_after_ = Clock::now() + seconds(1 << std::min(interruptions_, kDoublingsMax));
-  if (++interruptions_ > kBeginningsMax || complete_) return false;
+  Pause(seconds(1 << std::min(interruptions_, kDoublingsMax)));
+  if (++interruptions_ > kBeginningsMax || stream_.complete()) return false;
   RETURN_IF_ERROR(batches_.Flush());
   batches_.in_transaction = false;
   copy_steps_ = 0;
@@ -340,7 +359,7 @@ Result<bool> Session::MustBeginAnew(const postgres::Connection& connection) {
 
 // A new mapping holds when its rows are assigned. A table that was interrupted lacks that, unless
 // the log has never had another mapping.
-Status Session::RecordMapping() {
+Status SnapshotJob::RecordMapping() {
   const auto is_mapped = [this](const TableName& name) {
     return inventory_.captured.contains(name) &&
            postgres_.mapping.Rank(postgres_.mapping.RuleTable(state_.tables.at(name))) !=
@@ -355,21 +374,22 @@ Status Session::RecordMapping() {
 
 // Writes one transaction that makes the schema and these tables equal to the snapshot. Those that
 // are also in `unrepaired` are only compared.
-Status Session::WriteSnapshot(postgres::Connection* connection, const std::set<TableName>& tables,
-                              const std::set<TableName>& unrepaired) {
+Status SnapshotJob::WriteSnapshot(postgres::Connection* connection,
+                                  const std::set<TableName>& tables,
+                                  const std::set<TableName>& unrepaired) {
   const auto begun = Clock::now();
   const std::set<TableName> awaited = state_.pending;
-  if (!complete_ || !awaited.empty()) stats_.copied_us = WallUs();
+  if (!stream_.complete() || !awaited.empty()) stats_.copied_us = WallUs();
   RETURN_IF_ERROR(BeginWriting());
   ASSIGN_OR_RETURN(const std::optional<capture::Mapping> before, BeginNewMapping());
   DamageWatch damage{.stream = batches_.open.marker.stream,
                      .streams_truncate = database_.StreamsTruncate(),
                      .marks_in_time = !stats_.slot.synchronous,
-                     .incidents = &keeping_,
+                     .incidents = &vanished_.keeping(),
                      .index = log_.as_of(),
-                     .record = std::bind_front(&Session::RecordVanished, this),
-                     .note_unseen = std::bind_front(&Session::RecordUnseen, this)};
-  ASSIGN_OR_RETURN(auto withheld, TablesWithoutSql(tables));
+                     .record = std::bind_front(&VanishedBook::RecordVanished, &vanished_),
+                     .note_unseen = std::bind_front(&VanishedBook::RecordUnseen, &vanished_)};
+  ASSIGN_OR_RETURN(auto withheld, schema_.TablesWithoutSql(snapshot_->dump.get(), tables));
   const Reconciliation job{
       .snapshot = connection,
       .lsn = snapshot_->slot->consistent_point,
@@ -389,7 +409,7 @@ Status Session::WriteSnapshot(postgres::Connection* connection, const std::set<T
   ASSIGN_OR_RETURN(const std::vector<TableDifference> differences, Reconcile(job, tables));
   ASSIGN_OR_RETURN(const bool anew, MustBeginAnew(*connection));
   if (anew) return {};
-  std::erase_if(failures_,
+  std::erase_if(shared_.unread,
                 [this](const auto& entry) { return !state_.pending.contains(entry.first); });
   uint64_t rows = 0;
   uint64_t changed = 0;
@@ -403,14 +423,13 @@ Status Session::WriteSnapshot(postgres::Connection* connection, const std::set<T
       LeaveOut(difference.table, difference.failure);
     }
   }
-  for (v1::Draft& table : MarkRefused()) RETURN_IF_ERROR(batches_.AddChange(std::move(table)));
-  RETURN_IF_ERROR(RecordUnread(differences));
+  RETURN_IF_ERROR(schema_.EndReconciling(snapshot_->dump.get(), differences));
   RETURN_IF_ERROR(RecordMapping());
   if (snapshot_->purpose == Purpose::kEndAudit)
     RETURN_IF_ERROR(PutAudit(differences, awaited, unrepaired));
   RETURN_IF_ERROR(EndSnapshot(damage));
-  capturer_.Recheck();
-  complete_ = true;
+  stream_.capturer.Recheck();
+  stream_.NoteComplete();
   LogInfo("source={} reconciled tables={} rows={} differing={} records={} lsn={} ms={}", source_,
           differences.size(), rows, changed, batches_.ended.changes,
           capture::FormatLsn(batches_.ended.lsn),
@@ -424,14 +443,14 @@ Status Session::WriteSnapshot(postgres::Connection* connection, const std::set<T
 }
 
 // Ends the transaction of a reconciliation, and records its incidents.
-Status Session::EndSnapshot(const DamageWatch& damage) {
+Status SnapshotJob::EndSnapshot(const DamageWatch& damage) {
   // A person has given these rows up, so their deletion must not open another incident.
   if (damage.released) {
     RETURN_IF_ERROR(
         batches_.AddChange(PutDraft(kIncidentAcceptPrefix + source_, EncodeAcceptance({}))));
   }
   // The incident comes first. After the end, nothing would lead the next session to this table.
-  RETURN_IF_ERROR(RecordVanished(damage.found));
+  RETURN_IF_ERROR(vanished_.RecordVanished(damage.found));
   return batches_.End(true);
 }
 
@@ -439,9 +458,9 @@ Status Session::EndSnapshot(const DamageWatch& damage) {
 // audit follows, so that the newest record shows the corrected state. The second audit does not end
 // the alarm about replaced rows. The `awaited` tables were known to need a copy, as after a
 // migration, so only their damage counts.
-Status Session::PutAudit(std::vector<TableDifference> differences,
-                         const std::set<TableName>& awaited,
-                         const std::set<TableName>& unrepaired) {
+Status SnapshotJob::PutAudit(std::vector<TableDifference> differences,
+                             const std::set<TableName>& awaited,
+                             const std::set<TableName>& unrepaired) {
   uint64_t repaired = 0;
   for (TableDifference& table : differences) {
     if (awaited.contains(table.table)) table.ForgetCorrections();
@@ -465,10 +484,10 @@ Status Session::PutAudit(std::vector<TableDifference> differences,
   audit_follows_up_ = repaired > 0 && !audit_follows_up_;
   if (audit_follows_up_) context_->audit_wanted = true;
   stats_.audit_us = WallUs();
-  context_->audit_began = audit_.done.value_or(Clock::now());
+  context_->audit_began = audit_began_;
   stats_.audit_differences = found;
   stats_.audit_repaired += repaired;
-  ListNotCaptured();
+  schema_.ListNotCaptured();
   std::string audit = EncodeAudit(compared.lsn, stats_.audit_us, differences, stats_.not_captured);
   return batches_.AddChange(PutDraft(kAuditPrefix + source_, std::move(audit)));
 }

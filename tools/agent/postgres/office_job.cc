@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-// session_office.cc — see session.h: records what another site needs to create this database.
+#include "tools/agent/postgres/office_job.h"
+
 #include <algorithm>
 #include <bit>
 
 #include "tools/agent/carried.h"
-#include "tools/agent/postgres/session.h"
 
 namespace kembar::agent {
 namespace {
@@ -25,7 +25,8 @@ Result<capture::DatabaseOffice> ReadDatabaseOffice(postgres::Connection* connect
           "SELECT datname, pg_get_userbyid(datdba), pg_encoding_to_char(encoding),"
           " datcollate, datctype, CASE WHEN j->>'datlocprovider' = 'i' THEN"
           " coalesce(j->>'daticulocale', j->>'datlocale') END, (SELECT sum(relpages::bigint)"
-          " * current_setting('block_size')::int FROM pg_class)"
+          " * current_setting('block_size')::int FROM pg_class), "
+          "current_setting('synchronous_standby_names')"
           " FROM pg_database d, to_jsonb(d) j WHERE datname = current_database()"));
   if (rows.empty()) return Status(Code::kUnavailable, Msg("{} was dropped", {connection->where()}));
   const std::vector<postgres::Value>& row = rows[0];
@@ -36,7 +37,8 @@ Result<capture::DatabaseOffice> ReadDatabaseOffice(postgres::Connection* connect
                                  .collate = Text(row[3]),
                                  .ctype = Text(row[4]),
                                  .icu = Text(row[5]),
-                                 .bytes = RoughSize(postgres::Number(row[6]))};
+                                 .bytes = RoughSize(postgres::Number(row[6])),
+                                 .standby_names = Text(row[7])};
   // This connection has changed some of them for itself.
   ASSIGN_OR_RETURN(const postgres::Rows settings,
                    connection->Query("SELECT lower(name), reset_val FROM pg_settings"));
@@ -47,26 +49,10 @@ Result<capture::DatabaseOffice> ReadDatabaseOffice(postgres::Connection* connect
   return office;
 }
 
-Result<capture::ObjectOwners> ReadObjectOwners(postgres::Connection* connection) {
-  ASSIGN_OR_RETURN(
-      const postgres::Rows rows,
-      connection->Query("WITH usual AS (SELECT lomowner FROM pg_largeobject_metadata GROUP BY 1"
-                        " ORDER BY count(*) DESC, 1 LIMIT 1)"
-                        " SELECT NULL::oid, pg_get_userbyid(lomowner) FROM usual UNION ALL"
-                        " SELECT oid, pg_get_userbyid(lomowner) FROM pg_largeobject_metadata"
-                        " WHERE lomowner <> (SELECT lomowner FROM usual)"));
-  capture::ObjectOwners owners;
-  for (const std::vector<postgres::Value>& row : rows) {
-    (row[0] ? owners.others[postgres::Number<uint32_t>(row[0])] : owners.usual) =
-        postgres::Text(row[1]);
-  }
-  return owners;
-}
-
 }  // namespace
 
 // Adds a record if the log does not have this description yet.
-Status Session::AddOffice(std::vector<v1::Draft>* drafts) {
+Status OfficeJob::AddOffice(std::vector<v1::Draft>* drafts) {
   const std::string item = capture::OfficeItem(source_);
   if (office_.empty()) {
     ASSIGN_OR_RETURN(const auto recorded, log_.Get(kNoPackage, item));
@@ -79,21 +65,11 @@ Status Session::AddOffice(std::vector<v1::Draft>* drafts) {
   return {};
 }
 
-Status Session::RecordOffice() {
+Status OfficeJob::RecordOffice() {
   std::vector<v1::Draft> drafts;
   RETURN_IF_ERROR(AddOffice(&drafts));
   for (v1::Draft& draft : drafts) batches_.Add(std::move(draft));
   return batches_.Flush();
-}
-
-// The caller flushes the batch.
-Status Session::AddObjectOwners() {
-  ASSIGN_OR_RETURN(const capture::ObjectOwners owners, ReadObjectOwners(database_.connection()));
-  if (owners.usual.empty()) return {};
-  const std::string item = capture::ObjectOwnersItem(source_);
-  std::string now = capture::EncodeObjectOwners(owners);
-  ASSIGN_OR_RETURN(const auto recorded, log_.Get(kNoPackage, item));
-  return recorded == now ? Status() : batches_.AddChange(PutDraft(item, std::move(now)));
 }
 
 }  // namespace kembar::agent

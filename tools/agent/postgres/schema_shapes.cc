@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-// session_shapes.cc — see session.h: records what a reader needs to fit rows to the log's SQL.
+// schema_shapes.cc — see schema_jobs.h: records what a reader needs to fit rows to the log's SQL.
 
 #include <algorithm>
 #include <set>
 #include <utility>
 
-#include "tools/agent/postgres/session.h"
-#include "tools/restore/sql.h"
+#include "tools/agent/postgres/schema_jobs.h"
 
 namespace kembar::agent {
 namespace {
@@ -20,7 +19,9 @@ void AddSequenceDrafts(const SequenceRecords::Changes& changes, std::vector<v1::
 
 }  // namespace
 
-Status Session::LoadShapes() {
+Status SchemaJobs::LoadShapes(const restore::Captured& recorded) {
+  pre_data_ = recorded.pre_data;
+  post_data_ = recorded.post_data;
   ASSIGN_OR_RETURN(const auto payload, log_.Get(kNoPackage, capture::kSqlTablesItem));
   sql_tables_ = payload.value_or("");
   ASSIGN_OR_RETURN(
@@ -31,8 +32,8 @@ Status Session::LoadShapes() {
   // Without a valid record of this database, sequences have their own names until the next dump.
   const Result<capture::SqlTables> sql = capture::DecodeSqlTables(sql_tables_);
   const bool valid =
-      sql.ok() && sql->database == database && sql->sql == ToHex(Sha256({recorded_.pre_data}));
-  sequence_records_ = {recorded_.sequences, valid ? sql->sequences : SequenceRecords::Names()};
+      sql.ok() && sql->database == database && sql->sql == ToHex(Sha256({pre_data_}));
+  sequence_records_ = {recorded.sequences, valid ? sql->sequences : SequenceRecords::Names()};
   return log_.List({.package = kNoPackage, .item_prefix = kTablePrefix, .deleted = true},
                    [this](const restore::Version& table) {
                      const TableName name = ParseItem(table.item).table;
@@ -41,79 +42,40 @@ Status Session::LoadShapes() {
                    });
 }
 
-// A mapping may name tables that this SPSE never had. But a table that is gone has left its
-// packages.
-std::string Session::MappingMistake() {
-  for (const auto& [name, shape] : state_.tables) {
-    if (postgres_.mapping.Names(shape.root)) mapped_tables_.insert(shape.root);
-  }
-  std::set<TableName> missing = mapped_tables_;
-  for (const auto& [name, table] : inventory_.captured) missing.erase(table.shape.root);
-  for (const auto& [name, shape] : state_.tables) missing.erase(shape.root);
-  for (const TableName& name : inventory_.unlogged) missing.erase(name);
-  std::vector<std::string> gone;
-  for (const TableName& name : missing) {
-    if (Captures(postgres_, name) && !inventory_.Has(name)) gone.push_back(name.Display());
-  }
-  std::string other = inventory_.mapping_mistake.message();
-  if (gone.empty()) return other;
-  return Msg("these tables were dropped or renamed: {}", {restore::NamesText(gone)}).English() +
-         (other.empty() ? "" : "; " + other);
-}
-
-Status Session::Sequences() {
+Status SchemaJobs::Sequences() {
   std::vector<v1::Draft> drafts;
   RETURN_IF_ERROR(AddSequences(/*repeat=*/false, &drafts));
   for (v1::Draft& draft : drafts) batches_.Add(std::move(draft));
   return batches_.Flush();
 }
 
-Status Session::AddSequences(bool repeat, std::vector<v1::Draft>* drafts) {
+Status SchemaJobs::AddSequences(bool repeat, std::vector<v1::Draft>* drafts) {
   if (postgres_.sequences_every_s == 0) return {};
   postgres::Connection* const connection = database_.connection();
   auto listed = postgres::ListSequences(
       connection, [this](const TableName& name) { return Captures(postgres_, name); });
-  // A sequence is locked, was dropped, or has a new owner. The next period tries again.
-  const std::string& sqlstate = connection->sqlstate();
-  const bool passes = sqlstate == "55P03" || sqlstate == "42P01" || sqlstate == "42501";
-  if (!listed.ok() && passes) return {};
   RETURN_IF_ERROR(listed.status());
-  refused_sequences_ = listed->refused;
-  std::erase_if(refused_sequences_,
+  shared_.refused_sequences = listed->refused;
+  std::erase_if(shared_.refused_sequences,
                 [this](const auto& entry) { return !Captures(postgres_, entry.second); });
   ASSIGN_OR_RETURN(const postgres::Value end,
                    connection->QueryValue("SELECT pg_current_wal_flush_lsn()"));
   ASSIGN_OR_RETURN(const Lsn written, capture::ParseLsn(postgres::Text(end)));
-  AddSequenceDrafts(sequence_records_.Take({*std::move(listed), written, covered_}, repeat),
-                    drafts);
+  AddSequenceDrafts(
+      sequence_records_.Take({*std::move(listed), written, stream_.covered()}, repeat), drafts);
   return {};
 }
 
-Result<bool> Session::IsHeldBy(uint32_t oid, uint32_t xid) {
-  ASSIGN_OR_RETURN(const postgres::Value held,
-                   database_.connection()->QueryValue(
-                       "SELECT 1 FROM pg_locks WHERE granted GROUP BY virtualtransaction"
-                       " HAVING bool_or(relation = $1::oid AND mode = 'AccessExclusiveLock')"
-                       " AND bool_or(transactionid::text = $2)",
-                       {std::to_string(oid), std::to_string(xid)}));
-  return held.has_value();
-}
-
-Result<bool> Session::MayDiffer(const capture::TableIdentity& table) {
-  ASSIGN_OR_RETURN(
-      const postgres::Value same,
-      database_.connection()->QueryValue(
-          "SELECT 1 FROM pg_class WHERE oid = $1::oid AND relfilenode = $2::oid AND relnatts = "
-          "$3::int",
-          {std::to_string(table.table), std::to_string(table.file), std::to_string(table.width)}));
-  return !same;
+// A sequence may be locked. That must not undo the work before it, so their own job takes over.
+void SchemaJobs::AddSequencesOrWait(bool repeat, std::vector<v1::Draft>* drafts) {
+  if (!AddSequences(repeat, drafts).ok()) jobs_.Want(SideJob::kSequences);
 }
 
 // Adds the record that tells the identities of the dump's tables, unless the log has it. The
 // sequences follow it under their names in that dump.
-Status Session::AddSqlTables(const Result<postgres::SchemaTexts>& dump,
-                             std::vector<v1::Draft>* drafts) {
-  if (!dump.ok()) return {};
+void SchemaJobs::AddSqlTables(const Result<postgres::SchemaTexts>& dump,
+                              std::vector<v1::Draft>* drafts) {
+  if (!dump.ok()) return;
   std::set<uint32_t> recorded;
   for (const auto& [name, shape] : state_.tables) recorded.insert(shape.identity.table);
   capture::SqlTables sql{.sql = ToHex(Sha256({dump->pre_data}))};
@@ -132,17 +94,31 @@ Status Session::AddSqlTables(const Result<postgres::SchemaTexts>& dump,
     if (Captures(postgres_, name)) sql.sequences[oid] = name;
   }
   std::string payload = capture::EncodeSqlTables(sql);
-  if (std::exchange(sql_tables_, payload) == payload) return {};
+  if (std::exchange(sql_tables_, payload) == payload) return;
   drafts->push_back(PutDraft(capture::kSqlTablesItem, std::move(payload)));
   AddSequenceDrafts(sequence_records_.TakeSql(std::move(sql.sequences)), drafts);
-  return AddSequences(/*repeat=*/true, drafts);
+  AddSequencesOrWait(/*repeat=*/true, drafts);
+}
+
+Status SchemaJobs::BeginReconciling(const Dump& dump) {
+  for (const TableShape& table : stream_.complete() ? Changed() : std::vector<TableShape>()) {
+    if (state_.MarkPending(table))
+      RETURN_IF_ERROR(batches_.AddChange(TableDraft(state_.tables.at(table.name))));
+  }
+  RETURN_IF_ERROR(MarkNewTables());
+  std::vector<v1::Draft> sql = NewSchema(dump);
+  if (stream_.complete()) AddSqlTables(dump, &sql);
+  for (v1::Draft& text : sql) RETURN_IF_ERROR(batches_.AddChange(std::move(text)));
+  schema_outdated_ = true;
+  return {};
 }
 
 // Begins a reconciliation. It may drop a column whose values are now in a table that it cannot copy
 // yet. So the log must first know that this table is awaited.
-Status Session::MarkNewTables() {
+Status SchemaJobs::MarkNewTables() {
   const auto is_whole = [](const auto& table) { return !table.second.storage.empty(); };
-  if (!complete_ && std::ranges::none_of(state_.tables, is_whole)) return {};  // the first copy
+  if (!stream_.complete() && std::ranges::none_of(state_.tables, is_whole))
+    return {};  // the first copy
   for (const auto& [name, table] : inventory_.captured) {
     if (state_.tables.contains(name) || !state_.MarkPending(table.shape)) continue;
     RETURN_IF_ERROR(batches_.AddChange(TableDraft(state_.tables.at(name))));
@@ -152,10 +128,11 @@ Status Session::MarkNewTables() {
 
 // A restore fits only unread tables to an older SQL. So while the dump fails, the tables that this
 // SQL describes wrongly must stay unread. Otherwise a renamed column would come back empty.
-Result<std::map<TableName, Status>> Session::TablesWithoutSql(const std::set<TableName>& tables) {
+Result<std::map<TableName, Status>> SchemaJobs::TablesWithoutSql(
+    const Dump& dump, const std::set<TableName>& tables) {
   std::map<TableName, Status> withheld;
-  const Status why = snapshot_->dump.get().status();
-  if (why.ok() || recorded_.pre_data.empty()) return withheld;
+  const Status why = dump.status();
+  if (why.ok() || pre_data_.empty()) return withheld;
   std::map<TableName, TableShape> in_sql;
   if (const Result<capture::SqlTables> sql = capture::DecodeSqlTables(sql_tables_); sql.ok()) {
     for (const TableShape& shape : sql->changed) in_sql[shape.name] = shape;
@@ -183,21 +160,23 @@ Result<std::map<TableName, Status>> Session::TablesWithoutSql(const std::set<Tab
 }
 
 // Ends a reconciliation. The log gets the snapshot's SQL also for tables that could not be read.
-Status Session::RecordUnread(const std::vector<TableDifference>& differences) {
+Status SchemaJobs::EndReconciling(const Dump& dump,
+                                  const std::vector<TableDifference>& differences) {
+  for (v1::Draft& table : MarkRefused()) RETURN_IF_ERROR(batches_.AddChange(std::move(table)));
   for (const TableDifference& difference : differences) {
     // The stream had a gap before this copy, or damage has ended it in the middle of the table.
     const bool harmless = difference.records == 0 || state_.interrupted.contains(difference.table);
-    if (difference.failure.ok() || (complete_ && harmless)) continue;
+    if (difference.failure.ok() || (stream_.complete() && harmless)) continue;
     TableShape shape = state_.tables.at(difference.table);
     shape.identity.missed = true;
     if (state_.Record(shape)) RETURN_IF_ERROR(batches_.AddChange(TableDraft(shape)));
   }
   // The last check may have seen a newer schema than this snapshot. So it proves no moment now.
-  moment_.NoteSchemaCheck({});
-  context_->schema_wanted = true;
+  shared_.moment.NoteSchemaCheck({});
+  jobs_.Want(SideJob::kSchema);
   std::vector<v1::Draft> drafts;
-  RETURN_IF_ERROR(AddSqlTables(snapshot_->dump.get(), &drafts));
-  if (drafts.empty()) RETURN_IF_ERROR(AddSequences(/*repeat=*/false, &drafts));
+  AddSqlTables(dump, &drafts);
+  if (drafts.empty()) AddSequencesOrWait(/*repeat=*/false, &drafts);
   for (v1::Draft& draft : drafts) RETURN_IF_ERROR(batches_.AddChange(std::move(draft)));
   return {};
 }

@@ -1,0 +1,17 @@
+// SPDX-License-Identifier: Apache-2.0
+// commit_checks.h — checks the recipe for commits that wait for both sites
+// (docs/reference/postgresql.md). What stops SPSE or breaks the promise is a fault, and a risk is a
+// note.
+#pragma once
+
+#include <vector>
+
+#include "node/service/finding.h"
+#include "tools/postgres/connection.h"
+#include "tools/settings/agent_config.h"
+
+namespace kembar::agent {
+
+std::vector<Check> CheckCommits(postgres::Connection* connection, const PostgresConfig& config);
+
+}  // namespace kembar::agent

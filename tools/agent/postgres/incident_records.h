@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+// incident_records.h — what the log says about a source's incidents, and a way to add to it.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "tools/agent/incident_watcher.h"
+#include "tools/agent/postgres/log_client.h"
+#include "tools/client/incident_book.h"
+#include "tools/incidents/inquiry.h"
+
+namespace kembar::agent {
+
+struct IncidentRecords {
+  IncidentRecords(const AgentConfig& config, const std::string& source)
+      : cluster(config.nodes), writer(config, IncidentsWriter(config, source + "/start")) {}
+
+  Status Read(const std::string& log, const std::string& source) {
+    cluster.LookOnlyFor(log);
+    RETURN_IF_ERROR(cluster.Refresh());
+    const client::NodeView* const primary = cluster.Primary(log);
+    if (primary == nullptr) return {Code::kUnavailable, Msg("log {} has no primary", {log})};
+    inquiry = {cluster.Stubs(primary->address), log};
+    newest = primary->Log(log)->commit_index();
+    ASSIGN_OR_RETURN(book, client::ReadIncidentBook(inquiry.node.get(), log, {}));
+    ASSIGN_OR_RETURN(
+        boundary,
+        restore::LogReader(inquiry.node, log).Get(kNoPackage, TransactionItem(source, true), {}));
+    for (const Incident& incident : book.All(source)) {
+      if (!StopsCapture(incident.kind)) continue;
+      if (!incident.end) open = incident;
+      if (incident.end && !incident.end->by.empty()) closed = incident.end->index;
+    }
+    return {};
+  }
+
+  Status Append(std::vector<v1::Draft> drafts) {
+    if (drafts.empty()) return {};
+    RETURN_IF_ERROR(writer.Connect());
+    return writer.Append(std::move(drafts));
+  }
+
+  // Returns the record that ends the open incident, if there is one.
+  std::vector<v1::Draft> End(const IncidentEnd& end) const {
+    if (!open) return {};
+    return {PutDraft(IncidentEndItem(*open), EncodeIncidentEnd(end))};
+  }
+
+  client::Cluster cluster;
+  LogClient writer;
+  incidents::Inquiry inquiry;
+  uint64_t newest = 0;
+  IncidentBook book;
+  std::optional<restore::Version> boundary;  // the source's last transaction
+  std::optional<Incident> open;              // the incident that stops the capture
+  uint64_t closed = 0;                       // the record in which a person last closed one
+};
+
+}  // namespace kembar::agent

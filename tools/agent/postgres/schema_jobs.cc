@@ -1,0 +1,249 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/agent/postgres/schema_jobs.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "node/service/clock.h"
+#include "node/service/log.h"
+#include "replicator/schema/fit.h"
+#include "tools/agent/postgres/publish.h"
+#include "tools/restore/sql.h"
+
+namespace kembar::agent {
+namespace {
+
+constexpr int kDumpsMax = 3;  // after this many failures, rows are captured without the schema
+constexpr int64_t kAfterTornDumpMs = 5'000;
+
+}  // namespace
+
+// Finds new, changed and dropped tables. Updates the publication and marks them for reconciliation.
+Status SchemaJobs::CheckSchema() {
+  ASSIGN_OR_RETURN(const TableOutline outline, ReadTableOutline(database_.connection()));
+  ASSIGN_OR_RETURN(const Database::Publication publication,
+                   database_.ReadPublication(/*ours=*/true));
+  if (publication == Database::Publication::kMissing)
+    return stream_.Fail(database_.PublicationDropped());
+  if (repeats_correction_) RETURN_IF_ERROR(database_.RepeatCorrection());
+  repeats_correction_ = false;
+  ASSIGN_OR_RETURN(inventory_, database_.PrepareTables());
+  shared_.moment.NoteSchemaCheck(outline);
+  stats_.rows_estimate = outline.rows;
+  if (!stream_.complete()) return {};  // the full copy will include all of them
+  for (const TableShape& table : Changed()) {
+    if (state_.MarkPending(table)) batches_.Add(TableDraft(state_.tables.at(table.name)));
+  }
+  if (const size_t tables = batches_.open.drafts.size(); tables > 0) {
+    LogInfo("source={} the schema changed: {} tables are reconciled", source_, tables);
+  }
+  // An identity can change alone, as after SET DEFAULT. An older agent has recorded none.
+  for (const auto& [name, table] : inventory_.captured) {
+    const bool whole = !table.shape.storage.empty() && state_.tables.at(name) == table.shape;
+    if (whole && state_.Record(table.shape)) batches_.Add(TableDraft(table.shape));
+  }
+  for (v1::Draft& table : MarkRefused()) batches_.Add(std::move(table));
+  return batches_.Flush();
+}
+
+// Returns records which say that the log may lack rows of the refused tables. A restore then warns.
+std::vector<v1::Draft> SchemaJobs::MarkRefused() {
+  std::vector<v1::Draft> drafts;
+  for (const auto& [name, why] : inventory_.refused) {
+    const auto& shapes = state_.tables.contains(name) ? state_.tables : inventory_.unidentified;
+    if (!shapes.contains(name)) continue;
+    TableShape shape = shapes.at(name);
+    shape.storage.clear();
+    if (!state_.tables.contains(name)) shape.identity = {};  // no copy of it is awaited
+    if (state_.Record(shape)) drafts.push_back(TableDraft(shape));
+  }
+  return drafts;
+}
+
+// PostgreSQL 10 does not send TRUNCATE, but the table gets a new file. So the agent looks at the
+// catalog before it records transaction `xid`, and marks such a table first. One look serves all
+// transactions that have committed by then. After a failed look, each table counts as truncated
+// when it is written, until a look without a transaction works again.
+Status SchemaJobs::NoticeTruncate(std::optional<uint32_t> xid) {
+  if (database_.StreamsTruncate() ||
+      (xid && (files_.Includes(*xid) || stream_.capturer.doubts_files)))
+    return {};
+  Status looked = LookAtFiles(xid);
+  stream_.capturer.doubts_files = !looked.ok();
+  if (looked.ok()) return {};
+  files_ = {};
+  if (!xid) return looked;
+  LogWarning("source={} a table counts as changed: {}", source_, looked.ToString());
+  stream_.MendConnection();
+  return stream_.failure();
+}
+
+Status SchemaJobs::LookAtFiles(std::optional<uint32_t> xid) {
+  constexpr std::chrono::milliseconds kLookPause{50};
+  // The server may send a transaction a moment before others can see it.
+  constexpr int kLooksMax = 5;
+  const std::string before = files_.fingerprint;
+  for (int looks = 0; looks < kLooksMax; ++looks) {
+    if (!client::WaitUnlessStopped(stop_, files_at_ + kLookPause)) return stream_.Tick();
+    ASSIGN_OR_RETURN(files_, database_.ReadTableFiles());
+    files_at_ = Clock::now();
+    if (!xid || files_.Includes(*xid)) break;
+  }
+  return files_.fingerprint == before ? Status::Ok() : CheckSchema();
+}
+
+// Tries again and again to publish the tables that were in use at the last check of the schema.
+Status SchemaJobs::PublishBusyTables() {
+  if (publishing_.valid()) {
+    if (!HasPublished()) return {};
+    ASSIGN_OR_RETURN(const bool changed, publishing_.get());
+    if (changed) jobs_.Want(SideJob::kSchema);
+    return {};
+  }
+  std::vector<postgres::TableInfo> tables = inventory_.Unpublished();
+  if (tables.empty()) return {};
+  // An attempt ends at the first table that stays in use, so each begins with another one.
+  const auto first = static_cast<ptrdiff_t>(publish_attempts_++ % tables.size());
+  std::rotate(tables.begin(), tables.begin() + first, tables.end());
+  publishing_ = BeginPublishing(database_.Options("publish"), postgres_, std::move(tables));
+  return {};
+}
+
+bool SchemaJobs::HasPublished() const {
+  return publishing_.valid() &&
+         publishing_.wait_for(std::chrono::seconds(0)) == std::future_status::ready;
+}
+
+// Lists the tables in which the log differs from `inventory_`, with their recorded shape if any.
+std::vector<TableShape> SchemaJobs::Changed() const {
+  std::vector<TableShape> changed;
+  for (const auto& [name, table] : inventory_.captured) {
+    const auto recorded = state_.tables.find(name);
+    if (recorded == state_.tables.end()) {
+      changed.push_back(table.shape);
+    } else if (recorded->second != table.shape || table.shape.storage.empty()) {
+      changed.push_back(capture::WithOutdated(recorded->second, table.shape));
+    }
+  }
+  for (const auto& [name, shape] : state_.tables) {
+    if (!inventory_.Has(name)) changed.push_back(shape);
+  }
+  return changed;
+}
+
+void SchemaJobs::BeginDump() {
+  schema_dump_ = BeginSchemaDump(postgres_.dsn, "", context_->watch.ForReader());
+  schema_outdated_ = false;
+}
+
+// The SQL must not overtake the rows. It may lack a column whose values they carry to another.
+bool SchemaJobs::CanTakeSchema() const {
+  return IsDone(schema_dump_) &&
+         (!schema_dump_.get().ok() || stream_.covered() >= schema_dump_.get()->lsn);
+}
+
+// Records the finished dump. Indexes, views and functions can change without any table's shape.
+Status SchemaJobs::TakeSchema() {
+  const SchemaDump dump = schema_dump_;
+  // Mark changed tables as pending before their SQL reaches the log.
+  const Dump& texts = dump.get();
+  if (!schema_outdated_ && texts.ok() &&
+      (texts->pre_data != pre_data_ || texts->post_data != post_data_))
+    RETURN_IF_ERROR(CheckSchema());
+  schema_dump_ = {};
+  NoteSchema(texts.status());
+  if (schema_outdated_) return {};
+  if (texts.status().code() == Code::kDiverged) {
+    jobs_.Want(SideJob::kDump);
+    jobs_.Postpone(SideJob::kDump, MonoMs() + kAfterTornDumpMs);
+  }
+  std::vector<v1::Draft> drafts = NewSchema(texts);
+  AddSqlTables(texts, &drafts);
+  // The parts of a very large schema come first, so that both its sections appear in one batch.
+  for (const v1::Draft& draft : drafts) RETURN_IF_ERROR(batches_.AddParts(draft.payload()));
+  RETURN_IF_ERROR(batches_.Flush());
+  for (v1::Draft& draft : drafts) batches_.Add(std::move(draft));
+  return batches_.Flush();
+}
+
+// Notes the result of pg_dump. Returns false if it should run again, because the cause is
+// temporary, such as a lock. The first few such failures raise no alarm.
+bool SchemaJobs::NoteSchema(const Status& status) {
+  // A migration has torn the dump. That is no fault, and rows must not be copied without their SQL.
+  if (status.code() == Code::kDiverged) {
+    LogInfo("source={} the dump is repeated: {}", source_, status.ToString());
+    return false;
+  }
+  dump_failures_ = status.ok() ? 0 : dump_failures_ + 1;
+  if (!status.ok()) LogWarning("source={} the dump failed: {}", source_, status.ToString());
+  if (status.code() == Code::kUnavailable && dump_failures_ < kDumpsMax) return false;
+  stats_.schema_trouble = status.ok() ? "" : status.ToString();
+  return true;
+}
+
+// Returns records for the sections of a dump that the log does not have yet.
+std::vector<v1::Draft> SchemaJobs::NewSchema(const Result<postgres::SchemaTexts>& dump) {
+  std::vector<v1::Draft> drafts;
+  if (!dump.ok()) return drafts;
+  const auto take = [&drafts](const char* item, const std::string& now, std::string* before) {
+    if (now == *before) return;
+    *before = now;
+    drafts.push_back(PutDraft(item, now));
+  };
+  take(kPreDataItem, dump->pre_data, &pre_data_);
+  take(kPostDataItem, dump->post_data, &post_data_);
+  return drafts;
+}
+
+// Lists in the statistics what is not in the log, with the reasons.
+void SchemaJobs::ListNotCaptured() {
+  const std::map<std::string, LeftOutTable> before = std::exchange(stats_.not_captured, {});
+  stats_.mapping_mistake = MappingMistake();
+  // If a table has several reasons, the first one is kept.
+  const auto add = [&](const std::string& name, const std::string& why, bool passes) {
+    const int64_t since_us = before.contains(name) ? before.at(name).since_us : WallUs();
+    stats_.not_captured.insert({name, {why, since_us, passes}});
+  };
+  for (const auto& [table, failure] : shared_.unread) {
+    add(table.Display(), failure.why.message(), failure.why.code() == Code::kUnavailable);
+  }
+  for (const postgres::TableInfo& table : inventory_.Unpublished()) {
+    add(table.shape.name.Display(),
+        Msg("an open transaction keeps it out of the publication").English(), true);
+  }
+  for (const TableName& table : state_.pending)
+    add(table.Display(), Msg("it is not copied yet").English(), true);
+  for (const auto& [table, why] : inventory_.refused) add(table.Display(), why, false);
+  for (const TableName& table : inventory_.unlogged) {
+    add(table.Display(), Msg("it is unlogged").English(), false);
+  }
+  for (const auto& [sequence, table] : shared_.refused_sequences) {
+    add(table.Display(), Msg("no right to read sequence {}", {sequence.Display()}).English(),
+        false);
+  }
+  if (shared_.refused_objects.empty()) return;
+  add(Msg("large objects").English(),
+      Msg("no right to read {}", {restore::NamesText(shared_.refused_objects)}).English(), false);
+}
+
+// A mapping may name tables that this SPSE never had. But a table that is gone has left its
+// packages.
+std::string SchemaJobs::MappingMistake() {
+  for (const auto& [name, shape] : state_.tables) {
+    if (postgres_.mapping.Names(shape.root)) mapped_tables_.insert(shape.root);
+  }
+  std::set<TableName> missing = mapped_tables_;
+  for (const auto& [name, table] : inventory_.captured) missing.erase(table.shape.root);
+  for (const auto& [name, shape] : state_.tables) missing.erase(shape.root);
+  for (const TableName& name : inventory_.unlogged) missing.erase(name);
+  std::vector<std::string> gone;
+  for (const TableName& name : missing) {
+    if (Captures(postgres_, name) && !inventory_.Has(name)) gone.push_back(name.Display());
+  }
+  std::string other = inventory_.mapping_mistake.message();
+  if (gone.empty()) return other;
+  return Msg("these tables were dropped or renamed: {}", {restore::NamesText(gone)}).English() +
+         (other.empty() ? "" : "; " + other);
+}
+
+}  // namespace kembar::agent

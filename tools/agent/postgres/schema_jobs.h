@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: Apache-2.0
+// schema_jobs.h — keeps the log's tables, SQL and sequences as the catalog has them. The stream
+// does not show these changes. schema_shapes.cc records what a reader needs to fit rows to the SQL.
+#pragma once
+
+#include <future>
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "tools/agent/postgres/reconcile.h"
+#include "tools/agent/postgres/sequence_records.h"
+#include "tools/agent/postgres/session_part.h"
+
+namespace kembar::agent {
+
+class SchemaJobs : public SessionPart {
+ public:
+  using SessionPart::SessionPart;
+  using Dump = Result<postgres::SchemaTexts>;
+
+  Status LoadShapes(const restore::Captured& recorded);
+
+  // The side jobs.
+  Status CheckSchema();
+  Status PublishBusyTables();
+  Status Sequences();
+  void BeginDump();
+  Status TakeSchema();
+  bool HasPublished() const;
+  bool HasDump() const { return schema_dump_.valid(); }
+  bool CanTakeSchema() const;
+
+  // Call it before a transaction, and now and then without one.
+  Status NoticeTruncate(std::optional<uint32_t> xid);
+  void ListNotCaptured();
+
+  // For a reconciliation, whose snapshot has given the dump.
+  bool NoteSchema(const Status& status);
+  std::vector<TableShape> Changed() const;
+  Status BeginReconciling(const Dump& dump);
+  Result<std::map<TableName, Status>> TablesWithoutSql(const Dump& dump,
+                                                       const std::set<TableName>& tables);
+  Status EndReconciling(const Dump& dump, const std::vector<TableDifference>& differences);
+  void RepeatCorrectionAtNextCheck() { repeats_correction_ = true; }
+
+ private:
+  Status LookAtFiles(std::optional<uint32_t> xid);
+  std::string MappingMistake();
+  std::vector<v1::Draft> MarkRefused();
+  Status MarkNewTables();
+  std::vector<v1::Draft> NewSchema(const Dump& dump);
+  void AddSqlTables(const Dump& dump, std::vector<v1::Draft>* drafts);
+  Status AddSequences(bool repeat, std::vector<v1::Draft>* drafts);
+  void AddSequencesOrWait(bool repeat, std::vector<v1::Draft>* drafts);
+
+  std::string pre_data_, post_data_;      // the SQL that the log has
+  std::future<Result<bool>> publishing_;  // an attempt to publish tables that are in use
+  size_t publish_attempts_ = 0;
+  int dump_failures_ = 0;         // consecutive failures of pg_dump
+  SchemaDump schema_dump_;        // a dump that runs between snapshots
+  bool schema_outdated_ = false;  // the log has a newer schema than schema_dump_
+  std::string sql_tables_;        // the payload of schema/tables in the log
+  SequenceRecords sequence_records_;
+  std::set<TableName> mapped_tables_;  // those of the mapping that the log has ever had
+  TableFiles files_;                   // what NoticeTruncate has last read, and when
+  Clock::time_point files_at_;
+  bool repeats_correction_ = false;  // see Database::RepeatCorrection
+};
+
+}  // namespace kembar::agent

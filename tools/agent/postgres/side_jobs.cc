@@ -1,0 +1,94 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/agent/postgres/side_jobs.h"
+
+#include <algorithm>
+
+namespace kembar::agent {
+namespace {
+
+constexpr int64_t kRetryFirstMs = 1'000, kRetryLongestMs = 30'000, kRestLongestMs = 5'000;
+constexpr int64_t kToldAfterMs = 5'000;
+constexpr int64_t kSequencesToldAfterMs = 300'000;  // a migration may lock one for minutes
+constexpr std::array kReadings = {SideJob::kSequences, SideJob::kOffice, SideJob::kSchema,
+                                  SideJob::kDump, SideJob::kLargeObjects};
+
+bool Allows(const Situation& situation, SideJob job) {
+  using enum SideJob;
+  if (situation.watch_is_blind && (job == kSnapshot || job == kDump)) return false;
+  if (job == kSnapshot) return true;
+  if (situation.stream_held || (job == kDump && situation.dump_runs)) return false;
+  // The others write records. They do not wait for an idle moment: under load, none comes.
+  return job <= kCanary || (situation.log_has_room && !situation.may_be_old_copy);
+}
+
+}  // namespace
+
+bool SparesStream(const Situation& after) {
+  return !after.stream_failed && !after.in_transaction && after.complete;
+}
+
+SideJobs::SideJobs(const PostgresConfig& config, int64_t now_ms) {
+  using enum SideJob;
+  Of(kPoll).every_ms = Of(kIncidents).every_ms = 2'000;
+  Of(kPublish).every_ms = 3'000;
+  Of(kCanary).every_ms = config.canary_every_s * 1'000;
+  Of(kSequences).every_ms = config.sequences_every_s * 1'000;
+  Of(kLargeObjects).every_ms = config.large_objects_every_s * 1'000;
+  for (const SideJob job : {kOffice, kSchema, kDump}) {
+    Of(job).every_ms = config.schema_check_every_s * 1'000;
+    Of(job).due_ms = now_ms + Of(job).every_ms;
+  }
+}
+
+bool SideJobs::IsDue(SideJob job, const Situation& situation) const {
+  if (job == SideJob::kSnapshot && situation.snapshot_runs)
+    return true;  // the stream may wait for it
+  const Schedule& one = Of(job);
+  const int64_t now_ms = situation.now_ms;
+  if (!one.wanted && (one.every_ms == 0 || now_ms < one.due_ms)) return false;
+  return now_ms >= one.not_before_ms && now_ms >= rest_until_ms_ && Allows(situation, job);
+}
+
+void SideJobs::NoteEnded(SideJob job, const Status& result, int64_t began_ms, int64_t now_ms) {
+  Schedule& one = Of(job);
+  if (one.failure.ok()) one.failing_since_ms = now_ms;
+  one.failure = result;
+  one.wanted = !result.ok();
+  if (result.ok()) {
+    if (began_ms >= one.due_ms) one.due_ms = now_ms + one.every_ms;
+    one.pause_ms = 0;
+    return;
+  }
+  // The job may have waited for a lock whose holder waits for the stream. So the stream gets as
+  // much time for itself, and then the other jobs have their turn.
+  rest_until_ms_ = now_ms + std::min(now_ms - began_ms, kRestLongestMs);
+  one.pause_ms = std::clamp(2 * one.pause_ms, kRetryFirstMs, kRetryLongestMs);
+  one.not_before_ms = now_ms + (now_ms - began_ms) + one.pause_ms;
+}
+
+void SideJobs::WantAllReadings() {
+  for (const SideJob job : kReadings) {
+    if (Of(job).every_ms > 0) Want(job);
+  }
+}
+
+bool SideJobs::OwesReading() const {
+  return std::ranges::any_of(kReadings, [this](SideJob job) { return Of(job).wanted; });
+}
+
+// An awaited copy and unread large objects hold it by themselves (moment.h).
+bool SideJobs::HoldsMoment() const {
+  return !Of(SideJob::kSchema).failure.ok() || !Of(SideJob::kSql).failure.ok();
+}
+
+std::string SideJobs::Trouble(int64_t now_ms) const {
+  for (const Schedule& one : jobs_) {
+    const int64_t after_ms =
+        &one == &Of(SideJob::kSequences) ? kSequencesToldAfterMs : kToldAfterMs;
+    if (!one.failure.ok() && now_ms - one.failing_since_ms >= after_ms)
+      return one.failure.ToString();
+  }
+  return {};
+}
+
+}  // namespace kembar::agent
