@@ -27,11 +27,10 @@ CALLED_FOR = {
     "stopped agent": alarms(may="capture-behind packages-incomplete"),
     "stopped database": alarms(may="capture-fails"),
     "warm copy": alarms(may="sink-fails standby-behind standby-filling standby-incomplete standby-silent"),
-    "wrong clock": alarms("clocks-far-apart", "clocks-apart"),
+    "wrong clock": alarms("clocks-far-apart", "clocks-apart source-stale"),
     "full disk": alarms("disk-full documents-refused", NO_ROOM + "disk-nearly-full"),
     "full quota": alarms("quota-full", NO_ROOM + "quota-near"),
     "release": alarms(may="release-pending"),
-    "waiting commits": alarms(may="commits-wait"),
     "open transaction": alarms(may="copy-waits"),
     "lost slot": alarms("history-gap", "capture-fails", "history-gap"),
     "reset": alarms(may="capture-fails", lasting="history-gap"),
@@ -44,6 +43,9 @@ CALLED_FOR = {
     "takeover": alarms(may=APART + "first-copy primary-changed writer-stopped writer-replaced sink-stopped quarantine"),
     "earlier chapter": alarms(may=INCIDENT + " history-gap upload-damaged"),
 }
+# Commits that wait for both sites may stand still during these.
+HOLD_COMMITS = {"thin line", "cut line", "frozen node", "killed node", "stopped agent", "stopped database", "full disk",
+                "full quota"}
 
 
 def tells_of(cause, status):

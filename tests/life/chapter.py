@@ -12,6 +12,7 @@ from exceptions import excuse_for
 from judge import wrong_at_rest
 from libpq import Refused
 from listener import Listener
+from maintenance import Maintenance
 from migrations import Migrations
 from outcome import Outcome
 from room import Room
@@ -31,8 +32,8 @@ class Chapter:
         self.uploads = Uploads(self.spse, here.uploads)
         self.listener = Listener(self.world.cluster, other.site, self.diary, self.seen, self.say)
         self.trouble = Trouble(self.world, self.spse, self.seen)
-        self._actors = (self.spse, self.uploads, Migrations(self.spse), self.trouble,
-                        Room(self.world, self.trouble, self.uploads, self.keyboard))
+        self._actors = (self.spse, self.uploads, Migrations(self.spse), Maintenance(self.spse, here.server),
+                        self.trouble, Room(self.world, self.trouble, self.uploads, self.keyboard))
         self._group, self._tasks = None, []
 
     @contextlib.asynccontextmanager

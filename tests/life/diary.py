@@ -102,6 +102,7 @@ class Diary:
         self.causes = []
         self.done = 0.0  # when the last step or transaction has ended
         self.waits = []  # (seconds, statement) for each statement that has waited for a lock of Kembar
+        self.logins = []  # how many seconds each has taken during maintenance
         self.errors = []  # of statements
 
     def add_commit(self, act, xid, schema, storage):

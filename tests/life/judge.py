@@ -6,13 +6,14 @@ Each rule yields all that differs from the ideal. Only the table in exceptions.p
 import collections
 import math
 
-from alarms import CALLED_FOR, ENDS_WITHIN_S, tells_of
+from alarms import CALLED_FOR, ENDS_WITHIN_S, HOLD_COMMITS, tells_of
 from diary import CONTENT, DOCUMENTS, PATH, ROW_NAME, cells_of, digest_of
 from exceptions import excuse_for
 from judge_repairs import repairs
 from outcome import Fault, seconds_of
 
 WAIT_MAX_S = 5
+STANDSTILL_S = 10  # docs/reference/postgresql.md
 STALE_S = 90  # "Safe" needs a newer report (docs/more/verdict.md)
 FRESH_S = STALE_S + 60  # the moment in that report may wait for the next check of the schema
 
@@ -194,6 +195,8 @@ def wrong_status(diary, seen, words):
         must, may, lasting = CALLED_FOR[cause.kind]
         goes_on = not at_rest and words.asked < seen.heard_after(cause.act.accepted) + ENDS_WITHIN_S
         allowed |= lasting | (must | may if goes_on else set())
+        if goes_on and cause.kind in HOLD_COMMITS and words.heard > diary.waiting_since + STANDSTILL_S:
+            allowed.add("commits-wait")
         if at_rest and cause.due and must & lasting and not tells_of(cause, status):
             yield Fault("alarm-missing", f"at rest, after: {cause.kind} {cause.about}", value=cause)
     age = words.asked - (seconds_of(status["safe_until"]) if status["safe_until"] else 0)
@@ -245,6 +248,12 @@ def peace(diary, seen):
     seconds, statement = max(diary.waits, default=(0, ""))
     if seconds > WAIT_MAX_S:
         yield Fault("statement-held-up", f"for {seconds} s: {statement}")
+    yield from (Fault("login-held-up", f"for {seconds:.1f} s") for seconds in diary.logins if seconds > WAIT_MAX_S)
+    troubles = [cause.act for cause in diary.causes if cause.kind in HOLD_COMMITS]
+    for act in (commit.act for commit in diary.commits if commit.act.accepted < math.inf):
+        if act.accepted - act.begun > STANDSTILL_S and not (act.accepted > diary.waiting_since and any(
+                one.begun < act.accepted and act.begun < seen.heard_after(one.accepted) for one in troubles)):
+            yield Fault("commit-held-up", f"for {act.accepted - act.begun:.1f} s")
     yield from (Fault("statement-fails", text) for text in diary.errors)
     yield from (Fault("program-ends", text) for text in seen.ended)
 

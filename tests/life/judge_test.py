@@ -134,6 +134,14 @@ class JudgeTest(unittest.TestCase):
         self.diary.waits, self.diary.errors, self.seen.ended = [(6, "UPDATE")], ["deadlock"], ["a crash"]
         self.expect("statement-held-up", "statement-fails", "program-ends")
 
+    def test_only_trouble_lets_a_commit_wait(self):
+        self.diary.logins, self.diary.waiting_since, self.diary.commits[-1].act.accepted = [6], 10, 36
+        self.find(NEW_TITLE, NEW_PRICE)
+        self.hear("at work", False, ["commits-wait"])
+        self.expect("login-held-up", "commit-held-up", "alarm-without-cause")
+        self.diary.causes.append(Cause("cut line", Act(11, 35)))
+        self.expect("login-held-up")
+
 
 class TablesTest(unittest.TestCase):
     def test_each_exception_has_its_sentence_and_a_fault_just_outside(self):

@@ -35,12 +35,15 @@ class Keyboard:
         self.say(f"kembarctl {shlex.join(words)}\n{done.err}{done.out}ended with {done.code}")
         return done
 
-    async def insist(self, *words):
-        """The operator tries again while the sites are in trouble. Returns the answer."""
+    async def insist(self, *words, server=None):
+        """The operator tries again while the sites are in trouble, and gives printed SQL to `server`. Returns the
+        answer."""
         deadline = time.monotonic() + 2 * HANG_S * PATIENCE
         while (done := await self.type("--timeout", "3", *words)).code != 0:
             if re.search(r"incident \d+ is open", done.err):  # the judge asks whether that incident is right
                 raise NothingToDo
+            if printed := server and re.search(r"ALTER SYSTEM .*?pg_reload_conf\(\)", done.err, re.S):
+                server.sql("postgres", printed[0])
             assert time.monotonic() < deadline, str(done)
             await asyncio.sleep(2)
         return done.json()

@@ -91,8 +91,8 @@ class Life:
         return chapter
 
     async def _leave(self, place):
-        """It is refused until the new agent has taken the sources."""
-        await self.keyboard.insist("source", "leave", "--config-dir", place.agent.folder)
+        """It is refused until the new agent has taken the sources, and while commits wait for the old one."""
+        await self.keyboard.insist("source", "leave", "--config-dir", place.agent.folder, server=place.server)
 
     async def _in_jambi(self):
         """Page 9 of the guide, with the old disk."""

@@ -61,7 +61,8 @@ TROUBLE = {
     "full_quota": dict(site=SITES, kb=(100, 1000), seconds=(3, 6)),
     "release": dict(copy=(False, True)),
 }
-KINDS = {**ROWS, **FILES, **CHANGES, **TROUBLE, "spoil_warm": dict(how=("crash", "row", "file"))}
+KINDS = {**ROWS, **FILES, **CHANGES, **TROUBLE, "spoil_warm": dict(how=("crash", "row", "file")),
+         "maintain": dict(how=("VACUUM FULL", "VACUUM FULL", "REINDEX TABLE"))}
 BREAK_THE_STREAM = {"lose_slot", "reset_wal", "reload_dump"}
 LISTS_OF_STEPS = ("steps", "in_jambi", "at_home")
 # Kinds with many forms are drawn more often.
@@ -196,6 +197,9 @@ def draw_circumstances(dice, plan):
         more.update(goes_home=True, repair=0, works_on=dice.random() < 0.5, kills=dice.random() < 0.6,
                     in_jambi=tuple(draw_step(dice, kind, 3) for kind in dice.sample(work, 3)),
                     at_home=tuple(draw_step(dice, kind, 4) for kind in (*dice.sample(work, 3), trouble)))
+    if dice.random() < 0.25:
+        steps = (*more.get("steps", plan.steps), draw_step(dice, "maintain", plan.lost_at or 6))
+        more["steps"] = tuple(sorted(steps, key=lambda one: one.at))
     return dataclasses.replace(plan, **more)
 
 

@@ -13,9 +13,6 @@ OFF = {
         lambda step: step.kind == "rename_table" and plan.has("reload_dump")),
     # A resumed way home does not bring what SPSE has accepted meanwhile.
     "work_during_the_way_home": lambda plan: dataclasses.replace(plan, works_on=False),
-    # A takeover hangs on a server whose commits wait.
-    "way_home_with_waiting_commits": lambda plan: dataclasses.replace(
-        plan, waiting=plan.waiting and not plan.goes_home),
 }
 
 

@@ -102,7 +102,6 @@ class Trouble:
 
     async def let_commits_wait(self):
         """As docs/reference/postgresql.md says. The sessions learn of it from the checkpointer, a little later."""
-        self.spse.diary.causes.append(Cause("waiting commits", Act(time.time())))
         with Connection(self.world.office.dsn(DATABASE)) as admin:
             await admin.run("ALTER SYSTEM SET synchronous_standby_names = 'spse'")
             await admin.run("SELECT pg_reload_conf()")

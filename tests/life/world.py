@@ -23,6 +23,7 @@ def make_template(office, programs=None):
     server = PgServer(settings=SETTINGS, programs=programs, office=DATABASE).start()
     if office:
         server.create_database(DATABASE)
+        server.sql("postgres", "GRANT pg_read_all_stats TO kembar")  # as `protect` does
     else:
         server.sql("postgres", "CREATE ROLE kembar_standby LOGIN; CREATE DATABASE siaga OWNER kembar_standby;"
                                "GRANT SET ON PARAMETER session_replication_role TO kembar_standby")
