@@ -27,7 +27,7 @@ CALLED_FOR = {
     "stopped agent": alarms(may="capture-behind packages-incomplete"),
     "stopped database": alarms(may="capture-fails"),
     "warm copy": alarms(may="sink-fails standby-behind standby-filling standby-incomplete standby-silent"),
-    "wrong clock": alarms("clocks-far-apart", "clocks-apart source-stale"),
+    "wrong clock": alarms("clocks-far-apart", "clocks-apart source-stale source-silent standby-silent"),
     "full disk": alarms("disk-full documents-refused", NO_ROOM + "disk-nearly-full"),
     "full quota": alarms("quota-full", NO_ROOM + "quota-near"),
     "release": alarms(may="release-pending"),

@@ -25,7 +25,7 @@ WAYS_ON = (("first copy", "first copy", "--accept-loss"),
            ("failover", "not provably complete", "--accept-loss"),
            ("incident", "incident .* is open", "--as-of newest"),
            ("migration", "changing its tables", r"--as-of \d+|--accept-loss"))
-# No agent has reached the log. The plan says so, and only the primary site changes.
+# No agent has reached the log. The answer says so, and only the primary site changes.
 EMPTY_LOG = "The log holds no database and no directory."
 
 
@@ -118,7 +118,7 @@ class Ending:
             # A log without any file cannot know SPSE's user. With a file, it must.
             if USER and "SPSE's user with --owner" in shown.out and not self._read_log().files:
                 self.seen.options["--owner"] = f"{USER}:{USER}"
-        if EMPTY_LOG in done.err:
+        if EMPTY_LOG in done.json()["remarks"]:
             self.seen.refusals.append(Refusal("first copy", EMPTY_LOG))
             return None
         return done.json()

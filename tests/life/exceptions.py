@@ -44,7 +44,7 @@ def is_named(diary, names, fault):
 
 
 @exception("An unfinished first copy has no commit: the takeover brings only what has arrived.",
-           OF_ROWS + "database-missing file-missing document-lost no-takeover")
+           OF_ROWS + "database-missing file-missing document-lost loss-not-named no-takeover")
 def first_copy(diary, seen, fault):
     if seen.moment or not seen.refused("first copy"):
         return False
@@ -53,7 +53,7 @@ def first_copy(diary, seen, fault):
     unfinished = {source.partition("/")[0] for source in seen.answer["shortfall"]["unfinished"]}
     if not any(seen.log.rows.values()):  # that capture has not begun, so the log does not know its name
         unfinished.add("postgres")
-    if fault.kind in ("file-missing", "document-lost"):
+    if fault.kind in ("file-missing", "document-lost", "loss-not-named"):
         return ("documents" in unfinished and fault.value and not seen.log.file_at(fault.value)
                 or "postgres" in unfinished and fault.row)
     return "postgres" in unfinished and (fault.kind.endswith("-missing") or had_since(diary, 0, fault))

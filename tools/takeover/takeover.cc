@@ -90,6 +90,8 @@ class TakeoverRun {
     if (!resumed) {
       if (const auto& database = survey_.facts.database) {
         for (const Msg& setting : database->stopping_settings) journal_.remarks.push_back(setting);
+      } else if (!survey_.facts.directory) {
+        journal_.remarks.push_back(Msg("The log holds no database and no directory."));
       }
       for (const Msg& warning : LoginWarnings(survey_)) journal_.remarks.push_back(warning);
       ASSIGN_OR_RETURN(switch_, PlanSwitch(setting_, survey_.facts));
