@@ -243,9 +243,9 @@ def migrated_since(diary, seen, fault):
     repair, since = seen.repair, seen.repair.hearing.moment
     if not fault.table:
         return False
-    if fault.kind == "repair-lacks-row":
-        return None in diary.states_since(since, fault.table)
     by_name = diary.has_changed(since, fault.table, lambda state: state.oid)
+    if fault.kind == "repair-lacks-row":  # nothing ties a table that was made anew and renamed to the dropped one
+        return by_name and diary.has_changed(since, fault.table, lambda state: state.name)
     changed = diary.has_changed(since, fault.table, lambda state: tuple(
         (one.type, by_name and one.name) for one in state.columns if key_of(one) == fault.column))
     if fault.kind == "repair-asks" or is_named(diary, repair.asked, fault) or by_name and "by-name" in repair.said:

@@ -105,7 +105,7 @@ def each_file(diary, seen):
         versions = history.since(promised)
         if None not in versions and not can_read(versions, seen.mended_database, seen.mended_files):
             yield Fault("document-lost", f"{name} ({versions[0].path}), also after the printed commands",
-                        row=versions[0].row, value=versions[0].path)
+                        row=versions[0].row, value=versions[-1].path or versions[0].path)
 
 
 # -- Rule 3. A named loss is true, and no larger than needed. Each loss is named.
