@@ -65,6 +65,8 @@ Json TableIdentityJson(const TableIdentity& table) {
     if (column.fill) entry["fill"] = *column.fill;
     if (!column.labels.empty()) entry["labels"] = column.labels;
     if (column.outdated) entry["outdated"] = true;
+    if (column.default_id != 0) entry["default_id"] = column.default_id;
+    if (column.required_if_new) entry["required_if_new"] = true;
   }
   if (table.missed) json["missed"] = true;
   if (table.unseen) json["unseen"] = true;
@@ -86,7 +88,9 @@ TableIdentity TableIdentityOf(const Json& json) {
               .altered_by = SmallNumber(entry.at("altered_by")),
               .required = entry.value("required", false),
               .labels = entry.value("labels", ""),
-              .outdated = entry.value("outdated", false)};
+              .outdated = entry.value("outdated", false),
+              .required_if_new = entry.value("required_if_new", false)};
+    if (entry.contains("default_id")) column.default_id = SmallNumber(entry["default_id"]);
     if (entry.contains("modifier"))
       column.modifier = static_cast<int32_t>(SmallNumber(entry["modifier"]));
     if (entry.contains("fill")) column.fill = entry["fill"].get<std::string>();

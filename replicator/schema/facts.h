@@ -42,6 +42,8 @@ struct ColumnIdentity {
   std::optional<std::string> fill = {};
   std::string labels = {};  // a fingerprint of the names that its values may show, as in an enum
   bool outdated = false;    // the source may have converted its values, in the same type
+  uint32_t default_id = 0;  // the OID of its default, which each conversion replaces; 0: not known
+  bool required_if_new = false;  // NOT NULL … NOT VALID, so only older rows may have NULL
   bool operator==(const ColumnIdentity&) const = default;
 };
 

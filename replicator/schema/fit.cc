@@ -98,7 +98,7 @@ void RowFit::MatchNumbers(const TableShape& from, const TableShape& to, bool mis
         old != had.end()) {
       wanted.source = old->name;
       // PostgreSQL keeps no trace of USING, and that may give any value, also in the same type.
-      const bool converted = rewritten ? old->altered_by != column.altered_by : column.outdated;
+      const bool converted = rewritten ? MayBeConverted(*old, column) : column.outdated;
       wanted.known = !converted && TypeKeepsText(*old, column) && old->labels == column.labels;
     } else if (column.number > from.identity.width) {
       wanted.fill = column.fill;
@@ -183,6 +183,12 @@ bool RowFit::ChangesNothing() const {
          });
 }
 
+// The first rewrite after ADD COLUMN … DEFAULT also changes `altered_by`, but it keeps the default.
+bool MayBeConverted(const ColumnIdentity& was, const ColumnIdentity& now) {
+  return was.altered_by != now.altered_by &&
+         (was.default_id == 0 || was.default_id != now.default_id);
+}
+
 bool LookAlike(const TableShape& a, const TableShape& b) {
   return std::ranges::equal(StoredColumns(a), StoredColumns(b), [](const auto& x, const auto& y) {
     const bool same_type = x.type == y.type && x.modifier == y.modifier;
@@ -198,8 +204,7 @@ TableShape WithOutdated(TableShape known, const TableShape& now) {
         std::ranges::find(now.identity.columns, column.number, &ColumnIdentity::number);
     if (next == now.identity.columns.end()) continue;
     if (next->type != column.type || next->modifier != column.modifier) continue;
-    if (next->outdated || (rewritten && next->altered_by != column.altered_by))
-      column.outdated = true;
+    if (next->outdated || (rewritten && MayBeConverted(column, *next))) column.outdated = true;
   }
   return known;
 }
@@ -224,6 +229,7 @@ TableShape WithNumbers(TableShape streamed, const TableShape& before, const Tabl
     const auto known = std::ranges::find(near.columns, numbers[i], &ColumnIdentity::number);
     if (known == near.columns.end()) continue;
     column.altered_by = known->altered_by;
+    column.default_id = known->default_id;
     column.labels = known->labels;
   }
   return streamed;

@@ -61,6 +61,9 @@ class RowFit {
   std::vector<Spare> spare_;  // the columns that have no place in the second shape
 };
 
+// Whether a rewrite of the table in between may have given this column other values.
+bool MayBeConverted(const ColumnIdentity& was, const ColumnIdentity& now);
+
 // Whether the stream describes both shapes with the same columns. Unknown types count as equal.
 bool LookAlike(const TableShape& a, const TableShape& b);
 

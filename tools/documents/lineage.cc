@@ -61,7 +61,8 @@ bool Lineage::TakeOne(const FileEvent& event) {
       NoteGrown(event.path, trace);
       return false;
     case Kind::kClosed:
-      // A clone, and a write through a mapping of memory, give no other event.
+      // A write through a mapping of memory gives no other event. Nor does a clone on older
+      // kernels.
       if (trace == nullptr) return false;
       if (trace->begun == 0) Begin(event);
       NoteGrown(event.path, trace);

@@ -106,7 +106,10 @@ Status ReadColumns(Connection* connection, ListedTables* tables) {
       " <> '', attnum, typnamespace <> 'pg_catalog'::regnamespace, typname ~ '^_?reg',"
       " relfilenode, relnatts, atttypid, atttypmod, pg_attribute.xmin, attnotnull, " +
       fill +
+      ", d.oid, (attrelid, attnum) IN (SELECT conrelid, conkey[1] FROM pg_constraint"
+      " WHERE contype = 'n' AND NOT convalidated)"
       " FROM pg_attribute JOIN pg_type t ON t.oid = atttypid JOIN pg_class c ON c.oid = attrelid"
+      " LEFT JOIN pg_attrdef d ON adrelid = attrelid AND adnum = attnum"
       " WHERE attnum > 0 AND NOT attisdropped AND relkind IN ('r', 'p') AND c.oid >= 16384"
       " ORDER BY attrelid, attnum";
   ASSIGN_OR_RETURN(const Rows rows, connection->Query(sql));
@@ -127,8 +130,10 @@ Status ReadColumns(Connection* connection, ListedTables* tables) {
                                 .type = Number<uint32_t>(row[9]),
                                 .modifier = Number<int32_t>(row[10]),
                                 .altered_by = Number<uint32_t>(row[11]),
-                                .required = row[12] == "t",
-                                .fill = row[13]});
+                                .required = row[12] == "t" && row[15] != "t",
+                                .fill = row[13],
+                                .default_id = Number<uint32_t>(row[14]),
+                                .required_if_new = row[15] == "t"});
   }
   return {};
 }

@@ -100,7 +100,7 @@ Result<std::string> DumpRolesAndSettings(Connection* connection) {
           " WHERE rolname !~ '^pg_' AND oid >= 16384)"
           " SELECT rolname::text, format('CREATE ROLE %I%s', rolname, CASE WHEN rolcanlogin"
           " THEN ' LOGIN' END), 'ROLE', 1 AS place FROM ours"
-          " UNION SELECT g.rolname || ' TO ' || m.rolname, format('GRANT %I TO %I', g.rolname,"
+          " UNION SELECT concat(g.rolname, ' TO ', m.rolname), format('GRANT %I TO %I', g.rolname,"
           " m.rolname), 'ROLE', 2 FROM pg_auth_members JOIN ours g ON g.oid = roleid"
           " JOIN ours m ON m.oid = member"
           " UNION SELECT concat_ws(' ', rolname, pair[1]), format('ALTER %s SET %s TO %s',"

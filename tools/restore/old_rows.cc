@@ -23,7 +23,9 @@ std::string TypeOfColumn(const TableShape& table, const std::string& column) {
 
 bool IsRequiredColumn(const TableShape& table, const std::string& column) {
   const auto at = std::ranges::find(table.columns, column, &capture::Column::name);
-  return table.identity.columns.at(static_cast<size_t>(at - table.columns.begin())).required;
+  const capture::ColumnIdentity& rules =
+      table.identity.columns.at(static_cast<size_t>(at - table.columns.begin()));
+  return rules.required || rules.required_if_new;
 }
 
 // Leaves what decides about the values of an old row. Only today's table can require one.

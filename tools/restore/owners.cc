@@ -37,7 +37,7 @@ Status GiveWithLentRights(postgres::Connection* connection, const std::vector<Sc
       const postgres::Rows lent,
       connection->Query(
           "WITH ours AS (SELECT oid FROM pg_catalog.pg_roles WHERE pg_has_role(oid, 'member')"
-          " AND rolname !~ '^pg_') SELECT 'SCHEMA ' || n.oid::regnamespace, ours.oid::regrole"
+          " AND rolname !~ '^pg_') SELECT concat('SCHEMA ', n.oid::regnamespace), ours.oid::regrole"
           " FROM pg_catalog.pg_namespace n, ours WHERE pg_has_role(nspowner, 'usage')"
           " AND nspname !~ '^pg_' AND NOT has_schema_privilege(ours.oid, n.oid, 'CREATE')"));
   for (const auto& row : lent) {

@@ -48,12 +48,13 @@ Status CheckEmpty(postgres::Connection* connection, const Captured& captured) {
   std::set<std::string> schemas = captured.Schemas();
   schemas.insert("");  // matches nothing, but the list must not be empty
   const std::string sql =
-      "SELECT nspname || '.' || relname FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace"
+      "SELECT concat(nspname, '.', relname) FROM pg_class c JOIN pg_namespace n ON n.oid = "
+      "relnamespace"
       " WHERE relkind IN ('r', 'p', 'v', 'm', 'f') AND nspname IN (" +
       CommaList(schemas, QuoteLiteral) +
       ") AND NOT EXISTS (SELECT FROM pg_depend"
       " WHERE classid = 'pg_class'::regclass AND objid = c.oid AND deptype = 'e') UNION ALL"
-      " SELECT count(*) || ' large objects' FROM pg_largeobject_metadata HAVING count(*) > 0"
+      " SELECT concat(count(*), ' large objects') FROM pg_largeobject_metadata HAVING count(*) > 0"
       " ORDER BY 1";
   ASSIGN_OR_RETURN(const postgres::Rows there, connection->Query(sql));
   std::vector<std::string> names;

@@ -76,10 +76,10 @@ Status ReadServerFacts(postgres::Connection* connection, PostgresFacts* facts) {
           "WHERE slot_name !~ '^kembar_'), current_setting('max_wal_senders'), (SELECT count(*) "
           "FROM pg_stat_replication WHERE usename <> 'kembar'), current_setting('hba_file'), "
           // A setting that only waits for a restart is listed as an error, too.
-          "coalesce((SELECT min(sourcefile || ':' || sourceline) FROM pg_file_settings f "
+          "coalesce((SELECT min(sourcefile || ':' || sourceline::text) FROM pg_file_settings f "
           "WHERE error IS NOT NULL AND NOT EXISTS (SELECT 1 FROM pg_settings s "
           "WHERE lower(s.name) = lower(f.name) AND s.pending_restart)), "
-          "(SELECT current_setting('hba_file') || ':' || min(line_number) "
+          "(SELECT current_setting('hba_file') || ':' || min(line_number)::text "
           "FROM pg_hba_file_rules WHERE error IS NOT NULL))"));
   const std::vector<postgres::Value>& row = rows.at(0);
   facts->version = connection->server_version();

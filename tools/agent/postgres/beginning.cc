@@ -77,7 +77,7 @@ Beginning AdmitDatabase(const StartFacts& facts) {
 Msg WhyChangesAreLost(const StartFacts& facts, bool consistent, bool discontinues) {
   using enum StartFacts::Slot;
   if (facts.slot == kGivenUp)
-    return Msg("the server has removed WAL that it needs (max_slot_wal_keep_size)");
+    return Msg("the server has removed WAL that it needs ({})", {facts.limit});
   if (facts.slot == kWalGone) return Msg("its WAL was reset or deleted");
   if (facts.slot == kMissing && facts.marker.lsn != 0) return Msg("it is gone");
   if (discontinues) return Msg("the server does not match the end of the log");

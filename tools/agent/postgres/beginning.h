@@ -44,6 +44,7 @@ struct StartFacts {
   bool emptied = false;   // it has no table
   bool reloaded = false;  // all its tables were created anew, as from a dump
   Slot slot = Slot::kUsable;
+  std::string limit = {};               // the setting by which the server has given it up
   capture::Lsn confirmed = 0;           // by the slot
   bool diverged = false;                // the stream has lacked the log's last transaction
   std::optional<Lacking> lacking = {};  // unset: they were not counted

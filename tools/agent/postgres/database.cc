@@ -28,6 +28,7 @@ constexpr int kVersionTruncate = 110'000;
 constexpr int kVersionWalStatus = 130'000;
 constexpr int kVersionViaRoot = 130'000;
 constexpr int kVersionRowFilter = 150'000;
+constexpr int kVersionLossReason = 170'000;
 constexpr int kAgentLockWaitMs = 1'500;  // autovacuum gives way after a second
 constexpr int kReaderLockWaitMs = 1'000;
 constexpr char kFindCanary[] = "SELECT pg_catalog.to_regclass('kembar.canary')";
@@ -248,7 +249,7 @@ Result<Inventory> ReadInventory(postgres::Connection* connection, const Postgres
       const Rows members,
       connection->Query(std::string("SELECT n.nspname, c.relname, CASE WHEN ") +
                             (filters ? "r.prqual IS NULL AND r.prattrs IS NULL" : "true") +
-                            " THEN r.oid || '-' || p.xmin END FROM pg_catalog.pg_publication p "
+                            " THEN concat(r.oid, '-', p.xmin) END FROM pg_catalog.pg_publication p "
                             "JOIN pg_catalog.pg_publication_rel r ON r.prpubid = p.oid "
                             "JOIN pg_catalog.pg_class c ON c.oid = r.prrelid "
                             "JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace "
@@ -393,9 +394,11 @@ Status Database::ShareOwnObjects() {
           " WHERE NOT has_schema_privilege('public', relnamespace, 'USAGE')"
           " UNION SELECT 'GRANT SELECT ON kembar.canary TO PUBLIC', 2 FROM canary"
           " WHERE NOT has_table_privilege('public', oid, 'SELECT')"
-          " UNION SELECT 'ALTER SCHEMA kembar OWNER TO ' || datdba::regrole, 3 FROM canary, heir"
+          " UNION SELECT 'ALTER SCHEMA kembar OWNER TO ' || datdba::regrole::text, 3 FROM canary, "
+          "heir"
           " WHERE nspowner <> datdba"
-          " UNION SELECT 'ALTER TABLE kembar.canary OWNER TO ' || datdba::regrole, 4 FROM canary, "
+          " UNION SELECT 'ALTER TABLE kembar.canary OWNER TO ' || datdba::regrole::text, 4 FROM "
+          "canary, "
           "heir"
           " WHERE relowner <> datdba"
           " UNION SELECT format('ALTER PUBLICATION %I OWNER TO %s', pubname, datdba::regrole), 5"
@@ -497,8 +500,9 @@ Result<std::optional<SlotState>> Database::ReadSlot() {
       (wal_status ? "wal_status" : "'reserved'") +
       ", confirmed_flush_lsn, pg_catalog.pg_current_wal_lsn(), restart_lsn, "
       "current_setting('synchronous_standby_names'), database, "
-      "pg_catalog.pg_current_wal_insert_lsn() "
-      "FROM pg_catalog.pg_replication_slots WHERE slot_name = $1";
+      "pg_catalog.pg_current_wal_insert_lsn(), " +
+      (connection_->server_version() >= kVersionLossReason ? "invalidation_reason" : "NULL") +
+      " FROM pg_catalog.pg_replication_slots WHERE slot_name = $1";
   ASSIGN_OR_RETURN(const Rows rows, connection_->Query(sql, {config_.slot}));
   if (rows.empty()) return std::optional<SlotState>();
   const std::vector<Value>& row = rows[0];
@@ -515,11 +519,11 @@ Result<std::optional<SlotState>> Database::ReadSlot() {
   SlotState state{.confirmed = LsnOf(row[2]),
                   .written = LsnOf(row[3]),
                   .synchronous = NamesStandby(Text(row[5]), config_.application_name)};
-  // A server that gives a slot up forgets where its WAL began.
-  state.wal_gone = row[4] && (row[1] == "lost" || state.confirmed > LsnOf(row[7]));
+  // A server that gives a slot up for its size forgets where its WAL began.
+  const bool was_idle = row[8] == "idle_timeout";
+  state.wal_gone = row[4] && ((row[1] == "lost" && !was_idle) || state.confirmed > LsnOf(row[7]));
   if (row[1] == "lost" || !row[4]) {
-    state.why_lost =
-        Msg("the server has removed WAL that it needs (max_slot_wal_keep_size)").English();
+    state.lost_by = was_idle ? "idle_replication_slot_timeout" : "max_slot_wal_keep_size";
   }
   return std::optional<SlotState>(std::move(state));
 }
@@ -529,16 +533,17 @@ Status Database::DropSlot() {
 }
 
 Result<std::string> Database::OpenTransactions() {
-  ASSIGN_OR_RETURN(const Rows rows,
-                   connection_->Query(
-                       "SELECT pg_catalog.string_agg(what || ' since ' || pg_catalog.to_char("
-                       "since, 'YYYY-MM-DD HH24:MI \"UTC\"'), ', ' ORDER BY since) FROM ("
-                       "SELECT 'prepared transaction ' || pg_catalog.quote_literal(gid), prepared "
-                       "FROM pg_catalog.pg_prepared_xacts UNION ALL "
-                       "SELECT 'session ' || pid || ' of ' || coalesce(usename, '?') || ', ' || "
-                       "coalesce(state, '?'), xact_start FROM pg_catalog.pg_stat_activity "
-                       "WHERE backend_xid IS NOT NULL AND pid <> pg_catalog.pg_backend_pid() "
-                       "ORDER BY 2 LIMIT 3) AS open (what, since)"));
+  ASSIGN_OR_RETURN(
+      const Rows rows,
+      connection_->Query(
+          "SELECT pg_catalog.string_agg(what || ' since ' || pg_catalog.to_char("
+          "since, 'YYYY-MM-DD HH24:MI \"UTC\"'), ', ' ORDER BY since) FROM ("
+          "SELECT 'prepared transaction ' || pg_catalog.quote_literal(gid), prepared "
+          "FROM pg_catalog.pg_prepared_xacts UNION ALL "
+          "SELECT 'session ' || pid::text || ' of ' || coalesce(usename::text, '?') || ', ' || "
+          "coalesce(state, '?'), xact_start FROM pg_catalog.pg_stat_activity "
+          "WHERE backend_xid IS NOT NULL AND pid <> pg_catalog.pg_backend_pid() "
+          "ORDER BY 2 LIMIT 3) AS open (what, since)"));
   return Text(rows.at(0).at(0));
 }
 

@@ -52,7 +52,7 @@ struct Inventory {
 
 // The replication slot, and what the server says about it.
 struct SlotState {
-  std::string why_lost;  // empty: its WAL is still there
+  std::string lost_by;  // the setting that has removed its WAL; empty: that is still there
   Lsn confirmed = 0;
   Lsn written = 0;           // the server has written WAL up to here
   bool synchronous = false;  // commits wait for this agent

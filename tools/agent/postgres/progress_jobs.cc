@@ -25,9 +25,11 @@ LogWriter::Progress ProgressJobs::CountAcknowledged() {
 Status ProgressJobs::PollServer() {
   const int64_t now_us = WallUs();
   ASSIGN_OR_RETURN(const std::optional<SlotState> slot, database_.ReadSlot());
-  const std::string lost = slot ? slot->why_lost : Msg("it is gone").English();
-  if (!lost.empty())
-    return stream_.Fail({Code::kUnavailable, Msg("slot {} is lost: {}", {postgres_.slot, lost})});
+  if (!slot || !slot->lost_by.empty()) {
+    const Msg why = slot ? Msg("the server has removed WAL that it needs ({})", {slot->lost_by})
+                         : Msg("it is gone");
+    return stream_.Fail({Code::kUnavailable, Msg("slot {} is lost: {}", {postgres_.slot, why})});
+  }
   if (std::exchange(synchronous_, slot->synchronous) != slot->synchronous)
     jobs_.Want(SideJob::kOffice);
   stats_.slot = *slot;

@@ -34,7 +34,7 @@ StartFacts::Slot StateOfSlot(const std::optional<SlotState>& slot) {
   using enum StartFacts::Slot;
   if (!slot) return kMissing;
   if (slot->wal_gone) return kWalGone;
-  return slot->why_lost.empty() ? kUsable : kGivenUp;
+  return slot->lost_by.empty() ? kUsable : kGivenUp;
 }
 
 // The index of the newest canary in the log that the server has reached. 0: there is none.
@@ -145,7 +145,10 @@ Result<StartFacts> ReadStartFacts(const PostgresConfig& config,
   if (!facts.emptied) RETURN_IF_ERROR(filled);
   ASSIGN_OR_RETURN(const std::optional<SlotState> slot, database->ReadSlot());
   facts.slot = StateOfSlot(slot);
-  if (slot) facts.confirmed = slot->confirmed;
+  if (slot) {
+    facts.confirmed = slot->confirmed;
+    facts.limit = slot->lost_by;
+  }
   if (facts.slot != StartFacts::Slot::kUsable) {
     ASSIGN_OR_RETURN(facts.reloaded, WasReloaded(database, log));
   }
