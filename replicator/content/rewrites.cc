@@ -11,6 +11,7 @@
 #include "replicator/log/items.h"
 #include "replicator/schema/document.h"
 #include "replicator/schema/fit.h"
+#include "replicator/schema/history.h"
 #include "replicator/schema/other_data.h"
 
 namespace kembar {
@@ -21,47 +22,6 @@ using MaybeVersion = std::optional<ItemVersion>;
 // Beyond so many comparisons in one table of a package, rows with new names count as changes.
 constexpr size_t kRenamedRowTriesMax = 100'000;
 constexpr size_t kSingleRowSearchesMax = 16;
-
-}  // namespace
-
-// All that the log has said about one table.
-struct ShapesOfTable {
-  struct Form {
-    uint64_t index = 0;
-    capture::TableShape shape;
-    std::vector<std::string> columns = {};  // those that a row has
-  };
-  std::vector<Form> forms;                             // the oldest first
-  std::set<std::pair<std::string, uint32_t>> numbers;  // each database, and the table's OID there
-  bool other_columns = false, other_key = false;       // whether these have ever changed
-
-  void Add(uint64_t index, capture::TableShape shape) {
-    Form& form = forms.emplace_back(Form{index, std::move(shape)});
-    for (const capture::Column& column : form.shape.columns) {
-      if (!column.generated) form.columns.push_back(column.name);
-    }
-    const capture::TableIdentity& identity = form.shape.identity;
-    if (identity.width != 0) numbers.emplace(identity.database, identity.table);
-    other_columns = other_columns || form.columns != forms[0].columns;
-    other_key = other_key || form.shape.key != forms[0].shape.key;
-  }
-
-  // The form of this row that is nearest to a record. One with the columns' numbers is better.
-  const Form* FormOf(const capture::Row& row, uint64_t near) const {
-    const auto rank = [near](const Form& form) {
-      return std::pair(form.shape.identity.width == 0,
-                       std::max(form.index, near) - std::min(form.index, near));
-    };
-    const Form* best = nullptr;
-    for (const Form& form : forms) {
-      if (form.columns == row.columns && (best == nullptr || rank(form) < rank(*best)))
-        best = &form;
-    }
-    return best;
-  }
-};
-
-namespace {
 
 // A new column says nothing new if it is NULL, or has the value that all older rows got.
 bool HasFittedValues(const capture::Row& fitted, const capture::Row& row,
@@ -175,16 +135,29 @@ class Rewrites::Reader {
     });
   }
 
-  Result<const ShapesOfTable*> ShapesOf(const TableName& name) {
+  // What has ever changed under the name of a table.
+  struct Changes {
+    bool columns = false, row_names = false;
+  };
+  // Adds the records of this name to `history_`, once.
+  Result<Changes> Load(const TableName& name) {
     RETURN_IF_ERROR(ListTables());
-    const auto [known, is_new] = shapes_.try_emplace(name);
-    if (!is_new || !records_.contains(name)) return &known->second;
+    const auto [known, is_new] = loaded_.try_emplace(name);
+    Changes& changes = known->second;
+    if (!is_new || !records_.contains(name)) return changes;
     for (const uint64_t index : records_.at(name)) {
       ASSIGN_OR_RETURN(const Record record, RecordAt(index));
-      Result<capture::TableShape> shape = capture::DecodeTable(record.payload);
-      if (shape.ok()) known->second.Add(index, *std::move(shape));
+      const auto next = capture::TableRecord::Of(record.item, record.payload, index, 0);
+      if (!next.shape) continue;
+      history_.Take(next);
+      const capture::TableShape& first = *history_.Of(name).front().shape;
+      if (!std::ranges::equal(first.columns, next.shape->columns, {}, &capture::Column::name,
+                              &capture::Column::name))
+        changes.columns = true;
+      if (first.key != next.shape->key || (changes.columns && first.key.empty()))
+        changes.row_names = true;
     }
-    return &known->second;
+    return changes;
   }
 
   Result<bool> AreEqual(const ItemVersion& old, const ItemVersion& put) {
@@ -196,18 +169,21 @@ class Rewrites::Reader {
                              is = DecodeDocument(second.payload);
       return was.ok() && is.ok() && was->sha256 == is->sha256;
     }
-    ASSIGN_OR_RETURN(const ShapesOfTable* const from, ShapesOf(ParseItem(old.item).table));
-    ASSIGN_OR_RETURN(const ShapesOfTable* const to, ShapesOf(ParseItem(put.item).table));
-    if (from == to && !to->other_columns) return false;
+    const TableName from = ParseItem(old.item).table, to = ParseItem(put.item).table;
+    RETURN_IF_ERROR(Load(from).status());
+    ASSIGN_OR_RETURN(const Changes changes, Load(to));
+    if (from == to && !changes.columns) return false;
     ASSIGN_OR_RETURN(const capture::Row was, RowOf(old));
     ASSIGN_OR_RETURN(const capture::Row is, RowOf(put));
     if (was.columns == is.columns) return false;
-    const ShapesOfTable::Form *const had = from->FormOf(was, put.index), *const has = to->FormOf(
-                                                                             is, put.index);
+    const auto* const copy = history_.NextEnd(to, put.index);
+    const auto* const had = history_.RecordOfRow(from, was.columns, old.index, put.index);
+    const auto* const has =
+        history_.RecordOfRow(to, is.columns, put.index, copy != nullptr ? copy->index : 0);
     if (had == nullptr || has == nullptr) return false;
     capture::FitNotes notes;
-    return HasFittedValues(capture::RowFit(had->shape, has->shape).Apply(was, &notes), is,
-                           has->shape);
+    return HasFittedValues(capture::RowFit(*had->shape, *has->shape).Apply(was, &notes), is,
+                           *has->shape);
   }
 
   // The agent puts the rows of a renamed table under the new name. Then it deletes the old rows,
@@ -225,10 +201,9 @@ class Rewrites::Reader {
     }
     for (const TableName& other : others) {
       if (!records_.contains(other) || *records_.at(other).begin() > row.index) continue;
-      ASSIGN_OR_RETURN(const ShapesOfTable* const own, ShapesOf(name.table));
-      ASSIGN_OR_RETURN(const ShapesOfTable* const its, ShapesOf(other));
-      const auto is_shared = [its](const auto& number) { return its->numbers.contains(number); };
-      if (own == its || std::ranges::none_of(own->numbers, is_shared)) continue;
+      RETURN_IF_ERROR(Load(name.table).status());
+      RETURN_IF_ERROR(Load(other).status());
+      if (!history_.ShareTable(name.table, other)) continue;
       for (const std::string& package :
            {row.package, home, std::string(kNoPackage), last_found_in_}) {
         ASSIGN_OR_RETURN(MaybeVersion found,
@@ -266,10 +241,8 @@ class Rewrites::Reader {
   // The same for a table that gets another key. Without a key, all values make the name of a row.
   Result<MaybeVersion> UnderOtherKey(const ItemVersion& row) {
     const TableName table = ParseItem(row.item).table;
-    ASSIGN_OR_RETURN(const ShapesOfTable* const shapes, ShapesOf(table));
-    const bool renames =
-        shapes->other_key || (shapes->other_columns && shapes->forms[0].shape.key.empty());
-    if (!renames || row.package == kNoPackage) return MaybeVersion();
+    ASSIGN_OR_RETURN(const Changes changes, Load(table));
+    if (!changes.row_names || row.package == kNoPackage) return MaybeVersion();
     if (paired_.emplace(row.package, table).second) RETURN_IF_ERROR(PairRows(row.package, table));
     const auto found = partners_.find(row.index);
     return found == partners_.end() ? MaybeVersion() : MaybeVersion(found->second);
@@ -322,7 +295,8 @@ class Rewrites::Reader {
   bool listed_ = false;
   std::map<TableName, std::set<uint64_t>> records_;  // those that describe each table
   std::map<TableName, uint64_t> ended_;              // the newest deletion of a table
-  std::map<TableName, ShapesOfTable> shapes_;
+  capture::SchemaHistory history_;
+  std::map<TableName, Changes> loaded_;
   std::set<std::pair<std::string, TableName>> paired_;
   std::map<uint64_t, ItemVersion> partners_;  // what UnderOtherKey answers, by record
 };

@@ -107,6 +107,26 @@ Result<Boundary> FindBoundaryAtLsn(LogReader* log, const std::string& source, ca
                                      {source, capture::FormatLsn(lsn)}));
 }
 
+Result<capture::SchemaHistory> ReadSchemaHistory(LogReader* log, const v1::AsOf& as_of,
+                                                 uint32_t versions_max) {
+  const ListQuery query{.package = kNoPackage,
+                        .item_prefix = kTablePrefix,
+                        .as_of = as_of,
+                        .versions_max = versions_max,
+                        .with_payload = true,
+                        .deleted = true};
+  std::map<uint64_t, capture::TableRecord> records;
+  RETURN_IF_ERROR(log->List(query, [&](const Version& one) -> Status {
+    if (ParseItem(one.item).kind != ItemKind::kTable) return {};
+    records[one.index] = capture::TableRecord::Of(one.item, one.payload, one.index, one.time_us);
+    if (records[one.index].shape || one.deleted || versions_max != kAllVersions) return {};
+    return capture::DecodeTable(one.payload).status().Prepend(one.Which());
+  }));
+  capture::SchemaHistory history;
+  for (auto& [index, record] : records) history.Take(std::move(record));
+  return history;
+}
+
 std::set<std::string> Captured::Schemas() const {
   std::set<std::string> schemas;
   for (const auto& [name, table] : tables) schemas.insert(name.schema);

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "replicator/schema/facts.h"
+#include "replicator/schema/history.h"
 #include "tools/read/log_reader.h"
 
 namespace kembar::restore {
@@ -39,6 +40,13 @@ Result<std::optional<Boundary>> FindLastGoodBoundary(LogReader* log, const std::
 
 // Decodes a boundary from its record. kCorrupt: the error names the record.
 Result<Boundary> DecodeBoundary(const Version& version);
+
+// Reads the records of all tables, but only the newest `versions_max` of each name. A record that
+// is no table counts as a deletion, or is kCorrupt if all versions are asked for.
+Result<capture::SchemaHistory> ReadSchemaHistory(LogReader* log, const v1::AsOf& as_of,
+                                                 uint32_t versions_max = kAllVersions);
+// Between two copies, a table has far fewer records.
+inline constexpr uint32_t kRecentTableRecords = 256;
 
 // Kembar's own tables (canary, sink) are restored, but never compared.
 inline bool IsOwn(const TableName& table) { return table.schema == "kembar"; }

@@ -12,16 +12,8 @@
 namespace kembar::restore {
 namespace {
 
+using capture::TableRecord;
 using capture::TableShape;
-
-bool IsCompleteCopy(const ShapeRecord& record) {
-  return record.shape && !record.shape->storage.empty();
-}
-
-bool IsOneTable(const TableShape& a, const TableShape& b) {
-  return a.identity.table != 0 && a.identity.table == b.identity.table &&
-         a.identity.database == b.identity.database;
-}
 
 // Cuts the way after its last stage that `fits`. False: there is none.
 template <class Fits>
@@ -73,28 +65,20 @@ Result<TableShapes> ReadTableShapes(postgres::Connection* connection) {
   return shapes;
 }
 
-Lineage::Lineage(std::vector<ShapeRecord> records, std::vector<TableShape> last_sql)
-    : records_(std::move(records)), last_sql_(std::move(last_sql)) {
-  std::string database;  // the stream does not name it
-  for (size_t i = 0; i < records_.size(); ++i) {
-    by_name_[records_[i].name].push_back(i);
-    std::optional<TableShape>& shape = records_[i].shape;
-    if (!shape) continue;
-    shape->name = records_[i].name;
-    if (!shape->identity.database.empty()) database = shape->identity.database;
-    if (shape->identity.table != 0) shape->identity.database = database;
-  }
-}
-
 Result<Lineage> Lineage::Read(LogReader* log) {
   ASSIGN_OR_RETURN(const Boundary newest, FindBoundary(log, {}, ""));
-  Result<std::vector<ShapeRecord>> records = ReadShapeRecords(log, newest.index);
+  Result<capture::SchemaHistory> history = ReadSchemaHistory(log, AtIndex(newest.index));
   // An old record is damaged. The rows are then fitted by name, and the answer says so.
-  if (records.status().code() == Code::kCorrupt) return Lineage({}, {});
-  RETURN_IF_ERROR(records.status());
+  if (history.status().code() == Code::kCorrupt) return Lineage({}, {});
+  RETURN_IF_ERROR(history.status());
   std::map<std::string, uint64_t> ends = {{"", newest.index}};  // by the database that follows
-  for (const ShapeRecord& record : *records) {
-    if (record.shape) ends.try_emplace(record.shape->identity.database, record.index);
+  for (const auto& [name, records] : history->by_name()) {
+    for (const TableRecord& record : records) {
+      if (!record.shape || record.shape->identity.database.empty()) continue;
+      uint64_t& first =
+          ends.try_emplace(record.shape->identity.database, record.index).first->second;
+      first = std::min(first, record.index);
+    }
   }
   std::vector<TableShape> last_sql;
   for (const auto& [database, index] : ends) {
@@ -110,40 +94,29 @@ Result<Lineage> Lineage::Read(LogReader* log) {
       return Status::Ok();
     }));
   }
-  return Lineage(*std::move(records), std::move(last_sql));
-}
-
-const std::vector<size_t>& Lineage::RecordsOf(const TableName& table) const {
-  static const std::vector<size_t> none;
-  return by_name_.contains(table) ? by_name_.at(table) : none;
+  return Lineage(*std::move(history), std::move(last_sql));
 }
 
 TableStage Lineage::StageOf(const TableName& table, const std::vector<std::string>& columns,
                             uint64_t index, uint64_t until) const {
-  const ShapeRecord* best = nullptr;
-  const TableShape* last = nullptr;
-  for (const size_t at : RecordsOf(table)) {
-    const ShapeRecord& record = records_[at];
-    if (!record.shape) continue;
-    last = &*record.shape;
-    // A copy writes its rows ahead of the table's record, and leaves equal rows as they are.
-    const bool holds = record.index < index || (record.index <= until && IsCompleteCopy(record));
-    if ((holds || best == nullptr) && PayloadColumns(*record.shape) == columns) best = &record;
-  }
+  const TableRecord* const best = history_.RecordOfRow(table, columns, index, until);
   if (best != nullptr) return {*best->shape, best->index};
   TableShape bare{.name = table, .root = table};
   for (const std::string& column : columns) bare.columns.push_back({column, ""});
-  if (last != nullptr) bare.key = last->key;
+  for (const TableRecord& record : history_.Of(table)) {
+    if (record.shape) bare.key = record.shape->key;
+  }
   return {bare};
 }
 
 void Lineage::AddOwnStages(TableWay* way) const {
   const TableShape* whole = nullptr;
   std::vector<const TableShape*> marks;  // the table's records since `whole`
-  for (const ShapeRecord& record : records_) {
+  if (way->back().shape.identity.table == 0) return;
+  for (const TableRecord* const own : history_.RecordsOf(IdOf(way->back().shape))) {
+    const TableRecord& record = *own;
     TableStage& last = way->back();
-    if (!record.shape || !IsOneTable(*record.shape, last.shape)) continue;
-    if (!IsCompleteCopy(record)) {
+    if (!record.is_copy()) {
       marks.push_back(&*record.shape);
       continue;
     }
@@ -172,9 +145,8 @@ bool Lineage::AddSuccessor(TableWay* way) const {
   std::map<TableName, uint64_t> indexes;
   for (const TableStage& stage : *way) {
     if (next.contains(stage.shape.name)) continue;
-    for (const size_t at : RecordsOf(stage.shape.name)) {
-      const ShapeRecord& record = records_[at];
-      if (record.index <= last.index || !IsCompleteCopy(record)) continue;
+    for (const TableRecord& record : history_.Of(stage.shape.name)) {
+      if (record.index <= last.index || !record.is_copy()) continue;
       // In the same database, a former name belongs to another table.
       if (record.name != last.shape.name && record.shape->identity.database == database) break;
       next[record.name] = *record.shape;
@@ -220,43 +192,29 @@ TableWay Lineage::Follow(const TableStage& first, const TableShapes& present) co
 
 std::vector<TableWay> Lineage::FollowAll(uint64_t index, const TableShapes& present) const {
   std::vector<TableWay> ways;
-  for (const auto& [name, places] : by_name_) {
-    const ShapeRecord* then = nullptr;
-    for (const size_t at : places) {
-      if (records_[at].index <= index) then = &records_[at];
-    }
-    if (then == nullptr || !then->shape) continue;
-    TableWay way = Follow({*then->shape, then->index}, present);
+  for (const auto& [name, records] : history_.by_name()) {
+    const auto then = history_.Current(name, index);
+    if (then.empty()) continue;
+    TableWay way = Follow({*then.back().shape, then.back().index}, present);
     if (!way.empty()) ways.push_back(std::move(way));
   }
-  if (!records_.empty()) return ways;
+  if (!history_.by_name().empty()) return ways;
   for (const auto& [name, shape] : present)
     ways.push_back({TableStage{shape, 0, TableStage::Kind::kPresent}});
   return ways;
 }
 
 uint64_t Lineage::EndOf(const TableStage& stage) const {
-  const auto next = std::ranges::find_if(records_, [&](const ShapeRecord& record) {
-    return record.index > stage.index && (record.name == stage.shape.name ||
-                                          (record.shape && IsOneTable(*record.shape, stage.shape)));
-  });
-  return next == records_.end() ? 0 : next->index;
+  std::set<uint64_t> indexes;
+  for (const TableRecord& record : history_.Of(stage.shape.name)) indexes.insert(record.index);
+  for (const TableRecord* record : history_.RecordsOf(IdOf(stage.shape)))
+    indexes.insert(record->index);
+  const auto next = indexes.upper_bound(stage.index);
+  return next == indexes.end() ? 0 : *next;
 }
 
 bool Lineage::IsWhole(const TableName& table) const {
-  return by_name_.contains(table) && IsCompleteCopy(records_[by_name_.at(table).back()]);
-}
-
-std::pair<const ShapeRecord*, const ShapeRecord*> Lineage::Around(const TableName& table,
-                                                                  uint64_t index) const {
-  const ShapeRecord* before = nullptr;
-  for (const size_t at : RecordsOf(table)) {
-    const ShapeRecord& record = records_[at];
-    if (record.shape && !IsCompleteCopy(record)) continue;
-    if (record.index > index) return {before, &record};
-    before = record.shape ? &record : nullptr;
-  }
-  return {before, nullptr};
+  return history_.LastCopy(table) != nullptr && history_.OpenMark(table) == nullptr;
 }
 
 Result<Boundary> Lineage::BoundaryAt(LogReader* log, uint64_t index) {
@@ -267,16 +225,13 @@ Result<Boundary> Lineage::BoundaryAt(LogReader* log, uint64_t index) {
 }
 
 // A copy that was interrupted has several transactions. Its table is marked meanwhile.
-Result<bool> Lineage::IsOfCopy(LogReader* log, const ShapeRecord& end, uint64_t index) {
+Result<bool> Lineage::IsOfCopy(LogReader* log, const TableRecord& end, uint64_t index) {
   ASSIGN_OR_RETURN(Boundary next, BoundaryAt(log, end.index));
   if (index > next.index) return true;
-  const ShapeRecord* last = nullptr;
-  for (const size_t at : RecordsOf(end.name)) {
-    if (records_[at].index < index) last = &records_[at];
-  }
-  if (last == nullptr || !last->shape || IsCompleteCopy(*last)) return false;
+  const TableRecord* const mark = history_.OpenMark(end.name, index);
+  if (mark == nullptr) return false;
   // Find the first boundary after the record.
-  for (uint64_t low = last->index; low + 1 < next.index;) {
+  for (uint64_t low = mark->index; low + 1 < next.index;) {
     const uint64_t middle = low + (next.index - low) / 2;
     ASSIGN_OR_RETURN(const Boundary found, BoundaryAt(log, middle));
     if (found.index > index) {
@@ -291,19 +246,16 @@ Result<bool> Lineage::IsOfCopy(LogReader* log, const ShapeRecord& end, uint64_t 
 Result<Lineage::Cause> Lineage::CauseOf(LogReader* log, const Version& row) {
   const ItemName name = ParseItem(row.item);
   if (name.kind != ItemKind::kRow) return Cause::kApplication;
-  const auto [before, after] = Around(name.table, row.index);
+  const TableRecord* const before = history_.LastCopy(name.table, row.index);
+  const TableRecord* const after = history_.NextEnd(name.table, row.index);
   if (after == nullptr) return Cause::kApplication;
   ASSIGN_OR_RETURN(const bool copied, IsOfCopy(log, *after, row.index));
   if (!copied) return Cause::kApplication;
   if (before == nullptr)
     return after->shape && row.deleted ? Cause::kApplication : Cause::kMigration;
-  const ShapeRecord& was = *before;
+  const TableRecord& was = *before;
   const bool stays = after->shape && IsOneTable(*was.shape, *after->shape);
-  const auto is_new_name = [&was](const ShapeRecord& one) {
-    return one.index > was.index && one.name != was.name && one.shape &&
-           IsOneTable(*one.shape, *was.shape);
-  };
-  if (!stays && std::ranges::any_of(records_, is_new_name)) return Cause::kMigration;
+  if (!stays && history_.NewName(name.table, row.index)) return Cause::kMigration;
   if (!after->shape) return IsWhole(name.table) ? Cause::kApplication : Cause::kDrop;
   const bool migrated =
       RenamesRows(*was.shape, *after->shape) ||

@@ -40,7 +40,8 @@ using TableWay = std::vector<TableStage>;
 class Lineage {
  public:
   // `last_sql` has the changed tables of the last SQL of each database.
-  Lineage(std::vector<ShapeRecord> records, std::vector<capture::TableShape> last_sql);
+  Lineage(capture::SchemaHistory history, std::vector<capture::TableShape> last_sql)
+      : history_(std::move(history)), last_sql_(std::move(last_sql)) {}
   static Result<Lineage> Read(LogReader* log);
 
   // The shape of a row that was recorded with these columns, and stayed so up to `until`. If no
@@ -65,20 +66,15 @@ class Lineage {
   Result<Cause> CauseOf(LogReader* log, const Version& row);
 
  private:
-  // The last complete copy before `index`, and the first copy or deletion after it. Null: none.
-  std::pair<const ShapeRecord*, const ShapeRecord*> Around(const TableName& table,
-                                                           uint64_t index) const;
-  const std::vector<size_t>& RecordsOf(const TableName& table) const;
   Result<Boundary> BoundaryAt(LogReader* log, uint64_t index);
   // Whether the record `index` belongs to the copy that ends with the record `end`.
-  Result<bool> IsOfCopy(LogReader* log, const ShapeRecord& end, uint64_t index);
+  Result<bool> IsOfCopy(LogReader* log, const capture::TableRecord& end, uint64_t index);
   void AddOwnStages(TableWay* way) const;
   bool AddSuccessor(TableWay* way) const;
 
-  std::vector<ShapeRecord> records_;
+  capture::SchemaHistory history_;
   std::vector<capture::TableShape> last_sql_;
-  std::map<TableName, std::vector<size_t>> by_name_;  // places in records_
-  std::map<uint64_t, Boundary> boundaries_;           // the last one up to each index
+  std::map<uint64_t, Boundary> boundaries_;  // the last one up to each index
 };
 
 // Takes the records by which the agent has only followed a migration out of a package's changes.

@@ -13,92 +13,74 @@
 namespace kembar::restore {
 namespace {
 
+using capture::SchemaHistory;
+using capture::TableId;
+using capture::TableRecord;
 using capture::TableShape;
-using TableNumber = std::pair<std::string, uint32_t>;  // the database and the OID
 
 // What is dropped later than this after a table was created has not moved its values there.
 constexpr int64_t kOneMigrationUs = int64_t{3'600} * 1'000'000;
 
-TableNumber TableNumberOf(const TableShape& shape) {
-  return {shape.identity.database, shape.identity.table};
-}
-
-// What the records of all tables add up to.
-struct ShapeHistory {
-  ShapeHistory(const std::vector<ShapeRecord>& records, uint64_t index) {
-    for (const ShapeRecord& record : records) Take(record, index);
-  }
-
-  std::map<TableName, std::vector<Stretch>> stretches;  // since each name was last complete
-  std::map<TableName, uint64_t> since;                  // of the names that are incomplete
-  std::map<TableNumber, ShapeRecord> last_whole;
-  std::set<TableNumber> missed;
-  std::map<TableName, ShapeRecord> deleted;
-  // The copies that have dropped a column, each with its name.
-  std::vector<std::pair<ShapeRecord, std::string>> narrowed;
-  std::string database;
-
- private:
-  void NoteDropped(const TableShape& was, const ShapeRecord& record) {
-    for (size_t i = 0; i < was.identity.columns.size(); ++i) {
-      if (std::ranges::count(record.shape->identity.columns, was.identity.columns[i].number,
-                             &capture::ColumnIdentity::number) == 0)
-        narrowed.emplace_back(record, was.columns[i].name);
-    }
-  }
-
-  void Take(const ShapeRecord& record, uint64_t index) {
-    if (!record.shape || !record.shape->storage.empty()) {
-      stretches.erase(record.name);
-      since.erase(record.name);
-    }
-    if (!record.shape) {
-      deleted[record.name] = record;
-      return;
-    }
-    Stretch next{*record.shape, record.index,  index, !record.shape->storage.empty(),
-                 record.index,  record.time_us};
-    next.shape.name = record.name;
-    capture::TableIdentity& identity = next.shape.identity;
-    // The stream does not name its database.
-    if (identity.table != 0 && identity.database.empty()) identity.database = database;
-    if (identity.table != 0) database = identity.database;
-    const TableNumber number = TableNumberOf(next.shape);
-    if (std::exchange(identity.missed, false)) missed.insert(number);
-    if (next.whole) {
-      missed.erase(number);
-      if (last_whole.contains(number)) NoteDropped(*last_whole.at(number).shape, record);
-      last_whole[number] = record;
-    } else {
-      since.emplace(record.name, record.index);
-    }
-    std::vector<Stretch>& own = stretches[record.name];
+// Divides the rows that a name has at `index` by their shapes.
+std::vector<Stretch> StretchesOf(const SchemaHistory& history, const TableName& name,
+                                 uint64_t index) {
+  std::vector<Stretch> own;
+  for (const TableRecord& record : history.Current(name)) {
+    Stretch next{*record.shape,    record.index, index,
+                 record.is_copy(), record.index, record.time_us};
+    next.shape.identity.missed = false;
     if (own.empty()) {
       // A copy writes its rows ahead of the table's record, and leaves equal rows as they are.
-      next.after = next.whole ? 0 : deleted[record.name].index;
-    } else if (own.back().shape.HasFormOf(next.shape) && own.back().shape.identity == identity) {
-      return;
+      const SchemaHistory::Records before = history.Of(name, record.index - 1);
+      next.after = next.whole || before.empty() ? 0 : before.back().index;
+    } else if (own.back().shape.HasFormOf(next.shape) &&
+               own.back().shape.identity == next.shape.identity) {
+      continue;
     } else {
       own.back().until = record.index;
     }
     own.push_back(std::move(next));
   }
-};
+  return own;
+}
+
+std::map<TableName, uint64_t> OpenMarks(const SchemaHistory& history) {
+  std::map<TableName, uint64_t> marks;
+  for (const auto& [name, records] : history.by_name()) {
+    if (const TableRecord* const mark = history.OpenMark(name)) marks[name] = mark->index;
+  }
+  return marks;
+}
+
+// The columns that a copy has dropped.
+std::vector<std::string> DroppedBy(const SchemaHistory& history, const TableRecord& copy) {
+  const TableShape* was = &*copy.shape;
+  for (const TableRecord* record : history.RecordsOf(IdOf(*copy.shape))) {
+    if (record->is_copy() && record->index < copy.index) was = &*record->shape;
+  }
+  std::vector<std::string> dropped;
+  for (size_t i = 0; i < was->identity.columns.size(); ++i) {
+    if (std::ranges::count(copy.shape->identity.columns, was->identity.columns[i].number,
+                           &capture::ColumnIdentity::number) == 0)
+      dropped.push_back(was->columns[i].name);
+  }
+  return dropped;
+}
 
 class MigrationPlanner {
  public:
-  MigrationPlanner(const std::vector<ShapeRecord>& records, const capture::SqlTables& sql,
-                   uint64_t index)
-      : history_(records, index) {
+  // `history` ends at `index`.
+  MigrationPlanner(const SchemaHistory& history, const capture::SqlTables& sql, uint64_t index)
+      : history_(history), index_(index) {
     for (const uint32_t oid : sql.tables) {
-      const auto whole = history_.last_whole.find({sql.database, oid});
-      if (whole != history_.last_whole.end()) targets_[whole->first] = *whole->second.shape;
+      if (const TableRecord* const copy = history.LastCopyOf({sql.database, oid}))
+        targets_[{sql.database, oid}] = *copy->shape;
     }
-    for (const TableShape& shape : sql.changed) targets_[TableNumberOf(shape)] = shape;
+    for (const TableShape& shape : sql.changed) targets_[IdOf(shape)] = shape;
   }
 
   Migration Run() {
-    plan_.since = history_.since;
+    plan_.since = OpenMarks(history_);
     std::vector<ChangingTable> tables = Gather();
     for (ChangingTable& table : tables) Examine(&table);
     // Two tables may have had the same name. If one of them is fitted, both are.
@@ -118,28 +100,28 @@ class MigrationPlanner {
 
  private:
   // Rows whose table has ended belong to a table that has taken its name and is not copied yet.
-  TableNumber OwnerOf(const TableShape& shape) const {
-    if (targets_.contains(TableNumberOf(shape))) return TableNumberOf(shape);
+  TableId OwnerOf(const TableShape& shape) const {
+    if (targets_.contains(IdOf(shape))) return IdOf(shape);
     for (const auto& [number, target] : targets_) {
-      if (target.name == shape.name && !history_.last_whole.contains(number)) return number;
+      if (target.name == shape.name && history_.LastCopyOf(number) == nullptr) return number;
     }
-    return shape.identity.table != 0 ? TableNumberOf(shape) : TableNumber(shape.name.Encoded(), 0);
+    return IdOf(shape);
   }
 
   std::vector<ChangingTable> Gather() {
-    std::map<TableNumber, ChangingTable> found;
-    for (const auto& [name, stretches] : history_.stretches) {
-      for (const Stretch& stretch : stretches) {
+    std::map<TableId, ChangingTable> found;
+    for (const auto& [name, records] : history_.by_name()) {
+      for (const Stretch& stretch : StretchesOf(history_, name, index_)) {
         // The table has been copied under its new name, and the rows of the old one are left over.
-        const auto whole = history_.last_whole.find(TableNumberOf(stretch.shape));
-        if (stretch.shape.identity.table != 0 && whole != history_.last_whole.end() &&
-            whole->second.index > stretch.recorded) {
+        const capture::TableCourse course = history_.CourseOf({IdOf(stretch.shape)});
+        if (course.copy != nullptr && course.copy->index > stretch.recorded) {
           plan_.moved.insert(name);
           continue;
         }
         ChangingTable& table = found[OwnerOf(stretch.shape)];
         table.stretches.push_back(stretch);
-        if (history_.missed.contains(TableNumberOf(stretch.shape))) table.missed = true;
+        for (const TableRecord* mark : course.marks)
+          table.missed = table.missed || mark->shape->identity.missed;
       }
     }
     std::vector<ChangingTable> tables;
@@ -159,8 +141,8 @@ class MigrationPlanner {
   void Examine(ChangingTable* table) {
     uint64_t since = UINT64_MAX;
     for (const Stretch& stretch : table->stretches) {
-      const auto found = history_.since.find(stretch.shape.name);
-      if (found != history_.since.end()) since = std::min(since, found->second);
+      if (const TableRecord* const mark = history_.OpenMark(stretch.shape.name))
+        since = std::min(since, mark->index);
     }
     if (since == UINT64_MAX) return;
     const Stretch& first = table->stretches.front();
@@ -177,7 +159,7 @@ class MigrationPlanner {
       if (fit.by_name() && first.whole) plan_.by_name.insert(name);
       if (!fit.ChangesNothing() || stretch.shape.name != name || stretch.shape.key != target.key) {
         Move(*table);
-      } else if (stretch.until == history_.stretches.at(name).back().until) {
+      } else if (stretch.until == index_) {
         plan_.current.insert(name);
       }
     }
@@ -187,17 +169,18 @@ class MigrationPlanner {
   void NoteUnread(const ChangingTable& table, const TableName& name) {
     plan_.drops_are_doubtful = true;
     if (!table.target) return;
-    const bool was_whole = history_.last_whole.contains(TableNumberOf(*table.target));
-    const auto is_later = [&table](const ShapeRecord& drop) {
-      return drop.index > table.since &&
-             drop.time_us < table.stretches.front().time_us + kOneMigrationUs;
-    };
-    bool lacks = was_whole;
-    for (const auto& [other, drop] : history_.deleted) lacks = lacks || is_later(drop);
-    for (const auto& [copy, column] : history_.narrowed) {
-      if (!is_later(copy)) continue;
-      lacks = true;
-      plan_.unknown[copy.name].insert(column);
+    bool lacks = history_.LastCopyOf(IdOf(*table.target)) != nullptr;
+    const int64_t until_us = table.stretches.front().time_us + kOneMigrationUs;
+    for (const auto& [other, records] : history_.by_name()) {
+      for (const TableRecord& record : records) {
+        if (record.index <= table.since || record.time_us >= until_us) continue;
+        lacks = lacks || !record.shape;
+        if (!record.is_copy()) continue;
+        for (const std::string& column : DroppedBy(history_, record)) {
+          lacks = true;
+          plan_.unknown[other].insert(column);
+        }
+      }
     }
     if (lacks) plan_.unknown[name].insert("");
   }
@@ -226,8 +209,9 @@ class MigrationPlanner {
     }
   }
 
-  const ShapeHistory history_;
-  std::map<TableNumber, TableShape> targets_;
+  const SchemaHistory& history_;
+  const uint64_t index_;
+  std::map<TableId, TableShape> targets_;
   Migration plan_;
 };
 
@@ -270,12 +254,12 @@ void NameOtherColumns(const TableShape& from, const TableShape& to, capture::Fit
 
 // The rows stay as they are. Each column that has changed since its table was complete is unknown.
 Result<Migration> ReadMigrationByName(LogReader* log, const Captured& captured,
-                                      const ShapeHistory& history) {
-  Migration plan{.since = history.since};
+                                      const SchemaHistory& history) {
+  Migration plan{.since = OpenMarks(history)};
   const DumpedColumns now = ColumnsInDump(captured.pre_data);
   std::map<uint64_t, DumpedColumns> earlier;  // by boundary
-  for (const auto& [name, since] : history.since) {
-    const std::vector<Stretch>& stretches = history.stretches.at(name);
+  for (const auto& [name, since] : plan.since) {
+    const std::vector<Stretch> stretches = StretchesOf(history, name, captured.boundary.index);
     const Stretch& first = stretches.front();
     if (!now.contains(name.Display())) {
       plan.tables.push_back({stretches, std::nullopt});
@@ -306,7 +290,7 @@ Result<Migration> ReadMigrationByName(LogReader* log, const Captured& captured,
 
 Result<Migration> ReadMigrationRecords(LogReader* log, const Captured& captured) {
   const uint64_t index = captured.boundary.index;
-  ASSIGN_OR_RETURN(const auto records, ReadShapeRecords(log, index));
+  ASSIGN_OR_RETURN(const SchemaHistory history, ReadSchemaHistory(log, AtIndex(index)));
   capture::SqlTables sql;
   const ListQuery query{.package = kNoPackage,
                         .item_prefix = capture::kSqlTablesItem,
@@ -324,33 +308,12 @@ Result<Migration> ReadMigrationRecords(LogReader* log, const Captured& captured)
   };
   if (sql.sql != ToHex(Sha256({captured.pre_data})) ||
       std::ranges::any_of(captured.tables, is_of_older_agent)) {
-    return ReadMigrationByName(log, captured, ShapeHistory(records, index));
+    return ReadMigrationByName(log, captured, history);
   }
-  return PlanMigration(records, sql, index);
+  return MigrationPlanner(history, sql, index).Run();
 }
 
 }  // namespace
-
-Result<std::vector<ShapeRecord>> ReadShapeRecords(LogReader* log, uint64_t index) {
-  const ListQuery query{.package = kNoPackage,
-                        .item_prefix = kTablePrefix,
-                        .as_of = AtIndex(index),
-                        .versions_max = kAllVersions,
-                        .with_payload = true,
-                        .deleted = true};
-  std::vector<ShapeRecord> records;
-  RETURN_IF_ERROR(log->List(query, [&records](const Version& version) -> Status {
-    const ItemName name = ParseItem(version.item);
-    if (name.kind != ItemKind::kTable) return {};
-    records.push_back({version.index, name.table, std::nullopt, version.time_us});
-    if (version.deleted) return {};
-    ASSIGN_OR_RETURN(records.back().shape,
-                     capture::DecodeTable(version.payload).Prepend(version.Which()));
-    return {};
-  }));
-  std::ranges::sort(records, {}, &ShapeRecord::index);
-  return records;
-}
 
 std::vector<std::string> ColumnNames(const ColumnsByTable& columns) {
   std::vector<std::string> names;
@@ -374,11 +337,6 @@ bool MovesRows(const TableShape& known, const TableShape& next) {
       next.identity.table != known.identity.table)
     return false;
   return known.name != next.name || !capture::RowFit(known, next).ChangesNothing();
-}
-
-Migration PlanMigration(const std::vector<ShapeRecord>& records, const capture::SqlTables& sql,
-                        uint64_t index) {
-  return MigrationPlanner(records, sql, index).Run();
 }
 
 Result<Migration> ReadMigration(LogReader* log, const Captured& captured) {

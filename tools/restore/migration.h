@@ -6,7 +6,7 @@
 // newer than any of them. A restore creates the tables of that SQL, so the rows are fitted to these
 // (docs/internals/capture.md). At any other moment nothing is fitted, and nothing more is read.
 //
-// Thread-safety: functions use the reader they are given. PlanMigration is pure.
+// Thread-safety: functions use the reader they are given.
 #pragma once
 
 #include <cstdint>
@@ -20,17 +20,6 @@
 #include "tools/read/captured.h"
 
 namespace kembar::restore {
-
-// One version of a table's record.
-struct ShapeRecord {
-  uint64_t index = 0;
-  TableName name;
-  std::optional<capture::TableShape> shape;  // unset: it was deleted
-  int64_t time_us = 0;
-};
-
-// Reads all of them up to `index`, in the order of the log.
-Result<std::vector<ShapeRecord>> ReadShapeRecords(LogReader* log, uint64_t index);
 
 // The rows that were recorded in one shape, under its name.
 struct Stretch {
@@ -70,9 +59,6 @@ struct Migration {
 // must be fitted, and that they are not copied yet.
 bool MovesRows(const capture::TableShape& known, const capture::TableShape& next);
 
-// `records` are in the order of the log, and end at or before `index`.
-Migration PlanMigration(const std::vector<ShapeRecord>& records, const capture::SqlTables& sql,
-                        uint64_t index);
 Result<Migration> ReadMigration(LogReader* log, const Captured& captured);
 
 // What the fitting of all rows has met.

@@ -134,20 +134,6 @@ Result<FilesCopy> ReadFilesCopy(const client::LogHandle& handle, restore::LogRea
   return copy;
 }
 
-// Returns the record since which the table has been incomplete.
-Result<restore::Version> IncompleteSince(restore::LogReader* log, const TableName& table,
-                                         uint64_t index) {
-  restore::Version since;
-  bool ended = false;
-  const auto look = [&](const restore::Version& version) {
-    const Result<capture::TableShape> shape = capture::DecodeTable(version.payload);
-    ended = ended || !shape.ok() || !shape->storage.empty();
-    if (!ended) since = version;
-  };
-  RETURN_IF_ERROR(ForEachVersionOf(log, TableItem(table), restore::AtIndex(index), look));
-  return since;
-}
-
 }  // namespace
 
 Result<uint64_t> ChosenMoment(const client::LogHandle& handle, const std::string& text) {
@@ -198,14 +184,17 @@ Result<OfficeCopy> ReadOfficeCopy(const client::LogHandle& handle, uint64_t inde
 Result<std::optional<restore::Boundary>> MomentBeforeMigration(restore::LogReader* log,
                                                                restore::Captured captured) {
   const std::optional<restore::Boundary> none;
+  if (captured.incomplete.empty()) return none;
+  const auto history = restore::ReadSchemaHistory(log, restore::AtIndex(captured.boundary.index));
+  if (history.status().code() == Code::kCorrupt) return none;  // FindUnknowns tells of that
+  RETURN_IF_ERROR(history.status());
   const int64_t earliest_us = captured.boundary.time_us - kRereadingMaxUs;
-  for (int round = 0; round < kMigrationsInARow && !captured.incomplete.empty(); ++round) {
+  for (int round = 0; round < kMigrationsInARow; ++round) {
     uint64_t first = captured.boundary.index;
     for (const TableName& table : captured.incomplete) {
-      ASSIGN_OR_RETURN(const restore::Version since,
-                       IncompleteSince(log, table, captured.boundary.index));
-      if (since.index <= 1 || since.time_us < earliest_us) return none;
-      first = std::min(first, since.index);
+      const capture::TableRecord* const mark = history->OpenMark(table, captured.boundary.index);
+      if (mark == nullptr || mark->index <= 1 || mark->time_us < earliest_us) return none;
+      first = std::min(first, mark->index);
     }
     Result<restore::Captured> earlier =
         restore::ReadCaptured(log, restore::AtIndex(first - 1), captured.boundary.source);

@@ -134,9 +134,18 @@ Result<std::optional<std::string>> LogClient::Get(const std::string& package,
 
 Status LogClient::List(restore::ListQuery query, const restore::LogReader::EachVersion& each) {
   return Read([&](restore::LogReader* log, const v1::AsOf& as_of) {
-    query.as_of = as_of;
+    if (query.as_of.index() == 0 || query.as_of.index() > as_of_) query.as_of = as_of;
     return log->List(query, each);
   });
+}
+
+Result<capture::SchemaHistory> LogClient::ReadSchemaHistory() {
+  capture::SchemaHistory history;
+  RETURN_IF_ERROR(Read([&history](restore::LogReader* log, const v1::AsOf& as_of) -> Status {
+    ASSIGN_OR_RETURN(history, restore::ReadSchemaHistory(log, as_of, restore::kRecentTableRecords));
+    return {};
+  }));
+  return history;
 }
 
 Status LogClient::ReadFrom(uint64_t from, uint64_t to,

@@ -65,13 +65,15 @@ class LogClient {
   Result<std::optional<std::string>> Get(const std::string& package, const std::string& item);
   // Calls `read` with a reader of the log and with the moment that `read` must ask for.
   Status Read(const std::function<Status(restore::LogReader*, const v1::AsOf&)>& read);
-  // Like restore::LogReader::List, but ignores `query.as_of`.
+  // Like restore::LogReader::List, but never beyond as_of(). `query.as_of` must be an index.
   Status List(restore::ListQuery query, const restore::LogReader::EachVersion& each);
   // Passes the records from index `from` up to `to` to `each`, as LogReader::Watch does.
   Status ReadFrom(uint64_t from, uint64_t to,
                   const std::function<Status(const restore::Version&)>& each);
   // Reads the tables, sequences, SQL and mapping. Call it after Fence.
   Result<restore::Captured> ReadCaptured();
+  // Reads the recent records of the tables.
+  Result<capture::SchemaHistory> ReadSchemaHistory();
   // kInvalid: the log holds another database whose capture is not retired. That is not allowed,
   // because table names could collide, and a log has only one schema.
   Status CheckOnlyDatabase();
