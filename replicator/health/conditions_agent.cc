@@ -107,7 +107,8 @@ constexpr ConditionInfo kAgentRows[] = {
     AsNote(
         Row(kDeletionsUnseen, "deletions-unseen", kWarning, 0,
             Words("{} {row has|rows have} left the database while the agent could not see "
-                  "deletions, so damage is not ruled out. It concerns {}. If SPSE has not deleted "
+                  "deletions, or the table's key has changed. So damage is not ruled out. It "
+                  "concerns {}. If SPSE has not deleted "
                   "them, bring each back on its server ({})"),
             Words("ask whether SPSE has deleted them; if not, type the command for each package"))),
     Row(kAuditDifferences, "audit-differences", kCritical, 0,

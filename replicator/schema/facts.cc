@@ -195,24 +195,17 @@ Result<SqlTables> DecodeSqlTables(std::string_view payload) {
   });
 }
 
-std::string EncodeMarker(const Marker& marker) { return EncodeMarkerWith(marker, {}); }
-
-std::string EncodeMarkerWith(const Marker& marker, const AddedRows& added) {
+std::string EncodeMarker(const Marker& marker) {
   // A server's clock may show anything. A time that could not be read back counts as unknown.
   const std::string committed = JsonTime(marker.committed_us);
   const bool known = marker.committed_us != 0 && ParseTime(committed).ok();
-  Json list;
-  for (const auto& [place, count] : added) {
-    list.push_back({{"table", place.first}, {"package", place.second}, {"rows", count}});
-  }
-  const std::string rows = added.empty() ? "" : R"(,"added":)" + Dump(list);
   // Each transaction has a marker, and none of these values needs an escape.
   return R"({"lsn":")" + FormatLsn(marker.lsn) + R"(","xid":)" + std::to_string(marker.xid) +
          R"(,"committed":)" + (known ? '"' + committed + '"' : "null") + R"(,"changes":)" +
          std::to_string(marker.changes) + R"(,"part":)" + std::to_string(marker.part) +
          (marker.stream == Continuity::kUnbroken ? R"(,"stream":"unbroken")" : "") +
-         (marker.stream == Continuity::kDoubted ? R"(,"stream":"doubted")" : "") + rows +
-         R"(,"last":)" + (marker.last ? "true}" : "false}");
+         (marker.stream == Continuity::kDoubted ? R"(,"stream":"doubted")" : "") + R"(,"last":)" +
+         (marker.last ? "true}" : "false}");
 }
 
 Result<Marker> DecodeMarker(std::string_view payload) {
@@ -237,19 +230,6 @@ Result<Marker> DecodeMarker(std::string_view payload) {
     if (stream == "unbroken") marker.stream = Continuity::kUnbroken;
     if (stream == "doubted") marker.stream = Continuity::kDoubted;
     return marker;
-  });
-}
-
-Result<AddedRows> DecodeAddedRows(std::string_view marker) {
-  return Decode(Msg("transaction marker"), marker, [](const Json& json) -> Result<AddedRows> {
-    AddedRows added;
-    for (const Json& one : json.value("added", Json::array())) {
-      const uint64_t table = NumberOf(one, "table"), rows = NumberOf(one, "rows");
-      if (table > UINT32_MAX || rows > UINT32_MAX) return Odd("added");
-      added[{static_cast<uint32_t>(table), one.at("package").get<std::string>()}] =
-          static_cast<uint32_t>(rows);
-    }
-    return added;
   });
 }
 

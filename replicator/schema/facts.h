@@ -125,13 +125,8 @@ struct Marker {
   Continuity stream = Continuity::kBroken;  // only in a reconciliation that has not ended
   bool operator==(const Marker&) const = default;
 };
-// How many rows a batch has added to tables that await a copy, by OID and package. It is no part of
-// Marker, because later batches may repeat that.
-using AddedRows = std::map<std::pair<uint32_t, std::string>, uint32_t>;
 std::string EncodeMarker(const Marker& marker);
-std::string EncodeMarkerWith(const Marker& marker, const AddedRows& added);
 Result<Marker> DecodeMarker(std::string_view payload);
-Result<AddedRows> DecodeAddedRows(std::string_view marker);
 
 struct SequenceState {
   std::string last_value;  // a decimal number

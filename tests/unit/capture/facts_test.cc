@@ -94,16 +94,11 @@ TEST(Marker, HasExactBytes) {
   EXPECT_EQ(*DecodeMarker(EncodeMarker(marker)), marker);
 }
 
-TEST(AddedRows, StandBesideTheMarker) {
+TEST(Marker, OneWithAddedRowsIsStillRead) {
   const Marker marker{.lsn = 1, .xid = 2};
-  const AddedRows added = {{{7, "paket/\"1"}, 3}};
   const std::string frozen = R"({"lsn":"0/1","xid":2,"committed":null,"changes":0,"part":1,)"
                              R"("added":[{"table":7,"package":"paket/\"1","rows":3}],"last":true})";
-  EXPECT_EQ(EncodeMarkerWith(marker, added), frozen);
   EXPECT_EQ(*DecodeMarker(frozen), marker);
-  EXPECT_EQ(*DecodeAddedRows(frozen), added);
-  EXPECT_TRUE(DecodeAddedRows(EncodeMarker(marker))->empty());
-  EXPECT_FALSE(DecodeAddedRows(R"({"added":[{"table":7,"package":"-","rows":-1}]})").ok());
 }
 
 TEST(Marker, RoundTripsAtItsLimits) {

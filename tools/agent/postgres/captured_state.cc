@@ -8,7 +8,8 @@ void CapturedState::BeginSession(std::map<TableName, TableShape> recorded) {
   wide = WideRows();
   pending.clear();
   former.clear();
-  oids.clear();
+  names.clear();
+  copied.clear();
   vanished.clear();
   interrupted.clear();
 }

@@ -15,6 +15,7 @@
 
 #include "replicator/base/compact_table.h"
 #include "replicator/base/digest.h"
+#include "replicator/schema/history.h"
 #include "tools/agent/postgres/attachment_items.h"
 #include "tools/agent/postgres/undo_log.h"
 #include "tools/agent/postgres/vanished_incident.h"
@@ -114,8 +115,9 @@ struct CapturedState {
   std::map<TableName, TableShape> tables;               // as recorded by table/ items
   std::set<TableName> pending;                          // these tables must be reconciled
   std::map<TableName, std::vector<TableShape>> former;  // other shapes that their rows may have
-  std::map<TableName, uint32_t> oids;  // of each table, when the log last had all its rows
-  std::set<NameId> vanished;           // Incident::rows of all open incidents
+  std::map<uint32_t, std::set<TableName>> names;        // by OID: those since the table's last copy
+  std::set<capture::TableId> copied;  // the tables of which the log has had all rows
+  std::set<NameId> vanished;          // Incident::rows of all open incidents
   std::set<TableName>
       interrupted;                // their copy has let go of its snapshot, or waits for such a one
   std::set<TableName> contested;  // it was reading these at that moment
@@ -128,6 +130,13 @@ struct CapturedState {
       pending.insert(ParseItem(item).table);
   }
 
+  void NoteName(const TableShape& record) {
+    if (!record.storage.empty()) {
+      names.erase(record.identity.table);
+      copied.insert(IdOf(record));
+    }
+    names[record.identity.table].insert(record.name);
+  }
   // Remembers the shape that will be written to the log. False: the log already has this shape.
   bool Record(const TableShape& table) {
     TableShape& known = tables[table.name];
@@ -138,6 +147,7 @@ struct CapturedState {
       former[table.name].push_back(known);
     }
     known = table;
+    NoteName(table);
     return true;
   }
   // Notes that the log may lack rows of the table until it is reconciled, and calls Record.

@@ -60,31 +60,6 @@ std::vector<capture::ValueView> ValuesOf(const postgres::Tuple& row) {
 // Only Capturer::OnChange sees this error.
 Status Unusable() { return {Code::kCorrupt, Msg("the change cannot be recorded")}; }
 
-bool IsMarked(const CapturedState& state, const TableName& table) {
-  const auto recorded = state.tables.find(table);
-  return recorded != state.tables.end() && recorded->second.storage.empty();
-}
-
-// A table that got its name back fits its record, although rows came under the other name.
-bool IsMarkedElsewhere(const CapturedState& state, const RelationMessage& table) {
-  return std::ranges::any_of(state.pending, [&](const TableName& name) {
-    return name != table.name && IsMarked(state, name) &&
-           state.tables.at(name).identity.table == table.id;
-  });
-}
-
-// The log may have had more or fewer rows than the table, so their count begins again here.
-void NoteEmptied(uint32_t table, Batch* batch) {
-  std::erase_if(batch->added, [table](const auto& one) { return one.first.first == table; });
-  batch->emptied[table] = batch->drafts.size();
-}
-
-// A row that is deleted and put again at once counts neither as deleted nor as added.
-bool EndsWithDeletionOf(const Batch& batch, const std::string& item) {
-  return !batch.drafts.empty() && batch.drafts.back().kind() == v1::RECORD_KIND_DELETE &&
-         batch.drafts.back().item() == item;
-}
-
 }  // namespace
 
 v1::Draft PutDraft(const std::string& item, std::string payload,
@@ -107,9 +82,8 @@ v1::Draft TableDraft(const TableShape& table) {
   return PutDraft(TableItem(table.name), capture::EncodeTable(table));
 }
 
-v1::Draft MarkerDraft(const std::string& source, const Marker& marker,
-                      const capture::AddedRows& added) {
-  return PutDraft(TransactionItem(source, marker.last), capture::EncodeMarkerWith(marker, added));
+v1::Draft MarkerDraft(const std::string& source, const Marker& marker) {
+  return PutDraft(TransactionItem(source, marker.last), capture::EncodeMarker(marker));
 }
 
 void BatchWriter::Add(v1::Draft draft) {
@@ -168,10 +142,7 @@ Status BatchWriter::End(bool last) {
 }
 
 Status BatchWriter::EndAside() {
-  for (const auto& [table, before] : open.emptied) {
-    open.added[{table, kEmptied}] = static_cast<uint32_t>(open.drafts.size() - before);
-  }
-  Add(MarkerDraft(config_.Source(), ended, open.added));
+  Add(MarkerDraft(config_.Source(), ended));
   Batch batch = std::exchange(open, {.marker = open.marker});
   batch.marker = ended;
   return host_->Emit(std::move(batch));
@@ -228,8 +199,7 @@ Status Capturer::OnCommit(const postgres::CommitMessage& commit) {
   if (logged.last && logged.xid == current_.xid && logged.lsn == current_.lsn) {
     expects_resent_ = false;
   }
-  if (batches_->open.drafts.empty() && batches_->open.emptied.empty() && current_.part == 1)
-    return {};  // nothing was captured
+  if (batches_->open.drafts.empty() && current_.part == 1) return {};  // nothing was captured
   ++counts_->transactions;
   if (batches_->open.canary) ++counts_->canaries;
   current_.changes = changes_;
@@ -259,10 +229,9 @@ Status Capturer::OnChange(uint32_t id, const postgres::ChangeMessage& change) {
   const bool takes_row = change.kind == postgres::ChangeMessage::Kind::kTruncate ||
                          change.old_row != postgres::OldRow::kNone;
   // The rows that the log has under a former name get no record of a TRUNCATE.
-  if (change.kind == postgres::ChangeMessage::Kind::kTruncate) {
-    for (const TableName& name : std::exchange(relation.former, {})) {
-      if (!state_->tables.at(name).gap) MarkGap(state_->tables.at(name));
-    }
+  if (change.kind == postgres::ChangeMessage::Kind::kTruncate && state_->names[id].size() > 1) {
+    relation.shape.gap = true;
+    MarkPending(relation.shape);
   }
   Status status = WriteChange(relation, change);
   if (status.code() != Code::kCorrupt) return status;
@@ -321,7 +290,8 @@ void Capturer::Check(Relation* relation) {
   }
   if (unseen && relation->shape.identity.width != 0)
     changed = relation->shape.identity.unseen = true;
-  if (changed || IsMarkedElsewhere(*state_, message)) MarkPending(relation->shape);
+  // A table that got its name back fits its record, although rows came under the other name.
+  if (changed || state_->names[message.id].size() > 1) MarkPending(relation->shape);
   relation->key.clear();
   for (const std::string& column : relation->shape.key) {
     const auto at = std::ranges::find(relation->columns, column);
@@ -332,10 +302,6 @@ void Capturer::Check(Relation* relation) {
     relation->key.push_back(static_cast<size_t>(at - relation->columns.begin()));
   }
   state_->packages.Learn(relation->shape);
-  relation->former.clear();
-  for (const auto& [name, oid] : state_->oids) {
-    if (oid == message.id && name != message.name) relation->former.push_back(name);
-  }
   relation->checked = true;
 }
 
@@ -344,18 +310,9 @@ void Capturer::MarkPending(const TableShape& table) {
   if (state_->MarkPending(table)) batches_->Add(TableDraft(state_->tables.at(table.name)));
 }
 
-void Capturer::MarkGap(TableShape table) {
-  table.gap = true;
-  MarkPending(table);
-}
-
 Status Capturer::WriteChange(const Relation& relation, const postgres::ChangeMessage& change) {
   using Kind = postgres::ChangeMessage::Kind;
-  if (change.kind == Kind::kTruncate) {
-    RETURN_IF_ERROR(Truncate(relation.message.name));
-    if (IsMarked(*state_, relation.message.name)) NoteEmptied(relation.message.id, &batches_->open);
-    return {};
-  }
+  if (change.kind == Kind::kTruncate) return Truncate(relation.message.name);
   if (change.kind == Kind::kDelete) {
     ASSIGN_OR_RETURN(const std::string item, TakeOldItem(relation, change.old_row, change.before));
     DeleteRow(item, state_->packages.Of(item));
@@ -472,7 +429,6 @@ Status Capturer::PutRow(const Relation& relation, const std::string& was, const 
   // A new row may still be in a package of the log, too. It must not exist twice.
   const bool existed = !was.empty() || old_package != kNoPackage;
   const bool moved = old_package != place.package;
-  const bool adds = was.empty() ? !EndsWithDeletionOf(batches_->open, item) : was != item;
   if (existed && (moved || old_item != item)) DeleteRow(old_item, old_package);
   WriteRow(item, std::move(payload), place);
   if (old_item != item) DropAttachments(old_item);
@@ -481,10 +437,6 @@ Status Capturer::PutRow(const Relation& relation, const std::string& was, const 
   const bool left_package = !was.empty() && moved && old_package != kNoPackage;
   if (left_package && config_.mapping.IsParent(relation.shape))
     RETURN_IF_ERROR(MoveDescendants(old_package));
-  // This comes last, because a change that ends a batch may be made again.
-  if (adds && IsMarked(*state_, table) &&
-      ++batches_->open.added[{relation.message.id, place.package}] == 1)
-    batches_->open.bytes += place.package.size();
   return {};
 }
 

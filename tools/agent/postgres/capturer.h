@@ -33,8 +33,7 @@ v1::Draft DeleteDraft(const std::string& item, const std::string& package = kNoP
 // Returns the record that describes a table's shape.
 v1::Draft TableDraft(const TableShape& table);
 // Returns the record that ends a transaction, or a part of it.
-v1::Draft MarkerDraft(const std::string& source, const Marker& marker,
-                      const capture::AddedRows& added = {});
+v1::Draft MarkerDraft(const std::string& source, const Marker& marker);
 
 // The records of one atomic append. The last draft is the marker.
 struct Batch {
@@ -42,11 +41,7 @@ struct Batch {
   size_t bytes = 0;  // the size of the drafts' items and payloads
   Marker marker;
   bool canary = false;  // the batch contains the canary row
-  capture::AddedRows added = {};
-  std::map<uint32_t, size_t> emptied = {};  // by OID: how many drafts there were after its TRUNCATE
 };
-// In place of a package, it counts the records between a table's TRUNCATE and the marker.
-inline constexpr char kEmptied[] = "";
 
 // Does the input and output for a Capturer and a BatchWriter.
 class CaptureHost {
@@ -150,7 +145,6 @@ class Capturer {
     bool checked = false;     // it was compared with its record in the log
     bool described = true;    // the server has described it since then, as it does after any DDL
     bool captured = false;
-    std::vector<TableName> former = {};  // other names under which the log has its rows
   };
   using Values = std::vector<capture::ValueView>;
 
@@ -161,8 +155,6 @@ class Capturer {
   void Check(Relation* relation);
   Result<bool> HasOtherValues(const TableShape& known);
   void MarkPending(const TableShape& table);
-  // The same for a table in which the log may now have rows that were deleted.
-  void MarkGap(TableShape table);
 
   // These return kCorrupt if the change does not fit its relation, or the log lacks its row.
   Status WriteChange(const Relation& relation, const postgres::ChangeMessage& change);

@@ -31,16 +31,17 @@ void TakeValue(const capture::Row& from, const std::string& column, capture::Row
 
 }  // namespace
 
-ChangedValues::ChangedValues(const Reconciliation& job, const TableShape& table)
-    : job_(job), table_(table), columns_(restore::PayloadColumns(table)) {
-  const auto known = job.damage->incidents->find(table.name.Display());
-  if (known != job.damage->incidents->end()) incident_ = &known->second;
-}
+ChangedValues::ChangedValues(const Reconciliation& job, const TableShape& table,
+                             const TablePast& past)
+    : job_(job),
+      table_(table),
+      columns_(restore::PayloadColumns(table)),
+      incident_(job.damage->IncidentOf(table.name)),
+      past_(past) {}
 
 Status ChangedValues::Prepare() {
   constexpr uint64_t kMemoryBytes = uint64_t{4} << 20;
   proof_ = Proof::kNothing;
-  ASSIGN_OR_RETURN(past_, ReadTablePast(job_, table_.name));
   const std::vector<std::string> steady = past_.SteadyColumns(table_);
   for (const capture::Column& column : table_.columns) {
     if (restore::Contains(steady, column.name)) steady_.push_back(column);
@@ -91,7 +92,7 @@ Status ChangedValues::NoteOlderVersions() {
 std::optional<capture::Row> ChangedValues::Fit(const restore::Version& version) {
   Result<capture::Row> row = capture::DecodeRow(version.payload);
   if (version.deleted || !row.ok()) return std::nullopt;
-  const TableShape& then = past_.ShapeAt(version.index);
+  const TableShape& then = past_.ShapeAt(table_.name, version.index);
   if (proof_ == Proof::kOlderVersion) return *std::move(row);
   const capture::RowFit& fit = fits_.try_emplace(&then, then, table_).first->second;
   if (fit.by_name() && then != table_) return std::nullopt;

@@ -27,8 +27,8 @@ class ChangedValues {
     bool is_logged = false;  // the log's two newest versions are the damaged row and this one
   };
 
-  // Both arguments must outlive this.
-  ChangedValues(const Reconciliation& job, const TableShape& table);
+  // The arguments must outlive this.
+  ChangedValues(const Reconciliation& job, const TableShape& table, const TablePast& past);
 
   // Reads the log now, instead of at the first row that differs.
   Status Prepare();
@@ -55,9 +55,9 @@ class ChangedValues {
   const Reconciliation& job_;
   const TableShape& table_;
   const std::vector<std::string> columns_;
-  const Incident* incident_ = nullptr;
+  const Incident* const incident_;
   std::optional<Proof> proof_;  // unset until a row differs
-  TablePast past_;
+  const TablePast& past_;
   std::vector<capture::Column> steady_;  // the columns that can be compared
   std::map<const TableShape*, capture::RowFit> fits_;
   std::optional<LoggedRows> fingerprints_;

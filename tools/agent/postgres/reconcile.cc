@@ -67,7 +67,8 @@ class TableReconciler {
         repairs_(!job.unrepaired->contains(table)),
         difference_{.table = table},
         logged_(listed->rows),
-        left_(listed->CountOf(table)) {}
+        left_(listed->CountOf(table)),
+        past_(job.damage != nullptr ? job.damage->heirs.PastOf(table) : TablePast()) {}
 
   // `table` is null if the database no longer has it. An error stops all tables.
   Result<TableDifference> Run(const postgres::TableInfo* table) {
@@ -75,7 +76,13 @@ class TableReconciler {
     if (difference_.failure.ok()) RETURN_IF_ERROR(FindKeptRows());
     if (kept_.summary.dropped > 0) RETURN_IF_ERROR(RecordIncident());
     if (difference_.failure.ok() && left_ > 0) RETURN_IF_ERROR(DeleteExtraRows());
+    for (const auto& [item, row] : kept_.rows) {
+      if (!row.values) continue;  // it was written above, unless it had another name
+      Count(&difference_.extra, row.package);
+      RETURN_IF_ERROR(KeepRow(item, row, nullptr));
+    }
     if (kept_.summary.kept > 0) RETURN_IF_ERROR(RecordIncident());
+    for (auto& rest : unrecorded_) job_.damage->found.push_back(std::move(rest));
     if (writes() && table != nullptr && table->shape.key.empty()) CountKeyless();
     return difference_;
   }
@@ -110,7 +117,7 @@ class TableReconciler {
 
   Status ReadDatabase(const postgres::TableInfo& table) {
     unannounced_ = &table.shape;
-    if (job_.damage != nullptr) values_.emplace(job_, table.shape);
+    if (job_.damage != nullptr) values_.emplace(job_, table.shape, past_);
     // The application may leave little time between its locks, so read the log before.
     if (values_ && job_.state->contested.contains(difference_.table))
       RETURN_IF_ERROR(values_->Prepare());
@@ -130,30 +137,30 @@ class TableReconciler {
   }
 
   Status FindKeptRows() {
-    const std::string name = difference_.table.Display();
     if (job_.damage == nullptr || difference_.table == kCanaryTable) return {};
     const VanishedRows changed = values_ ? values_->found() : VanishedRows();
-    if (left_ == 0 && changed.kept == 0 && !job_.damage->incidents->contains(name)) return {};
-    ASSIGN_OR_RETURN(kept_, FindVanishedRows(job_, difference_, changed, &logged_));
-    difference_.failure = kept_.failure;
-    if (!kept_.failure.ok()) return {};
-    job_.damage->found[name] = kept_.summary;
+    const Incident* const incident = job_.damage->IncidentOf(difference_.table);
+    if (left_ == 0 && one_name_ && changed.kept == 0 && incident == nullptr) return {};
+    ASSIGN_OR_RETURN(
+        kept_, FindVanishedRows(job_, {difference_, past_, &logged_, std::move(keys_), changed}));
+    unrecorded_.emplace_back(incident != nullptr ? std::optional(*incident) : std::nullopt,
+                             kept_.summary);
     if (kept_.summary.released) job_.damage->released = true;
     if (!repairs_ || kept_.unseen.rows == 0) return {};
     return job_.damage->note_unseen({kept_.unseen, job_.damage->index});
   }
 
-  Status RecordIncident() {
-    DamageWatch::Found own;
-    own.insert(job_.damage->found.extract(difference_.table.Display()));
-    return job_.damage->record(own);
-  }
+  Status RecordIncident() { return job_.damage->record(std::exchange(unrecorded_, {})); }
 
   // Records the shape of the rows that follow, because the copy may end before the table does. Rows
   // without a key cannot be matched with their older versions, so readers must doubt them.
   Status Announce() {
     const TableShape* const now = std::exchange(unannounced_, nullptr);
-    if (now == nullptr || job_.damage->stream != capture::Continuity::kUnbroken) return {};
+    if (now == nullptr) return {};
+    // The record also tells these rows from those of a table that had the name before.
+    if (job_.damage->stream != capture::Continuity::kUnbroken &&
+        job_.damage->heirs.HeirsOfName(now->name).empty())
+      return {};
     const auto known = job_.state->tables.find(now->name);
     if (known != job_.state->tables.end() && !known->second.storage.empty()) return {};
     TableShape shape = *now;
@@ -184,18 +191,21 @@ class TableReconciler {
   }
 
   // Gives a kept row the shape, the name and the package that the other rows of its table have now.
-  Status WriteKeptRow(const restore::Version& old, const capture::Row& row) {
-    const TableShape& table = *kept_.table;
-    const std::string item = RowPrefix(table.name) + ParseItem(old.item).key;
+  // `from` is the package in which the log has this item, if any.
+  Status KeepRow(const std::string& item, const KeptRows::Row& old, const std::string* from) {
+    ++difference_.vanished;
+    if (!repairs_ || !old.values) return {};
+    const capture::Row& row = *old.values;
+    const TableShape& table = job_.inventory->captured.at(difference_.table).shape;
     job_.state->packages.Learn(table);
     capture::Placement place = job_.state->packages.Place(table, item, row);
     if (!place.awaits.empty()) place.package = old.package;
     job_.state->SetPackage(item, place.package);
     job_.state->wide.Forget(item);
     const std::vector<capture::ValueView> values(row.values.begin(), row.values.end());
-    const bool moved = item == old.item && place.package != old.package;
+    const bool moved = from != nullptr && place.package != *from;
     RETURN_IF_ERROR(Write(PutDraft(item, capture::EncodeRow(row.columns, values), place),
-                          moved ? &old.package : nullptr));
+                          moved ? from : nullptr));
     return Attach(item, place);
   }
 
@@ -214,6 +224,7 @@ class TableReconciler {
     if (table.key.empty()) {
       item = KeylessRowItem(table.name, row.Sha256(), equal_rows_.Count(row.Sha256()));
     }
+    if (!one_name_) keys_.push_back(IdOfName(ParseItem(item).key));
     capture::Placement place = job_.state->packages.Place(table, item, columns, row.values);
     ASSIGN_OR_RETURN(const std::optional<LoggedRows::Row> known, logged_.Take(item, place.package));
     if (known) --left_;
@@ -255,13 +266,12 @@ class TableReconciler {
       ASSIGN_OR_RETURN(const LoggedRows::Left left, logged_.IsLeft(row.item, row.package));
       if (left == LoggedRows::Left::kTaken) return {};
       Count(&difference_.extra, row.package);
-      const auto kept = kept_.rows.find(row.item);
-      if (kept != kept_.rows.end()) ++difference_.vanished;
-      if (!repairs_) return {};
-      if (kept != kept_.rows.end()) {
-        if (kept->second) RETURN_IF_ERROR(WriteKeptRow(row, *kept->second));
-        if (kept_.table->name == difference_.table) return {};
+      if (const auto kept = kept_.rows.find(row.item); kept != kept_.rows.end()) {
+        RETURN_IF_ERROR(KeepRow(row.item, kept->second, &row.package));
+        kept->second.values.reset();
+        return {};
       }
+      if (!repairs_) return {};
       RETURN_IF_ERROR(Write(DeleteDraft(row.item, row.package)));
       if (left == LoggedRows::Left::kTwin) return {};
       job_.state->SetPackage(row.item, kNoPackage);
@@ -286,7 +296,11 @@ class TableReconciler {
   const bool repairs_;
   TableDifference difference_;
   LoggedRows& logged_;
-  uint64_t left_;          // the table's rows in the log that the database has not shown yet
+  uint64_t left_;  // the table's rows in the log that the database has not shown yet
+  const TablePast past_;
+  const bool one_name_ = past_.HasOnlyName(difference_.table);
+  std::vector<NameId> keys_;  // see CopiedTable
+  DamageWatch::Found unrecorded_;
   bool remembers_ = true;  // the packages of its rows
   RowCounts equal_rows_;
   uint64_t duplicates_ = 0;
@@ -378,7 +392,62 @@ Result<TableDifference> ReconcileIfPossible(const Reconciliation& job, const Tab
   return difference;
 }
 
+// Adds the other names of the tables, and marks all names of such a table.
+Status AddOtherNames(const Reconciliation& job, std::set<TableName>* tables) {
+  std::vector<std::pair<TableName, TableName>> pairs;
+  for (const auto& [name, shape] : job.state->tables) {
+    if (job.inventory->refused.contains(name)) continue;
+    for (const TableName& heir : job.damage->heirs.HeirsOfName(name))
+      pairs.emplace_back(name, heir);
+  }
+  for (size_t known = 0; std::exchange(known, tables->size()) != tables->size();) {
+    for (const auto& [old, heir] : pairs) {
+      if (!tables->contains(old) && !tables->contains(heir)) continue;
+      for (const TableName& name : {old, heir}) {
+        tables->insert(name);
+        if (job.state->tables.contains(name) && job.state->MarkPending(job.state->tables.at(name)))
+          RETURN_IF_ERROR(job.batches->AddChange(TableDraft(job.state->tables.at(name))));
+      }
+    }
+  }
+  return {};
+}
+
+// Why the rows of a name that has ended must stay: they may be in a table that is not copied yet.
+Status WhyNameStays(const Reconciliation& job, const TableName& name,
+                    const std::vector<TableDifference>& done) {
+  if (!job.state->tables.contains(name)) return {};
+  if (job.withheld.contains(name)) return job.withheld.at(name);
+  for (const TableName& heir : job.damage->heirs.HeirsOfName(name)) {
+    const auto copied = std::ranges::find(done, heir, &TableDifference::table);
+    RETURN_IF_ERROR(copied != done.end() ? copied->failure : CopyInterrupted());
+  }
+  return job.snapshot->is_lost() ? CopyInterrupted() : Status();
+}
+
 }  // namespace
+
+void DamageWatch::Assign(const KeepingIncidents& keeping) {
+  for (const auto& [shown, incident] : keeping) {
+    const auto& all = heirs.history().by_name();
+    const auto known =
+        std::ranges::find(all, shown, [](const auto& one) { return one.first.Display(); });
+    if (known == all.end()) {
+      incidents.emplace(shown, incident);
+    } else if (const TableName now = heirs.NameNow(known->first, incident.index);
+               !incidents.emplace(now.Display(), incident).second) {
+      // A table has only one. The rows of a second one count as having left the newest state.
+      found.emplace_back(incident, VanishedRows{.table = now,
+                                                .dropped = incident.end ? 0 : incident.held,
+                                                .good_index = index});
+    }
+  }
+}
+
+const Incident* DamageWatch::IncidentOf(const TableName& table) const {
+  const auto known = incidents.find(table.Display());
+  return known != incidents.end() ? &known->second : nullptr;
+}
 
 Status CopyInterrupted() { return {Code::kUnavailable, Msg("its copy was interrupted")}; }
 
@@ -412,14 +481,14 @@ Status ReadSnapshotTable(postgres::Connection* snapshot, const postgres::TableIn
 }
 
 Result<std::vector<TableDifference>> Reconcile(const Reconciliation& job,
-                                               const std::set<TableName>& tables) {
+                                               std::set<TableName> tables) {
+  RETURN_IF_ERROR(AddOtherNames(job, &tables));
   const std::vector<TableName> ranked = ByRank(job, tables);
   std::vector<TableName> ended;
   for (const TableName& name : tables) {
     if (job.touches->IsPending(name, job.lsn)) continue;
     job.state->pending.erase(name);
-    const bool known =
-        job.state->tables.contains(name) || job.damage->incidents->contains(name.Display());
+    const bool known = job.state->tables.contains(name) || job.damage->IncidentOf(name) != nullptr;
     if (!job.inventory->Has(name) && known) ended.push_back(name);
   }
   std::vector<TableName> all = ranked;
@@ -437,23 +506,18 @@ Result<std::vector<TableDifference>> Reconcile(const Reconciliation& job,
       RETURN_IF_ERROR(MarkUnread(job, shape, differences.back().failure));
       continue;
     }
-    job.state->oids[name] = job.inventory->captured.at(name).oid;
     if (job.state->Record(shape)) RETURN_IF_ERROR(job.batches->AddChange(TableDraft(shape)));
   }
   for (const TableName& name : ended) {
-    TableDifference last{.table = name, .failure = CopyInterrupted()};
-    // Its rows may have moved into a table that is not copied yet.
-    if (job.withheld.contains(name)) {
-      last.failure = job.withheld.at(name);
-    } else if (!job.snapshot->is_lost() || !job.state->tables.contains(name)) {
+    TableDifference last{.table = name, .failure = WhyNameStays(job, name, differences)};
+    if (last.failure.ok()) {
       ASSIGN_OR_RETURN(last, TableReconciler(job, name, &listed).Run(nullptr));
     }
-    if (!last.failure.ok()) {  // the rows stay until the table can be read under its new name
+    if (!last.failure.ok()) {
       differences.push_back(last);
       RETURN_IF_ERROR(MarkUnread(job, job.state->tables.at(name), last.failure));
       continue;
     }
-    job.state->oids.erase(name);
     job.state->interrupted.erase(name);
     if (job.state->keyless.contains(name)) job.state->SetEqualRows(name, {});
     job.state->tables.erase(name);

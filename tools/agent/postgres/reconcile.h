@@ -53,20 +53,25 @@ struct TableDifference {
 
 // What tells damage from ordinary work (vanished_rows.h), and the damage that was found.
 struct DamageWatch {
-  using Found = std::map<std::string, VanishedRows>;  // by the name that the table had in the log
+  // Each with the incident that its table had, if any.
+  using Found = std::vector<std::pair<std::optional<Incident>, VanishedRows>>;
+
+  // Gives each incident to the table that has its rows now.
+  void Assign(const KeepingIncidents& keeping);
+  const Incident* IncidentOf(const TableName& table) const;
 
   capture::Continuity stream;
   bool streams_truncate;
   bool marks_in_time;  // a table is marked before the log gets any row that follows its TRUNCATE
-  const KeepingIncidents* incidents;
+  TableHeirs heirs;
   uint64_t index;  // the log's last record before this reconciliation
-  // Writes incidents at once, because the copy may be interrupted. It changes `incidents`.
+  // Writes incidents at once, because the copy may be interrupted.
   std::function<Status(const Found&)> record;
   // Writes a note about rows, before they are deleted.
   std::function<Status(const UnseenNote&)> note_unseen;
-  Found found = {};                                      // what is not recorded yet
-  bool released = false;                                 // see VanishedRows
-  std::optional<std::vector<TableRecord>> records = {};  // of all tables, once they are needed
+  Found found = {};                 // what is not recorded yet
+  bool released = false;            // see VanishedRows
+  KeepingIncidents incidents = {};  // by the present name of their table
 };
 
 struct Reconciliation {
@@ -99,9 +104,10 @@ Status ReadSnapshotTable(postgres::Connection* snapshot, const postgres::TableIn
 
 // Reconciles the tables, parents before their children, and returns the differences of those that
 // are captured. A table that the database no longer has is deleted in the log. A table stays
-// pending if it could not be read, or if the log has a newer shape of it.
+// pending if it could not be read, or if the log has a newer shape of it. All names of one table
+// are reconciled together.
 Result<std::vector<TableDifference>> Reconcile(const Reconciliation& job,
-                                               const std::set<TableName>& tables);
+                                               std::set<TableName> tables);
 // Finds the same differences, and writes nothing. The tables must be in the inventory. The job's
 // state is a scratch one, which has only the attachments of the log.
 Result<std::vector<TableDifference>> CompareTables(const Reconciliation& job,

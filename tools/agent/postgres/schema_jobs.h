@@ -40,8 +40,8 @@ class SchemaJobs : public SessionPart {
   bool NoteSchema(const Status& status);
   std::vector<TableShape> Changed() const;
   Status BeginReconciling(const Dump& dump);
-  Result<std::map<TableName, Status>> TablesWithoutSql(const Dump& dump,
-                                                       const std::set<TableName>& tables);
+  std::map<TableName, Status> TablesWithoutSql(const Dump& dump,
+                                               const capture::SchemaHistory& history) const;
   Status EndReconciling(const Dump& dump, const std::vector<TableDifference>& differences);
   void RepeatCorrectionAtNextCheck() { repeats_correction_ = true; }
 

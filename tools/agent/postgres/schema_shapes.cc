@@ -34,6 +34,17 @@ Status SchemaJobs::LoadShapes(const restore::Captured& recorded) {
   const bool valid =
       sql.ok() && sql->database == database && sql->sql == ToHex(Sha256({pre_data_}));
   sequence_records_ = {recorded.sequences, valid ? sql->sequences : SequenceRecords::Names()};
+  // Only a marked table needs its history.
+  ASSIGN_OR_RETURN(const capture::SchemaHistory history, recorded.incomplete.empty()
+                                                             ? capture::SchemaHistory()
+                                                             : log_.ReadSchemaHistory());
+  for (const auto& [name, shape] : state_.tables) state_.NoteName(shape);
+  for (const TableName& name : recorded.incomplete) {
+    for (const capture::TableRecord& record : history.Current(name)) {
+      for (const capture::TableRecord* own : history.RecordsOf(IdOf(*record.shape)))
+        state_.NoteName(*own->shape);
+    }
+  }
   return log_.List({.package = kNoPackage, .item_prefix = kTablePrefix, .deleted = true},
                    [this](const restore::Version& table) {
                      const TableName name = ParseItem(table.item).table;
@@ -128,8 +139,8 @@ Status SchemaJobs::MarkNewTables() {
 
 // A restore fits only unread tables to an older SQL. So while the dump fails, the tables that this
 // SQL describes wrongly must stay unread. Otherwise a renamed column would come back empty.
-Result<std::map<TableName, Status>> SchemaJobs::TablesWithoutSql(
-    const Dump& dump, const std::set<TableName>& tables) {
+std::map<TableName, Status> SchemaJobs::TablesWithoutSql(
+    const Dump& dump, const capture::SchemaHistory& history) const {
   std::map<TableName, Status> withheld;
   const Status why = dump.status();
   if (why.ok() || pre_data_.empty()) return withheld;
@@ -137,24 +148,14 @@ Result<std::map<TableName, Status>> SchemaJobs::TablesWithoutSql(
   if (const Result<capture::SqlTables> sql = capture::DecodeSqlTables(sql_tables_); sql.ok()) {
     for (const TableShape& shape : sql->changed) in_sql[shape.name] = shape;
   }
-  // Any other table is in the SQL as it was last copied.
-  const restore::ListQuery newest_first{.package = kNoPackage,
-                                        .item_prefix = kTablePrefix,
-                                        .versions_max = restore::kAllVersions,
-                                        .with_payload = true,
-                                        .deleted = true};
-  RETURN_IF_ERROR(log_.List(newest_first, [&in_sql](const restore::Version& version) {
-    const Result<TableShape> shape = capture::DecodeTable(version.payload);  // a deletion has none
-    if (!shape.ok() || !shape->storage.empty())
-      in_sql.try_emplace(ParseItem(version.item).table, shape.ok() ? *shape : TableShape());
-    return Status::Ok();
-  }));
-  for (const TableName& name : tables) {
-    const auto now = inventory_.captured.find(name);
-    const bool differs = now == inventory_.captured.end()
-                             ? state_.tables.contains(name)
-                             : !now->second.shape.HasFormOf(in_sql[name]);
-    if (differs) withheld[name] = why;
+  for (const auto& [name, table] : inventory_.captured) {
+    // Any other table is in the SQL as it was last copied.
+    if (const capture::TableRecord* const copy = history.LastCopy(name))
+      in_sql.try_emplace(name, *copy->shape);
+    if (!table.shape.HasFormOf(in_sql[name])) withheld[name] = why;
+  }
+  for (const auto& [name, shape] : state_.tables) {
+    if (!inventory_.captured.contains(name)) withheld[name] = why;
   }
   return withheld;
 }

@@ -372,6 +372,22 @@ Status SnapshotJob::RecordMapping() {
   return batches_.AddChange(PutDraft(kMappingPrefix + source_, postgres_.mapping.stored()));
 }
 
+DamageWatch SnapshotJob::WatchDamage(const capture::SchemaHistory& history) {
+  const capture::Continuity stream = batches_.open.marker.stream;
+  TableHeirs::Present present;
+  for (const auto& [name, table] : inventory_.captured) present[name] = &table.shape;
+  DamageWatch damage{
+      .stream = stream,
+      .streams_truncate = database_.StreamsTruncate(),
+      .marks_in_time = !stats_.slot.synchronous,
+      .heirs = {history, std::move(present), stream == capture::Continuity::kDoubted},
+      .index = log_.as_of(),
+      .record = std::bind_front(&VanishedBook::RecordVanished, &vanished_),
+      .note_unseen = std::bind_front(&VanishedBook::RecordUnseen, &vanished_)};
+  damage.Assign(vanished_.keeping());
+  return damage;
+}
+
 // Writes one transaction that makes the schema and these tables equal to the snapshot. Those that
 // are also in `unrepaired` are only compared.
 Status SnapshotJob::WriteSnapshot(postgres::Connection* connection,
@@ -382,14 +398,9 @@ Status SnapshotJob::WriteSnapshot(postgres::Connection* connection,
   if (!stream_.complete() || !awaited.empty()) stats_.copied_us = WallUs();
   RETURN_IF_ERROR(BeginWriting());
   ASSIGN_OR_RETURN(const std::optional<capture::Mapping> before, BeginNewMapping());
-  DamageWatch damage{.stream = batches_.open.marker.stream,
-                     .streams_truncate = database_.StreamsTruncate(),
-                     .marks_in_time = !stats_.slot.synchronous,
-                     .incidents = &vanished_.keeping(),
-                     .index = log_.as_of(),
-                     .record = std::bind_front(&VanishedBook::RecordVanished, &vanished_),
-                     .note_unseen = std::bind_front(&VanishedBook::RecordUnseen, &vanished_)};
-  ASSIGN_OR_RETURN(auto withheld, schema_.TablesWithoutSql(snapshot_->dump.get(), tables));
+  ASSIGN_OR_RETURN(const capture::SchemaHistory history,
+                   tables.empty() ? capture::SchemaHistory() : log_.ReadSchemaHistory());
+  DamageWatch damage = WatchDamage(history);
   const Reconciliation job{
       .snapshot = connection,
       .lsn = snapshot_->slot->consistent_point,
@@ -405,7 +416,7 @@ Status SnapshotJob::WriteSnapshot(postgres::Connection* connection,
       .tick = [this] { return CopyTick(); },
       .damage = &damage,
       .restate_until = rewrite_packages_ ? context_->earlier_rows.value_or(0) : 0,
-      .withheld = std::move(withheld)};
+      .withheld = schema_.TablesWithoutSql(snapshot_->dump.get(), history)};
   ASSIGN_OR_RETURN(const std::vector<TableDifference> differences, Reconcile(job, tables));
   ASSIGN_OR_RETURN(const bool anew, MustBeginAnew(*connection));
   if (anew) return {};

@@ -78,6 +78,7 @@ class SnapshotJob : public SessionPart {
   Status WriteSnapshot(postgres::Connection* connection, const std::set<TableName>& tables,
                        const std::set<TableName>& unrepaired);
   Status BeginWriting();
+  DamageWatch WatchDamage(const capture::SchemaHistory& history);
   bool HasLetGo() const { return context_->watch.let_go() != snapshot_->let_go; }
   Result<bool> MustBeginAnew(const postgres::Connection& connection);
   Status RecordMapping();

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// table_past.h — decides whether ordinary work explains that a table lacks rows which the log has
-// (docs/internals/capture.md, "Rows that vanish").
+// table_past.h — answers one question about a table that lacks rows which the log has: would the
+// stream have shown their deletion (docs/internals/capture.md, "Rows that vanish")?
 //
 // Pure.
 #pragma once
@@ -9,114 +9,77 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
-#include "replicator/schema/facts.h"
+#include "replicator/schema/history.h"
 
 namespace kembar::agent {
-
-// The parts of TableShape::storage. All are empty if it is. TableShape::identity has most of them
-// too, but the records of older agents have no identity.
-struct StorageParts {
-  static StorageParts Of(const capture::TableShape& table);
-
-  std::string oid, file;
-  std::vector<std::string> numbers;  // one for each column
-  std::string types;                 // changes with the names in user-defined types
-  std::string membership;            // changes when the table is published again
-  std::string options;               // changes with the options of the publication
-};
 
 // 0: the record does not tell it.
 uint32_t OidOf(const capture::TableShape& table);
 
-// So many records of one name are read at most.
-inline constexpr uint32_t kTableRecordsMax = 256;
-struct TableRecord {
-  TableName name;
-  uint64_t index = 0;
-  std::optional<capture::TableShape> shape;  // unset: it was deleted, or cannot be read
-};
-
-// What the log's records of a table say, back to the last one with which it had all rows.
-struct TablePast {
-  // `records` may be of all tables. Those of one name come the newest first.
-  static TablePast Of(const std::vector<TableRecord>& records, const TableName& name);
-  // The log has watched the rows of a table that it never had whole, if all its records equal
-  // `now`.
-  void BeginWith(const capture::TableShape& now);
-  // Takes the records, the newest first. It ignores those before the last whole one.
-  void TakeOlder(const capture::TableShape& shape, uint64_t index);
-
-  // Whether `now` is this table, under any name.
-  bool IsTable(const capture::TableShape& now) const;
-  // The name that a column of `now` had. Nothing: the column is new. Without the table's identity,
-  // columns are known by their names.
-  std::optional<std::string> FormerName(const capture::TableShape& now,
-                                        const std::string& column) const;
-  // Whether the same columns give the rows their names.
-  bool HasKeyOf(const capture::TableShape& now) const;
-  bool WasRewritten(const capture::TableShape& now) const;
-  // The record that describes a row of this name that was written at `index`.
-  const capture::TableShape& ShapeAt(uint64_t index) const;
+// A table since the log last had all its rows. It points into a SchemaHistory.
+struct TablePast : capture::TableCourse {
+  // Whether all its rows have this name, and no other table has taken that.
+  bool HasOnlyName(const TableName& name) const;
+  // The shape of a row that was written under this name at this index.
+  const capture::TableShape& ShapeAt(const TableName& name, uint64_t index) const;
+  const capture::TableShape& first_shape() const { return ShapeAt({}, 0); }
   // The columns of `now` whose values no migration has changed.
   std::vector<std::string> SteadyColumns(const capture::TableShape& now) const;
-  // The first record since the whole one, under any name. UINT64_MAX: there is none.
-  uint64_t FirstMark() const;
-  // Whether any record since the whole one, under any name, passes the test.
-  bool AnySince(const std::function<bool(const capture::TableShape&)>& test) const;
+  bool AnyMark(const std::function<bool(const capture::TableShape&)>& test) const;
 
   capture::TableShape whole;
-  uint64_t whole_index = 0;  // 0: the log never had all rows
-  std::vector<capture::TableShape> later;
-  uint64_t marked_index = 0;  // of the first later record; 0: there is none
-  std::vector<uint64_t> later_indexes = {};
-  std::map<uint64_t, capture::TableShape> elsewhere = {};  // its records under other names
+  uint64_t whole_index = 0;  // 0: the log has never watched all its rows
 };
 
-// What a comparison has seen of a table that lacks rows.
-struct Absence {
+// Pairs the tables of the log with those of the database. A table goes on by its identity. If that
+// has ended, as by a dump, its heir is an uncopied table with its name.
+class TableHeirs {
+ public:
+  using Present = std::map<TableName, const capture::TableShape*>;
+  // The history and the shapes must outlive it. `doubted`: the server may be another one.
+  TableHeirs(const capture::SchemaHistory& history, Present present, bool doubted);
+
+  std::optional<TableName> HeirOf(const capture::TableId& table) const;
+  // The other names to which rows that the log has under this one belong now.
+  std::set<TableName> HeirsOfName(const TableName& name) const;
+  // The name of the table that had this name at that record. Without an heir, it is that name.
+  TableName NameNow(const TableName& name, uint64_t index) const;
+  // For a name that the database lacks, it is the past of what has ended there without an heir.
+  TablePast PastOf(const TableName& name) const;
+  const capture::SchemaHistory& history() const { return history_; }
+
+ private:
+  const capture::SchemaHistory& history_;
+  const Present present_;
+  const bool doubted_;
+  std::map<capture::TableId, TableName> living_;
+  std::map<TableName, std::set<capture::TableId>> identities_;  // those of each past
+};
+
+// What a copy knows beside the records of the table.
+struct CopyFacts {
   bool stream_unbroken = true;
   bool streams_truncate = true;
-  uint64_t absent = 0;         // rows that only the log has
-  uint64_t unknown = 0;        // rows that only the database has
-  uint64_t old_rows = 0;       // rows that the log surely had before the table was rewritten
-  uint64_t old_present = 0;    // those of them that the database has
-  bool older_present = false;  // the database has a row that is older than an absent one
-  uint64_t newest_absent = 0;  // the index of the newest absent row
-  uint64_t old_until = 0;      // the rows up to this record are `old_rows`
-  bool new_names = false;  // the stream has updated or deleted rows under keys that the log lacked
+  bool has_old_row = true;  // the table has a row that the log surely had before any rewrite
 };
 
-// Whether the log has a record of each deletion since the table was whole.
-bool WasStreamed(const TablePast& past, const capture::TableShape& now, const Absence& absence);
-// Whether it also has each update, under the name that the row has now.
-bool HasEveryUpdate(const TablePast& past, const capture::TableShape& now, const Absence& absence);
-// Whether the rows had a third kind of name in between.
-bool HadOtherKey(const TablePast& past, const capture::TableShape& now);
-
-// How rows that have other names now can be found in the database.
-struct Tracing {
-  enum class By : uint8_t { kNothing, kCount, kKey };
-  By by = By::kNothing;
-  uint64_t named_until = UINT64_MAX;  // up to this record, each row has only its first name
-  bool may_be_emptied = false;  // by a TRUNCATE after that record, which the stream did not show
+// What would have kept a deletion from the log.
+enum class Blindness : uint8_t {
+  kNone,
+  kOtherTable,  // it was made anew, and so needs no deletion
+  kOtherKey,
+  kBrokenStream,
+  kTruncate,  // PostgreSQL 10 does not send it
 };
-Tracing HowToTrace(const TablePast& past, const capture::TableShape& now, const Absence& absence);
-
-// Whether the table was rewritten, and DDL has touched a column that names its rows.
-bool MayHaveConvertedKey(const TablePast& past, const capture::TableShape& now);
-// Whether the rows may only have other names now, as after ALTER … USING on the key.
-bool MayBeRenamed(const TablePast& past, const capture::TableShape& now, const Absence& absence);
-// Whether the log and the table must have equally many rows, although these have other names.
-bool KeepsCount(const TablePast& past, const capture::TableShape& now, const Absence& absence);
-// Whether the log has each change of the table's rows, except perhaps a TRUNCATE.
-bool MayLackOnlyTruncate(const TablePast& past, const capture::TableShape& now,
-                         const Absence& absence);
-// Whether no DDL has touched the table's name or the columns that name its rows.
-bool KeepsNames(const TablePast& past, const capture::TableShape& now);
-// False: the rows have vanished.
-bool IsExplained(const TablePast& past, const capture::TableShape& now, const Absence& absence);
+Blindness WhatHidesDeletions(const TablePast& past, const capture::TableShape& now,
+                             const CopyFacts& copy);
+// Whether each row that the table still has must have the key by which the log knows it.
+bool KeepsKeys(const TablePast& past, const capture::TableShape& now);
+// Whether the log also has each update, under the item that the row has now.
+bool HasEveryUpdate(const TablePast& past, const capture::TableShape& now, const CopyFacts& copy);
 
 }  // namespace kembar::agent

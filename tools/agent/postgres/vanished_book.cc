@@ -8,7 +8,6 @@
 #include "replicator/health/incident_alarms.h"
 #include "replicator/log/record_time.h"
 #include "tools/agent/postgres/incident_records.h"
-#include "tools/agent/postgres/vanished_rows.h"
 
 namespace kembar::agent {
 namespace {
@@ -55,14 +54,6 @@ Status AppendVanished(Incident incident, const VanishedRows& found, IncidentReco
 // The rows may have come back while no agent ran. So each table with an incident is read again.
 Status VanishedBook::Load(bool accepted) {
   accepted_ = accepted;
-  for (const auto& [name, shape] : state_.tables) {
-    TablePast past{.whole = shape};
-    if (shape.storage.empty()) {
-      ASSIGN_OR_RETURN(const auto records, ReadTableRecords(&log_, TableItem(name)));
-      past = TablePast::Of(records, name);
-    }
-    state_.oids[name] = postgres::Number<uint32_t>(StorageParts::Of(past.whole).oid);
-  }
   RETURN_IF_ERROR(ReadVanished());
   for (const auto& [table, incident] : keeping_) MakePending(table, &state_);
   return LoadUnseen();
@@ -129,16 +120,17 @@ Status VanishedBook::RecordUnseen(const UnseenNote& note) {
   return batches_.AddChange(PutDraft(UnseenItem(source_), EncodeUnseen(note)));
 }
 
-Status VanishedBook::RecordVanished(const std::map<std::string, VanishedRows>& tables) {
+Status VanishedBook::RecordVanished(const DamageWatch::Found& tables) {
   std::optional<IncidentRecords> records;
-  for (const auto& [table, found] : tables) {
+  for (const auto& [known, found] : tables) {
     Incident incident{.source = source_, .kind = IncidentKind::kRowsVanished, .time_us = WallUs()};
     std::vector<v1::Draft> closed;
-    if (const auto known = keeping_.find(table); known != keeping_.end() && known->second.end) {
-      known->second.rows.clear();
-      closed.push_back(PutDraft(IncidentItem(known->second), EncodeIncident(known->second)));
-    } else if (known != keeping_.end()) {
-      incident = known->second;
+    if (known && known->end) {
+      Incident ended = *known;
+      ended.rows.clear();
+      closed.push_back(PutDraft(IncidentItem(ended), EncodeIncident(ended)));
+    } else if (known) {
+      incident = *known;
     }
     incident.dsn = DsnForPeople(postgres_.dsn);
     const std::optional<Incident> next = WithVanished(incident, found);

@@ -2,9 +2,7 @@
 // vanished_book.h — keeps the incidents and the notes about rows that have vanished from a table.
 #pragma once
 
-#include <map>
-#include <string>
-
+#include "tools/agent/postgres/reconcile.h"
 #include "tools/agent/postgres/session_part.h"
 #include "tools/agent/postgres/vanished_incident.h"
 
@@ -18,7 +16,7 @@ class VanishedBook : public SessionPart {
   Status Load(bool accepted);
   Status PollVanished();
   Status RecordUnseen(const UnseenNote& note);
-  Status RecordVanished(const std::map<std::string, VanishedRows>& tables);
+  Status RecordVanished(const DamageWatch::Found& tables);
   const KeepingIncidents& keeping() const { return keeping_; }
 
  private:

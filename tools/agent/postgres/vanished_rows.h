@@ -9,6 +9,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "tools/agent/postgres/logged_rows.h"
 #include "tools/agent/postgres/reconcile.h"
@@ -17,28 +18,31 @@
 namespace kembar::agent {
 
 struct KeptRows {
-  Status failure;                     // the table could not be read, so nothing is decided
-  const TableShape* table = nullptr;  // the table as it is now, perhaps with another name
-  // By item. A row has its values here if it must be written again.
-  std::map<std::string, std::optional<capture::Row>> rows;
+  struct Row {
+    std::string package;
+    std::optional<capture::Row> values;  // set if it must be written again
+  };
+  std::map<std::string, Row> rows;  // by the item that each has now
   VanishedRows summary;
   UnseenDeletions unseen;
 };
 
-// Reads the records of the tables whose items begin with `prefix`.
-Result<std::vector<TableRecord>> ReadTableRecords(LogClient* log, const std::string& prefix);
-// The past of a table before this reconciliation.
-Result<TablePast> ReadTablePast(const Reconciliation& job, const TableName& table);
-// What the reconciliation knows of the stream. It has counted no row yet.
-Absence StreamOf(const Reconciliation& job);
+// What a copy has seen of one table.
+struct CopiedTable {
+  const TableDifference& difference;
+  const TablePast& past;
+  LoggedRows* logged;        // the rows that the database has were taken from it
+  std::vector<NameId> keys;  // of these rows, unless the table has had only its present name
+  VanishedRows changed;      // the rows with damaged values
+};
+
+// What the reconciliation knows of the stream.
+CopyFacts StreamOf(const Reconciliation& job);
 // Whether the server may have lost commits since the log had this table whole.
 bool IsDoubted(const Reconciliation& job, const TablePast& past);
 // Whether a package needs this row. Without a mapping of packages, that may be so for any row.
 bool IsOfPackage(const Reconciliation& job, const TableShape& table, const std::string& package);
 
-// The rows that the database has must be taken from `logged`, and counted in `difference`. The
-// summary also has the `changed` rows.
-Result<KeptRows> FindVanishedRows(const Reconciliation& job, const TableDifference& difference,
-                                  const VanishedRows& changed, LoggedRows* logged);
+Result<KeptRows> FindVanishedRows(const Reconciliation& job, CopiedTable copied);
 
 }  // namespace kembar::agent
