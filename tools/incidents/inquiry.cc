@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/service/log.h"
 #include "replicator/base/decimal.h"
 #include "replicator/base/time.h"
 #include "replicator/log/record.h"
@@ -11,6 +12,7 @@
 #include "tools/client/incident_book.h"
 #include "tools/client/needs.h"
 #include "tools/incidents/expiry.h"
+#include "tools/incidents/moved_rows.h"
 #include "tools/read/log_reader.h"
 
 namespace kembar::incidents {
@@ -100,6 +102,63 @@ Result<uint64_t> CountChangedFiles(const Inquiry& inquiry, const std::string& so
   return changed;
 }
 
+// Replaces each long value by its digest, because a row may hold a whole document.
+capture::Row ShortValues(capture::Row row) {
+  for (capture::Value& value : row.values) {
+    if (value && value->size() > 64) value.emplace(ToHex(Sha256({*value})));
+  }
+  return row;
+}
+
+// Reads the sampled rows as they were before their deletion, and then the rows that others have
+// got.
+Result<RowHomes> ReadHomes(const Inquiry& inquiry, const LostRows& lost, uint64_t until,
+                           const std::stop_token& stop) {
+  const auto read = [&](uint64_t after, v1::RecordKind kind,
+                        const std::function<void(const v1::Record&)>& each) {
+    auto request = client::RequestFor<v1::ReadRequest>(inquiry.log);
+    request.set_from(after + 1);
+    request.set_to(until);
+    RETURN_IF_ERROR(client::ReadRecords(inquiry.node.get(), request, client::Deadline::Never(),
+                                        [&](const v1::Record& record) {
+                                          if (record.kind() == kind && IsRowItem(record.item()) &&
+                                              record.source().starts_with(kDatabaseSources))
+                                            each(record);
+                                          return !stop.stop_requested();
+                                        }));
+    return stop.stop_requested() ? Status(Code::kUnavailable, Msg("stopping")) : Status();
+  };
+  std::map<std::string, v1::Record> deletions;
+  RETURN_IF_ERROR(read(lost.deleted_after, v1::RECORD_KIND_DELETE, [&](const v1::Record& record) {
+    if (lost.rows.contains(LossId(record.item()))) deletions[record.item()] = record;
+  }));
+  restore::LogReader log(inquiry.node, inquiry.log);
+  std::map<TableName, std::vector<std::string>> keys;
+  std::vector<MovedRows::Deleted> deleted;
+  for (const auto& [item, record] : deletions) {
+    const v1::AsOf before = restore::AtIndex(record.index() - 1);
+    const TableName table = ParseItem(item).table;
+    if (!keys.contains(table)) {
+      ASSIGN_OR_RETURN(const auto version, log.Get(kNoPackage, TableItem(table), before));
+      ASSIGN_OR_RETURN(const auto shape, capture::DecodeTable(version ? version->payload : ""));
+      keys[table] = shape.key;
+    }
+    ASSIGN_OR_RETURN(const auto version, log.Get(record.package(), item, before));
+    Result<capture::Row> row = capture::DecodeRow(version ? version->payload : "");
+    if (row.ok())
+      deleted.push_back({LossId(item), table.Encoded(), keys[table], ShortValues(*std::move(row))});
+  }
+  MovedRows moved(deleted);
+  RETURN_IF_ERROR(read(lost.gained_after, v1::RECORD_KIND_PUT, [&](const v1::Record& record) {
+    const std::string table = ParseItem(record.item()).table.Encoded();
+    if (!lost.tables.contains(table)) return;
+    // A row that is stored in parts proves no move.
+    if (Result<capture::Row> row = capture::DecodeRow(record.payload()); row.ok())
+      moved.Take(table, ShortValues(*std::move(row)));
+  }));
+  return moved.homes();
+}
+
 }  // namespace
 
 Result<v1::Record> Inquiry::RecordAt(uint64_t index) const {
@@ -136,6 +195,13 @@ Result<std::unique_ptr<Judge>> Inquiry::Prepare(const std::string& source, const
   ASSIGN_OR_RETURN(const LogMoment boundary,
                    LastVersion(*this, TransactionItem(source, true), as_of));
   start.copied = boundary.index > start.book.AcceptanceOf(source).index;
+  start.find_homes = [this, source, stop](const LostRows& lost,
+                                          uint64_t until) -> Result<RowHomes> {
+    Result<RowHomes> homes = ReadHomes(*this, lost, until, stop);
+    if (homes.ok() || IsRetryable(homes.status().code())) return homes;
+    LogWarning("source={} a loss may be a move: {}", source, homes.status().ToString());
+    return RowHomes();  // what cannot be judged is an incident
+  };
 
   auto judge = std::make_unique<Judge>(source, note.rules, std::move(start));
   for (const std::string& prefix : judge->Prefixes()) {

@@ -24,7 +24,8 @@ struct Inquiry {
 
   Result<v1::Record> RecordAt(uint64_t index) const;
   // Returns a judge that stands one day before the source's last sign of life, or at the last good
-  // moment of its incident if that is earlier. `book` and `newest` show the end of the log.
+  // moment of its incident if that is earlier. `book` and `newest` show the end of the log. This
+  // object must outlive the judge.
   Result<std::unique_ptr<Judge>> Prepare(const std::string& source, const WatchNote& note,
                                          const IncidentBook& book, const LogMoment& newest,
                                          const std::stop_token& stop) const;

@@ -50,12 +50,6 @@ bool IsOfficeFile(std::string_view item) {
   return item.starts_with(kDocumentPrefix) && !item.starts_with(kKembarFiles);
 }
 
-std::set<std::string> SetOfColumns(const capture::TableShape& shape) {
-  std::set<std::string> names;
-  for (const capture::Column& column : shape.columns) names.insert(column.name);
-  return names;
-}
-
 }  // namespace
 
 Judge::Judge(std::string source, IncidentRules rules, Start start)
@@ -67,7 +61,8 @@ Judge::Judge(std::string source, IncidentRules rules, Start start)
       book_(std::move(start.book)),
       moment_(start.moment),
       log_time_us_(start.moment.time_us),
-      accepts_step_(!start.copied) {}
+      accepts_step_(!start.copied),
+      find_homes_(std::move(start.find_homes)) {}
 
 std::vector<std::string> Judge::Prefixes() const {
   if (files_) return {kDocumentPrefix};
@@ -80,8 +75,7 @@ void Judge::Know(const v1::ItemVersion& version) {
   if (const std::string_view table = TableOfItem(item); !table.empty()) {
     ledger_.Know({item, version.package(), table, ContentNumber(version.payload_sha256())});
   } else if (item.starts_with(kTablePrefix)) {
-    const Result<capture::TableShape> shape = capture::DecodeTable(version.payload());
-    if (shape.ok()) ledger_.NameColumns(item.substr(sizeof kTablePrefix - 1), SetOfColumns(*shape));
+    TakeTable(item, version.payload(), version.index(), 0);
   } else if (IsOfficeFile(item)) {
     // The capture raises an alarm when a record cannot be read.
     const Result<Document> document = DecodeDocument(version.payload());
@@ -111,7 +105,6 @@ void Judge::SetBack(int64_t time_us) {
   }
   lost_us_ = std::min(lost_us_, Now());
   if (much_since_us_) much_since_us_ = std::min(*much_since_us_, Now());
-  for (auto& [table, since] : unread_) since.time_us = std::min(since.time_us, time_us);
   for (Finding& finding : findings_) finding.back_since_us.reset();
   ledger_.SetBack(time_us);
   book_.SetBack(time_us);
@@ -145,6 +138,7 @@ void Judge::TakeOwnItem(const v1::Record& record) {
       if (found != findings_.end()) {
         found->incident = incident;
       } else {
+        if (unsought_ > 0) LookForMoves();  // otherwise the incident claims moved rows too
         const uint32_t claim = ledger_.Open({incident.last_good_index, incident.last_good_time_us},
                                             {.logged = true,
                                              .hidden = incident.kind == IncidentKind::kHidden,
@@ -157,14 +151,29 @@ void Judge::TakeOwnItem(const v1::Record& record) {
   }
 }
 
-void Judge::TakeTable(const v1::Record& record, const std::string& table) {
-  const Result<capture::TableShape> shape = capture::DecodeTable(record.payload());
-  if (shape.ok()) ledger_.NameColumns(table, SetOfColumns(*shape));
-  if (shape.ok() && shape->storage.empty()) {
-    unread_.try_emplace(table, moment_);
-  } else {
-    unread_.erase(table);
+void Judge::TakeTable(const std::string& item, const std::string& payload, uint64_t index,
+                      int64_t time_us) {
+  capture::TableRecord record = capture::TableRecord::Of(item, payload, index, time_us);
+  if (record.shape) {  // they would only take memory
+    record.shape->columns = {};
+    record.shape->identity.columns = {};
   }
+  tables_.Take(record);
+  tables_.Shorten(record.name);
+}
+
+std::optional<LogMoment> Judge::MarkedWithin(const TableName& table, int64_t us) const {
+  const capture::TableRecord* const mark = tables_.OpenMark(table);
+  if (mark == nullptr || std::abs(log_time_us_ - mark->time_us) >= us) return std::nullopt;
+  return LogMoment{mark->index - 1, std::min(mark->time_us, log_time_us_)};
+}
+
+// False: the log cannot be read just now.
+bool Judge::LookForMoves() {
+  const auto find = [this](const LostRows& rows) { return find_homes_(rows, moment_.index); };
+  if (find_homes_ && !ledger_.KeepFound(find).ok()) return false;
+  unsought_ = 0;
+  return true;
 }
 
 void Judge::TakeOfDatabase(const v1::Record& record) {
@@ -176,13 +185,14 @@ void Judge::TakeOfDatabase(const v1::Record& record) {
       return ledger_.Put({item, record.package(), table, content}, moment_);
     }
     // The schema may lose a dropped table before the log loses its rows.
-    const auto unread = unread_.empty() ? unread_.end() : unread_.find(std::string(table));
-    const bool changed =
-        unread != unread_.end() && log_time_us_ - unread->second.time_us < kTableChangedUs;
-    return ledger_.Delete({item, record.package(), table}, changed ? unread->second : moment_);
+    const TableName name = ParseItem(item).table;
+    const std::optional<TableName> renamed = tables_.NewName(name);
+    return ledger_.Delete({item, record.package(), table},
+                          MarkedWithin(name, kTableChangedUs).value_or(moment_),
+                          renamed ? renamed->Encoded() : "");
   }
   if (item.starts_with(kTablePrefix))
-    return TakeTable(record, item.substr(sizeof kTablePrefix - 1));
+    return TakeTable(item, record.payload(), record.index(), moment_.time_us);
   if (!item.starts_with(kTransactionPrefix)) return;
   const Result<capture::Marker> marker = capture::DecodeMarker(record.payload());
   const bool timed = marker.ok() && marker->committed_us != 0;
@@ -222,6 +232,7 @@ void Judge::EndStep(int64_t source_us, int64_t logged_us, bool accepted) {
       accepted || book_.Expects(source_, source_us) || book_.Expects(source_, began_us);
   const uint64_t lost = ledger_.EndStep(step_us_, intended);
   unjudged_ += lost;
+  unsought_ += lost;
   if (lost > 0) lost_us_ = Now();
   changed_ = changed_ || lost > 0 || !findings_.empty();
 }
@@ -270,11 +281,16 @@ void Judge::Look(int64_t now_us) {
   if (!much_since_us_) much_since_us_ = lost_us_;
   // A job may empty one table after the other, and each has its own time to be filled.
   if (loss && !files_) much_since_us_ = std::max(*much_since_us_, loss->began_us);
-  const bool unread = std::ranges::any_of(unread_, [this](const auto& table) {
-    return log_time_us_ - table.second.time_us < kUnreadUs;
+  const bool unread = std::ranges::any_of(tables_.by_name(), [this](const auto& table) {
+    return MarkedWithin(table.first, kUnreadUs).has_value();
   });
   if (now_us < *much_since_us_ + (files_ ? kFilesSettleUs : unread ? kUnreadUs : kRefillUs)) return;
-  if (moment_.index < quiet_until_) return;
+  const bool quiet = moment_.index < quiet_until_;
+  if (!files_ && unsought_ >= (quiet ? std::max<uint64_t>(rules_.min, 1) : 1)) {
+    if (LookForMoves()) return Look(now_us);
+    if (!concludes) return;
+  }
+  if (quiet) return;
   Open(loss ? *loss : Loss{.last_good = hidden_.value_or(moment_)});
   changed_ = true;  // an earlier loss may be much by itself
 }

@@ -4,7 +4,7 @@
 //
 // The log is its whole memory: the same records lead to the same incidents after a restart.
 //
-// Pure. Thread-safety: none.
+// Pure, apart from the function that it is given. Thread-safety: none.
 #pragma once
 
 #include <functional>
@@ -16,6 +16,7 @@
 
 #include "kembar/v1/record.pb.h"
 #include "kembar/v1/tender.pb.h"
+#include "replicator/schema/history.h"
 #include "replicator/schema/incident.h"
 #include "tools/incidents/losses.h"
 
@@ -41,6 +42,9 @@ class Judge {
     IncidentBook book = {};    // as of that moment
     bool copied = false;       // false: the database's next transaction is a copy that is wanted
     uint64_t quiet_until = 0;  // up to this record, the log itself says which incidents there were
+    // Reads the log up to this index. It is asked again after an error. Without it, nothing is
+    // found.
+    std::function<Result<RowHomes>(const LostRows&, uint64_t)> find_homes = {};
   };
   Judge(std::string source, IncidentRules rules, Start start);
 
@@ -73,7 +77,11 @@ class Judge {
   void TakeOwnItem(const v1::Record& record);
   void TakeOfDatabase(const v1::Record& record);
   void TakeOfDirectory(const v1::Record& record);
-  void TakeTable(const v1::Record& record, const std::string& table);
+  void TakeTable(const std::string& item, const std::string& payload, uint64_t index,
+                 int64_t time_us);
+  // The moment before this table was marked, unless that is longer ago.
+  std::optional<LogMoment> MarkedWithin(const TableName& table, int64_t us) const;
+  bool LookForMoves();
   void EndStep(int64_t source_us, int64_t logged_us, bool accepted);
   bool IsRefilling() const;
   void LookIfDue(int64_t now_us);
@@ -98,8 +106,9 @@ class Judge {
   bool accepts_step_;                         // the losses of the database's next step are wanted
   uint64_t accepted_deletions_ = 0;           // so many deletions of files that follow are wanted
   uint64_t step_deletions_ = 0;
-  std::map<std::string, LogMoment>
-      unread_;  // tables that the agent must read again, and since when
+  capture::SchemaHistory tables_;  // each record has the time of the one before it
+  const decltype(Start::find_homes) find_homes_;
+  uint64_t unsought_ = 0;  // the losses since the last look for moves
 
   std::optional<uint64_t> held_;     // how many deletions are held back; nothing: not known yet
   std::optional<LogMoment> hidden_;  // files are hidden since this moment

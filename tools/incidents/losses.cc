@@ -145,11 +145,6 @@ void LossLedger::Know(const Item& item) {
   Insert({name, item.content, packages_.NumberOf(item.package)}, table);
 }
 
-void LossLedger::NameColumns(std::string_view table, std::set<std::string> columns) {
-  const uint32_t number = tables_.NumberOf(table);
-  tables_.all[number].columns = std::move(columns);
-}
-
 void LossLedger::NoteGone(const Gone& gone, const LogMoment& before) {
   if (current_.gone.empty() || before.index < current_.before.index) current_.before = before;
   current_.gone.push_back(gone);
@@ -181,16 +176,20 @@ void LossLedger::Put(const Item& item, const LogMoment& before) {
     NoteGone({.was = *was, .group = was->content, .overwritten = true, .kept = restores}, before);
   }
   if (current_.gone.empty() && current_.gains.empty()) current_.before = before;
+  if (current_.gains.empty()) current_.gained_after = before.index;
   AddGain({of_ == Of::kRows ? table : entry.content, 1, first}, &current_);
 }
 
-void LossLedger::Delete(const Item& item, const LogMoment& before) {
+void LossLedger::Delete(const Item& item, const LogMoment& before, std::string_view new_name) {
   const LivingItems::Entry* const found = living_.Find(LossId(item.name));
   if (found == nullptr || found->package != packages_.NumberOf(item.package)) return;
   const LivingItems::Entry was = *found;
   const uint32_t table = tables_.NumberOf(item.table);
   Remove(was, table);
-  NoteGone({.was = was, .group = of_ == Of::kRows ? table : was.content}, before);
+  NoteGone({.was = was,
+            .group = of_ == Of::kRows ? table : was.content,
+            .heir = tables_.NumberOf(new_name)},
+           before);
 }
 
 uint64_t LossLedger::EndStep(int64_t time_us, bool intended) {
@@ -321,20 +320,6 @@ void LossLedger::KeepMoved() {
   }
 }
 
-// With equal columns the rows must be equal too, and KeepMoved has found those. Only within one
-// transaction may they differ, as when an update moves them to another partition.
-bool LossLedger::MayInherit(uint32_t heir, uint32_t table, const Step& step) const {
-  const std::set<std::string>& old_columns = tables_.all[table].columns;
-  const std::set<std::string>& new_columns = tables_.all[heir].columns;
-  if (heir == table) return false;
-  const auto gain = std::ranges::find(step.gains, heir, &Gain::group);
-  const bool at_once = gain != step.gains.end();
-  if (at_once && gain->first) return true;
-  const auto shared = std::ranges::count_if(
-      old_columns, [&](const std::string& column) { return new_columns.contains(column); });
-  return (at_once || old_columns != new_columns) && 2 * shared > std::ssize(old_columns);
-}
-
 // An application may fill a table and empty it again. Rows outside the packages are such scratch if
 // their table has gained them lately. But gains may be older rows that came from another table, or
 // that were restored or filled in again. Without any packages, nobody knows which rows matter.
@@ -363,49 +348,11 @@ void LossLedger::KeepScratch() {
   }
 }
 
-// Counts for each table the rows that it has gained and still has, and that stand in for no other.
-std::map<uint32_t, int64_t> LossLedger::SpareRows() const {
-  std::map<uint32_t, int64_t> gained, used;
-  for (const Step& step : steps_) {
-    for (const Gain& gain : step.gains) gained[gain.group] += gain.count;
-    for (const Gone& gone : step.gone) {
-      int64_t& rows = gained[gone.group];
-      rows = std::max<int64_t>(rows - 1, 0);
-      used[gone.group] = std::min(used[gone.group], rows);
-      if (gone.heir != 0) ++used[gone.heir];
-    }
-  }
-  for (const auto& [table, rows] : used) gained[table] -= rows;
-  std::erase_if(gained, [](const auto& table) { return table.second <= 0; });
-  return gained;
-}
-
-// A migration may copy rows into a table with other columns. Each row that such a table has gained
-// stands in for one deleted row.
-void LossLedger::KeepInherited() {
-  std::map<uint32_t, int64_t> spare = SpareRows();
-  for (Step& step : steps_) {
-    std::map<uint32_t, std::vector<Gone*>> by_table;
-    for (Gone& gone : step.gone) {
-      if (!gone.kept && gone.claim == 0) by_table[gone.group].push_back(&gone);
-    }
-    for (auto& [table, rows] : by_table) {
-      for (auto& [heir, count] : spare) {
-        if (count == 0 || !MayInherit(heir, table, step)) continue;
-        for (; count > 0 && !rows.empty(); --count, rows.pop_back()) {
-          rows.back()->kept = true;
-          rows.back()->heir = heir;
-        }
-      }
-    }
-  }
-}
-
 void LossLedger::KeepWhatLivesOn() {
   KeepMoved();
   if (of_ == Of::kFiles) return;
   KeepScratch();
-  KeepInherited();
+  KeepRenamed();
 }
 
 std::optional<Loss> LossLedger::Judge() {

@@ -15,6 +15,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -25,6 +26,7 @@
 #include <utility>
 #include <vector>
 
+#include "replicator/base/status.h"
 #include "replicator/schema/incident_rules.h"
 #include "tools/incidents/living_items.h"
 
@@ -54,6 +56,16 @@ struct Loss {
   bool emptied = false;                  // one of `tables` has no rows now
 };
 
+// A sample of deleted rows that may have moved into other tables.
+struct LostRows {
+  uint64_t deleted_after = 0;
+  std::unordered_set<uint64_t> rows = {};  // their LossIds
+  uint64_t gained_after = 0;
+  std::set<std::string> tables = {};  // these have gained rows since that record
+};
+// For each of these rows, the other tables that have got its own values.
+using RowHomes = std::map<uint64_t, std::set<std::string>>;
+
 class LossLedger {
  public:
   enum class Of : uint8_t { kRows, kFiles };
@@ -68,11 +80,11 @@ class LossLedger {
 
   // Adds an item that existed before the first step.
   void Know(const Item& item);
-  void NameColumns(std::string_view table, std::set<std::string> columns);
 
   // These two add to the current step. `before` is the moment just before the change.
   void Put(const Item& item, const LogMoment& before);
-  void Delete(const Item& item, const LogMoment& before);
+  // `new_name`: the row's table goes on under this name.
+  void Delete(const Item& item, const LogMoment& before, std::string_view new_name = {});
   // Ends the step. If it was `intended`, its losses do not count. Returns how many count. `time_us`
   // never decreases.
   uint64_t EndStep(int64_t time_us, bool intended);
@@ -91,6 +103,8 @@ class LossLedger {
 
   // Says when a loss began that is much within a minute, an hour or a day, and that is not claimed.
   std::optional<Loss> Judge();
+  // Deleted rows no longer count if `find` finds their values in tables that have grown by as many.
+  Status KeepFound(const std::function<Result<RowHomes>(const LostRows&)>& find);
 
   struct Opening {
     bool logged = false;       // the log has the incident, so earlier ones give way to it
@@ -116,7 +130,7 @@ class LossLedger {
   struct Gone {
     LivingItems::Entry was;
     uint32_t group = 0;
-    uint32_t heir = 0;  // the table that has taken the row over in another form; 0: none
+    uint32_t heir = 0;  // the table that has the row in another form if it is kept; 0: none
     bool overwritten = false;
     bool kept = false;  // it lives on in another table or under another name, or it was scratch
     bool scratch = false;
@@ -132,11 +146,11 @@ class LossLedger {
     int64_t time_us = 0;
     std::vector<Gone> gone = {};
     std::vector<Gain> gains = {};
+    uint64_t gained_after = 0;  // the record before its first gain
   };
   struct Group {
     std::string name = {};
     uint64_t items = 0;
-    std::set<std::string> columns = {};
   };
   // Gives numbers to names, from 1 on. The name "-" has the number 0.
   struct Groups {
@@ -167,9 +181,11 @@ class LossLedger {
   void KeepWhatLivesOn();
   void KeepMoved();
   void KeepScratch();
+  // losses_heirs.cc
   std::map<uint32_t, int64_t> SpareRows() const;
-  void KeepInherited();
-  bool MayInherit(uint32_t heir, uint32_t table, const Step& step) const;
+  void KeepRenamed();
+  std::vector<std::vector<Gone*>> DivideLostRows(uint64_t* after);
+
   std::optional<uint32_t> ContentOf(uint64_t name) const;
   void Add(uint32_t number, int64_t time_us, Gone* gone);
   bool GoesOn(const Claim& claim, const Gone& gone, int64_t time_us) const;
