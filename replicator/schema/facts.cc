@@ -195,6 +195,23 @@ Result<SqlTables> DecodeSqlTables(std::string_view payload) {
   });
 }
 
+std::string UncopiedItem(const std::string& source) { return kOfficePrefix + source + "/uncopied"; }
+
+std::string EncodeUncopied(const std::set<TableName>& tables) {
+  Json names = Json::array();
+  for (const TableName& table : tables) names.push_back(NameJson(table));
+  return Dump({{"tables", names}});
+}
+
+Result<std::set<TableName>> DecodeUncopied(std::string_view payload) {
+  return Decode(Msg("table"), payload, [](const Json& json) -> Result<std::set<TableName>> {
+    std::set<TableName> tables;
+    for (const Json& name : json.at("tables").get_ref<const Json::array_t&>())
+      tables.insert(NameOf(name));
+    return tables;
+  });
+}
+
 std::string EncodeMarker(const Marker& marker) {
   // A server's clock may show anything. A time that could not be read back counts as unknown.
   const std::string committed = JsonTime(marker.committed_us);

@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -106,6 +107,12 @@ struct SqlTables {
 };
 std::string EncodeSqlTables(const SqlTables& tables);
 Result<SqlTables> DecodeSqlTables(std::string_view payload);
+
+// Rows were replaced or deleted while these tables awaited their first copy. So what the log had
+// may now be only there. A name that is not known is "?". An empty list ends the mark.
+std::string UncopiedItem(const std::string& source);
+std::string EncodeUncopied(const std::set<TableName>& tables);
+Result<std::set<TableName>> DecodeUncopied(std::string_view payload);
 
 // What has become of the stream before a reconciliation.
 enum class Continuity : uint8_t {

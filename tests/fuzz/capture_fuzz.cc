@@ -161,7 +161,10 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     case 1: TryCopyRow(bytes); break;
     case 2: TryItem(bytes); break;
     case 3: TryKey(bytes); break;
-    case 4: TryFact(DecodeMarker(bytes), DecodeMarker, EncodeMarker); break;
+    case 4:
+      TryFact(DecodeMarker(bytes), DecodeMarker, EncodeMarker);
+      TryFact(DecodeUncopied(bytes), DecodeUncopied, EncodeUncopied);
+      break;
     case 5: TryFact(DecodeTable(bytes), DecodeTable, EncodeTable); break;
     case 6: TryFact(DecodeSequence(bytes), DecodeSequence, EncodeSequence); break;
     case 7: TryMapping(bytes); break;

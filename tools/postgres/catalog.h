@@ -57,6 +57,18 @@ Result<std::set<uint32_t>> ListRewritten(Connection* connection);
 // statement would then read whatever has that name now.
 Result<bool> HasOtherNames(Connection* connection, const TableInfo& table);
 
+// Tells whether the schema has changed. Temporary objects, VACUUM and ANALYZE leave it as it is.
+struct CatalogStamp {
+  std::string files;  // its cheap part: the answer to kTableFilesQuery
+  std::string all;    // the number of the catalog's rows, and the transactions that wrote them
+  bool operator==(const CatalogStamp&) const = default;
+};
+Result<CatalogStamp> ReadCatalogStamp(Connection* connection);
+// Its answer changes when a table is created, dropped, truncated or rewritten.
+inline constexpr char kTableFilesQuery[] =
+    "SELECT concat(count(*), '/', sum(hashoid(relfilenode))) FROM pg_class"
+    " WHERE relkind = 'r' AND relpersistence = 'p' AND oid >= 16384";
+
 // These settings of ALTER DATABASE and ALTER ROLE are captured, because they change how an
 // application reads and writes its data. Others may hold secrets, or belong to the server.
 inline constexpr std::string_view kCapturedSettings =
@@ -71,6 +83,7 @@ struct SchemaTexts {
   std::vector<TableInfo> tables = {};            // as they were in the snapshot of the SQL
   capture::Lsn lsn = 0;                          // the end of the server's WAL after the dump
   std::map<uint32_t, TableName> sequences = {};  // their names in the SQL, by OID
+  CatalogStamp stamp = {};                       // of the snapshot of the SQL
 };
 // Returns a pg_dump that knows a server of this version, such as 100023: the one in PATH if it is
 // new enough, and otherwise the newest that is installed.

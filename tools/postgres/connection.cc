@@ -394,6 +394,15 @@ Result<Rows> Connection::Query(const std::string& sql, const std::vector<ValueVi
   return rows;
 }
 
+Result<Rows> Connection::QueryOften(const std::string& sql) {
+  if (!prepared_.contains(sql)) {
+    const std::string name = "kembar_often_" + std::to_string(prepared_.size());
+    RETURN_IF_ERROR(Query("PREPARE " + name + " AS " + sql).status());
+    prepared_[sql] = name;
+  }
+  return Query("EXECUTE " + prepared_.at(sql));
+}
+
 Result<Rows> Connection::Send(const std::string& sql, const std::vector<ValueView>& parameters) {
   if (!in_transaction()) reading_ = false;
   sqlstate_.clear();

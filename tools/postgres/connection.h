@@ -92,6 +92,8 @@ class Connection {
   // have several statements; then the rows are those of the last. kUnavailable: the connection is
   // lost. After any server error, sqlstate() has the details.
   Result<Rows> Query(const std::string& sql, const std::vector<ValueView>& parameters = {});
+  // The same for one SELECT that is asked again and again. The server plans it only once.
+  Result<Rows> QueryOften(const std::string& sql);
   // Returns the first value of the first row. nullopt: it is NULL, or there is no row.
   Result<Value> QueryValue(const std::string& sql, const std::vector<ValueView>& parameters = {});
   Status Execute(const std::string& sql, const std::vector<ValueView>& parameters = {}) {
@@ -154,8 +156,9 @@ class Connection {
 
   std::string where_;
   std::string sqlstate_;
-  bool reading_ = false;  // see BeginReading
-  Fd socket_;             // a copy for other threads, because libpq may close its own
+  std::map<std::string, std::string> prepared_;  // the name of each query of QueryOften
+  bool reading_ = false;                         // see BeginReading
+  Fd socket_;  // a copy for other threads, because libpq may close its own
   std::optional<std::stop_callback<std::function<void()>>> on_let_go_;
 };
 

@@ -201,6 +201,7 @@ Result<SchemaTexts> DumpSchema(const std::string& dsn, std::string snapshot,
     ASSIGN_OR_RETURN(snapshot, connection->ExportSnapshot());
   }
   ASSIGN_OR_RETURN(std::vector<TableInfo> tables, ListTables(connection.get()));
+  ASSIGN_OR_RETURN(CatalogStamp stamp, ReadCatalogStamp(connection.get()));
   ASSIGN_OR_RETURN(const Rows names, connection->Query(kNamesInDump));
   ASSIGN_OR_RETURN(
       const Rows sequences,
@@ -237,7 +238,7 @@ Result<SchemaTexts> DumpSchema(const std::string& dsn, std::string snapshot,
   RETURN_IF_ERROR(post_data.status());
   ASSIGN_OR_RETURN(const Value end, connection->QueryValue("SELECT pg_current_wal_flush_lsn()"));
   ASSIGN_OR_RETURN(const capture::Lsn lsn, capture::ParseLsn(Text(end)));
-  SchemaTexts texts{roles + *pre_data, *post_data, std::move(tables), lsn};
+  SchemaTexts texts{roles + *pre_data, *post_data, std::move(tables), lsn, {}, std::move(stamp)};
   for (const auto& row : sequences)
     texts.sequences[Number<uint32_t>(row[0])] = {Text(row[1]), Text(row[2])};
   return texts;

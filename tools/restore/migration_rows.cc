@@ -4,6 +4,7 @@
 #include <unordered_map>
 #include <utility>
 
+#include "replicator/log/record.h"
 #include "replicator/schema/fit.h"
 #include "tools/restore/migration.h"
 #include "tools/restore/sql.h"
@@ -193,12 +194,20 @@ Result<Unknowns> UnknownsAt(LogReader* log, const Captured& captured) {
   ASSIGN_OR_RETURN(FitReport report,
                    FitChangingTables(log, migration, [](const Version&) { return Status::Ok(); }));
   Unknowns found{.values = std::move(report.unknown), .by_name = migration.by_name};
-  if (found.values.empty()) return found;
   uint64_t first = captured.boundary.index;
   for (const auto& [name, since] : migration.since) {
     if (found.values.contains(name)) first = std::min(first, since);
   }
-  found.whole_at = first - 1;
+  ASSIGN_OR_RETURN(const std::optional<Version> mark,
+                   log->Get(kNoPackage, capture::UncopiedItem(captured.boundary.source),
+                            AtIndex(captured.boundary.index)));
+  if (mark) {
+    ASSIGN_OR_RETURN(const auto tables,
+                     capture::DecodeUncopied(mark->payload).Prepend(mark->Which()));
+    for (const TableName& table : tables) found.values[table].insert("");
+    if (!tables.empty()) first = std::min(first, mark->index);
+  }
+  if (!found.values.empty()) found.whole_at = first - 1;
   return found;
 }
 

@@ -126,14 +126,5 @@ TEST_F(HarmTest, KnowsItsOwnSnapshotSlots) {
   EXPECT_FALSE(IsSnapshotSlot(config_, "kembar"));
 }
 
-TEST(TableFilesTest, IncludesOnlyTransactionsThatHadEnded) {
-  EXPECT_FALSE(TableFiles().Includes(4'000'000'000));
-  const TableFiles files{"1/2", 5, {3}};
-  EXPECT_TRUE(files.Includes(4));
-  EXPECT_TRUE(files.Includes(4'294'967'000));  // before the numbers wrapped around
-  EXPECT_FALSE(files.Includes(3));
-  EXPECT_FALSE(files.Includes(5));
-}
-
 }  // namespace
 }  // namespace kembar::agent

@@ -225,6 +225,8 @@ Status Capturer::OnChange(uint32_t id, const postgres::ChangeMessage& change) {
   // End a full batch before a change and not after it, so that the last batch is never empty.
   RETURN_IF_ERROR(batches_->MakeRoom());
   if (!relation.checked) Check(&relation);
+  if (before_change && relation.message.name != kCanaryTable)
+    RETURN_IF_ERROR(before_change(change.kind != postgres::ChangeMessage::Kind::kInsert));
   if (doubts_files) MarkPending(relation.shape);
   const bool takes_row = change.kind == postgres::ChangeMessage::Kind::kTruncate ||
                          change.old_row != postgres::OldRow::kNone;

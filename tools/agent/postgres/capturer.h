@@ -13,6 +13,7 @@
 // Thread-safety: none; used by the thread of its source.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -129,6 +130,8 @@ class Capturer {
   void NoteTouches(Touches* touches) { touches_ = touches; }
   // Any table may have been truncated unseen, so each is marked before its next change.
   bool doubts_files = false;
+  // If set, it precedes each change of the application's rows. One that `harms` is no insert.
+  std::function<Status(bool harms)> before_change;
 
   // Handles one message of the stream. The caller handles keepalives itself.
   Status Handle(const postgres::PgMessage& message);

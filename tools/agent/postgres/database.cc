@@ -4,7 +4,6 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <sstream>
 
 #include "node/service/host.h"
 #include "node/service/log.h"
@@ -32,7 +31,6 @@ constexpr int kVersionLossReason = 170'000;
 constexpr int kAgentLockWaitMs = 1'500;  // autovacuum gives way after a second
 constexpr int kReaderLockWaitMs = 1'000;
 constexpr char kFindCanary[] = "SELECT pg_catalog.to_regclass('kembar.canary')";
-constexpr char kNoIdentity[] = "it has neither a primary key nor REPLICA IDENTITY FULL";
 
 Lsn LsnOf(const Value& value) {
   const Result<Lsn> lsn = capture::ParseLsn(Text(value));
@@ -112,12 +110,6 @@ std::string DropSlotCommand(const std::string& slot) {
   return "sudo -u postgres psql -c \"SELECT pg_drop_replication_slot('" + slot + "')\"";
 }
 
-bool TableFiles::Includes(uint32_t xid) const {
-  // The numbers of transactions wrap around.
-  const bool ended = static_cast<int32_t>(xid - next_xid) < 0 && std::ranges::count(open, xid) == 0;
-  return ended && !fingerprint.empty();
-}
-
 postgres::ConnectOptions Database::Options(const std::string& role) const {
   // Only the stream uses the plain name. No other connection may look like the synchronous standby.
   return {config_.dsn, config_.application_name + (role.empty() ? "" : "-" + role)};
@@ -144,6 +136,7 @@ Status Database::Connect() {
     return {Code::kPrecondition,
             Msg("{}: the server was restarted or replaced", {opened->where()})};
   place_ = place;
+  version_ = opened->server_version();
   connection_ = std::move(opened);
   const std::string& where = connection_->where();
   ASSIGN_OR_RETURN(
@@ -171,23 +164,7 @@ Status Database::Connect() {
   return {};
 }
 
-bool Database::StreamsTruncate() const { return connection_->server_version() >= kVersionTruncate; }
-
-Result<TableFiles> Database::ReadTableFiles() {
-  ASSIGN_OR_RETURN(
-      const Rows rows,
-      connection_->Query(
-          "SELECT (SELECT count(*) || '/' || coalesce(sum(relfilenode::bigint), 0) FROM pg_class"
-          " WHERE oid IN (SELECT prrelid FROM pg_publication_rel)), txid_snapshot_xmax(s) % "
-          "4294967296,"
-          " (SELECT string_agg((x % 4294967296)::text, ' ') FROM txid_snapshot_xip(s) x)"
-          " FROM txid_current_snapshot() s"));
-  const std::vector<Value>& row = rows.at(0);
-  TableFiles files{Text(row[0]), postgres::Number<uint32_t>(row[1]), {}};
-  std::istringstream open(Text(row[2]));
-  for (uint32_t xid = 0; open >> xid;) files.open.push_back(xid);
-  return files;
-}
+bool Database::StreamsTruncate() const { return version_ >= kVersionTruncate; }
 
 Status Database::CheckKeys() {
   if (config_.set_replica_identity) return {};

@@ -23,6 +23,7 @@ using capture::Lsn;
 
 // From this version on, a generated column in a replica identity makes updates and deletes fail.
 inline constexpr int kVersionGeneratedIdentity = 180'000;
+inline constexpr char kNoIdentity[] = "it has neither a primary key nor REPLICA IDENTITY FULL";
 using postgres::kReleaseCommits;
 
 // Lists the tables to capture, and those that cannot be captured.
@@ -59,16 +60,6 @@ struct SlotState {
   bool wal_gone = false;     // its WAL was reset or deleted
 };
 
-// Tells whether a published table has got a new file, as it does by TRUNCATE.
-struct TableFiles {
-  std::string fingerprint;     // empty: nothing was read
-  uint32_t next_xid = 0;       // this transaction and later ones had not ended
-  std::vector<uint32_t> open;  // nor had these
-
-  // Whether the fingerprint shows what this transaction has done.
-  bool Includes(uint32_t xid) const;
-};
-
 // One ordinary connection. It waits only briefly for a lock, because the stream waits meanwhile.
 class Database {
  public:
@@ -86,7 +77,6 @@ class Database {
                                                            const std::stop_token& let_go) const;
 
   bool StreamsTruncate() const;
-  Result<TableFiles> ReadTableFiles();
 
   // kInvalid: captured tables have no key, and the agent may not give them an identity.
   Status CheckKeys();
@@ -138,6 +128,7 @@ class Database {
   const PostgresConfig& config_;
   std::unique_ptr<postgres::Connection> connection_;
   postgres::Value place_;  // tells its database, and the start of its server
+  int version_ = 0;        // a lost connection no longer tells it
   bool must_repeat_correction_ = false;
 };
 

@@ -53,24 +53,18 @@ Status ProgressJobs::PollServer() {
     target_wal_ = slot->written;
     target_us_ = now_us;
   }
-  RETURN_IF_ERROR(schema_.NoticeTruncate(std::nullopt));
-  schema_.ListNotCaptured();
   RETURN_IF_ERROR(AdvanceMoment({.time_us = now_us, .written = slot->written, .covered = safe}));
   context_->Publish();
   return in_sync ? Status::Ok() : stream_.AskServer();
 }
 
 Status ProgressJobs::AdvanceMoment(CaptureMoment::Look look) {
-  ASSIGN_OR_RETURN(look.outline, ReadTableOutline(database_.connection()));
-  if (postgres_.large_objects_every_s == 0) look.outline.has_large_objects = false;
-  stats_.has_large_objects = look.outline.has_large_objects;
-  look.tables_whole = stream_.complete() && stats_.schema_trouble.empty() && !jobs_.HoldsMoment();
-  for (const auto& [name, table] : stats_.not_captured) {
-    const Alarm one{.condition = Condition::kTablesNotCaptured,
-                    .subjects = {SubjectOf(name, table)}};
-    const MutexLock lock(&context_->mutex);
-    if (!IsNote(context_->accepted_tables.Split(one).front())) look.tables_whole = false;
-  }
+  ASSIGN_OR_RETURN(look.confirmed_us, schema_.Watch(look.time_us));
+  ASSIGN_OR_RETURN(
+      const postgres::Value object,
+      database_.connection()->QueryValue("SELECT 1 FROM pg_largeobject_metadata LIMIT 1"));
+  stats_.has_large_objects = look.has_large_objects =
+      object && postgres_.large_objects_every_s != 0;
   const LogWriter::Progress log = stream_.progress();
   look.batches_acknowledged = log.batches;
   look.batches_sent = log.batches + log.waiting;

@@ -14,13 +14,27 @@ namespace kembar::agent {
 namespace {
 
 constexpr int kDumpsMax = 3;  // after this many failures, rows are captured without the schema
-constexpr int64_t kAfterTornDumpMs = 5'000;
 
 }  // namespace
 
-// Finds new, changed and dropped tables. Updates the publication and marks them for reconciliation.
 Status SchemaJobs::CheckSchema() {
-  ASSIGN_OR_RETURN(const TableOutline outline, ReadTableOutline(database_.connection()));
+  constexpr int64_t kHiddenPauseMs = 200;
+  ASSIGN_OR_RETURN(Glance glance, TakeGlance(database_.connection()));
+  watch_.NoteGlance(std::move(glance));
+  RETURN_IF_ERROR(CompareTables());
+  if (watch_.AwaitsCommit()) jobs_.Postpone(SideJob::kSchema, MonoMs() + kHiddenPauseMs);
+  return {};
+}
+
+// Finds new, changed and dropped tables. Updates the publication and marks them for reconciliation.
+// Inside a transaction, the records become a part of it.
+Status SchemaJobs::CompareTables() {
+  ASSIGN_OR_RETURN(const auto stamp, postgres::ReadCatalogStamp(database_.connection()));
+  ASSIGN_OR_RETURN(const postgres::Value rows,
+                   database_.connection()->QueryValue(
+                       "SELECT sum(greatest(reltuples, 0)::bigint) FROM pg_class WHERE relkind = "
+                       "'r' AND relpersistence <> 't' AND oid >= 16384"));
+  stats_.rows_estimate = postgres::Number(rows);
   ASSIGN_OR_RETURN(const Database::Publication publication,
                    database_.ReadPublication(/*ours=*/true));
   if (publication == Database::Publication::kMissing)
@@ -28,13 +42,12 @@ Status SchemaJobs::CheckSchema() {
   if (repeats_correction_) RETURN_IF_ERROR(database_.RepeatCorrection());
   repeats_correction_ = false;
   ASSIGN_OR_RETURN(inventory_, database_.PrepareTables());
-  shared_.moment.NoteSchemaCheck(outline);
-  stats_.rows_estimate = outline.rows;
   if (!stream_.complete()) return {};  // the full copy will include all of them
+  const size_t before = batches_.open.drafts.size();
   for (const TableShape& table : Changed()) {
     if (state_.MarkPending(table)) batches_.Add(TableDraft(state_.tables.at(table.name)));
   }
-  if (const size_t tables = batches_.open.drafts.size(); tables > 0) {
+  if (const size_t tables = batches_.open.drafts.size() - before; tables > 0) {
     LogInfo("source={} the schema changed: {} tables are reconciled", source_, tables);
   }
   // An identity can change alone, as after SET DEFAULT. An older agent has recorded none.
@@ -43,7 +56,10 @@ Status SchemaJobs::CheckSchema() {
     if (whole && state_.Record(table.shape)) batches_.Add(TableDraft(table.shape));
   }
   for (v1::Draft& table : MarkRefused()) batches_.Add(std::move(table));
-  return batches_.Flush();
+  watch_.NoteChecked(stamp, Uncopied());
+  stream_.capturer.doubts_files = false;
+  AddMark(watch_.Renew());
+  return batches_.in_transaction ? Status() : batches_.Flush();
 }
 
 // Returns records which say that the log may lack rows of the refused tables. A restore then warns.
@@ -58,38 +74,6 @@ std::vector<v1::Draft> SchemaJobs::MarkRefused() {
     if (state_.Record(shape)) drafts.push_back(TableDraft(shape));
   }
   return drafts;
-}
-
-// PostgreSQL 10 does not send TRUNCATE, but the table gets a new file. So the agent looks at the
-// catalog before it records transaction `xid`, and marks such a table first. One look serves all
-// transactions that have committed by then. After a failed look, each table counts as truncated
-// when it is written, until a look without a transaction works again.
-Status SchemaJobs::NoticeTruncate(std::optional<uint32_t> xid) {
-  if (database_.StreamsTruncate() ||
-      (xid && (files_.Includes(*xid) || stream_.capturer.doubts_files)))
-    return {};
-  Status looked = LookAtFiles(xid);
-  stream_.capturer.doubts_files = !looked.ok();
-  if (looked.ok()) return {};
-  files_ = {};
-  if (!xid) return looked;
-  LogWarning("source={} a table counts as changed: {}", source_, looked.ToString());
-  stream_.MendConnection();
-  return stream_.failure();
-}
-
-Status SchemaJobs::LookAtFiles(std::optional<uint32_t> xid) {
-  constexpr std::chrono::milliseconds kLookPause{50};
-  // The server may send a transaction a moment before others can see it.
-  constexpr int kLooksMax = 5;
-  const std::string before = files_.fingerprint;
-  for (int looks = 0; looks < kLooksMax; ++looks) {
-    if (!client::WaitUnlessStopped(stop_, files_at_ + kLookPause)) return stream_.Tick();
-    ASSIGN_OR_RETURN(files_, database_.ReadTableFiles());
-    files_at_ = Clock::now();
-    if (!xid || files_.Includes(*xid)) break;
-  }
-  return files_.fingerprint == before ? Status::Ok() : CheckSchema();
 }
 
 // Tries again and again to publish the tables that were in use at the last check of the schema.
@@ -132,6 +116,7 @@ std::vector<TableShape> SchemaJobs::Changed() const {
 }
 
 void SchemaJobs::BeginDump() {
+  dump_began_us_ = WallUs();
   schema_dump_ = BeginSchemaDump(postgres_.dsn, "", context_->watch.ForReader());
   schema_outdated_ = false;
 }
@@ -148,21 +133,27 @@ Status SchemaJobs::TakeSchema() {
   // Mark changed tables as pending before their SQL reaches the log.
   const Dump& texts = dump.get();
   if (!schema_outdated_ && texts.ok() &&
-      (texts->pre_data != pre_data_ || texts->post_data != post_data_))
+      (watch_.NeedsCheck(texts->stamp) || texts->pre_data != pre_data_ ||
+       texts->post_data != post_data_))
     RETURN_IF_ERROR(CheckSchema());
   schema_dump_ = {};
-  NoteSchema(texts.status());
-  if (schema_outdated_) return {};
-  if (texts.status().code() == Code::kDiverged) {
-    jobs_.Want(SideJob::kDump);
-    jobs_.Postpone(SideJob::kDump, MonoMs() + kAfterTornDumpMs);
+  // A changed stamp repeats the dump often, and a migration may hold its lock for a minute.
+  if (texts.status().code() != Code::kUnavailable) {
+    NoteSchema(texts.status());
+  } else if (Clock::now() >= failure_counts_at_) {
+    failure_counts_at_ =
+        Clock::now() +
+        std::chrono::seconds(std::min<int64_t>(postgres_.schema_check_every_s, 60)) / 2;
+    NoteSchema(texts.status());
   }
+  if (schema_outdated_) return {};
   std::vector<v1::Draft> drafts = NewSchema(texts);
   AddSqlTables(texts, &drafts);
   // The parts of a very large schema come first, so that both its sections appear in one batch.
   for (const v1::Draft& draft : drafts) RETURN_IF_ERROR(batches_.AddParts(draft.payload()));
   RETURN_IF_ERROR(batches_.Flush());
   for (v1::Draft& draft : drafts) batches_.Add(std::move(draft));
+  if (texts.ok()) Confirm(dump_began_us_);
   return batches_.Flush();
 }
 
@@ -185,6 +176,7 @@ bool SchemaJobs::NoteSchema(const Status& status) {
 std::vector<v1::Draft> SchemaJobs::NewSchema(const Result<postgres::SchemaTexts>& dump) {
   std::vector<v1::Draft> drafts;
   if (!dump.ok()) return drafts;
+  watch_.NoteSql(dump->stamp);
   const auto take = [&drafts](const char* item, const std::string& now, std::string* before) {
     if (now == *before) return;
     *before = now;

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "tools/agent/postgres/catalog_watch.h"
 #include "tools/agent/postgres/reconcile.h"
 #include "tools/agent/postgres/sequence_records.h"
 #include "tools/agent/postgres/session_part.h"
@@ -32,8 +33,17 @@ class SchemaJobs : public SessionPart {
   bool HasDump() const { return schema_dump_.valid(); }
   bool CanTakeSchema() const;
 
-  // Call it before a transaction, and now and then without one.
-  Status NoticeTruncate(std::optional<uint32_t> xid);
+  // schema_watch.cc
+  // Compares the catalog's stamp, and wants the jobs for a change. Returns the confirmed time.
+  Result<int64_t> Watch(int64_t now_us);
+  // Marks the log before it gets a change of the open transaction, if that is needed.
+  Status BeforeChange(bool harms);
+  // Checks the schema if a table has come, has gone or has got a new file.
+  Status CheckIfFilesDiffer();
+  bool HasReleasedHiddenCommit() const;
+  // A dump that began at this time is in the log. So are its tables, unless one awaits its copy.
+  void Confirm(int64_t time_us);
+
   void ListNotCaptured();
 
   // For a reconciliation, whose snapshot has given the dump.
@@ -46,7 +56,10 @@ class SchemaJobs : public SessionPart {
   void RepeatCorrectionAtNextCheck() { repeats_correction_ = true; }
 
  private:
-  Status LookAtFiles(std::optional<uint32_t> xid);
+  Status CompareTables();
+  bool IsAccepted(const std::string& name) const;
+  std::set<TableName> Uncopied() const;
+  void AddMark(const std::optional<std::set<TableName>>& tables);
   std::string MappingMistake();
   std::vector<v1::Draft> MarkRefused();
   Status MarkNewTables();
@@ -64,8 +77,10 @@ class SchemaJobs : public SessionPart {
   std::string sql_tables_;        // the payload of schema/tables in the log
   SequenceRecords sequence_records_;
   std::set<TableName> mapped_tables_;  // those of the mapping that the log has ever had
-  TableFiles files_;                   // what NoticeTruncate has last read, and when
-  Clock::time_point files_at_;
+  CatalogWatch watch_;
+  Clock::time_point glanced_at_, failure_counts_at_;
+  Lsn harmed_at_ = 0;  // the commit that has last changed the mark
+  int64_t dump_began_us_ = 0;
   bool repeats_correction_ = false;  // see Database::RepeatCorrection
 };
 

@@ -24,6 +24,11 @@ Status SchemaJobs::LoadShapes(const restore::Captured& recorded) {
   post_data_ = recorded.post_data;
   ASSIGN_OR_RETURN(const auto payload, log_.Get(kNoPackage, capture::kSqlTablesItem));
   sql_tables_ = payload.value_or("");
+  ASSIGN_OR_RETURN(const auto mark, log_.Get(kNoPackage, capture::UncopiedItem(source_)));
+  if (mark) {  // one that cannot be read is open, so that the next check replaces it
+    const Result<std::set<TableName>> tables = capture::DecodeUncopied(*mark);
+    watch_.LoadMark(tables.ok() ? *tables : std::set{TableName()});
+  }
   ASSIGN_OR_RETURN(
       const postgres::Value database,
       database_.connection()->QueryValue(
@@ -172,8 +177,11 @@ Status SchemaJobs::EndReconciling(const Dump& dump,
     shape.identity.missed = true;
     if (state_.Record(shape)) RETURN_IF_ERROR(batches_.AddChange(TableDraft(shape)));
   }
-  // The last check may have seen a newer schema than this snapshot. So it proves no moment now.
-  shared_.moment.NoteSchemaCheck({});
+  watch_.NoteCopied(dump.ok() ? dump->stamp : postgres::CatalogStamp(), Uncopied());
+  const auto harms = [](const TableDifference& one) {
+    return one.extra + one.differing > 0 && one.table != kCanaryTable;
+  };
+  AddMark(std::ranges::any_of(differences, harms) ? watch_.NoteHarm(0) : watch_.Renew());
   jobs_.Want(SideJob::kSchema);
   std::vector<v1::Draft> drafts;
   AddSqlTables(dump, &drafts);

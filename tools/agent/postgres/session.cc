@@ -9,6 +9,7 @@
 namespace kembar::agent {
 
 Status Session::Loop() {
+  stream_.capturer.before_change = [this](bool harms) { return schema_.BeforeChange(harms); };
   while (true) {
     const Status alive = stream_.Tick();
     if (stop_.stop_requested()) break;
@@ -29,11 +30,7 @@ Status Session::Next() {
     ASSIGN_OR_RETURN(held_, stream_.Receive(snapshots_.runs() ? 50 : 500));
     if (!held_) return {};
   }
-  if (const auto* begin = std::get_if<postgres::BeginMessage>(&*held_)) {
-    if (snapshots_.HoldsStream()) return {};
-    // A commit that waits for this agent is not visible in the catalog, so looking would not help.
-    if (!stats_.slot.synchronous) RETURN_IF_ERROR(schema_.NoticeTruncate(begin->xid));
-  }
+  if (std::holds_alternative<postgres::BeginMessage>(*held_) && snapshots_.HoldsStream()) return {};
   return stream_.Handle(*std::exchange(held_, std::nullopt));
 }
 
@@ -56,7 +53,8 @@ Situation Session::Survey() {
   if (ends_set_back_) jobs_.Want(SideJob::kSetBack);
   if (schema_.CanTakeSchema()) jobs_.Want(SideJob::kSql);
   if (schema_.HasPublished()) jobs_.Want(SideJob::kPublish);
-  if (context_->schema_wanted.exchange(false)) jobs_.Want(SideJob::kSchema);
+  if (context_->schema_wanted.exchange(false) || schema_.HasReleasedHiddenCommit())
+    jobs_.Want(SideJob::kSchema);
   if (context_->writer->flush_us() != 0) jobs_.Want(SideJob::kFlush);
   return {.now_ms = MonoMs(),
           .stream_failed = !stream_.failure().ok(),

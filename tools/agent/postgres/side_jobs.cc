@@ -9,6 +9,8 @@ namespace {
 constexpr int64_t kRetryFirstMs = 1'000, kRetryLongestMs = 30'000, kRestLongestMs = 5'000;
 constexpr int64_t kToldAfterMs = 5'000;
 constexpr int64_t kSequencesToldAfterMs = 300'000;  // a migration may lock one for minutes
+// Constant DDL must not keep the server busy with dumps and copies. After so many, they are spaced.
+constexpr int64_t kUnspacedRuns = 10, kSpaceMaxMs = 10'000;
 constexpr std::array kReadings = {SideJob::kSequences, SideJob::kOffice, SideJob::kSchema,
                                   SideJob::kDump, SideJob::kLargeObjects};
 
@@ -34,6 +36,9 @@ SideJobs::SideJobs(const PostgresConfig& config, int64_t now_ms) {
   Of(kCanary).every_ms = config.canary_every_s * 1'000;
   Of(kSequences).every_ms = config.sequences_every_s * 1'000;
   Of(kLargeObjects).every_ms = config.large_objects_every_s * 1'000;
+  Of(kDump).space_ms = Of(kSnapshot).space_ms =
+      std::min(config.schema_check_every_s > 0 ? config.schema_check_every_s * 500 : kSpaceMaxMs,
+               kSpaceMaxMs);
   for (const SideJob job : {kOffice, kSchema, kDump}) {
     Of(job).every_ms = config.schema_check_every_s * 1'000;
     Of(job).due_ms = now_ms + Of(job).every_ms;
@@ -46,12 +51,15 @@ bool SideJobs::IsDue(SideJob job, const Situation& situation) const {
   const Schedule& one = Of(job);
   const int64_t now_ms = situation.now_ms;
   if (!one.wanted && (one.every_ms == 0 || now_ms < one.due_ms)) return false;
-  return now_ms >= one.not_before_ms && now_ms >= rest_until_ms_ && Allows(situation, job);
+  return now_ms >= std::max({one.not_before_ms, one.spaced_ms, rest_until_ms_}) &&
+         Allows(situation, job);
 }
 
 void SideJobs::NoteEnded(SideJob job, const Status& result, int64_t began_ms, int64_t now_ms) {
   Schedule& one = Of(job);
   if (one.failure.ok()) one.failing_since_ms = now_ms;
+  one.spaced_ms =
+      std::max(one.spaced_ms, now_ms - (kUnspacedRuns - 1) * one.space_ms) + one.space_ms;
   one.failure = result;
   one.wanted = !result.ok();
   if (result.ok()) {

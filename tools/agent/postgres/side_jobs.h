@@ -71,6 +71,8 @@ class SideJobs {
   struct Schedule {
     int64_t every_ms = 0;  // 0: only when it is wanted
     int64_t due_ms = 0, not_before_ms = 0;
+    int64_t space_ms = 0,
+            spaced_ms = INT64_MIN;  // its least mean distance, and its next turn by that
     bool wanted = false;
     Status failure;  // these three describe the failures since its last success
     int64_t failing_since_ms = 0, pause_ms = 0;

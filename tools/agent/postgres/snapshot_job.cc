@@ -97,7 +97,11 @@ void SnapshotJob::Drop() {
 }
 
 Status SnapshotJob::BeginSnapshot(Purpose purpose) {
+  // A table that is published only after the snapshot would need another one.
+  if (purpose == Purpose::kCopy && stream_.complete())
+    RETURN_IF_ERROR(schema_.CheckIfFilesDiffer());
   auto snapshot = std::make_unique<Snapshot>();
+  snapshot->began_us = WallUs();
   snapshot->purpose = purpose;
   snapshot->let_go = context_->watch.let_go();
   // A new session, or a copy that has let go, continues the copy before it.
@@ -441,6 +445,7 @@ Status SnapshotJob::WriteSnapshot(postgres::Connection* connection,
   RETURN_IF_ERROR(EndSnapshot(damage));
   stream_.capturer.Recheck();
   stream_.NoteComplete();
+  if (snapshot_->dump.get().ok()) schema_.Confirm(snapshot_->began_us);
   LogInfo("source={} reconciled tables={} rows={} differing={} records={} lsn={} ms={}", source_,
           differences.size(), rows, changed, batches_.ended.changes,
           capture::FormatLsn(batches_.ended.lsn),

@@ -43,6 +43,7 @@ class SnapshotJob : public SessionPart {
   // A snapshot that was requested.
   struct Snapshot {
     Purpose purpose = Purpose::kCopy;
+    int64_t began_us = 0;
     bool follows_correction = false;  // see Database::RepeatCorrection
     std::unique_ptr<postgres::ReplicationStream> connection;
     std::optional<postgres::CreatedSlot> slot;

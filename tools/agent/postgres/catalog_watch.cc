@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/agent/postgres/catalog_watch.h"
+
+#include <utility>
+
+namespace kembar::agent {
+namespace {
+
+constexpr char kUnknownName[] = "?";
+
+// Who creates a table locks it and its schema. The catalog shows neither a new table nor a new
+// schema.
+constexpr char kHiddenCommits[] =
+    "WITH l AS (SELECT * FROM pg_locks WHERE granted), own AS (SELECT virtualtransaction,"
+    " bool_or(relation NOT IN (SELECT oid FROM pg_class)) AS creates FROM l"
+    " WHERE locktype = 'relation' AND mode = 'AccessExclusiveLock' GROUP BY 1)"
+    " SELECT x.transactionid, creates AND s.objid IS NOT NULL, nspname"
+    " FROM own JOIN l x USING (virtualtransaction) LEFT JOIN l s"
+    " ON s.virtualtransaction = x.virtualtransaction AND s.classid = 'pg_namespace'::regclass"
+    " LEFT JOIN pg_namespace n ON n.oid = s.objid"
+    " WHERE x.locktype = 'transactionid' AND x.mode = 'ExclusiveLock'";
+
+}  // namespace
+
+// A commit becomes visible before it frees its locks. So the locks are read before the catalog.
+Result<Glance> TakeGlance(postgres::Connection* connection) {
+  ASSIGN_OR_RETURN(
+      const postgres::Rows first,
+      connection->QueryOften("SELECT pg_current_wal_flush_lsn(), EXISTS (SELECT FROM pg_locks "
+                             "WHERE mode = 'AccessExclusiveLock' AND locktype = 'relation')"));
+  Glance glance;
+  ASSIGN_OR_RETURN(glance.lsn, capture::ParseLsn(postgres::Text(first.at(0).at(0))));
+  if (first.at(0).at(1) == "t") {
+    ASSIGN_OR_RETURN(const postgres::Rows hidden, connection->QueryOften(kHiddenCommits));
+    for (const std::vector<postgres::Value>& row : hidden) {
+      std::set<TableName>& created = glance.hidden[postgres::Number<uint32_t>(row[0])];
+      const std::string schema = row[2].value_or(kUnknownName);
+      if (row[1] == "t" && !schema.starts_with("pg_")) created.insert({schema, kUnknownName});
+    }
+  }
+  ASSIGN_OR_RETURN(const postgres::Rows files, connection->QueryOften(postgres::kTableFilesQuery));
+  glance.files = postgres::Text(files.at(0).at(0));
+  return glance;
+}
+
+void CatalogWatch::NoteChecked(const postgres::CatalogStamp& stamp, std::set<TableName> uncopied) {
+  checked_ = stamp;
+  uncopied_ = std::move(uncopied);
+  blind_ = false;
+  std::erase_if(hidden_,
+                [this](const auto& commit) { return !glance_.hidden.contains(commit.first); });
+}
+
+void CatalogWatch::NoteCopied(const postgres::CatalogStamp& stamp, std::set<TableName> uncopied) {
+  // Otherwise the last check may have seen tables that the snapshot lacks.
+  if (stamp.files == checked_.files) uncopied_.clear();
+  uncopied_.merge(uncopied);
+  checked_ = {};
+  glance_ = {};
+}
+
+bool CatalogWatch::NoteGlance(Glance glance) {
+  glance_ = std::move(glance);
+  return glance_.files != checked_.files;
+}
+
+std::optional<std::set<TableName>> CatalogWatch::NoteHarm(uint32_t xid) {
+  const auto own = glance_.hidden.find(xid);
+  if (own != glance_.hidden.end() && !own->second.empty()) hidden_.insert(*own);
+  std::set<TableName> tables = uncopied_;
+  for (const auto& [commit, created] : hidden_) tables.insert(created.begin(), created.end());
+  if (blind_) tables.insert({kUnknownName, kUnknownName});
+  return std::exchange(mark_, tables) == tables ? std::nullopt : std::optional(std::move(tables));
+}
+
+std::optional<std::set<TableName>> CatalogWatch::Renew() {
+  return mark_.empty() ? std::nullopt : NoteHarm(0);
+}
+
+}  // namespace kembar::agent

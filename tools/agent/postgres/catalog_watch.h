@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+// catalog_watch.h — decides whether the log has the database's schema, and whether rows may have
+// moved into a table that the log lacks (docs/internals/capture.md, "The watch of the catalog").
+//
+// CatalogWatch is pure. Thread-safety: none.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+
+#include "tools/postgres/catalog.h"
+
+namespace kembar::agent {
+
+// The cheap look at the catalog, which precedes a change that could destroy something.
+struct Glance {
+  capture::Lsn lsn = 0;    // it serves all commits before this one
+  std::string files = {};  // see CatalogStamp
+  // The transactions that have a table for themselves, so that the catalog hides what they have
+  // done. Each has "SCHEMA.?" for the schemas in which it has created something.
+  std::map<uint32_t, std::set<TableName>> hidden = {};
+};
+Result<Glance> TakeGlance(postgres::Connection* connection);
+
+class CatalogWatch {
+ public:
+  // ---- The moment ----
+  void NoteChecked(const postgres::CatalogStamp& stamp, std::set<TableName> uncopied);
+  // The log has got the SQL of this stamp.
+  void NoteSql(const postgres::CatalogStamp& stamp) { sql_ = stamp; }
+  // A copy has made the log's tables equal to its snapshot, which may be older than the last check.
+  void NoteCopied(const postgres::CatalogStamp& stamp, std::set<TableName> uncopied);
+  // The log has the SQL and the tables that the database had at this time, or later ones.
+  void NoteConfirmed(int64_t time_us) { confirmed_us_ = time_us; }
+  bool NeedsCheck(const postgres::CatalogStamp& now) const {
+    return now != checked_ || !mark_.empty() || blind_;
+  }
+  bool NeedsDump(const postgres::CatalogStamp& now) const { return now != sql_; }
+  int64_t confirmed_us() const { return confirmed_us_; }  // 0: none
+
+  // ---- The mark before the harm ----
+  bool NeedsGlance(capture::Lsn commit) const { return !blind_ && commit >= glance_.lsn; }
+  // Returns whether the schema must be checked before the stream goes on.
+  bool NoteGlance(Glance glance);
+  // A failed look counts as a change, until the next check.
+  void NoteFailedLook() { blind_ = true; }
+  // Whether the mark rests on a commit that the catalog did not show.
+  bool AwaitsCommit() const { return !hidden_.empty(); }
+
+  // These return the tables that the log's mark must name from now on. Nothing: it stays as it is.
+  // This transaction is about to replace or delete rows; 0: a copy has done so.
+  std::optional<std::set<TableName>> NoteHarm(uint32_t xid);
+  // The mark ends when no table awaits its first copy.
+  std::optional<std::set<TableName>> Renew();
+  void LoadMark(std::set<TableName> logged) { mark_ = std::move(logged); }
+  bool is_marked() const { return !mark_.empty(); }
+
+ private:
+  postgres::CatalogStamp checked_, sql_;
+  int64_t confirmed_us_ = 0;
+  Glance glance_;
+  bool blind_ = false;
+  std::set<TableName> uncopied_, mark_;
+  std::map<uint32_t, std::set<TableName>> hidden_;  // those of a Glance that have done harm
+};
+
+}  // namespace kembar::agent

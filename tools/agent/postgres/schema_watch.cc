@@ -1,0 +1,109 @@
+// SPDX-License-Identifier: Apache-2.0
+// schema_watch.cc — see schema_jobs.h: gives a CatalogWatch its facts, and does what it decides.
+#include <algorithm>
+#include <utility>
+
+#include "node/service/log.h"
+#include "tools/agent/postgres/schema_jobs.h"
+
+namespace kembar::agent {
+
+bool SchemaJobs::IsAccepted(const std::string& name) const {
+  const auto table = stats_.not_captured.find(name);
+  if (table == stats_.not_captured.end()) return false;
+  const Alarm one{.condition = Condition::kTablesNotCaptured,
+                  .subjects = {SubjectOf(name, table->second)}};
+  const MutexLock lock(&context_->mutex);
+  return IsNote(context_->accepted_tables.Split(one).front());
+}
+
+void SchemaJobs::Confirm(int64_t time_us) {
+  ListNotCaptured();
+  const auto is_accepted = [this](const auto& table) { return IsAccepted(table.first); };
+  if (stream_.complete() && stats_.schema_trouble.empty() && !watch_.is_marked() &&
+      std::ranges::all_of(stats_.not_captured, is_accepted))
+    watch_.NoteConfirmed(time_us);
+}
+
+Result<int64_t> SchemaJobs::Watch(int64_t now_us) {
+  ASSIGN_OR_RETURN(const auto stamp, postgres::ReadCatalogStamp(database_.connection()));
+  if (watch_.NeedsCheck(stamp)) jobs_.Want(SideJob::kSchema);
+  if (watch_.NeedsDump(stamp) && !HasDump()) jobs_.Want(SideJob::kDump);
+  if (watch_.NeedsCheck(stamp) || watch_.NeedsDump(stamp) || jobs_.HoldsMoment()) {
+    ListNotCaptured();
+  } else {
+    Confirm(now_us);
+  }
+  return watch_.confirmed_us();
+}
+
+// The tables that await their first copy. One that cannot be captured has an alarm instead.
+std::set<TableName> SchemaJobs::Uncopied() const {
+  std::set<TableName> tables;
+  const auto add = [&](const TableShape& table) {
+    if (!state_.copied.contains(IdOf(table)) && !restore::IsOwn(table.name) &&
+        !IsAccepted(table.name.Display()))
+      tables.insert(table.name);
+  };
+  for (const auto& [name, table] : inventory_.captured) {
+    const auto unread = shared_.unread.find(name);
+    if (unread == shared_.unread.end() || unread->second.why.code() == Code::kUnavailable ||
+        !stats_.schema_trouble.empty())
+      add(table.shape);
+  }
+  if (!postgres_.set_replica_identity) return tables;
+  for (const TableName& name : inventory_.without_identity) {
+    if (inventory_.refused.at(name) == kNoIdentity)
+      add(inventory_.unidentified.at(name));  // it was in use
+  }
+  return tables;
+}
+
+void SchemaJobs::AddMark(const std::optional<std::set<TableName>>& tables) {
+  if (!tables) return;
+  batches_.Add(PutDraft(capture::UncopiedItem(source_), capture::EncodeUncopied(*tables)));
+  harmed_at_ = batches_.open.marker.lsn;
+}
+
+bool SchemaJobs::HasReleasedHiddenCommit() const {
+  return watch_.AwaitsCommit() && stream_.confirmed() >= harmed_at_;
+}
+
+// Unless commits wait, the pause lets one glance serve many of them. The server may then also send
+// a commit a moment before it shows it.
+Status SchemaJobs::CheckIfFilesDiffer() {
+  constexpr std::chrono::milliseconds kPause{50};
+  constexpr int kGlancesMax = 5;
+  const bool may_wait = batches_.in_transaction && !stats_.slot.synchronous;
+  for (int glances = 1;; ++glances) {
+    if (may_wait && !client::WaitUnlessStopped(stop_, glanced_at_ + kPause)) return stream_.Tick();
+    ASSIGN_OR_RETURN(Glance glance, TakeGlance(database_.connection()));
+    glanced_at_ = Clock::now();
+    if (may_wait && glances < kGlancesMax && glance.hidden.contains(batches_.open.marker.xid))
+      continue;
+    return watch_.NoteGlance(std::move(glance)) ? CompareTables() : Status();
+  }
+}
+
+// PostgreSQL 10 does not send TRUNCATE, so there an insert may be the first sign of one.
+Status SchemaJobs::BeforeChange(bool harms) {
+  if (!harms && (database_.StreamsTruncate() || stats_.slot.synchronous)) return {};
+  const Marker& commit = batches_.open.marker;
+  if (watch_.NeedsGlance(commit.lsn)) {
+    Status looked = CheckIfFilesDiffer();
+    if (!looked.ok() && database_.connection()->is_lost()) {
+      stream_.MendConnection();
+      if (!database_.connection()->is_lost()) looked = CheckIfFilesDiffer();
+    }
+    RETURN_IF_ERROR(stream_.failure());
+    if (!looked.ok()) {
+      LogWarning("source={} a table counts as changed: {}", source_, looked.ToString());
+      watch_.NoteFailedLook();
+      stream_.capturer.doubts_files = !database_.StreamsTruncate();
+    }
+  }
+  if (harms) AddMark(watch_.NoteHarm(commit.xid));
+  return {};
+}
+
+}  // namespace kembar::agent
