@@ -31,6 +31,9 @@ SETTINGS = {
     "max_wal_size": "256MB", "timezone": "Asia/Jakarta", "log_timezone": "Asia/Jakarta",
     "lc_messages": "C", "log_line_prefix": "%m [%p] %a ", "wal_receiver_status_interval": "1s",
 }
+# Applications from before PostgreSQL 8.3 need these. With them, the server refuses `1 || 'a'`.
+IMPLICIT_CASTS = "".join(f"CREATE CAST ({kind} AS text) WITH INOUT AS IMPLICIT;" for kind in (
+    "smallint", "integer", "bigint", "numeric", "oid", "real", "float8", "date", "timestamptz", "interval"))
 
 
 def bin_dir():

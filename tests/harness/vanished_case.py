@@ -7,6 +7,7 @@ import signal
 from cluster import wait_for
 from incident_case import MAPPING, TABLES, IncidentCase
 from pg_case import DATABASE
+from pg_server import IMPLICIT_CASTS
 
 PAGE = 8192
 
@@ -35,12 +36,13 @@ def flip(server, table, old, new):
 
 
 class VanishedCase(IncidentCase):
-    def capture(self, more="", programs=None, cluster=None):
+    def capture(self, more="", programs=None, cluster=None, casts=IMPLICIT_CASTS):
         """An office without warm copies."""
         self.cluster = cluster or self.start_cluster("tebo", "jambi")
         self.server = self.start_server(programs=programs)
         self.server.create_database(DATABASE)
         self.sql(TABLES + more)
+        self.server.admin.sql(DATABASE, casts)
         self.agent = self.start_agent(self.cluster, self.server, mapping=self.path("mapping.toml", MAPPING))
         self.wait_captured(self.agent)
 

@@ -40,6 +40,11 @@ def cells_of(shape, row):
     return {key_of(column): row[column.name] and row[column.name].removesuffix(".00") for column in shape.columns}
 
 
+def marks_in(cells):
+    firsts = (value[:30].partition(" ")[0] for value in cells.values() if value)
+    return [mark for mark in firsts if len(mark) >= 9 and mark.isdigit()]
+
+
 def package_of(table, cells):
     number = cells.get(("id" if table == "paket" else "paket_id", 0))
     return number and f"paket/{number}"
@@ -94,6 +99,7 @@ class Diary:
         self.opened = 0.0  # what was accepted before this time is the matter of the first copy
         self.waiting_since = math.inf  # from then on, commits wait for both sites
         self.vanished = {}  # the rows that the disk has lost, each with that time. The commits keep them.
+        self.moved = set()  # the marks that a migration has moved into another table
         self.kept = set()  # the rows that the last takeover has brought under an incident
         self.cleared = {}  # {row: (its table, its versions)} for those that the committee has deleted at the start
         self.clocks = []  # (an Act, by how many seconds a clock was wrong then)

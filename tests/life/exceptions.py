@@ -76,7 +76,11 @@ def late_schema(diary, seen, fault):
 @exception("A table that was made, made anew or dropped since the moment has each row as at the moment or later.",
            OF_ROWS + "needlessly-unknown")
 def uncopied_table(diary, seen, fault):
-    """PostgreSQL 10 shows a TRUNCATE only as a new file."""
+    """PostgreSQL 10 shows a TRUNCATE only as a new file. The catalog hides the name of what a waiting commit makes."""
+    if fault.text == "public.?":
+        made = {frozenset({name for name, _ in one.schema} | {table.oid for table in one.tables.values()})
+                for one in diary.commits_since(seen.moment)}
+        return len(made) > 1 and diary.waiting_since < diary.commits[-1].act.begun
     if not fault.table or not diary.has_changed(seen.moment, fault.table,
                                                 lambda state: (state.oid, diary.on_postgres_10 and state.file)):
         return False
@@ -97,13 +101,15 @@ def altered_and_rewritten(diary, seen, fault):
 
 
 @exception("With `--accept-loss`, the columns and tables that the takeover has named may have old or empty values.",
-           OF_ROWS)
+           OF_ROWS + "lost-in-a-move")
 def accepted_values(diary, seen, fault):
     """The old values of a named table include the rows of the table that had its name before."""
     def named_as(table):
         return {f"public.{shape.name}" for shape in diary.tables[table].since(seen.moment) if shape} & names
 
     names = set(seen.unknown if "--accept-loss" in seen.options else [])
+    if fault.kind == "lost-in-a-move":
+        return "public.?" in names or any(map(named_as, diary.tables))
     if fault.kind == "row-extra":
         return any(had_since(diary, seen.moment, fault._replace(table=table)) for table in diary.tables
                    if named_as(table) & named_as(fault.table))
@@ -112,11 +118,15 @@ def accepted_values(diary, seen, fault):
     return fault.column and is_named(diary, names, fault)
 
 
+def key_in(state):
+    """Without a key, a row is known by its table's name and all its values."""
+    return frozenset(line for _, line in state.lines if "PRIMARY KEY" in line) or (state.name, state.columns)
+
+
 def hides_damage(diary, seen, table, row):
     """Whether the table has awaited a copy, or has got one, since the last moment before the row has vanished."""
     since = seen.moment_by(diary.vanished[row])
-    return not since or diary.has_changed(since, table, lambda state: (
-        state.oid, state.columns, frozenset(line for _, line in state.lines if "PRIMARY KEY" in line)))
+    return not since or diary.has_changed(since, table, lambda state: (state.oid, state.columns, key_in(state)))
 
 
 @exception("What a disk destroys before the agent has copied it is lost.",
@@ -149,18 +159,23 @@ def damage_before_the_copy(diary, seen, fault):
     return fault.kind == "moment-passes-row" or had_since(diary, since, fault)
 
 
-@exception("On PostgreSQL 10, a small table loses all its rows, and is then rewritten.", "row-missing alarm-missing")
-def like_a_truncate(diary, seen, fault):
-    def is_emptied(table, time):
-        state = diary.states_since(time, table)[0]
-        return (state and time in map(diary.vanished.get, state.rows) and state.rows.keys() <= diary.vanished.keys()
-                and diary.has_changed(seen.moment_by(time), table, lambda one: one.file))
+@exception("Rows vanish while the key of their table changes, or PostgreSQL 10 gives it a new file without an old row.",
+           "row-missing alarm-missing")
+def damage_like_work(diary, seen, fault):
+    def is_hidden(table, time):
+        since, state = seen.moment_by(time), diary.states_since(time, table)[0]
+        if not state or time not in map(diary.vanished.get, state.rows):
+            return False
+        if diary.has_changed(since, table, key_in):
+            return fault.kind == "row-missing" or any(
+                "damage is not ruled out" in str(words.status and words.status["notes"]) for words in seen.words)
+        old, *later = filter(None, diary.states_since(since, table))
+        return diary.on_postgres_10 and any(
+            one.file != old.file and old.rows.keys() & one.rows.keys() <= diary.vanished.keys() for one in later)
 
-    if not diary.on_postgres_10:
-        return False
     if fault.kind == "alarm-missing":
-        return any(is_emptied(table, fault.value.act.begun) for table in diary.tables)
-    return fault.row in diary.vanished and is_emptied(fault.table, diary.vanished[fault.row])
+        return any(is_hidden(table, fault.value.act.begun) for table in diary.tables)
+    return fault.row in diary.vanished and is_hidden(fault.table, diary.vanished[fault.row])
 
 
 def deleted_unseen(diary, seen):

@@ -7,7 +7,7 @@ import collections
 import math
 
 from alarms import CALLED_FOR, ENDS_WITHIN_S, HOLD_COMMITS, tells_of
-from diary import CONTENT, DOCUMENTS, PATH, ROW_NAME, cells_of, digest_of
+from diary import CONTENT, DOCUMENTS, PATH, ROW_NAME, cells_of, digest_of, marks_in
 from exceptions import excuse_for
 from judge_repairs import repairs
 from outcome import Fault, seconds_of
@@ -50,6 +50,15 @@ def row_differences(commit, shaped, database):
                 yield Fault("row-extra", f"{shape.name} has row {name} once too often", table, name, value=cells)
 
 
+def lost_in_a_move(diary, since, database):
+    """What the office has had ever since the moment must be in some table, whichever schema has come back."""
+    safe = diary.moved - {mark for table in database.tables.values() for row in table.rows for mark in marks_in(row)}
+    for commit in since if safe else ():
+        safe &= {mark for table in commit.tables.values() for name, cells in table.rows.items()
+                 if name not in diary.vanished for mark in marks_in(cells)}
+    return (Fault("lost-in-a-move", f"no table has {mark}") for mark in safe)
+
+
 def one_commit(diary, seen):
     if not seen.answer:
         return
@@ -67,6 +76,7 @@ def one_commit(diary, seen):
     readings = sorted((list(row_differences(commit, shaped, seen.database))
                        for commit in commits_that_may_be_last(diary, seen) for shaped in shapes.values()), key=len)
     yield from next((one for one in readings if all(excuse_for(diary, seen, fault) for fault in one)), readings[0])
+    yield from lost_in_a_move(diary, since, seen.database) if seen.moment else ()
     yield from (Fault("next-write-fails", text) for text in seen.unusable)
     if seen.next_letter <= diary.letter:
         yield Fault("number-given-twice", f"the next letter is {seen.next_letter}, and the office gave {diary.letter}")
@@ -180,11 +190,6 @@ def false_moments(diary, seen):
                 if None not in versions and not any(all(seen.log.has(mark, held) for mark in marks_in(cells))
                                                     for cells in versions):
                     yield Fault("moment-passes-row", f"{text} row {name} of {table}", table, name)
-
-
-def marks_in(cells):
-    firsts = (value[:30].partition(" ")[0] for value in cells.values() if value)
-    return [mark for mark in firsts if len(mark) >= 9 and mark.isdigit()]
 
 
 def wrong_status(diary, seen, words):

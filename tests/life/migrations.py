@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The steps that change the application's schema. With `again`, a new table or column takes the name that is free."""
-from diary import ROW_NAME, Column
+from diary import ROW_NAME, Column, marks_in
 from spse import NothingToDo, free_columns
 
 
@@ -144,6 +144,27 @@ class Migrations:
             await work.run(f"TRUNCATE {work.shape.name} {'RESTART IDENTITY' * restart}")
             work.note_emptied()
             await work.insert(rows)
+
+    async def move_data(self, dice, table, what, seconds):
+        """A new table gets the marks of some rows or values, and the old table loses them."""
+        async with self._migration(dice, table, lasting=False, seconds=seconds) as work:
+            column, marks = ROW_NAME if what == "rows" else pick_column(work, 0).name, []
+            for row in work.take(4):
+                found = await work.run(f"SELECT {column} FROM {work.shape.name} WHERE {ROW_NAME} = {row}")
+                marks += [mark for one in found for mark in marks_in(one)]
+                await (work.delete(row) if what == "rows" else work.update(row, f"{column} = {self.spse.mark()}"))
+            await work.create(self.spse.name("tabel"))
+            for mark in marks:
+                await work.insert(1, uraian=mark)
+            self.spse.diary.moved.update(marks)
+
+    async def loosen_rule(self, dice, table):
+        """It drops the table's check, and stores a row that the old schema refuses."""
+        async with self._migration(dice, table, lasting=False) as work:
+            for old in await work.run("SELECT conname FROM pg_constraint WHERE contype = 'c' "
+                                      f"AND conrelid = '{work.shape.name}'::regclass"):
+                await alter(work, f"DROP CONSTRAINT {old['conname']}")
+            await work.insert(1, **{ROW_NAME: f"-{self.spse.mark()}"})
 
     async def vacuum_full(self, dice, table):
         table = self.spse.pick(table)

@@ -176,7 +176,7 @@ def copied_row_follows_the_damage(call):
 
 
 @planted("takeover", "one commit: row-missing", DAMAGE, step(2, "vacuum_full", table=BIDS),
-         outside="like a truncate", postgres="10.6")
+         outside="damage like work", postgres="10.6")
 def one_page_is_taken_for_a_truncate(call):
     delete_vanished(call)
 

@@ -44,6 +44,8 @@ CHANGES = {
     "change_sequence": dict(table=PICK, how=("jump", "rename", "replace")),
     "truncate": dict(table=PICK, rows=(0, 5), restart=(False, True)),
     "vacuum_full": dict(table=PICK),
+    "move_data": dict(table=PICK, what=("rows", "values"), seconds=SHORT),
+    "loosen_rule": dict(table=PICK),
 }
 TROUBLE = {
     "remap": dict(members=(True, False), folders=(True, False)),
@@ -66,7 +68,7 @@ KINDS = {**ROWS, **FILES, **CHANGES, **TROUBLE, "spoil_warm": dict(how=("crash",
 BREAK_THE_STREAM = {"lose_slot", "reset_wal", "reload_dump"}
 LISTS_OF_STEPS = ("steps", "in_jambi", "at_home")
 # Kinds with many forms are drawn more often.
-WEIGHTS = dict(upload=2, move=3, add_column=2, rename_column=3, retype_column=2, kill=2)
+WEIGHTS = dict(upload=2, move=3, add_column=2, rename_column=3, retype_column=2, move_data=2, kill=2)
 # Each sort of day: how many kinds it may have of FILES, of CHANGES and of TROUBLE, and what is going on from its start.
 DAYS = (
     (((1, 2, 4), (1, 2, 4), (1, 2, 3)), {}),

@@ -30,7 +30,8 @@ std::string FromSettings(const ConnectOptions& options) {
          "('timezone', 'UTC'), ('extra_float_digits', '3'), ('bytea_output', 'hex'), "
          "('xmlbinary', 'base64'), ('lc_monetary', 'C'), ('standard_conforming_strings', 'on'), "
          "('search_path', ''), ('row_security', 'off'), ('synchronize_seqscans', 'off'), "
-         "('array_nulls', 'on'), ('default_transaction_read_only', 'off'), ('statement_timeout', "
+         "('array_nulls', 'on'), ('jit', 'off'), ('default_transaction_read_only', 'off'), "
+         "('statement_timeout', "
          "'0'), "
          "('lock_timeout', '" +
          std::to_string(options.lock_wait_ms) + "'), ('synchronous_commit', '" +

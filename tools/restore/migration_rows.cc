@@ -198,15 +198,18 @@ Result<Unknowns> UnknownsAt(LogReader* log, const Captured& captured) {
   for (const auto& [name, since] : migration.since) {
     if (found.values.contains(name)) first = std::min(first, since);
   }
-  ASSIGN_OR_RETURN(const std::optional<Version> mark,
-                   log->Get(kNoPackage, capture::UncopiedItem(captured.boundary.source),
-                            AtIndex(captured.boundary.index)));
-  if (mark) {
+  const ListQuery query{.package = kNoPackage,
+                        .item_prefix = capture::UncopiedItem(captured.boundary.source),
+                        .as_of = AtIndex(captured.boundary.index),
+                        .with_payload = true};
+  RETURN_IF_ERROR(log->List(query, [&](const Version& mark) -> Status {
+    if (mark.item != query.item_prefix) return {};
     ASSIGN_OR_RETURN(const auto tables,
-                     capture::DecodeUncopied(mark->payload).Prepend(mark->Which()));
+                     capture::DecodeUncopied(mark.payload).Prepend(mark.Which()));
     for (const TableName& table : tables) found.values[table].insert("");
-    if (!tables.empty()) first = std::min(first, mark->index);
-  }
+    if (!tables.empty()) first = std::min(first, mark.index);
+    return {};
+  }));
   if (!found.values.empty()) found.whole_at = first - 1;
   return found;
 }

@@ -118,7 +118,7 @@ std::vector<ConfigKey> PostgresKeys(PostgresConfig* c) {
       {"canary_every_s", &c->canary_every_s, kPeriod, "how often the canary row is written"},
       {"sequences_every_s", &c->sequences_every_s, kPeriod, "how often sequences are read"},
       {"schema_check_every_s", &c->schema_check_every_s, kPeriod,
-       "how often to look for new, changed and dropped tables"},
+       "how often to read the schema, even if no change was noticed"},
       {"large_objects_every_s", &c->large_objects_every_s, kPeriod,
        "how often large objects are read"},
       {"audit_every_s", &c->audit_every_s, kPeriod,

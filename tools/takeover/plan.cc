@@ -175,6 +175,7 @@ void JudgeContents(const DatabaseFacts& database, TakeoverPlan* plan) {
     plan->warnings.push_back(Msg("These roles exist here already, and are used as they are: {}.",
                                  {FirstNames(database.shared_roles)}));
   }
+  for (const Msg& tables : database.not_captured) plan->warnings.push_back(tables);
   if (database.incomplete.empty()) return;
   plan->warnings.push_back(
       Msg("Rows may be missing in {}: the agent had not read these tables completely.",

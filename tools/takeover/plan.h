@@ -39,6 +39,7 @@ struct DatabaseFacts {
   std::vector<std::string> incomplete = {};    // tables that the agent had not read completely
   uint64_t complete_at = 0;                    // a record at which it had; 0: none
   restore::Unknowns unknowns = {};
+  std::vector<Msg> not_captured = {};  // what the agent has said about such tables
 
   Status trouble = {};  // why the server cannot be used at all; then the rest is not known
   int version = 0;

@@ -10,6 +10,7 @@
 
 #include "node/service/host.h"
 #include "replicator/base/escape.h"
+#include "replicator/health/conditions.h"
 #include "replicator/log/record.h"
 #include "replicator/schema/percent.h"
 #include "tools/postgres/catalog.h"
@@ -194,6 +195,14 @@ Status SurveyDatabase(restore::LogReader* log, const TakeoverSetting& setting, b
   ASSIGN_OR_RETURN(const auto complete, MomentBeforeMigration(log, copy.captured));
   if (complete) facts.complete_at = complete->index;
   ASSIGN_OR_RETURN(facts.unknowns, restore::FindUnknowns(log, copy.captured));
+  const std::string& source = copy.captured.boundary.source;
+  ASSIGN_OR_RETURN(const auto trouble, log->Get(kNoPackage, kTroublePrefix + source,
+                                                restore::AtIndex(survey->copy.index)));
+  for (const Alarm& alarm :
+       trouble ? DecodeTrouble(trouble->payload, source) : std::vector<Alarm>()) {
+    if (alarm.condition == Condition::kTablesNotCaptured)
+      facts.not_captured.push_back(AlarmMsg(alarm));
+  }
   survey->facts.database = std::move(facts);
   Status looked = LookAtServer(log, setting, resumed, survey);
   survey->facts.database->trouble = std::move(looked);

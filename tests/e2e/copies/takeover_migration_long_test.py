@@ -235,11 +235,11 @@ class BetweenChecks(MigrationCase):
         wait_for("the copy", lambda: b"tujuan" in self.logged("schema/pre-data"))
         self.wait_captured(self.tebo.agent)
         records = [record for record in self.cluster.records() if record["index"] > first]
-        sql = next(one["index"] for one in records if one["item"] == "schema/pre-data")
-        end = next(one["index"] for one in records if one["index"] > sql and one["item"].startswith("transaction/"))
+        harm = next(one["index"] for one in records if one["item"] == "row/public.asal/1")
+        end = next(one["index"] for one in records if one["index"] > harm and one["item"].startswith("transaction/"))
         self.lose(self.tebo)
         refusal = self.take_over(self.jambi, "--without", "tebo", "--as-of", str(end), code=1).err
-        self.assertIn("public.asal.b, public.tujuan", refusal)
+        self.assertIn("public.tujuan", refusal)
         self.take_over(self.jambi, "--without", "tebo", "--as-of", re.search(r"add --as-of (\d+)", refusal)[1])
         self.assertEqual(self.jambi.server.admin.sql(DATABASE, "SELECT count(b) FROM asal"), "9")
 
@@ -247,6 +247,9 @@ class BetweenChecks(MigrationCase):
         self.sql("CREATE SEQUENCE lama")
         wait_for("its SQL", lambda: b"SEQUENCE public.lama" in self.logged("schema/pre-data"))
         self.restart_agent(schema_check_every_s=3600)
+        self.keep_open()
+        print("LOCK sesi; SELECT 'no dump';", file=self.session.stdin, flush=True)
+        self.assertEqual(self.session.stdout.readline(), "no dump\n")
         self.sql("ALTER SEQUENCE lama RENAME TO baru; SELECT setval('baru', 7000000)")
         wait_for("its value", lambda: b"7000000" in self.logged("sequence/public.lama")
                  + self.logged("sequence/public.baru"))

@@ -92,19 +92,19 @@ class DocumentsVerdict(DocumentsCase):
 
 class DatabaseVerdict(CaptureTest):
     def test_a_new_table_holds_the_moment_and_a_cut_line_hides_no_alarm(self):
-        server = self.start_server()
+        server = self.start_server(max_prepared_transactions=1)
         server.create_database(DATABASE)
         server.sql(DATABASE, "CREATE TABLE paket (id int PRIMARY KEY); INSERT INTO paket VALUES (1)")
         cluster = self.start_cluster("tebo", "jambi")
         agent = self.start_agent(cluster, server, mapping="", canary_every_s=1, schema_check_every_s=3600,
                                  retained_wal_warn='"8MiB"')
         wait_for("a moment", lambda: moment(cluster), 60)
+        server.sql(DATABASE, "BEGIN; INSERT INTO paket VALUES (9); PREPARE TRANSACTION 'lama'")  # it delays the copy
         server.sql(DATABASE, "CREATE TABLE baru (id int PRIMARY KEY); INSERT INTO baru VALUES (1)")
         created = time.time()
         wait_reports(cluster, "postgres/epns", 3)
         self.assertLess(moment(cluster), created)
-        agent.terminate()
-        agent.start()
+        server.sql(DATABASE, "COMMIT PREPARED 'lama'")
         wait_for("the moment to pass the new table", lambda: moment(cluster) > created, 60)
         self.restore(cluster, "jambi", server, "pulih")
         self.assertEqual(server.sql("pulih", "SELECT id FROM baru"), "1")

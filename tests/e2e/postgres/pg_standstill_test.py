@@ -151,7 +151,7 @@ class Standstill(VanishedCase):
             item = "row/public.tawaran/" + self.sql(BID + " RETURNING id")
             wait_for("the bid", lambda: any(one["item"] == item for one in self.cluster.records("jambi")))
 
-        self.admin("SELECT pg_create_physical_replication_slot('lain' || n)"
+        self.admin("SELECT pg_create_physical_replication_slot(concat('lain', n))"
                    " FROM generate_series(2, current_setting('max_replication_slots')::int) n")
         self.sql("ALTER TABLE paket ADD catatan text DEFAULT 'baru'")
         self.assertIn("replication slots", self.alarm("capture-fails")["text"])

@@ -127,14 +127,14 @@ class Upgrade(VanishedCase):
     def test_the_check_fails_while_the_capture_does(self):
         self.capture()
         self.stop_capture()
-        self.server.admin.sql(DATABASE, "SELECT pg_create_physical_replication_slot('lain' || n)"
+        self.server.admin.sql(DATABASE, "SELECT pg_create_physical_replication_slot(concat('lain', n))"
                                         " FROM generate_series(1, 9) n; ALTER TABLE paket ADD x int")
         self.agent.start()
         wait_for("a long pause", lambda: self.said("trying again in 6400 ms"), 60)
         self.assertRegex(self.check_setup(self.agent).out, "FIX  start: .*all replication slots are in use")
 
     def test_a_new_database_has_the_settings_and_the_rights(self):
-        self.capture()
+        self.capture(casts="")  # only a superuser could restore them
         self.server.admin.sql(DATABASE, f"ALTER DATABASE {DATABASE} SET timezone = 'Asia/Jayapura';"
                                         f"ALTER ROLE epns IN DATABASE {DATABASE} SET bytea_output = escape;"
                                         "CREATE ROLE laporan; GRANT SELECT ON paket TO laporan")

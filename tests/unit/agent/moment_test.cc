@@ -4,6 +4,8 @@
 
 #include <gtest/gtest.h>
 
+#include "tools/agent/postgres/catalog_watch.h"
+#include "tools/agent/postgres/side_jobs.h"
 #include "tools/documents/horizon.h"
 
 namespace kembar::agent {
@@ -12,15 +14,13 @@ namespace {
 // The moment of a look at this second is one second earlier.
 CaptureMoment::Look LookAtSecond(int64_t second, uint64_t written, uint64_t covered) {
   return {.time_us = second * 1'000'000,
-          .outline = {.fingerprint = "a"},
-          .tables_whole = true,
+          .confirmed_us = second * 1'000'000,
           .written = written,
           .covered = covered};
 }
 
 TEST(CaptureMoment, WaitsForTheStreamAndForTheLog) {
   CaptureMoment moment;
-  moment.NoteSchemaCheck({.fingerprint = "a"});
   EXPECT_EQ(moment.Advance(LookAtSecond(10, 100, 100)), 9'000'000);
   EXPECT_EQ(moment.Advance(LookAtSecond(12, 200, 150)), std::nullopt);
   EXPECT_EQ(moment.Advance(LookAtSecond(14, 300, 250)), 11'000'000) << "the server is always ahead";
@@ -32,17 +32,64 @@ TEST(CaptureMoment, WaitsForTheStreamAndForTheLog) {
 
 TEST(CaptureMoment, WaitsForWhatIsNotStreamed) {
   CaptureMoment moment;
-  moment.NoteSchemaCheck({.fingerprint = "before a new table"});
   CaptureMoment::Look look = LookAtSecond(10, 100, 100);
+  look.confirmed_us = 0;
   EXPECT_EQ(moment.Advance(look), std::nullopt);
-  moment.NoteSchemaCheck(look.outline);
-  look.tables_whole = false;
-  EXPECT_EQ(moment.Advance(look), std::nullopt);
+  look.confirmed_us = 5'000'000;
+  EXPECT_EQ(moment.Advance(look), 4'000'000);
   look = LookAtSecond(50, 100, 100);
-  look.outline.has_large_objects = true;
+  look.has_large_objects = true;
   EXPECT_EQ(moment.Advance(look), 9'000'000) << "there was none at the last look";
   moment.NoteLargeObjects(40'000'000);
   EXPECT_EQ(moment.Advance(look), 39'000'000);
+}
+
+TEST(CatalogWatch, TheMarkLastsFromTheHarmUntilTheCopy) {
+  const std::set<TableName> tables = {{"public", "new"}}, none;
+  CatalogWatch watch;
+  watch.NoteChecked({"1", "a"}, {});
+  EXPECT_FALSE(watch.NoteGlance({100, "1"}));
+  EXPECT_FALSE(watch.NeedsGlance(99));
+  EXPECT_TRUE(watch.NeedsGlance(100));
+  EXPECT_EQ(watch.NoteHarm(7), std::nullopt);
+  EXPECT_TRUE(watch.NoteGlance({200, "2"}));
+  watch.NoteChecked({"2", "b"}, tables);
+  EXPECT_EQ(watch.Renew(), std::nullopt);
+  EXPECT_EQ(watch.NoteHarm(8), tables);
+  watch.NoteCopied({"1", "a"}, {});
+  EXPECT_EQ(watch.Renew(), std::nullopt) << "that snapshot is older than the table";
+  watch.NoteChecked({"2", "b"}, tables);
+  watch.NoteCopied({"2", "c"}, {});
+  EXPECT_EQ(watch.Renew(), none);
+  EXPECT_EQ(capture::EncodeUncopied(tables), R"({"tables":[{"schema":"public","table":"new"}]})");
+}
+
+TEST(CatalogWatch, AHiddenCommitAndAFailedLookCountAsANewTable) {
+  const std::set<TableName> unnamed = {{"public", "?"}}, none;
+  CatalogWatch watch;
+  watch.NoteGlance({100, "1", {{8, unnamed}}});
+  EXPECT_EQ(watch.NoteHarm(7), std::nullopt);
+  EXPECT_EQ(watch.NoteHarm(8), unnamed);
+  watch.NoteChecked({"1", "a"}, {});
+  EXPECT_EQ(watch.Renew(), std::nullopt);
+  watch.NoteGlance({200, "1"});
+  watch.NoteChecked({"1", "a"}, {});
+  EXPECT_EQ(watch.Renew(), none);
+  watch.NoteFailedLook();
+  EXPECT_TRUE(watch.NeedsCheck({"1", "a"}));
+  EXPECT_NE(watch.NoteHarm(9), std::nullopt);
+}
+
+TEST(CatalogWatch, ConstantChangesSpaceTheDumps) {
+  SideJobs jobs({}, 0);
+  int dumps = 0;
+  for (int64_t now_ms = 0; now_ms < 100'000; now_ms += 100) {
+    jobs.Want(SideJob::kDump);
+    if (!jobs.IsDue(SideJob::kDump, {.now_ms = now_ms})) continue;
+    jobs.NoteEnded(SideJob::kDump, {}, now_ms, now_ms);
+    ++dumps;
+  }
+  EXPECT_EQ(dumps, 19);
 }
 
 TEST(Horizon, WaitsForEarlierFilesOnly) {

@@ -9,6 +9,8 @@
 #include <set>
 #include <string>
 
+#include "tools/incidents/moved_rows.h"
+
 namespace kembar {
 namespace {
 
@@ -342,28 +344,51 @@ TEST(Losses, RenamedFilesAreLostOnlyIfTheirContentsChanged) {
   }
 }
 
+// As if this table had the values of each deleted row.
+void FindLostRowsIn(LedgerSource* source, const std::string& table) {
+  const auto find = [&table](const LostRows& lost) -> Result<RowHomes> {
+    RowHomes homes;
+    for (const uint64_t row : lost.rows) homes[row] = {table};
+    return homes;
+  };
+  EXPECT_TRUE(source->ledger.KeepFound(find).ok());
+}
+
+TEST(MovedRows, OnlyOwnValuesProveAMove) {
+  std::vector<incidents::MovedRows::Deleted> vendors;
+  for (uint64_t n = 1; n < 10; ++n) {
+    const std::string id = std::to_string(n);
+    vendors.push_back(
+        {n,
+         "vendor",
+         {"id"},
+         {{"id", "name", "tax", "by"}, {id, "CV " + id, "70" + id, "ADMINISTRATOR"}}});
+  }
+  incidents::MovedRows moved(vendors);
+  moved.Take("log", {{"id", "page", "by"}, {"1", "CV 1", "ADMINISTRATOR"}});
+  moved.Take("vendor", vendors[1].row);
+  moved.Take("archive", {{"a", "b", "c"}, {"703.00", "3", "CV 3"}});
+  EXPECT_EQ(moved.homes(), (RowHomes{{3, {"archive"}}}));
+}
+
 TEST(Losses, RowsThatAnotherTableHasTakenOverAreKept) {
   struct Case {
-    std::set<std::string> columns;
     uint32_t changed_by;
-    bool same_step, kept;
+    bool renamed, found, kept;
   };
-  const Case cases[] = {{{"id", "price", "file"}, 0, false, true},            // a copy
-                        {{"id", "price", "file", "year"}, 999, false, true},  // with a new column
-                        {{"a", "b", "c"}, 999, true, true},                   // all renamed at once
-                        {{"id", "price", "file"}, 999, false, false},         // other rows
-                        {{"id", "text"}, 999, false, false}};
-  for (const Case& one : cases) {
+  for (const Case& one : {Case{0, false, false, true}, Case{999, true, false, true},
+                          Case{999, false, true, true}, Case{999, false, false, false}}) {
     LedgerSource source(kOfRows, 600);
-    source.ledger.NameColumns("bids", {"id", "price", "file"});
-    source.ledger.NameColumns("other", one.columns);
     source.table = "other";
     source.Put(0, 600, one.changed_by);
-    if (!one.same_step) source.End(kLedgerHour);
     source.table = "bids";
-    source.Delete(0, 600);
+    for (uint32_t n = 0; n < 600; ++n) {
+      source.ledger.Delete({source.Name(n), LedgerSource::Package(n), "bids"}, source.Next(),
+                           one.renamed ? "other" : "");
+    }
     source.End();
-    EXPECT_EQ(LostOf(&source), one.kept ? 0U : 600U) << *one.columns.rbegin();
+    FindLostRowsIn(&source, one.found ? "other" : "has not grown");
+    EXPECT_EQ(LostOf(&source), one.kept ? 0U : 600U);
     if (!one.kept) continue;
     source.table = "other";  // the heir is watched in its turn
     source.Delete(0, 600);
@@ -374,8 +399,6 @@ TEST(Losses, RowsThatAnotherTableHasTakenOverAreKept) {
 
 TEST(Losses, RowsMayBeMigratedBackAndForth) {
   LedgerSource source(kOfRows, 600);
-  source.ledger.NameColumns("bids", {"id", "price", "file"});
-  source.ledger.NameColumns("other", {"id", "price", "file", "year"});
   std::string from = "bids", to = "other";
   for (uint32_t turn = 1; turn <= 4; ++turn, std::swap(from, to)) {
     source.table = to;
@@ -384,6 +407,7 @@ TEST(Losses, RowsMayBeMigratedBackAndForth) {
     source.table = from;
     source.Delete(0, 600);
     source.End();
+    FindLostRowsIn(&source, to);
     EXPECT_EQ(LostOf(&source), 0U) << turn;
   }
 }
