@@ -31,6 +31,9 @@ class CatalogCase(TakeoverCase):
         agent.start()
         self.pass_moment()
 
+    def words(self, site, *more):
+        return super().words(site, "--trust-schema", *more)  # only a superuser may create these casts
+
     def sql(self, text):
         return self.tebo.server.sql(DATABASE, text)
 

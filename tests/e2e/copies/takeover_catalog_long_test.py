@@ -33,7 +33,7 @@ class Catalog(CatalogCase):
         named = "DO $$ BEGIN EXECUTE format('{}', txid_current()); END $$"
         for sql in ("CREATE TEMP TABLE t (id serial PRIMARY KEY); ANALYZE asal",
                     "CREATE OR REPLACE VIEW v AS SELECT 1 AS n",
-                    "DROP VIEW v; CREATE VIEW v AS SELECT 1 AS n",
+                    "DROP VIEW v; CREATE VIEW v AS SELECT 1 AS n; SELECT pg_sleep(3)",  # a drop tears a dump
                     named.format("CREATE TABLE t%s (id int PRIMARY KEY)") + "; SELECT pg_sleep(0.3)"):
             with self.subTest(sql):
                 self.pass_moment(meanwhile=f"{sql}; {UPDATE}")

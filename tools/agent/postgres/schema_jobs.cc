@@ -141,9 +141,8 @@ Status SchemaJobs::TakeSchema() {
   if (texts.status().code() != Code::kUnavailable) {
     NoteSchema(texts.status());
   } else if (Clock::now() >= failure_counts_at_) {
-    failure_counts_at_ =
-        Clock::now() +
-        std::chrono::seconds(std::min<int64_t>(postgres_.schema_check_every_s, 60)) / 2;
+    failure_counts_at_ = Clock::now() + std::chrono::seconds(std::clamp<int64_t>(
+                                            5 * postgres_.schema_check_every_s, 5, 60));
     NoteSchema(texts.status());
   }
   if (schema_outdated_) return {};
