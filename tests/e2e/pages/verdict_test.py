@@ -96,8 +96,8 @@ class DatabaseVerdict(CaptureTest):
         server.create_database(DATABASE)
         server.sql(DATABASE, "CREATE TABLE paket (id int PRIMARY KEY); INSERT INTO paket VALUES (1)")
         cluster = self.start_cluster("tebo", "jambi")
-        agent = self.start_agent(cluster, server, mapping="", canary_every_s=1, schema_check_every_s=3600,
-                                 retained_wal_warn='"8MiB"')
+        self.start_agent(cluster, server, mapping="", canary_every_s=1, schema_check_every_s=3600,
+                         retained_wal_warn='"8MiB"')
         wait_for("a moment", lambda: moment(cluster), 60)
         server.sql(DATABASE, "BEGIN; INSERT INTO paket VALUES (9); PREPARE TRANSACTION 'lama'")  # it delays the copy
         server.sql(DATABASE, "CREATE TABLE baru (id int PRIMARY KEY); INSERT INTO baru VALUES (1)")

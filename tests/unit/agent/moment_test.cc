@@ -53,6 +53,7 @@ TEST(CatalogWatch, TheMarkLastsFromTheHarmUntilTheCopy) {
   EXPECT_TRUE(watch.NeedsGlance(100));
   EXPECT_EQ(watch.NoteHarm(7), std::nullopt);
   EXPECT_TRUE(watch.NoteGlance({200, "2"}));
+  EXPECT_TRUE(watch.NeedsGlance(199)) << "the check may fail";
   watch.NoteChecked({"2", "b"}, tables);
   EXPECT_EQ(watch.Renew(), std::nullopt);
   EXPECT_EQ(watch.NoteHarm(8), tables);
@@ -78,6 +79,15 @@ TEST(CatalogWatch, AHiddenCommitAndAFailedLookCountAsANewTable) {
   watch.NoteFailedLook();
   EXPECT_TRUE(watch.NeedsCheck({"1", "a"}));
   EXPECT_NE(watch.NoteHarm(9), std::nullopt);
+}
+
+TEST(CatalogWatch, OnlyACorrectedClockTakesAConfirmationBack) {
+  CatalogWatch watch;
+  watch.NoteConfirmed(20);
+  watch.NoteConfirmed(10);
+  EXPECT_EQ(watch.confirmed_us(), 20);
+  watch.NoteTime(15);
+  EXPECT_EQ(watch.confirmed_us(), 0);
 }
 
 TEST(CatalogWatch, ConstantChangesSpaceTheDumps) {

@@ -46,7 +46,7 @@ Result<Glance> TakeGlance(postgres::Connection* connection) {
 void CatalogWatch::NoteChecked(const postgres::CatalogStamp& stamp, std::set<TableName> uncopied) {
   checked_ = stamp;
   uncopied_ = std::move(uncopied);
-  blind_ = false;
+  blind_ = owes_check_ = false;
   std::erase_if(hidden_,
                 [this](const auto& commit) { return !glance_.hidden.contains(commit.first); });
 }
@@ -61,7 +61,8 @@ void CatalogWatch::NoteCopied(const postgres::CatalogStamp& stamp, std::set<Tabl
 
 bool CatalogWatch::NoteGlance(Glance glance) {
   glance_ = std::move(glance);
-  return glance_.files != checked_.files;
+  owes_check_ = glance_.files != checked_.files;
+  return owes_check_;
 }
 
 std::optional<std::set<TableName>> CatalogWatch::NoteHarm(uint32_t xid) {

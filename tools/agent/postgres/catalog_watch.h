@@ -5,6 +5,7 @@
 // CatalogWatch is pure. Thread-safety: none.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -34,7 +35,11 @@ class CatalogWatch {
   // A copy has made the log's tables equal to its snapshot, which may be older than the last check.
   void NoteCopied(const postgres::CatalogStamp& stamp, std::set<TableName> uncopied);
   // The log has the SQL and the tables that the database had at this time, or later ones.
-  void NoteConfirmed(int64_t time_us) { confirmed_us_ = time_us; }
+  void NoteConfirmed(int64_t time_us) { confirmed_us_ = std::max(confirmed_us_, time_us); }
+  // A time that a clock has given while it was ahead confirms nothing.
+  void NoteTime(int64_t now_us) {
+    if (confirmed_us_ > now_us) confirmed_us_ = 0;
+  }
   bool NeedsCheck(const postgres::CatalogStamp& now) const {
     return now != checked_ || !mark_.empty() || blind_;
   }
@@ -42,7 +47,9 @@ class CatalogWatch {
   int64_t confirmed_us() const { return confirmed_us_; }  // 0: none
 
   // ---- The mark before the harm ----
-  bool NeedsGlance(capture::Lsn commit) const { return !blind_ && commit >= glance_.lsn; }
+  bool NeedsGlance(capture::Lsn commit) const {
+    return !blind_ && (owes_check_ || commit >= glance_.lsn);
+  }
   // Returns whether the schema must be checked before the stream goes on.
   bool NoteGlance(Glance glance);
   // A failed look counts as a change, until the next check.
@@ -62,7 +69,7 @@ class CatalogWatch {
   postgres::CatalogStamp checked_, sql_;
   int64_t confirmed_us_ = 0;
   Glance glance_;
-  bool blind_ = false;
+  bool blind_ = false, owes_check_ = false;
   std::set<TableName> uncopied_, mark_;
   std::map<uint32_t, std::set<TableName>> hidden_;  // those of a Glance that have done harm
 };

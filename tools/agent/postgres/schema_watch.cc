@@ -26,6 +26,7 @@ void SchemaJobs::Confirm(int64_t time_us) {
 }
 
 Result<int64_t> SchemaJobs::Watch(int64_t now_us) {
+  watch_.NoteTime(now_us);
   ASSIGN_OR_RETURN(const auto stamp, postgres::ReadCatalogStamp(database_.connection()));
   if (watch_.NeedsCheck(stamp)) jobs_.Want(SideJob::kSchema);
   if (watch_.NeedsDump(stamp) && !HasDump()) jobs_.Want(SideJob::kDump);
