@@ -1,9 +1,11 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Rows that a damaged database has lost stay in the log, whatever follows. Ordinary work is not taken for damage."""
+import os
 import re
 import shlex
 import signal
+from unittest import mock
 
 from cluster import main, run, wait_for
 from incident_case import MAPPING, STANDBY
@@ -144,10 +146,15 @@ class Vanished(VanishedCase):
         self.check_damaged_value("VACUUM FULL paket")
 
     def start_18(self, more=""):
-        self.capture(more, fetch("18.6") or self.skipTest("PostgreSQL 18 cannot be fetched"))
+        programs = fetch("18.6") or self.skipTest("PostgreSQL 18 cannot be fetched")
+        self.enterContext(mock.patch.dict(os.environ, PATH=f"{programs}:{os.environ['PATH']}"))  # for its pg_dump
+        self.capture(more, programs)
 
     def test_an_old_null_hides_no_damage_on_postgres_18(self):
         self.start_18("ALTER TABLE paket ADD kode text; ALTER TABLE paket ADD NOT NULL kode NOT VALID")
+        self.server.stop()
+        self.assertEqual(run(f"{self.server.programs}/pg_checksums", "--disable", "-N", self.server.data).code, 0)
+        self.server.start()
         self.check_damaged_value("SELECT 1")
 
     def test_an_idle_slot_is_no_reset_on_postgres_18(self):
