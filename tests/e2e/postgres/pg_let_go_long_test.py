@@ -134,6 +134,7 @@ class LetGo(VanishedCase, ProxiedTest):
         """The pause of a copy grows each time it lets go. So each run meets a new agent's copy."""
         def copy_again():
             self.agent.stop()
+            self.sql("ALTER TABLE surat ALTER isi TYPE text USING concat(isi, 'x')")  # or else the copy would end
             self.on_thin_line(lambda: self.agent.start(env={"PATH": f"{self.server.programs}:{os.environ['PATH']}"}))
 
         self.prepare(programs=version and (pg_releases.fetch(version) or self.skipTest(f"no PostgreSQL {version}")))
