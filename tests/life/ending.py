@@ -24,6 +24,7 @@ from world import DATABASE
 WAYS_ON = (("first copy", "first copy", "--accept-loss"),
            ("failover", "not provably complete", "--accept-loss"),
            ("incident", "incident .* is open", "--as-of newest"),
+           ("loosened rule", "violates check constraint", "--accept-loss"),
            ("migration", "changing its tables", r"--as-of \d+|--accept-loss"))
 # No agent has reached the log. The answer says so, and only the primary site changes.
 EMPTY_LOG = "The log holds no database and no directory."
@@ -104,6 +105,8 @@ class Ending:
     async def _take_over(self):
         """Returns the answer. None: Kembar refuses, and shows no way on."""
         while (done := await self._type_takeover()).code != 0:
+            if "all else is done" in done.err and self.seen.refused("loosened rule"):
+                break  # the judge sees what was left out
             # --accept-loss would accept all other doubts too, so the operator reads the whole plan first.
             shown = await self._type_takeover("--dry-run")
             plan = shown.json() if shown.out else {"lacks": [], "unknown_values": []}
@@ -125,7 +128,7 @@ class Ending:
 
     def _note_refusal(self, text):
         """Adds the printed option, and returns the cause. None: the text shows no new way on."""
-        text = " ".join(text.split())
+        text = " ".join(text.split()).replace("to accept it too, type the command again", "--accept-loss")
         cause, options = next(((cause, re.findall(option, text)) for cause, words, option in WAYS_ON
                                if re.search(words, text)), ("other", []))
         again = self.seen.refused(cause)

@@ -60,9 +60,14 @@ def first_copy(diary, seen, fault):
 
 
 @exception("The rows are those of one commit, and the schema is that of any commit since the moment.",
-           "schema-of-another-commit value-differs")
+           "schema-of-another-commit value-differs row-missing needless-refusal")
 def late_schema(diary, seen, fault):
-    """A column that the migration has ended keeps a row's last value. It is empty if the row was written since."""
+    """A column that the migration has ended keeps a row's last value. It is empty if the row was written since.
+    A row after the moment that the older schema refuses is named. Only such a row has a negative name."""
+    if fault.kind in ("row-missing", "needless-refusal"):
+        late = {name for rows in diary.rows.values() for name, history in rows.items()
+                if name.startswith("-") and not history.since(seen.moment)[0]}
+        return seen.refused("loosened rule") and (fault.row in late or late and fault.value == "loosened rule")
     if fault.kind == "schema-of-another-commit":
         return True
     versions = list(filter(None, diary.rows[fault.table][fault.row].since(seen.moment)))

@@ -136,6 +136,20 @@ class Vanished(VanishedCase):
         self.audit()
         self.assertEqual((self.at_mirror(bids), self.at_mirror(COUNT), len(self.incidents())), (good, "1", 1))
 
+    def test_a_new_table_gets_no_value_of_its_namesake(self):
+        self.capture("ALTER TABLE tawaran ADD isi text; UPDATE tawaran SET isi = 'lama'")
+        session = open_session(self, self.server)
+        ask(session, "BEGIN; UPDATE paket SET pagu = 5 WHERE id = 1")
+        self.sql("BEGIN; ALTER TABLE tawaran RENAME TO lama; CREATE TABLE tawaran (LIKE lama INCLUDING ALL);"
+                 "ALTER TABLE tawaran ALTER isi SET STORAGE EXTERNAL;"
+                 "INSERT INTO tawaran SELECT n, 1, 0, repeat('x', 9000) FROM generate_series(1, 2) n; COMMIT")
+        wait_for("its publication", lambda: self.sql("SELECT 1 FROM pg_publication_tables WHERE tablename = 'tawaran'"))
+        self.sql("UPDATE tawaran SET harga = 7 WHERE id = 1")
+        self.wait_captured(self.agent)
+        ask(session, "COMMIT")
+        self.audit()
+        self.assertEqual((self.incidents(), self.at_mirror("SELECT sum(length(isi)) FROM tawaran")), ([], "18000"))
+
     def check_damaged_value(self, sql):
         flip(self.server, "paket", b"Jalan 17", b"Jxlan 17")
         self.unwatched(sql)

@@ -9,6 +9,7 @@ void CapturedState::BeginSession(std::map<TableName, TableShape> recorded) {
   pending.clear();
   former.clear();
   names.clear();
+  mixed.clear();
   copied.clear();
   vanished.clear();
   interrupted.clear();

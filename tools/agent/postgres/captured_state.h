@@ -117,7 +117,8 @@ struct CapturedState {
   std::map<TableName, std::vector<TableShape>> former;  // other shapes that their rows may have
   std::map<uint32_t, std::set<TableName>> names;        // by OID: those since the table's last copy
   std::set<capture::TableId> copied;  // the tables of which the log has had all rows
-  std::set<NameId> vanished;          // Incident::rows of all open incidents
+  std::set<TableName> mixed;  // these may have rows of another table, or outdated ones of their own
+  std::set<NameId> vanished;  // Incident::rows of all open incidents
   std::set<TableName>
       interrupted;                // their copy has let go of its snapshot, or waits for such a one
   std::set<TableName> contested;  // it was reading these at that moment
@@ -141,7 +142,10 @@ struct CapturedState {
   bool Record(const TableShape& table) {
     TableShape& known = tables[table.name];
     if (known == table && known.identity == table.identity) return false;
+    if (known.identity.table != 0 && known.identity.table != table.identity.table)
+      mixed.insert(table.name);
     if (!table.storage.empty()) {
+      mixed.erase(table.name);
       former.erase(table.name);
     } else if (known.columns != table.columns) {
       former[table.name].push_back(known);

@@ -208,6 +208,8 @@ Status Capturer::OnCommit(const postgres::CommitMessage& commit) {
 
 void Capturer::OnRelation(const RelationMessage& message) {
   Relation& relation = relations_[message.id];
+  if (relation.captured && relation.message.name != message.name)
+    state_->mixed.insert(relation.message.name);
   // A changed column type may have rewritten rows, and the stream does not show that.
   const bool altered = relation.checked && relation.message.columns != message.columns;
   relation = {.message = message, .altered = altered, .captured = Captures(config_, message.name)};
@@ -375,6 +377,7 @@ Status Capturer::Update(const Relation& relation, const postgres::ChangeMessage&
 
 // The log may have the row with the columns of an earlier shape.
 Result<capture::Row> Capturer::FittedRowBefore(const Relation& relation, const std::string& item) {
+  if (state_->mixed.contains(relation.message.name)) return Unusable();
   ASSIGN_OR_RETURN(capture::Row row, RowBefore(item));
   if (row.columns == relation.columns) return row;
   TableShape then;

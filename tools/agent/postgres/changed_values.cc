@@ -88,10 +88,15 @@ Status ChangedValues::NoteOlderVersions() {
                         note);
 }
 
-// Gives the row's columns their present names. Nothing: it is no row, or these are not certain.
+// Gives the row's columns their present names. Nothing: it is no row of this table, or these are
+// not certain.
 std::optional<capture::Row> ChangedValues::Fit(const restore::Version& version) {
   Result<capture::Row> row = capture::DecodeRow(version.payload);
-  if (version.deleted || !row.ok()) return std::nullopt;
+  const auto has_it = [&](const capture::Stay& stay) {
+    return stay.name == table_.name && version.index > stay.after && version.index <= stay.until;
+  };
+  if (version.deleted || !row.ok() || std::ranges::none_of(past_.stays, has_it))
+    return std::nullopt;
   const TableShape& then = past_.ShapeAt(table_.name, version.index);
   if (proof_ == Proof::kOlderVersion) return *std::move(row);
   const capture::RowFit& fit = fits_.try_emplace(&then, then, table_).first->second;

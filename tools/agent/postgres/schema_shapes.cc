@@ -46,6 +46,9 @@ Status SchemaJobs::LoadShapes(const restore::Captured& recorded) {
   for (const auto& [name, shape] : state_.tables) state_.NoteName(shape);
   for (const TableName& name : recorded.incomplete) {
     for (const capture::TableRecord& record : history.Current(name)) {
+      if (record.shape->identity.table != history.ShapeAt(name)->identity.table ||
+          history.NewName(name))
+        state_.mixed.insert(name);
       for (const capture::TableRecord* own : history.RecordsOf(IdOf(*record.shape)))
         state_.NoteName(*own->shape);
     }
