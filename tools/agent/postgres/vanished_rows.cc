@@ -99,10 +99,11 @@ class VanishedSearch {
     for (const capture::Stay& stay : past_.stays) {
       query.item_prefix = RowPrefix(stay.name);
       query.as_of = restore::AtIndex(std::min(stay.until, job_.damage->index));
-      RETURN_IF_ERROR(job_.log->List(query, [&](const restore::Version& row) {
+      const auto take = [&](const restore::Version& row) {
         RETURN_IF_ERROR(job_.tick());
         return row.index > stay.after ? each(stay, row) : Status();
-      }));
+      };
+      RETURN_IF_ERROR(job_.log->List(query, take));
     }
     return {};
   }
