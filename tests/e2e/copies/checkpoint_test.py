@@ -154,7 +154,10 @@ class CheckpointTest(CheckpointCase):
         wait_for("tebo to follow", lambda: self.cluster.try_ctl("--yes", "repair", "--node", "tebo").code == 0)
         self.cosigned("tebo", "jambi")
         self.assertIn("/after-loss/", self.checkpoint().split("\n")[0])
-        self.assertEqual(self.checkpoint("--evidence"), true + "\n" + found["second"])
+        self.assertEqual(self.checkpoint("--evidence", "--at", "jambi"), true + "\n" + found["second"])
+        # If Tebo has heard the new primary before its repair, it has found the same fork from its side.
+        for other in self.cluster.ctl_json("checkpoint", "--evidence", "--at", "tebo"):
+            self.assertEqual((other["primary"], other["second"].split("\n")[:3]), ("jambi", true.split("\n")[:3]))
         for node in ("tebo", "jambi"):
             self.cluster.ctl("acknowledge", node)
         wait_for("no alarm", lambda: not self.alarms("tebo") | self.alarms("jambi"))
