@@ -37,7 +37,7 @@ target_link_libraries(kembar_log PUBLIC kembar_schema)
 
 # The state machines that decide.
 file(GLOB REPLICATOR_SOURCES CONFIGURE_DEPENDS core/*.cc checkpoints/*.cc link/*.cc content/*.cc failover/*.cc
-  health/*.cc proof/*.cc release/*.cc)
+  health/*.cc plan/*.cc proof/*.cc release/*.cc)
 add_library(kembar_replicator STATIC ${REPLICATOR_SOURCES})
 target_link_libraries(kembar_replicator PUBLIC kembar_log kembar_text)
 # g++ 12 warns of the alternatives that a moved std::variant does not hold.

@@ -11,9 +11,9 @@
 #include "node/view/disturbance.h"
 #include "replicator/base/escape.h"
 #include "replicator/base/time.h"
-#include "replicator/health/shortfall.h"
 #include "replicator/log/control.h"
 #include "replicator/log/items.h"
+#include "replicator/plan/shortfall.h"
 #include "replicator/text/package_texts.h"
 
 namespace kembar {

@@ -11,7 +11,7 @@
 
 #include "node/http/log_pages.h"
 #include "node/view/disturbance.h"
-#include "replicator/health/shortfall.h"
+#include "replicator/plan/shortfall.h"
 
 namespace kembar {
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// stored_past.h — answers the questions of replicator/health/log_past.h from a node's store.
+// stored_past.h — answers the questions of replicator/plan/log_past.h from a node's store.
 //
 // Thread-safety: it only reads the store, which any thread may do.
 #pragma once
@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "replicator/content/inventory.h"
-#include "replicator/health/log_past.h"
+#include "replicator/plan/log_past.h"
 
 namespace kembar {
 

@@ -9,9 +9,9 @@
 #include <string_view>
 
 #include "replicator/content/file_finder.h"
-#include "replicator/health/past_captures.h"
 #include "replicator/health/reports.h"
 #include "replicator/log/items.h"
+#include "replicator/plan/past_captures.h"
 #include "replicator/schema/items.h"
 #include "replicator/schema/writer.h"
 

@@ -57,7 +57,7 @@ endfunction()
 kembar_fuzz_library(import_fuzz kembar_import)
 kembar_fuzz_library(pgoutput_fuzz kembar_postgres)
 kembar_fuzz_library(archive_fuzz kembar_archive)
-kembar_fuzz_library(capture_fuzz kembar_capture)
+kembar_fuzz_library(capture_fuzz kembar_mapping)
 kembar_fuzz_library(s3_answers_fuzz kembar_objects)
 # The library that has these files is compiled without the options of the fuzzer.
 foreach(name arrivals disturbance moments newest_report refused_writers sources space tenders)

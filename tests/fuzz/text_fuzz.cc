@@ -9,8 +9,8 @@
 #include "replicator/base/config_text.h"
 #include "replicator/base/time.h"
 #include "replicator/base/utf8.h"
-#include "tools/restore/objects.h"
 #include "tools/terminal/format.h"
+#include "tools/write_rows/objects.h"
 
 namespace kembar {
 namespace {

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 // carried.h — the part of an agent's configuration that goes into the log, so that the agent at
-// another site can record in the same way (tools/capture/office.h).
+// another site can record in the same way (tools/mapping/office.h).
 //
 // Pure.
 #pragma once
 
 #include <string>
 
-#include "tools/capture/office.h"
+#include "tools/mapping/office.h"
 #include "tools/settings/agent_config.h"
 
 namespace kembar::agent {

@@ -11,7 +11,7 @@
 #include "tools/agent/postgres/setup_checks.h"
 #include "tools/agent/room_checks.h"
 #include "tools/documents/tree.h"
-#include "tools/restore/standby.h"
+#include "tools/write_rows/standby.h"
 
 namespace kembar::agent {
 namespace {

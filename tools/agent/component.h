@@ -18,8 +18,8 @@
 #include "node/service/metrics_page.h"
 #include "replicator/health/conditions.h"
 #include "replicator/health/gaps.h"
-#include "tools/restore/sink.h"
 #include "tools/settings/agent_config.h"
+#include "tools/write_rows/sink.h"
 
 namespace kembar::agent {
 

@@ -11,7 +11,7 @@
 #include "tools/archive/format.h"
 #include "tools/client/fetcher.h"
 #include "tools/client/released.h"
-#include "tools/read/frames.h"
+#include "tools/past/frames.h"
 
 namespace kembar::admin {
 namespace {

@@ -15,8 +15,8 @@
 #include <utility>
 #include <vector>
 
-#include "tools/capture/path_pattern.h"
 #include "tools/documents/tree.h"
+#include "tools/mapping/path_pattern.h"
 
 namespace kembar::admin {
 

@@ -13,8 +13,8 @@
 #include "tools/client/fetcher.h"
 #include "tools/client/losses.h"
 #include "tools/client/released.h"
-#include "tools/read/frames.h"
-#include "tools/recover/quarantine.h"
+#include "tools/past/frames.h"
+#include "tools/switching/quarantine.h"
 #include "tools/target/folder.h"
 
 namespace kembar::admin {

@@ -19,7 +19,7 @@
 
 namespace kembar::documents {
 
-// Words for Difference::why. Other differences are described as in FileFinding::what (fetch.h).
+// Words for Difference::why. Other differences are described as in FileFinding::what.
 inline constexpr char kMissingInLog[] = "missing";  // in the directory, not in the log
 inline constexpr char kExtraInLog[] = "extra";      // in the log, not in the directory
 inline constexpr char kCannotBeRead[] = "cannot be read";

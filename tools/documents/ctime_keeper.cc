@@ -10,10 +10,10 @@
 #include <utility>
 
 #include "node/service/clock.h"
-#include "tools/capture/office.h"
 #include "tools/client/log_handle.h"
 #include "tools/documents/canary.h"
 #include "tools/documents/checked_files.h"
+#include "tools/mapping/office.h"
 
 namespace kembar::documents {
 namespace {

@@ -8,7 +8,7 @@
 #include "node/service/clock.h"
 #include "replicator/log/record.h"
 #include "replicator/schema/percent.h"
-#include "tools/capture/office.h"
+#include "tools/mapping/office.h"
 
 namespace kembar::documents {
 namespace {

@@ -17,13 +17,13 @@
 #include <string>
 #include <vector>
 
-#include "tools/capture/mapping.h"
 #include "tools/client/claims.h"
 #include "tools/documents/plan.h"
 #include "tools/documents/suspects.h"
 #include "tools/documents/transfers.h"
 #include "tools/documents/uploader_name.h"
 #include "tools/documents/watcher.h"
+#include "tools/mapping/mapping.h"
 
 namespace kembar::documents {
 

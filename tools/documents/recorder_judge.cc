@@ -5,9 +5,9 @@
 #include <utility>
 
 #include "replicator/log/record.h"
-#include "tools/capture/office.h"
 #include "tools/client/reader.h"
 #include "tools/documents/recorder.h"
+#include "tools/mapping/office.h"
 
 namespace kembar::documents {
 namespace {

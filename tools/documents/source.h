@@ -23,10 +23,10 @@
 
 #include "replicator/schema/incident_rules.h"
 #include "replicator/schema/items.h"
-#include "tools/capture/mapping.h"
 #include "tools/documents/plan.h"
 #include "tools/documents/upload.h"
 #include "tools/documents/watcher.h"
+#include "tools/mapping/mapping.h"
 
 namespace kembar::client {
 class WriterGate;

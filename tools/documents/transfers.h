@@ -22,10 +22,10 @@
 #include <utility>
 #include <vector>
 
-#include "tools/capture/attachment_rules.h"
 #include "tools/documents/candidates.h"
 #include "tools/documents/upload.h"
 #include "tools/documents/weak_hashes.h"
+#include "tools/mapping/attachment_rules.h"
 
 namespace kembar::documents {
 

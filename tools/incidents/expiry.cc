@@ -10,8 +10,8 @@
 #include "replicator/base/time.h"
 #include "replicator/log/record.h"
 #include "tools/incidents/references.h"
-#include "tools/read/captured.h"
-#include "tools/read/folder_cover.h"
+#include "tools/past/captured.h"
+#include "tools/past/folder_cover.h"
 
 namespace kembar::incidents {
 namespace {

@@ -15,7 +15,7 @@
 
 #include "replicator/schema/incident.h"
 #include "tools/incidents/losses.h"
-#include "tools/read/log_reader.h"
+#include "tools/past/log_reader.h"
 
 namespace kembar::incidents {
 

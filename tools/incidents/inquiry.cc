@@ -13,7 +13,7 @@
 #include "tools/client/needs.h"
 #include "tools/incidents/expiry.h"
 #include "tools/incidents/moved_rows.h"
-#include "tools/read/log_reader.h"
+#include "tools/past/log_reader.h"
 
 namespace kembar::incidents {
 namespace {

@@ -14,7 +14,7 @@
 #include <utility>
 #include <vector>
 
-#include "tools/capture/mapping.h"
+#include "tools/mapping/mapping.h"
 
 namespace kembar::incidents {
 

@@ -17,8 +17,8 @@
 #include "tools/import/mailed.h"
 #include "tools/import/text.h"
 #include "tools/kembarctl/page.h"
-#include "tools/read/log_reader.h"
-#include "tools/recover/cut.h"
+#include "tools/past/log_reader.h"
+#include "tools/plan/cut.h"
 #include "tools/site/this_server.h"
 
 namespace kembar::admin {

@@ -7,14 +7,15 @@
 
 #include "replicator/base/json.h"
 #include "replicator/schema/items.h"
-#include "tools/capture/path_pattern.h"
 #include "tools/documents/audit.h"
 #include "tools/kembarctl/commands.h"
-#include "tools/read/log_reader.h"
-#include "tools/recover/cut.h"
+#include "tools/mapping/path_pattern.h"
+#include "tools/past/log_reader.h"
+#include "tools/plan/cut.h"
 #include "tools/status/audits.h"
 #include "tools/status/log_view.h"
 #include "tools/target/database.h"
+#include "tools/write_files/restore.h"
 
 namespace kembar::admin {
 namespace {

@@ -7,10 +7,10 @@
 #include "replicator/base/decimal.h"
 #include "replicator/log/record.h"
 #include "replicator/schema/percent.h"
-#include "tools/documents/fetch.h"
 #include "tools/kembarctl/commands.h"
-#include "tools/read/log_reader.h"
-#include "tools/recover/cut.h"
+#include "tools/past/log_reader.h"
+#include "tools/plan/cut.h"
+#include "tools/write_files/restore.h"
 
 namespace kembar::admin {
 namespace {

@@ -6,7 +6,7 @@
 #include <random>
 
 #include "tools/kembarctl/commands.h"
-#include "tools/read/log_reader.h"
+#include "tools/past/log_reader.h"
 #include "tools/settings/drill_file.h"
 #include "tools/status/log_view.h"
 #include "tools/takeover/drill.h"

@@ -9,7 +9,7 @@
 #include "replicator/log/epoch_history.h"
 #include "replicator/log/record.h"
 #include "tools/kembarctl/commands.h"
-#include "tools/recover/failover.h"
+#include "tools/switching/failover.h"
 #include "tools/takeover/takeover.h"
 
 namespace kembar::admin {

@@ -13,8 +13,8 @@
 #include "replicator/schema/percent.h"
 #include "tools/client/incident_book.h"
 #include "tools/kembarctl/commands.h"
-#include "tools/read/folder_cover.h"
-#include "tools/recover/incidents.h"
+#include "tools/past/folder_cover.h"
+#include "tools/plan/incidents.h"
 
 namespace kembar::admin {
 namespace {

@@ -21,11 +21,11 @@
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/deletions.h"
 #include "tools/kembarctl/package_needs.h"
-#include "tools/read/log_reader.h"
-#include "tools/recover/cut.h"
-#include "tools/recover/package_history.h"
-#include "tools/recover/package_names.h"
-#include "tools/recover/package_past.h"
+#include "tools/past/log_reader.h"
+#include "tools/plan/cut.h"
+#include "tools/plan/package_history.h"
+#include "tools/plan/package_names.h"
+#include "tools/plan/package_past.h"
 
 namespace kembar::admin {
 namespace {

@@ -15,8 +15,8 @@
 #include "tools/import/mailed.h"
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/proof_view.h"
-#include "tools/recover/cut.h"
-#include "tools/recover/package_names.h"
+#include "tools/plan/cut.h"
+#include "tools/plan/package_names.h"
 #include "tools/site/this_server.h"
 #include "tools/target/file.h"
 

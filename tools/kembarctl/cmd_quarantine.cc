@@ -13,7 +13,7 @@
 #include "tools/documents/tree.h"
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/losses.h"
-#include "tools/recover/quarantine.h"
+#include "tools/switching/quarantine.h"
 
 namespace kembar::admin {
 namespace {

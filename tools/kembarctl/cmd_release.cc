@@ -6,8 +6,8 @@
 #include "replicator/base/utf8.h"
 #include "replicator/schema/release_order.h"
 #include "replicator/text/texts.h"
+#include "tools/copies/release.h"
 #include "tools/kembarctl/commands.h"
-#include "tools/recover/release.h"
 
 namespace kembar::admin {
 namespace {

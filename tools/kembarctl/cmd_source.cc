@@ -5,7 +5,7 @@
 
 #include "replicator/health/conditions.h"
 #include "tools/kembarctl/setup.h"
-#include "tools/recover/handover.h"
+#include "tools/switching/handover.h"
 #include "tools/takeover/leave.h"
 
 namespace kembar::admin {

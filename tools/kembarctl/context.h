@@ -12,7 +12,7 @@
 #include "node/service/clock.h"
 #include "proto/wire/credentials.h"
 #include "tools/client/log_handle.h"
-#include "tools/recover/moment_documents.h"
+#include "tools/plan/moment_documents.h"
 #include "tools/settings/saved_sites.h"
 #include "tools/terminal/terminal.h"
 

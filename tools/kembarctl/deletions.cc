@@ -5,10 +5,10 @@
 #include <span>
 
 #include "replicator/log/record.h"
-#include "tools/recover/asked_past.h"
-#include "tools/recover/package_past.h"
-#include "tools/restore/sql.h"
+#include "tools/plan/asked_past.h"
+#include "tools/plan/package_past.h"
 #include "tools/terminal/layout.h"
+#include "tools/write_rows/sql.h"
 
 namespace kembar::admin {
 

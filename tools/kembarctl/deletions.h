@@ -12,7 +12,7 @@
 
 namespace kembar::admin {
 
-// Both take the result of DeletionJson (tools/recover/package_past.h), and return nothing for null.
+// Both take the result of DeletionJson (tools/plan/package_past.h), and return nothing for null.
 // Says when it was deleted, in one line.
 std::string DeletionText(const Json& deleted);
 // The last lines of an answer: the command that brings it back.

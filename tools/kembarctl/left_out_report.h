@@ -8,7 +8,7 @@
 #include <string>
 
 #include "tools/kembarctl/commands.h"
-#include "tools/restore/left_out.h"
+#include "tools/write_rows/left_out.h"
 
 namespace kembar::admin {
 

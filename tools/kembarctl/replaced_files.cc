@@ -5,9 +5,9 @@
 
 #include "replicator/base/bytes.h"
 #include "replicator/base/escape.h"
-#include "replicator/health/shortfall.h"
+#include "replicator/plan/shortfall.h"
 #include "replicator/schema/percent.h"
-#include "tools/recover/package_history.h"
+#include "tools/plan/package_history.h"
 #include "tools/settings/application.h"
 #include "tools/terminal/layout.h"
 

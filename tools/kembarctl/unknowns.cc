@@ -2,7 +2,7 @@
 #include "tools/kembarctl/unknowns.h"
 
 #include "tools/kembarctl/commands.h"
-#include "tools/restore/migration.h"
+#include "tools/write_rows/migration.h"
 
 namespace kembar::admin {
 

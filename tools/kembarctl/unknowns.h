@@ -3,7 +3,7 @@
 #pragma once
 
 #include "tools/json/json.h"
-#include "tools/read/captured.h"
+#include "tools/past/captured.h"
 
 namespace kembar::admin {
 

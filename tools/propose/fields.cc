@@ -11,7 +11,7 @@
 #include "replicator/base/json.h"
 #include "replicator/base/utf8.h"
 #include "replicator/text/texts.h"
-#include "tools/capture/attachment_rules.h"
+#include "tools/mapping/attachment_rules.h"
 
 namespace kembar::propose {
 namespace {

@@ -13,7 +13,7 @@
 #include <string_view>
 #include <vector>
 
-#include "tools/capture/row_template.h"
+#include "tools/mapping/row_template.h"
 #include "tools/propose/survey.h"
 
 namespace kembar::propose {

@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "tools/capture/mapping.h"
+#include "tools/mapping/mapping.h"
 #include "tools/propose/templates.h"
 
 namespace kembar::propose {

@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "replicator/base/utf8.h"
-#include "tools/capture/path_pattern.h"
+#include "tools/mapping/path_pattern.h"
 
 namespace kembar::propose {
 namespace {

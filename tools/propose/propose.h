@@ -16,7 +16,7 @@
 #include <vector>
 
 #include "node/service/finding.h"
-#include "tools/capture/mapping.h"
+#include "tools/mapping/mapping.h"
 #include "tools/propose/survey.h"
 
 namespace kembar::propose {

@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "node/service/disk.h"
-#include "tools/capture/path_pattern.h"
 #include "tools/documents/fetch.h"
+#include "tools/mapping/path_pattern.h"
 #include "tools/postgres/catalog.h"
 
 namespace kembar {

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "tools/capture/office.h"
+#include "tools/mapping/office.h"
 #include "tools/settings/agent_config.h"
 #include "tools/settings/saved_sites.h"
 

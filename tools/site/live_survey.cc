@@ -8,11 +8,11 @@
 #include "replicator/base/msg.h"
 #include "tools/documents/tree.h"
 #include "tools/documents/weak_hashes.h"
+#include "tools/past/captured.h"
 #include "tools/postgres/catalog.h"
 #include "tools/postgres/foreign_keys.h"
 #include "tools/postgres/local_login.h"
-#include "tools/read/captured.h"
-#include "tools/restore/sql.h"
+#include "tools/write_rows/sql.h"
 
 namespace kembar::admin {
 namespace {

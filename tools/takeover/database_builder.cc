@@ -7,8 +7,8 @@
 #include <algorithm>
 
 #include "replicator/base/bytes.h"
-#include "tools/restore/standby.h"
 #include "tools/takeover/extensions.h"
+#include "tools/write_rows/standby.h"
 
 namespace kembar::admin {
 namespace {

@@ -15,9 +15,9 @@
 #include <string>
 #include <vector>
 
-#include "tools/restore/compare.h"
-#include "tools/restore/restore.h"
 #include "tools/takeover/server.h"
+#include "tools/write_rows/compare.h"
+#include "tools/write_rows/restore.h"
 
 namespace kembar::admin {
 

@@ -13,8 +13,9 @@
 #include <vector>
 
 #include "tools/client/audience.h"
-#include "tools/takeover/office_copy.h"
-#include "tools/takeover/plan.h"
+#include "tools/plan/restore_plan.h"
+#include "tools/takeover/agenda.h"
+#include "tools/write_files/restore.h"
 
 namespace kembar::admin {
 

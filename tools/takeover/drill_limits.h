@@ -16,7 +16,7 @@
 
 #include "replicator/health/verdict.h"
 #include "tools/client/deadline.h"
-#include "tools/takeover/office_copy.h"
+#include "tools/plan/restore_plan.h"
 
 namespace kembar::admin {
 

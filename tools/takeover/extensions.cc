@@ -7,7 +7,7 @@
 #include <optional>
 #include <string_view>
 
-#include "tools/restore/objects.h"
+#include "tools/write_rows/objects.h"
 
 namespace kembar::admin {
 namespace {

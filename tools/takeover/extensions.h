@@ -10,9 +10,9 @@
 #include <string>
 #include <vector>
 
+#include "tools/past/captured.h"
 #include "tools/postgres/connection.h"
-#include "tools/read/captured.h"
-#include "tools/takeover/plan.h"
+#include "tools/takeover/agenda.h"
 
 namespace kembar::admin {
 

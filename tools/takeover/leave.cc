@@ -17,11 +17,11 @@
 #include "node/service/host.h"
 #include "tools/postgres/local_login.h"
 #include "tools/postgres/standby_names.h"
-#include "tools/recover/handover.h"
 #include "tools/settings/seat.h"
 #include "tools/site/local_postgres.h"
 #include "tools/site/site_files.h"
 #include "tools/site/this_server.h"
+#include "tools/switching/handover.h"
 #include "tools/takeover/survey.h"
 
 namespace kembar::admin {

@@ -13,7 +13,7 @@
 #include "node/service/language.h"
 #include "proto/wire/identity.h"
 #include "replicator/base/config_text.h"
-#include "tools/capture/mapping.h"
+#include "tools/mapping/mapping.h"
 #include "tools/postgres/connection.h"
 #include "tools/site/certificates.h"
 #include "tools/site/this_server.h"

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "proto/wire/credentials.h"
-#include "tools/capture/office.h"
+#include "tools/mapping/office.h"
 #include "tools/settings/agent_file.h"
 #include "tools/settings/takeover_file.h"
 

@@ -8,8 +8,8 @@
 #include "replicator/base/escape.h"
 #include "replicator/log/epoch_history.h"
 #include "replicator/text/texts.h"
-#include "tools/recover/lost_agents.h"
 #include "tools/site/running_site.h"
+#include "tools/switching/lost_agents.h"
 
 namespace kembar::admin {
 namespace {

@@ -10,8 +10,8 @@
 #include <utility>
 
 #include "tools/client/log_handle.h"
-#include "tools/recover/failover.h"
 #include "tools/site/invitation.h"
+#include "tools/switching/failover.h"
 
 namespace kembar::admin {
 

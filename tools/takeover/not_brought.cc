@@ -7,10 +7,10 @@
 #include <vector>
 
 #include "replicator/base/escape.h"
-#include "replicator/health/late_files.h"
 #include "replicator/log/record.h"
-#include "tools/recover/asked_past.h"
-#include "tools/recover/incidents.h"
+#include "replicator/plan/late_files.h"
+#include "tools/plan/asked_past.h"
+#include "tools/plan/incidents.h"
 #include "tools/settings/saved_sites.h"
 
 namespace kembar::admin {

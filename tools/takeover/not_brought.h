@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // not_brought.h — what a takeover will not bring, as its plan and its last lines say it
-// (docs/more/takeover.md). replicator/health/shortfall.h decides.
+// (docs/more/takeover.md). replicator/plan/shortfall.h decides.
 //
 // Thread-safety: none.
 #pragma once

@@ -7,7 +7,7 @@
 
 #include "node/service/language.h"
 #include "replicator/log/record.h"
-#include "tools/read/log_reader.h"
+#include "tools/past/log_reader.h"
 
 namespace kembar::admin {
 namespace {

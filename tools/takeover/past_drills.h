@@ -12,7 +12,7 @@
 #include "replicator/health/drill.h"
 #include "replicator/schema/protocols.h"
 #include "tools/client/log_handle.h"
-#include "tools/takeover/plan.h"
+#include "tools/takeover/agenda.h"
 
 namespace kembar::admin {
 

@@ -12,10 +12,10 @@
 #include <set>
 
 #include "node/service/files.h"
-#include "tools/documents/naming.h"
 #include "tools/documents/tree.h"
 #include "tools/takeover/directory_builder.h"
 #include "tools/target/folder.h"
+#include "tools/write_files/naming.h"
 
 namespace kembar::admin {
 namespace {

@@ -4,7 +4,7 @@
 #include <algorithm>
 
 #include "node/service/language.h"
-#include "tools/restore/owners.h"
+#include "tools/write_rows/owners.h"
 
 namespace kembar::admin {
 namespace {

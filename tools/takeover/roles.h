@@ -13,9 +13,9 @@
 #include <string>
 #include <vector>
 
-#include "tools/capture/office.h"
-#include "tools/read/captured.h"
-#include "tools/restore/objects.h"
+#include "tools/mapping/office.h"
+#include "tools/past/captured.h"
+#include "tools/write_rows/objects.h"
 
 namespace kembar::admin {
 

@@ -13,8 +13,8 @@
 #include <string>
 
 #include "tools/client/audience.h"
+#include "tools/plan/restore_plan.h"
 #include "tools/site/postgres_plan.h"
-#include "tools/takeover/office_copy.h"
 #include "tools/takeover/roles.h"
 #include "tools/target/signs.h"
 

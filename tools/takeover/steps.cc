@@ -10,16 +10,16 @@
 #include "node/service/clock.h"
 #include "replicator/base/escape.h"
 #include "replicator/log/record.h"
-#include "tools/documents/directory_sink.h"
-#include "tools/recover/handover.h"
-#include "tools/recover/incidents.h"
-#include "tools/restore/left_out.h"
+#include "tools/plan/incidents.h"
 #include "tools/site/first_copy.h"
 #include "tools/site/this_server.h"
+#include "tools/switching/handover.h"
 #include "tools/takeover/directory_builder.h"
 #include "tools/takeover/unknown_values.h"
 #include "tools/takeover/warm_files.h"
 #include "tools/target/uploads_mark.h"
+#include "tools/write_files/directory_sink.h"
+#include "tools/write_rows/left_out.h"
 
 namespace kembar::admin {
 namespace {

@@ -10,11 +10,11 @@
 #include <string>
 #include <vector>
 
-#include "tools/documents/trusted_files.h"
 #include "tools/takeover/background_fill.h"
 #include "tools/takeover/database_builder.h"
 #include "tools/takeover/journal.h"
 #include "tools/takeover/survey.h"
+#include "tools/write_files/trusted_files.h"
 
 namespace kembar::admin {
 

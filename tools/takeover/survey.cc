@@ -13,16 +13,16 @@
 #include "replicator/health/conditions.h"
 #include "replicator/log/record.h"
 #include "replicator/schema/percent.h"
+#include "tools/plan/asked_past.h"
+#include "tools/plan/incidents.h"
 #include "tools/postgres/catalog.h"
-#include "tools/recover/asked_past.h"
-#include "tools/recover/incidents.h"
-#include "tools/restore/stopping_settings.h"
 #include "tools/site/site_files.h"
 #include "tools/takeover/directory_builder.h"
 #include "tools/takeover/extensions.h"
 #include "tools/takeover/new_server.h"
 #include "tools/target/database.h"
 #include "tools/target/folder.h"
+#include "tools/write_rows/stopping_settings.h"
 
 namespace kembar::admin {
 namespace {

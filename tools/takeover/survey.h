@@ -9,12 +9,12 @@
 #include <string>
 #include <vector>
 
-#include "replicator/health/past_captures.h"
+#include "replicator/plan/past_captures.h"
 #include "replicator/schema/writer.h"
-#include "tools/recover/failover.h"
 #include "tools/status/log_view.h"
+#include "tools/switching/failover.h"
+#include "tools/takeover/agenda.h"
 #include "tools/takeover/local_files.h"
-#include "tools/takeover/plan.h"
 #include "tools/takeover/server.h"
 
 namespace kembar::admin {

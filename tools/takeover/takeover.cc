@@ -13,18 +13,18 @@
 #include "node/service/host.h"
 #include "node/service/language.h"
 #include "replicator/base/escape.h"
-#include "tools/recover/failover.h"
-#include "tools/recover/handover.h"
-#include "tools/recover/incidents.h"
-#include "tools/recover/lost_agents.h"
-#include "tools/restore/left_out.h"
+#include "tools/plan/incidents.h"
 #include "tools/site/this_server.h"
+#include "tools/switching/failover.h"
+#include "tools/switching/handover.h"
+#include "tools/switching/lost_agents.h"
 #include "tools/takeover/login.h"
 #include "tools/takeover/not_brought.h"
 #include "tools/takeover/readiness.h"
 #include "tools/takeover/rehearsal_end.h"
 #include "tools/takeover/steps.h"
 #include "tools/takeover/warm_files.h"
+#include "tools/write_rows/left_out.h"
 
 namespace kembar::admin {
 namespace {

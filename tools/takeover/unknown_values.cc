@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <functional>
 
-#include "tools/restore/sql.h"
+#include "tools/write_rows/sql.h"
 
 namespace kembar::admin {
 

@@ -5,8 +5,8 @@
 // Pure.
 #pragma once
 
-#include "tools/restore/compare.h"
-#include "tools/takeover/plan.h"
+#include "tools/takeover/agenda.h"
+#include "tools/write_rows/compare.h"
 
 namespace kembar::admin {
 

@@ -8,10 +8,10 @@
 #include <memory>
 #include <string>
 
-#include "tools/documents/trusted_files.h"
+#include "tools/plan/restore_plan.h"
 #include "tools/takeover/journal.h"
-#include "tools/takeover/office_copy.h"
 #include "tools/takeover/takeover.h"
+#include "tools/write_files/trusted_files.h"
 
 namespace kembar::admin {
 

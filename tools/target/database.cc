@@ -5,8 +5,8 @@
 #include <array>
 
 #include "replicator/base/time.h"
+#include "tools/past/captured.h"
 #include "tools/postgres/local_login.h"
-#include "tools/read/captured.h"
 #include "tools/settings/agent_config.h"
 #include "tools/target/evidence.h"
 

@@ -9,8 +9,8 @@
 #include <string>
 #include <vector>
 
+#include "tools/past/log_reader.h"
 #include "tools/postgres/connection.h"
-#include "tools/read/log_reader.h"
 #include "tools/target/signs.h"
 
 namespace kembar::admin {

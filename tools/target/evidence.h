@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "replicator/schema/writer.h"
-#include "tools/read/log_reader.h"
+#include "tools/past/log_reader.h"
 
 namespace kembar::admin {
 

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "tools/documents/fetch.h"
-#include "tools/read/log_reader.h"
+#include "tools/past/log_reader.h"
 #include "tools/target/signs.h"
 
 namespace kembar::admin {

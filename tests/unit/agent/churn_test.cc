@@ -7,7 +7,7 @@
 #include "replicator/base/time.h"
 #include "replicator/schema/limits.h"
 #include "tools/agent/room_checks.h"
-#include "tools/capture/path_pattern.h"
+#include "tools/mapping/path_pattern.h"
 
 namespace kembar::agent {
 namespace {

@@ -3,7 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "tools/capture/mapping.h"
+#include "tools/mapping/mapping.h"
 
 namespace kembar::capture {
 namespace {

@@ -8,8 +8,8 @@
 #include "node/service/clock.h"
 #include "replicator/base/bytes.h"
 #include "tests/unit/documents/source_case.h"
-#include "tools/documents/trusted_files.h"
-#include "tools/documents/warm_reader.h"
+#include "tools/write_files/trusted_files.h"
+#include "tools/write_files/warm_reader.h"
 
 namespace kembar::documents {
 namespace {

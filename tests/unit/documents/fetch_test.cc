@@ -11,6 +11,7 @@
 #include <fstream>
 
 #include "tests/unit/documents/fake_node.h"
+#include "tools/write_files/restore.h"
 
 namespace kembar::documents {
 namespace {

@@ -21,8 +21,8 @@
 #include <set>
 
 #include "tests/unit/documents/fake_node.h"
-#include "tools/documents/fetch.h"
-#include "tools/documents/unfinished.h"
+#include "tools/write_files/restore.h"
+#include "tools/write_files/unfinished.h"
 
 namespace kembar::documents {
 namespace {

@@ -23,7 +23,7 @@
 
 #include "tests/unit/documents/fake_node.h"
 #include "tests/unit/documents/source_case.h"
-#include "tools/documents/fetch.h"
+#include "tools/write_files/restore.h"
 
 namespace kembar::documents {
 namespace {

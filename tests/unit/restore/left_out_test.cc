@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // left_out_test.cc — what kembar-left-out.sql would run, and who can read it.
-#include "tools/restore/left_out.h"
+#include "tools/write_rows/left_out.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

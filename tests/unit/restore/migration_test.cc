@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 // Tests of the rows that a log gives in the middle of a migration.
-#include "tools/restore/migration.h"
+#include "tools/write_rows/migration.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "replicator/schema/fit.h"
 #include "tests/unit/restore/fake_log.h"
-#include "tools/restore/lineage.h"
-#include "tools/restore/sql.h"
+#include "tools/write_rows/lineage.h"
+#include "tools/write_rows/sql.h"
 
 namespace kembar::restore {
 namespace {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // shortfall_test.cc — which half of a change spoils a package, and what brings it back.
-#include "replicator/health/shortfall.h"
+#include "replicator/plan/shortfall.h"
 
 #include <gtest/gtest.h>
 
@@ -12,8 +12,8 @@
 
 #include "node/view/stored_past.h"
 #include "replicator/content/first_copies.h"
-#include "replicator/health/late_files.h"
 #include "replicator/health/reports.h"
+#include "replicator/plan/late_files.h"
 #include "replicator/schema/facts.h"
 #include "replicator/schema/items.h"
 #include "replicator/schema/writer.h"

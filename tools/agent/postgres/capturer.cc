@@ -7,7 +7,7 @@
 #include "replicator/schema/fit.h"
 #include "replicator/schema/row.h"
 #include "tools/client/follower.h"
-#include "tools/restore/sql.h"
+#include "tools/write_rows/sql.h"
 
 namespace kembar::agent {
 namespace {

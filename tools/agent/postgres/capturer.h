@@ -21,8 +21,8 @@
 #include <vector>
 
 #include "tools/agent/postgres/captured_state.h"
+#include "tools/past/log_reader.h"
 #include "tools/postgres/pgoutput.h"
-#include "tools/read/log_reader.h"
 #include "tools/settings/agent_config.h"
 
 namespace kembar::agent {

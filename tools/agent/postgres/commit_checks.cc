@@ -7,7 +7,7 @@
 #include "replicator/base/escape.h"
 #include "tools/agent/postgres/lookout.h"
 #include "tools/postgres/standby_names.h"
-#include "tools/restore/sql.h"
+#include "tools/write_rows/sql.h"
 
 namespace kembar::agent {
 namespace {

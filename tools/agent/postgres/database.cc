@@ -12,7 +12,7 @@
 #include "tools/agent/postgres/harm.h"
 #include "tools/agent/postgres/publish.h"
 #include "tools/postgres/publication_note.h"
-#include "tools/restore/sql.h"
+#include "tools/write_rows/sql.h"
 
 namespace kembar::agent {
 namespace {

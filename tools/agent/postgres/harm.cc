@@ -5,7 +5,7 @@
 #include <sstream>
 
 #include "replicator/base/msg.h"
-#include "tools/restore/sql.h"
+#include "tools/write_rows/sql.h"
 
 namespace kembar::agent {
 namespace {

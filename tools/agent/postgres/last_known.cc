@@ -2,7 +2,7 @@
 #include "tools/agent/postgres/last_known.h"
 
 #include "tools/agent/postgres/log_client.h"
-#include "tools/capture/office.h"
+#include "tools/mapping/office.h"
 
 namespace kembar::agent {
 

@@ -14,7 +14,7 @@
 #include "node/service/mutex.h"
 #include "tools/agent/postgres/capturer.h"
 #include "tools/client/appender.h"
-#include "tools/read/captured.h"
+#include "tools/past/captured.h"
 
 namespace kembar::agent {
 

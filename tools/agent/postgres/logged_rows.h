@@ -17,7 +17,7 @@
 #include <vector>
 
 #include "replicator/base/digest.h"
-#include "tools/restore/scratch.h"
+#include "tools/write_rows/scratch.h"
 
 namespace kembar::agent {
 

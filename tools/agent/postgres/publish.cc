@@ -5,7 +5,7 @@
 #include <string>
 #include <utility>
 
-#include "tools/restore/sql.h"
+#include "tools/write_rows/sql.h"
 
 namespace kembar::agent {
 namespace {

@@ -23,7 +23,7 @@
 #include "tools/agent/postgres/table_past.h"
 #include "tools/agent/postgres/unseen_deletions.h"
 #include "tools/agent/postgres/vanished_incident.h"
-#include "tools/restore/sql.h"
+#include "tools/write_rows/sql.h"
 
 namespace kembar::agent {
 

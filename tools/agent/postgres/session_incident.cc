@@ -10,7 +10,7 @@
 #include "replicator/schema/other_data.h"
 #include "tools/agent/postgres/incident_records.h"
 #include "tools/agent/postgres/session.h"
-#include "tools/restore/compare.h"
+#include "tools/write_rows/compare.h"
 
 namespace kembar::agent {
 namespace {

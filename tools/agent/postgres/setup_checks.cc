@@ -14,7 +14,7 @@
 #include "tools/agent/postgres/log_client.h"
 #include "tools/agent/postgres/publish.h"
 #include "tools/agent/postgres/start_facts.h"
-#include "tools/restore/sql.h"
+#include "tools/write_rows/sql.h"
 
 namespace kembar::agent {
 namespace {

@@ -7,7 +7,7 @@
 
 #include "replicator/base/escape.h"
 #include "replicator/schema/attachment.h"
-#include "tools/restore/sql.h"
+#include "tools/write_rows/sql.h"
 
 namespace kembar::agent {
 namespace {

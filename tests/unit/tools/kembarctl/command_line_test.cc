@@ -7,8 +7,8 @@
 #include <fstream>
 
 #include "tools/kembarctl/commands.h"
-#include "tools/recover/cut.h"
-#include "tools/recover/moment.h"
+#include "tools/plan/cut.h"
+#include "tools/plan/moment.h"
 #include "tools/site/members.h"
 
 namespace kembar::admin {

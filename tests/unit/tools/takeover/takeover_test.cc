@@ -7,9 +7,9 @@
 #include <algorithm>
 
 #include "tests/unit/english.h"
+#include "tools/takeover/agenda.h"
 #include "tools/takeover/journal.h"
 #include "tools/takeover/leave.h"
-#include "tools/takeover/plan.h"
 #include "tools/takeover/roles.h"
 
 namespace kembar::admin {

@@ -1,0 +1,110 @@
+// SPDX-License-Identifier: Apache-2.0
+// shortfall.h — what the newest state of a log lacks, and which earlier version makes up for it
+// (docs/more/takeover.md, "What it will not bring").
+//
+// Rows and files travel apart. So after the safe moment the log may have one half of a change: the
+// row without its new file, or the end of a file without its row. That half spoils what was whole.
+//
+// The cost follows the records after the safe moment, and the packages that lack a document.
+//
+// Pure.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "replicator/plan/log_past.h"
+#include "replicator/plan/past_captures.h"
+
+namespace kembar {
+
+// All files are named by their encoded paths. A number without a file is "attachment/TABLE/NUMBER".
+struct Spoiled {
+  enum class Kind : uint8_t {
+    kDeleted,   // the files are deleted, and nothing shows that their successors have arrived
+    kReplaced,  // their newest versions are not whole, or are not those that the rows describe
+    kRows,      // changed rows lead to these files, which the log lacks
+    kShrunk,    // a row has lost a large value, which may be in a file that no rule ties to it
+    kLate,      // the file was written before the chosen moment, and recorded after it
+  };
+  Kind kind = Kind::kRows;
+  std::string package;
+  std::vector<std::string> files = {};
+  uint64_t as_of = 0;                  // the record at which they were whole
+  std::vector<std::string> keep = {};  // for kRows: the items that must not go back to that record
+  bool by_other_rows = false;  // for kRows: only other rows suggest that these are no new uploads
+
+  bool IsOfRows() const { return kind == Kind::kRows || kind == Kind::kShrunk; }
+  // The log cannot tell whether the change is whole, so a person decides whether it is undone.
+  bool IsDoubtful() const {
+    return kind == Kind::kDeleted || kind == Kind::kShrunk || by_other_rows;
+  }
+  // One sentence that names the package.
+  Msg What() const;
+  // The command that brings it back, without the program's name, the database and the folder.
+  std::string Command() const;
+};
+
+struct LackedFiles {
+  std::string package;
+  std::vector<std::string> files = {};
+};
+struct ReleasedFile {
+  std::string package, path, order;
+};
+
+struct Shortfall {
+  std::vector<std::string> unfinished = {};  // as in PastCaptures
+  std::vector<ReleasedFile> released = {};
+  std::vector<Spoiled> spoiled = {};         // in the order in which the commands are typed
+  std::vector<LackedFiles> incomplete = {};  // no earlier version makes up for these
+  Msg unknown = {};                          // why the last two are not known; empty: they are
+};
+
+// The record `as_of` may be inside a transaction, whose rows no restore brings. Then this returns
+// the end of the transaction before it.
+Result<std::optional<uint64_t>> EndBeforeCut(LogPast* log, uint64_t as_of);
+
+struct ShortfallScope {
+  uint64_t as_of = 0;                     // the state that is restored
+  uint64_t last = 0;                      // the last record from which a restore can take a file
+  int64_t safe_until_us = 0;              // 0: not known, so the reports in the log tell
+  std::vector<std::string> lacking = {};  // packages that lack a document there, or at EndBeforeCut
+};
+// It never fails, because a damaged record must not prevent a takeover.
+Shortfall FindShortfall(LogPast* log, const ShortfallScope& scope, const PastCaptures& copies);
+
+// The kRows of one package, however long ago its rows have changed.
+Result<std::optional<Spoiled>> FindSpoiledRows(LogPast* log, const std::string& package,
+                                               const ShortfallScope& scope);
+
+// `command_of` completes Spoiled::Command.
+template <class Json, class CommandOf>
+Json ShortfallJson(const Shortfall& found, const CommandOf& command_of) {
+  Json released = Json::array(), spoiled = Json::array(), incomplete = Json::array();
+  for (const ReleasedFile& one : found.released) {
+    released.push_back({{"package", one.package}, {"path", one.path}, {"order", one.order}});
+  }
+  for (const Spoiled& one : found.spoiled) {
+    spoiled.push_back({{"package", one.package},
+                       {"files", one.files},
+                       {"as_of", one.as_of},
+                       {"doubtful", one.IsDoubtful()},
+                       {"command", command_of(one)}});
+  }
+  for (const LackedFiles& one : found.incomplete) {
+    incomplete.push_back({{"package", one.package}, {"files", one.files}});
+  }
+  return {{"unfinished", found.unfinished},
+          {"released", released},
+          {"spoiled", spoiled},
+          {"incomplete", incomplete},
+          {"unknown", found.unknown.empty() ? Json() : Json(found.unknown.English())}};
+}
+
+// The sentences about all but `spoiled`. They name packages, but no files.
+std::vector<Msg> ShortfallSentences(const Shortfall& found);
+
+}  // namespace kembar

@@ -1,0 +1,234 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/plan/incidents.h"
+
+#include <algorithm>
+#include <functional>
+#include <set>
+
+#include "node/service/clock.h"
+#include "node/service/language.h"
+#include "replicator/base/join.h"
+#include "replicator/health/incident_alarms.h"
+#include "replicator/log/record.h"
+#include "replicator/schema/other_data.h"
+#include "tools/client/incident_book.h"
+#include "tools/incidents/inquiry.h"
+#include "tools/past/log_reader.h"
+#include "tools/postgres/local_login.h"
+#include "tools/write_rows/objects.h"
+
+namespace kembar::admin {
+namespace {
+
+// The node that is read, and the last record that it has committed.
+struct IncidentsNode {
+  incidents::Inquiry inquiry;
+  uint64_t newest = 0;
+};
+
+Result<IncidentsNode> FindIncidentsNode(const client::LogHandle& handle) {
+  ASSIGN_OR_RETURN(const std::shared_ptr<client::NodeStubs> node, handle.Reader());
+  IncidentsNode found{.inquiry = {node, handle.log()}};
+  for (const client::NodeView& view : handle.cluster()->nodes()) {
+    if (view.address != node->address) continue;
+    const client::NodeView now = handle.cluster()->Ask(view.name);
+    RETURN_IF_ERROR(now.error);
+    if (const v1::LogStatus* const log = now.Log(handle.log())) found.newest = log->commit_index();
+  }
+  return found;
+}
+
+Result<Msg> LeftOutAfter(const client::LogHandle& handle, uint64_t index) {
+  ASSIGN_OR_RETURN(const std::shared_ptr<client::NodeStubs> node, handle.Reader());
+  uint64_t rows = 0, files = 0;
+  std::set<std::string> packages;
+  const auto count = [&](const restore::Version& version) {
+    if (version.index <= index || IsOtherData(version.package, version.item) ||
+        version.item.starts_with("row/kembar.") || version.item.starts_with("document/.kembar-")) {
+      return Status::Ok();
+    }
+    ++(IsDocument(version.item) ? files : rows);
+    if (version.package != kNoPackage) packages.insert(version.package);
+    return Status::Ok();
+  };
+  restore::LogReader log(node, handle.log());
+  for (const char* prefix : {kRowPrefix, kDocumentPrefix}) {
+    RETURN_IF_ERROR(log.List({.item_prefix = prefix}, count));
+  }
+  return Msg(
+      "It leaves out {} {row|rows} and {} {file|files} that were written later, in {} "
+      "{package|packages}.",
+      {CountMsg(rows), CountMsg(files), CountMsg(packages.size())});
+}
+
+// The office may have worked for months since.
+Status ConfirmOldMoment(const client::LogHandle& handle, const Incident& ended) {
+  Audience* const audience = handle.audience();
+  const int64_t age_ms = std::max<int64_t>(WallUs() - ended.last_good_time_us, 0) / 1'000;
+  audience->Note(Msg("No incident is open. The last good moment of incident {} was {}, {} ago.",
+                     {ended.id, MomentMsg(ended.last_good_time_us), DurationMsg(age_ms)}));
+  const Result<Msg> left_out = LeftOutAfter(handle, ended.last_good_index);
+  audience->Note(left_out.ok() ? *left_out : Msg("warning: {}", {left_out.status().what()}));
+  if (!audience->CanAsk()) return {};
+  return audience->Confirm(Msg("Type {} to use that old moment:", {kLastGood}), kLastGood);
+}
+
+}  // namespace
+
+Result<std::vector<Incident>> AllIncidents(const client::LogHandle& handle) {
+  ASSIGN_OR_RETURN(const IncidentsNode at, FindIncidentsNode(handle));
+  if (at.newest == 0) return std::vector<Incident>();
+  ASSIGN_OR_RETURN(
+      const IncidentBook book,
+      client::ReadIncidentBook(at.inquiry.node.get(), handle.log(), restore::AtIndex(at.newest)));
+  std::vector<Incident> all = book.AllAndExpiries();
+  const Result<std::vector<Incident>> unwritten = at.inquiry.FindUnwritten(book, at.newest);
+  if (unwritten.ok()) {
+    for (const Incident& one : *unwritten) {  // it may have grown out of an expiry
+      std::erase_if(all, [&one](const Incident& old) {
+        return old.expiry && old.id == one.id && old.source == one.source;
+      });
+      all.push_back(one);
+    }
+  } else {  // one damaged record must not prevent every restore
+    handle.audience()->Note(Msg("warning: the newest records cannot be checked for an incident: {}",
+                                {unwritten.status().what()}));
+  }
+  std::erase_if(all, [](const Incident& one) { return one.routine; });
+  return all;
+}
+
+Result<std::vector<Incident>> OpenIncidents(const client::LogHandle& handle) {
+  ASSIGN_OR_RETURN(std::vector<Incident> all, AllIncidents(handle));
+  std::erase_if(all,
+                [](const Incident& incident) { return incident.end || !SpoilsNewest(incident); });
+  return all;
+}
+
+// Incidents that were open at the same time are one accident, also after they have ended.
+Result<uint64_t> FindLastGood(const client::LogHandle& handle) {
+  ASSIGN_OR_RETURN(std::vector<Incident> all, AllIncidents(handle));
+  if (all.empty()) {
+    return Status(Code::kNotFound,
+                  Msg("this log has had no incident, so it has no last good moment"),
+                  Msg("for the newest state, leave --as-of out"));
+  }
+  if (std::ranges::all_of(all, &Incident::expiry)) {
+    RETURN_IF_ERROR(ConfirmOldMoment(handle, all.back()));
+    return all.back().last_good_index;
+  }
+  std::erase_if(all, [](const Incident& one) { return one.expiry; });
+  // An incident whose rows the log keeps may be open for weeks. It must not set another one back.
+  const auto harms = [](const Incident& one) { return !one.end && SpoilsNewest(one); };
+  if (std::ranges::any_of(all, harms)) std::erase_if(all, std::not_fn(harms));
+  const auto ended = [](const Incident& incident) {
+    return incident.end ? incident.end->index : UINT64_MAX;
+  };
+  const Incident last = std::ranges::max(all, {}, ended);
+  std::erase_if(all, [&](const Incident& incident) {
+    return ended(incident) < std::min(last.index, ended(last));
+  });
+  if (last.end) {
+    RETURN_IF_ERROR(ConfirmOldMoment(handle, *EarliestIncident(all)));
+  } else {
+    std::erase_if(all, [](const Incident& incident) { return incident.end.has_value(); });
+  }
+  return EarliestIncident(all)->last_good_index;
+}
+
+Result<Msg> DescribeChoices(const client::LogHandle& handle, const std::vector<Incident>& open) {
+  const Incident& first = *EarliestIncident(open);
+  ASSIGN_OR_RETURN(const Msg left_out, LeftOutAfter(handle, first.last_good_index));
+  Msg text;
+  for (const Incident& incident : open) {
+    text += AlarmMsg(IncidentAlarm(incident)) + "\n";
+  }
+  text += Msg("--as-of last-good gives the state of {}.", {MomentMsg(first.last_good_time_us)});
+  text += "\n  " + left_out;
+  text += "\n" + Msg("--as-of newest gives everything that was recorded.");
+  return text + "\n  " + Msg("It leaves out what was deleted or overwritten.");
+}
+
+Status AddKeptRows(const client::LogHandle& handle, uint64_t index, std::vector<Msg>* notes) {
+  ASSIGN_OR_RETURN(const IncidentsNode at, FindIncidentsNode(handle));
+  index = std::min(index, at.newest);
+  if (index == 0) return {};
+  ASSIGN_OR_RETURN(
+      const IncidentBook book,
+      client::ReadIncidentBook(at.inquiry.node.get(), handle.log(), restore::AtIndex(index)));
+  for (const Incident& one : book.Open()) {
+    if (one.kind != IncidentKind::kRowsVanished || one.held == 0) continue;
+    std::vector<std::string> packages = one.examples;
+    if (one.packages > packages.size()) packages.emplace_back("…");
+    notes->push_back(
+        Msg("The log has kept {} {row|rows} of {} that the database had lost (incident {}). They "
+            "come back too. It concerns {} {package|packages} ({}).",
+            {one.held, Join(one.tables, ", "), one.id, one.packages,
+             packages.empty() ? "-" : Join(packages, ", ")}));
+  }
+  return {};
+}
+
+Status RequireChoice(const client::LogHandle& handle, const std::string& as_of) {
+  if (!as_of.empty()) return {};
+  ASSIGN_OR_RETURN(const std::vector<Incident> open, OpenIncidents(handle));
+  if (open.empty()) return {};
+  const Result<Msg> choices = DescribeChoices(handle, open);
+  handle.audience()->Note(choices.ok() ? *choices : Msg("warning: {}", {choices.status().what()}));
+  return {Code::kPrecondition,
+          Msg("incident {} is open, so the newest state may be damaged", {open.front().id}),
+          Msg("choose with --as-of last-good or --as-of newest")};
+}
+
+Status CheckPromotion(const client::LogHandle& handle, const std::string& as_of) {
+  if (as_of.empty()) return RequireChoice(handle, as_of);
+  ASSIGN_OR_RETURN(const std::vector<Incident> open, OpenIncidents(handle));
+  const bool held = std::ranges::any_of(open, [](const Incident& one) { return one.index != 0; });
+  if (held == (as_of == kLastGood)) return {};
+  if (held) {
+    return {Code::kPrecondition,
+            Msg("the warm copies stay at the last good moment while an incident is open"),
+            Msg("kembarctl incident close {} --reason TEXT", {open.front().id})};
+  }
+  return {Code::kPrecondition, Msg("no incident holds the warm copies at a last good moment"),
+          Msg("restore into a new database and directory with --as-of last-good")};
+}
+
+Status RebuildDamagedIndexes(const client::LogHandle& handle, const std::string& dsn,
+                             const std::set<TableName>& tables) {
+  if (tables.empty()) return {};
+  ASSIGN_OR_RETURN(const std::shared_ptr<client::NodeStubs> node, handle.Reader());
+  ASSIGN_OR_RETURN(const IncidentBook book, client::ReadIncidentBook(node.get(), handle.log(), {}));
+  std::set<std::string> damaged;
+  for (const Incident& incident : book.Open()) {
+    if (incident.kind != IncidentKind::kRowsVanished) continue;
+    damaged.insert(incident.tables.begin(), incident.tables.end());
+  }
+  for (const TableName& table : tables) {
+    if (!damaged.contains(table.Display())) continue;
+    ASSIGN_OR_RETURN(const auto connection, postgres::OpenForOperator(dsn));
+    RETURN_IF_ERROR(restore::FindNames(connection.get()));
+    RETURN_IF_ERROR(connection->Execute("REINDEX TABLE " + postgres::QuoteTable(table)));
+    handle.audience()->Note(
+        Msg("The indexes of the damaged table {} were rebuilt.", {table.Display()}));
+  }
+  return {};
+}
+
+Status EndIncident(const client::LogHandle& handle, const Incident& incident,
+                   const std::string& reason) {
+  if (incident.index == 0) {
+    RETURN_IF_ERROR(
+        handle.Put(kNoPackage, IncidentItem(incident), EncodeIncident(incident)).status());
+  }
+  const std::string end = EncodeIncidentEnd({.by = client::Actor(), .reason = reason});
+  return handle.Put(kNoPackage, IncidentEndItem(incident), end).status();
+}
+
+Status EndIncidents(const client::LogHandle& handle, const std::string& reason) {
+  ASSIGN_OR_RETURN(const std::vector<Incident> open, OpenIncidents(handle));
+  for (const Incident& incident : open) RETURN_IF_ERROR(EndIncident(handle, incident, reason));
+  return {};
+}
+
+}  // namespace kembar::admin

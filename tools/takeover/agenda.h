@@ -1,0 +1,128 @@
+// SPDX-License-Identifier: Apache-2.0
+// agenda.h — decides whether a takeover would work on this server, and what it would do.
+//
+// Pure.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "node/service/finding.h"
+#include "replicator/base/status.h"
+#include "tools/target/occupant.h"
+#include "tools/write_rows/migration.h"
+
+namespace kembar::admin {
+
+struct ExtensionFacts {
+  std::vector<std::string> missing = {};     // this server does not have them
+  std::vector<std::string> not_agreed = {};  // only a superuser may create them
+  std::vector<std::pair<std::string, std::string>> refused = {};  // each with the server's reason
+};
+
+// A file system that gets files.
+struct DiskFacts {
+  std::string dir;
+  uint64_t device = 0;
+  uint64_t files = 0, bytes = 0;  // that it must take
+  uint64_t free_files = UINT64_MAX, free_bytes = 0;
+};
+
+struct DatabaseFacts {
+  std::string name;
+  int office_version = 0, oldest_version = 0;  // as in DatabaseCopy
+  uint64_t bytes = 0;                          // an estimate; 0: not known
+  std::vector<std::string> incomplete = {};    // tables that the agent had not read completely
+  uint64_t complete_at = 0;                    // a record at which it had; 0: none
+  restore::Unknowns unknowns = {};
+  std::vector<Msg> not_captured = {};  // what the agent has said about such tables
+
+  Status trouble = {};  // why the server cannot be used at all; then the rest is not known
+  int version = 0;
+  bool can_be_recorded = true;  // its settings allow that
+  bool can_be_restarted = false;
+  std::vector<Msg> stopping_settings = {};  // SPSE could save nothing with them
+  std::optional<uint64_t> free_bytes = {};
+  uint64_t device = 0;  // of its disk; 0: not known
+  ExtensionFacts extensions = {};
+  std::string missing_locale = {};
+  std::vector<std::string> shared_roles = {}, powerful_roles = {};  // as in RolePlan
+  Occupant occupant = Occupant::kNone;
+  Status refusal = {};        // says who has it, if it is in use
+  bool can_set_aside = true;  // false: PostgreSQL itself needs the occupant
+  uint64_t sessions = 0;      // of other programs in the occupant
+  uint64_t prepared = 0;      // its prepared transactions, which prevent a new name
+  std::string standby = {};   // the warm standby; empty: there is none
+};
+
+struct DirectoryFacts {
+  std::string dir;
+  std::string office_dir = {};  // where the office had its files; empty: not known
+  Status trouble = {};          // why the directory cannot be used
+  bool warm = false;
+  uint64_t files = 0, lacking_bytes = 0;
+  std::vector<DiskFacts> disks = {};
+  std::string in_the_way = {};  // a link or a mount where the log has a file or a directory
+  Occupant occupant = Occupant::kNone;
+  Status refusal = {};  // says who has it, if it is in use or shared
+  bool shared = false;  // it is the very folder that the office's agent reads, or has read last
+  uint64_t other_files = 0;
+  std::string owner = {};         // who gets the files; empty: the user who types the command
+  std::string missing_user = {};  // the usual owner, if this machine does not have him
+  bool can_add_user = false;
+  std::vector<std::string> other_missing_users = {};
+  std::vector<std::string> other_sources = {};  // further captured directories
+};
+
+struct TakeoverFacts {
+  std::string site;
+  std::vector<std::string> lost = {};  // the sites that are left out
+  std::string leaving = {};            // the primary site that hands over; empty: none does
+  bool switches = false;               // the primary site changes, or a site is left out
+  bool waits = false;                  // for the last row and file of the old agent
+  bool starts_agent = false;
+  bool no_start = false;  // the operator has said that no service is to be started
+  bool accept_loss = false;
+  bool lacks_notifier = false;
+  // The command that writes the options which follow it into takeover.toml, and checks again.
+  std::string remember = "kembarctl takeover --dry-run --remember";
+  std::vector<std::string> unfinished_sources = {};  // their first copy is not finished
+  std::optional<DatabaseFacts> database = {};
+  std::optional<DirectoryFacts> directory = {};
+  std::vector<Status> agent_lacks = {};  // why no agent could record here
+  Status foreign_agent = {};             // agent.toml belongs to another office
+};
+
+struct PlannedStep {
+  std::string name;  // for programs
+  Msg text;          // empty: there is nothing to do
+};
+
+struct TakeoverPlan {
+  std::vector<PlannedStep> steps;
+  std::vector<Check> lacks;
+  std::vector<Msg> warnings;
+  bool may_lose_rows = false;  // a lack or a warning says that tables may not come back
+};
+
+// The names of the steps, in their order.
+inline constexpr char kFailoverStep[] = "failover", kDatabaseStep[] = "database",
+                      kFilesStep[] = "files", kCompareStep[] = "compare",
+                      kConfigurationStep[] = "configuration", kSourcesStep[] = "sources",
+                      kAgentStep[] = "agent";
+
+// The name of the lack that the first copy of a folder is not finished.
+inline constexpr char kFirstCopyOfFiles[] = "first-copy";
+
+TakeoverPlan PlanTakeover(const TakeoverFacts& facts);
+
+// The numbered steps and the warnings of a plan, for people. `done` names steps that have ended.
+Msg TakeoverPlanText(const TakeoverPlan& plan, const std::map<std::string, std::string>& done);
+// Each lack with its hint.
+Msg LacksText(const std::vector<Check>& lacks);
+
+}  // namespace kembar::admin

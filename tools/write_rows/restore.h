@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: Apache-2.0
+// restore.h — restores a whole database from a log, as of a transaction boundary of the source, in
+// one database transaction.
+//
+// Rows come first, in any order; then indexes, constraints and triggers. An object or a row that
+// the server refuses does not stop the others: it is reported.
+//
+// Thread-safety: functions use the reader and the connection they are given.
+#pragma once
+
+#include <set>
+#include <string>
+
+#include "tools/write_rows/owners.h"
+#include "tools/write_rows/row_writer.h"
+
+namespace kembar::restore {
+
+struct RestoreOptions {
+  std::string dsn;
+  v1::AsOf as_of;
+  std::string source;         // empty: the newest source
+  bool roles = false;         // also creates roles, and sets owners and privileges
+  bool trust_schema = false;  // allows a role that CheckRole refuses
+  OnRefused on_refused;
+  // A sink will continue to write. So owners, privileges, FORCE ROW LEVEL SECURITY and the margin
+  // of the sequences are applied only when the standby is promoted.
+  bool standby = false;
+  MadeRoles made_roles = {};  // with `roles`
+};
+
+struct Restored {
+  Boundary boundary;
+  RowCounts rows;
+  uint64_t sequences = 0;
+  uint64_t large_objects = 0;
+  std::set<TableName> incomplete;  // tables that the agent had not read completely
+};
+
+// Restores into an empty database. After any failure, the database is unchanged.
+Result<Restored> RestoreDatabase(LogReader* log, const RestoreOptions& options,
+                                 const OnProgress& progress);
+
+// Checks that the schemas to restore are empty. kExists: the error names what they hold.
+Status CheckEmpty(postgres::Connection* connection, const Captured& captured);
+
+// Fills the database inside the caller's transaction, and counts what it wrote. Afterwards the
+// connection finds names without a schema (objects.h).
+Result<Restored> FillDatabase(postgres::Connection* connection, LogReader* log,
+                              const Captured& captured, const RestoreOptions& options,
+                              const OnProgress& progress);
+
+}  // namespace kembar::restore
