@@ -9,6 +9,7 @@
 #include "replicator/base/time.h"
 #include "replicator/log/record.h"
 #include "replicator/log/record_time.h"
+#include "replicator/schema/other_data.h"
 #include "tools/client/incident_book.h"
 #include "tools/client/needs.h"
 #include "tools/incidents/expiry.h"
