@@ -116,8 +116,8 @@ Status ProgressJobs::Flush() {
   const int64_t asked_us = context_->writer->flush_us();
   if (asked_us == 0) return {};
   if (std::exchange(flush_us_, asked_us) != asked_us) jobs_.WantAllReadings();
-  const bool done = !jobs_.OwesReading() && !schema_.HasDump() && state_.pending.empty() &&
-                    stats_.caught_up_us >= asked_us + kWrittenUs;
+  const bool done = !jobs_.OwesReading() && !schema_.OwesDumpSince(asked_us) &&
+                    state_.pending.empty() && stats_.caught_up_us >= asked_us + kWrittenUs;
   if (done) RETURN_IF_ERROR(stream_.WaitIdle());
   context_->writer->Flushed(asked_us, done ? 0 : 1 + stats_.lag_bytes + state_.pending.size());
   return {};

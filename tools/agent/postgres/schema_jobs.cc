@@ -152,18 +152,21 @@ Status SchemaJobs::TakeSchema() {
   for (const v1::Draft& draft : drafts) RETURN_IF_ERROR(batches_.AddParts(draft.payload()));
   RETURN_IF_ERROR(batches_.Flush());
   for (v1::Draft& draft : drafts) batches_.Add(std::move(draft));
-  if (texts.ok()) Confirm(dump_began_us_);
+  if (texts.ok()) Confirm(recorded_dump_us_ = dump_began_us_);
   return batches_.Flush();
 }
 
 // Notes the result of pg_dump. Returns false if it should run again, because the cause is
 // temporary, such as a lock. The first few such failures raise no alarm.
 bool SchemaJobs::NoteSchema(const Status& status) {
+  constexpr int kTornDumpsMax = 30;  // then the alarm names what keeps changing
   // A migration has torn the dump. That is no fault, and rows must not be copied without their SQL.
   if (status.code() == Code::kDiverged) {
     LogInfo("source={} the dump is repeated: {}", source_, status.ToString());
+    if (++torn_dumps_ >= kTornDumpsMax) stats_.schema_trouble = status.ToString();
     return false;
   }
+  torn_dumps_ = 0;
   dump_failures_ = status.ok() ? 0 : dump_failures_ + 1;
   if (!status.ok()) LogWarning("source={} the dump failed: {}", source_, status.ToString());
   if (status.code() == Code::kUnavailable && dump_failures_ < kDumpsMax) return false;

@@ -31,6 +31,8 @@ class SchemaJobs : public SessionPart {
   Status TakeSchema();
   bool HasPublished() const;
   bool HasDump() const { return schema_dump_.valid(); }
+  // On a slow server one dump follows the other. The first one since this time is enough.
+  bool OwesDumpSince(int64_t time_us) const { return HasDump() && recorded_dump_us_ < time_us; }
   bool CanTakeSchema() const;
 
   // schema_watch.cc
@@ -72,6 +74,8 @@ class SchemaJobs : public SessionPart {
   std::future<Result<bool>> publishing_;  // an attempt to publish tables that are in use
   size_t publish_attempts_ = 0;
   int dump_failures_ = 0;         // consecutive failures of pg_dump
+  int64_t recorded_dump_us_ = 0;  // when the last dump that was recorded had begun
+  int torn_dumps_ = 0;            // in a row
   SchemaDump schema_dump_;        // a dump that runs between snapshots
   bool schema_outdated_ = false;  // the log has a newer schema than schema_dump_
   std::string sql_tables_;        // the payload of schema/tables in the log
