@@ -103,7 +103,7 @@ rocksdb::DBOptions OptionsOf(const RocksDatabaseOptions& options) {
   db.max_open_files = options.open_files_max;
   // Files of many items have no such id, and a file that stands in for a lost one has another.
   db.verify_sst_unique_id_in_manifest = false;
-#if ROCKSDB_MAJOR * 100 + ROCKSDB_MINOR >= 805
+#if ROCKSDB_MAJOR * 100 + ROCKSDB_MINOR >= 806
   db.compaction_verify_record_count = false;  // a rescued table lacks the entries of its bad blocks
 #endif
   // Without a write-ahead log, the index's saved progress must never be ahead of its entries.

@@ -7,6 +7,7 @@
 #include "node/service/clock.h"
 #include "node/view/newest_report.h"
 #include "replicator/base/utf8.h"
+#include "replicator/health/exclusions.h"
 #include "replicator/health/gaps.h"
 #include "replicator/health/incident_alarms.h"
 #include "replicator/health/reports.h"
@@ -35,10 +36,10 @@ constexpr char kCanaryItem[] = "document/.kembar-canary";
 static_assert(std::string_view(kCanaryItem).ends_with(kCanaryFile));
 
 // The items that this fold reads.
-constexpr const char* kPrefixes[] = {kProgressPrefix,     kStandbyPrefix,  kTroublePrefix,
-                                     kRetiredPrefix,      kIdentityPrefix, kDrillPrefix,
-                                     kAcknowledgedPrefix, kCanaryItem,     kReadinessPrefix,
-                                     kIncidentItems,      kArchivePrefix,  kWriterPrefix};
+constexpr const char* kPrefixes[] = {
+    kProgressPrefix, kStandbyPrefix,      kTroublePrefix, kRetiredPrefix,   kIdentityPrefix,
+    kDrillPrefix,    kAcknowledgedPrefix, kCanaryItem,    kReadinessPrefix, kIncidentItems,
+    kArchivePrefix,  kWriterPrefix,       kOfficePrefix};
 
 // The institution of the person who has appended as `source`. Empty: that is not a person.
 std::string InstitutionOfPerson(std::string_view source) {
@@ -102,6 +103,13 @@ void TakeReadiness(const Record& record, DrillsSeen* drills) {
   if (record.kind != RecordKind::kPut || drills->unready.size() >= kCapturesMax) return;
   const auto lacks = DecodeReadiness(std::string_view(record.payload).substr(0, kTroubleBytesMax));
   if (!lacks.empty()) drills->unready[site] = Shortened(lacks.front());
+}
+
+void TakeExclusions(const Record& record, std::map<std::string, Alarm>* notes) {
+  const std::string source = record.item.substr(sizeof kOfficePrefix - 1);
+  notes->erase(source);
+  if (notes->size() >= kCapturesMax) return;
+  if (auto note = ExclusionNote(record.payload, source)) (*notes)[source] = *std::move(note);
 }
 
 void TakeArchive(const Record& record, std::map<std::string, ArchiveReport>* archives) {
@@ -222,6 +230,7 @@ void Sources::Take(const Record& record, Log* state) const {
   }
   if (record.item.starts_with(kAcknowledgedPrefix)) return TakeAcknowledgement(record, state);
   if (record.item.starts_with(kReadinessPrefix)) return TakeReadiness(record, &state->drills);
+  if (record.item.starts_with(kOfficePrefix)) return TakeExclusions(record, &state->excluded);
   if (record.item.starts_with(kArchivePrefix)) return TakeArchive(record, &state->archives);
   if (record.item.starts_with(kStandbyPrefix) ||
       record.item.starts_with(std::string(kRetiredPrefix) + kStandbyPrefix)) {
@@ -279,6 +288,8 @@ std::vector<SourceSeen> Sources::Of(const std::string& log, StatusTime now) cons
     // The primary's clock may be ahead of this one, or may have been.
     seen.silent_ms =
         std::max<int64_t>({(now.wall_us - seen.time_us) / 1'000, now.mono_ms - source.read_ms, 0});
+    if (known->second.excluded.contains(name))
+      seen.alarms.push_back(known->second.excluded.at(name));
     const auto of_log = raised_.find(log);
     if (of_log == raised_.end() || !of_log->second.contains(name)) continue;
     const Raised& raised = of_log->second.at(name);

@@ -82,6 +82,7 @@ class Sources final : public Fold {
     Applied applied;
     std::map<std::string, Source> sources;
     std::map<std::string, Standby> standbys;
+    std::map<std::string, Alarm> excluded;  // by source
     DrillsSeen drills;
     DrillBook drill_book;
     std::map<std::string, ArchiveReport> archives;

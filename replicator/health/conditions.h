@@ -167,6 +167,7 @@ enum class Condition : uint8_t {
   kUpdatesFail,
   kHistoryGap,
   kDeletionsUnseen,
+  kExcluded,
   kAuditDifferences,
   kAuditLate,
   // kembar-agent raises these about a warm standby (a database or a directory).

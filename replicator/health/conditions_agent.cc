@@ -111,6 +111,8 @@ constexpr ConditionInfo kAgentRows[] = {
                   "concerns {}. If SPSE has not deleted "
                   "them, bring each back on its server ({})"),
             Words("ask whether SPSE has deleted them; if not, type the command for each package"))),
+    AsNote(Row(kExcluded, "excluded", kWarning, 0, Words("the configuration leaves out {}"),
+               Words("if SPSE needs them, change include or exclude in agent.toml"))),
     Row(kAuditDifferences, "audit-differences", kCritical, 0,
         Words("the last audit found {} {difference|differences}"),
         Words("see the agent's journal; the next audit shows whether they are repaired")),

@@ -274,6 +274,7 @@ constexpr Meaning kRows[] = {
     {kHistoryGap, Words("The log has today's state of the database again. It lacks the steps in "
                         "between, so a moment in that time cannot be restored.")},
     {kDeletionsUnseen},
+    {kExcluded},
     {kAuditDifferences},
     {kAuditLate,
      Words("Once a day, the agent compares all that SPSE has with the log, and corrects the log. "

@@ -38,6 +38,8 @@ struct PastQuery {
   uint64_t as_of = 0;
   bool older = false;  // also the versions before the newest one
   bool with_payload = false;
+  bool living = false;  // deleted items may be left out, which is faster
+  bool strict = false;  // a tool that has skipped a damaged version ends with kCorrupt
 };
 
 class LogPast {

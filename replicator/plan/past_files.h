@@ -4,14 +4,14 @@
 // Pure.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
-#include <functional>
-#include <map>
 #include <string>
 #include <unordered_set>
 #include <utility>
 #include <vector>
 
+#include "replicator/plan/file_version.h"
 #include "replicator/plan/shortfall.h"
 #include "replicator/schema/attachment.h"
 #include "replicator/schema/document.h"
@@ -19,13 +19,6 @@
 #include "replicator/schema/percent.h"
 
 namespace kembar {
-
-// One content that a path has had, from the record `index` up to the record `until`.
-struct PastContent {
-  uint64_t index = 0, until = 0;
-  Document document;
-};
-using PastContents = std::vector<PastContent>;  // the newest first
 
 // Finds the contents of files, and collects the commands that bring them back.
 class PastFiles {
@@ -42,18 +35,14 @@ class PastFiles {
       }));
     }
     if (asked_ >= kPastFilesAskedMax && !names_.contains(IdOfName(item))) return contents;
-    std::map<uint64_t, std::string, std::greater<>> payloads;
+    std::vector<PastVersion> versions;
     const PastQuery query{"", item, last_, /*older=*/true, /*with_payload=*/true};
     RETURN_IF_ERROR(log_->Versions(query, [&](const PastVersion& one) {
-      if (one.item == item) payloads[one.index] = one.payload;
+      if (one.item == item) versions.push_back(one);
       return true;
     }));
-    uint64_t until = last_;
-    for (const auto& [index, payload] : payloads) {
-      Result<Document> document = DecodeDocument(payload);  // a deletion has none
-      if (document.ok()) contents.push_back({index, until, *std::move(document)});
-      until = index - 1;
-    }
+    contents = ContentsOf(std::move(versions));
+    if (!contents.empty()) contents.front().until = std::min(contents.front().until, last_);
     return contents;
   }
 

@@ -6,7 +6,6 @@
 #include <set>
 #include <utility>
 
-#include "replicator/health/reports.h"
 #include "replicator/log/record.h"
 #include "replicator/plan/past_files.h"
 #include "replicator/schema/attachment.h"
@@ -149,18 +148,32 @@ class SpoilFinder {
     return rows;
   }
 
+  Result<std::vector<StatedFile>> StatedAt(const NeededDocument& document, uint64_t index) const {
+    ASSIGN_OR_RETURN(const std::vector<Attachment> rows, RowsOfFile(document, index));
+    std::vector<StatedFile> stated(rows.size());
+    std::ranges::transform(rows, stated.begin(), &Attachment::stated);
+    return stated;
+  }
+
   // Leaves the contents that are whole, and are what the rows state at this record.
   Result<PastContents> Fitting(PastContents contents, const NeededDocument& document,
                                uint64_t index) const {
     if (contents.empty()) return contents;
-    ASSIGN_OR_RETURN(const std::vector<Attachment> rows, RowsOfFile(document, index));
+    ASSIGN_OR_RETURN(const std::vector<StatedFile> stated, StatedAt(document, index));
     std::erase_if(contents, [&](const PastContent& content) {
-      const auto differs = [&content](const Attachment& row) {
-        return IsLack(CompareWithStated(content.document, row.stated));
-      };
-      return broken_.contains(content.index) || std::ranges::any_of(rows, differs);
+      return broken_.contains(content.index) || MismatchOf(content.document, stated) != Flaw::kNone;
     });
     return contents;
+  }
+
+  // The record of the content that a restore as of `index` takes; 0: there is none.
+  Result<uint64_t> Chosen(const PastContents& all, const NeededDocument& document,
+                          uint64_t index) const {
+    if (all.size() < 2) return all.empty() ? 0 : all.front().index;
+    ASSIGN_OR_RETURN(const auto stated, StatedAt(document, std::min(index, rows_to_)));
+    ASSIGN_OR_RETURN(const Transit transit,
+                     FindTransit(log_, index, scope_.later_is_suspect && index == scope_.as_of));
+    return ChooseVersion(all, stated, transit)->index;
   }
 
   Result<bool> IsLost(const NeededDocument& document, uint64_t index) const {
@@ -180,10 +193,7 @@ class SpoilFinder {
     ASSIGN_OR_RETURN(const PastContents all, files_->Of(document.item));
     ASSIGN_OR_RETURN(const PastContents fitting, Fitting(all, document, rows_to_));
     if (fitting.empty()) return FindEarlierRows(document);
-    // A restore takes the newest content until its moment, or else the first one after it.
-    const auto until_then = std::ranges::find_if(
-        all, [this](const PastContent& one) { return one.index <= scope_.as_of; });
-    const uint64_t restored = until_then == all.end() ? all.back().index : until_then->index;
+    ASSIGN_OR_RETURN(const uint64_t restored, Chosen(all, document, scope_.as_of));
     if (std::ranges::count(fitting, restored, &PastContent::index) != 0) return true;
     // The file had this content before the moment, so that is what was promised.
     if (restored <= safe_ && fitting.front().index < restored) return false;
@@ -332,9 +342,10 @@ class SpoilFinder {
       const auto now = now_.find(name);
       const bool is_whole_now = now != now_.end() && !IsLack(now->second.flaw);
       if (is_whole_now && !IsLack(document.flaw) && now->second.index == document.index) continue;
-      ASSIGN_OR_RETURN(PastContents fitting, files_->Of(document.item));
-      ASSIGN_OR_RETURN(fitting, Fitting(std::move(fitting), document, rows_.as_of));
-      if (fitting.size() > 1 && fitting.front().index > rows_.as_of) {
+      ASSIGN_OR_RETURN(const PastContents all, files_->Of(document.item));
+      ASSIGN_OR_RETURN(const PastContents fitting, Fitting(all, document, rows_.as_of));
+      ASSIGN_OR_RETURN(const uint64_t chosen, Chosen(all, document, rows_.as_of));
+      if (!fitting.empty() && fitting.front().index != chosen) {
         keep.insert(document.item);
         const bool is_restored =
             fitting.front().index <= scope_.as_of && scope_.as_of <= fitting.front().until;
@@ -410,18 +421,7 @@ Status ForgetLeftByRows(LogPast* log, uint64_t safe, uint64_t as_of, LateChanges
 
 // The last record before which all rows have arrived. On a thin line that is long after the moment.
 Result<uint64_t> RowsArrivedTo(LogPast* log, uint64_t as_of) {
-  std::optional<int64_t> until_us;
-  const PastQuery query{kNoPackage, kProgressPrefix, as_of, /*older=*/false, /*with_payload=*/true};
-  RETURN_IF_ERROR(log->Versions(query, [&until_us](const PastVersion& one) {
-    CarriedReports reports = DecodeCarriedReports(one.item, one.payload);
-    reports[ParseItem(one.item).key] = DecodeCaptureReport(one.payload).value_or(CaptureReport());
-    for (const auto& [source, report] : reports) {
-      if (!source.starts_with(kDatabaseSources)) continue;
-      const int64_t its_us = std::min(report.until_us, one.time_us - report.behind_ms * 1'000);
-      until_us = std::max(until_us.value_or(0), its_us);
-    }
-    return true;
-  }));
+  ASSIGN_OR_RETURN(const std::optional<int64_t> until_us, RowsArrivedUntil(log, as_of));
   return until_us ? log->IndexAt(*until_us, as_of) : Result<uint64_t>(as_of);
 }
 

@@ -72,6 +72,7 @@ struct ShortfallScope {
   uint64_t last = 0;                      // the last record from which a restore can take a file
   int64_t safe_until_us = 0;              // 0: not known, so the reports in the log tell
   std::vector<std::string> lacking = {};  // packages that lack a document there, or at EndBeforeCut
+  bool later_is_suspect = false;          // no file is restored in a later version
 };
 // It never fails, because a damaged record must not prevent a takeover.
 Shortfall FindShortfall(LogPast* log, const ShortfallScope& scope, const PastCaptures& copies);

@@ -25,7 +25,7 @@ inline Canary LookAtCanary(const Tree& tree, const KnownFiles& known) {
   const Result<FileFacts> file = tree.Stat(kCanaryFile);
   if (!file.ok()) return Canary::kGone;
   if (file->mtime_ns + kCoarseNs < in_log->second.mtime_ns) return Canary::kOlder;
-  const bool same = file->size == in_log->second.size && file->mtime_ns == in_log->second.mtime_ns;
+  const bool same = file->size == in_log->second.size && HasTime(*file, in_log->second.mtime_ns);
   return same ? Canary::kSame : Canary::kOther;
 }
 

@@ -64,30 +64,8 @@ Status ForEachDocument(client::NodeStubs* node, const std::string& log, const v1
                        const Listing& listing, const std::function<void(PlacedDocument)>& each,
                        std::vector<Trouble>* unreadable);
 
-// Documents that rows refer to at some moment, but that did not exist in the log at that moment. An
-// application writes first the file and then the row, and Kembar captures them separately. So a
-// document may be recorded a little later than its row, or may already be deleted.
-struct Referenced {
-  // The version nearest to `as_of`: the newest one before it, or else the oldest one after it.
-  std::vector<PlacedDocument> documents;
-  // Documents without any version in the log, and numbers that lead to no document. The path of
-  // such a number is "attachment/TABLE/NUMBER".
-  std::vector<Trouble> dangling;
-  // Documents whose size or hash is not what the application states. They are restored as they are.
-  std::vector<Trouble> differing = {};
-  // The packages whose rows lead to a document, by the id of its item.
-  std::unordered_map<NameId, std::vector<std::string>> packages = {};
-};
-
-// Finds the documents that the rows of `packages` (empty: all rows) lead to at `as_of`, and that
-// are not in `living`, the documents of these packages. Adds them to `living` if they were there at
-// that moment, in another package. If a restore writes all documents that this returns, the only
-// missing files are those in `dangling`. If `as_of` cuts a transaction, the rows at
-// `end_before_cut` count too, and files are compared with what those state.
-Result<Referenced> FindReferenced(client::NodeStubs* node, const std::string& log,
-                                  const v1::AsOf& as_of, const std::vector<std::string>& packages,
-                                  std::vector<PlacedDocument>* living,
-                                  std::optional<uint64_t> end_before_cut = {});
+// Returns the path that a document's item contains. If it contains only a hash, returns the item.
+std::string PathOfItem(const std::string& item);
 
 using client::Fetcher, client::Nodes;
 

@@ -26,7 +26,7 @@ Known KnownFrom(const std::string& package, const Document& document, int64_t un
 }
 
 bool IsAsKnown(const Known& known, const FileFacts& facts) {
-  return known.size == facts.size && known.mode == facts.mode && known.mtime_ns == facts.mtime_ns;
+  return known.size == facts.size && known.mode == facts.mode && HasTime(facts, known.mtime_ns);
 }
 
 bool MayBeRewritten(const Known& known, const FileFacts& facts) {

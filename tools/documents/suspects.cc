@@ -18,7 +18,7 @@ int64_t LikenessOfPaths(const std::string& a, const std::string& b) {
 }  // namespace
 
 bool HasSizeAndTime(const Known& known, const FileFacts& facts) {
-  return known.size == facts.size && known.mtime_ns == facts.mtime_ns;
+  return known.size == facts.size && HasTime(facts, known.mtime_ns);
 }
 
 ContentVerdict JudgeContent(const ContentEvidence& evidence) {

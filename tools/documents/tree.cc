@@ -119,6 +119,17 @@ bool IsBelow(const std::string& path, const std::string& directory) {
          (path.starts_with(directory) && path[directory.size()] == '/');
 }
 
+bool HasTime(const FileFacts& facts, int64_t mtime_ns) {
+  // These are the steps of ext4, NTFS, some network disks, exFAT, ext3 and FAT.
+  constexpr int64_t kStepsNs[] = {1,          100,           1'000,        1'000'000,
+                                  10'000'000, 1'000'000'000, 2'000'000'000};
+  return std::ranges::any_of(kStepsNs, [&](int64_t step) {
+    return facts.ctime_ns % step == 0 && (step == 1 || facts.ctime_ns != 0) &&
+           facts.mtime_ns % step == 0 && facts.mtime_ns <= mtime_ns &&
+           mtime_ns < facts.mtime_ns + step;
+  });
+}
+
 bool IsOwnFile(const std::string& path) { return FileName(path).starts_with(".kembar-"); }
 
 std::string ShortPath(const std::string& path) {

@@ -59,6 +59,8 @@ struct FileFacts {
   uint32_t group = 0;
   bool operator==(const FileFacts&) const = default;
 };
+// Whether the file has this mtime, as exactly as its disk can keep it. Its ctime shows how exactly.
+bool HasTime(const FileFacts& facts, int64_t mtime_ns);
 
 struct TreeScan {
   std::unordered_map<std::string, FileFacts> files;  // by path

@@ -9,7 +9,9 @@
 #include "replicator/schema/percent.h"
 #include "tools/kembarctl/commands.h"
 #include "tools/past/log_reader.h"
+#include "tools/plan/ask.h"
 #include "tools/plan/cut.h"
+#include "tools/plan/incidents.h"
 #include "tools/write_files/restore.h"
 
 namespace kembar::admin {
@@ -145,7 +147,7 @@ FileState StateOf(const std::set<FileState>& files) {
 }
 
 // The packages under which a file is reported: its own, and those whose rows lead to it.
-std::set<std::string> PackagesOfFile(const FileFinding& file, const documents::Referenced& led) {
+std::set<std::string> PackagesOfFile(const FileFinding& file, const Referenced& led) {
   std::set<std::string> packages;
   if (IsPlainPath(file.path)) {
     const auto found = led.packages.find(IdOfName(DocumentItem(EncodePath(file.path))));
@@ -155,7 +157,7 @@ std::set<std::string> PackagesOfFile(const FileFinding& file, const documents::R
   return packages;
 }
 
-Json FindingsJson(const std::vector<FileFinding>& findings, const documents::Referenced& led) {
+Json FindingsJson(const std::vector<FileFinding>& findings, const Referenced& led) {
   std::map<std::string, std::set<FileState>> states;  // package -> its files' states
   std::map<std::string, Json> files;                  // those that are not identical
   Json json = {{"identical", 0},
@@ -203,8 +205,37 @@ void Judge(const DocumentsOfMoment& found, std::vector<FileFinding>* findings) {
   }
 }
 
+// A restored folder has the version that fits the row. SPSE's own folder has the newest one.
+Result<DocumentsOfMoment> DocumentsToCompare(Context* context, const std::string& dir) {
+  ASSIGN_OR_RETURN(const std::vector<std::string> packages, context->Packages());
+  ASSIGN_OR_RETURN(const v1::AsOf as_of, context->AsOf());
+  ASSIGN_OR_RETURN(DocumentsOfMoment found, ListFilesOfPlan(context->handle, as_of, packages,
+                                                            context->selected.as_of == kLastGood));
+  Referenced& referenced = found.referenced;
+  if (const size_t in_vain = referenced.dangling.size() + referenced.differing.size();
+      in_vain > 0) {
+    Note(
+        Msg("Warning: {} {file|files} that rows lead to {is|are} not in the log, or {differs from "
+            "its row|differ from their rows}.",
+            {CountMsg(in_vain)}));
+  }
+  if (referenced.passed_over.empty()) return found;
+  ASSIGN_OR_RETURN(const documents::Tree tree, documents::Tree::Open(dir));
+  std::map<std::string, const documents::PlacedDocument*> living;
+  for (const auto& one : referenced.passed_over) living[one.document.path] = &one;
+  std::erase_if(referenced.documents,
+                [&](const auto& one) { return living.contains(one.document.path); });
+  for (documents::PlacedDocument& placed : found.documents) {
+    if (!living.contains(placed.document.path)) continue;
+    const Result<documents::FileFacts> facts = tree.Stat(placed.document.path);
+    if (!facts.ok() || !documents::LooksRestored(*facts, placed.document))
+      placed = *living.at(placed.document.path);
+  }
+  return found;
+}
+
 Result<Answer> RunCompareDocuments(Context* context, const CompareOptions& options) {
-  ASSIGN_OR_RETURN(const DocumentsOfMoment found, context->Documents());
+  ASSIGN_OR_RETURN(const DocumentsOfMoment found, DocumentsToCompare(context, options.dir));
   ASSIGN_OR_RETURN(
       std::vector<FileFinding> findings,
       documents::CompareDocuments(found.documents, options.dir, context->selected.packages.empty(),

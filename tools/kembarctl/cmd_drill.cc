@@ -30,6 +30,12 @@ Layout ShowDrills() {
   return [table](const Json& drills) { return table(ListOf(drills, WithKindInResult)); };
 }
 
+Json DrilledJson(const Drilled& done) {
+  Json json = DrillJson(done.drill);
+  json["losses"] = LossesJson(done.losses);
+  return json;
+}
+
 int CodeOf(const Drill& drill) {
   return drill.result == DrillResult::kPassed ? kExitOk : kExitFailed;
 }
@@ -63,10 +69,10 @@ Result<Answer> RunDueDrills(Context* context, const DrillOptions& options) {
   std::stable_partition(due.begin(), due.end(), [](const auto& one) { return !one.first; });
   Answer answer{Json::array(), ShowDrills()};
   for (const auto& [again, log] : due) {
-    const Result<Drill> drill = DrillAndRecord(context->handle.OfLog(log).At(here), options);
+    const Result<Drilled> drill = DrillAndRecord(context->handle.OfLog(log).At(here), options);
     if (drill.ok()) {
-      answer.code = std::max(answer.code, CodeOf(*drill));
-      answer.json.push_back(DrillJson(*drill));
+      answer.code = std::max(answer.code, CodeOf(drill->drill));
+      answer.json.push_back(DrilledJson(*drill));
     } else {
       answer.trouble = drill.status().Prepend(Msg("log {}", {log}));
     }
@@ -76,13 +82,14 @@ Result<Answer> RunDueDrills(Context* context, const DrillOptions& options) {
 
 Result<Answer> RunDrillRun(Context* context, const DrillOptions& options) {
   if (options.due) return RunDueDrills(context, options);
-  ASSIGN_OR_RETURN(const Drill drill, DrillAndRecord(context->handle, options));
+  ASSIGN_OR_RETURN(const Drilled done, DrillAndRecord(context->handle, options));
+  const Drill& drill = done.drill;
   CheckReadinessIfSetUp(context->handle.OfLog(context->globals.log), context->globals.here,
                         context->globals.tls);
   const Layout restored = Line(
       "From {site}, {rows} {row|rows} and {files} {file|files} were restored and compared in "
       "{seconds} s.\nThe restored moment was {age_seconds} s old.");
-  return Answer{DrillJson(drill),
+  return Answer{DrilledJson(done),
                 Stack({Fixed(Msg("The drill: {}.", {DrillResultMsg(drill)}) + "\n"),
                        If("as_of", restored), Each("troubles", Line("- {:word}"))}),
                 CodeOf(drill)};

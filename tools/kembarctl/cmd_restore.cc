@@ -10,12 +10,10 @@
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/deletions.h"
 #include "tools/kembarctl/left_out_report.h"
+#include "tools/kembarctl/planned.h"
 #include "tools/kembarctl/repair_notes.h"
-#include "tools/kembarctl/unknowns.h"
 #include "tools/past/log_reader.h"
-#include "tools/plan/cut.h"
 #include "tools/plan/incidents.h"
-#include "tools/plan/moment.h"
 #include "tools/plan/package_past.h"
 #include "tools/settings/application.h"
 #include "tools/target/aside.h"
@@ -41,15 +39,6 @@ struct TargetOptions {
   bool overwrite = false, strict = false, roles = false, trust_schema = false;
   bool accept_behind = false;
 };
-
-// Runs a restore, unless --as-of is in the future, and then says how that option was read.
-template <Result<Answer> (*Restore)(Context*, const TargetOptions&)>
-Result<Answer> WithCheckedAsOf(Context* context, const TargetOptions& options) {
-  ASSIGN_OR_RETURN(const Msg zone, CheckAsOf(context->selected.as_of, WallUs()));
-  Result<Answer> answer = Restore(context, options);
-  if (answer.ok()) Note(zone);
-  return answer;
-}
 
 // ---- restore postgres --------------------------------------------------------------------------
 
@@ -81,72 +70,55 @@ Json NameDocuments(Context* context, restore::LogReader* log, const v1::AsOf& as
   return OrNull(*index != 0, *index);
 }
 
-// Returns the command that makes a database like that of the office; null: this one is like it, or
-// that is not known. The restore itself reports why the log or the database cannot be read.
-Json WarnOfLocale(restore::LogReader* log, const restore::RestoreOptions& rules) {
-  const auto boundary = restore::FindBoundary(log, rules.as_of, rules.source);
-  if (!boundary.ok()) return nullptr;
-  const auto payload =
-      restore::ReadOfficeItem(log, capture::OfficeItem(boundary->source), boundary->index);
-  const auto connection = postgres::Connection::Open({.dsn = rules.dsn});
-  if (!payload.ok() || !connection.ok()) return nullptr;
-  const capture::DatabaseOffice office = capture::DecodeDatabaseOffice(*payload);
-  const Result<restore::OtherLocale> other = restore::CompareLocale(connection->get(), office);
-  if (!other.ok() || (other->encoding.empty() && other->locale.empty())) return nullptr;
-  Note(other->encoding.empty() ? Msg("Warning: this database has the locale {}, and the office has "
-                                     "{}. So text is sorted in another order.",
-                                     {other->locale, office.collate})
-                               : Msg("Warning: this database has the encoding {}, and the office "
-                                     "has {}. So lengths and searches of text can be wrong.",
-                                     {other->encoding, office.encoding}));
-  const std::string command = "createdb " + restore::CreatedbOptions(office) + " -- " +
-                              ShellWord(office.name.empty() ? "spse" : office.name);
-  Note(Msg("{}\n  {}", {Msg("This makes a database like that of the office:"), command}));
-  return command;
+Result<TargetFacts> ProbeDatabase(const std::string& dsn) {
+  ASSIGN_OR_RETURN(const auto connection, postgres::Connection::Open({.dsn = dsn}));
+  ASSIGN_OR_RETURN(postgres::Locale locale, postgres::ReadLocale(connection.get()));
+  return TargetFacts{.locale = std::move(locale)};
 }
 
 Result<Answer> RestoreDatabase(Context* context, const TargetOptions& options,
-                               const v1::AsOf& as_of) {
+                               const RestorePlan& plan, const v1::AsOf& as_of) {
+  const DatabaseCopy& copy = *plan.database;
   const int64_t start_ns = MonoNs();
   ASSIGN_OR_RETURN(const auto log, restore::OpenLog(context->handle));
   RETURN_IF_ERROR(CheckLeftOutPath(options.left_out));
   LeftOut left_out(options.left_out, options.trust_schema, options.strict);
   const restore::RestoreOptions rules{.dsn = options.dsn,
-                                      .as_of = as_of,
-                                      .source = context->selected.source,
                                       .roles = options.roles,
                                       .trust_schema = options.trust_schema,
-                                      .on_refused = std::ref(left_out)};
-  const Json createdb = WarnOfLocale(log.get(), rules);
+                                      .on_refused = std::ref(left_out),
+                                      .strict = options.strict};
+  ASSIGN_OR_RETURN(TargetFacts target, ProbeDatabase(options.dsn).Prepend(Msg("restore")));
   ASSIGN_OR_RETURN(const restore::Restored restored,
-                   restore::RestoreDatabase(log.get(), rules, ShowProgress(Msg("restore")))
+                   restore::RestoreDatabase(log.get(), copy.captured, copy.migration, rules,
+                                            ShowProgress(Msg("restore")))
                        .Prepend(Msg("restore")));
+  target.values = restored.values;
+  const bool other_locale = FindLoss(FitPlan(plan, target), LossKind::kLocale) != nullptr;
   const Json counts = {{"tables", TablesJson(restored.rows.tables)},
                        {"sequences", restored.sequences},
                        {"large_objects", restored.large_objects},
                        {"left_out_columns", ListOf(restored.rows.left_out_columns, ColumnJson)},
                        {"left_out_tables", TablesJson(restored.rows.left_out_tables)},
-                       {"incomplete_tables", ListOf(restored.incomplete, &TableName::Display)},
-                       {"createdb", createdb},
+                       {"incomplete_tables", ListOf(copy.captured.incomplete, &TableName::Display)},
+                       {"createdb", OrNull(other_locale, CreatedbCommand(copy.office))},
                        {"seconds", SecondsSince(start_ns)}};
   const Layout layout =
       Stack({Rows("tables", "TABLE {name} | ROWS {rows}"), ShowLeftOut(),
              Line("restored as of record {as_of}, {boundary_lsn}, {boundary_time:time}"
                   ": {tables:size} tables, {sequences} sequences, "
                   "{large_objects} large objects, in {seconds} s")});
-  Answer answer = left_out.AddTo({WithBoundary(restored.boundary, counts), layout});
+  Answer answer = left_out.AddTo({WithBoundary(copy.captured.boundary, counts), layout});
   const Layout warnings = Stack(
       {Each("left_out_columns", Line("warning: table {table} has no column {column} any more: it "
                                      "is left out of {rows} {row|rows}")),
        Each("left_out_tables",
             Line("warning: there is no table {name} any more: {rows} {row is|rows are} left out")),
-       If("incomplete_tables",
-          Line("warning: rows may be missing in {incomplete_tables}: the capture had not read them "
-               "yet at that moment")),
        Each("not_valid", Line("warning: rows violate {name}: it is restored as NOT VALID"))});
   NoteText(warnings(answer.json));
-  RETURN_IF_ERROR(WarnOfUnknowns(log.get(), restored.boundary, &answer.json));
-  answer.json["documents_as_of"] = NameDocuments(context, log.get(), as_of, restored.boundary);
+  answer = WithPlan(plan, target, std::move(answer));
+  answer.json.update(UnknownsJson(plan));
+  answer.json["documents_as_of"] = NameDocuments(context, log.get(), as_of, copy.captured.boundary);
   return answer;
 }
 
@@ -181,14 +153,16 @@ Layout ShowNotes(const std::string& path, Layout title) {
   return If(path, Stack({std::move(title), notes}));
 }
 
-Result<Answer> RepairDatabase(Context* context, restore::RepairOptions options) {
+Result<Answer> RepairDatabase(Context* context, const RestorePlan& plan,
+                              restore::RepairOptions options) {
   options.on_wait = [](const Msg& text) { Note(text); };
   const int64_t start_ns = MonoNs();
   ASSIGN_OR_RETURN(const auto log, restore::OpenLog(context->handle));
   RETURN_IF_ERROR(CheckDatabaseToRepair(log.get(), options.dsn).Prepend(Msg("restore")));
   RETURN_IF_ERROR(RebuildDamagedIndexes(context->handle, options.dsn, options.tables));
-  ASSIGN_OR_RETURN(const restore::RepairReport report,
-                   restore::Repair(log.get(), options).Prepend(Msg("restore")));
+  ASSIGN_OR_RETURN(
+      const restore::RepairReport report,
+      restore::Repair(log.get(), plan.database->captured, options).Prepend(Msg("restore")));
   Json json = WithRepairNotes(report, RepairedJson(report, SecondsSince(start_ns)));
   const Layout deleted = ShowNotes(
       "deleted_in_log", Line("Deleted in the log, but still in the database (they stay):"));
@@ -221,7 +195,6 @@ Result<Answer> RepairDatabase(Context* context, restore::RepairOptions options) 
 
 Result<Answer> RunRestorePostgres(Context* context, const TargetOptions& options) {
   if (options.strict) context->handle = context->handle.PastDamage(nullptr);
-  ASSIGN_OR_RETURN(const std::vector<std::string> packages, context->Packages());
   const Selection& selected = context->selected;
   std::set<TableName> tables;
   for (const std::string& text : options.tables) {
@@ -235,16 +208,15 @@ Result<Answer> RunRestorePostgres(Context* context, const TargetOptions& options
         Msg("{} goes with --package or --table", {given.empty() ? "--overwrite" : "--set"}),
         Msg("a whole database can only be restored into an empty one"));
   }
-  RETURN_IF_ERROR(RequireChoice(context->handle, context->selected.as_of));
-  ASSIGN_OR_RETURN(const v1::AsOf as_of, context->AsOf());
-  if (whole) return RestoreDatabase(context, options, as_of);
-  return RepairDatabase(context, {.dsn = options.dsn,
-                                  .as_of = as_of,
-                                  .source = selected.source,
-                                  .packages = packages,
-                                  .tables = std::move(tables),
-                                  .overwrite = options.overwrite,
-                                  .given = given});
+  ASSIGN_OR_RETURN(const PlanRequest request,
+                   RequestOfRestore(context, {.files = false, .tables = tables}));
+  ASSIGN_OR_RETURN(const RestorePlan plan,
+                   MakePlan(context->handle, request).Prepend(Msg("restore")));
+  if (whole) return RestoreDatabase(context, options, plan, request.as_of);
+  ASSIGN_OR_RETURN(Answer answer, RepairDatabase(context, plan,
+                                                 {options.dsn, request.scope.packages, tables,
+                                                  options.overwrite, given}));
+  return WithPlan(plan, {}, std::move(answer));
 }
 
 // ---- restore documents -------------------------------------------------------------------------
@@ -267,23 +239,6 @@ Layout ShowDocuments() {
                                     "{file|files} on purpose. See kembarctl release list.")),
                 If("referenced", Line("{referenced} of these only because rows refer to them: "
                                       "recorded later, or deleted before"))});
-}
-
-// Returns how many documents are too new for --as-of; null: that is not known.
-Json WarnOfNewer(Context* context, const DocumentsOfMoment& found,
-                 const std::vector<std::string>& packages) {
-  const Result<uint64_t> newer = CountNewerDocuments(context->handle, found, packages);
-  if (!newer.ok()) {
-    Note(Msg("warning: the newer documents cannot be counted: {}", {newer.status().what()}));
-    return nullptr;
-  }
-  if (*newer > 0) {
-    Note(Msg("warning: {} newer {document is|documents are} left out", {CountMsg(*newer)}));
-    Note(
-        Msg("A file is recorded some seconds after its row. Without --as-of, you get the newest "
-            "files."));
-  }
-  return *newer;
 }
 
 // Returns who gets the files; nullopt: the user who restores. The application could not use files
@@ -309,15 +264,12 @@ Result<std::optional<documents::Owner>> ChooseOwner(const TargetOptions& options
 
 // Root gives each file to the user whom the log names, unless --owner names one. nullopt: an older
 // agent has written the log, which knows no owners.
-Result<std::optional<documents::Arrangement>> ChooseArrangement(
-    Context* context, const TargetOptions& options, const DocumentsOfMoment& found,
+std::optional<documents::Arrangement> ChooseArrangement(
+    const TargetOptions& options, const FilesCopy& files,
     const std::optional<documents::Owner>& owner) {
-  ASSIGN_OR_RETURN(const v1::AsOf as_of, context->AsOf());
-  documents::Arrangement arrangement{.others = owner};
-  ASSIGN_OR_RETURN(arrangement.places,
-                   documents::ListPlaces(found.node.get(), context->handle.log(), as_of));
-  if (arrangement.places.empty()) return std::optional<documents::Arrangement>();
-  if (geteuid() != 0 || !options.owner.empty()) return std::optional(std::move(arrangement));
+  if (files.places.empty()) return std::nullopt;
+  documents::Arrangement arrangement{.places = files.places, .others = owner};
+  if (geteuid() != 0 || !options.owner.empty()) return arrangement;
   arrangement.accounts = documents::LocalAccounts(arrangement.places);
   std::set<std::string> unknown;
   for (const auto& [path, place] : arrangement.places) {
@@ -328,7 +280,7 @@ Result<std::optional<documents::Arrangement>> ChooseArrangement(
     Note(Msg("Warning: this server lacks these owners of files: {}. Add them, or use --owner.",
              {restore::NamesText({unknown.begin(), unknown.end()})}));
   }
-  return std::optional(std::move(arrangement));
+  return arrangement;
 }
 
 // Returns who has got the most files; nullopt: the user who restores.
@@ -362,6 +314,23 @@ Json WarnOfInexact(const std::vector<documents::PlacedDocument>& all) {
   return TroublesJson(inexact);
 }
 
+Result<RestorePlan> PlanDocuments(Context* context, const TargetOptions& options) {
+  ASSIGN_OR_RETURN(PlanRequest request, RequestOfRestore(context, {.rows = false}));
+  if (!options.paths.empty()) {
+    request.scope.pick = [&](const RestorePlan&) {
+      return ListDocumentsAtPaths(context->handle, options.paths, options.dir, request.as_of);
+    };
+  }
+  return MakePlan(context->handle, request);
+}
+
+// How many documents are too new for --as-of; null: that is not known.
+Json NewerJson(const Losses& losses) {
+  if (const Loss* const later = FindLoss(losses, LossKind::kLaterWork))
+    return OrNull(later->cost.files);
+  return OrNull(FindLoss(losses, LossKind::kNotKnown) == nullptr, 0);
+}
+
 Result<Answer> RunRestoreDocuments(Context* context, const TargetOptions& options) {
   const int64_t start_ns = MonoNs();
   ASSIGN_OR_RETURN(std::optional<documents::Owner> owner, ChooseOwner(options));
@@ -370,15 +339,10 @@ Result<Answer> RunRestoreDocuments(Context* context, const TargetOptions& option
       .owner = owner,
       .owner_takes_all = !options.owner.empty(),
       .whole = context->selected.packages.empty() && options.paths.empty()};
-  RETURN_IF_ERROR(RequireChoice(context->handle, context->selected.as_of));
+  ASSIGN_OR_RETURN(const RestorePlan plan, PlanDocuments(context, options));
   ASSIGN_OR_RETURN(const std::vector<std::string> packages, context->Packages());
-  ASSIGN_OR_RETURN(const v1::AsOf as_of, context->AsOf());
-  ASSIGN_OR_RETURN(DocumentsOfMoment found,
-                   options.paths.empty()
-                       ? context->Documents()
-                       : ListDocumentsAtPaths(context->handle, options.paths, options.dir, as_of));
-  found.released = TakeReleased(context->handle, found.node, &found.documents);
-  ASSIGN_OR_RETURN(const auto arrangement, ChooseArrangement(context, options, found, owner));
+  const DocumentsOfMoment& found = plan.files.found;
+  const auto arrangement = ChooseArrangement(options, plan.files, owner);
   if (arrangement) {
     rules.arrangement = &*arrangement;
     owner = UsualOwner(*arrangement, found);
@@ -387,6 +351,8 @@ Result<Answer> RunRestoreDocuments(Context* context, const TargetOptions& option
   ASSIGN_OR_RETURN(const TargetLook look, LookAtFolderToRepair(&log, options.dir));
   if (options.overwrite)
     RETURN_IF_ERROR(KeepForeignFiles(look, options.dir, found.documents, &context->terminal));
+  // If the trial fails, each file that must be written reports that itself.
+  if (const auto keeps = documents::TryDisk(options.dir, owner); keeps.ok()) rules.keeps = *keeps;
   documents::Fetcher fetcher(context->handle.log(), NodesOf(context->handle, found));
   Result<documents::RestoreReport> report = documents::RestoreDocuments(
       &fetcher, found.documents, options.dir, rules, ShowProgress(Msg("restore documents")));
@@ -397,13 +363,12 @@ Result<Answer> RunRestoreDocuments(Context* context, const TargetOptions& option
   report->missing.insert(report->missing.end(), found.unreadable.begin(), found.unreadable.end());
   if (!report->refused.empty()) Note(Msg("--overwrite replaces files that differ"));
   const Json inexact = WarnOfInexact(found.documents);
-  const Json newer = options.paths.empty() ? WarnOfNewer(context, found, packages) : Json(0);
   if (report->files == 0 && found.released.empty()) NoteDeletions(*context, packages);
   if (owner) Note(Msg("The restored files belong to {}.", {owner->Text()}));
   if (!owner && geteuid() == 0 && report->files > 0) {
     Note(Msg("The files belong to root. For the application, add --owner USER, or use chown -R."));
   }
-  return Answer{{{"files", report->files},
+  Answer answer{{{"files", report->files},
                  {"bytes", report->bytes},
                  {"skipped", report->skipped},
                  {"missing", TroublesJson(report->missing)},
@@ -412,14 +377,13 @@ Result<Answer> RunRestoreDocuments(Context* context, const TargetOptions& option
                  {"referenced", found.referenced.documents.size()},
                  {"dangling", TroublesJson(found.referenced.dangling)},
                  {"differing", TroublesJson(found.referenced.differing)},
-                 {"newer", newer},
+                 {"newer", NewerJson(plan.losses)},
                  {"inexact", inexact},
                  {"owner", owner ? Json(owner->Text()) : Json()},
                  {"seconds", SecondsSince(start_ns)}},
                 ShowDocuments(),
-                report->missing.empty() && report->refused.empty() && found.released.empty()
-                    ? kExitOk
-                    : kExitFailed};
+                report->missing.empty() && report->refused.empty() ? kExitOk : kExitFailed};
+  return WithPlan(plan, {.dir = options.dir, .keeps = rules.keeps}, std::move(answer));
 }
 
 // ---- sink promote ------------------------------------------------------------------------------
@@ -435,6 +399,7 @@ Result<Answer> PromoteDatabase(Context* context, const TargetOptions& options) {
                                       .accept_behind = options.accept_behind,
                                       .trust_schema = options.trust_schema,
                                       .on_refused = std::ref(left_out)};
+  ASSIGN_OR_RETURN(const TargetFacts target, ProbeDatabase(options.dsn).Prepend(Msg("promote")));
   ASSIGN_OR_RETURN(const restore::Promoted promoted,
                    restore::PromoteStandby(log.get(), rules).Prepend(Msg("promote")));
   const Layout next = Line(
@@ -443,8 +408,13 @@ Result<Answer> PromoteDatabase(Context* context, const TargetOptions& options) {
       "capture it: kembar-agent with [postgres]\nand --accept-new-database, under the name of "
       "{source}");
   Json json = WithBoundary(promoted.boundary, {{"sequences", promoted.sequences}});
-  RETURN_IF_ERROR(WarnOfUnknowns(log.get(), promoted.boundary, &json));
-  return left_out.AddTo({std::move(json), Stack({ShowLeftOut(), next})});
+  ASSIGN_OR_RETURN(
+      const PlanRequest request,
+      RequestAtSite(context->handle, {restore::AtIndex(promoted.boundary.index),
+                                      {.files = false, .source = promoted.boundary.source}}));
+  ASSIGN_OR_RETURN(const RestorePlan plan, MakePlan(context->handle, request));
+  json.update(UnknownsJson(plan));
+  return WithPlan(plan, target, left_out.AddTo({std::move(json), Stack({ShowLeftOut(), next})}));
 }
 
 Result<Json> PromoteDirectory(Context* context, const TargetOptions& options) {
@@ -510,7 +480,7 @@ void AddRestoreCommands(CommandLine* line) {
                   "same\ncommand can be run again. docs/more/restore.md has the whole procedure."));
   line->Add("restore postgres",
             Msg("Restore into an empty PostgreSQL database, or packages into one in use"),
-            WithCheckedAsOf<RunRestorePostgres>, o)
+            RunRestorePostgres, o)
       .Is({.past_damage = true, .restores = true})
       .Option("--dsn", &o->dsn, Msg("The database to write to (libpq DSN)"), kRequired)
       .Option("--overwrite", &o->overwrite,
@@ -530,7 +500,7 @@ void AddRestoreCommands(CommandLine* line) {
       .Shared({"--as-of", "--source", "--at"});
   line->Add("restore documents",
             Msg("Restore files into a directory; skips equal ones, so you can repeat it"),
-            WithCheckedAsOf<RunRestoreDocuments>, o)
+            RunRestoreDocuments, o)
       .Is({.past_damage = true, .restores = true})
       .Option("--to", &o->dir, Msg("The directory to write to"), kRequired)
       .Option("--overwrite", &o->overwrite, Msg("Replace files that differ"))

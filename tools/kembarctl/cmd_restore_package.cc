@@ -16,12 +16,10 @@
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/deletions.h"
 #include "tools/kembarctl/package_needs.h"
+#include "tools/kembarctl/planned.h"
 #include "tools/kembarctl/repair_notes.h"
 #include "tools/kembarctl/replaced_files.h"
 #include "tools/past/log_reader.h"
-#include "tools/plan/incidents.h"
-#include "tools/plan/moment.h"
-#include "tools/plan/moment_documents.h"
 #include "tools/plan/package_names.h"
 #include "tools/plan/package_past.h"
 #include "tools/postgres/local_login.h"
@@ -50,15 +48,17 @@ struct PackageFiles {
 
 std::set<std::string> PathsOf(const WantedPackage& package) {
   std::set<std::string> paths;
-  for (const documents::PlacedDocument& one : package.documents) paths.insert(one.document.path);
-  for (const documents::Trouble& one : package.lost) paths.insert(one.path);
+  const DocumentsOfMoment& found = package.plan.files.found;
+  for (const documents::PlacedDocument& one : found.documents) paths.insert(one.document.path);
+  for (const documents::Trouble& one : found.referenced.dangling) paths.insert(one.path);
+  for (const ReleasedDocument& one : found.released) paths.insert(one.placed.document.path);
   return paths;
 }
 
 class PackageRestorer {
  public:
-  PackageRestorer(Context* context, PackageRestoreOptions options)
-      : context_(context), options_(std::move(options)) {}
+  PackageRestorer(Context* context, PackageRestoreOptions options, PlanRequest request)
+      : context_(context), options_(std::move(options)), request_(std::move(request)) {}
 
   Result<Answer> Run() {
     ASSIGN_OR_RETURN(const restore::GivenValues given, ParseGivenValues(options_.given));
@@ -76,7 +76,7 @@ class PackageRestorer {
     if (options_.dry_run && !Refused() && rows_.Written() > 0) RETURN_IF_ERROR(TryWrite());
     Answer answer = MakeAnswer();
     answer.json = WithRepairNotes(rows_, std::move(answer.json));
-    return answer;
+    return WithPlan(wanted_.plan, {}, std::move(answer));
   }
 
  private:
@@ -89,8 +89,7 @@ class PackageRestorer {
     ASSIGN_OR_RETURN(log_, restore::OpenLog(context_->handle));
     ASSIGN_OR_RETURN(package_, CompletePackage(context_->handle, options_.package));
     if (package_ == kNoPackage) return WrongUsage(Msg("- is no package"), Msg());
-    ASSIGN_OR_RETURN(const v1::AsOf as_of, context_->AsOf());
-    PackageWish wish{as_of, context_->selected.source, context_->selected.as_of.empty()};
+    PackageWish wish{.with_deleted = context_->selected.as_of.empty()};
     for (const std::string& name : options_.also) {
       ASSIGN_OR_RETURN(TableName table, ParseTableName(name));
       wish.also.insert(std::move(table));
@@ -105,51 +104,40 @@ class PackageRestorer {
       ASSIGN_OR_RETURN(wish.tables, restore::ReadTableShapes(connection_.get()));
       ASSIGN_OR_RETURN(wish.heirs, postgres::ListHeirs(connection_.get()));
     }
-    ASSIGN_OR_RETURN(wanted_, FindWantedPackage(context_->handle, package_, wish));
+    ASSIGN_OR_RETURN(wanted_, FindWantedPackage(context_->handle, package_, request_, wish));
     for (const TableName& table : wish.also) {
-      if (wanted_.captured && wanted_.captured->tables.contains(table)) continue;
+      if (wanted_.plan.database && wanted_.plan.database->captured.tables.contains(table)) continue;
       return {Code::kNotFound, Msg("the log does not hold the table {}", {table.Display()})};
     }
-    if (wanted_.rows.empty() && wanted_.documents.empty()) {
-      return {Code::kNotFound, Msg("the log has nothing of package {} at that moment", {package_}),
-              Msg("kembarctl package show {}", {ShellWord(package_)})};
-    }
-    if (!wanted_.lost.empty()) FindEarlier(as_of);
+    if (!lost_.empty()) FindEarlier(request_.as_of);
     if (!wanted_.rows.empty() && connection_ == nullptr) {
       return WrongUsage(Msg("--dsn is missing"), Msg("name SPSE's database"));
     }
-    ASSIGN_OR_RETURN(const auto node, context_->handle.Reader());
-    released_ = TakeReleased(context_->handle, node, &wanted_.documents);
-    if (wanted_.documents.empty()) {
-      // The mapping may assign no files. Then nobody must think that they are back.
-      return WarnOfUnassigned(node.get(), context_->handle.log(), as_of, {package_},
-                              &context_->terminal);
-    }
+    if (found_.documents.empty()) return {};
     if (options_.dir.empty()) {
       return WrongUsage(Msg("--dir is missing"), Msg("name the folder with SPSE's uploads"));
     }
     ASSIGN_OR_RETURN(folder_, LookAtFolderToRepair(log_.get(), options_.dir));
     ASSIGN_OR_RETURN(tree_, documents::Tree::Open(options_.dir));
     FindReplaced(wish);
-    ASSIGN_OR_RETURN(ownership_.places, documents::ListPlaces(node.get(), context_->handle.log(),
-                                                              wanted_.before_files));
+    ownership_.places = wanted_.plan.files.places;
     return {};
   }
 
   // A file that has left the package may belong to another one now, and must not be overwritten.
   void FindReplaced(PackageWish wish) {
-    const v1::AsOf as_of = std::exchange(wish.as_of, {});
+    PlanRequest newest = request_;
+    const v1::AsOf as_of = std::exchange(newest.as_of, {});
     std::optional<std::set<std::string>> own;
-    if (std::exchange(wish.with_deleted, true)) {
-      own = PathsOf(wanted_);
-      for (const ReleasedDocument& one : released_) own->insert(one.placed.document.path);
-    }
+    if (std::exchange(wish.with_deleted, true)) own = PathsOf(wanted_);
     const auto is_foreign = [&](const std::string& path) {
       if (wanted_.rules.taken.contains(DocumentItem(EncodePath(path)))) return true;
       if (!tree_->Stat(path).ok()) return false;
       if (!own) {
-        const Result<WantedPackage> now = FindWantedPackage(context_->handle, package_, wish);
-        if (!now.ok()) Note(Msg("warning: {}", {now.status().what()}));
+        const Result<WantedPackage> now =
+            FindWantedPackage(context_->handle, package_, newest, wish);
+        if (!now.ok() && now.status().code() != Code::kNotFound)
+          Note(Msg("warning: {}", {now.status().what()}));
         own = now.ok() ? PathsOf(*now) : std::set<std::string>();
       }
       return !own->contains(path);
@@ -160,10 +148,10 @@ class PackageRestorer {
   // The content of a missing file may be in an earlier version of its row, or in an earlier file.
   void FindEarlier(const v1::AsOf& as_of) {
     earlier_ = EarlierJson(*context_, package_, as_of);
-    never_had_ = wanted_.lost.size();
+    never_had_ = lost_.size();
     if (earlier_.is_null()) return;
     const auto files = earlier_["files"].get<std::set<std::string>>();
-    for (documents::Trouble& lost : wanted_.lost) {
+    for (documents::Trouble& lost : lost_) {
       std::string number = kAttachmentPrefix + lost.path;  // if that is "TABLE NUMBER"
       std::ranges::replace(number, ' ', '/');
       if (!files.contains(JsonPath(lost.path)) && !files.contains(number)) continue;
@@ -189,7 +177,7 @@ class PackageRestorer {
 
   Status CompareFiles() {
     using documents::Occupant;
-    for (const documents::PlacedDocument& placed : wanted_.documents) {
+    for (const documents::PlacedDocument& placed : found_.documents) {
       const Document& document = placed.document;
       const std::string path = JsonPath(document.path);
       ASSIGN_OR_RETURN(const Occupant occupant, documents::OccupantOf(*tree_, document));
@@ -227,8 +215,9 @@ class PackageRestorer {
 
   Status RunRepair() {
     if (wanted_.rows.empty()) return {};
-    Result<restore::RepairReport> report = restore::RepairRows(
-        connection_.get(), log_.get(), *wanted_.captured, wanted_.rows, wanted_.rules);
+    Result<restore::RepairReport> report =
+        restore::RepairRows(connection_.get(), log_.get(), wanted_.plan.database->captured,
+                            wanted_.rows, wanted_.rules);
     if (!report.ok() && connection_->sqlstate() == "55P03") {
       return report.status().WithHint(Msg("SPSE is busy with these tables; try again in a minute"));
     }
@@ -331,7 +320,7 @@ class PackageRestorer {
     const Json newer_rows = ListOf(rows_.refused, [](const restore::RowNote& row) -> Json {
       return {{"table", row.table.Display()}, {"key", row.key}, {"columns", row.columns}};
     });
-    const Json missing = ListOf(wanted_.lost, [](const documents::Trouble& lost) -> Json {
+    const Json missing = ListOf(lost_, [](const documents::Trouble& lost) -> Json {
       return {{"path", JsonPath(lost.path)}, {"why", lost.why}};
     });
     const bool refused = Refused();
@@ -350,7 +339,7 @@ class PackageRestorer {
             {"missing", missing},
             {"earlier", earlier_},
             {"replaced_files", replaced_},
-            {"released", ReleasedJson(released_)},
+            {"released", ReleasedJson(found_.released)},
             {"left_tables", OrNull(wanted_.left.ok(), left_tables)},
             {"left_packages", wanted_.left.ok() ? Json(wanted_.left->packages) : Json()},
             {"seconds", SecondsSince(start_ns_)}};
@@ -407,9 +396,8 @@ class PackageRestorer {
     parts.push_back(If("released", Line("The sites have released the contents of {released:size} "
                                         "{file|files} on purpose. See kembarctl release list.")));
     parts.push_back(Fixed(ReplacedFilesText(replaced_)));
-    if (wanted_.lost.empty()) {
-      return {Facts(), Stack(std::move(parts)),
-              released_.empty() && !LeavesRows(rows_) ? kExitOk : kExitFailed};
+    if (lost_.empty()) {
+      return {Facts(), Stack(std::move(parts)), LeavesRows(rows_) ? kExitFailed : kExitOk};
     }
     if (never_had_ > 0) {
       parts.push_back(
@@ -422,8 +410,8 @@ class PackageRestorer {
 
   Context* const context_;
   const PackageRestoreOptions options_;
+  const PlanRequest request_;
   const int64_t start_ns_ = MonoNs();
-  std::vector<ReleasedDocument> released_;
   std::string package_;
   documents::Ownership ownership_;
   std::unique_ptr<restore::LogReader> log_;
@@ -431,6 +419,8 @@ class PackageRestorer {
   std::optional<documents::Tree> tree_;
   TargetLook folder_;
   WantedPackage wanted_;
+  DocumentsOfMoment& found_ = wanted_.plan.files.found;
+  std::vector<documents::Trouble>& lost_ = found_.referenced.dangling;
   Json earlier_, replaced_ = Json::array();
   size_t never_had_ = 0;  // the missing files for which earlier_ has nothing
   PackageFiles files_;
@@ -440,14 +430,12 @@ class PackageRestorer {
 };
 
 Result<Answer> RunRestorePackage(Context* context, const PackageRestoreOptions& given) {
-  ASSIGN_OR_RETURN(const Msg zone, CheckAsOf(context->selected.as_of, WallUs()));
-  Note(zone);
-  RETURN_IF_ERROR(RequireChoice(context->handle, context->selected.as_of));
+  ASSIGN_OR_RETURN(PlanRequest request, RequestOfRestore(context, {.packages = {given.package}}));
   PackageRestoreOptions options = given;
   ASSIGN_OR_RETURN(const Application found, CompleteApplication({given.dsn, given.dir}));
   options.dsn = found.dsn;
   options.dir = found.dir;
-  return PackageRestorer(context, std::move(options)).Run();
+  return PackageRestorer(context, std::move(options), std::move(request)).Run();
 }
 
 }  // namespace

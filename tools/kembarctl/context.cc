@@ -40,12 +40,6 @@ Result<std::vector<std::string>> Context::Packages() {
   return *(packages_ = std::move(whole));
 }
 
-Result<DocumentsOfMoment> Context::Documents() {
-  ASSIGN_OR_RETURN(const std::vector<std::string> packages, Packages());
-  ASSIGN_OR_RETURN(const v1::AsOf as_of, AsOf());
-  return ListDocumentsOfMoment(handle, packages, as_of);
-}
-
 std::optional<int64_t> ParseSeconds(std::string text) {
   constexpr std::pair<std::string_view, int64_t> kUnits[] = {
       {"", 1}, {"s", 1}, {"m", 60}, {"min", 60}, {"h", 3'600}, {"d", 86'400}};

@@ -59,8 +59,6 @@ class Context {
   // agrees.
   Result<v1::AsOf> AsOf();
   Result<std::vector<std::string>> Packages();
-  // The documents of these packages at that moment.
-  Result<DocumentsOfMoment> Documents();
 
   const Globals globals;
   const Selection selected;

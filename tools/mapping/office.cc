@@ -170,6 +170,7 @@ std::string EncodeOffice(const DatabaseOffice& office) {
                      {"collate", office.collate},   {"ctype", office.ctype},
                      {"icu", office.icu},           {"bytes", office.bytes},
                      {"settings", office.settings}, {"keys", KeysAsJson(office.keys)}};
+  if (!office.excluded.empty()) json["excluded"] = office.excluded;
   if (!office.standby_names.empty()) json["standby_names"] = office.standby_names;
   return DumpOffice(json);
 }

@@ -44,6 +44,7 @@ struct DatabaseOffice {
   std::map<std::string, std::string> settings = {};
   CarriedKeys keys = {};
   std::string standby_names = {};  // for an agent that cannot look; no other server gets them
+  std::vector<std::string> excluded = {};  // tables; only ExclusionNote reads them
 };
 std::string EncodeOffice(const DatabaseOffice& office);
 // Never fails: what cannot be read is not known.

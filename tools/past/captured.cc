@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <optional>
 #include <utility>
-#include "replicator/schema/incident.h"
 
 #include "replicator/log/record.h"
 #include "replicator/schema/protocols.h"
@@ -73,13 +72,19 @@ Result<Boundary> FindBoundary(LogReader* log, const v1::AsOf& as_of, const std::
                 Msg("kembar-agent must have captured it, and --as-of must not be earlier"));
 }
 
-Result<std::optional<Boundary>> FindLastGoodBoundary(LogReader* log, const std::string& source) {
+Result<IncidentBook> ReadIncidents(LogReader* log, const v1::AsOf& as_of) {
   IncidentBook book;
-  const ListQuery query{.package = kNoPackage, .item_prefix = kIncidentItems, .in_log_order = true};
+  const ListQuery query{
+      .package = kNoPackage, .item_prefix = kIncidentItems, .as_of = as_of, .in_log_order = true};
   RETURN_IF_ERROR(log->List(query, [&book](const Version& version) {
     book.Take(version.item, version.payload, version.index, version.time_us, version.source);
     return Status::Ok();
   }));
+  return book;
+}
+
+Result<std::optional<Boundary>> FindLastGoodBoundary(LogReader* log, const std::string& source) {
+  ASSIGN_OR_RETURN(const IncidentBook book, ReadIncidents(log, {}));
   const uint64_t last_good = LastGoodIndex(book.Open());
   if (last_good == 0) return std::optional<Boundary>();
   const Result<Boundary> boundary = FindBoundary(log, AtIndex(last_good), source);

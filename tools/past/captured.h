@@ -13,6 +13,7 @@
 
 #include "replicator/schema/facts.h"
 #include "replicator/schema/history.h"
+#include "replicator/schema/incident.h"
 #include "tools/past/log_reader.h"
 
 namespace kembar::restore {
@@ -34,6 +35,7 @@ Result<Boundary> FindBoundary(LogReader* log, const v1::AsOf& as_of, const std::
 // Finds the newest boundary whose LSN is at or before `lsn`. kNotFound: there is none.
 Result<Boundary> FindBoundaryAtLsn(LogReader* log, const std::string& source, capture::Lsn lsn);
 
+Result<IncidentBook> ReadIncidents(LogReader* log, const v1::AsOf& as_of);
 // Finds the boundary at the last good moment of the open incidents. nullopt: none is open, or the
 // database was not captured yet at that moment.
 Result<std::optional<Boundary>> FindLastGoodBoundary(LogReader* log, const std::string& source);

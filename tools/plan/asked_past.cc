@@ -10,6 +10,7 @@
 #include "tools/client/ignored.h"
 #include "tools/client/losses.h"
 #include "tools/client/needs.h"
+#include "tools/client/released.h"
 #include "tools/past/captured.h"
 #include "tools/settings/application.h"
 
@@ -21,6 +22,7 @@ Status AskedPast::Versions(const PastQuery& query, const Each& each) {
   if (query.as_of == kNewestRecord) request.clear_as_of();
   request.set_versions_max(query.older ? restore::kAllVersions : 1);
   request.set_with_payload(query.with_payload);
+  request.set_living(query.living);
   // A damaged version is skipped. It is no loss of the restore, which notes its own.
   auto losses = std::exchange(node_->losses, std::make_shared<client::Losses>());
   Status listed = client::ListItems(node_.get(), request, [&each](const v1::ItemVersion& one) {
@@ -35,7 +37,11 @@ Status AskedPast::Versions(const PastQuery& query, const Each& each) {
                  .sha256 = hash.size() == Digest().size() ? DigestFromBytes(hash) : Digest(),
                  .documents = {one.documents().begin(), one.documents().end()}});
   });
-  node_->losses = std::move(losses);
+  const auto skipped = std::exchange(node_->losses, std::move(losses))->list().items;
+  if (listed.ok() && query.strict && !skipped.empty()) {
+    return Status(Code::kCorrupt, Msg("its record cannot be read"))
+        .Prepend(Msg::Plain(skipped.begin()->first.second));
+  }
   return listed;
 }
 
@@ -99,6 +105,45 @@ Result<uint64_t> AskedPast::IndexAt(int64_t time_us, uint64_t last) {
   return SearchTime(read, std::min(last, first.commit_index()), time_us);
 }
 
+Status AskedPast::FileVersions(const std::string& prefix, const Each& each) {
+  v1::ListItemsRequest request = client::ItemsRequest(log_, {}, "", prefix);
+  request.set_versions_max(restore::kAllVersions);
+  request.set_with_payload(true);
+  request.set_as_records(true);
+  const auto take = [&each](const v1::ItemVersion& one) {
+    return each({one.package(), one.item(), one.index(), one.time_us(),
+                 one.kind() != v1::RECORD_KIND_PUT, one.payload()});
+  };
+  return client::ListItems(node_.get(), request, take)
+      .Prepend(Msg("list all versions of documents"));
+}
+
+// A node that cannot tell must not stop a restore.
+std::map<uint64_t, std::string> AskedPast::Released() {
+  const Result<ReleasedContents> released =
+      client::ReadReleasedContents(handle_.cluster()->Holders(log_, node_), log_);
+  if (released.ok()) return {released->here.begin(), released->here.end()};
+  handle_.audience()->Note(
+      Msg("warning: released contents will count as missing: {}", {released.status().what()}));
+  return {};
+}
+
+Result<bool> AskedPast::AllRecordsPass(uint64_t from, uint64_t to,
+                                       const client::Each<v1::Record>& each) {
+  auto request = client::RequestFor<v1::ReadRequest>(log_);
+  request.set_from(from);
+  request.set_to(to);
+  uint64_t next = from;
+  const auto take = [&](const v1::Record& record) {
+    const bool passes = record.index() == next && each(record);
+    if (passes) ++next;
+    return passes;
+  };
+  const Status read = client::ReadRecords(node_.get(), request, client::Deadline::Never(), take);
+  if (read.code() != Code::kCorrupt) RETURN_IF_ERROR(read);
+  return next > to;
+}
+
 Result<std::optional<EarlierRows>> FindEarlierRows(const client::LogHandle& handle,
                                                    const std::string& package,
                                                    const v1::AsOf& as_of) {
@@ -111,7 +156,7 @@ Result<std::optional<EarlierRows>> FindEarlierRows(const client::LogHandle& hand
                    handle.at().empty() ? handle.BestNode() : handle.Site(handle.at()));
   const v1::LogStatus* const held = site->Log(handle.log());
   const uint64_t last = std::max(now->index, held == nullptr ? 0 : held->commit_index());
-  AskedPast past(node, handle.log());
+  AskedPast past(handle, node);
   ASSIGN_OR_RETURN(const std::optional<Spoiled> spoiled,
                    FindSpoiledRows(&past, package, {.as_of = now->index, .last = last}));
   if (!spoiled) return std::optional<EarlierRows>();

@@ -7,13 +7,13 @@
 
 #include "node/service/clock.h"
 #include "node/service/language.h"
-#include "replicator/base/join.h"
 #include "replicator/health/incident_alarms.h"
 #include "replicator/log/record.h"
-#include "replicator/schema/other_data.h"
 #include "tools/client/incident_book.h"
 #include "tools/incidents/inquiry.h"
 #include "tools/past/log_reader.h"
+#include "tools/plan/asked_past.h"
+#include "tools/plan/log_losses.h"
 #include "tools/postgres/local_login.h"
 #include "tools/write_rows/objects.h"
 
@@ -39,26 +39,13 @@ Result<IncidentsNode> FindIncidentsNode(const client::LogHandle& handle) {
 }
 
 Result<Msg> LeftOutAfter(const client::LogHandle& handle, uint64_t index) {
-  ASSIGN_OR_RETURN(const std::shared_ptr<client::NodeStubs> node, handle.Reader());
-  uint64_t rows = 0, files = 0;
-  std::set<std::string> packages;
-  const auto count = [&](const restore::Version& version) {
-    if (version.index <= index || IsOtherData(version.package, version.item) ||
-        version.item.starts_with("row/kembar.") || version.item.starts_with("document/.kembar-")) {
-      return Status::Ok();
-    }
-    ++(IsDocument(version.item) ? files : rows);
-    if (version.package != kNoPackage) packages.insert(version.package);
-    return Status::Ok();
-  };
-  restore::LogReader log(node, handle.log());
-  for (const char* prefix : {kRowPrefix, kDocumentPrefix}) {
-    RETURN_IF_ERROR(log.List({.item_prefix = prefix}, count));
-  }
+  ASSIGN_OR_RETURN(const IncidentsNode at, FindIncidentsNode(handle));
+  AskedPast past(handle, at.inquiry.node);
+  ASSIGN_OR_RETURN(const Cost cost, CostOfGoingBack(&past, {}, index, std::max(index, at.newest)));
   return Msg(
       "It leaves out {} {row|rows} and {} {file|files} that were written later, in {} "
       "{package|packages}.",
-      {CountMsg(rows), CountMsg(files), CountMsg(packages.size())});
+      {CountMsg(*cost.rows), CountMsg(*cost.files), CountMsg(cost.packages.size())});
 }
 
 // The office may have worked for months since.
@@ -149,30 +136,9 @@ Result<Msg> DescribeChoices(const client::LogHandle& handle, const std::vector<I
   return text + "\n  " + Msg("It leaves out what was deleted or overwritten.");
 }
 
-Status AddKeptRows(const client::LogHandle& handle, uint64_t index, std::vector<Msg>* notes) {
-  ASSIGN_OR_RETURN(const IncidentsNode at, FindIncidentsNode(handle));
-  index = std::min(index, at.newest);
-  if (index == 0) return {};
-  ASSIGN_OR_RETURN(
-      const IncidentBook book,
-      client::ReadIncidentBook(at.inquiry.node.get(), handle.log(), restore::AtIndex(index)));
-  for (const Incident& one : book.Open()) {
-    if (one.kind != IncidentKind::kRowsVanished || one.held == 0) continue;
-    std::vector<std::string> packages = one.examples;
-    if (one.packages > packages.size()) packages.emplace_back("…");
-    notes->push_back(
-        Msg("The log has kept {} {row|rows} of {} that the database had lost (incident {}). They "
-            "come back too. It concerns {} {package|packages} ({}).",
-            {one.held, Join(one.tables, ", "), one.id, one.packages,
-             packages.empty() ? "-" : Join(packages, ", ")}));
-  }
-  return {};
-}
-
-Status RequireChoice(const client::LogHandle& handle, const std::string& as_of) {
-  if (!as_of.empty()) return {};
-  ASSIGN_OR_RETURN(const std::vector<Incident> open, OpenIncidents(handle));
-  if (open.empty()) return {};
+Status RequireChoice(const client::LogHandle& handle, const std::string& as_of,
+                     const std::vector<Incident>& open) {
+  if (!as_of.empty() || open.empty()) return {};
   const Result<Msg> choices = DescribeChoices(handle, open);
   handle.audience()->Note(choices.ok() ? *choices : Msg("warning: {}", {choices.status().what()}));
   return {Code::kPrecondition,
@@ -181,8 +147,8 @@ Status RequireChoice(const client::LogHandle& handle, const std::string& as_of) 
 }
 
 Status CheckPromotion(const client::LogHandle& handle, const std::string& as_of) {
-  if (as_of.empty()) return RequireChoice(handle, as_of);
   ASSIGN_OR_RETURN(const std::vector<Incident> open, OpenIncidents(handle));
+  if (as_of.empty()) return RequireChoice(handle, as_of, open);
   const bool held = std::ranges::any_of(open, [](const Incident& one) { return one.index != 0; });
   if (held == (as_of == kLastGood)) return {};
   if (held) {
@@ -223,12 +189,6 @@ Status EndIncident(const client::LogHandle& handle, const Incident& incident,
   }
   const std::string end = EncodeIncidentEnd({.by = client::Actor(), .reason = reason});
   return handle.Put(kNoPackage, IncidentEndItem(incident), end).status();
-}
-
-Status EndIncidents(const client::LogHandle& handle, const std::string& reason) {
-  ASSIGN_OR_RETURN(const std::vector<Incident> open, OpenIncidents(handle));
-  for (const Incident& incident : open) RETURN_IF_ERROR(EndIncident(handle, incident, reason));
-  return {};
 }
 
 }  // namespace kembar::admin

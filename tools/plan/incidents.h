@@ -23,8 +23,6 @@ inline constexpr char kNewest[] = "newest";
 Result<std::vector<Incident>> AllIncidents(const client::LogHandle& handle);
 // Only those that spoil the newest state (SpoilsNewest).
 Result<std::vector<Incident>> OpenIncidents(const client::LogHandle& handle);
-// Adds a sentence for each table of which the log keeps vanished rows at this record.
-Status AddKeptRows(const client::LogHandle& handle, uint64_t index, std::vector<Msg>* notes);
 
 // Returns the last good record of the open incidents. If none is open, returns that of the
 // incident that ended last: then it says how old that is and what it leaves out, and asks at a
@@ -35,7 +33,8 @@ Result<uint64_t> FindLastGood(const client::LogHandle& handle);
 // `open` must not be empty.
 Result<Msg> DescribeChoices(const client::LogHandle& handle, const std::vector<Incident>& open);
 // kPrecondition: an incident is open, and --as-of does not say which state is wanted.
-Status RequireChoice(const client::LogHandle& handle, const std::string& as_of);
+Status RequireChoice(const client::LogHandle& handle, const std::string& as_of,
+                     const std::vector<Incident>& open);
 // The same for warm copies. They can only be promoted at the moment at which they are held.
 Status CheckPromotion(const client::LogHandle& handle, const std::string& as_of);
 
@@ -44,9 +43,8 @@ Status CheckPromotion(const client::LogHandle& handle, const std::string& as_of)
 Status RebuildDamagedIndexes(const client::LogHandle& handle, const std::string& dsn,
                              const std::set<TableName>& tables);
 
-// Closes incidents in the operator's name. Both need a primary.
+// Closes an incident in the operator's name. That needs a primary.
 Status EndIncident(const client::LogHandle& handle, const Incident& incident,
                    const std::string& reason);
-Status EndIncidents(const client::LogHandle& handle, const std::string& reason);
 
 }  // namespace kembar::admin

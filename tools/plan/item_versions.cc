@@ -55,34 +55,30 @@ uint64_t LastOwnVersion(const ItemVersions& versions, uint64_t held) {
 }
 
 std::optional<ChosenDocument> ChooseDocument(const ItemVersions& versions,
-                                             const std::vector<StatedFile>& stated,
-                                             const v1::AsOf& as_of, const HeldUntil& held) {
+                                             const std::vector<StatedFile>& stated, Transit transit,
+                                             const HeldUntil& held) {
+  std::vector<PastVersion> past;
+  past.reserve(versions.size());
+  for (const restore::Version& one : versions)
+    past.push_back({one.package, one.item, one.index, one.time_us, one.deleted, one.payload});
+  const PastContents contents = ContentsOf(std::move(past));
   const uint64_t last = LastOwnVersion(versions, held.index);
-  std::optional<ChosenDocument> best;
-  std::pair<bool, bool> best_rank;
-  std::optional<Digest> newest;  // after `held`
-  for (const restore::Version& version : versions) {
-    if (version.deleted) continue;
-    Result<Document> document = DecodeDocument(version.payload);
-    if (!document.ok()) continue;  // any client can append such a record
-    const bool fits = std::ranges::none_of(stated, [&document](const StatedFile& one) {
-      return IsLack(CompareWithStated(*document, one));
-    });
-    const bool proven = fits && std::ranges::any_of(stated, [](const StatedFile& one) {
-                          return one != StatedFile();
-                        });
-    if (!newest && version.index > held.index) newest = document->sha256;
-    const bool own = version.index <= held.index ||
-                     (version.index <= last && document->mtime_ns / 1'000 <= held.time_us);
-    const std::pair rank(fits, own && IsAtOrBefore(version, as_of));
-    if (best && (rank < best_rank || (rank == best_rank && rank.second))) continue;
-    const bool followed = newest && *newest != document->sha256;
-    best = ChosenDocument{{version.package, version.index, *std::move(document), version.time_us},
-                          !own && !proven,
-                          followed};
-    best_rank = rank;
-  }
-  return best;
+  const auto is_own = [&](const PastContent& one) {
+    return one.index <= held.index ||
+           (one.index <= last && one.document.mtime_ns / 1'000 <= held.time_us);
+  };
+  const auto own = std::ranges::find_if(
+      contents, [&](const PastContent& one) { return is_own(one) && one.index <= transit.as_of; });
+  transit.as_of = own == contents.end() ? 0 : own->index;
+  const PastContent* const chosen = ChooseVersion(contents, stated, transit);
+  if (chosen == nullptr) return std::nullopt;
+  const bool proven = MismatchOf(chosen->document, stated) == Flaw::kNone &&
+                      std::ranges::count(stated, StatedFile()) < std::ssize(stated);
+  const PastContent& newest = contents.front();
+  return ChosenDocument{
+      PlacedOf(*chosen), !is_own(*chosen) && !proven,
+      newest.index > held.index && newest.document.sha256 != chosen->document.sha256,
+      IsSetBack(*chosen, contents, transit)};
 }
 
 }  // namespace kembar::admin

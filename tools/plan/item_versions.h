@@ -40,11 +40,11 @@ struct ChosenDocument {
   documents::PlacedDocument placed;
   bool doubtful = false;  // it was written after `held`, and no size or hash speaks for it
   bool followed = false;  // the path got another content after `held`
+  bool set_back = false;  // see IsSetBack
 };
-// Takes the newest own version until `as_of`, or else the first one after it: a file is recorded
-// some seconds after its row. A version with the size and hash that the application states wins.
+// As ChooseVersion, for a package that may have lost the path to another one.
 std::optional<ChosenDocument> ChooseDocument(const ItemVersions& versions,
-                                             const std::vector<StatedFile>& stated,
-                                             const v1::AsOf& as_of, const HeldUntil& held);
+                                             const std::vector<StatedFile>& stated, Transit transit,
+                                             const HeldUntil& held);
 
 }  // namespace kembar::admin

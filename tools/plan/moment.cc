@@ -46,8 +46,7 @@ std::string StandardTime(std::string text, int64_t now_us) {
 // here, and no reader compares times.
 Result<v1::AsOf> MomentAtTime(const client::LogHandle& handle, int64_t time_us) {
   ASSIGN_OR_RETURN(const auto node, handle.Reader());
-  ASSIGN_OR_RETURN(const uint64_t index,
-                   AskedPast(node, handle.log()).IndexAt(time_us, UINT64_MAX));
+  ASSIGN_OR_RETURN(const uint64_t index, AskedPast(handle, node).IndexAt(time_us, UINT64_MAX));
   return restore::AtIndex(index);
 }
 

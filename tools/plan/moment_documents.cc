@@ -2,38 +2,116 @@
 #include "tools/plan/moment_documents.h"
 
 #include <algorithm>
-#include <set>
+#include <map>
+#include <utility>
 
 #include "replicator/log/record_time.h"
+#include "replicator/plan/shortfall.h"
+#include "replicator/schema/percent.h"
 #include "replicator/schema/release_order.h"
-#include "replicator/text/package_texts.h"
 #include "tools/client/ignored.h"
-#include "tools/client/released.h"
-#include "tools/documents/tree.h"
-#include "tools/plan/asked_past.h"
-#include "tools/write_files/naming.h"
 
 namespace kembar::admin {
 
-std::vector<ReleasedDocument> TakeReleased(const client::LogHandle& handle,
-                                           const std::shared_ptr<client::NodeStubs>& node,
-                                           std::vector<documents::PlacedDocument>* documents) {
-  std::vector<ReleasedDocument> taken;
-  if (documents->empty()) return taken;
-  const Result<ReleasedContents> released =
-      client::ReadReleasedContents(handle.cluster()->Holders(handle.log(), node), handle.log());
-  if (!released.ok()) {
-    handle.audience()->Note(
-        Msg("warning: released contents will count as missing: {}", {released.status().what()}));
-    return taken;
+namespace {
+
+using VersionsByItem = std::map<std::string, std::vector<PastVersion>>;
+
+// A few documents are asked for by their names, because the log may have half a million.
+Result<VersionsByItem> VersionsOfNeeded(PlanPast* past, const client::Needs& needs) {
+  constexpr size_t kAskedByNameMax = 1'000;
+  VersionsByItem versions;
+  if (needs.documents.size() > kAskedByNameMax) {
+    RETURN_IF_ERROR(past->FileVersions(kDocumentPrefix, [&](const PastVersion& one) {
+      if (needs.documents.contains(one.item)) versions[one.item].push_back(one);
+      return true;
+    }));
+    return versions;
   }
-  std::erase_if(*documents, [&](const documents::PlacedDocument& placed) {
-    const auto order = released->here.find(placed.index);
-    if (order == released->here.end()) return false;
-    taken.push_back({placed, order->second});
-    return true;
-  });
-  return taken;
+  for (const auto& need : needs.documents) {
+    RETURN_IF_ERROR(past->FileVersions(need.first, [&](const PastVersion& one) {
+      if (one.item == need.first) versions[one.item].push_back(one);
+      return true;
+    }));
+  }
+  return versions;
+}
+
+// A file that moves to another package is deleted in the old one afterwards.
+bool LivesAt(const PastContent& content, const std::vector<PastVersion>& versions, uint64_t index) {
+  return content.index <= index && std::ranges::none_of(versions, [&](const PastVersion& one) {
+           return one.package == content.package && one.index > content.index && one.index <= index;
+         });
+}
+
+// If the moment cuts a transaction, the rows before it count too, and their sizes and hashes hold.
+Result<client::Needs> NeedsOfRestoredRows(PlanPast* past, const std::vector<std::string>& packages,
+                                          const DocumentsOfMoment& found) {
+  ASSIGN_OR_RETURN(client::Needs needs, past->items()->NeedsOf(found.as_of, packages));
+  if (!found.end_before_cut) return needs;
+  ASSIGN_OR_RETURN(client::Needs restored,
+                   past->items()->NeedsOf(restore::AtIndex(*found.end_before_cut), packages));
+  restored.documents.merge(needs.documents);
+  restored.packages.merge(needs.packages);
+  return restored;
+}
+
+Status FollowRows(PlanPast* past, client::Needs needs, const Transit& transit,
+                  DocumentsOfMoment* found) {
+  Referenced& referenced = found->referenced;
+  referenced.packages = std::move(needs.packages);
+  std::map<std::string, size_t> misfits;  // their places in the list, by item
+  for (size_t at = 0; at < found->documents.size(); ++at) {
+    const Document& document = found->documents[at].document;
+    const auto need = needs.documents.find(DocumentItem(EncodePath(document.path)));
+    if (need == needs.documents.end()) continue;
+    if (MismatchOf(document, need->second.stated) == Flaw::kNone) {
+      needs.documents.erase(need);
+    } else {
+      misfits[need->first] = at;
+    }
+  }
+  ASSIGN_OR_RETURN(VersionsByItem versions, VersionsOfNeeded(past, needs));
+  for (const auto& [item, need] : needs.documents) {
+    const PastContents contents = ContentsOf(versions[item]);
+    const PastContent* const chosen = ChooseVersion(contents, need.stated, transit);
+    if (chosen == nullptr) {
+      referenced.dangling.push_back(
+          {need.package, documents::PathOfItem(item), Msg("the log never had it")});
+      continue;
+    }
+    documents::PlacedDocument placed = PlacedOf(*chosen);
+    referenced.NoteIfDiffers(need.package, placed.document, need.stated);
+    if (IsSetBack(*chosen, contents, transit))
+      referenced.set_back.push_back({need.package, placed.document.path, {}});
+    if (!LivesAt(*chosen, versions[item], transit.as_of)) referenced.documents.push_back(placed);
+    if (!misfits.contains(item)) {
+      found->documents.push_back(std::move(placed));
+    } else if (auto& listed = found->documents[misfits.at(item)]; listed.index != placed.index) {
+      referenced.passed_over.push_back(std::exchange(listed, std::move(placed)));
+    }
+  }
+  for (const client::LostNumber& lost : needs.lost) {
+    const Flaw flaw = lost.what.flaw;
+    referenced.dangling.push_back({lost.package,
+                                   kAttachmentPrefix + lost.what.table + "/" + lost.what.number,
+                                   flaw == Flaw::kNoRow      ? Msg("no row has this number")
+                                   : flaw == Flaw::kNotWhole ? Msg("its record cannot be read")
+                                                             : Msg("its row names no file")});
+  }
+  return {};
+}
+
+}  // namespace
+
+void Referenced::NoteIfDiffers(const std::string& package, const Document& document,
+                               const std::vector<StatedFile>& stated) {
+  const Flaw flaw = MismatchOf(document, stated);
+  if (flaw == Flaw::kNone) return;
+  differing.push_back({package, document.path,
+                       flaw == Flaw::kSizeDiffers
+                           ? Msg("its size is not the one that its row states")
+                           : Msg("its hash is not the one that its row states")});
 }
 
 Json ReleasedJson(const std::vector<ReleasedDocument>& released) {
@@ -44,56 +122,14 @@ Json ReleasedJson(const std::vector<ReleasedDocument>& released) {
   });
 }
 
-Status WarnOfUnassigned(client::NodeStubs* node, const std::string& log, const v1::AsOf& as_of,
-                        const std::vector<std::string>& packages, Audience* audience) {
-  for (const std::string& name : packages) {
-    if (name == kNoPackage) continue;
-    auto request = client::RequestFor<v1::ShowPackageRequest>(log);
-    request.set_package(name);
-    request.set_living(true);
-    *request.mutable_as_of() = as_of;
-    v1::Package package;
-    RETURN_IF_ERROR(client::ReadStream(node->tender, &v1::Tender::Stub::ShowPackage, request,
-                                       [&package](const v1::ShowPackageResponse& first) {
-                                         package = first.package();
-                                         return false;
-                                       }));
-    if (package.awaits_first_copy()) {
-      audience->Note(Msg("Unproven: {}", {CaveatMsg(client::AssignmentOf(package), 0, true)}));
-    }
-    if (package.assignment() != v1::ASSIGNMENT_NONE) continue;
-    audience->Note(Msg("Unproven: {}", {CaveatMsg(Assignment::kNone, 0, false)}));
-    audience->Note(Msg("Without --package, all files count."));
-    break;
-  }
-  return {};
-}
-
-Result<DocumentsOfMoment> ListDocumentsOfMoment(const client::LogHandle& handle,
+Result<DocumentsOfMoment> ListDocumentsOfMoment(PlanPast* past,
                                                 const std::vector<std::string>& packages,
-                                                const v1::AsOf& as_of) {
+                                                const v1::AsOf& as_of, const Transit& transit) {
   DocumentsOfMoment found{.as_of = as_of};
-  ASSIGN_OR_RETURN(found.node, handle.Reader());
-  const std::string& log = handle.log();
-  ASSIGN_OR_RETURN(found.documents, documents::ListDocuments(found.node.get(), log, as_of,
-                                                             {packages}, &found.unreadable));
-  AskedPast past(found.node, log);
-  ASSIGN_OR_RETURN(found.end_before_cut,
-                   EndBeforeCut(&past, as_of.has_index() ? as_of.index() : kNewestRecord));
-  ASSIGN_OR_RETURN(found.referenced,
-                   documents::FindReferenced(found.node.get(), log, as_of, packages,
-                                             &found.documents, found.end_before_cut));
-  found.documents.insert(found.documents.end(), found.referenced.documents.begin(),
-                         found.referenced.documents.end());
-  // The log may never have had them, so this is no fault of a restore, a comparison or a drill.
-  const size_t in_vain = found.referenced.dangling.size() + found.referenced.differing.size();
-  if (in_vain > 0) {
-    handle.audience()->Note(
-        Msg("Warning: {} {file|files} that rows lead to {is|are} not in the log, or {differs from "
-            "its row|differ from their rows}.",
-            {CountMsg(in_vain)}));
-  }
-  RETURN_IF_ERROR(WarnOfUnassigned(found.node.get(), log, as_of, packages, handle.audience()));
+  ASSIGN_OR_RETURN(found.documents, past->Files(as_of, packages, &found.unreadable));
+  ASSIGN_OR_RETURN(found.end_before_cut, EndBeforeCut(past, transit.as_of));
+  ASSIGN_OR_RETURN(client::Needs needs, NeedsOfRestoredRows(past, packages, found));
+  RETURN_IF_ERROR(FollowRows(past, std::move(needs), transit, &found));
   return found;
 }
 
@@ -102,11 +138,12 @@ bool BringForward(const v1::Record& record, DocumentsOfMoment* found) {
   const std::string& item = record.item();
   if (item.starts_with(kAttachmentPrefix) || item.starts_with(kReleaseItems)) return false;
   if (!record.documents().empty()) return false;
+  if (!found->referenced.passed_over.empty() && item.starts_with(kProgressPrefix)) return false;
   if (found->end_before_cut && item.starts_with(kTransactionPrefix)) return false;
   if (!item.starts_with(kDocumentPrefix)) {
     // A row may have stopped naming a file. That matters only if the file is not there as it
     // states.
-    const documents::Referenced& amiss = found->referenced;
+    const Referenced& amiss = found->referenced;
     return (record.package() == kNoPackage && !item.starts_with(kRowPrefix)) ||
            (amiss.documents.empty() && amiss.dangling.empty() && amiss.differing.empty());
   }
@@ -135,31 +172,6 @@ Result<uint64_t> IndexOfDocuments(restore::LogReader* log, const v1::AsOf& as_of
     return Status::Ok();
   }));
   return index;
-}
-
-Result<uint64_t> CountNewerDocuments(const client::LogHandle& handle,
-                                     const DocumentsOfMoment& found,
-                                     const std::vector<std::string>& named) {
-  const v1::AsOf& as_of = found.as_of;
-  uint64_t newer = 0;
-  if (as_of.at_case() == v1::AsOf::AT_NOT_SET) return newer;
-  std::set<uint64_t> taken;
-  for (const auto& placed : found.referenced.documents) taken.insert(placed.index);
-  const auto count = [&](const restore::Version& version) {
-    if (version.index > as_of.index() && !taken.contains(version.index) &&
-        !documents::IsOwnFile(ParseItem(version.item).key)) {
-      ++newer;
-    }
-    return Status::Ok();
-  };
-  restore::LogReader log(found.node, handle.log());
-
-  std::set<std::string> packages(named.begin(), named.end());
-  if (packages.empty()) packages.emplace();
-  for (const std::string& package : packages) {
-    RETURN_IF_ERROR(log.List({.package = package, .item_prefix = kDocumentPrefix}, count));
-  }
-  return newer;
 }
 
 }  // namespace kembar::admin

@@ -1,17 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 // moment_documents.h — lists the documents that belong to a moment of the log.
 //
-// Thread-safety: none.
+// Pure, apart from what the log answers.
 #pragma once
 
 #include <memory>
 #include <string>
 #include <vector>
 
+#include "replicator/plan/file_version.h"
 #include "tools/client/log_handle.h"
 #include "tools/documents/fetch.h"
 #include "tools/json/json.h"
 #include "tools/past/captured.h"
+#include "tools/plan/plan_past.h"
 
 namespace kembar::admin {
 
@@ -20,29 +22,46 @@ struct ReleasedDocument {
   documents::PlacedDocument placed;
   std::string order;
 };
-// Takes those out of `documents` whose contents this node has let go. No other version takes their
-// place. A node that cannot tell must not stop a restore, so that is only a warning.
-std::vector<ReleasedDocument> TakeReleased(const client::LogHandle& handle,
-                                           const std::shared_ptr<client::NodeStubs>& node,
-                                           std::vector<documents::PlacedDocument>* documents);
 // Returns a list of {package, path, order}.
 Json ReleasedJson(const std::vector<ReleasedDocument>& released);
 
+inline documents::PlacedDocument PlacedOf(const PastContent& content) {
+  return {content.package, content.index, content.document, content.time_us};
+}
+
+// What has become of the documents that rows lead to.
+struct Referenced {
+  // The chosen versions that did not live at the moment. They came later, or had ended before.
+  std::vector<documents::PlacedDocument> documents = {};
+  std::vector<documents::PlacedDocument> passed_over = {};  // living ones whose place those take
+  // Documents whose newest version stays away, because its row has not arrived.
+  std::vector<documents::Trouble> set_back = {};
+  // Documents without any version in the log, and numbers that lead to no document. The path of
+  // such a number is "attachment/TABLE/NUMBER".
+  std::vector<documents::Trouble> dangling = {};
+  // Documents whose size or hash is not what the application states. They are restored as they are.
+  std::vector<documents::Trouble> differing = {};
+  // The packages whose rows lead to a document, by the id of its item.
+  std::unordered_map<NameId, std::vector<std::string>> packages = {};
+
+  void NoteIfDiffers(const std::string& package, const Document& document,
+                     const std::vector<StatedFile>& stated);
+};
+
 struct DocumentsOfMoment {
   v1::AsOf as_of = {};
-  std::shared_ptr<client::NodeStubs> node = {};  // the node that was asked
-  std::vector<documents::PlacedDocument> documents =
-      {};  // existing ones, then those of `referenced`
-  documents::Referenced referenced = {};
+  std::shared_ptr<client::NodeStubs> node = {};           // the node that was asked
+  std::vector<documents::PlacedDocument> documents = {};  // one version of each file
+  Referenced referenced = {};
   std::vector<documents::Trouble> unreadable = {};
-  std::vector<ReleasedDocument> released = {};  // for the result of TakeReleased
+  std::vector<ReleasedDocument> released = {};  // no other version takes their place
   std::optional<uint64_t> end_before_cut = {};  // see EndBeforeCut
 };
 
 // `packages` are whole names; none means all.
-Result<DocumentsOfMoment> ListDocumentsOfMoment(const client::LogHandle& handle,
+Result<DocumentsOfMoment> ListDocumentsOfMoment(PlanPast* past,
                                                 const std::vector<std::string>& packages,
-                                                const v1::AsOf& as_of);
+                                                const v1::AsOf& as_of, const Transit& transit);
 // Takes the next record of the log into a list of all packages' documents. False: the record may
 // change so much that they must be listed again.
 bool BringForward(const v1::Record& record, DocumentsOfMoment* found);
@@ -53,14 +72,5 @@ documents::Nodes NodesOf(const client::LogHandle& handle, const DocumentsOfMomen
 // the boundary itself may be too early.
 Result<uint64_t> IndexOfDocuments(restore::LogReader* log, const v1::AsOf& as_of,
                                   const restore::Boundary& boundary);
-// Counts the documents of the log's newest state that were recorded after the moment of `found`,
-// and that it does not have. Looks only at the packages that are `named`.
-Result<uint64_t> CountNewerDocuments(const client::LogHandle& handle,
-                                     const DocumentsOfMoment& found,
-                                     const std::vector<std::string>& named);
-
-// Warns if the mapping assigns no files to one of these packages.
-Status WarnOfUnassigned(client::NodeStubs* node, const std::string& log, const v1::AsOf& as_of,
-                        const std::vector<std::string>& packages, Audience* audience);
 
 }  // namespace kembar::admin

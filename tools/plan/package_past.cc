@@ -16,6 +16,7 @@
 #include "tools/client/ignored.h"
 #include "tools/client/needs.h"
 #include "tools/mapping/mapping.h"
+#include "tools/plan/ask.h"
 #include "tools/plan/incidents.h"
 #include "tools/plan/package_history.h"
 #include "tools/settings/application.h"
@@ -149,9 +150,9 @@ class PastReader {
     return client::FindNeeds(node_.get(), name_, as_of, {package_});
   }
 
-  Result<LeftRows> Left(const WantedPackage& wanted, Versions deletions) {
-    return FindLeftRows(node_.get(), name_, &log_, wanted.captured->boundary.source, wanted.rows,
-                        std::move(deletions));
+  Result<LeftRows> Left(const std::string& source, const WantedPackage& wanted,
+                        Versions deletions) {
+    return FindLeftRows(node_.get(), name_, &log_, source, wanted.rows, std::move(deletions));
   }
 
   // Rows that lost their reference to the package when it was deleted (ON DELETE SET NULL), each
@@ -231,21 +232,20 @@ class PastReader {
 // Collects a WantedPackage.
 class WantedFinder {
  public:
-  WantedFinder(PastReader* past, std::string package, const v1::AsOf& as_of)
-      : past_(past), package_(std::move(package)), as_of_(as_of), rows_as_of_(as_of) {}
+  WantedFinder(PastReader* past, std::string package, const v1::AsOf& as_of,
+               const RestorePlan& plan)
+      : past_(past),
+        package_(std::move(package)),
+        as_of_(as_of),
+        captured_(plan.database ? &plan.database->captured : nullptr),
+        rows_as_of_(plan.database ? AtIndex(captured_->boundary.index) : as_of),
+        transit_(plan.transit) {}
 
+  // Of the plan, it fills only the list of files.
   Result<WantedPackage> Run(const PackageWish& wish) {
-    const std::string& source = wish.source;
-    Result<restore::Captured> captured = restore::ReadCaptured(past_->log(), as_of_, source);
-    if (captured.ok()) {
-      wanted_.captured = *std::move(captured);
-      rows_as_of_ = AtIndex(wanted_.captured->boundary.index);
-    } else if (captured.status().code() != Code::kNotFound || !source.empty()) {
-      return captured.status();
-    }
     wanted_.takers = std::make_unique<PackageTakers>(*past_->log(), package_);
     if (as_of_.has_index())
-      held_ = {as_of_.index(), wanted_.captured ? wanted_.captured->boundary.time_us : 0};
+      held_ = {as_of_.index(), captured_ != nullptr ? captured_->boundary.time_us : 0};
     ASSIGN_OR_RETURN(own_, ListVersions(past_->log(), package_, "", {}, true));
     for (const auto& [item, versions] : own_) {
       const v1::AsOf& moment = IsDocument(item) ? as_of_ : rows_as_of_;
@@ -253,9 +253,9 @@ class WantedFinder {
           versions, [&moment](const Version& one) { return IsAtOrBefore(one, moment); });
       if (then != versions.end() && !then->deleted) AddOwn(item, held_);
     }
-    if (wanted_.captured) RETURN_IF_ERROR(AddNeeds(rows_as_of_));
+    if (captured_ != nullptr) RETURN_IF_ERROR(AddNeeds(rows_as_of_));
     if (wish.with_deleted) RETURN_IF_ERROR(AddDeleted());
-    if (wanted_.captured) {
+    if (captured_ != nullptr) {
       wanted_.before_rows =
           wanted_.rules.earlier != 0 ? wanted_.rules.earlier : rows_as_of_.index();
       RETURN_IF_ERROR(AddDependents(wish));
@@ -268,7 +268,7 @@ class WantedFinder {
     }
     for (const auto& [item, stated] : documents_) RETURN_IF_ERROR(AddDocument(item, stated));
     const bool deleted = first_deleted_ != UINT64_MAX && as_of_.at_case() == v1::AsOf::AT_NOT_SET;
-    wanted_.before_files = deleted ? AtIndex(first_deleted_ - 1) : as_of_;
+    found_.as_of = deleted ? AtIndex(first_deleted_ - 1) : as_of_;
     return std::move(wanted_);
   }
 
@@ -276,7 +276,7 @@ class WantedFinder {
   void AddOwn(const std::string& item, const HeldUntil& held) {
     wanted_.takers->NoteHeld(item, held);
     if (IsDocument(item)) documents_.try_emplace(item);
-    if (IsRowItem(item) && wanted_.captured) AddRow(item, own_.at(item), UINT64_MAX);
+    if (IsRowItem(item) && captured_ != nullptr) AddRow(item, own_.at(item), UINT64_MAX);
   }
 
   // Returns what the application states about the file.
@@ -346,7 +346,8 @@ class WantedFinder {
     if (!numbers_.emplace(table, number).second) return {};
     ASSIGN_OR_RETURN(const auto rows, past_->LastRowsOf(table, number, moment));
     if (rows.empty()) {
-      wanted_.lost.push_back({package_, table + " " + number, Msg("the log never had it")});
+      found_.referenced.dangling.push_back(
+          {package_, table + " " + number, Msg("the log never had it")});
     }
     for (const auto& found : rows) {
       const Attachment& row = found.second;
@@ -385,10 +386,10 @@ class WantedFinder {
       first = std::min(first, own_.at(change.item).front().index);
       lost_us = std::min(lost_us, change.time_us);
     }
-    if (first == UINT64_MAX || !wanted_.captured) return {};
+    if (first == UINT64_MAX || captured_ == nullptr) return {};
     ASSIGN_OR_RETURN(
         const restore::Boundary before,
-        restore::FindBoundary(past_->log(), AtIndex(first - 1), wanted_.captured->boundary.source));
+        restore::FindBoundary(past_->log(), AtIndex(first - 1), captured_->boundary.source));
     wanted_.rules.earlier = before.index;
     held_ = {before.index, lost_us};
     return AddNeeds(AtIndex(before.index));
@@ -418,7 +419,7 @@ class WantedFinder {
     const uint64_t index = wanted_.before_rows;
     ASSIGN_OR_RETURN(
         const auto inherited,
-        restore::FindInherited(past_->log(), *wanted_.captured, wish.heirs, index, package_, rows));
+        restore::FindInherited(past_->log(), *captured_, wish.heirs, index, package_, rows));
     for (const restore::InheritedRow& row : inherited) {
       rows.push_back(row.version);
       RETURN_IF_ERROR(AddOutsideRow(row.version.item, held_));
@@ -441,7 +442,7 @@ class WantedFinder {
           [after = row.put.index](const Version& one) { return one.deleted && one.index > after; });
       if (next != own->second.rend()) deletions.push_back(*next);
     }
-    wanted_.left = past_->Left(wanted_, std::move(deletions));
+    wanted_.left = past_->Left(captured_->boundary.source, wanted_, std::move(deletions));
     if (also.empty()) return {};
     RETURN_IF_ERROR(wanted_.left.status());
     for (const std::string& item : std::exchange(wanted_.left->items, {})) {
@@ -456,7 +457,7 @@ class WantedFinder {
     const bool here = own != own_.end() && !own->second.front().deleted;
     ASSIGN_OR_RETURN(const Versions versions,
                      here ? Result<Versions>(own->second) : past_->VersionsOf(item));
-    auto best = ChooseDocument(versions, stated, as_of_, wanted_.takers->Held(item));
+    auto best = ChooseDocument(versions, stated, transit_, wanted_.takers->Held(item));
     std::string taker;
     if (best && (best->followed || best->doubtful)) {
       ASSIGN_OR_RETURN(taker, wanted_.takers->Of(item));
@@ -468,10 +469,13 @@ class WantedFinder {
     }
     if (!best || (best->doubtful && !taker.empty())) {
       if (best) wanted_.rules.files_away.insert(item);
-      wanted_.lost.push_back({package_, ShownItem(item), Msg("the log never had it")});
+      found_.referenced.dangling.push_back(
+          {package_, ShownItem(item), Msg("the log never had it")});
     } else if (const std::string& by = best->placed.document.source;
                by.empty() || by.starts_with(kDocumentsSources)) {  // not those of an import
-      wanted_.documents.push_back(std::move(best->placed));
+      found_.referenced.NoteIfDiffers(package_, best->placed.document, stated);
+      if (best->set_back) found_.referenced.set_back.push_back({package_, ShownItem(item), {}});
+      found_.documents.push_back(std::move(best->placed));
       if (versions[0].deleted) first_deleted_ = std::min(first_deleted_, versions[0].index);
     }
     return {};
@@ -480,13 +484,16 @@ class WantedFinder {
   PastReader* const past_;
   const std::string package_;
   const v1::AsOf as_of_;
-  v1::AsOf rows_as_of_;  // the end of the last transaction until as_of_
-  HeldUntil held_;       // until when the package had what is being added
+  const restore::Captured* const captured_;  // null: the log holds no database
+  const v1::AsOf rows_as_of_;                // the end of the last transaction until as_of_
+  const Transit transit_;
+  HeldUntil held_;  // until when the package had what is being added
   std::map<std::string, Versions> own_, outside_;
   std::map<std::string, std::vector<StatedFile>> documents_;
   std::set<std::pair<std::string, std::string>> numbers_;
   uint64_t first_deleted_ = UINT64_MAX;  // the oldest deletion of one of the documents
   WantedPackage wanted_;
+  DocumentsOfMoment& found_ = wanted_.plan.files.found;
 };
 
 }  // namespace
@@ -537,10 +544,22 @@ Result<Json> DeletionJson(const client::LogHandle& handle, const std::string& pa
 }
 
 Result<WantedPackage> FindWantedPackage(const client::LogHandle& handle, const std::string& package,
-                                        const PackageWish& wish) {
+                                        PlanRequest request, const PackageWish& wish) {
   ASSIGN_OR_RETURN(auto node, handle.Reader());
   PastReader past(std::move(node), handle.log(), package);
-  return WantedFinder(&past, package, wish.as_of).Run(wish);
+  WantedPackage wanted;
+  request.scope.packages = {package};
+  request.scope.pick = [&](const RestorePlan& begun) -> Result<DocumentsOfMoment> {
+    ASSIGN_OR_RETURN(wanted, WantedFinder(&past, package, request.as_of, begun).Run(wish));
+    if (wanted.rows.empty() && wanted.plan.files.found.documents.empty()) {
+      return Status(Code::kNotFound,
+                    Msg("the log has nothing of package {} at that moment", {package}),
+                    Msg("kembarctl package show {}", {ShellWord(package)}));
+    }
+    return std::move(wanted.plan.files.found);
+  };
+  ASSIGN_OR_RETURN(wanted.plan, MakePlan(handle, request));
+  return wanted;
 }
 
 }  // namespace kembar::admin

@@ -14,8 +14,8 @@
 #include <vector>
 
 #include "tools/plan/left_rows.h"
-#include "tools/plan/moment_documents.h"
 #include "tools/plan/package_takers.h"
+#include "tools/plan/restore_plan.h"
 #include "tools/postgres/foreign_keys.h"
 #include "tools/write_rows/repair.h"
 
@@ -29,19 +29,16 @@ Result<Json> DeletionJson(const client::LogHandle& handle, const std::string& pa
 std::string ShownItem(const std::string& item);
 
 struct WantedPackage {
-  std::optional<restore::Captured> captured;  // unset: the log holds no database
+  // Its `dangling` files are what the package needs, and the log never had. Its places are those of
+  // a moment at which the deleted documents were there.
+  RestorePlan plan;
   restore::RowHistories rows;
   restore::RowRules rules;  // has what the log says, but no choice of the person
   std::unique_ptr<PackageTakers> takers;
-  std::vector<documents::PlacedDocument> documents;
-  v1::AsOf before_files;  // a moment at which the deleted documents and their folders were there
-  std::vector<documents::Trouble> lost;  // what the package needs, and the log never had
-  Result<LeftRows> left = LeftRows();    // a failure to find these does not stop the restore
-  uint64_t before_rows = 0;              // a record at which the deleted rows were there
+  Result<LeftRows> left = LeftRows();  // a failure to find these does not stop the restore
+  uint64_t before_rows = 0;            // a record at which the deleted rows were there
 };
 struct PackageWish {
-  v1::AsOf as_of = {};
-  std::string source = {};
   bool with_deleted = false;  // adds what was deleted last, unless something has taken its place
   std::vector<postgres::ForeignKey> keys = {};  // those of the database
   postgres::Heirs heirs = {};
@@ -51,7 +48,7 @@ struct PackageWish {
 };
 // Finds the rows and documents of the package.
 Result<WantedPackage> FindWantedPackage(const client::LogHandle& handle, const std::string& package,
-                                        const PackageWish& wish);
+                                        PlanRequest request, const PackageWish& wish);
 
 // Finds the documents of `restore documents --path`. A path names a file or a folder, relative to
 // the uploads or below `dir`. Without --as-of, a deleted file is found in its last version.

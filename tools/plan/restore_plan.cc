@@ -2,55 +2,59 @@
 #include "tools/plan/restore_plan.h"
 
 #include <algorithm>
-#include <map>
 
-#include "node/service/clock.h"
-#include "replicator/base/json.h"
 #include "replicator/log/record.h"
-#include "tools/client/reader.h"
-#include "tools/plan/moment.h"
-#include "tools/status/log_view.h"
-#include "tools/write_rows/owners.h"
+#include "tools/plan/log_losses.h"
 
 namespace kembar::admin {
 namespace {
 
-constexpr int64_t kRereadingMaxUs = int64_t{3'600} * 1'000'000;
-constexpr int kMigrationsInARow = 8;
-
-// Calls `each` with every version of one item, the newest first.
-Status ForEachVersionOf(restore::LogReader* log, const std::string& item, const v1::AsOf& as_of,
-                        const std::function<void(const restore::Version&)>& each) {
-  const restore::ListQuery query{.package = kNoPackage,
-                                 .item_prefix = item,
-                                 .as_of = as_of,
-                                 .versions_max = restore::kAllVersions,
-                                 .with_payload = true,
-                                 .deleted = true};
-  return log->List(query, [&](const restore::Version& version) {
-    if (version.item == item) each(version);
-    return Status::Ok();
-  });
+// Returns the description as of `index`, or the newest one if an older agent wrote the log up to
+// there. `each` gets all of them.
+Result<std::string> OfficeAt(LogPast* past, const std::string& source, uint64_t index,
+                             const std::function<void(const std::string&)>& each) {
+  const PastQuery query{kNoPackage, capture::OfficeItem(source), kNewestRecord, /*older=*/true,
+                        /*with_payload=*/true};
+  PastVersion best;
+  RETURN_IF_ERROR(past->Versions(query, [&](const PastVersion& one) {
+    if (one.item != query.prefix) return false;  // only longer names follow
+    if (one.deleted) return true;
+    if (each) each(one.payload);
+    if (best.index == 0 || (best.index > index && one.index <= index)) best = one;
+    return true;
+  }));
+  return std::move(best.payload);
 }
 
-Result<DatabaseCopy> ReadDatabaseCopy(restore::LogReader* log, const restore::Boundary& boundary) {
-  ASSIGN_OR_RETURN(restore::Captured captured, restore::ReadCaptured(log, boundary));
-  DatabaseCopy copy{.captured = std::move(captured)};
-  const std::string item = capture::OfficeItem(boundary.source);
-  ASSIGN_OR_RETURN(const std::string payload, restore::ReadOfficeItem(log, item, boundary.index));
-  copy.office = capture::DecodeDatabaseOffice(payload);
-  RETURN_IF_ERROR(ForEachVersionOf(log, item, {}, [&copy](const restore::Version& version) {
-    const int had = capture::DecodeDatabaseOffice(version.payload).version;
-    if (had != 0 && (copy.oldest_version == 0 || had < copy.oldest_version)) {
+Result<std::optional<DatabaseCopy>> PlanTables(PlanPast* past, const PlanRequest& request,
+                                               uint64_t index,
+                                               std::optional<DatabaseCopy> earlier) {
+  const RestoreScope& scope = request.scope;
+  restore::LogReader* const log = past->items();
+  const Result<restore::Boundary> boundary =
+      restore::FindBoundary(log, restore::AtIndex(index), scope.source);
+  if (boundary.status().code() == Code::kNotFound && scope.files && scope.source.empty())
+    return std::optional<DatabaseCopy>();
+  RETURN_IF_ERROR(boundary.status());
+  if (scope.IsOffice() && request.sources.contains(boundary->source) &&
+      request.sources.at(boundary->source))
+    return std::optional<DatabaseCopy>();
+  if (earlier && earlier->captured.boundary.index == boundary->index) return earlier;
+  DatabaseCopy copy;
+  ASSIGN_OR_RETURN(copy.captured, restore::ReadCaptured(log, *boundary));
+  if (scope.to_run && copy.captured.post_data.empty()) return std::optional<DatabaseCopy>();
+  if (scope.IsPart()) return std::optional(std::move(copy));
+  ASSIGN_OR_RETURN(copy.migration, restore::ReadMigration(log, copy.captured));
+  ASSIGN_OR_RETURN(copy.unknowns, restore::FindUnknowns(log, copy.captured, copy.migration));
+  const auto note_version = [&copy](const std::string& payload) {
+    const int had = capture::DecodeDatabaseOffice(payload).version;
+    if (had != 0 && (copy.oldest_version == 0 || had < copy.oldest_version))
       copy.oldest_version = had;
-    }
-  }));
-  ASSIGN_OR_RETURN(const auto places, ReadDatabasePlaces(log, boundary.source));
-  if (!places.empty()) copy.place = places.front();
-  // An older agent has named the database only there.
-  if (copy.office.name.empty()) copy.office.name = copy.place.second;
-  if (!capture::IsPlainSqlName(copy.office.name)) copy.office.name = "spse";
-  return copy;
+  };
+  ASSIGN_OR_RETURN(const std::string office,
+                   OfficeAt(past, boundary->source, boundary->index, note_version));
+  copy.office = capture::DecodeDatabaseOffice(office);
+  return std::optional(std::move(copy));
 }
 
 // Returns the keys, the one with the highest count first.
@@ -62,147 +66,113 @@ std::vector<std::string> MostFrequentFirst(const std::map<std::string, uint64_t>
   return keys;
 }
 
-// Reads the records `from` to `to`. False: `each` has stopped, or one is damaged or missing.
-Result<bool> AllRecordsPass(const client::LogHandle& handle, uint64_t from, uint64_t to,
-                            const client::Each<v1::Record>& each) {
-  ASSIGN_OR_RETURN(const auto node, handle.Reader());
-  auto request = client::RequestFor<v1::ReadRequest>(handle.log());
-  request.set_from(from);
-  request.set_to(to);
-  uint64_t next = from;
-  const auto take = [&](const v1::Record& record) {
-    const bool passes = record.index() == next && each(record);
-    if (passes) ++next;
-    return passes;
-  };
-  const Status read = client::ReadRecords(node.get(), request, client::Deadline::Never(), take);
-  if (read.code() != Code::kCorrupt) RETURN_IF_ERROR(read);
-  return next > to;
-}
-
-Result<DocumentsOfMoment> ListDocumentsAfter(const client::LogHandle& handle, uint64_t index,
-                                             OfficeCopy earlier) {
-  DocumentsOfMoment& found = earlier.files.found;
-  const auto take = [&](const v1::Record& record) {
-    if (record.index() > earlier.index) return BringForward(record, &found);
-    return earlier.stamp == std::pair(record.epoch(), record.time_us());
-  };
-  bool holds = earlier.stamp && earlier.index <= index;
-  if (holds) {
-    ASSIGN_OR_RETURN(holds, AllRecordsPass(handle, earlier.index, index, take));
-  }
-  if (!holds) {
-    found = {};  // two lists would need twice the memory
-    return ListDocumentsOfMoment(handle, {}, restore::AtIndex(index));
-  }
-  found.as_of = restore::AtIndex(index);
-  ASSIGN_OR_RETURN(found.node, handle.Reader());
-  for (ReleasedDocument& one : std::exchange(found.released, {}))
-    found.documents.push_back(std::move(one.placed));
-  return std::move(found);
-}
-
-Result<FilesCopy> ReadFilesCopy(const client::LogHandle& handle, restore::LogReader* log,
-                                const LogView& view, uint64_t index, OfficeCopy earlier) {
-  FilesCopy copy;
-  ASSIGN_OR_RETURN(copy.found, ListDocumentsAfter(handle, index, std::move(earlier)));
-  copy.found.released = TakeReleased(handle, copy.found.node, &copy.found.documents);
-  ASSIGN_OR_RETURN(copy.places, documents::ListPlaces(copy.found.node.get(), handle.log(),
-                                                      restore::AtIndex(index)));
+Status DescribeFolders(PlanPast* past, const PlanRequest& request, uint64_t index,
+                       FilesCopy* copy) {
   std::map<std::string, uint64_t> sources, owners;
-  for (const auto& [path, place] : copy.places) owners.emplace(place.owner, 0);
-  for (const documents::PlacedDocument& placed : copy.found.documents) {
+  for (const auto& [path, place] : copy->places) owners.emplace(place.owner, 0);
+  for (const documents::PlacedDocument& placed : copy->found.documents) {
     const std::string& source = placed.document.source;
     if (!source.empty() && !source.starts_with(kDocumentsSources)) continue;
     ++sources[source];
-    ++owners[documents::PlaceOf(copy.places, placed.document.path, false).owner];
+    ++owners[documents::PlaceOf(copy->places, placed.document.path, false).owner];
   }
-  for (const v1::SourceStatus& source : view.sources) {
-    sources.emplace(source.source(), 0);
-    if (source.retired()) sources.erase(source.source());
+  for (const auto& [source, retired] : request.sources) {
+    sources.emplace(source, 0);
+    if (retired) sources.erase(source);
   }
   std::erase_if(sources, [](const auto& one) { return !one.first.starts_with(kDocumentsSources); });
   std::erase_if(owners, [](const auto& one) {
     return one.first.empty() || one.first.starts_with("root:") || one.first.starts_with("0:");
   });
-  copy.sources = MostFrequentFirst(sources);
-  if (!owners.empty()) copy.usual_owner = MostFrequentFirst(owners).front();
-  if (copy.sources.empty()) return copy;
-  ASSIGN_OR_RETURN(const std::string payload,
-                   restore::ReadOfficeItem(log, capture::OfficeItem(copy.sources.front()), index));
-  copy.office = capture::DecodeDocumentsOffice(payload);
-  return copy;
+  copy->sources = MostFrequentFirst(sources);
+  if (!owners.empty()) copy->usual_owner = MostFrequentFirst(owners).front();
+  if (copy->sources.empty()) return {};
+  ASSIGN_OR_RETURN(const std::string office, OfficeAt(past, copy->sources.front(), index, {}));
+  copy->office = capture::DecodeDocumentsOffice(office);
+  return {};
+}
+
+// `listed` is the list of an earlier plan, if that still holds.
+Status PlanFiles(PlanPast* past, const PlanRequest& request,
+                 std::optional<DocumentsOfMoment> listed, RestorePlan* plan) {
+  const RestoreScope& scope = request.scope;
+  const v1::AsOf as_of = scope.IsPart() ? request.as_of : restore::AtIndex(plan->index);
+  ASSIGN_OR_RETURN(plan->transit,
+                   FindTransit(past, as_of.has_index() ? as_of.index() : kNewestRecord,
+                               request.later_is_suspect));
+  if (!listed) {
+    ASSIGN_OR_RETURN(
+        listed, scope.pick ? scope.pick(*plan)
+                           : ListDocumentsOfMoment(past, scope.packages, as_of, plan->transit));
+  }
+  DocumentsOfMoment& found = plan->files.found = *std::move(listed);
+  if (!scope.pick) found.as_of = as_of;
+  for (ReleasedDocument& one : std::exchange(found.released, {}))
+    found.documents.push_back(std::move(one.placed));
+  const auto orders =
+      found.documents.empty() ? std::map<uint64_t, std::string>() : past->Released();
+  std::erase_if(found.documents, [&](const documents::PlacedDocument& placed) {
+    const std::string& source = placed.document.source;
+    const bool released = orders.contains(placed.index);
+    if (released) found.released.push_back({placed, orders.at(placed.index)});
+    return released || (scope.to_run && !source.empty() && !source.starts_with(kDocumentsSources));
+  });
+  ASSIGN_OR_RETURN(plan->files.places, past->Places(found.as_of));
+  return scope.IsOffice() ? DescribeFolders(past, request, plan->index, &plan->files) : Status();
+}
+
+// Returns the list of files of the earlier plan, if no later record has changed it. It drops the
+// plan's tables if they may belong to another history.
+Result<std::optional<DocumentsOfMoment>> KeepWhatHolds(PlanPast* past, uint64_t index,
+                                                       RestorePlan* earlier) {
+  std::optional<DocumentsOfMoment> found = std::move(earlier->files.found);
+  bool same_history = false, holds = earlier->stamp && earlier->index <= index;
+  const auto take = [&](const v1::Record& record) {
+    if (record.index() > earlier->index) return BringForward(record, &*found);
+    return same_history = earlier->stamp == std::pair(record.epoch(), record.time_us());
+  };
+  if (holds) {
+    ASSIGN_OR_RETURN(holds, past->AllRecordsPass(earlier->index, index, take));
+  }
+  if (!same_history) earlier->database.reset();
+  if (!holds) found.reset();  // two lists would need twice the memory
+  return found;
 }
 
 }  // namespace
 
-Result<uint64_t> ChosenMoment(const client::LogHandle& handle, const std::string& text) {
-  ASSIGN_OR_RETURN(const Msg zone, CheckAsOf(text, WallUs()));
-  handle.audience()->Note(zone);
-  ASSIGN_OR_RETURN(const v1::AsOf as_of, ChooseMoment(handle, text, ""));
-  const Result<v1::AsOf> typed = ParseAsOf(text, WallUs());
-  if (!typed.ok() || !typed->has_time_us()) return as_of.index();
-  // A time is refused if the log had nothing of the office then.
-  ASSIGN_OR_RETURN(const auto log, restore::OpenLog(handle));
-  const Result<restore::Boundary> boundary = restore::FindBoundary(log.get(), as_of, "");
-  if (boundary.status().code() != Code::kNotFound) RETURN_IF_ERROR(boundary.status());
-  ASSIGN_OR_RETURN(
-      const uint64_t index,
-      IndexOfDocuments(log.get(), as_of, boundary.ok() ? *boundary : restore::Boundary()));
-  return index != 0 ? Result<uint64_t>(as_of.index()) : boundary.status();
-}
-
-Result<OfficeCopy> ReadOfficeCopy(const client::LogHandle& handle, uint64_t index) {
-  return ReadOfficeCopy(handle, index, {});
-}
-
-Result<OfficeCopy> ReadOfficeCopy(const client::LogHandle& handle, uint64_t index,
-                                  OfficeCopy earlier) {
-  ASSIGN_OR_RETURN(const auto log, restore::OpenLog(handle));
-  const LogView view = MakeLogView(handle.cluster()->nodes(), handle.log());
-  OfficeCopy copy{.index = index};
-  const Result<restore::Boundary> boundary =
-      restore::FindBoundary(log.get(), restore::AtIndex(index), "");
-  if (boundary.status().code() != Code::kNotFound) {
-    RETURN_IF_ERROR(boundary.status());
-    const auto is_retired = [&boundary](const v1::SourceStatus& source) {
-      return source.retired() && source.source() == boundary->source;
-    };
-    if (std::ranges::none_of(view.sources, is_retired)) {
-      ASSIGN_OR_RETURN(copy.database, ReadDatabaseCopy(log.get(), *boundary));
-    }
+Result<RestorePlan> PlanRestore(PlanPast* past, const PlanRequest& request, RestorePlan earlier) {
+  RestorePlan plan{.index = request.as_of.has_index() ? request.as_of.index() : request.last};
+  ASSIGN_OR_RETURN(auto listed, KeepWhatHolds(past, plan.index, &earlier));
+  if (request.scope.rows) {
+    ASSIGN_OR_RETURN(plan.database,
+                     PlanTables(past, request, plan.index, std::move(earlier.database)));
   }
-  const auto stamp = [&copy](const v1::Record& record) {
-    copy.stamp.emplace(record.epoch(), record.time_us());
+  if (request.scope.files) RETURN_IF_ERROR(PlanFiles(past, request, std::move(listed), &plan));
+  const auto stamp = [&plan](const v1::Record& record) {
+    plan.stamp.emplace(record.epoch(), record.time_us());
     return true;
   };
-  if (index != 0) RETURN_IF_ERROR(AllRecordsPass(handle, index, index, stamp).status());
-  ASSIGN_OR_RETURN(copy.files, ReadFilesCopy(handle, log.get(), view, index, std::move(earlier)));
-  return copy;
+  if (plan.index != 0 && request.scope.to_run)
+    RETURN_IF_ERROR(past->AllRecordsPass(plan.index, plan.index, stamp).status());
+  RETURN_IF_ERROR(FindLosses(past, request, &plan));
+  return plan;
 }
 
-Result<std::optional<restore::Boundary>> MomentBeforeMigration(restore::LogReader* log,
-                                                               restore::Captured captured) {
-  const std::optional<restore::Boundary> none;
-  if (captured.incomplete.empty()) return none;
-  const auto history = restore::ReadSchemaHistory(log, restore::AtIndex(captured.boundary.index));
-  if (history.status().code() == Code::kCorrupt) return none;  // FindUnknowns tells of that
-  RETURN_IF_ERROR(history.status());
-  const int64_t earliest_us = captured.boundary.time_us - kRereadingMaxUs;
-  for (int round = 0; round < kMigrationsInARow; ++round) {
-    uint64_t first = captured.boundary.index;
-    for (const TableName& table : captured.incomplete) {
-      const capture::TableRecord* const mark = history->OpenMark(table, captured.boundary.index);
-      if (mark == nullptr || mark->index <= 1 || mark->time_us < earliest_us) return none;
-      first = std::min(first, mark->index);
-    }
-    Result<restore::Captured> earlier =
-        restore::ReadCaptured(log, restore::AtIndex(first - 1), captured.boundary.source);
-    if (earlier.status().code() == Code::kNotFound) return none;
-    ASSIGN_OR_RETURN(captured, std::move(earlier));
-    if (captured.incomplete.empty()) return std::optional(captured.boundary);
-  }
-  return none;
+Msg PlanText(const std::vector<Msg>& notes, const Losses& losses) {
+  Msg text;
+  for (const Msg& note : notes) text += Msg("Note: {}", {note}) + "\n";
+  return text + LossesText(losses);
+}
+
+Json UnknownsJson(const RestorePlan& plan) {
+  const DatabaseCopy none;
+  const DatabaseCopy& copy = plan.database ? *plan.database : none;
+  const Loss* const unknown = FindLoss(plan.losses, LossKind::kUnknownValues);
+  return {{"unknown_values", restore::ColumnNames(copy.unknowns.values)},
+          {"whole_as_of",
+           unknown != nullptr && unknown->instead ? Json(unknown->instead->as_of) : Json()},
+          {"fitted_by_name", ListOf(copy.migration.by_name, &TableName::Display)}};
 }
 
 }  // namespace kembar::admin

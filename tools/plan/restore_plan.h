@@ -1,62 +1,96 @@
 // SPDX-License-Identifier: Apache-2.0
-// office_copy.h — reads everything that a log holds of an office at one moment. A takeover and a
-// drill rebuild the office from this.
+// restore_plan.h — what comes back from a log: the boundary, the proven moment, the tables, one
+// version of each file, and the losses. Rows stay a stream. Every command that restores makes this
+// plan, and carries it out (docs/internals/architecture.md, "The way of a restore").
 //
-// Thread-safety: none.
+// Pure, apart from what the log answers.
 #pragma once
 
+#include <functional>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "replicator/plan/shortfall.h"
 #include "tools/mapping/office.h"
+#include "tools/plan/loss.h"
 #include "tools/plan/moment_documents.h"
-#include "tools/target/evidence.h"
+#include "tools/write_rows/migration.h"
 
 namespace kembar::admin {
 
 struct DatabaseCopy {
   restore::Captured captured;
-  capture::DatabaseOffice office = {};  // its name is always set
-  // These two cover the whole log, also after the moment.
-  DatabasePlace place = {};  // where it was recorded last
-  int oldest_version = 0;    // of all servers that it has had; 0: not known
+  // The rest is only for a whole database. A repair fits its rows to the tables that it finds.
+  restore::Migration migration = {};
+  restore::Unknowns unknowns = {};
+  capture::DatabaseOffice office = {};
+  int oldest_version = 0;  // of all servers that it has had, also after the moment; 0: not known
 
   const std::string& source() const { return captured.boundary.source; }
 };
 
 struct FilesCopy {
   DocumentsOfMoment found = {};
+  documents::Places places = {};
+  // The rest is only for a whole office.
   // The captured directories that are not retired. The one with the most files is the first.
   std::vector<std::string> sources = {};
   capture::DocumentsOffice office = {};  // of the first source
-  documents::Places places = {};
   std::string usual_owner = {};  // he has the most files, apart from root; empty: none is known
 };
 
-struct OfficeCopy {
-  uint64_t index = 0;                         // the moment
-  std::optional<DatabaseCopy> database = {};  // unset: none is captured, or it is retired
+struct RestorePlan {
+  uint64_t index = 0;  // the last record that counts
+  // All that SPSE had accepted at this time comes back. 0: that is not known, or only a part of the
+  // office is restored.
+  int64_t safe_until_us = 0;
+  std::optional<DatabaseCopy> database = {};
   FilesCopy files = {};
-  // The epoch and the time of record `index`, which tell two histories apart. Unset: it is damaged.
+  Losses losses = {};
+  std::vector<Msg> notes = {};  // what else a person must know of the result
+  Shortfall shortfall = {};     // it has the commands that make up for kSpoiled
+  Transit transit = {};
+  // The epoch and the time of record `index`, which tell two histories apart. Unset: not known.
   std::optional<std::pair<uint64_t, int64_t>> stamp = {};
 };
 
-// Returns the record that --as-of means; 0: the newest state.
-Result<uint64_t> ChosenMoment(const client::LogHandle& handle, const std::string& text);
+struct RestoreScope {
+  bool rows = true, files = true;
+  std::vector<std::string> packages = {};
+  std::set<TableName> tables = {};
+  std::string source = {};  // of the rows; empty: the newest one
+  // Lists the files of some paths, or those that a package has lost. The plan has its rows then.
+  std::function<Result<DocumentsOfMoment>(const RestorePlan&)> pick = {};
+  bool to_run = false;  // SPSE will run on it: it needs a schema, and no attachments of imports
 
-Result<OfficeCopy> ReadOfficeCopy(const client::LogHandle& handle, uint64_t index);
-// The same. It takes the list of files from the copy of an earlier moment, if no record since then
-// has changed it.
-Result<OfficeCopy> ReadOfficeCopy(const client::LogHandle& handle, uint64_t index,
-                                  OfficeCopy earlier);
+  bool IsPart() const { return !packages.empty() || !tables.empty() || pick; }
+  bool IsOffice() const { return rows && files && !IsPart(); }
+};
 
-// After a migration the agent reads the changed tables again. Until then they are incomplete. If
-// that is the case in `captured`, this returns the newest earlier moment with complete tables.
-// nullopt: there is no such moment, or a table has been incomplete for long.
-Result<std::optional<restore::Boundary>> MomentBeforeMigration(restore::LogReader* log,
-                                                               restore::Captured captured);
+struct PlanRequest {
+  v1::AsOf as_of = {};  // an index; unset: the newest state
+  RestoreScope scope = {};
+  bool later_is_suspect = false;  // an incident may have spoiled the files after that record
+  bool seeks_repairs = false;     // no further row or file will come, so `shortfall` is judged
+  // What the site says of itself.
+  uint64_t last = 0;
+  int64_t safe_until_us = 0;
+  bool lacks_contents = false;
+  std::map<std::string, bool> sources = {};  // true: it is retired
+};
+
+// `earlier` is a plan of the same request at an earlier record. What no record has changed since is
+// not read again. A damaged record that only concerns a loss gives kNotKnown, and no error.
+Result<RestorePlan> PlanRestore(PlanPast* past, const PlanRequest& request,
+                                RestorePlan earlier = {});
+
+// The notes and the losses, for people. Each line ends with a line break.
+Msg PlanText(const std::vector<Msg>& notes, const Losses& losses);
+// The keys "unknown_values", "whole_as_of" and "fitted_by_name".
+Json UnknownsJson(const RestorePlan& plan);
 
 }  // namespace kembar::admin

@@ -80,7 +80,7 @@ Status ReadServerFacts(postgres::Connection* connection, PostgresFacts* facts) {
           "WHERE error IS NOT NULL AND NOT EXISTS (SELECT 1 FROM pg_settings s "
           "WHERE lower(s.name) = lower(f.name) AND s.pending_restart)), "
           "(SELECT current_setting('hba_file') || ':' || min(line_number)::text "
-          "FROM pg_hba_file_rules WHERE error IS NOT NULL))"));
+          "FROM pg_hba_file_rules WHERE type IS NULL))"));
   const std::vector<postgres::Value>& row = rows.at(0);
   facts->version = connection->server_version();
   facts->standby = row[0] == "t";

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// agenda.h — decides whether a takeover would work on this server, and what it would do.
+// agenda.h — the steps of a takeover, and whether this server is free and prepared for them. What
+// comes back is decided in tools/plan.
 //
 // Pure.
 #pragma once
@@ -13,16 +14,10 @@
 
 #include "node/service/finding.h"
 #include "replicator/base/status.h"
+#include "tools/plan/fit.h"
 #include "tools/target/occupant.h"
-#include "tools/write_rows/migration.h"
 
 namespace kembar::admin {
-
-struct ExtensionFacts {
-  std::vector<std::string> missing = {};     // this server does not have them
-  std::vector<std::string> not_agreed = {};  // only a superuser may create them
-  std::vector<std::pair<std::string, std::string>> refused = {};  // each with the server's reason
-};
 
 // A file system that gets files.
 struct DiskFacts {
@@ -30,16 +25,13 @@ struct DiskFacts {
   uint64_t device = 0;
   uint64_t files = 0, bytes = 0;  // that it must take
   uint64_t free_files = UINT64_MAX, free_bytes = 0;
+  documents::DiskKeeps keeps = {};
 };
 
 struct DatabaseFacts {
   std::string name;
-  int office_version = 0, oldest_version = 0;  // as in DatabaseCopy
-  uint64_t bytes = 0;                          // an estimate; 0: not known
-  std::vector<std::string> incomplete = {};    // tables that the agent had not read completely
-  uint64_t complete_at = 0;                    // a record at which it had; 0: none
-  restore::Unknowns unknowns = {};
-  std::vector<Msg> not_captured = {};  // what the agent has said about such tables
+  int office_version = 0;
+  uint64_t bytes = 0;  // an estimate; 0: not known
 
   Status trouble = {};  // why the server cannot be used at all; then the rest is not known
   int version = 0;
@@ -47,9 +39,8 @@ struct DatabaseFacts {
   bool can_be_restarted = false;
   std::vector<Msg> stopping_settings = {};  // SPSE could save nothing with them
   std::optional<uint64_t> free_bytes = {};
-  uint64_t device = 0;  // of its disk; 0: not known
-  ExtensionFacts extensions = {};
-  std::string missing_locale = {};
+  uint64_t device = 0;                                              // of its disk; 0: not known
+  std::vector<std::string> not_agreed = {};                         // as in ExtensionFacts
   std::vector<std::string> shared_roles = {}, powerful_roles = {};  // as in RolePlan
   Occupant occupant = Occupant::kNone;
   Status refusal = {};        // says who has it, if it is in use
@@ -90,7 +81,6 @@ struct TakeoverFacts {
   bool lacks_notifier = false;
   // The command that writes the options which follow it into takeover.toml, and checks again.
   std::string remember = "kembarctl takeover --dry-run --remember";
-  std::vector<std::string> unfinished_sources = {};  // their first copy is not finished
   std::optional<DatabaseFacts> database = {};
   std::optional<DirectoryFacts> directory = {};
   std::vector<Status> agent_lacks = {};  // why no agent could record here
@@ -102,11 +92,10 @@ struct PlannedStep {
   Msg text;          // empty: there is nothing to do
 };
 
-struct TakeoverPlan {
+struct Agenda {
   std::vector<PlannedStep> steps;
   std::vector<Check> lacks;
   std::vector<Msg> warnings;
-  bool may_lose_rows = false;  // a lack or a warning says that tables may not come back
 };
 
 // The names of the steps, in their order.
@@ -115,13 +104,12 @@ inline constexpr char kFailoverStep[] = "failover", kDatabaseStep[] = "database"
                       kConfigurationStep[] = "configuration", kSourcesStep[] = "sources",
                       kAgentStep[] = "agent";
 
-// The name of the lack that the first copy of a folder is not finished.
-inline constexpr char kFirstCopyOfFiles[] = "first-copy";
+// `losses` are those of FitPlan. The ones that stop the command are the first lacks.
+Agenda MakeAgenda(const TakeoverFacts& facts, const Losses& losses = {},
+                  Restoring command = Restoring::kTakeover);
 
-TakeoverPlan PlanTakeover(const TakeoverFacts& facts);
-
-// The numbered steps and the warnings of a plan, for people. `done` names steps that have ended.
-Msg TakeoverPlanText(const TakeoverPlan& plan, const std::map<std::string, std::string>& done);
+// The numbered steps and the warnings, for people. `done` names steps that have ended.
+Msg AgendaText(const Agenda& agenda, const std::map<std::string, std::string>& done);
 // Each lack with its hint.
 Msg LacksText(const std::vector<Check>& lacks);
 

@@ -7,6 +7,7 @@
 #include <algorithm>
 
 #include "replicator/base/bytes.h"
+#include "tools/postgres/locale.h"
 #include "tools/takeover/extensions.h"
 #include "tools/write_rows/standby.h"
 
@@ -15,7 +16,7 @@ namespace {
 
 using postgres::QuoteIdent, postgres::QuoteLiteral;
 
-constexpr int kFirstVersionWithIcuDatabases = 150'000;
+using postgres::kFirstVersionWithIcuDatabases;
 
 // Runs each statement that the query returns.
 Status RunEachOf(postgres::Connection* connection, const std::string& query,
@@ -119,7 +120,24 @@ Status DatabaseBuilder::ApplySettings(const std::string& database) {
     if (!set.ok())
       RETURN_IF_ERROR(on_refused_({{"SETTING", name, sql + ";\n"}, set.message(), ""}));
   }
-  return {};
+  return ApplyRoleSettings(database);
+}
+
+// What the office has set for a role in this very database comes later, and replaces these.
+Status DatabaseBuilder::ApplyRoleSettings(const std::string& database) {
+  if (roles_.settings.empty()) return {};
+  ASSIGN_OR_RETURN(const auto inside, server_->Connect(database));
+  RETURN_IF_ERROR(inside->Execute("BEGIN"));
+  RETURN_IF_ERROR(restore::MakeObjects(inside.get(), roles_.settings, on_refused_));
+  // A second copy of a setting would hide each later change of the first.
+  RETURN_IF_ERROR(RunEachOf(
+      inside.get(),
+      "SELECT format('ALTER ROLE %I IN DATABASE %I RESET %I', rolname, datname, split_part(one, "
+      "'=', 1))"
+      " FROM pg_db_role_setting JOIN pg_roles r ON r.oid = setrole JOIN pg_database d ON d.oid ="
+      " setdatabase, unnest(setconfig) one WHERE datname = $1 AND one = ANY (rolconfig)",
+      {database}));
+  return inside->Execute("COMMIT");
 }
 
 Result<restore::Restored> DatabaseBuilder::Create(const std::vector<std::string>& extensions,
@@ -149,13 +167,11 @@ Result<restore::Restored> DatabaseBuilder::Create(const std::vector<std::string>
   }
   ASSIGN_OR_RETURN(const std::string dsn, WorkerDsn(database));
   const restore::RestoreOptions options{.dsn = dsn,
-                                        .as_of = restore::AtIndex(copy_->captured.boundary.index),
-                                        .source = copy_->source(),
                                         .roles = true,
                                         .trust_schema = trust_,
                                         .on_refused = on_refused_,
                                         .made_roles = Owners()};
-  return restore::RestoreDatabase(log_, options, progress);
+  return restore::RestoreDatabase(log_, copy_->captured, copy_->migration, options, progress);
 }
 
 // REASSIGN OWNED also takes the databases and tablespaces of the role, so these are given back.
@@ -206,10 +222,10 @@ Result<restore::CompareReport> DatabaseBuilder::Compare(const std::string& datab
   // Policies may hide rows even from the owner of a table.
   RETURN_IF_ERROR(server_->admin()->Execute("ALTER ROLE " + work_ + " BYPASSRLS"));
   ASSIGN_OR_RETURN(const std::string dsn, WorkerDsn(database));
-  const restore::CompareOptions what{.dsn = dsn,
-                                     .as_of = restore::AtIndex(copy_->captured.boundary.index),
-                                     .source = copy_->source()};
-  return restore::Compare(log_, what, progress);
+  ASSIGN_OR_RETURN(const auto connection, postgres::Connection::Open({dsn}));
+  RETURN_IF_ERROR(connection->BeginReading());
+  return restore::CompareDatabase(connection.get(), log_, copy_->captured, copy_->migration, {},
+                                  progress);
 }
 
 Status DatabaseBuilder::TryAsApplication(const std::string& database) {

@@ -62,6 +62,7 @@ class DatabaseBuilder {
  private:
   Status MakeWorker();
   Status ApplySettings(const std::string& database);
+  Status ApplyRoleSettings(const std::string& database);
   Status TakeFromSink(const TargetServer::Standby& standby);
   restore::MadeRoles Owners() const;
 

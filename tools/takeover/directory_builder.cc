@@ -8,9 +8,7 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <csignal>
 #include <cstdio>
-#include <cstdlib>
 #include <filesystem>
 
 #include "node/service/files.h"
@@ -22,7 +20,8 @@ namespace {
 
 using documents::Arrangement, documents::FileFacts, documents::ParentOf, documents::Tree;
 
-constexpr char kTrialFile[] = ".kembar-trial";
+using documents::kTrialFile;
+
 constexpr uint64_t kBlockBytes = 4'096;  // each file may waste so much
 // For a log that does not know the modes. Bids are not for every user of the machine.
 constexpr uint32_t kPrivateDirectory = 0750;
@@ -85,21 +84,6 @@ std::string ObstacleTo(const Tree& tree, const documents::TreeScan& scan, const 
       return part;
   }
   return {};
-}
-
-Status TryMount(const std::string& dir) {
-  ASSIGN_OR_RETURN(const Tree tree, Tree::Open(dir));
-  RemoveTrialFiles(tree);
-  const std::string first = kTrialFile + std::to_string(::getpid()), second = first + "-moved";
-  const Fd file(::openat(tree.root(), first.c_str(),
-                         O_WRONLY | O_CREAT | O_NOFOLLOW | O_EXCL | O_CLOEXEC, 0600));
-  const bool works =
-      file.ok() && ::renameat(tree.root(), first.c_str(), tree.root(), second.c_str()) == 0;
-  Status status = works ? Status()
-                        : Status(Code::kDenied, Msg("no file can be written in {}", {dir}) + ": " +
-                                                    ErrnoMsg(errno));
-  ::unlinkat(tree.root(), (works ? second : first).c_str(), 0);
-  return status;
 }
 
 // Moves `path` to `place` in the other tree. Never replaces a file that was set aside before.
@@ -233,8 +217,16 @@ Arrangement ArrangementOf(const FilesCopy& copy, const std::optional<documents::
   return arrangement;
 }
 
+std::vector<documents::Trouble> TroublesOf(const DirectoryState& state) {
+  std::vector<documents::Trouble> troubles;
+  troubles.reserve(state.lacking.size());
+  for (const documents::PlacedDocument* placed : state.lacking)
+    troubles.push_back({placed->package, placed->document.path, Msg("it is not as in the log")});
+  return troubles;
+}
+
 Result<DirectoryState> LookAtDirectory(const FilesCopy& copy, const Arrangement& arrangement,
-                                       const std::string& dir) {
+                                       const std::string& dir, const documents::DiskKeeps& keeps) {
   const Result<Tree> tree = Tree::Open(dir);
   if (tree.status().code() != Code::kNotFound) RETURN_IF_ERROR(tree.status());
   const auto skip = [](const std::string& path) {
@@ -256,8 +248,8 @@ Result<DirectoryState> LookAtDirectory(const FilesCopy& copy, const Arrangement&
     if (documents::IsOwnFile(document.path)) continue;
     need(ParentOf(document.path));
     const auto there = scan.files.find(document.path);
-    if (there == scan.files.end() || !documents::LooksRestored(there->second, document)) {
-      ++state.lacking_files;
+    if (there == scan.files.end() || !documents::LooksRestored(there->second, document, keeps)) {
+      state.lacking.push_back(&placed);
       state.lacking_bytes += document.size;
       auto& [files, bytes] = state.mounts.at(MountOfPath(state, document.path));
       ++files;
@@ -285,27 +277,17 @@ Result<DirectoryState> LookAtDirectory(const FilesCopy& copy, const Arrangement&
   return state;
 }
 
-void RemoveTrialFiles(const Tree& tree) {
-  std::vector<std::string> names;
-  documents::ListNames(tree.root(), &names);
-  for (const std::string& name : names) {
-    if (!name.starts_with(kTrialFile)) continue;
-    const auto pid = static_cast<pid_t>(std::strtol(&name[sizeof kTrialFile - 1], nullptr, 10));
-    if (pid > 0 && ::kill(pid, 0) != 0 && errno == ESRCH) ::unlinkat(tree.root(), name.c_str(), 0);
-  }
-}
-
-Result<std::vector<DiskFacts>> TryMounts(const DirectoryState& state, const std::string& dir) {
-  std::filesystem::path top = dir;
-  for (std::error_code error; top.has_relative_path() && !std::filesystem::exists(top, error);)
-    top = top.parent_path();
+Result<std::vector<DiskFacts>> TryMounts(const DirectoryState& state,
+                                         const Arrangement& arrangement, const std::string& dir) {
+  const std::filesystem::path top = documents::NearestDirectory(dir);
   std::set<std::string> changed = {""};
   for (const std::string& path : state.other) changed.insert(MountOfPath(state, path));
   std::vector<DiskFacts> disks;
   for (const auto& [mount, lacking] : state.mounts) {
     if (lacking.first == 0 && !changed.contains(mount)) continue;
     const std::string path = mount.empty() ? top : top / mount;
-    RETURN_IF_ERROR(TryMount(path));
+    ASSIGN_OR_RETURN(const documents::DiskKeeps keeps,
+                     documents::TryDisk(path, arrangement.others));
     struct stat facts {};
     struct statvfs room {};
     if (::stat(path.c_str(), &facts) != 0 || ::statvfs(path.c_str(), &room) != 0)
@@ -317,6 +299,7 @@ Result<std::vector<DiskFacts>> TryMounts(const DirectoryState& state, const std:
                                  .free_files = room.f_files == 0 ? UINT64_MAX : room.f_favail,
                                  .free_bytes = room.f_bavail * room.f_frsize});
     }
+    disk->keeps.Add(keeps);
     disk->files += lacking.first;
     disk->bytes += lacking.second + lacking.first * kBlockBytes;
   }
@@ -338,7 +321,7 @@ Result<std::vector<std::string>> SetFilesAside(const DirectoryState& state, cons
     if (same_mount && beside_works && (beside_works = MovesBeside(tree, path, beside))) continue;
     unmoved.push_back(path);
   }
-  const uint64_t restore_bytes = state.lacking_bytes + state.lacking_files * kBlockBytes;
+  const uint64_t restore_bytes = state.lacking_bytes + state.lacking.size() * kBlockBytes;
   ASSIGN_OR_RETURN(unmoved, CopyBeside(tree, std::move(unmoved), beside, restore_bytes));
   for (const std::string& path : unmoved) {
     RETURN_IF_ERROR(MoveInside(tree, path, MountOfPath(state, path), inside));

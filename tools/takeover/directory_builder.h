@@ -29,23 +29,27 @@ documents::Arrangement ArrangementOf(const FilesCopy& copy,
 struct DirectoryState {
   uint64_t equal = 0;              // files with the size, mode and time that the log has
   std::vector<std::string> other;  // all other files there
-  uint64_t lacking_files = 0, lacking_bytes = 0;
+  std::vector<const documents::PlacedDocument*> lacking;
+  uint64_t lacking_bytes = 0;
   std::vector<std::string> surplus;  // directories that the log does not have, the deepest first
   std::string wrong_owner;           // a path that has another owner or mode; empty: none
   // The mount points in it, and "" for itself. Each has the files and bytes that it lacks.
   std::map<std::string, std::pair<uint64_t, uint64_t>> mounts = {{"", {}}};
   std::string in_the_way;  // as in DirectoryFacts
 };
+// The files that it lacks.
+std::vector<documents::Trouble> TroublesOf(const DirectoryState& state);
 // A directory that does not exist counts as empty.
 Result<DirectoryState> LookAtDirectory(const FilesCopy& copy,
                                        const documents::Arrangement& arrangement,
-                                       const std::string& dir);
+                                       const std::string& dir,
+                                       const documents::DiskKeeps& keeps = {});
 
-// Makes, renames and deletes a file in each mount that a takeover would change, and says what each
+// Tries each mount that a takeover would change, and says what each
 // disk must take. If `dir` does not exist, the nearest directory above it is tried.
-Result<std::vector<DiskFacts>> TryMounts(const DirectoryState& state, const std::string& dir);
-// Removes the empty files that a killed TryMounts has left at the top of this tree.
-void RemoveTrialFiles(const documents::Tree& tree);
+Result<std::vector<DiskFacts>> TryMounts(const DirectoryState& state,
+                                         const documents::Arrangement& arrangement,
+                                         const std::string& dir);
 
 // Moves the files that the log does not have into a directory whose name ends with `suffix`. It is
 // beside `dir`. A file of another mount is copied there. If room is short, it moves into a

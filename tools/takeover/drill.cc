@@ -17,7 +17,9 @@
 #include "node/service/language.h"
 #include "replicator/base/utf8.h"
 #include "replicator/log/record.h"
-#include "tools/plan/cut.h"
+#include "tools/plan/ask.h"
+#include "tools/plan/outcome.h"
+#include "tools/plan/whole_moment.h"
 #include "tools/postgres/scratch.h"
 #include "tools/settings/drill_file.h"
 #include "tools/settings/saved_sites.h"
@@ -70,8 +72,8 @@ class Driller {
     Status status = Prepare();
     if (wrong_folder_) return status;
     const bool prepared = status.ok();
-    if (prepared && copy_.database)
-      status = RestoreRows().Prepend(Msg::Plain(copy_.database->source()));
+    if (prepared && plan_.database)
+      status = RestoreRows().Prepend(Msg::Plain(plan_.database->source()));
     if (status.ok()) status = RestoreFiles().Prepend(Msg("documents"));
     drill_.seconds = SecondsSince(start_ns_);
     const Status stopped = watch_ ? watch_->reason() : Status();
@@ -86,6 +88,8 @@ class Driller {
     drill_.troubles.insert(drill_.troubles.begin(), ShortTrouble(status.ToString()));
     return drill_;
   }
+
+  const Losses& losses() const { return plan_.losses; }
 
  private:
   // Prepares everything that the drill needs. A failure here says nothing about the log.
@@ -109,14 +113,15 @@ class Driller {
     const Status unused = CheckFolderIsUnused(log_.get(), options_.directory);
     wrong_folder_ = unused.code() == Code::kPrecondition;
     RETURN_IF_ERROR(unused);
-    // Restore rows and documents as of the same index, even if new records arrive meanwhile.
-    RETURN_IF_ERROR(ReadCopy(status->commit_index(), view.verdict));
+    RETURN_IF_ERROR(Plan());
+    drill_.as_of = plan_.index;
+    drill_.age_seconds = AgeOfPlan(plan_, status->begun_us(), drill_.time_us);
     RETURN_IF_ERROR(TakeSample(view));
-    const DrillRoom needed = RoomOfRestored(copy_);
+    const DrillRoom needed = RoomOfRestored(plan_);
     ASSIGN_OR_RETURN(const DrillRoom free, MeasureRoom(options_.directory));
     RETURN_IF_ERROR(CheckDrillRoom(options_.directory, free, needed, reserve));
-    std::string programs = copy_.database ? options_.programs : "";
-    if (copy_.database && programs.empty()) {
+    std::string programs = plan_.database ? options_.programs : "";
+    if (plan_.database && programs.empty()) {
       ASSIGN_OR_RETURN(programs, postgres::FindServerPrograms());
     }
     ASSIGN_OR_RETURN(scratch_, postgres::Scratch::Make(options_.directory, programs));
@@ -126,7 +131,7 @@ class Driller {
 
   // Leaves only a sample of the files in the copy, if the site has chosen that.
   Status TakeSample(const LogView& view) {
-    std::vector<documents::PlacedDocument>& files = copy_.files.found.documents;
+    std::vector<documents::PlacedDocument>& files = plan_.files.found.documents;
     const auto is_own = [](const auto& one) { return documents::IsOwnFile(one.document.path); };
     const int64_t count = std::ssize(files) - std::ranges::count_if(files, is_own);
     if (config_.sample_files == 0 || count <= config_.sample_files) return {};
@@ -154,8 +159,6 @@ class Driller {
   }
 
   void CheckLimits(bool with_time) {
-    const int64_t age_ms = (drill_.time_us - moment_us_) / 1'000;
-    drill_.age_seconds = static_cast<double>(std::max<int64_t>(age_ms, 0)) / 1000;
     const auto beyond = [](double value, int64_t allowed) {
       return allowed != 0 && value > static_cast<double>(allowed);
     };
@@ -170,24 +173,35 @@ class Driller {
   }
 
   // Steps back if the agent is still reading the tables of a migration.
-  Status ReadCopy(uint64_t newest, const LogVerdict& verdict) {
-    ASSIGN_OR_RETURN(copy_, ReadOfficeCopy(handle_, newest));
-    std::optional<DrilledRows> rows;
-    if (copy_.database) {
-      ASSIGN_OR_RETURN(const auto earlier,
-                       MomentBeforeMigration(log_.get(), copy_.database->captured));
-      if (earlier) {
-        handle_.audience()->Note(
-            Msg("SPSE has just changed a table, so the drill takes the moment before, {}.",
-                {MomentMsg(earlier->time_us)}));
-        ASSIGN_OR_RETURN(copy_, ReadOfficeCopy(handle_, earlier->index));
-      }
-      rows = DrilledRows{.committed_us = copy_.database->captured.boundary.time_us,
-                         .stepped_back = earlier.has_value()};
+  Status Plan() {
+    ASSIGN_OR_RETURN(PlanRequest request, RequestAtSite(handle_, {}));
+    ASSIGN_OR_RETURN(plan_, MakePlan(handle_, request));
+    const Loss* half = FindLoss(plan_.losses, LossKind::kAwaitsCopy);
+    if (half == nullptr) half = FindLoss(plan_.losses, LossKind::kUnknownValues);
+    if (half != nullptr && half->instead && FindLoss(plan_.losses, LossKind::kGap) == nullptr &&
+        (half->kind == LossKind::kAwaitsCopy ||
+         half->instead->time_us > plan_.database->captured.boundary.time_us - kRereadingMaxUs)) {
+      handle_.audience()->Note(
+          Msg("SPSE has just changed a table, so the drill takes the moment before, {}.",
+              {MomentMsg(half->instead->time_us)}));
+      request.as_of = restore::AtIndex(half->instead->as_of);
+      plan_ = {};  // two lists of files would need twice the memory
+      ASSIGN_OR_RETURN(plan_, MakePlan(handle_, request));
     }
-    drill_.as_of = copy_.index;
-    moment_us_ = DrilledMoment(verdict, drill_.site, rows).value_or(drill_.time_us);
+    handle_.audience()->Note(PlanText(plan_.notes, Noted(plan_.losses, Restoring::kDrill, false)));
+    for (const Loss& loss : plan_.losses) {
+      if (PolicyOf(loss.kind, Restoring::kDrill) != Policy::kWait) continue;
+      if (const Loss* const gap = FindLoss(plan_.losses, LossKind::kGap)) AddTrouble(gap->what);
+      return {Code::kUnavailable, loss.what};
+    }
+    AddLosses(std::exchange(plan_.losses, {}));
     return {};
+  }
+
+  void AddLosses(const Losses& found) {
+    plan_.losses.insert(plan_.losses.end(), found.begin(), found.end());
+    for (const Check& stop : Obstacles(found, Restoring::kDrill, false))
+      AddTrouble(stop.result.what());
   }
 
   // The log keeps it in English. What fails after the drill was stopped says nothing about the log.
@@ -200,7 +214,7 @@ class Driller {
   // ---- Rows ----
 
   Status RestoreRows() {
-    const DatabaseCopy& copy = *copy_.database;
+    const DatabaseCopy& copy = *plan_.database;
     ASSIGN_OR_RETURN(
         const TargetServer server,
         TargetServer::Open(scratch_->Dsn(postgres::Scratch::kSuperuser, "postgres"), ""));
@@ -215,12 +229,9 @@ class Driller {
     const std::string name = WorkName(handle_.log());
     DatabaseBuilder builder(&server, log_.get(), &copy, name, /*trust_schema=*/false, on_refused);
     RETURN_IF_ERROR(builder.Begin());
-    ASSIGN_OR_RETURN(
-        const auto restored,
-        builder.Create(extensions_, handle_.audience()->Progress(Msg("Database, in records"))));
-    for (const TableName& table : restored.incomplete) {
-      AddTrouble(Msg("table {} was not captured completely at that moment", {table.Display()}));
-    }
+    RETURN_IF_ERROR(
+        builder.Create(extensions_, handle_.audience()->Progress(Msg("Database, in records")))
+            .status());
     ASSIGN_OR_RETURN(
         const auto report,
         builder.Compare(name, handle_.audience()->Progress(Msg("Comparison, in rows"))));
@@ -233,12 +244,8 @@ class Driller {
   }
 
   void CountRows(const restore::CompareReport& report) {
-    for (const restore::TableFinding& table : report.tables) {
-      drill_.rows += table.rows;
-      if (table.Equal()) continue;
-      AddTrouble(Msg("table {} is not as in the log: {} rows are missing, {} differ, {} are extra",
-                     {table.name.Display(), table.missing, table.differing, table.extra}));
-    }
+    for (const restore::TableFinding& table : report.tables) drill_.rows += table.rows;
+    AddLosses(UnplannedRows(report, *plan_.database, plan_.losses));
     for (const restore::LowSequence& sequence : report.sequences_behind) {
       AddTrouble(Msg("sequence {} would give out numbers again", {sequence.name.Display()}));
     }
@@ -261,36 +268,37 @@ class Driller {
 
   // Restores only from this site, because the other one may be lost.
   Status RestoreFiles() {
-    const DocumentsOfMoment& found = copy_.files.found;
+    const DocumentsOfMoment& found = plan_.files.found;
     documents::Fetcher fetcher(handle_.log(), {found.node}, documents::Fetcher::kSilence,
                                watch_->token());
     const std::string directory = scratch_->directory() + "/documents";
     // The readiness says whether this server has the application's user. Any user will do here.
     const documents::Arrangement arrangement =
-        ArrangementOf(copy_.files, std::nullopt, documents::LocalOwner("nobody"));
-    ASSIGN_OR_RETURN(const auto troubles,
-                     FillDirectory(&fetcher, copy_.files, arrangement, directory, /*sync=*/false,
-                                   handle_.audience()));
+        ArrangementOf(plan_.files, std::nullopt, documents::LocalOwner("nobody"));
+    const auto keeps = documents::TryDisk(directory, arrangement.others);
+    if (!keeps.ok()) return {Code::kIo, keeps.status().what()};
+    ASSIGN_OR_RETURN(auto troubles, FillDirectory(&fetcher, plan_.files, arrangement, directory,
+                                                  /*sync=*/false, handle_.audience()));
     std::set<std::string> reported;
-    for (const documents::Trouble& trouble : troubles) {
-      AddTrouble(Msg("document {}: {}", {JsonPath(trouble.path), trouble.why}));
-      reported.insert(trouble.path);
-    }
-    if (const Status tried = TryFilesAsApplication(copy_.files, arrangement, directory);
+    for (const documents::Trouble& trouble : troubles) reported.insert(trouble.path);
+    if (const Status tried = TryFilesAsApplication(plan_.files, arrangement, directory);
         !tried.ok()) {
       AddTrouble(Msg("the application's user cannot use the documents: {}", {tried.what()}));
     }
-    ASSIGN_OR_RETURN(const auto findings,
-                     documents::CompareDocuments(
-                         found.documents, directory, true,
-                         handle_.audience()->Progress(Msg("compare documents")), watch_->token()));
+    ASSIGN_OR_RETURN(
+        const auto findings,
+        documents::CompareDocuments(found.documents, directory, true,
+                                    handle_.audience()->Progress(Msg("compare documents")),
+                                    watch_->token(), *keeps));
     for (const documents::FileFinding& file : findings) {
       if (file.state == documents::FileState::kIdentical) {
         ++drill_.files;
       } else if (!reported.contains(file.path)) {
-        AddTrouble(Msg("document {} is not as in the log: {}", {JsonPath(file.path), file.what}));
+        troubles.push_back({file.package, file.path,
+                            Msg("it is not as in the log") + ": " + Msg::Plain(file.what)});
       }
     }
+    AddLosses(UnplannedFiles(troubles, plan_.files));
     return {};
   }
 
@@ -301,11 +309,10 @@ class Driller {
   bool wrong_folder_ = false;
   std::vector<std::string> extensions_;  // that the operator has agreed to
   std::unique_ptr<restore::LogReader> log_;
-  OfficeCopy copy_;
+  RestorePlan plan_;
   std::unique_ptr<postgres::Scratch> scratch_;
   std::optional<DrillWatch> watch_;  // it uses scratch_
   const int64_t start_ns_ = MonoNs();
-  int64_t moment_us_ = 0;  // everything was restored up to this time
   uint64_t troubles_ = 0;  // counts all troubles, also those beyond kTroublesMax
 };
 
@@ -321,13 +328,19 @@ Result<std::string> SiteToTry(const client::LogHandle& handle) {
 
 }  // namespace
 
-Result<Drill> DrillAndRecord(const client::LogHandle& handle, const DrillOptions& options) {
+Result<Drilled> DrillAndRecord(const client::LogHandle& handle, const DrillOptions& options) {
   ASSIGN_OR_RETURN(const std::string site, SiteToTry(handle));
-  ASSIGN_OR_RETURN(Drill drill, Driller(handle.At(site), options).Run());
+  Drilled done;
+  {  // all that was restored is deleted before the record needs room
+    Driller driller(handle.At(site), options);
+    ASSIGN_OR_RETURN(done.drill, driller.Run());
+    done.losses = driller.losses();
+  }
+  const Drill& drill = done.drill;
   const auto recorded = handle.Put(kNoPackage, kDrillPrefix + drill.site, EncodeDrill(drill));
   RETURN_IF_ERROR(recorded.status().Prepend(
       Msg("the drill {}, but cannot be recorded", {DrillResultMsg(drill)})));
-  return drill;
+  return done;
 }
 
 }  // namespace kembar::admin

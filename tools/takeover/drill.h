@@ -8,6 +8,7 @@
 
 #include "replicator/health/drill.h"
 #include "tools/client/log_handle.h"
+#include "tools/plan/loss.h"
 
 namespace kembar::admin {
 
@@ -18,8 +19,12 @@ struct DrillOptions {
   bool due = false;       // run only the drills that are due; the timer sets this
 };
 
+struct Drilled {
+  Drill drill;
+  Losses losses;
+};
 // Restores the copy of the site that `handle` reads, or else that of a mirror. Compares it with the
 // log, deletes it, and records the result in the log, where all sites see it.
-Result<Drill> DrillAndRecord(const client::LogHandle& handle, const DrillOptions& options);
+Result<Drilled> DrillAndRecord(const client::LogHandle& handle, const DrillOptions& options);
 
 }  // namespace kembar::admin

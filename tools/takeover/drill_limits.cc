@@ -28,7 +28,7 @@ Result<DrillRoom> MeasureRoom(const std::string& directory) {
   return DrillRoom{disk.free_bytes, disk.free_inodes};
 }
 
-DrillRoom RoomOfRestored(const OfficeCopy& copy) {
+DrillRoom RoomOfRestored(const RestorePlan& copy) {
   DrillRoom room;
   if (copy.database) {
     room = kDrillServer;
@@ -81,11 +81,10 @@ int64_t DrillSeconds(int64_t configured, const DrillRoom& restored) {
   return static_cast<int64_t>(std::min(2 * kHourSeconds + work, 20 * kHourSeconds));
 }
 
-std::optional<int64_t> DrilledMoment(const LogVerdict& verdict, const std::string& site,
-                                     const std::optional<DrilledRows>& rows) {
-  const int64_t proven_us = verdict.UntilAt(site);
-  if (proven_us == 0) return rows ? std::optional(rows->committed_us) : std::nullopt;
-  return rows && rows->stepped_back ? std::min(proven_us, rows->committed_us) : proven_us;
+double AgeOfPlan(const RestorePlan& plan, int64_t log_begun_us, int64_t now_us) {
+  const int64_t age_ms =
+      (now_us - (plan.safe_until_us != 0 ? plan.safe_until_us : log_begun_us)) / 1'000;
+  return static_cast<double>(std::max<int64_t>(age_ms, 0)) / 1000;
 }
 
 DrillWatch::DrillWatch(Limits limits, std::function<void()> on_stop)

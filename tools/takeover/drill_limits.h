@@ -14,7 +14,6 @@
 #include <string>
 #include <thread>
 
-#include "replicator/health/verdict.h"
 #include "tools/client/deadline.h"
 #include "tools/plan/restore_plan.h"
 
@@ -28,7 +27,7 @@ struct DrillRoom {
 Result<DrillRoom> MeasureRoom(const std::string& directory);
 
 // What the restored office takes. The log stores equal files once, and a restore does not.
-DrillRoom RoomOfRestored(const OfficeCopy& copy);
+DrillRoom RoomOfRestored(const RestorePlan& copy);
 // What must stay free. `configured` is drill.reserve, and `node_bytes` is what the node needs to
 // take documents; 0: not said.
 DrillRoom DrillReserve(uint64_t configured, uint64_t node_bytes);
@@ -38,15 +37,8 @@ Status CheckDrillRoom(const std::string& directory, const DrillRoom& free, const
 // After how many seconds a drill is stopped. `configured` is drill.seconds_max.
 int64_t DrillSeconds(int64_t configured, const DrillRoom& restored);
 
-// The database that a drill restores.
-struct DrilledRows {
-  int64_t committed_us = 0;   // the time of its last transaction
-  bool stepped_back = false;  // the site holds later transactions, which the drill leaves out
-};
-// A restore from `site` gives all that SPSE had accepted at this time. In an idle office, that is
-// minutes after the last transaction. nullopt: nothing names a time.
-std::optional<int64_t> DrilledMoment(const LogVerdict& verdict, const std::string& site,
-                                     const std::optional<DrilledRows>& rows);
+// The age of the proven moment, in seconds. Without one, nothing is proven since the log has begun.
+double AgeOfPlan(const RestorePlan& plan, int64_t log_begun_us, int64_t now_us);
 
 // Stops a drill at its deadline, or when its disk is down to the reserve.
 class DrillWatch {

@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "tools/past/captured.h"
+#include "tools/plan/fit.h"
 #include "tools/postgres/connection.h"
-#include "tools/takeover/agenda.h"
 
 namespace kembar::admin {
 

@@ -42,14 +42,22 @@ void ForEachJournalField(Journal* j, const Each& each) {
 // The journal of version 0.2.0 lacks these.
 template <class Journal, class Each>
 void ForEachOptionalField(Journal* j, const Each& each) {
-  each("may_lose_rows", j->may_lose_rows);
-  each("may_lose_files", j->may_lose_files);
-  each("shown_losses", j->shown_losses);
   each("former_host", j->former_host);
   // That of version 0.3.0 lacks these.
-  each("shortfall", j->not_brought.json);
-  each("losses", j->not_brought.losses);
-  each("repairs", j->not_brought.repairs);
+  each("shortfall", j->repairs.shortfall);
+  each("repairs", j->repairs.commands);
+  each("later_is_suspect", j->later_is_suspect);  // that of version 0.4.0 lacks it
+}
+
+// A journal of version 0.4.0 has sentences, and two flags for the losses that were accepted.
+void TakeOlderLosses(const Json& json, TakeoverJournal* journal) {
+  for (const Json& loss : json.value("losses", Json::array()))
+    journal->remarks.push_back(MsgOf(loss));
+  const Msg what = Msg("an earlier run has accepted a loss");
+  if (json.value("may_lose_rows", false))
+    journal->losses.push_back({LossKind::kDamagedRecords, what, {}, {.rows = kUncounted}});
+  if (json.value("may_lose_files", false))
+    journal->losses.push_back({LossKind::kAbsentContents, what, {}, {.files = kUncounted}});
 }
 
 }  // namespace
@@ -65,6 +73,9 @@ Result<TakeoverJournal> ReadJournal(const std::string& config_dir) {
                         [&json](const char* name, auto& field) { json.at(name).get_to(field); });
     ForEachOptionalField(
         &journal, [&json](const char* name, auto& field) { field = json.value(name, field); });
+    journal.losses = LossesFrom(json.value("counted_losses", Json::array()));
+    journal.stopped_at = LossesFrom(json.value("stopped_at", Json::array()));
+    TakeOlderLosses(json, &journal);
   } catch (const Json::exception&) {
     return Status(Code::kCorrupt, Msg("{} cannot be read", {path}),
                   Msg("delete it, and type the command again"));
@@ -77,6 +88,8 @@ Status WriteJournal(const std::string& config_dir, const TakeoverJournal& journa
   const auto add = [&json](const char* name, const auto& field) { json[name] = field; };
   ForEachJournalField(&journal, add);
   ForEachOptionalField(&journal, add);
+  json["counted_losses"] = LossesJson(journal.losses);
+  json["stopped_at"] = LossesJson(journal.stopped_at);
   return WriteFile(JournalPath(config_dir), Dump(json) + "\n");
 }
 

@@ -17,16 +17,16 @@
 #include "replicator/base/status.h"
 #include "replicator/schema/writer.h"
 #include "tools/json/json.h"
+#include "tools/plan/loss.h"
 
 namespace kembar::admin {
 
 inline constexpr char kStepDone[] = "done", kStepSkipped[] = "skipped";
 
-// What a takeover does not bring (not_brought.h).
-struct NotBrought {
-  Json json = nullptr;  // null: an earlier release has begun this takeover
-  std::vector<Msg> losses = {};
-  std::vector<std::pair<Msg, std::string>> repairs = {};  // what is spoiled, and its command
+// See repairs.h.
+struct Repairs {
+  Json shortfall = nullptr;  // null: an earlier release has begun this takeover
+  std::vector<std::pair<Msg, std::string>> commands = {};  // each after what is spoiled
 };
 
 struct TakeoverJournal {
@@ -35,6 +35,7 @@ struct TakeoverJournal {
   bool site_lost = false;
   uint64_t index = 0;  // the moment that is restored
   bool newest = false;
+  bool later_is_suspect = true;  // as in PlanRequest
   int64_t safe_until_us = 0;
   std::string database, dir;
   std::string built;  // the name of the database until it gets its own
@@ -47,12 +48,10 @@ struct TakeoverJournal {
   std::vector<std::string> standbys;  // the names of the warm copies in the log
   std::string left_out;               // why the result is not complete; empty: it is
   bool finished = false;
-  // What --accept-loss may accept: the kinds that the plan has warned of, and the losses at which a
-  // run has stopped.
-  bool may_lose_rows = false, may_lose_files = false;
-  std::vector<std::string> shown_losses;
+  Losses losses;      // those that were shown and agreed to
+  Losses stopped_at;  // those of the result that have stopped a run. The next one may accept them
   std::string former_host;  // where the old agent runs; empty: here, or not known
-  NotBrought not_brought;
+  Repairs repairs;
 };
 
 Result<TakeoverJournal> ReadJournal(const std::string& config_dir);

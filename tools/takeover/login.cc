@@ -3,7 +3,6 @@
 
 #include <absl/strings/str_split.h>
 #include <arpa/inet.h>
-#include <regex.h>
 
 #include <algorithm>
 
@@ -15,16 +14,12 @@
 namespace kembar::admin {
 namespace {
 
-// Since PostgreSQL 16, a slash begins a regular expression.
-bool HbaWordNames(const std::string& word, const std::string& name) {
-  if (word == "all" || word == name) return true;
-  regex_t pattern{};
-  if (!word.starts_with('/') ||
-      ::regcomp(&pattern, word.substr(1).c_str(), REG_EXTENDED | REG_NOSUB) != 0)
-    return false;
-  const bool matches = ::regexec(&pattern, name.c_str(), 0, nullptr, 0) == 0;
-  ::regfree(&pattern);
-  return matches;
+bool HbaWordNames(const std::string& word, const std::string& name, const LoginFacts& facts) {
+  return word == "all" || word == name || facts.matches.contains({word, name});
+}
+
+const std::string& FileOfRule(const LoginRule& rule, const LoginFacts& facts) {
+  return rule.file.empty() ? facts.file : rule.file;
 }
 
 bool CoversLoopback(const LoginRule& rule) {
@@ -41,11 +36,11 @@ const LoginRule* DecidingRule(const LoginFacts& facts, bool with_ssl) {
   const auto names_database = [&facts](const std::string& word) {
     if (word == "sameuser") return facts.role == facts.database;
     if (word == "samerole" || word == "samegroup") return facts.groups.contains(facts.database);
-    return HbaWordNames(word, facts.database);
+    return HbaWordNames(word, facts.database, facts);
   };
   const auto names_role = [&facts](const std::string& word) {
     return word.starts_with('+') ? facts.groups.contains(word.substr(1))
-                                 : HbaWordNames(word, facts.role);
+                                 : HbaWordNames(word, facts.role, facts);
   };
   for (const LoginRule& rule : facts.rules) {
     const bool is_way = rule.type == "host" || rule.type == "hostnogssenc" ||
@@ -60,7 +55,7 @@ const LoginRule* DecidingRule(const LoginFacts& facts, bool with_ssl) {
 
 bool TakesPassword(const LoginRule* rule, const LoginFacts& facts) {
   constexpr std::string_view kMethods[] = {"trust", "md5", "password", "ldap", "pam", "radius"};
-  if (rule == nullptr) return false;
+  if (rule == nullptr || rule->needs_certificate) return false;
   return rule->method == "scram-sha-256" ? !facts.md5_passwords
                                          : std::ranges::count(kMethods, rule->method) != 0;
 }
@@ -93,26 +88,44 @@ Status ReadLoginRules(postgres::Connection* admin, LoginFacts* facts) {
   ASSIGN_OR_RETURN(const postgres::Rows rules,
                    admin->Query("SELECT line_number, type, array_to_string(database, chr(10)), "
                                 "array_to_string(user_name, chr(10)), address, netmask, "
-                                "auth_method FROM pg_hba_file_rules"));
+                                "auth_method, to_jsonb(r)->>'file_name', array_to_string(options, "
+                                "' ') ~ '(^| )clientcert=' FROM pg_hba_file_rules r"));
   for (const auto& row : rules) {
     facts->rules.push_back({postgres::Number<int>(row[0]), Text(row[1]),
                             absl::StrSplit(Text(row[2]), '\n'), absl::StrSplit(Text(row[3]), '\n'),
-                            Text(row[4]), Text(row[5]), Text(row[6])});
+                            Text(row[4]), Text(row[5]), Text(row[6]), Text(row[7]), row[8] == "t"});
   }
+  return {};
+}
+
+// Only the server knows its own kind of patterns.
+Status MatchPatterns(postgres::Connection* admin, LoginFacts* facts) {
+  constexpr int kFirstVersionWithPatterns = 160'000;
+  if (admin->server_version() < kFirstVersionWithPatterns) return {};
+  ASSIGN_OR_RETURN(const postgres::Rows matches,
+                   admin->Query("SELECT word, name FROM pg_hba_file_rules, unnest(database || "
+                                "user_name) word, unnest(ARRAY[$1::text, $2]) name"
+                                " WHERE CASE WHEN word LIKE '/%' THEN name ~ substr(word, 2) END",
+                                {facts->role, facts->database}));
+  for (const auto& row : matches)
+    facts->matches.emplace(postgres::Text(row[0]), postgres::Text(row[1]));
   return {};
 }
 
 // The role may exist here, or a takeover may make it and its groups.
 Status ReadLoginRole(postgres::Connection* admin, const RolePlan& plan, LoginFacts* facts) {
-  ASSIGN_OR_RETURN(const postgres::Rows groups,
-                   admin->Query("SELECT g.rolname, NOT r.rolcanlogin OR r.rolconnlimit = 0 OR "
-                                "r.rolvaliduntil < now() FROM pg_roles r, pg_roles g WHERE "
-                                "r.rolname = $1 AND pg_has_role(r.oid, g.oid, 'member')",
-                                {facts->role}));
+  ASSIGN_OR_RETURN(
+      const postgres::Rows groups,
+      admin->Query(
+          "SELECT g.rolname, NOT r.rolcanlogin OR r.rolconnlimit = 0 OR "
+          "r.rolvaliduntil < now(), r.rolpassword ~ '^md5' FROM pg_authid r, pg_roles g WHERE "
+          "r.rolname = $1 AND pg_has_role(r.oid, g.oid, 'member')",
+          {facts->role}));
   std::vector<std::string> unseen = {facts->role};
   for (const auto& row : groups) {
     unseen.push_back(postgres::Text(row[0]));
     facts->locked = row[1] == "t";
+    if (row[2]) facts->md5_passwords = row[2] == "t";
   }
   std::set<std::string> statements;
   for (const restore::SchemaObject& statement : plan.statements) statements.insert(statement.sql);
@@ -141,6 +154,7 @@ Result<std::vector<Msg>> CheckLogins(const TargetServer& server, const DatabaseC
     LoginFacts facts = of_server;
     facts.role = role;
     RETURN_IF_ERROR(ReadLoginRole(server.admin(), plan, &facts));
+    RETURN_IF_ERROR(MatchPatterns(server.admin(), &facts));
     for (const Msg& warning : JudgeLogin(facts)) {
       if (std::ranges::count(warnings, warning) == 0) warnings.push_back(warning);
     }
@@ -162,11 +176,14 @@ std::vector<Msg> JudgeLogin(const LoginFacts& facts) {
         Msg("SPSE cannot log in at 127.0.0.1, because listen_addresses of PostgreSQL lacks that "
             "address."));
   }
-  const LoginRule* const rule = DecidingRule(facts, /*with_ssl=*/false);
-  if (!TakesPassword(rule, facts) && !TakesPassword(DecidingRule(facts, facts.ssl), facts)) {
-    const Msg why = rule == nullptr
-                        ? Msg("no line of {} lets it in", {facts.file})
-                        : Msg("line {} of {} says {}", {rule->line, facts.file, rule->method});
+  const LoginRule* const plain = DecidingRule(facts, /*with_ssl=*/false);
+  const LoginRule* const secure = DecidingRule(facts, facts.ssl);
+  if (!TakesPassword(plain, facts) && !TakesPassword(secure, facts)) {
+    const LoginRule* const rule = plain != nullptr ? plain : secure;
+    const Msg why = rule == nullptr ? Msg("no line of {} lets it in", {facts.file})
+                                    : Msg("line {} of {} says {}",
+                                          {rule->line, FileOfRule(*rule, facts),
+                                           rule->needs_certificate ? "clientcert" : rule->method});
     warnings.push_back(
         Msg("The role {} could not log in with its password at 127.0.0.1, because {}. If SPSE logs "
             "in that way, make this the first line of that file, and reload PostgreSQL: {}",
@@ -178,7 +195,7 @@ std::vector<Msg> JudgeLogin(const LoginFacts& facts) {
   if (broken != facts.rules.end()) {
     warnings.push_back(
         Msg("Line {} of {} is wrong, so PostgreSQL can neither load that file nor start again.",
-            {broken->line, facts.file}));
+            {broken->line, FileOfRule(*broken, facts)}));
   } else if (facts.file_is_newer) {
     warnings.push_back(
         Msg("PostgreSQL has not loaded the last change of {}. Reload it.", {facts.file}));
@@ -190,7 +207,7 @@ std::vector<Msg> LoginWarnings(const Survey& survey) {
   const std::optional<DatabaseFacts>& database = survey.facts.database;
   if (!database || !database->trouble.ok()) return {};  // the plan names that trouble
   Result<std::vector<Msg>> warnings =
-      CheckLogins(*survey.server, *survey.copy.database, database->name);
+      CheckLogins(*survey.server, *survey.plan.database, database->name);
   if (warnings.ok()) return *std::move(warnings);
   return {
       Msg("It is not known whether pg_hba.conf lets SPSE log in: {}", {warnings.status().what()})};

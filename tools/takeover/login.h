@@ -7,6 +7,7 @@
 
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "replicator/base/msg.h"
@@ -21,6 +22,8 @@ struct LoginRule {
   std::string type = {};
   std::vector<std::string> databases = {}, roles = {};
   std::string address = {}, netmask = {}, method = {};
+  std::string file = {};  // an included file has its own lines; empty: the main file
+  bool needs_certificate = false;
 };
 
 struct LoginFacts {
@@ -29,10 +32,12 @@ struct LoginFacts {
   bool locked = false;                // the role exists here, and may not log in
   std::string listen_addresses = "localhost";
   bool ssl = false;
-  bool md5_passwords = false;  // a new password is stored as MD5
+  bool md5_passwords = false;  // the role's password is stored as MD5, or will be
   std::string file = "pg_hba.conf";
   bool file_is_newer = false;  // than what the server has loaded
   std::vector<LoginRule> rules = {};
+  // Since PostgreSQL 16, a slash begins a pattern. These are the words and names that match.
+  std::set<std::pair<std::string, std::string>> matches = {};
 };
 // Returns a warning for each obstacle.
 std::vector<Msg> JudgeLogin(const LoginFacts& facts);

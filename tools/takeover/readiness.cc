@@ -15,10 +15,9 @@
 #include "tools/site/this_server.h"
 #include "tools/switching/lost_agents.h"
 #include "tools/takeover/login.h"
-#include "tools/takeover/not_brought.h"
 #include "tools/takeover/past_drills.h"
 #include "tools/takeover/rehearsal_end.h"
-#include "tools/takeover/unknown_values.h"
+#include "tools/takeover/repairs.h"
 
 namespace kembar::admin {
 namespace {
@@ -34,30 +33,34 @@ Status PrepareUnusedPostgres(Audience* audience) {
 }
 
 // While the site that is left out still answers, its failover cannot be judged.
-void PreviewSwitch(const TakeoverSetting& setting, const Survey& survey, TakeoverPlan* plan) {
+void PreviewSwitch(const TakeoverSetting& setting, const Survey& survey, Agenda* agenda,
+                   Losses* losses) {
   const auto answers = [&setting](const std::string& site) {
     return setting.handle.Site(site).ok();
   };
   if (std::ranges::any_of(setting.options.without, answers)) return;
   const Result<PlannedSwitch> planned = PlanSwitch(setting, survey.facts);
-  if (planned.ok()) return;
+  if (planned.ok()) {
+    losses->insert(losses->begin(), planned->losses.begin(), planned->losses.end());
+    return;
+  }
   if (!setting.options.without.empty())
-    return plan->lacks.push_back({kFailoverStep, planned.status()});
+    return agenda->lacks.push_back({kFailoverStep, planned.status()});
   // This does not hinder a takeover after the loss of the other site.
-  plan->warnings.push_back(Msg("While the other site lives, the takeover would be refused: {}",
-                               {planned.status().Told()}));
+  agenda->warnings.push_back(Msg("While the other site lives, the takeover would be refused: {}",
+                                 {planned.status().Told()}));
 }
 
 // Says how long the takeover will take, and warns of what SPSE would meet after it.
-TakeoverTime LookAhead(const client::LogHandle& handle, const Survey& survey, TakeoverPlan* plan) {
+TakeoverTime LookAhead(const client::LogHandle& handle, const Survey& survey, Agenda* agenda) {
   if (survey.runs_here) return {};
-  for (const Msg& warning : LoginWarnings(survey)) plan->warnings.push_back(warning);
+  for (const Msg& warning : LoginWarnings(survey)) agenda->warnings.push_back(warning);
   const Result<PastDrills> past = ReadPastDrills(handle);
   if (!past.ok())
     return {std::nullopt,
             Msg("It is not known how long the takeover will take: {}", {past.status().what()})};
   if (const Msg failed = FailedRehearsalWarning(*past, survey.facts.site); !failed.empty())
-    plan->warnings.push_back(failed);
+    agenda->warnings.push_back(failed);
   return ExpectTakeoverTime(*past, survey.facts);
 }
 
@@ -70,37 +73,49 @@ bool HasTargetOfOthers(const TakeoverFacts& facts, const TakeoverOptions& typed)
           facts.database->occupant == Occupant::kInUse);
 }
 
-std::vector<std::string> LastingLacks(const TakeoverPlan& plan) {
+std::vector<std::string> LastingLacks(const Agenda& agenda) {
   std::vector<std::string> lacks;
-  lacks.reserve(plan.lacks.size());
-  for (const Check& lack : plan.lacks) {
-    // The verdict tells of these, and a recorded lack would outlast them until the next night.
-    if (lack.what != kFirstCopyOfFiles && lack.what != kMigrationLack)
-      lacks.push_back(lack.result.message());
+  lacks.reserve(agenda.lacks.size());
+  for (const Check& lack : agenda.lacks) {
+    if (lack.what != kPassingLack) lacks.push_back(lack.result.message());
   }
   return lacks;
 }
 
-Json DryRunJson(const Survey& survey, const TakeoverPlan& plan, int64_t safe_until_us) {
+Json DryRunJson(const Survey& survey, const Agenda& agenda, const Losses& losses,
+                const Losses& noted) {
   const TakeoverFacts& facts = survey.facts;
-  const auto unknowns = facts.database ? facts.database->unknowns : restore::Unknowns();
+  std::vector<Msg> warnings = agenda.warnings;
+  warnings.insert(warnings.end(), survey.plan.notes.begin(), survey.plan.notes.end());
+  for (const Loss& loss : noted) warnings.push_back(LossText(loss));
   const auto step_json = [](const PlannedStep& step) -> Json {
     return {{"name", step.name}, {"result", step.text.empty() ? "skipped" : "planned"}};
   };
   const auto lack_json = [](const Check& lack) -> Json {
     return {{"what", lack.result.what()}, {"hint", lack.result.advice()}};
   };
-  return {{"primary", facts.site},
-          {"database", facts.database ? Json(facts.database->name) : Json()},
-          {"dir", facts.directory ? Json(facts.directory->dir) : Json()},
-          {"safe_until", TimeOrNull(safe_until_us)},
-          {"steps", ListOf(plan.steps, step_json)},
-          {"unknown_values", restore::ColumnNames(unknowns.values)},
-          {"whole_as_of", OrNull(unknowns.whole_at != 0, unknowns.whole_at)},
-          {"fitted_by_name", ListOf(unknowns.by_name, &TableName::Display)},
-          {"ready", plan.lacks.empty()},
-          {"lacks", ListOf(plan.lacks, lack_json)},
-          {"warnings", plan.warnings}};
+  Json json = {{"primary", facts.site},
+               {"database", facts.database ? Json(facts.database->name) : Json()},
+               {"dir", facts.directory ? Json(facts.directory->dir) : Json()},
+               {"safe_until", TimeOrNull(survey.plan.safe_until_us)},
+               {"steps", ListOf(agenda.steps, step_json)},
+               {"ready", agenda.lacks.empty()},
+               {"lacks", ListOf(agenda.lacks, lack_json)},
+               {"warnings", warnings},
+               {"losses", LossesJson(losses)}};
+  json.update(UnknownsJson(survey.plan));
+  return json;
+}
+
+// While the office lives, its last rows and files are still to come.
+Result<RestorePlan> PlanOfDryRun(const TakeoverSetting& setting, const LogView& view,
+                                 const std::vector<Incident>& open) {
+  const TakeoverOptions& options = setting.options;
+  ASSIGN_OR_RETURN(PlanRequest request, RequestOfTakeover(setting, open));
+  request.seeks_repairs = !options.due && (request.as_of.has_index() || !options.without.empty() ||
+                                           !view.primary_reachable ||
+                                           !FindLostAgents(setting.handle, options.to).empty());
+  return MakePlan(setting.handle, request);
 }
 
 }  // namespace
@@ -133,22 +148,22 @@ Result<Readiness> CheckReadiness(const client::LogHandle& given, const TakeoverO
   ASSIGN_OR_RETURN(const TakeoverSetting setting, CompleteOptions(given, options));
   const client::LogHandle& handle = setting.handle;
   const std::string& site = setting.options.to;
-  ASSIGN_OR_RETURN(const uint64_t index, ChosenMoment(handle, options.as_of));
-  ASSIGN_OR_RETURN(const uint64_t newest, NewestIndexAt(handle, site));
+  ASSIGN_OR_RETURN(const std::vector<Incident> open, OpenIncidents(handle));
+  const LogView view = MakeLogView(handle.cluster()->nodes(), handle.log());
+  ASSIGN_OR_RETURN(RestorePlan plan, PlanOfDryRun(setting, view, open));
   std::vector<Msg> of_rehearsal;
   ASSIGN_OR_RETURN(const Survey survey,
-                   SurveyBehindRehearsal(setting, index == 0 ? newest : index, &of_rehearsal));
+                   SurveyBehindRehearsal(setting, std::move(plan), &of_rehearsal));
   const bool remembers = options.remember && !HasTargetOfOthers(survey.facts, options);
   if (remembers) RETURN_IF_ERROR(RememberOptions(setting, options));
-  const LogView view = MakeLogView(handle.cluster()->nodes(), handle.log());
-  TakeoverPlan plan = survey.runs_here ? TakeoverPlan() : PlanTakeover(survey.facts);
-  plan.warnings.insert(plan.warnings.end(), of_rehearsal.begin(), of_rehearsal.end());
-  const TakeoverTime time = LookAhead(handle, survey, &plan);
-  ASSIGN_OR_RETURN(const std::vector<Incident> open, OpenIncidents(handle));
+  Losses losses = survey.runs_here ? survey.plan.losses : survey.AllLosses();
+  Agenda agenda =
+      survey.runs_here ? Agenda() : MakeAgenda(survey.facts, losses, Restoring::kDryRun);
+  agenda.warnings.insert(agenda.warnings.end(), of_rehearsal.begin(), of_rehearsal.end());
+  const TakeoverTime time = LookAhead(handle, survey, &agenda);
   if (!open.empty()) {
-    ASSIGN_OR_RETURN(plan.warnings.emplace_back(), DescribeChoices(handle, open));
+    ASSIGN_OR_RETURN(agenda.warnings.emplace_back(), DescribeChoices(handle, open));
   }
-  RETURN_IF_ERROR(AddKeptRows(handle, index == 0 ? newest : index, &plan.warnings));
   // Another place, or another user, says nothing about the takeover that this site was set up for.
   const bool as_set_up =
       remembers || (options.dir.empty() && options.database.empty() && options.owner.empty() &&
@@ -156,38 +171,36 @@ Result<Readiness> CheckReadiness(const client::LogHandle& given, const TakeoverO
   const bool counts = as_set_up && (!options.dsn.empty() || ::geteuid() == 0);
   const bool is_set_up = setting.config.exists || remembers;
   if (view.primary_reachable && (counts || setting.options.config_dir != kConfigDir)) {
-    const Status told =
-        RecordReadiness(handle, site, is_set_up ? LastingLacks(plan) : std::vector<std::string>());
+    const Status told = RecordReadiness(
+        handle, site, is_set_up ? LastingLacks(agenda) : std::vector<std::string>());
     if (!told.ok())
       handle.audience()->Note(
           Msg("Note: {}", {Msg("the other site was not told: {}", {told.what()})}));
   }
   if (!options.without.empty() || (!options.due && view.primary_reachable))
-    PreviewSwitch(setting, survey, &plan);
-  const int64_t until_us = view.verdict.UntilAt(site);
-  Json json = DryRunJson(survey, plan,
-                         index == 0 ? until_us : MomentOfEarlierCopy(setting, survey, until_us));
-  const bool lives = index == 0 && options.without.empty() && !survey.facts.leaving.empty() &&
-                     (options.due || FindLostAgents(handle, site).empty());
-  const NotBrought not_brought = FindNotBrought(
-      setting, survey, until_us, lives || options.due || (survey.runs_here && index == 0));
-  json["shortfall"] = not_brought.json;
+    PreviewSwitch(setting, survey, &agenda, &losses);
+  const Losses noted =
+      survey.runs_here ? losses : Noted(losses, Restoring::kDryRun, options.accept_loss);
+  Json json = DryRunJson(survey, agenda, losses, noted);
+  const Repairs repairs = RepairsOf(setting, survey);
+  const Msg of_plan = PlanText(survey.plan.notes, noted) + RepairsText(repairs);
+  json["shortfall"] = repairs.shortfall;
   json["expected_seconds"] = OrNull(time.seconds);
   json["seconds"] = SecondsSince(start_ns);
   const std::string name = SiteName(site);
-  Msg text = TakeoverPlanText(plan, {}) + NotBroughtText(not_brought) + time.text + "\n";
-  if (survey.runs_here && plan.lacks.empty()) {
+  Msg text = AgendaText(agenda, {}) + of_plan + time.text + "\n";
+  if (survey.runs_here && agenda.lacks.empty()) {
     text = Msg("SPSE is recorded on this server already.") + "\n";
-    if (index != 0) text += NotBroughtText(not_brought);
-  } else if (plan.lacks.empty()) {
+    if (!options.as_of.empty()) text += of_plan;
+  } else if (agenda.lacks.empty()) {
     text += (remembers ? Msg("{} could take over. Your choice is in {}.",
                              {name, setting.options.config_dir + "/" + kTakeoverFile})
                        : Msg("{} could take over. Nothing was changed.", {name})) +
             "\n";
   } else {
-    text += Msg("{} is not ready to take over:", {name}) + "\n" + LacksText(plan.lacks);
+    text += Msg("{} is not ready to take over:", {name}) + "\n" + LacksText(agenda.lacks);
   }
-  return Readiness{std::move(json), text, plan.lacks.empty()};
+  return Readiness{std::move(json), text, agenda.lacks.empty()};
 }
 
 void CheckReadinessIfSetUp(const client::LogHandle& handle, const std::string& here,

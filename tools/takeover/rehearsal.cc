@@ -16,6 +16,7 @@
 #include "replicator/base/time.h"
 #include "replicator/base/utf8.h"
 #include "replicator/log/record.h"
+#include "tools/plan/outcome.h"
 #include "tools/takeover/database_builder.h"
 #include "tools/takeover/directory_builder.h"
 #include "tools/takeover/drill_limits.h"
@@ -25,7 +26,6 @@
 #include "tools/takeover/rehearsal_end.h"
 #include "tools/takeover/rehearsal_folder.h"
 #include "tools/takeover/rehearsal_plan.h"
-#include "tools/takeover/unknown_values.h"
 #include "tools/target/folder.h"
 
 namespace kembar::admin {
@@ -41,7 +41,7 @@ class RehearsalRun {
     drill_.seconds = SecondsSince(start_ns_);
     if (restored.ok()) handle_.audience()->Note(RehearsalTasks(handle_, plan_, logins_));
     plan_.survey.server.reset();  // people may restart PostgreSQL
-    plan_.survey.copy = {};
+    plan_.survey.plan = {};
     if (restored.ok()) return Conclude(ask());
     if (const Status ended = EndAndTell(setting_, /*killed=*/false); !ended.ok())
       handle_.audience()->Warn(ended);
@@ -55,7 +55,7 @@ class RehearsalRun {
   }
 
  private:
-  const OfficeCopy& copy() const { return plan_.survey.copy; }
+  const RestorePlan& copy() const { return plan_.survey.plan; }
   const TakeoverFacts& facts() const { return plan_.survey.facts; }
   const TargetServer& server() const { return *plan_.survey.server; }
   Status Save() const { return WriteRehearsalState(setting_.options.config_dir, state_); }
@@ -67,6 +67,12 @@ class RehearsalRun {
     if (drill_.troubles.size() >= kMost) return;
     drill_.troubles.push_back(ReadableText(text.English().substr(0, kBytesMost)));
     handle_.audience()->Note(Msg("Warning: {}", {text}));
+  }
+
+  void AddLosses(const Losses& found) {
+    plan_.losses.insert(plan_.losses.end(), found.begin(), found.end());
+    for (const Check& stop : Obstacles(found, Restoring::kRehearsal, facts().accept_loss))
+      AddTrouble(stop.result.what());
   }
 
   // The database gets its name last, so SPSE cannot begin with half of the data.
@@ -85,10 +91,7 @@ class RehearsalRun {
     const DrillRoom room = RoomOfRestored(copy());
     state_.bytes = room.bytes;
     state_.files = room.files;
-    std::optional<DrilledRows> rows;
     if (facts().database) {
-      rows =
-          DrilledRows{copy().database->captured.boundary.time_us, !setting_.options.as_of.empty()};
       state_.database = facts().database->name;
       ASSIGN_OR_RETURN(state_.system, SystemIdentifierOf(server()));
       ASSIGN_OR_RETURN(state_.earlier_oid, OidOfDatabase(server(), state_.database));
@@ -99,10 +102,7 @@ class RehearsalRun {
       state_.dir_is_default = setting_.options.dir.empty() && plan_.warm_dir.empty();
     }
     const LogView view = MakeLogView(handle_.cluster()->nodes(), handle_.log());
-    const int64_t moment_us =
-        DrilledMoment(view.verdict, drill_.site, rows).value_or(drill_.time_us);
-    const int64_t age_ms = std::max<int64_t>(drill_.time_us - moment_us, 0) / 1'000;
-    drill_.age_seconds = static_cast<double>(age_ms) / 1000;
+    drill_.age_seconds = AgeOfPlan(copy(), view.drills.log_begun_us, drill_.time_us);
     return Save();
   }
 
@@ -156,11 +156,8 @@ class RehearsalRun {
                         .status());
     ASSIGN_OR_RETURN(const auto report,
                      builder.Compare(name, audience->Progress(Msg("Comparison, in rows"))));
-    for (const restore::TableFinding& table : report.tables) {
-      drill_.rows += table.rows;
-      if (!IsExcused(table, *facts().database))
-        AddTrouble(Msg("the table {} is not as in the log", {table.name.Display()}));
-    }
+    for (const restore::TableFinding& table : report.tables) drill_.rows += table.rows;
+    AddLosses(UnplannedRows(report, *copy().database, plan_.losses));
     RETURN_IF_ERROR(builder.Finish(name));
     ASSIGN_OR_RETURN(state_.oid, OidOfDatabase(server(), name));
     return Save();
@@ -179,7 +176,7 @@ class RehearsalRun {
     if (look.occupant == Occupant::kInUse) return FolderRefusal(look, dir);
     RETURN_IF_ERROR(BorrowFolder(&state_, [this] { return Save(); }));
     ASSIGN_OR_RETURN(const DirectoryState empty, LookAtDirectory(files, arrangement, dir));
-    ASSIGN_OR_RETURN(const std::vector<DiskFacts> disks, TryMounts(empty, dir));
+    ASSIGN_OR_RETURN(const std::vector<DiskFacts> disks, TryMounts(empty, arrangement, dir));
     for (const DiskFacts& disk : disks)
       RETURN_IF_ERROR(CheckRoom(disk.dir, {disk.bytes, disk.files}));
     documents::Fetcher fetcher(handle_.log(), {files.found.node});
@@ -187,12 +184,10 @@ class RehearsalRun {
                                                         /*sync=*/true, handle_.audience()));
     constexpr int64_t kCoarsestTimeUs = 2'000'000;  // of a file system
     state_.filled_us = WallUs() - kCoarsestTimeUs;
-    for (const documents::Trouble& trouble : troubles)
-      AddTrouble(Msg("document {}: {}", {JsonPath(trouble.path), trouble.why}));
-    ASSIGN_OR_RETURN(const DirectoryState filled, LookAtDirectory(files, arrangement, dir));
+    ASSIGN_OR_RETURN(const DirectoryState filled,
+                     LookAtDirectory(files, arrangement, dir, plan_.survey.target.keeps));
     drill_.files = filled.equal;
-    if (troubles.empty() && filled.lacking_files != 0)
-      AddTrouble(Msg("{} {file is|files are} not as in the log", {CountMsg(filled.lacking_files)}));
+    AddLosses(UnplannedFiles(troubles.empty() ? TroublesOf(filled) : troubles, files));
     if (arrangement.others && !CanReach(*arrangement.others, dir)) {
       handle_.audience()->Note(
           Msg("{} may not enter a directory above {}.", {arrangement.others->Text(), dir}));
@@ -238,7 +233,8 @@ class RehearsalRun {
     Json json = {{"database", OrNull(!state_.database.empty(), state_.database)},
                  {"dir", OrNull(!state_.dir.empty(), state_.dir)},
                  {"drill", OrNull(answer.has_value(), DrillJson(drill_))},
-                 {"remarks", remarks}};
+                 {"remarks", remarks},
+                 {"losses", LossesJson(plan_.losses)}};
     return {std::move(json), text + TasksAfterRehearsal(plan_), passed, trouble};
   }
 

@@ -19,12 +19,13 @@ std::vector<Document> RehearsedDocuments(const TakeoverSetting& setting,
                                          const RehearsalState& state) {
   std::vector<Document> restored;
   if (state.fixed.empty() || state.log != setting.handle.log()) return restored;
-  Result<OfficeCopy> copy = ReadOfficeCopy(setting.handle, state.index);
-  if (!copy.ok()) {
-    setting.handle.audience()->Warn(copy.status());
+  Result<DocumentsOfMoment> found =
+      ListFilesOfPlan(setting.handle, restore::AtIndex(state.index), {}, false);
+  if (!found.ok()) {
+    setting.handle.audience()->Warn(found.status());
     return restored;
   }
-  for (documents::PlacedDocument& placed : copy->files.found.documents)
+  for (documents::PlacedDocument& placed : found->documents)
     restored.push_back(std::move(placed.document));
   return restored;
 }
@@ -136,13 +137,13 @@ Result<std::vector<Msg>> EndRehearsalForTakeover(const TakeoverSetting& setting)
   return notes;
 }
 
-Result<Survey> SurveyBehindRehearsal(TakeoverSetting setting, uint64_t index,
+Result<Survey> SurveyBehindRehearsal(TakeoverSetting setting, RestorePlan plan,
                                      std::vector<Msg>* warnings) {
   ASSIGN_OR_RETURN(const auto state, ReadRehearsalState(setting.options.config_dir));
   const bool borrowed = state && IsFolderBorrowed(*state);
   if (borrowed && state->dir_is_default && setting.options.dir.empty())
     setting.options.dir = state->dir;
-  ASSIGN_OR_RETURN(Survey survey, MakeSurvey(setting, index, /*resumed=*/false));
+  ASSIGN_OR_RETURN(Survey survey, MakeSurvey(setting, std::move(plan), /*resumed=*/false));
   if (!state) return survey;
   warnings->push_back(
       Msg("The rehearsal of {} has not ended. A takeover or a new rehearsal ends it.",
@@ -154,7 +155,7 @@ Result<Survey> SurveyBehindRehearsal(TakeoverSetting setting, uint64_t index,
     facts.directory->occupant = Occupant::kNone;
     facts.directory->in_the_way.clear();
     facts.directory->lacking_bytes = 0;
-    for (const documents::PlacedDocument& placed : survey.copy.files.found.documents)
+    for (const documents::PlacedDocument& placed : survey.plan.files.found.documents)
       facts.directory->lacking_bytes += placed.document.size;
   }
   return survey;

@@ -21,7 +21,7 @@ Result<std::vector<Msg>> EndRehearsalForTakeover(const TakeoverSetting& setting)
 
 // As MakeSurvey, but it finds what a takeover would find after it has ended a rehearsal. If there
 // is one, `warnings` gets a line.
-Result<Survey> SurveyBehindRehearsal(TakeoverSetting setting, uint64_t index,
+Result<Survey> SurveyBehindRehearsal(TakeoverSetting setting, RestorePlan plan,
                                      std::vector<Msg>* warnings);
 
 }  // namespace kembar::admin

@@ -187,7 +187,7 @@ class LentDirectory {
     const Result<FileFacts> facts = tree_.Stat(path);
     if (!facts.ok() || facts->size != document.size) return false;
     const int64_t changed_us = facts->ctime_ns / 1'000;
-    if (facts->mtime_ns == document.mtime_ns && changed_us > state_->begun_us &&
+    if (documents::HasTime(*facts, document.mtime_ns) && changed_us > state_->begun_us &&
         changed_us < state_->filled_us)
       return true;
     Document there;

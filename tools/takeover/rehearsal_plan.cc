@@ -9,6 +9,7 @@
 #include "node/service/language.h"
 #include "replicator/log/record.h"
 #include "replicator/schema/percent.h"
+#include "tools/plan/incidents.h"
 #include "tools/takeover/database_builder.h"
 #include "tools/takeover/journal.h"
 #include "tools/takeover/login.h"
@@ -24,7 +25,7 @@ Result<bool> IsRecordedHere(const TakeoverSetting& setting, const Survey& survey
   if (!survey.facts.database) return false;
   const std::string& chosen = survey.facts.database->name;
   ASSIGN_OR_RETURN(const auto log, restore::OpenLog(setting.handle));
-  for (const std::string& name : std::set{chosen, survey.copy.database->place.second}) {
+  for (const std::string& name : std::set{chosen, survey.place.second}) {
     ASSIGN_OR_RETURN(const TargetLook look, survey.server->LookAt(log.get(), name));
     if (look.occupant == Occupant::kInUse && !look.warm &&
         (name == chosen || look.whose == Whose::kThisOffice))
@@ -79,24 +80,23 @@ Status AvoidWarmCopies(TakeoverSetting setting, RehearsalPlan* plan) {
     }
   }
   if (plan->warm_database.empty() && plan->warm_dir.empty()) return {};
-  const uint64_t index = plan->survey.copy.index;
-  plan->survey = {};  // the list of files is large
-  ASSIGN_OR_RETURN(plan->survey, MakeSurvey(setting, index, /*resumed=*/false));
+  ASSIGN_OR_RETURN(plan->survey,
+                   MakeSurvey(setting, std::move(plan->survey.plan), /*resumed=*/false));
   return CheckServerIsFree(setting, plan->survey);
 }
 
 // A rehearsal uses no warm copy, starts and stops no agent, and adds no user.
-TakeoverPlan JudgeForRehearsal(TakeoverFacts facts) {
+Agenda JudgeForRehearsal(TakeoverFacts facts, const Losses& losses) {
   facts.no_start = true;
   facts.remember = absl::StrReplaceAll(facts.remember, {{"--dry-run --remember", "--rehearse"}});
   if (facts.database) facts.database->standby.clear();
   if (facts.directory) facts.directory->can_add_user = false;
   if (facts.directory && facts.directory->shared) facts.directory->occupant = Occupant::kInUse;
-  return PlanTakeover(facts);
+  return MakeAgenda(facts, losses, Restoring::kRehearsal);
 }
 
 // Names the oldest file of a package, because a new one may be a sealed bid.
-Msg OpeningTask(const client::LogHandle& handle, const OfficeCopy& copy) {
+Msg OpeningTask(const client::LogHandle& handle, const RestorePlan& copy) {
   const DocumentsOfMoment& found = copy.files.found;
   const Document* oldest = nullptr;
   std::string package;
@@ -142,11 +142,11 @@ Msg PointingTask(const std::string& from, const std::string& to) {
 
 Result<RehearsalPlan> PlanRehearsal(const TakeoverSetting& setting) {
   const client::LogHandle& handle = setting.handle;
-  ASSIGN_OR_RETURN(const uint64_t chosen, ChosenMoment(handle, setting.options.as_of));
-  ASSIGN_OR_RETURN(const uint64_t newest, NewestIndexAt(handle, setting.options.to));
+  ASSIGN_OR_RETURN(const std::vector<Incident> open, OpenIncidents(handle));
+  ASSIGN_OR_RETURN(const PlanRequest request, RequestOfTakeover(setting, open));
+  ASSIGN_OR_RETURN(RestorePlan restored, MakePlan(handle, request));
   RehearsalPlan plan;
-  ASSIGN_OR_RETURN(plan.survey,
-                   MakeSurvey(setting, chosen == 0 ? newest : chosen, /*resumed=*/false));
+  ASSIGN_OR_RETURN(plan.survey, MakeSurvey(setting, std::move(restored), /*resumed=*/false));
   RETURN_IF_ERROR(CheckServerIsFree(setting, plan.survey));
   RETURN_IF_ERROR(AvoidWarmCopies(setting, &plan));
   if (plan.survey.server) {  // the builder would drop it
@@ -158,13 +158,16 @@ Result<RehearsalPlan> PlanRehearsal(const TakeoverSetting& setting) {
                     Msg("if it was given up, drop the database {}", {work}));
     }
   }
-  const TakeoverPlan judged = JudgeForRehearsal(plan.survey.facts);
+  plan.survey.target.locale.reset();  // that of a warm copy
+  plan.losses = plan.survey.AllLosses();
+  const Agenda judged = JudgeForRehearsal(plan.survey.facts, plan.losses);
   const auto blocking = std::ranges::find_if(judged.lacks, &Check::blocks);
   if (blocking == judged.lacks.end() || judged.lacks.size() > 1)
     handle.audience()->Note(LacksText(judged.lacks));
   if (blocking != judged.lacks.end())
     return blocking->result.Prepend(Msg("the rehearsal cannot begin"));
   for (const Msg& warning : judged.warnings) handle.audience()->Note(Msg("Note: {}", {warning}));
+  handle.audience()->Note(PlanText(plan.survey.plan.notes, plan.losses));
   return plan;
 }
 
@@ -189,7 +192,7 @@ Msg RehearsalTasks(const client::LogHandle& handle, const RehearsalPlan& plan,
     add(why + PointingTask(plan.warm_database, facts.database->name));
   if (!plan.warm_dir.empty()) add(why + PointingTask(plan.warm_dir, facts.directory->dir));
   add(Msg("Start SPSE on this server, and log in."));
-  add(OpeningTask(handle, plan.survey.copy) + " " + Msg("Open no bid that is still sealed."));
+  add(OpeningTask(handle, plan.survey.plan) + " " + Msg("Open no bid that is still sealed."));
   add(Msg("Upload a file. Kembar records nothing that you do here."));
   add(Msg("Stop SPSE on this server. Then answer here, and the rehearsal's data is removed."));
   return text;

@@ -15,6 +15,7 @@ struct RehearsalPlan {
   Survey survey;  // of the places that the rehearsal uses
   // What a takeover would use, if a warm copy is there. Empty: the rehearsal uses the same.
   std::string warm_database = {}, warm_dir = {};
+  Losses losses = {};
 };
 // Changes nothing, and shows its warnings.
 Result<RehearsalPlan> PlanRehearsal(const TakeoverSetting& setting);

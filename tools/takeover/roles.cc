@@ -30,16 +30,17 @@ std::optional<std::string> AfterRole(const std::string& sql, const std::string& 
   return std::nullopt;
 }
 
-// Writes a membership or a setting of a new role anew. Empty: the statement is neither.
+// Writes a setting, or a membership in a new role, anew. Empty: the statement is neither.
 std::string RewrittenFor(const std::string& role, const restore::SchemaObject& object,
                          const RolePlan& plan) {
   if (const auto setting = AfterRole(object.sql, "ALTER ROLE ", role, " SET ")) {
     // The rest is one setting of the list, or MakeObjects refuses it.
     const bool is_one = setting->find(';') + 2 == setting->size();
-    return is_one ? "ALTER ROLE " + QuoteIdent(role) + " SET " + *setting : "";
+    const char* const set = plan.shared.contains(role) ? " IN DATABASE current SET " : " SET ";
+    return is_one ? "ALTER ROLE " + QuoteIdent(role) + set + *setting : "";
   }
   const auto member = AfterRole(object.sql, "GRANT ", role, " TO ");
-  if (!member) return {};
+  if (!member || plan.shared.contains(role)) return {};
   for (const std::string& other : plan.usable) {
     if (AfterRole(*member, "", other, ";")) {
       return MembershipSql(role, other);
@@ -105,9 +106,10 @@ Result<RolePlan> PlanRoles(const restore::Captured& captured, const capture::Dat
   if (plan.application.empty()) plan.application = plan.owner;
   for (const restore::SchemaObject& object : schema.roles) {
     for (const std::string& role : plan.usable) {
-      if (plan.shared.contains(role) || !object.name.starts_with(role + " ")) continue;
+      if (!object.name.starts_with(role + " ")) continue;
       std::string sql = RewrittenFor(role, object, plan);
-      if (!sql.empty()) plan.statements.push_back({"ROLE", object.name, std::move(sql)});
+      auto& list = plan.shared.contains(role) ? plan.settings : plan.statements;
+      if (!sql.empty()) list.push_back({"ROLE", object.name, std::move(sql)});
     }
   }
   return plan;

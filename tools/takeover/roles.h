@@ -24,6 +24,8 @@ using LocalRoles = std::map<std::string, bool>;
 
 struct RolePlan {
   std::vector<restore::SchemaObject> statements;
+  // For the new database: the settings of the roles that were here before.
+  std::vector<restore::SchemaObject> settings;
   std::set<std::string> usable;  // the plain roles that may get objects
   std::set<std::string> logins;  // those of them that may log in
   std::set<std::string> shared;  // those of them that were here before

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/takeover/steps.h"
 
-#include <absl/strings/str_join.h>
-
 #include <algorithm>
 #include <filesystem>
 #include <functional>
@@ -11,11 +9,11 @@
 #include "replicator/base/escape.h"
 #include "replicator/log/record.h"
 #include "tools/plan/incidents.h"
+#include "tools/plan/outcome.h"
 #include "tools/site/first_copy.h"
 #include "tools/site/this_server.h"
 #include "tools/switching/handover.h"
 #include "tools/takeover/directory_builder.h"
-#include "tools/takeover/unknown_values.h"
 #include "tools/takeover/warm_files.h"
 #include "tools/target/uploads_mark.h"
 #include "tools/write_files/directory_sink.h"
@@ -50,19 +48,54 @@ void TakeoverSteps::Remark(Msg text) {
 
 // The new agent makes the log equal to what it finds. So a loss must be accepted before it starts.
 // The option accepts only a loss that the operator has seen: in the plan, or in an earlier run.
-Status TakeoverSteps::Doubt(const Msg& what, bool* foreseen) {
-  if (what.empty()) return {};
-  const bool shown = std::ranges::count(journal_->shown_losses, what.English()) != 0;
-  if (!setting_.options.accept_loss || !(*foreseen || shown)) {
-    if (!shown) journal_->shown_losses.push_back(what.English());
-    RETURN_IF_ERROR(Save());
-    return {Code::kDiverged, what,
-            setting_.options.accept_loss
-                ? Msg("the plan has not shown this loss; to accept it too, type the command again")
-                : Msg("remove the cause and type the command again, or add --accept-loss")};
+Status TakeoverSteps::Accept(const Losses& found) {
+  Losses unseen, others;
+  for (const Loss& loss : found) {
+    const bool seen = IsCovered(loss, journal_->stopped_at) ||
+                      IsForeseen(loss, journal_->losses, !journal_->left_out.empty());
+    (seen ? others : unseen).push_back(loss);
   }
-  *foreseen = true;
-  Remark(Msg("This loss was accepted: {}.", {what}));
+  const bool accepts = setting_.options.accept_loss;
+  const std::vector<Check> stops = Obstacles(accepts ? unseen : found, Restoring::kTakeover, false);
+  if (stops.empty()) {
+    for (const Loss& loss : others) {
+      if (!IsCovered(loss, journal_->losses)) journal_->losses.push_back(loss);
+    }
+    return {};
+  }
+  journal_->stopped_at.insert(journal_->stopped_at.end(), unseen.begin(), unseen.end());
+  RETURN_IF_ERROR(Save());
+  if (found.size() > 1) handle_.audience()->Note(LossesText(found));
+  Msg what = stops[0].result.what();
+  if (found[0].kind == LossKind::kRowsDiffer && !journal_->left_out.empty())
+    what += "; " + Msg::Plain(journal_->left_out);
+  return {Code::kDiverged, what,
+          accepts
+              ? Msg("the plan has not shown this loss; to accept it too, type the command again")
+              : stops[0].result.advice()};
+}
+
+// The database shows what the probes could only foresee. More lost rows than were accepted are
+// left to the comparison.
+Status TakeoverSteps::NoteBuilt() {
+  ASSIGN_OR_RETURN(survey_->target.locale,
+                   postgres::ReadLocale(survey_->server->admin(), journal_->built));
+  const auto is_shown = [](const Loss& one) {
+    return one.kind >= LossKind::kEmptiedValues && one.kind <= LossKind::kLocale;
+  };
+  Losses shown = survey_->AllLosses();
+  std::erase_if(shown, [&](const Loss& one) {
+    return !is_shown(one) ||
+           (one.kind == LossKind::kRefusedRows && !IsCovered(one, journal_->losses));
+  });
+  std::erase_if(journal_->losses, is_shown);
+  journal_->losses.insert(journal_->losses.end(), shown.begin(), shown.end());
+  return KeepRefused();
+}
+
+Status TakeoverSteps::EndIncidents() {
+  for (const Incident& one : std::exchange(*open_, {}))
+    RETURN_IF_ERROR(EndIncident(handle_, one, setting_.Reason()));
   return {};
 }
 
@@ -78,7 +111,7 @@ Result<DatabaseBuilder*> TakeoverSteps::Builder() {
     refused_.push_back(part);
     return Status::Ok();
   };
-  builder_.emplace(&*survey_->server, log_.get(), &*survey_->copy.database, WorkName(handle_.log()),
+  builder_.emplace(&*survey_->server, log_.get(), &*survey_->plan.database, WorkName(handle_.log()),
                    setting_.options.trust_schema, on_refused);
   RETURN_IF_ERROR(builder_->Begin());
   journal_->logins.assign(builder_->roles().logins.begin(), builder_->roles().logins.end());
@@ -102,7 +135,7 @@ Status TakeoverSteps::KeepRefused() {
 // False: there is no standby at the right moment, so the database must be restored.
 Result<bool> TakeoverSteps::PromoteStandby(DatabaseBuilder* builder) {
   const TargetServer& server = *survey_->server;
-  const DatabaseCopy& copy = *survey_->copy.database;
+  const DatabaseCopy& copy = *survey_->plan.database;
   const uint64_t wanted = copy.captured.boundary.index;
   ASSIGN_OR_RETURN(auto standby, server.FindStandby(log_.get(), copy.source()));
   // An earlier run has promoted it, and was killed before it could note that.
@@ -133,28 +166,25 @@ Result<bool> TakeoverSteps::PromoteStandby(DatabaseBuilder* builder) {
 }
 
 Status TakeoverSteps::MakeDatabase() {
-  if (const auto& unknown = survey_->facts.database->unknowns.values; !unknown.empty()) {
-    Remark(Msg("This loss was accepted: {}.", {UnknownValuesText(unknown)}));
-  }
   if (survey_->server->local())
     RETURN_IF_ERROR(survey_->server->PrepareSettings(handle_.audience()));
   // During an incident the warm copies stand still.
   if (journal_->newest) {
-    RETURN_IF_ERROR(EndIncidents(handle_, setting_.Reason()));
+    RETURN_IF_ERROR(EndIncidents());
   }
   ASSIGN_OR_RETURN(DatabaseBuilder* const builder, Builder());
   ASSIGN_OR_RETURN(journal_->warm_database, PromoteStandby(builder));
-  if (journal_->warm_database) return KeepRefused();
+  if (journal_->warm_database) return NoteBuilt();
   journal_->built = WorkName(handle_.log());
   // Not earlier, because this stops the agent that fills the warm copies.
   if (!journal_->dir.empty() && !journal_->results.contains(kFilesStep))
     RETURN_IF_ERROR(BeginFiles());
   RETURN_IF_ERROR(Save());
-  RETURN_IF_ERROR(builder
-                      ->Create(setting_.options.extensions,
-                               handle_.audience()->Progress(Msg("Database, in records")))
-                      .status());
-  return KeepRefused();
+  ASSIGN_OR_RETURN(restore::Restored restored,
+                   builder->Create(setting_.options.extensions,
+                                   handle_.audience()->Progress(Msg("Database, in records"))));
+  survey_->target.values = std::move(restored.values);
+  return NoteBuilt();
 }
 
 // ---- The files ----------------------------------------------------------------------------------
@@ -171,7 +201,7 @@ Status TakeoverSteps::TakeWarmDirectory() {
 }
 
 Status TakeoverSteps::BeginFiles() {
-  const FilesCopy& files = survey_->copy.files;
+  const FilesCopy& files = survey_->plan.files;
   const std::string& dir = journal_->dir;
   if (const std::string& user = survey_->facts.directory->missing_user; !user.empty()) {
     RETURN_IF_ERROR(RunToEnd({"useradd", "--system", "--user-group", "--no-create-home", "--shell",
@@ -182,7 +212,8 @@ Status TakeoverSteps::BeginFiles() {
   RETURN_IF_ERROR(TakeWarmDirectory());
   ASSIGN_OR_RETURN(trust_, FindTrustedFiles(handle_, files, *journal_));
   const documents::Arrangement arrangement = ArrangementHere(setting_, files, dir);
-  ASSIGN_OR_RETURN(const DirectoryState state, LookAtDirectory(files, arrangement, dir));
+  ASSIGN_OR_RETURN(const DirectoryState state,
+                   LookAtDirectory(files, arrangement, dir, survey_->target.keeps));
   ASSIGN_OR_RETURN(const std::vector<std::string> asides,
                    SetFilesAside(state, dir, AsideSuffix(".before-%Y-%m-%d")));
   for (const std::string& aside : asides)
@@ -193,69 +224,47 @@ Status TakeoverSteps::BeginFiles() {
 }
 
 Status TakeoverSteps::MakeFiles() {
-  const FilesCopy& files = survey_->copy.files;
+  const FilesCopy& files = survey_->plan.files;
   if (!fill_) RETURN_IF_ERROR(BeginFiles());
   ASSIGN_OR_RETURN(const std::vector<documents::Trouble> troubles,
                    fill_->Finish(handle_.audience()));
   ASSIGN_OR_RETURN(const documents::Tree tree, documents::Tree::Open(journal_->dir));
   RETURN_IF_ERROR(trust_->NoteRestored(tree, files.found.documents, troubles));
-  if (const size_t dangling = files.found.referenced.dangling.size(); dangling > 0) {
-    Remark(Msg("Rows name {} files that never reached the log. See kembarctl package list.",
-               {CountMsg(dangling)}));
-  }
-  if (const std::vector<ReleasedDocument>& released = files.found.released; !released.empty()) {
-    Remark(
-        Msg("The sites have released the contents of {} {file|files} of that moment, such as {} "
-            "(order {}).",
-            {CountMsg(released.size()), JsonPath(released[0].placed.document.path),
-             released[0].order}));
-  }
-  if (troubles.empty()) return {};
-  return Doubt(Msg("{} {file|files} could not be restored, such as {} ({})",
-                   {CountMsg(troubles.size()), JsonPath(troubles[0].path), troubles[0].why}),
-               &journal_->may_lose_files);
+  return Accept(UnplannedFiles(troubles, files));
 }
 
 // ---- The comparison -----------------------------------------------------------------------------
 
-// Both return what differs; empty: nothing.
-Result<Msg> TakeoverSteps::CompareRows() {
-  const std::set<TableName>& incomplete = survey_->copy.database->captured.incomplete;
+Result<Losses> TakeoverSteps::CompareRows() {
   ASSIGN_OR_RETURN(DatabaseBuilder* const builder, Builder());
   const Result<restore::CompareReport> report =
       builder->Compare(journal_->built, handle_.audience()->Progress(Msg("Comparison, in rows")));
-  if (report.status().code() == Code::kInvalid) return report.status().what();
+  if (report.status().code() == Code::kInvalid) {
+    return Losses{{LossKind::kRowsDiffer,
+                   report.status().what(),
+                   {},
+                   {.rows = kUncounted},
+                   Msg("remove the cause, and type the command again")}};
+  }
   RETURN_IF_ERROR(report.status());
-  for (const TableName& table : incomplete) {
-    Remark(Msg("Rows may be missing in {}: the agent had not read these tables completely.",
-               {table.Display()}));
-  }
-  std::vector<std::string> differing;
-  for (const restore::TableFinding& table : report->tables) {
-    if (!IsExcused(table, *survey_->facts.database)) differing.push_back(table.name.Display());
-  }
-  if (!differing.empty()) {
-    const Msg what =
-        differing.size() == 1
-            ? Msg("the table {} is not as in the log", {differing[0]})
-            : Msg("these tables are not as in the log: {}", {absl::StrJoin(differing, ", ")});
-    return journal_->left_out.empty() ? what : what + "; " + Msg::Plain(journal_->left_out);
-  }
+  Losses differing = UnplannedRows(*report, *survey_->plan.database, journal_->losses);
+  if (!differing.empty()) return differing;
   const Status tried = builder->TryAsApplication(journal_->built);
   if (tried.code() == Code::kUnavailable) return tried;
   if (!tried.ok()) {
     Remark(Msg("The role {} cannot use the database: {}",
                {builder->roles().application, tried.what()}));
   }
-  return Msg();
+  return differing;
 }
 
 // The step before has checked the hash of each file that it has not trusted.
-Result<Msg> TakeoverSteps::CompareFiles() {
-  const FilesCopy& files = survey_->copy.files;
+Result<Losses> TakeoverSteps::CompareFiles() {
+  const FilesCopy& files = survey_->plan.files;
   const std::string& dir = journal_->dir;
   const documents::Arrangement arrangement = ArrangementHere(setting_, files, dir);
-  ASSIGN_OR_RETURN(const DirectoryState state, LookAtDirectory(files, arrangement, dir));
+  ASSIGN_OR_RETURN(const DirectoryState state,
+                   LookAtDirectory(files, arrangement, dir, survey_->target.keeps));
   if (!state.wrong_owner.empty()) {
     Remark(Msg("The owner or the mode of {} could not be set.", {JsonPath(state.wrong_owner)}));
   }
@@ -265,8 +274,7 @@ Result<Msg> TakeoverSteps::CompareFiles() {
   if (arrangement.others && !CanReach(*arrangement.others, dir)) {
     Remark(Msg("{} may not enter a directory above {}.", {arrangement.others->Text(), dir}));
   }
-  if (state.lacking_files == 0) return Msg();
-  return Msg("{} {file is|files are} not as in the log", {CountMsg(state.lacking_files)});
+  return UnplannedFiles(TroublesOf(state), files);
 }
 
 // What differs in a warm standby is no loss, because the log has it.
@@ -284,27 +292,24 @@ Status TakeoverSteps::ReplaceStandby(const Msg& difference) {
 }
 
 Status TakeoverSteps::Compare() {
-  Msg rows, files;
-  if (survey_->copy.database) {
+  Losses rows, files;
+  if (survey_->plan.database) {
     ASSIGN_OR_RETURN(rows, CompareRows());
   }
   if (!rows.empty() && journal_->warm_database) {
-    RETURN_IF_ERROR(ReplaceStandby(rows));
+    RETURN_IF_ERROR(ReplaceStandby(rows[0].what));
     ASSIGN_OR_RETURN(rows, CompareRows());
   }
   if (!journal_->dir.empty()) {
     ASSIGN_OR_RETURN(files, CompareFiles());
   }
-  // What the plan says of versions and extensions explains only parts that were refused.
-  bool foreseen = journal_->may_lose_rows ||
-                  (!journal_->left_out.empty() && PlanTakeover(survey_->facts).may_lose_rows);
-  const Status of_rows = Doubt(rows, &foreseen);
+  const Status of_rows = Accept(rows);
   // The next run makes it anew, because the cause may be gone by then.
   if (!of_rows.ok()) {
     journal_->results.erase(kDatabaseStep);
     journal_->left_out.clear();
   }
-  Status of_files = of_rows.ok() ? Doubt(files, &journal_->may_lose_files) : of_rows;
+  Status of_files = of_rows.ok() ? Accept(files) : of_rows;
   if (!of_files.ok() && !files.empty()) journal_->results.erase(kFilesStep);
   RETURN_IF_ERROR(Save());
   return of_files;
@@ -318,7 +323,7 @@ Status TakeoverSteps::Configure() {
     if (Status marked = MarkUploads(journal_->dir, handle_.log()); !marked.ok())
       handle_.audience()->Warn(marked);
   }
-  if (!survey_->copy.database) return WriteAgent();
+  if (!survey_->plan.database) return WriteAgent();
   const TargetServer& server = *survey_->server;
   ASSIGN_OR_RETURN(const bool unnamed, server.Has(journal_->built));
   if (unnamed) {
@@ -353,7 +358,7 @@ Status TakeoverSteps::WriteAgent() {
       FindAgentCertificate(config_dir, setting_.local, setting_.options.tls, /*make=*/true);
   if (!tls.ok() && !setting_.options.no_start) return tls.status();
   agent.tls = tls.ok() ? *tls : TlsFiles{"agent-spse.pem", "", setting_.options.tls.authorities};
-  if (const std::optional<DatabaseCopy>& database = survey_->copy.database) {
+  if (const std::optional<DatabaseCopy>& database = survey_->plan.database) {
     capture::CarriedKeys keys = database->office.keys;
     if (database->office.version == 0) keys["set_replica_identity"] = "true";
     ASSIGN_OR_RETURN(const TargetServer::AgentLogin login,
@@ -363,7 +368,7 @@ Status TakeoverSteps::WriteAgent() {
                              capture::Mapping::FromStored(database->captured.mapping),
                              std::move(keys)});
   }
-  if (const FilesCopy& files = survey_->copy.files; !journal_->dir.empty()) {
+  if (const FilesCopy& files = survey_->plan.files; !journal_->dir.empty()) {
     agent.sources.push_back(
         {files.sources.front(), journal_->dir, files.office.mapping, files.office.keys});
   }
@@ -377,7 +382,7 @@ Status TakeoverSteps::WriteAgent() {
 }
 
 Status TakeoverSteps::MoveSources() {
-  RETURN_IF_ERROR(EndIncidents(handle_, setting_.Reason()));
+  RETURN_IF_ERROR(EndIncidents());
   for (const std::string& standby : journal_->standbys) {
     ASSIGN_OR_RETURN(const auto reported, log_->Get(kNoPackage, standby, {}));
     if (!reported) continue;
@@ -390,15 +395,15 @@ Status TakeoverSteps::MoveSources() {
   }
   const auto lacks = [this](std::string_view sources) {
     return std::ranges::any_of(
-        survey_->facts.unfinished_sources,
+        survey_->plan.shortfall.unfinished,
         [sources](const std::string& one) { return one.starts_with(sources); });
   };
-  if (const std::optional<DatabaseCopy>& database = survey_->copy.database) {
+  if (const std::optional<DatabaseCopy>& database = survey_->plan.database) {
     RETURN_IF_ERROR(
         MoveSource(handle_, database->source(), client::HostName(), lacks(kDatabaseSources), note));
   }
   if (journal_->dir.empty()) return {};
-  return MoveSource(handle_, survey_->copy.files.sources.front(), client::HostName(),
+  return MoveSource(handle_, survey_->plan.files.sources.front(), client::HostName(),
                     lacks(kDocumentsSources), note);
 }
 

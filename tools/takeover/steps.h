@@ -21,10 +21,16 @@ namespace kembar::admin {
 class TakeoverSteps {
  public:
   // All arguments must outlive this object. The survey is that of the journal's moment.
-  TakeoverSteps(const TakeoverSetting& setting, Survey* survey, TakeoverJournal* journal)
-      : handle_(setting.handle), setting_(setting), survey_(survey), journal_(journal) {}
+  TakeoverSteps(const TakeoverSetting& setting, Survey* survey, TakeoverJournal* journal,
+                std::vector<Incident>* open)
+      : handle_(setting.handle),
+        setting_(setting),
+        survey_(survey),
+        journal_(journal),
+        open_(open) {}
 
-  // Runs the step of this name (plan.h). The restore of the database also begins that of the files.
+  // Runs the step of this name (agenda.h). The restore of the database also begins that of the
+  // files.
   Status Run(const std::string& step);
 
  private:
@@ -35,8 +41,8 @@ class TakeoverSteps {
   Status TakeWarmDirectory();
   Status Compare();
   Status ReplaceStandby(const Msg& difference);
-  Result<Msg> CompareRows();
-  Result<Msg> CompareFiles();
+  Result<Losses> CompareRows();
+  Result<Losses> CompareFiles();
   Status Configure();
   Status WriteAgent();
   Status MoveSources();
@@ -45,7 +51,9 @@ class TakeoverSteps {
   Result<DatabaseBuilder*> Builder();
   Status StopAgent() const;
   Status KeepRefused();
-  Status Doubt(const Msg& what, bool* foreseen);
+  Status Accept(const Losses& found);
+  Status NoteBuilt();
+  Status EndIncidents();
   void Remark(Msg text);
   Status Save() const { return WriteJournal(setting_.options.config_dir, *journal_); }
 
@@ -53,6 +61,7 @@ class TakeoverSteps {
   const TakeoverSetting& setting_;
   Survey* const survey_;
   TakeoverJournal* const journal_;
+  std::vector<Incident>* const open_;  // the incidents that are still to be closed
   std::unique_ptr<restore::LogReader> log_;
   std::unique_ptr<documents::FileTrust> trust_;
   std::optional<DatabaseBuilder> builder_;

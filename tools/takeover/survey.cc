@@ -10,11 +10,10 @@
 
 #include "node/service/host.h"
 #include "replicator/base/escape.h"
-#include "replicator/health/conditions.h"
 #include "replicator/log/record.h"
 #include "replicator/schema/percent.h"
-#include "tools/plan/asked_past.h"
 #include "tools/plan/incidents.h"
+#include "tools/plan/probes.h"
 #include "tools/postgres/catalog.h"
 #include "tools/site/site_files.h"
 #include "tools/takeover/directory_builder.h"
@@ -108,17 +107,29 @@ Result<std::string> LookAtSettings(const TargetServer& server, DatabaseFacts* fa
   return postgres::Text(row[0]);
 }
 
-Status LookAtContents(const TargetServer& server, const DatabaseCopy& copy,
-                      const TakeoverOptions& options, DatabaseFacts* facts) {
-  ASSIGN_OR_RETURN(facts->extensions, TryExtensions(server.admin(), copy.captured,
+Status LookAtContents(const TakeoverOptions& options, Survey* survey) {
+  const TargetServer& server = *survey->server;
+  const DatabaseCopy& copy = *survey->plan.database;
+  DatabaseFacts* const facts = &*survey->facts.database;
+  TargetFacts& target = survey->target;
+  target.version = facts->version;
+  ASSIGN_OR_RETURN(target.extensions, TryExtensions(server.admin(), copy.captured,
                                                     options.extensions, options.trust_schema));
+  facts->not_agreed = target.extensions.not_agreed;
+  ASSIGN_OR_RETURN(
+      const postgres::Value has_icu,
+      server.admin()->QueryValue(
+          "SELECT 1 FROM pg_collation WHERE collprovider = 'i' AND collname <> 'unicode' LIMIT 1"));
+  if (!has_icu || target.version < postgres::kFirstVersionWithIcuDatabases)
+    target.missing_locale = copy.office.icu;
   for (const std::string& locale : {copy.office.ctype, copy.office.collate}) {
-    if (!locale.empty() && !server.HasLocale(locale)) facts->missing_locale = locale;
+    if (!locale.empty() && !server.HasLocale(locale)) target.missing_locale = locale;
   }
   ASSIGN_OR_RETURN(const LocalRoles local, server.Roles());
   ASSIGN_OR_RETURN(const RolePlan roles, PlanRoles(copy.captured, copy.office, local));
   facts->shared_roles.assign(roles.shared.begin(), roles.shared.end());
   facts->powerful_roles.assign(roles.powerful.begin(), roles.powerful.end());
+  ASSIGN_OR_RETURN(target.own_settings, ProbeRoleSettings(server.admin(), copy, roles.shared));
   return {};
 }
 
@@ -130,7 +141,7 @@ bool HasRecordOnDisk(const TakeoverSetting& setting, uint64_t index) {
 
 Status LookAtServer(restore::LogReader* log, const TakeoverSetting& setting, bool resumed,
                     Survey* survey) {
-  const DatabaseCopy& copy = *survey->copy.database;
+  const DatabaseCopy& copy = *survey->plan.database;
   DatabaseFacts& facts = *survey->facts.database;
   ASSIGN_OR_RETURN(survey->server, TargetServer::Open(setting.options.dsn, setting.config.port));
   const TargetServer& server = *survey->server;
@@ -138,13 +149,14 @@ Status LookAtServer(restore::LogReader* log, const TakeoverSetting& setting, boo
   if (Status dump = postgres::FindPgDump(facts.version).status(); !dump.ok()) {
     survey->facts.agent_lacks.push_back(std::move(dump));
   }
-  if (copy.place.first == system) {
-    ASSIGN_OR_RETURN(survey->runs_here, server.Has(copy.place.second));
-    if (survey->runs_here && setting.options.database.empty()) facts.name = copy.place.second;
-    survey->runs_here = survey->runs_here && facts.name == copy.place.second;
+  if (survey->place.first == system) {
+    ASSIGN_OR_RETURN(survey->runs_here, server.Has(survey->place.second));
+    if (survey->runs_here && setting.options.database.empty()) facts.name = survey->place.second;
+    survey->runs_here = survey->runs_here && facts.name == survey->place.second;
   }
   RETURN_IF_ERROR(server.CheckAgentRole());
-  RETURN_IF_ERROR(LookAtContents(server, copy, setting.options, &facts));
+  RETURN_IF_ERROR(LookAtContents(setting.options, survey));
+  RETURN_IF_ERROR(ProbeValues(log, survey));
   // A warm copy reads at the primary, so it may be ahead of the plan. The newest moment is chosen
   // again after the switch, and only then must the warm copy be exactly there.
   const bool newest = setting.options.as_of.empty() || setting.options.as_of == kNewest;
@@ -156,7 +168,10 @@ Status LookAtServer(restore::LogReader* log, const TakeoverSetting& setting, boo
     ASSIGN_OR_RETURN(const auto inside, server.Connect(standby->database));
     ASSIGN_OR_RETURN(is_usable, HasExtensions(inside.get(), copy.captured));
   }
-  if (is_usable) facts.standby = standby->database;
+  if (is_usable) {
+    facts.standby = standby->database;
+    ASSIGN_OR_RETURN(survey->target.locale, postgres::ReadLocale(server.admin(), facts.standby));
+  }
   if (resumed) facts.shared_roles.clear();
   if (standby && standby->database == facts.name) {
     if (!is_usable && !resumed) facts.occupant = Occupant::kEarlier;
@@ -184,26 +199,14 @@ Status LookAtServer(restore::LogReader* log, const TakeoverSetting& setting, boo
 
 Status SurveyDatabase(restore::LogReader* log, const TakeoverSetting& setting, bool resumed,
                       Survey* survey) {
-  const DatabaseCopy& copy = *survey->copy.database;
-  const std::string& named = setting.options.database;
-  DatabaseFacts facts{.name = named.empty() ? copy.office.name : named,
-                      .office_version = copy.office.version,
-                      .oldest_version = copy.oldest_version,
-                      .bytes = copy.office.bytes};
-  for (const TableName& table : copy.captured.incomplete)
-    facts.incomplete.push_back(table.Display());
-  ASSIGN_OR_RETURN(const auto complete, MomentBeforeMigration(log, copy.captured));
-  if (complete) facts.complete_at = complete->index;
-  ASSIGN_OR_RETURN(facts.unknowns, restore::FindUnknowns(log, copy.captured));
-  const std::string& source = copy.captured.boundary.source;
-  ASSIGN_OR_RETURN(const auto trouble, log->Get(kNoPackage, kTroublePrefix + source,
-                                                restore::AtIndex(survey->copy.index)));
-  for (const Alarm& alarm :
-       trouble ? DecodeTrouble(trouble->payload, source) : std::vector<Alarm>()) {
-    if (alarm.condition == Condition::kTablesNotCaptured)
-      facts.not_captured.push_back(AlarmMsg(alarm));
-  }
-  survey->facts.database = std::move(facts);
+  const DatabaseCopy& copy = *survey->plan.database;
+  ASSIGN_OR_RETURN(const auto places, ReadDatabasePlaces(log, copy.source()));
+  if (!places.empty()) survey->place = places.front();
+  std::string name = setting.options.database.empty() ? copy.office.name : setting.options.database;
+  if (name.empty()) name = survey->place.second;  // an older agent has named it only there
+  survey->facts.database = {.name = capture::IsPlainSqlName(name) ? name : "spse",
+                            .office_version = copy.office.version,
+                            .bytes = copy.office.bytes};
   Status looked = LookAtServer(log, setting, resumed, survey);
   survey->facts.database->trouble = std::move(looked);
   return {};
@@ -251,7 +254,8 @@ std::string ChooseDirectory(const TakeoverSetting& setting, const FilesCopy& fil
 }
 
 Result<DirectoryFacts> SurveyDirectory(restore::LogReader* log, const TakeoverSetting& setting,
-                                       const FilesCopy& files, bool resumed) {
+                                       const FilesCopy& files, bool resumed,
+                                       documents::DiskKeeps* keeps) {
   const LocalAgent& local = setting.local;
   DirectoryFacts facts{.dir = ChooseDirectory(setting, files), .office_dir = files.office.dir};
   ASSIGN_OR_RETURN(const TargetLook look, LookThroughFolder(log, facts.dir, files.found.documents));
@@ -267,14 +271,18 @@ Result<DirectoryFacts> SurveyDirectory(restore::LogReader* log, const TakeoverSe
   facts.other_sources.assign(files.sources.begin() + 1, files.sources.end());
   const documents::Arrangement arrangement = ArrangementHere(setting, files, facts.dir);
   LookAtUsers(setting, files, arrangement, &facts);
-  const Result<DirectoryState> state = LookAtDirectory(files, arrangement, facts.dir);
+  Result<DirectoryState> state = LookAtDirectory(files, arrangement, facts.dir);
   facts.trouble = state.status();
   if (!state.ok()) return facts;
-  Result<std::vector<DiskFacts>> disks = TryMounts(*state, facts.dir);
+  Result<std::vector<DiskFacts>> disks = TryMounts(*state, arrangement, facts.dir);
   facts.trouble = disks.status();
   if (disks.ok()) facts.disks = *std::move(disks);
+  for (const DiskFacts& disk : facts.disks) keeps->Add(disk.keeps);
+  if (*keeps != documents::DiskKeeps()) {
+    ASSIGN_OR_RETURN(*state, LookAtDirectory(files, arrangement, facts.dir, *keeps));
+  }
   facts.in_the_way = state->in_the_way;
-  facts.files = state->equal + state->lacking_files;
+  facts.files = state->equal + state->lacking.size();
   facts.lacking_bytes = state->lacking_bytes;
 
   facts.other_files = state->other.size();
@@ -335,6 +343,25 @@ void SurveySites(const TakeoverSetting& setting, const LogView& view, TakeoverFa
         " --dsn " +
         (postgres::KeywordsOf(options.dsn).contains("password") ? "DSN" : ShellWord(options.dsn));
   }
+}
+
+Losses LossesOfSwitch(const Foreseen& foreseen, const std::string& site) {
+  const std::string name = SiteName(site);
+  const Cost any{kUncounted, kUncounted};
+  Losses losses = {{LossKind::kUnprovenSwitch,
+                    Msg("it is not proven that {} has the whole log", {name}),
+                    {site},
+                    any}};
+  if (foreseen.lacks_records)
+    losses.push_back(
+        {LossKind::kDamagedRecords, Msg("{} has damaged records", {name}), {site}, any});
+  if (foreseen.lacks_documents) {
+    losses.push_back({LossKind::kAbsentContents,
+                      Msg("{} lacks the contents of some documents", {name}),
+                      {site},
+                      {.files = kUncounted}});
+  }
+  return losses;
 }
 
 Status ChooseOwnerOfFiles(TakeoverSetting* setting) {
@@ -421,54 +448,44 @@ Result<std::map<std::string, WriterItems>> ReadWriters(const client::LogHandle& 
   return writers;
 }
 
-Result<uint64_t> NewestIndexAt(const client::LogHandle& handle, const std::string& site) {
-  ASSIGN_OR_RETURN(const client::NodeView* const node, handle.Site(site));
-  const v1::LogStatus* const log = node->Log(handle.log());
-  if (log != nullptr && log->commit_index() > 0) return log->commit_index();
-  return Status(Code::kUnavailable, Msg("{} does not hold this log yet", {SiteName(site)}),
-                Msg("kembarctl status"));
+Result<PlanRequest> RequestOfTakeover(const TakeoverSetting& setting,
+                                      const std::vector<Incident>& open) {
+  return RequestOf(setting.handle, setting.options.as_of, open, {.to_run = true});
 }
 
-Status ReadCopyAgain(const client::LogHandle& handle, uint64_t index, Survey* survey) {
-  ASSIGN_OR_RETURN(survey->copy, ReadOfficeCopy(handle, index, std::exchange(survey->copy, {})));
-  std::erase_if(survey->copy.files.found.documents, [](const documents::PlacedDocument& placed) {
-    return !placed.document.source.empty() &&
-           !placed.document.source.starts_with(kDocumentsSources);
-  });
-  const std::optional<DatabaseCopy>& database = survey->copy.database;
-  if (database && database->captured.post_data.empty()) survey->copy.database.reset();
-  ASSIGN_OR_RETURN(const uint64_t last, NewestIndexAt(handle, handle.at()));
-  AskedPast past(survey->copy.files.found.node, handle.log());
-  ASSIGN_OR_RETURN(survey->past_captures, FindPastCaptures(&past, index, last));
-  survey->facts.unfinished_sources = survey->past_captures.unfinished;
+Status ProbeValues(restore::LogReader* log, Survey* survey) {
+  survey->target.values = {};
+  const std::optional<DatabaseCopy>& copy = survey->plan.database;
+  if (!copy || !survey->server || copy->unknowns.values.empty()) return {};
+  ASSIGN_OR_RETURN(survey->target.values,
+                   restore::TryOldValues(survey->server->admin(), log, copy->migration));
   return {};
 }
 
-Result<Survey> MakeSurvey(const TakeoverSetting& setting, uint64_t index, bool resumed) {
+Result<Survey> MakeSurvey(const TakeoverSetting& setting, RestorePlan plan, bool resumed) {
   const client::LogHandle& handle = setting.handle;
-  Survey survey;
-  RETURN_IF_ERROR(ReadCopyAgain(handle, index, &survey));
+  Survey survey{std::move(plan)};
   ASSIGN_OR_RETURN(const auto log, restore::OpenLog(handle));
   ASSIGN_OR_RETURN(const auto writers, ReadWriters(handle));
   TakeoverFacts& facts = survey.facts;
   SurveySites(setting, MakeLogView(handle.cluster()->nodes(), handle.log()), &facts);
   SurveyAgent(setting, writers, &facts);
-  const FilesCopy& files = survey.copy.files;
+  const FilesCopy& files = survey.plan.files;
   if (!files.sources.empty()) {
-    ASSIGN_OR_RETURN(facts.directory, SurveyDirectory(log.get(), setting, files, resumed));
+    ASSIGN_OR_RETURN(facts.directory,
+                     SurveyDirectory(log.get(), setting, files, resumed, &survey.target.keeps));
+    survey.target.dir = facts.directory->dir;
+    if (survey.plan.database)
+      survey.target.bases = ProbeBases(*survey.plan.database, survey.target.dir);
   }
-  if (survey.copy.database) {
+  if (survey.plan.database) {
     RETURN_IF_ERROR(SurveyDatabase(log.get(), setting, resumed, &survey));
   } else {
     survey.runs_here = facts.directory && facts.directory->dir == setting.local.dir;
   }
   for (const auto& [source, items] : writers) {
     const bool is_database = source.starts_with(kDatabaseSources);
-    if (is_database && !survey.copy.database &&
-        std::ranges::count(facts.unfinished_sources, source) == 0) {
-      facts.unfinished_sources.push_back(source);
-    }
-    if (!items.claim || is_database != survey.copy.database.has_value()) continue;
+    if (!items.claim || is_database != survey.plan.database.has_value()) continue;
     // A clone has the same system identifier, and two sites may have the same paths.
     const Seat& seat = items.claim->seat;
     const bool same_place = is_database || (facts.directory && seat.place == facts.directory->dir);
@@ -495,7 +512,8 @@ Result<PlannedSwitch> PlanSwitch(const TakeoverSetting& setting, const TakeoverF
     foreseen = PreviewFailover(setting.handle, request);
   }
   RETURN_IF_ERROR(foreseen.status());
-  return PlannedSwitch{std::move(request), *std::move(foreseen)};
+  Losses losses = request.accept_loss ? LossesOfSwitch(*foreseen, options.to) : Losses();
+  return PlannedSwitch{std::move(request), *std::move(foreseen), std::move(losses)};
 }
 
 documents::Arrangement ArrangementHere(const TakeoverSetting& setting, const FilesCopy& files,

@@ -9,13 +9,14 @@
 #include <string>
 #include <vector>
 
-#include "replicator/plan/past_captures.h"
 #include "replicator/schema/writer.h"
+#include "tools/plan/ask.h"
 #include "tools/status/log_view.h"
 #include "tools/switching/failover.h"
 #include "tools/takeover/agenda.h"
 #include "tools/takeover/local_files.h"
 #include "tools/takeover/server.h"
+#include "tools/target/evidence.h"
 
 namespace kembar::admin {
 
@@ -49,28 +50,33 @@ Result<TakeoverSetting> CompleteOptions(const client::LogHandle& handle, Takeove
 // The writer of each source that is not retired. It needs no primary.
 Result<std::map<std::string, WriterItems>> ReadWriters(const client::LogHandle& handle);
 
-// The last record that the site has.
-Result<uint64_t> NewestIndexAt(const client::LogHandle& handle, const std::string& site);
+// The request for the plan of a takeover. `open` are the open incidents.
+Result<PlanRequest> RequestOfTakeover(const TakeoverSetting& setting,
+                                      const std::vector<Incident>& open);
 
 struct Survey {
-  OfficeCopy copy = {};  // without the attachments of imports
-  PastCaptures past_captures = {};
+  RestorePlan plan = {};
+  TargetFacts target = {};
+  DatabasePlace place = {};  // where the database was recorded last
   std::optional<TargetServer> server = {};
   TakeoverFacts facts = {};
   bool runs_here = false;  // the agent of this server has recorded the office last
+
+  Losses AllLosses() const { return FitPlan(plan, target); }
 };
-// Looks at the log as of `index`, and at this server. `resumed`: an earlier run has chosen the
+// Looks at this server. `resumed`: an earlier run has chosen the
 // database and the directory, and what is there now is its work.
-Result<Survey> MakeSurvey(const TakeoverSetting& setting, uint64_t index, bool resumed);
+Result<Survey> MakeSurvey(const TakeoverSetting& setting, RestorePlan plan, bool resumed);
 struct PlannedSwitch {
   failover::Request request = {};
   Foreseen foreseen = {};
+  Losses losses = {};
 };
 // Asks the nodes whether the primary could change, and what that could lose.
 Result<PlannedSwitch> PlanSwitch(const TakeoverSetting& setting, const TakeoverFacts& facts);
 
-// Reads the log again, as of another moment. `handle` reads at the site that takes over.
-Status ReadCopyAgain(const client::LogHandle& handle, uint64_t index, Survey* survey);
+// Asks the server again which old values it accepts, after the plan has changed.
+Status ProbeValues(restore::LogReader* log, Survey* survey);
 
 // Who gets the files of the directory `dir`.
 documents::Arrangement ArrangementHere(const TakeoverSetting& setting, const FilesCopy& files,

@@ -19,9 +19,9 @@
 #include "tools/switching/handover.h"
 #include "tools/switching/lost_agents.h"
 #include "tools/takeover/login.h"
-#include "tools/takeover/not_brought.h"
 #include "tools/takeover/readiness.h"
 #include "tools/takeover/rehearsal_end.h"
+#include "tools/takeover/repairs.h"
 #include "tools/takeover/steps.h"
 #include "tools/takeover/warm_files.h"
 #include "tools/write_rows/left_out.h"
@@ -49,7 +49,7 @@ Msg RestForPeople(const TakeoverJournal& journal, const std::string& config_dir)
                     "\n  kembarctl source leave\n" +
                     Msg("If its Kembar is older than 0.3.0, upgrade it first.") + "\n");
   }
-  if (!journal.not_brought.repairs.empty()) tasks.push_back(RepairsText(journal.not_brought));
+  if (!journal.repairs.commands.empty()) tasks.push_back(RepairsText(journal.repairs));
   tasks.push_back(Msg("Start SPSE. Let the committees check the tenders before it is opened.") +
                   "\n");
   if (journal.site_lost || !journal.newest) {
@@ -68,6 +68,16 @@ Msg RestForPeople(const TakeoverJournal& journal, const std::string& config_dir)
   return text;
 }
 
+// After the takeover, nobody can wait or choose again. Only some faults of this server can be
+// mended.
+Losses Settled(Losses losses) {
+  for (Loss& loss : losses) {
+    loss.instead.reset();
+    if (loss.kind < LossKind::kRoleSettings || loss.kind > LossKind::kStoredPaths) loss.hint = {};
+  }
+  return losses;
+}
+
 class TakeoverRun {
  public:
   explicit TakeoverRun(TakeoverSetting setting)
@@ -78,15 +88,16 @@ class TakeoverRun {
     ASSIGN_OR_RETURN(journal_.remarks, EndRehearsalForTakeover(setting_));
     ended_rehearsal_ = !journal_.remarks.empty();
     ASSIGN_OR_RETURN(const TakeoverJournal found, ReadJournal(options().config_dir));
+    ASSIGN_OR_RETURN(open_, OpenIncidents(handle_));
     ASSIGN_OR_RETURN(const bool repeated, RepeatsEnded(found));
     if (repeated) return survey_.facts.switches ? KeepRunningHere() : EndAgain();
     ASSIGN_OR_RETURN(const bool resumed, Continues(found));
-    if (!resumed) RETURN_IF_ERROR(ChooseMoment());
-    ASSIGN_OR_RETURN(survey_, MakeSurvey(setting_, journal_.index, resumed));
+    RETURN_IF_ERROR(resumed ? RecallMoment() : ChooseMoment());
+    ASSIGN_OR_RETURN(RestorePlan plan, MakePlan(handle_, request_));
+    ASSIGN_OR_RETURN(survey_, MakeSurvey(setting_, std::move(plan), resumed));
     if (!resumed && survey_.runs_here && journal_.newest) return KeepRunningHere();
     survey_.facts.waits = journal_.newest && !journal_.site_lost;
-    plan_ = PlanTakeover(survey_.facts);
-    RETURN_IF_ERROR(AddKeptRows(handle_, journal_.index, &plan_.warnings));
+    agenda_ = MakeAgenda(survey_.facts, survey_.AllLosses());
     if (!resumed) {
       if (const auto& database = survey_.facts.database) {
         for (const Msg& setting : database->stopping_settings) journal_.remarks.push_back(setting);
@@ -95,10 +106,10 @@ class TakeoverRun {
       }
       for (const Msg& warning : LoginWarnings(survey_)) journal_.remarks.push_back(warning);
       ASSIGN_OR_RETURN(switch_, PlanSwitch(setting_, survey_.facts));
-      journal_.may_lose_files = switch_.foreseen.lacks_documents;
-      journal_.may_lose_rows = switch_.foreseen.lacks_records;
+      journal_.safe_until_us = survey_.plan.safe_until_us;
+      journal_.losses = switch_.losses;
     }
-    if (journal_.not_brought.json.is_null()) LookForShortfall(!resumed && survey_.facts.waits);
+    TakeLosses();
     RETURN_IF_ERROR(Agree(resumed));
     const Status done = RunSteps();
     if (done.ok()) return End();
@@ -137,14 +148,13 @@ class TakeoverRun {
   // Whether this takeover has ended before, and the office has run here since. Only a new incident
   // is a reason to restore anything then.
   Result<bool> RepeatsEnded(const TakeoverJournal& found) {
-    if (!found.finished || !IsAbout(found)) return false;
-    ASSIGN_OR_RETURN(const std::vector<Incident> open, OpenIncidents(handle_));
-    if (!open.empty()) return false;
+    if (!found.finished || !IsAbout(found) || !open_.empty()) return false;
     TakeoverSetting as_then = setting_;
     as_then.options.dir = found.dir;
     as_then.options.database.clear();
-    ASSIGN_OR_RETURN(const uint64_t newest, NewestIndexAt(handle_, options().to));
-    ASSIGN_OR_RETURN(survey_, MakeSurvey(as_then, newest, /*resumed=*/true));
+    ASSIGN_OR_RETURN(const PlanRequest newest, RequestAtSite(handle_, {.scope = {.to_run = true}}));
+    ASSIGN_OR_RETURN(RestorePlan plan, MakePlan(handle_, newest));
+    ASSIGN_OR_RETURN(survey_, MakeSurvey(as_then, std::move(plan), /*resumed=*/true));
     ASSIGN_OR_RETURN(const auto writers, ReadWriters(handle_));
     if (!survey_.runs_here && !IsCurrent(found, writers, client::HostName())) return false;
     journal_ = found;
@@ -168,22 +178,28 @@ class TakeoverRun {
     return true;
   }
 
+  Status RecallMoment() {
+    ASSIGN_OR_RETURN(request_, RequestAtSite(handle_, {.scope = {.to_run = true}}));
+    request_.later_is_suspect = journal_.later_is_suspect;
+    request_.seeks_repairs = journal_.repairs.shortfall.is_null();
+    request_.safe_until_us = journal_.safe_until_us;
+    if (journal_.newest) request_.last = journal_.index;
+    if (!journal_.newest) request_.as_of = restore::AtIndex(journal_.index);
+    return {};
+  }
+
   Status ChooseMoment() {
-    RETURN_IF_ERROR(RequireChoice(handle_, as_of_));
-    ASSIGN_OR_RETURN(const std::vector<Incident> open, OpenIncidents(handle_));
-    if (!open.empty()) {
-      ASSIGN_OR_RETURN(choices_, DescribeChoices(handle_, open));
+    RETURN_IF_ERROR(RequireChoice(handle_, as_of_, open_));
+    if (!open_.empty()) {
+      ASSIGN_OR_RETURN(choices_, DescribeChoices(handle_, open_));
     }
-    ASSIGN_OR_RETURN(journal_.index, ChosenMoment(handle_, as_of_));
-    journal_.newest = journal_.index == 0;
-    if (journal_.newest) {
-      ASSIGN_OR_RETURN(journal_.index, NewestIndexAt(handle_, options().to));
-    }
+    ASSIGN_OR_RETURN(request_, RequestOfTakeover(setting_, open_));
+    journal_.newest = !request_.as_of.has_index();
+    journal_.later_is_suspect = request_.later_is_suspect;
     const LogView view = View();
     journal_.log = handle_.log();
     journal_.site = options().to;
     journal_.as_of = as_of_;
-    journal_.safe_until_us = view.verdict.UntilAt(options().to);
     const bool leads = view.primary == options().to;
     journal_.site_lost = !options().without.empty();
     if (!journal_.site_lost || leads) {
@@ -193,6 +209,7 @@ class TakeoverRun {
         return !one.retired() && !lost.contains(one.source());
       });
     }
+    request_.seeks_repairs = !journal_.newest || journal_.site_lost;
     if (options().without.empty() && !leads && !view.primary.empty()) {
       const client::NodeView* const primary = handle_.cluster()->Find(view.primary);
       if (primary != nullptr && primary->reachable) return {};
@@ -203,38 +220,48 @@ class TakeoverRun {
     return {};
   }
 
-  void LookForShortfall(bool other_site_lives) {
-    journal_.not_brought =
-        FindNotBrought(setting_, survey_, journal_.safe_until_us, other_site_lives);
-  }
-
-  Result<bool> PlanStillHolds(uint64_t planned) const {
-    const TakeoverFacts& facts = survey_.facts;
-    const std::optional<DatabaseCopy>& database = survey_.copy.database;
-    if (database.has_value() != facts.database.has_value() ||
-        survey_.copy.files.sources.empty() == facts.directory.has_value()) {
-      return false;
+  // The journal keeps the kinds of losses that it has, unless the target is still to be built.
+  void TakeLosses() {
+    journal_.index = survey_.plan.index;
+    if (journal_.repairs.shortfall.is_null()) journal_.repairs = RepairsOf(setting_, survey_);
+    const bool built = journal_.results.contains(kDatabaseStep);
+    std::erase_if(journal_.losses,
+                  [built](const Loss& one) { return IsOfTarget(one.kind) && !built; });
+    const Losses kept = journal_.losses;
+    for (Loss& loss : survey_.AllLosses()) {
+      if (FindLoss(kept, loss.kind) == nullptr && !(built && IsOfTarget(loss.kind)))
+        journal_.losses.push_back(std::move(loss));
     }
-    if (!database || database->captured.boundary.index <= planned) return true;
-    if (!std::ranges::equal(database->captured.incomplete, facts.database->incomplete, {},
-                            &TableName::Display)) {
-      return false;
-    }
-    ASSIGN_OR_RETURN(const auto log, restore::OpenLog(handle_));
-    ASSIGN_OR_RETURN(const auto unknowns, restore::FindUnknowns(log.get(), database->captured));
-    return unknowns.values == facts.database->unknowns.values;
   }
 
   // A mirror shows its last records only when it has become the primary site. So the switch may
-  // bring records that the plan has not seen. That was made at the record `planned`.
-  Status CheckLastRecords(uint64_t planned) {
-    ASSIGN_OR_RETURN(const bool more, HasCapturedBetween(handle_, planned, journal_.index));
-    ASSIGN_OR_RETURN(const bool holds, more ? PlanStillHolds(planned) : Result<bool>(true));
-    ASSIGN_OR_RETURN(const std::vector<Incident> open, OpenIncidents(handle_));
-    outdated_ = !holds || (as_of_.empty() && !open.empty());
+  // bring a loss to which nobody has agreed.
+  Status PlanAgain() {
+    const TakeoverFacts& facts = survey_.facts;
+    ASSIGN_OR_RETURN(request_, RequestAtSite(handle_, request_));
+    if (facts.waits)
+      journal_.safe_until_us = std::max(journal_.safe_until_us, request_.safe_until_us);
+    request_.safe_until_us = journal_.safe_until_us;
+    request_.seeks_repairs = !facts.waits || !unanswered_.empty();
+    const uint64_t boundary =
+        survey_.plan.database ? survey_.plan.database->captured.boundary.index : 0;
+    ASSIGN_OR_RETURN(survey_.plan, MakePlan(handle_, request_, std::exchange(survey_.plan, {})));
+    const RestorePlan& plan = survey_.plan;
+    if (plan.database && plan.database->captured.boundary.index != boundary) {
+      ASSIGN_OR_RETURN(const auto log, restore::OpenLog(handle_));
+      RETURN_IF_ERROR(ProbeValues(log.get(), &survey_));
+    }
+    Losses unseen = survey_.AllLosses();
+    std::erase_if(unseen, [this](const Loss& one) { return IsCovered(one, journal_.losses); });
+    outdated_ = !Obstacles(unseen, Restoring::kTakeover, /*accept_loss=*/false).empty() ||
+                FindLoss(unseen, LossKind::kAwaitsCopy) != nullptr ||
+                plan.database.has_value() != facts.database.has_value() ||
+                plan.files.sources.empty() == facts.directory.has_value() ||
+                (as_of_.empty() && !open_.empty());
     if (outdated_) return {Code::kUnavailable, Msg("the log has changed since the plan was made")};
-    const bool waits = survey_.facts.waits;
-    if (waits || more) LookForShortfall(/*other_site_lives=*/waits && handed_over_all_);
+    journal_.losses = switch_.losses;
+    journal_.repairs = {};
+    TakeLosses();
     return {};
   }
 
@@ -246,10 +273,7 @@ class TakeoverRun {
 
   void SayWhatCanBeLost() {
     const std::string site = SiteName(options().to);
-    if (!journal_.newest)
-      journal_.safe_until_us = MomentOfEarlierCopy(setting_, survey_, journal_.safe_until_us);
-    const bool copied = survey_.facts.unfinished_sources.empty();
-    if (!copied) journal_.safe_until_us = 0;
+    const bool copied = survey_.plan.shortfall.unfinished.empty();
     if (survey_.facts.waits) {
       handle_.audience()->Note(
           copied ? Msg("Stop SPSE at the other site before you go on. Then nothing is lost.")
@@ -276,17 +300,18 @@ class TakeoverRun {
 
   Status Agree(bool resumed) {
     const std::string site = SiteName(options().to);
-    if (std::ranges::any_of(plan_.lacks, &Check::blocks)) {
-      const Status first = std::ranges::find_if(plan_.lacks, &Check::blocks)->result;
-      if (plan_.lacks.size() > 1) handle_.audience()->Note(LacksText(plan_.lacks));
+    if (std::ranges::any_of(agenda_.lacks, &Check::blocks)) {
+      const Status first = std::ranges::find_if(agenda_.lacks, &Check::blocks)->result;
+      if (agenda_.lacks.size() > 1) handle_.audience()->Note(LacksText(agenda_.lacks));
       return first.Prepend(Msg("{} cannot take over", {site}));
     }
     handle_.audience()->Note(resumed ? Msg("The takeover by {} goes on:", {site})
                                      : Msg("{} takes over:", {site}));
-    handle_.audience()->Note(TakeoverPlanText(plan_, journal_.results));
-    handle_.audience()->Note(LacksText(plan_.lacks));
+    handle_.audience()->Note(AgendaText(agenda_, journal_.results));
+    handle_.audience()->Note(LacksText(agenda_.lacks));
     if (!resumed) SayWhatCanBeLost();
-    handle_.audience()->Note(NotBroughtText(journal_.not_brought));
+    handle_.audience()->Note(PlanText(survey_.plan.notes, journal_.losses) +
+                             RepairsText(journal_.repairs));
     const Msg refusal = ended_rehearsal_ ? Msg("not confirmed; only the rehearsal was ended")
                                          : Msg("not confirmed; nothing was changed");
     return handle_.audience()->Confirm(Msg("Type {} to continue:", {options().to}), options().to,
@@ -325,17 +350,19 @@ class TakeoverRun {
       if (!items.IsStopped()) stopped_.insert(source);
     }
     ASSIGN_OR_RETURN(const std::vector<AwaitedSource> sources, StopSources(handle_, skipped));
-    Status handed;
     for (const AwaitedSource& one : sources) {
       if (one.why_not.empty()) continue;
-      handed_over_all_ = false;
-      const Msg what =
-          Msg("the newest data of {} may not be in the log: {}", {one.source, one.why_not});
-      journal_.remarks.push_back(Msg("This loss was accepted: {}.", {what}));
-      if (options().accept_loss) continue;
-      handed = {Code::kUnavailable, what, Msg("start the agent there, or add --accept-loss")};
+      unanswered_.push_back(
+          {LossKind::kSilentAgent,
+           Msg("the newest data of {} may not be in the log: {}", {one.source, one.why_not}),
+           {one.source},
+           UncountedOf(one.source),
+           Msg("start the agent there")});
     }
-    if (!handed_over_all_ && !journal_.site_lost && journal_.safe_until_us != 0) {
+    Status handed;
+    for (const Check& stop : Obstacles(unanswered_, Restoring::kTakeover, options().accept_loss))
+      handed = {Code::kUnavailable, stop.result.what(), stop.result.advice()};
+    if (!unanswered_.empty() && !journal_.site_lost && journal_.safe_until_us != 0) {
       journal_.remarks.push_back(Msg("Ask the bidders to send again what they sent after {}.",
                                      {MomentMsg(journal_.safe_until_us)}));
     }
@@ -357,23 +384,17 @@ class TakeoverRun {
 
   // Afterwards no agent adds anything to the log, and the journal has the moment.
   Status StopAndSwitch() {
-    const bool waits = survey_.facts.waits;
-    const uint64_t planned = journal_.index;
     // Only a primary can take the order to stop. If there is none, the switch comes first.
     const bool stops_first = journal_.newest && !survey_.facts.leaving.empty();
     if (!stops_first) RETURN_IF_ERROR(Switch());
     RETURN_IF_ERROR(RemoveJournal(options().config_dir));
     RETURN_IF_ERROR(HandOver(/*then_switch=*/stops_first));
-    if (journal_.newest) {
-      RETURN_IF_ERROR(handle_.cluster()->Refresh());
-      ASSIGN_OR_RETURN(journal_.index, NewestIndexAt(handle_, options().to));
-      RETURN_IF_ERROR(ReadCopyAgain(handle_, journal_.index, &survey_));
-    }
-    if (waits)
-      journal_.safe_until_us =
-          std::max(journal_.safe_until_us, View().verdict.UntilAt(options().to));
+    RETURN_IF_ERROR(handle_.cluster()->Refresh());
+    ASSIGN_OR_RETURN(open_, OpenIncidents(handle_));
+    if (journal_.newest) RETURN_IF_ERROR(PlanAgain());
+    journal_.losses.insert(journal_.losses.end(), unanswered_.begin(), unanswered_.end());
+    for (const Msg& note : survey_.plan.notes) journal_.remarks.push_back(note);
     const TakeoverFacts& facts = survey_.facts;
-    RETURN_IF_ERROR(CheckLastRecords(planned));
     ASSIGN_OR_RETURN(const auto writers, ReadWriters(handle_));
     for (const auto& [source, items] : writers) {
       if (items.claim && items.claim->seat.host != client::HostName())
@@ -388,11 +409,11 @@ class TakeoverRun {
   }
 
   Status RunSteps() {
-    TakeoverSteps steps(setting_, &survey_, &journal_);
+    TakeoverSteps steps(setting_, &survey_, &journal_, &open_);
     const auto count =
-        std::ranges::count_if(plan_.steps, [](auto& one) { return !one.text.empty(); });
+        std::ranges::count_if(agenda_.steps, [](auto& one) { return !one.text.empty(); });
     int number = 0;
-    for (const PlannedStep& step : plan_.steps) {
+    for (const PlannedStep& step : agenda_.steps) {
       if (!step.text.empty()) ++number;
       if (journal_.results.contains(step.name)) continue;
       if (!step.text.empty()) {
@@ -400,7 +421,7 @@ class TakeoverRun {
         RETURN_IF_ERROR(step.name == kFailoverStep ? StopAndSwitch() : steps.Run(step.name));
       }
       journal_.results[step.name] = step.text.empty() ? kStepSkipped : kStepDone;
-      journal_.finished = &step == &plan_.steps.back();
+      journal_.finished = &step == &agenda_.steps.back();
       if (journal_.finished) RETURN_IF_ERROR(RecordReadiness(handle_, options().to, {}));
       RETURN_IF_ERROR(WriteJournal(options().config_dir, journal_));
     }
@@ -409,10 +430,16 @@ class TakeoverRun {
 
   Json ResultJson(const std::map<std::string, std::string>& results) const {
     Json steps = Json::array();
-    for (const PlannedStep& step : PlanTakeover({.site = options().to}).steps) {
+    for (const PlannedStep& step : MakeAgenda({.site = options().to}).steps) {
       const auto result = results.find(step.name);
       steps.push_back({{"name", step.name},
                        {"result", result == results.end() ? kStepSkipped : result->second}});
+    }
+    std::vector<Msg> remarks = journal_.remarks;
+    for (const Loss& loss : journal_.losses) {
+      const bool asked = PolicyOf(loss.kind, Restoring::kTakeover) == Policy::kAsk;
+      remarks.push_back(asked ? Msg("This loss was accepted: {}.", {LossError(loss).what()})
+                              : LossText(loss));
     }
     return {{"primary", options().to},
             {"database", OrNull(!journal_.database.empty(), journal_.database)},
@@ -422,21 +449,21 @@ class TakeoverRun {
             {"seconds", SecondsSince(start_ns_)},
             {"as_of", journal_.index},
             {"warm", {{"database", journal_.warm_database}, {"dir", journal_.warm_dir}}},
-            {"remarks", journal_.remarks},
-            {"shortfall", journal_.not_brought.json}};
+            {"remarks", remarks},
+            {"losses", LossesJson(journal_.losses)},
+            {"shortfall", journal_.repairs.shortfall}};
   }
 
   TakenOver End() const {
     if (!journal_.warm_dir) return LastLines();
-    return ReadTrustedFiles(handle_, survey_.copy.files, journal_.dir, LastLines());
+    return ReadTrustedFiles(handle_, survey_.plan.files, journal_.dir, LastLines());
   }
 
   TakenOver LastLines() const {
     Msg text = Msg("{} has taken over.", {SiteName(journal_.site)}) + "\n";
     if (!journal_.database.empty()) text += Msg("SPSE's database: {}", {journal_.database}) + "\n";
     if (!journal_.dir.empty()) text += Msg("SPSE's uploads: {}", {journal_.dir}) + "\n";
-    for (const Msg& remark : journal_.remarks) text += Msg("Note: {}", {remark}) + "\n";
-    for (const Msg& loss : journal_.not_brought.losses) text += Msg("Note: {}", {loss}) + "\n";
+    text += PlanText(journal_.remarks, Settled(journal_.losses));
     if (!journal_.database.empty() || !journal_.dir.empty()) {
       text += RestForPeople(journal_, options().config_dir);
     }
@@ -502,14 +529,16 @@ class TakeoverRun {
   const int64_t start_ns_ = MonoNs();
   Fd lock_;
   TakeoverJournal journal_;
+  std::vector<Incident> open_;
+  PlanRequest request_;
   Survey survey_;
-  TakeoverPlan plan_;
+  Agenda agenda_;
   bool an_agent_lives_ = false;
   std::set<std::string> stopped_;  // the sources whose agents this run has told to stop
   PlannedSwitch switch_;
   bool outdated_ = false;
-  bool handed_over_all_ = true;  // no agent was waited for in vain
-  Msg choices_;                  // what the two choices of an open incident leave out
+  Losses unanswered_;  // the agents that were waited for in vain
+  Msg choices_;        // what the two choices of an open incident leave out
 };
 
 }  // namespace

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 // takeover.h — makes this site run the office (docs/more/takeover.md).
 //
-//   survey.*     looks at the log and at this server       plan.*     judges that (pure)
+//   survey.*     looks at this server                      agenda.*   judges that (pure)
 //   takeover.*   asks, fails over, and runs the steps      journal.*  how far it has come
-//   steps.*      the steps, on database_builder.* and directory_builder.*
+//   steps.*      carries out the plan of tools/plan, on database_builder.* and directory_builder.*
 //   readiness.*  the dry run, and what a site prepares before the day
-//   not_brought.*  what will be missing afterwards, and the commands that bring it back
-//   drill.*      a trial with office_copy.* and the two builders
+//   repairs.*    the commands that people type afterwards
+//   drill.*      a trial with the same plan and the two builders
 //   rehearsal*   a trial in which people start SPSE
 //
 // Thread-safety: none.

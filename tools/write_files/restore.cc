@@ -51,16 +51,6 @@ Status WriteAll(int fd, std::string_view bytes) {
   return Status::Ok();
 }
 
-Status SetFacts(int fd, const Document& document) {
-  const std::chrono::nanoseconds time(document.mtime_ns);
-  const auto seconds = std::chrono::floor<std::chrono::seconds>(time);
-  const timespec times[2] = {{.tv_sec = 0, .tv_nsec = UTIME_OMIT},
-                             {.tv_sec = seconds.count(), .tv_nsec = (time - seconds).count()}};
-  if (fchmod(fd, document.mode & kFileModes) != 0) return SystemError(Msg("set the mode"));
-  if (futimens(fd, times) != 0) return SystemError(Msg("set the time"));
-  return Status::Ok();
-}
-
 bool HasMode(const FileFacts& facts, const Document& document) {
   return (facts.mode & kFileModes) == (document.mode & kFileModes);
 }
@@ -96,6 +86,7 @@ class Restorer {
         arrangement_(rules.arrangement),
         takes_all_(rules.owner_takes_all),
         trusts_(rules.trusts),
+        keeps_(rules.keeps),
         scratch_(rules.scratch),
         shares_syncs_(rules.sync && !rules.scratch && documents.size() > kRunsAtOnce) {
     for (const PlacedDocument& placed : documents)
@@ -200,7 +191,7 @@ class Restorer {
     Document there;
     const bool same = HasContent(tree_, *facts, document, &there);
     if (!same) return overwrite_ ? Result<bool>(false) : other;
-    if (LooksRestored(*facts, document)) return true;
+    if (LooksRestored(*facts, document, keeps_)) return true;
     if (!overwrite_) return Status(Code::kExists, Msg("its mode or time differs"));
     // The content is right: correct only mode and time, if it is still the same file.
     FileFacts opened;
@@ -273,6 +264,7 @@ class Restorer {
   const Arrangement* const arrangement_;
   const bool takes_all_;
   const TrustsFile trusts_;
+  const DiskKeeps keeps_;
   const bool scratch_, shares_syncs_;
   std::atomic<uint64_t> count_ = 0;
   SharedSync sync_;  // it covers each folder that was entered
@@ -319,14 +311,15 @@ bool IsFromDirectory(const Document& document) {
 }
 
 // Names the differences between a file and its document, as in FileFinding::what.
-std::string Differences(const Tree& tree, const FileFacts& facts, const Document& document) {
+std::string Differences(const Tree& tree, const FileFacts& facts, const Document& document,
+                        const DiskKeeps& keeps) {
   std::vector<std::string> words;
   Document there;
   if (!HasContent(tree, facts, document, &there) || there.chunks != document.chunks) {
     words.emplace_back(facts.size == document.size ? "content" : "size");
   }
-  if (!HasMode(facts, document)) words.emplace_back("mode");
-  if (facts.mtime_ns != document.mtime_ns) words.emplace_back("time");
+  if (keeps.modes && !HasMode(facts, document)) words.emplace_back("mode");
+  if (keeps.times && !HasTime(facts, document.mtime_ns)) words.emplace_back("time");
   return absl::StrJoin(words, ", ");
 }
 
@@ -416,9 +409,19 @@ void RemoveUnfinished(int directory) {
   }
 }
 
-bool LooksRestored(const FileFacts& facts, const Document& document) {
-  return facts.size == document.size && facts.mtime_ns == document.mtime_ns &&
-         HasMode(facts, document);
+Status SetFacts(int fd, const Document& document) {
+  const std::chrono::nanoseconds time(document.mtime_ns);
+  const auto seconds = std::chrono::floor<std::chrono::seconds>(time);
+  const timespec times[2] = {{.tv_sec = 0, .tv_nsec = UTIME_OMIT},
+                             {.tv_sec = seconds.count(), .tv_nsec = (time - seconds).count()}};
+  if (fchmod(fd, document.mode & kFileModes) != 0) return SystemError(Msg("set the mode"));
+  if (futimens(fd, times) != 0) return SystemError(Msg("set the time"));
+  return Status::Ok();
+}
+
+bool LooksRestored(const FileFacts& facts, const Document& document, const DiskKeeps& keeps) {
+  return facts.size == document.size && (!keeps.times || HasTime(facts, document.mtime_ns)) &&
+         (!keeps.modes || HasMode(facts, document));
 }
 
 Status RestoreEach(Fetcher* fetcher, const std::vector<PlacedDocument>& documents, const Tree& tree,
@@ -504,7 +507,8 @@ Result<RestoreReport> RestoreDocuments(Fetcher* fetcher,
 Result<std::vector<FileFinding>> CompareDocuments(const std::vector<PlacedDocument>& documents,
                                                   const std::string& dir, bool with_extra,
                                                   const OnBytes& progress,
-                                                  const std::stop_token& stop) {
+                                                  const std::stop_token& stop,
+                                                  const DiskKeeps& keeps) {
   ASSIGN_OR_RETURN(const Tree tree, Tree::Open(dir));
   TreeScan scan = tree.Scan("", {.skip = IsOwnFile});
   if (!scan.unreadable.empty()) {
@@ -522,7 +526,7 @@ Result<std::vector<FileFinding>> CompareDocuments(const std::vector<PlacedDocume
     FileFinding finding{placed.package, document.path, FileState::kMissing, {}, 0};
     if (const auto at = scan.files.find(document.path); at != scan.files.end()) {
       finding.changed_ns = at->second.ctime_ns;
-      finding.what = Differences(tree, at->second, document);
+      finding.what = Differences(tree, at->second, document, keeps);
       finding.state = finding.what.empty() ? FileState::kIdentical : FileState::kDiffers;
       scan.files.erase(at);
     } else if (!IsFromDirectory(document)) {

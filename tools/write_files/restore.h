@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "tools/documents/fetch.h"
+#include "tools/write_files/disk_trial.h"
 
 namespace kembar::documents {
 
@@ -51,6 +52,7 @@ struct RestoreRules {
   bool scratch = false;
   // A file that looks restored, and that this trusts, is not read. Null: all are read.
   TrustsFile trusts = {};
+  DiskKeeps keeps = {};
 };
 
 // Writes documents below `dir`, which is created if it does not exist. A file gets its name only
@@ -74,7 +76,9 @@ Status RestoreEach(Fetcher* fetcher, const std::vector<PlacedDocument>& document
 void RemoveUnfinished(int directory);
 
 // Whether the file has the size, mode and time that a restore gives it. The content is not read.
-bool LooksRestored(const FileFacts& facts, const Document& document);
+bool LooksRestored(const FileFacts& facts, const Document& document, const DiskKeeps& keeps = {});
+// Gives the open file that mode and time.
+Status SetFacts(int fd, const Document& document);
 
 enum class FileState { kIdentical, kDiffers, kMissing, kExtra };
 struct FileFinding {
@@ -92,6 +96,7 @@ struct FileFinding {
 Result<std::vector<FileFinding>> CompareDocuments(const std::vector<PlacedDocument>& documents,
                                                   const std::string& dir, bool with_extra,
                                                   const OnBytes& progress,
-                                                  const std::stop_token& stop = {});
+                                                  const std::stop_token& stop = {},
+                                                  const DiskKeeps& keeps = {});
 
 }  // namespace kembar::documents

@@ -318,6 +318,7 @@ class Comparer {
     if (owners.empty()) return {};
     ComparedTable& compared = tables_[name.table];
     ++compared.finding.missing;
+    compared.finding.packages.insert(owners.begin(), owners.end());
     // What is no row adds nothing, so all columns differ.
     if (const auto row = capture::DecodeRow(version.payload); row.ok())
       SumValues(*row, &compared.missing_sums);
@@ -345,6 +346,7 @@ class Comparer {
     --table.finding.identical;
     ASSIGN_OR_RETURN(const std::vector<std::string> owners, OwnersOf(version, name));
     if (!owners.empty()) ++table.finding.differing;
+    table.finding.packages.insert(owners.begin(), owners.end());
     for (const std::string& owner : owners) {
       Add({RowState::kDiffers, name.table, name.key, columns}, &packages_[owner].differing);
     }
@@ -377,6 +379,7 @@ class Comparer {
     ASSIGN_OR_RETURN(const std::string package, placer_.Place(*table.shape, item, row));
     if (!Wanted(package)) return {};
     ++table.finding.extra;
+    table.finding.packages.insert(package);
     SumValues(row, &table.extra_sums);
     Add({RowState::kExtra, name.table, name.key, {}}, &packages_[package].extra);
     return {};
@@ -550,6 +553,13 @@ Result<CompareReport> CompareDatabase(postgres::Connection* connection, LogReade
                                       const OnProgress& progress) {
   ASSIGN_OR_RETURN(Captured logged, ReadCaptured(log, boundary));
   ASSIGN_OR_RETURN(const Migration migration, ReadMigration(log, logged));
+  return CompareDatabase(connection, log, std::move(logged), migration, packages, progress);
+}
+
+Result<CompareReport> CompareDatabase(postgres::Connection* connection, LogReader* log,
+                                      Captured logged, const Migration& migration,
+                                      const std::vector<std::string>& packages,
+                                      const OnProgress& progress) {
   const Captured captured = migration.Fitted(std::move(logged));
   ASSIGN_OR_RETURN(const capture::Mapping mapping,
                    capture::Mapping::Parse(captured.mapping, "the log's package mapping"));
@@ -557,7 +567,7 @@ Result<CompareReport> CompareDatabase(postgres::Connection* connection, LogReade
       CompareReport report,
       Comparer(connection, log, captured, migration, mapping, packages, progress).Run());
   // The sequences of a warm standby are raised when it is in sync, and when it is promoted.
-  ASSIGN_OR_RETURN(const auto standby, ReadPosition(connection, boundary.source));
+  ASSIGN_OR_RETURN(const auto standby, ReadPosition(connection, captured.boundary.source));
   if (packages.empty() && standby.index == 0) {
     ASSIGN_OR_RETURN(report.sequences_behind, FindLowSequences(connection, captured.sequences));
   }

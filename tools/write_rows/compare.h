@@ -18,6 +18,7 @@
 
 #include "tools/mapping/mapping.h"
 #include "tools/past/captured.h"
+#include "tools/write_rows/migration.h"
 #include "tools/write_rows/sequences.h"
 
 namespace kembar::restore {
@@ -93,6 +94,7 @@ struct TableFinding {
   std::vector<std::string> columns_missing;      // only the log has these columns
   std::vector<std::string> columns_extra;        // only the database has these columns
   std::set<std::string> columns_differing = {};  // some row differs in each of these
+  std::set<std::string> packages = {};  // those of the rows that differ, are missing or are extra
   bool Equal() const {
     return differing == 0 && missing == 0 && extra == 0 && !absent && columns_missing.empty() &&
            columns_extra.empty();
@@ -124,6 +126,11 @@ Result<CompareReport> Compare(LogReader* log, const CompareOptions& options,
 // The same for the snapshot of a transaction that the caller has begun.
 Result<CompareReport> CompareDatabase(postgres::Connection* connection, LogReader* log,
                                       const Boundary& boundary,
+                                      const std::vector<std::string>& packages,
+                                      const OnProgress& progress);
+// The same for tables that the caller has read.
+Result<CompareReport> CompareDatabase(postgres::Connection* connection, LogReader* log,
+                                      Captured logged, const Migration& migration,
                                       const std::vector<std::string>& packages,
                                       const OnProgress& progress);
 

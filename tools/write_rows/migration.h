@@ -61,23 +61,42 @@ bool MovesRows(const capture::TableShape& known, const capture::TableShape& next
 
 Result<Migration> ReadMigration(LogReader* log, const Captured& captured);
 
+struct CountedRows {
+  uint64_t rows = 0;
+  std::set<std::string> packages = {};
+
+  void Add(const Version& row) {
+    ++rows;
+    packages.insert(row.package);
+  }
+};
+
 // What the fitting of all rows has met.
 struct FitReport {
   ColumnsByTable unknown = {};
   std::map<std::pair<TableName, std::string>, uint64_t> dropped = {};  // rows with such a value
   std::map<TableName, uint64_t> left_out = {};  // rows of tables that the SQL does not create
+  CountedRows doubtful = {};                    // the rows with an unknown value
 };
+// Takes a fitted row of this table whose values in these columns may be those of an older type.
+using EachDoubtful = std::function<Status(const capture::TableShape&, Version,
+                                          const std::set<std::string>& columns)>;
 // Lists the rows of `query` as they are restored. It must ask for all rows at the migration's
-// moment.
+// moment. If `doubtful` is set, it gets the rows with unknown values instead of `each`.
 Result<FitReport> ListFittedRows(LogReader* log, const Migration& migration, const ListQuery& query,
-                                 const LogReader::EachVersion& each);
+                                 const LogReader::EachVersion& each,
+                                 const EachDoubtful& doubtful = {});
+// The same for only the tables that the migration changes.
+Result<FitReport> FitChangingTables(LogReader* log, const Migration& migration,
+                                    const LogReader::EachVersion& each,
+                                    const EachDoubtful& doubtful = {});
 
-// What a person must know before he restores this moment.
+// The values that the log does not know at a moment.
 struct Unknowns {
   ColumnsByTable values = {};
-  uint64_t whole_at = 0;  // with `values`: the last record before they became unknown; 0: none
-  std::set<TableName> by_name = {};
+  uint64_t since = 0;  // with `values`: the record with which their tables began to change
+  std::optional<CountedRows> rows = {};  // unset: they cannot be counted
 };
-Result<Unknowns> FindUnknowns(LogReader* log, const Captured& captured);
+Result<Unknowns> FindUnknowns(LogReader* log, const Captured& captured, const Migration& migration);
 
 }  // namespace kembar::restore

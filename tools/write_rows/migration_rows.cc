@@ -31,10 +31,11 @@ void PutFitted(const capture::TableShape& table, const capture::Row& row, Versio
 class TableFitter {
  public:
   TableFitter(LogReader* log, const Migration& migration, const ChangingTable& table,
-              FitReport* report)
+              const EachDoubtful& doubtful, FitReport* report)
       : log_(log),
         migration_(migration),
         table_(table),
+        doubtful_(doubtful),
         report_(report),
         written_(table.stretches.size()) {}
 
@@ -164,36 +165,42 @@ class TableFitter {
       if (doubt) notes.unknown.insert("");
       for (const std::string& column : notes.dropped) ++report_->dropped[{target.name, column}];
       if (migration_.drops_are_doubtful) notes.unknown.merge(notes.dropped);
-      if (!notes.unknown.empty()) report_->unknown[target.name].merge(notes.unknown);
       PutFitted(target, fitted, &version);
-      return each(std::move(version));
+      if (notes.unknown.empty()) return each(std::move(version));
+      report_->unknown[target.name].insert(notes.unknown.begin(), notes.unknown.end());
+      if (!IsOwn(target.name)) report_->doubtful.Add(version);
+      return doubtful_ ? doubtful_(target, std::move(version), notes.unknown)
+                       : each(std::move(version));
     });
   }
 
   LogReader* const log_;
   const Migration& migration_;
   const ChangingTable& table_;
+  const EachDoubtful& doubtful_;
   FitReport* const report_;
   std::vector<std::unordered_map<std::string, uint64_t>> written_;  // by stretch: item -> index
   std::map<std::string, std::unordered_map<std::string, capture::Value>> saved_;  // column, item
   std::set<std::string> unsaved_;  // the columns in which a row has found no saved value
 };
 
+}  // namespace
+
 Result<FitReport> FitChangingTables(LogReader* log, const Migration& migration,
-                                    const LogReader::EachVersion& each) {
+                                    const LogReader::EachVersion& each,
+                                    const EachDoubtful& doubtful) {
   FitReport report{.unknown = migration.unknown};
   for (const ChangingTable& table : migration.tables)
-    RETURN_IF_ERROR(TableFitter(log, migration, table, &report).Run(each));
+    RETURN_IF_ERROR(TableFitter(log, migration, table, doubtful, &report).Run(each));
   std::erase_if(report.unknown, [](const auto& table) { return IsOwn(table.first); });
   return report;
 }
 
-// Here `whole_at` is only the record before these tables began to change.
-Result<Unknowns> UnknownsAt(LogReader* log, const Captured& captured) {
-  ASSIGN_OR_RETURN(const Migration migration, ReadMigration(log, captured));
+Result<Unknowns> FindUnknowns(LogReader* log, const Captured& captured,
+                              const Migration& migration) {
   ASSIGN_OR_RETURN(FitReport report,
                    FitChangingTables(log, migration, [](const Version&) { return Status::Ok(); }));
-  Unknowns found{.values = std::move(report.unknown), .by_name = migration.by_name};
+  Unknowns found{.values = std::move(report.unknown)};
   uint64_t first = captured.boundary.index;
   for (const auto& [name, since] : migration.since) {
     if (found.values.contains(name)) first = std::min(first, since);
@@ -210,34 +217,22 @@ Result<Unknowns> UnknownsAt(LogReader* log, const Captured& captured) {
     if (!tables.empty()) first = std::min(first, mark.index);
     return {};
   }));
-  if (!found.values.empty()) found.whole_at = first - 1;
+  if (!found.values.empty()) found.since = first;
+  const auto lacks_rows = [](const auto& table) { return table.second.contains(""); };
+  if (migration.unknown.empty() && report.doubtful.rows > 0 &&
+      std::ranges::none_of(found.values, lacks_rows))
+    found.rows = std::move(report.doubtful);
   return found;
 }
 
-}  // namespace
-
 Result<FitReport> ListFittedRows(LogReader* log, const Migration& migration, const ListQuery& query,
-                                 const LogReader::EachVersion& each) {
+                                 const LogReader::EachVersion& each, const EachDoubtful& doubtful) {
   const LogReader::EachVersion unless_moved = [&](Version row) {
     return migration.moved.contains(ParseItem(row.item).table) ? Status::Ok()
                                                                : each(std::move(row));
   };
   RETURN_IF_ERROR(log->List(query, migration.moved.empty() ? each : unless_moved));
-  return FitChangingTables(log, migration, each);
-}
-
-Result<Unknowns> FindUnknowns(LogReader* log, const Captured& captured) {
-  ASSIGN_OR_RETURN(Unknowns found, UnknownsAt(log, captured));
-  // That record may lie in an earlier migration.
-  while (found.whole_at != 0) {
-    const Result<Captured> then = ReadCaptured(log, AtIndex(found.whole_at), "");
-    if (then.status().code() == Code::kNotFound) return Unknowns{found.values, 0, found.by_name};
-    RETURN_IF_ERROR(then.status());
-    ASSIGN_OR_RETURN(const Unknowns earlier, UnknownsAt(log, *then));
-    if (earlier.values.empty()) break;
-    found.whole_at = earlier.whole_at;
-  }
-  return found;
+  return FitChangingTables(log, migration, each, doubtful);
 }
 
 }  // namespace kembar::restore

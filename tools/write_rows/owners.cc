@@ -61,28 +61,6 @@ Result<std::string> ReadOfficeItem(LogReader* log, const std::string& item, uint
   return std::string();
 }
 
-std::string CreatedbOptions(const capture::DatabaseOffice& office) {
-  std::string options = "-T template0 -E " + ShellWord(office.encoding);
-  if (office.collate.empty() || office.ctype.empty()) return options;
-  if (office.collate == office.ctype) return options + " -l " + ShellWord(office.collate);
-  return options + " --lc-collate " + ShellWord(office.collate) + " --lc-ctype " +
-         ShellWord(office.ctype);
-}
-
-Result<OtherLocale> CompareLocale(postgres::Connection* connection,
-                                  const capture::DatabaseOffice& office) {
-  // "en_US.UTF-8" and "en_US.utf8" are the same locale.
-  ASSIGN_OR_RETURN(
-      const postgres::Rows rows,
-      connection->Query(
-          "SELECT nullif(pg_encoding_to_char(encoding), $1), CASE WHEN"
-          " lower(replace(datcollate || datctype, '-', '')) <> lower(replace($2, '-', ''))"
-          " THEN datcollate END FROM pg_database WHERE datname = current_database()",
-          {office.encoding, office.collate + office.ctype}));
-  return OtherLocale{office.encoding.empty() ? "" : Text(rows.at(0)[0]),
-                     office.collate.empty() ? "" : Text(rows.at(0)[1])};
-}
-
 std::string NewOwnerOf(const SchemaObject& owner) {
   constexpr std::string_view kWords = " OWNER TO ";
   const size_t at = owner.sql.rfind(kWords);

@@ -20,15 +20,6 @@ namespace kembar::restore {
 // returns the newest version. Empty: there is none.
 Result<std::string> ReadOfficeItem(LogReader* log, const std::string& item, uint64_t index);
 
-// Returns the options with which `createdb` makes a database like that of the office.
-std::string CreatedbOptions(const capture::DatabaseOffice& office);
-// Says how the connection's database differs from that of the office, in encoding or locale.
-struct OtherLocale {
-  std::string encoding, locale;  // what this database has; empty: the same as the office
-};
-Result<OtherLocale> CompareLocale(postgres::Connection* connection,
-                                  const capture::DatabaseOffice& office);
-
 // The roles that the caller has made for a log. Only they get objects; the user who restores keeps
 // the others. Unset: the restore makes the roles itself, and any role may get an object.
 using MadeRoles = std::optional<std::set<std::string>>;

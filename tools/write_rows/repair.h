@@ -26,8 +26,6 @@ using OnWait = std::function<void(const Msg&)>;
 
 struct RepairOptions {
   std::string dsn;
-  v1::AsOf as_of;
-  std::string source;  // empty: the newest source
   std::vector<std::string> packages;
   std::set<TableName> tables;  // used instead of packages; their rows must fit into memory
   bool overwrite = false;
@@ -69,7 +67,7 @@ struct RepairReport {
   uint64_t Written() const;  // how many rows were inserted, updated or deleted
 };
 
-Result<RepairReport> Repair(LogReader* log, const RepairOptions& options);
+Result<RepairReport> Repair(LogReader* log, const Captured& captured, const RepairOptions& options);
 
 // What a log knows of a row. A row that moved has versions in several packages.
 struct RowHistory {

@@ -28,8 +28,8 @@ Result<std::set<TableName>> TablesAsTheyWere(postgres::Connection* connection, L
 
 }  // namespace
 
-Result<RepairReport> Repair(LogReader* log, const RepairOptions& options) {
-  ASSIGN_OR_RETURN(const Captured captured, ReadCaptured(log, options.as_of, options.source));
+Result<RepairReport> Repair(LogReader* log, const Captured& captured,
+                            const RepairOptions& options) {
   ASSIGN_OR_RETURN(const auto connection, postgres::OpenForOperator(options.dsn));
   ASSIGN_OR_RETURN(const postgres::Heirs heirs, postgres::ListHeirs(connection.get()));
   RepairOptions then = options;

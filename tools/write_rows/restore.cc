@@ -7,16 +7,15 @@
 namespace kembar::restore {
 namespace {
 
-Result<RowCounts> WriteAllRows(postgres::Connection* connection, LogReader* log,
-                               const Captured& captured, const OnRefused& on_refused,
-                               const OnProgress& progress) {
+Result<Restored> WriteAllRows(postgres::Connection* connection, LogReader* log,
+                              const Captured& captured, const Migration& migration,
+                              const RestoreOptions& options, const OnProgress& progress) {
   ASSIGN_OR_RETURN(std::vector<postgres::TableInfo> tables, postgres::ListTables(connection));
   // Skip the sink's own tables, which stay when its database is filled again.
   std::erase_if(tables, [&](const postgres::TableInfo& table) {
     return IsOwn(table.shape.name) && !captured.tables.contains(table.shape.name);
   });
-  ASSIGN_OR_RETURN(const Migration migration, ReadMigration(log, captured));
-  RowWriter writer(connection, tables, migration.Fitted(captured), on_refused);
+  RowWriter writer(connection, tables, migration.Fitted(captured), options.on_refused);
   const ListQuery query{.item_prefix = kRowPrefix,
                         .as_of = AtIndex(captured.boundary.index),
                         .in_log_order = true,
@@ -34,12 +33,16 @@ Result<RowCounts> WriteAllRows(postgres::Connection* connection, LogReader* log,
     const Status added = writer.Add(current, version.payload);
     return added.ok() ? added : added.Prepend(version.Which());
   };
-  ASSIGN_OR_RETURN(FitReport fitted, ListFittedRows(log, migration, query, add));
+  ValueTrial trial(connection, /*has_tables=*/true, add, [&writer] { return writer.Wait(); });
+  EachDoubtful doubtful;
+  if (!options.strict) doubtful = std::bind_front(&ValueTrial::Add, &trial);
+  ASSIGN_OR_RETURN(FitReport fitted, ListFittedRows(log, migration, query, add, doubtful));
+  RETURN_IF_ERROR(trial.Flush());
   RETURN_IF_ERROR(writer.Flush());
   RowCounts counts = writer.counts();
   counts.left_out_columns.merge(fitted.dropped);
   counts.left_out_tables.merge(fitted.left_out);
-  return counts;
+  return Restored{.rows = std::move(counts), .values = trial.refused()};
 }
 
 }  // namespace
@@ -66,8 +69,8 @@ Status CheckEmpty(postgres::Connection* connection, const Captured& captured) {
 }
 
 Result<Restored> FillDatabase(postgres::Connection* connection, LogReader* log,
-                              const Captured& captured, const RestoreOptions& options,
-                              const OnProgress& progress) {
+                              const Captured& captured, const Migration& migration,
+                              const RestoreOptions& options, const OnProgress& progress) {
   if (captured.pre_data.empty() || captured.post_data.empty()) {
     const std::string missing = captured.pre_data.empty() ? kPreDataItem : kPostDataItem;
     return Status(Code::kNotFound, Msg("the log holds no {} at that moment", {missing}),
@@ -92,9 +95,10 @@ Result<Restored> FillDatabase(postgres::Connection* connection, LogReader* log,
   // Objects that refer to others without a schema name can be created now.
   RETURN_IF_ERROR(make(again));
 
-  Restored out{.boundary = captured.boundary, .incomplete = captured.incomplete};
-  ASSIGN_OR_RETURN(out.rows, WriteAllRows(connection, log, captured, options.on_refused, progress));
-  ASSIGN_OR_RETURN(out.large_objects, WriteLargeObjects(connection, log, out.boundary.index, ""));
+  ASSIGN_OR_RETURN(Restored out,
+                   WriteAllRows(connection, log, captured, migration, options, progress));
+  ASSIGN_OR_RETURN(out.large_objects,
+                   WriteLargeObjects(connection, log, captured.boundary.index, ""));
 
   std::vector<SchemaObject> event_triggers;  // they would fire for all that follows
   for (const SchemaObject& object : after.objects) {
@@ -114,14 +118,15 @@ Result<Restored> FillDatabase(postgres::Connection* connection, LogReader* log,
   return out;
 }
 
-Result<Restored> RestoreDatabase(LogReader* log, const RestoreOptions& options,
+Result<Restored> RestoreDatabase(LogReader* log, const Captured& captured,
+                                 const Migration& migration, const RestoreOptions& options,
                                  const OnProgress& progress) {
-  ASSIGN_OR_RETURN(const Captured captured, ReadCaptured(log, options.as_of, options.source));
   ASSIGN_OR_RETURN(const auto connection, postgres::Connection::Open({.dsn = options.dsn}));
   if (!options.trust_schema) RETURN_IF_ERROR(CheckRole(connection.get()));
   RETURN_IF_ERROR(CheckEmpty(connection.get(), captured));
   RETURN_IF_ERROR(connection->Execute("BEGIN"));
-  Result<Restored> filled = FillDatabase(connection.get(), log, captured, options, progress);
+  Result<Restored> filled =
+      FillDatabase(connection.get(), log, captured, migration, options, progress);
   if (!filled.ok()) return RolledBack(filled.status());
   RETURN_IF_ERROR(
       connection->Execute("COMMIT")

@@ -13,13 +13,12 @@
 
 #include "tools/write_rows/owners.h"
 #include "tools/write_rows/row_writer.h"
+#include "tools/write_rows/value_trial.h"
 
 namespace kembar::restore {
 
 struct RestoreOptions {
   std::string dsn;
-  v1::AsOf as_of;
-  std::string source;         // empty: the newest source
   bool roles = false;         // also creates roles, and sets owners and privileges
   bool trust_schema = false;  // allows a role that CheckRole refuses
   OnRefused on_refused;
@@ -27,18 +26,19 @@ struct RestoreOptions {
   // of the sequences are applied only when the standby is promoted.
   bool standby = false;
   MadeRoles made_roles = {};  // with `roles`
+  bool strict = false;        // no refused value is emptied, so its row is refused
 };
 
 struct Restored {
-  Boundary boundary;
   RowCounts rows;
   uint64_t sequences = 0;
   uint64_t large_objects = 0;
-  std::set<TableName> incomplete;  // tables that the agent had not read completely
+  RefusedValues values = {};
 };
 
 // Restores into an empty database. After any failure, the database is unchanged.
-Result<Restored> RestoreDatabase(LogReader* log, const RestoreOptions& options,
+Result<Restored> RestoreDatabase(LogReader* log, const Captured& captured,
+                                 const Migration& migration, const RestoreOptions& options,
                                  const OnProgress& progress);
 
 // Checks that the schemas to restore are empty. kExists: the error names what they hold.
@@ -47,7 +47,7 @@ Status CheckEmpty(postgres::Connection* connection, const Captured& captured);
 // Fills the database inside the caller's transaction, and counts what it wrote. Afterwards the
 // connection finds names without a schema (objects.h).
 Result<Restored> FillDatabase(postgres::Connection* connection, LogReader* log,
-                              const Captured& captured, const RestoreOptions& options,
-                              const OnProgress& progress);
+                              const Captured& captured, const Migration& migration,
+                              const RestoreOptions& options, const OnProgress& progress);
 
 }  // namespace kembar::restore

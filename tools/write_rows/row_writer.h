@@ -42,6 +42,8 @@ class RowWriter {
 
   Status Add(const TableName& table, std::string_view payload);
   Status Flush();
+  // Afterwards the connection is free until the next Add.
+  Status Wait() { return writing_.valid() ? writing_.get() : Status::Ok(); }
 
   // The counts are complete only after Flush.
   const RowCounts& counts() const { return counts_; }
@@ -57,7 +59,6 @@ class RowWriter {
 
   Result<std::string> KeepKnown(const TableName& name, std::string_view payload, Table* table);
   Status StartCopy(const TableName& name, Table* table);
-  Status Wait() { return writing_.valid() ? writing_.get() : Status::Ok(); }
   Status Write(const TableName& name, const std::string& copy, std::string_view rows);
 
   postgres::Connection* const connection_;

@@ -413,7 +413,9 @@ class Sink::Session {
       return Status::Ok();
     };
     const RestoreOptions options{.roles = true, .on_refused = note, .standby = true};
-    const auto filled = FillDatabase(connection_.get(), log_.get(), captured, options, {});
+    ASSIGN_OR_RETURN(const Migration migration, ReadMigration(log_.get(), captured));
+    const auto filled =
+        FillDatabase(connection_.get(), log_.get(), captured, migration, options, {});
     RETURN_IF_ERROR(filled.status().Prepend(Msg("fill the warm database")));
     RETURN_IF_ERROR(MakeSinkTables(connection_.get(), left_out));
     ASSIGN_OR_RETURN(const auto extra,

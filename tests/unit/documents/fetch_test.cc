@@ -127,19 +127,6 @@ TEST_F(FetchTest, ARecordThatCannotBeReadKeepsNoOtherFromIt) {
   EXPECT_THAT(unreadable, SizeIs(2)) << "of all sources";
 }
 
-TEST_F(FetchTest, AVersionThatCannotBeReadIsNeverTheNearest) {
-  node_.Put("paket/1", "document/a", EncodeDocument(Make("a", "")));
-  const uint64_t first = node_.records();
-  node_.Put("paket/1", "document/a", "{}");
-  node_.Remove("paket/1", "document/a");
-  node_.Put("paket/1", "row/public.dokumen/1", "{}", {"document/a"});
-  std::vector<PlacedDocument> living;
-  const auto found = FindReferenced(stubs_.get(), "tebo", {}, {}, &living);
-  ASSERT_TRUE(found.ok()) << found.status().ToString();
-  ASSERT_THAT(found->documents, SizeIs(1));
-  EXPECT_EQ(found->documents[0].index, first);
-}
-
 TEST_F(FetchTest, WhatWasNotCapturedFromADirectoryMayBeAbsentThere) {
   const auto compared = [this] {
     std::vector<PlacedDocument> documents = {{"paket/1", 1, Make("agent", "documents/uji")},

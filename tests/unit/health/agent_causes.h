@@ -6,6 +6,7 @@
 #include <map>
 #include <vector>
 
+#include "replicator/health/exclusions.h"
 #include "tests/unit/health/warm_copy_causes.h"
 #include "tests/unit/tools/node_views.h"
 #include "tools/agent/churn.h"
@@ -100,6 +101,7 @@ inline std::map<Condition, std::vector<Alarm>> AgentAlarms() {
       {Condition::kDeletionsUnseen, OfPostgres([](auto* s) {
          s->NoteUnseen({2, {"paket/1"}}, 9, Ago(5));
        })},
+      {Condition::kExcluded, {*ExclusionNote(R"({"excluded":["arsip.a"]})", "postgres/epns")}},
       {Condition::kAuditDifferences, OfPostgres([](auto* s) { s->audit_differences = 1; })},
       {Condition::kAuditLate, OfPostgres([](auto* s) { s->audit_us = Ago(200'000); })},
   };

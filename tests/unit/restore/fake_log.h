@@ -25,6 +25,8 @@ class FakeLog : public LogReader {
     return Add(package, item, "", true);
   }
 
+  uint64_t last() const { return records_.size(); }
+
   Status List(const ListQuery& query, const EachVersion& each) override {
     ++lists;
     std::vector<Version> found;

@@ -7,6 +7,7 @@
 
 #include "replicator/schema/fit.h"
 #include "tests/unit/restore/fake_log.h"
+#include "tools/plan/whole_moment.h"
 #include "tools/write_rows/lineage.h"
 #include "tools/write_rows/sql.h"
 
@@ -73,7 +74,14 @@ class RowsInMigration : public ::testing::Test {
     return log_.Put("-", TransactionItem(log_.source, true), capture::EncodeMarker({.lsn = 1}));
   }
   Captured Now() { return *ReadCaptured(&log_, AtIndex(End()), ""); }
-  std::vector<std::string> Unknown() { return ColumnNames(FindUnknowns(&log_, Now())->values); }
+  admin::DatabaseCopy Planned() {
+    const Migration migration = *ReadMigration(&log_, Now());
+    return {Now(), migration, *FindUnknowns(&log_, Now(), migration)};
+  }
+  std::vector<std::string> Unknown() { return ColumnNames(Planned().unknowns.values); }
+  uint64_t WholeAt() {
+    return FindWholeMoment(&log_, Planned(), admin::Whole::kValues, {})->value().as_of;
+  }
   std::multiset<std::string> Rows() {
     std::multiset<std::string> rows;
     const auto take = [&rows](Version row) {
@@ -122,7 +130,7 @@ TEST_F(RowsInMigration, OnlyARewriteOfTheColumnMakesItUnknown) {
   ++next.identity.columns[1].altered_by;
   Sql({next});
   EXPECT_THAT(Unknown(), ElementsAre("s.t.a"));
-  EXPECT_EQ(FindUnknowns(&log_, Now())->whole_at, whole_);
+  EXPECT_EQ(WholeAt(), whole_);
   Record(next);
   Put(next, {"1", "x", "y"});
   log_.Delete("-", "row/s.t/2");
@@ -190,7 +198,7 @@ TEST_F(RowsInMigration, NumbersOfAnotherDatabaseDoNotCount) {
   Record(reloaded);
   Sql({reloaded});
   EXPECT_THAT(Rows(), ElementsAre("t{id:1,a:a1,b:b1}", "t{id:2,a:a2,b:b2}"));
-  EXPECT_THAT(FindUnknowns(&log_, Now())->by_name, ElementsAre(old_.name));
+  EXPECT_THAT(Planned().migration.by_name, ElementsAre(old_.name));
 }
 
 TEST_F(RowsInMigration, WithoutIdentitiesEachChangedColumnIsNamed) {
@@ -199,7 +207,7 @@ TEST_F(RowsInMigration, WithoutIdentitiesEachChangedColumnIsNamed) {
   EXPECT_THAT(Unknown(), ElementsAre("s.t.a", "s.t.b"));
   Sql({Shape("u", {"id", "a", "b"})}, false);
   EXPECT_THAT(Unknown(), ElementsAre("s.t"));
-  EXPECT_EQ(FindUnknowns(&log_, Now())->whole_at, whole_);
+  EXPECT_EQ(WholeAt(), whole_);
 }
 
 TEST_F(RowsInMigration, AnUnreadableOldRecordCostsNoRow) {
@@ -237,7 +245,7 @@ TEST_F(RowsInMigration, AConversionInTheSameTypeIsNamedBeforeItsSql) {
   ++next.identity.columns[1].altered_by;
   Record(capture::WithOutdated(old_, next));
   EXPECT_THAT(Unknown(), ElementsAre("s.t.a"));
-  EXPECT_EQ(FindUnknowns(&log_, Now())->whole_at, whole_);
+  EXPECT_EQ(WholeAt(), whole_);
 }
 
 TEST_F(RowsInMigration, AColumnThatIsDroppedBesideAnUnreadTableIsNamed) {
@@ -246,7 +254,7 @@ TEST_F(RowsInMigration, AColumnThatIsDroppedBesideAnUnreadTableIsNamed) {
   Whole(narrow);
   Sql({narrow, home});
   EXPECT_THAT(Unknown(), ElementsAre("s.t.b", "s.u"));
-  EXPECT_EQ(FindUnknowns(&log_, Now())->whole_at, whole_);
+  EXPECT_EQ(WholeAt(), whole_);
   Whole(home);
   EXPECT_THAT(Unknown(), IsEmpty());
 }

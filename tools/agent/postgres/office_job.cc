@@ -5,6 +5,7 @@
 #include <bit>
 
 #include "tools/agent/carried.h"
+#include "tools/postgres/locale.h"
 
 namespace kembar::agent {
 namespace {
@@ -18,27 +19,24 @@ uint64_t RoughSize(uint64_t bytes) {
 
 Result<capture::DatabaseOffice> ReadDatabaseOffice(postgres::Connection* connection) {
   using postgres::Text;
-  // The columns about ICU exist only in newer versions, and under two names.
   ASSIGN_OR_RETURN(
       const postgres::Rows rows,
-      connection->Query(
-          "SELECT datname, pg_get_userbyid(datdba), pg_encoding_to_char(encoding),"
-          " datcollate, datctype, CASE WHEN j->>'datlocprovider' = 'i' THEN"
-          " coalesce(j->>'daticulocale', j->>'datlocale') END, (SELECT sum(relpages::bigint)"
-          " * current_setting('block_size')::int FROM pg_class), "
-          "current_setting('synchronous_standby_names')"
-          " FROM pg_database d, to_jsonb(d) j WHERE datname = current_database()"));
+      connection->Query("SELECT datname, pg_get_userbyid(datdba), (SELECT sum(relpages::bigint)"
+                        " * current_setting('block_size')::int FROM pg_class), "
+                        "current_setting('synchronous_standby_names')"
+                        " FROM pg_database WHERE datname = current_database()"));
   if (rows.empty()) return Status(Code::kUnavailable, Msg("{} was dropped", {connection->where()}));
   const std::vector<postgres::Value>& row = rows[0];
+  ASSIGN_OR_RETURN(const postgres::Locale locale, postgres::ReadLocale(connection));
   capture::DatabaseOffice office{.version = connection->server_version(),
                                  .name = Text(row[0]),
                                  .owner = Text(row[1]),
-                                 .encoding = Text(row[2]),
-                                 .collate = Text(row[3]),
-                                 .ctype = Text(row[4]),
-                                 .icu = Text(row[5]),
-                                 .bytes = RoughSize(postgres::Number(row[6])),
-                                 .standby_names = Text(row[7])};
+                                 .encoding = locale.encoding,
+                                 .collate = locale.collate,
+                                 .ctype = locale.ctype,
+                                 .icu = locale.icu,
+                                 .bytes = RoughSize(postgres::Number(row[2])),
+                                 .standby_names = Text(row[3])};
   // This connection has changed some of them for itself.
   ASSIGN_OR_RETURN(const postgres::Rows settings,
                    connection->Query("SELECT lower(name), reset_val FROM pg_settings"));
@@ -47,6 +45,20 @@ Result<capture::DatabaseOffice> ReadDatabaseOffice(postgres::Connection* connect
     office.settings[Text(setting[0])] = Text(setting[1]);
   }
   return office;
+}
+
+Result<std::vector<std::string>> ListExcluded(postgres::Connection* connection,
+                                              const PostgresConfig& config) {
+  constexpr size_t kNamedMax = 1'000;
+  ASSIGN_OR_RETURN(const auto tables, postgres::ListTables(connection));
+  std::vector<std::string> names;
+  for (const postgres::TableInfo& table : tables) {
+    const TableName& name = table.shape.name;
+    if (table.has_rows && name.schema != kCanaryTable.schema && !Captures(config, name) &&
+        names.size() < kNamedMax)
+      names.push_back(name.Display());
+  }
+  return names;
 }
 
 }  // namespace
@@ -60,6 +72,9 @@ Status OfficeJob::AddOffice(std::vector<v1::Draft>* drafts) {
   }
   ASSIGN_OR_RETURN(capture::DatabaseOffice office, ReadDatabaseOffice(database_.connection()));
   office.keys = CarriedOfDatabase(context_->config);
+  if (office.keys.contains("include") || office.keys.contains("exclude")) {
+    ASSIGN_OR_RETURN(office.excluded, ListExcluded(database_.connection(), postgres_));
+  }
   const std::string now = capture::EncodeOffice(office);
   if (std::exchange(office_, now) != now) drafts->push_back(PutDraft(item, now));
   return {};

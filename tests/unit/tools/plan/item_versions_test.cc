@@ -35,7 +35,8 @@ TEST(ItemVersionsTest, ADeletionEndsARowUnlessItComesBack) {
 TEST(ItemVersionsTest, AFileFromAfterTheLossIsNotOwn) {
   const auto choose = [](std::string_view story, const HeldUntil& held,
                          const std::vector<StatedFile>& stated = {}) {
-    return ChooseDocument(VersionsLike(story), stated, {}, held).value_or(ChosenDocument());
+    return ChooseDocument(VersionsLike(story), stated, {.last_row_us = 9}, held)
+        .value_or(ChosenDocument());
   };
   EXPECT_EQ(choose("1-2", {}).placed.index, 3u);
   EXPECT_EQ(choose("1-2", {1, 9}).placed.index, 1u);

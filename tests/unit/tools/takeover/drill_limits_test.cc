@@ -11,8 +11,8 @@ namespace {
 
 constexpr uint64_t kDrillMiB = uint64_t{1} << 20;
 
-OfficeCopy CopyWithEqualFiles(int count, uint64_t size) {
-  OfficeCopy copy;
+RestorePlan CopyWithEqualFiles(int count, uint64_t size) {
+  RestorePlan copy;
   for (int i = 0; i < count; ++i) {
     Document& document = copy.files.found.documents.emplace_back().document;
     document.path = "paket/" + std::to_string(i) + "/profil.pdf";
@@ -22,7 +22,7 @@ OfficeCopy CopyWithEqualFiles(int count, uint64_t size) {
 }
 
 TEST(DrillLimits, EachOfEqualFilesNeedsItsRoom) {
-  OfficeCopy copy = CopyWithEqualFiles(60, 10 * kDrillMiB);
+  RestorePlan copy = CopyWithEqualFiles(60, 10 * kDrillMiB);
   EXPECT_EQ(RoomOfRestored(copy).files, 60U + 60 + 2);
   EXPECT_EQ(RoomOfRestored(copy).bytes / kDrillMiB, 600U);
   copy.database.emplace(DatabaseCopy{.captured = {}}).office.bytes = 1'000 * kDrillMiB;
@@ -48,25 +48,9 @@ TEST(DrillLimits, ThereIsADeadlineByDefault) {
   EXPECT_EQ(DrillSeconds(0, {UINT64_MAX, UINT64_MAX}), 20 * 3'600);
 }
 
-LogVerdict VerdictWithJambiAt(int64_t until_us) {
-  LogVerdict verdict;
-  verdict.sites = {{.name = "tebo", .until_us = 900}, {.name = "jambi", .until_us = until_us}};
-  return verdict;
-}
-
-TEST(DrillLimits, AnIdleOfficeIsRestoredUpToTheMomentOfTheSite) {
-  const LogVerdict verdict = VerdictWithJambiAt(800);
-  EXPECT_EQ(DrilledMoment(verdict, "jambi", DrilledRows{500}), 800);
-  EXPECT_EQ(DrilledMoment(verdict, "jambi", DrilledRows{850}), 800);
-  EXPECT_EQ(DrilledMoment(verdict, "jambi", std::nullopt), 800);
-}
-
-TEST(DrillLimits, RowsThatTheVerdictDoesNotCoverAreAsOldAsTheirLastTransaction) {
-  const LogVerdict verdict = VerdictWithJambiAt(800), unproven = VerdictWithJambiAt(0);
-  const DrilledRows before_migration{500, /*stepped_back=*/true};
-  EXPECT_EQ(DrilledMoment(verdict, "jambi", before_migration), 500);
-  EXPECT_EQ(DrilledMoment(unproven, "jambi", DrilledRows{500}), 500);
-  EXPECT_EQ(DrilledMoment(unproven, "jambi", std::nullopt), std::nullopt);
+TEST(DrillLimits, OnlyAProvenMomentMakesTheResultYoung) {
+  EXPECT_EQ(AgeOfPlan({.safe_until_us = 8'000'000}, 1'000'000, 9'500'000), 1.5);
+  EXPECT_EQ(AgeOfPlan({}, 1'000'000, 9'500'000), 8.5);
 }
 
 TEST(DrillLimits, TheWatchStopsAtTheDeadlineAndAtTheReserve) {

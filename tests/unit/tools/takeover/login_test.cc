@@ -18,7 +18,8 @@ LoginFacts LoginBy(std::vector<LoginRule> rules) {
   return {.role = "epns",
           .database = "epns_prod",
           .groups = {"epns", "apps"},
-          .rules = std::move(rules)};
+          .rules = std::move(rules),
+          .matches = {{"/^epns_", "epns_prod"}}};
 }
 
 std::string LoginText(const LoginFacts& facts) {
@@ -30,6 +31,13 @@ TEST(Login, TheFirstRuleThatFitsDecides) {
   EXPECT_THAT(LoginText(LoginBy({LoopbackRule("ident"), LoopbackRule("md5")})),
               HasSubstr("line 7 of pg_hba.conf says ident"));
   EXPECT_THAT(LoginText(LoginBy({})), HasSubstr("host epns_prod epns 127.0.0.1/32 md5"));
+}
+
+TEST(Login, APasswordIsNotEnoughWhereACertificateIsAskedFor) {
+  LoginFacts facts =
+      LoginBy({{2, "hostssl", {"all"}, {"all"}, "all", "", "md5", "more.conf", true}});
+  facts.ssl = true;
+  EXPECT_THAT(LoginText(facts), HasSubstr("line 2 of more.conf says clientcert"));
 }
 
 TEST(Login, ARuleMustFitInEachColumn) {

@@ -25,7 +25,6 @@ TakeoverFacts ReadySite() {
       .starts_agent = true,
       .database = DatabaseFacts{.name = "epns_prod",
                                 .office_version = 130'004,
-                                .oldest_version = 130'004,
                                 .bytes = 100,
                                 .version = 130'020,
                                 .free_bytes = 100},
@@ -36,30 +35,23 @@ TakeoverFacts ReadySite() {
           .owner = "app:app"}};
 }
 
-TEST(TakeoverPlan, AReadySiteDoesEveryStep) {
-  const TakeoverPlan plan = PlanTakeover(ReadySite());
+TEST(Agenda, AReadySiteDoesEveryStep) {
+  const Agenda plan = MakeAgenda(ReadySite());
   EXPECT_THAT(plan.lacks, IsEmpty());
   EXPECT_THAT(plan.warnings, IsEmpty());
   EXPECT_EQ(std::ranges::count(plan.steps, Msg(), &PlannedStep::text), 0);
 }
 
-TEST(TakeoverPlan, NamesEachLackAndWhetherItStopsTheTakeover) {
+TEST(Agenda, NamesEachLackAndWhetherItStopsTheTakeover) {
   struct Case {
     void (*change)(TakeoverFacts*);
     const char* words;
     bool blocks;
   };
   const Case cases[] = {
-      {[](TakeoverFacts* f) { f->database->version = 120'000; }, "office needs 13", true},
       {[](TakeoverFacts* f) { f->database->can_be_recorded = false; }, "wal_level", true},
       {[](TakeoverFacts* f) { f->database->free_bytes = 99; }, "of room", false},
-      {[](TakeoverFacts* f) { f->database->extensions.missing = {"postgis"}; }, "postgis", true},
-      {[](TakeoverFacts* f) { f->database->extensions.not_agreed = {"postgis"}; },
-       "only a superuser", true},
-      {[](TakeoverFacts* f) {
-         f->database->extensions.refused = {{"pg_cron", "no"}};
-       },
-       "pg_cron", true},
+      {[](TakeoverFacts* f) { f->database->not_agreed = {"postgis"}; }, "only a superuser", true},
       {[](TakeoverFacts* f) { f->database->prepared = 1; }, "prepared", true},
       {[](TakeoverFacts* f) { f->database->device = 7; }, "the files and the database", false},
       {[](TakeoverFacts* f) { f->directory->disks[0].free_files = 2; }, "inodes", true},
@@ -68,31 +60,28 @@ TEST(TakeoverPlan, NamesEachLackAndWhetherItStopsTheTakeover) {
       {[](TakeoverFacts* f) { f->database->sessions = 1; }, "a program uses", true},
       {[](TakeoverFacts* f) { f->directory->disks[0].free_bytes = 99; }, "the files need", true},
       {[](TakeoverFacts* f) { f->directory->missing_user = "app"; }, "no user app", true},
-      {[](TakeoverFacts* f) { f->unfinished_sources = {"postgres/x"}; }, "first copy", true},
-      {[](TakeoverFacts* f) { f->unfinished_sources = {"documents/x"}; }, "first copy", true},
       {[](TakeoverFacts* f) { f->agent_lacks.emplace_back(Code::kIo, Msg("no agent")); }, "agent",
        true}};
   for (const Case& one : cases) {
     TakeoverFacts facts = ReadySite();
     one.change(&facts);
-    const TakeoverPlan plan = PlanTakeover(facts);
+    const Agenda plan = MakeAgenda(facts);
     ASSERT_EQ(plan.lacks.size(), 1U) << one.words;
     EXPECT_THAT(plan.lacks[0].result.message(), HasSubstr(one.words));
     EXPECT_EQ(plan.lacks[0].blocks, one.blocks) << one.words;
   }
 }
 
-TEST(TakeoverPlan, AcceptsOnlyALossThatItShowsAndThatIsNeeded) {
+TEST(Agenda, AcceptsOnlyALossThatItShowsAndThatIsNeeded) {
   TakeoverFacts facts = ReadySite();
   facts.accept_loss = true;
-  EXPECT_FALSE(PlanTakeover(facts).may_lose_rows);
-  facts.database->extensions = {.missing = {"postgis"}, .not_agreed = {"earthdistance"}};
-  const TakeoverPlan plan = PlanTakeover(facts);
-  ASSERT_EQ(plan.lacks.size(), 2U);
-  EXPECT_TRUE(plan.may_lose_rows);
-  EXPECT_FALSE(plan.lacks[0].blocks);
-  EXPECT_TRUE(plan.lacks[1].blocks);
-  EXPECT_THAT(plan.lacks[1].result.hint(),
+  facts.database->not_agreed = {"earthdistance"};
+  const Losses losses = {{LossKind::kExtension}};
+  EXPECT_TRUE(MakeAgenda(ReadySite(), losses).lacks.at(0).blocks);
+  const Agenda plan = MakeAgenda(facts, losses);
+  ASSERT_EQ(plan.lacks.size(), 1U);
+  EXPECT_TRUE(plan.lacks[0].blocks);
+  EXPECT_THAT(plan.lacks[0].result.hint(),
               HasSubstr("kembarctl takeover --dry-run --remember --extension earthdistance"));
 }
 
@@ -120,14 +109,12 @@ TEST(Departure, ASourceIsElsewhereIfItHasMovedAwayOrAnotherAgentLives) {
   EXPECT_FALSE(is_elsewhere(here, {}));
 }
 
-TEST(TakeoverPlan, WarnsOfANewerServerAndLetsTheOfficeReturnToItsOwn) {
+TEST(Agenda, WarnsOfANewerServerAndLetsTheOfficeReturnToItsOwn) {
   TakeoverFacts facts = ReadySite();
   facts.database->version = 150'000;
-  EXPECT_THAT(English(PlanTakeover(facts).warnings), ElementsAre(HasSubstr("on the way home")));
+  EXPECT_THAT(English(MakeAgenda(facts).warnings), ElementsAre(HasSubstr("on the way home")));
   std::swap(facts.database->version, facts.database->office_version);
-  EXPECT_THAT(PlanTakeover(facts).lacks, IsEmpty());
-  EXPECT_THAT(English(PlanTakeover(facts).warnings),
-              ElementsAre(HasSubstr("from PostgreSQL 15 to 13")));
+  EXPECT_THAT(MakeAgenda(facts).lacks, IsEmpty());
 }
 
 TEST(TakeoverRoles, AreWrittenAnewAndChangeNoRoleOfThisServer) {
@@ -158,6 +145,8 @@ TEST(TakeoverRoles, AreWrittenAnewAndChangeNoRoleOfThisServer) {
       sql,
       "CREATE ROLE \"epns\" LOGIN;\nCREATE ROLE \"jahat\";\nCREATE ROLE \"spse_owner\" LOGIN;\n"
       "GRANT \"epns\" TO \"jahat\";\nALTER ROLE \"epns\" SET timezone TO 'UTC';\n");
+  EXPECT_EQ(plan->settings.at(0).sql,
+            "ALTER ROLE \"lokal\" IN DATABASE current SET timezone TO 'UTC';\n");
   EXPECT_THAT(plan->powerful, ElementsAre("admin"));
   EXPECT_EQ(plan->owner, "spse_owner");
 }

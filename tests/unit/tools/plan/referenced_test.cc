@@ -7,12 +7,13 @@
 #include "replicator/schema/items.h"
 #include "replicator/schema/percent.h"
 #include "tests/unit/documents/fake_node.h"
-#include "tools/documents/fetch.h"
+#include "tools/plan/asked_past.h"
+#include "tools/plan/moment_documents.h"
 
-namespace kembar::documents {
+namespace kembar::admin {
 namespace {
 
-using fixture::FakeNode;
+using fixture::FakeNode, documents::PlacedDocument, documents::Trouble;
 using ::testing::ElementsAre;
 using ::testing::IsEmpty;
 
@@ -42,11 +43,12 @@ class ReferencedTest : public ::testing::Test {
   std::vector<std::string> Added(uint64_t index, const std::vector<std::string>& packages = {}) {
     v1::AsOf as_of;
     if (index > 0) as_of.set_index(index);
-    auto living = ListDocuments(stubs_.get(), "tebo", as_of, {packages});
-    EXPECT_TRUE(living.ok()) << living.status().ToString();
-    const auto found = FindReferenced(stubs_.get(), "tebo", as_of, packages, &*living);
-    living_ = living->size();
-    EXPECT_TRUE(found.ok()) << found.status().ToString();
+    AskedPast past(client::LogHandle({node_.address(), "tebo"}, nullptr), stubs_);
+    const auto listed =
+        ListDocumentsOfMoment(&past, packages, as_of, {index > 0 ? index : kNewestRecord});
+    EXPECT_TRUE(listed.ok()) << listed.status().ToString();
+    const Referenced* const found = &listed->referenced;
+    living_ = listed->documents.size() - found->documents.size();
     dangling_.clear();
     for (const Trouble& trouble : found->dangling) {
       dangling_.push_back(trouble.package + " " + trouble.path);
@@ -91,6 +93,14 @@ TEST_F(ReferencedTest, ADocumentThatIsDeletedBeforeItsRowComesFromBefore) {
   EXPECT_THAT(Added(later), IsEmpty());
 }
 
+TEST_F(ReferencedTest, AVersionThatCannotBeReadIsNeverTheNearest) {
+  const uint64_t first = Write("a", 1);
+  node_.Put("paket/1", "document/a", "{}");
+  Remove("a");
+  Refer("1", "a");
+  EXPECT_THAT(Added(0), ElementsAre("a@" + std::to_string(first)));
+}
+
 TEST_F(ReferencedTest, RowsThatAreGoneReferToNothing) {
   Write("a.pdf", 1);
   Refer("1", "a.pdf");
@@ -121,4 +131,4 @@ TEST_F(ReferencedTest, ADocumentOfAnotherPackageBelongsToTheMomentToo) {
 }
 
 }  // namespace
-}  // namespace kembar::documents
+}  // namespace kembar::admin

@@ -1,0 +1,101 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "replicator/plan/file_version.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "replicator/health/reports.h"
+#include "replicator/log/record.h"
+#include "replicator/schema/items.h"
+
+namespace kembar {
+namespace {
+
+// An application may close a file just after it has committed the row.
+constexpr int64_t kFileAfterRowUs = 2'000'000;
+
+int64_t WrittenUs(const PastContent& content) {
+  const Document& file = content.document;
+  return std::min(file.ReceivedUs(content.time_us),
+                  (file.ctime_ns != 0 ? file.ctime_ns : file.mtime_ns) / 1'000);
+}
+
+}  // namespace
+
+PastContents ContentsOf(std::vector<PastVersion> versions) {
+  std::ranges::sort(versions, std::greater{}, &PastVersion::index);
+  PastContents contents;
+  uint64_t until = kNewestRecord;
+  for (PastVersion& one : versions) {
+    if (Result<Document> document = DecodeDocument(one.payload); document.ok() && !one.deleted) {
+      contents.push_back(
+          {one.index, until, *std::move(document), one.time_us, std::move(one.package)});
+    }
+    until = one.index - 1;
+  }
+  return contents;
+}
+
+Result<std::optional<int64_t>> RowsArrivedUntil(LogPast* log, uint64_t as_of) {
+  std::optional<int64_t> until_us;
+  const PastQuery query{kNoPackage, kProgressPrefix, as_of, /*older=*/false, /*with_payload=*/true};
+  RETURN_IF_ERROR(log->Versions(query, [&until_us](const PastVersion& one) {
+    CarriedReports reports = DecodeCarriedReports(one.item, one.payload);
+    reports[ParseItem(one.item).key] = DecodeCaptureReport(one.payload).value_or(CaptureReport());
+    for (const auto& [source, report] : reports) {
+      if (!source.starts_with(kDatabaseSources)) continue;
+      const int64_t its_us = std::min(report.until_us, one.time_us - report.behind_ms * 1'000);
+      until_us = std::max(until_us.value_or(0), its_us);
+    }
+    return true;
+  }));
+  return until_us;
+}
+
+Result<Transit> FindTransit(LogPast* log, uint64_t as_of, bool later_is_suspect) {
+  Transit transit{.as_of = as_of};
+  ASSIGN_OR_RETURN(const std::optional<int64_t> until_us, RowsArrivedUntil(log, as_of));
+  if (until_us > 0) transit.rows_until_us = *until_us;
+  // No row of a retired database is on its way.
+  const PastQuery retired{kNoPackage, kRetiredPrefix + std::string(kDatabaseSources), as_of};
+  RETURN_IF_ERROR(log->Versions(retired, [&transit](const PastVersion& one) {
+    if (!one.deleted && one.time_us >= transit.rows_until_us) transit.rows_until_us = INT64_MAX;
+    return true;
+  }));
+  if (later_is_suspect) return transit;
+  RETURN_IF_ERROR(
+      log->Versions({kNoPackage, kTransactionPrefix, as_of}, [&](const PastVersion& one) {
+        if (!one.deleted) transit.last_row_us = std::max(transit.last_row_us, one.time_us);
+        return true;
+      }));
+  return transit;
+}
+
+Flaw MismatchOf(const Document& document, const std::vector<StatedFile>& stated) {
+  for (const StatedFile& one : stated) {
+    if (const Flaw flaw = CompareWithStated(document, one); IsLack(flaw)) return flaw;
+  }
+  return Flaw::kNone;
+}
+
+const PastContent* ChooseVersion(const PastContents& contents,
+                                 const std::vector<StatedFile>& stated, const Transit& transit) {
+  if (contents.empty()) return nullptr;
+  const auto fits = [&](size_t at) {
+    return MismatchOf(contents[at].document, stated) == Flaw::kNone;
+  };
+  size_t nearest = 0;
+  while (nearest + 1 < contents.size() && contents[nearest].index > transit.as_of) ++nearest;
+  if (fits(nearest)) return &contents[nearest];
+  for (size_t at = nearest; transit.last_row_us != 0 && at-- > 0;) {
+    if (WrittenUs(contents[at]) > transit.last_row_us + kFileAfterRowUs) break;
+    if (fits(at)) return &contents[at];
+  }
+  for (size_t at = nearest + 1; at < contents.size(); ++at) {
+    if (WrittenUs(contents[at - 1]) <= transit.rows_until_us) break;
+    if (fits(at)) return &contents[at];
+  }
+  return &contents[nearest];
+}
+
+}  // namespace kembar

@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: Apache-2.0
+// file_version.h — which version of a file comes back (docs/more/restore.md, "The plan").
+//
+// A file and its row reach the log apart. So the row may choose among the versions that were in
+// transit at the restored record, and among no others.
+//
+// Pure.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "replicator/plan/log_past.h"
+#include "replicator/schema/attachment.h"
+#include "replicator/schema/document.h"
+
+namespace kembar {
+
+// One content that a path has had, from the record `index` up to the record `until`.
+struct PastContent {
+  uint64_t index = 0, until = 0;
+  Document document;
+  int64_t time_us = 0;  // of its record
+  std::string package = {};
+};
+using PastContents = std::vector<PastContent>;  // the newest first
+// Takes all versions of one item, in any order. Those that cannot be read are no contents.
+PastContents ContentsOf(std::vector<PastVersion> versions);
+
+// What was in transit at the record `as_of`.
+struct Transit {
+  uint64_t as_of = kNewestRecord;
+  // The row of a file that was written after this time may not have arrived.
+  int64_t rows_until_us = INT64_MAX;
+  // The time of the last restored transaction. A file that was written until then may not have
+  // arrived. 0: no later version is taken.
+  int64_t last_row_us = 0;
+};
+// `later_is_suspect`: an incident may have spoiled the versions after `as_of`.
+Result<Transit> FindTransit(LogPast* log, uint64_t as_of, bool later_is_suspect);
+// Up to which time all rows have arrived, by the reports. 0: none proves a time. Nothing: no
+// database has reported.
+Result<std::optional<int64_t>> RowsArrivedUntil(LogPast* log, uint64_t as_of);
+
+// The first way in which the file is not what its rows state; kNone: there is none.
+Flaw MismatchOf(const Document& document, const std::vector<StatedFile>& stated);
+
+// Takes the newest content until `transit.as_of`, or else the first one after it. If that is not
+// what the rows state, it takes the nearest one in transit that is. Null: there is no content.
+const PastContent* ChooseVersion(const PastContents& contents,
+                                 const std::vector<StatedFile>& stated, const Transit& transit);
+// Whether a newer content than the chosen one was there at `transit.as_of`.
+inline bool IsSetBack(const PastContent& chosen, const PastContents& contents,
+                      const Transit& transit) {
+  return &chosen != &contents.front() && (&chosen - 1)->index <= transit.as_of;
+}
+
+}  // namespace kembar
