@@ -53,6 +53,8 @@ INSERT INTO penawaran VALUES (7, 7, NULL, 'new.doc', NULL);
 
 
 class ShortfallCase(TakeoverCase):
+    RULES = RULES
+
     def open_office(self, site):
         site.server.create_database(DATABASE)
         site.server.sql(DATABASE, SCHEMA)
@@ -64,7 +66,7 @@ class ShortfallCase(TakeoverCase):
         self.agents.append(self.of_files)
 
     def start_agents(self, documents="", rows=True):
-        tebo, mapping = self.tebo, self.path("mapping.toml", RULES)
+        tebo, mapping = self.tebo, self.path("mapping.toml", self.RULES)
         often = "".join(f"{key} = {value}\n" for key, value in OFTEN.items())
         dsn = tebo.server.dsn(DATABASE, user="kembar", password="rahasia")
         tebo.agent.write_config(self.cluster, dsn, mapping, often)
@@ -155,4 +157,4 @@ class ShortfallCase(TakeoverCase):
         self.lose_tebo()
         if rows_ahead:
             return self.take_over_and_name([1, 2, 3, 4], [{"package": "paket/7", "files": ["new.doc"]}])
-        return self.take_over_and_name([4, 6], [])
+        return self.take_over_and_name([6], [])

@@ -156,7 +156,7 @@ class DrillTest(PgTest, DocumentsCase):
         self.damage_document()
         damaged = self.drill("failed")
         self.assertEqual(len(damaged["troubles"]), 1, damaged)
-        self.assertIn("document paket/9/rusak.pdf", damaged["troubles"][0])
+        self.assertIn("such as paket/9/rusak.pdf", damaged["troubles"][0])
         self.assertEqual(damaged["files"], FILES)
 
         drills = self.cluster.ctl_json("drill", "list")

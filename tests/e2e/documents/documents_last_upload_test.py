@@ -44,7 +44,7 @@ class LastUploadTest(PgTest, DocumentsCase):
         self.assertEqual(self.follow_the_hint("newest")[0], ["a.pdf", "b.pdf"])
         files, warnings = self.follow_the_hint("earlier", "--as-of", between)
         self.assertEqual(files, ["a.pdf"])
-        self.assertIn("warning: 1 newer document is left out", warnings)
+        self.assertIn("is left out. That concerns 1 file.", warnings)
 
         answer = self.restore_rows("script", "--output", "json").json()
         self.assertIsNone(answer["documents_as_of"])

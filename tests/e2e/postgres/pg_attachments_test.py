@@ -65,7 +65,7 @@ class AttachmentsTest(AttachmentsCase):
         os.chmod(self.folder, 0o755)  # the server of a drill runs as postgres where we are root
         os.mkdir(self.path("scratch"))
         drilled = self.cluster.try_ctl("drill", "run", "--dir", self.path("scratch"), seconds=240)
-        self.assertIn("4 files that rows lead to are not in the log", " ".join(drilled.err.split()), drilled)
+        self.assertRegex(drilled.err, "log lacks .* concerns 2 files.*\n.* their rows state.* concerns 2 files")
         os.remove(self.path("flawed0/2019/bersama.pdf"))
         compared = self.compare_documents(self.cluster, "--dir", self.path("flawed0")).json()
         self.assertEqual(sorted(one["package"] for one in compared["missing"] + compared["differing"]),
