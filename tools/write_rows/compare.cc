@@ -182,8 +182,11 @@ class Comparer {
     const bool many_versions = captured_.boundary.index > 2 * total;
     // Read the log on its own thread. Only that thread uses packages_ and logged_ meanwhile.
     std::future<Status> log = std::async(std::launch::async, [this, many_versions] {
-      return ReadLog(many_versions, [this](const Version& version, const ItemName&) {
-        ++packages_[version.package].logged;
+      auto package = packages_.end();  // the index lists the rows of a package together
+      return ReadLog(many_versions, [&](const Version& version, const ItemName&) {
+        if (package == packages_.end() || package->first != version.package)
+          package = packages_.try_emplace(version.package).first;
+        ++package->second.logged;
         logged_.Add(version.item, version.sha256);
         return Status::Ok();
       });
@@ -468,24 +471,32 @@ class Comparer {
 
 }  // namespace
 
+RowSums::Part RowSums::At(size_t at) const {
+  const Part& part = parts_[at];
+  if (at != last_at_) return part;
+  return {part.low + last_.low, part.high + last_.high, part.rows + last_.rows};
+}
+
 void RowSums::Add(std::string_view item, const Digest& sha256) {
+  parts_[last_at_] = At(last_at_);
   const uint64_t hash = HashOf(item);
+  last_at_ = hash % kParts;
+  __builtin_prefetch(&parts_[last_at_].low);
+  __builtin_prefetch(&parts_[last_at_].rows);
   // The sums depend on the name, so two rows that swapped their contents also differ.
-  Part& part = parts_[hash % kParts];
-  part.low += ReadBigEndian64(AsBytes(sha256)) * (2 * hash + 1);
-  part.high += ReadBigEndian64(AsBytes(sha256).substr(8)) * (2 * hash + 1);
-  ++part.rows;
+  last_ = {ReadBigEndian64(AsBytes(sha256)) * (2 * hash + 1),
+           ReadBigEndian64(AsBytes(sha256).substr(8)) * (2 * hash + 1), 1};
 }
 
 bool RowSums::Differs(const RowSums& other, std::string_view item) const {
   const size_t at = HashOf(item) % kParts;
-  return parts_[at] != other.parts_[at];
+  return At(at) != other.At(at);
 }
 
 std::optional<uint64_t> RowSums::Suspects(const RowSums& other) const {
   std::optional<uint64_t> rows;
   for (size_t i = 0; i < kParts; ++i) {
-    if (parts_[i] != other.parts_[i]) rows = rows.value_or(0) + parts_[i].rows;
+    if (At(i) != other.At(i)) rows = rows.value_or(0) + At(i).rows;
   }
   return rows;
 }

@@ -41,7 +41,12 @@ class RowSums {
     uint64_t rows = 0;
     bool operator==(const Part&) const = default;
   };
+  Part At(size_t at) const;
+
   std::vector<Part> parts_ = std::vector<Part>(kParts);
+  // The last row waits here, while the processor fetches its part from memory.
+  Part last_;
+  size_t last_at_ = 0;
 };
 
 // Lists the columns that differ, in the order of `a`, also those that only one of the rows has.
