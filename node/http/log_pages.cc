@@ -78,6 +78,7 @@ Result<LogAccess> LogAccess::Open(const NodeSnapshot& snapshot, const PackageRea
     return Status(Code::kNotFound, Msg("there is no log {}", {log}));
   LogAccess access{&snapshot, packages, packages.catalog->Sight(log, facts->second), {}};
   ASSIGN_OR_RETURN(access.settings, ReadPageSettings(access.sight));
+  access.stale_us = StaleMoment(facts->second, VerdictOf(snapshot, log, NodeAlarms(snapshot)));
   return access;
 }
 

@@ -8,6 +8,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -56,6 +57,7 @@ class LogAccess {
   PackageReader reader;
   LogSight sight;
   PageSettings settings;
+  std::optional<int64_t> stale_us = {};  // see StaleMoment
 };
 
 // The greater value first.

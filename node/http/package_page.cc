@@ -38,7 +38,7 @@ class PackagePage : HtmlPage {
     takeover_ = TakeoverNews::Of(access_, tender_.package);
     if (takeover_.MayLack(tender_)) tender_.whole_here = false;
     Begin(
-        SeverityOfPackage(tender_), TitleOfPackage(tender_),
+        SeverityOfPackage(tender_, access_.stale_us), TitleOfPackage(tender_),
         Say(Words("As of {}, as {} sees it"), {DatedMoment(now_us), SiteName(access_.sight.node)}),
         kSearchPackages, access_.log());
     Html("<nav>");
@@ -54,8 +54,8 @@ class PackagePage : HtmlPage {
 
  private:
   void PackageVerdict() {
-    Verdict(SeverityOfPackage(tender_), StateWord(tender_),
-            PackageSentence(tender_, SitesOfPackage(access_.sight, tender_)));
+    Verdict(SeverityOfPackage(tender_, access_.stale_us), StateWord(tender_, access_.stale_us),
+            PackageSentence(tender_, access_.stale_us, SitesOfPackage(access_.sight, tender_)));
     if (tender_.regrouped) return EndSection();
     if (tender_.deleted) {
       Paragraph(Say(Words("Kembar keeps what it held. The IT staff can bring it back.")));
@@ -71,12 +71,8 @@ class PackagePage : HtmlPage {
     }
     Paragraph(takeover_.AboutPackage(*this, tender_));
     // The package may be whole as far as it was recorded, while SPSE has gone on.
-    const LogVerdict log = VerdictOf(*access_.node, access_.log(), NodeAlarms(*access_.node));
-    const bool alone = access_.sight.others.empty();  // then no moment can be proven
-    const auto is_stale = [alone](const Evidence& one) {
-      return !one.ok && one.name != "alarms" && (!alone || one.name != "sites");
-    };
-    if (std::ranges::any_of(log.evidence, is_stale)) {
+    if (access_.stale_us) {
+      const LogVerdict log = VerdictOf(*access_.node, access_.log(), NodeAlarms(*access_.node));
       Paragraph(log.safe_until_us == 0 && takeover_.found
                     ? Say(Words("SPSE may hold newer data than this page shows."))
                 : log.safe_until_us == 0
@@ -85,7 +81,7 @@ class PackagePage : HtmlPage {
                           Say(Words("What SPSE accepted later may be missing here.")));
     }
     Paragraph(access_.SilentSitesText(*this));
-    if (SeverityOfPackage(tender_) != Severity::kOk && !tender_.whole_here)
+    if (SeverityOfPackage(tender_, access_.stale_us) != Severity::kOk && !tender_.whole_here)
       Calls(access_.settings.calls);
     EndSection();
   }

@@ -90,9 +90,10 @@ class StatementWriter : Wording {
                                   {Say(Words("Work unit")), tender.unit},
                                   {Say(Words("Value")), Rupiah(tender.value)},
                                   {Say(Words("Stage")), StageText(tender, now_us)},
-                                  {Say(Words("State")), StateWord(tender)}}};
+                                  {Say(Words("State")), StateWord(tender, access_.stale_us)}}};
     std::erase_if(about.facts, [](const auto& fact) { return fact.second.empty(); });
-    about.paragraphs = {PackageSentence(tender, SitesOfPackage(access_.sight, tender))};
+    about.paragraphs = {
+        PackageSentence(tender, access_.stale_us, SitesOfPackage(access_.sight, tender))};
     for (const ShownDocument& document : documents) {
       if (IsLack(document.flaw)) about.paragraphs.push_back(FlawSentence(document));
     }

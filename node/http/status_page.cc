@@ -288,7 +288,8 @@ class StatusPage : HtmlPage {
       const auto documents = access_->DocumentsOf(tender);
       if (!documents.ok()) return Say(FailureWords(documents.status()));
       const bool one = tender.missing_documents == 1 && !documents->empty();
-      return one ? FlawSentence(documents->front()) : PackageSentence(tender, {});
+      return one ? FlawSentence(documents->front())
+                 : PackageSentence(tender, access_->stale_us, {});
     });
   }
 

@@ -154,11 +154,14 @@ std::string Wording::StaffSentence(Alarm alarm, bool* cut) const {
   return WithoutLeftOut(AlarmText(alarm, language));
 }
 
-std::string Wording::StateWord(const PackageInfo& package) const {
+std::string Wording::StateWord(const PackageInfo& package, std::optional<int64_t> stale_us) const {
   if (package.regrouped) return Say(Words("Regrouped"));
   if (package.whole_here) return Say(Words("Complete at one site"));
   switch (package.state) {
-    case PackageState::kComplete: return Say(Words("Complete"));
+    case PackageState::kComplete:
+      if (!stale_us) return Say(Words("Complete"));
+      if (*stale_us == 0) return Say(Words("Complete as far as recorded"));
+      return Say(Words("Complete up to {}"), {Moment(*stale_us)});
     case PackageState::kIncomplete: return Say(Words("Incomplete"));
     case PackageState::kUnproven: return Say(Words("Unproven"));
     case PackageState::kArriving: return Say(Words("Arriving"));
@@ -168,7 +171,7 @@ std::string Wording::StateWord(const PackageInfo& package) const {
   return Say(Words("Perhaps at one site only"));
 }
 
-std::string Wording::PackageSentence(const PackageInfo& package,
+std::string Wording::PackageSentence(const PackageInfo& package, std::optional<int64_t> stale_us,
                                      const std::vector<std::string>& sites) const {
   if (package.regrouped) {
     return Say(
@@ -184,7 +187,9 @@ std::string Wording::PackageSentence(const PackageInfo& package,
       return Say(Words("This package was deleted in SPSE at {}."),
                  {DatedMoment(package.last_time_us)});
     case PackageState::kComplete:
-      return Say(Words("This package is complete in {}."), {TextIn(language, InSites(sites))});
+      return Say(stale_us ? Words("What Kembar has recorded of this package is stored in {}.")
+                          : Words("This package is complete in {}."),
+                 {TextIn(language, InSites(sites))});
     case PackageState::kIncomplete:
       if (package.missing_documents == 0) {
         return Say(Words("A part of this package is damaged."));
@@ -254,10 +259,10 @@ std::string WithPlainNames(std::string text) {
   return text;
 }
 
-Severity SeverityOfPackage(const PackageInfo& package) {
+Severity SeverityOfPackage(const PackageInfo& package, std::optional<int64_t> stale_us) {
   const bool fine =
       package.state == PackageState::kComplete || package.state == PackageState::kArriving;
-  return fine ? Severity::kOk : Severity::kWarning;
+  return fine && !stale_us ? Severity::kOk : Severity::kWarning;
 }
 
 const std::string& TitleOfPackage(const PackageInfo& package) {

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -66,10 +67,10 @@ class Wording {
   // `cut` says so.
   std::string StaffSentence(Alarm alarm, bool* cut) const;
 
-  // "Complete", "Incomplete", "Deleted".
-  std::string StateWord(const PackageInfo& package) const;
+  // "Complete", "Incomplete", "Deleted". `stale_us` is the answer of StaleMoment.
+  std::string StateWord(const PackageInfo& package, std::optional<int64_t> stale_us) const;
   // Whether the package is complete, and where. `sites` hold it whole.
-  std::string PackageSentence(const PackageInfo& package,
+  std::string PackageSentence(const PackageInfo& package, std::optional<int64_t> stale_us,
                               const std::vector<std::string>& sites) const;
   // The name of the stage at this time; empty: the schedule is not known.
   std::string StageText(const TenderInfo& tender, int64_t time_us) const;
@@ -87,7 +88,7 @@ class Wording {
 
 // Writes each "spiffe://tebo.go.id/person/siti" in the text as "siti (tebo.go.id)".
 std::string WithPlainNames(std::string text);
-Severity SeverityOfPackage(const PackageInfo& package);
+Severity SeverityOfPackage(const PackageInfo& package, std::optional<int64_t> stale_us);
 // The title, or else the package's name.
 const std::string& TitleOfPackage(const PackageInfo& package);
 

@@ -5,6 +5,7 @@
 #include <cstdlib>
 #include <map>
 #include <optional>
+#include <vector>
 
 #include "replicator/health/reports.h"
 #include "replicator/log/items.h"
@@ -18,6 +19,8 @@ constexpr uint64_t kNothingArrives = UINT64_MAX;
 constexpr int64_t kCaptureStoppedUs = 90'000'000;  // a capture reports every 30 s
 constexpr int64_t kPrimaryLostMs = 30'000;
 constexpr int64_t kReportTravelsUs = 10'000'000;
+constexpr int64_t kCommitOverdueUs = 10'000'000;
+constexpr size_t kWaitingTailBytesMax = size_t{4} << 20;
 
 // The newest report of each capture of documents that is not retired, by its name.
 Result<std::map<std::string, uint64_t>> DocumentReports(const Store& store, const std::string& log,
@@ -77,6 +80,27 @@ Result<uint64_t> ArrivingAfter(const Store& store, const std::string& log, uint6
     }
   }
   return at_moment;
+}
+
+PackageNames WaitingPackages(const Store& store, const std::string& log,
+                             const ReplicaStatus& status, int64_t now_us) {
+  PackageNames names;
+  uint64_t next = status.commit_index + 1;
+  if (status.role == Role::kMirror || next > status.durable_index) return names;
+  for (const uint64_t last : {next, status.durable_index}) {
+    const Result<FrameBatch> batch = store.Read(log, next, last, kWaitingTailBytesMax);
+    if (!batch.ok()) break;
+    const Result<std::vector<RecordView>> records = ViewRecords(*batch);
+    if (!records.ok()) break;
+    for (const RecordView& record : *records) {
+      if (now_us - RecordTime(record) < kCommitOverdueUs) return names;
+      if (IsItem(record.kind) && record.package != kNoPackage) names.emplace(record.package);
+    }
+    next = batch->last_index() + 1;
+    if (next > status.durable_index) return names;
+  }
+  names.emplace("");
+  return names;
 }
 
 }  // namespace kembar

@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 // arrivals.h — which rows are newer than the moment of the documents, so that their files may still
-// be on their way (docs/more/documents.md).
+// be on their way (docs/more/documents.md), and which records still wait for a mirror.
 //
-// Thread-safety: a pure function over a store, which may be read from any thread.
+// Thread-safety: pure functions over a store, which may be read from any thread.
 #pragma once
 
 #include <cstdint>
 #include <string>
 
+#include "replicator/content/inventory.h"
 #include "replicator/core/replica.h"
 #include "replicator/log/store.h"
 
@@ -18,5 +19,12 @@ namespace kembar {
 // stopped, or if the primary site is lost. Nor is a file whose row an earlier primary has taken.
 Result<uint64_t> ArrivingAfter(const Store& store, const std::string& log, uint64_t as_of,
                                const ReplicaStatus& status, int64_t now_us);
+
+// Returns the value of InventoryScope::waiting: the packages with a record that has been
+// uncommitted for ten seconds. Nothing waits at a mirror, because its records came from another
+// site. It reads one record at most in daily work, and about 4 MB otherwise. What it does not read
+// may concern any package.
+PackageNames WaitingPackages(const Store& store, const std::string& log,
+                             const ReplicaStatus& status, int64_t now_us);
 
 }  // namespace kembar

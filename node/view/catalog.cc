@@ -38,6 +38,7 @@ LogSight Catalog::Sight(const std::string& log, const ReplicaStatus& status) con
   } else {
     LogWarning("arrivals_unknown log={} error=\"{}\"", log, after.status().ToString());
   }
+  sight.scope.waiting = WaitingPackages(*sight.store, log, status, WallUs());
   if (status.role == Role::kMirror) sight.others = {status.primary};
   for (const PeerStatus& peer : status.peers) {
     if (peer.member && status.role != Role::kMirror) sight.others.push_back(peer.name);
@@ -96,6 +97,7 @@ Result<SharedTenders> Catalog::ReadList(const Key& key) const {
   if (key.second != 0) {
     sight.scope.as_of = std::min(sight.scope.as_of, key.second);
     sight.scope.arriving_after = UINT64_MAX;
+    sight.scope.waiting.clear();
   }
   ASSIGN_OR_RETURN(list.tenders, ReadTenders(sight, settings, [this] { return !stopping_; }));
   return std::make_shared<const TenderList>(std::move(list));

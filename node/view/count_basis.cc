@@ -69,6 +69,7 @@ void CountMarks::Add(const RecordView& record) {
 }
 
 bool CountSight::IsLevel() const {
+  if (!scope.waiting.empty()) return false;
   const DocumentsHere& here = scope.documents;
   if (catches_up || FollowerLags(*this) || here.checked_to < marks.document) return false;
   if (here.missing != nullptr && !here.missing->empty()) return false;

@@ -366,7 +366,8 @@ Result<bool> PackageCounter::Count(const std::string& name, ReplicaStatus status
     ASSIGN_OR_RETURN(auto fresh, engine_->ReadStatus(name));
     status = std::move(fresh.at(name));
   }
-  const CountSight sight = SightOf(name, status, changes);
+  CountSight sight = SightOf(name, status, changes);
+  sight.scope.waiting = WaitingPackages(*engine_->store(), name, status, WallUs());
   const InventoryScope& scope = sight.scope;
   const bool loose_due = log->loose_changed && MonoUs() >= log->loose_next_us;
   if (!changes.all && scope == log->judged && log->arriving.empty() && !loose_due) return false;
@@ -382,7 +383,7 @@ Result<bool> PackageCounter::Count(const std::string& name, ReplicaStatus status
   }
   ASSIGN_OR_RETURN(const bool read, ReadAgain(changes, scope, log));
   log->loose_changed = log->loose_changed || changes.loose || read;
-  if (read || log->flawed || !log->arriving.empty() ||
+  if (read || log->flawed || !log->arriving.empty() || scope.waiting != log->judged.waiting ||
       !JudgesAlike(log->judged, scope, log->needs_to)) {
     RETURN_IF_ERROR(FindArriving(status, scope, log));
     log->states = CountStates(scope, *log);
@@ -428,7 +429,7 @@ PackageCounts PackageCounter::CountStates(const InventoryScope& scope, const Log
     counts.documents += known.documents;
     const PackageState state =
         WithDamage(scope, package, Judge(scope, known.last_index, known.needed));
-    switch (state) {
+    switch (WithWaiting(scope, package, state)) {
       case PackageState::kComplete: ++counts.complete; break;
       case PackageState::kIncomplete: ++counts.incomplete; break;
       case PackageState::kAtRisk: ++counts.at_risk; break;

@@ -279,6 +279,7 @@ class InventoryReader {
       package->whole_here =
           WithDamage(alone, package->package, Judge(alone, 0, needed)) == PackageState::kComplete;
     }
+    package->state = WithWaiting(scope_, package->package, package->state);
     return {};
   }
 
@@ -426,6 +427,13 @@ PackageState WithDamage(const InventoryScope& scope, const std::string& package,
   if (damaged == nullptr || state == PackageState::kIncomplete) return state;
   if (damaged->contains(package)) return PackageState::kIncomplete;
   return damaged->contains("") && state != PackageState::kDeleted ? PackageState::kAtRisk : state;
+}
+
+PackageState WithWaiting(const InventoryScope& scope, const std::string& package,
+                         PackageState state) {
+  if (state == PackageState::kIncomplete || state == PackageState::kDeleted) return state;
+  const bool waits = scope.waiting.contains(package) || scope.waiting.contains("");
+  return waits ? PackageState::kAtRisk : state;
 }
 
 Status ForEachPackage(const Store& store, const InventoryScope& scope, const PackageVisitor& each) {

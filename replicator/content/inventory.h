@@ -107,6 +107,8 @@ struct OtherSites {
   bool operator==(const OtherSites&) const = default;
 };
 
+using PackageNames = std::set<std::string, std::less<>>;
+
 // The part of a log that is examined.
 struct InventoryScope {
   std::string log;
@@ -118,6 +120,8 @@ struct InventoryScope {
   // arriving. Default: nothing is arriving.
   uint64_t arriving_after = UINT64_MAX;
   bool mark_lacks = false;
+  // The packages with a record that has waited too long for its commit. "": any may have one.
+  PackageNames waiting = {};
   bool operator==(const InventoryScope&) const = default;
 };
 
@@ -134,11 +138,13 @@ PackageState Judge(const InventoryScope& scope, uint64_t last_index, const Neede
 // records are not known, each package is at risk.
 PackageState WithDamage(const InventoryScope& scope, const std::string& package,
                         PackageState state);
+// A package with a waiting record is at risk, unless it is incomplete or deleted.
+PackageState WithWaiting(const InventoryScope& scope, const std::string& package,
+                         PackageState state);
 
 // Visits the packages in the order of their names. `each` returns false to stop.
 using PackageVisitor = std::function<bool(const PackageInfo&)>;
 Status ForEachPackage(const Store& store, const InventoryScope& scope, const PackageVisitor& each);
-using PackageNames = std::set<std::string, std::less<>>;
 // Visits the named packages, even if all their items are deleted. Skips "-" and unknown names.
 Status ForPackages(const Store& store, const InventoryScope& scope, const PackageNames& names,
                    const PackageVisitor& each);

@@ -217,6 +217,21 @@ int64_t LogVerdict::UntilAt(const std::string& site) const {
 
 LogVerdict JudgeSafety(const VerdictFacts& facts) { return SafetyJudge(facts).Run(); }
 
+std::optional<int64_t> StaleMoment(const LogFacts& log, const LogVerdict& verdict) {
+  const auto answering = std::ranges::count_if(
+      log.peers, [](const PeerStatus& peer) { return peer.member && peer.connected; });
+  const bool mirror = log.role == Role::kMirror;
+  const bool cut_off = mirror ? log.state == LogState::kNoPrimary
+                              : std::cmp_less(answering, log.control.config.MirrorsOfQuorum());
+  const bool alone = !mirror && std::ranges::none_of(log.peers, &PeerStatus::member);
+  const auto is_old = [alone](const Evidence& one) {
+    return !one.ok && (one.name.starts_with("capture/") || (one.name == "sites" && !alone));
+  };
+  const bool old = !verdict.captures_nothing && std::ranges::any_of(verdict.evidence, is_old);
+  if (!cut_off && !old) return std::nullopt;
+  return verdict.safe_until_us;
+}
+
 bool IsGap(Condition condition) {
   return condition == Condition::kNoSource || condition == Condition::kNotProtectedYet ||
          condition == Condition::kNoMoment || condition == Condition::kNotHeld ||

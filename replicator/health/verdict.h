@@ -9,6 +9,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -68,6 +69,11 @@ LogVerdict JudgeSafety(const VerdictFacts& facts);
 // ignored.
 LogVerdict VerdictOf(const NodeFacts& node, const std::string& log,
                      const std::vector<Alarm>& alarms);
+
+// The moment up to which a complete package is known to be complete, if SPSE may have gone on
+// since: the moment is old, or too few sites answer. 0: no moment is known. Nothing: the evidence
+// is fresh.
+std::optional<int64_t> StaleMoment(const LogFacts& log, const LogVerdict& verdict);
 
 // Whether this reason is evidence that is missing, and so no alarm of a node.
 bool IsGap(Condition condition);

@@ -82,6 +82,28 @@ TEST_F(ArrivalsTest, NothingArrivesFromACaptureThatHasStopped) {
   EXPECT_EQ(Shown().state, PackageState::kIncomplete);
 }
 
+TEST_F(ArrivalsTest, APackageIsAtRiskWhenItsRecordHasWaitedTenSeconds) {
+  status_.role = Role::kPrimary;
+  status_.commit_index = last_;
+  File("a");
+  Row("a");
+  status_.durable_index = last_;
+  const auto state = [this](const std::string& package, int64_t after_s) {
+    const InventoryScope scope{
+        .waiting = WaitingPackages(store_, kLog, status_, now_us_ + after_s * kSecond)};
+    return WithWaiting(scope, package, PackageState::kComplete);
+  };
+  EXPECT_EQ(state("p", 9), PackageState::kComplete);
+  EXPECT_EQ(state("p", 10), PackageState::kAtRisk);
+  EXPECT_EQ(state("other", 10), PackageState::kComplete);
+  status_.commit_index = last_;
+  EXPECT_EQ(state("p", 10), PackageState::kComplete);
+  ++status_.durable_index;  // this record cannot be read
+  EXPECT_EQ(state("other", 10), PackageState::kAtRisk);
+  status_.role = Role::kMirror;
+  EXPECT_EQ(state("other", 10), PackageState::kComplete);
+}
+
 TEST_F(ArrivalsTest, NothingArrivesFromALostSite) {
   Row("a");
   status_.state = LogState::kNoPrimary;
