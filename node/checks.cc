@@ -107,7 +107,7 @@ Status CheckPort(const NodeConfig& config) {
   if (!IsOfThisMachine(config.listen)) {
     return {Code::kPrecondition,
             Msg("{} has {}, which is no address of this server", {"kembard.toml", config.listen}),
-            Msg("see page 9 of the guide, \"An address changes\"")};
+            Msg("see docs/more/move.md, \"An address changes\"")};
   }
   const Result<v1::StatusResponse> user = Ask(LocalAddressOf(config.listen));
   if (user.ok() && user->node() == config.name) return {};

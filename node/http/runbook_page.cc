@@ -24,6 +24,7 @@ constexpr std::pair<size_t, std::string_view> kRunbookNumbers[] = {
     {22, "An address changes"},
     {23, "An office behind a router"},
     {3, "The line is down"},
+    {24, "The mirror is lost"},
     {4, "The disk is full"},
     {5, "A package is missing"},
     {6, "A source has sent nothing"},

@@ -29,6 +29,7 @@ def guide_page(number, language="en"):
 README = "README.md"
 INSTALL = (*map(guide_page, PAGES[:7]), "docs/more/install-by-hand.md")
 RUNBOOK = tuple(map(guide_page, PAGES[7:]))  # the pages for a bad day
+MOVE, QUARANTINE = "docs/more/move.md", "docs/more/quarantine.md"
 
 
 def text_of(page):

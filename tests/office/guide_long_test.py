@@ -11,7 +11,7 @@ from cluster import Awaited, main, say, wait_for
 from guide import Reader
 from office import DebianPostgres, OfficeTest
 from printed import INSTALL, PAGES, RUNBOOK, printed
-from runbook import DISASTER, WAY_HOME, commands
+from runbook import DISASTER, LOST_MIRROR, WAY_HOME, commands
 from tenders import Tenders
 
 BIDS = [f"{UPLOADS}/2026/07/{number}.pdf" for number in (329777, 329784, 329791)]  # of paket/4711
@@ -32,8 +32,8 @@ class GuideTest(OfficeTest):
             server.shell("ln -sf /usr/share/zoneinfo/Asia/Jakarta /etc/localtime")
         self.language, self.screen = language, self.follow_the_guide(language).screen
         for part in (self.check_the_packages, self.prepare_jambi, self.give_the_page, self.week_month_year,
-                     self.get_a_package_back, self.get_much_back, self.answer_alarms, self.take_over, self.go_home,
-                     self.accept_a_gap, self.remove_kembar):
+                     self.get_a_package_back, self.get_much_back, self.answer_alarms, self.replace_the_mirror,
+                     self.take_over, self.go_home, self.accept_a_gap, self.remove_kembar):
             part()
             self.step(part.__name__)
         for number in PAGES:
@@ -132,6 +132,18 @@ class GuideTest(OfficeTest):
         self.network.mend(self.jambi)
         self.wait_safe()
 
+    def replace_the_mirror(self):
+        """The takeover that follows shows that the new mirror is good."""
+        steps = commands(self.language, *LOST_MIRROR)
+        self.jambi.power_off()
+        self.jambi = self.replace_server("jambi")
+        self.join_new_server(self.language, steps)
+        Reader(self.servers, self.application, self.language).follow(3, only_at="jambi")
+        self.wait_safe()
+        _, site, line = steps[-1]
+        self.assertRegex(self.type(site, line), "Safe|Aman")
+        self.prepare_jambi()
+
     def follow(self, section, step, *answers):
         for number, site, line in commands(self.language, section):
             if number == step:
@@ -153,7 +165,8 @@ class GuideTest(OfficeTest):
         self.repeat(9, "tebo", printed(RUNBOOK, "kembarctl status"))
         self.type("tebo", printed(INSTALL, "kembarctl takeover * --set-aside *"))
         self.follow(WAY_HOME, 3)
-        self.follow(WAY_HOME, 4, "tebo")
+        self.tebo.shell("sed -i '/^set_aside/d' /etc/kembar/takeover.toml")  # so it asks, as page 8 shows
+        self.follow(WAY_HOME, 4, "set-aside", "tebo")
         self.follow(WAY_HOME, 5, PASSWORD, PASSWORD)
         self.follow(WAY_HOME, 6, "leave")
 

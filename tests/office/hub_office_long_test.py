@@ -14,7 +14,7 @@ from application import Application, file_sums, row_sums
 from cluster import Awaited, main, say, wait_for
 from guide import Reader, install_command
 from office import DebianPostgres
-from printed import RUNBOOK, printed
+from printed import MOVE, printed
 from redmine import DATABASE, UPLOADS, RedminePostgres, RedmineTest
 from runbook import DISASTER, commands
 from servers import Server, Terminal
@@ -104,9 +104,9 @@ class HubOfficeTest(RedmineTest):
         self.assertEqual([text for text in seen if not text.startswith("Safe")], [])
 
     def take_over(self, line):
-        refused = " ".join(self.type(self.tebo, line, code=1).replace("\\\n", "").split())
-        self.type(self.tebo, re.search(rf"kembarctl takeover --dry-run --remember --set-aside {DATABASE}", refused)[0])
-        return " ".join(self.type(self.tebo, line).split())
+        shown = " ".join(self.type(self.tebo, line, more={"to keep it under another name: ": "set-aside"}).split())
+        self.assertRegex(shown, "Type set-aside to keep it .*Type tebo to continue")
+        return shown
 
     def replace_destroyed_server(self):
         rights = self.tebo.shell("cat /etc/kembar/access.toml")
@@ -127,9 +127,9 @@ class HubOfficeTest(RedmineTest):
     def change_address(self):
         self.network.readdress(self.tebo, "10.1.0.9")
         self.assertRegex(self.type(self.tebo, "kembarctl doctor", code=1), r"toml has 10.1.0.5:7401, which is no")
-        self.type(self.tebo, printed(RUNBOOK, "sed -i *OLD*").replace("OLD", "10.1.0.5").replace("NEW", "10.1.0.9"))
+        self.type(self.tebo, printed(MOVE, "sed -i *OLD*").replace("OLD", "10.1.0.5").replace("NEW", "10.1.0.9"))
         for pattern in ("systemctl restart kembard", "systemctl try-restart kembar-agent"):
-            self.type(self.tebo, printed(RUNBOOK, pattern))
+            self.type(self.tebo, printed(MOVE, pattern))
         self.wait_safe(self.tebo)
         self.join(self.tebo, self.invite, self.init)
         self.wait_safe(self.tebo)
@@ -140,8 +140,8 @@ class HubOfficeTest(RedmineTest):
     def move(self):
         old = self.tebo
         for pattern in ("kembarctl switchover --to jambi", "systemctl disable --now kembard"):
-            self.type(old, printed(RUNBOOK, pattern))
-        self.type(self.jambi, printed(RUNBOOK, "kembarctl failover --to jambi --without tebo"))
+            self.type(old, printed(MOVE, pattern))
+        self.type(self.jambi, printed(MOVE, "kembarctl failover --to jambi --without tebo"))
         self.tebo = self.add_server("tebo", Server("tebo3", "10.1.0.7", old.root, self.network, old.shared))
         RedminePostgres().install(self.tebo)
         Terminal(self.tebo, install_command("Debian 12")).finish()

@@ -100,31 +100,40 @@ class OfficeTest(unittest.TestCase):
         self.mailboxes[site] = self.ended_later(Mailbox(server))
         return server
 
-    def replace_tebo(self, postgres):
+    def replace_server(self, site, postgres=None):
         """The new server has the address of the old one, and nothing of its disk."""
-        old = self.tebo
+        old = self.servers[site]
         self.network.cut(old)
-        self.tebo = self.add_server("tebo", Server("tebo2", old.address, old.root, self.network, old.shared))
-        postgres.install(self.tebo)
-        Terminal(self.tebo, install_command(self.systems["tebo"])).finish()
-        self.jambi.shell("ip neighbour flush all")
+        new = self.add_server(site, Server(f"{site}2", old.address, old.root, self.network, old.shared))
+        if postgres:
+            postgres.install(new)
+        Terminal(new, install_command(self.systems[site])).finish()
+        self.servers["jambi" if site == "tebo" else "tebo"].shell("ip neighbour flush all")
+        return new
+
+    def replace_tebo(self, postgres):
+        self.tebo = self.replace_server("tebo", postgres)
 
     def type_in(self, language, site, line):
         return Terminal(self.servers[site], f"stty cols 80; KEMBAR_LANG={language} {line}")
 
     def join_tebo(self, language):
-        """The first step of the runbook's way home, for a new server. Returns what each command has shown."""
-        invite, join = [(site, line) for step, site, line in commands(language, WAY_HOME) if step == 1]
-        jambi = self.type_in(language, *invite)
-        jambi.expect(re.escape(join[1]))
-        code = jambi.expect(r"\b\w{4}-\w{4}-\w{4}\b").group(0)
-        tebo = self.type_in(language, *join)
-        tebo.answer(r"\(HOST:PORT\).*\]: ", "\n")
-        tebo.answer(r"(Code|Kode).*: ", code + "\n")
-        shown = {join[1]: tebo.finish(), invite[1]: jambi.finish()}
+        return self.join_new_server(language, commands(language, WAY_HOME))
+
+    def join_new_server(self, language, steps):
+        """The first of these steps of the runbook. Returns what each command has shown."""
+        invite, join = [(site, line) for step, site, line in steps if step == 1]
+        inviting = self.type_in(language, *invite)
+        inviting.expect(re.escape(join[1]))
+        code = inviting.expect(r"\b\w{4}-\w{4}-\w{4}\b").group(0)
+        joining = self.type_in(language, *join)
+        joining.answer(r"\(HOST:PORT\).*\]: ", "\n")
+        joining.answer(r"(Code|Kode).*: ", code + "\n")
+        shown = {join[1]: joining.finish(), invite[1]: inviting.finish()}
         print(*shown.values(), flush=True)
-        wait_for("Tebo to catch up", lambda: self.status(self.jambi)["state"] == "protected", 90, poll_s=1)
-        self.step("a new server has joined in Tebo")
+        primary = self.servers[invite[0]]
+        wait_for("the new server to catch up", lambda: self.status(primary)["state"] == "protected", 90, poll_s=1)
+        self.step(f"a new server has joined in {join[0]}")
         return shown
 
     def open_office(self, postgres, systems):

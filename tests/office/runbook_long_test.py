@@ -13,7 +13,7 @@ import shlex
 from application import DATABASE, PASSWORD, TENDER, UPLOADS, USER, file_sums, row_sums
 from cluster import SOURCE, Awaited, main, wait_for
 from office import DebianPostgres, OfficeTest
-from printed import INSTALL, RUNBOOK, printed
+from printed import INSTALL, QUARANTINE, RUNBOOK, printed
 from servers import Terminal
 
 TENDER_CODE, BID = 10074391000, "2026/07/329777.pdf"
@@ -296,9 +296,9 @@ class RunbookTest(OfficeTest):
         self.until(self.tebo, printed(RUNBOOK, "kembarctl status"), "Tebo: this site takes no more data")
         self.type(self.tebo, printed(RUNBOOK, "kembarctl repair --node tebo"), agree="tebo")
         self.until(self.tebo, printed(RUNBOOK, "kembarctl quarantine list"), "(?im)^tebo")
-        self.assertIn("second-tebo", self.type(self.tebo, printed(RUNBOOK, "kembarctl quarantine show *")))
+        self.assertIn("second-tebo", self.type(self.tebo, printed(QUARANTINE, "kembarctl quarantine show *")))
         self.assertNotIn("second-tebo", self.items())
-        self.repeat(self.tebo, printed(RUNBOOK, "kembarctl quarantine resubmit *"))
+        self.repeat(self.tebo, printed(QUARANTINE, "kembarctl quarantine resubmit *"))
         self.assertCountEqual(re.findall(r"second-\w+", self.items()), ["second-jambi", "second-tebo"])
         self.repeat(self.tebo, printed(RUNBOOK, "kembarctl acknowledge tebo *", TEXT="seen"))
         self.type(self.tebo, printed(RUNBOOK, "kembarctl report *"))

@@ -104,6 +104,7 @@ Summary ExplainLostMirror(const LogView& view, const NodeRow& mirror) {
   if (left_out) {
     summary.next += "\n  " + Say("Its server is new: {}", {"kembarctl invite " + mirror.name});
   }
+  summary.next += "\n  " + Say("Its server is lost: see the runbook, \"The mirror is lost\".");
   if (mirror.data_to_us) {
     summary.lines = {Say("What SPSE accepted after {} is in {} only, for now.",
                          {MomentMsg(*mirror.data_to_us), SiteName(view.primary)})};

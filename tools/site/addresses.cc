@@ -22,7 +22,7 @@
 namespace kembar::admin {
 namespace {
 
-constexpr Words kSeeAddressChanges("see page 9 of the guide, \"An address changes\"");
+constexpr Words kSeeAddressChanges("see docs/more/move.md, \"An address changes\"");
 
 Result<v1::StatusResponse> StatusAtAddress(const std::string& address) {
   client::ChannelPool channels;
@@ -54,8 +54,8 @@ Status CannotDialBack(const std::string& from, const std::string& to, const std:
           Msg("{} cannot dial {} at {}. Data is copied all the same. But while {} is the primary "
               "site, {} cannot record a drill, an archive or an acknowledgement",
               {SiteName(from), SiteName(to), address, SiteName(to), SiteName(from)}),
-          Msg("open that port in the firewall, forward it in the router, or use a VPN. See page 9 "
-              "of the guide, \"An office behind a router\"")};
+          Msg("open that port in the firewall, forward it in the router, or use a VPN. See "
+              "docs/more/move.md, \"An office behind a router\"")};
 }
 
 Status OldAddressAt(const std::string& site, const std::string& of, const std::string& old,

@@ -13,7 +13,7 @@ import unittest
 import printed
 import runbook
 from cluster import SOURCE, main
-from printed import INSTALL, PAGES, README, RUNBOOK, commands_in, commands_of, guide_page, text_of
+from printed import INSTALL, MOVE, PAGES, QUARANTINE, README, RUNBOOK, commands_in, commands_of, guide_page, text_of
 from shown import missing_line, outputs_in
 
 sys.path.append(os.path.join(SOURCE, "tests", "office"))
@@ -48,6 +48,7 @@ def taken_by_steps():
     lines += [guide.install_command(system) for system in office.PACKAGES]
     lines += [line for number, typed in runbook.TYPED_STEPS for step, _, line in runbook.commands("en", number)
               if step == typed]
+    lines += [line for _, _, line in runbook.commands("en", *runbook.LOST_MIRROR)]
     return commands_in("```sh\n" + "\n".join(lines) + "\n```")
 
 
@@ -56,13 +57,14 @@ class PrintedTest(unittest.TestCase):
 
     def test_a_test_types_each_command(self):
         taken = {*taken_by_calls(), *taken_by_steps()}
-        self.assertEqual([(page, command) for page in (README, *INSTALL, *RUNBOOK)
+        self.assertEqual([(page, command) for page in (README, *INSTALL, *RUNBOOK, MOVE, QUARANTINE)
                           for command in commands_of(page) if command not in taken], [])
 
     def test_both_languages_have_the_same_commands_and_sections(self):
-        for number in PAGES:
-            english, indonesian = (text_of(guide_page(number, language)) for language in ("en", "id"))
-            with self.subTest(page=number):
+        pairs = [(guide_page(number), guide_page(number, "id")) for number in PAGES]
+        for pair in (*pairs, (MOVE, MOVE.replace(".md", ".id.md"))):
+            english, indonesian = map(text_of, pair)
+            with self.subTest(page=pair[0]):
                 self.assertEqual(commands_in(indonesian), commands_in(english))
                 self.assertEqual(indonesian.count("\n## "), english.count("\n## "))
 

@@ -54,6 +54,20 @@ TEST(RunbookPage, TheReleasedNumbersKeepTheirSections) {
               HasSubstr("section=15&amp;lang=id\">Panduan operasi: Arsip memberi alarm<"));
 }
 
+TEST(RunbookPage, ANumberNamesTheSameSectionInBothLanguages) {
+  const std::vector<std::vector<std::string>> rows = {
+      {"21", "A planned move", "Pindah server terencana"},
+      {"22", "An address changes", "Alamat berubah"},
+      {"23", "An office behind a router", "Kantor di belakang router"},
+      {"24", "The mirror is lost", "Cermin rusak total"}};
+  for (const std::vector<std::string>& row : rows) {
+    EXPECT_THAT(RenderRunbook({{"section", row[0]}, {"lang", "en"}}).body,
+                HasSubstr(row[1] + "</h2>"));
+    EXPECT_THAT(RenderRunbook({{"section", row[0]}, {"lang", "id"}}).body,
+                HasSubstr(row[2] + "</h2>"));
+  }
+}
+
 TEST(RunbookPage, ALinkToAnotherOfItsPagesStaysALink) {
   EXPECT_THAT(RenderRunbook({{"section", "1"}, {"lang", "en"}}).body,
               HasSubstr("#the-line-is-down\">"));

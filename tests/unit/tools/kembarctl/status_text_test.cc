@@ -124,6 +124,7 @@ TEST_F(StatusTextTest, TheMirrorSiteIsAway) {
                                "What SPSE accepted after 15 Nov 2023 05:10:19 WIB is in Tebo only, "
                                "for now.\n\n"));
   EXPECT_THAT(text, HasSubstr("\nNext: call Jambi. Only the line? Wait; it catches up by itself."));
+  EXPECT_THAT(text, HasSubstr("see the runbook, \"The mirror is lost\"."));
 }
 
 TEST_F(StatusTextTest, TheFirstCopyIsNotFinished) {
