@@ -11,8 +11,8 @@ constexpr ConditionInfo kAgentRows[] = {
         Words("the capture needs an operator: {}"), Words("do what the message says")),
     Row(kWriterRefused, "writer-refused", kCritical, 0,
         Words("the agent on {} is refused, because {} is not what the log has recorded so far"),
-        Words("on a copy of the server, type there: kembarctl source leave. If SPSE really works "
-              "there now: kembarctl source move")),
+        Words("on a copy of the server, type there: kembarctl source leave. To bring SPSE there "
+              "with all safe data: kembarctl takeover")),
     Row(kWriterReplaced, "writer-replaced", kWarning, 0,
         Words("the old agent on {} still runs, and {} is not recorded any more"),
         Words("make sure that SPSE is stopped there, then type there: kembarctl source leave")),

@@ -75,7 +75,14 @@ std::string EncodeClaim(const Claim& claim) {
   WriterJson json = {{"id", claim.id}, {"seat", SeatJson(claim.seat)}};
   if (!claim.former.machine.empty()) json["former"] = SeatJson(claim.former);
   if (claim.astray) json["astray"] = true;
+  if (claim.plain_move_us != 0) json["plain_move_us"] = claim.plain_move_us;
   return DumpWriterJson(json);
+}
+
+Claim DecodeWriterClaim(std::string_view payload) {
+  const WriterJson json = ParseJson<WriterJson>(payload);
+  return {WriterText(json, "id"), SeatIn(json, "seat"), SeatIn(json, "former"),
+          json.contains("astray"), static_cast<int64_t>(WriterNumber(json, "plain_move_us"))};
 }
 
 std::string EncodeWriterOrder(const WriterOrder& order) {
@@ -87,6 +94,7 @@ std::string EncodeWriterOrder(const WriterOrder& order) {
 std::string WithTakeoverNote(std::string_view order, const TakeoverNote& note) {
   auto json = ParseJson<WriterJson>(order);
   if (!note.site.empty()) json["site"] = note.site;
+  if (note.site.empty()) json["plain"] = true;
   if (note.until_us) json["until"] = *note.until_us == 0 ? "" : JsonTime(*note.until_us);
   return DumpWriterJson(json);
 }
@@ -114,10 +122,9 @@ void WriterItems::Add(std::string_view item, std::string_view payload, uint64_t 
   };
   const WriterJson json = ParseJson<WriterJson>(payload);
   const WriterOrder order{WriterText(json, "of"), WriterText(json, "host"), time_us,
-                          json.contains("first_copy_lost")};
+                          json.contains("first_copy_lost"), json.contains("plain")};
   if (is(WriterItem::kClaim)) {
-    claim = Claim{WriterText(json, "id"), SeatIn(json, "seat"), SeatIn(json, "former"),
-                  json.contains("astray")};
+    claim = DecodeWriterClaim(payload);
   } else if (is(WriterItem::kReply)) {
     reply = {WriterNumber(json, "question"), WriterNumber(json, "flush"),
              WriterNumber(json, "left"), WriterNumber(json, "stop")};

@@ -54,6 +54,9 @@ struct Claim {
   Seat former = {};  // the writer before the last move
   // It reads what may be a bare mount point. The real directory will lack what it records there.
   bool astray = false;
+  // Only in the claim that uses a plain move: the time of that order. Nobody has then compared the
+  // place with the log, or accepted what it lacks.
+  int64_t plain_move_us = 0;
 };
 
 struct WriterOrder {
@@ -62,6 +65,8 @@ struct WriterOrder {
   int64_t time_us = 0;    // when it was appended; it is not in the payload
   // Only for a move: the new place lacks the files that the first copy had not sent.
   bool first_copy_lost = false;
+  // Its TakeoverNote says that it is no takeover. An order of an older release may be one.
+  bool plain = false;
 };
 
 // Each number is the index of the order or question that is answered.
@@ -76,6 +81,7 @@ struct WriterReply {
 
 // The decoders never fail: what cannot be read is empty, and matches no agent.
 std::string EncodeClaim(const Claim& claim);
+Claim DecodeWriterClaim(std::string_view payload);
 std::string EncodeWriterOrder(const WriterOrder& order);
 std::string EncodeWriterReply(const WriterReply& reply);
 

@@ -78,6 +78,9 @@ Result<WriterWatch::Admission> WriterWatch::Admit(const Reading& reading,
   Claim claim{before.id, self_.seat, before.former};
   if (admission.taken || claim.id.empty()) claim.id = RandomUuid();
   if (admission.taken) claim.former = before.seat;
+  if (admission.taken && !self_.confirmed && items_.move && items_.move->plain) {
+    claim.plain_move_us = items_.move->time_us;
+  }
   claim.astray = !admission.taken && (self_.trace == Trace::kNone ||
                                       (before.astray && before.seat.object == self_.seat.object));
   // Two agents that read the same directory are one writer. They do not claim it in turns.
@@ -132,10 +135,11 @@ Status WriterWatch::Refuse(Ruling ruling) {
   const Seat& seat = self_.seat;
   const Seat writer = items_.claim.value_or(Claim()).seat;
   const Msg other = Msg("the agent on {} ({})", {writer.host, writer.place});
-  const std::string move = "kembarctl source move " + ShellWord(source_);
   Condition condition = Condition::kWriterRefused;
   Msg why = Msg("{} belongs to {}", {source_, other});
-  Msg hint = Msg("if this is a copy, stop this agent; if the application works here: {}", {move});
+  Msg hint =
+      Msg("if this is a copy, stop this agent; to bring the application here with all safe data: "
+          "kembarctl takeover");
   if (ruling == Ruling::kStopped) {
     self_.held = items_.id();
     condition = Condition::kWriterStopped;
@@ -144,7 +148,8 @@ Status WriterWatch::Refuse(Ruling ruling) {
   } else if (ruling == Ruling::kReplaced) {
     condition = Condition::kWriterReplaced;
     why = Msg("{} has moved to {}", {source_, other});
-    hint = Msg("stop this agent; to take the source back: {}, and restart this agent", {move});
+    hint = Msg(
+        "stop this agent; to bring the application back with all safe data: kembarctl takeover");
   } else if (self_.trace == Trace::kOlder) {
     why = Msg("{}, and the log has a newer canary or newer files than {}", {why, seat.place});
   }

@@ -116,7 +116,8 @@ Status DirectoryWriter::RefuseOldCopy(const Tree& tree) const {
           Msg("nothing is recorded: the log has a newer canary file than {}, so another agent "
               "captures as {}, or this is an old copy of the directory",
               {dir_, source_}),
-          Msg("stop the other agent; if this is the right directory: touch {}/{}",
+          Msg("to bring all safe files here: kembarctl takeover. Only if this directory has them "
+              "all, stop the other agent, and: touch {}/{}",
               {dir_, kConfirmFile})};
 }
 

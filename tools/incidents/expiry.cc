@@ -194,7 +194,7 @@ Result<bool> HaveFilesExpired(restore::LogReader* log, const ExpiryQuestion& que
 
 Status JudgeExpiry(restore::LogReader* log, const ExpiryQuestion& question, Incident* incident) {
   incident->expiry = incident->routine = false;
-  if (incident->kind == IncidentKind::kRowsLost) {
+  if (incident->kind == IncidentKind::kRowsLost && !question.loss.by_move) {
     ASSIGN_OR_RETURN(incident->expiry, HaveRowsExpired(log, question, incident->source));
   } else if (incident->kind == IncidentKind::kFilesLost && incident->packages == 0 &&
              incident->held <= question.loss.held) {  // all held deletions are recorded together

@@ -10,6 +10,7 @@
 #include "replicator/log/record.h"
 #include "replicator/log/record_time.h"
 #include "replicator/schema/other_data.h"
+#include "replicator/schema/writer.h"
 #include "tools/client/incident_book.h"
 #include "tools/client/needs.h"
 #include "tools/incidents/expiry.h"
@@ -42,6 +43,22 @@ Result<uint64_t> IndexOfDayBefore(const Inquiry& inquiry, const std::string& sou
     if (sign.index == 0) break;
   }
   return sign.index;
+}
+
+// The agent that takes a source may have other rules, and notes them only after its claim. Returns
+// the record before a plain move between `from` and `since`, or else the later of these two.
+Result<uint64_t> FirstJudged(const Inquiry& inquiry, const std::string& source, uint64_t from,
+                             uint64_t since) {
+  restore::LogReader reader(inquiry.node, inquiry.log);
+  for (uint64_t at = since; at > from;) {
+    ASSIGN_OR_RETURN(
+        const std::optional<restore::Version> claim,
+        reader.Get(kNoPackage, WriterItemName(source, WriterItem::kClaim), restore::AtIndex(at)));
+    if (!claim || claim->index <= from) break;
+    at = claim->index - 1;
+    if (DecodeWriterClaim(claim->payload).plain_move_us != 0) return at;
+  }
+  return std::max(from, since);
 }
 
 uint64_t LastRecordOf(const Incident& incident) {
@@ -181,7 +198,8 @@ Result<std::unique_ptr<Judge>> Inquiry::Prepare(const std::string& source, const
                                                 const IncidentBook& book, const LogMoment& newest,
                                                 const std::stop_token& stop) const {
   ASSIGN_OR_RETURN(uint64_t from, IndexOfDayBefore(*this, source, newest.time_us));
-  from = std::clamp<uint64_t>(std::max(from, note.since), 1, newest.index);
+  ASSIGN_OR_RETURN(from, FirstJudged(*this, source, from, std::min(note.since, newest.index)));
+  from = std::clamp<uint64_t>(from, 1, newest.index);
   Judge::Start start;
   const std::vector<Incident> all = book.AllAndExpiries(source);
   for (const Incident& incident : all) {

@@ -6,12 +6,15 @@
 #include <utility>
 
 #include "replicator/base/digest.h"
+#include "replicator/base/time.h"
+#include "replicator/health/reports.h"
 #include "replicator/log/record.h"
 #include "replicator/log/record_time.h"
 #include "replicator/schema/document.h"
 #include "replicator/schema/facts.h"
 #include "replicator/schema/items.h"
 #include "replicator/schema/other_data.h"
+#include "replicator/schema/writer.h"
 #include "tools/client/ignored.h"
 
 namespace kembar::incidents {
@@ -28,6 +31,8 @@ constexpr int64_t kUnreadUs = 60 * kJudgeSecondUs;
 constexpr int64_t kTableChangedUs = 600 * kJudgeSecondUs;
 // An expiry becomes an incident if its table is empty within this time.
 constexpr int64_t kExpiryWatchedUs = 3'600 * kJudgeSecondUs;
+// The former writer may report for so long, until it sees the new claim.
+constexpr int64_t kFormerWriterUs = 4 * kJudgeSecondUs;
 constexpr std::string_view kKembarRows = "row/kembar.";
 constexpr std::string_view kKembarFiles = "document/.kembar-";
 
@@ -56,6 +61,7 @@ Judge::Judge(std::string source, IncidentRules rules, Start start)
     : source_(std::move(source)),
       rules_(rules),
       files_(source_.starts_with(kDocumentsSources)),
+      claim_item_(WriterItemName(source_, WriterItem::kClaim)),
       quiet_until_(start.quiet_until),
       ledger_(files_ ? LossLedger::Of::kFiles : LossLedger::Of::kRows, rules),
       book_(std::move(start.book)),
@@ -80,6 +86,7 @@ void Judge::Know(const v1::ItemVersion& version) {
     // The capture raises an alarm when a record cannot be read.
     const Result<Document> document = DecodeDocument(version.payload());
     if (!document.ok() || (!document->source.empty() && document->source != source_)) return;
+    newest_file_ns_ = std::max(newest_file_ns_, document->mtime_ns);
     ledger_.Know({item, version.package(), {}, ContentNumber(AsBytes(document->sha256))});
   }
 }
@@ -88,6 +95,8 @@ void Judge::Take(const v1::Record& record) {
   if (RecordTime(record) < moment_.time_us) SetBack(RecordTime(record));
   log_time_us_ = std::max(log_time_us_, RecordTime(record));
   const bool is_item = client::IsCountedItem(record);
+  if (is_item && record.item() == claim_item_) TakeClaim(record);
+  if (is_item && files_ && ledger_.compared()) TakeProgress(record);
   if (is_item && record.item().starts_with(kIncidentItems)) {
     TakeOwnItem(record);
   } else if (is_item && record.source() == source_) {
@@ -95,12 +104,13 @@ void Judge::Take(const v1::Record& record) {
     files_ ? TakeOfDirectory(record) : TakeOfDatabase(record);
   }
   moment_ = {record.index(), RecordTime(record)};
+  if (record.batch_end()) claims_ = false;
   if (record.batch_end() && !IsRefilling()) LookIfDue(Now());
 }
 
 // Nothing may keep the time of a clock that was ahead, because it would wait for that time.
 void Judge::SetBack(int64_t time_us) {
-  for (int64_t* us : {&log_time_us_, &step_us_, &step_logged_us_, &step_began_us_}) {
+  for (int64_t* us : {&log_time_us_, &step_us_, &step_logged_us_, &step_began_us_, &moved_us_}) {
     *us = std::min(*us, time_us);
   }
   lost_us_ = std::min(lost_us_, Now());
@@ -151,6 +161,31 @@ void Judge::TakeOwnItem(const v1::Record& record) {
   }
 }
 
+// A plain move permits a writer, and no loss. But an incident that was open at the move has shown
+// a loss already, and has an earlier last good moment.
+void Judge::TakeClaim(const v1::Record& record) {
+  const Claim claim = DecodeWriterClaim(record.payload());
+  claims_ = true;
+  if (std::exchange(claim_id_, claim.id) == claim.id) return;  // the writer has started again
+  const bool shown = std::ranges::any_of(book_.All(source_), [&claim](const Incident& incident) {
+    return SpoilsNewest(incident) && (!incident.end || incident.end->time_us > claim.plain_move_us);
+  });
+  moved_us_ = RecordTime(record);
+  if (claim.plain_move_us == 0 || shown) return ledger_.CompareWith(std::nullopt);
+  ledger_.CompareWith(moment_);
+}
+
+// A directory has been compared when its report names a moment after the move. With a file that
+// cannot be read, that never happens.
+void Judge::TakeProgress(const v1::Record& record) {
+  if (record.item() != kProgressPrefix + source_) return;
+  const CaptureReport report = DecodeCaptureReport(record.payload()).value_or(CaptureReport{});
+  const int64_t passed_us = RecordTime(record) - moved_us_;
+  const bool through =
+      report.until_us != 0 && report.behind_ms < (passed_us - kFormerWriterUs) / 1'000;
+  if (through || passed_us > kDayUs) ledger_.CompareWith(std::nullopt);
+}
+
 void Judge::TakeTable(const std::string& item, const std::string& payload, uint64_t index,
                       int64_t time_us) {
   capture::TableRecord record = capture::TableRecord::Of(item, payload, index, time_us);
@@ -196,8 +231,15 @@ void Judge::TakeOfDatabase(const v1::Record& record) {
   if (!item.starts_with(kTransactionPrefix)) return;
   const Result<capture::Marker> marker = capture::DecodeMarker(record.payload());
   const bool timed = marker.ok() && marker->committed_us != 0;
+  bool accepted = std::exchange(accepts_step_, false);
+  // Only a copy shows what a new place lacks. If its stream continues the log, it lacks nothing.
+  if (ledger_.compared()) accepted = marker.ok() && marker->xid != 0;
   EndStep(timed ? std::min(marker->committed_us, RecordTime(record)) : RecordTime(record),
-          RecordTime(record), std::exchange(accepts_step_, false));
+          RecordTime(record), accepted);
+  if (std::exchange(marker_, record.payload()) != record.payload() && !claims_ &&
+      ledger_.compared()) {
+    ledger_.CompareWith(std::nullopt);
+  }
 }
 
 void Judge::TakeOfDirectory(const v1::Record& record) {
@@ -209,7 +251,10 @@ void Judge::TakeOfDirectory(const v1::Record& record) {
   } else if (IsOfficeFile(item)) {
     const Result<Document> document = DecodeDocument(record.payload());
     if (document.ok()) {
-      ledger_.Put({item, record.package(), {}, ContentNumber(AsBytes(document->sha256))}, moment_);
+      const bool newer = document->mtime_ns > newest_file_ns_;
+      if (newer && !ledger_.compared()) newest_file_ns_ = document->mtime_ns;
+      ledger_.Put({item, record.package(), {}, ContentNumber(AsBytes(document->sha256)), newer},
+                  moment_);
     }
   }
   if (!record.batch_end()) return;
@@ -284,7 +329,9 @@ void Judge::Look(int64_t now_us) {
   const bool unread = std::ranges::any_of(tables_.by_name(), [this](const auto& table) {
     return MarkedWithin(table.first, kUnreadUs).has_value();
   });
-  if (now_us < *much_since_us_ + (files_ ? kFilesSettleUs : unread ? kUnreadUs : kRefillUs)) return;
+  const bool may_refill = !files_ && !(loss && loss->by_move);
+  if (now_us < *much_since_us_ + (!may_refill ? kFilesSettleUs : unread ? kUnreadUs : kRefillUs))
+    return;
   const bool quiet = moment_.index < quiet_until_;
   if (!files_ && unsought_ >= (quiet ? std::max<uint64_t>(rules_.min, 1) : 1)) {
     if (LookForMoves()) return Look(now_us);

@@ -75,6 +75,8 @@ class Judge {
   // The present time by the clock of the source.
   int64_t Now() const { return step_us_ + (log_time_us_ - step_logged_us_); }
   void TakeOwnItem(const v1::Record& record);
+  void TakeClaim(const v1::Record& record);
+  void TakeProgress(const v1::Record& record);
   void TakeOfDatabase(const v1::Record& record);
   void TakeOfDirectory(const v1::Record& record);
   void TakeTable(const std::string& item, const std::string& payload, uint64_t index,
@@ -94,6 +96,7 @@ class Judge {
   const std::string source_;
   const IncidentRules rules_;
   const bool files_;
+  const std::string claim_item_;
   const uint64_t quiet_until_;
   LossLedger ledger_;
   IncidentBook book_;
@@ -109,6 +112,13 @@ class Judge {
   capture::SchemaHistory tables_;  // each record has the time of the one before it
   const decltype(Start::find_homes) find_homes_;
   uint64_t unsought_ = 0;  // the losses since the last look for moves
+
+  std::string claim_id_;  // of the writer
+  int64_t moved_us_ = 0;  // when it took the source
+  int64_t newest_file_ns_ =
+      0;                 // the latest modification of a file, apart from those being compared
+  std::string marker_;   // the payload that has ended the database's last step
+  bool claims_ = false;  // this batch has a claim, so its marker only repeats the last one
 
   std::optional<uint64_t> held_;     // how many deletions are held back; nothing: not known yet
   std::optional<LogMoment> hidden_;  // files are hidden since this moment

@@ -145,9 +145,15 @@ void LossLedger::Know(const Item& item) {
   Insert({name, item.content, packages_.NumberOf(item.package)}, table);
 }
 
+void LossLedger::CompareWith(const std::optional<LogMoment>& before) {
+  compared_ = before;
+  renewed_.clear();
+}
+
 void LossLedger::NoteGone(const Gone& gone, const LogMoment& before) {
   if (current_.gone.empty() || before.index < current_.before.index) current_.before = before;
   current_.gone.push_back(gone);
+  if (compared_) current_.compared = *compared_;
 }
 
 void LossLedger::AddGain(const Gain& gain, Step* step) const {
@@ -170,10 +176,17 @@ void LossLedger::Put(const Item& item, const LogMoment& before) {
     current_.gone.pop_back();
   }
   Insert(entry, table);
-  if (was && (of_ == Of::kRows || was->content == entry.content)) return;
+  const bool by_move = IsCompared(entry.name) && !item.newer;
+  if (compared_) renewed_.insert(entry.name);
+  if (was && ((of_ == Of::kRows && !by_move) || was->content == entry.content)) return;
   if (was) {
     const bool restores = former_.erase(entry.name ^ entry.content) > 0;
-    NoteGone({.was = *was, .group = was->content, .overwritten = true, .kept = restores}, before);
+    NoteGone({.was = *was,
+              .group = of_ == Of::kRows ? table : was->content,
+              .overwritten = true,
+              .kept = restores,
+              .by_move = by_move},
+             before);
   }
   if (current_.gone.empty() && current_.gains.empty()) current_.before = before;
   if (current_.gains.empty()) current_.gained_after = before.index;
@@ -188,7 +201,8 @@ void LossLedger::Delete(const Item& item, const LogMoment& before, std::string_v
   Remove(was, table);
   NoteGone({.was = was,
             .group = of_ == Of::kRows ? table : was.content,
-            .heir = tables_.NumberOf(new_name)},
+            .heir = tables_.NumberOf(new_name),
+            .by_move = IsCompared(was.name)},
            before);
 }
 
@@ -215,6 +229,7 @@ uint64_t LossLedger::EndStep(int64_t time_us, bool intended) {
   ClaimSequels(&step);
   // No last good moment lies between steps without losses, so they are joined to save memory.
   const bool joins = step.gone.empty() && !steps_.empty() && steps_.back().gone.empty() &&
+                     (!compared_ || steps_.back().before.index >= compared_->index) &&
                      time_us - steps_.back().time_us < kLossMinuteUs;
   if (joins) {
     for (const Gain& gain : step.gains) AddGain(gain, &steps_.back());
@@ -313,7 +328,8 @@ void LossLedger::KeepMoved() {
     for (Gone& gone : step.gone) {
       Copies& same = copies[gone.was.content];
       // An item that is back under its own name has counted as a gain already.
-      const bool may_be_moved = !gone.overwritten && living_.Find(gone.was.name) == nullptr;
+      const bool may_be_moved =
+          !gone.overwritten && !gone.by_move && living_.Find(gone.was.name) == nullptr;
       if (may_be_moved && gone.claim == 0 && same.used < same.living) gone.kept = true;
       if (gone.kept && gone.heir == 0) ++same.used;
     }
@@ -337,7 +353,7 @@ void LossLedger::KeepScratch() {
     }
     for (Gone& gone : step.gone) {
       Balance& table = balances[gone.group];
-      const bool loose = gone.was.package == 0;
+      const bool loose = gone.was.package == 0 && !gone.by_move;
       if (loose && gone.claim == 0 && table.gained > moved) gone.kept = gone.scratch = true;
       if (table.gained > 0 || gone.claim != 0) {
         --table.gained;
@@ -355,7 +371,21 @@ void LossLedger::KeepWhatLivesOn() {
   KeepRenamed();
 }
 
+std::optional<Loss> LossLedger::FindLossByMove() const {
+  const auto counts = [](const Gone& gone) {
+    return gone.by_move && !gone.kept && gone.claim == 0;
+  };
+  for (const Step& step : steps_) {
+    if (std::ranges::none_of(step.gone, counts)) continue;
+    return Loss{.last_good = step.before.index < step.compared.index ? step.before : step.compared,
+                .began_us = step.time_us,
+                .by_move = true};
+  }
+  return std::nullopt;
+}
+
 std::optional<Loss> LossLedger::Judge() {
+  if (std::optional<Loss> loss = FindLossByMove()) return loss;
   if (!FindOnset()) return std::nullopt;
   KeepWhatLivesOn();  // only now, because it reads all items
   return FindOnset();

@@ -54,6 +54,7 @@ struct Loss {
   uint64_t claimed = 0;                  // like `lost`, but new items do not make up for them
   uint64_t beside = 0;                   // how many of the lost rows are not in `tables`
   bool emptied = false;                  // one of `tables` has no rows now
+  bool by_move = false;  // the place to which the source has moved lacks some of them
 };
 
 // A sample of deleted rows that may have moved into other tables.
@@ -74,6 +75,7 @@ class LossLedger {
     std::string_view package;  // "-": none
     std::string_view table;    // empty for a file
     uint32_t content = 0;      // a part of its hash; a deletion needs none
+    bool newer = false;        // it was made after all that the log had before a move
   };
 
   LossLedger(Of of, IncidentRules rules) : of_(of), rules_(rules) {}
@@ -88,6 +90,11 @@ class LossLedger {
   // Ends the step. If it was `intended`, its losses do not count. Returns how many count. `time_us`
   // never decreases.
   uint64_t EndStep(int64_t time_us, bool intended);
+
+  // From now on, the changes show how a new place differs from the log at `before`. Each item of
+  // that moment that is deleted or replaced is then much by itself. Nothing: that is over.
+  void CompareWith(const std::optional<LogMoment>& before);
+  const std::optional<LogMoment>& compared() const { return compared_; }
 
   // The clock was set back to this time.
   void SetBack(int64_t time_us);
@@ -134,6 +141,7 @@ class LossLedger {
     bool overwritten = false;
     bool kept = false;  // it lives on in another table or under another name, or it was scratch
     bool scratch = false;
+    bool by_move = false;
     uint32_t claim = 0;  // 0: none has ever had it
   };
   struct Gain {
@@ -147,6 +155,7 @@ class LossLedger {
     std::vector<Gone> gone = {};
     std::vector<Gain> gains = {};
     uint64_t gained_after = 0;  // the record before its first gain
+    LogMoment compared = {};    // the last good moment of its losses by a move
   };
   struct Group {
     std::string name = {};
@@ -174,10 +183,12 @@ class LossLedger {
 
   void Insert(const LivingItems::Entry& entry, uint32_t table);
   void Remove(const LivingItems::Entry& entry, uint32_t table);
+  bool IsCompared(uint64_t name) const { return compared_ && !renewed_.contains(name); }
   void NoteGone(const Gone& gone, const LogMoment& before);
   void AddGain(const Gain& gain, Step* step) const;
   std::vector<const Step*> NewestFirst() const;
   std::optional<Loss> FindOnset() const;
+  std::optional<Loss> FindLossByMove() const;
   void KeepWhatLivesOn();
   void KeepMoved();
   void KeepScratch();
@@ -199,7 +210,9 @@ class LossLedger {
   uint64_t living_packages_ = 0;
   std::deque<Step> steps_;  // the oldest first
   Step current_, held_;
-  std::map<uint32_t, Claim> claims_;  // the open ones; their steps are kept beyond a day
+  std::optional<LogMoment> compared_;
+  std::unordered_set<uint64_t> renewed_;  // the names that the new place has written since then
+  std::map<uint32_t, Claim> claims_;      // the open ones; their steps are kept beyond a day
   uint32_t last_claim_ = 0;
   int64_t worked_us_ = 0;                // the time of the last step that only added something
   std::unordered_set<uint64_t> former_;  // name and content of forgiven losses of files

@@ -71,6 +71,7 @@ void LossLedger::Add(uint32_t number, int64_t time_us, Gone* gone) {
 
 bool LossLedger::GoesOn(const Claim& claim, const Gone& gone, int64_t time_us) const {
   if (claim.awaits_held) return true;
+  if (gone.by_move && compared_ && claim.last_good.index == compared_->index) return true;
   const auto last = claim.lost_us.find(of_ == Of::kRows ? gone.group : 0);
   if (last == claim.lost_us.end()) return false;
   return time_us - last->second <= (worked_us_ > last->second ? kLossGoesOnUs : kLossPausesUs);
@@ -154,7 +155,12 @@ Loss LossLedger::Missing(uint32_t number) const {
     for (const Gone& gone : step->gone) {
       const bool own = held ? claim.held.contains(gone.was.name) : gone.claim == number;
       if (own && !gone.kept) ++loss.claimed;
-      if (!own || gone.kept || fewer[gone.group]-- <= 0) continue;
+      if (!own || gone.kept) continue;
+      const bool made_up = fewer[gone.group]-- <= 0;
+      // The new place's own rows make up for nothing, even if they have the same keys.
+      const bool exact = gone.by_move && of_ == Of::kRows;
+      if (exact ? ContentOf(gone.was.name) == gone.was.content : made_up) continue;
+      loss.by_move = loss.by_move || gone.by_move;
       ++loss.lost;
       if (held) ++loss.held;
       if (!claim.lost_us.contains(gone.group)) ++loss.beside;
@@ -165,10 +171,11 @@ Loss LossLedger::Missing(uint32_t number) const {
   }
   if (of_ == Of::kFiles) {
     // Beside a loss that was only held back, a few ordinary changes do not count.
-    loss.back = loss.lost == 0 || (!claim.held.empty() && !was_held && loss.lost < rules_.min);
+    loss.back = loss.lost == 0 ||
+                (!claim.held.empty() && !was_held && !loss.by_move && loss.lost < rules_.min);
     return loss;
   }
-  loss.back = loss.beside < rules_.min;
+  loss.back = !loss.by_move && loss.beside < rules_.min;
   for (const auto& [table, lost_us] : claim.lost_us) {
     loss.tables.push_back(tables_.all[table].name);
     loss.emptied = loss.emptied || tables_.all[table].items == 0;

@@ -80,6 +80,7 @@ class OneWriterTest(DocumentsCase):
 
         left = self.uploads
         self.uploads, _ = self.restore_documents(cluster, name="home")
+        os.remove(os.path.join(self.uploads, "paket/1/terakhir.pdf"))
         self.start_agent(cluster, self.options)
         wait_for("the new agent to be refused", lambda: alarm_text(cluster, "writer-refused"))
         self.assert_one_line_error(cluster.try_ctl("--yes", "source", "move", "documents/lain"), "documents/lain")
@@ -88,6 +89,8 @@ class OneWriterTest(DocumentsCase):
         self.assertIn(left, wait_for("the old agent to be named", lambda: alarm_text(cluster, "writer-replaced")))
         wait_for("the new agent's alarm to end", lambda: not alarm_text(cluster, "writer-refused"))
         self.upload("paket/2/penawaran.pdf")
+        self.assertIn("1 file was", wait_for("the lacking file's incident", lambda: alarm_text(cluster, "files-lost")))
+        cluster.ctl("--yes", "incident", "close", str(cluster.ctl_json("incident", "list")[0]["id"]), "--reason", "known")
         self.recorded(cluster, "paket/2/penawaran.pdf")
 
         # A restart does not bring the old agent back.

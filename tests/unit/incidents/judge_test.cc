@@ -7,6 +7,7 @@
 #include "replicator/health/incident_alarms.h"
 #include "replicator/schema/facts.h"
 #include "replicator/schema/items.h"
+#include "replicator/schema/writer.h"
 
 namespace kembar::incidents {
 namespace {
@@ -63,6 +64,19 @@ class JudgeTest : public testing::Test {
     Append(IncidentItem(incident), EncodeIncident(incident));
     return incident;
   }
+  void Claims(bool plain) {
+    Append(std::string(kIncidentAcceptPrefix) + kJudgedSource, EncodeAcceptance({}));
+    Append(WriterItemName(kJudgedSource, WriterItem::kClaim),
+           EncodeClaim({.id = "new", .plain_move_us = plain ? time_us_ : 0}));
+  }
+  // Ends a copy that lacks one row, has another one in an older form, and has five of its own.
+  void CopyDiffers() {
+    Rows(0, 1, "");
+    Rows(1, 1, "older");
+    Rows(700, 5, "own");
+    Commit();
+    Pass(12);
+  }
   Finding Newest() const {
     return judge_.findings().empty() ? Finding() : judge_.findings().back();
   }
@@ -96,6 +110,48 @@ TEST_F(JudgeTest, RowsThatCameBeforeTheCopyOfATableDoNotMakeUpForItsLoss) {
   Pass(70);
   EXPECT_EQ(Newest().loss.lost, 350U);
   EXPECT_EQ(Newest().loss.packages.size(), 1U);
+}
+
+TEST_F(JudgeTest, APlainMovePermitsNoLossEvenAfterARestart) {
+  Claims(true);
+  const uint64_t good = index_ - 1;
+  Claims(false);
+  CopyDiffers();
+  const Incident incident = Newest().incident;
+  EXPECT_EQ(incident.last_good_index, good);
+  EXPECT_EQ(Newest().loss.lost, 2U);
+  Append(IncidentItem(incident), EncodeIncident(incident));
+  EXPECT_FALSE(Restored());
+  Rows(0, 2, "old");
+  Commit();
+  Pass(2);
+  EXPECT_TRUE(Restored());
+}
+
+TEST_F(JudgeTest, AMoveByATakeoverOpensNone) {
+  Claims(false);
+  CopyDiffers();
+  EXPECT_TRUE(judge_.findings().empty());
+}
+
+TEST_F(JudgeTest, AMoveDuringAnIncidentOpensNone) {
+  const Incident open{.id = "7",
+                      .source = kJudgedSource,
+                      .kind = IncidentKind::kSetBack,
+                      .time_us = time_us_,
+                      .last_good_index = index_,
+                      .last_good_time_us = time_us_};
+  Append(IncidentItem(open), EncodeIncident(open));
+  Claims(true);
+  CopyDiffers();
+  EXPECT_TRUE(judge_.findings().empty());
+}
+
+TEST_F(JudgeTest, AMoveEndsWithItsCopy) {
+  Claims(true);
+  Commit();
+  CopyDiffers();
+  EXPECT_TRUE(judge_.findings().empty());
 }
 
 TEST_F(JudgeTest, ItemsThatOnlyLookLikeRowsAreNoTable) {

@@ -32,17 +32,16 @@ Status CheckSameDatabase(const std::string& source, const postgres::SystemIdenti
     return {Code::kInvalid,
             Msg("the log holds another database under the name {}: {}; this is {}",
                 {source, text(known), text(server)}),
-            Msg("give this one another postgres.name; or type kembarctl source move {}, or start "
-                "once with --accept-new-database: the log then becomes equal to this one, and its "
-                "history stays",
-                {source})};
+            Msg("give this one another postgres.name; to bring all safe data here: kembarctl "
+                "takeover. Only if this one has all of it, start once with --accept-new-database")};
   }
   if (server.timeline >= known.timeline) return {};
   return {
       Code::kPrecondition,
       Msg("this server is on timeline {}, and the log is on {}: another server took over from it",
           {server.timeline, known.timeline}),
-      Msg("point postgres.dsn at it, or keep this one: --accept-new-database")};
+      Msg("point postgres.dsn at it, or bring all safe data here: kembarctl takeover. Only if this "
+          "one has all of it: --accept-new-database")};
 }
 
 }  // namespace kembar::agent
