@@ -255,6 +255,7 @@ class StatementWriter : Wording {
     if (recorded && recorded->left_at != 0 && recorded->start_us <= outage.end_us) {
       RETURN_IF_ERROR(ShortfallPart(*recorded));
     }
+    RETURN_IF_ERROR(takeover.AddParts(access_, *this, wish_, &out_, &facts_));
     RETURN_IF_ERROR(TendersParts(outage));
     return PresentPart();
   }

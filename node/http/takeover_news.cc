@@ -6,7 +6,9 @@
 
 #include "node/service/log.h"
 #include "node/view/stored_past.h"
+#include "replicator/base/join.h"
 #include "replicator/base/time.h"
+#include "replicator/health/gaps.h"
 #include "replicator/log/items.h"
 
 namespace kembar {
@@ -16,6 +18,9 @@ constexpr int64_t kTakeoverIsNewsUs = 30 * kDayUs;
 
 Status ReadTakeoverNews(const LogAccess& access, const std::string& only, TakeoverNews* news) {
   const Store& store = *access.sight.store;
+  Result<TakeoverBook> book = ReadTakeovers(store, access.log(), access.sight.scope.as_of);
+  news->read = book.status();
+  ASSIGN_OR_RETURN(news->book, std::move(book));
   ASSIGN_OR_RETURN(const auto found, FindTakeover(store, *access.node, access.log()));
   if (!found) return {};
   if (found->time_us < access.node->wall_us - kTakeoverIsNewsUs && !access.sight.others.empty())
@@ -38,6 +43,92 @@ Status ReadTakeoverNews(const LogAccess& access, const std::string& only, Takeov
   }
   return {};
 }
+
+using NewsFacts = nlohmann::ordered_json;
+
+// The words and the counts of a loss may tell of any package and any file, so they are details.
+struct BookParts {
+  const LogAccess& access;
+  const Wording& wording;
+  std::set<std::string> allowed = {};
+
+  bool Sees(const std::string& package) const {
+    return access.reader.SeesAll() || allowed.contains(package);
+  }
+  std::string Text(const Msg& message) const { return TextIn(wording.language, message); }
+
+  std::string Sentences(const RecordedLoss& loss, NewsFacts* list) const {
+    constexpr size_t kPackagesNamed = 100;
+    std::vector<std::string> packages(loss.packages.begin(), loss.packages.end());
+    std::erase_if(packages, [this](const std::string& one) { return !Sees(one); });
+    if (packages.empty() && !loss.packages.empty()) return {};
+    list->push_back({{"kind", loss.kind}, {"packages", packages}});
+    Msg text = Msg("Some data has not come back. The IT staff knows which.");
+    if (access.SeesDetails()) {
+      const auto count = [](const auto& known) { return known ? NewsFacts(*known) : NewsFacts(); };
+      list->back().update({{"what", loss.what},
+                           {"rows", count(loss.rows)},
+                           {"files", count(loss.files)},
+                           {"accepted_by", loss.accepted_by}});
+      const Msg what = Capitalised(Msg::Finished(loss.what)),
+                cost = RowsAndFilesMsg(loss.rows, loss.files);
+      text = (cost.empty() ? what : Msg("{}. That concerns {}", {what, cost})) + ".";
+      if (!loss.accepted_by.empty())
+        text += " " + Msg("{} has accepted this loss.", {WithPlainNames(loss.accepted_by)});
+    }
+    if (!packages.empty())
+      text += " " + Msg("The packages are: {}.", {SubjectsMsg(packages, kPackagesNamed)});
+    return Text(text);
+  }
+
+  StatementPart OfTakeover(const TakeoverRecord& takeover, NewsFacts* list) const {
+    StatementPart part{
+        .heading = wording.Say(Words("Takeover by {} at {}"),
+                               {SiteName(takeover.site), wording.DatedMoment(takeover.time_us)})};
+    const int64_t until_us = takeover.until_us.value_or(0);
+    if (takeover.until_us) {
+      part.facts.emplace_back(
+          wording.Say(Words("Data brought until")),
+          until_us == 0 ? wording.Say(Words("not known")) : wording.DatedMoment(until_us));
+    }
+    if (access.SeesDetails())
+      part.facts.emplace_back(wording.Say(Words("Decided by")), WithPlainNames(takeover.by));
+    NewsFacts losses = NewsFacts::array();
+    for (const RecordedLoss& loss : takeover.losses)
+      part.paragraphs.push_back(Sentences(loss, &losses));
+    list->push_back({{"site", takeover.site},
+                     {"time", JsonTime(takeover.time_us)},
+                     {"safe_until", until_us == 0 ? NewsFacts() : NewsFacts(JsonTime(until_us))},
+                     {"losses", std::move(losses)}});
+    return part;
+  }
+
+  StatementPart OfLate(const TakeoverBook& book, NewsFacts* list) const {
+    StatementPart part{
+        .heading = wording.Say(Words("Data that came too late")),
+        .columns = {wording.Say(Words("Package")), wording.Say(Words("What came too late"))}};
+    if (access.SeesDetails()) part.columns.push_back(wording.Say(Words("Stored in")));
+    for (const auto& [package, late] : book.Late()) {
+      if (!Sees(package)) continue;
+      part.rows.push_back(
+          {package == kNoPackage ? wording.Say(Words("Outside the packages")) : package,
+           Text(RowsAndFilesMsg(late.rows, late.files))});
+      list->push_back({{"package", package}, {"rows", late.rows}, {"files", late.files}});
+      if (!access.SeesDetails()) continue;
+      part.rows.back().push_back(Join(std::vector(late.where.begin(), late.where.end()), ", "));
+      list->back().update({{"names", late.names}, {"where", late.where}});
+    }
+    if (!part.rows.empty()) {
+      part.paragraphs = {wording.Say(
+          Words("This data came too late for a takeover. Kembar has not entered it into SPSE. "
+                "The committee decides about it."))};
+    }
+    for (const Msg& sentence : book.Unexamined())
+      part.paragraphs.push_back(Text(
+          access.SeesDetails() ? sentence : Msg("A part of the old server was not examined.")));
+    return part;
+  }
+};
 
 }  // namespace
 
@@ -77,8 +168,8 @@ Result<Shortfall> ShortfallOf(const LogAccess& access, const Outage& outage,
 // The page must come up on a bad day, so it says what it does not know.
 TakeoverNews TakeoverNews::Of(const LogAccess& access, const std::string& only) {
   TakeoverNews news;
-  if (const Status read = ReadTakeoverNews(access, only, &news); !read.ok()) {
-    LogWarning("takeover_unknown log={} error=\"{}\"", access.log(), read.ToString());
+  if (const Status all = ReadTakeoverNews(access, only, &news); !all.ok()) {
+    LogWarning("takeover_unknown log={} error=\"{}\"", access.log(), all.ToString());
     news.unsure = true;
   }
   return news;
@@ -101,12 +192,49 @@ std::string TakeoverNews::SendAgain(const Wording& wording) const {
 }
 
 std::string TakeoverNews::AboutPackage(const Wording& wording, const PackageInfo& package) const {
-  if (!found) return {};
-  std::string text = Headline(wording) + " " + SendAgain(wording);
+  std::vector<std::string> said;
+  if (found) said = {Headline(wording), SendAgain(wording)};
   if (MayLack(package))
-    text +=
-        " " + wording.Say(Words("A file may have been lost in the takeover. Ask the IT staff."));
-  return text;
+    said.push_back(
+        wording.Say(Words("A file may have been lost in the takeover. Ask the IT staff.")));
+  const auto names_it = [&package](const RecordedLoss& one) {
+    return one.packages.contains(package.package);
+  };
+  for (const auto& [stopped_at, takeover] : book.takeovers) {
+    if (std::ranges::none_of(takeover.losses, names_it)) continue;
+    said.push_back(
+        wording.Say(Words("The takeover of {} has not brought all data of this package."),
+                    {wording.DatedMoment(takeover.time_us)}));
+  }
+  if (const auto list = book.Late(); list.contains(package.package)) {
+    const LateEntry& late = list.at(package.package);
+    said.push_back(wording.Say(Words("{} of this package came too late for a takeover. Kembar has "
+                                     "not entered that into SPSE. The IT staff has it."),
+                               {TextIn(wording.language, RowsAndFilesMsg(late.rows, late.files))}));
+  }
+  return Join(said, " ");
+}
+
+Status TakeoverNews::AddParts(const LogAccess& access, const Wording& wording,
+                              const StatementWish& wish, Statement* statement,
+                              nlohmann::ordered_json* facts) const {
+  RETURN_IF_ERROR(read);
+  BookParts parts{access, wording};
+  if (!access.reader.SeesAll()) {
+    ASSIGN_OR_RETURN(const LogAccess::Seen seen, access.Tenders());
+    for (const TenderInfo* tender : seen.tenders) parts.allowed.insert(tender->package);
+  }
+  (*facts)["takeovers"] = NewsFacts::array();
+  (*facts)["late"] = NewsFacts::array();
+  for (const auto& [stopped_at, takeover] : book.takeovers) {
+    const int64_t began_us = takeover.until_us.value_or(takeover.time_us);
+    if (takeover.time_us < wish.from_us || (wish.to_us != 0 && began_us > wish.to_us)) continue;
+    if (takeover.until_us || !takeover.losses.empty())
+      statement->parts.push_back(parts.OfTakeover(takeover, &(*facts)["takeovers"]));
+  }
+  StatementPart late = parts.OfLate(book, &(*facts)["late"]);
+  if (!late.paragraphs.empty()) statement->parts.push_back(std::move(late));
+  return {};
 }
 
 }  // namespace kembar

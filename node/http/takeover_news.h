@@ -5,6 +5,7 @@
 // Thread-safety: each object belongs to one thread.
 #pragma once
 
+#include <nlohmann/json.hpp>
 #include <optional>
 #include <set>
 #include <string>
@@ -31,6 +32,13 @@ struct TakeoverNews {
   // Empty: there is no news.
   std::string AboutPackage(const Wording& wording, const PackageInfo& package) const;
 
+  // The parts of the statement of disturbance about all recorded takeovers between these times, and
+  // about the data that came too late. They never end. `facts` gets "takeovers" and "late".
+  Status AddParts(const LogAccess& access, const Wording& wording, const StatementWish& wish,
+                  Statement* statement, nlohmann::ordered_json* facts) const;
+
+  TakeoverBook book;
+  Status read;  // of the book
   std::optional<PastTakeover> found;
   // These packages may have lost a file that no row names. So their state does not show it.
   std::set<std::string> lacking;

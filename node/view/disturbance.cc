@@ -65,7 +65,12 @@ class OutageFinder {
     if (found_.empty()) return std::optional<Outage>();
     Outage outage = Latest();
     ASSIGN_OR_RETURN(const int64_t captured_us, CapturedUntil(store_, log_, outage.as_of));
-    if (outage.cause == OutageCause::kFailover) {
+    ASSIGN_OR_RETURN(const TakeoverBook book, ReadTakeovers(store_, log_, facts_.commit_index));
+    const auto next = book.takeovers.lower_bound(outage.left_at);
+    if (outage.cause == OutageCause::kFailover && next != book.takeovers.end() &&
+        next->second.until_us && *next->second.until_us <= outage.taken_over_us) {
+      outage.safe_until_us = *next->second.until_us;  // that of the takeover which has followed
+    } else if (outage.cause == OutageCause::kFailover) {
       outage.safe_until_us = EarlierMoment(outage.safe_until_us, captured_us);
     } else if (outage.cause != OutageCause::kIncident) {
       // Records prove nothing that the other site does not hold.
@@ -110,8 +115,14 @@ class OutageFinder {
   }
 
  private:
-  // The newest move that a takeover has signed, or else the first move to a named machine.
+  // The newest record of a takeover. Older releases have signed their move, or only named a
+  // machine.
   Result<std::optional<NotedMove>> MoveSince(uint64_t since) const {
+    ASSIGN_OR_RETURN(const TakeoverBook book, ReadTakeovers(store_, log_, facts_.commit_index));
+    if (book.takeovers.lower_bound(since) != book.takeovers.end()) {
+      const TakeoverRecord& last = book.takeovers.rbegin()->second;
+      return std::optional(NotedMove{{last.site, last.until_us}, last.time_us});
+    }
     std::set<uint64_t> moves;
     const ItemRange range{.package = kNoPackage,
                           .item_prefix = kWriterPrefix,
@@ -300,6 +311,16 @@ class OutageFinder {
 Result<std::optional<Outage>> FindLatestOutage(const Store& store, const NodeFacts& node,
                                                const std::string& log, int64_t since_us) {
   return OutageFinder(store, node, log, since_us).Run();
+}
+
+Result<TakeoverBook> ReadTakeovers(const Store& store, const std::string& log, uint64_t as_of) {
+  TakeoverBook book;
+  const ItemQuery query{.package = kNoPackage, .item_prefix = kTakeoverItems, .as_of = as_of};
+  RETURN_IF_ERROR(ForEachRecord(store, log, query, [&book](const Record& record) {
+    book.Take(record.item, record.payload, RecordTime(record), record.source);
+    return true;
+  }));
+  return book;
 }
 
 Result<std::optional<PastTakeover>> FindTakeover(const Store& store, const NodeFacts& node,

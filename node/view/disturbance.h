@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "replicator/health/alarms.h"
+#include "replicator/health/takeovers.h"
 #include "replicator/log/store.h"
 
 namespace kembar {
@@ -46,6 +47,8 @@ Result<std::optional<Outage>> FindLatestOutage(const Store& store, const NodeFac
 // The disturbance between two times that a person has given.
 Result<Outage> StatedOutage(const Store& store, const std::string& log, uint64_t commit_index,
                             int64_t start_us, int64_t end_us);
+
+Result<TakeoverBook> ReadTakeovers(const Store& store, const std::string& log, uint64_t as_of);
 
 // A takeover that may have left data behind.
 struct PastTakeover {

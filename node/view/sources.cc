@@ -11,6 +11,7 @@
 #include "replicator/health/gaps.h"
 #include "replicator/health/incident_alarms.h"
 #include "replicator/health/reports.h"
+#include "replicator/health/takeovers.h"
 #include "replicator/log/control.h"
 #include "replicator/log/items.h"
 #include "replicator/log/record_time.h"
@@ -110,6 +111,18 @@ void TakeExclusions(const Record& record, std::map<std::string, Alarm>* notes) {
   notes->erase(source);
   if (notes->size() >= kCapturesMax) return;
   if (auto note = ExclusionNote(record.payload, source)) (*notes)[source] = *std::move(note);
+}
+
+// A quarantine has a warning of its own.
+void TakeLateFind(const Record& record,
+                  std::map<std::string, std::pair<std::string, uint64_t>>* late) {
+  TakeoverBook book;
+  book.Take(record.item, record.payload, RecordTime(record), record.source);
+  for (const auto& [item, find] : book.finds) {
+    late->erase(item);
+    if (find.source != kQuarantineFind && find.Amount() > 0 && late->size() < kCapturesMax)
+      (*late)[item] = {Shortened(find.site), find.Amount()};
+  }
 }
 
 void TakeArchive(const Record& record, std::map<std::string, ArchiveReport>* archives) {
@@ -231,6 +244,7 @@ void Sources::Take(const Record& record, Log* state) const {
   if (record.item.starts_with(kAcknowledgedPrefix)) return TakeAcknowledgement(record, state);
   if (record.item.starts_with(kReadinessPrefix)) return TakeReadiness(record, &state->drills);
   if (record.item.starts_with(kOfficePrefix)) return TakeExclusions(record, &state->excluded);
+  if (record.item.starts_with(kTakeoverItems)) return TakeLateFind(record, &state->late);
   if (record.item.starts_with(kArchivePrefix)) return TakeArchive(record, &state->archives);
   if (record.item.starts_with(kStandbyPrefix) ||
       record.item.starts_with(std::string(kRetiredPrefix) + kStandbyPrefix)) {
@@ -337,6 +351,10 @@ Status Sources::Describe(const std::string& log, LogFacts* facts, StatusTime now
 Status Sources::AddAcknowledged(const std::string& log, const Log& state, LogFacts* facts) const {
   facts->incidents = IncidentAlarms(state.incidents);
   facts->accepted = state.accepted;
+  for (const auto& [item, find] : state.late) {
+    const bool is_site = facts->control.config.Find(find.first) != nullptr;
+    if (node_ == (is_site ? find.first : facts->control.primary)) facts->late += find.second;
+  }
   for (const auto& [key, index] : state.acknowledged) facts->acknowledged.insert(key);
   for (const EpochEntry& loss : facts->history.LatestLosses()) {
     const std::string key = LossKey(loss.epoch);

@@ -82,7 +82,8 @@ class Sources final : public Fold {
     Applied applied;
     std::map<std::string, Source> sources;
     std::map<std::string, Standby> standbys;
-    std::map<std::string, Alarm> excluded;  // by source
+    std::map<std::string, Alarm> excluded;                         // by source
+    std::map<std::string, std::pair<std::string, uint64_t>> late;  // by item: site and amount
     DrillsSeen drills;
     DrillBook drill_book;
     std::map<std::string, ArchiveReport> archives;

@@ -188,10 +188,12 @@ class AlarmJudge {
     RaiseAll(log.incidents);
     RaiseAll(log.releases);
     RaiseAll(log.signing.alarms);
-    if (log.quarantines > 0) {
+    if (log.quarantines > 0 || log.late > 0) {
       // Each data directory counts its quarantine sets from the beginning.
-      const std::string sets = std::to_string(log.quarantines);
-      RaiseUntilAcknowledged(log, Condition::kQuarantine, sets, facts_.node_uuid + "/" + sets);
+      std::string occasion = facts_.node_uuid + "/" + std::to_string(log.quarantines);
+      if (log.late > 0) occasion += "-" + std::to_string(log.late);
+      RaiseUntilAcknowledged(log, Condition::kQuarantine,
+                             std::to_string(std::max<uint64_t>(log.quarantines, 1)), occasion);
     }
     if (const std::optional<LostEnd>& end = log.lost_end) {
       RaiseUntilAcknowledged(log, end->settled ? Condition::kEndWasLost : Condition::kEndLost,

@@ -90,6 +90,8 @@ struct LogFacts : ReplicaStatus {
   std::optional<uint64_t> indexed_to = {};
   // While its packs are read for the index of chunks: how much of that is done.
   std::optional<uint64_t> packs_read_percent = {};
+  // How many rows and files came too late for a takeover, in the old places of this site.
+  uint64_t late = 0;
 };
 
 // The bucket in which a node keeps its packs.

@@ -1,0 +1,175 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "replicator/health/takeovers.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "replicator/base/json.h"
+#include "replicator/base/time.h"
+#include "replicator/schema/authors.h"
+#include "replicator/text/texts.h"
+
+namespace kembar {
+namespace {
+
+using BookJson = nlohmann::json;
+
+constexpr size_t kLateNamesMax = 20, kLatePackagesWithNames = 200;
+
+std::string DumpForBook(const BookJson& json) {
+  return json.dump(-1, ' ', false, BookJson::error_handler_t::replace);
+}
+
+RecordedLoss RecordedLossIn(const BookJson& json) {
+  const auto count = [&json](const char* key) {
+    return json.at(key).is_number_unsigned() ? std::optional(json.at(key).get<uint64_t>())
+                                             : std::nullopt;
+  };
+  return {json.value("kind", ""),
+          json.value("what", ""),
+          count("rows"),
+          count("files"),
+          json.at("packages").get<std::set<std::string>>(),
+          json.value("accepted_by", "")};
+}
+
+uint64_t CountInBook(const BookJson& json, const char* key) {
+  return json.at(key).get_ref<const BookJson::number_unsigned_t&>();
+}
+
+TakeoverRecord TakeoverRecordIn(const BookJson& json) {
+  TakeoverRecord record{CountInBook(json, "stopped_at"), json.value("site", ""),
+                        json.value("from", ""), CountInBook(json, "as_of")};
+  const Result<int64_t> until_us = ParseTime(json.value("until", ""));
+  if (json.contains("until")) record.until_us = until_us.ok() ? *until_us : 0;
+  for (const BookJson& loss : json.at("losses")) record.losses.push_back(RecordedLossIn(loss));
+  return record;
+}
+
+LateFind LateFindIn(const BookJson& json) {
+  LateFind find{CountInBook(json, "parted_at"), json.value("source", ""),
+                json.value("site", ""),         json.value("where", ""),
+                json.value("given_up", false),  json.value("unexamined", "")};
+  for (const BookJson& one : json.at("packages")) {
+    find.packages[one.value("package", "")] = {CountInBook(one, "rows"), CountInBook(one, "files"),
+                                               one.at("names").get<std::vector<std::string>>()};
+  }
+  return find;
+}
+
+}  // namespace
+
+std::string TakeoverRecord::Item() const {
+  return kTakeoverItems + std::to_string(stopped_at) + "/record";
+}
+
+std::string TakeoverRecord::Encode() const {
+  const auto count = [](const auto& known) { return known ? BookJson(*known) : BookJson(); };
+  BookJson json = {{"stopped_at", stopped_at},
+                   {"site", site},
+                   {"from", from},
+                   {"as_of", as_of},
+                   {"losses", BookJson::array()}};
+  if (until_us) json["until"] = *until_us == 0 ? "" : JsonTime(*until_us);
+  for (const RecordedLoss& loss : losses) {
+    json["losses"].push_back({{"kind", loss.kind},
+                              {"what", loss.what},
+                              {"rows", count(loss.rows)},
+                              {"files", count(loss.files)},
+                              {"packages", loss.packages},
+                              {"accepted_by", loss.accepted_by}});
+  }
+  return DumpForBook(json);
+}
+
+void LateFind::Add(const std::string& package, bool is_file, const std::string& name) {
+  LatePackage& late = packages[package];
+  ++(is_file ? late.files : late.rows);
+  if (late.names.size() < kLateNamesMax && packages.size() <= kLatePackagesWithNames)
+    late.names.push_back(name);
+}
+
+uint64_t LateFind::Amount() const {
+  uint64_t amount = 0;
+  for (const auto& [package, late] : packages) amount += late.rows + late.files;
+  return amount;
+}
+
+std::string LateFind::Item() const {
+  return kTakeoverItems + std::to_string(parted_at) + "/" + source + "/late";
+}
+
+std::string LateFind::Encode() const {
+  BookJson json = {{"parted_at", parted_at},
+                   {"source", source},
+                   {"site", site},
+                   {"where", where},
+                   {"given_up", given_up},
+                   {"unexamined", unexamined},
+                   {"packages", BookJson::array()}};
+  for (const auto& [package, late] : packages) {
+    json["packages"].push_back(
+        {{"package", package}, {"rows", late.rows}, {"files", late.files}, {"names", late.names}});
+  }
+  return DumpForBook(json);
+}
+
+void TakeoverBook::Take(std::string_view item, std::string_view payload, int64_t time_us,
+                        std::string_view source) {
+  if ((AuthorOf(source) & (kByPerson | kByImportedPerson)) == 0) return;
+  try {
+    if (item.ends_with("/late")) finds[std::string(item)] = LateFindIn(ParseJson(payload));
+    if (!item.ends_with("/record")) return;
+    TakeoverRecord record = TakeoverRecordIn(ParseJson(payload));
+    record.by = AuthorName(source);
+    record.time_us = time_us;
+    const uint64_t key = record.stopped_at;
+    takeovers[key] = std::move(record);
+  } catch (const BookJson::exception&) {
+    finds[std::string(item)] = {.where = std::string(item),
+                                .unexamined = Msg("its record cannot be read").English()};
+  }
+}
+
+std::map<std::string, LateEntry> TakeoverBook::Late() const {
+  std::map<std::string, LateEntry> list;
+  for (const bool of_quarantine : {false, true}) {
+    for (const auto& [item, find] : finds) {
+      if ((find.source == kQuarantineFind) != of_quarantine) continue;
+      for (const auto& [package, late] : find.packages) {
+        LateEntry& entry = list[package];
+        const uint64_t rows = of_quarantine && entry.rows > 0 ? 0 : late.rows;
+        const uint64_t files = of_quarantine && entry.files > 0 ? 0 : late.files;
+        if (rows + files == 0) continue;
+        entry.rows += rows;
+        entry.files += files;
+        for (const std::string& name : late.names) {
+          if (std::ranges::count(entry.names, name) == 0) entry.names.push_back(name);
+        }
+        entry.where.insert(find.where);
+      }
+    }
+  }
+  return list;
+}
+
+std::vector<Msg> TakeoverBook::Unexamined() const {
+  std::vector<Msg> sentences;
+  for (const auto& [item, find] : finds) {
+    if (find.unexamined.empty()) continue;
+    sentences.push_back(Msg("{} was not examined for late data: {}.",
+                            {find.where, Msg::Finished(find.unexamined)}));
+  }
+  return sentences;
+}
+
+Msg RowsAndFilesMsg(std::optional<uint64_t> rows, std::optional<uint64_t> files) {
+  if (rows == 0U && files == 0U) return {};
+  const Msg of_rows =
+      rows ? Msg("{} {row|rows}", {CountMsg(*rows)}) : Msg("an unknown number of rows");
+  const Msg of_files =
+      files ? Msg("{} {file|files}", {CountMsg(*files)}) : Msg("an unknown number of files");
+  return rows == 0U ? of_files : files == 0U ? of_rows : Msg("{} and {}", {of_rows, of_files});
+}
+
+}  // namespace kembar

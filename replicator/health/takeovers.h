@@ -1,0 +1,94 @@
+// SPDX-License-Identifier: Apache-2.0
+// takeovers.h — what a log keeps of each takeover, and of the data that came too late for it
+// (docs/internals/formats.md). The status, the pages, the statements and `quarantine list` all read
+// it with the one fold here.
+//
+// Pure. The fold accepts any bytes, and skips unknown keys.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "replicator/base/msg.h"
+
+namespace kembar {
+
+// Every release lets only an administrator write there, and takes these items for no data.
+inline constexpr char kTakeoverItems[] = "writer/takeover/";
+
+struct RecordedLoss {
+  std::string kind;                             // as in the key `losses` of a restore
+  std::string what;                             // in English, without the counts
+  std::optional<uint64_t> rows = 0, files = 0;  // unset: they could not be counted
+  std::set<std::string> packages = {};
+  std::string accepted_by = {};  // empty: it needed no consent
+  bool operator==(const RecordedLoss&) const = default;
+};
+
+struct TakeoverRecord {
+  uint64_t stopped_at = 0;  // the last record when the old agents had stopped. It names the item
+  std::string site = {};    // SPSE runs there since
+  std::string from = {};    // empty: the primary site has stayed the same
+  uint64_t as_of = 0;       // the restored record
+  // It has all data up to this moment. 0: nobody knows the moment. Unset: up to the very end.
+  std::optional<int64_t> until_us = {};
+  std::vector<RecordedLoss> losses = {};
+  // These two are those of its record.
+  std::string by = {};
+  int64_t time_us = 0;
+
+  std::string Item() const;
+  std::string Encode() const;
+};
+
+struct LatePackage {
+  uint64_t rows = 0, files = 0;
+  std::vector<std::string> names = {};  // of the first ones: "TABLE/KEY", or an encoded path
+  bool operator==(const LatePackage&) const = default;
+};
+
+// What one database, folder or quarantine holds beyond the log.
+struct LateFind {
+  uint64_t parted_at = 0;       // the last record that the place and the log share
+  std::string source = {};      // or kQuarantineFind
+  std::string site = {};        // its people are warned; empty: those of the primary site
+  std::string where = {};       // the data lies there now
+  bool given_up = false;        // a takeover has begun to replace it, so this is the last look
+  std::string unexamined = {};  // why it could not be compared; empty: it was
+  std::map<std::string, LatePackage> packages = {};
+
+  void Add(const std::string& package, bool is_file, const std::string& name);
+  uint64_t Amount() const;
+  std::string Item() const;
+  std::string Encode() const;
+  bool operator==(const LateFind&) const = default;
+};
+inline constexpr char kQuarantineFind[] = "quarantine";
+
+struct LateEntry : LatePackage {
+  std::set<std::string> where = {};
+};
+
+struct TakeoverBook {
+  // Takes a put. Only what a person has appended counts.
+  void Take(std::string_view item, std::string_view payload, int64_t time_us,
+            std::string_view source);
+  // The one list of what came too late, by package. A quarantine holds a part of what the old
+  // server holds, so it counts only where no database or folder has shown anything.
+  std::map<std::string, LateEntry> Late() const;
+  // One sentence for each place that could not be compared.
+  std::vector<Msg> Unexamined() const;
+
+  std::map<uint64_t, TakeoverRecord> takeovers;  // by stopped_at
+  std::map<std::string, LateFind> finds;         // by item
+};
+
+// "3 rows and 1 file"; empty: there is none of either. An unset count is not known.
+Msg RowsAndFilesMsg(std::optional<uint64_t> rows, std::optional<uint64_t> files);
+
+}  // namespace kembar

@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: Apache-2.0
+// takeovers_test.cc — the fold of the records of takeovers, and of what came too late.
+#include "replicator/health/takeovers.h"
+
+#include <gtest/gtest.h>
+
+namespace kembar {
+namespace {
+
+constexpr char kFrozenTakeover[] =
+    R"({"as_of":7,"from":"tebo","losses":[{"accepted_by":"siti","files":0,"kind":"unknown-values",)"
+    R"("packages":["paket/1"],"rows":null,"what":"prices"}],)"
+    R"("site":"jambi","stopped_at":9,"until":""})";
+constexpr char kFrozenFind[] =
+    R"({"given_up":true,"packages":[{"files":0,"names":["public.bid/7"],)"
+    R"("package":"paket/1","rows":1}],)"
+    R"("parted_at":12,"site":"tebo","source":"postgres/spse","unexamined":"","where":"lpse:epns"})";
+
+TEST(TakeoverBookTest, ReadsAndWritesTheFrozenItems) {
+  TakeoverBook book;
+  book.Take("writer/takeover/9/record", kFrozenTakeover, 5, "kembarctl/siti");
+  book.Take("writer/takeover/12/postgres/spse/late", kFrozenFind, 6, "kembarctl/siti");
+  const TakeoverRecord& record = book.takeovers.at(9);
+  EXPECT_EQ(record.Item(), "writer/takeover/9/record");
+  EXPECT_EQ(record.Encode(), kFrozenTakeover);
+  EXPECT_EQ(record.by, "siti");
+  EXPECT_EQ(record.until_us, 0);
+  ASSERT_EQ(book.finds.size(), 1U);
+  EXPECT_EQ(book.finds.begin()->second.Item(), book.finds.begin()->first);
+  EXPECT_EQ(book.finds.begin()->second.Encode(), kFrozenFind);
+}
+
+TEST(TakeoverBookTest, OnlyAPersonCountsAndWhatCannotBeReadIsSaid) {
+  TakeoverBook book;
+  book.Take("writer/takeover/9/record", kFrozenTakeover, 5, "agent/takeover/9");
+  EXPECT_TRUE(book.takeovers.empty());
+  for (const char* payload :
+       {"", "[]", R"({"parted_at":-1})", R"({"parted_at":1,"packages":[3]})"}) {
+    book = {};
+    book.Take("writer/takeover/9/x/late", payload, 5, "kembarctl/siti");
+    EXPECT_EQ(book.Unexamined().size(), 1U) << payload;
+  }
+}
+
+TEST(TakeoverBookTest, AQuarantineAddsOnlyWhatNoOldPlaceHasShown) {
+  LateFind database{12, "postgres/spse", "tebo", "epns"},
+      aside{8, kQuarantineFind, "tebo", "aside"};
+  database.Add("paket/1", /*is_file=*/false, "public.bid/7");
+  aside.Add("paket/1", /*is_file=*/false, "public.bid/7");
+  aside.Add("paket/2", /*is_file=*/true, "bid.pdf");
+  const auto list = TakeoverBook{{}, {{"a", aside}, {"b", database}}}.Late();
+  EXPECT_EQ(list.at("paket/1").rows, 1U);
+  EXPECT_EQ(list.at("paket/1").where, std::set<std::string>{"epns"});
+  EXPECT_EQ(list.at("paket/2").files, 1U);
+}
+
+}  // namespace
+}  // namespace kembar
