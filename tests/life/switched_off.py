@@ -3,12 +3,8 @@
 
 Who mends one deletes its entry, and moves its plan to found/.
 """
-import dataclasses
 
-OFF = {
-    # A resumed way home does not bring what SPSE has accepted meanwhile.
-    "work_during_the_way_home": lambda plan: dataclasses.replace(plan, works_on=False),
-}
+OFF = {}
 
 
 def switch_off(plan):

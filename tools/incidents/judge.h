@@ -115,8 +115,8 @@ class Judge {
 
   std::string claim_id_;  // of the writer
   int64_t moved_us_ = 0;  // when it took the source
-  int64_t newest_file_ns_ =
-      0;                 // the latest modification of a file, apart from those being compared
+  // The latest modification of a file, apart from those that are being compared.
+  int64_t newest_file_ns_ = 0;
   std::string marker_;   // the payload that has ended the database's last step
   bool claims_ = false;  // this batch has a claim, so its marker only repeats the last one
 

@@ -13,7 +13,7 @@
 #include "tools/documents/tree.h"
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/losses.h"
-#include "tools/switching/quarantine.h"
+#include "tools/switching/late_list.h"
 
 namespace kembar::admin {
 namespace {
@@ -23,6 +23,8 @@ Result<Answer> RunQuarantineList(Context* context, const QuarantineOptions& opti
   // If there is no primary, compare with the node that has the longest log.
   ASSIGN_OR_RETURN(const std::shared_ptr<client::NodeStubs> node, context->handle.Reader());
   ASSIGN_OR_RETURN(const NewestItems items, JudgeQuarantine(context->handle, asides, node.get()));
+  ASSIGN_OR_RETURN(TakeoverBook book, ReadTakeoverBook(context->handle));
+  for (const LateFind& find : FindsOfQuarantines(asides, items)) book.finds[find.Item()] = find;
   Json list = Json::array();
   for (const SetAside& aside : asides) {
     std::map<Standing, uint64_t> records;
@@ -50,7 +52,7 @@ Result<Answer> RunQuarantineList(Context* context, const QuarantineOptions& opti
           {Rows(
                "SITE {node} | ID {id} | SINCE {time:time} | RECORDS {records} | RESUBMITTED "
                "{resubmitted} | SUPERSEDED {superseded} | MISSING {missing} | PACKAGES {packages}"),
-           Line("{:size} in quarantine")})};
+           Line("{:size} in quarantine"), Fixed(LateText(book, options.package))})};
 }
 
 Result<Answer> RunQuarantineShow(Context* context, const QuarantineOptions& options) {
@@ -76,6 +78,7 @@ Result<Answer> RunQuarantineExport(Context* context, const QuarantineOptions& op
 
 Result<Answer> RunResubmit(Context* context, const QuarantineOptions& options) {
   ASSIGN_OR_RETURN(const Resubmitted done, Resubmit(context->handle, options));
+  if (!done.missing.empty()) RecordQuarantines(context->handle, options.node);
   return Answer{
       {{"resubmitted", done.appended},
        {"already_present", done.present},
@@ -108,7 +111,7 @@ void AddQuarantineCommands(CommandLine* line) {
         .Option("--id", &o->id, Msg("The quarantine's number there (default: all)"))
         .Option("--package", &o->package, Msg("Only records of this package"));
   };
-  add("list", Words("List the quarantines, and how much of them is in the log again"),
+  add("list", Words("List the quarantines, and the data that came too late for a takeover"),
       RunQuarantineList);
   add("show", Words("List the records, with package and origin"), RunQuarantineShow);
   add("export", Words("Print the records with their contents, as JSON lines"), RunQuarantineExport);

@@ -6,6 +6,7 @@
 #include "replicator/health/conditions.h"
 #include "tools/kembarctl/setup.h"
 #include "tools/switching/handover.h"
+#include "tools/switching/late_list.h"
 #include "tools/takeover/leave.h"
 
 namespace kembar::admin {
@@ -50,7 +51,9 @@ Result<Answer> RunSourceMove(Context* context, const SourceMoveOptions& options)
   for (const std::string& agent : waiting) {
     Note(Msg("An agent on {} waits, and may take it at once.", {agent}));
   }
-  Note(Msg("The log then becomes equal to what the next agent reads. Its history stays."));
+  Note(
+      Msg("This copies nothing to the new place. If it lacks safe data, an incident opens. To "
+          "bring the data there, use kembarctl takeover."));
   RETURN_IF_ERROR(
       context->terminal.Confirm(Msg("Type the name of the source to move it:"), options.source));
   RETURN_IF_ERROR(MoveSource(context->handle, options.source, options.host));
@@ -71,13 +74,15 @@ Result<Answer> RunSourceResume(Context* context, const SourceMoveOptions& option
 }
 
 Result<Answer> RunSourceLeave(Context* context, const SourceMoveOptions& options) {
-  ASSIGN_OR_RETURN(const Left left, LeaveSources(context->handle, options.config_dir));
+  ASSIGN_OR_RETURN(const Left left,
+                   LeaveSources(context->handle, options.config_dir, context->globals.here));
   const auto json = [](const SourceElsewhere& one) -> Json {
     return {{"source", one.source}, {"host", one.host}};
   };
   return Answer{
       {{"sources", ListOf(left.sources, json)}, {"slot", OrNull(!left.slot.empty(), left.slot)}},
-      Line("This server has no agent any more. It goes on as a mirror.")};
+      Stack({Fixed(LateText(left.late)),
+             Line("This server has no agent any more. It goes on as a mirror.")})};
 }
 
 }  // namespace

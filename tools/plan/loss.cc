@@ -52,6 +52,8 @@ constexpr auto PolicyTable() {
       {kDamagedRecords, "damaged-records", {kAsk,  kAsk,    kNote,   kNote,   kNote}},
       {kAbsentContents, "absent-contents", {kAsk,  kAsk,    kNote,   kNote,   kNote}},
       {kSilentAgent,    "silent-agent",    {kAsk,  kAsk,    kNote,   kNote,   kNote}},
+      {kStillWorks,     "still-works",     {kAsk,  kAsk,    kNote,   kNote,   kNote}},
+      {kChangedTarget,  "changed-target",  {kAsk,  kAsk,    kNote,   kNote,   kNote}},
       {kRowsDiffer,     "rows-differ",     {kAsk,  kAsk,    kRefuse, kRefuse, kRefuse}},
       {kFilesDiffer,    "files-differ",    {kAsk,  kAsk,    kRefuse, kRefuse, kRefuse}}});
   // clang-format on
@@ -146,13 +148,8 @@ std::string FirstNames(const std::set<std::string>& names) {
 
 Msg CostMsg(const Cost& cost) {
   const size_t named = cost.files == 0U ? 5 : 20;  // people must ask for files again
-  const Msg rows =
-      cost.rows ? Msg("{} {row|rows}", {CountMsg(*cost.rows)}) : Msg("an unknown number of rows");
-  const Msg files = cost.files ? Msg("{} {file|files}", {CountMsg(*cost.files)})
-                               : Msg("an unknown number of files");
-  if (cost.rows == 0U && cost.files == 0U) return {};
-  Msg both = cost.rows == 0U ? files : cost.files == 0U ? rows : Msg("{} and {}", {rows, files});
-  if (cost.packages.empty()) return both;
+  Msg both = RowsAndFilesMsg(cost.rows, cost.files);
+  if (both.empty() || cost.packages.empty()) return both;
   return Msg("{}, in {} {package|packages} ({})",
              {both, CountMsg(cost.packages.size()),
               SubjectsMsg({cost.packages.begin(), cost.packages.end()}, named)});
@@ -182,6 +179,17 @@ Msg LossesText(const Losses& losses) {
       text += Msg("hint: {}", {hint}) + "\n";
   }
   return text;
+}
+
+std::vector<RecordedLoss> LossesToRecord(const Losses& losses, const std::string& person) {
+  std::vector<RecordedLoss> recorded;
+  for (const Loss& loss : losses) {
+    const bool asked = PolicyOf(loss.kind, Restoring::kTakeover) == Policy::kAsk;
+    if (IsOfTarget(loss.kind) && !asked) continue;
+    recorded.push_back({std::string(PolicyRowOf(loss.kind).id), loss.what.English(), loss.cost.rows,
+                        loss.cost.files, loss.cost.packages, asked ? person : ""});
+  }
+  return recorded;
 }
 
 Json LossesJson(const Losses& losses) {

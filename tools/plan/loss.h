@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "node/service/finding.h"
+#include "replicator/health/takeovers.h"
 #include "tools/json/json.h"
 
 namespace kembar::admin {
@@ -46,6 +47,9 @@ enum class LossKind : uint8_t {
   kDamagedRecords,
   kAbsentContents,
   kSilentAgent,
+  // The gate of a takeover shows these.
+  kStillWorks,
+  kChangedTarget,
   // Only the result shows these (outcome.h).
   kRowsDiffer,
   kFilesDiffer,
@@ -110,6 +114,9 @@ Status LossError(const Loss& loss);
 Msg LossText(const Loss& loss);
 // A heading and one line for each loss; empty: there is none.
 Msg LossesText(const Losses& losses);
+
+// For the record of a takeover by `person`. The settings of its server are no loss of data.
+std::vector<RecordedLoss> LossesToRecord(const Losses& losses, const std::string& person);
 
 Json LossesJson(const Losses& losses);
 // Throws Json::exception. A kind that this release does not know becomes kNotKnown.

@@ -78,6 +78,7 @@ Status FollowRows(PlanPast* past, client::Needs needs, const Transit& transit,
     if (chosen == nullptr) {
       referenced.dangling.push_back(
           {need.package, documents::PathOfItem(item), Msg("the log never had it")});
+      referenced.stated_of_dangling[documents::PathOfItem(item)] = need.stated;
       continue;
     }
     documents::PlacedDocument placed = PlacedOf(*chosen);

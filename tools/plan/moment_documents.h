@@ -4,6 +4,7 @@
 // Pure, apart from what the log answers.
 #pragma once
 
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -39,6 +40,7 @@ struct Referenced {
   // Documents without any version in the log, and numbers that lead to no document. The path of
   // such a number is "attachment/TABLE/NUMBER".
   std::vector<documents::Trouble> dangling = {};
+  std::map<std::string, std::vector<StatedFile>> stated_of_dangling = {};  // by path
   // Documents whose size or hash is not what the application states. They are restored as they are.
   std::vector<documents::Trouble> differing = {};
   // The packages whose rows lead to a document, by the id of its item.

@@ -54,10 +54,27 @@ Losses UnplannedFiles(const std::vector<documents::Trouble>& troubles, const Fil
            files.paths, files.cost, Msg("remove the cause, and type the command again")}};
 }
 
+void ForgetStayingFiles(const FilesCopy& copy, Losses* losses) {
+  const auto loss = std::ranges::find(*losses, LossKind::kMissingFiles, &Loss::kind);
+  if (loss == losses->end() || copy.staying.empty()) return;
+  for (const std::string& path : copy.staying) loss->subjects.erase(JsonPath(path));
+  NamedFiles left;
+  for (const documents::Trouble& one : copy.found.referenced.dangling) {
+    if (!copy.staying.contains(one.path))
+      left.Add(one.package, JsonPath(one.path), copy.found.referenced);
+  }
+  // Files may lack for other reasons, and their packages cannot be told apart any more.
+  if (left.paths == loss->subjects) loss->cost = left.cost;
+  loss->cost.files = loss->subjects.size();
+  loss->what = Msg("the log lacks these needed files: {}", {FirstNames(loss->subjects)});
+  if (loss->subjects.empty()) losses->erase(loss);
+}
+
 bool IsForeseen(const Loss& loss, const Losses& shown, bool refused) {
   using enum LossKind;
   const auto has = [&shown](LossKind kind) { return FindLoss(shown, kind) != nullptr; };
   if (IsCovered(loss, shown)) return true;
+  if (loss.kind == kChangedTarget) return false;
   if (loss.kind == kFilesDiffer) return has(kAbsentContents);
   return has(kDamagedRecords) ||
          (refused && (has(kOlderServer) || has(kFormerServer) || has(kExtension)));

@@ -21,4 +21,7 @@ Losses UnplannedFiles(const std::vector<documents::Trouble>& troubles, const Fil
 // not be counted explains what follows from it. `refused`: the server has refused parts.
 bool IsForeseen(const Loss& loss, const Losses& shown, bool refused);
 
+// Takes the files that the target has kept out of the loss of missing files.
+void ForgetStayingFiles(const FilesCopy& copy, Losses* losses);
+
 }  // namespace kembar::admin

@@ -41,6 +41,7 @@ struct FilesCopy {
   std::vector<std::string> sources = {};
   capture::DocumentsOffice office = {};  // of the first source
   std::string usual_owner = {};  // he has the most files, apart from root; empty: none is known
+  std::set<std::string> staying = {};  // needed files that the log lacks, and the target has
 };
 
 struct RestorePlan {

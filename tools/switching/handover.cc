@@ -43,6 +43,7 @@ struct AwaitedAgent {
   bool waiting = false;
   uint64_t order = 0;
   uint64_t left = UINT64_MAX;
+  int timeouts = 1;  // how many of them it may take without progress
   client::Deadline give_up = client::Deadline::Never();
 };
 
@@ -77,7 +78,8 @@ void TakeReply(const client::LogHandle& handle, WriterItem what, AwaitedAgent* a
     agent->waiting = false;
   } else if (heard && reply.left < agent->left) {
     agent->left = reply.left;
-    agent->give_up = client::Deadline::After(std::max(handle.timeout(), kAgentAnswerWait));
+    agent->give_up =
+        client::Deadline::After(std::max(agent->timeouts * handle.timeout(), kAgentAnswerWait));
   } else if (agent->give_up.expired()) {
     agent->waiting = false;
     agent->result.why_not =
@@ -131,17 +133,9 @@ std::vector<AwaitedSource> ResultsOf(const std::list<AwaitedAgent>& agents) {
   return results;
 }
 
-}  // namespace
-
-Result<std::vector<AwaitedSource>> AwaitSources(const client::LogHandle& handle) {
-  ASSIGN_OR_RETURN(std::list<AwaitedAgent> agents, LivingAgents(handle));
-  RETURN_IF_ERROR(FlushAgents(handle, &agents));
-  return ResultsOf(agents);
-}
-
-Result<std::vector<AwaitedSource>> StopSources(const client::LogHandle& handle,
-                                               const std::set<std::string>& lost) {
-  ASSIGN_OR_RETURN(std::list<AwaitedAgent> agents, LivingAgents(handle));
+Result<std::vector<AwaitedSource>> StopAgents(const client::LogHandle& handle,
+                                              std::list<AwaitedAgent> agents,
+                                              const std::set<std::string>& lost) {
   const auto is_lost = [&lost](const AwaitedAgent& one) {
     return lost.contains(one.result.source);
   };
@@ -155,11 +149,40 @@ Result<std::vector<AwaitedSource>> StopSources(const client::LogHandle& handle,
       ASSIGN_OR_RETURN(
           order, GiveOrder(handle, agent.result.source, WriterItem::kStop, {agent.items.id()}));
     }
-    if (agent.result.why_not.empty()) ExpectReply(order, &agent);
+    if (!agent.result.why_not.empty()) continue;
+    const bool has_answered = agent.order != 0;
+    ExpectReply(order, &agent);
+    // It confirms only when its running jobs have ended.
+    if (has_answered)
+      agent.give_up = client::Deadline::After(std::max(handle.timeout(), kAgentAnswerWait));
   }
   agents.remove_if(is_lost);
   RETURN_IF_ERROR(AwaitReplies(handle, WriterItem::kStop, &agents));
   return ResultsOf(agents);
+}
+
+}  // namespace
+
+Result<std::vector<AwaitedSource>> AwaitSources(const client::LogHandle& handle) {
+  ASSIGN_OR_RETURN(std::list<AwaitedAgent> agents, LivingAgents(handle));
+  RETURN_IF_ERROR(FlushAgents(handle, &agents));
+  return ResultsOf(agents);
+}
+
+Result<std::vector<AwaitedSource>> StopSources(const client::LogHandle& handle,
+                                               const std::set<std::string>& lost) {
+  ASSIGN_OR_RETURN(std::list<AwaitedAgent> agents, LivingAgents(handle));
+  return StopAgents(handle, std::move(agents), lost);
+}
+
+Result<std::vector<AwaitedSource>> StopSourcesAgain(const client::LogHandle& handle,
+                                                    const std::set<std::string>& sources) {
+  constexpr int kTimeoutsOfStart = 10;  // a capture reports no progress while it reads the log
+  for (const std::string& source : sources) RETURN_IF_ERROR(ResumeSource(handle, source));
+  ASSIGN_OR_RETURN(std::list<AwaitedAgent> agents, LivingAgents(handle));
+  agents.remove_if([&sources](const auto& one) { return !sources.contains(one.result.source); });
+  for (AwaitedAgent& agent : agents) agent.timeouts = kTimeoutsOfStart;
+  return StopAgents(handle, std::move(agents), {});
 }
 
 Status MoveSource(const client::LogHandle& handle, const std::string& source,

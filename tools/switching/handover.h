@@ -34,6 +34,10 @@ Result<std::vector<AwaitedSource>> AwaitSources(const client::LogHandle& handle)
 Result<std::vector<AwaitedSource>> StopSources(const client::LogHandle& handle,
                                                const std::set<std::string>& lost);
 
+// Lets the stopped agents of `sources` record what has come meanwhile, and stops them again.
+Result<std::vector<AwaitedSource>> StopSourcesAgain(const client::LogHandle& handle,
+                                                    const std::set<std::string>& sources);
+
 // Lets the next other agent that comes under this name take the source. `host` is the name of the
 // only machine whose agent may do that (HostName); empty: any.
 Status MoveSource(const client::LogHandle& handle, const std::string& source,

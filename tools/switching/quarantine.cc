@@ -136,6 +136,11 @@ Standing StandingOf(const Newest& newest, const v1::ItemVersion* latest, const S
   // After a move, the newer version comes from an application that never saw the record.
   if (written && (log.moved == 0 || log.had_content)) return Standing::kSuperseded;
   const std::string& source = record.source();
+  // What an agent has said of its own state was true only then.
+  const auto is = [&record](const char* prefix) { return record.item().starts_with(prefix); };
+  if (AuthorOf(source) == kByAgent &&
+      (is(kTroublePrefix) || is(kProgressPrefix) || is(kStandbyPrefix) || is(kWriterPrefix)))
+    return Standing::kSuperseded;
   const bool capture =
       source.starts_with(kDatabaseSources) || source.starts_with(kDocumentsSources);
   if (!written && (!capture || log.last < newest.diverged_at)) return Standing::kAbsent;

@@ -34,18 +34,26 @@ void JudgeVersion(const TakeoverFacts& facts, Agenda* agenda) {
   }
 }
 
+std::string AgainWithout(const TakeoverFacts& facts, const std::string& option) {
+  std::string command = facts.remember;
+  for (const auto& [name, value] : facts.typed) {
+    if (name != option && !value.empty()) command += " " + name + " " + ShellWord(value);
+  }
+  return command;
+}
+
 // The hint that chooses a value for an option, now and for the day of the disaster.
 Msg Choosing(const TakeoverFacts& facts, const std::string& option, const std::string& value) {
-  return Msg::Plain(facts.remember + " " + option + " " + ShellWord(value));
+  return Msg::Plain(AgainWithout(facts, option) + " " + option + " " + ShellWord(value));
 }
 
 Msg AnotherDirectory(const TakeoverFacts& facts) {
-  return Msg("choose another directory: {} --dir DIR", {facts.remember});
+  return Msg("choose another directory: {} --dir DIR", {AgainWithout(facts, "--dir")});
 }
 
 void JudgeExtensions(const TakeoverFacts& facts, Agenda* agenda) {
   if (facts.database->not_agreed.empty()) return;
-  std::string command = facts.remember;
+  std::string command = AgainWithout(facts, "");
   for (const std::string& name : facts.database->not_agreed)
     command += " --extension " + ShellWord(name);
   // This loss is never needed, so --accept-loss does not accept it. A warm standby has them all.
@@ -169,7 +177,7 @@ void JudgeDirectory(const TakeoverFacts& facts, Agenda* agenda) {
   } else if (!user.empty()) {
     AddLack(agenda, true, Msg("this server has no user {}, who owns the files", {user}),
             Msg("useradd -- {}; or name SPSE's user: {} --owner USER",
-                {ShellWord(user), facts.remember}));
+                {ShellWord(user), AgainWithout(facts, "--owner")}));
   } else if (directory.owner.empty()) {
     agenda->warnings.push_back(
         Msg("The files will belong to you. Root can give them to SPSE's user with --owner."));

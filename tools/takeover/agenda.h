@@ -79,8 +79,9 @@ struct TakeoverFacts {
   bool no_start = false;  // the operator has said that no service is to be started
   bool accept_loss = false;
   bool lacks_notifier = false;
-  // The command that writes the options which follow it into takeover.toml, and checks again.
+  // The command to which a hint adds an option. In a dry run it writes that into takeover.toml.
   std::string remember = "kembarctl takeover --dry-run --remember";
+  std::map<std::string, std::string> typed = {};  // the options that a real run must repeat
   std::optional<DatabaseFacts> database = {};
   std::optional<DirectoryFacts> directory = {};
   std::vector<Status> agent_lacks = {};  // why no agent could record here

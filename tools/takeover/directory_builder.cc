@@ -264,6 +264,10 @@ Result<DirectoryState> LookAtDirectory(const FilesCopy& copy, const Arrangement&
     }
     scan.files.erase(there);
   }
+  for (const std::string& path : copy.staying) {
+    need(ParentOf(path));
+    scan.files.erase(path);
+  }
   for (const auto& [path, facts] : scan.files) state.other.push_back(path);
   for (const auto& [path, facts] : scan.directories) {
     if (!needed.contains(path)) {

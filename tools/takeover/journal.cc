@@ -9,6 +9,7 @@
 #include "node/service/language.h"
 #include "replicator/base/json.h"
 #include "tools/json/json.h"
+#include "tools/takeover/agenda.h"
 
 namespace kembar::admin {
 namespace {
@@ -46,7 +47,14 @@ void ForEachOptionalField(Journal* j, const Each& each) {
   // That of version 0.3.0 lacks these.
   each("shortfall", j->repairs.shortfall);
   each("repairs", j->repairs.commands);
-  each("later_is_suspect", j->later_is_suspect);  // that of version 0.4.0 lacks it
+  // That of version 0.4.0 lacks these.
+  each("later_is_suspect", j->later_is_suspect);
+  each("aside", j->aside);
+  each("at_gate", j->at_gate);
+  each("aside_suffix", j->aside_suffix);
+  each("from", j->from);
+  each("stopped_index", j->stopped_index);
+  each("awaited", j->awaited);
 }
 
 // A journal of version 0.4.0 has sentences, and two flags for the losses that were accepted.
@@ -71,6 +79,10 @@ Result<TakeoverJournal> ReadJournal(const std::string& config_dir) {
     const Json json = ParseJson<Json>(text, kOwnJson);
     ForEachJournalField(&journal,
                         [&json](const char* name, auto& field) { json.at(name).get_to(field); });
+    for (const auto& [source, writer] : journal.writers) {
+      if (journal.newest && !journal.site_lost)
+        journal.awaited.insert(source);  // unless it is said
+    }
     ForEachOptionalField(
         &journal, [&json](const char* name, auto& field) { field = json.value(name, field); });
     journal.losses = LossesFrom(json.value("counted_losses", Json::array()));
@@ -102,10 +114,19 @@ bool IsCurrent(const TakeoverJournal& journal, const std::map<std::string, Write
     const auto now = writers.find(stopped.first);
     if (now == writers.end()) return false;
     const WriterItems& items = now->second;
-    if (items.id() == stopped.second.first) return items.IsStopped();
+    if (items.id() == stopped.second.first)
+      return items.IsStopped() || (journal.at_gate && journal.awaited.contains(stopped.first));
     return items.claim && items.claim->seat.host == host &&
            items.claim->former.run == stopped.second.second;
   });
+}
+
+bool IsBeforeGate(const TakeoverJournal& journal,
+                  const std::map<std::string, WriterItems>& writers) {
+  return !journal.results.contains(kSourcesStep) &&
+         std::ranges::all_of(journal.writers, [&writers](const auto& one) {
+           return writers.contains(one.first) && writers.at(one.first).id() == one.second.first;
+         });
 }
 
 }  // namespace kembar::admin

@@ -1,15 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 // journal.h — the file takeover.state, which says how far a takeover has come. With it, the same
-// command continues after an interruption, and does nothing after the end.
+// command continues after an interruption, and does nothing after the end. It keeps choices. That
+// a step has ended does not prove that its result is still there.
 //
 // It is first written when the old agents are stopped and the moment is chosen. All steps before
 // that can simply be repeated.
 //
-// Thread-safety: none. IsCurrent is pure.
+// Thread-safety: none. The last two functions are pure.
 #pragma once
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -52,6 +54,12 @@ struct TakeoverJournal {
   Losses stopped_at;  // those of the result that have stopped a run. The next one may accept them
   std::string former_host;  // where the old agent runs; empty: here, or not known
   Repairs repairs;
+  std::string aside;              // the name that the old database of this server gets
+  std::string from;               // the site that hands over, or that is lost
+  uint64_t stopped_index = 0;     // the last record when the old agents had stopped
+  std::set<std::string> awaited;  // the sources that the gate asks again
+  bool at_gate = false;           // these may record again, and the gate is not passed
+  std::string aside_suffix;       // of the folder for the old files
 };
 
 Result<TakeoverJournal> ReadJournal(const std::string& config_dir);
@@ -62,5 +70,9 @@ Status RemoveJournal(const std::string& config_dir);
 // of this machine has taken them. Otherwise the journal belongs to an earlier takeover.
 bool IsCurrent(const TakeoverJournal& journal, const std::map<std::string, WriterItems>& writers,
                const std::string& host);
+
+// False: a source has moved, so SPSE may run here, and nothing is looked at again.
+bool IsBeforeGate(const TakeoverJournal& journal,
+                  const std::map<std::string, WriterItems>& writers);
 
 }  // namespace kembar::admin

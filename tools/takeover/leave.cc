@@ -22,6 +22,7 @@
 #include "tools/site/site_files.h"
 #include "tools/site/this_server.h"
 #include "tools/switching/handover.h"
+#include "tools/takeover/old_places.h"
 #include "tools/takeover/survey.h"
 
 namespace kembar::admin {
@@ -58,6 +59,15 @@ client::LogHandle HandleOfAgent(const client::LogHandle& handle, const AgentFile
   return file.config.log.empty() || file.config.log == handle.options().log
              ? handle
              : handle.OfLog(file.config.log);
+}
+
+OldPlaces PlacesOfAgent(const AgentFile& file, const std::string& site) {
+  OldPlaces places{.site = site, .dsn = file.dsn, .dir = file.documents};
+  places.connect = [dsn = file.dsn] { return postgres::OpenForOperator(dsn); };
+  if (file.config.postgres) places.rows_source = file.config.postgres->Source();
+  if (file.config.documents)
+    places.files_source = std::string(kDocumentsSources) + file.config.documents->options.name;
+  return places;
 }
 
 }  // namespace
@@ -173,7 +183,8 @@ Result<Departure> FindDeparture(const client::LogHandle& given, const std::strin
   return departure;
 }
 
-Result<Left> LeaveSources(const client::LogHandle& handle, const std::string& config_dir) {
+Result<Left> LeaveSources(const client::LogHandle& handle, const std::string& config_dir,
+                          const std::string& site) {
   const std::string path = config_dir + "/agent.toml";
   if (std::error_code error; !std::filesystem::exists(path, error)) return Left();
   if (::access(config_dir.c_str(), W_OK) != 0) {
@@ -209,6 +220,8 @@ Result<Left> LeaveSources(const client::LogHandle& handle, const std::string& co
   RETURN_IF_ERROR(audience->Confirm(Msg("Type {} to continue:", {"leave"}), "leave"));
   RETURN_IF_ERROR(StopOwnAgent(config_dir, handle.deadline()));
   Left left{.sources = departure.elsewhere};
+  ASSIGN_OR_RETURN(left.late,
+                   ExamineOldPlaces(HandleOfAgent(handle, file), PlacesOfAgent(file, site)));
   if (connection) {
     const std::string slot = file.config.postgres->slot;
     ASSIGN_OR_RETURN(const bool dropped, DropOwnSlot(connection.get(), slot, handle.deadline()));

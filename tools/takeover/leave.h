@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "replicator/health/takeovers.h"
 #include "replicator/schema/writer.h"
 #include "tools/client/log_handle.h"
 #include "tools/postgres/connection.h"
@@ -46,11 +47,14 @@ Result<Departure> FindDeparture(const client::LogHandle& handle, const std::stri
 
 struct Left {
   std::vector<SourceElsewhere> sources;  // empty: there was no agent
-  std::string slot;                      // that was dropped; empty: there was none
+  std::string slot = {};                 // that was dropped; empty: there was none
+  TakeoverBook late = {};                // what its database and folder hold beyond the log
 };
-// Asks, stops the agent, drops its replication slot, and puts agent.toml aside. The database and
-// the files stay. It may be repeated after an interruption.
-Result<Left> LeaveSources(const client::LogHandle& handle, const std::string& config_dir);
+// Asks, stops the agent, looks for late data, drops the replication slot, and puts agent.toml
+// aside. The database and the files stay. It may be repeated after an interruption. `site`: as in
+// OldPlaces.
+Result<Left> LeaveSources(const client::LogHandle& handle, const std::string& config_dir,
+                          const std::string& site);
 
 // ---- The steps that `unprotect` takes, too
 

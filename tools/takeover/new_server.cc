@@ -22,7 +22,7 @@ constexpr int kFillingTimeouts = 10;
 struct StillToCome {
   uint64_t records = 0, documents = 0, unchecked = 0;
   uint64_t stored_bytes = 0;  // it grows while a large document arrives
-  bool counts = false;
+  bool has_records = false, counts = false;
 
   bool IsNothing() const { return counts && records == 0 && documents == 0 && unchecked == 0; }
   bool operator==(const StillToCome&) const = default;
@@ -46,6 +46,7 @@ std::optional<StillToCome> LookAtFilling(const client::LogHandle& handle, const 
                      .documents = more(held->documents().missing(), all.documents().missing()),
                      .unchecked = more(until, held->documents().checked_to()),
                      .stored_bytes = held->chunk_bytes(),
+                     .has_records = held->commit_index() >= until,
                      .counts = held->commit_index() >= held->control_index() &&
                                std::ranges::any_of(held->control().config().members(), is_it)};
 }
@@ -169,32 +170,36 @@ Status Succession::MakeWay(const v1::Site& newcomer, const v1::Candidacy& candid
   return {};
 }
 
-Status AwaitFilling(const client::LogHandle& handle, const std::string& site) {
+Result<bool> AwaitFilling(const client::LogHandle& handle, const std::string& site, Filled enough,
+                          bool accept_loss) {
   RETURN_IF_ERROR(AwaitHolderOfLog(handle));
   RETURN_IF_ERROR(handle.BestNode().status());  // it knows the agents only when it has its index
   ASSIGN_OR_RETURN(const client::NodeView* const node, handle.Site(site));
   const client::NodeView* const primary = handle.cluster()->Primary(handle.log());
   if (primary == nullptr && node->Log(handle.log()) == nullptr)
     return RefuseWithoutPrimary(handle, site);
-  if (primary == nullptr || primary == node) return {};
+  if (primary == nullptr || primary == node) return false;
   const uint64_t until = primary->Log(handle.log())->commit_index();
   StillToCome left = LookAtFilling(handle, site, until).value_or(StillToCome());
-  if (left.IsNothing()) return {};
+  if (left.IsNothing()) return false;
   // If a member has only got a new disk, the log shows the loss when that disk counts.
   const auto& members = primary->Log(handle.log())->control().config().members();
   const bool new_disk =
       !left.counts && std::ranges::count(members, node->name, &v1::Member::name) > 0;
-  if (!new_disk && FindLostAgents(handle, site).empty()) return {};
+  if (!new_disk && FindLostAgents(handle, site).empty()) return false;
+  const auto is_enough = [&] {
+    return left.IsNothing() ||
+           (enough == Filled::kRecords && left.has_records && (left.counts || !new_disk));
+  };
+  if (is_enough()) return true;
   Audience* const audience = handle.audience();
   audience->Note(
       Msg("{} is still fetching the data from {}. The takeover waits for that. You may press "
           "Ctrl-C, and type the command again later.",
           {SiteName(site), SiteName(primary->name)}));
-  audience->Note(Msg(
-      "When the records are here, see whether this server is ready: kembarctl takeover --dry-run"));
   const client::Millis patience = kFillingTimeouts * handle.timeout();
   client::Deadline give_up = client::Deadline::After(patience);
-  while (!left.IsNothing() && client::Backoff(kFillingLookEvery, kFillingLookEvery).Wait(give_up)) {
+  while (!is_enough() && client::Backoff(kFillingLookEvery, kFillingLookEvery).Wait(give_up)) {
     RETURN_IF_ERROR(handle.cluster()->Refresh());
     const StillToCome now = LookAtFilling(handle, site, until).value_or(left);
     if (std::exchange(left, now) != now) give_up = client::Deadline::After(patience);
@@ -202,9 +207,11 @@ Status AwaitFilling(const client::LogHandle& handle, const std::string& site) {
                          {CountMsg(left.records), CountMsg(left.documents)}));
   }
   audience->Update(Msg());
-  if (left.IsNothing()) return {};
-  return {Code::kTimeout, Msg("{} still lacks data, and nothing more arrives", {SiteName(site)}),
-          Msg("see kembarctl status, and then type the same command again")};
+  if (is_enough()) return !left.IsNothing();
+  if (accept_loss) return false;
+  return Status{Code::kTimeout,
+                Msg("{} still lacks data, and nothing more arrives", {SiteName(site)}),
+                Msg("see kembarctl status, and then type the same command again")};
 }
 
 }  // namespace kembar::admin

@@ -51,8 +51,11 @@ class Succession {
   bool failed_over_ = false;
 };
 
+enum class Filled : uint8_t { kRecords, kAll };
 // For a takeover by `site` after the loss of the office: waits while the primary fills that site.
-// In any other takeover it returns at once. kTimeout: nothing arrives any more.
-Status AwaitFilling(const client::LogHandle& handle, const std::string& site);
+// In any other takeover it returns at once. True: files are still to come. kTimeout: nothing
+// arrives any more, and no loss is accepted.
+Result<bool> AwaitFilling(const client::LogHandle& handle, const std::string& site, Filled enough,
+                          bool accept_loss);
 
 }  // namespace kembar::admin

@@ -7,6 +7,7 @@
 
 #include "node/service/clock.h"
 #include "replicator/base/escape.h"
+#include "replicator/base/join.h"
 #include "replicator/log/record.h"
 #include "tools/plan/incidents.h"
 #include "tools/plan/outcome.h"
@@ -14,6 +15,7 @@
 #include "tools/site/this_server.h"
 #include "tools/switching/handover.h"
 #include "tools/takeover/directory_builder.h"
+#include "tools/takeover/old_places.h"
 #include "tools/takeover/warm_files.h"
 #include "tools/target/uploads_mark.h"
 #include "tools/write_files/directory_sink.h"
@@ -28,10 +30,14 @@ std::string AsideSuffix(const char* format) { return FormatTime(WallUs(), format
 
 }  // namespace
 
+Status TakeoverSteps::Begin() {
+  if (log_) return {};
+  ASSIGN_OR_RETURN(log_, restore::OpenLog(handle_));
+  return journal_->results.contains(kSourcesStep) ? Status() : LookAtOldPlaces();
+}
+
 Status TakeoverSteps::Run(const std::string& step) {
-  if (!log_) {
-    ASSIGN_OR_RETURN(log_, restore::OpenLog(handle_));
-  }
+  RETURN_IF_ERROR(Begin());
   if (step == kDatabaseStep) return MakeDatabase();
   if (step == kFilesStep) return MakeFiles();
   if (step == kCompareStep) return Compare();
@@ -214,10 +220,16 @@ Status TakeoverSteps::BeginFiles() {
   const documents::Arrangement arrangement = ArrangementHere(setting_, files, dir);
   ASSIGN_OR_RETURN(const DirectoryState state,
                    LookAtDirectory(files, arrangement, dir, survey_->target.keeps));
-  ASSIGN_OR_RETURN(const std::vector<std::string> asides,
-                   SetFilesAside(state, dir, AsideSuffix(".before-%Y-%m-%d")));
+  std::string& suffix = journal_->aside_suffix;
+  if (suffix.empty()) suffix = AsideSuffix(".before-%Y-%m-%d");
+  RETURN_IF_ERROR(Save());
+  RETURN_IF_ERROR(NoteSetAside(handle_, files.sources.front(), dir, dir + suffix, &late_));
+  ASSIGN_OR_RETURN(const std::vector<std::string> asides, SetFilesAside(state, dir, suffix));
   for (const std::string& aside : asides)
     Remark(Msg("Files that the log does not have are in {}.", {aside}));
+  if (!asides.empty())
+    RETURN_IF_ERROR(
+        NoteSetAside(handle_, files.sources.front(), dir + suffix, Join(asides, ", "), &late_));
   fill_.emplace(handle_, files, arrangement, dir,
                 std::bind_front(&documents::FileTrust::Trusts, trust_.get()));
   return {};
@@ -293,7 +305,7 @@ Status TakeoverSteps::ReplaceStandby(const Msg& difference) {
 
 Status TakeoverSteps::Compare() {
   Losses rows, files;
-  if (survey_->plan.database) {
+  if (survey_->plan.database && !rows_rechecked_) {
     ASSIGN_OR_RETURN(rows, CompareRows());
   }
   if (!rows.empty() && journal_->warm_database) {
@@ -334,7 +346,13 @@ Status TakeoverSteps::Configure() {
   if (unnamed && journal_->built != journal_->database) {
     constexpr size_t kNameBytes = 40;  // the suffix must fit, too
     const std::string stem = journal_->database.size() > kNameBytes ? "spse" : journal_->database;
-    const std::string aside = stem + AsideSuffix("_before_%Y%m%d_%H%M%S");
+    // The name is kept, so that the log is right about it after an interruption.
+    std::string& aside = journal_->aside;
+    ASSIGN_OR_RETURN(const bool used, server.Has(aside));
+    if (aside.empty() || used) aside = stem + AsideSuffix("_before_%Y%m%d_%H%M%S");
+    RETURN_IF_ERROR(Save());
+    RETURN_IF_ERROR(
+        NoteSetAside(handle_, survey_->plan.database->source(), journal_->database, aside, &late_));
     ASSIGN_OR_RETURN(const bool moved, server.Rename(journal_->built, journal_->database, aside));
     if (moved) Remark(Msg("The old database of this server is now called {}.", {aside}));
     RETURN_IF_ERROR(Save());
@@ -390,9 +408,11 @@ Status TakeoverSteps::MoveSources() {
   }
   RETURN_IF_ERROR(ForgetRefusals(handle_));  // the old agent of this server was refused until now
   TakeoverNote note{journal_->site};
-  if (journal_->site_lost || !journal_->newest || setting_.options.accept_loss) {
+  if (journal_->site_lost || !journal_->newest ||
+      !Obstacles(journal_->losses, Restoring::kTakeover, /*accept_loss=*/false).empty()) {
     note.until_us = journal_->safe_until_us;
   }
+  RETURN_IF_ERROR(RecordTakeover(note.until_us));
   const auto lacks = [this](std::string_view sources) {
     return std::ranges::any_of(
         survey_->plan.shortfall.unfinished,

@@ -7,6 +7,7 @@
 
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -32,8 +33,23 @@ class TakeoverSteps {
   // Runs the step of this name (agenda.h). The restore of the database also begins that of the
   // files.
   Status Run(const std::string& step);
+  // For a run that continues: looks whether the results of the ended steps are still there. What is
+  // gone is restored again. True: the application has worked on them, and that work stays.
+  Result<bool> RecheckTarget();
 
  private:
+  // steps_gate.cc
+  struct TargetWork {
+    Cost cost;
+    std::set<std::string> replaced;  // the tables and files that have lost restored data by it
+  };
+  Status LookAtOldPlaces();
+  Result<std::unique_ptr<postgres::Connection>> ConnectToOldDatabase();
+  Status RecheckRows(TargetWork* work);
+  Status RecheckFiles(TargetWork* work);
+  Status RecordTakeover(const std::optional<int64_t>& until_us) const;
+
+  Status Begin();
   Status MakeDatabase();
   Result<bool> PromoteStandby(DatabaseBuilder* builder);
   Status BeginFiles();
@@ -64,6 +80,8 @@ class TakeoverSteps {
   std::vector<Incident>* const open_;  // the incidents that are still to be closed
   std::unique_ptr<restore::LogReader> log_;
   std::unique_ptr<documents::FileTrust> trust_;
+  TakeoverBook late_;  // what the old database and folder of this server hold beyond the log
+  bool rows_rechecked_ = false;
   std::optional<DatabaseBuilder> builder_;
   std::vector<restore::RefusedPart> refused_;  // not yet written to the file
   std::optional<BackgroundFill> fill_;         // the last member, so that its thread ends first

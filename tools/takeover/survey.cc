@@ -315,6 +315,19 @@ void SurveyAgent(const TakeoverSetting& setting, const std::map<std::string, Wri
   }
 }
 
+void RepeatRealRun(const TakeoverOptions& typed, TakeoverFacts* facts) {
+  std::string& command = facts->remember = "kembarctl takeover";
+  for (const std::string& site : typed.without) command += " --without " + ShellWord(site);
+  for (const std::string& name : typed.extensions) command += " --extension " + ShellWord(name);
+  if (typed.no_start) command += " --no-start";
+  if (typed.trust_schema) command += " --trust-schema";
+  if (typed.accept_loss) command += " --accept-loss";
+  if (typed.emergency) command += " --emergency";
+  facts->typed = {{"--database", typed.database}, {"--dir", typed.dir},
+                  {"--owner", typed.owner},       {"--as-of", typed.as_of},
+                  {"--reason", typed.reason},     {"--set-aside", typed.set_aside}};
+}
+
 void SurveySites(const TakeoverSetting& setting, const LogView& view, TakeoverFacts* facts) {
   const TakeoverOptions& options = setting.options;
   facts->site = options.to;
@@ -333,7 +346,8 @@ void SurveySites(const TakeoverSetting& setting, const LogView& view, TakeoverFa
   facts->lacks_notifier = options.config_dir == kConfigDir &&
                           !std::filesystem::exists(options.config_dir + "/notify.toml", error);
   // What is typed with the hint must reach the same server, log and files. A password is not shown.
-  if (options.here.empty()) facts->remember += " --to " + ShellWord(options.to);
+  if (setting.typed) RepeatRealRun(*setting.typed, facts);
+  if (options.here.empty() || setting.typed) facts->remember += " --to " + ShellWord(options.to);
   if (!setting.handle.options().log.empty() && !setting.config.exists)
     facts->remember += " --log " + ShellWord(view.log);
   if (options.config_dir != kConfigDir)
@@ -408,8 +422,8 @@ Result<TakeoverSetting> CompleteOptions(const client::LogHandle& given, Takeover
   if (o.to.empty()) return WrongUsage(Msg("--to is missing"), Msg("name this site with --to"));
   RETURN_IF_ERROR(ChooseOwnerOfFiles(&setting));
   if (!o.dry_run && o.without.empty()) {
-    const Status filled = AwaitFilling(handle, o.to);
-    if (filled.code() != Code::kTimeout || !o.accept_loss) RETURN_IF_ERROR(filled);
+    ASSIGN_OR_RETURN(setting.lacks_files,
+                     AwaitFilling(handle, o.to, Filled::kRecords, o.accept_loss));
   }
   ASSIGN_OR_RETURN(const client::NodeView* const node, handle.Site(o.to));
   o.to = node->name;

@@ -41,6 +41,8 @@ struct TakeoverSetting {
   LocalAgent local = {};
   std::optional<documents::Owner> owner = {};  // of --owner
   bool starts_agent = false;
+  bool lacks_files = false;                   // it is a new server, and they are still on their way
+  std::optional<TakeoverOptions> typed = {};  // only for a real takeover
 
   std::string Reason() const { return options.reason.empty() ? "takeover" : options.reason; }
 };

@@ -18,7 +18,11 @@
 #include "tools/switching/failover.h"
 #include "tools/switching/handover.h"
 #include "tools/switching/lost_agents.h"
+#include "tools/takeover/last_lines.h"
 #include "tools/takeover/login.h"
+#include "tools/takeover/new_server.h"
+#include "tools/takeover/old_places.h"
+#include "tools/takeover/old_sources.h"
 #include "tools/takeover/readiness.h"
 #include "tools/takeover/rehearsal_end.h"
 #include "tools/takeover/repairs.h"
@@ -29,59 +33,32 @@
 namespace kembar::admin {
 namespace {
 
-Msg RestForPeople(const TakeoverJournal& journal, const std::string& config_dir) {
-  std::vector<Msg> tasks;
-  if (!journal.results.contains(kAgentStep) || journal.results.at(kAgentStep) != kStepDone) {
-    tasks.push_back(Msg("Start the agent:") + "\n  kembar-agent --config " +
-                    ShellWord(config_dir + "/agent.toml") + "\n");
-  }
-  if (!journal.logins.empty()) {
-    tasks.push_back(Msg("The log has no passwords. Give SPSE's roles theirs:") + "\n");
-    for (const std::string& role : journal.logins) tasks.back() += PasswordCommand(role);
-  }
-  if (std::error_code error;
-      config_dir == kConfigDir && !std::filesystem::exists(config_dir + "/notify.toml", error)) {
-    tasks.push_back(
-        Msg("This server can tell nobody of an alarm. See page 3 of the guide, step 3.") + "\n");
-  }
-  if (!journal.site_lost && !journal.former_host.empty()) {
-    tasks.push_back(Msg("On {}, where SPSE was:", {journal.former_host}) +
-                    "\n  kembarctl source leave\n" +
-                    Msg("If its Kembar is older than 0.3.0, upgrade it first.") + "\n");
-  }
-  if (!journal.repairs.commands.empty()) tasks.push_back(RepairsText(journal.repairs));
-  tasks.push_back(Msg("Start SPSE. Let the committees check the tenders before it is opened.") +
-                  "\n");
-  if (journal.site_lost || !journal.newest) {
-    tasks.push_back(Msg("Extend all deadlines by the length of the outage."));
-    if (journal.safe_until_us != 0) {
-      tasks.back() += " " + Msg("Ask the bidders to send again what they sent after {}.",
-                                {MomentMsg(journal.safe_until_us)});
-    }
-    tasks.back() += "\n";
-  }
-  tasks.push_back(Msg("Send the letter of the runbook, so that SPSE's address leads to {}.",
-                      {SiteName(journal.site)}) +
-                  "\n");
-  Msg text = Msg("Only people can do the rest:") + "\n";
-  for (size_t i = 0; i < tasks.size(); ++i) text += std::to_string(i + 1) + ". " + tasks[i];
-  return text;
-}
+// Why a run has ended so that another one must make a new plan. Each happens once in a command.
+enum class Again : uint8_t {
+  kFilesCame,      // the plan was agreed to while the files were on their way
+  kLastRecords,    // the switch has brought records
+  kSourceChanged,  // the gate has found new work at the other site
+};
+// What the runs of one command share.
+struct TakeoverRuns {
+  TakeoverSetting setting;
+  std::vector<Again> again = {};
+  std::optional<TakeoverJournal> agreed = {};  // before the wait for the files
 
-// After the takeover, nobody can wait or choose again. Only some faults of this server can be
-// mended.
-Losses Settled(Losses losses) {
-  for (Loss& loss : losses) {
-    loss.instead.reset();
-    if (loss.kind < LossKind::kRoleSettings || loss.kind > LossKind::kStoredPaths) loss.hint = {};
+  bool Repeat(Again why) {
+    if (std::ranges::count(again, why) > 0) return false;
+    again.push_back(why);
+    return true;
   }
-  return losses;
-}
+};
 
 class TakeoverRun {
  public:
-  explicit TakeoverRun(TakeoverSetting setting)
-      : handle_(setting.handle), setting_(std::move(setting)), as_of_(options().as_of) {}
+  explicit TakeoverRun(TakeoverRuns* runs)
+      : runs_(runs),
+        handle_(runs->setting.handle),
+        setting_(runs->setting),
+        as_of_(options().as_of) {}
 
   Result<TakenOver> Run() {
     RETURN_IF_ERROR(Lock());
@@ -93,9 +70,11 @@ class TakeoverRun {
     if (repeated) return survey_.facts.switches ? KeepRunningHere() : EndAgain();
     ASSIGN_OR_RETURN(const bool resumed, Continues(found));
     RETURN_IF_ERROR(resumed ? RecallMoment() : ChooseMoment());
+    if (setting_.lacks_files) request_.lacks_contents = request_.seeks_repairs = false;
     ASSIGN_OR_RETURN(RestorePlan plan, MakePlan(handle_, request_));
     ASSIGN_OR_RETURN(survey_, MakeSurvey(setting_, std::move(plan), resumed));
     if (!resumed && survey_.runs_here && journal_.newest) return KeepRunningHere();
+    RETURN_IF_ERROR(OfferToSetAside());
     survey_.facts.waits = journal_.newest && !journal_.site_lost;
     agenda_ = MakeAgenda(survey_.facts, survey_.AllLosses());
     if (!resumed) {
@@ -105,21 +84,22 @@ class TakeoverRun {
         journal_.remarks.push_back(Msg("The log holds no database and no directory."));
       }
       for (const Msg& warning : LoginWarnings(survey_)) journal_.remarks.push_back(warning);
-      ASSIGN_OR_RETURN(switch_, PlanSwitch(setting_, survey_.facts));
+      if (!setting_.lacks_files) {
+        ASSIGN_OR_RETURN(switch_, PlanSwitch(setting_, survey_.facts));
+      }
       journal_.safe_until_us = survey_.plan.safe_until_us;
+      RETURN_IF_ERROR(RecallSwitch(found));
       journal_.losses = switch_.losses;
     }
     TakeLosses();
     RETURN_IF_ERROR(Agree(resumed));
-    const Status done = RunSteps();
+    if (setting_.lacks_files) return AwaitFiles();
+    const Status done = RunSteps(resumed);
     if (done.ok()) return End();
     if (!journal_.results.contains(kFailoverStep)) ResumeStoppedSources();
     return done.hint().empty() ? done.WithHint(Msg("type the same command again: it continues"))
                                : done;
   }
-
-  // Whether Run has ended because the switch brought records that ask for another plan.
-  bool outdated() const { return outdated_; }
 
  private:
   const TakeoverOptions& options() const { return setting_.options; }
@@ -178,13 +158,30 @@ class TakeoverRun {
     return true;
   }
 
+  // An unfinished takeover may have made the switch on which this one builds.
+  Status RecallSwitch(const TakeoverJournal& found) {
+    const TakeoverFacts& facts = survey_.facts;
+    journal_.from = facts.lost.empty() ? facts.leaving : facts.lost.front();
+    ASSIGN_OR_RETURN(const auto writers, ReadWriters(handle_));
+    if (facts.switches || !IsAbout(found) || !IsBeforeGate(found, writers)) return {};
+    journal_.from = found.from;
+    for (const Loss& loss : found.losses) {
+      if (loss.kind >= LossKind::kUnprovenSwitch && loss.kind <= LossKind::kAbsentContents)
+        switch_.losses.push_back(loss);
+    }
+    return {};
+  }
+
   Status RecallMoment() {
     ASSIGN_OR_RETURN(request_, RequestAtSite(handle_, {.scope = {.to_run = true}}));
-    request_.later_is_suspect = journal_.later_is_suspect;
+    request_.later_is_suspect = journal_.later_is_suspect || journal_.at_gate;
     request_.seeks_repairs = journal_.repairs.shortfall.is_null();
     request_.safe_until_us = journal_.safe_until_us;
-    if (journal_.newest) request_.last = journal_.index;
-    if (!journal_.newest) request_.as_of = restore::AtIndex(journal_.index);
+    if (journal_.newest && !journal_.at_gate) {
+      request_.last = journal_.index;
+    } else {
+      request_.as_of = restore::AtIndex(journal_.index);
+    }
     return {};
   }
 
@@ -224,6 +221,7 @@ class TakeoverRun {
   void TakeLosses() {
     journal_.index = survey_.plan.index;
     if (journal_.repairs.shortfall.is_null()) journal_.repairs = RepairsOf(setting_, survey_);
+    if (journal_.at_gate || journal_.results.contains(kSourcesStep)) return;
     const bool built = journal_.results.contains(kDatabaseStep);
     std::erase_if(journal_.losses,
                   [built](const Loss& one) { return IsOfTarget(one.kind) && !built; });
@@ -253,12 +251,15 @@ class TakeoverRun {
     }
     Losses unseen = survey_.AllLosses();
     std::erase_if(unseen, [this](const Loss& one) { return IsCovered(one, journal_.losses); });
-    outdated_ = !Obstacles(unseen, Restoring::kTakeover, /*accept_loss=*/false).empty() ||
-                FindLoss(unseen, LossKind::kAwaitsCopy) != nullptr ||
-                plan.database.has_value() != facts.database.has_value() ||
-                plan.files.sources.empty() == facts.directory.has_value() ||
-                (as_of_.empty() && !open_.empty());
-    if (outdated_) return {Code::kUnavailable, Msg("the log has changed since the plan was made")};
+    const bool outdated = !Obstacles(unseen, Restoring::kTakeover, /*accept_loss=*/false).empty() ||
+                          FindLoss(unseen, LossKind::kAwaitsCopy) != nullptr ||
+                          plan.database.has_value() != facts.database.has_value() ||
+                          plan.files.sources.empty() == facts.directory.has_value() ||
+                          (as_of_.empty() && !open_.empty());
+    if (outdated) {
+      runs_->Repeat(Again::kLastRecords);
+      return Outdated();
+    }
     journal_.losses = switch_.losses;
     journal_.repairs = {};
     TakeLosses();
@@ -298,6 +299,49 @@ class TakeoverRun {
     handle_.audience()->Note(choices_);
   }
 
+  static Status Outdated() {
+    return {Code::kUnavailable, Msg("the log has changed since the plan was made")};
+  }
+
+  // Only a person can know that nobody needs a database, so --yes does not agree to this.
+  Status OfferToSetAside() {
+    const std::optional<DatabaseFacts>& database = survey_.facts.database;
+    Audience* const audience = handle_.audience();
+    if (!database || database->occupant != Occupant::kForeign || !database->can_set_aside ||
+        !audience->CanAsk())
+      return {};
+    audience->Note(
+        Msg("The database {} exists, and is not that of this office. After a new install of SPSE, "
+            "nobody needs it.",
+            {database->name}));
+    if (!audience->Agrees(Msg("Type {} to keep it under another name:", {"set-aside"}),
+                          "set-aside"))
+      return {};
+    runs_->setting.options.set_aside = setting_.options.set_aside = database->name;
+    ASSIGN_OR_RETURN(survey_,
+                     MakeSurvey(setting_, std::exchange(survey_.plan, {}), /*resumed=*/false));
+    return {};
+  }
+
+  // That may take days, so the next run looks at everything again.
+  Status AwaitFiles() {
+    RETURN_IF_ERROR(
+        AwaitFilling(handle_, options().to, Filled::kAll, options().accept_loss).status());
+    runs_->setting.lacks_files = false;
+    runs_->agreed = journal_;
+    runs_->Repeat(Again::kFilesCame);
+    return Outdated();
+  }
+
+  bool WasAgreed() {
+    const std::optional<TakeoverJournal> agreed = std::exchange(runs_->agreed, std::nullopt);
+    if (!agreed || agreed->site_lost != journal_.site_lost) return false;
+    return std::ranges::all_of(journal_.losses, [&agreed](const Loss& one) {
+      return PolicyOf(one.kind, Restoring::kTakeover) == Policy::kNote ||
+             IsCovered(one, agreed->losses);
+    });
+  }
+
   Status Agree(bool resumed) {
     const std::string site = SiteName(options().to);
     if (std::ranges::any_of(agenda_.lacks, &Check::blocks)) {
@@ -310,8 +354,11 @@ class TakeoverRun {
     handle_.audience()->Note(AgendaText(agenda_, journal_.results));
     handle_.audience()->Note(LacksText(agenda_.lacks));
     if (!resumed) SayWhatCanBeLost();
+    if (!journal_.awaited.empty() && !journal_.results.contains(kSourcesStep))
+      handle_.audience()->Note(Msg("Stop SPSE at the other site before you go on."));
     handle_.audience()->Note(PlanText(survey_.plan.notes, journal_.losses) +
                              RepairsText(journal_.repairs));
+    if (WasAgreed()) return {};
     const Msg refusal = ended_rehearsal_ ? Msg("not confirmed; only the rehearsal was ended")
                                          : Msg("not confirmed; nothing was changed");
     return handle_.audience()->Confirm(Msg("Type {} to continue:", {options().to}), options().to,
@@ -351,21 +398,13 @@ class TakeoverRun {
     }
     ASSIGN_OR_RETURN(const std::vector<AwaitedSource> sources, StopSources(handle_, skipped));
     for (const AwaitedSource& one : sources) {
-      if (one.why_not.empty()) continue;
-      unanswered_.push_back(
-          {LossKind::kSilentAgent,
-           Msg("the newest data of {} may not be in the log: {}", {one.source, one.why_not}),
-           {one.source},
-           UncountedOf(one.source),
-           Msg("start the agent there")});
+      const auto writer = writers.find(one.source);
+      if (one.why_not.empty() && writer != writers.end() &&
+          !EndsHere(writer->second, setting_, survey_.facts))
+        journal_.awaited.insert(one.source);
     }
-    Status handed;
-    for (const Check& stop : Obstacles(unanswered_, Restoring::kTakeover, options().accept_loss))
-      handed = {Code::kUnavailable, stop.result.what(), stop.result.advice()};
-    if (!unanswered_.empty() && !journal_.site_lost && journal_.safe_until_us != 0) {
-      journal_.remarks.push_back(Msg("Ask the bidders to send again what they sent after {}.",
-                                     {MomentMsg(journal_.safe_until_us)}));
-    }
+    unanswered_ = LossesOfSilence(sources);
+    Status handed = LeaveBehind(unanswered_, options().accept_loss, &journal_);
     if (handed.ok() && then_switch) handed = Switch();
     if (handed.ok()) return {};
     // An interrupted takeover may have stopped one before it had caught up.
@@ -404,17 +443,36 @@ class TakeoverRun {
     journal_.database = facts.database ? facts.database->name : "";
     journal_.dir = facts.directory ? facts.directory->dir : "";
     journal_.warm_dir = facts.directory && facts.directory->warm;
+    ASSIGN_OR_RETURN(const PlanRequest now, RequestAtSite(handle_, {}));
+    journal_.stopped_index = now.last;
     journal_.standbys = setting_.local.standbys;
     return {};
   }
 
-  Status RunSteps() {
+  Status Gate(bool target_has_work) {
+    const bool may_repeat = std::ranges::count(runs_->again, Again::kSourceChanged) == 0;
+    ASSIGN_OR_RETURN(const bool passed, PassGate(setting_, target_has_work, may_repeat, &journal_));
+    if (passed) return {};
+    runs_->setting.options.dir = journal_.dir;
+    runs_->setting.options.database = journal_.database;
+    runs_->Repeat(Again::kSourceChanged);
+    return Outdated();
+  }
+
+  Status RunSteps(bool resumed) {
     TakeoverSteps steps(setting_, &survey_, &journal_, &open_);
+    ASSIGN_OR_RETURN(const auto writers, ReadWriters(handle_));
+    for (const auto& [source, items] : writers) {  // an older journal names all sources
+      if (EndsHere(items, setting_, survey_.facts)) journal_.awaited.erase(source);
+    }
+    const bool gated = IsBeforeGate(journal_, writers);
+    ASSIGN_OR_RETURN(const bool target_has_work, resumed&& gated ? steps.RecheckTarget() : false);
     const auto count =
         std::ranges::count_if(agenda_.steps, [](auto& one) { return !one.text.empty(); });
     int number = 0;
     for (const PlannedStep& step : agenda_.steps) {
       if (!step.text.empty()) ++number;
+      if (gated && step.name == kConfigurationStep) RETURN_IF_ERROR(Gate(target_has_work));
       if (journal_.results.contains(step.name)) continue;
       if (!step.text.empty()) {
         handle_.audience()->Note(Msg("[{}/{}] {}", {number, count, step.text}));
@@ -428,53 +486,11 @@ class TakeoverRun {
     return {};
   }
 
-  Json ResultJson(const std::map<std::string, std::string>& results) const {
-    Json steps = Json::array();
-    for (const PlannedStep& step : MakeAgenda({.site = options().to}).steps) {
-      const auto result = results.find(step.name);
-      steps.push_back({{"name", step.name},
-                       {"result", result == results.end() ? kStepSkipped : result->second}});
-    }
-    std::vector<Msg> remarks = journal_.remarks;
-    for (const Loss& loss : journal_.losses) {
-      const bool asked = PolicyOf(loss.kind, Restoring::kTakeover) == Policy::kAsk;
-      remarks.push_back(asked ? Msg("This loss was accepted: {}.", {LossError(loss).what()})
-                              : LossText(loss));
-    }
-    return {{"primary", options().to},
-            {"database", OrNull(!journal_.database.empty(), journal_.database)},
-            {"dir", OrNull(!journal_.dir.empty(), journal_.dir)},
-            {"safe_until", TimeOrNull(journal_.safe_until_us)},
-            {"steps", std::move(steps)},
-            {"seconds", SecondsSince(start_ns_)},
-            {"as_of", journal_.index},
-            {"warm", {{"database", journal_.warm_database}, {"dir", journal_.warm_dir}}},
-            {"remarks", remarks},
-            {"losses", LossesJson(journal_.losses)},
-            {"shortfall", journal_.repairs.shortfall}};
-  }
-
   TakenOver End() const {
-    if (!journal_.warm_dir) return LastLines();
-    return ReadTrustedFiles(handle_, survey_.plan.files, journal_.dir, LastLines());
-  }
-
-  TakenOver LastLines() const {
-    Msg text = Msg("{} has taken over.", {SiteName(journal_.site)}) + "\n";
-    if (!journal_.database.empty()) text += Msg("SPSE's database: {}", {journal_.database}) + "\n";
-    if (!journal_.dir.empty()) text += Msg("SPSE's uploads: {}", {journal_.dir}) + "\n";
-    text += PlanText(journal_.remarks, Settled(journal_.losses));
-    if (!journal_.database.empty() || !journal_.dir.empty()) {
-      text += RestForPeople(journal_, options().config_dir);
-    }
-    TakenOver answer{ResultJson(journal_.results), text};
-    if (journal_.left_out.empty()) return answer;
-    answer.trouble = {Code::kDiverged,
-                      Msg("all else is done, but parts of the database were refused, such as {}",
-                          {journal_.left_out}),
-                      Msg("fix the causes, then run {} with psql, as the owner of the database",
-                          {Msg("{}/kembar-left-out.sql", {options().config_dir})})};
-    return answer;
+    TakenOver lines =
+        LastLines(journal_, LateAtSite(handle_, journal_.site), options().config_dir, start_ns_);
+    if (!journal_.warm_dir) return lines;
+    return ReadTrustedFiles(handle_, survey_.plan.files, journal_.dir, std::move(lines));
   }
 
   // Lets the agent of this server record again, if a way home was given up.
@@ -517,11 +533,13 @@ class TakeoverRun {
       journal_.database = facts.database ? facts.database->name : "";
       journal_.dir = facts.directory ? facts.directory->dir : "";
     }
-    return TakenOver{ResultJson(results), Msg("{} is the primary site. Nothing had to be restored.",
-                                              {SiteName(options().to)}) +
-                                              "\n"};
+    return TakenOver{
+        TakeoverJson(journal_, results, start_ns_),
+        Msg("{} is the primary site. Nothing had to be restored.", {SiteName(options().to)}) +
+            "\n"};
   }
 
+  TakeoverRuns* const runs_;
   const client::LogHandle handle_;
   TakeoverSetting setting_;
   const std::string as_of_;  // as it was typed
@@ -536,7 +554,6 @@ class TakeoverRun {
   bool an_agent_lives_ = false;
   std::set<std::string> stopped_;  // the sources whose agents this run has told to stop
   PlannedSwitch switch_;
-  bool outdated_ = false;
   Losses unanswered_;  // the agents that were waited for in vain
   Msg choices_;        // what the two choices of an open incident leave out
 };
@@ -545,15 +562,21 @@ class TakeoverRun {
 
 Result<TakenOver> TakeOverOffice(const client::LogHandle& handle, const TakeoverOptions& options) {
   ASSIGN_OR_RETURN(TakeoverSetting setting, CompleteOptions(handle, options));
-  {
-    TakeoverRun first(setting);
-    Result<TakenOver> done = first.Run();
-    if (!first.outdated()) return done;
+  setting.typed = options;
+  TakeoverRuns runs{setting};
+  for (bool switched = false;;) {
+    const size_t repeats = runs.again.size();
+    Result<TakenOver> done = TakeoverRun(&runs).Run();
+    if (switched && done.status().code() == Code::kCancelled) break;
+    if (runs.again.size() == repeats) return done;
+    if (runs.again.back() == Again::kFilesCame) continue;
+    switched = true;
+    handle.audience()->Note(
+        runs.again.back() == Again::kLastRecords
+            ? Msg("The last records of the other site change the plan. Nothing is restored yet.")
+            : Msg("SPSE has worked at the other site meanwhile. The takeover begins again, and "
+                  "brings that too."));
   }
-  handle.audience()->Note(
-      Msg("The last records of the other site change the plan. Nothing is restored yet."));
-  Result<TakenOver> done = TakeoverRun(setting).Run();
-  if (done.status().code() != Code::kCancelled) return done;
   return Status(Code::kCancelled,
                 Msg("the takeover is not finished, but {} is the primary site now",
                     {SiteName(setting.options.to)}),

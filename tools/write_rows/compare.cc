@@ -81,7 +81,8 @@ class Comparer {
                 [this](const auto& table, const auto& key) { return FindRow(table, key); }),
         progress_(progress) {}
 
-  Result<CompareReport> Run() {
+  Result<CompareReport> Run(const EachOtherRow& each_other) {
+    each_other_ = each_other;
     report_.boundary = captured_.boundary;
     RETURN_IF_ERROR(ReadCatalog());
     RETURN_IF_ERROR(SumBothSides());
@@ -349,6 +350,7 @@ class Comparer {
     --table.finding.identical;
     ASSIGN_OR_RETURN(const std::vector<std::string> owners, OwnersOf(version, name));
     if (!owners.empty()) ++table.finding.differing;
+    if (each_other_ && !owners.empty()) each_other_({table.shape, &found, version.item, owners[0]});
     table.finding.packages.insert(owners.begin(), owners.end());
     for (const std::string& owner : owners) {
       Add({RowState::kDiffers, name.table, name.key, columns}, &packages_[owner].differing);
@@ -382,6 +384,7 @@ class Comparer {
     ASSIGN_OR_RETURN(const std::string package, placer_.Place(*table.shape, item, row));
     if (!Wanted(package)) return {};
     ++table.finding.extra;
+    if (each_other_) each_other_({table.shape, &row, item, package});
     table.finding.packages.insert(package);
     SumValues(row, &table.extra_sums);
     Add({RowState::kExtra, name.table, name.key, {}}, &packages_[package].extra);
@@ -461,6 +464,7 @@ class Comparer {
   const std::set<std::string> only_;  // packages that are reported; empty: all
   ExtraPlacer placer_;
   const OnProgress& progress_;
+  EachOtherRow each_other_;
   std::map<TableName, ComparedTable> tables_;
   std::map<std::string, PackageTally> packages_;
   std::optional<client::Needs> needs_;  // read when a row of a table of files differs
@@ -470,36 +474,6 @@ class Comparer {
 };
 
 }  // namespace
-
-RowSums::Part RowSums::At(size_t at) const {
-  const Part& part = parts_[at];
-  if (at != last_at_) return part;
-  return {part.low + last_.low, part.high + last_.high, part.rows + last_.rows};
-}
-
-void RowSums::Add(std::string_view item, const Digest& sha256) {
-  parts_[last_at_] = At(last_at_);
-  const uint64_t hash = HashOf(item);
-  last_at_ = hash % kParts;
-  __builtin_prefetch(&parts_[last_at_].low);
-  __builtin_prefetch(&parts_[last_at_].rows);
-  // The sums depend on the name, so two rows that swapped their contents also differ.
-  last_ = {ReadBigEndian64(AsBytes(sha256)) * (2 * hash + 1),
-           ReadBigEndian64(AsBytes(sha256).substr(8)) * (2 * hash + 1), 1};
-}
-
-bool RowSums::Differs(const RowSums& other, std::string_view item) const {
-  const size_t at = HashOf(item) % kParts;
-  return At(at) != other.At(at);
-}
-
-std::optional<uint64_t> RowSums::Suspects(const RowSums& other) const {
-  std::optional<uint64_t> rows;
-  for (size_t i = 0; i < kParts; ++i) {
-    if (At(i) != other.At(i)) rows = rows.value_or(0) + At(i).rows;
-  }
-  return rows;
-}
 
 std::vector<std::string> DifferingColumns(const capture::Row& a, const capture::Row& b,
                                           const std::vector<capture::Column>& types) {
@@ -570,13 +544,13 @@ Result<CompareReport> CompareDatabase(postgres::Connection* connection, LogReade
 Result<CompareReport> CompareDatabase(postgres::Connection* connection, LogReader* log,
                                       Captured logged, const Migration& migration,
                                       const std::vector<std::string>& packages,
-                                      const OnProgress& progress) {
+                                      const OnProgress& progress, const EachOtherRow& each_other) {
   const Captured captured = migration.Fitted(std::move(logged));
   ASSIGN_OR_RETURN(const capture::Mapping mapping,
                    capture::Mapping::Parse(captured.mapping, "the log's package mapping"));
   ASSIGN_OR_RETURN(
       CompareReport report,
-      Comparer(connection, log, captured, migration, mapping, packages, progress).Run());
+      Comparer(connection, log, captured, migration, mapping, packages, progress).Run(each_other));
   // The sequences of a warm standby are raised when it is in sync, and when it is promoted.
   ASSIGN_OR_RETURN(const auto standby, ReadPosition(connection, captured.boundary.source));
   if (packages.empty() && standby.index == 0) {

@@ -133,11 +133,19 @@ Result<CompareReport> CompareDatabase(postgres::Connection* connection, LogReade
                                       const Boundary& boundary,
                                       const std::vector<std::string>& packages,
                                       const OnProgress& progress);
+// A row of the database that the log lacks, or has in another state.
+struct OtherRow {
+  const capture::TableShape* table;
+  const capture::Row* row;
+  std::string item, package;
+};
+using EachOtherRow = std::function<void(const OtherRow&)>;
 // The same for tables that the caller has read.
 Result<CompareReport> CompareDatabase(postgres::Connection* connection, LogReader* log,
                                       Captured logged, const Migration& migration,
                                       const std::vector<std::string>& packages,
-                                      const OnProgress& progress);
+                                      const OnProgress& progress,
+                                      const EachOtherRow& each_other = {});
 
 struct Audit {
   capture::Lsn lsn = 0;  // the LSN of the snapshot

@@ -35,13 +35,13 @@ class Histories(PlanCase):
         self.assert_takeover_brings(planned)
 
     def test_accepted_and_excluded_tables_fail_no_drill(self):
-        self.sql("CREATE TABLE singgahan (id int PRIMARY KEY); CREATE TABLE cache (id int PRIMARY KEY)")
+        self.sql("CREATE TABLE singgahan (id int PRIMARY KEY)")
         self.start_safe()
         self.tebo.agent.stop()
         file = pathlib.Path(self.tebo.agent.config_path)
         file.write_text(file.read_text().replace("[postgres]", '[postgres]\nexclude = ["public.sing*"]'))
         self.tebo.agent.start()
-        self.tebo.server.admin.sql(DATABASE, "ALTER TABLE cache OWNER TO postgres")
+        self.tebo.server.admin.sql(DATABASE, "CREATE TABLE cache (id int PRIMARY KEY)")
         self.wait_loss("gap")
         self.drill(code=1)
         self.cluster.ctl("--yes", "acknowledge", "tebo", "--reason", "a cache")

@@ -69,6 +69,12 @@ TEST(Quarantine, WhatTheLogSaidSinceTheHistoriesPartedDecides) {
   EXPECT_EQ(After("", 99, v1::RECORD_KIND_DELETE), Standing::kSuperseded);
 }
 
+TEST(Quarantine, TheAlarmOfALostAgentIsNotRepeated) {
+  v1::Record report = Row(2, 11, "trouble/postgres/spse", "a");
+  report.set_source("agent/spse");
+  EXPECT_EQ(StandingOf({&report, kPartedAt}, nullptr, {}), Standing::kSuperseded);
+}
+
 TEST(Quarantine, ABidThatOnlyTheLostSiteHadIsMissing) {
   const auto standing = [](const std::string& item) {
     v1::Record row = Row(2, 11, item, "a");

@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: Apache-2.0
+// last_lines.h — what a takeover says at its end, to people and to programs.
+//
+// Thread-safety: none.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+
+#include "tools/takeover/journal.h"
+#include "tools/takeover/takeover.h"
+
+namespace kembar::admin {
+
+// `results` are those of the steps. `start_ns` is by the steady clock.
+Json TakeoverJson(const TakeoverJournal& journal, const std::map<std::string, std::string>& results,
+                  int64_t start_ns);
+TakenOver LastLines(const TakeoverJournal& journal, const TakeoverBook& late,
+                    const std::string& config_dir, int64_t start_ns);
+
+}  // namespace kembar::admin
