@@ -136,7 +136,7 @@ class GuideTest(OfficeTest):
         """The takeover that follows shows that the new mirror is good."""
         steps = commands(self.language, *LOST_MIRROR)
         self.jambi.power_off()
-        self.jambi = self.replace_server("jambi")
+        self.jambi = self.replace_server("jambi", DebianPostgres())
         self.join_new_server(self.language, steps)
         Reader(self.servers, self.application, self.language).follow(3, only_at="jambi")
         self.wait_safe()

@@ -100,13 +100,12 @@ class OfficeTest(unittest.TestCase):
         self.mailboxes[site] = self.ended_later(Mailbox(server))
         return server
 
-    def replace_server(self, site, postgres=None):
+    def replace_server(self, site, postgres):
         """The new server has the address of the old one, and nothing of its disk."""
         old = self.servers[site]
         self.network.cut(old)
         new = self.add_server(site, Server(f"{site}2", old.address, old.root, self.network, old.shared))
-        if postgres:
-            postgres.install(new)
+        postgres.install(new)
         Terminal(new, install_command(self.systems[site])).finish()
         self.servers["jambi" if site == "tebo" else "tebo"].shell("ip neighbour flush all")
         return new

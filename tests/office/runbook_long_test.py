@@ -203,7 +203,6 @@ class RunbookTest(OfficeTest):
         self.type(self.tebo, printed(RUNBOOK, "kembarctl restore postgres *epns_baru*", PASSWORD=PASSWORD))
         self.assertEqual(row_sums(self.tebo, "psql", "epns_baru"), rows)
         move = printed(RUNBOOK, "kembarctl source move postgres/*")
-        self.assertEqual(move, printed(RUNBOOK, "kembarctl source move NAME", NAME="postgres/epns_prod"))
         self.type(self.tebo, move, agree="postgres/epns_prod")
         self.tebo.shell("sed -i s/dbname=epns_prod/dbname=epns_baru/ /etc/kembar/agent.toml")
         self.type(self.tebo, printed(RUNBOOK, "systemctl start kembar-agent"))

@@ -133,6 +133,13 @@ std::vector<AwaitedSource> ResultsOf(const std::list<AwaitedAgent>& agents) {
   return results;
 }
 
+Status WakeAgent(const client::LogHandle& handle, AwaitedAgent* agent) {
+  constexpr int kTimeoutsOfStart = 10;  // a capture reports no progress while it reads the log
+  agent->timeouts = kTimeoutsOfStart;
+  agent->items.stop.reset();
+  return ResumeSource(handle, agent->result.source);
+}
+
 Result<std::vector<AwaitedSource>> StopAgents(const client::LogHandle& handle,
                                               std::list<AwaitedAgent> agents,
                                               const std::set<std::string>& lost) {
@@ -172,16 +179,20 @@ Result<std::vector<AwaitedSource>> AwaitSources(const client::LogHandle& handle)
 Result<std::vector<AwaitedSource>> StopSources(const client::LogHandle& handle,
                                                const std::set<std::string>& lost) {
   ASSIGN_OR_RETURN(std::list<AwaitedAgent> agents, LivingAgents(handle));
+  // An earlier stop proves nothing, because the application may have gone on.
+  for (AwaitedAgent& agent : agents) {
+    if (agent.items.IsStopped() && !agent.items.IsMoving(WallUs()) &&
+        !lost.contains(agent.result.source))
+      RETURN_IF_ERROR(WakeAgent(handle, &agent));
+  }
   return StopAgents(handle, std::move(agents), lost);
 }
 
 Result<std::vector<AwaitedSource>> StopSourcesAgain(const client::LogHandle& handle,
                                                     const std::set<std::string>& sources) {
-  constexpr int kTimeoutsOfStart = 10;  // a capture reports no progress while it reads the log
-  for (const std::string& source : sources) RETURN_IF_ERROR(ResumeSource(handle, source));
   ASSIGN_OR_RETURN(std::list<AwaitedAgent> agents, LivingAgents(handle));
   agents.remove_if([&sources](const auto& one) { return !sources.contains(one.result.source); });
-  for (AwaitedAgent& agent : agents) agent.timeouts = kTimeoutsOfStart;
+  for (AwaitedAgent& agent : agents) RETURN_IF_ERROR(WakeAgent(handle, &agent));
   return StopAgents(handle, std::move(agents), {});
 }
 

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "node/service/host.h"
+#include "replicator/log/record.h"
 #include "replicator/schema/items.h"
 #include "tools/documents/tree.h"
 #include "tools/plan/ask.h"
@@ -71,7 +72,33 @@ Result<Losses> AskSourcesAgain(const client::LogHandle& handle,
   return losses;
 }
 
+// A new server has new keys, so the agent of the server that it replaces cannot reach it. That
+// agent has answered in this run, and can say no more.
+Status ExcuseUnheard(const client::LogHandle& handle, Losses* losses, TakeoverJournal* journal) {
+  ASSIGN_OR_RETURN(const auto writers, ReadWriters(handle));
+  for (const auto& [source, items] : writers) {
+    const auto is_its_silence = [name = source](const Loss& one) {
+      return one.kind == LossKind::kSilentAgent && one.subjects.contains(name);
+    };
+    if (items.reply_index > items.question_index || std::erase_if(*losses, is_its_silence) == 0)
+      continue;
+    journal->remarks.push_back(
+        Msg("The old agent of {} does not reach this site. So Kembar cannot see whether SPSE has "
+            "stayed stopped there since the first step.",
+            {source}));
+  }
+  return {};
+}
+
 }  // namespace
+
+Status CallAgents(const client::LogHandle& handle, const TakeoverJournal& journal) {
+  for (const std::string& source : journal.awaited) {
+    const std::string item = WriterItemName(source, WriterItem::kQuestion);
+    RETURN_IF_ERROR(handle.Put(kNoPackage, item, client::HostName()).status());
+  }
+  return {};
+}
 
 Status LeaveBehind(const Losses& losses, bool accept_loss, TakeoverJournal* journal) {
   const std::vector<Check> stops = Obstacles(losses, Restoring::kTakeover, accept_loss);
@@ -89,7 +116,7 @@ Status LeaveBehind(const Losses& losses, bool accept_loss, TakeoverJournal* jour
   return {};
 }
 
-Result<bool> PassGate(const TakeoverSetting& setting, bool target_has_work, bool may_repeat,
+Result<bool> PassGate(const TakeoverSetting& setting, const GateFacts& facts,
                       TakeoverJournal* journal) {
   if (journal->awaited.empty()) return true;
   const std::string& config_dir = setting.options.config_dir;
@@ -97,14 +124,21 @@ Result<bool> PassGate(const TakeoverSetting& setting, bool target_has_work, bool
   RETURN_IF_ERROR(WriteJournal(config_dir, *journal));
   ASSIGN_OR_RETURN(Losses losses,
                    AskSourcesAgain(setting.handle, journal->awaited, journal->index));
+  if (facts.called) RETURN_IF_ERROR(ExcuseUnheard(setting.handle, &losses, journal));
+  for (Loss& loss : losses) {
+    if (loss.kind != LossKind::kSilentAgent || journal->site_lost || journal->from.empty())
+      continue;
+    loss.hint = Msg("{}; if it cannot reach this site, first type: kembarctl switchover --to {}",
+                    {loss.hint, journal->from});
+  }
   const bool changed = FindLoss(losses, LossKind::kStillWorks) != nullptr;
-  if (changed && target_has_work) {
+  if (changed && facts.target_has_work) {
     losses.back().hint =
         Msg("it has worked on this server too; to set this server's work aside, delete {}, and "
             "type the command again",
             {config_dir + "/takeover.state"});
   }
-  const bool outdated = changed && !target_has_work, repeats = outdated && may_repeat;
+  const bool outdated = changed && !facts.target_has_work, repeats = outdated && facts.may_repeat;
   const Status left =
       repeats ? Status() : LeaveBehind(losses, setting.options.accept_loss, journal);
   if (repeats || !left.ok()) {

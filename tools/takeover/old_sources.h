@@ -24,10 +24,18 @@ bool EndsHere(const WriterItems& items, const TakeoverSetting& setting, const Ta
 // Refuses unless these losses of the old sources are accepted.
 Status LeaveBehind(const Losses& losses, bool accept_loss, TakeoverJournal* journal);
 
+// Asks the awaited agents for a sign of life at the new primary site. It does not wait.
+Status CallAgents(const client::LogHandle& handle, const TakeoverJournal& journal);
+
+struct GateFacts {
+  bool target_has_work = false;
+  bool may_repeat = false;
+  bool called = false;  // this very run has stopped the agents, has switched, and has called them
+};
 // Lets the awaited agents record what their sources have accepted meanwhile, and stops them again.
 // Agents of every release can do that. False: a new plan must bring a change. That would replace
 // work on the target. Unless the gate is passed, the agents record on.
-Result<bool> PassGate(const TakeoverSetting& setting, bool target_has_work, bool may_repeat,
+Result<bool> PassGate(const TakeoverSetting& setting, const GateFacts& facts,
                       TakeoverJournal* journal);
 
 }  // namespace kembar::admin

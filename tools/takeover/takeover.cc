@@ -446,12 +446,13 @@ class TakeoverRun {
     ASSIGN_OR_RETURN(const PlanRequest now, RequestAtSite(handle_, {}));
     journal_.stopped_index = now.last;
     journal_.standbys = setting_.local.standbys;
-    return {};
+    gate_.called = stops_first;
+    return stops_first ? CallAgents(handle_, journal_) : Status();
   }
 
-  Status Gate(bool target_has_work) {
-    const bool may_repeat = std::ranges::count(runs_->again, Again::kSourceChanged) == 0;
-    ASSIGN_OR_RETURN(const bool passed, PassGate(setting_, target_has_work, may_repeat, &journal_));
+  Status Gate() {
+    gate_.may_repeat = std::ranges::count(runs_->again, Again::kSourceChanged) == 0;
+    ASSIGN_OR_RETURN(const bool passed, PassGate(setting_, gate_, &journal_));
     if (passed) return {};
     runs_->setting.options.dir = journal_.dir;
     runs_->setting.options.database = journal_.database;
@@ -466,13 +467,13 @@ class TakeoverRun {
       if (EndsHere(items, setting_, survey_.facts)) journal_.awaited.erase(source);
     }
     const bool gated = IsBeforeGate(journal_, writers);
-    ASSIGN_OR_RETURN(const bool target_has_work, resumed&& gated ? steps.RecheckTarget() : false);
+    ASSIGN_OR_RETURN(gate_.target_has_work, resumed && gated ? steps.RecheckTarget() : false);
     const auto count =
         std::ranges::count_if(agenda_.steps, [](auto& one) { return !one.text.empty(); });
     int number = 0;
     for (const PlannedStep& step : agenda_.steps) {
       if (!step.text.empty()) ++number;
-      if (gated && step.name == kConfigurationStep) RETURN_IF_ERROR(Gate(target_has_work));
+      if (gated && step.name == kConfigurationStep) RETURN_IF_ERROR(Gate());
       if (journal_.results.contains(step.name)) continue;
       if (!step.text.empty()) {
         handle_.audience()->Note(Msg("[{}/{}] {}", {number, count, step.text}));
@@ -554,6 +555,7 @@ class TakeoverRun {
   bool an_agent_lives_ = false;
   std::set<std::string> stopped_;  // the sources whose agents this run has told to stop
   PlannedSwitch switch_;
+  GateFacts gate_;
   Losses unanswered_;  // the agents that were waited for in vain
   Msg choices_;        // what the two choices of an open incident leave out
 };
