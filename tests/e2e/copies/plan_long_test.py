@@ -44,7 +44,7 @@ class Histories(PlanCase):
         self.tebo.server.admin.sql(DATABASE, "CREATE TABLE cache (id int PRIMARY KEY)")
         self.wait_loss("gap")
         self.drill(code=1)
-        self.cluster.ctl("--yes", "acknowledge", "tebo", "--reason", "a cache")
+        self.cluster.ctl("--yes", "acknowledge", "tebo", "--id", "tables-not-captured", "--reason", "a cache")
         self.wait_loss("accepted-gap")
         self.assertEqual([one[:2] for one in brief(self.drill(code=0))],
                          [("accepted-gap", ["public.cache"]), ("excluded", ["public.singgahan"])])

@@ -207,7 +207,8 @@ void SchemaJobs::ListNotCaptured() {
   }
   for (const TableName& table : state_.pending)
     add(table.Display(), Msg("it is not copied yet").English(), true);
-  for (const auto& [table, why] : inventory_.refused) add(table.Display(), why, false);
+  for (const auto& [table, why] : inventory_.refused)
+    add(table.Display(), why, AwaitsIdentity(table));
   for (const TableName& table : inventory_.unlogged) {
     add(table.Display(), Msg("it is unlogged").English(), false);
   }

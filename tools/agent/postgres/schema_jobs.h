@@ -58,6 +58,7 @@ class SchemaJobs : public SessionPart {
   void RepeatCorrectionAtNextCheck() { repeats_correction_ = true; }
 
  private:
+  bool AwaitsIdentity(const TableName& refused) const;
   Status CompareTables();
   bool IsAccepted(const std::string& name) const;
   std::set<TableName> Uncopied() const;

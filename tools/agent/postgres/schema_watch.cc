@@ -52,12 +52,16 @@ std::set<TableName> SchemaJobs::Uncopied() const {
         !stats_.schema_trouble.empty())
       add(table.shape);
   }
-  if (!postgres_.set_replica_identity) return tables;
   for (const TableName& name : inventory_.without_identity) {
-    if (inventory_.refused.at(name) == kNoIdentity)
-      add(inventory_.unidentified.at(name));  // it was in use
+    if (AwaitsIdentity(name)) add(inventory_.unidentified.at(name));
   }
   return tables;
+}
+
+// A new table without a key that was in use when the agent tried to give it an identity.
+bool SchemaJobs::AwaitsIdentity(const TableName& refused) const {
+  return postgres_.set_replica_identity && inventory_.refused.at(refused) == kNoIdentity &&
+         !state_.copied.contains(IdOf(inventory_.unidentified.at(refused)));
 }
 
 void SchemaJobs::AddMark(const std::optional<std::set<TableName>>& tables) {
