@@ -32,9 +32,10 @@ class HomeTest(HomeCase):
         self.assertEqual(self.new_bids(tebo), ([100, 101, 102],) * 2)
 
         stated = self.statement()
-        assert_keys_kept("after the way home", "report", {"statement": {key: stated[key] for key in ("late", "takeovers")}})
-        self.assertEqual([(one["site"], one["safe_until"], one["losses"][0]["packages"]) for one in stated["takeovers"]],
-                         [("jambi", moment, ["paket/1"])])
+        assert_keys_kept("after the way home", "report",
+                         {"statement": {key: stated[key] for key in ("late", "takeovers")}})
+        self.assertEqual([(one["site"], one["safe_until"], one["losses"][0]["packages"])
+                          for one in stated["takeovers"]], [("jambi", moment, ["paket/1"])])
         self.assertEqual([(one["package"], one["rows"], one["files"]) for one in stated["late"]], [("paket/2", 2, 1)])
         folder, database = (place.partition(":")[2] for place in stated["late"][0]["where"])
         self.assertEqual(read(f"{folder}/101.doc"), b"bid 101 for 2")

@@ -90,7 +90,8 @@ class OneWriterTest(DocumentsCase):
         wait_for("the new agent's alarm to end", lambda: not alarm_text(cluster, "writer-refused"))
         self.upload("paket/2/penawaran.pdf")
         self.assertIn("1 file was", wait_for("the lacking file's incident", lambda: alarm_text(cluster, "files-lost")))
-        cluster.ctl("--yes", "incident", "close", str(cluster.ctl_json("incident", "list")[0]["id"]), "--reason", "known")
+        cluster.ctl("--yes", "incident", "close", str(cluster.ctl_json("incident", "list")[0]["id"]),
+                    "--reason", "known")
         self.recorded(cluster, "paket/2/penawaran.pdf")
 
         # A restart does not bring the old agent back.
