@@ -101,7 +101,7 @@ inline std::map<Condition, std::vector<Alarm>> AgentAlarms() {
       {Condition::kDeletionsUnseen, OfPostgres([](auto* s) {
          s->NoteUnseen({2, {"paket/1"}}, 9, Ago(5));
        })},
-      {Condition::kExcluded, {*ExclusionNote(R"({"excluded":["arsip.a"]})", "postgres/epns")}},
+      {Condition::kExcluded, {*ExclusionNote(R"({"keys":{"exclude":["tmp"]}})", /*source=*/"")}},
       {Condition::kAuditDifferences, OfPostgres([](auto* s) { s->audit_differences = 1; })},
       {Condition::kAuditLate, OfPostgres([](auto* s) { s->audit_us = Ago(200'000); })},
   };
