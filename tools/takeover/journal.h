@@ -34,8 +34,8 @@ struct Repairs {
 struct TakeoverJournal {
   std::string log, site;  // empty: there is no journal
   std::string as_of;      // as it was typed
+  uint64_t index = 0;     // the moment that is restored
   bool site_lost = false;
-  uint64_t index = 0;  // the moment that is restored
   bool newest = false;
   bool later_is_suspect = true;  // as in PlanRequest
   int64_t safe_until_us = 0;
@@ -50,7 +50,8 @@ struct TakeoverJournal {
   std::vector<std::string> standbys;  // the names of the warm copies in the log
   std::string left_out;               // why the result is not complete; empty: it is
   bool finished = false;
-  Losses losses;      // those that were shown and agreed to
+  bool at_gate = false;  // the awaited agents may record again, and the gate is not passed
+  Losses losses;         // those that were shown and agreed to
   Losses stopped_at;  // those of the result that have stopped a run. The next one may accept them
   std::string former_host;  // where the old agent runs; empty: here, or not known
   Repairs repairs;
@@ -58,7 +59,6 @@ struct TakeoverJournal {
   std::string from;               // the site that hands over, or that is lost
   uint64_t stopped_index = 0;     // the last record when the old agents had stopped
   std::set<std::string> awaited;  // the sources that the gate asks again
-  bool at_gate = false;           // these may record again, and the gate is not passed
   std::string aside_suffix;       // of the folder for the old files
 };
 

@@ -29,7 +29,7 @@ class LostAgentsTest : public ::testing::Test {
     nodes[0].held.durable_index = tebo_holds;
     nodes[1].name = "hub";
     ControlState state = Led({hub_, old_});
-    state.known = Join(failover::AccountLines(nodes, {.to = "hub"}, {}), "\n");
+    state.known = kembar::Join(failover::AccountLines(nodes, {.to = "hub"}, {}), "\n");
     return state;
   }
 
