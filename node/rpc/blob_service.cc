@@ -6,7 +6,6 @@
 #include "kembar/v1/blob.grpc.pb.h"
 #include "node/content/ordered_chunks.h"
 #include "node/rpc/services.h"
-#include "node/service/clock.h"
 #include "proto/wire/limits.h"
 #include "replicator/base/bytes.h"
 #include "replicator/schema/carrier.h"
@@ -86,21 +85,11 @@ struct BlobService final : v1::Blob::WithAsyncMethod_Ensure<v1::Blob::Service> {
     return parts.gate->Serve(call, Right::kRead, request->log(), [&](const std::string& log) {
       ASSIGN_OR_RETURN(const auto slot, parts.gate->EnterStream(*call));
       ASSIGN_OR_RETURN(const std::vector<Digest> digests, ReadDigests(request->digests()));
-      // Small chunks share a write to the socket. The first one carries the head of the answer, so
-      // it must not wait. Neither do those of a slow store, because the caller times each of them.
-      constexpr int64_t kGatherMs = 20;
-      int64_t gather_until_ms = 0;
       for (const Digest& digest : digests) {
         v1::GetResponse response;
         ASSIGN_OR_RETURN(*response.mutable_chunk(), parts.blobs->Get(log, digest));
         Gate::NoteReading(*call, log);
-        grpc::WriteOptions how;
-        if (MonoMs() < gather_until_ms) {
-          how.set_buffer_hint();
-        } else {
-          gather_until_ms = MonoMs() + kGatherMs;
-        }
-        if (!writer->Write(response, how)) return CallerGone();
+        if (!writer->Write(response)) return CallerGone();
       }
       return Status();
     });
