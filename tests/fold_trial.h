@@ -141,6 +141,9 @@ class FoldTrial {
     for (const char* prefix : {kAuditPrefix, kDrillPrefix}) {
       Note(ReadPastChecks(store_, log_, taken, prefix, 0).status());
     }
+    const Result<TakeoverBook> book = ReadTakeovers(store_, log_, taken);
+    Note(book.status());
+    for (const auto& late : book.ok() ? book->Late() : TakeoverBook().Late()) said += late.first;
     const LogAsOf log{store_, log_, taken};
     Note(CheckNoIncident(log));
     Note(CheckArchivesHold(log, taken));

@@ -255,6 +255,11 @@ std::string PackagesSummary(const LogAccess& access, const LogAccess::Seen& seen
                                                              : Words("{} complete"),
                                  {wording.Packages(complete)}) +
                      ".";
+  if (access.stale_us) {
+    text += *access.stale_us == 0 ? wording.Say(Words(" That covers only what was recorded."))
+                                  : wording.Say(Words(" That covers only the data up to {}."),
+                                                {wording.Moment(*access.stale_us)});
+  }
   if (!access.reader.SeesAll()) {
     std::string units;
     for (const std::string& unit : access.reader.account->units) {

@@ -149,7 +149,8 @@ constexpr ConditionInfo kLogRows[] = {
               "{package|packages} worth {}. The last good moment is {}, record {}"),
         Words("restore with --as-of last-good; if it was intended: kembarctl incident close")),
     Row(kRowsLost, "rows-lost", kCritical, 14,
-        Words("incident {}: {} {row was|rows were} deleted. It concerns {} {package|packages} "
+        Words("incident {}: {} {row was|rows were} deleted or replaced. It concerns {} "
+              "{package|packages} "
               "worth {}. The last good moment is {}, record {}"),
         Words("restore with --as-of last-good; if it was intended: kembarctl incident close")),
     Row(kDirectoryHidden, "directory-hidden", kCritical, 14,

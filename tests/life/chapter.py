@@ -32,8 +32,9 @@ class Chapter:
         self.uploads = Uploads(self.spse, here.uploads)
         self.listener = Listener(self.world.cluster, other.site, self.diary, self.seen, self.say)
         self.trouble = Trouble(self.world, self.spse, self.seen)
+        self.room = Room(self.world, self.trouble, self.uploads, self.keyboard)
         self._actors = (self.spse, self.uploads, Migrations(self.spse), Maintenance(self.spse, here.server),
-                        self.trouble, Room(self.world, self.trouble, self.uploads, self.keyboard))
+                        self.trouble, self.room)
         self._group, self._tasks = None, []
 
     @contextlib.asynccontextmanager

@@ -105,6 +105,7 @@ class Life:
                 await self._leave(self.world.tebo)
                 await chapter.await_moment()
                 await self.keyboard.type("acknowledge", "tebo", "--reason", "the takeover is known")
+                await chapter.room.cancel_unsigned()
             await chapter.rest()
             await chapter.work(())
             chapter.seen.ended = chapter.trouble.last_words()

@@ -55,7 +55,10 @@ class Room:
                     for site in ("tebo", "jambi"):
                         await self._type("release", "sign", order["id"], "--at", site)
                     self._signed.add(order["id"])
-                # An incident may have stopped the order, and a killed command may have left a second one.
-                for one in await self._type("release", "list"):
-                    if one["id"] not in self._signed and one["state"] != "cancelled":
-                        await self._type("release", "cancel", one["id"])
+                await self.cancel_unsigned()
+
+    async def cancel_unsigned(self):
+        """An incident or a lost site may have stopped an order, and a killed command may have left a second one."""
+        for one in await self._type("release", "list"):
+            if one["id"] not in self._signed and one["state"] == "ordered":
+                await self._type("release", "cancel", one["id"])

@@ -32,14 +32,9 @@ constexpr int64_t kWriterLivesMs = 90'000;  // a capture reports every 30 s
 
 // A DSN need not name all that the agent has found out.
 bool IsOwnSeat(const Seat& seat, const OwnSourceFacts& own) {
-  if (seat.host != own.host) return false;
-  if (!own.is_database)
-    return std::filesystem::path(seat.place) / "" == std::filesystem::path(own.place) / "";
-  std::map<std::string, std::string> theirs = postgres::KeywordsOf(seat.place),
-                                     ours = postgres::KeywordsOf(own.place);
-  return std::ranges::all_of(std::array{"host", "port", "dbname"}, [&](const char* key) {
-    return ours[key].empty() || ours[key] == theirs[key];
-  });
+  const std::string server = own.is_database ? postgres::KeywordsOf(own.place)["host"] : "";
+  return IsSeatAt(seat, own.host, own.place, own.is_database) &&
+         (server.empty() || server == postgres::KeywordsOf(seat.place)["host"]);
 }
 
 // Whether the other agent may read the very database that this DSN names.

@@ -2,6 +2,7 @@
 #include "tools/takeover/old_places.h"
 
 #include <algorithm>
+#include <array>
 #include <filesystem>
 #include <map>
 #include <optional>
@@ -16,6 +17,7 @@
 #include "tools/documents/weak_hashes.h"
 #include "tools/plan/asked_past.h"
 #include "tools/switching/late_list.h"
+#include "tools/target/database.h"
 #include "tools/write_rows/compare.h"
 
 namespace kembar::admin {
@@ -77,10 +79,9 @@ class LateOwners {
 class Examination {
  public:
   Examination(const client::LogHandle& handle, AskedPast* past, const OldPlaces& places)
-      : handle_(handle), past_(past), places_(places), dsn_(postgres::KeywordsOf(places.dsn)) {}
+      : handle_(handle), past_(past), places_(places) {}
 
   Result<TakeoverBook> Run() {
-    ASSIGN_OR_RETURN(book_, ReadTakeoverBook(handle_));
     RETURN_IF_ERROR(Examine(places_.rows_source, /*is_database=*/true));
     RETURN_IF_ERROR(Examine(places_.files_source, /*is_database=*/false));
     RecordQuarantines(handle_, places_.site);
@@ -95,29 +96,20 @@ class Examination {
     return {};
   }
 
-  bool IsPlace(const Seat& seat, bool is_database) {
-    if (seat.host != client::HostName()) return false;
-    if (!is_database)
-      return std::filesystem::path(seat.place) / "" == std::filesystem::path(places_.dir) / "";
-    std::map<std::string, std::string> theirs = postgres::KeywordsOf(seat.place);
-    const auto fits = [&](const char* key) {
-      return dsn_[key].empty() || dsn_[key] == theirs[key];
-    };
-    return fits("port") && fits("dbname");
-  }
-
   // The record before the claim that has followed the last claim of this place; 0: there is none.
   Result<uint64_t> FindParting(const std::string& source, bool is_database) {
+    ASSIGN_OR_RETURN(book_, ReadTakeoverBook(handle_));
     uint64_t next = 1, parted = 0;
     const PastQuery claims{.package = kNoPackage,
                            .prefix = WriterItemName(source, WriterItem::kClaim),
                            .as_of = kNewestRecord,
                            .older = true,
-                           .with_payload = true};
+                           .with_payload = true,
+                           .strict = true};
+    const std::string& place = is_database ? places_.dsn : places_.dir;
     RETURN_IF_ERROR(past_->Versions(claims, [&](const PastVersion& one) {
-      WriterItems items;
-      items.Add(one.item, one.payload, one.index, one.time_us);
-      const bool is_ours = items.claim && IsPlace(items.claim->seat, is_database);
+      const bool is_ours =
+          IsSeatAt(DecodeWriterClaim(one.payload).seat, client::HostName(), place, is_database);
       if (is_ours) parted = next - 1;
       next = one.index;
       return !is_ours;
@@ -125,22 +117,37 @@ class Examination {
     return parted;
   }
 
+  // A database with the old name and a later state was restored since, and has nothing late.
+  Result<bool> IsRestoredAfter(uint64_t parted) const {
+    ASSIGN_OR_RETURN(const auto connection, places_.connect());
+    ASSIGN_OR_RETURN(const uint64_t reached, RecordOfCanary(past_->items(), connection.get()));
+    return reached > parted;
+  }
+
   Status Examine(const std::string& source, bool is_database) {
     if (source.empty()) return {};
-    ASSIGN_OR_RETURN(const uint64_t parted, FindParting(source, is_database));
-    if (parted == 0) return {};
-    LateFind find{parted, source, places_.site,
-                  OnThisHost(is_database ? dsn_["dbname"] : places_.dir)};
+    const Result<uint64_t> parted = FindParting(source, is_database);
+    if (parted.status().code() != Code::kCorrupt) RETURN_IF_ERROR(parted.status());
+    if (parted.ok() && *parted == 0) return {};
+    LateFind find{
+        parted.ok() ? *parted : 0, source, places_.site,
+        OnThisHost(is_database ? postgres::KeywordsOf(places_.dsn)["dbname"] : places_.dir)};
     for (const auto& [stopped_at, takeover] : book_.takeovers) {
-      if (places_.site.empty() && stopped_at <= parted) find.site = takeover.from;
+      if (places_.site.empty() && stopped_at <= find.parted_at) find.site = takeover.from;
     }
     const auto earlier = book_.finds.find(find.Item());
     const bool known = earlier != book_.finds.end();
-    if (known && earlier->second.given_up) {
+    if (known && earlier->second.given_up && parted.ok()) {
       found_.finds.insert(*earlier);
       return {};
     }
-    const Status compared = is_database ? CompareRows(&find) : CompareFiles(&find);
+    Status compared = parted.status();
+    if (compared.ok() && is_database) {
+      const Result<bool> restored = IsRestoredAfter(find.parted_at);
+      if (restored.ok() && *restored) return {};
+      compared = restored.status();
+    }
+    if (compared.ok()) compared = is_database ? CompareRows(&find) : CompareFiles(&find);
     if (!compared.ok()) find.unexamined = compared.what().English();
     if (!compared.ok() && known) find.packages = earlier->second.packages;
     found_.finds[find.Item()] = find;
@@ -237,12 +244,23 @@ class Examination {
   const client::LogHandle& handle_;
   AskedPast* const past_;
   const OldPlaces& places_;
-  std::map<std::string, std::string> dsn_;
   TakeoverBook book_, found_;
   LateOwners owners_;
 };
 
 }  // namespace
+
+bool IsSeatAt(const Seat& seat, const std::string& host, const std::string& place,
+              bool is_database) {
+  if (seat.host != host) return false;
+  if (!is_database)
+    return std::filesystem::path(seat.place) / "" == std::filesystem::path(place) / "";
+  std::map<std::string, std::string> theirs = postgres::KeywordsOf(seat.place),
+                                     ours = postgres::KeywordsOf(place);
+  return std::ranges::all_of(std::array{"port", "dbname"}, [&](const char* key) {
+    return ours[key].empty() || ours[key] == theirs[key];
+  });
+}
 
 Result<TakeoverBook> ExamineOldPlaces(const client::LogHandle& handle, const OldPlaces& places) {
   ASSIGN_OR_RETURN(auto node, handle.Reader());

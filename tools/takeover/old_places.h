@@ -12,10 +12,16 @@
 #include <string>
 
 #include "replicator/health/takeovers.h"
+#include "replicator/schema/writer.h"
 #include "tools/plan/restore_plan.h"
 #include "tools/postgres/connection.h"
 
 namespace kembar::admin {
+
+// Whether that agent ran on `host`, and read this folder or DSN. The server's name in a DSN does
+// not count, because a server has many names.
+bool IsSeatAt(const Seat& seat, const std::string& host, const std::string& place,
+              bool is_database);
 
 struct OldPlaces {
   std::string site = {};     // of this server; empty: not known
@@ -28,7 +34,7 @@ struct OldPlaces {
   std::set<std::string> staying = {};  // these files stay with SPSE
 };
 // Returns the finds of these places. One from which the source has never moved away has none. One
-// that cannot be read is recorded as not examined.
+// that cannot be read, or whose past is damaged, is recorded as not examined.
 Result<TakeoverBook> ExamineOldPlaces(const client::LogHandle& handle, const OldPlaces& places);
 // Says in the log where the data of a source in `found` lies from now on. It is not examined again.
 Status NoteSetAside(const client::LogHandle& handle, const std::string& source,

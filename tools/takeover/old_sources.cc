@@ -72,32 +72,45 @@ Result<Losses> AskSourcesAgain(const client::LogHandle& handle,
   return losses;
 }
 
-// A new server has new keys, so the agent of the server that it replaces cannot reach it. That
-// agent has answered in this run, and can say no more.
-Status ExcuseUnheard(const client::LogHandle& handle, Losses* losses, TakeoverJournal* journal) {
-  ASSIGN_OR_RETURN(const auto writers, ReadWriters(handle));
-  for (const auto& [source, items] : writers) {
-    const auto is_its_silence = [name = source](const Loss& one) {
-      return one.kind == LossKind::kSilentAgent && one.subjects.contains(name);
-    };
-    if (items.reply_index > items.question_index || std::erase_if(*losses, is_its_silence) == 0)
-      continue;
-    journal->remarks.push_back(
-        Msg("The old agent of {} does not reach this site. So Kembar cannot see whether SPSE has "
-            "stayed stopped there since the first step.",
-            {source}));
-  }
-  return {};
+failover::Request SwitchoverTo(const TakeoverSetting& setting, const std::string& site) {
+  return {.to = site,
+          .switchover = true,
+          .command = "takeover",
+          .reason = setting.Reason(),
+          .actor = client::Actor()};
+}
+
+// An agent may reach only the site that has handed over: a new server has keys that the agent of
+// the old one does not know. So that site leads the log while a silent agent is asked there. It
+// goes on leading if the agent has more to record. After an interruption the takeover would begin
+// anew, so this is not done with work on the target.
+Result<Losses> AskWhereHeard(const TakeoverSetting& setting, const GateFacts& facts,
+                             const TakeoverJournal& journal) {
+  const client::LogHandle& handle = setting.handle;
+  ASSIGN_OR_RETURN(Losses losses, AskSourcesAgain(handle, journal.awaited, journal.index));
+  if (FindLoss(losses, LossKind::kSilentAgent) == nullptr || facts.target_has_work ||
+      journal.from.empty())
+    return losses;
+  const failover::Request back = SwitchoverTo(setting, journal.from);
+  if (!PreviewFailover(handle, back).ok()) return losses;
+  handle.audience()->Note(
+      Msg("The old agent does not answer here, so it is asked in {}.", {SiteName(journal.from)}));
+  RETURN_IF_ERROR(SwitchAsAgreed(handle, back, {}));
+  ASSIGN_OR_RETURN(losses, AskSourcesAgain(handle, journal.awaited, journal.index));
+  const bool records_on = FindLoss(losses, LossKind::kStillWorks) != nullptr &&
+                          (facts.may_repeat || !setting.options.accept_loss);
+  if (!records_on) RETURN_IF_ERROR(SwitchAsAgreed(handle, SwitchoverTo(setting, journal.site), {}));
+  return losses;
 }
 
 }  // namespace
 
-Status CallAgents(const client::LogHandle& handle, const TakeoverJournal& journal) {
-  for (const std::string& source : journal.awaited) {
-    const std::string item = WriterItemName(source, WriterItem::kQuestion);
-    RETURN_IF_ERROR(handle.Put(kNoPackage, item, client::HostName()).status());
-  }
-  return {};
+Status SwitchAsAgreed(const client::LogHandle& handle, const failover::Request& request,
+                      const Foreseen& shown) {
+  RETURN_IF_ERROR(FailOverAsAgreed(handle, request, shown));
+  ASSIGN_OR_RETURN(client::PrimaryFollower* const follower, handle.Follower());
+  follower->Failed();
+  return handle.cluster()->Refresh();
 }
 
 Status LeaveBehind(const Losses& losses, bool accept_loss, TakeoverJournal* journal) {
@@ -122,15 +135,7 @@ Result<bool> PassGate(const TakeoverSetting& setting, const GateFacts& facts,
   const std::string& config_dir = setting.options.config_dir;
   journal->at_gate = true;
   RETURN_IF_ERROR(WriteJournal(config_dir, *journal));
-  ASSIGN_OR_RETURN(Losses losses,
-                   AskSourcesAgain(setting.handle, journal->awaited, journal->index));
-  if (facts.called) RETURN_IF_ERROR(ExcuseUnheard(setting.handle, &losses, journal));
-  for (Loss& loss : losses) {
-    if (loss.kind != LossKind::kSilentAgent || journal->site_lost || journal->from.empty())
-      continue;
-    loss.hint = Msg("{}; if it cannot reach this site, first type: kembarctl switchover --to {}",
-                    {loss.hint, journal->from});
-  }
+  ASSIGN_OR_RETURN(Losses losses, AskWhereHeard(setting, facts, *journal));
   const bool changed = FindLoss(losses, LossKind::kStillWorks) != nullptr;
   if (changed && facts.target_has_work) {
     losses.back().hint =

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "tools/plan/loss.h"
+#include "tools/switching/failover.h"
 #include "tools/switching/handover.h"
 #include "tools/takeover/journal.h"
 #include "tools/takeover/survey.h"
@@ -24,13 +25,13 @@ bool EndsHere(const WriterItems& items, const TakeoverSetting& setting, const Ta
 // Refuses unless these losses of the old sources are accepted.
 Status LeaveBehind(const Losses& losses, bool accept_loss, TakeoverJournal* journal);
 
-// Asks the awaited agents for a sign of life at the new primary site. It does not wait.
-Status CallAgents(const client::LogHandle& handle, const TakeoverJournal& journal);
+// FailOverAsAgreed, after which the handle knows the new primary site.
+Status SwitchAsAgreed(const client::LogHandle& handle, const failover::Request& request,
+                      const Foreseen& shown);
 
 struct GateFacts {
   bool target_has_work = false;
   bool may_repeat = false;
-  bool called = false;  // this very run has stopped the agents, has switched, and has called them
 };
 // Lets the awaited agents record what their sources have accepted meanwhile, and stops them again.
 // Agents of every release can do that. False: a new plan must bring a change. That would replace

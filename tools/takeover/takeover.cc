@@ -163,10 +163,11 @@ class TakeoverRun {
     const TakeoverFacts& facts = survey_.facts;
     journal_.from = facts.lost.empty() ? facts.leaving : facts.lost.front();
     ASSIGN_OR_RETURN(const auto writers, ReadWriters(handle_));
-    if (facts.switches || !IsAbout(found) || !IsBeforeGate(found, writers)) return {};
-    journal_.from = found.from;
+    if (!IsAbout(found) || !IsBeforeGate(found, writers)) return {};
+    if (!facts.switches) journal_.from = found.from;
     for (const Loss& loss : found.losses) {
-      if (loss.kind >= LossKind::kUnprovenSwitch && loss.kind <= LossKind::kAbsentContents)
+      if (loss.kind >= LossKind::kUnprovenSwitch && loss.kind <= LossKind::kAbsentContents &&
+          !IsCovered(loss, switch_.losses))
         switch_.losses.push_back(loss);
     }
     return {};
@@ -367,10 +368,7 @@ class TakeoverRun {
 
   Status Switch() {
     if (!survey_.facts.switches) return {};
-    RETURN_IF_ERROR(FailOverAsAgreed(handle_, switch_.request, switch_.foreseen));
-    ASSIGN_OR_RETURN(client::PrimaryFollower* const follower, handle_.Follower());
-    follower->Failed();
-    return handle_.cluster()->Refresh();
+    return SwitchAsAgreed(handle_, switch_.request, switch_.foreseen);
   }
 
   // The sources whose agents are not waited for. It looks again, because an agent may have reported
@@ -446,8 +444,7 @@ class TakeoverRun {
     ASSIGN_OR_RETURN(const PlanRequest now, RequestAtSite(handle_, {}));
     journal_.stopped_index = now.last;
     journal_.standbys = setting_.local.standbys;
-    gate_.called = stops_first;
-    return stops_first ? CallAgents(handle_, journal_) : Status();
+    return {};
   }
 
   Status Gate() {
@@ -581,7 +578,7 @@ Result<TakenOver> TakeOverOffice(const client::LogHandle& handle, const Takeover
   }
   return Status(Code::kCancelled,
                 Msg("the takeover is not finished, but {} is the primary site now",
-                    {SiteName(setting.options.to)}),
+                    {SiteName(MakeLogView(handle.cluster()->nodes(), handle.log()).primary)}),
                 Msg("see kembarctl status, and then type the same command again"));
 }
 

@@ -44,10 +44,16 @@ int64_t CanaryTimeUs(std::string_view text) {
   return time_us.ok() ? *time_us : 0;
 }
 
+struct DatabaseCanary {
+  CanarySign sign = CanarySign::kNone;
+  uint64_t index = 0;  // of the first record that has it
+};
 // The best sign among the rows of its canary.
-Result<CanarySign> ReadDatabaseCanary(restore::LogReader* log, postgres::Connection* connection) {
+Result<DatabaseCanary> ReadDatabaseCanary(restore::LogReader* log,
+                                          postgres::Connection* connection) {
   ASSIGN_OR_RETURN(const postgres::Rows rows, CopyOwnTable(connection, "canary", "source, at"));
   CanarySign best = CanarySign::kNone;
+  uint64_t newest = 0;
   for (const auto& row : rows) {
     const int64_t written_us = CanaryTimeUs(postgres::Text(row.at(1)));
     if (written_us == 0) continue;
@@ -55,14 +61,16 @@ Result<CanarySign> ReadDatabaseCanary(restore::LogReader* log, postgres::Connect
     ASSIGN_OR_RETURN(const ItemVersions canaries,
                      ReadCanaries(log, RowItem(agent::kCanaryTable, key), written_us));
     best = std::max(best, CanarySign::kAhead);
+    uint64_t first = 0;
     for (const restore::Version& version : canaries) {
       const Result<capture::Row> canary = capture::DecodeRow(version.payload);
       const int64_t logged_us = canary.ok() ? CanaryTimeUs(canary->Text("at").value_or("")) : 0;
-      if (logged_us == written_us) return CanarySign::kEarlier;
+      if (logged_us == written_us) first = version.index;
       if (logged_us > written_us) best = CanarySign::kStrange;
     }
+    newest = std::max(newest, first);
   }
-  return best;
+  return DatabaseCanary{newest == 0 ? best : CanarySign::kEarlier, newest};
 }
 
 Status ReadSignsOfServer(restore::LogReader* log, postgres::Connection* connection,
@@ -108,7 +116,8 @@ Status ReadSignsInside(restore::LogReader* log, postgres::Connection* connection
   signs->filled = rows.at(0)[0] == "t";
   signs->warm = rows.at(0)[1] == "t";
   if (log == nullptr) return {};
-  ASSIGN_OR_RETURN(signs->canary, ReadDatabaseCanary(log, connection));
+  ASSIGN_OR_RETURN(const DatabaseCanary canary, ReadDatabaseCanary(log, connection));
+  signs->canary = canary.sign;
   ASSIGN_OR_RETURN(const std::vector<WarmStanding> standings, ReadWarmStandings(log, connection));
   signs->at_boundary = std::ranges::any_of(standings, &WarmStanding::at_boundary);
   return {};
@@ -144,6 +153,11 @@ Result<TargetLook> LookAtDatabase(restore::LogReader* log, postgres::Connection*
   look.place = name;
   look.streams = signs.agent_reads;
   return look;
+}
+
+Result<uint64_t> RecordOfCanary(restore::LogReader* log, postgres::Connection* connection) {
+  ASSIGN_OR_RETURN(const DatabaseCanary canary, ReadDatabaseCanary(log, connection));
+  return canary.index;
 }
 
 Status DatabaseRefusal(const TargetLook& look) {

@@ -20,6 +20,9 @@ namespace kembar::admin {
 Result<TargetLook> LookAtDatabase(restore::LogReader* log, postgres::Connection* connection,
                                   const std::string& name);
 
+// The database has been at this record of the log, or beyond it. 0: its canary does not tell.
+Result<uint64_t> RecordOfCanary(restore::LogReader* log, postgres::Connection* connection);
+
 // Says which other office has the database, and what the operator can do.
 Status DatabaseRefusal(const TargetLook& look);
 

@@ -60,6 +60,22 @@ class GateTest(HomeCase):
         self.assertNotIn("[2/6]", self.take_over(self.jambi, "--accept-loss").err)
         self.assertEqual(self.accepted(), ["silent-agent"])
 
+    def work_in_jambi(self):
+        self.lose_tebo()
+        self.take_over(self.jambi, *LOST)
+        self.jambi.agent.start(wait=False)
+        self.bid(self.jambi, 3, 100)
+        self.cluster["tebo"].start()
+        self.wait_safe()
+
+    def test_a_restored_database_is_no_old_place(self):
+        self.work_in_jambi()
+        self.tebo.server.drop_database(DATABASE)
+        self.interrupt(self.tebo)
+        self.take_over(self.tebo)
+        self.assertEqual(self.new_bids(self.tebo), ([100], [100]))
+        self.assertEqual(self.statement()["late"], [])
+
     @contextlib.contextmanager
     def spse_works(self):
         ended = threading.Event()

@@ -21,6 +21,12 @@ class GuardsTest(NewServerCase):
     def init(self, words):
         return run(program("kembarctl"), *words, *self.new.own)
 
+    def fill_new_server(self):
+        join_new_server(self.hub, self.new)
+        wait_for("the new server to count", lambda: not self.hub.status("tebo")["left_out"], poll_s=0.5)
+        wait_for("its documents", lambda: all(node["documents"]["missing"] == 0
+                                              for node in self.hub.status("tebo")["nodes"]), 60, poll_s=0.5)
+
     def test_only_an_agreed_new_server_causes_a_failover(self):
         self.open_office()
         os.remove(f"{self.hub.folder}/notify.draft.toml")  # it is known as a hub all the same
@@ -95,13 +101,27 @@ class GuardsTest(NewServerCase):
         self.path("uploads/last.pdf", "kontrak")
         self.assertIn("start the agent there", self.take_over(self.hub).err)
         self.assertIn("start the agent there", self.take_over(self.hub, "--without", "tebo").err)
-        join_new_server(self.hub, self.new)
-        wait_for("the new server to count", lambda: not self.hub.status("tebo")["left_out"], poll_s=0.5)
-        wait_for("its documents", lambda: all(node["documents"]["missing"] == 0
-                                              for node in self.hub.status("tebo")["nodes"]), 60, poll_s=0.5)
+        self.fill_new_server()
         self.assertIn("start the agent there", self.take_over(self.new).err)
         self.agent.start()
         self.assert_restored(self.take_over(self.new), "first.pdf", "second.pdf", "last.pdf")
+
+    def test_the_gate_hears_an_agent_that_cannot_reach_the_new_server(self):
+        self.open_office()
+        self.record_uploads()
+        self.lose_node()
+        self.assertEqual(self.hub.ctl("failover", "--to", "hub", "--without", "tebo").code, 0)
+        self.path("uploads/second.pdf", "adendum")
+        wait_for("the agent at the hub", lambda: "second.pdf" in self.hub.ctl("log", "read").out, 60, poll_s=0.5)
+        self.fill_new_server()
+        takeover = self.begin(self.new, *self.new.saved(), "--yes", "takeover", "--to", "tebo", "--no-start",
+                              "--dir", self.path("restored"), "--config-dir", self.new.folder)
+        self.assertTrue(any("[2/" in line for line in takeover.stderr))
+        self.path("uploads/last.pdf", "kontrak")
+        said = takeover.communicate()[1]
+        self.assertEqual(takeover.returncode, 0, said)
+        self.assertIn("last.pdf", os.listdir(self.path("restored")))
+        self.assertEqual(self.hub.status("tebo")["primary"], "tebo")
 
     def test_after_a_declined_second_plan_the_agent_records_on(self):
         self.old, self.hub = self.pair()
