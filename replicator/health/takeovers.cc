@@ -6,6 +6,7 @@
 
 #include "replicator/base/json.h"
 #include "replicator/base/time.h"
+#include "replicator/log/record.h"
 #include "replicator/schema/authors.h"
 #include "replicator/text/texts.h"
 
@@ -55,6 +56,22 @@ LateFind LateFindIn(const BookJson& json) {
                                                one.at("names").get<std::vector<std::string>>()};
   }
   return find;
+}
+
+// What the database and the folder that parted with this quarantine have shown of a package. They
+// also know the packages of rows and files that the quarantine has outside the packages.
+LatePackage ShownByPlaces(const TakeoverBook& book, const LateFind& quarantine,
+                          const std::string& package) {
+  LatePackage shown;
+  for (const auto& [item, find] : book.finds) {
+    if (find.source == kQuarantineFind || find.parted_at < quarantine.parted_at) continue;
+    for (const auto& [name, late] : find.packages) {
+      if (name != package && package != kNoPackage) continue;
+      shown.rows += late.rows;
+      shown.files += late.files;
+    }
+  }
+  return shown;
 }
 
 }  // namespace
@@ -137,10 +154,12 @@ std::map<std::string, LateEntry> TakeoverBook::Late() const {
     for (const auto& [item, find] : finds) {
       if ((find.source == kQuarantineFind) != of_quarantine) continue;
       for (const auto& [package, late] : find.packages) {
-        LateEntry& entry = list[package];
-        const uint64_t rows = of_quarantine && entry.rows > 0 ? 0 : late.rows;
-        const uint64_t files = of_quarantine && entry.files > 0 ? 0 : late.files;
+        const LatePackage shown =
+            of_quarantine ? ShownByPlaces(*this, find, package) : LatePackage();
+        const uint64_t rows = shown.rows > 0 ? 0 : late.rows;
+        const uint64_t files = shown.files > 0 ? 0 : late.files;
         if (rows + files == 0) continue;
+        LateEntry& entry = list[package];
         entry.rows += rows;
         entry.files += files;
         for (const std::string& name : late.names) {

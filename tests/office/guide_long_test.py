@@ -5,8 +5,9 @@
 The test prints all that the commands have printed, so a page can be corrected from it.
 """
 import contextlib
+import re
 
-from application import DATABASE, PASSWORD, ROLE, UPLOADS, USER
+from application import DATABASE, PASSWORD, ROLE, UPLOADS, USER, file_sums, row_sums
 from cluster import Awaited, main, say, wait_for
 from guide import Reader
 from office import DebianPostgres, OfficeTest
@@ -26,11 +27,58 @@ class GuideTest(OfficeTest):
     def test_indonesian(self):
         self.read_the_guide("id")
 
-    def read_the_guide(self, language):
+    def test_five_bids_behind_a_cut_line(self):
+        self.install("en")
+        self.wait_safe()
+        self.prepare_jambi()
+        self.network.cut(self.jambi)
+        late = range(4711, 4716)
+        for number, package in enumerate(late, 1):
+            self.bid(self.tebo, package, number)
+        self.wait_state("at-risk")
+        self.step("five bids wait")
+        self.take_over()
+        self.network.mend(self.jambi)
+        self.bid(self.jambi, 4720, 1)  # SPSE uses the number and the path again
+
+        self.tebo.power_on()
+        self.type("tebo", printed(RUNBOOK, "kembarctl source leave"), "leave")
+        wait_for("Tebo to catch up", lambda: not self.status(self.jambi)["left_out"], 120, poll_s=1)
+        self.assert_late(late)
+        self.type("tebo", printed(RUNBOOK, "kembarctl acknowledge tebo *", TEXT="the committees have the list"))
+        self.wait_safe()
+        self.follow(WAY_HOME, 3)
+        self.follow(WAY_HOME, 4, "tebo")
+        self.follow(WAY_HOME, 6, "leave")
+        self.wait_safe()
+        self.assertEqual(*(row_sums(one, "psql", DATABASE) + file_sums(one, UPLOADS) for one in self.servers.values()))
+        self.assert_late(late)
+        self.step("at home")
+
+    def bid(self, server, package, number):
+        path = f"2026/07/{number}.pdf"
+        server.shell(f"echo bid {package} >{UPLOADS}/{path}", USER)
+        server.shell(f"""psql -d {DATABASE} -c "SET ROLE {ROLE};
+            INSERT INTO peserta SELECT {number}, lls_id FROM lelang_seleksi WHERE pkt_id = {package};
+            INSERT INTO content VALUES ({number}, '{path}', 'Penawaran CV Baru.pdf', 9);
+            INSERT INTO dok_penawaran VALUES ({number}, {number}, {number})" """, "postgres")
+
+    def assert_late(self, packages):
+        listed = self.type("tebo", printed(RUNBOOK, "kembarctl quarantine list"))
+        self.assertEqual(re.findall(r"(?m)^paket/(\d+): 3 rows and 1 file", listed), [str(one) for one in packages])
+        self.assertNotIn("Outside the packages", listed)
+        stated = self.type("tebo", printed(RUNBOOK, "kembarctl report > *") + " && cat berita-acara.md")
+        for package in packages:
+            self.assertIn(f"paket/{package}", stated.partition("too late")[2])
+
+    def install(self, language):
         self.open_office(DebianPostgres(), {"tebo": "Debian 12", "jambi": "Debian 12"})
         for server in self.servers.values():
             server.shell("ln -sf /usr/share/zoneinfo/Asia/Jakarta /etc/localtime")
         self.language, self.screen = language, self.follow_the_guide(language).screen
+
+    def read_the_guide(self, language):
+        self.install(language)
         for part in (self.check_the_packages, self.prepare_jambi, self.give_the_page, self.week_month_year,
                      self.get_a_package_back, self.get_much_back, self.answer_alarms, self.replace_the_mirror,
                      self.take_over, self.go_home, self.accept_a_gap, self.remove_kembar):

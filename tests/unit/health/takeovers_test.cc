@@ -48,10 +48,12 @@ TEST(TakeoverBookTest, AQuarantineAddsOnlyWhatNoOldPlaceHasShown) {
   database.Add("paket/1", /*is_file=*/false, "public.bid/7");
   aside.Add("paket/1", /*is_file=*/false, "public.bid/7");
   aside.Add("paket/2", /*is_file=*/true, "bid.pdf");
+  aside.Add("-", /*is_file=*/false, "public.content/7");
   const auto list = TakeoverBook{{}, {{"a", aside}, {"b", database}}}.Late();
   EXPECT_EQ(list.at("paket/1").rows, 1U);
   EXPECT_EQ(list.at("paket/1").where, std::set<std::string>{"epns"});
   EXPECT_EQ(list.at("paket/2").files, 1U);
+  EXPECT_FALSE(list.contains("-"));
 }
 
 }  // namespace
