@@ -547,6 +547,8 @@ Placement PackageIndex::Place(const TableShape& table, const std::string& item, 
   } else if (const MemberTable* member = mapping_->MemberFor(known, row)) {
     const std::string key = member->KeyIn(row).value_or("");
     placement.package = OfParent(member->parent, key);
+    if (!numbers_.contains(placement.package))
+      placement.unknown_package = std::exchange(placement.package, kNoPackage);
     if (placement.package == kNoPackage) placement.awaits = ItemOf(member->parent, key);
     if (placement.package != kNoPackage) placement.unit = UnitOf(row.Text(member->unit));
   } else if (const auto owner = mapping_->UnruledOwner(known, row)) {
@@ -571,10 +573,14 @@ std::string PackageIndex::Of(const std::string& item) const {
   return names_[packages_.Of(Sha256({item}))];
 }
 
-void PackageIndex::Set(const std::string& item, const std::string& package) {
+uint32_t PackageIndex::NotePackage(const std::string& package) {
   const auto [known, is_new] = numbers_.try_emplace(package, static_cast<uint32_t>(names_.size()));
   if (is_new) names_.push_back(package);
-  packages_.Set(Sha256({item}), known->second);
+  return known->second;
+}
+
+void PackageIndex::Set(const std::string& item, const std::string& package) {
+  packages_.Set(Sha256({item}), NotePackage(package));
 }
 
 }  // namespace kembar::capture

@@ -188,6 +188,13 @@ struct Placement {
   RowAttachments attachments = {};
   // The item of the row's parent, if the row has no package because that parent has none yet.
   std::string awaits = {};
+  // The package that the row's value names, if the index does not know that package.
+  std::string unknown_package = {};
+
+  // For callers whose index is not filled from a log, and so cannot say which packages exist.
+  const std::string& NamedPackage() const {
+    return unknown_package.empty() ? package : unknown_package;
+  }
 };
 
 class PackageIndex {
@@ -202,7 +209,11 @@ class PackageIndex {
   // Remembers the name of a work unit from a row of the unit table. Place calls it itself.
   void NoteUnit(const std::string& item, const Row& row);
 
-  // Finds the package of a row whose name is `item`. Call Set to remember the result.
+  // Notes that a package has or had a row, and returns its number. Set calls it itself.
+  uint32_t NotePackage(const std::string& package);
+
+  // Finds the package of a row whose name is `item`. Call Set to remember the result. A member
+  // joins only a package that was noted, so its value alone creates none.
   Placement Place(const TableShape& table, const std::string& item, const Row& row);
   // Does the same for values that are not a Row. They are copied only if the table is mapped
   // or watched.

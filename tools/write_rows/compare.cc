@@ -514,7 +514,7 @@ Result<std::string> ExtraPlacer::Place(const capture::TableShape& table, const s
       if (parent) RETURN_IF_ERROR(Place(shape, parent_item, *parent).status());
     }
   }
-  std::string package = index_.Place(table, item, row).package;
+  std::string package = index_.Place(table, item, row).NamedPackage();
   index_.Set(item, package);
   return package;
 }

@@ -96,7 +96,8 @@ Result<TakenRows::Packages> TakenRows::PackagesOf(const capture::TableShape& tab
   if (!key.ok()) return packages;  // a payload has no generated column
   const std::vector<std::string_view> parts(key->begin(), key->end());
   const std::string item = parts.empty() ? "" : RowItem(table.name, parts);
-  const std::string package = capture::PackageIndex(&mapping_).Place(table, item, row).package;
+  const std::string package =
+      capture::PackageIndex(&mapping_).Place(table, item, row).NamedPackage();
   if (package != kNoPackage) return Packages{package};
   if (const auto parent = ParentByRule(table, row)) return PackagesAt(*parent);
   return packages;

@@ -98,6 +98,8 @@ class AttachmentsTest(AttachmentsCase):
 
     def test_a_mapping_is_changed_and_taken_back(self):
         self.open_office(2)
+        # No package has the key 0 or 3.
+        self.sql("INSERT INTO log_aktivitas VALUES (1, '2019-07-08', 0), (2, '2019-07-08', 3)")
         self.upload(11, "1/penawaran.pdf")
         self.attach(11, 1)
         self.announce(12, "2/hilang.pdf")
@@ -146,6 +148,14 @@ class AttachmentsTest(AttachmentsCase):
         wait_for("all to be as at first", lambda: self.living() == before, 60)
         self.wait_states(["unproven"] * 2)
         self.assertEqual(self.server.checksum(DATABASE), rows)
+        self.check_member_waits_over_a_restart()
+
+    def check_member_waits_over_a_restart(self):
+        self.assertEqual(self.agent.terminate(), 0)
+        self.sql("INSERT INTO paket (pkt_id, pkt_nama) VALUES (3, 'Paket 3')")
+        self.agent.start()
+        wait_for("the member to join its package", lambda: ["-", "paket/3"] == sorted(
+            package for package, item in self.living() if item.startswith("row/public.log_aktivitas")), 60)
 
 
 if __name__ == "__main__":

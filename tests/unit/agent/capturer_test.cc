@@ -106,6 +106,8 @@ class CapturerTest : public ::testing::Test {
     Shape({"public", "peserta"}, {"id", "pkt_id", "ket"}, {"id"});
     Shape({"public", "log"}, {"a", "b"}, {});
     Shape({"public", "dokumen"}, {"id", "pst_id"}, {"id"});
+    for (const char* package : {"paket/1", "paket/2", "paket/3", "paket/4"})
+      state_.packages.NotePackage(package);
     Restart({});
   }
 
@@ -236,6 +238,25 @@ TEST_F(CapturerTest, RowsBelowARowThatMovesFollowIt) {
                   "put paket/2 row/public.dokumen/70", "delete paket/1 row/public.dokumen/71",
                   "put paket/2 row/public.dokumen/71"));
   EXPECT_EQ(Payload("paket/1 row/public.dokumen/80"), R"({"id":"80","pst_id":"8"})");
+}
+
+TEST_F(CapturerTest, MembersWaitForTheRowOfTheirPackage) {
+  Transaction(1'000, {pg::Insert(kPeserta, {"7", "9", "x"}), pg::Insert(kDokumen, {"70", "7"})});
+  Transaction(2'000, {pg::Insert(kPaket, {"9", "a", "1"})});
+  EXPECT_THAT(Lines(host_.batches.at(1)),
+              ElementsAre("put paket/9 row/public.paket/9", "delete - row/public.peserta/7",
+                          "put paket/9 row/public.peserta/7", "delete - row/public.dokumen/70",
+                          "put paket/9 row/public.dokumen/70"));
+  EXPECT_THAT(state_.pending, IsEmpty());
+}
+
+TEST_F(CapturerTest, TooManyWaitingMembersAreReconciledWhenTheirPackageComes) {
+  for (uint64_t i = 1; i <= 1'001; ++i)
+    Transaction(10 * i, {pg::Insert(kPeserta, {std::to_string(i), "9", "x"})});
+  Transaction(20'000, {pg::Insert(kPaket, {"8", "a", "1"})});
+  EXPECT_THAT(state_.pending, IsEmpty());
+  Transaction(21'000, {pg::Insert(kPaket, {"9", "a", "1"})});
+  EXPECT_THAT(state_.pending, SizeIs(2));
 }
 
 TEST_F(CapturerTest, AServerWithoutTheLastTransactionHasAnotherHistory) {

@@ -167,6 +167,7 @@ name = "stk_nama"
   EXPECT_TRUE(mapping.States(member));
   EXPECT_FALSE(mapping.States(kJadwal));
   PackageIndex index(&mapping);
+  index.NotePackage("paket/7");
   const TableShape shape{.name = member, .root = member, .columns = {}, .key = {"pkt_id"}};
   const Row row{{"pkt_id", "stk_id"}, {"7", "101"}};
   EXPECT_EQ(index.Place(shape, "row/public.paket_satker/7", row).unit, "101");  // not known yet
@@ -191,8 +192,26 @@ TEST_F(PlaceTest, CutsTitlesAtACharacter) {
   EXPECT_EQ(title("a\tb\x7f\xc2\x85z\xff\xe2\x82"), "a b  z   ");
 }
 
+TEST_F(PlaceTest, AValueAloneCreatesNoPackageButADeletedOneStays) {
+  const auto place = [this] {
+    return index_.Place(lelang_, Item(kLelang, "31"), {{"lls_id", "pkt_id"}, {"31", "0"}});
+  };
+  EXPECT_EQ(place().package, "-");
+  EXPECT_EQ(place().awaits, Item(kPaket, "0"));
+  EXPECT_EQ(place().NamedPackage(), "paket/0");
+  index_.Set(Item(kPaket, "0"), "paket/0");
+  EXPECT_EQ(place().package, "paket/0");
+  index_.Set(Item(kPaket, "0"), "-");
+  EXPECT_EQ(place().package, "paket/0");
+}
+
+TEST_F(PlaceTest, APackageThatTheLogHasWithoutItsOwnRowKeepsItsMembers) {
+  index_.Set(Item(kLelang, "31"), "paket/0");
+  EXPECT_EQ(index_.Place(lelang_, Item(kLelang, "31"), {{"pkt_id"}, {"0"}}).package, "paket/0");
+}
+
 TEST_F(PlaceTest, OfMembersThroughTheirParents) {
-  // A parent that is a package need not be known.
+  index_.Set(Item(kPaket, "7"), "paket/7");
   const Placement lelang =
       index_.Place(lelang_, Item(kLelang, "31"), {{"lls_id", "pkt_id"}, {"31", "7"}});
   EXPECT_EQ(lelang.package, "paket/7");
@@ -219,6 +238,7 @@ TEST_F(PlaceTest, OfPartitionsByTheirRoot) {
   TableShape part = Table({"public", "paket_2026"}, {"pkt_id"});
   part.root = kPaket;
   EXPECT_EQ(index_.Place(part, Item(part.name, "7"), {{"pkt_id"}, {"7"}}).package, "paket/7");
+  index_.Set(Item(part.name, "7"), "paket/7");
   TableShape lelang = Table({"arsip", "lelang_2026"}, {"lls_id"});
   lelang.root = kLelang;
   const std::string item = Item(lelang.name, "31");
@@ -239,6 +259,7 @@ TEST_F(PlaceTest, LongKeysGiveNamesThatALogTakes) {
   const std::string item = Item(kPaket, key);
   const Placement own = index_.Place(paket_, item, {{"pkt_id"}, {key}});
   EXPECT_EQ(own.package, "paket/~" + ToHex(Sha256({key})));
+  index_.Set(item, own.package);
   EXPECT_EQ(index_.Place(lelang_, Item(kLelang, "1"), {{"pkt_id"}, {key}}).package, own.package);
 }
 
@@ -257,6 +278,7 @@ TEST(PackageIndex, TheFirstRuleThatHoldsPlacesARowAlsoOfAnHeir) {
   const TableName files{"s", "berkas"}, letters{"s", "surat"};
   EXPECT_EQ(mapping.Rank(files), 3U);
   PackageIndex index(&mapping);
+  for (const char* package : {"p/3", "p/7", "p/9"}) index.NotePackage(package);
   const TableShape old_letters{
       .name = {"s", "lama"}, .root = {"s", "lama"}, .key = {"id"}, .inherits = {letters}};
   EXPECT_EQ(*DecodeTable(EncodeTable(old_letters)), old_letters);

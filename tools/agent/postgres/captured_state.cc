@@ -42,6 +42,13 @@ std::set<std::string> CapturedState::TakeOrphans(const std::string& parent) {
   return children;
 }
 
+void CapturedState::ReconcileMembers(const capture::Mapping& mapping, size_t rank) {
+  for (const auto& [name, table] : tables) {
+    const TableName& rule = mapping.RuleTable(table);
+    if (mapping.FindMember(rule) != nullptr && mapping.Rank(rule) >= rank) pending.insert(name);
+  }
+}
+
 std::vector<Digest> Touches::KeylessRows(const TableName& table, Lsn since) const {
   const std::string prefix = RowPrefix(table);
   std::vector<Digest> rows;

@@ -66,15 +66,32 @@ class WideRows {
 };
 
 // The rows that have no package because their parent has none yet. They move when the parent gets
-// one. Rows beyond the limits wait for the next reconciliation instead.
+// one. Of rows beyond the limits only the parent is noted, and a reconciliation moves them.
 class Orphans {
  public:
-  bool full() const { return count_ >= kRowsMax; }
+  // The name by which children await this row: that of the rule's table, not of a partition or
+  // heir.
+  static std::string NameOfParent(const capture::Mapping& mapping, const TableShape& table,
+                                  const std::string& item) {
+    return RowPrefix(mapping.RuleTable(table)) + ParseItem(item).key;
+  }
+
+  bool empty() const { return count_ == 0 && unlisted_.size() == 0; }
+  bool Await(const std::string& parent) const {
+    return by_parent_.contains(parent) || HasUnlisted(parent);
+  }
+  // Whether more rows have waited for this parent than Take returns.
+  bool HasUnlisted(const std::string& parent) const {
+    return unlisted_.size() != 0 && unlisted_.Of(Sha256({parent})) != 0;
+  }
   // An empty `parent` is ignored.
   void Add(const std::string& parent, const std::string& item) {
-    if (parent.empty() || full()) return;
-    std::set<std::string>& children = by_parent_[parent];
-    if (children.size() < kChildrenMax && children.insert(item).second) ++count_;
+    if (parent.empty()) return;
+    if (count_ >= kRowsMax || by_parent_[parent].size() >= kChildrenMax) {
+      unlisted_.Set(Sha256({parent}), 1);
+    } else if (by_parent_[parent].insert(item).second) {
+      ++count_;
+    }
   }
   // Some of the rows may have been changed or deleted since they were added.
   std::set<std::string> Take(const std::string& parent) {
@@ -89,6 +106,7 @@ class Orphans {
   static constexpr size_t kChildrenMax = 1'000;
   std::unordered_map<std::string, std::set<std::string>> by_parent_;
   size_t count_ = 0;
+  DigestNumbers unlisted_;  // 1 for each parent of rows beyond the limits
 };
 
 struct CapturedState {
@@ -104,6 +122,9 @@ struct CapturedState {
   std::vector<v1::Draft> Attach(const std::string& item, const capture::Placement& place) {
     return attachments.Change(item, place, &undo);
   }
+
+  // Asks for a reconciliation of the members from this rank on. It moves the rows that have waited.
+  void ReconcileMembers(const capture::Mapping& mapping, size_t rank);
 
   capture::PackageIndex packages;
   AttachmentItems attachments;

@@ -438,7 +438,8 @@ Status Capturer::PutRow(const Relation& relation, const std::string& was, const 
   WriteRow(item, std::move(payload), place);
   if (old_item != item) DropAttachments(old_item);
   if (table == kCanaryTable) batches_->open.canary = true;
-  if (place.package != kNoPackage) RETURN_IF_ERROR(AdoptChildren(relation.shape, item));
+  if (place.package != kNoPackage && (moved || old_item != item))
+    RETURN_IF_ERROR(AdoptChildren(relation.shape, item));
   const bool left_package = !was.empty() && moved && old_package != kNoPackage;
   if (left_package && config_.mapping.IsParent(relation.shape))
     RETURN_IF_ERROR(MoveDescendants(old_package));
@@ -447,10 +448,12 @@ Status Capturer::PutRow(const Relation& relation, const std::string& was, const 
 
 // Moves the rows that came before this parent into its package, and then their own children.
 Status Capturer::AdoptChildren(const TableShape& table, const std::string& item) {
-  if (!config_.mapping.IsParent(table)) return {};
-  // Children name the table of the rule, not its partition or heir.
-  for (const std::string& child :
-       state_->TakeOrphans(RowPrefix(config_.mapping.RuleTable(table)) + ParseItem(item).key)) {
+  const capture::Mapping& mapping = config_.mapping;
+  if (!mapping.IsParent(table)) return {};
+  const std::string parent = Orphans::NameOfParent(mapping, table, item);
+  if (state_->orphans.HasUnlisted(parent))
+    state_->ReconcileMembers(mapping, mapping.Rank(mapping.RuleTable(table)) + 1);
+  for (const std::string& child : state_->TakeOrphans(parent)) {
     const auto shape = state_->tables.find(ParseItem(child).table);
     if (shape == state_->tables.end() || state_->packages.Of(child) != kNoPackage) continue;
     const Result<capture::Row> row = RowBefore(child);

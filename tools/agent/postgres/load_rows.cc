@@ -73,21 +73,23 @@ class RowLoader {
     return stop_.stop_requested() ? Status(Code::kCancelled, Msg("stopping")) : Status();
   }
 
-  // Only a member of a member can wait for its parent.
   bool MayWait(const TableShape& table) const {
-    const TableName& rule = config_.mapping.RuleTable(table);
-    return config_.mapping.FindMember(rule) != nullptr && config_.mapping.Rank(rule) > 2;
+    return config_.mapping.FindMember(config_.mapping.RuleTable(table)) != nullptr;
   }
 
   Status NoteOrphan(const restore::Version& version) {
     const auto table = state_->tables.find(ParseItem(version.item).table);
-    if (state_->orphans.full() || table == state_->tables.end() || !MayWait(table->second))
-      return {};
+    if (table == state_->tables.end() || !MayWait(table->second)) return {};
     // A person may have appended something that is no row. That waits for no parent.
     const Result<capture::Row> row = capture::DecodeRow(version.payload);
     if (!row.ok()) return {};
-    state_->orphans.Add(state_->packages.Place(table->second, version.item, *row).awaits,
-                        version.item);
+    const capture::Placement place = state_->packages.Place(table->second, version.item, *row);
+    state_->orphans.Add(place.awaits, version.item);
+    // Its parent has come, but the agent stopped before it moved this row.
+    if (place.package != kNoPackage && !state_->pending.contains(table->first)) {
+      const capture::Mapping& mapping = config_.mapping;
+      state_->ReconcileMembers(mapping, mapping.Rank(mapping.RuleTable(table->second)));
+    }
     return Tick();
   }
 

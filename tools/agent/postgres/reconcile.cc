@@ -28,6 +28,7 @@ class ListedTables {
     }
     const auto take = [&](const restore::Version& row) -> Status {
       RETURN_IF_ERROR(job.tick());
+      job.state->packages.NotePackage(row.package);  // an audit begins with an empty index
       const std::string_view item = row.item;
       const auto count = counts_.find(item.substr(0, item.find('/', sizeof kRowPrefix - 1) + 1));
       if (count == counts_.end() || job.touches->HasRow(row.item, job.lsn)) return {};
@@ -113,6 +114,15 @@ class TableReconciler {
   bool KeepsRules(const TableName& root) const {
     const capture::Mapping* before = job_.rewrite_packages ? job_.before : job_.mapping;
     return before != nullptr && job_.mapping->LeadsAlike(*before, root);
+  }
+
+  // This row has got its package. The tables of the rows that await it may be in no copy yet.
+  void CallChildren(const TableShape& table, const std::string& item) {
+    const capture::Mapping& mapping = *job_.mapping;
+    const Orphans& orphans = job_.state->orphans;
+    if (!writes() || orphans.empty() || !mapping.IsParent(table)) return;
+    if (orphans.Await(Orphans::NameOfParent(mapping, table, item)))
+      job_.state->ReconcileMembers(mapping, mapping.Rank(mapping.RuleTable(table)) + 1);
   }
 
   Status ReadDatabase(const postgres::TableInfo& table) {
@@ -244,13 +254,14 @@ class TableReconciler {
       place.package = known->package;
     }
     const bool moved = known && known->package != place.package;
-    // A row that a new mapping moves was not wrong in the log.
-    if (!same || (moved && !job_.rewrite_packages)) {
+    // A row that a new mapping moves was not wrong in the log. Nor was one that has waited.
+    if (!same || (moved && !job_.rewrite_packages && known->package != kNoPackage)) {
       Count(known ? &difference_.differing : &difference_.missing, place.package);
     }
     if (!repairs_) return {};
     if (remembers_) job_.state->SetPackage(item, place.package);
     if (place.package == kNoPackage) job_.state->orphans.Add(place.awaits, item);
+    if (place.package != kNoPackage && (!known || moved)) CallChildren(table, item);
     if (!same || moved || known->content.documents != content.documents) {
       job_.state->wide.Forget(item);
       RETURN_IF_ERROR(
@@ -311,6 +322,7 @@ class TableReconciler {
 };
 
 // Whether the rows of a captured table find their packages through the rows of one of `tables`.
+// A table of packages does not count, because it would hold up the copy of all its members.
 bool HasParentAmong(const Reconciliation& job, const TableName& name,
                     const std::set<TableName>& tables) {
   const auto& captured = job.inventory->captured;
@@ -500,6 +512,7 @@ Result<std::vector<TableDifference>> Reconcile(const Reconciliation& job,
   }
   std::vector<TableDifference> differences;
   for (const TableName& name : ranked) {
+    if (!job.unrepaired->contains(name)) job.state->pending.erase(name);  // see CallChildren
     ASSIGN_OR_RETURN(differences.emplace_back(), ReconcileIfPossible(job, name, &listed));
     const TableShape& shape = job.inventory->captured.at(name).shape;
     if (!differences.back().failure.ok()) {
