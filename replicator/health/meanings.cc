@@ -26,19 +26,28 @@ constexpr Meaning kRows[] = {
     {kScrubOverdue,
      Words("Each site reads all its data again once a week, to find damage while the other copy is "
            "still good. This reading is late. No damage is known.")},
-    {kDiskFull, Words("This site stores only the deletions of files and the steps of a release, so "
-                      "new data of SPSE gets no second copy. What is stored stays intact. The site "
-                      "goes on by itself when there is room.")},
-    {kDocumentsRefused, Words("The last room is kept for the changes of the database. New uploads "
-                              "get no second copy until there is room again.")},
+    {kDiskFull,
+     Words("This site stores only the deletions of files and the steps of a release, so "
+           "new data of SPSE gets no second copy. What is stored stays intact. The site "
+           "goes on by itself when there is room. "
+           "The alarm comes when less than disk_reserve is free, or fewer than 64 inodes.")},
+    {kDocumentsRefused,
+     Words("The last room is kept for the changes of the database. New uploads "
+           "get no second copy until there is room again. "
+           "The alarm comes when they would leave less than twice disk_reserve free.")},
     {kDiskFillsSoon,
-     Words("This is a forecast from the growth of the disk. Everything is still stored.")},
+     Words("This is a forecast from the growth of the disk. Everything is still stored. "
+           "The alarm comes 60 days before the disk is full.")},
     {kDiskNearlyUsed, Words("Everything is still stored. But one large upload or dump could use up "
-                            "the rest of the disk.")},
+                            "the rest of the disk. "
+                            "The alarm comes when 90 % of the disk are used.")},
     {kDiskMostlyUsed,
-     Words("Kembar has enough room for now. An alarm comes when the free room becomes small.")},
+     Words("Kembar has enough room for now. An alarm comes when the free room becomes small. "
+           "That is less than Kembar stores, or less than eight times disk_reserve.")},
     {kFewInodes, Words("Each file on a disk needs an inode. When none is left, nothing can be "
-                       "stored there, although bytes are free.")},
+                       "stored there, although bytes are free. "
+                       "The alarm comes 60 days before that, or when 90 % are used and fewer than "
+                       "100,000 are free.")},
     {kBucketAway, Words("This hub keeps the contents of files in an S3 bucket, and cannot reach "
                         "them. A restore of these files must wait, or use the office's own site.")},
     {kDocumentsWait, Words("The hub has no room left for files that the bucket has not taken. New "
@@ -157,7 +166,8 @@ constexpr Meaning kRows[] = {
      Words("A row of a tender package leads to a file, but the mapping has no rule for it. The "
            "file is copied. But a restore of this package would leave it out.")},
     {kQuotaNear, Words("This site gives each office a fixed share of its disk, and this office has "
-                       "used most of it.")},
+                       "used most of it. "
+                       "The alarm comes at 80 %.")},
     {kQuotaFull,
      Words("This office has used its share of this site's disk. New uploads get no second copy "
            "until there is room again. Rows are still stored for some time.")},
