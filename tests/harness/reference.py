@@ -21,8 +21,9 @@ PARTS = {"kembar_": "A node", "kembar_log_": "A log at a node", "kembar_agent_":
          "kembar_agent_documents_": "The capture of files", "kembar_agent_sink_": "The warm copy of a database",
          "kembar_agent_documents_sink_": "The warm copy of files"}
 ALARM_WORDS = {
-    "en": {"note": "Note", "do": "What to do", "accept": "A person can accept this gap.", "see": "See also"},
-    "id": {"note": "Catatan", "do": "Yang harus dilakukan", "see": "Lihat juga",
+    "en": {"note": "Note", "do": "What to do", "accept": "A person can accept this gap.", "see": "See also",
+           "group": "For this group"},
+    "id": {"note": "Catatan", "do": "Yang harus dilakukan", "see": "Lihat juga", "group": "Untuk kelompok ini",
            "accept": "Kekurangan ini dapat diterima oleh seseorang."}}
 
 
@@ -91,33 +92,11 @@ def listed(kind):
     return sorted(line.removeprefix(f"{kind} ") for line in lines if line.startswith(f"{kind} "))
 
 
-def shape(types, path):
-    """The value at `path` in a short form, such as `{name: text, sites: [text]}`."""
-    stem = path.removesuffix(".")
-    keys = sorted(match[1] for other in types if (match := re.fullmatch(re.escape(stem) + r"\.([^.\[]+)", other)))
-    forms = []
-    for kind in sorted(types[path] - {"null"}):
-        if kind == "object":
-            forms.append("{" + ", ".join(f"{key}: {shape(types, f'{stem}.{key}')}" for key in keys) + "}")
-        elif kind == "list":
-            forms.append(f"[{shape(types, path + '[]') if path + '[]' in types else ''}]")
-        else:
-            forms.append(kind)
-    return " or ".join(forms) or "null"
-
-
-def json_page():
-    answers = {}
-    for line in listed("json"):
-        command, path, kind = re.fullmatch(r"(.*?) (\..*): (\w+)", line).groups()
-        answers.setdefault(command, {}).setdefault(path, set()).add(kind)
-    return with_opening("json.md", [f"## {command}\n```text\n{folded(shape(types, '.'))}```\n"
-                                    for command, types in sorted(answers.items())])
-
-
 def keys_page(page, daemon):
     """These pages are written by people, except for the table that follows the heading of each section."""
     sections = dict(tables()["keys"][daemon])
+    if daemon != "kembard" and set(sections["[tls]"]) <= set(dict(tables()["keys"]["kembard"])["[tls]"]):
+        del sections["[tls]"]  # the node's page has these rows
     parts = re.split(r"(?m)^(?=#+ )", read(page))
     for number, part in enumerate(parts):
         if KEYS in part:
@@ -140,16 +119,31 @@ def runbook_links(language):
     return links
 
 
+def alarm_paragraphs(alarm, words, links):
+    """What follows the message of an alarm."""
+    return [folded(alarm["meaning"]), *([folded(words["accept"])] if alarm["acceptable"] else []),
+            folded(f"**{words['do']}:** {literal(alarm['advice'])}"),
+            *([f"{words['see']}: {links[alarm['runbook']]}.\n"] if alarm["runbook"] else [])]
+
+
 def alarms_page(page, language):
+    """Alarms with one meaning stand together. Each keeps its heading, because mails link to it."""
     words, links = ALARM_WORDS[language], runbook_links(language)
-    entries = []
+    groups = {}
     for alarm in sorted(tables()["alarms"][language], key=lambda one: one["id"]):
-        severity = words["note"] if alarm["note"] else alarm["severity"]
-        meaning = alarm["meaning"] + (f" {words['accept']}" if alarm["acceptable"] else "")
-        entries.append(f"## {alarm['id']}\n" + folded(f"> {severity}: {literal(alarm['sentence'])}") + "\n" +
-                       folded(meaning) + "\n" + folded(f"**{words['do']}:** {literal(alarm['advice'])}") +
-                       (f"\n{words['see']}: {links[alarm['runbook']]}.\n" if alarm["runbook"] else ""))
-    return with_opening(page, entries)
+        groups.setdefault(alarm["meaning"], []).append((alarm, alarm_paragraphs(alarm, words, links)))
+    parts = []
+    for group in groups.values():
+        shared = [text for text in group[0][1] if all(text in paragraphs for _, paragraphs in group)]
+        parts.append("---\n")
+        for alarm, paragraphs in group:
+            severity = words["note"] if alarm["note"] else alarm["severity"]
+            parts.append(f"## {alarm['id']}\n" + folded(f"> {severity}: {literal(alarm['sentence'])}"))
+            parts += [text for text in paragraphs if text not in shared]
+        if len(group) > 1:
+            shared[0] = folded(f"**{words['group']}:** {shared[0]}")
+        parts += shared
+    return with_opening(page, parts)
 
 
 def metric_rows(exported):
@@ -176,7 +170,7 @@ def metrics_page(seen):
 
 def pages():
     """All pages that need no running program, by their names."""
-    return {"commands.md": commands_page(), "json.md": json_page(),
+    return {"commands.md": commands_page(),
             "configuration.md": keys_page("configuration.md", "kembard"),
             "agent.md": keys_page("agent.md", "kembar-agent"),
             "alarms.md": alarms_page("alarms.md", "en"), "alarms.id.md": alarms_page("alarms.id.md", "id")}

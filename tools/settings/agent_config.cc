@@ -154,7 +154,7 @@ std::vector<ConfigKey> DocumentsKeys(DocumentsConfig* c) {
   documents::SourceOptions* o = &c->options;
   return {
       {"name", &o->name, kName, "the source is `documents/NAME`", "file_prod"},
-      {"dir", &o->dir, kDirectory, "the uploads directory; one for each log",
+      {"dir", &o->dir, kDirectory, "the uploads directory; one for each agent",
        "/home/file/file_prod"},
       {"settle_ms", &o->settle_ms, Between(0, 3'600'000),
        "how long a file must stay unchanged before it is recorded"},

@@ -59,6 +59,7 @@ class DocsTest(unittest.TestCase):
         self.assertEqual(done.code, 0, str(done))
         manual = os.path.join(prefix, "share", "doc", "kembar-tools")
         self.assertEqual(faults_of_installed(manual, SOURCE), [])
+        self.assertIn("\n## kembarctl status\n", read(os.path.join(manual, "docs", "reference", "json.md")))
         os.remove(os.path.join(manual, "docs", "images", "status-page.png"))
         self.assertIn(("README.md", "docs/images/status-page.png", ""), faults_of_installed(manual, SOURCE))
 

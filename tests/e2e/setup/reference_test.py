@@ -6,6 +6,7 @@ The page of metrics needs running programs, so interfaces_test.py compares and w
 """
 import os
 import re
+import runpy
 import sys
 import unittest
 
@@ -23,6 +24,11 @@ class ReferenceTest(unittest.TestCase):
                 reference.write(page, text)
             with self.subTest(page):
                 self.assertEqual(reference.read(page).splitlines(), text.splitlines(), "run this test with --update")
+
+    def test_each_alarm_has_its_own_heading(self):
+        for page, language in (("alarms.md", "en"), ("alarms.id.md", "id")):
+            self.assertCountEqual(re.findall(r"(?m)^## (.*)", reference.read(page)),
+                                  [alarm["id"] for alarm in reference.tables()["alarms"][language]])
 
     def test_each_listed_metric_has_a_row(self):
         self.assertEqual({line.split(":")[0] for line in reference.listed("metric")},
@@ -42,7 +48,8 @@ class ReferenceTest(unittest.TestCase):
     def test_a_shape_shows_lists_objects_and_choices(self):
         types = {".": {"list"}, ".[]": {"object"}, ".[].a": {"text", "null"}, ".[].b": {"list", "number"},
                  ".[].b[]": {"object"}, ".[].b[].c": {"null"}}
-        self.assertEqual(reference.shape(types, "."), "[{a: text, b: [{c: null}] or number}]")
+        shape = runpy.run_path(os.path.join(SOURCE, "deploy", "json_shapes.py"))["shape"]
+        self.assertEqual(shape(types, "."), "[{a: text, b: [{c: null}] or number}]")
 
 
 if __name__ == "__main__":
