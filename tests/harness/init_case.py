@@ -30,9 +30,10 @@ class Server(Daemon):
                                 stderr=subprocess.PIPE, text=True, preexec_fn=die_with_parent)
 
     def boot(self):
-        """Only the port of the status page is changed, because it is the same on every server."""
+        """Only the port of the status page is changed, because another test may use it."""
         wait_for(f"{self.name} to be set up", lambda: os.path.exists(self.config_path))
-        self.write("kembard.toml", self.read("kembard.toml").replace(":7481", f":{self.http_port}"))
+        http = f'http = "127.0.0.1:{self.http_port}"'
+        self.write("kembard.toml", re.sub(r"(?m)^http = .*", http, self.read("kembard.toml")))
         self.start()
 
     def read(self, name):

@@ -139,11 +139,20 @@ Answer ProtectAfterJoin(Context* context, const InitOptions& given, const std::s
   return {json, done->layout, done->code};
 }
 
+Status CheckInitOptions(const InitOptions& given) {
+  const Msg help("see {}", {"kembarctl init --help"});
+  if (given.alone && (given.hub || !given.recorded.empty()))
+    return WrongUsage(Msg("--alone excludes --hub, --database and --documents"), help);
+  if (const Status mail = CheckMailReceivers(given.mail); !mail.ok())
+    return WrongUsage(mail.what(), help);
+  if (given.mail.to.empty() || given.join.empty() || !IsConfigured(given.dir)) return {};
+  return WrongUsage(
+      Msg("this server is set up, and --mail-to is only for a new one"),
+      Msg("leave it out, and write the receivers into {}", {given.dir + "/notify.toml"}));
+}
+
 Result<Answer> RunInit(Context* context, const InitOptions& given) {
-  if (given.alone && (given.hub || !given.recorded.empty())) {
-    return WrongUsage(Msg("--alone excludes --hub, --database and --documents"),
-                      Msg("see {}", {"kembarctl init --help"}));
-  }
+  RETURN_IF_ERROR(CheckInitOptions(given));
   InitOptions site = given;
   ::umask(022);  // the services must be able to read their configuration
   std::error_code error;
@@ -196,11 +205,9 @@ Result<Answer> RunInit(Context* context, const InitOptions& given) {
     const char* const next = may_protect ? "protect" : "doctor";
     return Answer{json, Stack({joined, Fixed(NextText(std::string("sudo kembarctl ") + next))})};
   }
-  Note(Msg("{} and {} are joined.", {site.site, other.name()}));
-  Note(Msg("{} belongs to the institution {}.", {other.name(), institution}));
-  Answer answer = ProtectAfterJoin(context, given, LocalAddressOf(site.listen), json);
-  answer.layout = Stack({joined, answer.layout});
-  return answer;
+  // This is said now, because the person may not wait for the end of the first copy.
+  NoteText(joined(json));
+  return ProtectAfterJoin(context, given, LocalAddressOf(site.listen), json);
 }
 
 }  // namespace
@@ -242,6 +249,10 @@ void AddInitCommands(CommandLine* line) {
       .Option("--id", &o->log, Msg("The new log's name (default: the site's)"))
       .Option("--database", &o->recorded.database, Msg("SPSE's database on this server"))
       .Option("--documents", &o->recorded.documents, Msg("The folder with SPSE's documents"))
+      .Option("--mail-to", &o->mail.to,
+              Msg("Who gets this site's alarms: mail addresses, with commas between them"))
+      .Option("--mail-server", &o->mail.server, Msg("The mail server that takes them, HOST:PORT"),
+              {.needs = "--mail-to"})
       .Option("--allow-institution", &o->allowed,
               Msg("The other site may bring a second authority of this institution"))
       .Option("--data", &o->data, Msg("Where the data is stored"))

@@ -189,12 +189,13 @@ Result<Protection> AgreeOnProtection(Context* context, const client::LogHandle& 
 }
 
 Result<Answer> ProtectAndCheck(Context* context, const Protection& protection) {
-  RETURN_IF_ERROR(Protect(protection, &context->terminal));
+  RETURN_IF_ERROR(PrepareProtection(protection, &context->terminal));
   if (protection.proposes_mapping) {
     // The office is protected also without an answer.
     if (const Status asked = ConfirmProposal(context->terminal); !asked.ok())
       context->terminal.Warn(asked);
   }
+  RETURN_IF_ERROR(StartProtection(protection, &context->terminal));
   const Recorded& recorded = protection.recorded;
   ASSIGN_OR_RETURN(const std::vector<Check> checks, CheckDaemons(kConfigDir));
   Answer answer = FaultsOf(checks);

@@ -4,7 +4,9 @@
 #include <absl/strings/ascii.h>
 
 #include <algorithm>
+#include <chrono>
 #include <filesystem>
+#include <utility>
 
 #include "node/service/files.h"
 #include "node/service/host.h"
@@ -20,21 +22,23 @@
 namespace kembar::admin {
 namespace {
 
-constexpr size_t kExamplePackages = 3, kExampleNamesMax = 20;
+constexpr size_t kExamplePackages = 3, kExampleNamesMax = 5;
+// An office must not stay without its agent because the person has left.
+constexpr client::Millis kCompareWait = std::chrono::minutes(10);
 
 void ShowExample(const propose::PreviewPackage& package) {
   NoteText("\n");
   Note(Msg("{} {}: {} {file|files}", {package.package, package.title, package.files.size()}));
-  std::vector<std::string> names;
+  std::vector<std::pair<bool, std::string>> names;  // missing files come first
   names.reserve(package.files.size());
   for (const auto& [path, name] : package.files) {
-    names.push_back(package.missing.contains(path)
-                        ? Say("{} (it is missing on this server, or differs)", {name})
-                        : name);
+    const bool there = !package.missing.contains(path);
+    names.emplace_back(there,
+                       there ? name : Say("{} (it is missing on this server, or differs)", {name}));
   }
   std::ranges::sort(names);
   for (size_t i = 0; i < std::min(names.size(), kExampleNamesMax); ++i)
-    NoteText("  " + PlainLine(names[i]));
+    NoteText("  " + PlainLine(names[i].second));
   if (names.size() > kExampleNamesMax) NoteText("  …");
 }
 
@@ -72,7 +76,8 @@ Result<Likeness> CompareAndWrite(const Terminal& terminal, propose::Survey* surv
                                  const capture::Mapping& mapping, const std::string& file,
                                  const std::set<std::string>& first) {
   ASSIGN_OR_RETURN(const capture::Mapping before, ReadMappingFile(file));
-  ASSIGN_OR_RETURN(MappingAnswer answer, AskAboutPackages(terminal, survey, mapping, first));
+  ASSIGN_OR_RETURN(MappingAnswer answer,
+                   AskAboutPackages(terminal, survey, mapping, first, kCompareWait));
   if (answer.said == Likeness::kDifferent) answer.text = propose::WithoutFileRules(mapping.text());
   if (answer.text.empty()) answer.text = mapping.text();
   if (answer.text != before.text()) RETURN_IF_ERROR(ReplaceMapping(file, answer.text));
@@ -83,7 +88,7 @@ Result<Likeness> CompareAndWrite(const Terminal& terminal, propose::Survey* surv
 
 Result<MappingAnswer> AskAboutPackages(const Terminal& terminal, propose::Survey* survey,
                                        const capture::Mapping& mapping,
-                                       const std::set<std::string>& first) {
+                                       const std::set<std::string>& first, client::Millis wait) {
   MappingAnswer answer;
   if (!terminal.CanAsk()) return answer;
   // Doubtful rules that no longer go with the others, after an edit, are only comments.
@@ -106,9 +111,8 @@ Result<MappingAnswer> AskAboutPackages(const Terminal& terminal, propose::Survey
   const std::set<propose::RuleMark> none;
   const bool adds = trusting.ok() && confirmed != propose::WithDoubtful(mapping.text(), &none);
   if (adds) RETURN_IF_ERROR(TellOfGuess(survey, confirmed));
-  const Result<std::string> typed =
-      terminal.Ask(Msg("Does the application show the same files? Type yes, no or later"), "",
-                   client::Deadline::Never().remaining());
+  const Result<std::string> typed = terminal.Ask(
+      Msg("Does the application show the same files? Type yes, no or later"), "", wait);
   const std::string word =
       typed.ok() ? absl::AsciiStrToLower(*typed) : "";  // no answer means later
   if (word == "no" || word == "tidak") answer.said = Likeness::kDifferent;

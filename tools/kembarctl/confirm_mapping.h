@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // confirm_mapping.h — shows three packages with the names of their files, and asks whether the
-// application shows the same. `init`, `protect` and `mapping check` end with it.
+// application shows the same. `init`, `protect` and `mapping check` use it.
 //
 // Thread-safety: none.
 #pragma once
@@ -9,6 +9,7 @@
 #include <set>
 #include <string>
 
+#include "tools/client/log_handle.h"
 #include "tools/propose/preview.h"
 #include "tools/terminal/terminal.h"
 
@@ -23,10 +24,11 @@ struct MappingAnswer {
 
 // It asks only at a terminal, and never with --yes. The packages have the files of doubtful rules
 // too. Only the doubtful rules that lead to the files shown can be confirmed. One of the
-// packages `first` is shown first.
+// packages `first` is shown first. No answer within `wait` means later.
 Result<MappingAnswer> AskAboutPackages(const Terminal& terminal, propose::Survey* survey,
                                        const capture::Mapping& mapping,
-                                       const std::set<std::string>& first = {});
+                                       const std::set<std::string>& first = {},
+                                       client::Millis wait = client::Deadline::Never().remaining());
 // Writes a mapping file anew. If the agent of this server runs with it, the agent is reloaded.
 Status ReplaceMapping(const std::string& file, const std::string& text);
 // For the mapping that `protect` has just proposed. If the person sees other files, its rules for

@@ -44,7 +44,7 @@ constexpr std::string_view kExamples[] = {
     R"(incident close 4711 --reason "the clean-up was intended")",
     "incident expect --for 2h",
     "incident list",
-    "init",
+    "init --mail-to piket@tebo.example",
     "init --join 10.1.0.5:7401",
     "invite padang",
     "log create tebo --primary tebo=10.1.0.5:7401 --mirror jambi=10.2.0.5:7401",

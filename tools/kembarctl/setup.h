@@ -29,7 +29,8 @@ Answer FaultsOf(const std::vector<Check>& checks);
 // changes nothing. kCancelled: the answer was no, or a question got no answer within `wait`.
 Result<Protection> AgreeOnProtection(Context* context, const client::LogHandle& handle,
                                      const Recorded& given, client::Millis wait);
-// Follows the plan, starts the agent, and returns when the first copy is finished.
+// Follows the plan, settles the mapping, starts the agent, and waits for the first copy. The checks
+// come last, when nothing changes any more.
 Result<Answer> ProtectAndCheck(Context* context, const Protection& protection);
 
 // For a site that has not said whether it is a hub. If nobody answers, it is taken for a mirror,

@@ -139,7 +139,7 @@ Status CheckRoomForProtection(const client::LogHandle& handle, Protection* prote
   return {};
 }
 
-Status Protect(const Protection& protection, Audience* audience) {
+Status PrepareProtection(const Protection& protection, Audience* audience) {
   const Recorded& recorded = protection.recorded;
   if (protection.writes_agent_file) RETURN_IF_ERROR(ChangeRecorded(kConfigDir, recorded));
   if (protection.postgres) {
@@ -147,6 +147,10 @@ Status Protect(const Protection& protection, Audience* audience) {
                                protection.plan, audience));
   }
   if (protection.proposes_mapping) ProposeForAgent(AgentFilePath(), audience);
+  return {};
+}
+
+Status StartProtection(const Protection& protection, Audience* audience) {
   ASSIGN_OR_RETURN(const CopyAmount amount, MeasureCopy(protection));
   RETURN_IF_ERROR(StartAgent());
   ASSIGN_OR_RETURN(const AgentFile file, ReadAgentFile(AgentFilePath()));

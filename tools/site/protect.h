@@ -39,7 +39,9 @@ Result<Recorded> KeepAgentFile(const AgentFile& file, const Recorded& given);
 // free room in `protection->postgres`. It changes nothing else.
 Status CheckRoomForProtection(const client::LogHandle& handle, Protection* protection);
 
-// Follows the plan, starts the agent, and returns when the first copy is finished.
-Status Protect(const Protection& protection, Audience* audience);
+// Follows the plan, and proposes the mapping.
+Status PrepareProtection(const Protection& protection, Audience* audience);
+// Starts the agent, and returns when the first copy is finished.
+Status StartProtection(const Protection& protection, Audience* audience);
 
 }  // namespace kembar::admin

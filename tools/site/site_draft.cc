@@ -48,7 +48,9 @@ Status SiteDraft::Open(const NewSite& site) {
   is_new_ = ::mkdir(path().c_str(), 0700) == 0;
   if (!is_new_ && errno != EEXIST) return SystemError(Msg("create {}", {path()}));
   RETURN_IF_ERROR(SyncDirectory(dir_));
-  RETURN_IF_ERROR(DeleteDurably(path() + "/agent.toml"));  // this time, there may be no agent
+  // This time, there may be no agent, and no receivers.
+  RETURN_IF_ERROR(DeleteDurably(path() + "/agent.toml"));
+  RETURN_IF_ERROR(DeleteDurably(path() + "/notify.toml"));
   // An authority that a person has put there comes before that of an earlier attempt.
   const bool has_authority = Certificates(dir_, site.institution).HasAuthority();
   for (const std::string& name : FilesToTakeOver(site)) {
@@ -66,7 +68,7 @@ Status SiteDraft::Open(const NewSite& site) {
 Status SiteDraft::Install(const NewSite& site, Audience* audience) const {
   std::vector<std::string> names = FilesToTakeOver(site);
   names.insert(names.end(), {"page.pem", "access.toml", "authorities.pem", "agent.toml",
-                             "notify.draft.toml", kSavedSitesFile, "kembard.toml"});
+                             "notify.draft.toml", "notify.toml", kSavedSitesFile, "kembard.toml"});
   for (const std::string& name : names) {
     const std::string from = path() + "/" + name, to = dir_ + "/" + name;
     if (!IsDrafted(from)) continue;

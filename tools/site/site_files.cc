@@ -30,7 +30,14 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr uint16_t kPagePortAfterNode = 42;
+constexpr uint16_t kPagePortAfterNode = 42, kHttpPortAfterNode = 80;
+
+// It lies below the node's port if the one above does not exist, or is the agent's.
+uint16_t PortBesideNode(uint16_t node, uint16_t distance) {
+  const int above = node + distance;
+  const bool usable = above <= UINT16_MAX && above != ParseHostPort(kUsualAgentHttp)->port;
+  return static_cast<uint16_t>(usable ? above : node - distance);
+}
 
 // The services must be able to read it, whatever the umask is.
 Status WriteSiteFile(const std::string& dir, const char* name, const std::string& text) {
@@ -63,9 +70,10 @@ Status WriteNode(const NewSite& site, const v1::Site& other, const std::string& 
                        "# Written by kembarctl init. Every key: docs/reference/configuration.md\n"
                        "[node]\nname = " +
                            Quoted(site.site) + "\nlisten = " + Quoted(site.listen) + announced +
-                           "\nhttp = \"127.0.0.1:7481\"\ndata = " + Quoted(site.data) +
-                           "\ndisk_reserve = \"2GiB\"\n" + peer + "\n[mirror]\naccept_logs = [" +
-                           logs + "]\n\n[page]\nlisten = " + Quoted(PageListenOf(site.listen)) +
+                           "\nhttp = " + Quoted(HttpListenOf(site.listen)) +
+                           "\ndata = " + Quoted(site.data) + "\ndisk_reserve = \"2GiB\"\n" + peer +
+                           "\n[mirror]\naccept_logs = [" + logs +
+                           "]\n\n[page]\nlisten = " + Quoted(PageListenOf(site.listen)) +
                            "\ncertificate = \"page.pem\"\n\n[tls]\ncertificate = " +
                            Quoted("node-" + site.site + ".pem") +
                            "\nauthorities = \"authorities.pem\"\naccess = \"access.toml\"\n");
@@ -90,21 +98,34 @@ Status PrepareDataFolder(const std::string& data) {
   return GiveToService(data + "/README");
 }
 
-// Everything but the receivers is filled in. The file counts only when it is called notify.toml.
-Status WriteNotifyDraft(const NewSite& site, const v1::Site& other, const std::string& draft) {
-  return WriteSiteFile(
-      draft, "notify.draft.toml",
-      Fill("# Whom Kembar tells that something is wrong: docs/more/notify.md\n"
-           "site = {}\nnodes = {}\n{}certificate = {}\nauthorities = {}\n\n"
-           "# Enter your own addresses and your mail server.\n"
-           "[[mail]]\nfrom = {}\nto = [{}]\nserver = \"localhost:25\"\n"
-           "verify = true  # check the server's certificate; send no password in clear\n"
-           "# user = \"kembar\"\n# password = \"\"\n\n"
-           "# [[webhook]]\n# name = \"Mattermost\"\n# url = \"https://chat.example/hooks/abc\"\n",
-           {Quoted(site.site), Quoted(AddressesOf(site, other)),
-            site.log.empty() ? "" : "logs = [" + Quoted(site.log) + "]\n",
-            Quoted(site.dir + "/node-" + site.site + ".pem"), Quoted(site.dir + "/authorities.pem"),
-            Quoted("kembar@" + site.institution), Quoted("lpse@" + site.institution)}));
+std::string NotifyFileText(const NewSite& site, const v1::Site& other,
+                           const std::string& receiver_keys) {
+  return Fill(
+      "# Whom Kembar tells that something is wrong: docs/more/notify.md\n"
+      "site = {}\nnodes = {}\n{}certificate = {}\nauthorities = {}\n\n"
+      "# Enter your own addresses and your mail server.\n"
+      "[[mail]]\nfrom = {}\n{}"
+      "verify = true  # check the server's certificate; send no password in clear\n"
+      "# user = \"kembar\"\n# password = \"\"\n\n"
+      "# [[webhook]]\n# name = \"Mattermost\"\n# url = \"https://chat.example/hooks/abc\"\n",
+      {Quoted(site.site), Quoted(AddressesOf(site, other)),
+       site.log.empty() ? "" : "logs = [" + Quoted(site.log) + "]\n",
+       Quoted(site.dir + "/node-" + site.site + ".pem"), Quoted(site.dir + "/authorities.pem"),
+       Quoted("kembar@" + site.institution), receiver_keys});
+}
+
+// The draft has everything but the receivers. Only notify.toml counts, and it may get a password.
+Status WriteNotifyFiles(const NewSite& site, const v1::Site& other, const std::string& draft) {
+  const MailReceivers sample{.to = {"lpse@" + site.institution}};
+  RETURN_IF_ERROR(WriteSiteFile(draft, "notify.draft.toml",
+                                NotifyFileText(site, other, MailReceiverKeys(sample))));
+  if (site.mail.to.empty()) return {};
+  std::string keys = MailReceiverKeys(site.mail);
+  if (ReaderLanguage() == Language::kIndonesian) keys += "language = \"id\"\n";
+  std::optional<SystemUser> owner = ServiceUser();
+  if (owner) owner->user = 0;  // the service's group may only read it
+  return WriteFile(draft + "/notify.toml", NotifyFileText(site, other, keys),
+                   {.mode = 0640, .owner = owner});
 }
 
 // The name of a source has fewer kinds of characters than that of a database or a folder.
@@ -143,9 +164,12 @@ size_t WhereSourcesBegin(const std::string& text) {
 
 std::string PageListenOf(const std::string& address) {
   const HostPort node = *ParseHostPort(address);
-  const bool room = node.port <= UINT16_MAX - kPagePortAfterNode;
-  const int port = room ? node.port + kPagePortAfterNode : node.port - kPagePortAfterNode;
-  return JoinHostPort(node.host, static_cast<uint16_t>(port));
+  return JoinHostPort(node.host, PortBesideNode(node.port, kPagePortAfterNode));
+}
+
+std::string HttpListenOf(const std::string& address) {
+  return JoinHostPort("127.0.0.1",
+                      PortBesideNode(ParseHostPort(address)->port, kHttpPortAfterNode));
 }
 
 std::string PersonName() {
@@ -187,7 +211,7 @@ Status WriteConfiguration(const NewSite& site, const v1::Site& self, const v1::S
         WriteAgent(draft, AgentSections(LocalAddressOf(site.listen), other.address(), site.log),
                    site.recorded));
   }
-  RETURN_IF_ERROR(WriteNotifyDraft(site, other, draft));
+  RETURN_IF_ERROR(WriteNotifyFiles(site, other, draft));
   RETURN_IF_ERROR(WriteAccess(site, institution, draft));
   RETURN_IF_ERROR(WriteSavedSites(
       draft, {AddressesOf(site, other), site.site, site.dir + "/person-" + PersonName() + ".pem",

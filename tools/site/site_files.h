@@ -11,6 +11,7 @@
 #include "kembar/v1/join.pb.h"
 #include "replicator/base/status.h"
 #include "tools/client/audience.h"
+#include "tools/site/receivers.h"
 #include "tools/site/this_server.h"
 
 namespace kembar::admin {
@@ -39,10 +40,13 @@ struct NewSite {
   std::string data = "/var/lib/kembar/data";
   std::string dir = kConfigDir;
   bool joins_hub = false;  // the other site only keeps copies
+  MailReceivers mail = {};
 };
 
 // Where the page of a new site listens: beside the node's `address`. Port 7401 gives 7443.
 std::string PageListenOf(const std::string& address);
+// Where its status page and its metrics listen. Port 7401 gives 127.0.0.1:7481.
+std::string HttpListenOf(const std::string& address);
 
 // The name in the certificate of the person who types the command.
 std::string PersonName();

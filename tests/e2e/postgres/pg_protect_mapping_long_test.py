@@ -110,7 +110,7 @@ class InitMappingTest(ServerCase):
         self.assertIn("are joined", told)
         tebo.wait(timeout=60 * PATIENCE)
         self.assertRegex(" ".join(read(self.machine.log_path).decode().split()),
-                         "yes or no: .*no or later: .*to skip: .*tiket/5 Pembangunan.*The first copy is finished")
+                         "yes or no: .*no or later: .*to skip: .*tiket/5 Pembangunan.*The agent runs.*copy is finished")
 
         def has_its_files():
             shown = jambi.try_shell("kembarctl --output json package show tiket/5")

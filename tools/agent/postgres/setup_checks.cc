@@ -148,6 +148,16 @@ Check CheckStatements(const ServerFacts& facts, const PostgresConfig& config, Da
     if (std::ranges::count(inventory->without_identity, table) > 0) continue;
     left_out.push_back(table.Display() + " (" + why + ")");
   }
+  Msg advice(
+      "give each a primary key of ordinary columns and REPLICA IDENTITY DEFAULT, or name it in "
+      "postgres.exclude");
+  if (!inventory->unlogged.empty()) {
+    const Msg set_logged(
+        "change each unlogged table with ALTER TABLE NAME SET LOGGED, or name it in "
+        "postgres.exclude");
+    advice =
+        left_out.empty() ? set_logged : Msg("{}. For the other tables: {}", {set_logged, advice});
+  }
   for (const TableName& table : inventory->unlogged) {
     left_out.push_back(table.Display() + " (" + Msg("it is unlogged").English() + ")");
   }
@@ -156,8 +166,7 @@ Check CheckStatements(const ServerFacts& facts, const PostgresConfig& config, Da
       Code::kPrecondition,
       Msg("these tables are not captured, so that the application can still change them: {}",
           {restore::NamesText(left_out)}),
-      Msg("give each a primary key of ordinary columns and REPLICA IDENTITY DEFAULT, or name it in "
-          "postgres.exclude")};
+      advice};
   return check;
 }
 

@@ -6,6 +6,7 @@
 #include "tools/kembarctl/support_filter.h"
 #include "tools/site/first_copy.h"
 #include "tools/site/postgres_plan.h"
+#include "tools/site/receivers.h"
 #include "tools/site/site_files.h"
 
 namespace kembar::admin {
@@ -14,6 +15,31 @@ namespace {
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::Not;
+
+TEST(InitPorts, FollowTheNodeAndAvoidTheAgent) {
+  EXPECT_EQ(HttpListenOf("10.1.0.5:7401"), "127.0.0.1:7481");
+  EXPECT_EQ(HttpListenOf("[::1]:7403"), "127.0.0.1:7483");
+  EXPECT_EQ(HttpListenOf("10.1.0.5:7410"), "127.0.0.1:7330");
+  EXPECT_EQ(HttpListenOf("10.1.0.5:65535"), "127.0.0.1:65455");
+  EXPECT_EQ(PageListenOf("10.1.0.5:7401"), "10.1.0.5:7443");
+}
+
+TEST(InitMail, TakesListsOfAddresses) {
+  const MailReceivers mail{.to = {"a@x.id, b@x.id", "c@x.id"}};
+  EXPECT_TRUE(CheckMailReceivers(mail).ok());
+  EXPECT_TRUE(CheckMailReceivers({}).ok());
+  EXPECT_EQ(MailReceiverKeys(mail),
+            "to = [\"a@x.id\", \"b@x.id\", \"c@x.id\"]\nserver = \"localhost:25\"\n");
+}
+
+TEST(InitMail, RefusesWhatCannotBeRight) {
+  for (const char* to : {"", "piket", "@x.id", "a@", "a@x.id,", "a@x.id b@x.id", "a\n@x.id"}) {
+    EXPECT_FALSE(CheckMailReceivers({.to = {to}}).ok()) << to;
+  }
+  for (const char* server : {"", "x.id", "x.id:0", "smtp://x.id:25"}) {
+    EXPECT_FALSE(CheckMailReceivers({.server = server}).ok()) << server;
+  }
+}
 
 // A server as its distribution installs it.
 PostgresFacts NewPostgres(int version) {
