@@ -2,7 +2,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Appends a text to a log, reads it back, and then prints each new record. See docs/reference/grpc.md.
 
-Usage: example.py HOST:PORT LOG CERTIFICATE AUTHORITIES TEXT
+Usage: example.py HOST:PORT LOG [CERTIFICATE AUTHORITIES] TEXT
+Leave the two files out for a node without certificates, such as that of the demo.
 """
 # mypy: disable-error-code="import"
 import pathlib
@@ -14,11 +15,17 @@ from kembar.v1 import log_pb2, log_pb2_grpc, record_pb2
 SOURCE = "example"
 
 
-def main(address: str, log: str, certificate: str, authorities: str, text: str) -> None:
-    own = pathlib.Path(certificate).read_bytes()  # this file has the key too
-    credentials = grpc.ssl_channel_credentials(pathlib.Path(authorities).read_bytes(), own, own)
-    options = [("grpc.ssl_target_name_override", "node.kembar"), ("grpc.max_receive_message_length", -1)]
-    node = log_pb2_grpc.LogStub(grpc.secure_channel(address, credentials, options))
+def connect(address: str, files: list[str]) -> grpc.Channel:
+    options = [("grpc.max_receive_message_length", -1)]
+    if not files:
+        return grpc.insecure_channel(address, options)
+    own, authorities = (pathlib.Path(file).read_bytes() for file in files)
+    credentials = grpc.ssl_channel_credentials(authorities, own, own)  # the certificate's file has the key too
+    return grpc.secure_channel(address, credentials, [*options, ("grpc.ssl_target_name_override", "node.kembar")])
+
+
+def main(address: str, log: str, files: list[str], text: str) -> None:
+    node = log_pb2_grpc.LogStub(connect(address, files))
 
     last = node.SourcePosition(log_pb2.SourcePositionRequest(log=log, source=SOURCE), timeout=30).position
     draft = log_pb2.Draft(kind=record_pb2.RECORD_KIND_PUT, package="example/1", item="text", payload=text.encode())
@@ -36,9 +43,9 @@ def main(address: str, log: str, certificate: str, authorities: str, text: str) 
 
 
 if __name__ == "__main__":
-    if len(sys.argv) != 6:
+    if len(sys.argv) not in (4, 6):
         sys.exit(__doc__)
     try:
-        main(*sys.argv[1:])
+        main(sys.argv[1], sys.argv[2], sys.argv[3:-1], sys.argv[-1])
     except (OSError, grpc.RpcError) as error:
         sys.exit(f"error: {error}")

@@ -66,6 +66,26 @@ std::string PathOf(const CLI::App* command) {
   return (group == nullptr ? "" : PathOf(group) + " ") + command->get_name();
 }
 
+// The error for a word that is no command below `command`.
+Status NoSuchCommand(const CLI::App* command, const std::string& word) {
+  std::vector<std::string> known;
+  std::string meant = word;
+  for (const CLI::App* sub : command->get_subcommands({})) {
+    known.push_back(sub->get_name());
+    // Commands are English, but people may type the Indonesian word that they have read.
+    if (PatternIn(Language::kIndonesian, known.back()) == word) meant = known.back();
+  }
+  if (command->get_parent() == nullptr &&
+      word == PatternIn(Language::kIndonesian, Words("package")))
+    meant = "package";
+  if (known.empty()) {
+    return {Code::kInvalid, Msg("{} is one word too many", {word}),
+            Msg("see {} --help", {PathOf(command)})};
+  }
+  return {Code::kInvalid, Msg("there is no command {}", {word}),
+          DidYouMean(meant, {known.begin(), known.end()})};
+}
+
 // Explains why the command line was refused. An unknown word is named first, because it may be the
 // reason why another one is missing. The hint suggests the word that was probably meant.
 Status Explain(const CLI::App& app, const CLI::ParseError& error) {
@@ -73,25 +93,15 @@ Status Explain(const CLI::App& app, const CLI::ParseError& error) {
   const Msg help = Msg("see {} --help", {PathOf(command)});
   if (app.remaining(true).empty()) return {Code::kInvalid, ParserMsg(error.what()), help};
   const std::string word = app.remaining(true).front();
-  std::vector<std::string> known;
   if (word.starts_with('-')) {
+    std::vector<std::string> known;
     for (const CLI::App* of : {command, &app}) {
       for (const CLI::Option* option : of->get_options()) known.push_back(option->get_name());
     }
     return {Code::kInvalid, Msg("there is no option {}", {word}),
             DidYouMean(word, {known.begin(), known.end()})};
   }
-  std::string meant = word;
-  for (const CLI::App* sub : command->get_subcommands({})) {
-    known.push_back(sub->get_name());
-    // Commands are English, but people may type the Indonesian word that they have read.
-    if (PatternIn(Language::kIndonesian, known.back()) == word) meant = known.back();
-  }
-  if (command == &app && word == PatternIn(Language::kIndonesian, Words("package")))
-    meant = "package";
-  if (known.empty()) return {Code::kInvalid, Msg("{} is one word too many", {word}), help};
-  return {Code::kInvalid, Msg("there is no command {}", {word}),
-          DidYouMean(meant, {known.begin(), known.end()})};
+  return NoSuchCommand(command, word);
 }
 
 // Prints an error and returns the exit code, which is usually `code`. For a monitoring system, 1
@@ -198,6 +208,22 @@ std::string HelpInGroups(CLI::App* app, const CommandLine& line) {
           row("--version", Say("Show the version")) + row("--help-all", Say("List every command"));
   return help + "\n" + Say("Each command has a help of its own. Example:") +
          "\n  kembarctl status --help\n";
+}
+
+// Prints the help of the command that `words` name below `command`. Returns the exit code.
+int ShowHelp(CLI::App* command, const CommandLine& line, const std::vector<std::string>& words) {
+  for (const std::string& word : words) {
+    if (word.starts_with('-') || word == "help") break;
+    const std::function<bool(CLI::App*)> is_named = [&word](CLI::App* sub) {
+      return sub->get_name() == word;
+    };
+    const std::vector<CLI::App*> named = command->get_subcommands(is_named);
+    if (named.empty()) return Fail(Traits(), NoSuchCommand(command, word), kExitUsage);
+    command = named.front();
+  }
+  Print(command->get_parent() == nullptr ? HelpInGroups(command, line)
+                                         : HelpOf(command, kHelpColumns));
+  return kExitOk;
 }
 
 // The help of all commands below `group`, as a part of a manual page.
@@ -389,13 +415,14 @@ int Main(int argc, char** argv) {
     Print("[commands]\n" + ManualOf(&app));
     return kExitOk;
   }
+  if (argc >= 2 && std::string_view(argv[1]) == "help")
+    return ShowHelp(&app, line, std::vector<std::string>(argv + 2, argv + argc));
   try {
     app.parse(argc, argv);
   } catch (const CLI::CallForHelp&) {
     CLI::App* asked = &app;
     while (!asked->get_subcommands().empty()) asked = asked->get_subcommands().front();
-    Print(asked == &app ? HelpInGroups(&app, line) : HelpOf(asked, kHelpColumns));
-    return kExitOk;
+    return ShowHelp(asked, line, {});
   } catch (const CLI::CallForAllHelp&) {
     Print(HelpOf(&app, kHelpColumns));
     return kExitOk;

@@ -59,6 +59,14 @@ class HelpTest(ClusterTest):
                     done = run(program("kembarctl"), *shlex.split(example)[1:], "--tls-cert", self.path("none.pem"))
                     self.assertIn("none.pem cannot be read", done.out + done.err, example)
 
+    def test_help_is_also_a_word(self):
+        for words in ((), ("drill",), ("drill", "run")):
+            done = run(program("kembarctl"), "help", *words)
+            self.assertEqual((done.code, done.out), (0, run(program("kembarctl"), *words, "--help").out))
+        done = run(program("kembarctl"), "help", "statsu")
+        self.assertEqual(done.code, 2)
+        self.assertIn("there is no command statsu", done.err)
+
     def test_the_other_programs(self):
         for name in ("kembard", "kembar-agent", "kembar-notify"):
             text = run(program(name), "--help").out
