@@ -7,13 +7,14 @@ where it is typed. Section 1 has a table instead, with one command for each kind
 import re
 
 from cluster import wait_for
-from printed import guide_page, text_of
+from printed import guide_page, printed, text_of
 from servers import Terminal
 from shown import Screen
 
 TYPED_SECTIONS = (2, 3, 4)
 PLACES = {"in tebo:": ["tebo"], "in jambi:": ["jambi"], "at both sites:": ["tebo", "jambi"],
           "di tebo:": ["tebo"], "di jambi:": ["jambi"], "di kedua situs:": ["tebo", "jambi"]}
+NOTIFY = "docs/more/notify.md"
 YES = {"en": "yes\n", "id": "ya\n"}
 
 
@@ -38,12 +39,18 @@ def commands(number, language="en"):
     return found
 
 
+def inits_without_mail():
+    """The commands of section 2, as an older release takes them."""
+    return [(site, line.split(" --mail-to")[0]) for site, line in commands(2)]
+
+
 class Reader:
     """The person who follows the guide. `typed` lists the commands of each site, `shown` what each has printed."""
 
     def __init__(self, servers, application, language="en"):
         self.servers, self.application, self.language = servers, application, language
         self.typed, self.shown, self.screen = {site: [] for site in servers}, {}, Screen(language)
+        self.first_init = ""  # what `init` has printed in Tebo
 
     def _type(self, site, line):
         self.typed[site].append(line)
@@ -52,14 +59,17 @@ class Reader:
     def _finish(self, terminal, site, line):
         self.shown[site, line] = self.screen.note(line, terminal.finish())
 
-    def install(self, systems):
+    def install(self, systems, for_drills=False):
         """`systems` says for each site which row of the table is its system."""
-        for terminal in [self._type(site, install_command(system)) for site, system in systems.items()]:
+        lines = {site: install_command(system) for site, system in systems.items()}
+        if for_drills:
+            lines["jambi"] += " " + re.search(r"add the word `(\w+)`", sections()[1]).group(1)
+        for terminal in [self._type(site, line) for site, line in lines.items()]:
             terminal.finish()
 
-    def set_up(self):
+    def set_up(self, mail=True):
         """Accepts each proposal of `init` that is right, and reads the code to the other site."""
-        first, second = commands(2, self.language)
+        first, second = commands(2, self.language) if mail else inits_without_mail()
         tebo = self._type(*first)
         accept_site(tebo)
         code = tebo.expect(r"(?:this code|kode ini): +(\S+)\n").group(1)
@@ -74,16 +84,19 @@ class Reader:
             tebo.answer("(Type yes or no|Ketik ya atau tidak): ", YES[self.language])
             tebo.expect("PostgreSQL (runs again|berjalan lagi)")
         self._finish(tebo, *first)
+        self.first_init = self.shown[first]
+
+    def add_receivers(self, *sites):
+        """Step 3, for servers that were set up without --mail-to."""
+        for site in sites:
+            self.servers[site].shell(printed(NOTIFY, "install *"))
+            enter_address(self.servers[site], printed(NOTIFY, "vi *").split()[1])
+            self.follow(3, only_at=site)
 
     def follow(self, number, only_at=None):
         """Types the commands of a section. Each must succeed."""
         for site, line in commands(number, self.language):
-            if only_at not in (None, site):
-                continue
-            if edited := re.match(r"vi (\S+)", line):
-                self.typed[site].append(line)
-                enter_address(self.servers[site], edited.group(1))
-            else:
+            if only_at in (None, site):
                 wait_for(f"`{line}` to succeed", lambda: self._succeeds(site, line), 60)
 
     def _succeeds(self, site, line):

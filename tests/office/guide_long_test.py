@@ -138,7 +138,7 @@ class GuideTest(OfficeTest):
         self.jambi.power_off()
         self.jambi = self.replace_server("jambi", DebianPostgres())
         self.join_new_server(self.language, steps)
-        Reader(self.servers, self.application, self.language).follow(3, only_at="jambi")
+        Reader(self.servers, self.application, self.language).add_receivers("jambi")
         self.wait_safe()
         _, site, line = steps[-1]
         self.assertRegex(self.type(site, line), "Safe|Aman")
@@ -160,7 +160,7 @@ class GuideTest(OfficeTest):
         self.install_spse(self.tebo)
         for line, shown in self.join_tebo(self.language).items():
             self.screen.note(line, shown)
-        Reader(self.servers, self.application, self.language).follow(3, only_at="tebo")
+        Reader(self.servers, self.application, self.language).add_receivers("tebo")
         self.wait_safe()
         self.repeat(9, "tebo", printed(RUNBOOK, "kembarctl status"))
         self.type("tebo", printed(INSTALL, "kembarctl takeover * --set-aside *"))

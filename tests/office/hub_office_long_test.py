@@ -50,7 +50,7 @@ class HubOfficeTest(RedmineTest):
         self.assertNotIn("Warning", hub.shown)
 
     def enter_receivers(self, server):
-        Reader({"tebo": server}, None).follow(3, only_at="tebo")
+        Reader({"tebo": server}, None).add_receivers("tebo")
 
     def wait_safe(self, server):
         now = time.time()

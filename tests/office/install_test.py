@@ -26,7 +26,7 @@ class InstallTest(OfficeTest):
         self.open_office(DebianPostgres(), {"tebo": "Debian 12", "jambi": "Debian 12"})
         reader = self.follow_the_guide()
         for change in ("CREATE ROLE kembar", '"pg_read_all_stats"', "wal_level", "max_slot_wal_keep_size"):
-            self.assertIn(change, reader.shown["tebo", "kembarctl init"].split("Type yes or no")[0])
+            self.assertIn(change, reader.first_init.split("Type yes or no")[0])
         self.let_it_work()
         self.assert_mirror_has_everything()
         self.assertEqual(self.tebo.shell(f"find {UPLOADS} ! -user {USER}"), "")

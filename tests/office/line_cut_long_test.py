@@ -51,7 +51,7 @@ class LineCutTest(OfficeTest):
             self.skipTest("PostgreSQL 10 could not be fetched")
         self.open_office(CentOsPostgres(os.path.dirname(programs)),
                          {"tebo": "another Debian, or Ubuntu", "jambi": "Debian 12"})
-        asked = self.follow_the_guide().shown["tebo", "kembarctl init"]
+        asked = self.follow_the_guide().first_init
         self.assertIn("systemctl restart postgresql-10.service", asked)
         self.assertNotIn("ALTER SYSTEM SET max_slot_wal_keep_size", asked)
         self.let_it_work()

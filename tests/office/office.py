@@ -169,18 +169,19 @@ class OfficeTest(unittest.TestCase):
         """From the packages to a restore drill. Returns the reader."""
         rights = self.rights_of_uploads()
         reader = Reader(self.servers, self.application, language)
-        reader.install(self.systems)
+        reader.install(self.systems, for_drills=True)
         self.step("Kembar is installed")
         reader.set_up()
         self.step("the first copy is finished")
-        for site, typed in reader.typed.items():
-            self.assertLessEqual(len(typed), 6, site)
-        self.assertRegex(reader.shown["tebo", "kembarctl init"],
+        self.assertEqual(len(re.findall("are joined|sudah tergabung", reader.first_init)), 1)
+        self.assertRegex(reader.first_init,
                          r"(?s)First copy: 100 %.*first copy is finished|Salinan pertama: 100 %.*pertama selesai")
+        self.assertEqual(self.tebo.shell("stat -c '%U %G %a' /etc/kembar/notify.toml"), "root kembar 640\n")
         reader.follow(3)
         for site, mailbox in self.mailboxes.items():
             self.assertIn(f"piket@{site}.example", [message["to"] for message in mailbox.messages()])
         reader.follow(4)
+        self.assertLessEqual(sum(map(len, reader.typed.values())), 8, reader.typed)
         self.step("the guide is at its end")
         self.assertEqual(self.rights_of_uploads(), rights)
         self.assertEqual(len(self.tebo.shell("ls /var/run/postgresql/.s.PGSQL.????").split()), 1, "a second PostgreSQL")

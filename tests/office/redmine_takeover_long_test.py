@@ -44,7 +44,7 @@ class RedmineTakeoverTest(RedmineRunbookTest):
         self.replace_tebo(RedminePostgres())
         self.mount_second_disk(self.tebo)
         self.join_tebo("en")
-        Reader(self.servers, self.application).follow(3, only_at="tebo")  # the notifier, as the runbook says
+        Reader(self.servers, self.application).add_receivers("tebo")  # the notifier, as the runbook says
         self.get_ready("tebo")
         self.application.add_issue([200_000])  # the takeover must wait for it
         self.application.shut_down()

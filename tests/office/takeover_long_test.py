@@ -69,7 +69,7 @@ class TakeoverTest(OfficeTest):
         self.replace_tebo(DebianPostgres())
         self.tebo.shell(f"useradd --create-home {USER}")
         self.join_tebo(language)
-        Reader(self.servers, self.application).follow(3, only_at="tebo")  # the notifier, as the runbook says
+        Reader(self.servers, self.application).add_receivers("tebo")  # the notifier, as the runbook says
         self.follow(WAY_HOME, 3)
         self.store_bid(self.jambi, folder, "terakhir")  # the takeover must wait for it
         sums = self.sums(self.jambi, folder)

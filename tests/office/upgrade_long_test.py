@@ -102,7 +102,7 @@ class OldOffice(OfficeTest):
         self.application.sql("ALTER TABLE lelang_seleksi ADD auditupdate timestamptz DEFAULT now()")  # for drill.toml
         reader = Reader(self.servers, self.application)
         reader.install(SYSTEMS)
-        reader.set_up()
+        reader.set_up(mail=False)
         self.assign_documents()
         DebianPostgres().install(self.jambi)
         self.start_warm_copies()
@@ -246,7 +246,7 @@ class From030(OldOffice):
     VERSION, WARM_ROLE = "0.3.0", ("kembar_standby", f"PASSWORD '{WARM_PASSWORD}'")
 
     def test_no_extra_step_is_needed(self):
-        self.set_up_office().follow(3)
+        self.set_up_office().add_receivers("tebo", "jambi")
         self.use_the_office("catatan/1", "catatan/2")
         for server in (self.jambi, self.tebo):
             self.upgrade(server)
