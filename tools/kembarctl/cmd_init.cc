@@ -140,7 +140,7 @@ Answer ProtectAfterJoin(Context* context, const InitOptions& given, const std::s
 }
 
 Status CheckInitOptions(const InitOptions& given) {
-  const Msg help("see {}", {"kembarctl init --help"});
+  const Msg help = Msg("see {}", {"kembarctl init --help"});
   if (given.alone && (given.hub || !given.recorded.empty()))
     return WrongUsage(Msg("--alone excludes --hub, --database and --documents"), help);
   if (const Status mail = CheckMailReceivers(given.mail); !mail.ok())

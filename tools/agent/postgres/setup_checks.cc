@@ -148,13 +148,13 @@ Check CheckStatements(const ServerFacts& facts, const PostgresConfig& config, Da
     if (std::ranges::count(inventory->without_identity, table) > 0) continue;
     left_out.push_back(table.Display() + " (" + why + ")");
   }
-  Msg advice(
-      "give each a primary key of ordinary columns and REPLICA IDENTITY DEFAULT, or name it in "
-      "postgres.exclude");
+  Msg advice =
+      Msg("give each a primary key of ordinary columns and REPLICA IDENTITY DEFAULT, or name it in "
+          "postgres.exclude");
   if (!inventory->unlogged.empty()) {
-    const Msg set_logged(
-        "change each unlogged table with ALTER TABLE NAME SET LOGGED, or name it in "
-        "postgres.exclude");
+    const Msg set_logged =
+        Msg("change each unlogged table with ALTER TABLE NAME SET LOGGED, or name it in "
+            "postgres.exclude");
     advice =
         left_out.empty() ? set_logged : Msg("{}. For the other tables: {}", {set_logged, advice});
   }
