@@ -14,9 +14,6 @@
 namespace kembar {
 namespace {
 
-// A shorter key would be that of too many rows.
-constexpr size_t kRowKeyBytesMin = 4;
-
 Status NoSuchPackage(const std::string& typed) {
   return {Code::kNotFound, Msg("there is no package {}", {typed}),
           Msg("kembarctl package find WORD")};
@@ -103,17 +100,8 @@ Result<TenderInfo> LogAccess::Tender(const std::string& package) const {
   return NoSuchPackage(package);
 }
 
-Result<std::vector<const TenderInfo*>> LogAccess::WithKey(const Seen& seen,
-                                                          const std::string& key) const {
-  std::vector<const TenderInfo*> found;
-  if (key.size() < kRowKeyBytesMin || key.find(' ') != std::string::npos) return found;
-  const int64_t until_ms = MonoMs() + reader.wait_ms;
-  ASSIGN_OR_RETURN(const std::set<std::string> names,
-                   PackagesWithKey(sight, key, [until_ms] { return MonoMs() < until_ms; }));
-  for (const TenderInfo* tender : seen.tenders) {
-    if (names.contains(tender->package)) found.push_back(tender);
-  }
-  return found;
+std::function<bool()> LogAccess::WhileReaderWaits() const {
+  return [until_ms = MonoMs() + reader.wait_ms] { return MonoMs() < until_ms; };
 }
 
 Result<TenderInfo> LogAccess::TenderOfCode(const std::string& typed) const {
@@ -127,7 +115,7 @@ Result<TenderInfo> LogAccess::TenderOfCode(const std::string& typed) const {
   }
   if (found.empty()) found = coded;
   if (found.empty()) {
-    ASSIGN_OR_RETURN(found, WithKey(seen, typed));
+    ASSIGN_OR_RETURN(found, TendersWithKey(sight, seen.tenders, typed, WhileReaderWaits()));
   }
   if (found.empty()) return NoSuchPackage(typed);
   if (found.size() == 1) return Tender(found.front()->package);

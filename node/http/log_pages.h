@@ -8,6 +8,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
@@ -43,8 +44,8 @@ class LogAccess {
   Result<Seen> Tenders(uint64_t as_of = 0) const;
   // Reads the package with this name. One that the reader may not see is kNotFound too.
   Result<TenderInfo> Tender(const std::string& package) const;
-  // The packages among `seen` that have a row with this key, in any table.
-  Result<std::vector<const TenderInfo*>> WithKey(const Seen& seen, const std::string& key) const;
+  // The `go_on` of a search that begins now.
+  std::function<bool()> WhileReaderWaits() const;
   // Like Tender, but `typed` may also be a tender's code. kInvalid: several packages have it.
   Result<TenderInfo> TenderOfCode(const std::string& typed) const;
   // The documents of a package that Tender has returned. Those with a flaw come first.

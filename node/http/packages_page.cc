@@ -8,7 +8,6 @@
 #include <vector>
 
 #include "node/http/log_pages.h"
-#include "replicator/base/any_case.h"
 #include "replicator/base/decimal.h"
 
 namespace kembar {
@@ -52,12 +51,11 @@ class PackageList {
   }
 
   Status Write() {
-    std::vector<const TenderInfo*> found = seen_.tenders;
-    std::erase_if(found, [this](const TenderInfo* one) { return !HasWords(*one); });
-    if (found.empty() && words_.size() == 1) {
-      ASSIGN_OR_RETURN(found, access_.WithKey(seen_, words_.front()));
-      by_key_ = !found.empty();
-    }
+    ASSIGN_OR_RETURN(
+        FoundTenders searched,
+        FindTenders(access_.sight, seen_.tenders, page_->Asked("q"), access_.WhileReaderWaits()));
+    by_key_ = searched.by_key;
+    std::vector<const TenderInfo*>& found = searched.tenders;
     std::erase_if(found, [this](const TenderInfo* one) { return !Fits(*one); });
     // On a phone, what was searched for must be in sight, so the filters follow it.
     if (words_.empty()) Filters(found);
@@ -71,13 +69,6 @@ class PackageList {
   }
 
  private:
-  bool HasWords(const TenderInfo& tender) const {
-    if (words_.empty()) return true;
-    std::string text = tender.package + "\n" + tender.title + "\n" + tender.unit;
-    for (const std::string& code : tender.codes) text += "\n" + code;
-    return std::ranges::all_of(
-        words_, [&text](const std::string& word) { return ContainsInAnyCase(text, word); });
-  }
   bool Fits(const TenderInfo& tender) const {
     const std::string unit = page_->Asked("unit"), least = page_->Asked("min");
     if (!unit.empty() && unit != tender.unit) return false;

@@ -156,11 +156,13 @@ class TenderService final : public v1::Tender::Service {
       const auto add = [&](const PackageInfo& package) {
         if (package.gone && !scope.with_gone) return true;
         if (request->lacking() && package.missing_documents == 0) return true;
-        ToProto(package, answers.current()->add_packages());
+        v1::Package* const out = answers.current()->add_packages();
+        ToProto(package, out);
+        out->set_found(request->find());
         return answers.Added(package.package.size() + package.title.size() + package.value.size() +
                              package.unit.size());
       };
-      ASSIGN_OR_RETURN(const std::optional<PackageNames> names, Choose(*request, scope));
+      ASSIGN_OR_RETURN(const std::optional<PackageNames> names, Choose(*call, *request, scope));
       return names ? ForPackages(store_, scope, *names, add) : ForEachPackage(store_, scope, add);
     });
   }
@@ -308,8 +310,15 @@ class TenderService final : public v1::Tender::Service {
 
  private:
   // The packages that may answer the request. Nothing: all must be read.
-  Result<std::optional<PackageNames>> Choose(const v1::ListPackagesRequest& request,
+  Result<std::optional<PackageNames>> Choose(const grpc::ServerContext& call,
+                                             const v1::ListPackagesRequest& request,
                                              const InventoryScope& scope) const {
+    if (request.find()) {
+      const LogSight sight{&store_, scope, {}, {}, parts_.gate->knows_callers()};
+      const auto go_on = [&call] { return !call.IsCancelled(); };
+      ASSIGN_OR_RETURN(PackageNames names, FindAmongAllTenders(sight, request.text(), go_on));
+      return std::optional(std::move(names));
+    }
     const PackageSearch search{.text = request.text(),
                                .code = request.code(),
                                .names = {request.names().begin(), request.names().end()}};

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <map>
 #include <nlohmann/json.hpp>
+#include <sstream>
 #include <utility>
 
 #include "replicator/base/any_case.h"
@@ -13,7 +14,9 @@
 #include "replicator/base/time.h"
 #include "replicator/base/utf8.h"
 #include "replicator/log/items.h"
+#include "replicator/schema/code_columns.h"
 #include "replicator/schema/percent.h"
+#include "replicator/schema/row.h"
 
 namespace kembar {
 namespace {
@@ -21,6 +24,9 @@ namespace {
 // The stages of tenders as `kembarctl import isb` stores them.
 constexpr char kImportedStages[] = "jadwal/";
 constexpr size_t kStageRowBytesMax = size_t{64} << 10;
+constexpr size_t kTenderCodeBytesMax = 300;
+// A shorter key would be that of too many rows.
+constexpr size_t kRowKeyBytesMin = 4;
 
 // The payload of the newest version that a person has appended. Nothing: none, or a deletion.
 Result<std::optional<std::string>> PersonsPayload(const LogSight& sight, const std::string& item) {
@@ -71,11 +77,23 @@ class TenderReader {
                std::vector<TenderInfo>* tenders)
       : sight_(sight), settings_(settings), only_(std::move(only)), tenders_(tenders) {}
 
-  Status Read() {
+  Status ReadAllCodes() {
     for (const std::string& name : settings_.tenders) {
       ASSIGN_OR_RETURN(const TableName table, ParseTableName(name));
       RETURN_IF_ERROR(ReadCodes(RowPrefix(table)));
     }
+    ASSIGN_OR_RETURN(const auto mappings, LastPuts(Query(kNoPackage, kMappingPrefix)));
+    std::string text;
+    for (const LastPut& mapping : mappings) {
+      ASSIGN_OR_RETURN(const std::string payload, PayloadOf(mapping));
+      text.append(payload).append("\n");
+    }
+    for (const CodeColumn& code : CodeColumnsOf(text)) RETURN_IF_ERROR(ReadCodeColumn(code));
+    return {};
+  }
+
+  Status Read() {
+    RETURN_IF_ERROR(ReadAllCodes());
     RETURN_IF_ERROR(ReadStageNames());
     for (const std::string& text : settings_.schedules) {
       ASSIGN_OR_RETURN(const ScheduleRule rule, ParseScheduleRule(text));
@@ -103,13 +121,64 @@ class TenderReader {
             .living = living};
   }
 
-  // A package that was deleted keeps its codes, so that it can be found.
+  // A package that was deleted keeps its codes.
+  void AddCode(const std::string& package, std::string code, bool deleted) {
+    TenderInfo* const tender = Find(package);
+    if (tender == nullptr) return;
+    auto& codes = deleted && !tender->deleted ? tender->former_codes : tender->codes;
+    if (std::ranges::count(codes, code) == 0) codes.push_back(std::move(code));
+  }
+
+  // The newest record that has written an item.
+  struct LastPut {
+    std::string package;
+    uint64_t index = 0;
+    bool deleted = false;  // since then
+  };
+  Result<std::vector<LastPut>> LastPuts(ItemQuery query) const {
+    if (!query.living) query.versions_max = 2;
+    std::vector<LastPut> found;
+    std::string package, item;
+    bool deleted = false;
+    const auto each = [&](const ItemVersion& one) {
+      const bool newest = one.item != item || one.package != package;
+      const bool put = one.kind == RecordKind::kPut;
+      if (newest) deleted = !put;
+      if (put && (newest || deleted)) found.push_back({one.package, one.index, deleted});
+      package = one.package;
+      item = one.item;
+      return true;
+    };
+    RETURN_IF_ERROR(ForEachVersion(*sight_.store, sight_.scope.log, query, each));
+    return found;
+  }
+  // A damaged record has an alarm of its own, and must not take the list of packages away.
+  Result<std::string> PayloadOf(const LastPut& put) const {
+    Result<Record> record = ReadRecord(*sight_.store, sight_.scope.log, put.index);
+    if (record.status().code() == Code::kCorrupt) return std::string();
+    RETURN_IF_ERROR(record.status());
+    return std::move(record->payload);
+  }
+
+  Status ReadCodeColumn(const CodeColumn& column) {
+    ASSIGN_OR_RETURN(const auto rows,
+                     LastPuts(Query(only_, RowPrefix(column.table), /*living=*/false)));
+    for (const LastPut& put : rows) {
+      ASSIGN_OR_RETURN(const std::string payload, PayloadOf(put));
+      const Result<capture::Row> row = capture::DecodeRow(payload);
+      if (!row.ok()) continue;
+      std::string code(row->Text(column.column).value_or(""));
+      code.erase(code.find_last_not_of(' ') + 1);
+      if (code.empty() || code.size() > kTenderCodeBytesMax) continue;
+      AddCode(put.package, std::move(code), put.deleted);
+    }
+    return {};
+  }
+
   Status ReadCodes(const std::string& prefix) {
     const auto each = [&](const ItemVersion& row) {
-      TenderInfo* const tender = Find(row.package);
-      if (tender != nullptr && (row.kind == RecordKind::kPut || tender->deleted)) {
-        tender->codes.push_back(PercentToBytes(row.item.substr(prefix.size())));
-      }
+      AddCode(row.package, PercentToBytes(row.item.substr(prefix.size())),
+              row.kind != RecordKind::kPut);
       return true;
     };
     return ForEachVersion(*sight_.store, sight_.scope.log, Query(only_, prefix, /*living=*/false),
@@ -263,8 +332,13 @@ Result<PackageNames> SearchPackages(const Store& store, const InventoryScope& sc
   return found;
 }
 
-Result<std::set<std::string>> PackagesWithKey(const LogSight& sight, const std::string& key,
-                                              const std::function<bool()>& go_on) {
+Result<std::vector<const TenderInfo*>> TendersWithKey(const LogSight& sight,
+                                                      std::vector<const TenderInfo*> among,
+                                                      const std::string& key,
+                                                      const std::function<bool()>& go_on) {
+  if (key.size() < kRowKeyBytesMin || key.find(' ') != std::string::npos) {
+    return std::vector<const TenderInfo*>();
+  }
   std::set<std::string> packages;
   const std::string encoded = PercentEncode(key, {});
   const ItemRange range{.item_prefix = kRowPrefix, .as_of = sight.scope.as_of, .brief = true};
@@ -275,7 +349,56 @@ Result<std::set<std::string>> PackagesWithKey(const LogSight& sight, const std::
     }
     return go_on() ? Visit::kNextItem : Visit::kStop;
   }));
-  return packages;
+  std::erase_if(among, [&](const TenderInfo* one) { return !packages.contains(one->package); });
+  return among;
+}
+
+Result<FoundTenders> FindTenders(const LogSight& sight, const std::vector<const TenderInfo*>& among,
+                                 const std::string& typed, const std::function<bool()>& go_on) {
+  std::vector<std::string> words;
+  std::istringstream stream(typed);
+  for (std::string word; stream >> word;) words.push_back(ReadableText(word));
+  FoundTenders found{.tenders = among};
+  if (words.empty()) return found;
+  std::erase_if(found.tenders, [&words](const TenderInfo* one) {
+    std::string text = one->package + " " + one->title + " " + one->unit;
+    for (const std::string& code : one->codes) text += " " + code;
+    for (const std::string& code : one->former_codes) text += " " + code;
+    text = ReadableText(text);
+    return !std::ranges::all_of(
+        words, [&text](const std::string& word) { return ContainsInAnyCase(text, word); });
+  });
+  if (!found.tenders.empty() || words.size() > 1) return found;
+  ASSIGN_OR_RETURN(found.tenders, TendersWithKey(sight, among, words.front(), go_on));
+  found.by_key = !found.tenders.empty();
+  return found;
+}
+
+Result<PackageNames> FindAmongAllTenders(const LogSight& sight, const std::string& typed,
+                                         const std::function<bool()>& go_on) {
+  std::vector<TenderInfo> all;
+  const auto take = [&all](const ItemVersion& version) {
+    if (version.package == kNoPackage) return Visit::kNextPackage;
+    if (all.empty() || all.back().package != version.package) {
+      all.emplace_back().package = version.package;
+    }
+    if (version.item == kTitleItem) all.back().title = version.title;
+    if (version.item == kUnitItem) all.back().unit = version.unit;
+    return version.item.starts_with(kStatement) ? Visit::kNextItem : Visit::kNextPackage;
+  };
+  const ItemRange range{
+      .as_of = sight.scope.as_of, .statements = true, .living = true, .all_statements = true};
+  RETURN_IF_ERROR(sight.store->VisitItems(sight.scope.log, range, take));
+  std::ranges::sort(all, {}, &TenderInfo::package);
+  ASSIGN_OR_RETURN(const PageSettings settings, ReadPageSettings(sight));
+  RETURN_IF_ERROR(TenderReader(sight, settings, {}, &all).ReadAllCodes());
+  std::vector<const TenderInfo*> among;
+  among.reserve(all.size());
+  for (const TenderInfo& one : all) among.push_back(&one);
+  ASSIGN_OR_RETURN(const FoundTenders found, FindTenders(sight, among, typed, go_on));
+  PackageNames names;
+  for (const TenderInfo* one : found.tenders) names.insert(one->package);
+  return names;
 }
 
 std::vector<std::string> SitesOfDocument(const LogSight& sight, const NeededDocument& document) {

@@ -39,6 +39,7 @@ struct TenderStage {
 struct TenderInfo : PackageInfo {
   std::vector<std::string> codes = {};   // a tender that was repeated has several; the newest last
   std::vector<TenderStage> stages = {};  // by their ends; empty: its schedule is not known
+  std::vector<std::string> former_codes = {};  // of its deleted rows
 
   // The newest code, or else the last part of the package's name.
   std::string Code() const;
@@ -67,10 +68,24 @@ struct PackageSearch {
 Result<PackageNames> SearchPackages(const Store& store, const InventoryScope& scope,
                                     const PackageSearch& search);
 
-// The packages that have a row with this key, in whatever table. So a tender is found by its code
-// although the settings do not name its table. It stops early when `go_on` returns false.
-Result<std::set<std::string>> PackagesWithKey(const LogSight& sight, const std::string& key,
-                                              const std::function<bool()>& go_on);
+// Those of `among` that have a row with this key, in whatever table. So a tender is found by its
+// code although nothing names its table. It stops early when `go_on` returns false.
+Result<std::vector<const TenderInfo*>> TendersWithKey(const LogSight& sight,
+                                                      std::vector<const TenderInfo*> among,
+                                                      const std::string& key,
+                                                      const std::function<bool()>& go_on);
+
+struct FoundTenders {
+  std::vector<const TenderInfo*> tenders;
+  bool by_key = false;  // none has the words, so these come from TendersWithKey
+};
+// The search of the page and of `package find`. Each word must be in the name, the title, the unit
+// or a code. Packages outside `among` have no effect on the answer.
+Result<FoundTenders> FindTenders(const LogSight& sight, const std::vector<const TenderInfo*>& among,
+                                 const std::string& typed, const std::function<bool()>& go_on);
+// FindTenders among all packages, also the deleted ones. It does not work out their states.
+Result<PackageNames> FindAmongAllTenders(const LogSight& sight, const std::string& typed,
+                                         const std::function<bool()>& go_on);
 
 // The sites that are known to hold the document of this record whole, this one first.
 std::vector<std::string> SitesOfDocument(const LogSight& sight, const NeededDocument& document);

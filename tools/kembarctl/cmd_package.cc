@@ -93,8 +93,7 @@ std::string PackageWord(const std::string& package) {
   return (package.size() > 1 && package.starts_with('-') ? "-- " : "") + ShellWord(package);
 }
 
-Answer ListAnswer(std::vector<v1::Package> packages, const PackageFilter& filter) {
-  std::erase_if(packages, [&filter](const v1::Package& one) { return !Matches(filter, one); });
+Answer ListAnswer(const std::vector<v1::Package>& packages) {
   const std::string code = packages.size() == 1 ? PackageWord(packages[0].package()) : "CODE";
   const Layout next = Fixed(NextText("kembarctl package show " + code));
   const Layout table = [](Json list) {
@@ -109,43 +108,42 @@ Answer ListAnswer(std::vector<v1::Package> packages, const PackageFilter& filter
                 Stack({table, Line("{:size} {package|packages}"), If("", next)})};
 }
 
-Result<Answer> ListMatching(Context* context, const PackageFilter& filter, bool with_deleted) {
+// `find`: the node searches for the filter's text as the page does.
+Result<std::vector<v1::Package>> ListMatching(Context* context, const PackageFilter& filter,
+                                              bool find) {
   ASSIGN_OR_RETURN(const auto log, restore::OpenLog(context->handle));
   v1::ListPackagesRequest search;
   search.set_with_arriving(true);
-  search.set_with_deleted(with_deleted);
+  search.set_find(find);
+  search.set_with_deleted(find || std::ranges::count(filter.states, "deleted") > 0 ||
+                          std::ranges::count(filter.states, "regrouped") > 0);
   search.set_text(ReadableText(filter.text.empty() ? filter.unit : filter.text));
   search.mutable_names()->Add(filter.packages.begin(), filter.packages.end());
   ASSIGN_OR_RETURN(const v1::AsOf as_of, context->AsOf());
   ASSIGN_OR_RETURN(std::vector<v1::Package> listed, log->Packages(as_of, search));
-  return ListAnswer(std::move(listed), filter);
+  std::erase_if(
+      listed, [&filter](const v1::Package& one) { return !one.found() && !Matches(filter, one); });
+  return listed;
 }
 
 Result<Answer> RunPackageList(Context* context, const PackageFilter& filter) {
-  return ListMatching(context, filter,
-                      std::ranges::count(filter.states, "deleted") +
-                              std::ranges::count(filter.states, "regrouped") >
-                          0);
+  ASSIGN_OR_RETURN(const auto packages, ListMatching(context, filter, /*find=*/false));
+  return ListAnswer(packages);
 }
 
-// SPSE's tables, named as in deploy/config/spse-mapping.toml. They hold the codes of tenders, the
-// names of vendors, and the vendors that took part in each package.
-constexpr const char* kTenderTables[] = {"public.lelang_seleksi", "ekontrak.nonlelang_seleksi"};
+// SPSE's tables, named as in deploy/config/spse-mapping.toml. They hold the names of vendors, and
+// the vendors that took part in each package.
 constexpr char kVendorTable[] = "public.rekanan";
 constexpr const char* kBidTables[] = {"public.peserta", "ekontrak.peserta_nonlelang"};
 
-// The packages in which rows or manual contracts contain a text.
-struct FoundInside {
-  std::set<std::string> packages;
-  std::set<std::string> formerly;  // they have had a tender with this code, whose row is deleted
-};
-
+// The packages whose vendors or manual contracts contain a text. The page must not search there,
+// because it would give bidders away.
 // Each listing looks into all packages, so only the tables that the log has had are listed.
-Result<FoundInside> FindInside(Context* context, const std::string& text) {
+Result<std::set<std::string>> FindInside(Context* context, const std::string& text) {
   ASSIGN_OR_RETURN(const v1::AsOf as_of, context->AsOf());
   ASSIGN_OR_RETURN(const auto node, context->handle.Reader());
   const std::string& log = context->handle.log();
-  FoundInside found;
+  std::set<std::string> found;
   std::set<std::string, std::less<>> tables;
   RETURN_IF_ERROR(
       client::ListItems(node.get(), client::ItemsRequest(log, as_of, kNoPackage, kTablePrefix),
@@ -159,20 +157,9 @@ Result<FoundInside> FindInside(Context* context, const std::string& text) {
     return tables.empty() || tables.contains(table);
   };
   const auto rows_of = [](const char* table) { return kRowPrefix + std::string(table) + "/"; };
-  for (const char* table : kTenderTables) {
-    if (!has(table) || text.find(' ') != std::string::npos) continue;
-    const std::string item = rows_of(table) + text;
-    const auto take = [&](const v1::ItemVersion& row) {
-      const bool living = row.kind() == v1::RECORD_KIND_PUT;
-      if (row.item() == item) (living ? found.packages : found.formerly).insert(row.package());
-      return true;
-    };
-    RETURN_IF_ERROR(
-        client::ListItems(node.get(), client::ItemsRequest(log, as_of, "", item), take));
-  }
   const auto list = [&](const std::string& prefix, auto take) {
     const auto each = [&](const v1::ItemVersion& item) {
-      if (take(item)) found.packages.insert(item.package());
+      if (take(item)) found.insert(item.package());
       return Status::Ok();
     };
     return client::ForEachLiving(node.get(), log, as_of, "", prefix, each);
@@ -199,27 +186,25 @@ Result<FoundInside> FindInside(Context* context, const std::string& text) {
 }
 
 Result<Answer> RunPackageFind(Context* context, const PackageFilter& filter) {
-  ASSIGN_OR_RETURN(Answer answer, RunPackageList(context, filter));
-  if (!answer.json.empty()) return answer;
-  ASSIGN_OR_RETURN(const FoundInside inside, FindInside(context, filter.text));
-  if (!inside.packages.empty()) {
-    ASSIGN_OR_RETURN(answer, RunPackageList(context, {.packages = inside.packages}));
-    if (!answer.json.empty()) return answer;
-  }
-  ASSIGN_OR_RETURN(answer, ListMatching(context, filter, /*with_deleted=*/true));
-  if (answer.json.empty() && !inside.formerly.empty()) {
-    const PackageFilter had_it{.packages = inside.formerly};
-    ASSIGN_OR_RETURN(answer, RunPackageList(context, had_it));
-    if (!answer.json.empty()) return answer;
-    ASSIGN_OR_RETURN(answer, ListMatching(context, had_it, /*with_deleted=*/true));
-  }
-  if (!answer.json.empty()) {
-    const auto is_deleted = [](const Json& one) { return one["state"] == "deleted"; };
-    if (std::any_of(answer.json.begin(), answer.json.end(), is_deleted)) {
-      Note(Msg("This list has packages that were deleted in SPSE."));
+  ASSIGN_OR_RETURN(auto found, ListMatching(context, filter, /*find=*/true));
+  const auto deleted = [](const v1::Package& one) { return PackageStateText(one) == "deleted"; };
+  const auto regrouped = [](const v1::Package& one) { return one.regrouped(); };
+  const auto gone = [&](const v1::Package& one) { return deleted(one) || regrouped(one); };
+  if (std::ranges::all_of(found, gone)) {
+    PackageFilter inside;
+    ASSIGN_OR_RETURN(inside.packages, FindInside(context, filter.text));
+    for (const v1::Package& one : found) inside.packages.erase(one.package());
+    if (!inside.packages.empty()) {
+      ASSIGN_OR_RETURN(const auto more, ListMatching(context, inside, /*find=*/false));
+      found.insert(found.begin(), more.begin(), more.end());
     }
-    return answer;
   }
+  // The rows of a regrouped package live on in another one.
+  if (!std::ranges::all_of(found, regrouped)) std::erase_if(found, regrouped);
+  if (std::ranges::any_of(found, deleted)) {
+    Note(Msg("This list has packages that were deleted in SPSE."));
+  }
+  if (!found.empty()) return ListAnswer(found);
   return Status(Code::kNotFound,
                 Msg("no package has \"{}\" in its code, title, unit or vendor", {filter.text}),
                 Msg("try one word of the title. Done on paper? kembarctl import manual FILE.csv"));

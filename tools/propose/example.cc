@@ -64,7 +64,9 @@ class ExampleSearch {
     for (const auto& [table, hit] : std::map(hits_)) {
       if (hit.parent_key.empty()) continue;
       hits_.erase(table);
-      hits_.try_emplace(TenderAbove(table)->parent, Hit{.key = {hit.parent_key}});
+      const Field* const code = TranslatedParent(table) == nullptr ? hit.field : nullptr;
+      hits_.try_emplace(TenderAbove(table)->parent,
+                        Hit{.key = {hit.parent_key}, .code_below = code});
     }
     std::vector<std::pair<double, size_t>> ranked;
     for (const auto& [table, hit] : hits_) {
@@ -83,7 +85,8 @@ class ExampleSearch {
   struct Hit {
     const Field* field = nullptr;  // null: a child has the example
     std::vector<std::string> key = {};
-    std::string parent_key = {};  // see TenderAbove
+    std::string parent_key = {};        // see TenderAbove
+    const Field* code_below = nullptr;  // the child's column that has the example as a code
   };
 
   bool MayHoldExample(const Field& field) const {
@@ -207,6 +210,12 @@ class ExampleSearch {
     const SurveyedTable& of = fields_.table(table);
     ExampleFit fit{.table = of.name, .rows = of.rows, .key = hits_.at(table).key};
     const Field* const title = TitleIn(table);
+    const Hit& hit = hits_.at(table);
+    const Field* const code = hit.field != nullptr ? hit.field : hit.code_below;
+    if (code != nullptr && code != title && code != fields_.KeyOf(table) &&
+        best_ != ExampleMatch::kSomeWords) {
+      fit.code = CodeColumn{fields_.table(code->table).name, code->value};
+    }
     if (title == nullptr) return fit;
     fit.title_column = title->value;
     std::set<std::string> columns(of.key.begin(), of.key.end());

@@ -6,6 +6,7 @@
 
 #include "replicator/base/config_text.h"
 #include "replicator/base/escape.h"
+#include "replicator/schema/code_columns.h"
 #include "tools/propose/fields.h"
 
 namespace kembar::propose {
@@ -230,6 +231,9 @@ std::string ProposalText(const Proposal& proposal, std::string_view given) {
   }
   for (const ProposedRule& rule : proposal.rules) {
     text += "\n" + TomlComment(rule.evidence) + RuleLines(rule);
+  }
+  if (const auto code = proposal.example.value_or(ExampleFit()).code) {
+    if (std::ranges::count(CodeColumnsOf(text), *code) == 0) text += CodeColumnLines({*code});
   }
   return text + RestText(proposal);
 }

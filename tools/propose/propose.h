@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "node/service/finding.h"
+#include "replicator/schema/code_columns.h"
 #include "tools/mapping/mapping.h"
 #include "tools/propose/survey.h"
 
@@ -48,6 +49,7 @@ struct ExampleFit {
   std::vector<std::string> key = {};  // of that tender
   std::string title = {};
   std::vector<std::string> others = {};  // the titles of some other rows
+  std::optional<CodeColumn> code = {};   // where the example is, unless it is the key or the title
 };
 struct TenderExample {
   std::string text = {};  // the code or the title of one tender; empty: there is no example

@@ -256,6 +256,25 @@ TEST_F(TenderServiceTest, ListPackagesSearches) {
   EXPECT_THAT(Packages(by_text), ElementsAre("paket/1"));
 }
 
+TEST_F(TenderServiceTest, TheSearchFindsWordsCodesAndDeletedPackages) {
+  Append("paket/1", "row/public.lelang_seleksi/771", "{}", RecordKind::kPut, "Jalan Desa");
+  Append("paket/1", "row/s.other/5005", "{}");
+  Append("paket/2", "row/public.lelang_seleksi/772", "{}", RecordKind::kPut, "Jalan Kota");
+  Append("paket/2", "row/public.lelang_seleksi/772", "", RecordKind::kDelete);
+  const auto find = [this](const char* text) {
+    v1::ListPackagesRequest request;
+    request.set_find(true);
+    request.set_with_deleted(true);
+    request.set_text(text);
+    return Packages(request);
+  };
+  EXPECT_THAT(find("jalan"), ElementsAre("paket/1", "paket/2"));
+  EXPECT_THAT(find("desa JALAN"), ElementsAre("paket/1"));
+  EXPECT_THAT(find("772"), ElementsAre("paket/2"));
+  EXPECT_THAT(find("5005"), ElementsAre("paket/1"));
+  EXPECT_THAT(find("desa kota"), IsEmpty());
+}
+
 TEST_F(TenderServiceTest, ListItemsSaysThatARecordIsDamaged) {
   Append("p", "a", "isi");
   ASSERT_TRUE(node_.store.CorruptFrame("tebo", 2));

@@ -59,6 +59,13 @@ TEST_F(ProposalTrial, TheExampleIsFoundAmongAllRows) {
     EXPECT_THAT(proposal.text, HasSubstr("prefix = \"tiket/\"\ntitle = \"judul\"")) << text;
     EXPECT_THAT(proposal.text, Not(HasSubstr("also fits"))) << text;
   }
+  EXPECT_THAT(CodeColumnsOf(Propose({"desa 702"}).text), IsEmpty());
+  const std::string coded = Propose({"PL/703/X"}).text;
+  const CodeColumn code{{"s", "tiket"}, "kode"};
+  EXPECT_THAT(CodeColumnsOf(coded), ElementsAre(code));
+  const auto rewritten = *capture::Mapping::Parse(
+      coded + "\n[[package]]\ntable = \"s.x\"\nprefix = \"x/\"\nwatch = false\n", "m");
+  EXPECT_THAT(CodeColumnsOf(rewritten.stored()), ElementsAre(code));
   EXPECT_THAT(Propose({"#7"}).text, HasSubstr("also fits"));
   const auto tickets = [](const std::vector<ExampleFit>& fits) -> size_t {
     return static_cast<size_t>(std::ranges::find(fits, "Jalan desa 7", &ExampleFit::title) -
