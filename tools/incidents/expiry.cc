@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <map>
 #include <utility>
 #include <vector>
 
@@ -65,6 +66,13 @@ class ColumnOfAges {
            (!numbers_ || CountsTime(now_us));
   }
 
+  bool IsOlderThanAllKept(const capture::Row& row, int64_t now_us) const {
+    ColumnOfAges with_it = *this;
+    with_it.Take(row, /*deleted=*/true);
+    return with_it.ShowsExpiry(now_us, kKeptRowsMin);
+  }
+  bool usable() const { return usable_; }
+
  private:
   // Numbers are times if the newest is near the present, in seconds or milliseconds since 1970.
   bool CountsTime(int64_t now_us) const {
@@ -82,7 +90,8 @@ class ColumnOfAges {
   std::string oldest_kept_, newest_kept_;
 };
 
-// Whether the table is outside the packages, and has lost its oldest rows. `search` gets its rows.
+// Whether the table has lost its oldest rows. In the packages, that counts only after an
+// acceptance. `search` gets its rows.
 Result<bool> LostItsOldest(restore::LogReader* log, const v1::AsOf& as_of,
                            const capture::TableShape& table, const ExpiryQuestion& question,
                            ReferenceSearch* search) {
@@ -99,8 +108,9 @@ Result<bool> LostItsOldest(restore::LogReader* log, const v1::AsOf& as_of,
   RETURN_IF_ERROR(log->List(
       {.item_prefix = RowPrefix(table.name), .as_of = as_of, .in_log_order = true}, take));
   // After a holiday, an accepted clean-up may leave a single login.
-  const size_t kept_min = question.routines.contains(table.name.Encoded()) ? 1 : kKeptRowsMin;
-  return outside && std::ranges::any_of(columns, [&](const ColumnOfAges& column) {
+  const bool accepted = question.routines.contains(table.name.Encoded());
+  const size_t kept_min = accepted && outside ? 1 : kKeptRowsMin;
+  return (outside || accepted) && std::ranges::any_of(columns, [&](const ColumnOfAges& column) {
            return column.ShowsExpiry(question.loss.last_good.time_us, kept_min);
          });
 }
@@ -152,7 +162,7 @@ Result<bool> HaveRowsExpired(restore::LogReader* log, const ExpiryQuestion& ques
     if (table == captured.tables.end()) return false;
     // A person knows better what chance explains, and what a table holds that was not read yet.
     const bool accepted = question.routines.contains(name);
-    ReferenceSearch search(table->second, mapping, captured.post_data);
+    ReferenceSearch search(table->second, mapping, captured.post_data, accepted);
     if (search.certain() || (!accepted && !captured.incomplete.empty())) return false;
     ASSIGN_OR_RETURN(const bool oldest,
                      LostItsOldest(log, as_of, table->second, question, &search));
@@ -190,7 +200,91 @@ Result<bool> HaveFilesExpired(restore::LogReader* log, const ExpiryQuestion& que
   return HasAnyPackage(log, as_of, "");
 }
 
+// `deleted` are rows of one table and one package, with the times of their deletions.
+Status AddExpiredRows(restore::LogReader* log, const std::string& package, const TableName& name,
+                      const std::map<std::string, int64_t>& deleted,
+                      std::set<std::string>* expired) {
+  v1::AsOf after;
+  for (const auto& one : deleted) after.set_time_us(std::max(after.time_us(), one.second));
+  const Result<restore::Captured> captured = restore::ReadCaptured(log, after, "");
+  if (captured.status().code() == Code::kNotFound) return {};
+  RETURN_IF_ERROR(captured.status());
+  ASSIGN_OR_RETURN(const MemberCleanUp clean_up, CleanUpOfMember(*captured, name));
+  if (clean_up != MemberCleanUp::kPossible) return {};
+  const capture::TableShape& table = captured->tables.at(name);
+  std::vector<ColumnOfAges> columns(table.columns.begin(), table.columns.end());
+  const auto keep = [&columns](const restore::Version& version) -> Status {
+    ASSIGN_OR_RETURN(const capture::Row row, capture::DecodeRow(version.payload));
+    for (ColumnOfAges& column : columns) column.Take(row, /*deleted=*/false);
+    return {};
+  };
+  RETURN_IF_ERROR(
+      log->List({.item_prefix = RowPrefix(name), .as_of = after, .in_log_order = true}, keep));
+  const auto judge = [&](const restore::Version& version) -> Status {
+    if (version.deleted || !deleted.contains(version.item)) return {};
+    ASSIGN_OR_RETURN(const capture::Row row, capture::DecodeRow(version.payload));
+    for (const ColumnOfAges& column : columns) {
+      if (column.IsOlderThanAllKept(row, after.time_us())) expired->insert(version.item);
+    }
+    return {};
+  };
+  return log->List({.package = package,
+                    .item_prefix = RowPrefix(name),
+                    .as_of = after,
+                    .versions_max = 2,
+                    .with_payload = true,
+                    .deleted = true},
+                   judge);
+}
+
 }  // namespace
+
+Result<MemberCleanUp> CleanUpOfMember(const restore::Captured& captured, const TableName& name) {
+  const auto found = captured.tables.find(name);
+  if (found == captured.tables.end()) return MemberCleanUp::kNoRule;
+  const capture::TableShape& table = found->second;
+  ASSIGN_OR_RETURN(const auto mapping, capture::Mapping::Parse(captured.mapping, "mapping"));
+  if (mapping.FindPackage(mapping.RuleTable(table)) != nullptr) return MemberCleanUp::kNeeded;
+  const capture::MemberTable* const rule = mapping.FindMember(mapping.RuleTable(table));
+  if (rule == nullptr) return MemberCleanUp::kNoRule;
+  if (ReferenceSearch(table, mapping, captured.post_data, /*accepted=*/true).certain()) {
+    return MemberCleanUp::kNeeded;
+  }
+  const auto has_ages = [&](const capture::Column& column) {
+    const bool is_id =
+        column.name == rule->column || (table.key.size() == 1 && column.name == table.key[0]);
+    return IsColumnOfTimes(column) || (!is_id && ColumnOfAges(column).usable());
+  };
+  return std::ranges::any_of(table.columns, has_ages) ? MemberCleanUp::kPossible
+                                                      : MemberCleanUp::kNoAges;
+}
+
+Result<std::set<std::string>> FindExpiredRows(restore::LogReader* log,
+                                              const std::vector<restore::Version>& deletions,
+                                              int64_t together_us) {
+  ASSIGN_OR_RETURN(const IncidentBook book, restore::ReadIncidents(log, {}));
+  std::map<TableName, std::map<std::string, int64_t>> accepted;
+  for (const restore::Version& one : deletions) {
+    const ItemName name = ParseItem(one.item);
+    if (name.kind == ItemKind::kRow && book.routines().contains(name.table.Encoded())) {
+      accepted[name.table][one.item] = one.time_us;
+    }
+  }
+  std::set<std::string> expired;
+  for (const auto& [table, rows] : accepted) {
+    RETURN_IF_ERROR(AddExpiredRows(log, deletions.front().package, table, rows, &expired));
+  }
+  // The oldest package has the oldest rows. If it is deleted, they must come back with it.
+  std::set<int64_t> others;
+  for (const restore::Version& one : deletions) {
+    if (!expired.contains(one.item)) others.insert(one.time_us);
+  }
+  for (const restore::Version& one : deletions) {
+    const auto other = others.lower_bound(one.time_us - together_us);
+    if (other != others.end() && *other <= one.time_us + together_us) expired.erase(one.item);
+  }
+  return expired;
+}
 
 Status JudgeExpiry(restore::LogReader* log, const ExpiryQuestion& question, Incident* incident) {
   incident->expiry = incident->routine = false;

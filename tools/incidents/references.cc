@@ -7,6 +7,7 @@
 #include "replicator/base/any_case.h"
 #include "replicator/base/bytes.h"
 #include "replicator/base/decimal.h"
+#include "replicator/schema/code_columns.h"
 
 namespace kembar::incidents {
 namespace {
@@ -45,12 +46,17 @@ bool IsColumnOfTimes(const capture::Column& column) {
 }
 
 ReferenceSearch::ReferenceSearch(capture::TableShape table, const capture::Mapping& mapping,
-                                 std::string_view post_data)
+                                 std::string_view post_data, bool accepted)
     : table_(std::move(table)) {
   // Each kind of rule names its tables in quotes.
-  for (const std::string_view piece : PiecesBetween(mapping.text(), "\"'")) {
-    certain_ = certain_ || IsOwnName(piece);
-  }
+  const auto named =
+      std::ranges::count_if(PiecesBetween(mapping.text(), "\"'"),
+                            [this](std::string_view piece) { return IsOwnName(piece); });
+  const auto waived = std::ranges::count_if(mapping.members(), [&](const auto& rule) {
+    return accepted && rule.unit.empty() && IsOwnName(rule.table.Display());
+  });
+  const auto is_own = [this](const CodeColumn& code) { return IsOwnName(code.table.Display()); };
+  certain_ = named > waived || std::ranges::any_of(CodeColumnsOf(mapping.text()), is_own);
   ReadForeignKeys(std::string(post_data), mapping);
   // A column with a condition may refer to another table in other rows.
   for (const capture::MemberTable& one : mapping.members()) {

@@ -26,9 +26,10 @@ enum class Referred : uint8_t {
 
 class ReferenceSearch {
  public:
-  // `post_data` is the SQL that makes the database's constraints.
+  // `post_data` is the SQL that makes the database's constraints. `accepted`: a person has accepted
+  // the table's clean-ups, so the rules that only make it a member do not count.
   ReferenceSearch(capture::TableShape table, const capture::Mapping& mapping,
-                  std::string_view post_data);
+                  std::string_view post_data, bool accepted);
 
   // Call this for all rows of the table, and then TakeOther for the rows of the other tables.
   void TakeOwn(const capture::Row& row);

@@ -12,7 +12,9 @@
 #include "replicator/log/record.h"
 #include "replicator/schema/percent.h"
 #include "tools/client/incident_book.h"
+#include "tools/incidents/expiry.h"
 #include "tools/kembarctl/commands.h"
+#include "tools/past/captured.h"
 #include "tools/past/folder_cover.h"
 #include "tools/plan/incidents.h"
 
@@ -65,6 +67,28 @@ std::string TextOfIncident(const Incident& incident) {
               ? Say("It ended at {}, because nothing was missing any more.", {when})
               : Say("It was closed at {} by {}: {}", {when, end.by, Msg::Finished(end.reason)})) +
          "\n";
+}
+
+// kInvalid: the table is in the packages, and its clean-ups cannot be accepted.
+Result<bool> IsAcceptableMember(const client::LogHandle& handle, const std::string& table) {
+  using incidents::MemberCleanUp;
+  ASSIGN_OR_RETURN(const TableName name, ParseTableName(table));
+  ASSIGN_OR_RETURN(const auto log, restore::OpenLog(handle));
+  const Result<restore::Captured> captured = restore::ReadCaptured(log.get(), {}, "");
+  if (captured.status().code() == Code::kNotFound) return false;
+  RETURN_IF_ERROR(captured.status());
+  ASSIGN_OR_RETURN(const MemberCleanUp clean_up, incidents::CleanUpOfMember(*captured, name));
+  if (clean_up == MemberCleanUp::kNoRule) return false;
+  if (clean_up == MemberCleanUp::kPossible) return true;
+  return Status(
+      Code::kInvalid,
+      clean_up == MemberCleanUp::kNeeded ? Msg("the clean-ups of {} cannot be accepted, because "
+                                               "packages, files or other rows depend on its rows",
+                                               {table})
+                                         : Msg("the clean-ups of {} cannot be accepted, because no "
+                                               "column shows the age of its rows",
+                                               {table}),
+      Msg("announce each clean-up before it begins: kembarctl incident expect --for 30m"));
 }
 
 // What people have accepted for good, and how to accept the open losses that may be clean-ups.
@@ -160,8 +184,8 @@ Result<Answer> RunIncidentClose(Context* context, const IncidentOptions& options
 }
 
 // The table or the folder as RoutineItem takes it. The log must have had it.
-Result<std::string> PlaceOfRoutine(const client::LogHandle& handle,
-                                   const IncidentOptions& options) {
+Result<std::string> PlaceOfRoutine(const client::LogHandle& handle, const IncidentOptions& options,
+                                   const IncidentBook& book) {
   std::string place, prefix;
   if (options.table.empty()) {
     const std::string path = options.folder.substr(0, options.folder.find_last_not_of('/') + 1);
@@ -176,6 +200,9 @@ Result<std::string> PlaceOfRoutine(const client::LogHandle& handle,
     ASSIGN_OR_RETURN(const TableName table, ParseTableName(options.table));
     place = table.Encoded();
     prefix = RowPrefix(table);
+    if (options.undo && book.routines().contains(place)) return place;
+    ASSIGN_OR_RETURN(const bool is_member, IsAcceptableMember(handle, options.table));
+    if (is_member) return place;
   }
   ASSIGN_OR_RETURN(const auto node, handle.Reader());
   bool found = false;
@@ -189,7 +216,7 @@ Result<std::string> PlaceOfRoutine(const client::LogHandle& handle,
   return Status(
       Code::kNotFound,
       Msg("the log has nothing of {} outside the packages", {options.table + options.folder}),
-      Msg("check the name; a loss in the packages cannot be accepted for good"));
+      Msg("check the name, or announce each clean-up: kembarctl incident expect --for 30m"));
 }
 
 // Counts the files of an accepted folder, for itself and for each folder directly in it. The
@@ -236,9 +263,9 @@ Result<Answer> RunIncidentAccept(Context* context, const IncidentOptions& option
                       Msg("say why the loss was intended: --reason TEXT"));
   }
   const client::LogHandle& handle = context->handle;
-  ASSIGN_OR_RETURN(const std::string place, PlaceOfRoutine(handle, options));
   ASSIGN_OR_RETURN(const auto node, handle.Reader());
   ASSIGN_OR_RETURN(const IncidentBook book, client::ReadIncidentBook(node.get(), handle.log(), {}));
+  ASSIGN_OR_RETURN(const std::string place, PlaceOfRoutine(handle, options, book));
   RETURN_IF_ERROR(
       handle.Put(kNoPackage, RoutineItem(place), EncodeRoutine(!options.undo, reason)).status());
   Json answer = {{"name", place}, {"accepted", !options.undo}};

@@ -15,6 +15,7 @@
 #include "replicator/text/texts.h"
 #include "tools/client/ignored.h"
 #include "tools/client/needs.h"
+#include "tools/incidents/expiry.h"
 #include "tools/mapping/mapping.h"
 #include "tools/plan/ask.h"
 #include "tools/plan/incidents.h"
@@ -114,6 +115,15 @@ class PastReader {
       }
     }
     RETURN_IF_ERROR(restore::DiscountMigrations(&log_, &changes));
+    std::vector<Version> deletions;
+    for (const restore::ItemChange& one : changes) {
+      if (one.deleted)
+        deletions.push_back({package_, one.item, one.index, one.time_us, true, {}, {}});
+    }
+    ASSIGN_OR_RETURN(const auto expired,
+                     incidents::FindExpiredRows(&log_, deletions, restore::kDeletionGapUs));
+    std::erase_if(changes,
+                  [&](const auto& one) { return one.deleted && expired.contains(one.item); });
     ASSIGN_OR_RETURN(const std::string own_row, OwnRow(as_of));
     return restore::LastDeletion(std::move(changes), own_row);
   }

@@ -43,8 +43,8 @@ class Expiry(IncidentCase):
         [command] = [line for line in self.cluster.ctl("incident", "list").out.splitlines() if "--table" in line]
         self.cluster.ctl(*shlex.split(command)[1:])
         wait_for("the end of the warning", lambda: self.alarms() == [])
-        self.assert_one_line_error(self.cluster.try_ctl("incident", "accept", "--table", "public.tawaran",
-                                                        "--reason", "x"), "outside the packages")
+        self.assert_one_line_error(self.cluster.try_ctl("incident", "accept", "--table", "public.paket",
+                                                        "--reason", "x"), "incident expect")
         self.clean_up("sesi", 50)
         wait_for("the second clean-up", lambda: len(self.recorded()) == 2, 60)
         self.assertEqual((self.alarms(), [one["open"] for one in self.incidents()]), ([], [False]))
@@ -57,6 +57,19 @@ class Expiry(IncidentCase):
         # The last 50 rows would be too few for an incident of their own.
         self.sql("DELETE FROM sesi")
         wait_for("the emptied table", lambda: self.alarms() == [("rows-lost", "critical")] * 2)
+
+    def test_an_accepted_member(self):
+        self.open_office(files=False, more="""ALTER TABLE tawaran ADD waktu timestamptz DEFAULT now();
+            INSERT INTO tawaran (paket_id, waktu)
+              SELECT 1, now() - n * interval '1 hour' FROM generate_series(1, 2000) n;""")
+        self.cluster.ctl("incident", "accept", "--table", "public.tawaran", "--reason", "tiap malam")
+        self.clean_up("tawaran", 1000)
+        wait_for("the clean-up", self.recorded, 60)
+        self.assertEqual(self.alarms(), [])
+        self.assertIsNone(self.cluster.ctl_json("package", "show", "paket/1")["deleted"])
+        self.sql("DELETE FROM tawaran WHERE waktu > now() - interval '700 hours'")
+        self.wait_alarm("jambi", "rows-lost")
+        self.assertTrue(self.cluster.ctl_json("package", "show", "paket/1")["deleted"])
 
     def test_thumbnails(self):
         self.uploads = self.path("uploads")

@@ -22,6 +22,7 @@ struct CleanUp {
   std::vector<std::string> values = {"a"};
   std::vector<int> also_deleted = {};
   int rows = 300;
+  std::string package = "-";  // of the rows of s.logins
   ExpiryQuestion question = {.loss = {.tables = {"s.logins"}, .claimed = 200}, .deleted = {}};
 
   Incident Judged() {
@@ -41,7 +42,7 @@ struct CleanUp {
     log.Put("-", kPostDataItem, sql);
     for (int n = 1; n <= rows; ++n) {
       const std::string id = key_prefix + std::to_string(n), item = "row/s.logins/" + id;
-      log.Put("-", item, row(id, "seen", time + std::to_string(100 + n)));
+      log.Put(package, item, row(id, "seen", time + std::to_string(100 + n)));
       if (n <= 200 || std::ranges::count(also_deleted, n) > 0)
         question.deleted.insert(LossId(item));
     }
@@ -116,6 +117,26 @@ TEST(ExpiryTest, AnAcceptanceSettlesChanceAndNothingElse) {
   EXPECT_TRUE(accepted({.values = {"7"}}));
   EXPECT_FALSE(accepted({.column = "login_id", .values = {"7"}}));
   EXPECT_FALSE(accepted({.also_deleted = {300}}));
+}
+
+TEST(ExpiryTest, OnlyTheOldestRowsOfAnAcceptedMemberExpire) {
+  const std::string member =
+      "[[member]]\ntable = \"s.logins\"\ncolumn = \"id\"\nparent = \"s.paket\"\n";
+  const auto accepted = [&member](CleanUp one, const std::string& more) {
+    one.mapping += member + more;
+    one.package = "paket/1";
+    one.question.routines = {"s.logins"};
+    return one.Judged().routine;
+  };
+  EXPECT_FALSE(Expires({.mapping = CleanUp().mapping + member, .package = "paket/1"}));
+  EXPECT_TRUE(accepted({}, ""));
+  EXPECT_FALSE(accepted({.also_deleted = {300}}, ""));
+  EXPECT_FALSE(accepted({.rows = 202}, ""));
+  EXPECT_FALSE(accepted({.type = "numeric"}, ""));
+  EXPECT_FALSE(accepted({}, "unit = \"seen\"\n"));
+  EXPECT_FALSE(accepted({}, "[[document_column]]\ntable = \"s.logins\"\ncolumn = \"seen\"\n"));
+  EXPECT_FALSE(
+      accepted({}, "[[member]]\ntable = \"s.b\"\ncolumn = \"a\"\nparent = \"s.logins\"\n"));
 }
 
 std::string RowWithNote(const std::string& note) {
