@@ -124,7 +124,7 @@ class Verifier {
   }
 
   void CollectFrom(const RecordView& record) {
-    if (record.kind == RecordKind::kPut && IsDocument(record.item)) {
+    if (record.kind == RecordKind::kPut && IsDocument(record.item) && !IsIgnored(record)) {
       documents_.push_back(record.index);
     }
     if (IsItem(record.kind)) {

@@ -43,6 +43,8 @@ class ForgedItemsTest(OldPrimary, DocumentsCase):
         _, restored = self.restore_documents(cluster, "--at", "jambi")
         self.assertEqual([one["index"] for one in restored["ignored"]], forged)
         self.assertEqual(cluster.packages("jambi"), [])
+        verified = cluster.try_ctl("--output", "json", "verify").json()["nodes"]
+        self.assertEqual([one["errors"] for one in verified if one["name"] == "jambi"], [[]])
         cluster["tebo"].kill9()  # while it answers, the status has the old primary's own view
         status = cluster.status("jambi")
         self.assertEqual((status["sources"], cluster.ctl_json("incident", "list")), ([], []))
