@@ -18,6 +18,7 @@
 #include "node/service/fd.h"
 #include "node/service/files.h"
 #include "node/store/cut_files.h"
+#include "node/store/table_layout.h"
 #include "replicator/schema/limits.h"
 
 namespace kembar {
@@ -221,12 +222,9 @@ Status Blank(const DatabaseFile& table, const BadBlock& block) {
 // the end of the file, and never reads the zeros before it.
 Status ReplaceByEmptyTable(const DatabaseFile& table) {
   DatabaseFile empty{.path = table.path + ".empty.sst"};
-  rocksdb::BlockBasedTableOptions layout;
-  layout.format_version = 5;  // a later one ties each checksum to its place in the file
-  layout.checksum = rocksdb::kXXH3;
   rocksdb::Options options;
   options.compression = rocksdb::kNoCompression;
-  options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(layout));
+  options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(RocksTableLayout()));
   rocksdb::SstFileWriter writer(rocksdb::EnvOptions(), options);
   rocksdb::ExternalSstFileInfo written;
   rocksdb::Status status = writer.Open(empty.path);

@@ -22,6 +22,7 @@
 #include "node/store/cut_files.h"
 #include "node/store/format.h"
 #include "node/store/small_file.h"
+#include "node/store/table_layout.h"
 #include "replicator/base/escape.h"
 
 namespace kembar {
@@ -118,12 +119,10 @@ rocksdb::ColumnFamilyOptions OptionsOf(Family which, const RocksDatabaseOptions&
   rocksdb::ColumnFamilyOptions family;
   family.write_buffer_size = options.write_buffer_bytes / 2;
   family.level_compaction_dynamic_level_bytes = true;
-  rocksdb::BlockBasedTableOptions table;
+  rocksdb::BlockBasedTableOptions table = RocksTableLayout();
   table.block_cache = options.cache;
   table.cache_index_and_filter_blocks = true;  // so that their memory is bounded too
   table.pin_l0_filter_and_index_blocks_in_cache = true;
-  table.format_version = 5;
-  table.checksum = rocksdb::kXXH3;
   if (which == Family::kChunks || which == Family::kAside) {
     // Digests do not compress, and most documents are compressed already.
     family.compression = rocksdb::kNoCompression;
