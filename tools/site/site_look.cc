@@ -139,9 +139,10 @@ Result<Occupant> LookAtNewcomer(const SiteFiles& own, const v1::StatusResponse& 
        .continues = candidacy.set_up() || shared.empty(),
        .other_log = is_peer && !allowed && BringsOtherLog(here, shared, name, candidacy)});
   if (occupant == Occupant::kInUse && order.replace) {
-    return Status(Code::kPrecondition, Msg("the old server of {} still answers", {name}),
-                  Msg("if this one replaces it, stop kembard there first. Another office needs "
-                      "another name"));
+    return Status(Code::kPrecondition,
+                  Msg("the old server of {} still answers, or has stopped just now", {name}),
+                  Msg("if this one replaces it, stop kembard there, and try again a little later. "
+                      "Another office needs another name"));
   }
   if (other_domain && order.replace) {
     return Status(Code::kPrecondition,
