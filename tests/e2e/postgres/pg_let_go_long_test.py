@@ -77,6 +77,24 @@ class LetGo(VanishedCase, ProxiedTest):
             freed.result()
         self.assertEqual(self.at_mirror("SELECT count(*) FROM paket"), "29")
 
+    def test_an_audit_that_waits_for_one_table_lets_go_of_the_others(self):
+        self.prepare()
+        self.wait_captured(self.agent.start())
+        session = open_session(self, self.server)
+        # An earlier lock would hold up the snapshot. The audit waits for the agent before it locks.
+        self.agent.pause()
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            audit = pool.submit(self.cluster.try_ctl, "audit", "--dsn", self.server.dsn(DATABASE), seconds=120)
+            try:
+                wait_for("the snapshot", lambda: self.sql("SELECT 1 FROM kembar.canary WHERE source = 'audit'"), 60)
+                ask(session, "BEGIN; LOCK tawaran")
+            finally:
+                self.agent.resume()
+            wait_for("the audit to let go", lambda: self.sql(
+                "SELECT 1 FROM pg_stat_activity WHERE query LIKE 'ROLLBACK TO SAVEPOINT locks;%'"), 60)
+            ask(session, "LOCK paket; COMMIT")
+            self.assertEqual(audit.result().code, 0, str(audit.result()))
+
     def test_a_dump_whose_table_is_dropped_is_repeated_without_an_alarm(self):
         self.prepare(schema_check_every_s=1)
         self.sql("CREATE TABLE lama (id int PRIMARY KEY)")
