@@ -5,13 +5,11 @@
 Then that server changes its address, and Redmine moves to a third one. Bungo stays Safe.
 """
 import contextlib
-import datetime
 import re
 import threading
-import time
 
 from application import Application, file_sums, row_sums
-from cluster import Awaited, main, say, wait_for
+from cluster import main, say
 from guide import Reader, install_command
 from office import DebianPostgres
 from printed import MOVE, printed
@@ -51,17 +49,6 @@ class HubOfficeTest(RedmineTest):
 
     def enter_receivers(self, server):
         Reader({"tebo": server}, None).add_receivers("tebo")
-
-    def wait_safe(self, server):
-        now = time.time()
-
-        def is_safe():
-            status = self.status(server)
-            return status["safe"] and datetime.datetime.fromisoformat(status["safe_until"]).timestamp() > now
-
-        with contextlib.suppress(Awaited):  # the next line shows why
-            wait_for(f"{server.name} to be safe", is_safe, 150, poll_s=3)
-        self.assertTrue(is_safe(), server.try_shell("kembarctl status").out)
 
     def open_hub(self):
         self.open_redmine()

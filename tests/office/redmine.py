@@ -6,6 +6,7 @@ one that Debian's installer has written.
 """
 import base64
 import contextlib
+import datetime
 import hashlib
 import http.client
 import json
@@ -13,9 +14,10 @@ import os
 import re
 import shlex
 import threading
+import time
 import urllib.parse
 
-from cluster import wait_for
+from cluster import Awaited, wait_for
 from office import DebianPostgres, OfficeTest
 from roots import FRESH_REDMINE, debian_root, redmine_root
 
@@ -247,6 +249,18 @@ class RedmineTest(OfficeTest):
         self.open_office(RedminePostgres(), {"tebo": "Debian 12", "jambi": "Debian 12"})
         for site in set(self.redmine_at) - {"tebo"}:
             RedminePostgres().install(self.servers[site])
+
+    def wait_safe(self, server):
+        """Until the other site has all that was written before."""
+        now = time.time()
+
+        def is_safe():
+            status = self.status(server)
+            return status["safe"] and datetime.datetime.fromisoformat(status["safe_until"]).timestamp() > now
+
+        with contextlib.suppress(Awaited):  # the next line shows why
+            wait_for(f"{server.name} to be safe", is_safe, 150, poll_s=2)
+        self.assertTrue(is_safe(), server.try_shell("kembarctl status").out)
 
     def rights_of_uploads(self):
         return self.tebo.shell(f"ls -ld {UPLOADS} | cut -c 1-11; find {UPLOADS} -printf '%y %u %g %m\\n' | sort -u")

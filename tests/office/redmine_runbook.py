@@ -1,11 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """The steps of the runbook, for tests in which both sites have Redmine."""
-import contextlib
-import datetime
 import re
-import time
 
-from cluster import Awaited, say, wait_for
+from cluster import say
 from printed import RUNBOOK, printed
 from redmine import ARCHIVE, DATABASE, UPLOADS, USER, Redmine, RedminePostgres, RedmineTest
 from runbook import commands
@@ -44,18 +41,6 @@ class RedmineRunbookTest(RedmineTest):
         self.type(site, command[0])
         self.assertIn(UPLOADS, self.type(site, dry_run))
         self.step(f"{site} could take over")
-
-    def wait_safe(self, server):
-        """Until the other site has all that was written before."""
-        now = time.time()
-
-        def is_safe():
-            status = self.status(server)
-            return status["safe"] and datetime.datetime.fromisoformat(status["safe_until"]).timestamp() > now
-
-        with contextlib.suppress(Awaited):  # the next line shows why
-            wait_for("the office to be safe", is_safe, 150, poll_s=2)
-        self.assertTrue(is_safe(), server.try_shell("kembarctl status").out)
 
     def take_over(self, section, step):
         """The next step of the runbook is the command for the password, as the takeover has printed it."""
