@@ -64,7 +64,12 @@ Result<std::optional<MappingByExample>> MappingAfterExample(propose::Survey* sur
     if (std::ranges::any_of(proposal.rules, is_known) ||
         std::ranges::all_of(proposal.doubtful, is_known)) {
       Note(Msg("The mapping already takes the rows of this table as packages."));
-      return std::optional<MappingByExample>();
+      if (!fit.code || std::ranges::count(CodeColumnsOf(now.text()), *fit.code) > 0)
+        return std::optional<MappingByExample>();
+      ASSIGN_OR_RETURN(
+          capture::Mapping with_code,
+          capture::Mapping::Parse(now.text() + CodeColumnLines({*fit.code}), "the proposal"));
+      return std::optional(MappingByExample{std::move(with_code), ""});
     }
   }
   Note(ProposalSummary(proposal));

@@ -20,7 +20,7 @@ Result<propose::Proposal> ProposeByExample(const Terminal& terminal, propose::Su
 
 struct MappingByExample {
   capture::Mapping mapping;
-  std::string package;  // the tender that was named
+  std::string package;  // the tender that was named; empty: the rules stay the same
 };
 // Returns nothing after silence or an empty answer, and if the example changes nothing in `now`.
 Result<std::optional<MappingByExample>> AskForExample(const Terminal& terminal,

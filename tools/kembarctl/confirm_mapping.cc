@@ -146,7 +146,9 @@ Status ConfirmProposal(const Terminal& terminal) {
   // This comes last, because scripts answer the other questions in their order.
   ASSIGN_OR_RETURN(mapping, ReadMappingFile(agent.mapping));
   ASSIGN_OR_RETURN(const auto better, AskForExample(terminal, survey.get(), mapping));
-  if (better) {
+  if (better && better->package.empty()) {
+    RETURN_IF_ERROR(ReplaceMapping(agent.mapping, better->mapping.text()));
+  } else if (better) {
     ASSIGN_OR_RETURN(said, CompareAndWrite(terminal, survey.get(), better->mapping, agent.mapping,
                                            {better->package}));
   }

@@ -9,6 +9,7 @@
 #include "replicator/base/config_text.h"
 #include "replicator/base/decimal.h"
 #include "replicator/base/utf8.h"
+#include "replicator/schema/code_columns.h"
 #include "replicator/schema/limits.h"
 #include "replicator/schema/percent.h"
 
@@ -183,6 +184,7 @@ void Mapping::NameColumns(const ConfigFile& file) {
       }
     }
   }
+  for (const CodeColumn& one : CodeColumnsOf(text_)) named_.push_back({one.table, one.column, ""});
 }
 
 // The rules are written anew, because a line of the text alone does not show to which it belongs.
@@ -222,7 +224,7 @@ void Mapping::Store(const ConfigFile& file) {
         }
       }
     }
-    stored_ += DoubtsToStore(text_);
+    stored_ += CodeColumnLines(CodeColumnsOf(text_)) + DoubtsToStore(text_);
   }
   const auto in_package = [this](const DocumentColumn& column) {
     return FindPackage(column.table) != nullptr || FindMember(column.table) != nullptr;
