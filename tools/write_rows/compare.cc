@@ -16,6 +16,7 @@
 #include "tools/write_rows/migration.h"
 #include "tools/write_rows/scratch.h"
 #include "tools/write_rows/standby.h"
+#include "tools/write_rows/value_sums.h"
 
 namespace kembar::restore {
 namespace {
@@ -46,23 +47,17 @@ struct ComparedTable {
   std::vector<std::string> columns;            // the columns that both sides have
   bool read = false;  // the table exists with its key and holds rows itself
   TableFinding finding;
-  // A changed row counts as missing and as extra if it has no key, or another one. The sums of such
-  // rows tell which columns have other values. They do not show values that rows have swapped.
-  std::map<std::string, uint64_t> missing_sums = {}, extra_sums = {};
+  std::optional<ValueSums> sums = {};  // of the missing and the extra rows
+
+  ValueSums& Sums() {
+    if (!sums) sums.emplace(shape != nullptr ? PayloadColumns(*shape) : columns);
+    return *sums;
+  }
 };
 
-void SumValues(const capture::Row& row, std::map<std::string, uint64_t>* sums) {
-  for (size_t i = 0; i < row.columns.size(); ++i)
-    (*sums)[row.columns[i]] += row.values[i] ? HashOf(*row.values[i]) : 1;
-}
-
 TableFinding FindingOf(ComparedTable table) {
-  if (table.shape != nullptr && table.finding.missing == table.finding.extra) {
-    for (const std::string& column : PayloadColumns(*table.shape)) {
-      if (table.missing_sums[column] != table.extra_sums[column])
-        table.finding.columns_differing.insert(column);
-    }
-  }
+  if (table.sums && table.finding.missing == table.finding.extra)
+    table.finding.columns_differing.merge(table.sums->Differing());
   return std::move(table.finding);
 }
 
@@ -325,7 +320,7 @@ class Comparer {
     compared.finding.packages.insert(owners.begin(), owners.end());
     // What is no row adds nothing, so all columns differ.
     if (const auto row = capture::DecodeRow(version.payload); row.ok())
-      SumValues(*row, &compared.missing_sums);
+      compared.Sums().AddMissing(*row);
     for (const std::string& owner : owners) {
       Add({RowState::kMissing, name.table, name.key, {}}, &packages_[owner].differing);
     }
@@ -386,7 +381,7 @@ class Comparer {
     ++table.finding.extra;
     if (each_other_) each_other_({table.shape, &row, item, package});
     table.finding.packages.insert(package);
-    SumValues(row, &table.extra_sums);
+    table.Sums().AddExtra(row);
     Add({RowState::kExtra, name.table, name.key, {}}, &packages_[package].extra);
     return {};
   }
