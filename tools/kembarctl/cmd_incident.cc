@@ -12,9 +12,7 @@
 #include "replicator/log/record.h"
 #include "replicator/schema/percent.h"
 #include "tools/client/incident_book.h"
-#include "tools/incidents/expiry.h"
 #include "tools/kembarctl/commands.h"
-#include "tools/past/captured.h"
 #include "tools/past/folder_cover.h"
 #include "tools/plan/incidents.h"
 
@@ -67,28 +65,6 @@ std::string TextOfIncident(const Incident& incident) {
               ? Say("It ended at {}, because nothing was missing any more.", {when})
               : Say("It was closed at {} by {}: {}", {when, end.by, Msg::Finished(end.reason)})) +
          "\n";
-}
-
-// kInvalid: the table is in the packages, and its clean-ups cannot be accepted.
-Result<bool> IsAcceptableMember(const client::LogHandle& handle, const std::string& table) {
-  using incidents::MemberCleanUp;
-  ASSIGN_OR_RETURN(const TableName name, ParseTableName(table));
-  ASSIGN_OR_RETURN(const auto log, restore::OpenLog(handle));
-  const Result<restore::Captured> captured = restore::ReadCaptured(log.get(), {}, "");
-  if (captured.status().code() == Code::kNotFound) return false;
-  RETURN_IF_ERROR(captured.status());
-  ASSIGN_OR_RETURN(const MemberCleanUp clean_up, incidents::CleanUpOfMember(*captured, name));
-  if (clean_up == MemberCleanUp::kNoRule) return false;
-  if (clean_up == MemberCleanUp::kPossible) return true;
-  return Status(
-      Code::kInvalid,
-      clean_up == MemberCleanUp::kNeeded ? Msg("the clean-ups of {} cannot be accepted, because "
-                                               "packages, files or other rows depend on its rows",
-                                               {table})
-                                         : Msg("the clean-ups of {} cannot be accepted, because no "
-                                               "column shows the age of its rows",
-                                               {table}),
-      Msg("announce each clean-up before it begins: kembarctl incident expect --for 30m"));
 }
 
 // What people have accepted for good, and how to accept the open losses that may be clean-ups.

@@ -10,7 +10,9 @@
 #include "replicator/health/incident_alarms.h"
 #include "replicator/log/record.h"
 #include "tools/client/incident_book.h"
+#include "tools/incidents/expiry.h"
 #include "tools/incidents/inquiry.h"
+#include "tools/past/captured.h"
 #include "tools/past/log_reader.h"
 #include "tools/plan/asked_past.h"
 #include "tools/plan/log_losses.h"
@@ -189,6 +191,27 @@ Status EndIncident(const client::LogHandle& handle, const Incident& incident,
   }
   const std::string end = EncodeIncidentEnd({.by = client::Actor(), .reason = reason});
   return handle.Put(kNoPackage, IncidentEndItem(incident), end).status();
+}
+
+Result<bool> IsAcceptableMember(const client::LogHandle& handle, const std::string& table) {
+  using incidents::MemberCleanUp;
+  ASSIGN_OR_RETURN(const TableName name, ParseTableName(table));
+  ASSIGN_OR_RETURN(const auto log, restore::OpenLog(handle));
+  const Result<restore::Captured> captured = restore::ReadCaptured(log.get(), {}, "");
+  if (captured.status().code() == Code::kNotFound) return false;
+  RETURN_IF_ERROR(captured.status());
+  ASSIGN_OR_RETURN(const MemberCleanUp clean_up, incidents::CleanUpOfMember(*captured, name));
+  if (clean_up == MemberCleanUp::kNoRule) return false;
+  if (clean_up == MemberCleanUp::kPossible) return true;
+  return Status(
+      Code::kInvalid,
+      clean_up == MemberCleanUp::kNeeded ? Msg("the clean-ups of {} cannot be accepted, because "
+                                               "packages, files or other rows depend on its rows",
+                                               {table})
+                                         : Msg("the clean-ups of {} cannot be accepted, because no "
+                                               "column shows the age of its rows",
+                                               {table}),
+      Msg("announce each clean-up before it begins: kembarctl incident expect --for 30m"));
 }
 
 }  // namespace kembar::admin

@@ -47,4 +47,7 @@ Status RebuildDamagedIndexes(const client::LogHandle& handle, const std::string&
 Status EndIncident(const client::LogHandle& handle, const Incident& incident,
                    const std::string& reason);
 
+// kInvalid: the table is in the packages, and its clean-ups cannot be accepted.
+Result<bool> IsAcceptableMember(const client::LogHandle& handle, const std::string& table);
+
 }  // namespace kembar::admin

@@ -247,8 +247,9 @@ Status Capturer::OnChange(uint32_t id, const postgres::ChangeMessage& change) {
   return {};
 }
 
-// A column may be dropped and added again, or converted, and look the same in the stream.
-Result<bool> Capturer::HasOtherValues(const TableShape& known) {
+// A column may be dropped and added again, or converted, and look the same in the stream. True: the
+// table has other values. If that is not known yet, it marks the table.
+Result<bool> Capturer::CheckHiddenChange(const TableShape& known) {
   if (known.identity.width == 0) return false;
   ASSIGN_OR_RETURN(const bool may_differ, host_->MayDiffer(known.identity));
   if (!may_differ) return false;
@@ -279,7 +280,7 @@ void Capturer::Check(Relation* relation) {
       relation->described ? host_->IsHeldBy(message.id, current_.xid) : Result<bool>(false);
   bool unseen = !held.ok() || *held;
   if (std::exchange(relation->described, false) && !changed && held.ok()) {
-    const Result<bool> other = HasOtherValues(*known);
+    const Result<bool> other = CheckHiddenChange(*known);
     changed = other.ok() && *other;
     unseen = unseen || !other.ok();
   }

@@ -156,7 +156,7 @@ class Capturer {
   void OnRelation(const postgres::RelationMessage& message);
   Status OnChange(uint32_t id, const postgres::ChangeMessage& change);
   void Check(Relation* relation);
-  Result<bool> HasOtherValues(const TableShape& known);
+  Result<bool> CheckHiddenChange(const TableShape& known);
   void MarkPending(const TableShape& table);
 
   // These return kCorrupt if the change does not fit its relation, or the log lacks its row.
