@@ -111,6 +111,7 @@ class LossLedger {
   // Says when a loss began that is much within a minute, an hour or a day, and that is not claimed.
   std::optional<Loss> Judge();
   // Deleted rows no longer count if `find` finds their values in tables that have grown by as many.
+  // If such a table loses them in a later step, that is its own loss, and the move stays a move.
   Status KeepFound(const std::function<Result<RowHomes>(const LostRows&)>& find);
 
   struct Opening {
@@ -179,7 +180,12 @@ class LossLedger {
     std::unordered_set<uint64_t> held = {};             // the names whose deletion was held back
     bool hidden = false, awaits_held = false;           // as in Opening
   };
+  struct Block {
+    size_t step = 0;  // the place in steps_ of its newest row
+    std::vector<Gone*> rows = {};
+  };
   class Tally;
+  class SpareRows;
 
   void Insert(const LivingItems::Entry& entry, uint32_t table);
   void Remove(const LivingItems::Entry& entry, uint32_t table);
@@ -193,9 +199,8 @@ class LossLedger {
   void KeepMoved();
   void KeepScratch();
   // losses_heirs.cc
-  std::map<uint32_t, int64_t> SpareRows() const;
   void KeepRenamed();
-  std::vector<std::vector<Gone*>> DivideLostRows(uint64_t* after);
+  std::vector<Block> DivideLostRows(uint64_t* after);
 
   std::optional<uint32_t> ContentOf(uint64_t name) const;
   void Add(uint32_t number, int64_t time_us, Gone* gone);

@@ -8,51 +8,92 @@ namespace kembar {
 
 // Counts for each table the rows that it has gained and has not lost, and that stand in for no
 // other. A row that has moved on is not lost.
-std::map<uint32_t, int64_t> LossLedger::SpareRows() const {
-  std::map<uint32_t, int64_t> gained, used;
-  for (const Step& step : steps_) {
-    for (const Gain& gain : step.gains) gained[gain.group] += gain.count;
-    for (const Gone& gone : step.gone) {
-      if (gone.kept && gone.heir != 0) ++used[gone.heir];
-      if (gone.kept && !gone.scratch) continue;
-      int64_t& rows = gained[gone.group];
-      rows = std::max<int64_t>(rows - 1, 0);
-      used[gone.group] = std::min(used[gone.group], rows);
+class LossLedger::SpareRows {
+ public:
+  explicit SpareRows(const std::deque<Step>& steps) : steps_(steps), end_(steps.size()) {
+    std::map<uint32_t, int64_t> gained, used;
+    for (const Step& step : steps) {
+      for (const Gain& gain : step.gains) gained[gain.group] += gain.count;
+      for (const Gone& gone : step.gone) {
+        if (gone.kept && gone.heir != 0) ++used[gone.heir];
+        int64_t& rows = gained[gone.group];
+        was_spare_.push_back(rows > used[gone.group]);
+        if (gone.kept && !gone.scratch) continue;
+        rows = std::max<int64_t>(rows - 1, 0);
+        used[gone.group] = std::min(used[gone.group], rows);
+      }
+    }
+    for (const auto& [table, rows] : gained) counts_[table].now = rows;
+    for (const auto& [table, rows] : used) counts_[table].now -= rows;
+  }
+
+  // From now on, each table has the most spare rows that it has had since the end of this step.
+  // Rows that went as scratch stay out, because nothing else would report their loss.
+  void GoBackTo(size_t place) {
+    while (end_ > place + 1) {
+      const Step& step = steps_[--end_];
+      for (const Gain& gain : step.gains) counts_[gain.group].more -= gain.count;
+      for (auto gone = step.gone.rbegin(); gone != step.gone.rend(); ++gone) {
+        Count& count = counts_[gone->group];
+        if (was_spare_.back() && !gone->kept) ++count.more;
+        count.most = std::max(count.most, count.more);
+        was_spare_.pop_back();
+      }
     }
   }
-  for (const auto& [table, rows] : used) gained[table] -= rows;
-  return gained;
-}
+
+  // Uses one spare row of this table. False: it has none.
+  bool Take(uint32_t table) {
+    Count& count = counts_[table];
+    if (count.now + count.most <= 0) return false;
+    --count.now;
+    return true;
+  }
+  void Give(uint32_t table) { ++counts_[table].now; }
+
+ private:
+  struct Count {
+    int64_t now = 0;
+    int64_t more = 0;  // than now, before the step at end_
+    int64_t most = 0;  // the highest value of `more`
+  };
+
+  const std::deque<Step>& steps_;
+  size_t end_;
+  std::vector<bool> was_spare_;       // for each deleted row of the steps before end_
+  std::map<uint32_t, Count> counts_;  // by table
+};
 
 void LossLedger::KeepRenamed() {
-  std::map<uint32_t, int64_t> spare = SpareRows();
+  SpareRows spare(steps_);
   for (Step& step : steps_) {
     for (Gone& gone : step.gone) {
-      if (!gone.kept && gone.claim == 0 && gone.heir != 0) gone.kept = spare[gone.heir]-- > 0;
+      if (!gone.kept && gone.claim == 0 && gone.heir != 0) gone.kept = spare.Take(gone.heir);
     }
   }
 }
 
 // Divides the lost rows of each table into blocks, the newest first. The first row of a block is
 // asked for all of them. So a large step shares no block with another step.
-std::vector<std::vector<LossLedger::Gone*>> LossLedger::DivideLostRows(uint64_t* after) {
+std::vector<LossLedger::Block> LossLedger::DivideLostRows(uint64_t* after) {
   constexpr size_t kBlocksOfTable = 200;
   std::map<uint32_t, size_t> lost, open;  // by table: its rows, and the place of its last block
   for (const Step& step : steps_) {
     for (const Gone& gone : step.gone) lost[gone.group] += size_t{!gone.kept && gone.claim == 0};
   }
-  std::vector<std::vector<Gone*>> blocks;
-  for (auto step = steps_.rbegin(); step != steps_.rend(); ++step) {
+  std::vector<Block> blocks;
+  for (size_t place = steps_.size(); place-- > 0;) {
+    Step* const step = &steps_[place];
     const bool is_large = step->gone.size() >= rules_.min;
     if (is_large) open.clear();
     for (Gone& gone : step->gone) {
       if (gone.kept || gone.claim != 0) continue;
       if (!open.contains(gone.group) ||
-          blocks[open[gone.group]].size() * kBlocksOfTable >= lost[gone.group]) {
+          blocks[open[gone.group]].rows.size() * kBlocksOfTable >= lost[gone.group]) {
         open[gone.group] = blocks.size();
-        blocks.emplace_back();
+        blocks.push_back({.step = place});
       }
-      blocks[open[gone.group]].push_back(&gone);
+      blocks[open[gone.group]].rows.push_back(&gone);
       *after = std::min(*after, step->before.index);
     }
     if (is_large) open.clear();
@@ -64,24 +105,24 @@ Status LossLedger::KeepFound(const std::function<Result<RowHomes>(const LostRows
   if (of_ == Of::kFiles) return {};
   KeepWhatLivesOn();
   LostRows sample{.deleted_after = UINT64_MAX, .gained_after = UINT64_MAX};
-  const std::vector<std::vector<Gone*>> blocks = DivideLostRows(&sample.deleted_after);
-  for (const std::vector<Gone*>& block : blocks) sample.rows.insert(block.front()->was.name);
+  const std::vector<Block> blocks = DivideLostRows(&sample.deleted_after);
+  for (const Block& block : blocks) sample.rows.insert(block.rows.front()->was.name);
   for (const Step& step : steps_) {
     for (const Gain& gain : step.gains) sample.tables.insert(tables_.all[gain.group].name);
     if (!step.gains.empty()) sample.gained_after = std::min(sample.gained_after, step.gained_after);
   }
   if (sample.rows.empty() || sample.tables.empty()) return {};
   ASSIGN_OR_RETURN(RowHomes homes, find(sample));
-  std::map<uint32_t, int64_t> spare = SpareRows();
-  for (const std::vector<Gone*>& block : blocks) {
-    for (const std::string& home : homes[block.front()->was.name]) {
+  SpareRows spare(steps_);
+  for (const Block& block : blocks) {
+    spare.GoBackTo(block.step);
+    for (const std::string& home : homes[block.rows.front()->was.name]) {
       const uint32_t heir = tables_.NumberOf(home);
-      for (Gone* const gone : block) {
-        if (gone->kept || spare[heir] <= 0) continue;
+      for (Gone* const gone : block.rows) {
+        if (gone->kept || !spare.Take(heir)) continue;
         gone->kept = true;
         gone->heir = heir;
-        --spare[heir];
-        ++spare[gone->group];  // an earlier move may have brought it there
+        spare.Give(gone->group);  // an earlier move may have brought it there
       }
     }
   }

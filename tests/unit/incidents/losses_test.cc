@@ -397,6 +397,38 @@ TEST(Losses, RowsThatAnotherTableHasTakenOverAreKept) {
   }
 }
 
+TEST(Losses, AMoveStaysAMoveWhenItsHeirLosesTheRowsLater) {
+  for (const bool sought_between : {true, false}) {
+    LedgerSource source(kOfRows, 600);
+    source.table = "other";
+    source.Put(0, 600, 1'000);
+    source.End();
+    source.table = "bids";
+    source.Delete(0, 600);
+    source.End();
+    if (sought_between) FindLostRowsIn(&source, "other");
+    const uint64_t good = source.index;
+    source.table = "other";
+    source.Delete(0, 600);
+    source.End();
+    FindLostRowsIn(&source, "other");
+    const Loss loss = source.ledger.Missing(ClaimOf(&source));
+    EXPECT_EQ(loss.last_good.index, good) << sought_between;
+    EXPECT_EQ(loss.lost, 600U) << sought_between;
+    EXPECT_EQ(LostOf(&source), 0U) << sought_between;
+  }
+}
+
+TEST(Losses, ACopyThatWentAsScratchIsNoHeir) {
+  LedgerSource source(kOfRows, 1'000);
+  ChangeLoose(&source, "copy", 0, 600, true);
+  source.Delete(0, 600);
+  source.End();
+  ChangeLoose(&source, "copy", 0, 600, false);
+  FindLostRowsIn(&source, "copy");
+  EXPECT_EQ(LostOf(&source), 600U);
+}
+
 TEST(Losses, RowsMayBeMigratedBackAndForth) {
   LedgerSource source(kOfRows, 600);
   std::string from = "bids", to = "other";
