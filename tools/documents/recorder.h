@@ -61,7 +61,7 @@ class Recorder {
   bool IsOutdated(const std::string& path, const Known& known) const;
 
   // Notes which files a program has written. That counts until their content or deletion is
-  // recorded.
+  // recorded. A version that is on its way to the log counts like one that is there.
   void NoteEvents(const Tree& tree, const std::vector<FileEvent>& events);
   void ForgetWrites(const Candidates& candidates, const std::map<std::string, int64_t>& vanished);
   // Whether this content of a known file is damage (JudgeContent). The log then remembers its hash.

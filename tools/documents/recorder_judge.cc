@@ -32,9 +32,11 @@ Status Recorder::LoadSuspects(const v1::AsOf& as_of) {
 void Recorder::NoteEvents(const Tree& tree, const std::vector<FileEvent>& events) {
   const auto is_another_file = [&](const std::string& path) {
     const auto known = known_.find(path);
-    if (known == known_.end()) return false;
+    const auto sent = transfers_.finished().find(path);
+    const bool travels = sent != transfers_.finished().end();
+    if (!travels && known == known_.end()) return false;
     const Result<FileFacts> facts = tree.Stat(path);
-    return facts.ok() && facts->inode != known->second.inode;
+    return facts.ok() && facts->inode != (travels ? sent->second : known->second.inode);
   };
   for (const FileEvent& event : events) {
     // A file system gives the inode of a deleted file to the next one.
@@ -54,7 +56,8 @@ void Recorder::NoteEvents(const Tree& tree, const std::vector<FileEvent>& events
 void Recorder::ForgetWrites(const Candidates& candidates,
                             const std::map<std::string, int64_t>& vanished) {
   std::erase_if(written_, [&](const std::string& path) {
-    return !candidates.Has(path) && !vanished.contains(path);
+    return !candidates.Has(path) && !transfers_.finished().contains(path) &&
+           !vanished.contains(path);
   });
 }
 

@@ -280,7 +280,8 @@ Result<client::Millis> Transfers::SendSlice(const Tree& tree, Candidates* candid
   slice.ensuring = std::make_unique<Ensuring>(
       *follower_, *digests, slice.urgency, options_.timeout,
       options_.claims == nullptr ? v1::UploadClaim() : options_.claims->current());
-  for (const ReadFileVersion& file : slice.finished) finished_.insert(file.document.path);
+  for (const ReadFileVersion& file : slice.finished)
+    finished_[file.document.path] = file.facts.inode;
   const bool has_files = !slice.finished.empty();
   slices_.push_back(std::move(slice));
   if (begun_.size() > kBegunFilesMax) {

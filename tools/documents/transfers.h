@@ -71,6 +71,9 @@ class Transfers {
   // Whether a slice waits for the mirrors, and whether any file is on its way.
   bool waiting() const { return !slices_.empty(); }
   bool busy() const { return waiting() || !begun_.empty(); }
+  // The files that were read to their end and wait for the mirrors, each with its inode. They will
+  // be recorded, whatever has become of them.
+  const std::map<std::string, uint64_t>& finished() const { return finished_; }
   const UploadTotals& totals() const { return uploader_.totals(); }
 
  private:
@@ -105,7 +108,7 @@ class Transfers {
   Uploader uploader_;
   std::map<std::string, std::unique_ptr<Reading>> begun_;  // the files that are read in part
   std::list<Slice> slices_;                                // the oldest first
-  std::set<std::string> finished_;                         // the paths of their finished files
+  std::map<std::string, uint64_t> finished_;               // their finished files
   struct Leftover {
     uint64_t size = 0;
     std::vector<Digest> chunks;

@@ -6,6 +6,7 @@
 #include <gtest/gtest.h>
 
 #include <atomic>
+#include <filesystem>
 
 #include "tests/unit/documents/source_case.h"
 
@@ -37,6 +38,82 @@ TEST(Recorder, KeepsTheKnownMountsWhenTheLogCannotBeReadAgain) {
   node.hides = true;
   EXPECT_FALSE(recorder.Load().ok());
   EXPECT_THAT(recorder.mounts(), Contains("arsip"));
+}
+
+class NodeWithLateMirror : public FakeNode {
+ public:
+  grpc::Status Ensure(grpc::ServerContext* context, const v1::ChunksRequest* request,
+                      v1::EnsureResponse* response) override {
+    WaitUntil([&] { return !late || context->IsCancelled(); });
+    return FakeNode::Ensure(context, request, response);
+  }
+  std::atomic<bool> late = true;
+};
+
+// The first version of "bid" has been read, and waits for the mirror.
+class TravellingVersionTest : public SourceCase {
+ protected:
+  void SetUp() override {
+    recorder_.on_waiting = [](const Status&) {};
+    ASSERT_TRUE(recorder_.Load().ok());
+    Write("bid", "first");
+    Offer("bid");
+    ASSERT_TRUE(Send({}));
+    ASSERT_TRUE(recorder_.transfers().finished().contains("bid"));
+  }
+  void Offer(const std::string& path) {
+    candidates_.Touch(path);
+    candidates_.Judge([this](const std::string& name, Settling* settling) {
+      settling->IsStable(*tree_->Stat(name), 1, 0);
+      return Candidates::Verdict::kReady;
+    });
+  }
+  bool Send(const std::map<std::string, int64_t>& vanished) {
+    const auto is_open = [](const std::string&) { return false; };
+    return recorder_.Record(*tree_, &candidates_, is_open, vanished).ok();
+  }
+  void WriteLookalike(const std::string& path) {
+    const auto mtime = std::filesystem::last_write_time(root_ / "bid");
+    Write(path, "other");
+    std::filesystem::last_write_time(root_ / path, mtime);
+  }
+  // Lets the first version arrive, and then records the second one under `path`.
+  bool IsSecondDoubted(const std::string& path, const std::map<std::string, int64_t>& vanished) {
+    candidates_.Erase("bid");
+    recorder_.ForgetWrites(candidates_, {});
+    line_.late = false;
+    EXPECT_TRUE(WaitUntil([&] { return Send({}) && !recorder_.transfers().busy(); }));
+    Offer(path);
+    EXPECT_TRUE(WaitUntil([&] { return Send(vanished) && !recorder_.transfers().busy(); }));
+    EXPECT_EQ(recorder_.known().at(path).sha256, Sha256({"other"}));
+    return recorder_.suspects().HasPath(path);
+  }
+
+  NodeWithLateMirror line_;
+  const capture::Mapping rules_ = *capture::Mapping::Parse(kSourceMapping, "m");
+  const Result<Tree> tree_ = Tree::Open(root_.string());
+  Candidates candidates_{0};
+  Recorder recorder_{{line_.address()}, "", "documents/uji", {}, &rules_, {}};
+};
+
+TEST_F(TravellingVersionTest, AWriteBeforeAnUnseenMoveIsRemembered) {
+  WriteLookalike("bid");
+  recorder_.NoteEvents(*tree_, {{FileEvent::Kind::kWritten, "bid"}});
+  std::filesystem::rename(root_ / "bid", root_ / "moved");
+  EXPECT_FALSE(IsSecondDoubted("moved", {{"bid", 0}}));
+}
+
+TEST_F(TravellingVersionTest, AChangeWithoutAWriteIsDoubted) {
+  WriteLookalike("bid");
+  std::filesystem::rename(root_ / "bid", root_ / "moved");
+  EXPECT_TRUE(IsSecondDoubted("moved", {{"bid", 0}}));
+}
+
+TEST_F(TravellingVersionTest, AFileFromOutsideReplacesIt) {
+  WriteLookalike("outside");
+  std::filesystem::rename(root_ / "outside", root_ / "bid");
+  recorder_.NoteEvents(*tree_, {{FileEvent::Kind::kMoved, "bid"}});
+  EXPECT_FALSE(IsSecondDoubted("bid", {}));
 }
 
 // Two directories have recorded an equal file.
