@@ -14,6 +14,7 @@
 #include "tools/write_rows/compare.h"
 #include "tools/write_rows/float_text.h"
 #include "tools/write_rows/migration.h"
+#include "tools/write_rows/next_filling.h"
 #include "tools/write_rows/restore.h"
 #include "tools/write_rows/sequences.h"
 #include "tools/write_rows/standby.h"
@@ -22,7 +23,7 @@
 namespace kembar::restore {
 namespace {
 
-// How long the sink waits for the SQL of a changed table before it fills the database without it.
+// How long the sink waits for the rest of a migration before it fills the database without it.
 constexpr client::Millis kSchemaWait{120'000};
 constexpr size_t kGatheredBytesMax = size_t{64} << 20;
 // The SQLSTATE no_data_found. Here it says that the database lacks a row that the log deletes.
@@ -538,31 +539,23 @@ class Sink::Session {
     return more ? FinishUnlinking(connection_.get()) : Status();
   }
 
-  // Fills the database at the newest boundary, because schema changes come in bursts. A table's new
-  // columns reach the log at once, but their SQL only at the agent's next schema check. Wait for
-  // it; otherwise the columns would be left out, and the database would need another filling.
+  // Fills the database at the newest boundary, because schema changes come in bursts.
   Status FillAnew(const Change change) {
     const auto patience = client::Deadline::After(kSchemaWait);
     sink_->on_note(!change.lacks_rows, (change.lacks_rows ? "the database is not equal to the log: "
                                                           : "the schema has changed: ") +
                                            change.why);
+    const Captured& before = applier_->captured();
+    NextFilling filling(log_.get(), &before, change.sql_to_come);
     do {
       ASSIGN_OR_RETURN(const Boundary newest, AskNewest());
       if (facts_.last_good_index != 0 && newest.index < change.index) return Resume(newest);
       if (newest.index < change.index) continue;
       ASSIGN_OR_RETURN(const Captured captured, ReadCaptured(log_.get(), newest));
-      const Captured& before = applier_->captured();
-      // The copy of a table comes with its SQL, which may be the same as before.
-      const auto is_copied = [&](const TableName& name) {
-        return !captured.incomplete.contains(name);
-      };
-      const bool copied = std::ranges::any_of(before.incomplete, is_copied) ||
-                          (captured.incomplete.empty() && captured.tables != before.tables);
-      const bool sql_came =
-          copied || captured.pre_data != before.pre_data || captured.post_data != before.post_data;
       // After an incident, a restore may have undone the change, and then no other SQL comes.
-      const bool waits = change.sql_to_come && change.index > held_until_;
-      if (sql_came || !waits || patience.expired()) return Fill(captured, &before);
+      if (change.index <= held_until_ || patience.expired()) return Fill(captured, &before);
+      ASSIGN_OR_RETURN(const bool ready, filling.IsReady(captured));
+      if (ready) return Fill(captured, &before);
     } while (client::WaitUnlessStopped(stop_, std::chrono::steady_clock::now() + kWatch));
     return {};
   }

@@ -9,6 +9,7 @@
 #include "tests/unit/restore/fake_log.h"
 #include "tools/plan/whole_moment.h"
 #include "tools/write_rows/lineage.h"
+#include "tools/write_rows/next_filling.h"
 #include "tools/write_rows/sql.h"
 
 namespace kembar::restore {
@@ -107,6 +108,35 @@ TEST_F(RowsInMigration, SwappedNamesFitOlderAndNewerSql) {
   Sql({swapped});
   EXPECT_THAT(Rows(), ElementsAre("t{id:1,b:a1,a:b1}", "t{id:2,b:x,a:y}"));
   EXPECT_THAT(Unknown(), IsEmpty());
+}
+
+TEST_F(RowsInMigration, AWarmDatabaseWaitsForUnknownValues) {
+  const Captured before = Now();
+  NextFilling filling(&log_, &before, /*sql_to_come=*/true);
+  TableShape wider = Shape("t", {"id", "a", "b", "c"});
+  wider.identity.columns[3].required = true;
+  TableShape mark = wider;
+  mark.identity.missed = true;
+  Record(mark);
+  Sql({wider});
+  EXPECT_THAT(Unknown(), ::testing::Contains("s.t"));
+  EXPECT_EQ(WholeAt(), before.boundary.index);
+  EXPECT_FALSE(*filling.IsReady(Now()));
+  EXPECT_FALSE(*NextFilling(&log_, &before, /*sql_to_come=*/false).IsReady(Now()));
+  Put(wider, {"1", "a1", "b1", "c1"});
+  Put(wider, {"2", "a2", "b2", "c2"});
+  Whole(wider);
+  EXPECT_TRUE(*filling.IsReady(Now()));
+}
+
+TEST_F(RowsInMigration, AWarmDatabaseNeedsOnlyTheSqlIfAllValuesAreKnown) {
+  const Captured before = Now();
+  NextFilling filling(&log_, &before, /*sql_to_come=*/true);
+  const TableShape swapped = Shape("t", {"id", "b", "a"});
+  Record(swapped);
+  EXPECT_FALSE(*filling.IsReady(Now()));
+  Sql({swapped});
+  EXPECT_TRUE(*filling.IsReady(Now()));
 }
 
 TEST_F(RowsInMigration, AColumnThatIsAddedAgainHasItsOwnValues) {
