@@ -12,12 +12,18 @@ class LossLedger::SpareRows {
  public:
   explicit SpareRows(const std::deque<Step>& steps) : steps_(steps), end_(steps.size()) {
     std::map<uint32_t, int64_t> gained, used;
-    for (const Step& step : steps) {
+    for (size_t place = 0; place < steps.size(); ++place) {
+      const Step& step = steps[place];
       for (const Gain& gain : step.gains) gained[gain.group] += gain.count;
       for (const Gone& gone : step.gone) {
         if (gone.kept && gone.heir != 0) ++used[gone.heir];
         int64_t& rows = gained[gone.group];
         was_spare_.push_back(rows > used[gone.group]);
+        int64_t& left = counts_[gone.group].left;
+        if (gone.kept && !gone.scratch && gone.heir != 0 && rows > used[gone.group] + left) {
+          ++left;
+          departures_.emplace_back(place, gone.group);
+        }
         if (gone.kept && !gone.scratch) continue;
         rows = std::max<int64_t>(rows - 1, 0);
         used[gone.group] = std::min(used[gone.group], rows);
@@ -29,7 +35,11 @@ class LossLedger::SpareRows {
 
   // From now on, each table has the most spare rows that it has had since the end of this step.
   // Rows that went as scratch stay out, because nothing else would report their loss.
+  // So do rows that had moved on before this step.
   void GoBackTo(size_t place) {
+    went_back_ = true;
+    for (; !departures_.empty() && departures_.back().first >= place; departures_.pop_back())
+      --counts_[departures_.back().second].left;
     while (end_ > place + 1) {
       const Step& step = steps_[--end_];
       for (const Gain& gain : step.gains) counts_[gain.group].more -= gain.count;
@@ -45,7 +55,7 @@ class LossLedger::SpareRows {
   // Uses one spare row of this table. False: it has none.
   bool Take(uint32_t table) {
     Count& count = counts_[table];
-    if (count.now + count.most <= 0) return false;
+    if (count.now + count.most <= (went_back_ ? count.left : 0)) return false;
     --count.now;
     return true;
   }
@@ -56,10 +66,14 @@ class LossLedger::SpareRows {
     int64_t now = 0;
     int64_t more = 0;  // than now, before the step at end_
     int64_t most = 0;  // the highest value of `more`
+    int64_t left = 0;  // its entries in departures_
   };
 
   const std::deque<Step>& steps_;
   size_t end_;
+  bool went_back_ = false;
+  std::vector<std::pair<size_t, uint32_t>>
+      departures_;                    // step and table of each spare row that has moved on
   std::vector<bool> was_spare_;       // for each deleted row of the steps before end_
   std::map<uint32_t, Count> counts_;  // by table
 };

@@ -419,6 +419,24 @@ TEST(Losses, AMoveStaysAMoveWhenItsHeirLosesTheRowsLater) {
   }
 }
 
+TEST(Losses, ACopyThatWasDroppedBeforeIsNoHeir) {
+  LedgerSource source(kOfRows, 0);
+  source.Put(0, 600, 1'000);
+  source.End();
+  source.table = "other";
+  source.Put(0, 600, 2'000);
+  source.End();
+  source.Delete(0, 600);
+  source.End();
+  FindLostRowsIn(&source, "bids");
+  EXPECT_EQ(LostOf(&source), 0U);
+  source.table = "bids";
+  source.Delete(0, 600);
+  source.End();
+  FindLostRowsIn(&source, "other");
+  EXPECT_EQ(LostOf(&source), 600U);
+}
+
 TEST(Losses, ACopyThatWentAsScratchIsNoHeir) {
   LedgerSource source(kOfRows, 1'000);
   ChangeLoose(&source, "copy", 0, 600, true);
