@@ -160,8 +160,8 @@ Result<Answer> RunIncidentClose(Context* context, const IncidentOptions& options
 }
 
 // The table or the folder as RoutineItem takes it. The log must have had it.
-Result<std::string> PlaceOfRoutine(const client::LogHandle& handle,
-                                   const IncidentOptions& options) {
+Result<std::string> PlaceOfRoutine(const client::LogHandle& handle, const IncidentOptions& options,
+                                   const IncidentBook& book) {
   std::string place, prefix;
   if (options.table.empty()) {
     const std::string path = options.folder.substr(0, options.folder.find_last_not_of('/') + 1);
@@ -176,6 +176,9 @@ Result<std::string> PlaceOfRoutine(const client::LogHandle& handle,
     ASSIGN_OR_RETURN(const TableName table, ParseTableName(options.table));
     place = table.Encoded();
     prefix = RowPrefix(table);
+    if (options.undo && book.routines().contains(place)) return place;
+    ASSIGN_OR_RETURN(const bool is_member, IsAcceptableMember(handle, options.table));
+    if (is_member) return place;
   }
   ASSIGN_OR_RETURN(const auto node, handle.Reader());
   bool found = false;
@@ -189,7 +192,7 @@ Result<std::string> PlaceOfRoutine(const client::LogHandle& handle,
   return Status(
       Code::kNotFound,
       Msg("the log has nothing of {} outside the packages", {options.table + options.folder}),
-      Msg("check the name; a loss in the packages cannot be accepted for good"));
+      Msg("check the name, or announce each clean-up: kembarctl incident expect --for 30m"));
 }
 
 // Counts the files of an accepted folder, for itself and for each folder directly in it. The
@@ -236,9 +239,9 @@ Result<Answer> RunIncidentAccept(Context* context, const IncidentOptions& option
                       Msg("say why the loss was intended: --reason TEXT"));
   }
   const client::LogHandle& handle = context->handle;
-  ASSIGN_OR_RETURN(const std::string place, PlaceOfRoutine(handle, options));
   ASSIGN_OR_RETURN(const auto node, handle.Reader());
   ASSIGN_OR_RETURN(const IncidentBook book, client::ReadIncidentBook(node.get(), handle.log(), {}));
+  ASSIGN_OR_RETURN(const std::string place, PlaceOfRoutine(handle, options, book));
   RETURN_IF_ERROR(
       handle.Put(kNoPackage, RoutineItem(place), EncodeRoutine(!options.undo, reason)).status());
   Json answer = {{"name", place}, {"accepted", !options.undo}};

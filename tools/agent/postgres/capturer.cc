@@ -247,8 +247,9 @@ Status Capturer::OnChange(uint32_t id, const postgres::ChangeMessage& change) {
   return {};
 }
 
-// A column may be dropped and added again, or converted, and look the same in the stream.
-Result<bool> Capturer::HasOtherValues(const TableShape& known) {
+// A column may be dropped and added again, or converted, and look the same in the stream. True: the
+// table has other values. If that is not known yet, it marks the table.
+Result<bool> Capturer::CheckHiddenChange(const TableShape& known) {
   if (known.identity.width == 0) return false;
   ASSIGN_OR_RETURN(const bool may_differ, host_->MayDiffer(known.identity));
   if (!may_differ) return false;
@@ -279,7 +280,7 @@ void Capturer::Check(Relation* relation) {
       relation->described ? host_->IsHeldBy(message.id, current_.xid) : Result<bool>(false);
   bool unseen = !held.ok() || *held;
   if (std::exchange(relation->described, false) && !changed && held.ok()) {
-    const Result<bool> other = HasOtherValues(*known);
+    const Result<bool> other = CheckHiddenChange(*known);
     changed = other.ok() && *other;
     unseen = unseen || !other.ok();
   }
@@ -438,7 +439,8 @@ Status Capturer::PutRow(const Relation& relation, const std::string& was, const 
   WriteRow(item, std::move(payload), place);
   if (old_item != item) DropAttachments(old_item);
   if (table == kCanaryTable) batches_->open.canary = true;
-  if (place.package != kNoPackage) RETURN_IF_ERROR(AdoptChildren(relation.shape, item));
+  if (place.package != kNoPackage && (moved || old_item != item))
+    RETURN_IF_ERROR(AdoptChildren(relation.shape, item));
   const bool left_package = !was.empty() && moved && old_package != kNoPackage;
   if (left_package && config_.mapping.IsParent(relation.shape))
     RETURN_IF_ERROR(MoveDescendants(old_package));
@@ -447,10 +449,12 @@ Status Capturer::PutRow(const Relation& relation, const std::string& was, const 
 
 // Moves the rows that came before this parent into its package, and then their own children.
 Status Capturer::AdoptChildren(const TableShape& table, const std::string& item) {
-  if (!config_.mapping.IsParent(table)) return {};
-  // Children name the table of the rule, not its partition or heir.
-  for (const std::string& child :
-       state_->TakeOrphans(RowPrefix(config_.mapping.RuleTable(table)) + ParseItem(item).key)) {
+  const capture::Mapping& mapping = config_.mapping;
+  if (!mapping.IsParent(table)) return {};
+  const std::string parent = Orphans::NameOfParent(mapping, table, item);
+  if (state_->orphans.HasUnlisted(parent))
+    state_->ReconcileMembers(mapping, mapping.Rank(mapping.RuleTable(table)) + 1);
+  for (const std::string& child : state_->TakeOrphans(parent)) {
     const auto shape = state_->tables.find(ParseItem(child).table);
     if (shape == state_->tables.end() || state_->packages.Of(child) != kNoPackage) continue;
     const Result<capture::Row> row = RowBefore(child);
