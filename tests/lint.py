@@ -8,7 +8,8 @@
   analyze  runs clang's static analyzer along the paths of the product. It is too slow for tests/run.sh.
 
 clang-tidy spends much of its time on the headers of libraries. So it reads many files together
-(TIDY_GROUPS), and the names in their anonymous namespaces must differ.
+(TIDY_GROUPS), and the names in their anonymous namespaces must differ. The plugin tidy_scope.cpp keeps its checks in
+the code of the project.
 
 Usage: lint.py alone|tidy|gcc|analyze BUILD_DIR [JOBS]. BUILD_DIR is a build by clang with at least the target
 kembar_grpc_pch, because its generated and precompiled headers are used. Prints what was found; exit status 1 if there was anything.
@@ -22,6 +23,7 @@ import json
 import os
 import re
 import shlex
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -160,13 +162,30 @@ def gcc(build, folders):
                 joined(build, folders, "gcc-")], build)
 
 
+def clang_tidy(build, *arguments):
+    return run(["clang-tidy", "--quiet", f"--config-file={ROOT}/.clang-tidy", f"--load={build}/tidy_scope.so",
+                *arguments, "--", *options_of(build)], build)
+
+
+def build_plugin(build):
+    """A plugin that hid our own code would let everything pass. So clang-tidy must find a planted mistake with it."""
+    llvm = os.path.dirname(os.path.dirname(os.path.realpath(shutil.which("clang-tidy"))))
+    failed = run([f"{llvm}/bin/clang++", "-std=c++17", "-shared", "-fPIC", f"-isystem{llvm}/include",
+                  f"{ROOT}/tests/tidy_scope.cpp", "-o", "tidy_scope.so"], build)
+    if failed:
+        sys.exit("\n".join([*failed, "hint: deploy/install-deps.sh test installs the headers of clang"]))
+    with open(f"{build}/tidy-planted.cc", "w", encoding="utf-8") as file:
+        file.write("#include <string>\nauto Twice(std::string a) { auto b = std::move(a); return a + b; }\n")
+    if not any("bugprone-use-after-move" in line for line in clang_tidy(build, file.name)):
+        sys.exit(f"error: with tests/tidy_scope.cpp, clang-tidy misses the mistake in {file.name}")
+
+
 def tidy(build, folders, analyze):
     """Reads all files of the folders together. `analyze`: only the static analyzer runs, and follows paths."""
     # The analyzer follows paths in included files only if the name of the main file has this word.
     together = joined(build, folders, "UnifiedSource-" if analyze else "tidy-")
     checks = ANALYZER if analyze else [] if folders[0] in PRODUCT else NOT_IN_TESTS
-    return run(["clang-tidy", "--quiet", f"--config-file={ROOT}/.clang-tidy", *checks, together, "--",
-                *options_of(build)], build)
+    return clang_tidy(build, *checks, together)
 
 
 def run(command, directory):
@@ -189,7 +208,7 @@ def project_files(*patterns):
 def fingerprint():
     """A digest of every file that can change the result."""
     digest = hashlib.sha256()
-    for name in project_files("*.h", "*.cc", "*.proto", "*CMakeLists.txt", ".clang-tidy", "tests/lint.py"):
+    for name in project_files("*.h", "*.cc", "*.cpp", "*.proto", "*CMakeLists.txt", ".clang-tidy", "tests/lint.py"):
         with open(os.path.join(ROOT, name), "rb") as file:
             digest.update(name.encode() + hashlib.sha256(file.read()).digest())
     return digest.hexdigest()
@@ -212,6 +231,7 @@ def main():
         elif what == "gcc":
             work = [pool.submit(gcc, build, folders) for folders in TIDY_GROUPS if folders[0] in PRODUCT]
         else:
+            build_plugin(build)
             groups = [group for group in TIDY_GROUPS if what == "tidy" or group[0] in PRODUCT]
             work = [pool.submit(tidy, build, folders, what == "analyze") for folders in groups]
         found = sorted({line for job in work for line in job.result()})

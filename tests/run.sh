@@ -249,7 +249,7 @@ run_thread_sanitizer() {
 }
 
 run_format() {
-  git ls-files --cached --others --exclude-standard -- '*.h' '*.cc' | xargs -r clang-format --dry-run -Werror
+  git ls-files --cached --others --exclude-standard -- '*.h' '*.cc' '*.cpp' | xargs -r clang-format --dry-run -Werror
 }
 
 # A check as tests/lint.py has it.
