@@ -14,6 +14,7 @@ set(long_tests bench_test committee_test documents_pair_test drill_test haproxy_
 set(short_chaos_test KEMBAR_CHAOS_SECONDS=20)
 set(short_documents_sink_test KEMBAR_KILLS=10)
 set(short_documents_test KEMBAR_DOCUMENTS_KILLS=4)
+set(short_frozen_test KEMBAR_MOMENTS_AT_TEBO=1)
 set(short_kill_primary_test KEMBAR_ROUNDS=5)
 set(short_migrate_test KEMBAR_KILL_EVERY=4)
 set(short_pg_audit_test Audit.test_a_repair_and_an_unlogged_table_are_told)
@@ -24,6 +25,7 @@ set(short_pg_lost_test Lost.test_dropped_slot Lost.test_server_set_back)
 set(short_pg_schema_test SchemaChanges.test_rewritten_rows)
 set(short_pg_standstill_test Standstill.test_the_mirror_is_lost Standstill.test_failed_side_jobs_spare_the_stream)
 set(short_pg_sync_test KEMBAR_ROUNDS=1)
+set(short_rejoin_test KEMBAR_ROUNDS=2)
 set(short_rot_random_test KEMBAR_DAMAGES=8)
 
 # Two tests run on each processor, because most of them wait. These compute, and take one for themselves.

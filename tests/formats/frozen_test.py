@@ -1,7 +1,9 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """What each release has stored opens, whole, with today's programs. The examples were made by the releases' own
-programs (freeze.py), and are compared with what those programs said about them."""
+programs (freeze.py), and are compared with what those programs said about them.
+
+Each moment is restored from both sites. With KEMBAR_MOMENTS_AT_TEBO=N, Tebo restores only the last N."""
 import os
 import re
 
@@ -10,6 +12,8 @@ from cluster import LOG, Agent, main, program, run, wait_for
 from frozen import configurations, kembard, read, unpack
 from pg_case import PgTest
 from releases import RELEASES
+
+FIRST_MOMENT = {"tebo": -int(os.environ.get("KEMBAR_MOMENTS_AT_TEBO", "0")), "jambi": 0}
 
 
 class FrozenTest(PgTest):
@@ -30,7 +34,7 @@ class FrozenTest(PgTest):
                 self.assertEqual([node["errors"] for node in cluster.ctl_json("verify")["nodes"]], [[], []])
                 for site in ("tebo", "jambi"):
                     self.check_versions(cluster, site, said)
-                    for number, moment in enumerate(said["moments"]):
+                    for number, moment in enumerate(said["moments"][FIRST_MOMENT[site]:]):
                         self.check_moment(cluster, site, moment, server, f"{site}_{commit}_{number}")
                 self.assertEqual(history.observe_contracts(cluster), said["contracts"])
                 self.assertEqual(history.observe_quarantine(cluster), said["quarantine"])

@@ -144,8 +144,10 @@ class PgTest(ClusterTest):
     def _sequences_missing(self, agent):
         agent.tail.update()
         missing = []
-        for schema, name, quoted in json.loads(agent.server.sql(agent.database, SEQUENCES)):
-            now = agent.server.sql(agent.database, f"SELECT last_value, is_called FROM {quoted}").split("|")
+        sequences = json.loads(agent.server.sql(agent.database, SEQUENCES))
+        questions = "".join(f"SELECT last_value, is_called FROM {quoted};" for _, _, quoted in sequences)
+        values = agent.server.rows(agent.database, questions) if sequences else []
+        for (schema, name, _), now in zip(sequences, values, strict=True):
             seen = agent.tail.json(f"sequence/{_encoded(schema)}.{_encoded(name)}")
             if seen is None or [str(seen["last_value"]), "t" if seen["is_called"] else "f"] != now:
                 missing.append((schema, name, now, seen))

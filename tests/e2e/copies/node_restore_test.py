@@ -52,6 +52,7 @@ class NodeRestoreTest(DocumentsCase):
         keys = self.cluster.ctl("checkpoint", "--keys").out.split()
         signed = self.cluster.ctl("checkpoint", "--covering", "1").out
         self.lose(self.tebo, self.jambi)
+        self.check_an_interrupted_restore_blocks_the_start_and_is_continued()
         printed = shlex.split(self.restored(self.jambi).out.splitlines()[-1])
         self.restored(self.jambi)  # typed twice, it does no harm
         self.jambi.start()
@@ -106,14 +107,15 @@ class NodeRestoreTest(DocumentsCase):
         self.tebo.start()
         self.assert_holds_the_copy(self.tebo)
 
-    def test_an_interrupted_restore_blocks_the_start_and_is_continued(self):
-        self.lose(self.tebo, self.jambi)
+    def check_an_interrupted_restore_blocks_the_start_and_is_continued(self):
         small_files = ("sh", "-c", 'ulimit -f 4000; exec "$@"', "-")  # the kernel kills it within the large document
         self.assertNotEqual(self.restore(self.tebo, before=small_files).code, 0)
         self.assert_one_line_error(self.tebo.start_refused(), "restore", "has not ended")
         self.restored(self.tebo)
         self.tebo.start()
         self.assert_holds_the_copy(self.tebo)
+        self.lose(self.tebo)
+        shutil.rmtree(self.path("files-tebo"))
 
     @unittest.skipUnless(os.geteuid() == 0, "only root can give a folder to another user")
     def test_root_restores_its_private_copy_for_the_user_of_the_node(self):
