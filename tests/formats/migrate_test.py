@@ -1,7 +1,10 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """`kembard --migrate` and `--check` on the frozen directories: killed at every step, damaged, without room, typed by
-root, and at one site only. No hint may lead an operator to empty the last copy."""
+root, and at one site only. No hint may lead an operator to empty the last copy.
+
+KEMBAR_KILL_EVERY=N kills the conversion only at every Nth rename.
+"""
 import glob
 import itertools
 import os

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Other versions of PostgreSQL, from conda-forge."""
+"""Other versions of PostgreSQL, from conda-forge.
+
+They are kept in KEMBAR_PG_SERVERS.
+"""
 import os
 import shutil
 import time

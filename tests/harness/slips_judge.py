@@ -5,6 +5,11 @@ after it. Each thing has a name like a path:
     tebo/etc/authority.key              a file or a folder below /mnt, with its content, owner and mode
     tebo/pg/epns_prod/public.paket/1    a row; also each table, schema, database, role and slot, with its rights
     tebo/log/17                         a record, unless an agent or a node writes it by itself
+
+After a refusal, each thing must be unchanged. After a success, it must be in its place or where the output says, unless
+the row lists it under `replaces`. Nothing of the other office may change, and both offices must be Safe.
+After a change of keys or settings, and at the end, nodes and agents restart. Both offices must then record a new bid,
+and neither may read the other.
 """
 import datetime
 import fnmatch

@@ -1,7 +1,10 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """A warm directory at the mirror's site, while files come, change, move and go at the source. Its agent is killed at
-random moments. At the end it must equal the source in content, mode and time; then an application takes it over."""
+random moments. At the end it must equal the source in content, mode and time; then an application takes it over.
+
+KEMBAR_KILLS is the number of kills.
+"""
 import os
 import shutil
 

@@ -1,7 +1,10 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Runs the chaos program for KEMBAR_CHAOS_SECONDS (60). No acknowledged record may be lost or stored
-twice, and all divergent records must be in quarantine."""
+twice, and all divergent records must be in quarantine.
+
+Use 1200 seconds before a release.
+"""
 import os
 import re
 import subprocess

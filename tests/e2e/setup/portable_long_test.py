@@ -4,6 +4,9 @@
 agent records rows and private files in Tebo, and Jambi alone gives them back.
 
 No systemd runs here. The test starts each service with the command, the user and the capabilities of its unit.
+
+One system has glibc 2.17 and BusyBox, and refuses the system calls after Linux 3.10, except memfd_create. Its sites are
+installed from the tar file and the .rpm. The other is Debian 13, with the portable .deb.
 """
 import os
 import platform
