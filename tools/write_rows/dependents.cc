@@ -92,6 +92,7 @@ Result<std::vector<InheritedRow>> FindInherited(LogReader* log, const Captured& 
   ASSIGN_OR_RETURN(const capture::Mapping mapping,
                    capture::Mapping::Parse(captured.mapping, "mapping"));
   capture::PackageIndex packages(&mapping);
+  packages.NotePackage(package);
   std::multimap<size_t, capture::TableShape> by_rank;
   for (const auto& [name, shape] : shapes) {
     packages.Learn(shape);

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+// value_sums_test.cc — which columns differ in rows that cannot be paired.
 #include "tools/write_rows/value_sums.h"
 
 #include <gtest/gtest.h>
