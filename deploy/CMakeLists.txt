@@ -81,6 +81,10 @@ kembar_install_program(tools kembarctl ${KEMBAR_BIN}/kembarctl 1 "the tool for o
 configure_file(certificates.sh kembar-certificates COPYONLY)
 kembar_install_program(tools kembar-certificates ${CMAKE_CURRENT_BINARY_DIR}/kembar-certificates 1
   "makes the certificates of Kembar")
+kembar_install_program(tools kembar-try ${here}/try.sh 1 "tries Kembar on a copy of your own data")
+install(DIRECTORY try DESTINATION share/kembar COMPONENT tools)
+install(FILES sample/office.py sample/office-mapping.toml sample/make_sample.py sample/inventory.py
+  DESTINATION share/kembar/sample COMPONENT tools)
 install(FILES completion/kembarctl DESTINATION share/bash-completion/completions COMPONENT tools)
 # What programs read is not below share/doc, because small systems leave that folder out.
 install(FILES config/spse-mapping.toml notify/notify.toml DESTINATION share/kembar COMPONENT tools)

@@ -11,13 +11,14 @@ import re
 import shutil
 import types
 
-from cluster import main, say, wait_for
+from cluster import BIN, main, run, say, wait_for
 from documents_case import read
 from pg_case import DATABASE
 from proposal_case import READER, ProposalCase
 from proposal_schemas import Messages
 from roots import FRESH_REDMINE, MEDIAWIKI, REQUEST_TRACKER, TRYTON, application_root, redmine_root
 from servers import must
+from trial_case import QUICKSTART
 
 FILL = os.path.join(os.path.dirname(os.path.abspath(__file__)), "fill")
 # The root stays as it is. The uploads are /mnt there, and the scripts are in /media.
@@ -86,6 +87,14 @@ class ApplicationsTest(ProposalCase):
 
     def test_redmine(self):
         self.judge(self.fill_redmine("redmine.rb"), {"projects", "issues"})
+
+    def test_the_trial_on_redmine(self):
+        files = len(self.fill_redmine("redmine.rb"))
+        done = run(QUICKSTART, "--dir", self.path("trial"), "--dsn", self.server.dsn(DATABASE, user="pembaca"),
+                   "--uploads", self.uploads, "--example", "Pengadaan obat desa 15",
+                   env={"KEMBAR_BIN": os.path.abspath(BIN)})
+        self.assertEqual(done.code, 0, str(done))
+        self.assertRegex(done.out, rf"(?s) (\d{{3,}}) of \1 rows.* {files} of {files} files.* 120 of 120 packages")
 
     def test_redmine_with_one_project_and_one_person(self):
         self.judge(self.fill_redmine("small_redmine.rb 'Tender Kabupaten' 1"), {"issues"})

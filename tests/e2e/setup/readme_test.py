@@ -18,7 +18,7 @@ def read(*path):
 
 class Readme(ClusterTest):
     def test_commands(self):
-        start = printed(README, "deploy/*")
+        start = printed(README, "deploy/quickstart.sh")
         ask = "\n".join([printed(README, "export *"), printed(README, "* status"), printed(README, "* package list"),
                          printed(README, "* verify")])
         self.assertIn(printed(README, "tests/*"), read(SOURCE, ".ci", "run"))
@@ -38,6 +38,7 @@ class Readme(ClusterTest):
         wait_for("the quickstart to end or to stay",
                  lambda: quickstart.poll() is not None or "Ctrl-C" in read(self.path("terminal")), 300)
         self.assertIn("packages before 40, after 40, missing 0", read(self.path("terminal")))
+        self.assertIn("http://127.0.0.1:7482/?lang=en", read(self.path("terminal")))
 
         enter = ["nsenter", f"--target={quickstart.pid}", "--net"]
         enter += [] if root else ["--user", "--preserve-credentials"]

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash disable=SC2154,SC2034
-# The part of deploy/quickstart.sh for --data: it imports files, destroys tebo, and fails over.
+# The demo with --data: it imports files, destroys tebo, and fails over.
 
 # Guesses the format of a file from its name or its first characters.
 kind_of() {
@@ -31,7 +31,7 @@ load() {
 
 # Writes the packages of a site, with a checksum of each, to a file.
 take_inventory() {  # name
-  ctl --output json log read | python3 "$repository/deploy/sample/inventory.py" | LC_ALL=C sort >"$dir/work/$1.txt"
+  ctl --output json log read | python3 "$share/sample/inventory.py" | LC_ALL=C sort >"$dir/work/$1.txt"
 }
 count() { wc -l <"$1" | tr -d ' '; }
 
@@ -49,13 +49,12 @@ lose_imported_data() {
   tell "$before packages at tebo"
 
   step "Destroying site tebo: kill -9, data directory deleted"
-  stop tebo/kembard KILL
-  rm -rf "$dir/tebo/data"
+  destroy_tebo
   tell "its data is gone"
 
   step "Failing over to jambi"
   local answer=$dir/work/failover.json
-  ctl --output json failover --to jambi --without tebo --reason "quickstart: site tebo is lost" \
+  ctl --output json failover --to jambi --without tebo --reason "kembar-try: site tebo is lost" \
     >"$answer" 2>"$dir/work/failover.txt" || fail "failover: $(tail -n 1 "$dir/work/failover.txt")"
   tell "jambi is primary: epoch $(field epoch <"$answer"), lost: $(field lost <"$answer"), $(field seconds <"$answer") s"
 

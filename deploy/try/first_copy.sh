@@ -1,0 +1,68 @@
+# SPDX-License-Identifier: Apache-2.0
+# shellcheck shell=bash disable=SC2154,SC2034
+# Records the copy of a trial, until jambi has all that Kembar can capture.
+
+stall_seconds=600
+excluded=
+
+# Prints the alarms of `status` that have this id, each as one line of JSON.
+alarms_of() {  # pattern
+  grep -aoE "[{]\"id\":\"$1\",\"severity\":($json_text|[^\"}])*" <<<"$status" || true
+}
+
+sentences() { fields text | sed -E 's|^[a-z]+/[a-z]+: ||; s/ [(]since [^)]*[)]$//; s/\\(["\\])/\1/g; s/.*/\u&./'; }
+
+# Prints the tables that the agent cannot capture and that are not excluded yet, each with quotes and a comma.
+uncaptured_tables() {
+  local name
+  alarms_of tables-not-captured | sed 's/.*"subjects"://' | { grep -aoE "$json_text" || true; } | while read -r name; do
+    [[ $excluded == *"$name"* ]] || printf '%s, ' "$name"
+  done
+}
+
+# This is less than "Safe", because an office with a gap shall get its report too.
+is_recorded() {
+  is_level && [[ $status == *'"first_copies":[]'* && $status == *'"safe_until":"'* && $status != *'"outdated":true'* ]] &&
+    [[ -z $own_dsn || $status == *'"source":"postgres/epns"'* ]] &&
+    [[ -z $own_uploads || $status == *'"source":"documents/uploads"'* ]] &&
+    [ "$(fields '(missing|arriving)' <<<"$status" | total)" -eq 0 ]
+}
+
+recording_progress() { echo "jambi has $(size_text "$(bytes_in "$dir/jambi/data")")"; }
+
+# It waits for as long as jambi grows.
+await_first_copy() {
+  local megabytes last=0 deadline=$((SECONDS + stall_seconds))
+  until is_recorded || [ -n "$(uncaptured_tables)" ]; do
+    megabytes=$(($(bytes_in "$dir/jambi/data") / 1000000))
+    [ "$megabytes" -eq "$last" ] || last=$megabytes deadline=$((SECONDS + stall_seconds))
+    if [ "$SECONDS" -ge "$deadline" ]; then
+      ctl status | tell_all || true
+      fail "the first copy stands still (hint: see $dir/tebo/agent.log)"
+    fi
+    sleep 0.5
+  done
+  echo "$status" >"$dir/work/status.json"
+}
+
+record_copy() {
+  step "Recording the copy, until jambi has all of it"
+  local begin=$SECONDS
+  while true; do
+    start_agent "$excluded"
+    with_progress recording_progress await_first_copy
+    status=$(<"$dir/work/status.json")
+    [ -n "$(uncaptured_tables)" ] || break
+    # With such a table, the first copy never ends.
+    tell "some tables cannot be captured; the trial goes on without them"
+    note gaps "$(alarms_of tables-not-captured | sentences)"
+    excluded+=$(uncaptured_tables)
+    stop tebo/agent TERM
+  done
+  [ -z "$excluded" ] || note needs "Mend the tables that are not captured, or name them in the agent's key exclude."
+  first_copy_seconds=$((SECONDS - begin))
+  ctl status | sed -n 1p | tell_all || true
+  alarms=$(alarms_of '[a-z-]+' | sentences)
+  [ -z "$alarms" ] || note gaps "$alarms"
+  stored_bytes=$(bytes_in "$dir/jambi/data")
+}
