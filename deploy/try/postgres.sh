@@ -4,11 +4,11 @@
 
 declare -A postgres_port
 
-# Prints the version and the folder of each installed server: the one on the PATH, and then from old to new.
+# Prints the version and the folder of each installed server: those on the PATH, and then from old to new.
 installed_servers() {
   local initdb folder
   {
-    command -v initdb || true
+    type -ap initdb || true
     printf '%s\n' /usr/lib/postgresql/*/bin/initdb /usr/pgsql-*/bin/initdb | sort -V
   } | while read -r initdb; do
     folder=$(dirname "$(readlink -m "$initdb")")

@@ -90,7 +90,11 @@ class Trial(TrialCase):
             self.open_database(programs=programs)
             if version == "18.6":
                 self.assert_one_line_error(self.trial(*self.both), "postgresql-18")
-            self.assert_report(self.trial(*self.both, PATH=f"{os.environ['PATH']}:{programs}"), "36 of 36 rows")
+            os.mkdir(self.path(version))  # the folder of the programs also has an old openssl
+            os.symlink(programs + "/initdb", self.path(version + "/initdb"))
+            done = self.trial(*self.both, PATH=f"{self.path(version)}:{os.environ['PATH']}")
+            self.assert_report(done, "36 of 36 rows")
+            self.assertIn(f"a PostgreSQL {self.server.major()} of its own", done.out)
 
     def assert_private(self):
         self.assertEqual(os.stat(self.dir).st_mode & 0o777, 0o700)
