@@ -53,7 +53,7 @@ record_copy() {
     with_progress recording_progress await_first_copy
     status=$(<"$dir/work/status.json")
     [ -n "$(uncaptured_tables)" ] || break
-    # With such a table, the first copy never ends.
+    # With such a table, the log gets no safe moment.
     tell "some tables cannot be captured; the trial goes on without them"
     note gaps "$(alarms_of tables-not-captured | sentences)"
     excluded+=$(uncaptured_tables)

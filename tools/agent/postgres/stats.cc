@@ -29,6 +29,11 @@ bool WaitsForCopy(const SourceStats& s, const PostgresConfig& config, int64_t no
          AgeSeconds(s.caught_up_us, now_us) >= static_cast<double>(config.lag_warn_s);
 }
 
+// A capture may lack a moment after its first copy, too, because a table cannot be captured.
+bool MakesFirstCopy(const SourceStats& s) {
+  return s.caught_up_us == 0 && (s.earlier_us == 0 || s.state == "copying");
+}
+
 std::vector<Alarm> PostgresAlarms(const SourceStats& s, const PostgresConfig& config,
                                   int64_t now_us) {
   std::vector<Alarm> alarms;
@@ -42,7 +47,7 @@ std::vector<Alarm> PostgresAlarms(const SourceStats& s, const PostgresConfig& co
     const int64_t since_us =
         s.failing_since_us != 0 ? s.failing_since_us : std::max(s.progress_us, s.started_us);
     const bool stuck = !copies && AgeSeconds(since_us, now_us) >= critical_lag;
-    if (s.earlier_us == 0 || s.state == "copying") {
+    if (MakesFirstCopy(s)) {
       add(stuck ? Condition::kNotCopied : Condition::kFirstCopy);
     } else {
       add(stuck ? Condition::kCaptureFarBehind : Condition::kCaptureBehind,
@@ -140,8 +145,8 @@ Report ReportOf(const SourceStats& s, const PostgresConfig& config, int64_t now_
                 .slack_s = std::max(config.schema_check_every_s,
                                     s.has_large_objects ? config.large_objects_every_s : 0),
                 .work = s.counts.transactions - s.counts.canaries + s.reconciliations,
-                .copied = s.copy_steps,
-                .to_copy = s.rows_estimate};
+                .copied = MakesFirstCopy(s) ? s.copy_steps : 0,
+                .to_copy = MakesFirstCopy(s) ? s.rows_estimate : 0};
   report.departed_us = s.copied_us;
   // Progress is reported only as long as the canary reaches the log, too.
   if (s.canary_on && s.canary_us != 0) {
