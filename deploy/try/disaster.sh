@@ -19,7 +19,6 @@ TEXT
 name = "epns"
 dsn = "$(dsn tebo epns kembar)"
 set_replica_identity = true
-large_objects_every_s = 60  # the safe moment is never newer than their last reading
 exclude = [${1:-}]
 mapping = "$mapping"
 TEXT

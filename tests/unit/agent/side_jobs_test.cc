@@ -38,8 +38,24 @@ TEST_F(SideJobsTest, TheyRunInTheirOrderAndAWishKeepsThePeriod) {
   jobs_.Want(kSnapshot);
   EXPECT_EQ(Round({1'000}), (Jobs{kSnapshot, kSchema}));
   EXPECT_EQ(Round({1'999}), Jobs());
-  EXPECT_EQ(Round({60'000}),
-            (Jobs{kPoll, kCanary, kIncidents, kSequences, kPublish, kOffice, kSchema, kDump}));
+  EXPECT_EQ(Round({60'000}), (Jobs{kPoll, kCanary, kIncidents, kSequences, kPublish, kOffice,
+                                   kSchema, kDump, kLargeObjects}));
+}
+
+TEST_F(SideJobsTest, ThePeriodOfLargeObjectsBeginsShort) {
+  int64_t now_ms = 0;
+  for (const int64_t period_s : {5, 10, 20, 40, 80, 160, 320, 640, 1'280, 2'560, 3'600, 3'600}) {
+    Round({now_ms});
+    now_ms += period_s * 1'000;
+    EXPECT_FALSE(jobs_.IsDue(kLargeObjects, {now_ms - 1}));
+    EXPECT_TRUE(jobs_.IsDue(kLargeObjects, {now_ms}));
+  }
+}
+
+TEST_F(SideJobsTest, ASlowReadingIsNotRepeatedSoon) {
+  jobs_.NoteEnded(kLargeObjects, {}, 0, 10'000);
+  EXPECT_FALSE(jobs_.IsDue(kLargeObjects, {209'999}));
+  EXPECT_TRUE(jobs_.IsDue(kLargeObjects, {210'000}));
 }
 
 TEST_F(SideJobsTest, TheSituationHoldsSomeBack) {

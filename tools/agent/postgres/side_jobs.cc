@@ -11,6 +11,8 @@ constexpr int64_t kToldAfterMs = 5'000;
 constexpr int64_t kSequencesToldAfterMs = 300'000;  // a migration may lock one for minutes
 // Constant DDL must not keep the server busy with dumps and copies. After so many, they are spaced.
 constexpr int64_t kUnspacedRuns = 10, kSpaceMaxMs = 10'000;
+// An early period is at least so many times as long as the run before it.
+constexpr int64_t kEarlyFirstMs = 5'000, kEarlyRestFactor = 20;
 constexpr std::array kReadings = {SideJob::kSequences, SideJob::kOffice, SideJob::kSchema,
                                   SideJob::kDump, SideJob::kLargeObjects};
 
@@ -36,6 +38,9 @@ SideJobs::SideJobs(const PostgresConfig& config, int64_t now_ms) {
   Of(kCanary).every_ms = config.canary_every_s * 1'000;
   Of(kSequences).every_ms = config.sequences_every_s * 1'000;
   Of(kLargeObjects).every_ms = config.large_objects_every_s * 1'000;
+  // A reading counts for the log only if it is later than the first scan of each directory
+  // (CaptureReport::departed_us). Another agent may make that scan, so its end is not known here.
+  Of(kLargeObjects).early_ms = kEarlyFirstMs;
   Of(kDump).space_ms = Of(kSnapshot).space_ms =
       std::min(config.schema_check_every_s > 0 ? config.schema_check_every_s * 500 : kSpaceMaxMs,
                kSpaceMaxMs);
@@ -63,7 +68,12 @@ void SideJobs::NoteEnded(SideJob job, const Status& result, int64_t began_ms, in
   one.failure = result;
   one.wanted = !result.ok();
   if (result.ok()) {
-    if (began_ms >= one.due_ms) one.due_ms = now_ms + one.every_ms;
+    if (began_ms >= one.due_ms) {
+      const int64_t period_ms =
+          std::min(one.every_ms, std::max(one.early_ms, kEarlyRestFactor * (now_ms - began_ms)));
+      one.due_ms = now_ms + period_ms;
+      one.early_ms = 2 * period_ms;
+    }
     one.pause_ms = 0;
     return;
   }

@@ -69,7 +69,8 @@ class SideJobs {
 
  private:
   struct Schedule {
-    int64_t every_ms = 0;  // 0: only when it is wanted
+    int64_t every_ms = 0;          // 0: only when it is wanted
+    int64_t early_ms = INT64_MAX;  // a shorter period at first, which doubles up to `every_ms`
     int64_t due_ms = 0, not_before_ms = 0;
     int64_t space_ms = 0,
             spaced_ms = INT64_MIN;  // its least mean distance, and its next turn by that
