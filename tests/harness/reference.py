@@ -80,6 +80,7 @@ def commands_page():
     found = [one for name in ("kembarctl", "kembard", "kembar-agent", "kembar-notify")
              for one in helps(name, program(name))]
     found += helps("kembar-certificates", os.path.join(SOURCE, "deploy", "certificates.sh"))
+    found += helps("kembar-try", os.path.join(SOURCE, "deploy", "try.sh"))
     # All commands have this option, and the page says so once.
     return with_opening("commands.md", [
         f"## {command}\n```text\n" + re.sub(r"\n\nOptions:(?=\n\n|$)", "", re.sub(r"\n  -h, ?--help .*", "", text)) +
