@@ -11,6 +11,7 @@
 #include "replicator/base/decimal.h"
 #include "replicator/base/escape.h"
 #include "replicator/base/utf8.h"
+#include "replicator/schema/accounts.h"
 #include "replicator/schema/items.h"
 #include "replicator/schema/other_data.h"
 #include "replicator/schema/percent.h"
@@ -115,7 +116,8 @@ Result<std::vector<v1::Package>> ListMatching(Context* context, const PackageFil
   v1::ListPackagesRequest search;
   search.set_with_arriving(true);
   search.set_find(find);
-  search.set_with_deleted(find || std::ranges::count(filter.states, "deleted") > 0 ||
+  search.set_with_deleted(find || !filter.packages.empty() ||
+                          std::ranges::count(filter.states, "deleted") > 0 ||
                           std::ranges::count(filter.states, "regrouped") > 0);
   search.set_text(ReadableText(filter.text.empty() ? filter.unit : filter.text));
   search.mutable_names()->Add(filter.packages.begin(), filter.packages.end());
@@ -157,6 +159,17 @@ Result<std::set<std::string>> FindInside(Context* context, const std::string& te
     return tables.empty() || tables.contains(table);
   };
   const auto rows_of = [](const char* table) { return kRowPrefix + std::string(table) + "/"; };
+  // A node before 0.5.0 does not search the codes of tenders itself.
+  for (const std::string& table : PageSettings().tenders) {
+    if (!has(table.c_str()) || text.find(' ') != std::string::npos) continue;
+    const std::string item = rows_of(table.c_str()) + text;
+    const auto take = [&](const v1::ItemVersion& row) {
+      if (row.item() == item) found.insert(row.package());
+      return true;
+    };
+    RETURN_IF_ERROR(
+        client::ListItems(node.get(), client::ItemsRequest(log, as_of, "", item), take));
+  }
   const auto list = [&](const std::string& prefix, auto take) {
     const auto each = [&](const v1::ItemVersion& item) {
       if (take(item)) found.insert(item.package());
