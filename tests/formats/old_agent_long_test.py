@@ -7,7 +7,8 @@ import time
 
 from cluster import main, wait_for
 from documents_case import DocumentsCase
-from releases import programs_of, using
+from home_case import HomeCase
+from releases import COMMITS, programs_of, using
 
 
 class OldAgentTest(DocumentsCase):
@@ -38,6 +39,18 @@ class OldAgentTest(DocumentsCase):
         self.assertLess(self.wait_safe(cluster), time.time() - 300)
         with using(old):
             wait_for("the old check to be content", lambda: cluster.try_ctl("check").code == 0)
+
+
+class OldAgentAtTheGate(HomeCase):
+    def start_agents(self):
+        with using(programs_of(COMMITS["0.4.0"])):
+            super().start_agents()
+
+    def test_a_bid_of_the_meantime_comes_too(self):
+        self.interrupt(self.jambi)
+        self.bid(self.tebo, 2, 101)
+        self.assertEqual(self.take_over(self.jambi).json()["losses"], [])
+        self.assertEqual(self.new_bids(self.jambi), ([101], [101]))
 
 
 if __name__ == "__main__":

@@ -254,8 +254,21 @@ class From030(OldOffice):
         self.assert_all_goes_on()
 
 
-class From040(From030):
-    VERSION = "0.4.0"
+class From040(OldOffice):
+    VERSION, WARM_ROLE = "0.4.0", From030.WARM_ROLE
+
+    def test_an_upgrade_and_a_takeover(self):
+        self.set_up_office().add_receivers("tebo", "jambi")
+        self.use_the_office("catatan/1", "catatan/2")
+        for server in (self.jambi, self.tebo):
+            self.upgrade(server)
+            self.assert_safe_with_the_same_answers(server)
+        self.tebo.shell(printed(PAGE, "kembarctl protect") + " --yes")
+        self.assert_all_goes_on()
+        had = row_sums(self.tebo, self.application.psql, DATABASE), file_sums(self.tebo, UPLOADS)
+        self.tebo.power_off()
+        done = self.ask(self.jambi, "--yes takeover --to jambi --without tebo")
+        self.assertEqual((row_sums(self.jambi, "psql", done["database"]), file_sums(self.jambi, done["dir"])), had)
 
 
 class From020(OldOffice):
