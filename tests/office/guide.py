@@ -100,12 +100,13 @@ class Reader:
                 wait_for(f"`{line}` to succeed", lambda: self._succeeds(site, line), 60)
 
     def _succeeds(self, site, line):
-        """False: it has failed in the one way for which the guide says to type it again."""
+        """False: it has failed in a way for which the guide says to type it again."""
         terminal = self._type(site, line)
         try:
             self._finish(terminal, site, line)
         except AssertionError:
-            if not re.search(r"not\s+captured\s+completely|belum\s+terekam\s+lengkap", terminal.shown):
+            if not re.search(r"not\s+(captured\s+completely|finished)|belum\s+(terekam\s+lengkap|selesai)",
+                             terminal.shown):
                 raise
         return (site, line) in self.shown
 
