@@ -24,7 +24,8 @@ CALLED_FOR = {
     "cut line": alarms("stalled no-primary", APART),
     "frozen node": alarms(SILENT, APART),
     "killed node": alarms(SILENT, APART),
-    "stopped agent": alarms(may="capture-behind packages-incomplete"),
+    "frozen agent": alarms(may="capture-behind packages-incomplete"),
+    "killed agent": alarms(may="capture-behind packages-incomplete"),
     "stopped database": alarms(may="capture-fails"),
     "warm copy": alarms(may="sink-fails standby-behind standby-filling standby-incomplete standby-silent"),
     "wrong clock": alarms("clocks-far-apart", "clocks-apart source-stale source-silent standby-silent"),
@@ -43,9 +44,11 @@ CALLED_FOR = {
     "takeover": alarms(may=APART + "first-copy primary-changed writer-stopped writer-replaced sink-stopped quarantine"),
     "earlier chapter": alarms(may=INCIDENT + " history-gap upload-damaged"),
 }
+# The lasting alarm of the first ends with the second, as its advice in docs/reference/alarms.md says.
+ENDED_BY = {"lost slot": "killed agent"}
 # Commits that wait for both sites may stand still during these.
-HOLD_COMMITS = {"thin line", "cut line", "frozen node", "killed node", "stopped agent", "stopped database", "full disk",
-                "full quota"}
+HOLD_COMMITS = {"thin line", "cut line", "frozen node", "killed node", "frozen agent", "killed agent",
+                "stopped database", "full disk", "full quota"}
 
 
 def tells_of(cause, status):

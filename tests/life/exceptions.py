@@ -232,8 +232,9 @@ def late_deletion(diary, seen, fault):
 @exception("A write that keeps the size and the time of a file looks like damage, unless the agent has seen it.",
            "alarm-without-cause")
 def unseen_write(diary, seen, fault):
+    # After a takeover, SPSE starts with the agent.
     blind = [(seen.moment_by(cause.act.begun), seen.heard_after(cause.act.accepted)) for cause in diary.causes
-             if cause.kind in ("stopped agent", "earlier chapter")]  # after a takeover, SPSE starts with the agent
+             if cause.kind in ("frozen agent", "killed agent", "earlier chapter")]
     unseen = {cause.about for cause in diary.causes if cause.kind == "write with the old time"
               and any(since < cause.act.accepted and cause.act.begun < until for since, until in blind)}
     paths = ({one.path for one in history.since(0) if one} for history in diary.documents.values())

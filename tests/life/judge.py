@@ -5,10 +5,11 @@ Each rule yields all that differs from the ideal. Only the table in exceptions.p
 """
 import collections
 import math
+import re
 
-from alarms import CALLED_FOR, ENDS_WITHIN_S, HOLD_COMMITS, tells_of
+from alarms import CALLED_FOR, ENDED_BY, ENDS_WITHIN_S, HOLD_COMMITS, INCIDENT, tells_of
 from diary import CONTENT, DOCUMENTS, PATH, ROW_NAME, cells_of, digest_of, marks_in
-from exceptions import excuse_for
+from exceptions import excuse_for, key_in
 from judge_repairs import repairs
 from outcome import Fault, seconds_of
 
@@ -142,7 +143,8 @@ def named_files(diary, seen):
 
 
 def named_columns(diary, seen):
-    """Only what a migration has made, converted or dropped since the moment can be unknown."""
+    """Only what a migration has made, converted or dropped since the moment can be unknown. In a table without a key,
+    a conversion also changes what its rows are known by."""
     forms = collections.defaultdict(set)  # each name with the tables and columns that have had it
     for commit in diary.commits_since(seen.moment):
         for table, state in commit.tables.items():
@@ -151,7 +153,7 @@ def named_columns(diary, seen):
                 forms[f"public.{state.name}.{column.name}"].add((table, column.identity))
     for name in seen.unknown:
         if not any(diary.has_changed(seen.moment, table, lambda state: tuple(
-                one[1:] for one in state.columns if one.identity == column) if column else state.lines)
+                one[1:] for one in state.columns if one.identity == column) if column else (state.lines, key_in(state)))
                 for table, column in forms[name]):
             yield Fault("needlessly-unknown", name, *next(iter(forms[name]), ())[:1], value=forms[name])
 
@@ -192,6 +194,23 @@ def false_moments(diary, seen):
                     yield Fault("moment-passes-row", f"{text} row {name} of {table}", table, name)
 
 
+def was_told(seen, cause):
+    return any(words.heard > cause.act.begun and tells_of(cause, words.status) for words in seen.words)
+
+
+def was_ended(diary, seen, cause):
+    """Whether its lasting alarm has come, and what ends that alarm was done after the trouble."""
+    return was_told(seen, cause) and any(one.kind == ENDED_BY.get(cause.kind) and one.act.begun > cause.act.begun
+                                         for one in diary.causes)
+
+
+def waits_for_incident(alarm, status):
+    """Whether it names an open incident as its reason. That incident's own alarm needs a cause, too."""
+    named = re.search(r"(incident \d+) is open", alarm["text"])
+    return named and any(one["id"] in INCIDENT.split() and re.search(rf"{named[1]}\b", one["text"])
+                         for one in status["alarms"])
+
+
 def wrong_status(diary, seen, words):
     status, at_rest, allowed = words.status, words.when == "at rest", set()
     if not status:
@@ -202,7 +221,10 @@ def wrong_status(diary, seen, words):
         allowed |= lasting | (must | may if goes_on else set())
         if goes_on and cause.kind in HOLD_COMMITS and words.heard > diary.waiting_since + STANDSTILL_S:
             allowed.add("commits-wait")
-        if at_rest and cause.due and must & lasting and not tells_of(cause, status):
+        if cause.kind == "release" and all(waits_for_incident(one, status) for one in status["alarms"]
+                                           if one["id"] in may):
+            allowed |= may
+        if at_rest and cause.due and must & lasting and not (tells_of(cause, status) or was_ended(diary, seen, cause)):
             yield Fault("alarm-missing", f"at rest, after: {cause.kind} {cause.about}", value=cause)
     age = words.asked - (seconds_of(status["safe_until"]) if status["safe_until"] else 0)
     if not at_rest and age + words.heard - words.asked > STALE_S:
@@ -242,8 +264,7 @@ def true_words(diary, seen):
                     and not seen.log.lacked_files(one["package"], words.held, words.held)):
                 yield Fault("incomplete-is-false", one["package"], package=one["package"])
     for cause in diary.causes:
-        if cause.due and not CALLED_FOR[cause.kind].lasting and not any(
-                words.heard > cause.act.begun and tells_of(cause, words.status) for words in seen.words):
+        if cause.due and not CALLED_FOR[cause.kind].lasting and not was_told(seen, cause):
             yield Fault("alarm-missing", f"during: {cause.kind} {cause.about}", value=cause)
 
 

@@ -130,6 +130,26 @@ class JudgeTest(unittest.TestCase):
         self.hear("at work", False)
         self.expect("alarm-missing")
 
+    def test_only_a_restart_ends_the_alarm_of_a_lost_slot(self):
+        self.diary.causes += [Cause("lost slot", Act(11, 12), due=True), Cause("killed agent", Act(13, 14))]
+        self.hear("at work", False, ["history-gap"])
+        told = self.seen.words
+        self.hear("at rest", True)
+        self.expect("alarm-missing")
+        self.seen.words[:0] = told
+        self.expect()
+        self.diary.causes[-1].kind = "frozen agent"
+        self.expect("alarm-missing")
+
+    def test_a_release_waits_only_for_an_open_incident(self):
+        self.diary.causes += [Cause("release", Act(11, 12)), Cause("many rows deleted", Act(13, 14))]
+        self.hear("at rest", False, ["release-pending", "rows-lost"])
+        release, incident = self.seen.words[0].status["alarms"]
+        release["text"], incident["text"] = "incident 24 is open", "incident 247: rows were deleted"
+        self.expect("alarm-without-cause")
+        release["text"] = "incident 247 is open"
+        self.expect()
+
     def test_peace(self):
         self.diary.waits, self.diary.errors, self.seen.ended = [(6, "UPDATE")], ["deadlock"], ["a crash"]
         self.expect("statement-held-up", "statement-fails", "program-ends")

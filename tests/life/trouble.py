@@ -43,7 +43,7 @@ class Trouble:
         cause.due = due
 
     def _stopping(self, daemon, how):
-        kind = {self.world.agent: "stopped agent", self.world.warm: "warm copy"}.get(daemon, f"{how} node")
+        kind = {self.world.agent: f"{how} agent", self.world.warm: "warm copy"}.get(daemon, f"{how} node")
         return self.cause(kind, daemon.name)
 
     @contextlib.asynccontextmanager
@@ -232,7 +232,7 @@ class Trouble:
         async with self.program("agent") as agent, self.alone("postgres"), self.spse.closed():
             agent.stop()
             self._killed.add(agent)
-            with self.cause("reset"), self.cause("stopped agent"):
+            with self.cause("reset"), self.cause("killed agent"):
                 await asyncio.to_thread(self.world.reload_office)
                 with Connection(self.spse.dsn) as connection:
                     await self.spse.note_storage(connection)
