@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "replicator/base/digest.h"
+#include "tools/postgres/storage_text.h"
 
 namespace kembar::postgres {
 namespace {
@@ -79,10 +80,11 @@ Status ReadTables(Connection* connection, ListedTables* tables) {
     table.info.has_rows = row[3] == "r";
     table.info.unlogged = row[4] == "u";
     table.info.replica_identity = Text(row[5])[0];
-    table.info.shape.storage = Text(row[0]) + "/" + Text(row[6]) + "/";
     table.parent = Text(row[7]);
-    table.info.shape.identity = {
-        .database = Text(row[8]), .table = table.info.oid, .published = Text(row[9])};
+    table.info.shape.identity = {.database = Text(row[8]),
+                                 .table = table.info.oid,
+                                 .file = Number<uint32_t>(row[6]),
+                                 .published = Text(row[9])};
   }
   ASSIGN_OR_RETURN(
       const Rows heirs,
@@ -117,7 +119,6 @@ Status ReadColumns(Connection* connection, ListedTables* tables) {
     if (!tables->contains(Text(row[0]))) continue;
     ListedTable& table = tables->at(Text(row[0]));
     table.info.shape.columns.push_back({Text(row[1]), Text(row[2]), row[3] == "t"});
-    table.info.shape.storage += Text(row[4]) + ",";
     if (row[5] == "t") table.own_types = true;
     if (row[6] == "t") table.points_to_names = true;
     if (row[5] == "t" || row[6] == "t")
@@ -197,6 +198,7 @@ Result<std::vector<TableInfo>> ListTables(Connection* connection) {
       ASSIGN_OR_RETURN(objects, Fingerprint(connection, {kNamedObjects}));
     }
     capture::TableShape& shape = tables.emplace_back(table.info).shape;
+    shape.storage = StorageText(shape.identity);
     if (table.own_types) shape.storage += types;
     if (table.points_to_names) shape.storage += objects;
     for (const size_t column : table.labelled) {

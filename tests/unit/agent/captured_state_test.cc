@@ -4,6 +4,8 @@
 
 #include <gtest/gtest.h>
 
+#include "tools/postgres/storage_text.h"
+
 namespace kembar::agent {
 namespace {
 
@@ -17,6 +19,15 @@ TEST(CapturedState, APendingTableIsRecordedOnceWithoutItsStorage) {
   EXPECT_FALSE(state.MarkPending(table));
   EXPECT_TRUE(state.pending.contains(table.name));
   EXPECT_EQ(state.tables.at(table.name).storage, "");
+}
+
+TEST(StorageText, ChangesWithTheFileOfTheIdentity) {
+  capture::TableIdentity identity{.table = 7, .file = 8};
+  EXPECT_EQ(postgres::StorageText(identity), "7/8/");
+  identity.columns = {{.number = 1}, {.number = 3}};
+  EXPECT_EQ(postgres::StorageText(identity), "7/8/1,3,");
+  identity.file = 9;
+  EXPECT_EQ(postgres::StorageText(identity), "7/9/1,3,");
 }
 
 TEST(WideRows, KeepsTheNewestWithinItsBytes) {
