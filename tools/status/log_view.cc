@@ -199,18 +199,32 @@ void LeadToFullSite(const std::string& log, AlarmRow* row) {
   alarm.command = "kembarctl space --at " + ShellWord(site) + " --log " + ShellWord(log);
 }
 
+uint64_t EpochNumberAtNode(const NodeView& node, const std::string& name) {
+  const v1::LogStatus* const log = node.Log(name);
+  return log == nullptr ? 0 : EpochNumber(log->epoch());
+}
+
 // Adds the alarms and the notes of the nodes. Ignores nodes that were removed from the log.
+// A node reads the alarms of a source from its log. They are outdated if another node knows a
+// later primary.
 void AddNodeAlarms(const std::vector<NodeView>& nodes, LogView* view) {
+  uint64_t newest = 0;
+  for (const NodeView& node : nodes) newest = std::max(newest, EpochNumberAtNode(node, view->log));
   for (size_t i = 0; i < nodes.size(); ++i) {
     if (view->nodes[i].role == NodeRole::kRemoved) continue;
+    const bool current = EpochNumberAtNode(nodes[i], view->log) == newest;
+    const auto holds = [current](const v1::Alarm& one) { return current || one.source().empty(); };
     std::vector<Alarm> before;  // a node names the cause first
     for (const v1::Alarm& alarm : nodes[i].status.alarms()) {
+      if (!holds(alarm)) continue;
       std::optional<Alarm> known = alarm.log() == view->log ? FromProto(alarm) : std::nullopt;
       const bool told = known && IsOnlyForPrograms(*known, before);
       AddSaid(alarm, told ? &view->for_programs : &view->alarms, view);
       if (known) before.push_back(*std::move(known));
     }
-    for (const v1::Alarm& note : nodes[i].status.notes()) AddSaid(note, &view->notes, view);
+    for (const v1::Alarm& note : nodes[i].status.notes()) {
+      if (holds(note)) AddSaid(note, &view->notes, view);
+    }
   }
   // The mirror with the most records should take over, and an older node names no command.
   const NodeRow* const heir = BestMirror(*view);

@@ -5,6 +5,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
+
 #include "proto/wire/convert.h"
 #include "replicator/health/full_site.h"
 #include "tests/unit/tools/node_views.h"
@@ -45,6 +47,25 @@ TEST(LogView, JsonHasWhatInterfacesPromise) {
   }
   EXPECT_EQ(json["nodes"][0]["lag_records"], 0);
   EXPECT_EQ(json["nodes"][0]["lag_seconds"], 0.0);
+}
+
+TEST(LogView, IgnoresReportsInALogFromBeforeTheTakeover) {
+  std::vector<client::NodeView> nodes = Both();
+  LogOf(&nodes[0])->set_epoch(3 * kFirstEpoch);  // the primary has only restarted since
+  RaiseAt(
+      &nodes[0],
+      {.condition = Condition::kStandbyFilling, .log = "lpse", .source = "standby/a/documents"});
+  RaiseAt(&nodes[0], {.condition = Condition::kNotifySilent});
+  const auto shows = [&nodes](const std::string& id) {
+    const LogView view = MakeLogView(nodes, "lpse");
+    return std::ranges::count(view.alarms, id, &AlarmRow::id) > 0;
+  };
+  EXPECT_TRUE(shows("standby-filling"));
+  LogOf(&nodes[0])->set_epoch(2 * kFirstEpoch);
+  EXPECT_FALSE(shows("standby-filling"));
+  EXPECT_TRUE(shows("notify-silent"));
+  nodes[1] = Silent("tebo");
+  EXPECT_TRUE(shows("standby-filling"));
 }
 
 TEST(LogView, ASilentMirrorIsShownAsThePrimaryKnowsIt) {
