@@ -415,6 +415,8 @@ class Takeover(TakeoverCase):
         told = self.take_over(self.jambi, *(["--without", "tebo"] if lost else [])).err
         self.assertIn("50 rows of public.paket that the database had lost", " ".join(told.split()))
         self.assertEqual(self.jambi.server.sql(DATABASE, "SELECT count(*) FROM paket"), "51")
+        # SPSE works on a restored row before the agent has a slot.
+        self.jambi.server.sql(DATABASE, "UPDATE paket SET id = 7000 WHERE id = 47")
         self.start_agent_of(self.jambi)
         wait_for("the incident to end", lambda: not self.open_kinds(), 60)
 
