@@ -90,8 +90,8 @@ class LetGo(VanishedCase, ProxiedTest):
                 ask(session, "BEGIN; LOCK tawaran")
             finally:
                 self.agent.resume()
-            wait_for("the audit to let go", lambda: self.sql(
-                "SELECT 1 FROM pg_stat_activity WHERE query LIKE 'ROLLBACK TO SAVEPOINT locks;%'"), 60)
+            wait_for("the audit to let go", lambda: self.server.admin.sql(
+                DATABASE, "SELECT 1 FROM pg_stat_activity WHERE query LIKE 'ROLLBACK TO SAVEPOINT locks;%'"), 60)
             ask(session, "LOCK paket; COMMIT")
             self.assertEqual(audit.result().code, 0, str(audit.result()))
 
