@@ -83,8 +83,10 @@ Status VanishedBook::Load(bool accepted) {
     takeovers.Take(one.item, one.payload, one.time_us, one.source);
     return Status();
   };
-  RETURN_IF_ERROR(log_.List(
-      {.package = kNoPackage, .item_prefix = kTakeoverItems, .in_log_order = true}, take));
+  const Status listed =
+      log_.List({.package = kNoPackage, .item_prefix = kTakeoverItems, .in_log_order = true}, take);
+  if (listed.code() == Code::kCorrupt) return LoadUnseen();  // the rows then stay kept
+  RETURN_IF_ERROR(listed);
   for (const Incident& incident : RestoredByTakeover(keeping_, takeovers)) {
     IncidentRecords records(context_->config, source_);
     RETURN_IF_ERROR(records.Read(log_.log(), source_));
