@@ -8,7 +8,7 @@ import textwrap
 LIST = pathlib.Path(__file__).resolve().parent.parent / "tests" / "interfaces.txt"
 
 
-def shape(types, path):
+def shape(types: dict[str, set[str]], path: str) -> str:
     """The value at `path` in a short form, such as `{name: text, sites: [text]}`."""
     stem = path.removesuffix(".")
     keys = sorted(match[1] for other in types if (match := re.fullmatch(re.escape(stem) + r"\.([^.\[]+)", other)))
@@ -23,8 +23,8 @@ def shape(types, path):
     return " or ".join(forms) or "null"
 
 
-def main():
-    answers = {}
+def main() -> None:
+    answers: dict[str, dict[str, set[str]]] = {}
     for command, path, kind in re.findall(r"(?m)^json (.*?) (\..*): (\w+)$", LIST.read_text(encoding="utf-8")):
         answers.setdefault(command, {}).setdefault(path, set()).add(kind)
     for command, types in sorted(answers.items()):

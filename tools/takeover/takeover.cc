@@ -576,10 +576,11 @@ Result<TakenOver> TakeOverOffice(const client::LogHandle& handle, const Takeover
             : Msg("SPSE has worked at the other site meanwhile. The takeover begins again, and "
                   "brings that too."));
   }
-  return Status(Code::kCancelled,
-                Msg("the takeover is not finished, but {} is the primary site now",
-                    {SiteName(MakeLogView(handle.cluster()->nodes(), handle.log()).primary)}),
-                Msg("see kembarctl status, and then type the same command again"));
+  const LogView view = MakeLogView(setting.handle.cluster()->nodes(), setting.handle.log());
+  return Status(
+      Code::kCancelled,
+      Msg("the takeover is not finished, but {} is the primary site now", {SiteName(view.primary)}),
+      Msg("see kembarctl status, and then type the same command again"));
 }
 
 }  // namespace kembar::admin

@@ -22,7 +22,8 @@ class WatchTest(ProposalCase):
         self.capture(mapping)
         needs = self.application.needs
         self.assertEqual(self.files_of("tiket/2"), needs["tiket/2"])
-        self.assertEqual([one["package"] for one in self.cluster.ctl_json("package", "find", "2026000005")], ["tiket/5"])
+        self.assertEqual([one["package"] for one in self.cluster.ctl_json("package", "find", "2026000005")],
+                         ["tiket/5"])
 
         self.write("kontrak/tiga.pdf", b"kontrak")
         self.server.sql(DATABASE, "ALTER TABLE tiket ADD surat text;"
