@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/target/uploads_mark.h"
 
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <sstream>
@@ -19,6 +20,12 @@ Status MarkUploads(const std::string& dir, const std::string& log) {
   ASSIGN_OR_RETURN(const documents::Tree tree, documents::Tree::Open(dir));
   if (LogOfUploads(tree) == log || ::faccessat(tree.root(), ".", W_OK, 0) != 0) return {};
   const std::string line = std::to_string(tree.id().second) + " " + log + "\n";
+  // A job of the application, such as `chmod -R`, would fail at a file of root. But on some shares,
+  // root cannot give a file away.
+  struct stat folder {};
+  if (::fstat(tree.root(), &folder) != 0) return SystemError(Msg::Plain(dir));
+  const SystemUser owner{folder.st_uid, folder.st_gid};
+  if (WriteFile(PathOfUploadsMark(tree), line, {.mode = 0644, .owner = owner}).ok()) return {};
   return WriteFile(PathOfUploadsMark(tree), line, {.mode = 0644}).Prepend(Msg::Plain(dir));
 }
 
