@@ -21,6 +21,14 @@ class GuardsTest(NewServerCase):
     def init(self, words):
         return run(program("kembarctl"), *words, *self.new.own)
 
+    def record_at_the_hub(self):
+        self.open_office()
+        self.record_uploads()
+        self.lose_node()
+        self.assertEqual(self.hub.ctl("failover", "--to", "hub", "--without", "tebo").code, 0)
+        self.path("uploads/second.pdf", "adendum")
+        wait_for("the agent at the hub", lambda: "second.pdf" in self.hub.ctl("log", "read").out, 60, poll_s=0.5)
+
     def fill_new_server(self):
         join_new_server(self.hub, self.new)
         wait_for("the new server to count", lambda: not self.hub.status("tebo")["left_out"], poll_s=0.5)
@@ -91,12 +99,7 @@ class GuardsTest(NewServerCase):
         self.assertIn("first.pdf", os.listdir(self.path("restored")))
 
     def test_an_agent_that_has_reported_since_is_not_skipped(self):
-        self.open_office()
-        self.record_uploads()
-        self.lose_node()
-        self.assertEqual(self.hub.ctl("failover", "--to", "hub", "--without", "tebo").code, 0)
-        self.path("uploads/second.pdf", "adendum")
-        wait_for("the agent at the hub", lambda: "second.pdf" in self.hub.ctl("log", "read").out, 60, poll_s=0.5)
+        self.record_at_the_hub()
         self.agent.kill9()
         self.path("uploads/last.pdf", "kontrak")
         self.assertIn("start the agent there", self.take_over(self.hub).err)
@@ -107,12 +110,7 @@ class GuardsTest(NewServerCase):
         self.assert_restored(self.take_over(self.new), "first.pdf", "second.pdf", "last.pdf")
 
     def test_the_gate_hears_an_agent_that_cannot_reach_the_new_server(self):
-        self.open_office()
-        self.record_uploads()
-        self.lose_node()
-        self.assertEqual(self.hub.ctl("failover", "--to", "hub", "--without", "tebo").code, 0)
-        self.path("uploads/second.pdf", "adendum")
-        wait_for("the agent at the hub", lambda: "second.pdf" in self.hub.ctl("log", "read").out, 60, poll_s=0.5)
+        self.record_at_the_hub()
         self.fill_new_server()
         takeover = self.begin(self.new, *self.new.saved(), "--yes", "takeover", "--to", "tebo", "--no-start",
                               "--dir", self.path("restored"), "--config-dir", self.new.folder)
