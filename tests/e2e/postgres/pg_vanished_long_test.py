@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Rows that a damaged database has lost stay in the log, whatever follows. Ordinary work is not taken for damage."""
+import json
 import os
 import re
 import shlex
@@ -384,6 +385,41 @@ class Vanished(VanishedCase):
         self.damage("jejak")
         self.unwatched("ALTER TABLE jejak ADD y int")
         self.assertEqual(self.at_mirror("SELECT count(*) FROM jejak", "--as-of", self.noted_record()), "901")
+
+    def test_only_a_restored_database_ends_the_keeping_of_rows(self):
+        def accept():
+            self.agent.start("--accept-new-database")
+            self.wait_captured(self.agent)
+            self.audit()
+
+        def drop():
+            self.agent.terminate()
+            self.server.drop_database(DATABASE)
+
+        self.capture(casts="")
+        lost = self.damage(pages=[0])
+        self.audit()
+        self.wait_open("rows-vanished", lost)
+        # A takeover has written its record, and was given up.
+        record = {"stopped_at": self.cluster.status()["last_index"], "site": "jambi", "from": "tebo", "losses": []}
+        self.cluster.ctl("append", "--package", "-", "--item", f"writer/takeover/{record['stopped_at']}/record",
+                         "--data", json.dumps({**record, "as_of": record["stopped_at"]}))
+        self.agent.terminate()
+        accept()
+        self.wait_open("rows-vanished", lost)
+        dump = run(f"{self.server.programs}/pg_dump", self.server.admin.dsn(DATABASE))
+        drop()
+        self.server.create_database(DATABASE)
+        self.server.admin.sql(DATABASE, dump.out)
+        accept()
+        self.wait_open("rows-vanished", lost)
+        self.assertEqual(self.at_mirror(COUNT), "450")
+        drop()
+        self.restore(self.cluster, "tebo", self.server, DATABASE, "--roles")
+        self.sql("UPDATE tawaran SET id = 7000 WHERE id = 1; DELETE FROM tawaran WHERE id = 2")
+        accept()
+        self.wait_none_open()
+        self.assertEqual(self.at_mirror(COUNT), "449")
 
     def test_duplicate_keys(self):
         self.capture()

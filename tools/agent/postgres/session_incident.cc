@@ -121,8 +121,15 @@ Result<Beginning> Session::Decide(StartFacts* facts, const Status& same) {
     records.open.reset();
   } else if (plan.verdict == kAccept) {
     context_->first.accept_new_database = true;
-    std::vector<v1::Draft> drafts = records.End(
-        {.by = "agent/" + context_->config.name, .reason = "the new database was accepted"});
+    const IncidentEnd end{.by = "agent/" + context_->config.name,
+                          .reason = "the new database was accepted"};
+    std::vector<v1::Draft> drafts = records.End(end);
+    // No copy can show that a restore has brought a row back, because SPSE may have changed it
+    // since.
+    for (const auto& [table, incident] : FindKeepingIncidents(records.book, source_)) {
+      if (plan.restored && !incident.end && !SpoilsNewest(incident))
+        drafts.push_back(PutDraft(IncidentEndItem(incident), EncodeIncidentEnd(end)));
+    }
     drafts.push_back(PutDraft(kIncidentAcceptPrefix + source_, EncodeAcceptance({})));
     RETURN_IF_ERROR(records.Append(std::move(drafts)));
   }

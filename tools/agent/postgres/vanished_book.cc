@@ -6,7 +6,6 @@
 #include "node/service/clock.h"
 #include "node/service/log.h"
 #include "replicator/health/incident_alarms.h"
-#include "replicator/health/takeovers.h"
 #include "replicator/log/record_time.h"
 #include "tools/agent/postgres/incident_records.h"
 
@@ -50,23 +49,6 @@ Status AppendVanished(Incident incident, const VanishedRows& found, IncidentReco
   return records->Append({PutDraft(IncidentItem(incident), EncodeIncident(incident))});
 }
 
-// The open incidents whose kept rows a takeover has restored, as they are without these rows.
-std::vector<Incident> RestoredByTakeover(const KeepingIncidents& keeping,
-                                         const TakeoverBook& book) {
-  std::vector<Incident> restored;
-  if (book.takeovers.empty()) return restored;
-  const TakeoverRecord& last = book.takeovers.rbegin()->second;
-  for (const auto& [table, incident] : keeping) {
-    if (incident.end || incident.index > last.stopped_at || incident.last_good_index > last.as_of)
-      continue;
-    Incident& rest = restored.emplace_back(incident);
-    rest.lost -= std::min(rest.held, rest.lost);
-    rest.held = 0;
-    rest.rows.clear();
-  }
-  return restored;
-}
-
 }  // namespace
 
 // The rows may have come back while no agent ran. So each table with an incident is read again.
@@ -74,28 +56,6 @@ Status VanishedBook::Load(bool accepted) {
   accepted_ = accepted;
   RETURN_IF_ERROR(ReadVanished());
   for (const auto& [table, incident] : keeping_) MakePending(table, &state_);
-  if (!accepted || keeping_.empty()) return LoadUnseen();
-
-  // No copy can show that a takeover has brought a row back, because SPSE may have changed it
-  // since.
-  TakeoverBook takeovers;
-  const auto take = [&takeovers](const restore::Version& one) {
-    takeovers.Take(one.item, one.payload, one.time_us, one.source);
-    return Status();
-  };
-  const Status listed =
-      log_.List({.package = kNoPackage, .item_prefix = kTakeoverItems, .in_log_order = true}, take);
-  if (listed.code() == Code::kCorrupt) return LoadUnseen();  // the rows then stay kept
-  RETURN_IF_ERROR(listed);
-  for (const Incident& incident : RestoredByTakeover(keeping_, takeovers)) {
-    IncidentRecords records(context_->config, source_);
-    RETURN_IF_ERROR(records.Read(log_.log(), source_));
-    RETURN_IF_ERROR(AppendVanished(incident, VanishedRows(), &records));
-    RETURN_IF_ERROR(records.Read(log_.log(), source_));
-    log_.ReadAsOf(records.newest);
-    context_->audit_wanted = true;  // the newest audit still names these rows
-  }
-  RETURN_IF_ERROR(ReadVanished());
   return LoadUnseen();
 }
 
