@@ -44,8 +44,6 @@ CALLED_FOR = {
     "takeover": alarms(may=APART + "first-copy primary-changed writer-stopped writer-replaced sink-stopped quarantine"),
     "earlier chapter": alarms(may=INCIDENT + " history-gap upload-damaged"),
 }
-# The lasting alarm of the first ends with the second, as its advice in docs/reference/alarms.md says.
-ENDED_BY = {"lost slot": "killed agent"}
 # Commits that wait for both sites may stand still during these.
 HOLD_COMMITS = {"thin line", "cut line", "frozen node", "killed node", "frozen agent", "killed agent",
                 "stopped database", "full disk", "full quota"}

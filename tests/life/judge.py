@@ -7,7 +7,7 @@ import collections
 import math
 import re
 
-from alarms import CALLED_FOR, ENDED_BY, ENDS_WITHIN_S, HOLD_COMMITS, INCIDENT, tells_of
+from alarms import CALLED_FOR, ENDS_WITHIN_S, HOLD_COMMITS, INCIDENT, tells_of
 from diary import CONTENT, DOCUMENTS, PATH, ROW_NAME, cells_of, digest_of, marks_in
 from exceptions import excuse_for, key_in
 from judge_repairs import repairs
@@ -198,12 +198,6 @@ def was_told(seen, cause):
     return any(words.heard > cause.act.begun and tells_of(cause, words.status) for words in seen.words)
 
 
-def was_ended(diary, seen, cause):
-    """Whether its lasting alarm has come, and what ends that alarm was done after the trouble."""
-    return was_told(seen, cause) and any(one.kind == ENDED_BY.get(cause.kind) and one.act.begun > cause.act.begun
-                                         for one in diary.causes)
-
-
 def waits_for_incident(alarm, status):
     """Whether it names an open incident as its reason. That incident's own alarm needs a cause, too."""
     named = re.search(r"(incident \d+) is open", alarm["text"])
@@ -224,7 +218,7 @@ def wrong_status(diary, seen, words):
         if cause.kind == "release" and all(waits_for_incident(one, status) for one in status["alarms"]
                                            if one["id"] in may):
             allowed |= may
-        if at_rest and cause.due and must & lasting and not (tells_of(cause, status) or was_ended(diary, seen, cause)):
+        if at_rest and cause.due and must & lasting and not tells_of(cause, status):
             yield Fault("alarm-missing", f"at rest, after: {cause.kind} {cause.about}", value=cause)
     age = words.asked - (seconds_of(status["safe_until"]) if status["safe_until"] else 0)
     if not at_rest and age + words.heard - words.asked > STALE_S:

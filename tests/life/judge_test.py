@@ -130,15 +130,12 @@ class JudgeTest(unittest.TestCase):
         self.hear("at work", False)
         self.expect("alarm-missing")
 
-    def test_only_a_restart_ends_the_alarm_of_a_lost_slot(self):
+    def test_a_crash_does_not_end_the_alarm_of_a_lost_slot(self):
         self.diary.causes += [Cause("lost slot", Act(11, 12), due=True), Cause("killed agent", Act(13, 14))]
         self.hear("at work", False, ["history-gap"])
         told = self.seen.words
         self.hear("at rest", True)
-        self.expect("alarm-missing")
         self.seen.words[:0] = told
-        self.expect()
-        self.diary.causes[-1].kind = "frozen agent"
         self.expect("alarm-missing")
 
     def test_a_release_waits_only_for_an_open_incident(self):

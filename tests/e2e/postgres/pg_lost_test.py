@@ -56,6 +56,17 @@ class Lost(CaptureTest):
         self.play(server)
         agent.start()
         self.check_equal(cluster, server, agent, "it is gone")
+
+        def warns():
+            self.wait_captured(agent)
+            return "the history has a gap" in agent.get("/healthz")[1]
+
+        agent.kill9()
+        agent.start()
+        self.assertTrue(warns(), "a crash has ended the warning")
+        agent.terminate()
+        agent.start()
+        self.assertFalse(warns(), "a restart has not ended the warning")
         say("slot dropped with changes in between: repaired, history kept")
 
     def test_failover_with_accepted_loss(self):

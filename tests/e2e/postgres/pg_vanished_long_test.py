@@ -403,7 +403,7 @@ class Vanished(VanishedCase):
         # A takeover has written its record, and was given up.
         record = {"stopped_at": self.cluster.status()["last_index"], "site": "jambi", "from": "tebo", "losses": []}
         self.cluster.ctl("append", "--package", "-", "--item", f"writer/takeover/{record['stopped_at']}/record",
-                         "--data", json.dumps({**record, "as_of": record["stopped_at"]}))
+                         "--file", self.path("record.json", json.dumps({**record, "as_of": record["stopped_at"]})))
         self.agent.terminate()
         accept()
         self.wait_open("rows-vanished", lost)

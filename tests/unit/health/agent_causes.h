@@ -97,7 +97,7 @@ inline std::map<Condition, std::vector<Alarm>> AgentAlarms() {
       {Condition::kUpdatesFail, OfPostgres([](auto* s) {
          s->server.failing.push_back(TableName{"public", "a"});
        })},
-      {Condition::kHistoryGap, OfPostgres([](auto* s) { s->slots_lost = 1; })},
+      {Condition::kHistoryGap, OfPostgres([](auto* s) { s->history_gap = true; })},
       {Condition::kDeletionsUnseen, OfPostgres([](auto* s) {
          s->NoteUnseen({2, {"paket/1"}}, 9, Ago(5));
        })},

@@ -32,6 +32,7 @@ class Session : public SessionPart {
 
  private:
   // session_start.cc
+  Status NoteGap(const Beginning& plan);
   Status NoteWrongSetup(Status check);
   Result<StartFacts> GatherFacts(const postgres::SystemIdentity& known,
                                  const postgres::SystemIdentity& server, const Marker& marker);

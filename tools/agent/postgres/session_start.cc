@@ -8,6 +8,7 @@
 #include "node/service/log.h"
 #include "replicator/schema/protocols.h"
 #include "tools/agent/incident_watcher.h"
+#include "tools/agent/postgres/history_gap.h"
 #include "tools/agent/postgres/identity.h"
 #include "tools/agent/postgres/last_known.h"
 #include "tools/agent/postgres/load_rows.h"
@@ -110,8 +111,11 @@ Component MakePostgres(const AgentConfig& config, FirstStart first) {
     context->audit_wanted = true;
     context->wakeup.Wake();
   };
-  const auto run = [context](const std::stop_token& stop) {
-    return RunSessions(context.get(), stop);
+  const auto run = [context](const std::stop_token& stop) -> Status {
+    RETURN_IF_ERROR(RunSessions(context.get(), stop));
+    if (const Status ended = SetHistoryGap(context.get(), false); !ended.ok())
+      LogWarning("the warning history-gap stays: {}", ended.ToString());
+    return {};
   };
   Component writing = WriterWatch::Around(context->writer, {run, report, ask_audit},
                                           [context] { context->wakeup.Wake(); });
@@ -148,6 +152,8 @@ Status Session::Run() {
     drafts.push_back(PutDraft(kIdentityPrefix + source_, EncodeIdentity(identity)));
   }
   RETURN_IF_ERROR(office_.AddOffice(&drafts));
+  ASSIGN_OR_RETURN(stats_.history_gap, ReadHistoryGap(&log_, source_));
+  if (plan.discontinues) RETURN_IF_ERROR(NoteGap(plan));
   ASSIGN_OR_RETURN(const LogStanding standing,
                    log_.Fence(drafts, plan.discontinues ? std::optional(plan.stream) : std::nullopt,
                               before.position));
@@ -159,6 +165,7 @@ Status Session::Run() {
     if (plan.discontinues || plan.way > Beginning::Way::kCopy)
       return {Code::kUnavailable, Msg("another session of source {} has just begun", {source_})};
   }
+  RETURN_IF_ERROR(NoteGap(plan));
   RETURN_IF_ERROR(PrepareServer(standing.marker));
   RETURN_IF_ERROR(PrepareSlot(plan, facts));
   RETURN_IF_ERROR(LoadLog(plan));
@@ -168,6 +175,12 @@ Status Session::Run() {
   stream_.connection.reset();  // the server must not wait until the other parts have ended
   progress_.CountAcknowledged();
   return ended;
+}
+
+// It comes before the first change that would hide the gap from the next session.
+Status Session::NoteGap(const Beginning& plan) {
+  if (plan.verdict == Beginning::Verdict::kAccept) return SetHistoryGap(context_, false);
+  return plan.expected || plan.lost.empty() ? Status() : SetHistoryGap(context_, true);
 }
 
 // kInvalid from a check means that the setup is wrong. kInvalid from other steps does not: the
@@ -259,7 +272,6 @@ Status Session::PrepareSlot(const Beginning& plan, const StartFacts& facts) {
     LogError("source={} slot {} lost changes: {}; everything is copied again, history is kept",
              source_, postgres_.slot, plan.lost.English());
     ++stats_.slots_lost;
-    if (plan.expected) ++stats_.slots_lost_accepted;
   }
   if (plan.way != Beginning::Way::kStream)
     return plan.new_slot ? snapshots_.CreateSlot() : Status::Ok();

@@ -63,7 +63,7 @@ std::vector<Alarm> PostgresAlarms(const SourceStats& s, const PostgresConfig& co
   } else if (!s.side_trouble.empty()) {
     add(Condition::kCaptureFails, {s.side_trouble});
   }
-  if (s.slots_lost > s.slots_lost_accepted) add(Condition::kHistoryGap);
+  if (s.history_gap) add(Condition::kHistoryGap);
   AddUnseenNotes(s, config, now_us, &alarms);
   std::vector<std::string> tables, names;
   for (const auto& [name, table] : s.not_captured) {

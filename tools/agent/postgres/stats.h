@@ -66,7 +66,7 @@ struct SourceStats {
   CaptureCounts counts;
   uint64_t reconnects = 0;
   uint64_t slots_lost = 0;
-  uint64_t slots_lost_accepted = 0;  // a person has accepted the new database, so they are no alarm
+  bool history_gap = false;  // as the log has it (history_gap.h)
   uint64_t reconciliations = 0;
   uint64_t reconciled_rows = 0;  // rows that reconciliations have written or deleted
   uint64_t batches = 0;          // batches that the log has acknowledged
