@@ -41,6 +41,12 @@ bool IsBeingFilled(const NodeFacts& node, const LogFacts& log) {
          (!site->fresh || (incomplete && log.filling.documents > kDocumentsUnderWayMax));
 }
 
+// A new or returning mirror reads old reports until it has caught up with its primary once. Later
+// records may end them, so it leaves their alarms to the primary, and says that it is catching up.
+bool ReadsOldReports(const LogFacts& log) {
+  return log.role == Role::kMirror && log.state == LogState::kCatchingUp && log.in_sync_ms_ago < 0;
+}
+
 class AlarmJudge {
  public:
   explicit AlarmJudge(const NodeFacts& facts) : facts_(facts) {}
@@ -185,7 +191,7 @@ class AlarmJudge {
   }
 
   void JudgeContents(const LogFacts& log) {
-    RaiseAll(log.incidents);
+    if (!ReadsOldReports(log)) RaiseAll(log.incidents);
     RaiseAll(log.releases);
     RaiseAll(log.signing.alarms);
     if (log.quarantines > 0 || log.late > 0) {
@@ -214,7 +220,7 @@ class AlarmJudge {
     }
     RaiseAll(DamageAlarms(facts_, log));
     JudgeQuota(log.space);
-    if (!log.followed) return;
+    if (!log.followed || ReadsOldReports(log)) return;
     if (log.packages) JudgeCoverage(log, *log.packages);
     const bool holds_packages = log.packages && log.packages->all() > 0;
     RaiseAll(DrillAlarms(log.drills, holds_packages, facts_.wall_us));

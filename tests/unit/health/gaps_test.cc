@@ -65,6 +65,20 @@ TEST_F(GapsTest, NobodyAcceptsThatDataIsAtOneSiteOnly) {
   EXPECT_TRUE(NodeNotes(node_).empty());
 }
 
+TEST_F(GapsTest, AReturningMirrorRaisesNoAlarmOfOldReports) {
+  log_.role = Role::kMirror;
+  log_.state = LogState::kCatchingUp;
+  log_.in_sync_ms_ago = -1;
+  log_.incidents = {{Condition::kRowsLost}};
+  log_.sources = {{.source = "postgres/epns", .alarms = {{Condition::kHistoryGap}}}};
+  log_.proof.standbys = {{.name = "standby/a/database", .alarms = {{Condition::kSinkFails}}}};
+  EXPECT_THAT(NodeAlarms(node_),
+              ::testing::ElementsAre(::testing::Field(&Alarm::condition, Condition::kCatchingUp)));
+  EXPECT_FALSE(IsSafe());
+  log_.in_sync_ms_ago = 9'000;
+  EXPECT_EQ(NodeAlarms(node_).size(), 4U);
+}
+
 TEST_F(GapsTest, ASiteThatIsBeingFilledSaysSoAndOffersNoAcceptance) {
   Lack({MarkedSubject("paket/1", kLackedHere), MarkedSubject("paket/2", "a")});
   log_.filling = {.documents = 400, .coming = true};
