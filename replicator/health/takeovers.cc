@@ -65,10 +65,12 @@ LatePackage ShownByPlaces(const TakeoverBook& book, const LateFind& quarantine,
   LatePackage shown;
   for (const auto& [item, find] : book.finds) {
     if (find.source == kQuarantineFind || find.parted_at < quarantine.parted_at) continue;
-    for (const auto& [name, late] : find.packages) {
-      if (name != package && package != kNoPackage) continue;
-      shown.rows += late.rows;
-      shown.files += late.files;
+    const auto [first, end] = package == kNoPackage
+                                  ? std::pair(find.packages.begin(), find.packages.end())
+                                  : find.packages.equal_range(package);
+    for (auto one = first; one != end; ++one) {
+      shown.rows += one->second.rows;
+      shown.files += one->second.files;
     }
   }
   return shown;

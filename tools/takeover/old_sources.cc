@@ -72,14 +72,6 @@ Result<Losses> AskSourcesAgain(const client::LogHandle& handle,
   return losses;
 }
 
-failover::Request SwitchoverTo(const TakeoverSetting& setting, const std::string& site) {
-  return {.to = site,
-          .switchover = true,
-          .command = "takeover",
-          .reason = setting.Reason(),
-          .actor = client::Actor()};
-}
-
 // An agent may reach only the site that has handed over: a new server has keys that the agent of
 // the old one does not know. So that site leads the log while a silent agent is asked there. It
 // goes on leading if the agent has more to record. After an interruption the takeover would begin
@@ -91,7 +83,7 @@ Result<Losses> AskWhereHeard(const TakeoverSetting& setting, const GateFacts& fa
   if (FindLoss(losses, LossKind::kSilentAgent) == nullptr || facts.target_has_work ||
       journal.from.empty())
     return losses;
-  const failover::Request back = SwitchoverTo(setting, journal.from);
+  const failover::Request back = setting.SwitchoverTo(journal.from);
   if (!PreviewFailover(handle, back).ok()) return losses;
   handle.audience()->Note(
       Msg("The old agent does not answer here, so it is asked in {}.", {SiteName(journal.from)}));
@@ -99,7 +91,7 @@ Result<Losses> AskWhereHeard(const TakeoverSetting& setting, const GateFacts& fa
   ASSIGN_OR_RETURN(losses, AskSourcesAgain(handle, journal.awaited, journal.index));
   const bool records_on = FindLoss(losses, LossKind::kStillWorks) != nullptr &&
                           (facts.may_repeat || !setting.options.accept_loss);
-  if (!records_on) RETURN_IF_ERROR(SwitchAsAgreed(handle, SwitchoverTo(setting, journal.site), {}));
+  if (!records_on) RETURN_IF_ERROR(SwitchAsAgreed(handle, setting.SwitchoverTo(journal.site), {}));
   return losses;
 }
 

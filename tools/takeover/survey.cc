@@ -509,15 +509,20 @@ Result<Survey> MakeSurvey(const TakeoverSetting& setting, RestorePlan plan, bool
 }
 
 // A loss is accepted only if the failover needs that, because a colleague must approve of it.
+failover::Request TakeoverSetting::SwitchoverTo(const std::string& site) const {
+  return {.to = site,
+          .switchover = true,
+          .command = "takeover",
+          .reason = Reason(),
+          .actor = client::Actor()};
+}
+
 Result<PlannedSwitch> PlanSwitch(const TakeoverSetting& setting, const TakeoverFacts& facts) {
   if (!facts.switches) return PlannedSwitch();
   const TakeoverOptions& options = setting.options;
-  failover::Request request{.to = options.to,
-                            .without = {options.without.begin(), options.without.end()},
-                            .switchover = !facts.leaving.empty(),
-                            .command = "takeover",
-                            .reason = setting.Reason(),
-                            .actor = client::Actor()};
+  failover::Request request = setting.SwitchoverTo(options.to);
+  request.without = {options.without.begin(), options.without.end()};
+  request.switchover = !facts.leaving.empty();
   Result<Foreseen> foreseen = PreviewFailover(setting.handle, request);
   if (!foreseen.ok() && options.accept_loss) {
     request.switchover = false;

@@ -45,6 +45,7 @@ struct TakeoverSetting {
   std::optional<TakeoverOptions> typed = {};  // only for a real takeover
 
   std::string Reason() const { return options.reason.empty() ? "takeover" : options.reason; }
+  failover::Request SwitchoverTo(const std::string& site) const;
 };
 // Connects, and spells the sites as they do themselves.
 Result<TakeoverSetting> CompleteOptions(const client::LogHandle& handle, TakeoverOptions options);
