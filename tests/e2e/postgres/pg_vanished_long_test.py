@@ -413,7 +413,7 @@ class Vanished(VanishedCase):
         self.server.admin.sql(DATABASE, dump.out)
         accept()
         self.wait_open("rows-vanished", lost)
-        self.assertEqual(self.at_mirror(COUNT), "450")
+        self.assertEqual((len(self.incidents()), self.at_mirror(COUNT)), (1, "450"))
         drop()
         self.restore(self.cluster, "tebo", self.server, DATABASE, "--roles")
         self.sql("UPDATE tawaran SET id = 7000 WHERE id = 1; DELETE FROM tawaran WHERE id = 2")
