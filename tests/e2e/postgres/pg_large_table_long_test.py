@@ -31,9 +31,9 @@ class LargeTable(CaptureTest):
 
     def test_it(self):
         self.check_audit()
-        self.check_rewritten_table("v", copies=3, corrections=5, readings=1)
-        # Five keys are gone, so a second reading must show that no row has vanished.
-        self.check_rewritten_table("id", copies=4, corrections=10, readings=2)
+        self.check_rewritten_table("v", copies=3, corrections=5)
+        self.check_rewritten_table("id", copies=4, corrections=10)
+        self.assertIn("5 rows have left the database", self.agent.log_tail())
         self.check_comparison()
 
     def check_audit(self):
@@ -57,13 +57,13 @@ class LargeTable(CaptureTest):
         server.set(synchronous_standby_names="")
         server.reload()
 
-    def check_rewritten_table(self, column, copies, corrections, readings):
+    def check_rewritten_table(self, column, copies, corrections):
         before, rows = self.readings(), self.agent.metric("kembar_agent_reconciled_rows_total")
         self.server.sql(DATABASE, f"ALTER TABLE akses ALTER {column} TYPE int"
                                   f" USING CASE WHEN id <= 5 THEN -id ELSE {column} END")
         self.wait_metric("reconciliations_total", copies)
         self.assertEqual(self.agent.metric("kembar_agent_reconciled_rows_total") - rows, corrections)
-        self.assertEqual(self.readings() - before, readings)
+        self.assertEqual(self.readings() - before, 1)
 
     def check_comparison(self):
         self.server.wait_confirmed("kembar_uji")
