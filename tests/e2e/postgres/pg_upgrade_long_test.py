@@ -130,7 +130,7 @@ class Upgrade(VanishedCase):
         self.server.admin.sql(DATABASE, "SELECT pg_create_physical_replication_slot(concat('lain', n))"
                                         " FROM generate_series(1, 9) n; ALTER TABLE paket ADD x int")
         self.agent.start()
-        wait_for("a long pause", lambda: self.said("trying again in 6400 ms"), 60)
+        self.alarm("capture-fails")
         self.assertRegex(self.check_setup(self.agent).out, "FIX  start: .*all replication slots are in use")
 
     def test_a_new_database_has_the_settings_and_the_rights(self):
