@@ -32,8 +32,8 @@ set(short_rot_random_test KEMBAR_DAMAGES=8)
 set(busy_tests bench_test chaos_test documents_test documents_sink_test kill_primary_test life_test pg_chaos_test
   pg_sync_test rot_random_test)
 
-# These set up many offices, and get more time than the others of the second tier.
-set(longest_tests planted_long_test slips_long_test)
+# These set up many offices, or play a long day. They get more time than the others of the second tier.
+set(longest_tests planted_long_test silence_long_test slips_long_test)
 
 # Further arguments are more environment, or the cases to run.
 function(kembar_e2e name script)
