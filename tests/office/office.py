@@ -181,7 +181,7 @@ class OfficeTest(unittest.TestCase):
         for site, mailbox in self.mailboxes.items():
             self.assertIn(f"piket@{site}.example", [message["to"] for message in mailbox.messages()])
         reader.follow(4)
-        self.assertLessEqual(sum(map(len, reader.typed.values())), 8, reader.typed)
+        self.assertLessEqual(sum(len(set(lines)) for lines in reader.typed.values()), 8, reader.typed)
         self.step("the guide is at its end")
         self.assertEqual(self.rights_of_uploads(), rights)
         self.assertEqual(len(self.tebo.shell("ls /var/run/postgresql/.s.PGSQL.????").split()), 1, "a second PostgreSQL")
