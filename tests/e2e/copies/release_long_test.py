@@ -94,7 +94,8 @@ class Guards(ReleaseCase):
         for moment, released in ((self.then, [{"package": "paket/1", "path": DUMP, "order": order}]), ("newest", [])):
             planned = self.cluster.try_ctl("--output", "json", *words, "--as-of", moment).json()
             self.assertEqual(planned["shortfall"]["released"], released)
-        self.assertIn(f"1 file (order {order})", self.cluster.try_ctl(*words, "--as-of", self.then).out)
+        self.assertIn(f"{DUMP} (order {order}). That concerns 1 file",
+                      self.cluster.try_ctl(*words, "--as-of", self.then).out)
 
     def test_a_content_that_another_path_has_stays(self):
         self.fill(self.start_cluster("tebo", "jambi", node=SHORT_WAIT))
