@@ -59,11 +59,10 @@ class OwnProgramTest(ProofCase):
         self.assertNotIn("ignored", cluster.ctl("package", "history", "2").out)
         proven = self.verified(self.prove("paket/1"))
         self.assertCountEqual([one["item"] for one in proven["items"]], ["transaction/17", "table/harga.csv"])
-        # The index fits the log. Each record named like a document is checked as one, even if it is ignored.
-        verified = cluster.try_ctl("verify").out
+        # The index fits the log, and an ignored record is no document.
+        verified = cluster.ctl("verify").out
         for site in cluster.nodes:
-            self.assertRegex(verified, rf"(?m)^{site} +\d+ +0 +1$")
-            self.assertIn(f"{site}: log tebo package paket/1 document document/kuitansi.pdf", verified)
+            self.assertRegex(verified, rf"(?m)^{site} +\d+ +0 +0$")
 
 
 if __name__ == "__main__":
