@@ -105,7 +105,8 @@ ChunkMark MarkOfStored(const std::optional<ChunkMark>& before, ChunkMark fresh) 
   if (!before) return fresh;
   if (fresh.since_us == kCameLateUs) return *before;
   fresh.asked = fresh.asked || before->asked;
-  fresh.claim = JointClaim(before->claim, fresh.claim);
+  // Whoever has asked for it is in the mark already. A copy that was still on the line adds nobody.
+  fresh.claim = fresh.claim.uploader == 0 ? before->claim : JointClaim(before->claim, fresh.claim);
   return fresh;
 }
 

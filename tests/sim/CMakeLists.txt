@@ -46,7 +46,7 @@ add_test(NAME sim_release COMMAND kembar-sim --release 8)
 add_test(NAME sim_weeks COMMAND kembar-sim --weeks 40)
 add_test(NAME sim_rot_regressions COMMAND kembar-sim --rot-regressions)
 # These seeds once failed.
-foreach(seed 794 4836 9752)
+foreach(seed 794 4836 9752 2467375779001881)
   add_test(NAME sim_weeks_seed_${seed} COMMAND kembar-sim --weeks 1 ${seed})
   set_tests_properties(sim_weeks_seed_${seed} PROPERTIES LABELS sim)
 endforeach()

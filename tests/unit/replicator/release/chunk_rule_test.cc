@@ -63,6 +63,17 @@ TEST_F(GivenUpChunkTest, OneThatArrivesAfterTheSweepGoesToo) {
   EXPECT_FALSE(StaysAfter({7, 1, 1}));
 }
 
+TEST_F(GivenUpChunkTest, OneThatWasLostAndCameAgainStaysOnlyForAnotherUploader) {
+  Send({7, 1, 0});
+  site_.chunks.erase(chunk_);
+  site_.Put(chunk_);
+  EXPECT_FALSE(StaysAfter({7, 1, 1}));
+  Send({7, 1, 1});
+  site_.chunks.erase(chunk_);
+  Send({});
+  EXPECT_TRUE(StaysAfter({7, 1, 2}));
+}
+
 TEST_F(GivenUpChunkTest, ASiteThatHasForgottenWhoAskedKeepsTheWeek) {
   site_.Ask(chunk_, {8, 1, 0});
   for (int i = 0; i < 20'000; ++i) site_.Ask(Sha256({std::to_string(i)}));
