@@ -76,6 +76,10 @@ uint32_t Truth::HoldersBeside(const std::string& node, Vertex vertex, const Conf
 }
 
 void Truth::Commit(const std::string& node, Vertex vertex) {
+  // The primary may count an acknowledgement long after an old disk has taken that record away.
+  for (const auto& [name, disk] : disks_) {
+    if (disk.old && IsOn(disk.lost, vertex) && !IsOn(disk.log, vertex)) forgetful_.insert(name);
+  }
   std::vector<Vertex> fresh;  // the latest first
   Vertex at = vertex;
   for (; at != 0 && !records_[at].committed; at = records_[at].before) fresh.push_back(at);
