@@ -226,6 +226,18 @@ class BetweenChecks(MigrationCase):
         wait_for("the check of the schema", lambda: b"storage" not in self.logged("table/public.sama"))
         self.assertIn("public.sama.a", self.refusal())
 
+    def test_a_truncate_under_a_new_name(self):
+        self.make_tables(["lama"])
+        self.keep_open()
+        self.sql("ALTER TABLE lama RENAME TO baru; UPDATE baru SET a = 'x' WHERE id = 1")
+        self.wait_new_sql()
+        self.sql("TRUNCATE baru; INSERT INTO baru VALUES (20, 'k')")
+        wait_for("the new row", lambda: any(one["item"] == "row/public.baru/20" for one in self.cluster.records()))
+        refusal = self.refusal()
+        self.assertIn("public.baru", refusal)
+        self.take_over(self.jambi, "--without", "tebo", "--as-of", re.search(r"add --as-of (\d+)", refusal)[1])
+        self.assertEqual(self.jambi.server.admin.sql(DATABASE, "SELECT count(*) FROM lama"), "9")
+
     def test_a_column_moves_into_a_new_table(self):
         self.make_tables(["asal"])
         self.restart_agent(schema_check_every_s=3600)

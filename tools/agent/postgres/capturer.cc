@@ -232,9 +232,10 @@ Status Capturer::OnChange(uint32_t id, const postgres::ChangeMessage& change) {
   if (doubts_files) MarkPending(relation.shape);
   const bool takes_row = change.kind == postgres::ChangeMessage::Kind::kTruncate ||
                          change.old_row != postgres::OldRow::kNone;
-  // The rows that the log has under a former name get no record of a TRUNCATE.
+  // The rows that the log has under a former name get no record of a TRUNCATE. So no reader
+  // may take them for rows of the table.
   if (change.kind == postgres::ChangeMessage::Kind::kTruncate && state_->names[id].size() > 1) {
-    relation.shape.gap = true;
+    relation.shape.gap = relation.shape.identity.missed = true;
     MarkPending(relation.shape);
   }
   Status status = WriteChange(relation, change);
