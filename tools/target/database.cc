@@ -38,7 +38,7 @@ Result<postgres::Rows> CopyOwnTable(postgres::Connection* connection, const std:
 }
 
 // All of Kembar's sessions have the zone UTC. 0: the text is no such time.
-int64_t CanaryTimeUs(std::string_view text) {
+int64_t UtcTimeUs(std::string_view text) {
   if (!text.ends_with("+00")) return 0;
   const Result<int64_t> time_us = ParseTime(std::string(text.substr(0, text.size() - 3)) + " UTC");
   return time_us.ok() ? *time_us : 0;
@@ -55,7 +55,7 @@ Result<DatabaseCanary> ReadDatabaseCanary(restore::LogReader* log,
   CanarySign best = CanarySign::kNone;
   uint64_t newest = 0;
   for (const auto& row : rows) {
-    const int64_t written_us = CanaryTimeUs(postgres::Text(row.at(1)));
+    const int64_t written_us = UtcTimeUs(postgres::Text(row.at(1)));
     if (written_us == 0) continue;
     const std::array<std::string_view, 1> key = {postgres::Text(row[0])};
     ASSIGN_OR_RETURN(const ItemVersions canaries,
@@ -64,7 +64,7 @@ Result<DatabaseCanary> ReadDatabaseCanary(restore::LogReader* log,
     uint64_t first = 0;
     for (const restore::Version& version : canaries) {
       const Result<capture::Row> canary = capture::DecodeRow(version.payload);
-      const int64_t logged_us = canary.ok() ? CanaryTimeUs(canary->Text("at").value_or("")) : 0;
+      const int64_t logged_us = canary.ok() ? UtcTimeUs(canary->Text("at").value_or("")) : 0;
       if (logged_us == written_us) first = version.index;
       if (logged_us > written_us) best = CanarySign::kStrange;
     }
@@ -123,20 +123,27 @@ Status ReadSignsInside(restore::LogReader* log, postgres::Connection* connection
   return {};
 }
 
+Result<TargetLook> LookAtConnected(restore::LogReader* log, postgres::Connection* connection) {
+  ASSIGN_OR_RETURN(const postgres::Value name, connection->QueryValue("SELECT current_database()"));
+  return LookAtDatabase(log, connection, postgres::Text(name));
+}
+
 }  // namespace
 
 Result<std::vector<WarmStanding>> ReadWarmStandings(restore::LogReader* log,
                                                     postgres::Connection* connection) {
   ASSIGN_OR_RETURN(const postgres::Rows rows,
-                   CopyOwnTable(connection, "sink_position", "source, log_index, lsn"));
+                   CopyOwnTable(connection, "sink_position", "source, log_index, lsn, committed"));
   std::vector<WarmStanding> standings;
   for (const auto& row : rows) {
     WarmStanding one{.source = postgres::Text(row.at(0)), .index = postgres::Number(row.at(1))};
     if (one.index == 0) continue;
-    // Another office may have a source of the same name.
+    // Another office may have a source of the same name. If both were set up alike, even the index
+    // and the LSN can be equal.
     const auto boundary = restore::FindBoundary(log, restore::AtIndex(one.index), one.source);
     one.at_boundary = boundary.ok() && boundary->index == one.index &&
-                      capture::FormatLsn(boundary->marker.lsn) == row.at(2);
+                      capture::FormatLsn(boundary->marker.lsn) == row.at(2) &&
+                      boundary->time_us == UtcTimeUs(postgres::Text(row.at(3)));
     one.ahead = boundary.status().code() == Code::kGap;
     standings.push_back(std::move(one));
   }
@@ -180,9 +187,14 @@ Status DatabaseRefusal(const TargetLook& look) {
               "kembar.canary")};
 }
 
+Status CheckDatabaseToPromote(restore::LogReader* log, const std::string& dsn) {
+  ASSIGN_OR_RETURN(const auto connection, postgres::Connection::Open({.dsn = dsn}));
+  ASSIGN_OR_RETURN(const TargetLook look, LookAtConnected(log, connection.get()));
+  return look.warm && look.whose == Whose::kAnotherOffice ? DatabaseRefusal(look) : Status();
+}
+
 Status CheckDatabaseToRepair(restore::LogReader* log, postgres::Connection* connection) {
-  ASSIGN_OR_RETURN(const postgres::Value name, connection->QueryValue("SELECT current_database()"));
-  ASSIGN_OR_RETURN(const TargetLook look, LookAtDatabase(log, connection, postgres::Text(name)));
+  ASSIGN_OR_RETURN(const TargetLook look, LookAtConnected(log, connection));
   return look.whose == Whose::kAnotherOffice ? DatabaseRefusal(look) : Status();
 }
 
