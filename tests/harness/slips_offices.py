@@ -222,8 +222,13 @@ class Offices:
         (self.mnt / "bin/systemctl").chmod(0o755)
 
     def do_without_notifier(self, server, office):
+        """A site that has just joined may not raise the alarm yet, and then the command accepts nothing."""
+        def accepted():
+            status = self[server].works(line) and self[server].ask(f"--log {office} status")
+            return status and any(f"{server} can tell nobody" in one["text"].lower() for one in status["notes"])
+
         line = f"kembarctl --yes --log {office} acknowledge {server} --id no-notifier --reason test"
-        wait_for(line, lambda: self[server].works(line))
+        wait_for(line, accepted)
 
     def add_server(self, name):
         """Kembar is installed there, but not set up. The switch of the network stands in Jambi."""

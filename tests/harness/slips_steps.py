@@ -3,6 +3,7 @@
 
 A step is a line "SERVER: COMMAND", a function of the offices, or a list of steps. A way to type gets the offices, the
 server and the line. It returns the exit code and the output."""
+import datetime
 import re
 import shlex
 import shutil
@@ -131,6 +132,19 @@ def spare(offices):
 
 def recorded(offices):
     offices.wait_recorded("tebo")
+
+
+def end_history_gap(offices):
+    """The slot was dropped. A restart before the end of the copy would meet the same gap again."""
+    tebo = offices["tebo"]
+    since = datetime.datetime.now(datetime.timezone.utc)
+
+    def copied():
+        status = tebo.ask("status")
+        return status and status["safe_until"] and datetime.datetime.fromisoformat(status["safe_until"]) > since
+
+    wait_for("a moment after the copy", copied, poll_s=0.5)
+    tebo.type("systemctl restart kembar-agent")
 
 
 def stop(server, unit="kembard"):

@@ -317,7 +317,8 @@ AGENTS = [
           [Slip("other", OTHER_DB, refused("another office"))], how=steps.as_agent, **WITHOUT_AGENT)
       for option in ("", "--accept-new-database ")),
     Row("kembar-agent --guard", "--config {}", done("^$"), done("^$"), OWN_AGENT),
-    Row("kembar-agent --removal", "release --config {}", done("is dropped"), done("^$"), OWN_AGENT, **WITHOUT_AGENT,
+    Row("kembar-agent --removal", "release --config {}", done("is dropped"), done("^$"), OWN_AGENT,
+        given=WITHOUT_AGENT["given"], then=[*WITHOUT_AGENT["then"], steps.end_history_gap],
         replaces=["tebo/pg/slot/*"], last=True, slips=[
             Slip("live", OWN_AGENT, refused("still uses slot"), [start("tebo", "kembar-agent"), steps.assert_safe])]),
     Row("kembarctl protect", "--documents {}", done("copy is finished"), done("copy is finished"), UPLOADS,
