@@ -5,6 +5,7 @@
 #include <map>
 #include <utility>
 
+#include "replicator/log/record.h"
 #include "replicator/log/record_time.h"
 #include "replicator/plan/shortfall.h"
 #include "replicator/schema/percent.h"

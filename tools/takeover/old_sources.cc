@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "node/service/host.h"
+#include "node/service/language.h"
 #include "replicator/log/record.h"
 #include "replicator/schema/items.h"
 #include "tools/documents/tree.h"

@@ -508,7 +508,6 @@ Result<Survey> MakeSurvey(const TakeoverSetting& setting, RestorePlan plan, bool
   return survey;
 }
 
-// A loss is accepted only if the failover needs that, because a colleague must approve of it.
 failover::Request TakeoverSetting::SwitchoverTo(const std::string& site) const {
   return {.to = site,
           .switchover = true,
@@ -517,6 +516,7 @@ failover::Request TakeoverSetting::SwitchoverTo(const std::string& site) const {
           .actor = client::Actor()};
 }
 
+// A loss is accepted only if the failover needs that, because a colleague must approve of it.
 Result<PlannedSwitch> PlanSwitch(const TakeoverSetting& setting, const TakeoverFacts& facts) {
   if (!facts.switches) return PlannedSwitch();
   const TakeoverOptions& options = setting.options;
