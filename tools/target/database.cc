@@ -4,14 +4,17 @@
 #include <algorithm>
 #include <array>
 
-#include "replicator/base/time.h"
 #include "tools/past/captured.h"
+#include "tools/past/sink_position.h"
+#include "tools/past/utc_time.h"
 #include "tools/postgres/local_login.h"
 #include "tools/settings/agent_config.h"
 #include "tools/target/evidence.h"
 
 namespace kembar::admin {
 namespace {
+
+using restore::UtcTimeUs;
 
 // COPY calls no function, whatever somebody has made of the table. A table that is missing, damaged
 // or closed to this role has no rows here, because it must not prevent a repair.
@@ -35,13 +38,6 @@ Result<postgres::Rows> CopyOwnTable(postgres::Connection* connection, const std:
   RETURN_IF_ERROR(connection->Execute("ROLLBACK"));
   if (!copied.ok()) rows.clear();
   return rows;
-}
-
-// All of Kembar's sessions have the zone UTC. 0: the text is no such time.
-int64_t UtcTimeUs(std::string_view text) {
-  if (!text.ends_with("+00")) return 0;
-  const Result<int64_t> time_us = ParseTime(std::string(text.substr(0, text.size() - 3)) + " UTC");
-  return time_us.ok() ? *time_us : 0;
 }
 
 struct DatabaseCanary {
@@ -133,17 +129,14 @@ Result<TargetLook> LookAtConnected(restore::LogReader* log, postgres::Connection
 Result<std::vector<WarmStanding>> ReadWarmStandings(restore::LogReader* log,
                                                     postgres::Connection* connection) {
   ASSIGN_OR_RETURN(const postgres::Rows rows,
-                   CopyOwnTable(connection, "sink_position", "source, log_index, lsn, committed"));
+                   CopyOwnTable(connection, "sink_position", restore::SinkPosition::kColumns));
   std::vector<WarmStanding> standings;
   for (const auto& row : rows) {
-    WarmStanding one{.source = postgres::Text(row.at(0)), .index = postgres::Number(row.at(1))};
+    const auto position = restore::SinkPosition::OfRow(row);
+    WarmStanding one{.source = position.source, .index = position.index};
     if (one.index == 0) continue;
-    // Another office may have a source of the same name. If both were set up alike, even the index
-    // and the LSN can be equal.
     const auto boundary = restore::FindBoundary(log, restore::AtIndex(one.index), one.source);
-    one.at_boundary = boundary.ok() && boundary->index == one.index &&
-                      capture::FormatLsn(boundary->marker.lsn) == row.at(2) &&
-                      boundary->time_us == UtcTimeUs(postgres::Text(row.at(3)));
+    one.at_boundary = boundary.ok() && restore::SinkPosition::Of(*boundary) == position;
     one.ahead = boundary.status().code() == Code::kGap;
     standings.push_back(std::move(one));
   }

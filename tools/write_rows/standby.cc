@@ -129,10 +129,11 @@ Result<std::unique_ptr<postgres::Connection>> ConnectStandby(const std::string& 
 Result<SinkPosition> ReadPosition(postgres::Connection* connection, const std::string& source) {
   ASSIGN_OR_RETURN(const bool filled, WasFilledBySink(connection));
   if (!filled) return SinkPosition();
-  constexpr char kRead[] = "SELECT log_index, lsn FROM kembar.sink_position WHERE source = $1";
-  ASSIGN_OR_RETURN(const postgres::Rows rows, connection->Query(kRead, {source}));
-  if (rows.empty()) return SinkPosition();
-  return SinkPosition{postgres::Number(rows[0][0]), Text(rows[0][1])};
+  ASSIGN_OR_RETURN(const postgres::Rows rows,
+                   connection->Query(std::string("SELECT ") + SinkPosition::kColumns +
+                                         " FROM kembar.sink_position WHERE source = $1",
+                                     {source}));
+  return rows.empty() ? SinkPosition() : SinkPosition::OfRow(rows[0]);
 }
 
 Status BeginAt(postgres::Connection* connection, const std::string& source,

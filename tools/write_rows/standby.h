@@ -11,21 +11,11 @@
 #include <vector>
 
 #include "tools/past/captured.h"
+#include "tools/past/sink_position.h"
 #include "tools/write_rows/objects.h"
 #include "tools/write_rows/owners.h"
 
 namespace kembar::restore {
-
-// The boundary of the log up to which the database is complete.
-struct SinkPosition {
-  uint64_t index = 0;  // 0: no sink of this source has filled the database, or it was promoted
-  std::string lsn;
-
-  static SinkPosition Of(const Boundary& boundary) {
-    return {boundary.index, capture::FormatLsn(boundary.marker.lsn)};
-  }
-  bool operator==(const SinkPosition&) const = default;
-};
 
 // Connects with triggers and foreign keys switched off, and locks other sinks out of this database.
 // kInvalid: the DSN is wrong. kDenied: its role has too many rights.

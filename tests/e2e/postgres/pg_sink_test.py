@@ -82,6 +82,15 @@ class SinkTest(CaptureTest):
             STANDBY, "SELECT count(*) FROM information_schema.columns WHERE column_name = 'nama'") == "1", 60)
         self.assertEqual(server.sql(STANDBY, "SELECT count(di), count(*) FROM lokasi"), "1|2")
 
+        # The warm copy of an office that was set up alike has the same index and LSN, but another time.
+        self.wait_applied()
+        self.sink.kill9()
+        server.sql(STANDBY, "UPDATE kembar.sink_position SET committed = committed - interval '1 microsecond';"
+                            "UPDATE peta SET isi = 'kantor lain'")
+        self.sink.start()
+        self.wait_state("following")
+        self.assertEqual(server.sql(STANDBY, "SELECT DISTINCT isi FROM peta"), "baru")
+
         report = self.cluster.ctl_json("--log", LOG, "--timeout", "90", "sink", "promote", "--dsn",
                                        server.dsn(STANDBY), seconds=120)
         self.assertEqual(report["left_out"], [])
