@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/write_rows/restore.h"
 
+#include "tools/write_rows/kept_rows.h"
 #include "tools/write_rows/migration.h"
 #include "tools/write_rows/sequences.h"
 
@@ -111,6 +112,7 @@ Result<Restored> FillDatabase(postgres::Connection* connection, LogReader* log,
   RETURN_IF_ERROR(make({{"STATISTICS", connection->where(), "ANALYZE;\n"}}));
   RETURN_IF_ERROR(FillViews(connection, options.on_refused));
   if (!options.standby) RETURN_IF_ERROR(make(before.forced));
+  if (!options.standby) RETURN_IF_ERROR(MarkKeptRows(connection, log, captured.boundary.source));
   RETURN_IF_ERROR(make(event_triggers));
   if (options.roles && !options.standby) {
     RETURN_IF_ERROR(GivePrivileges(connection, captured, options.made_roles, options.on_refused));

@@ -6,6 +6,7 @@
 
 #include "proto/wire/credentials.h"
 #include "replicator/log/record.h"
+#include "tools/write_rows/kept_rows.h"
 #include "tools/write_rows/sequences.h"
 #include "tools/write_rows/unlinker.h"
 
@@ -263,6 +264,7 @@ Result<Promoted> PromoteStandby(LogReader* log, const PromoteOptions& options) {
   // The sink ends when it does not find its position, and no sink starts here again.
   RETURN_IF_ERROR(
       connection->Execute("DROP TABLE IF EXISTS kembar.sink_position, kembar.sink_left_out"));
+  RETURN_IF_ERROR(MarkKeptRows(connection.get(), log, newest.source));
   RETURN_IF_ERROR(FindNames(connection.get()));
   ASSIGN_OR_RETURN(promoted.sequences, ContinueSequences(connection.get(), log, captured));
   const SchemaText before = SplitSchema(captured.pre_data);

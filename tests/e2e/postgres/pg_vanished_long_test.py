@@ -407,7 +407,7 @@ class Vanished(VanishedCase):
         self.agent.terminate()
         accept()
         self.wait_open("rows-vanished", lost)
-        dump = run(f"{self.server.programs}/pg_dump", self.server.admin.dsn(DATABASE))
+        dump = run(f"{self.server.programs}/pg_dump", "--no-publications", self.server.admin.dsn(DATABASE))
         drop()
         self.server.create_database(DATABASE)
         self.server.admin.sql(DATABASE, dump.out)
@@ -437,8 +437,10 @@ class Takeover(TakeoverCase):
     def open_kinds(self):
         return [one["kind"] for one in self.cluster.ctl_json("incident", "list", node="jambi") if one["open"]]
 
-    def check_takeover(self, lost):
+    def check_takeover(self, lost, warm=False):
         server, agent = self.tebo.server, self.tebo.agent
+        if warm:
+            self.start_warm_copies(self.jambi, "siaga")
         spoil(server, "paket", [0])
         self.wait_captured(agent)
         agent.process.send_signal(signal.SIGUSR1)
@@ -458,6 +460,9 @@ class Takeover(TakeoverCase):
 
     def test_the_site_is_lost(self):
         self.check_takeover(lost=True)
+
+    def test_a_warm_copy_takes_over(self):
+        self.check_takeover(lost=True, warm=True)
 
     def test_the_office_leaves_the_failing_server(self):
         self.check_takeover(lost=False)

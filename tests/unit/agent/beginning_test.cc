@@ -31,8 +31,7 @@ std::string BeginningAfter(const std::vector<StartEvent>& events) {
                                              " end", " end-later", " accept"};
   return ways.at(static_cast<size_t>(plan.way)) + verdicts.at(static_cast<size_t>(plan.verdict)) +
          (plan.stream == capture::Continuity::kDoubted ? " doubt" : "") +
-         (plan.new_slot ? " new-slot" : "") + (plan.lost.empty() || plan.expected ? "" : " gap") +
-         (plan.restored ? " restored" : "");
+         (plan.new_slot ? " new-slot" : "") + (plan.lost.empty() || plan.expected ? "" : " gap");
 }
 
 TEST(Beginning, FollowsFromTheFacts) {
@@ -71,11 +70,7 @@ TEST(Beginning, FollowsFromTheFacts) {
       {{no_slot, reloaded, open, differs}, "copy end doubt new-slot gap"},
       {{no_slot, reloaded, open, lacks}, "wait database-set-back"},
       {{no_slot, unpublished, differs}, "wait database-made-anew"},
-      {{no_slot, unpublished, reloaded, accepts}, "copy accept new-slot restored"},
-      {{no_slot, unpublished, accepts}, "copy accept new-slot"},
-      {{no_slot, reloaded, accepts}, "copy accept new-slot"},
-      {{no_slot, unpublished, reloaded, StartWith(&F::canary, F::Canary::kUnknown), accepts},
-       "copy accept new-slot"},
+      {{no_slot, unpublished, reloaded, accepts}, "copy accept new-slot"},
       {{StartWith(&F::emptied, true), equal}, "wait end"},
       {{other, no_slot, behind}, "copy doubt new-slot"},
       {{other}, "copy doubt new-slot"},

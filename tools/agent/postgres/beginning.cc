@@ -45,12 +45,6 @@ bool SlotContinuesLog(const StartFacts& facts) {
   return marker.last && (facts.confirmed == marker.lsn || HasLastCanary(facts));
 }
 
-// A restore makes all tables anew, and brings the canary, but no publication. The office's own
-// database has its old tables. A dump of it has the publication, or else only the office's schemas.
-bool IsRestoredFromLog(const StartFacts& facts) {
-  return facts.reloaded && !facts.has_publication && facts.canary != StartFacts::Canary::kUnknown;
-}
-
 // Decides whether the capture may go on. It leaves the choice between stream and copy open.
 Beginning AdmitDatabase(const StartFacts& facts) {
   using enum Beginning::Way;
@@ -61,8 +55,7 @@ Beginning AdmitDatabase(const StartFacts& facts) {
     return {.verdict = facts.has_state ? kAccept : kNone,
             .discontinues = facts.accepted || facts.open || suspicion ||
                             facts.marker.stream == capture::Continuity::kDoubted,
-            .expected = true,
-            .restored = IsRestoredFromLog(facts)};
+            .expected = true};
   }
   const bool stranger = (facts.server == StartFacts::Server::kOther && !IsSuccessor(facts)) ||
                         (facts.emptied && facts.marker.lsn != 0);

@@ -74,7 +74,6 @@ struct Beginning {
   bool new_slot = false;
   Msg lost = {};          // why the history has a gap; empty: it has none
   bool expected = false;  // that gap is no alarm
-  bool restored = false;  // the accepted database comes from the log, so it has got the kept rows
 };
 
 Beginning DecideBeginning(const StartFacts& facts);

@@ -11,6 +11,7 @@
 #include "tools/agent/postgres/incident_records.h"
 #include "tools/agent/postgres/session.h"
 #include "tools/write_rows/compare.h"
+#include "tools/write_rows/kept_rows.h"
 
 namespace kembar::agent {
 namespace {
@@ -126,8 +127,9 @@ Result<Beginning> Session::Decide(StartFacts* facts, const Status& same) {
     std::vector<v1::Draft> drafts = records.End(end);
     // No copy can show that a restore has brought a row back, because SPSE may have changed it
     // since.
+    ASSIGN_OR_RETURN(const auto restored, restore::ReadKeptRowsMark(database_.connection()));
     for (const auto& [table, incident] : FindKeepingIncidents(records.book, source_)) {
-      if (plan.restored && !incident.end && !SpoilsNewest(incident))
+      if (restored.contains(incident.id) && !incident.end && !SpoilsNewest(incident))
         drafts.push_back(PutDraft(IncidentEndItem(incident), EncodeIncidentEnd(end)));
     }
     drafts.push_back(PutDraft(kIncidentAcceptPrefix + source_, EncodeAcceptance({})));
