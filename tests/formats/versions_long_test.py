@@ -68,6 +68,9 @@ class VersionsTest(PgTest):
     def fail_over_in_both_directions_with_either_tool(self, old):
         """In the end, tebo and the agent have today's programs."""
         cluster, office = self.start_office(old)
+        # An older node does not search, and lists all packages. Today's tool must choose among them.
+        self.assertIn("paket/1", [one["package"] for one in cluster.ctl_json("package", "find", "1")])
+        self.assert_one_line_error(cluster.try_ctl("package", "find", "absent"), "no package has", code=1)
         versions = {"tebo": TODAY, "jambi": old}
         self.restart(cluster["tebo"], TODAY)
         for number, (lost, heir, tool) in enumerate([("jambi", "tebo", TODAY), ("tebo", "jambi", old)] * 2):
