@@ -22,6 +22,8 @@ class SpaceTest(DocumentsCase):
         for content in (self.content(MIB), self.content(MIB), bid):
             self.record(agent, "paket/1/bid.pdf", content)
         self.record(agent, "paket/2/same.pdf", bid)
+        wait_for("the note", lambda: "leaves out tmp" in str(cluster.status()["notes"]))
+        self.assertEqual([one["troubles"] for one in cluster.ctl_json("source", "list")], [[]])
         for night in range(5):
             if night == 3:
                 agent.terminate()
