@@ -9,6 +9,7 @@ import subprocess
 import spse_workload
 from cluster import die_with_parent, main, program, say, wait_for
 from pg_case import DATABASE, SLOT, CaptureTest
+from pg_session import ask, open_session
 
 SMALL = ("CREATE TABLE t (id integer PRIMARY KEY, isi text); INSERT INTO t SELECT n, md5(n::text) "
          "FROM generate_series(1, 5000) AS n")
@@ -75,6 +76,27 @@ class BadInput(CaptureTest):
         server.admin.sql(DATABASE, f"SELECT pg_create_physical_replication_slot('{SLOT}')")
         self.refused(self.make_agent(cluster, server, mapping=""), SLOT, "is not ours")
         say("a slot of this name that belongs to somebody else: refused")
+
+    def test_a_restart_while_the_slot_is_created(self):
+        """The server goes on with the slot of the killed agent, first for the first copy, then after a lost slot."""
+        cluster = self.start_cluster("tebo", "jambi")
+        server = self.small()
+        agent = self.make_agent(cluster, server, mapping="")
+        session = open_session(self, server)
+        ask(session, "SET application_name = spse")  # psql might be loading a dump
+        for row in (-1, -2):
+            ask(session, f"BEGIN; INSERT INTO t VALUES ({row}, 'terbuka')")
+            for _ in range(2):
+                agent.start()
+                wait_for("the open transaction to be named", lambda: "idle in transaction" in agent.get("/healthz")[1])
+                agent.kill9()
+            agent.start()
+            ask(session, "COMMIT")
+            self.wait_captured(agent)
+            self.assertIn(f"row/public.t/{row}", [record["item"] for record in cluster.records()])
+            agent.terminate()
+            wait_for("the slot to be dropped", lambda: server.admin.try_sql(
+                DATABASE, f"SELECT pg_drop_replication_slot('{SLOT}')").code == 0)
 
     def captured_once(self):
         """A log that holds a database, whose agent has stopped."""

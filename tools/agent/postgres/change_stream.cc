@@ -133,7 +133,7 @@ Status ChangeStream::NoteStreamFailure(Status status) {
   connection.reset();
   LogError("source={} slot {} can't be read: {}; it is created again", source_, postgres_.slot,
            status.ToString());
-  RETURN_IF_ERROR(database.DropSlot());
+  RETURN_IF_ERROR(DropSlot(database.connection(), postgres_.slot, /*ends_holder=*/false));
   return status;
 }
 

@@ -495,7 +495,8 @@ Result<std::optional<SlotState>> Database::ReadSlot() {
   }
   SlotState state{.confirmed = LsnOf(row[2]),
                   .written = LsnOf(row[3]),
-                  .synchronous = NamesStandby(Text(row[5]), config_.application_name)};
+                  .synchronous = NamesStandby(Text(row[5]), config_.application_name),
+                  .unfinished = !row[2]};
   // A server that gives a slot up for its size forgets where its WAL began.
   const bool was_idle = row[8] == "idle_timeout";
   state.wal_gone = row[4] && ((row[1] == "lost" && !was_idle) || state.confirmed > LsnOf(row[7]));
@@ -505,8 +506,22 @@ Result<std::optional<SlotState>> Database::ReadSlot() {
   return std::optional<SlotState>(std::move(state));
 }
 
-Status Database::DropSlot() {
-  return connection_->Execute("SELECT pg_catalog.pg_drop_replication_slot($1)", {config_.slot});
+Status DropSlot(postgres::Connection* connection, const std::string& slot, bool ends_holder) {
+  constexpr int kTries = 50;
+  const std::string of_slot = " FROM pg_catalog.pg_replication_slots WHERE slot_name = $1";
+  Status status;
+  for (int i = 0; i < kTries; ++i) {
+    if (ends_holder) {
+      RETURN_IF_ERROR(connection->Execute(
+          "SELECT pg_catalog.pg_terminate_backend(active_pid)" + of_slot, {slot}));
+    }
+    status = connection->Execute("SELECT pg_catalog.pg_drop_replication_slot(slot_name)" + of_slot,
+                                 {slot});
+    if (status.ok() || status.code() == Code::kNotFound) return {};
+    if (connection->sqlstate() != "55006") break;
+    RETURN_IF_ERROR(connection->Execute("SELECT pg_catalog.pg_sleep(0.05)"));
+  }
+  return status;
 }
 
 Result<std::string> Database::OpenTransactions() {

@@ -58,6 +58,7 @@ struct SlotState {
   Lsn written = 0;           // the server has written WAL up to here
   bool synchronous = false;  // commits wait for this agent
   bool wal_gone = false;     // its WAL was reset or deleted
+  bool unfinished = false;   // a session still creates it, and waits for open transactions
 };
 
 // One ordinary connection. It waits only briefly for a lock, because the stream waits meanwhile.
@@ -115,7 +116,6 @@ class Database {
 
   // nullopt: there is no slot. kInvalid: the slot belongs to somebody else.
   Result<std::optional<SlotState>> ReadSlot();
-  Status DropSlot();
   // Describes the oldest open transactions that have written something. A snapshot waits for them.
   Result<std::string> OpenTransactions();
 
@@ -139,6 +139,9 @@ Result<Inventory> ReadInventory(postgres::Connection* connection, const Postgres
 std::string SnapshotSlot(const PostgresConfig& config);
 // Whether this is that name, in any process.
 bool IsSnapshotSlot(const PostgresConfig& config, const std::string& name);
+// Drops the slot if it is there, and waits a moment for a session that holds it. With
+// `ends_holder`, it ends that session. A role may do so with its own sessions.
+Status DropSlot(postgres::Connection* connection, const std::string& slot, bool ends_holder);
 // The command with which an operator drops a slot.
 std::string DropSlotCommand(const std::string& slot);
 

@@ -110,25 +110,6 @@ Result<std::vector<TableName>> ReadFailingTables(Connection* connection,
   return tables;
 }
 
-// A role may end its own sessions. The slot is free only when that session has gone.
-Status DropKembarSlot(Connection* connection, const KembarSlot& slot) {
-  constexpr int kTries = 50;
-  const std::string of_slot = " FROM pg_replication_slots WHERE slot_name = $1";
-  Status status;
-  for (int i = 0; i < kTries; ++i) {
-    if (slot.own) {
-      RETURN_IF_ERROR(
-          connection->Execute("SELECT pg_terminate_backend(active_pid)" + of_slot, {slot.name}));
-    }
-    status =
-        connection->Execute("SELECT pg_drop_replication_slot(slot_name)" + of_slot, {slot.name});
-    if (status.ok() || status.code() == Code::kNotFound) return {};
-    if (connection->sqlstate() != "55006") break;
-    RETURN_IF_ERROR(connection->Execute("SELECT pg_sleep(0.05)"));
-  }
-  return status;
-}
-
 // An empty `why` removes the note.
 Status NoteGivenUp(Connection* connection, const PostgresConfig& config, const std::string& why) {
   ASSIGN_OR_RETURN(postgres::PublicationNote note,
@@ -139,7 +120,8 @@ Status NoteGivenUp(Connection* connection, const PostgresConfig& config, const s
 
 Status GiveUpSlot(Connection* connection, const PostgresConfig& config, const KembarSlot& slot,
                   ServerFacts* facts) {
-  RETURN_IF_ERROR(DropKembarSlot(connection, slot).Prepend(Msg("give up slot {}", {slot.name})));
+  RETURN_IF_ERROR(DropSlot(connection, slot.name, /*ends_holder=*/slot.own)
+                      .Prepend(Msg("give up slot {}", {slot.name})));
   std::erase_if(facts->slots, [&](const KembarSlot& one) { return one.name == slot.name; });
   facts->given_up = fmt::format("{} kept {} MiB of WAL at {}", slot.name, slot.retained_bytes >> 20,
                                 JsonTime(WallUs()));

@@ -265,7 +265,9 @@ Status Session::PrepareSlot(const Beginning& plan, const StartFacts& facts) {
   ends_set_back_ = plan.verdict == Beginning::Verdict::kEndByStream;
   if (plan.new_slot) {
     ASSIGN_OR_RETURN(const std::optional<SlotState> slot, database_.ReadSlot());
-    if (slot) RETURN_IF_ERROR(database_.DropSlot().Prepend(Msg("drop slot {}", {postgres_.slot})));
+    // The server goes on creating a slot for an agent that has ended.
+    RETURN_IF_ERROR(DropSlot(database_.connection(), postgres_.slot, slot && slot->unfinished)
+                        .Prepend(Msg("drop slot {}", {postgres_.slot})));
     context_->wal_gone = false;
   }
   if (!plan.lost.empty()) {

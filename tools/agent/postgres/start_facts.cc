@@ -32,7 +32,7 @@ Result<bool> WasReloaded(Database* database, LogClient* log) {
 
 StartFacts::Slot StateOfSlot(const std::optional<SlotState>& slot) {
   using enum StartFacts::Slot;
-  if (!slot) return kMissing;
+  if (!slot || slot->unfinished) return kMissing;
   if (slot->wal_gone) return kWalGone;
   return slot->lost_by.empty() ? kUsable : kGivenUp;
 }
