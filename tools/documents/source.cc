@@ -198,9 +198,12 @@ class DocumentsSource::Capture {
     if (!writer_.SpendNewCanary() && LookAtCanary(tree, known_) == Canary::kGone && !confirmed_) {
       return {Code::kPrecondition, Msg("not written, because the last one was deleted")};
     }
+    const int64_t now_us = WallUs();
     ASSIGN_OR_RETURN(facts_.may_write, PutCanary(tree, options_.Source()));
     if (!facts_.may_write) return {};
     candidates_.Touch(kCanaryFile);
+    ASSIGN_OR_RETURN(const FileFacts canary, tree.Stat(kCanaryFile));
+    files_behind_us_ = now_us - canary.mtime_ns / 1'000;
     return {};
   }
 
@@ -448,7 +451,7 @@ class DocumentsSource::Capture {
     facts_.recorded_us = WallUs();
     source_->on_recorded(path, known_.at(path));
     const int64_t mtime_ns = known_.at(path).mtime_ns;
-    if (path == kCanaryFile) facts_.canary_us = mtime_ns / 1'000;
+    if (path == kCanaryFile) facts_.canary_us = mtime_ns / 1'000 + files_behind_us_;
     if (path == kCanaryFile) ++facts_.canaries;
     if (!IsTimeLimit(mtime_ns)) return;
     source_->on_note(false, EncodePath(path) + ": its time is not within the years 1677 to 2262, " +
@@ -569,6 +572,7 @@ class DocumentsSource::Capture {
   int64_t reconcile_at_ns_ = 0;
   int64_t count_anew_at_ns_ = 0;  // a remote tree's frequent scans keep the count of deletions
   int64_t canary_at_ns_ = 0;
+  int64_t files_behind_us_ = 0;  // a file server dates the files by its own clock
   std::string canary_trouble_;
 };
 

@@ -125,6 +125,14 @@ class Moment(DocumentsCase):
         self.wait_moment(time.time())
         self.assertEqual(self.agent.documents("events_lost_total"), 0)
 
+    def test_the_canary_is_fresh_on_a_file_server_with_another_clock(self):
+        self.agent.terminate()
+        self.agent.start(env={"LD_PRELOAD": FAKETIME, "FAKETIME": "+7h", "FAKETIME_DONT_FAKE_MONOTONIC": "1",
+                              "NO_FAKE_STAT": "1", "ASAN_OPTIONS": "verify_asan_link_order=0"})
+        wait_for("a canary in the log", lambda: self.agent.documents("canary_age_seconds") != float("inf"))
+        self.assertLess(self.agent.documents("canary_age_seconds"), 3600)
+        self.assertNotIn("no canary", self.agent.get("/healthz")[1])
+
     def test_a_time_after_a_clock_was_ahead(self):
         def restart(env):
             self.cluster["tebo"].terminate()
