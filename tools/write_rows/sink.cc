@@ -510,18 +510,19 @@ class Sink::Session {
     return {};
   }
 
-  // Notes a schema change if the error means that rows do not fit the database. A constraint can
-  // fail because a reconciliation writes new rows before it deletes old ones, so two rows briefly
-  // share a unique value. Data or names can be unknown because the SQL of a schema change arrives a
-  // little later.
+  // Notes a schema change if the error means that rows do not fit the database. A constraint
+  // between rows can fail because a reconciliation writes new rows before it deletes old ones, so
+  // two rows briefly share a unique value. If one row alone does not fit, by its data, its names, a
+  // check or NOT NULL, then the SQL of a schema change arrives a little later.
   Status Judge(const Status& error, const Version& record) {
     const std::string& sqlstate = applier_->sqlstate();
-    const bool unknown = sqlstate.starts_with("22") || sqlstate.starts_with("42");
+    const bool is_early = sqlstate.starts_with("22") || sqlstate.starts_with("42") ||
+                          sqlstate == "23514" || sqlstate == "23502";
     const bool lacks_rows = sqlstate == kRowNotFound;
-    if (!unknown && !lacks_rows && !sqlstate.starts_with("23"))
+    if (!is_early && !lacks_rows && !sqlstate.starts_with("23"))
       return error.Prepend(record.Which());
     change_ = Change{.index = record.index,
-                     .sql_to_come = unknown,
+                     .sql_to_come = is_early,
                      .lacks_rows = lacks_rows,
                      .why = "at " + record.Which().English() + ": " + error.message()};
     return {};

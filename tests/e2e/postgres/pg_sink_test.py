@@ -98,6 +98,22 @@ class SinkTest(CaptureTest):
                                     "WHERE relname = 'pribadi'"), "t|catat")
         say("extensions and their tables stay; row security and an event trigger come with the promotion")
 
+    def test_a_loosened_rule_waits_for_its_sql(self):
+        self.source = self.standby = server = self.start_server()
+        server.create_database(DATABASE)
+        server.sql(DATABASE, "CREATE TABLE t (id int PRIMARY KEY CONSTRAINT positif CHECK (id > 0), isi text NOT NULL)")
+        self.cluster = self.start_cluster("tebo", "jambi")
+        self.wait_captured(self.start_agent(self.cluster, server, mapping="", schema_check_every_s="5"))
+        self.sink = self.make_sink("siaga", server.create_database(STANDBY)).start()
+        self.agents.append(self.sink)
+        self.wait_state("following")
+        for rows, change in enumerate(("DROP CONSTRAINT positif; INSERT INTO t VALUES (-1, '')",
+                                       "ALTER isi DROP NOT NULL; INSERT INTO t VALUES (2, NULL)"), 1):
+            server.sql(DATABASE, f"ALTER TABLE t {change}")
+            wait_for("the row in the standby",
+                     lambda rows=rows: server.try_sql(STANDBY, "SELECT count(*) FROM t").out.strip() == str(rows), 60)
+        self.assertNotIn("ROWS public.t is left out", self.sink.log_tail(200))
+
     def prepare(self):
         self.source, self.standby = self.start_server("sumber"), self.start_server("siaga")
         self.source.create_database(DATABASE)
