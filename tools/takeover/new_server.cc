@@ -186,7 +186,9 @@ Result<bool> AwaitFilling(const client::LogHandle& handle, const std::string& si
   const auto& members = primary->Log(handle.log())->control().config().members();
   const bool new_disk =
       !left.counts && std::ranges::count(members, node->name, &v1::Member::name) > 0;
-  if (!new_disk && FindLostAgents(handle, site).empty()) return false;
+  // The office may be lost before any agent has reached the log.
+  const bool has_agents = !primary->Log(handle.log())->sources().empty();
+  if (!new_disk && has_agents && FindLostAgents(handle, site).empty()) return false;
   const auto is_enough = [&] {
     return left.IsNothing() ||
            (enough == Filled::kRecords && left.has_records && (left.counts || !new_disk));

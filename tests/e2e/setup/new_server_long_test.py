@@ -98,6 +98,22 @@ class GuardsTest(NewServerCase):
         self.assertIn("send again what they sent after", self.finish(takeover))
         self.assertIn("first.pdf", os.listdir(self.path("restored")))
 
+    def test_a_takeover_also_waits_if_no_agent_has_reached_the_log(self):
+        self.open_office()
+        self.lose_node()
+        self.assertEqual(self.hub.ctl("failover", "--to", "hub", "--without", "tebo").code, 0)
+        shutil.rmtree(f"{self.old.folder}/data")
+        usual = self.old.read("kembard.toml")
+        self.old.write("kembard.toml", usual.replace('["tebo"]', '["lain"]'))  # this holds the records back
+        self.old.start()
+        takeover = self.begin(self.old, *self.old.saved(), "--yes", "takeover", "--to", "tebo", "--no-start",
+                              "--dir", self.path("restored"), "--config-dir", self.old.folder)
+        self.assertIn("still fetching", takeover.stderr.readline())
+        self.old.write("kembard.toml", usual)
+        self.old.reload()
+        self.finish(takeover)
+        self.assertEqual(self.hub.status("tebo")["primary"], "tebo")
+
     def test_an_agent_that_has_reported_since_is_not_skipped(self):
         self.record_at_the_hub()
         self.agent.kill9()
