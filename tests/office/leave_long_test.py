@@ -45,7 +45,7 @@ class LeaveTest(OfficeTest):
         dumps = f"pg_dump -s --create {DATABASE}; pg_dumpall --roles-only; cat {CONFIG}/pg_hba.conf"
         lines = self.tebo.shell(dumps, "postgres").split("\n")
         return [line for line in lines if "restrict " not in line] + self.sql(
-            "SELECT slot_name FROM pg_replication_slots").split()
+            "SELECT slot_name FROM pg_replication_slots WHERE NOT temporary").split()
 
     def unprotect(self):
         done = json.loads(self.tebo.shell("kembarctl --yes --output json unprotect"))
@@ -93,6 +93,7 @@ class LeaveTest(OfficeTest):
         self.check_packages()
         self.check_unprotect()
         self.assertEqual(self.state(), before)
+        self.assertEqual(self.sql("SELECT slot_name FROM pg_replication_slots WHERE temporary"), "")
         self.assertEqual(self.tebo.shell(f"cat {AUTO}"), settings)
         self.step("PostgreSQL is as before")
         self.check_others_keep_theirs(before)
