@@ -26,6 +26,7 @@ CALLED_FOR = {
     "killed node": alarms(SILENT, APART),
     "frozen agent": alarms(may="capture-behind packages-incomplete"),
     "killed agent": alarms(may="capture-behind packages-incomplete"),
+    "reloaded agent": alarms(),
     "stopped database": alarms(may="capture-fails"),
     "warm copy": alarms(may="sink-fails standby-behind standby-filling standby-incomplete standby-silent"),
     "wrong clock": alarms("clocks-far-apart", "clocks-apart source-stale source-silent standby-silent"),

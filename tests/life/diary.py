@@ -101,6 +101,7 @@ class Diary:
         self.vanished = {}  # the rows that the disk has lost, each with that time. The commits keep them.
         self.moved = set()  # the marks that a migration has moved into another table
         self.kept = set()  # the rows that the last takeover has brought under an incident
+        self.doubted = set()  # the paths that got a write with the old time before that takeover, unseen
         self.cleared = {}  # {row: (its table, its versions)} for those that the committee has deleted at the start
         self.clocks = []  # (an Act, by how many seconds a clock was wrong then)
         self.on_postgres_10 = False

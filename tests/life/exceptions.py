@@ -229,17 +229,23 @@ def late_deletion(diary, seen, fault):
     return any(first > later + 900 for row in sizes for first, later in itertools.combinations(row, 2))
 
 
+def written_unseen(diary, seen):
+    """All paths of the files that got such a write while no agent watched. Their alarm outlasts a takeover."""
+    # After a takeover, SPSE starts with the agent. A new mapping restarts the capture.
+    blind = [(seen.moment_by(cause.act.begun), seen.heard_after(cause.act.accepted)) for cause in diary.causes
+             if cause.kind in ("frozen agent", "killed agent", "reloaded agent", "earlier chapter")]
+    unseen = {cause.about for cause in diary.causes if cause.kind == "write with the old time"
+              and any(since < cause.act.accepted and cause.act.begun < until for since, until in blind)}
+    unseen |= diary.doubted
+    paths = ({one.path for one in history.since(0) if one} for history in diary.documents.values())
+    return {path for names in paths if names & unseen for path in names}
+
+
 @exception("A write that keeps the size and the time of a file looks like damage, unless the agent has seen it.",
            "alarm-without-cause")
 def unseen_write(diary, seen, fault):
-    # After a takeover, SPSE starts with the agent.
-    blind = [(seen.moment_by(cause.act.begun), seen.heard_after(cause.act.accepted)) for cause in diary.causes
-             if cause.kind in ("frozen agent", "killed agent", "earlier chapter")]
-    unseen = {cause.about for cause in diary.causes if cause.kind == "write with the old time"
-              and any(since < cause.act.accepted and cause.act.begun < until for since, until in blind)}
-    paths = ({one.path for one in history.since(0) if one} for history in diary.documents.values())
-    return fault.value["id"] == "upload-damaged" and unseen and set(fault.value["subjects"]) <= {
-        path for names in paths if names & unseen for path in names}
+    unseen = written_unseen(diary, seen)
+    return fault.value["id"] == "upload-damaged" and unseen and set(fault.value["subjects"]) <= unseen
 
 
 @exception("A mirror that has no record of a primary since that one's restart cannot prove that it is complete.",

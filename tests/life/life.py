@@ -9,7 +9,7 @@ import time
 from chapter import Chapter
 from diary import Act, Cause
 from ending import Ending
-from exceptions import deleted_unseen
+from exceptions import deleted_unseen, written_unseen
 from judge import judge
 from keyboard import Keyboard
 from planted import plant
@@ -83,6 +83,7 @@ class Life:
         before, chapter = self.chapters[-1], self._open(here, other)
         lasting = [one for one in before.diary.causes if one.kind in ("mapped table gone", "release")]
         chapter.diary.kept = {*before.diary.vanished, *deleted_unseen(before.diary, before.seen)}
+        chapter.diary.doubted = written_unseen(before.diary, before.seen)
         chapter.uploads.take_stock(await chapter.spse.take_stock(here.uploads))
         self.began = chapter.diary.opened = time.time()
         self.say(f"SPSE runs in {here.site}")

@@ -246,4 +246,5 @@ class Trouble:
         async with self.program("agent") as agent:
             shapes = [table.newest for table in self.spse.diary.tables.values() if table.newest and members]
             self.world.write_mapping([shape.name for shape in shapes if is_member(shape)], folders)
-            agent.process.send_signal(signal.SIGHUP)
+            with self.cause("reloaded agent"):
+                agent.process.send_signal(signal.SIGHUP)
