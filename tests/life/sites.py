@@ -45,7 +45,10 @@ def join(cluster, line):
     tebo, jambi = cluster
     with certificates_of_yesterday(), tebo.type("init", "--site", "tebo", "--code", CODE, *tebo.own) as first:
         try:
-            assert any(CODE in said for said in first.stderr)
+            shown = ""
+            while CODE not in shown and (said := first.stderr.readline()):
+                shown += said
+            assert CODE in shown, shown
             joined = run(program("kembarctl"), "init", "--site", "jambi", "--code", CODE, "--join", tebo.address,
                          *jambi.own)
             assert joined.code == 0, str(joined)
