@@ -144,6 +144,7 @@ Result<std::optional<DocumentsOfMoment>> KeepWhatHolds(PlanPast* past, uint64_t 
 Result<RestorePlan> PlanRestore(PlanPast* past, const PlanRequest& request, RestorePlan earlier) {
   RestorePlan plan{.index = request.as_of.has_index() ? request.as_of.index() : request.last};
   ASSIGN_OR_RETURN(auto listed, KeepWhatHolds(past, plan.index, &earlier));
+  if (plan.index != request.last) listed.reset();  // its rows may need a file that has come since
   if (request.scope.rows) {
     ASSIGN_OR_RETURN(plan.database,
                      PlanTables(past, request, plan.index, std::move(earlier.database)));

@@ -234,13 +234,14 @@ class TakeoverRun {
   }
 
   // A mirror shows its last records only when it has become the primary site. So the switch may
-  // bring a loss to which nobody has agreed.
+  // bring a loss to which nobody has agreed, or the late file of an earlier moment.
   Status PlanAgain() {
     const TakeoverFacts& facts = survey_.facts;
+    const int64_t proven_us = request_.safe_until_us;
     ASSIGN_OR_RETURN(request_, RequestAtSite(handle_, request_));
     if (facts.waits)
       journal_.safe_until_us = std::max(journal_.safe_until_us, request_.safe_until_us);
-    request_.safe_until_us = journal_.safe_until_us;
+    request_.safe_until_us = journal_.newest ? journal_.safe_until_us : proven_us;
     request_.seeks_repairs = !facts.waits || !unanswered_.empty();
     const uint64_t boundary =
         survey_.plan.database ? survey_.plan.database->captured.boundary.index : 0;
@@ -261,6 +262,7 @@ class TakeoverRun {
       runs_->Repeat(Again::kLastRecords);
       return Outdated();
     }
+    if (!journal_.newest) journal_.safe_until_us = plan.safe_until_us;
     journal_.losses = switch_.losses;
     journal_.repairs = {};
     TakeLosses();
@@ -428,7 +430,7 @@ class TakeoverRun {
     RETURN_IF_ERROR(HandOver(/*then_switch=*/stops_first));
     RETURN_IF_ERROR(handle_.cluster()->Refresh());
     ASSIGN_OR_RETURN(open_, OpenIncidents(handle_));
-    if (journal_.newest) RETURN_IF_ERROR(PlanAgain());
+    RETURN_IF_ERROR(PlanAgain());
     journal_.losses.insert(journal_.losses.end(), unanswered_.begin(), unanswered_.end());
     for (const Msg& note : survey_.plan.notes) journal_.remarks.push_back(note);
     const TakeoverFacts& facts = survey_.facts;

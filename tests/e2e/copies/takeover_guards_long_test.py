@@ -82,6 +82,29 @@ class WarmCopyAheadTest(TakeoverCase):
         self.assertTrue(done.json()["warm"]["database"], done.err)
         self.assert_has(self.jambi, self.tebo.sums())
 
+    def test_an_earlier_moment_gets_its_file_from_the_last_record(self):
+        tebo, mirror = self.tebo, self.cluster["jambi"]
+        tebo.agent.terminate()
+        rule = '\n[[document_column]]\ntable = "public.paket"\ncolumn = "nama"\n'
+        self.path("mapping.toml", read(self.path("mapping.toml")).decode() + rule)
+        tebo.server.sql(DATABASE, "UPDATE paket SET nama = NULL")
+        self.wait_captured(tebo.agent.start())
+        tebo.server.sql(DATABASE, "UPDATE paket SET nama = 'lambat.pdf' WHERE id = 1")
+        self.wait_captured(tebo.agent)
+        tebo.agent.terminate()
+        self.cluster.wait_level()
+        moment = self.cluster.status()["commit_index"]
+        [other] = {one["payload"] for one in self.cluster.records() if one["item"] == "document/paket/2/laporan.pdf"}
+        self.cluster.ctl("append", "--package", "-", "--item", "document/lambat.pdf", "--file",
+                         self.path("record.json", other.replace("paket/2/laporan.pdf", "lambat.pdf")))
+        mirror.kill9()  # it has stored the commit index with that record, and so knows only the one before
+        self.lose(tebo)
+        mirror.start()
+        done = self.take_over(self.jambi, "--without", "tebo", "--as-of", moment)
+        self.assertIn("can be read only after a failover", done.err)
+        self.assertEqual(done.json()["shortfall"]["incomplete"], [])
+        self.assertEqual(read(f"{self.jambi.dir}/lambat.pdf"), b"of another user")
+
 
 if __name__ == "__main__":
     main()
