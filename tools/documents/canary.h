@@ -34,7 +34,8 @@ inline Canary LookAtCanary(const Tree& tree, const KnownFiles& known) {
 std::set<std::string> MayHaveGoneBack(const Tree& tree, const KnownFiles& known);
 
 // Writes a new canary. False: the directory belongs to the application, which need not let the
-// agent write there.
-Result<bool> PutCanary(const Tree& tree, const std::string& source);
+// agent write there. A file server dates the files by its own clock: `behind_us` gets how far that
+// is behind the clock of this machine.
+Result<bool> PutCanary(const Tree& tree, const std::string& source, int64_t* behind_us);
 
 }  // namespace kembar::documents

@@ -198,12 +198,9 @@ class DocumentsSource::Capture {
     if (!writer_.SpendNewCanary() && LookAtCanary(tree, known_) == Canary::kGone && !confirmed_) {
       return {Code::kPrecondition, Msg("not written, because the last one was deleted")};
     }
-    const int64_t now_us = WallUs();
-    ASSIGN_OR_RETURN(facts_.may_write, PutCanary(tree, options_.Source()));
+    ASSIGN_OR_RETURN(facts_.may_write, PutCanary(tree, options_.Source(), &files_behind_us_));
     if (!facts_.may_write) return {};
     candidates_.Touch(kCanaryFile);
-    ASSIGN_OR_RETURN(const FileFacts canary, tree.Stat(kCanaryFile));
-    files_behind_us_ = now_us - canary.mtime_ns / 1'000;
     return {};
   }
 
@@ -572,7 +569,7 @@ class DocumentsSource::Capture {
   int64_t reconcile_at_ns_ = 0;
   int64_t count_anew_at_ns_ = 0;  // a remote tree's frequent scans keep the count of deletions
   int64_t canary_at_ns_ = 0;
-  int64_t files_behind_us_ = 0;  // a file server dates the files by its own clock
+  int64_t files_behind_us_ = 0;  // see PutCanary
   std::string canary_trouble_;
 };
 
