@@ -187,8 +187,8 @@ Result<bool> AwaitFilling(const client::LogHandle& handle, const std::string& si
   const bool new_disk =
       !left.counts && std::ranges::count(members, node->name, &v1::Member::name) > 0;
   // The office may be lost before any agent has reached the log.
-  const bool has_agents = !primary->Log(handle.log())->sources().empty();
-  if (!new_disk && has_agents && FindLostAgents(handle, site).empty()) return false;
+  const bool only_empty = left.records == until && primary->Log(handle.log())->sources().empty();
+  if (!new_disk && !only_empty && FindLostAgents(handle, site).empty()) return false;
   const auto is_enough = [&] {
     return left.IsNothing() ||
            (enough == Filled::kRecords && left.has_records && (left.counts || !new_disk));
