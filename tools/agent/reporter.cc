@@ -90,9 +90,22 @@ class LogReporter {
   Status Connect() {
     log_ = std::make_unique<LogClient>(config_, "agent/" + config_.name, client::Millis(3'000));
     loaded_.clear();
-    standbys_.clear();
+    read_in_ = 0;
     ask_primary_ms_ = 0;
-    RETURN_IF_ERROR(log_->Connect());
+    return log_->Connect();
+  }
+
+  // An append that has failed, or that of a killed process, may still be committed. Only a later
+  // acknowledgement rules that out. A new primary may also lack the last records.
+  Status ReadAgainIfUnsure() {
+    if (read_in_ != 0 && read_in_ == log_->acknowledged_in()) return {};
+    read_in_ = log_->acknowledged_in();
+    for (const std::string& source : loaded_) {
+      if (source.starts_with(kStandbyPrefix)) continue;  // each of its reports has all its alarms
+      ASSIGN_OR_RETURN(const auto trouble, log_->Get(kNoPackage, kTroublePrefix + source));
+      diaries_[source].TakeRecorded(trouble.value_or(""));
+    }
+    standbys_.clear();
     return log_->List({.package = kNoPackage, .item_prefix = StandbyItemsOf(config_)},
                       [this](const restore::Version& version) {
                         if (!version.deleted) standbys_.insert(version.item);
@@ -160,6 +173,7 @@ class LogReporter {
 
   Status Write(std::vector<Report>* reports, LookTime now) {
     if (log_ == nullptr) RETURN_IF_ERROR(Connect());
+    RETURN_IF_ERROR(ReadAgainIfUnsure());
     // A moment of one capture would pass for that of the whole log, while another is not named yet.
     bool all_known = true;
     for (const Report& report : *reports) {
@@ -242,9 +256,10 @@ class LogReporter {
   std::map<std::string, ReportDiary> diaries_;  // by source, or by the item of a standby
   std::set<std::string> loaded_;                // the diaries that know what the log holds
   std::set<std::string> standbys_;              // the items of standbys that the log holds
-  size_t last_count_ = 0;                       // how many reports the last look had
-  std::optional<int64_t> raised_ms_;            // when the nodes were last told of harm directly
-  std::optional<int64_t> sure_ms_;              // these two are those of the last report
+  uint64_t read_in_ = 0;              // LogClient::acknowledged_in, when the alarms were read
+  size_t last_count_ = 0;             // how many reports the last look had
+  std::optional<int64_t> raised_ms_;  // when the nodes were last told of harm directly
+  std::optional<int64_t> sure_ms_;    // these two are those of the last report
   size_t harms_ = 0;
   int64_t denied_until_ms_ = 0;
   int64_t ask_accepted_ms_ = 0;

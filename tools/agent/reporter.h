@@ -20,6 +20,7 @@
 #include <optional>
 #include <stop_token>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "kembar/v1/log.pb.h"
@@ -40,6 +41,8 @@ class ReportDiary {
   // Takes what the log holds of a capture: the payloads of "trouble/SOURCE" (empty: there is none)
   // and of "progress/SOURCE". Call it again when it is not known which records have arrived.
   void Load(const std::string& trouble, const std::optional<std::string>& progress, LookTime now);
+  // Takes only the first of these. The next look corrects it, if the capture has other alarms.
+  void TakeRecorded(std::string trouble) { recorded_ = std::move(trouble); }
   // Whether the log names this capture, so that the nodes wait for its moment.
   bool known() const { return has_progress_ || !recorded_.empty(); }
 

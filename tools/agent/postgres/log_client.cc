@@ -47,7 +47,11 @@ Result<v1::StatusResponse> LogClient::PrimaryStatus() {
 }
 
 Status LogClient::Append(std::vector<v1::Draft> drafts) {
-  return client::AppendNext(&follower_, source_, std::move(drafts), &position_, timeout_).status();
+  ASSIGN_OR_RETURN(
+      const v1::AppendResponse appended,
+      client::AppendNext(&follower_, source_, std::move(drafts), &position_, timeout_));
+  acknowledged_in_ = appended.epoch();
+  return {};
 }
 
 Result<LogStanding> LogClient::Standing() {

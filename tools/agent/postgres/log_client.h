@@ -47,6 +47,8 @@ class LogClient {
   // Appends under the name of the source. Use it only for records that may be lost or repeated,
   // such as a report of the current state.
   Status Append(std::vector<v1::Draft> drafts);
+  // The epoch in which the last Append was acknowledged. 0: there was none.
+  uint64_t acknowledged_in() const { return acknowledged_in_; }
 
   // Appends a batch with `drafts`, and returns the source's new position. After this batch, the log
   // ignores batches of earlier sessions that are still in flight. With `discontinued`, the batch's
@@ -87,6 +89,7 @@ class LogClient {
   client::PrimaryFollower follower_;
   uint64_t as_of_ = 0;     // 0: not known, so reads show the newest state
   uint64_t position_ = 0;  // the position of the last Append; 0: there was none
+  uint64_t acknowledged_in_ = 0;
 };
 
 // Lets other threads wake a thread that waits in poll.

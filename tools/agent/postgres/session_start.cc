@@ -165,6 +165,8 @@ Status Session::Run() {
     if (plan.discontinues || plan.way > Beginning::Way::kCopy)
       return {Code::kUnavailable, Msg("another session of source {} has just begun", {source_})};
   }
+  // What an earlier session has written about the gap may have been committed only with the fence.
+  ASSIGN_OR_RETURN(stats_.history_gap, ReadHistoryGap(&log_, source_));
   RETURN_IF_ERROR(NoteGap(plan));
   RETURN_IF_ERROR(PrepareServer(standing.marker));
   RETURN_IF_ERROR(PrepareSlot(plan, facts));
