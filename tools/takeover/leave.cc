@@ -16,6 +16,7 @@
 #include "node/service/files.h"
 #include "node/service/host.h"
 #include "tools/postgres/local_login.h"
+#include "tools/postgres/slots.h"
 #include "tools/postgres/standby_names.h"
 #include "tools/settings/seat.h"
 #include "tools/site/local_postgres.h"
@@ -96,19 +97,6 @@ Status CheckNoCommitWaits(postgres::Connection* connection, const agent::Postgre
   return {Code::kPrecondition, Msg("commits of this PostgreSQL wait for the agent"),
           Msg("as its superuser: ALTER SYSTEM RESET synchronous_standby_names; SELECT "
               "pg_reload_conf()")};
-}
-
-// The server needs a moment to notice that the agent has ended.
-Result<bool> DropOwnSlot(postgres::Connection* connection, const std::string& slot,
-                         const client::Deadline& deadline) {
-  for (client::Backoff backoff;;) {
-    const Result<postgres::Rows> dropped = connection->Query(
-        "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_name = $1",
-        {slot});
-    if (dropped.ok()) return !dropped->empty();
-    constexpr std::string_view kInUse = "55006";
-    if (connection->sqlstate() != kInUse || !backoff.Wait(deadline)) return dropped.status();
-  }
 }
 
 Status StopOwnAgent(const std::string& config_dir, const client::Deadline& deadline) {
@@ -219,7 +207,8 @@ Result<Left> LeaveSources(const client::LogHandle& handle, const std::string& co
                    ExamineOldPlaces(HandleOfAgent(handle, file), PlacesOfAgent(file, site)));
   if (connection) {
     const std::string slot = file.config.postgres->slot;
-    ASSIGN_OR_RETURN(const bool dropped, DropOwnSlot(connection.get(), slot, handle.deadline()));
+    ASSIGN_OR_RETURN(const bool dropped,
+                     postgres::DropSlot(connection.get(), slot, {.wait = handle.timeout()}));
     if (dropped) left.slot = slot;
   }
   RETURN_IF_ERROR(RetireAgentFile(config_dir, audience));

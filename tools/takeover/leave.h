@@ -66,9 +66,6 @@ Result<std::unique_ptr<postgres::Connection>> ConnectToAgentsServer(const std::s
 // kPrecondition: SPSE would stand still without the agent.
 Status CheckNoCommitWaits(postgres::Connection* connection, const agent::PostgresConfig& config);
 Status StopOwnAgent(const std::string& config_dir, const client::Deadline& deadline);
-// False: there was no such slot.
-Result<bool> DropOwnSlot(postgres::Connection* connection, const std::string& slot,
-                         const client::Deadline& deadline);
 // Renames agent.toml. The guard needs that file, so the slot must be gone.
 Status RetireAgentFile(const std::string& config_dir, Audience* audience);
 

@@ -10,6 +10,7 @@
 
 #include "tools/postgres/local_login.h"
 #include "tools/postgres/publication_note.h"
+#include "tools/postgres/slots.h"
 #include "tools/site/local_postgres.h"
 #include "tools/site/this_server.h"
 #include "tools/takeover/leave.h"
@@ -294,8 +295,9 @@ Result<Unprotected> Unprotect(const client::LogHandle& handle, const std::string
     done.plan = PlanUnprotect(server.traces);
   }
   for (const std::string& slot : done.plan.slots) {
-    RETURN_IF_ERROR(
-        DropOwnSlot(server.connection.get(), slot, handle.deadline()).status().WithHint(again));
+    RETURN_IF_ERROR(postgres::DropSlot(server.connection.get(), slot, {.wait = handle.timeout()})
+                        .status()
+                        .WithHint(again));
   }
   if (has_agent) RETURN_IF_ERROR(RetireAgentFile(config_dir, handle.audience()));
   if (Status gone = UnmarkUploads(file.documents); !gone.ok()) handle.audience()->Warn(gone);

@@ -6,6 +6,7 @@
 
 #include "node/service/clock.h"
 #include "node/service/log.h"
+#include "tools/postgres/slots.h"
 
 namespace kembar::agent {
 namespace {
@@ -133,7 +134,7 @@ Status ChangeStream::NoteStreamFailure(Status status) {
   connection.reset();
   LogError("source={} slot {} can't be read: {}; it is created again", source_, postgres_.slot,
            status.ToString());
-  RETURN_IF_ERROR(DropSlot(database.connection(), postgres_.slot, /*ends_holder=*/false));
+  RETURN_IF_ERROR(postgres::DropSlot(database.connection(), postgres_.slot).status());
   return status;
 }
 

@@ -506,24 +506,6 @@ Result<std::optional<SlotState>> Database::ReadSlot() {
   return std::optional<SlotState>(std::move(state));
 }
 
-Status DropSlot(postgres::Connection* connection, const std::string& slot, bool ends_holder) {
-  constexpr int kTries = 50;
-  const std::string of_slot = " FROM pg_catalog.pg_replication_slots WHERE slot_name = $1";
-  Status status;
-  for (int i = 0; i < kTries; ++i) {
-    if (ends_holder) {
-      RETURN_IF_ERROR(connection->Execute(
-          "SELECT pg_catalog.pg_terminate_backend(active_pid)" + of_slot, {slot}));
-    }
-    status = connection->Execute("SELECT pg_catalog.pg_drop_replication_slot(slot_name)" + of_slot,
-                                 {slot});
-    if (status.ok() || status.code() == Code::kNotFound) return {};
-    if (connection->sqlstate() != "55006") break;
-    RETURN_IF_ERROR(connection->Execute("SELECT pg_catalog.pg_sleep(0.05)"));
-  }
-  return status;
-}
-
 Result<std::string> Database::OpenTransactions() {
   ASSIGN_OR_RETURN(
       const Rows rows,

@@ -139,9 +139,6 @@ Result<Inventory> ReadInventory(postgres::Connection* connection, const Postgres
 std::string SnapshotSlot(const PostgresConfig& config);
 // Whether this is that name, in any process.
 bool IsSnapshotSlot(const PostgresConfig& config, const std::string& name);
-// Drops the slot if it is there, and waits a moment for a session that holds it. With
-// `ends_holder`, it ends that session. A role may do so with its own sessions.
-Status DropSlot(postgres::Connection* connection, const std::string& slot, bool ends_holder);
 // The command with which an operator drops a slot.
 std::string DropSlotCommand(const std::string& slot);
 

@@ -23,6 +23,7 @@
 #include "tools/agent/postgres/publish.h"
 #include "tools/agent/reporter.h"
 #include "tools/postgres/publication_note.h"
+#include "tools/postgres/slots.h"
 
 namespace kembar::agent {
 namespace {
@@ -120,7 +121,8 @@ Status NoteGivenUp(Connection* connection, const PostgresConfig& config, const s
 
 Status GiveUpSlot(Connection* connection, const PostgresConfig& config, const KembarSlot& slot,
                   ServerFacts* facts) {
-  RETURN_IF_ERROR(DropSlot(connection, slot.name, /*ends_holder=*/slot.own)
+  RETURN_IF_ERROR(postgres::DropSlot(connection, slot.name, {.end = slot.own})
+                      .status()
                       .Prepend(Msg("give up slot {}", {slot.name})));
   std::erase_if(facts->slots, [&](const KembarSlot& one) { return one.name == slot.name; });
   facts->given_up = fmt::format("{} kept {} MiB of WAL at {}", slot.name, slot.retained_bytes >> 20,

@@ -11,6 +11,7 @@
 #include "tools/agent/postgres/guard.h"
 #include "tools/client/deadline.h"
 #include "tools/postgres/publication_note.h"
+#include "tools/postgres/slots.h"
 
 namespace kembar::agent {
 namespace {
@@ -42,10 +43,7 @@ Status ReleaseServer(postgres::Connection* connection, const PostgresConfig& sou
     if (!slot.own && slot.active) {
       shared = shared || near;
     } else if (slot.own || (near && facts.standby_names.empty())) {
-      RETURN_IF_ERROR(
-          connection->Execute("SELECT pg_drop_replication_slot(slot_name) FROM "
-                              "pg_replication_slots WHERE slot_name = $1",
-                              {slot.name}));
+      RETURN_IF_ERROR(postgres::DropSlot(connection, slot.name).status());
       LogWarning("slot {} is dropped, because its guard is removed", slot.name);
     } else {
       shared = shared || near;

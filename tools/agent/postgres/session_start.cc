@@ -15,6 +15,7 @@
 #include "tools/agent/postgres/session.h"
 #include "tools/agent/postgres/start_facts.h"
 #include "tools/agent/room_checks.h"
+#include "tools/postgres/slots.h"
 
 namespace kembar::agent {
 namespace {
@@ -268,7 +269,9 @@ Status Session::PrepareSlot(const Beginning& plan, const StartFacts& facts) {
   if (plan.new_slot) {
     ASSIGN_OR_RETURN(const std::optional<SlotState> slot, database_.ReadSlot());
     // The server goes on creating a slot for an agent that has ended.
-    RETURN_IF_ERROR(DropSlot(database_.connection(), postgres_.slot, slot && slot->unfinished)
+    RETURN_IF_ERROR(postgres::DropSlot(database_.connection(), postgres_.slot,
+                                       {.end = slot && slot->unfinished})
+                        .status()
                         .Prepend(Msg("drop slot {}", {postgres_.slot})));
     context_->wal_gone = false;
   }
