@@ -18,6 +18,12 @@ FAKETIME = "/usr/lib/x86_64-linux-gnu/faketime/libfaketime.so.1"
 WRONG_BY = ("+3650d", "-3650d", "+90m", "-5s")
 
 
+def with_clock(offset):
+    """The words before a command that shall have this clock. The program `faketime` would fail if a killed process
+    with the same id has left its semaphore behind."""
+    return ["env", f"LD_PRELOAD={FAKETIME}", f"FAKETIME={offset}"]
+
+
 class Faults:
     def __init__(self, world):
         self.world, self.rng = world, world.rng

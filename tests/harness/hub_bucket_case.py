@@ -6,6 +6,7 @@ import shutil
 import sys
 
 import metric_names
+from chaos_faults import with_clock
 from cluster import SOURCE, free_port, program, run, wait_for
 from documents_case import DocumentsCase, snapshot
 from hub_case import alarms_of, bytes_in, set_blobs, wait_all_sent
@@ -51,7 +52,7 @@ class BucketOfHub(DocumentsCase):
         self.assertIn("the bucket does not exist", kembard(hub, "--check").out)
         set_blobs(hub, S3 + keys)
         self.assertRegex(kembard(hub, "--check").out, "ok +bucket")
-        late = run("faketime", "-f", "-2h", program("kembard"), "--config", hub.config_path, "--check",
+        late = run(*with_clock("-2h"), program("kembard"), "--config", hub.config_path, "--check",
                    env={"FAKETIME_DONT_FAKE_MONOTONIC": "1", "ASAN_OPTIONS": "verify_asan_link_order=0"})
         self.assertIn("the clocks of this server and the S3 server differ", late.out)
         self.assertEqual(self.server.objects("checked"), {})

@@ -8,6 +8,7 @@ import shutil
 import tempfile
 from unittest import mock
 
+from chaos_faults import with_clock
 from cluster import PATIENCE, RUN_S, program, run
 from init_case import CODE, Server
 
@@ -34,7 +35,8 @@ def certificates_of_yesterday():
     """An office is older than the seconds of a life. A node rightly refuses a certificate from its clock's future."""
     with tempfile.TemporaryDirectory(dir="/tmp") as folder:
         openssl = pathlib.Path(folder, "openssl")
-        openssl.write_text(f'#!/bin/sh\nexec faketime -f -1d {shutil.which("openssl")} "$@"\n', encoding="utf-8")
+        command = " ".join([*with_clock("-1d"), shutil.which("openssl")])
+        openssl.write_text(f'#!/bin/sh\nexec {command} "$@"\n', encoding="utf-8")
         openssl.chmod(0o755)
         with mock.patch.dict(os.environ, PATH=f"{folder}:{os.environ['PATH']}"):
             yield

@@ -13,6 +13,7 @@ import unittest
 from unittest import mock
 
 import raw_grpc
+from chaos_faults import with_clock
 from chaos_rpc import Connection, Fields, Refused, data, number
 from cluster import HANG_S, LOG, PATIENCE, SOURCE, ClusterTest, program, run, wait_for
 from documents_case import DocumentsAgent
@@ -147,8 +148,8 @@ class SecurityTest(ClusterTest):
                 "none": "",
                 "of an unknown authority": self.make("asing", "person", TEBO, "siti"),
                 "of the other institution's authority": self.make(JAMBI, "person", TEBO, "siti"),
-                "expired": self.sign(siti, "faketime", "-f", "-100d"),
-                "not valid yet": self.sign(siti, "faketime", "-f", "+100d"),
+                "expired": self.sign(siti, *with_clock("-100d")),
+                "not valid yet": self.sign(siti, *with_clock("+100d")),
                 "without an identity": self.sign("DNS:siti"),
                 "with two identities": self.sign(f"{siti},URI:spiffe://{JAMBI}/person/budi")}.items():
             self.assertNotIn("answered: ", self.refusal(tebo, status, b"", certificate), what)
@@ -322,7 +323,7 @@ class SecurityTest(ClusterTest):
             wait_for(f"the refusal '{why}'", lambda why=why, connection=connection: why in answer(connection))
         # Of its 30 days, enough is left for one handshake and one call on a busy machine.
         age = 30 * 86_400 - int(15 * PATIENCE)
-        brief = served(self.sign(f"URI:spiffe://{TEBO}/person/sebentar", "faketime", "-f", f"-{age}"))
+        brief = served(self.sign(f"URI:spiffe://{TEBO}/person/sebentar", *with_clock(f"-{age}")))
         wait_for("the refusal 'it has expired'", lambda: "it has expired" in answer(brief))
         self.grant("tebo")
 
