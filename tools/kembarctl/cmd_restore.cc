@@ -400,7 +400,6 @@ Result<Answer> PromoteDatabase(Context* context, const TargetOptions& options) {
                                       .trust_schema = options.trust_schema,
                                       .on_refused = std::ref(left_out)};
   ASSIGN_OR_RETURN(const TargetFacts target, ProbeDatabase(options.dsn).Prepend(Msg("promote")));
-  RETURN_IF_ERROR(CheckDatabaseToPromote(log.get(), options.dsn).Prepend(Msg("promote")));
   ASSIGN_OR_RETURN(const restore::Promoted promoted,
                    restore::PromoteStandby(log.get(), rules).Prepend(Msg("promote")));
   const Layout next = Line(

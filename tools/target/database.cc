@@ -180,12 +180,6 @@ Status DatabaseRefusal(const TargetLook& look) {
               "kembar.canary")};
 }
 
-Status CheckDatabaseToPromote(restore::LogReader* log, const std::string& dsn) {
-  ASSIGN_OR_RETURN(const auto connection, postgres::Connection::Open({.dsn = dsn}));
-  ASSIGN_OR_RETURN(const TargetLook look, LookAtConnected(log, connection.get()));
-  return look.warm && look.whose == Whose::kAnotherOffice ? DatabaseRefusal(look) : Status();
-}
-
 Status CheckDatabaseToRepair(restore::LogReader* log, postgres::Connection* connection) {
   ASSIGN_OR_RETURN(const TargetLook look, LookAtConnected(log, connection));
   return look.whose == Whose::kAnotherOffice ? DatabaseRefusal(look) : Status();

@@ -26,8 +26,6 @@ Result<uint64_t> RecordOfCanary(restore::LogReader* log, postgres::Connection* c
 // Says which other office has the database, and what the operator can do.
 Status DatabaseRefusal(const TargetLook& look);
 
-// Refuses the warm copy of another office.
-Status CheckDatabaseToPromote(restore::LogReader* log, const std::string& dsn);
 // For a repair, which writes into its own office's database. It refuses that of another office.
 Status CheckDatabaseToRepair(restore::LogReader* log, postgres::Connection* connection);
 Status CheckDatabaseToRepair(restore::LogReader* log, const std::string& dsn);
