@@ -37,6 +37,13 @@ std::vector<SchemaObject> Without(const std::string& a, const std::string& b) {
   return rest;
 }
 
+// Whether one row alone does not fit: by its data, its names, a check or NOT NULL. Then it has come
+// before the SQL of a schema change.
+bool IsRowBeforeItsSql(const std::string& sqlstate) {
+  return sqlstate.starts_with("22") || sqlstate.starts_with("42") || sqlstate == "23514" ||
+         sqlstate == "23502";
+}
+
 // Counts the nights. Each begins at two in the morning, by this machine's clock.
 int64_t NightNumber() {
   constexpr int64_t kNightBeginsUs = int64_t{2} * 3'600 * 1'000'000;
@@ -390,6 +397,12 @@ class Sink::Session {
 
   // Fills the database in one transaction. `before`: the old contents, which are dropped first.
   Status Fill(const Captured& captured, const Captured* before) {
+    ASSIGN_OR_RETURN(const std::vector<RefusedPart> left_out, BeginFilling(captured, before));
+    return CommitFilling(captured, left_out);
+  }
+
+  // Returns what the server has refused.
+  Result<std::vector<RefusedPart>> BeginFilling(const Captured& captured, const Captured* before) {
     facts_.state = "filling";
     sink_->Publish();
     sink_->on_note(true, connection_->where() + " is filled from " + captured.boundary.source +
@@ -418,6 +431,10 @@ class Sink::Session {
     const auto filled =
         FillDatabase(connection_.get(), log_.get(), captured, migration, options, {});
     RETURN_IF_ERROR(filled.status().Prepend(Msg("fill the warm database")));
+    return left_out;
+  }
+
+  Status CommitFilling(const Captured& captured, const std::vector<RefusedPart>& left_out) {
     RETURN_IF_ERROR(MakeSinkTables(connection_.get(), left_out));
     ASSIGN_OR_RETURN(const auto extra,
                      FindExtraLargeObjects(connection_.get(), log_.get(), captured.boundary));
@@ -512,12 +529,10 @@ class Sink::Session {
 
   // Notes a schema change if the error means that rows do not fit the database. A constraint
   // between rows can fail because a reconciliation writes new rows before it deletes old ones, so
-  // two rows briefly share a unique value. If one row alone does not fit, by its data, its names, a
-  // check or NOT NULL, then the SQL of a schema change arrives a little later.
+  // two rows briefly share a unique value.
   Status Judge(const Status& error, const Version& record) {
     const std::string& sqlstate = applier_->sqlstate();
-    const bool is_early = sqlstate.starts_with("22") || sqlstate.starts_with("42") ||
-                          sqlstate == "23514" || sqlstate == "23502";
+    const bool is_early = IsRowBeforeItsSql(sqlstate);
     const bool lacks_rows = sqlstate == kRowNotFound;
     if (!is_early && !lacks_rows && !sqlstate.starts_with("23"))
       return error.Prepend(record.Which());
@@ -547,7 +562,8 @@ class Sink::Session {
                                                           : "the schema has changed: ") +
                                            change.why);
     const Captured& before = applier_->captured();
-    NextFilling filling(log_.get(), &before, change.sql_to_come);
+    Captured refused;  // the last moment whose rows did not fit its SQL
+    std::optional<NextFilling> filling(std::in_place, log_.get(), &before, change.sql_to_come);
     do {
       ASSIGN_OR_RETURN(const Boundary newest, AskNewest());
       if (facts_.last_good_index != 0 && newest.index < change.index) return Resume(newest);
@@ -555,8 +571,18 @@ class Sink::Session {
       ASSIGN_OR_RETURN(const Captured captured, ReadCaptured(log_.get(), newest));
       // After an incident, a restore may have undone the change, and then no other SQL comes.
       if (change.index <= held_until_ || patience.expired()) return Fill(captured, &before);
-      ASSIGN_OR_RETURN(const bool ready, filling.IsReady(captured));
-      if (ready) return Fill(captured, &before);
+      ASSIGN_OR_RETURN(const bool ready, filling->IsReady(captured));
+      if (!ready) continue;
+      ASSIGN_OR_RETURN(const std::vector<RefusedPart> left_out, BeginFilling(captured, &before));
+      const bool is_early = std::ranges::any_of(left_out, [](const RefusedPart& part) {
+        return part.object.type == kRowsType && IsRowBeforeItsSql(part.sqlstate);
+      });
+      // A server that has refused something before may do so in each filling.
+      if (!is_early || facts_.refused > 0) return CommitFilling(captured, left_out);
+      RETURN_IF_ERROR(connection_->Execute("ROLLBACK"));
+      sink_->on_note(true, "the filling is taken back, because rows have come before their SQL");
+      refused = captured;
+      filling.emplace(log_.get(), &refused, /*sql_to_come=*/true);
     } while (client::WaitUnlessStopped(stop_, std::chrono::steady_clock::now() + kWatch));
     return {};
   }

@@ -9,6 +9,7 @@ import os
 import metric_names
 import pg_checksum
 from pg_server import SqlError
+from pg_session import ask, open_session
 from cluster import LOG, Awaited, main, say, wait_for
 from pg_case import DATABASE, HERE, SLOT, CaptureTest
 from spse_workload import Workload
@@ -98,15 +99,36 @@ class SinkTest(CaptureTest):
                                     "WHERE relname = 'pribadi'"), "t|catat")
         say("extensions and their tables stay; row security and an event trigger come with the promotion")
 
-    def test_a_loosened_rule_waits_for_its_sql(self):
+    def follow_a_table_with_rules(self):
         self.source = self.standby = server = self.start_server()
         server.create_database(DATABASE)
         server.sql(DATABASE, "CREATE TABLE t (id int PRIMARY KEY CONSTRAINT positif CHECK (id > 0), isi text NOT NULL)")
         self.cluster = self.start_cluster("tebo", "jambi")
-        self.wait_captured(self.start_agent(self.cluster, server, mapping="", schema_check_every_s="5"))
+        self.agent = self.start_agent(self.cluster, server, mapping="", schema_check_every_s="5")
+        self.wait_captured(self.agent)
         self.sink = self.make_sink("siaga", server.create_database(STANDBY)).start()
         self.agents.append(self.sink)
         self.wait_state("following")
+        return server
+
+    def test_a_filling_waits_for_the_sql_of_a_second_migration(self):
+        server = self.follow_a_table_with_rules()
+        self.sink.kill9()
+        server.sql(DATABASE, "CREATE TABLE baru (id int PRIMARY KEY)")
+        wait_for("its copy", lambda: "storage" in (self.agent.tail.update().json("table/public.baru") or {}))
+        session = open_session(self, server)
+        ask(session, "BEGIN; LOCK baru")  # no dump of the schema ends meanwhile
+        server.sql(DATABASE, "ALTER TABLE t DROP CONSTRAINT positif; INSERT INTO t VALUES (-1, '')")
+        wait_for("the row", lambda: any(one["item"] == "row/public.t/-1" for one in self.cluster.records("jambi")))
+        self.sink.start()
+        wait_for("the server to refuse it", lambda: "ROWS public.t is left out" in self.sink.log_tail())
+        ask(session, "COMMIT")
+        wait_for("the row in the warm copy", lambda: server.sql(STANDBY, "SELECT id FROM t") == "-1")
+        self.wait_state("following")
+        self.assertEqual(self.sink.metric("kembar_agent_sink_fillings_total"), 1)
+
+    def test_a_loosened_rule_waits_for_its_sql(self):
+        server = self.follow_a_table_with_rules()
         for rows, change in enumerate(("DROP CONSTRAINT positif; INSERT INTO t VALUES (-1, '')",
                                        "ALTER isi DROP NOT NULL; INSERT INTO t VALUES (2, NULL)"), 1):
             server.sql(DATABASE, f"ALTER TABLE t {change}")
