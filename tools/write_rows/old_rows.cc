@@ -61,10 +61,9 @@ Result<capture::Value> ValueUnlessRefused(postgres::Connection* connection, cons
   return value;
 }
 
-// The columns of the last stage by which a row of the first is found.
-std::vector<std::string> KeyOnWay(const TableWay& way) {
+// The columns of the last stage that were the key of the first. Empty: one of them is gone.
+std::vector<std::string> FormerKeyOnWay(const TableWay& way) {
   const TableShape& last = way.back().shape;
-  if (!last.key.empty() && FormerColumns(way, last.key)) return last.key;
   std::vector<std::string> key;
   for (const std::string& old : way.front().shape.key) {
     for (const std::string& column : PayloadColumns(last)) {
@@ -73,6 +72,20 @@ std::vector<std::string> KeyOnWay(const TableWay& way) {
   }
   if (key.size() != way.front().shape.key.size()) key.clear();
   return key;
+}
+
+// The columns of the last stage by which a row of the first is found. Today's key comes first,
+// unless only the former one is free of the columns that may be `converted`.
+std::vector<std::string> KeyOnWay(const TableWay& way,
+                                  const std::set<std::string>& converted = {}) {
+  const auto is_steady = [&converted](const std::vector<std::string>& key) {
+    return !key.empty() &&
+           std::ranges::none_of(key, [&](const auto& one) { return converted.contains(one); });
+  };
+  const std::vector<std::string>& key = way.back().shape.key;
+  const std::vector<std::string> former = FormerKeyOnWay(way);
+  const bool fits = !key.empty() && FormerColumns(way, key);
+  return fits && (is_steady(key) || !is_steady(former)) ? key : former;
 }
 
 Status EnoughExamples() { return {Code::kCancelled, Msg("it is found")}; }
@@ -291,7 +304,7 @@ Result<std::set<std::string>> OldRows::FindPlain(const Step& step) {
   std::set<std::string> plain, wrong, shown;
   ASSIGN_OR_RETURN(const std::vector<capture::Row> examples, ReadExamples(step, &plain, &wrong));
   const TableShape& to = step.to.shape;
-  std::vector<std::string> key = KeyOnWay({step.from, step.to});
+  std::vector<std::string> key = KeyOnWay({step.from, step.to}, plain);
   if (key.empty() && !examples.empty()) key = examples.front().columns;
   std::map<std::vector<capture::Value>, const capture::Row*> sought;
   for (const capture::Row& example : examples) sought[ValuesInColumns(example, key)] = &example;

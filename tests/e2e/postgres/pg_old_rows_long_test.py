@@ -60,6 +60,21 @@ class Migrations(OldRowsCase):
         self.repair("package", "paket/7")
         self.assertEqual(self.sql("SELECT nilai FROM tawar WHERE id = 7"), "70")
 
+    def repair_after_a_new_key(self, formula, code):
+        """The agent sees the new key only together with the rewrite, and one of its examples is gone by then."""
+        self.open_office()
+        self.change("DELETE FROM paket WHERE id = 7")
+        self.change(f"ALTER TABLE tawar ALTER harga TYPE bigint USING {formula}, DROP CONSTRAINT tawar_pkey,"
+                    "ADD PRIMARY KEY (harga); DELETE FROM tawar WHERE id = 3")
+        return self.repair("package", "paket/7", code=code)
+
+    def test_the_old_key_shows_that_the_new_one_was_only_cast(self):
+        self.repair_after_a_new_key("harga", code=0)
+        self.assertEqual(self.sql("SELECT harga FROM tawar WHERE id = 7"), "70")
+
+    def test_the_old_key_shows_that_the_new_one_was_computed(self):
+        self.assertIn("--set public.tawar.harga=VALUE", self.repair_after_a_new_key("harga * 3", code=1).err)
+
     def test_new_names_and_keys(self):
         self.open_office("CREATE TABLE nilai (tawar int REFERENCES tawar ON DELETE CASCADE, juri text, skor int);"
                          "INSERT INTO nilai VALUES (7, 'a', 80), (7, 'b', 80), (8, 'a', 70)")
