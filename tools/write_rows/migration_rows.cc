@@ -7,17 +7,11 @@
 #include "replicator/log/record.h"
 #include "replicator/schema/fit.h"
 #include "tools/write_rows/migration.h"
+#include "tools/write_rows/row_item.h"
 #include "tools/write_rows/sql.h"
 
 namespace kembar::restore {
 namespace {
-
-// nullopt: the table has no key, or the row lacks a value of it.
-std::optional<std::string> ItemByKey(const capture::TableShape& table, const capture::Row& row) {
-  const Result<RowKey> key = KeyOf(row, table.key);
-  if (!key.ok() || key->empty()) return std::nullopt;
-  return RowItem(table.name, std::vector<std::string_view>(key->begin(), key->end()));
-}
 
 void PutFitted(const capture::TableShape& table, const capture::Row& row, Version* version) {
   const std::vector<capture::ValueView> values(row.values.begin(), row.values.end());

@@ -257,6 +257,27 @@ class Vanished(VanishedCase):
         self.convert_and_restart()
         self.assertEqual((self.incidents(), self.at_mirror(COUNT)), ([], "639"))
 
+    def reset_after_a_new_key(self, unseen="SELECT 1"):
+        self.capture("ALTER TABLE tawaran ADD kode int; UPDATE tawaran SET kode = id + 5000;")
+        self.stream_without_copy(
+            "ALTER TABLE tawaran DROP CONSTRAINT tawaran_pkey, ADD PRIMARY KEY (kode);"
+            "UPDATE tawaran SET harga = 1 WHERE id < 20; DELETE FROM tawaran WHERE id BETWEEN 18 AND 22;"
+            "INSERT INTO tawaran (paket_id, kode) VALUES (1, 9999)")
+        self.sql(unseen)
+        self.server.stop()
+        self.server.reset_wal()
+        self.server.start()
+        self.agent.start()
+        self.audit()
+
+    def test_work_under_a_new_key_is_no_loss_of_a_reset(self):
+        self.reset_after_a_new_key()
+        self.assertEqual((self.incidents(), self.at_mirror(COUNT)), ([], self.sql(COUNT)))
+
+    def test_work_under_a_new_key_hides_no_loss_of_a_reset(self):
+        self.reset_after_a_new_key("DELETE FROM tawaran WHERE id IN (3, 30)")
+        self.wait_open("rows-vanished", 2)
+
     def check_refilling_is_no_damage(self, programs):
         self.capture("INSERT INTO tawaran VALUES (0, NULL);", programs)
         self.cluster.ctl("incident", "expect", "--for", "1h")

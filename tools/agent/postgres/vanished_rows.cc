@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "replicator/schema/fit.h"
+#include "tools/write_rows/row_item.h"
 
 namespace kembar::agent {
 namespace {
@@ -35,8 +36,9 @@ class VanishedSearch {
     }
     // No row can stay, because the table may have it under another key.
     if (doubted_ && (incident_ == nullptr || IsOpen())) {
+      ASSIGN_OR_RETURN(const uint64_t outdated, CountUnderFormerKeys());
       const uint64_t fewer =
-          std::min(of_packages_.rows, absent_ - std::min(absent_, UnknownRows()));
+          std::min(of_packages_.rows, absent_ - std::min(absent_, UnknownRows() + outdated));
       summary.dropped += fewer;
       if (fewer > 0) summary.packages.merge(of_packages_.packages);
     }
@@ -50,8 +52,8 @@ class VanishedSearch {
   using EachRow = std::function<Status(const capture::Stay&, const restore::Version&)>;
 
   bool IsOpen() const { return incident_ != nullptr && !incident_->end; }
-  static std::string KeyOf(const restore::Version& row) {
-    return row.item.substr(row.item.find('/', sizeof kRowPrefix - 1) + 1);
+  static std::string KeyOf(const std::string& item) {
+    return item.substr(item.find('/', sizeof kRowPrefix - 1) + 1);
   }
   bool Matters(const restore::Version& row) const {
     return IsOfPackage(job_, past_.first_shape(), row.package);
@@ -111,10 +113,15 @@ class VanishedSearch {
   Status FindNewestVersions() {
     return ForEachRow({.deleted = true}, [this](const auto&, const restore::Version& row) {
       if (row.index <= past_.whole_index) return Status();
-      uint64_t& newest = newest_[IdOfName(KeyOf(row))];
+      uint64_t& newest = newest_[IdOfName(KeyOf(row.item))];
       newest = std::max(newest, row.index);
       return Status();
     });
+  }
+
+  bool WasWrittenAfter(NameId key, uint64_t index) const {
+    const auto newest = newest_.find(key);
+    return newest != newest_.end() && newest->second > index;
   }
 
   // kTwin also: the row has a newer version than this one, or than the snapshot.
@@ -122,10 +129,8 @@ class VanishedSearch {
     using enum LoggedRows::Left;
     if (row.deleted || job_.touches->HasRow(row.item, job_.lsn)) return kTwin;
     if (one_name_) return copied_.logged->IsLeft(row.item, row.package);
-    const NameId key = IdOfName(KeyOf(row));
-    if (const auto newest = newest_.find(key);
-        newest != newest_.end() && newest->second > row.index)
-      return kTwin;
+    const NameId key = IdOfName(KeyOf(row.item));
+    if (WasWrittenAfter(key, row.index)) return kTwin;
     return std::ranges::binary_search(copied_.keys, key) ? kTaken : kAlone;
   }
 
@@ -171,6 +176,32 @@ class VanishedSearch {
     return {};
   }
 
+  // A row that the stream has changed or deleted under a new key is still in the log under its
+  // former one. Counts these outdated versions.
+  Result<uint64_t> CountUnderFormerKeys() {
+    uint64_t outdated = 0;
+    if (!past_.AnyMark([this](const auto& mark) { return mark.key != past_.first_shape().key; }))
+      return outdated;
+    if (one_name_) RETURN_IF_ERROR(FindNewestVersions());
+    const auto count = [&](const capture::Stay& stay, const restore::Version& version) -> Status {
+      ASSIGN_OR_RETURN(const LoggedRows::Left left, Look(version));
+      if (left == LoggedRows::Left::kTwin) return {};
+      ASSIGN_OR_RETURN(const capture::Row row, capture::DecodeRow(version.payload));
+      const TableShape& then = past_.ShapeAt(stay.name, version.index);
+      const auto has_newer = [&](const capture::TableRecord* mark) {
+        if (mark->index < version.index || mark->shape->key == then.key) return false;
+        capture::FitNotes notes;
+        const auto item = restore::ItemByKey(
+            *mark->shape, capture::RowFit(then, *mark->shape).Apply(row, &notes));
+        return item && WasWrittenAfter(IdOfName(KeyOf(*item)), mark->index);
+      };
+      if (std::ranges::any_of(past_.marks, has_newer)) ++outdated;
+      return {};
+    };
+    RETURN_IF_ERROR(ForEachRow({.in_log_order = true}, count));
+    return outdated;
+  }
+
   // False: the copy is right, and a note may name the row. A statement explains a table that was
   // made anew. A job may empty a table outside the packages each night.
   bool IsUnexplained(const restore::Version& row) {
@@ -185,10 +216,10 @@ class VanishedSearch {
     if (!row.source.starts_with(kDatabaseSources)) return false;  // the database never had it
     if (incident_ == nullptr) return IsUnexplained(row);
     const bool named = std::ranges::any_of(past_.stays, [&](const capture::Stay& stay) {
-      return incident_->rows.contains(IdOfName(RowPrefix(stay.name) + KeyOf(row)));
+      return incident_->rows.contains(IdOfName(RowPrefix(stay.name) + KeyOf(row.item)));
     });
     // The stream may have counted a restored row without a key as a second one.
-    const auto keyless = ParseKeylessKey(KeyOf(row));
+    const auto keyless = ParseKeylessKey(KeyOf(row.item));
     if (!named && keyless && keyless->n > 1 && row.index > incident_->index) return false;
     // An incident that cannot name all its rows is about every row that the table lacks.
     if (!named && incident_->held <= incident_->rows.size()) return IsUnexplained(row);
@@ -211,7 +242,7 @@ class VanishedSearch {
       ++found_.summary.dropped;
       return {};
     }
-    const std::string item = RowPrefix(name_) + KeyOf(version);
+    const std::string item = RowPrefix(name_) + KeyOf(version.item);
     KeptRows::Row& kept = found_.rows[item] = {version.package, std::nullopt};
     if (fitted != row || !one_name_ || job_.rewrite_packages) kept.values = std::move(fitted);
     found_.summary.Keep(IdOfName(item));
