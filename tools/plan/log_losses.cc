@@ -44,9 +44,9 @@ class LossFinder {
 
   Status Run() {
     for (const auto step :
-         {&LossFinder::FindFirstCopies, &LossFinder::FindGaps, &LossFinder::FindExcluded,
-          &LossFinder::FindMigration, &LossFinder::FindKeptRows, &LossFinder::FindLaterWork,
-          &LossFinder::FindMoment, &LossFinder::FindRepairs}) {
+         {&LossFinder::FindFirstCopies, &LossFinder::LeaveToFirstCopy, &LossFinder::FindGaps,
+          &LossFinder::FindExcluded, &LossFinder::FindMigration, &LossFinder::FindKeptRows,
+          &LossFinder::FindLaterWork, &LossFinder::FindMoment, &LossFinder::FindRepairs}) {
       const Status found = (this->*step)();
       if (found.code() != Code::kCorrupt && step != &LossFinder::FindLaterWork)
         RETURN_IF_ERROR(found);
@@ -113,6 +113,25 @@ class LossFinder {
            UncountedOf(source),
            Msg("wait if the office still runs")});
     }
+    return {};
+  }
+
+  // A table that an unfinished first copy has not read is a part of that loss. It looks like the
+  // new table of a migration, but any lock may have kept the agent from it.
+  Status LeaveToFirstCopy() {
+    if (!plan_->database) return {};
+    DatabaseCopy& copy = *plan_->database;
+    restore::ColumnsByTable& values = copy.unknowns.values;
+    if (values.empty() || std::ranges::count(plan_->shortfall.unfinished, copy.source()) == 0)
+      return {};
+    ASSIGN_OR_RETURN(
+        const capture::SchemaHistory history,
+        restore::ReadSchemaHistory(past_->items(), restore::AtIndex(copy.captured.boundary.index)));
+    for (const auto& [name, shape] : copy.captured.tables) {
+      if (history.LastCopy(name) == nullptr && history.LastCopyOf(IdOf(shape)) == nullptr)
+        values[name].erase("");
+    }
+    std::erase_if(values, [](const auto& table) { return table.second.empty(); });
     return {};
   }
 

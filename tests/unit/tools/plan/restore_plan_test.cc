@@ -126,6 +126,24 @@ TEST_F(RestorePlanTest, GoingBackIsCountedAndSurvivesTheJournal) {
   EXPECT_EQ(Plan({then, {.packages = {"paket/1"}}}).losses.at(0).cost.rows, 0U);
 }
 
+TEST(FirstCopyPlan, AnUnreadTableIsNoMigration) {
+  const auto losses = [](const CaptureReport& report) {
+    FakePast past;
+    const TableName name{"s", "t"};
+    past.Put(kNoPackage, kPostDataItem, "\n");
+    past.Put(kNoPackage, kProgressPrefix + past.source, EncodeCaptureReport(report));
+    past.Put(kNoPackage, TableItem(name),
+             capture::EncodeTable({.name = name, .root = name, .identity = {.table = 7}}));
+    past.Put(kNoPackage, capture::UncopiedItem(past.source), capture::EncodeUncopied({name}));
+    past.Put(kNoPackage, TransactionItem(past.source, true), capture::EncodeMarker({.lsn = 1}));
+    PlanRequest request;
+    request.last = past.last();
+    return KindsOfLosses(PlanRestore(&past, request)->losses);
+  };
+  EXPECT_EQ(losses({}), "first-copy awaits-copy ");
+  EXPECT_EQ(losses({.until_us = 1'000'000}), "awaits-copy unknown-values ");
+}
+
 TEST(Policies, NoRestoreAsksAndNoDrillPassesWhereTheLogStopsATakeover) {
   for (uint8_t number = 0; number <= static_cast<uint8_t>(LossKind::kFilesDiffer); ++number) {
     const auto kind = static_cast<LossKind>(number);
