@@ -98,6 +98,29 @@ class BadInput(CaptureTest):
             wait_for("the slot to be dropped", lambda: server.admin.try_sql(
                 DATABASE, f"SELECT pg_drop_replication_slot('{SLOT}')").code == 0)
 
+    def test_a_restart_while_a_snapshot_is_created(self):
+        """The server goes on with the snapshot of an ended session, and then with that of a killed agent."""
+        server = self.small()
+        agent = self.start_agent(self.start_cluster("tebo", "jambi"), server, mapping="")
+        self.wait_captured(agent)
+        session, makers = open_session(self, server), []
+        ask(session, "SET application_name = spse; BEGIN; INSERT INTO t VALUES (-1, 'terbuka')")
+
+        def only_a_new_one():
+            found = server.sql(DATABASE, "SELECT active_pid FROM pg_replication_slots WHERE temporary").split()
+            return len(found) == 1 and found[0] not in makers and found
+
+        server.sql(DATABASE, "CREATE TABLE baru (id int PRIMARY KEY); INSERT INTO baru VALUES (1)")
+        makers += wait_for("the first snapshot", only_a_new_one)
+        server.admin.sql(DATABASE, "SELECT pg_terminate_backend(active_pid) FROM pg_replication_slots "
+                                   "WHERE NOT temporary")
+        makers += wait_for("the snapshot of the next session", only_a_new_one)
+        agent.kill9()
+        agent.start()
+        wait_for("the snapshot of the next agent", only_a_new_one)
+        ask(session, "COMMIT")
+        wait_for("the copy", lambda: "storage" in (agent.tail.update().json("table/public.baru") or {}))
+
     def captured_once(self):
         """A log that holds a database, whose agent has stopped."""
         cluster = self.start_cluster("tebo", "jambi")

@@ -9,6 +9,7 @@
 #include "node/service/clock.h"
 #include "node/service/log.h"
 #include "replicator/base/time.h"
+#include "tools/postgres/slots.h"
 
 namespace kembar::agent {
 namespace {
@@ -44,6 +45,25 @@ std::string EncodeAudit(Lsn lsn, int64_t time_us, const std::vector<TableDiffere
   const nlohmann::ordered_json audit = {
       {"lsn", capture::FormatLsn(lsn)}, {"time", JsonTime(time_us)}, {"tables", std::move(list)}};
   return audit.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace);
+}
+
+// The server goes on creating a slot for a connection that has ended, for as long as it waits for
+// open transactions. That would take the name of the next snapshot, or the last free slot.
+Status EndFormerSnapshots(Database* database, const PostgresConfig& config) {
+  postgres::Connection* const connection = database->connection();
+  ASSIGN_OR_RETURN(
+      const postgres::Rows slots,
+      connection->Query(
+          "SELECT slot_name FROM pg_catalog.pg_replication_slots JOIN pg_catalog.pg_stat_activity"
+          " ON pid = active_pid WHERE temporary AND database = pg_catalog.current_database()"
+          " AND usename = session_user AND application_name = pg_catalog.left($1, 63)",
+          {database->Options("snapshot").application_name}));
+  for (const auto& row : slots) {
+    const std::string slot = postgres::Text(row[0]);
+    if (IsSnapshotSlot(config, slot))
+      RETURN_IF_ERROR(postgres::DropSlot(connection, slot, {.end = true}).status());
+  }
+  return {};
 }
 
 }  // namespace
@@ -113,6 +133,7 @@ Status SnapshotJob::BeginSnapshot(Purpose purpose) {
     context_->audit_wanted = false;
     audit_began_ = Clock::now();
   }
+  RETURN_IF_ERROR(EndFormerSnapshots(&database_, postgres_));
   ASSIGN_OR_RETURN(snapshot->connection,
                    postgres::ReplicationStream::Open(database_.Options("snapshot")));
   const std::string name = SnapshotSlot(postgres_);
