@@ -55,10 +55,7 @@ void AddFacts(const LogFacts& in, v1::LogStatus* out) {
     to->set_last_time_us(source.time_us);
     to->set_retired(source.retired);
     to->set_silent_ms(source.silent_ms);
-    for (const Alarm& alarm : source.alarms) {
-      // Programs take an empty list for a healthy capture, and a wanted exclusion is no trouble.
-      if (alarm.condition != Condition::kExcluded) to->add_troubles(ReadableText(AlarmText(alarm)));
-    }
+    for (const Alarm& alarm : source.alarms) to->add_troubles(ReadableText(AlarmText(alarm)));
   }
   out->set_uncounted(in.uncounted);
   if (!in.packages) return;

@@ -96,6 +96,7 @@ void FitAlarms(std::vector<Alarm>* alarms, size_t* room) {
 void FitSources(std::vector<SourceSeen>* sources) {
   size_t room = kAlarmBytesOfLogMax;
   for (SourceSeen& source : *sources) FitAlarms(&source.alarms, &room);
+  for (SourceSeen& source : *sources) FitAlarms(&source.notes, &room);
 }
 
 void TakeReadiness(const Record& record, DrillsSeen* drills) {
@@ -303,7 +304,7 @@ std::vector<SourceSeen> Sources::Of(const std::string& log, StatusTime now) cons
     seen.silent_ms =
         std::max<int64_t>({(now.wall_us - seen.time_us) / 1'000, now.mono_ms - source.read_ms, 0});
     if (known->second.excluded.contains(name))
-      seen.alarms.push_back(known->second.excluded.at(name));
+      seen.notes.push_back(known->second.excluded.at(name));
     const auto of_log = raised_.find(log);
     if (of_log == raised_.end() || !of_log->second.contains(name)) continue;
     const Raised& raised = of_log->second.at(name);

@@ -279,6 +279,7 @@ class AlarmJudge {
 
   void JudgeSource(const SourceSeen& source) {
     RaiseAll(source.alarms);
+    RaiseAll(source.notes);
     const int64_t limit_ms = facts_.source_silence_ms;
     if (limit_ms == 0 || source.silent_ms < limit_ms / 3) return;
     const Condition condition =

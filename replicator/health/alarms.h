@@ -31,12 +31,13 @@ namespace kembar {
 
 // A capture that feeds a log.
 struct SourceSeen {
-  std::string source;         // "postgres/epns", "documents/file_prod"
-  uint64_t index = 0;         // the record that says when it last made progress
-  int64_t time_us = 0;        // when that record was appended, by its primary's clock
-  int64_t silent_ms = 0;      // the time since it last made progress
-  std::vector<Alarm> alarms;  // the alarms that the capture has reported
-  bool retired = false;       // an operator retired it, and it has made no progress since
+  std::string source;             // "postgres/epns", "documents/file_prod"
+  uint64_t index = 0;             // the record that says when it last made progress
+  int64_t time_us = 0;            // when that record was appended, by its primary's clock
+  int64_t silent_ms = 0;          // the time since it last made progress
+  std::vector<Alarm> alarms;      // the alarms that the capture has reported
+  bool retired = false;           // an operator retired it, and it has made no progress since
+  std::vector<Alarm> notes = {};  // what its configuration leaves out; that is no trouble
 };
 
 struct PackageCounts {
