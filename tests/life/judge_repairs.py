@@ -40,6 +40,12 @@ def printed_repairs(diary, seen):
                 yield Fault("repair-gives-wrong-row", f"row {row[ROW_NAME]} of {name}")
 
 
+def heir_of(diary, since, tables, table):
+    """PostgreSQL cannot tell a table that was made anew from another one that has the name of a dropped one."""
+    names = {one.name for one in diary.tables[table].since(since) if one}
+    return tables.get(table) or next((one for one in tables.values() if one.name in names), None)
+
+
 def old_values(diary, repair, tables):
     """Each row that the package had at the hearing is back, with its values of that time."""
     moment, heard = repair.hearing[:2]
@@ -49,7 +55,7 @@ def old_values(diary, repair, tables):
     for table, histories in diary.rows.items():
         if not all(one and one.name in MAPPED for one in diary.tables[table].since(moment, heard)):
             continue
-        shape = tables.get(table)
+        shape = heir_of(diary, moment, tables, table)
         rows = {row[ROW_NAME]: row for row in repair.after.tables[shape.name].rows} if shape else {}
         for name, history in histories.items():
             versions = history.since(moment, heard)
