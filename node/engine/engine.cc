@@ -323,6 +323,10 @@ void Engine::SetConnected(const std::string& peer, bool connected) {
   Post([this, peer, connected](Now now) { pump_.SetConnected(peer, connected, now); });
 }
 
+void Engine::NoteLineBusy(LineBusy busy) {
+  Post([this, busy = std::move(busy)](Now now) { pump_.NoteLineBusy(busy, now); });
+}
+
 bool Engine::IsStranger(const std::string& peer, const std::string& log) const {
   CHECK(loop_->IsCurrent());
   const Replica* const replica = pump_.Find(log);

@@ -72,6 +72,7 @@ class Engine final : public Commits, private PumpOwner {
 
   void PeerConnected(const std::string& peer) { SetConnected(peer, true); }
   void PeerDisconnected(const std::string& peer) { SetConnected(peer, false); }
+  void NoteLineBusy(LineBusy busy);
   // `late_ms`: see Received.
   void PeerMessage(const std::string& peer, const std::string& log, Message message,
                    int64_t late_ms = 0);

@@ -93,7 +93,7 @@ void LinkStream::Open() {
 void LinkStream::ListenToLine() {
   lateness_.NoteRoundTrip(line_->RoundTripUs());
   const int64_t ping_ms = links_->options_.ping_ms;
-  if (SilenceMs() >= ping_ms && line_->HasReceived()) heard_ms_ = MonoMs();
+  if (SilenceMs() >= ping_ms && line_->HasReceived()) heard_ms_ = arrived_ms_ = MonoMs();
   if (SilenceMs() < ping_ms) line_->Mark();
   if (pings_.IsIdle(MonoMs())) line_->ExpectAnswers();
 }
@@ -110,9 +110,10 @@ void LinkStream::OnTimer() {
     if (endpoint_) endpoint_->KeepAlive();
     Send({}, Ping{.wall_us = wall_us, .ahead_us = peer_ahead_us_});
   }
-  const std::chrono::milliseconds pause(was_link() ? pings_.PauseMs(MonoMs())
-                                                   : links_->options_.ping_ms);
-  SetTimer(EventLoop::Clock::now() + pause, [this] { OnTimer(); });
+  const int64_t ping_ms = links_->options_.ping_ms;
+  int64_t pause_ms = was_link() ? pings_.PauseMs(MonoMs()) : ping_ms;
+  if (TellOfBusyLine()) pause_ms = std::min(pause_ms, ping_ms / 4 + 1);
+  SetTimer(EventLoop::Clock::now() + std::chrono::milliseconds(pause_ms), [this] { OnTimer(); });
 }
 
 // The node that accepted the stream sends its reason, and the other node reads it. This may take a

@@ -33,6 +33,7 @@ std::string LinkStream::Encode(const std::string& log, LinkPayload payload) {
 
 void LinkStream::WritePacket() {
   const bool catch_up_may_go = !endpoint_->sender().queue().has_catch_up() || RateAllows();
+  const uint64_t bodies = endpoint_->sender().packets();
   v1::LinkMessage message;
   message.set_packet(endpoint_->NextPacket(MonoUs(), catch_up_may_go));
   if (message.packet().empty()) {
@@ -40,7 +41,7 @@ void LinkStream::WritePacket() {
     return;
   }
   writing_ = true;
-  pings_.NoteWrite(MonoMs());
+  pings_.NoteWrite(MonoMs(), /*has_body=*/endpoint_->sender().packets() != bodies);
   Write(message);
   SendGathered();
   // The exchange learns from this that the link needs more pieces.
@@ -68,9 +69,21 @@ void LinkStream::SendGathered() {
   if (std::exchange(gathers_, false)) line_->Gather(false);
 }
 
+// A heartbeat cannot pass what has left before it. Returns whether one may be held up like that.
+bool LinkStream::TellOfBusyLine() {
+  if (!endpoint_) return false;
+  const int64_t queued_ms = endpoint_->queued_since_us() / 1'000;
+  if (arrived_ms_ <= queued_ms) return false;
+  if (MonoMs() - queued_ms >= links_->options_.ping_ms / 2)
+    links_->engine_->NoteLineBusy({peer_, queued_ms, arrived_ms_});
+  return true;
+}
+
 void LinkStream::TakePacket() {
   GatherAnswer();
-  Status taken = endpoint_->Receive(in_.packet(), MonoUs());
+  const int64_t now_us = MonoUs();
+  arrived_ms_ = now_us / 1'000;
+  Status taken = endpoint_->Receive(in_.packet(), now_us);
   if (taken.ok()) taken = links_->MakeRoomFor(*endpoint_);
   v1::LinkMessage().Swap(&in_);  // an idle link holds no buffer
   if (!taken.ok()) RefusePackets(taken);

@@ -47,6 +47,12 @@ struct Received {
   // Nothing: as before.
   std::optional<int64_t> late_ms = {};
 };
+// Bytes of the peer have arrived until `heard_ms`. But what it has said since `queued_ms`, or its
+// answer to what was sent since then, may still wait in the line. Both are like Now::mono_ms.
+struct LineBusy {
+  std::string peer;
+  int64_t queued_ms = -1, heard_ms = -1;
+};
 // The oldest Persist that was not yet reported is durable, or has failed.
 struct Persisted {
   Status status;
@@ -123,9 +129,9 @@ struct RemoveLog {
   Digest root{};
 };
 
-using Event = std::variant<AppendRequest, Connected, Disconnected, Received, Persisted, ReadDone,
-                           Tick, DiskSpace, CreateLog, FenceRequest, PromoteRequest, PauseAppends,
-                           ChangeConfig, AppendNote, RepairRequest>;
+using Event = std::variant<AppendRequest, Connected, Disconnected, Received, LineBusy, Persisted,
+                           ReadDone, Tick, DiskSpace, CreateLog, FenceRequest, PromoteRequest,
+                           PauseAppends, ChangeConfig, AppendNote, RepairRequest>;
 
 // ---- Actions -----------------------------------------------------------------------------------
 

@@ -149,6 +149,12 @@ void Pump::SetConnected(const std::string& peer, bool connected, Now now) {
   }
 }
 
+void Pump::NoteLineBusy(const LineBusy& busy, Now now) {
+  for (auto& [log, slot] : slots_) {
+    if (!slot->replica.IsStranger(busy.peer)) StepSlot(slot.get(), busy, now);
+  }
+}
+
 const DiskSpace& Pump::RoomOf(const std::string& log) const {
   const auto found = refused_.find(log);
   return found == refused_.end() ? all_refused_ : found->second;

@@ -71,6 +71,7 @@ void Replica::Step(Event event, Now now) {
                  [&](Connected& e) { OnConnection(e.peer, true); },
                  [&](Disconnected& e) { OnConnection(e.peer, false); },
                  [&](Received& e) { OnMessage(e); },
+                 [&](LineBusy& e) { OnLineBusy(std::move(e)); },
                  [&](Persisted& e) { OnPersisted(e); },
                  [&](ReadDone& e) { OnReadDone(e); },
                  [&](Tick&) { OnTick(); },
@@ -99,7 +100,7 @@ Actions Replica::Flush(Now now) {
 
 void Replica::OnConnection(const std::string& peer, bool connected) {
   links_.erase(peer);
-  if (connected) links_[peer] = 0;
+  if (connected) links_[peer] = {};
   // The primary may have restarted with an old disk: compare again.
   if (peer == following_.primary) following_.verified_index = 0;
   Peer* known = FindPeer(peer);
@@ -111,10 +112,15 @@ void Replica::OnConnection(const std::string& peer, bool connected) {
   if (connected) SendHeartbeat(known);
 }
 
+void Replica::OnLineBusy(LineBusy busy) {
+  if (const auto linked = links_.find(busy.peer); linked != links_.end())
+    linked->second.busy = std::move(busy);
+}
+
 void Replica::OnMessage(const Received& received) {
   if (!stopped_.ok()) return;  // the other nodes notice that this one is silent
   const std::string& from = received.peer;
-  if (received.late_ms && links_.contains(from)) links_[from] = *received.late_ms;
+  if (received.late_ms && links_.contains(from)) links_[from].late_ms = *received.late_ms;
   std::visit(
       Overloaded{
           [&](const Heartbeat& m) { OnHeartbeat(from, m); },
@@ -307,8 +313,16 @@ Witness Replica::MakeWitness() const {
 // Whether this peer may have been silent since `time_ms`. -1 means "never".
 bool Replica::IsRecent(const std::string& peer, int64_t time_ms, Now now) const {
   const auto linked = links_.find(peer);
-  const int64_t late_ms = linked == links_.end() ? 0 : linked->second;
+  const int64_t late_ms = linked == links_.end() ? 0 : linked->second.late_ms;
   return time_ms >= 0 && now.mono_ms - time_ms <= options_.silence_ms + late_ms;
+}
+
+// The time in which a peer's words wait behind its own bytes is no silence.
+bool Replica::Hears(const std::string& peer, int64_t contact_ms, Now now) const {
+  if (IsRecent(peer, contact_ms, now)) return true;
+  const auto linked = links_.find(peer);
+  return linked != links_.end() && IsRecent(peer, linked->second.busy.heard_ms, now) &&
+         IsRecent(peer, contact_ms, {.mono_ms = linked->second.busy.queued_ms});
 }
 
 ReplicaStatus Replica::status(Now now) const {

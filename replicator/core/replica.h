@@ -188,6 +188,11 @@ class Replica {
     int64_t enough_mirrors_ms = 0;  // last time that the required mirrors were in sync
   };
 
+  struct Link {
+    int64_t late_ms = 0;  // see Received
+    LineBusy busy;
+  };
+
   // The primary that a mirror follows, and what it has said.
   struct Following {
     uint64_t epoch = 0;  // 0: the mirror follows nobody
@@ -212,6 +217,7 @@ class Replica {
   void PersistHard(PendingWrite then);
   void PersistWrite(LogWrite write, PendingWrite then);
   void OnConnection(const std::string& peer, bool connected);
+  void OnLineBusy(LineBusy busy);
   void OnPersisted(const Persisted& event);
   void Stop(const Status& why);
   void ApplyRecord(std::string_view frame, const RecordView& record);
@@ -222,6 +228,7 @@ class Replica {
   void OnTick();
   Witness MakeWitness() const;
   bool IsRecent(const std::string& peer, int64_t time_ms, Now now) const;
+  bool Hears(const std::string& peer, int64_t contact_ms, Now now) const;
   void Tell(const std::string& peer, Message message);
   void AnswerIfFailed(Ticket ticket, Status status);
 
@@ -361,7 +368,7 @@ class Replica {
   DiskSpace room_;
   SpareUsed used_to_free_, used_to_serve_;  // by RoomUse
   uint64_t frees_to_ = 0;                   // for Entries::frees_to
-  std::map<std::string, int64_t> links_;    // the connected nodes, with Received::late_ms
+  std::map<std::string, Link> links_;       // the connected nodes
   std::string trouble_;
   uint64_t met_records_ = 0;  // records written or read since the start; see LagBytes
   uint64_t met_bytes_ = 0;

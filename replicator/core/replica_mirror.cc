@@ -334,7 +334,7 @@ void Replica::RaiseAlarm(const std::string& text, uint64_t first_differing) {
 }
 
 bool Replica::HearsPrimary(Now now) const {
-  return following_.epoch != 0 && IsRecent(following_.primary, following_.contact_ms, now);
+  return following_.epoch != 0 && Hears(following_.primary, following_.contact_ms, now);
 }
 
 LogState Replica::MirrorState(Now now) const {

@@ -232,7 +232,7 @@ LogState Replica::PrimaryState(Now now) const {
   uint32_t answering = 0;
   for (const auto& [name, peer] : primary_->peers) {
     const bool diverged = peer.progress.state() == Progress::State::kDiverged;
-    if (Counts(peer) && peer.connected && IsRecent(peer.name, peer.contact_ms, now) && !diverged)
+    if (Counts(peer) && peer.connected && Hears(peer.name, peer.contact_ms, now) && !diverged)
       ++answering;
   }
   if (MirrorsInSync(now) >= wanted) return LogState::kProtected;

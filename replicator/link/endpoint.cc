@@ -41,6 +41,7 @@ Status Endpoint::Receive(std::string_view packet, int64_t now_us) {
     RETURN_IF_ERROR(receiver_.Resume(*head.resumed));
   }
   if (head.body == Body::kNone) return {};
+  if (head.body != Body::kPieces) link_.whole_us = now_us;
   ++link_.unacknowledged;
   link_.must_answer = link_.must_answer || head.answer_now;
   return receiver_.Take(head.body, packet);

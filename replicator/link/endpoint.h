@@ -8,6 +8,7 @@
 // Thread-safety: none.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -38,6 +39,10 @@ class Endpoint {
 
   void Cut();
 
+  // Since when a control message of the peer may wait behind pieces. Whole messages show that none
+  // did, unless they have left the peer before a packet of this end had arrived there.
+  int64_t queued_since_us() const { return std::min(link_.whole_us, sender_.waits_since_us()); }
+
   const Sender& sender() const { return sender_; }
   const Receiver& receiver() const { return receiver_; }
 
@@ -47,6 +52,7 @@ class Endpoint {
     std::optional<Parts> resumed;  // to be said in the next packet
     uint64_t unacknowledged = 0;   // packets
     bool must_answer = true;
+    int64_t whole_us = 0;  // when whole messages last arrived
   };
 
   const std::unique_ptr<Codec> codec_;

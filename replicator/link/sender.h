@@ -58,6 +58,11 @@ class Sender {
 
   // Whether the last heartbeat of this log went ahead of records: see Position::overtook.
   bool Overtook(const std::string& log) const { return overtaken_.contains(log); }
+  // When the oldest packet left that is not acknowledged. INT64_MAX: there is none.
+  int64_t waits_since_us() const {
+    return flights_.empty() ? INT64_MAX : flights_.front().flight.sent_us;
+  }
+  uint64_t packets() const { return packets_; }
   const Queue& queue() const { return queue_; }
   const Window& window() const { return window_; }
 

@@ -25,6 +25,7 @@ class Direction:
         self.delay_s = 0.0
         self.bytes_per_s = 0  # 0: no limit; only a connection that begins with a limit has small buffers
         self.bytes = 0
+        self.slow_bytes = 0  # those that have met the limit
         self._free_at = 0.0
         self._turn = threading.Lock()
 
@@ -34,6 +35,7 @@ class Direction:
         if not rate:
             return
         with self._turn:
+            self.slow_bytes += size
             now = time.monotonic()
             self._free_at = max(self._free_at, now) + size / rate
             wait = self._free_at - now

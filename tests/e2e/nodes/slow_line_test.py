@@ -3,6 +3,7 @@
 """A record arrives however long it needs on the line, and a line that dies in the middle of it is noticed."""
 import contextlib
 import os
+import re
 from concurrent.futures import ThreadPoolExecutor
 
 from cluster import RUN_S, ClusterTest, free_port, main, wait_for
@@ -49,6 +50,31 @@ class SlowLineTest(ClusterTest):
             self.append(cluster, 100)
             self.assertEqual([why for node in cluster for why in self.breaks(node) if "replaced" not in why], [])
             self.assertLess(line.forward.bytes + line.backward.bytes, 1.5 * RECORD_BYTES, "it was sent twice")
+
+    def test_no_site_is_called_silent_when_a_line_becomes_thin(self):
+        cluster = self.make_cluster("tebo", "jambi")
+        line = self.slow_line_to(cluster["jambi"])
+        line.forward.bytes_per_s = line.backward.bytes_per_s = 0
+        line.forward.delay_s = 0.1  # so the window grows large
+        cluster["tebo"].write_config([("jambi", line.address)], usual_times=True)
+        cluster["jambi"].write_config([("tebo", "")], usual_times=True)
+        cluster.start()
+        cluster.create_log("tebo")
+        states = set()
+
+        def has_carried_enough():
+            for node in cluster:
+                states.update(re.findall(r'(?m)^kembar_log_state{.*state="(.+?)".* 1$', node.get("/metrics")[1]))
+            return line.forward.slow_bytes > RECORD_BYTES
+
+        with ThreadPoolExecutor() as pool:
+            appended = pool.submit(self.append, cluster, 8 * RECORD_BYTES)
+            wait_for("the line to be full", lambda: line.forward.bytes > 2 * RECORD_BYTES, poll_s=0.005)
+            line.forward.bytes_per_s = BYTES_PER_S
+            wait_for("some of the old window", has_carried_enough)
+            line.forward.bytes_per_s = 0
+            appended.result()
+        self.assertEqual(states - {"protected"}, {"catching-up"})
 
     def test_a_line_that_dies_within_a_record_is_noticed_and_heals(self):
         cluster, line = self.linked("tebo", "jambi")

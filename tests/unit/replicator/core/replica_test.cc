@@ -334,6 +334,43 @@ TEST_F(ReplicaTest, OnlyALongLineMayBeSilentForLonger) {
   }
 }
 
+class BusyLineTest : public ReplicaTest {
+ protected:
+  void SetUp() override {
+    Start("tebo");
+    Start("jambi");
+    Create("tebo", MakeConfig({"tebo", "jambi"}));
+    Pass(1'000);
+    cut_ = {{"tebo", "jambi"}, {"jambi", "tebo"}};
+  }
+  // No message of the log arrives, but other bytes do. They have waited for `queue_ms` at most.
+  void PassWithBytes(int64_t ms, int64_t queue_ms) {
+    const int64_t began_ms = now_.mono_ms;
+    while (now_.mono_ms < began_ms + ms) {
+      Pass(kDefaultHeartbeatMs);
+      const int64_t queued_ms = std::max(began_ms, now_.mono_ms - queue_ms);
+      Event("tebo", LineBusy{"jambi", queued_ms, now_.mono_ms});
+      Event("jambi", LineBusy{"tebo", queued_ms, now_.mono_ms});
+    }
+  }
+  void ExpectStates(LogState tebo, LogState jambi) {
+    EXPECT_EQ(Status_("tebo").state, tebo);
+    EXPECT_EQ(Status_("jambi").state, jambi);
+  }
+};
+
+TEST_F(BusyLineTest, AQueueIsNoSilenceUntilItsBytesEnd) {
+  PassWithBytes(20'000, 20'000);
+  ExpectStates(LogState::kCatchingUp, LogState::kCatchingUp);
+  Pass(kDefaultSilenceMs + kDefaultHeartbeatMs);
+  ExpectStates(LogState::kStalled, LogState::kNoPrimary);
+}
+
+TEST_F(BusyLineTest, FreshBytesHideNoSilentReplica) {
+  PassWithBytes(kDefaultSilenceMs + 1'000, 500);
+  ExpectStates(LogState::kStalled, LogState::kNoPrimary);
+}
+
 TEST_F(ReplicaTest, ALinkThatHasEndedExcusesNoSilence) {
   late_ms_ = 6'000;
   Start("tebo");
