@@ -95,7 +95,7 @@ class LinkStream final : public Call {
   std::string peer_;
   std::optional<v1::LinkHello> hello_;
   int64_t opened_ms_ = 0, heard_ms_ = 0;
-  int64_t arrived_ms_ = 0;       // unlike heard_ms_, it stands still while this end does not read
+  int64_t arrived_ms_ = 0;       // when bytes last came; heard_ms_ also moves with each new read
   std::optional<TcpLine> line_;  // set when the stream becomes a link
   bool gathers_ = false;         // see TcpLine::Gather
   // How far each clock is at least ahead of the other, according to the last ping.

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // link_stream_packets.cc — a link of protocol 3. It carries out what its link::Endpoint decides.
+#include <algorithm>
 #include <utility>
 
 #include "node/rpc/link_stream.h"
@@ -72,9 +73,11 @@ void LinkStream::SendGathered() {
 // A heartbeat cannot pass what has left before it. Returns whether one may be held up like that.
 bool LinkStream::TellOfBusyLine() {
   if (!endpoint_) return false;
-  const int64_t queued_ms = endpoint_->queued_since_us() / 1'000;
-  if (arrived_ms_ <= queued_ms) return false;
-  if (MonoMs() - queued_ms >= links_->options_.ping_ms / 2)
+  // What arrives has left the peer before it got the oldest packet that it has not acknowledged.
+  const int64_t queued_ms = std::min(endpoint_->sender().waits_since_us() / 1'000, MonoMs());
+  const int64_t clear_ms = std::min(queued_ms, endpoint_->whole_us() / 1'000);
+  if (arrived_ms_ <= clear_ms) return false;
+  if (MonoMs() - clear_ms >= links_->options_.ping_ms / 2)
     links_->engine_->NoteLineBusy({peer_, queued_ms, arrived_ms_});
   return true;
 }

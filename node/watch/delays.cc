@@ -25,7 +25,7 @@ int64_t DelayToMirrorMs(const ReplicaStatus& status) {
 
 int64_t MirrorLagMs(const ReplicaStatus& mirror) {
   // Without contact nobody knows what the primary has appended since, so silence counts as lag.
-  const bool heard = mirror.state != LogState::kNoPrimary;
+  const bool heard = mirror.state != LogState::kNoPrimary && !mirror.news_wait;
   return heard && mirror.durable_index >= mirror.primary_last_index ? 0 : mirror.in_sync_ms_ago;
 }
 

@@ -317,12 +317,17 @@ bool Replica::IsRecent(const std::string& peer, int64_t time_ms, Now now) const 
   return time_ms >= 0 && now.mono_ms - time_ms <= options_.silence_ms + late_ms;
 }
 
-// The time in which a peer's words wait behind its own bytes is no silence.
-bool Replica::Hears(const std::string& peer, int64_t contact_ms, Now now) const {
-  if (IsRecent(peer, contact_ms, now)) return true;
+// When this peer was last heard. While its next words wait behind its own bytes, these count.
+int64_t Replica::HeardMs(const std::string& peer, int64_t contact_ms, Now now) const {
   const auto linked = links_.find(peer);
-  return linked != links_.end() && IsRecent(peer, linked->second.busy.heard_ms, now) &&
-         IsRecent(peer, contact_ms, {.mono_ms = linked->second.busy.queued_ms});
+  if (linked == links_.end() || IsRecent(peer, contact_ms, now)) return contact_ms;
+  const LineBusy& busy = linked->second.busy;
+  const bool waits = IsRecent(peer, contact_ms, {.mono_ms = busy.queued_ms});
+  return waits ? std::max(contact_ms, busy.heard_ms) : contact_ms;
+}
+
+bool Replica::Hears(const std::string& peer, int64_t contact_ms, Now now) const {
+  return IsRecent(peer, HeardMs(peer, contact_ms, now), now);
 }
 
 ReplicaStatus Replica::status(Now now) const {
@@ -339,7 +344,9 @@ ReplicaStatus Replica::status(Now now) const {
   s.commit_index = commit_index_;
   s.durable_root = durable_root_;
   s.primary_last_index = is_primary() ? last_index_ : following_.last_index;
-  s.primary_contact_ms_ago = is_primary() ? 0 : ago(following_.contact_ms);
+  const int64_t heard_ms = HeardMs(following_.primary, following_.contact_ms, now);
+  s.primary_contact_ms_ago = is_primary() ? 0 : ago(heard_ms);
+  s.news_wait = !is_primary() && heard_ms != following_.contact_ms;
   s.in_sync_ms_ago = is_primary() ? 0 : ago(following_.in_sync_ms);
   s.control = control_;
   s.control_index = control_index_;
@@ -362,7 +369,7 @@ ReplicaStatus Replica::status(Now now) const {
                        .durable_index = peer.progress.match(),
                        .commit_index = peer.commit,
                        .in_sync_ms_ago = ago(peer.progress.in_sync_ms()),
-                       .contact_ms_ago = ago(peer.contact_ms),
+                       .contact_ms_ago = ago(HeardMs(name, peer.contact_ms, now)),
                        .lag_bytes = LagBytes(peer.progress.match()),
                        .trouble = peer.trouble.empty() ? refuses : peer.trouble});
   }

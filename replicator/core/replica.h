@@ -69,6 +69,7 @@ struct ReplicaStatus {
   Digest durable_root{};
   uint64_t primary_last_index = 0;  // at a mirror: the last index that the primary stated
   int64_t primary_contact_ms_ago = -1;
+  bool news_wait = false;  // at a mirror: what the primary has stated since then waits in the line
   int64_t in_sync_ms_ago = -1;  // at a mirror: the time since it was last in sync
   ControlState control;
   uint64_t control_index = 0;
@@ -228,6 +229,7 @@ class Replica {
   void OnTick();
   Witness MakeWitness() const;
   bool IsRecent(const std::string& peer, int64_t time_ms, Now now) const;
+  int64_t HeardMs(const std::string& peer, int64_t contact_ms, Now now) const;
   bool Hears(const std::string& peer, int64_t contact_ms, Now now) const;
   void Tell(const std::string& peer, Message message);
   void AnswerIfFailed(Ticket ticket, Status status);

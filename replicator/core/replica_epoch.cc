@@ -124,7 +124,7 @@ Status Replica::Change(PromoteRequest order) {
   }
   std::set<std::string> ready;  // they hold this epoch's first record, and answer
   for (const auto& [name, peer] : primary_->peers) {
-    const bool answers = peer.connected && Hears(name, peer.contact_ms, now_);
+    const bool answers = peer.connected && IsRecent(name, peer.contact_ms, now_);
     if (answers && peer.progress.match() >= primary_->start) ready.insert(name);
   }
   if (const Judgement verdict = JudgeOwn(ready); !verdict.doubts.empty()) {

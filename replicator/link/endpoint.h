@@ -8,7 +8,6 @@
 // Thread-safety: none.
 #pragma once
 
-#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -39,10 +38,8 @@ class Endpoint {
 
   void Cut();
 
-  // Since when a control message of the peer may wait behind pieces. Whole messages show that none
-  // did, unless they have left the peer before a packet of this end had arrived there.
-  int64_t queued_since_us() const { return std::min(link_.whole_us, sender_.waits_since_us()); }
-
+  // When whole messages last arrived on this link.
+  int64_t whole_us() const { return link_.whole_us; }
   const Sender& sender() const { return sender_; }
   const Receiver& receiver() const { return receiver_; }
 
@@ -52,7 +49,7 @@ class Endpoint {
     std::optional<Parts> resumed;  // to be said in the next packet
     uint64_t unacknowledged = 0;   // packets
     bool must_answer = true;
-    int64_t whole_us = 0;  // when whole messages last arrived
+    int64_t whole_us = 0;
   };
 
   const std::unique_ptr<Codec> codec_;

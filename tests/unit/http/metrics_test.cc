@@ -133,6 +133,18 @@ TEST(Metrics, DescribeAMirror) {
   EXPECT_TRUE(Has(text, "kembar_log_primary_contact_age_seconds{log=\"tebo\"} 0.25"));
 }
 
+TEST(Metrics, AMirrorIsLevelOnlyByFreshNews) {
+  for (const bool news_wait : {false, true}) {
+    ReplicaStatus mirror = Mirror();
+    mirror.durable_index = mirror.primary_last_index;
+    mirror.news_wait = news_wait;
+    NodeSnapshot snapshot = Node();
+    snapshot.logs["tebo"] = {mirror};
+    const std::string lag = news_wait ? "4" : "0";
+    EXPECT_TRUE(Has(RenderMetrics(snapshot), "kembar_log_lag_seconds{log=\"tebo\"} " + lag));
+  }
+}
+
 TEST(Metrics, NeverShowTheUnknownAsWell) {
   NodeSnapshot snapshot = Node();
   ReplicaStatus mirror;  // has never heard of a primary

@@ -362,6 +362,9 @@ class BusyLineTest : public ReplicaTest {
 TEST_F(BusyLineTest, AQueueIsNoSilenceUntilItsBytesEnd) {
   PassWithBytes(20'000, 20'000);
   ExpectStates(LogState::kCatchingUp, LogState::kCatchingUp);
+  EXPECT_EQ(Status_("tebo").peers[0].contact_ms_ago, 0);
+  EXPECT_EQ(Status_("jambi").primary_contact_ms_ago, 0);
+  EXPECT_TRUE(Status_("jambi").news_wait);
   Pass(kDefaultSilenceMs + kDefaultHeartbeatMs);
   ExpectStates(LogState::kStalled, LogState::kNoPrimary);
 }
