@@ -37,6 +37,7 @@ CALLED_FOR = {
     "lost slot": alarms("history-gap", "capture-fails", "history-gap"),
     "reset": alarms(may="capture-fails", lasting="history-gap"),
     "set back": alarms(may="database-set-back capture-blocked standby-at-last-good"),
+    "accepted database": alarms(),
     "damage": alarms("rows-vanished", lasting="rows-vanished standby-at-last-good"),
     "many rows deleted": alarms(lasting="rows-lost standby-at-last-good"),
     "write with the old time": alarms(),

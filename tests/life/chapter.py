@@ -7,7 +7,7 @@ import re
 import time
 
 from cluster import HANG_S, PATIENCE
-from diary import Diary
+from diary import Act, Cause, Diary
 from exceptions import excuse_for
 from judge import wrong_at_rest
 from libpq import Refused
@@ -56,7 +56,9 @@ class Chapter:
             for alarm in words[-1].status["alarms"] if words[-1].status and self.world.plan.lost_at is None else []:
                 if alarm["id"] in ("database-set-back", "database-made-anew"):
                     number = re.search(r"incident (\d+)", alarm["text"])[1]
+                    self.diary.causes.append(accepted := Cause("accepted database", Act(time.time())))
                     await self.keyboard.type("--timeout", 3, "incident", "close", number, "--reason", "it is known")
+                    accepted.act.accepted = time.time()
 
     def _begin(self, *jobs):
         tasks = list(map(self._group.create_task, jobs))

@@ -4,6 +4,7 @@
 Each rule yields all that differs from the ideal. Only the table in exceptions.py can excuse any of that.
 """
 import collections
+import dataclasses
 import math
 import re
 
@@ -205,6 +206,22 @@ def waits_for_incident(alarm, status):
                          for one in status["alarms"])
 
 
+def as_named_later(diary, cause):
+    """An alarm names a damaged table by the name that it has when the damage is found."""
+    names = {cause.about}
+    for shapes in (history.since(cause.act.begun) for history in diary.tables.values()):
+        if cause.kind == "damage" and shapes[0] and shapes[0].name == cause.about:
+            names |= {one.name for one in shapes if one}
+    return [dataclasses.replace(cause, about=name) for name in names]
+
+
+def is_settled(diary, seen, cause):
+    """A person who accepts an older database has been told of its gap (docs/reference/postgresql.md)."""
+    return cause.kind == "lost slot" and any(
+        one.kind == "accepted database" and cause.act.begun < seen.heard_after(one.act.accepted)
+        for one in diary.causes)
+
+
 def wrong_status(diary, seen, words):
     status, at_rest, allowed = words.status, words.when == "at rest", set()
     if not status:
@@ -218,7 +235,8 @@ def wrong_status(diary, seen, words):
         if cause.kind == "release" and all(waits_for_incident(one, status) for one in status["alarms"]
                                            if one["id"] in may):
             allowed |= may
-        if at_rest and cause.due and must & lasting and not tells_of(cause, status):
+        if (at_rest and cause.due and must & lasting and not is_settled(diary, seen, cause)
+                and not any(tells_of(one, status) for one in as_named_later(diary, cause))):
             yield Fault("alarm-missing", f"at rest, after: {cause.kind} {cause.about}", value=cause)
     age = words.asked - (seconds_of(status["safe_until"]) if status["safe_until"] else 0)
     if not at_rest and age + words.heard - words.asked > STALE_S:

@@ -138,6 +138,22 @@ class JudgeTest(unittest.TestCase):
         self.seen.words[:0] = told
         self.expect("alarm-missing")
 
+    def test_an_accepted_database_settles_only_an_earlier_gap(self):
+        self.diary.causes += [Cause("lost slot", Act(11, 12), due=True), Cause("accepted database", Act(13, 14))]
+        self.hear("at rest", True)
+        self.expect()
+        self.diary.causes.append(Cause("lost slot", Act(21.5, 21.5), due=True))
+        self.expect("alarm-missing")
+
+    def test_a_damaged_table_is_named_as_it_is_called_later(self):
+        self.diary.causes.append(Cause("damage", Act(11, 11), "paket", due=True))
+        self.diary.tables["paket"].add(Act(26, 26), SHAPES["paket"]._replace(name="tender"))
+        self.hear("at rest", False, ["rows-vanished"])
+        self.seen.words[0].status["alarms"][0]["text"] = "in table dokumen"
+        self.expect("alarm-missing")
+        self.seen.words[0].status["alarms"][0]["text"] = "in table tender"
+        self.expect()
+
     def test_a_release_waits_only_for_an_open_incident(self):
         self.diary.causes += [Cause("release", Act(11, 12)), Cause("many rows deleted", Act(13, 14))]
         self.hear("at rest", False, ["release-pending", "rows-lost"])
