@@ -208,6 +208,7 @@ class Trouble:
             await until(lambda: answers(server))
             with Connection(server.dsn(DATABASE)) as admin:
                 # The recovery may have written the page again. An index must not lead to the page's next rows.
+                await admin.run("SET synchronous_commit = local")  # as the manual says for each maintenance job
                 left = await admin.run(f"REINDEX TABLE {name}; SELECT {ROW_NAME} FROM {name}")
             for row in left:
                 diary.vanished.pop(row[ROW_NAME], None)
