@@ -14,6 +14,7 @@
 
 #include "proto/wire/bounded_parse.h"
 #include "proto/wire/credentials.h"
+#include "proto/wire/late_close.h"
 #include "proto/wire/limits.h"
 #include "replicator/base/msg.h"
 
@@ -192,9 +193,9 @@ std::shared_ptr<grpc::Channel> Connect(const std::string& address, int attempt_m
   arguments.SetString(GRPC_SSL_TARGET_NAME_OVERRIDE_ARG, kServerName);
   arguments.SetMaxReceiveMessageSize(kMessageBytes);
   arguments.SetMaxSendMessageSize(kMessageBytes);
-  return grpc::experimental::CreateCustomChannelWithInterceptors(
+  return WithLateClose(grpc::experimental::CreateCustomChannelWithInterceptors(
       address, MakeChannelCredentials(), arguments,
-      Counting<grpc::experimental::ClientInterceptorFactoryInterface>());
+      Counting<grpc::experimental::ClientInterceptorFactoryInterface>()));
 }
 
 }  // namespace kembar
