@@ -38,7 +38,9 @@ Status PrimaryFollower::FindLog() {
 }
 
 Result<std::shared_ptr<NodeStubs>> PrimaryFollower::Get(const Deadline& deadline) {
-  if (!current_) {
+  // A primary whose connection has ended may have been replaced. A hinted one has none yet.
+  if (!current_ || (!hinted_ && current_->channel->GetState(false) != GRPC_CHANNEL_READY)) {
+    current_ = nullptr;
     ASSIGN_OR_RETURN(const NodeView* primary, cluster_->WaitForPrimary(log_, deadline));
     current_ = cluster_->Stubs(primary->address);
   }
@@ -163,8 +165,8 @@ Status ReadCommitted(PrimaryFollower* follower, const Deadline& deadline,
   while (true) {
     ASSIGN_OR_RETURN(const std::shared_ptr<NodeStubs> node, follower->Get(deadline));
     Status status = read(node.get());
+    if (!status.ok()) follower->Failed();
     if (status.code() != Code::kGap || !backoff.Wait(deadline)) return status;
-    follower->Failed();
   }
 }
 

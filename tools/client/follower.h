@@ -20,7 +20,8 @@ class PrimaryFollower {
 
   // Asks the nodes again, and sets log() to the name that they use (Cluster::ResolveLog).
   Status FindLog();
-  // Returns the last known primary. If none is known, searches for it until the deadline.
+  // Returns the last known primary. If none is known, or the connection to it has ended, searches
+  // for it until the deadline.
   Result<std::shared_ptr<NodeStubs>> Get(const Deadline& deadline);
   // Reports that a call to the node from Get failed. The next Get uses the node that the hint
   // names, because a search waits for each silent node. Without a hint, and after a second hint in
@@ -75,6 +76,8 @@ Result<v1::SourcePositionResponse> ReadSourcePosition(PrimaryFollower* follower,
 // Calls `read` with the primary. `read` reads as of an index that is known to be committed. After a
 // restart, a primary learns from its mirrors what is committed, and answers kGap until then. So
 // `read` is repeated on kGap, until the deadline. It must not use results of a failed attempt.
+// After any other error, `read` may have used half of an answer. So the caller repeats it, and
+// that call searches for the primary again.
 Status ReadCommitted(PrimaryFollower* follower, const Deadline& deadline,
                      const std::function<Status(NodeStubs*)>& read);
 

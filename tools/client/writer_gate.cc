@@ -31,10 +31,7 @@ Result<WriterItems> WriterItemsReader::Read(const Deadline& deadline) {
   if (read.ok() && versions == versions_) return items_;
   request.set_with_payload(true);
   if (read.ok()) read = ReadCommitted(follower_, deadline, list);
-  if (!read.ok()) {
-    follower_->Failed();
-    return read.Prepend(Msg("read who writes the source"));
-  }
+  RETURN_IF_ERROR(read.Prepend(Msg("read who writes the source")));
   versions_ = std::move(versions);
   items_ = std::move(items);
   return items_;

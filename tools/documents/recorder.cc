@@ -49,7 +49,6 @@ Recorder::Recorder(std::vector<std::string> nodes, std::string log, std::string 
 
 Status Recorder::ReadLog(const std::function<Status(client::NodeStubs*)>& read) {
   const Status status = client::ReadCommitted(&follower_, client::Deadline::After(kPatience), read);
-  if (!status.ok()) follower_.Failed();
   return status.Prepend(Msg("read what the log holds"));
 }
 

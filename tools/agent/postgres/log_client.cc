@@ -61,14 +61,15 @@ Result<LogStanding> LogClient::Standing() {
   LogStanding standing{
       .position = last.position(), .marker = {.part = 0, .last = false}, .index = last.index()};
   if (last.position() == 0) return standing;
-  ASSIGN_OR_RETURN(const auto node, follower_.Get(deadline));
   auto request = client::RequestFor<v1::ReadRequest>(log());
   request.set_from(last.index());
   request.set_to(last.index());
   v1::Record record;
-  RETURN_IF_ERROR(client::ReadRecords(node.get(), request, deadline, [&](const v1::Record& found) {
-    record = found;
-    return true;
+  RETURN_IF_ERROR(client::ReadCommitted(&follower_, deadline, [&](client::NodeStubs* node) {
+    return client::ReadRecords(node, request, deadline, [&](const v1::Record& found) {
+      record = found;
+      return true;
+    });
   }));
   const ItemKind kind = ParseItem(record.item()).kind;
   if (record.source() != source_ ||

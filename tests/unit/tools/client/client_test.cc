@@ -3,9 +3,13 @@
 #include <gmock/gmock.h>
 #include <grpcpp/grpcpp.h>
 #include <gtest/gtest.h>
+#include <netinet/in.h>
+#include <sys/socket.h>
 
+#include <array>
 #include <atomic>
 
+#include "node/service/fd.h"
 #include "proto/wire/connection.h"
 #include "tools/client/cluster.h"
 #include "tools/client/follower.h"
@@ -162,6 +166,60 @@ TEST(PrimaryFollower, SendsNothingToANodeWhoseNameWasNotChecked) {
   Cluster cluster({tebo.address()});
   PrimaryFollower follower(&cluster, "lpse");
   EXPECT_FALSE(AppendOnce(&follower, {}, Millis(300)).ok());
+}
+
+TEST(PrimaryFollower, AReadThatHasFailedIsFollowedByASearch) {
+  SwitchedNode tebo("tebo", "nowhere:1");
+  Cluster cluster({tebo.address()});
+  PrimaryFollower follower(&cluster, "lpse");
+  const auto read = [&follower](const Status& answer) {
+    return ReadCommitted(&follower, Deadline::After(Millis(20'000)),
+                         [&](NodeStubs*) { return answer; })
+        .code();
+  };
+  EXPECT_EQ(read({}), Code::kOk);
+  const int asked = tebo.asked();
+  EXPECT_EQ(read({Code::kUnavailable, Msg("no answer")}), Code::kUnavailable);
+  EXPECT_EQ(tebo.asked(), asked);
+  EXPECT_EQ(read({}), Code::kOk);
+  EXPECT_GT(tebo.asked(), asked);
+}
+
+TEST(PrimaryFollower, LeavesAPrimaryWhoseConnectionHasEnded) {
+  auto bungo = std::make_unique<SwitchedNode>("bungo", "nowhere:1");
+  SwitchedNode jambi("jambi", "nowhere:1");
+  Cluster cluster({bungo->address(), jambi.address()});
+  PrimaryFollower follower(&cluster, "lpse");
+  const Deadline deadline = Deadline::After(Millis(20'000));
+  const std::shared_ptr<NodeStubs> first = *follower.Get(deadline);
+  ASSERT_EQ(first->address, bungo->address());
+  bungo.reset();
+  ASSERT_TRUE(first->channel->WaitForStateChange(
+      GRPC_CHANNEL_READY, std::chrono::system_clock::now() + deadline.remaining()));
+  EXPECT_EQ((*follower.Get(deadline))->address, jambi.address());
+}
+
+TEST(Channel, OneThatWasGivenUpIsClosedWhenTheServerAnswersLate) {
+  const Fd listener(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
+  // The accepted socket inherits this. After 30 s, an unanswered ping would end any connection.
+  const timeval hang{.tv_sec = 20};
+  sockaddr_in place{.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
+  socklen_t size = sizeof place;
+  ASSERT_EQ(::setsockopt(listener.get(), SOL_SOCKET, SO_RCVTIMEO, &hang, sizeof hang), 0);
+  ASSERT_EQ(::bind(listener.get(), reinterpret_cast<sockaddr*>(&place), size), 0);
+  ASSERT_EQ(::listen(listener.get(), 1), 0);
+  ASSERT_EQ(::getsockname(listener.get(), reinterpret_cast<sockaddr*>(&place), &size), 0);
+  auto channel = Connect("127.0.0.1:" + std::to_string(ntohs(place.sin_port)), 600'000);
+  channel->GetState(/*try_to_connect=*/true);
+  const Fd server(::accept4(listener.get(), nullptr, nullptr, SOCK_CLOEXEC));
+  std::array<char, 4'096> bytes{};
+  ASSERT_GT(::recv(server.get(), bytes.data(), bytes.size(), 0), 0);
+  channel.reset();
+  const std::array<char, 9> settings = {0, 0, 0, 4};  // the first frame of HTTP/2
+  ASSERT_EQ(::send(server.get(), settings.data(), settings.size(), MSG_NOSIGNAL), 9);
+  ssize_t count = 1;
+  while (count > 0) count = ::recv(server.get(), bytes.data(), bytes.size(), 0);
+  EXPECT_TRUE(count == 0 || errno == ECONNRESET);
 }
 
 TEST(Discovery, AsksEveryAddressOnce) {
