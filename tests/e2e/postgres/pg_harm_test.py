@@ -7,9 +7,22 @@ import os
 from cluster import main, program, run, say, wait_for
 from pg_case import DATABASE, SLOT, CaptureTest
 from pg_server import bin_dir
+from pg_session import ask, open_session
 
 SCHEMA = "CREATE TABLE paket (id int PRIMARY KEY, nama text); INSERT INTO paket VALUES (1, 'jalan')"
 WRITE_WAL = "SELECT pg_logical_emit_message(false, 'uji', repeat('x', {} * 1048576)); SELECT txid_current()"
+# The agent corrects such a mistake within seconds. So a trigger notes it, in the transaction that makes it.
+PUBLISHED_WITHOUT_IDENTITY = """
+ALTER ROLE kembar SET default_transaction_isolation = 'repeatable read';
+CREATE TABLE kembar.salah (nama name PRIMARY KEY); GRANT SELECT ON kembar.salah TO PUBLIC;
+CREATE FUNCTION kembar.catat() RETURNS event_trigger SECURITY DEFINER LANGUAGE plpgsql AS $$ BEGIN
+  INSERT INTO kembar.salah SELECT prrelid::regclass::text FROM pg_publication_rel WHERE NOT EXISTS (
+    SELECT FROM pg_class c WHERE c.oid = prrelid AND relreplident = 'f' UNION ALL
+    SELECT FROM pg_index WHERE indrelid = prrelid) ON CONFLICT DO NOTHING; END $$;
+CREATE EVENT TRIGGER catat ON ddl_command_end WHEN TAG IN ('ALTER PUBLICATION') EXECUTE FUNCTION kembar.catat()"""
+AWAIT_PUBLISHER = """SET LOCAL statement_timeout = '180s'; DO $$ BEGIN WHILE NOT EXISTS (
+  SELECT FROM pg_locks WHERE relation = '{}'::regclass AND clock_timestamp() - waitstart > '0.1 s'
+) LOOP PERFORM pg_sleep(0.01); END LOOP; END $$"""
 
 
 class Harm(CaptureTest):
@@ -57,6 +70,24 @@ class Harm(CaptureTest):
         self.wait_health(agent, "somebody has changed the table kembar.canary")
         self.assertEqual(server.sql(DATABASE, "TABLE curi"), "")
         say("the application's role dumps and reloads its database while the agent runs")
+
+    def test_a_table_changes_while_the_agent_waits_to_publish_it(self):
+        server, _, agent = self.capture()
+        server.admin.sql(DATABASE, PUBLISHED_WITHOUT_IDENTITY)
+        job = open_session(self, server)
+        for number, change in enumerate((
+                "DROP TABLE {0}; CREATE TABLE {0} AS TABLE paket",
+                "ALTER TABLE {0} RENAME TO lama; CREATE TABLE baru AS TABLE paket; ALTER TABLE baru RENAME TO {0}",
+                "ALTER TABLE {0} DROP CONSTRAINT {0}_pkey")):
+            table = f"hasil_{number}"
+            agent.pause()
+            ask(job, f"CREATE TABLE {table} (id int PRIMARY KEY); BEGIN; LOCK {table} IN SHARE UPDATE EXCLUSIVE MODE")
+            agent.resume()
+            ask(job, f"{AWAIT_PUBLISHER.format(table)}; {change.format(table)}; COMMIT")
+            wait_for(f"{table} to be published", lambda: server.sql(
+                DATABASE, f"SELECT 1 FROM pg_publication_tables WHERE tablename = '{table}'"), 60)
+            self.assertEqual(server.admin.sql(DATABASE, "TABLE kembar.salah"), "")
+            server.sql(DATABASE, f"UPDATE {table} SET id = 7")
 
     def test_guard_while_the_agent_is_dead(self):
         server, cluster, agent = self.capture(retained_wal_max='"8MiB"', lag_warn_s="2")

@@ -400,7 +400,8 @@ Status Database::PublishTables(Inventory* inventory) {
   if (!PublishNow(connection(), config_, tables).ok()) {
     for (const postgres::TableInfo& table : tables) {
       const Status status = PublishNow(connection(), config_, {table});
-      if (status.ok() || status.code() == Code::kUnavailable) continue;
+      if (status.ok() || status.code() == Code::kUnavailable || status.code() == Code::kGap)
+        continue;
       refused[table.shape.name] = status.message();
     }
   }

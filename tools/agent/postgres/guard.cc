@@ -85,32 +85,6 @@ Status ReadKembarSlots(Connection* connection, const PostgresConfig& config, Ser
   return {};
 }
 
-// The server refuses to update or delete rows of a published table that has no replica identity.
-// From version 18 on, it also refuses if a generated column belongs to that identity.
-Result<std::vector<TableName>> ReadFailingTables(Connection* connection,
-                                                 const PostgresConfig& config) {
-  const std::string generated =
-      std::string("SELECT FROM pg_attribute WHERE attrelid = c.oid AND NOT attisdropped AND ") +
-      (connection->server_version() >= kVersionGeneratedIdentity ? "attgenerated <> ''" : "false");
-  const std::string sql =
-      "SELECT nspname, relname FROM pg_publication p JOIN pg_publication_rel ON prpubid = p.oid"
-      " JOIN pg_class c ON c.oid = prrelid JOIN pg_namespace n ON n.oid = relnamespace"
-      " WHERE pubname = $1 AND pubinsert AND pubupdate AND pubdelete AND relkind = 'r'"
-      " AND CASE relreplident WHEN 'n' THEN true WHEN 'f' THEN EXISTS (" +
-      generated +
-      ") ELSE NOT EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indisvalid"
-      " AND indimmediate AND CASE relreplident WHEN 'd' THEN indisprimary ELSE indisreplident END"
-      " AND NOT EXISTS (" +
-      generated + " AND attnum = ANY ((indkey::int2[])[0:" +
-      (connection->server_version() >= kVersionGeneratedIdentity ? "indnkeyatts" : "indnatts") +
-      " - 1]))) END ORDER BY 1, 2";
-  ASSIGN_OR_RETURN(const Rows rows, connection->Query(sql, {config.publication}));
-  std::vector<TableName> tables;
-  tables.reserve(rows.size());
-  for (const auto& row : rows) tables.push_back({Text(row[0]), Text(row[1])});
-  return tables;
-}
-
 // An empty `why` removes the note.
 Status NoteGivenUp(Connection* connection, const PostgresConfig& config, const std::string& why) {
   ASSIGN_OR_RETURN(postgres::PublicationNote note,

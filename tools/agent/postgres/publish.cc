@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "tools/agent/postgres/database.h"
 #include "tools/write_rows/sql.h"
 
 namespace kembar::agent {
@@ -40,18 +41,54 @@ Result<std::string> WriterLocks(postgres::Connection* connection, const Postgres
   return postgres::Text(locks);
 }
 
+// The condition under which the published table `c` of pg_class is one of ReadFailingTables.
+std::string FailsIfPublished(int version) {
+  const bool minds_generated = version >= kVersionGeneratedIdentity;
+  const std::string generated =
+      std::string("SELECT FROM pg_attribute WHERE attrelid = c.oid AND NOT attisdropped AND ") +
+      (minds_generated ? "attgenerated <> ''" : "false");
+  return "CASE relreplident WHEN 'n' THEN true WHEN 'f' THEN EXISTS (" + generated +
+         ") ELSE NOT EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indisvalid"
+         " AND indimmediate AND CASE relreplident WHEN 'd' THEN indisprimary ELSE indisreplident "
+         "END"
+         " AND NOT EXISTS (" +
+         generated +
+         " AND attnum = ANY ((indkey::int2[])[0:" + (minds_generated ? "indnkeyatts" : "indnatts") +
+         " - 1]))) END";
+}
+
+// The server finds a table by its name. Since the table was listed, that name may have gone to
+// another one, or the table may have lost its key. Then this statement fails with kChangedTable.
+constexpr char kChangedTable[] = "22P02";  // a text is no number
+std::string StillAsListed(const std::vector<postgres::TableInfo>& tables, int version) {
+  const std::string listed = restore::CommaList(tables, [](const postgres::TableInfo& table) {
+    return "(" + postgres::QuoteLiteral(postgres::QuoteTable(table.shape.name)) +
+           "::regclass::oid, " + std::to_string(table.oid) + "::oid)";
+  });
+  return "SELECT ('Kembar publishes this changed table later: ' || relname)::int FROM (VALUES " +
+         listed +
+         ") AS t (named, listed) JOIN pg_class c ON c.oid = named WHERE named <> listed OR " +
+         FailsIfPublished(version);
+}
+
 Status PublishWithin(postgres::Connection* connection, const PostgresConfig& config,
                      const std::vector<postgres::TableInfo>& tables, PublishWaits waits) {
   ASSIGN_OR_RETURN(const std::string locks, WriterLocks(connection, config, tables));
   const std::string names = restore::CommaList(tables, [](const postgres::TableInfo& table) {
     return "ONLY " + postgres::QuoteTable(table.shape.name);
   });
-  Status status = connection->Execute(
-      "BEGIN; SET LOCAL lock_timeout = " + std::to_string(waits.maintenance_ms) +
-      "; ALTER PUBLICATION " + postgres::QuoteIdent(config.publication) + " ADD TABLE " + names +
+  // It is one message, so an agent that stands still holds no lock. The check runs under the locks,
+  // and must see what was committed during the wait for them, whatever the default level is.
+  const Status status = connection->Execute(
+      "BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL lock_timeout = " +
+      std::to_string(waits.maintenance_ms) + "; ALTER PUBLICATION " +
+      postgres::QuoteIdent(config.publication) + " ADD TABLE " + names + "; " +
+      StillAsListed(tables, connection->server_version()) +
       "; SET LOCAL lock_timeout = " + std::to_string(waits.writers_ms) + "; " + locks + " COMMIT");
-  if (!status.ok()) RETURN_IF_ERROR(connection->Execute("ROLLBACK"));
-  return status;
+  if (status.ok()) return {};
+  const bool changed = connection->sqlstate() == kChangedTable;
+  RETURN_IF_ERROR(connection->Execute("ROLLBACK"));
+  return changed ? Status(Code::kGap, status.what()) : status;
 }
 
 Result<bool> PublishPatiently(const postgres::ConnectOptions& options, const PostgresConfig& config,
@@ -75,6 +112,21 @@ bool LosesTablesInUse(int version) {
     if (version / 10'000 == repaired / 10'000) return version < repaired;
   }
   return version < kRepaired.front();
+}
+
+Result<std::vector<TableName>> ReadFailingTables(postgres::Connection* connection,
+                                                 const PostgresConfig& config) {
+  const std::string sql =
+      "SELECT nspname, relname FROM pg_publication p JOIN pg_publication_rel ON prpubid = p.oid"
+      " JOIN pg_class c ON c.oid = prrelid JOIN pg_namespace n ON n.oid = relnamespace"
+      " WHERE pubname = $1 AND pubinsert AND pubupdate AND pubdelete AND relkind = 'r'"
+      " AND " +
+      FailsIfPublished(connection->server_version()) + " ORDER BY 1, 2";
+  ASSIGN_OR_RETURN(const postgres::Rows rows, connection->Query(sql, {config.publication}));
+  std::vector<TableName> tables;
+  tables.reserve(rows.size());
+  for (const auto& row : rows) tables.push_back({postgres::Text(row[0]), postgres::Text(row[1])});
+  return tables;
 }
 
 std::string UnpublishStatement(const PostgresConfig& config, const TableName& table) {

@@ -19,11 +19,16 @@ namespace kembar::agent {
 // Whether a server of this version, such as 110005, has that defect.
 bool LosesTablesInUse(int version);
 
+// The published tables whose rows the server refuses to update or delete: those without a replica
+// identity, and from version 18 on those whose identity has a generated column.
+Result<std::vector<TableName>> ReadFailingTables(postgres::Connection* connection,
+                                                 const PostgresConfig& config);
+
 // The statement that takes a table out of the publication.
 std::string UnpublishStatement(const PostgresConfig& config, const TableName& table);
 
 // Adds all of `tables`, or none. It does not wait for writers. kUnavailable: a table is in use, or
-// the connection is lost.
+// the connection is lost. kGap: a table is no longer as it was listed, so list them again.
 Status PublishNow(postgres::Connection* connection, const PostgresConfig& config,
                   const std::vector<postgres::TableInfo>& tables);
 
