@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "replicator/base/escape.h"
+#include "replicator/base/join.h"
 #include "tools/write_rows/objects.h"
 
 namespace kembar::restore {
@@ -92,6 +93,13 @@ Status EnoughExamples() { return {Code::kCancelled, Msg("it is found")}; }
 
 }  // namespace
 
+std::string OldRows::Way::FirstNameOf(const std::string& column) const {
+  std::optional<std::string> name = column;
+  for (size_t left = steps.size(); left > 0 && name; --left)
+    name = steps[left - 1].fit.SourceOf(*name);
+  return name.value_or(column);
+}
+
 OldRows::Way* OldRows::WayOf(const TableStage& first) {
   const TableName& name = first.shape.name;
   const auto [found, is_new] = ways_.try_emplace({name, first.index, PayloadColumns(first.shape)});
@@ -141,6 +149,8 @@ Result<OldRow> OldRows::Fit(const Version& version, uint64_t until) {
       old.misfits.insert({Misfit::Kind::kCast, table.name.Display() + "." + column});
     if (unknown) {
       old.unknown.insert(column);
+      if (const std::string first = way->FirstNameOf(column); logged.Find(first) != nullptr)
+        old.former[column] = first;
     } else if (!carried.absent.contains(column) && (value || !IsRequiredColumn(table, column))) {
       AddColumnValue(carried.filled.contains(column) ? &old.fills : &old.row, column,
                      std::move(value));
@@ -238,6 +248,9 @@ Status OldRows::TakeGiven(const Way& way, const capture::Row& logged, Carried* r
 
 Status OldRows::Complete(OldRow* row) {
   const TableShape& table = *row->table;
+  for (const std::string& column : table.key) {
+    if (!row->row.Text(column)) row->unknown.insert(column);
+  }
   for (const std::string& column : PayloadColumns(table)) {
     if (row->row.Find(column) != nullptr || row->unknown.contains(column)) continue;
     if (row->fills.Find(column) != nullptr && given_.contains(table.name.Display() + "." + column))
@@ -405,16 +418,36 @@ Msg HowToSeeOldRows(uint64_t as_of) {
       {as_of});
 }
 
-Status NeedsValues(const std::set<std::string>& columns, uint64_t as_of) {
-  std::string options;
-  for (const std::string& column : columns)
-    options += (options.empty() ? "--set " : " --set ") + ShellWord(column) + "=VALUE";
-  return {
-      Code::kPrecondition,
-      Msg("SPSE has changed its tables, and the log does not know today's values of {}",
-          {CommaList(columns, std::identity())}),
-      Msg("add {}; VALUE is SQL, such as 0, NULL or a formula with the columns of the old row; {}",
-          {options, HowToSeeOldRows(as_of)})};
+void NeededValues::Add(const OldRow& row, uint64_t until) {
+  for (const std::string& column : row.unknown) {
+    const std::string former = row.former.contains(column) ? row.former.at(column) : "";
+    const auto known = columns_.try_emplace(row.table->name.Display() + "." + column, former).first;
+    if (known->second != former) known->second.clear();
+    as_of_ = std::min(as_of_, until);
+  }
+}
+
+Status NeededValues::Ask(postgres::Connection* connection) const {
+  if (columns_.empty()) return {};
+  std::vector<std::string> names, options, old_values;
+  for (const auto& [column, former] : columns_) {
+    names.push_back(column);
+    options.push_back("--set " + ShellWord(column) + "=VALUE");
+    if (former.empty()) continue;
+    ASSIGN_OR_RETURN(const capture::Value sql,
+                     connection->QueryValue("SELECT quote_ident($1)", {former}));
+    old_values.push_back("--set " + ShellWord(column) + "=" + ShellWord(postgres::Text(sql)));
+  }
+  Msg hint = Msg("add {}; VALUE is SQL, such as a formula with the columns of the old row",
+                 {Join(options, " ")});
+  if (!old_values.empty()) {
+    hint += "; " + Msg("if the upgrade has not changed the values, this keeps the old ones: {}",
+                       {Join(old_values, " ")});
+  }
+  return {Code::kPrecondition,
+          Msg("SPSE has changed its tables, and the log does not know today's values of {}",
+              {Join(names, ", ")}),
+          hint + "; " + HowToSeeOldRows(as_of_)};
 }
 
 }  // namespace kembar::restore

@@ -42,9 +42,10 @@ struct Misfit {
 struct OldRow {
   // Today's table; null: it is gone. If the row lacks its key, this has the former key, or none.
   const capture::TableShape* table = nullptr;
-  capture::Row row;               // the values that are known, in the table's order
-  capture::Row fills;             // values of other columns, for a row that is inserted
-  std::set<std::string> unknown;  // these columns need a value from a person
+  capture::Row row;                           // the values that are known, in the table's order
+  capture::Row fills;                         // values of other columns, for a row that is inserted
+  std::set<std::string> unknown;              // these columns need a value from a person
+  std::map<std::string, std::string> former;  // the names of those in the old row, if it has them
   std::set<Misfit> misfits;
   uint64_t stage = 0;  // the record that describes the row as the log has it
 };
@@ -80,6 +81,9 @@ class OldRows {
     std::vector<Step> steps;  // those that change something
     std::optional<capture::TableShape> table;
     bool by_name = false;
+
+    // The name that a column of today had in the first stage. A newer column keeps its own.
+    std::string FirstNameOf(const std::string& column) const;
   };
   // A row between two steps. Each column that is in none of the sets has the row's own value.
   struct Carried {
@@ -123,9 +127,19 @@ class OldRows {
   std::map<std::pair<TableName, std::string>, Usual> usual_;
 };
 
-// The error for columns, as SCHEMA.TABLE.COLUMN, whose values a person must give. The log has the
-// old rows at the record `as_of`.
-Status NeedsValues(const std::set<std::string>& columns, uint64_t as_of);
+// Collects the columns whose values a person must give, so that one question has them all.
+class NeededValues {
+ public:
+  // The log has the row at the record `until`.
+  void Add(const OldRow& row, uint64_t until);
+  // The question, as an error. It offers the old values. OK: no value is needed.
+  Status Ask(postgres::Connection* connection) const;
+
+ private:
+  // By SCHEMA.TABLE.COLUMN, its name in the old rows. Empty: they have no common one.
+  std::map<std::string, std::string> columns_;
+  uint64_t as_of_ = UINT64_MAX;
+};
 // Says how to look at the rows in their old shape.
 Msg HowToSeeOldRows(uint64_t as_of);
 

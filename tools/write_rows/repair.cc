@@ -63,7 +63,8 @@ class Repairer {
     ASSIGN_OR_RETURN(keys_, postgres::ListForeignKeys(connection_));
     RETURN_IF_ERROR(Judge(rows, std::move(logged)));
     if (rules_.named.empty()) RETURN_IF_ERROR(LeaveTied());
-    if (!report_.refused.empty() && !rules_.keep_refused) return std::move(report_);
+    if (!report_.refused.empty() && !rules_.keep_refused && unkeyed_.empty())
+      return std::move(report_);
     RETURN_IF_ERROR(AddParents());
     for (const PlannedRow& row : plan_) {
       TableRepair& count = report_.tables[row.table->name];
@@ -91,11 +92,8 @@ class Repairer {
   // Handles a row whose table or key is not known.
   Status LeaveOut(const PlannedRow& row) {
     if (row.table != nullptr) {
-      std::set<std::string> columns;
-      for (const std::string& column : row.table->key) {
-        if (!row.row.Text(column)) columns.insert(row.NameOf(column));
-      }
-      return NeedsValues(columns, row.until);
+      unkeyed_.push_back(row);
+      return {};
     }
     const TableName table = ParseItem(row.item).table;
     if (!rules_.leaves_dropped_tables || lineage_.IsWhole(table)) {
@@ -135,18 +133,16 @@ class Repairer {
 
   // A row that the database lacks needs a value for each column.
   Status CompleteRows() {
-    std::set<std::string> unknown;
-    uint64_t as_of = UINT64_MAX;
+    NeededValues needed;
     for (PlannedRow& row : plan_) {
       if (row.deleted) continue;
       if (row.columns.empty()) {
         RETURN_IF_ERROR(old_rows_.Complete(&row));
-        for (const std::string& column : row.unknown) unknown.insert(row.NameOf(column));
-        if (!row.unknown.empty()) as_of = std::min(as_of, row.until);
+        needed.Add(row, row.until);
       }
       for (const Misfit& misfit : row.misfits) NoteMisfit(row, misfit);
     }
-    return unknown.empty() ? Status::Ok() : NeedsValues(unknown, as_of);
+    return needed.Ask(connection_);
   }
 
   // Reads the database's version of each row, by item, in the log's encoding; empty: it has none.
@@ -290,7 +286,8 @@ class Repairer {
 
   // Adds the rows that the planned rows refer to and that the database lacks, and their parents.
   Status AddParents() {
-    for (size_t from = 0; from < plan_.size();) {
+    for (size_t from = 0; from < plan_.size() || !unkeyed_.empty();) {
+      for (PlannedRow& row : std::exchange(unkeyed_, {})) plan_.push_back(std::move(row));
       const size_t next = plan_.size();
       for (const auto& key : keys_) RETURN_IF_ERROR(AddParentsBy(key, from, next));
       from = next;
@@ -348,9 +345,10 @@ class Repairer {
       const Result<RowKey> values = KeyOf(parent, *former);
       if (!values.ok() || wanted->erase(*values) == 0) return {};
       ASSIGN_OR_RETURN(PlannedRow row, Decode(version, index));
-      if (row.found_as.empty()) return LeaveOut(row);
+      // Rows without a known key are not recognised in the plan, and may refer to each other.
+      const bool again = row.table != nullptr && !report_.parents.insert(version.item).second;
+      if (row.found_as.empty()) return again ? Status() : LeaveOut(row);
       plan_.push_back(std::move(row));
-      report_.parents.insert(version.item);
       return {};
     };
     for (const std::string& prefix : PrefixesOf(way.front().shape, *former, *wanted)) {
@@ -524,6 +522,7 @@ class Repairer {
   std::vector<postgres::ForeignKey> keys_;
   TakenRows taken_;
   Plan plan_;
+  Plan unkeyed_;  // they join the plan only so that CompleteRows asks for all values at once
   RepairReport report_;
 };
 

@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Repairs after migrations that the log cannot simply follow, and the sequences after a repair or a restore."""
 import re
+import shlex
 
 from cluster import main, wait_for
 from old_rows_case import OldRowsCase
@@ -74,6 +75,19 @@ class Migrations(OldRowsCase):
 
     def test_the_old_key_shows_that_the_new_one_was_computed(self):
         self.assertIn("--set public.tawar.harga=VALUE", self.repair_after_a_new_key("harga * 3", code=1).err)
+
+    def test_one_question_has_the_key_and_all_other_columns_and_offers_the_old_values(self):
+        self.open_office('ALTER TABLE tawar RENAME harga TO "Harga"')
+        self.change("DELETE FROM paket WHERE id = 7")
+        self.change('ALTER TABLE tawar RENAME "Harga" TO nilai;'
+                    'ALTER TABLE paket ALTER nama TYPE text USING upper(nama);'
+                    "ALTER TABLE tawar ALTER id TYPE bigint USING id + 100, ALTER nilai TYPE bigint USING nilai * 2")
+        said = " ".join(self.repair("package", "paket/7", code=1).err.split())
+        self.assertEqual(re.findall(r"--set (\S+)=VALUE", said),
+                         ["public.paket.nama", "public.tawar.id", "public.tawar.nilai"])
+        self.repair("package", "paket/7", *shlex.split(re.search("keeps the old ones: (.*?);", said)[1]))
+        self.assertEqual(self.sql("SELECT * FROM paket JOIN tawar ON paket = paket.id WHERE paket = 7"),
+                         "7|Jalan 7|7|7|70|b7")
 
     def test_new_names_and_keys(self):
         self.open_office("CREATE TABLE nilai (tawar int REFERENCES tawar ON DELETE CASCADE, juri text, skor int);"
