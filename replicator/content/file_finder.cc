@@ -7,6 +7,7 @@
 
 #include "replicator/content/file_versions.h"
 #include "replicator/log/items.h"
+#include "replicator/schema/file_fit.h"
 #include "replicator/schema/file_walk.h"
 #include "replicator/schema/items.h"
 
@@ -229,17 +230,23 @@ Result<uint64_t> FileFinder::FindDocument(const std::string& item) {
   return found.index;
 }
 
-Result<bool> FileFinder::IsEmptied(const Found& found) const {
-  if (found.marks.size > 0 || found.marks.hashes.back() == 0) return false;
-  ASSIGN_OR_RETURN(const Record record, ReadRecord(store_, log_, found.index));
-  return HadContent(store_, log_, found.index, record.item);
+Result<Flaw> FileFinder::FlawOf(const Found& found, const StatedMarks& stated) const {
+  if (found.index == 0) return Flaw::kNoFile;
+  // The record cannot be read, or ReadAll has had no reason to decode it.
+  if (found.marks.hashes.back() == 0) return stated.SayAnything() ? Flaw::kNotWhole : Flaw::kNone;
+  bool had_content = false;
+  if (found.marks.size == 0) {
+    ASSIGN_OR_RETURN(const Record record, ReadRecord(store_, log_, found.index));
+    ASSIGN_OR_RETURN(had_content, HadContent(store_, log_, found.index, record.item));
+  }
+  return FitToRow(found.marks, had_content, stated);
 }
 
-Result<bool> FileFinder::IsEmptied(const std::string& item) {
+Result<Flaw> FileFinder::FlawOfNamed(const std::string& item) {
   const NameId id = IdOfName(item);
   if (!read_all_) items_.try_emplace(id, item);
   ASSIGN_OR_RETURN(const Found found, Find(id, true));
-  return IsEmptied(found);
+  return FlawOf(found, {});
 }
 
 Status FileFinder::EndInFolder(const Step& step, bool optional, FileEnd way,
@@ -254,8 +261,7 @@ Status FileFinder::EndInFolder(const Step& step, bool optional, FileEnd way,
     way.item = item;
     way.document = IdOfName(item);
     way.index = index;
-    ASSIGN_OR_RETURN(const bool emptied, IsEmptied(item));
-    way.flaw = index == 0 ? Flaw::kNoFile : emptied ? Flaw::kEmptied : Flaw::kNone;
+    ASSIGN_OR_RETURN(way.flaw, index == 0 ? Result<Flaw>(Flaw::kNoFile) : FlawOfNamed(item));
     files->ends.push_back(way);
   }
   return {};
@@ -318,14 +324,7 @@ Result<FileEnd> FileFinder::EndAt(const Step& step, FileEnd way) {
   way.document = step.target;
   ASSIGN_OR_RETURN(const Found found, Find(step.target, true));
   way.index = found.index;
-  if (found.index == 0) return way;
-  if (!step.stated.SayAnything()) {
-    ASSIGN_OR_RETURN(const bool emptied, IsEmptied(found));
-    way.flaw = emptied ? Flaw::kEmptied : Flaw::kNone;
-    return way;
-  }
-  const bool unreadable = found.marks.hashes.back() == 0;
-  way.flaw = unreadable ? Flaw::kNotWhole : CompareWithStated(found.marks, step.stated);
+  ASSIGN_OR_RETURN(way.flaw, FlawOf(found, step.stated));
   return way;
 }
 

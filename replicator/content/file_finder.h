@@ -64,8 +64,8 @@ class FileFinder {
   Result<FilesOfPackage> Follow(const std::string& package);
   // The newest record of this document in any package where it is not deleted; 0: there is none.
   Result<uint64_t> FindDocument(const std::string& item);
-  // Whether this document is empty, and has had a content before.
-  Result<bool> IsEmptied(const std::string& item);
+  // The flaw of this document for a row that names it, and states nothing more.
+  Result<Flaw> FlawOfNamed(const std::string& item);
 
  private:
   // One thing that the attachment of a row says.
@@ -109,7 +109,7 @@ class FileFinder {
   Result<std::vector<Step>> StepsOf(NameId holder);
   Result<Found> Find(NameId id, bool with_marks);
   Result<FileEnd> EndAt(const Step& step, FileEnd way);
-  Result<bool> IsEmptied(const Found& found) const;
+  Result<Flaw> FlawOf(const Found& found, const StatedMarks& stated) const;
   Status EndInFolder(const Step& step, bool optional, FileEnd way, FilesOfPackage* files);
   Status Watch(const Step& step, FilesOfPackage* files);
   Result<uint64_t> NewestDeletion(NameId id);

@@ -199,8 +199,7 @@ class InventoryReader {
         need.end.flaw = Flaw::kNoFile;
         continue;
       }
-      ASSIGN_OR_RETURN(const bool emptied, finder_.IsEmptied(need.item));
-      if (emptied) need.end.flaw = Flaw::kEmptied;
+      ASSIGN_OR_RETURN(need.end.flaw, finder_.FlawOfNamed(need.item));
     }
     return {};
   }

@@ -6,6 +6,7 @@
 
 #include "replicator/health/reports.h"
 #include "replicator/log/record.h"
+#include "replicator/schema/file_fit.h"
 #include "replicator/schema/items.h"
 
 namespace kembar {
@@ -26,13 +27,17 @@ PastContents ContentsOf(std::vector<PastVersion> versions) {
   std::ranges::sort(versions, std::greater{}, &PastVersion::index);
   PastContents contents;
   uint64_t until = kNewestRecord;
+  uint64_t first_filled = kNewestRecord;
   for (PastVersion& one : versions) {
-    if (Result<Document> document = DecodeDocument(one.payload); document.ok() && !one.deleted) {
+    Result<Document> document = DecodeDocument(one.payload);
+    if (!one.deleted && (!document.ok() || document->size > 0)) first_filled = one.index;
+    if (document.ok() && !one.deleted) {
       contents.push_back(
           {one.index, until, *std::move(document), one.time_us, std::move(one.package)});
     }
     until = one.index - 1;
   }
+  for (PastContent& content : contents) content.had_content = first_filled < content.index;
   return contents;
 }
 
@@ -71,9 +76,10 @@ Result<Transit> FindTransit(LogPast* log, uint64_t as_of, bool later_is_suspect)
   return transit;
 }
 
-Flaw MismatchOf(const Document& document, const std::vector<StatedFile>& stated) {
+Flaw MismatchOf(const Document& document, const std::vector<StatedFile>& stated, bool had_content) {
   for (const StatedFile& one : stated) {
-    if (const Flaw flaw = CompareWithStated(document, one); IsLack(flaw)) return flaw;
+    const Flaw flaw = FitToRow(MarksOf(document), had_content, MarksOf(one));
+    if (IsLack(flaw)) return flaw;
   }
   return Flaw::kNone;
 }
@@ -81,9 +87,7 @@ Flaw MismatchOf(const Document& document, const std::vector<StatedFile>& stated)
 const PastContent* ChooseVersion(const PastContents& contents,
                                  const std::vector<StatedFile>& stated, const Transit& transit) {
   if (contents.empty()) return nullptr;
-  const auto fits = [&](size_t at) {
-    return MismatchOf(contents[at].document, stated) == Flaw::kNone;
-  };
+  const auto fits = [&](size_t at) { return MismatchOf(contents[at], stated) == Flaw::kNone; };
   size_t nearest = 0;
   while (nearest + 1 < contents.size() && contents[nearest].index > transit.as_of) ++nearest;
   if (fits(nearest)) return &contents[nearest];

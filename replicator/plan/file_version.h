@@ -23,6 +23,7 @@ struct PastContent {
   Document document;
   int64_t time_us = 0;  // of its record
   std::string package = {};
+  bool had_content = false;  // as in FitToRow
 };
 using PastContents = std::vector<PastContent>;  // the newest first
 // Takes all versions of one item, in any order. Those that cannot be read are no contents.
@@ -43,8 +44,13 @@ Result<Transit> FindTransit(LogPast* log, uint64_t as_of, bool later_is_suspect)
 // database has reported.
 Result<std::optional<int64_t>> RowsArrivedUntil(LogPast* log, uint64_t as_of);
 
-// The first way in which the file is not what its rows state; kNone: there is none.
-Flaw MismatchOf(const Document& document, const std::vector<StatedFile>& stated);
+// The first way in which the file does not fit its rows (file_fit.h); kNone: there is none. A row
+// that only names the file has an empty entry in `stated`.
+Flaw MismatchOf(const Document& document, const std::vector<StatedFile>& stated,
+                bool had_content = false);
+inline Flaw MismatchOf(const PastContent& content, const std::vector<StatedFile>& stated) {
+  return MismatchOf(content.document, stated, content.had_content);
+}
 
 // Takes the newest content until `transit.as_of`, or else the first one after it. If that is not
 // what the rows state, it takes the nearest one in transit that is. Null: there is no content.

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "replicator/log/record.h"
+#include "replicator/plan/fitting_files.h"
 #include "replicator/plan/past_files.h"
 #include "replicator/schema/attachment.h"
 #include "replicator/schema/document.h"
@@ -106,7 +107,7 @@ class SpoilFinder {
     for (const auto& [name, document] : Needed(restored)) {
       if (!IsRowItem(document.row) || then->contains(name)) continue;
       // A restored row may name the folder of a later file.
-      ASSIGN_OR_RETURN(const auto naming, RowsOfFile(document, rows_to_));
+      ASSIGN_OR_RETURN(const auto naming, RowsOfFile(log_, document, rows_to_));
       if (std::ranges::all_of(naming, [](const Attachment& row) { return row.folder.empty(); }))
         restored.erase(name);
     }
@@ -130,38 +131,13 @@ class SpoilFinder {
     return rows;
   }
 
-  // The rows of the table of files that name the document.
-  Result<std::vector<Attachment>> RowsOfFile(const NeededDocument& document, uint64_t index) const {
-    std::vector<Attachment> rows;
-    if (document.table.empty()) return rows;
-    const PastQuery query{.package = kNoPackage,
-                          .prefix = AttachmentsOf(HolderOfNumber(document.table, document.number)),
-                          .as_of = index,
-                          .with_payload = true};
-    RETURN_IF_ERROR(log_->Versions(query, [&](const PastVersion& one) {
-      const Result<Attachment> row = DecodeAttachment(one.payload);  // a deletion has none
-      const bool in_folder =
-          row.ok() && !row->folder.empty() && document.item.starts_with(row->folder);
-      if (in_folder || (row.ok() && row->document == document.item)) rows.push_back(*row);
-      return true;
-    }));
-    return rows;
-  }
-
-  Result<std::vector<StatedFile>> StatedAt(const NeededDocument& document, uint64_t index) const {
-    ASSIGN_OR_RETURN(const std::vector<Attachment> rows, RowsOfFile(document, index));
-    std::vector<StatedFile> stated(rows.size());
-    std::ranges::transform(rows, stated.begin(), &Attachment::stated);
-    return stated;
-  }
-
   // Leaves the contents that are whole, and are what the rows state at this record.
   Result<PastContents> Fitting(PastContents contents, const NeededDocument& document,
                                uint64_t index) const {
     if (contents.empty()) return contents;
-    ASSIGN_OR_RETURN(const std::vector<StatedFile> stated, StatedAt(document, index));
+    ASSIGN_OR_RETURN(const std::vector<StatedFile> stated, StatedAt(log_, document, index));
     std::erase_if(contents, [&](const PastContent& content) {
-      return broken_.contains(content.index) || MismatchOf(content.document, stated) != Flaw::kNone;
+      return broken_.contains(content.index) || MismatchOf(content, stated) != Flaw::kNone;
     });
     return contents;
   }
@@ -170,7 +146,7 @@ class SpoilFinder {
   Result<uint64_t> Chosen(const PastContents& all, const NeededDocument& document,
                           uint64_t index) const {
     if (all.size() < 2) return all.empty() ? 0 : all.front().index;
-    ASSIGN_OR_RETURN(const auto stated, StatedAt(document, std::min(index, rows_to_)));
+    ASSIGN_OR_RETURN(const auto stated, StatedAt(log_, document, std::min(index, rows_to_)));
     ASSIGN_OR_RETURN(const Transit transit,
                      FindTransit(log_, index, scope_.later_is_suspect && index == scope_.as_of));
     return ChooseVersion(all, stated, transit)->index;
@@ -188,15 +164,20 @@ class SpoilFinder {
     return needed->contains(name) ? IsLost(needed->at(name), index) : Result<bool>(false);
   }
 
-  // False: neither the restore nor a command after it makes up for the document.
+  // False: neither the restore nor a command after it surely makes up for the document.
   Result<bool> FindHelp(const NeededDocument& document) {
     ASSIGN_OR_RETURN(const PastContents all, files_->Of(document.item));
     ASSIGN_OR_RETURN(const PastContents fitting, Fitting(all, document, rows_to_));
     if (fitting.empty()) return FindEarlierRows(document);
     ASSIGN_OR_RETURN(const uint64_t restored, Chosen(all, document, scope_.as_of));
     if (std::ranges::count(fitting, restored, &PastContent::index) != 0) return true;
-    // The file had this content before the moment, so that is what was promised.
-    if (restored <= safe_ && fitting.front().index < restored) return false;
+    // The file had this content before the moment, so that is what was promised. And an emptied
+    // file is no half of a change. So an earlier version is only offered.
+    if ((restored <= safe_ || document.flaw == Flaw::kEmptied) &&
+        fitting.front().index < restored) {
+      RETURN_IF_ERROR(OfferEarlierFit(log_, package(), document, rows_to_, restored, files_));
+      return false;
+    }
     files_->BringBack(Spoiled::Kind::kReplaced, package(), fitting.front());
     return true;
   }
@@ -251,7 +232,7 @@ class SpoilFinder {
       if (item == document.row && later != now.end() && later->second.sha256 != row.sha256)
         return Displaced::kSurely;
     }
-    ASSIGN_OR_RETURN(const std::vector<Attachment> outside, RowsOfFile(document, rows_to_));
+    ASSIGN_OR_RETURN(const std::vector<Attachment> outside, RowsOfFile(log_, document, rows_to_));
     for (const Attachment& one : outside) {
       ASSIGN_OR_RETURN(Rows was, RowsAt(one.package, one.row, before));
       ASSIGN_OR_RETURN(Rows is, RowsAt(one.package, one.row, rows_to_));
@@ -353,7 +334,7 @@ class SpoilFinder {
       } else if (fitting.empty() && (is_whole_now || now == now_.end()) &&
                  !spoiled_rows.contains(document.row)) {
         keep.insert({document.item, document.row});
-        ASSIGN_OR_RETURN(const auto outside, RowsOfFile(document, rows_.as_of));
+        ASSIGN_OR_RETURN(const auto outside, RowsOfFile(log_, document, rows_.as_of));
         for (const Attachment& one : outside) keep.insert(one.row);
       }
     }
@@ -579,6 +560,7 @@ Result<std::optional<Spoiled>> FindSpoiledRows(LogPast* log, const std::string& 
   // No other command brings these files.
   Spoiled& rows = found.spoiled.back();
   for (const Spoiled& other : files.spoiled()) {
+    if (other.IsDoubtful()) continue;
     for (const std::string& path : other.files) std::erase(rows.keep, DocumentItem(path));
   }
   return std::optional(std::move(rows));

@@ -28,6 +28,7 @@ struct Spoiled {
     kRows,      // changed rows lead to these files, which the log lacks
     kShrunk,    // a row has lost a large value, which may be in a file that no rule ties to it
     kLate,      // the file was written before the chosen moment, and recorded after it
+    kUnfit,     // the office's own newest versions do not fit their rows, and earlier ones do
   };
   Kind kind = Kind::kRows;
   std::string package;
@@ -39,7 +40,7 @@ struct Spoiled {
   bool IsOfRows() const { return kind == Kind::kRows || kind == Kind::kShrunk; }
   // The log cannot tell whether the change is whole, so a person decides whether it is undone.
   bool IsDoubtful() const {
-    return kind == Kind::kDeleted || kind == Kind::kShrunk || by_other_rows;
+    return kind == Kind::kDeleted || kind == Kind::kShrunk || kind == Kind::kUnfit || by_other_rows;
   }
   // One sentence that names the package.
   Msg What() const;
@@ -59,7 +60,7 @@ struct Shortfall {
   std::vector<std::string> unfinished = {};  // as in PastCaptures
   std::vector<ReleasedFile> released = {};
   std::vector<Spoiled> spoiled = {};         // in the order in which the commands are typed
-  std::vector<LackedFiles> incomplete = {};  // no earlier version makes up for these
+  std::vector<LackedFiles> incomplete = {};  // no earlier version surely makes up for these
   Msg unknown = {};                          // why the last two are not known; empty: they are
 };
 

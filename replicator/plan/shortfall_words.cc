@@ -49,6 +49,13 @@ Msg Spoiled::What() const {
     return Msg("In {}, {} {file was|files were} changed, and only a part of that has arrived.",
                {where, count});
   }
+  if (kind == Kind::kUnfit) {
+    return Msg(
+        "In {}, {} {file was emptied, or differs from its row|files were emptied, or differ from "
+        "their rows}. "
+        "The log has an earlier version that fits. The committee decides what comes back.",
+        {where, count});
+  }
   if (by_other_rows) {
     return Msg(
         "In {}, new rows lead to {} {file that has|files that have} not arrived, and other rows "

@@ -87,9 +87,7 @@ class NeedsFinder {
 
   void AddDocument(const std::string& item, const std::string& package, const StatedFile& stated) {
     DocumentNeed& need = needs_.documents.try_emplace(item, DocumentNeed{package}).first->second;
-    if (stated != StatedFile() && std::ranges::count(need.stated, stated) == 0) {
-      need.stated.push_back(stated);
-    }
+    if (std::ranges::count(need.stated, stated) == 0) need.stated.push_back(stated);
     AddUser(item, package);
   }
 

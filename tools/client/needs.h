@@ -23,7 +23,7 @@ namespace kembar::client {
 
 struct DocumentNeed {
   std::string package;  // the first package that needs it
-  // The application's own size and hash, if the mapping names them. Several rows may name one file.
+  // What the rows that name it state. An entry is empty if the mapping names no size and no hash.
   std::vector<StatedFile> stated = {};
 };
 struct LostNumber {

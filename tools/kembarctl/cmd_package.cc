@@ -22,6 +22,7 @@
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/deletions.h"
 #include "tools/kembarctl/package_needs.h"
+#include "tools/kembarctl/replaced_files.h"
 #include "tools/past/log_reader.h"
 #include "tools/plan/cut.h"
 #include "tools/plan/package_history.h"
@@ -374,6 +375,7 @@ std::string ShowText(const Json& json, const std::string& caveat, const std::str
           Rows(
               "DOCUMENT {name} | RECEIVED {time:time} | SIZE {bytes:bytes} | SHA-256 {digest} | "
               "STORED IN {sites}")(files);
+  text += EarlierFilesText(json["earlier_files"]);
   if (!deleted.is_null()) {
     if (deleted["standing"] == true)
       return DeletionText(deleted) + text + "\n" + DeletionAdvice(deleted);
@@ -410,6 +412,7 @@ Result<Answer> RunPackageShow(Context* context, const ShowOptions& options) {
   json["deleted"] = deleted.ok() ? *deleted : Json();
   const bool lacks = shown.package().missing_documents() > 0;
   json["earlier"] = lacks ? EarlierJson(*context, request.package(), request.as_of()) : Json();
+  json["earlier_files"] = EarlierFilesJson(*context, shown, request.as_of());
   const auto text = [caveat = CaveatOf(shown.package()), flaws = FlawLines(shown)](
                         const Json& all) { return ShowText(all, caveat, flaws); };
   return Answer{std::move(json),

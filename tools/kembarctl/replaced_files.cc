@@ -5,13 +5,37 @@
 
 #include "replicator/base/bytes.h"
 #include "replicator/base/escape.h"
-#include "replicator/plan/shortfall.h"
+#include "replicator/plan/fitting_files.h"
 #include "replicator/schema/percent.h"
+#include "tools/client/needs.h"
+#include "tools/plan/asked_past.h"
 #include "tools/plan/package_history.h"
 #include "tools/settings/application.h"
 #include "tools/terminal/layout.h"
 
 namespace kembar::admin {
+namespace {
+
+std::string CommandForFiles(const Context& context, const Spoiled& way, const std::string& dir) {
+  std::string command =
+      ApplicationCommand("").starts_with("sudo") ? "sudo kembarctl " : "kembarctl ";
+  command += way.Command() + " --to " + (dir.empty() ? "DIR" : ShellWord(dir));
+  if (!context.handle.options().log.empty()) command += " --log " + ShellWord(context.handle.log());
+  return command;
+}
+
+Result<std::vector<Spoiled>> AskForEarlierFits(const client::LogHandle& handle,
+                                               const v1::ShowPackageResponse& shown,
+                                               const v1::AsOf& as_of) {
+  ASSIGN_OR_RETURN(const auto node, handle.Reader());
+  AskedPast past(handle, node);
+  std::vector<NeededDocument> needed;
+  for (const auto& one : shown.documents()) needed.push_back(client::NeededFrom(one));
+  return FindEarlierFits(&past, shown.package().package(), needed,
+                         as_of.has_index() ? as_of.index() : kNewestRecord);
+}
+
+}  // namespace
 
 Json ReplacedFilesJson(const Context& context, const std::string& package, const v1::AsOf& as_of,
                        const std::string& dir,
@@ -21,10 +45,6 @@ Json ReplacedFilesJson(const Context& context, const std::string& package, const
     Note(Msg("warning: {}", {history.status().what()}));
     return {};
   }
-  std::string rest = " --to " + (dir.empty() ? "DIR" : ShellWord(dir));
-  if (!context.handle.options().log.empty()) rest += " --log " + ShellWord(context.handle.log());
-  const std::string program =
-      ApplicationCommand("").starts_with("sudo") ? "sudo kembarctl " : "kembarctl ";
   std::vector<ReplacedFile> files = ReplacedFiles(*history);
   std::erase_if(files, [&](const ReplacedFile& one) { return is_foreign(one.document.path); });
   return ListOf(files, [&](const ReplacedFile& one) -> Json {
@@ -35,7 +55,7 @@ Json ReplacedFilesJson(const Context& context, const std::string& package, const
             {"time", JsonTime(one.received_us)},
             {"bytes", one.document.size},
             {"sha256", ToHex(one.document.sha256)},
-            {"command", program + way.Command() + rest}};
+            {"command", CommandForFiles(context, way, dir)}};
   });
 }
 
@@ -55,6 +75,34 @@ std::string ReplacedFilesText(const Json& files) {
   return text +
          Say("With --output json, this command lists all {} versions.", {CountMsg(files.size())}) +
          "\n";
+}
+
+Json EarlierFilesJson(const Context& context, const v1::ShowPackageResponse& shown,
+                      const v1::AsOf& as_of) {
+  const auto found = AskForEarlierFits(context.handle, shown, as_of);
+  if (!found.ok()) {
+    Note(Msg("warning: {}", {found.status().what()}));
+    return {};
+  }
+  return ListOf(*found, [&context](const Spoiled& one) -> Json {
+    // A reader may lack the right to read agent.toml. Then the command says DIR.
+    const Result<Application> here = CompleteApplication({});
+    const std::string dir = here.ok() ? here->dir : "";
+    return {{"files", one.files},
+            {"as_of", one.as_of},
+            {"command", CommandForFiles(context, one, dir)}};
+  });
+}
+
+std::string EarlierFilesText(const Json& files) {
+  if (files.empty()) return {};
+  std::string text =
+      "\n" +
+      Say("The log has earlier versions that fit the rows. If the committee wants them back, "
+          "type this on SPSE's server. It overwrites the present files.") +
+      "\n";
+  for (const Json& one : files) text += "  " + Printable(one["command"].get<std::string>()) + "\n";
+  return text;
 }
 
 }  // namespace kembar::admin

@@ -18,4 +18,10 @@ Json ReplacedFilesJson(const Context& context, const std::string& package, const
                        const std::function<bool(const std::string& path)>& is_foreign);
 std::string ReplacedFilesText(const Json& files);
 
+// A list of {files, as_of, command}, for those files of a package that do not fit their rows while
+// an earlier version does. After a warning it is null.
+Json EarlierFilesJson(const Context& context, const v1::ShowPackageResponse& shown,
+                      const v1::AsOf& as_of);
+std::string EarlierFilesText(const Json& files);
+
 }  // namespace kembar::admin

@@ -72,13 +72,14 @@ std::optional<ChosenDocument> ChooseDocument(const ItemVersions& versions,
   transit.as_of = own == contents.end() ? 0 : own->index;
   const PastContent* const chosen = ChooseVersion(contents, stated, transit);
   if (chosen == nullptr) return std::nullopt;
-  const bool proven = MismatchOf(chosen->document, stated) == Flaw::kNone &&
-                      std::ranges::count(stated, StatedFile()) < std::ssize(stated);
+  const Flaw mismatch = MismatchOf(*chosen, stated);
+  const bool proven =
+      mismatch == Flaw::kNone && std::ranges::count(stated, StatedFile()) < std::ssize(stated);
   const PastContent& newest = contents.front();
   return ChosenDocument{
       PlacedOf(*chosen), !is_own(*chosen) && !proven,
       newest.index > held.index && newest.document.sha256 != chosen->document.sha256,
-      IsSetBack(*chosen, contents, transit)};
+      IsSetBack(*chosen, contents, transit), mismatch};
 }
 
 }  // namespace kembar::admin

@@ -41,6 +41,7 @@ struct ChosenDocument {
   bool doubtful = false;  // it was written after `held`, and no size or hash speaks for it
   bool followed = false;  // the path got another content after `held`
   bool set_back = false;  // see IsSetBack
+  Flaw mismatch = Flaw::kNone;
 };
 // As ChooseVersion, for a package that may have lost the path to another one.
 std::optional<ChosenDocument> ChooseDocument(const ItemVersions& versions,

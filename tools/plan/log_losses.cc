@@ -368,6 +368,7 @@ class LossFinder {
       }
     }
     for (const Spoiled& one : plan_->shortfall.spoiled) {
+      if (one.kind == Spoiled::Kind::kUnfit) continue;  // it is among `differing`
       spoiled.cost.AddPackage(one.package);
       for (const std::string& path : one.files) spoiled.Add(one.package, path, {});
       if (one.files.empty()) spoiled.cost.rows = kUncounted;
@@ -383,7 +384,8 @@ class LossFinder {
     add(LossKind::kMissingFiles, missing,
         Msg("the log lacks these needed files: {}", {FirstNames(missing.paths)}));
     add(LossKind::kMismatch, differing,
-        Msg("these files do not have the size or the hash that their rows state: {}",
+        Msg("these files were emptied, or do not have the size or the hash that their rows state: "
+            "{}",
             {FirstNames(differing.paths)}));
     add(LossKind::kPassedOver, set_back,
         Msg("these files come back in an earlier version, because the rows of their last change "

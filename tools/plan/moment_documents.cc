@@ -66,7 +66,8 @@ Status FollowRows(PlanPast* past, client::Needs needs, const Transit& transit,
     const Document& document = found->documents[at].document;
     const auto need = needs.documents.find(DocumentItem(EncodePath(document.path)));
     if (need == needs.documents.end()) continue;
-    if (MismatchOf(document, need->second.stated) == Flaw::kNone) {
+    // Its earlier versions are read only if they can matter.
+    if (MismatchOf(document, need->second.stated, /*had_content=*/true) == Flaw::kNone) {
       needs.documents.erase(need);
     } else {
       misfits[need->first] = at;
@@ -83,7 +84,7 @@ Status FollowRows(PlanPast* past, client::Needs needs, const Transit& transit,
       continue;
     }
     documents::PlacedDocument placed = PlacedOf(*chosen);
-    referenced.NoteIfDiffers(need.package, placed.document, need.stated);
+    referenced.NoteIfDiffers(need.package, placed.document.path, MismatchOf(*chosen, need.stated));
     if (IsSetBack(*chosen, contents, transit))
       referenced.set_back.push_back({need.package, placed.document.path, {}});
     if (!LivesAt(*chosen, versions[item], transit.as_of)) referenced.documents.push_back(placed);
@@ -106,12 +107,11 @@ Status FollowRows(PlanPast* past, client::Needs needs, const Transit& transit,
 
 }  // namespace
 
-void Referenced::NoteIfDiffers(const std::string& package, const Document& document,
-                               const std::vector<StatedFile>& stated) {
-  const Flaw flaw = MismatchOf(document, stated);
+void Referenced::NoteIfDiffers(const std::string& package, const std::string& path, Flaw flaw) {
   if (flaw == Flaw::kNone) return;
-  differing.push_back({package, document.path,
-                       flaw == Flaw::kSizeDiffers
+  differing.push_back({package, path,
+                       flaw == Flaw::kEmptied ? Msg("it is empty now, although it had a content")
+                       : flaw == Flaw::kSizeDiffers
                            ? Msg("its size is not the one that its row states")
                            : Msg("its hash is not the one that its row states")});
 }

@@ -41,13 +41,12 @@ struct Referenced {
   // such a number is "attachment/TABLE/NUMBER".
   std::vector<documents::Trouble> dangling = {};
   std::map<std::string, std::vector<StatedFile>> stated_of_dangling = {};  // by path
-  // Documents whose size or hash is not what the application states. They are restored as they are.
+  // Documents that do not fit their rows. They are restored as they are.
   std::vector<documents::Trouble> differing = {};
   // The packages whose rows lead to a document, by the id of its item.
   std::unordered_map<NameId, std::vector<std::string>> packages = {};
 
-  void NoteIfDiffers(const std::string& package, const Document& document,
-                     const std::vector<StatedFile>& stated);
+  void NoteIfDiffers(const std::string& package, const std::string& path, Flaw flaw);
 };
 
 struct DocumentsOfMoment {

@@ -342,8 +342,7 @@ class WantedFinder {
     ASSIGN_OR_RETURN(const client::Needs needs, past_->Needs(moment));
     for (const auto& row : needs.rows) RETURN_IF_ERROR(AddOutsideRow(row.first, held_));
     for (const auto& [item, need] : needs.documents) {
-      documents_.try_emplace(item, need.stated);
-      Want(item, held_);
+      if (auto& stated = Want(item, held_); stated.empty()) stated = need.stated;
     }
     for (const client::LostNumber& lost : needs.lost) {
       RETURN_IF_ERROR(AddNumber(lost.what.table, lost.what.number, moment));
@@ -483,7 +482,7 @@ class WantedFinder {
           {package_, ShownItem(item), Msg("the log never had it")});
     } else if (const std::string& by = best->placed.document.source;
                by.empty() || by.starts_with(kDocumentsSources)) {  // not those of an import
-      found_.referenced.NoteIfDiffers(package_, best->placed.document, stated);
+      found_.referenced.NoteIfDiffers(package_, best->placed.document.path, best->mismatch);
       if (best->set_back) found_.referenced.set_back.push_back({package_, ShownItem(item), {}});
       found_.documents.push_back(std::move(best->placed));
       if (versions[0].deleted) first_deleted_ = std::min(first_deleted_, versions[0].index);

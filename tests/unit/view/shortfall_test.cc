@@ -53,7 +53,7 @@ class ShortfallTest : public ::testing::Test, protected MemoryLog {
         EncodeDocument({.path = path,
                         .size = content.size(),
                         .sha256 = hash,
-                        .chunks = {hash},
+                        .chunks = std::vector(content.empty() ? 0 : 1, hash),
                         .ctime_ns = written_us * 1'000}));
   }
   void Delete(const std::string& path) {
@@ -321,6 +321,46 @@ TEST_F(ShortfallTest, EitherHalfOfAConversionInPlaceSpoils) {
   EXPECT_EQ(Found(), Said());
   RowOfFile("a", 9);
   EXPECT_EQ(Found(), Said{RowsBack(whole)});
+}
+
+TEST_F(ShortfallTest, AnEmptiedFileIsNamedAndItsContentIsOffered) {
+  File("empty", "");
+  Row("2", "", "empty");
+  File("a", "bid");
+  Row("1", "", "a");
+  Safe();
+  const Said said{FileBack("a", last_), "a"};
+  File("a", "");
+  File("a", "");
+  EXPECT_EQ(Found(), said);
+  Safe();
+  EXPECT_EQ(Found(), said);
+  EXPECT_TRUE(doubtful_);
+  File("a", "again");
+  EXPECT_EQ(Found(), Said());
+}
+
+TEST_F(ShortfallTest, AnOldMismatchGetsTheNewestVersionThatFitsAndIsWhole) {
+  File("a", "bid");
+  const uint64_t first = RowOfFile("a", 3);
+  File("a", "BID");
+  File("a", "b");
+  File("a", "");
+  Safe();
+  EXPECT_EQ(Found(), (Said{FileBack("a", first + 1), "a"}));
+  const DocumentsHere here{.missing = std::make_shared<const PackedIndices>(std::set{first + 1})};
+  EXPECT_EQ(Found(here), (Said{FileBack("a", first), "a"}));
+  RowOfFile("a", 0);
+  EXPECT_EQ(Found(), Said());
+}
+
+TEST_F(ShortfallTest, WhatAPathHeldForSomebodyElseIsNotOffered) {
+  File("a", "another bid");
+  Delete("a");
+  File("a", "");
+  Row("1", "", "a");
+  Safe();
+  EXPECT_EQ(Found(), Said{"a"});
 }
 
 TEST_F(ShortfallTest, GoingBackKeepsWhatHasBecomeRightSince) {

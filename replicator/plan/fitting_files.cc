@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "replicator/plan/fitting_files.h"
+
+#include <algorithm>
+
+#include "replicator/log/record.h"
+
+namespace kembar {
+
+Result<std::vector<Attachment>> RowsOfFile(LogPast* log, const NeededDocument& document,
+                                           uint64_t index) {
+  std::vector<Attachment> rows;
+  if (document.table.empty()) return rows;
+  const PastQuery query{.package = kNoPackage,
+                        .prefix = AttachmentsOf(HolderOfNumber(document.table, document.number)),
+                        .as_of = index,
+                        .with_payload = true};
+  RETURN_IF_ERROR(log->Versions(query, [&](const PastVersion& one) {
+    const Result<Attachment> row = DecodeAttachment(one.payload);  // a deletion has none
+    const bool in_folder =
+        row.ok() && !row->folder.empty() && document.item.starts_with(row->folder);
+    if (in_folder || (row.ok() && row->document == document.item)) rows.push_back(*row);
+    return true;
+  }));
+  return rows;
+}
+
+Result<std::vector<StatedFile>> StatedAt(LogPast* log, const NeededDocument& document,
+                                         uint64_t index) {
+  ASSIGN_OR_RETURN(const std::vector<Attachment> rows, RowsOfFile(log, document, index));
+  std::vector<StatedFile> stated(rows.size());
+  std::ranges::transform(rows, stated.begin(), &Attachment::stated);
+  // A row with a path states nothing. For a file in the package itself, only the flaw tells of it.
+  if (document.flaw == Flaw::kEmptied || (rows.empty() && !document.row.empty()))
+    stated.emplace_back();
+  return stated;
+}
+
+Status OfferEarlierFit(LogPast* log, const std::string& package, const NeededDocument& document,
+                       uint64_t rows_to, uint64_t present, PastFiles* files) {
+  ASSIGN_OR_RETURN(const PastContents contents, files->Of(document.item));
+  ASSIGN_OR_RETURN(const std::vector<StatedFile> stated, StatedAt(log, document, rows_to));
+  auto at = std::ranges::find(contents, present, &PastContent::index);
+  if (at == contents.end() || MismatchOf(*at, stated) == Flaw::kNone) return {};
+  bool deleted_since = false;
+  while (++at != contents.end()) {
+    deleted_since = deleted_since || at->until + 1 != (at - 1)->index;
+    if (MismatchOf(*at, stated) != Flaw::kNone) continue;
+    ASSIGN_OR_RETURN(const auto needed, log->Documents(package, at->until));
+    const auto then = std::ranges::find(needed, at->index, &NeededDocument::index);
+    // A path that was used again may have held the bid of another package.
+    if (then == needed.end() && deleted_since) break;
+    if (then != needed.end() && (then->flaw == Flaw::kReleased || then->flaw == Flaw::kNotWhole))
+      continue;
+    files->BringBack(Spoiled::Kind::kUnfit, package, *at);
+    break;
+  }
+  return {};
+}
+
+Result<std::vector<Spoiled>> FindEarlierFits(LogPast* log, const std::string& package,
+                                             const std::vector<NeededDocument>& needed,
+                                             uint64_t as_of) {
+  PastFiles files(log, as_of);
+  for (const NeededDocument& document : needed) {
+    if (!document.lacks() || !IsOtherContent(document.flaw)) continue;
+    RETURN_IF_ERROR(OfferEarlierFit(log, package, document, as_of, document.index, &files));
+  }
+  return files.spoiled();
+}
+
+}  // namespace kembar

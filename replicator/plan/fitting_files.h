@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: Apache-2.0
+// fitting_files.h — what rows state about a file, and which earlier version fits that. A takeover
+// and `package show` offer the same version.
+//
+// Pure.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "replicator/plan/past_files.h"
+
+namespace kembar {
+
+// The rows of the table of files that name the document at the record `index`.
+Result<std::vector<Attachment>> RowsOfFile(LogPast* log, const NeededDocument& document,
+                                           uint64_t index);
+// What its rows state there, as MismatchOf takes it.
+Result<std::vector<StatedFile>> StatedAt(LogPast* log, const NeededDocument& document,
+                                         uint64_t index);
+
+// If the content in the record `present` does not fit the rows at `rows_to`, `files` gets a kUnfit
+// for the newest earlier one that does.
+Status OfferEarlierFit(LogPast* log, const std::string& package, const NeededDocument& document,
+                       uint64_t rows_to, uint64_t present, PastFiles* files);
+// The same for all `needed` files of a package at the record `as_of`.
+Result<std::vector<Spoiled>> FindEarlierFits(LogPast* log, const std::string& package,
+                                             const std::vector<NeededDocument>& needed,
+                                             uint64_t as_of);
+
+}  // namespace kembar
