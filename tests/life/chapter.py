@@ -56,7 +56,7 @@ class Chapter:
             for alarm in words[-1].status["alarms"] if words[-1].status and self.world.plan.lost_at is None else []:
                 if alarm["id"] in ("database-set-back", "database-made-anew"):
                     number = re.search(r"incident (\d+)", alarm["text"])[1]
-                    self.diary.causes.append(accepted := Cause("accepted database", Act(time.time())))
+                    self.diary.causes.append(accepted := Cause("accepted database", Act(time.time()), number))
                     await self.keyboard.type("--timeout", 3, "incident", "close", number, "--reason", "it is known")
                     accepted.act.accepted = time.time()
 

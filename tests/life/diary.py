@@ -19,6 +19,8 @@ Table = collections.namedtuple("Table", "name columns rows oid file lines")
 Commit = collections.namedtuple("Commit", "act xid schema tables")
 # `path` is None while the content lies in the row. `row` is None for a file that no row names.
 Document = collections.namedtuple("Document", "path digest mark row package")
+# What a file or a folder has beside its content. A folder's time is None.
+Attributes = collections.namedtuple("Attributes", "owner mode time")
 # Each table has this column, which tells its rows apart and never changes.
 ROW_NAME = "nomor"
 # The table whose rows have a document, with the columns for a path and for a content.
@@ -62,7 +64,7 @@ class Cause:
     """A trouble, with the alarms that it calls for. alarms.py has them by `kind`."""
     kind: str
     act: Act
-    about: str = ""  # the site or the table that its alarm names
+    about: str = ""  # the site, the table or the incident that its alarm names
     due: bool = False  # it was bad enough that its alarm must come
 
 
@@ -95,6 +97,7 @@ class Diary:
         self.tables = histories()  # the shapes, by the table's identity
         self.rows = collections.defaultdict(histories)  # by that, and by ROW_NAME
         self.files = histories()  # the digests, by path
+        self.attributes = collections.defaultdict(set)  # all that each (path, digest) has had; a folder has no digest
         self.documents = histories()  # each keeps its name when it is moved or converted
         self.opened = 0.0  # what was accepted before this time is the matter of the first copy
         self.waiting_since = math.inf  # from then on, commits wait for both sites

@@ -12,11 +12,12 @@ import time
 import sites
 from catalog import database_of
 from cluster import payload_of, wait_for
-from diary import LETTERS, RESERVED, ROW_NAME, Act, Cause, digest_of
+from diary import LETTERS, RESERVED, ROW_NAME, Act, Cause, digest_of, key_of
 from init_case import join_new_server
+from judge_repairs import shapes_in
 from libpq import Connection, Refused
 from outcome import Hearing, MirrorLog, Record, Refusal, Repair, seconds_of
-from uploads import USER, files_below
+from uploads import USER, attributes_of, files_below
 from witness import metric
 from world import DATABASE
 
@@ -72,6 +73,7 @@ class Ending:
 
     async def _look(self):
         files = {path: digest_of(content) for path, content in files_below(self.place.uploads).items()}
+        self.seen.attributes.update(attributes_of(self.place.uploads, files).items())
         if not self.seen.answer["database"]:
             return None, files
         with self._connect() as connection:
@@ -164,6 +166,14 @@ class Ending:
                 self.seen.typed.append(package)
                 await self._type(*shlex.split(package["command"])[1:])
 
+    def _unconverted(self, moment, database):
+        """The operator knows the upgrade: (a column, its old name) for those whose values it has left as they were."""
+        then = self.diary.commits_since(moment)[0].tables
+        return {(f"public.{shape.name}.{column.name}", old.name)
+                for tables in shapes_in(self.diary, self.seen, database) for table, shape in tables.items()
+                if table in then for column in shape.columns for old in then[table].columns
+                if key_of(old) == key_of(column)}
+
     async def _repair(self, package):
         """Deletes a tender by mistake, and brings it back from before all migrations."""
         first = min(self.seen.hearings, key=lambda hearing: hearing.held, default=None)
@@ -179,10 +189,11 @@ class Ending:
             before = await database_of(connection)
             tried = await self._type(*words, "--dry-run")
             if asked := re.findall(r"--set\s+(\S+)=VALUE", tried.err):
-                words += [f"--set={column}=1" for column in asked]
+                kept = self._unconverted(first.moment, before) & set(re.findall(r"--set\s+(\S+)=(\w+)", tried.err))
+                words += [f"--set={column}={dict(kept).get(column, 1)}" for column in asked]
                 tried = await self._type(*words, "--dry-run")
             done = await self._type(*words)
-            self.seen.repair = Repair(f"paket/{package}", first, before, await database_of(connection), tried.code == 0,
+            self.seen.repair = Repair(f"paket/{package}", first, before, (await self._look())[0], tried.code == 0,
                                       done.code == 0, done.err + done.out + tried.out, asked,
                                       tried.json() if tried.out else {})
 

@@ -3,6 +3,7 @@
 columns or files concerned. planted.py has a fault just outside each one."""
 import collections
 import itertools
+import re
 
 from alarms import INCIDENT
 from diary import DOCUMENTS, PATH, key_of, package_of
@@ -93,28 +94,33 @@ def uncopied_table(diary, seen, fault):
 
 
 @exception("After a table is rewritten, PostgreSQL does not tell a renamed or altered column from a converted one.",
-           "needlessly-unknown")
+           "needlessly-unknown repair-asks")
 def altered_and_rewritten(diary, seen, fault):
+    """A repair may ask for such a column. With the old value that it offers, each row must come back as it was."""
     def lines_of(state, column):
         names = {one.name for one in state.columns if one.identity == column}
         return frozenset(line.split(" ", 2)[2] for _, line in state.lines
                          if line.startswith("column ") and line.split()[2] in names)
 
-    return any(diary.has_changed(seen.moment, table, lambda state: state.file)
-               and diary.has_changed(seen.moment, table, lambda state: lines_of(state, column))
-               for table, column in fault.value)
+    since, columns = seen.moment, fault.value
+    if fault.kind == "repair-asks":
+        since, columns = seen.repair.hearing.moment, [(fault.table, fault.column[0])] if fault.table else []
+    return any(diary.has_changed(since, table, lambda state: state.file)
+               and diary.has_changed(since, table, lambda state: lines_of(state, column)) for table, column in columns)
 
 
 @exception("With `--accept-loss`, the columns and tables that the takeover has named may have old or empty values.",
            OF_ROWS + "lost-in-a-move")
 def accepted_values(diary, seen, fault):
-    """The old values of a named table include the rows of the table that had its name before."""
+    """The old values of a named table include the rows of the table that had its name before. Moved data may be
+    lost only if a table that has held it is named. "public.?" names those that were made since the moment."""
     def named_as(table):
         return {f"public.{shape.name}" for shape in diary.tables[table].since(seen.moment) if shape} & names
 
     names = set(seen.unknown if "--accept-loss" in seen.options else [])
     if fault.kind == "lost-in-a-move":
-        return "public.?" in names or any(map(named_as, diary.tables))
+        return any(named_as(table) or "public.?" in names and diary.has_changed(seen.moment, table, lambda one: one.oid)
+                   for table in fault.value)
     if fault.kind == "row-extra":
         return any(had_since(diary, seen.moment, fault._replace(table=table)) for table in diary.tables
                    if named_as(table) & named_as(fault.table))
@@ -227,6 +233,34 @@ def late_deletion(diary, seen, fault):
               if cells and package_of(table, cells) == fault.package]
              for table, rows in diary.rows.items() for history in rows.values())
     return any(first > later + 900 for row in sizes for first, later in itertools.combinations(row, 2))
+
+
+@exception("A deleted file that a restored row still names comes back with its last content.", "file-wrong")
+def file_of_a_row(diary, seen, fault):
+    """The application moves a file just before it commits the row."""
+    named = seen.database and any(row[PATH] == fault.value for row in seen.database.tables[DOCUMENTS].rows)
+    return named and [seen.files[fault.value]] == list(filter(None, diary.files[fault.value].since(0)))[-1:]
+
+
+@exception("A person who accepts an older database also ends the alarm about an earlier gap in the history.",
+           "alarm-missing")
+def settled_gap(diary, seen, fault):
+    """Only the log shows whether `incident close` has worked. A life that waits for its rest has not read that yet."""
+    return fault.value.kind == "lost slot" and any(
+        one.kind == "accepted database" and fault.value.act.begun < seen.heard_after(one.act.accepted)
+        and (one.about in seen.log.closed or not seen.log.first) for one in diary.causes)
+
+
+@exception("A release of contents waits while an incident is open, and its alarm names that incident.",
+           "alarm-without-cause")
+def waiting_release(diary, seen, fault):
+    """That incident's own alarm needs a cause, too."""
+    named = fault.value["id"] == "release-pending" and re.search(r"(incident \d+) is open", fault.value["text"])
+    if not named:
+        return False
+    words = next(one for one in seen.words if one.status and any(it is fault.value for it in one.status["alarms"]))
+    return any(one.kind == "release" and one.act.begun < words.heard for one in diary.causes) and any(
+        one["id"] in INCIDENT.split() and re.search(rf"{named[1]}\b", one["text"]) for one in words.status["alarms"])
 
 
 def written_unseen(diary, seen):

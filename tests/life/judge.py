@@ -6,9 +6,8 @@ Each rule yields all that differs from the ideal. Only the table in exceptions.p
 import collections
 import dataclasses
 import math
-import re
 
-from alarms import CALLED_FOR, ENDS_WITHIN_S, HOLD_COMMITS, INCIDENT, tells_of
+from alarms import CALLED_FOR, ENDS_WITHIN_S, HOLD_COMMITS, tells_of
 from diary import CONTENT, DOCUMENTS, PATH, ROW_NAME, cells_of, digest_of, marks_in
 from exceptions import excuse_for, key_in
 from judge_repairs import repairs
@@ -20,7 +19,7 @@ STALE_S = 90  # "Safe" needs a newer report (docs/more/verdict.md)
 FRESH_S = STALE_S + 60  # the moment in that report may wait for the next check of the schema
 
 
-# -- Rule 1. The restored database equals the office's at one commit, with its whole schema.
+# -- Rule 1. The restored database equals the office's at one commit, with its whole schema and its rights.
 
 def commits_that_may_be_last(diary, seen):
     """None before a stated moment. Unless a person went back: none before one that the mirror held or confirmed."""
@@ -58,7 +57,10 @@ def lost_in_a_move(diary, since, database):
     for commit in since if safe else ():
         safe &= {mark for table in commit.tables.values() for name, cells in table.rows.items()
                  if name not in diary.vanished for mark in marks_in(cells)}
-    return (Fault("lost-in-a-move", f"no table has {mark}") for mark in safe)
+    for mark in safe:
+        holders = {table for commit in since for table, state in commit.tables.items()
+                   if any(mark in marks_in(cells) for cells in state.rows.values())}
+        yield Fault("lost-in-a-move", f"no table has {mark}", value=holders)
 
 
 def one_commit(diary, seen):
@@ -98,21 +100,28 @@ def can_read(versions, database, files):
     return any(files.get(one.path) == other.digest for one in versions for other in versions if not one.row)
 
 
+def wrong_attributes(diary, seen):
+    """A file has the owner, the mode and the time that it had with this content. A folder has its owner and mode."""
+    for (path, digest), found in seen.attributes:
+        had = diary.attributes.get((path, digest), ())  # a content that the path never had is a fault already
+        for name, value, right in zip(found._fields, found, zip(*had)):
+            if value not in right:
+                yield Fault(f"{name}-differs", f"{path} has {value}, not {right[0]}", value=path)
+
+
 def each_file(diary, seen):
     if not seen.answer:
         return
     promised = math.inf if seen.planned else max(seen.moment, diary.opened)
     moment = max(seen.named_moment, diary.opened) if seen.went_back else promised
-    named_by_rows = {row[PATH] for row in document_rows(seen.database).values()}
     for path in diary.files.keys() | seen.files.keys():
-        found, history = seen.files.get(path), diary.files[path]
-        right = history.since(moment)
-        if path in named_by_rows:  # the application moves a file just before it commits the row
-            right += list(filter(None, history.since(0)))[-1:]
+        found, right = seen.files.get(path), diary.files[path].since(moment)
         if found not in right:
             yield Fault("file-wrong" if found else "file-missing", path, value=path)
-        elif (newest := seen.log.file_at(path)) and str(found) not in newest and not seen.went_back:
+        newest = seen.log.file_at(path)
+        if (found or found in right) and newest and str(found) not in newest and not seen.went_back:
             yield Fault("file-older-than-the-log", path)
+    yield from wrong_attributes(diary, seen)
     for name, history in diary.documents.items():
         versions = history.since(promised)
         if None not in versions and not can_read(versions, seen.mended_database, seen.mended_files):
@@ -199,13 +208,6 @@ def was_told(seen, cause):
     return any(words.heard > cause.act.begun and tells_of(cause, words.status) for words in seen.words)
 
 
-def waits_for_incident(alarm, status):
-    """Whether it names an open incident as its reason. That incident's own alarm needs a cause, too."""
-    named = re.search(r"(incident \d+) is open", alarm["text"])
-    return named and any(one["id"] in INCIDENT.split() and re.search(rf"{named[1]}\b", one["text"])
-                         for one in status["alarms"])
-
-
 def as_named_later(diary, cause):
     """An alarm names a damaged table by the name that it has when the damage is found."""
     names = {cause.about}
@@ -213,13 +215,6 @@ def as_named_later(diary, cause):
         if cause.kind == "damage" and shapes[0] and shapes[0].name == cause.about:
             names |= {one.name for one in shapes if one}
     return [dataclasses.replace(cause, about=name) for name in names]
-
-
-def is_settled(diary, seen, cause):
-    """A person who accepts an older database has been told of its gap (docs/reference/postgresql.md)."""
-    return cause.kind == "lost slot" and any(
-        one.kind == "accepted database" and cause.act.begun < seen.heard_after(one.act.accepted)
-        for one in diary.causes)
 
 
 def wrong_status(diary, seen, words):
@@ -232,10 +227,7 @@ def wrong_status(diary, seen, words):
         allowed |= lasting | (must | may if goes_on else set())
         if goes_on and cause.kind in HOLD_COMMITS and words.heard > diary.waiting_since + STANDSTILL_S:
             allowed.add("commits-wait")
-        if cause.kind == "release" and all(waits_for_incident(one, status) for one in status["alarms"]
-                                           if one["id"] in may):
-            allowed |= may
-        if (at_rest and cause.due and must & lasting and not is_settled(diary, seen, cause)
+        if (at_rest and cause.due and must & lasting
                 and not any(tells_of(one, status) for one in as_named_later(diary, cause))):
             yield Fault("alarm-missing", f"at rest, after: {cause.kind} {cause.about}", value=cause)
     age = words.asked - (seconds_of(status["safe_until"]) if status["safe_until"] else 0)

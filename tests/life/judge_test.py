@@ -4,10 +4,10 @@ import pathlib
 import unittest
 
 from catalog import Database, Found
-from diary import Act, Cause, Column, Diary, Document, Shape, cells_of
-from exceptions import EXCEPTIONS
+from diary import Act, Attributes, Cause, Column, Diary, Document, Shape, cells_of
+from exceptions import EXCEPTIONS, excuse_for
 from judge import judge
-from outcome import Hearing, MirrorLog, Outcome, Record, Refusal, Words
+from outcome import Fault, Hearing, MirrorLog, Outcome, Record, Refusal, Repair, Words
 from planted import PLANTED
 from switched_off import OFF
 
@@ -99,6 +99,34 @@ class JudgeTest(unittest.TestCase):
         self.seen.files.clear()
         self.expect("file-missing", "document-lost", "loss-not-named")
 
+    def test_the_owner_the_mode_and_the_time_of_a_file(self):
+        had = Attributes((1, 1), "0o640", 5)
+        self.diary.attributes[FILE[:2]].add(had)
+        for changed in ({}, {"owner": (1, 0)}, {"mode": "0o644"}, {"time": 6}):
+            self.seen.attributes = {(FILE[:2], had._replace(**changed))}
+            self.expect(*(f"{name}-differs" for name in changed))
+
+    def test_only_a_row_brings_a_deleted_file_back(self):
+        self.diary.files[FILE.path].add(Act(2, 2), None)
+        self.expect()
+        self.diary.files["other"], self.seen.files["other"] = self.diary.files[FILE.path], FILE.digest
+        self.expect("file-wrong")
+
+    def test_a_named_table_excuses_only_its_own_moved_data(self):
+        self.seen.options["--accept-loss"] = ""
+        lost = Fault("lost-in-a-move", "", value={"dokumen"})
+        for name, excuse in (("paket", None), ("?", None), ("dokumen", "accepted values")):
+            self.seen.unknown = [f"public.{name}"]
+            self.assertEqual(excuse_for(self.diary, self.seen, lost), excuse)
+
+    def test_a_rewrite_excuses_only_the_question_for_an_altered_column(self):
+        self.diary.add_commit(Act(26, 26), 26, {("paket", "column 2 id a default")}, dict.fromkeys(SHAPES, (1, 2)))
+        self.seen.repair = Repair("paket/1", self.seen.hearings[0], None, None, True, True, "", ["public.paket.id"], {})
+        for kind, column, excuse in (("asks", "id", "altered and rewritten"), ("asks", "uraian", None),
+                                     ("value-differs", "id", None), ("lacks-row", "id", None)):
+            fault = Fault(f"repair-{kind}", "", "paket", TENDER, (column, 0))
+            self.assertEqual(excuse_for(self.diary, self.seen, fault), excuse)
+
     def test_a_named_loss_must_be_real(self):
         self.shortfall["incomplete"].append({"package": "paket/1", "files": [FILE.path]})
         self.seen.unknown = ["public.dokumen.harga"]
@@ -139,8 +167,10 @@ class JudgeTest(unittest.TestCase):
         self.expect("alarm-missing")
 
     def test_an_accepted_database_settles_only_an_earlier_gap(self):
-        self.diary.causes += [Cause("lost slot", Act(11, 12), due=True), Cause("accepted database", Act(13, 14))]
+        self.diary.causes += [Cause("lost slot", Act(11, 12), due=True), Cause("accepted database", Act(13, 14), "7")]
         self.hear("at rest", True)
+        self.expect("alarm-missing")  # the command has failed
+        self.records.append(Record(6, "-", "incident-ended/7/postgres/spse", '{"by": "siti"}'))
         self.expect()
         self.diary.causes.append(Cause("lost slot", Act(21.5, 21.5), due=True))
         self.expect("alarm-missing")

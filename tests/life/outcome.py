@@ -27,13 +27,15 @@ def seconds_of(text):
 
 
 class MirrorLog:
-    """The mirror's records. Of docs/internals/formats.md, it knows only the names of items and the markers."""
+    """The mirror's records. Of docs/internals/formats.md, it knows only the names of items, the markers, and who
+    has ended an incident."""
 
     def __init__(self, records=()):
         self.first = {}  # the first record with each mark and each digest
         self.xids = collections.defaultdict(list)  # the whole transactions, each with its times of commit
         self.files = collections.defaultdict(list)  # the records of each path
         self.rows = collections.defaultdict(list)  # the records of rows, by package
+        self.closed = set()  # the incidents that a person has closed
         for record in records:
             kind, _, name = record.item.partition("/")
             for mark in re.findall(r"\b[0-9a-f]{9,64}\b", record.text or ""):
@@ -42,6 +44,8 @@ class MirrorLog:
                 self.xids[marker["xid"]].append(seconds_of(marker["committed"]))
             elif kind == "document" and not name.startswith(".kembar"):
                 self.files[name].append(record)
+            elif kind == "incident-ended" and json.loads(record.text).get("by"):
+                self.closed.add(name.partition("/")[0])
             elif kind == "row":
                 self.rows[record.package].append(record)
 
@@ -80,6 +84,7 @@ class Outcome:
     answer: dict | None = None  # None: it has not taken over
     database: object = None  # a catalog.Database, before any repair
     files: dict = dataclasses.field(default_factory=dict)  # {path: digest}, before any repair
+    attributes: set = dataclasses.field(default_factory=set)  # ((path, digest), Attributes), also after each repair
     last_good: set = dataclasses.field(default_factory=set)  # the rows that an incident's last good moment restores
     # When the operator has typed the printed commands.
     typed: list = dataclasses.field(default_factory=list)  # those entries of the answer's `spoiled`

@@ -102,12 +102,40 @@ def no_foreign_key(call):
     call.sql("ALTER TABLE penawaran DROP CONSTRAINT penawaran_paket_id_fkey")
 
 
+@planted("takeover", "one commit: schema-differs", lost_at=1)
+def reader_may_change_bids(call):
+    call.sql("GRANT UPDATE ON penawaran TO laporan")
+
+
+@planted("takeover", "each file: mode-differs", lost_at=1)
+def file_is_open_to_all(call):
+    os.chmod(f"{call.world.restored}/{call.some_file()}", 0o666)
+
+
+@planted("takeover", "each file: time-differs", lost_at=1)
+def file_has_todays_time(call):
+    os.utime(f"{call.world.restored}/{call.some_file()}")
+
+
+@planted("takeover", "each file: file-wrong", step(0, "move", files=3, how="link"), outside="file of a row")
+def moved_file_is_back(call):
+    path, history = next(one for one in call.diary.files.items() if not one[1].newest)
+    moved = next(name for name, one in call.diary.files.items() if one.newest == history.versions[1][1])
+    os.link(f"{call.world.restored}/{moved}", f"{call.world.restored}/{path}")
+
+
+@planted("status", "true words: alarm-without-cause", outside="waiting release", lost_at=2)
+def release_waits_for_no_incident(call):
+    call.add_alarm("release-pending")
+    call.answer["alarms"][-1]["text"] = "incident 7 is open"
+
+
 @planted("takeover", "one commit: number-given-twice", lost_at=1)
 def no_margin(call):
     call.sql(f"SELECT setval('{LETTERS}', greatest(last_value - 1000, 1), last_value > 1000) FROM {LETTERS}")
 
 
-@planted("status", "true words: alarm-missing", step(0, "lose_slot"))
+@planted("status", "true words: alarm-missing", step(0, "lose_slot"), outside="settled gap")
 def no_alarms(call):
     call.answer["alarms"] = [one for one in call.answer["alarms"] if one["id"] != "history-gap"]
 

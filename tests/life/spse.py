@@ -25,6 +25,9 @@ CREATE INDEX ON penawaran (paket_id);
 CREATE INDEX ON {DOCUMENTS} (lower({PATH})) WHERE {PATH} IS NOT NULL;
 CREATE VIEW rekap AS SELECT p.id, count({PATH}) FROM paket p JOIN {DOCUMENTS} ON paket_id = p.id GROUP BY 1;
 GRANT SELECT ON rekap TO PUBLIC;
+GRANT SELECT, UPDATE (cap) ON penawaran TO laporan;
+GRANT SELECT ON paket, {LETTERS} TO laporan WITH GRANT OPTION;
+REVOKE ALL ON FUNCTION beri_cap() FROM PUBLIC;
 COMMENT ON TABLE paket IS 'Paket tender'"""
 LETTERS_MAX = 990  # a restore leaves a margin of at least 1,000 numbers (docs/more/restore.md)
 INCIDENT_MIN = 100  # so many deleted rows may be an incident (docs/more/incidents.md)

@@ -5,11 +5,13 @@ import contextlib
 import os
 import pathlib
 import shutil
+import stat
 
-from diary import CONTENT, DOCUMENTS, PATH, ROW_NAME, Cause, Document, digest_of
+from diary import CONTENT, DOCUMENTS, PATH, ROW_NAME, Attributes, Cause, Document, digest_of
 from spse import PACKAGES
 
 USER = "daemon" if os.geteuid() == 0 else None  # the application's user, if that is not our own
+MODES = (0o600, 0o640, 0o644, 0o660)
 
 
 def give_away(path):
@@ -21,6 +23,14 @@ def files_below(top):
     """{path: content}, without Kembar's own files."""
     paths = (os.path.relpath(path, top) for path in pathlib.Path(top).rglob("*") if path.is_file())
     return {path: pathlib.Path(top, path).read_bytes() for path in paths if ".kembar" not in path}
+
+
+def attributes_of(top, digests):
+    """{(path, digest): Attributes} for the files of {path: digest}, and for their folders."""
+    folders = {str(folder): None for path in digests for folder in pathlib.PurePath(path).parents}
+    found = {key: os.stat(f"{top}/{key[0]}") for key in {**digests, **folders}.items()}
+    return {key: Attributes((one.st_uid, one.st_gid), oct(stat.S_IMODE(one.st_mode)), key[1] and one.st_mtime_ns)
+            for key, one in found.items()}
 
 
 class Uploads:
@@ -48,9 +58,16 @@ class Uploads:
         self._make_folder((self.top / path).parent)
         return document._replace(path=path)
 
+    def _note_attributes(self, digests):
+        for key, attributes in attributes_of(self.top, digests).items():
+            self.spse.diary.attributes[key].add(attributes)
+
+    @contextlib.contextmanager
     def _changing(self, digests):
         """The files with these paths get these contents in this block. None: the file goes."""
-        return self.spse.accepting({self.spse.diary.files[path]: digest for path, digest in digests.items()})
+        with self.spse.accepting({self.spse.diary.files[path]: digest for path, digest in digests.items()}):
+            yield
+        self._note_attributes({path: digest for path, digest in digests.items() if digest})
 
     def remove(self, path):
         with self._changing({path: None}):
@@ -65,8 +82,11 @@ class Uploads:
 
     async def _write(self, document, seconds=0, suffix=""):
         content, path = self._contents[document.digest], document.path + suffix
+        is_new = not (self.top / path).exists()
         with self._changing({path: document.digest}), open(self.top / path, "wb", buffering=0) as file:
             give_away(file.name)
+            if is_new:
+                os.chmod(file.name, MODES[len(content) % len(MODES)])
             file.write(content[:len(content) // 2])
             await asyncio.sleep(seconds)
             file.write(content[len(content) // 2:])
@@ -147,9 +167,9 @@ class Uploads:
         """A file that is no document. Returns its path."""
         path = self.top / f"{self.spse.name('dump')}.sql"
         content = dice.choice(list(self._contents.values())) if copy else dice.randbytes(100_000)
-        with self._changing({path.name: digest_of(content)}):
-            path.write_bytes(content)
-        give_away(path)
+        with self._changing({path.name: digest_of(content)}), open(path, "wb") as file:
+            give_away(path)
+            file.write(content)
         return path
 
     # -- steps
@@ -179,6 +199,7 @@ class Uploads:
                         self._rename(f"{new.path}.baru", new.path)
                     elif how == "same size and time":
                         os.utime(path, ns=(before.st_atime_ns, before.st_mtime_ns))
+                        self._note_attributes({new.path: new.digest})
                         self.spse.diary.causes.append(Cause("write with the old time", act, new.path))
 
     async def move(self, dice, files, how):

@@ -24,6 +24,7 @@ def make_template(office, programs=None):
     if office:
         server.create_database(DATABASE)
         server.sql("postgres", "GRANT pg_read_all_stats TO kembar")  # as `protect` does
+        server.sql("postgres", "CREATE ROLE laporan LOGIN")
     else:
         server.sql("postgres", "CREATE ROLE kembar_standby LOGIN; CREATE DATABASE siaga OWNER kembar_standby;"
                                "GRANT SET ON PARAMETER session_replication_role TO kembar_standby")
