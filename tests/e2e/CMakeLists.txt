@@ -14,6 +14,7 @@ set(long_tests bench_test committee_test documents_pair_test drill_test haproxy_
 set(short_chaos_test KEMBAR_CHAOS_SECONDS=20)
 set(short_documents_sink_test KEMBAR_KILLS=10)
 set(short_documents_test KEMBAR_DOCUMENTS_KILLS=4)
+set(short_frozen_takeover_test Of050.test_what_was_restored_stays)
 set(short_frozen_test KEMBAR_MOMENTS_AT_TEBO=1)
 set(short_kill_primary_test KEMBAR_ROUNDS=5)
 set(short_migrate_test KEMBAR_KILL_EVERY=4)
@@ -33,7 +34,7 @@ set(busy_tests bench_test chaos_test documents_test documents_sink_test kill_pri
   pg_sync_test rot_random_test)
 
 # These set up many offices, or play a long day. They get more time than the others of the second tier.
-set(longest_tests planted_long_test silence_long_test slips_long_test)
+set(longest_tests planted_long_test silence_long_test slips_long_test upgrade_long_test)
 
 # Further arguments are more environment, or the cases to run.
 function(kembar_e2e name script)

@@ -114,6 +114,10 @@ class Of040(Of030):
     VERSION = "0.4.0"
 
 
+class Of050(Of030):
+    VERSION = "0.5.0"
+
+
 class Freeze(ContentsCase):
     def freeze(self):
         commit = os.environ["KEMBAR_FREEZE"]

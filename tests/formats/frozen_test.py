@@ -85,7 +85,7 @@ class FrozenTest(PgTest):
         self.check_moment(cluster, "jambi", newest, self.start_server(), "pulih")
 
     def test_the_warm_directory_of_a_release_goes_on(self):
-        for commit in (RELEASES[1], *RELEASES[-2:]):  # the first release had none
+        for commit in (RELEASES[1], *RELEASES[3:]):  # the first release had none
             with self.subTest(commit):
                 self.check_warm_directory(*self.open_example(commit))
 

@@ -42,8 +42,10 @@ class OldAgentTest(DocumentsCase):
 
 
 class OldAgentAtTheGate(HomeCase):
+    VERSION = "0.4.0"
+
     def start_agents(self):
-        with using(programs_of(COMMITS["0.4.0"])):
+        with using(programs_of(COMMITS[self.VERSION])):
             super().start_agents()
 
     def test_a_bid_of_the_meantime_comes_too(self):
@@ -51,6 +53,10 @@ class OldAgentAtTheGate(HomeCase):
         self.bid(self.tebo, 2, 101)
         self.assertEqual(self.take_over(self.jambi).json()["losses"], [])
         self.assertEqual(self.new_bids(self.jambi), ([101], [101]))
+
+
+class AgentOf050AtTheGate(OldAgentAtTheGate):
+    VERSION = "0.5.0"
 
 
 if __name__ == "__main__":

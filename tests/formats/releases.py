@@ -17,8 +17,9 @@ from unittest import mock
 
 import cluster
 
-RELEASES = ("0b13305", "b027521b", "8300af15", "5898c7f1", "5430a72f")
-COMMITS = {"0.1.0": "b027521b", "0.2.0": "8300af15", "0.3.0": "5898c7f1", "0.4.0": "5430a72f"}  # by version
+RELEASES = ("0b13305", "b027521b", "8300af15", "5898c7f1", "5430a72f", "77d31861")
+COMMITS = {"0.1.0": "b027521b", "0.2.0": "8300af15", "0.3.0": "5898c7f1", "0.4.0": "5430a72f",
+           "0.5.0": "77d31861"}  # by version
 PACKAGED = RELEASES[2:]  # tests make the installers of these, and have their examples of archives and hubs
 CACHE = os.environ.get("KEMBAR_RELEASES", "/var/tmp/kembar-releases")
 DAEMONS = ("kembard", "kembar-agent")

@@ -96,7 +96,7 @@ class TakeoverCase(PgTest):
         self.cluster = self.start_cluster("tebo", "jambi")
         self.tebo = Site(self, "tebo", programs=self.TEBO_PROGRAMS)
         self.jambi = Site(self, "jambi", timezone="UTC")
-        for site in (self.tebo, self.jambi):  # as `init` leaves it
+        for site in (self.tebo, self.jambi) if self.CERTIFICATES else ():  # as `init` leaves it
             shutil.copy(os.path.join(self.cluster.folder, "agent-other.pem"), f"{site.config_dir}/agent-spse.pem")
         self.open_office(self.tebo)
 

@@ -257,18 +257,28 @@ class From030(OldOffice):
 class From040(OldOffice):
     VERSION, WARM_ROLE = "0.4.0", From030.WARM_ROLE
 
+    def take_extra_steps(self):
+        self.tebo.shell(printed(PAGE, "kembarctl protect") + " --yes")
+
     def test_an_upgrade_and_a_takeover(self):
         self.set_up_office().add_receivers("tebo", "jambi")
         self.use_the_office("catatan/1", "catatan/2")
         for server in (self.jambi, self.tebo):
             self.upgrade(server)
             self.assert_safe_with_the_same_answers(server)
-        self.tebo.shell(printed(PAGE, "kembarctl protect") + " --yes")
+        self.take_extra_steps()
         self.assert_all_goes_on()
         had = row_sums(self.tebo, self.application.psql, DATABASE), file_sums(self.tebo, UPLOADS)
         self.tebo.power_off()
         done = self.ask(self.jambi, "--yes takeover --to jambi --without tebo")
         self.assertEqual((row_sums(self.jambi, "psql", done["database"]), file_sums(self.jambi, done["dir"])), had)
+
+
+class From050(From040):
+    VERSION = "0.5.0"
+
+    def take_extra_steps(self):
+        """The page has none for this version."""
 
 
 class From020(OldOffice):
