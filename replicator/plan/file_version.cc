@@ -95,6 +95,8 @@ const PastContent* ChooseVersion(const PastContents& contents,
     if (WrittenUs(contents[at]) > transit.last_row_us + kFileAfterRowUs) break;
     if (fits(at)) return &contents[at];
   }
+  // No size or hash speaks for an earlier content of an emptied file, so a person must choose it.
+  if (MismatchOf(contents[nearest], stated) == Flaw::kEmptied) return &contents[nearest];
   for (size_t at = nearest + 1; at < contents.size(); ++at) {
     if (WrittenUs(contents[at - 1]) <= transit.rows_until_us) break;
     if (fits(at)) return &contents[at];

@@ -45,7 +45,8 @@ Status OfferEarlierFit(LogPast* log, const std::string& package, const NeededDoc
   bool deleted_since = false;
   while (++at != contents.end()) {
     deleted_since = deleted_since || at->until + 1 != (at - 1)->index;
-    if (MismatchOf(*at, stated) != Flaw::kNone) continue;
+    // An empty version helps only a row that states this size.
+    if (MismatchOf(at->document, stated, /*had_content=*/true) != Flaw::kNone) continue;
     ASSIGN_OR_RETURN(const auto needed, log->Documents(package, at->until));
     const auto then = std::ranges::find(needed, at->index, &NeededDocument::index);
     // A path that was used again may have held the bid of another package.

@@ -173,8 +173,10 @@ class SpoilFinder {
     if (std::ranges::count(fitting, restored, &PastContent::index) != 0) return true;
     // The file had this content before the moment, so that is what was promised. And an emptied
     // file is no half of a change. So an earlier version is only offered.
-    if ((restored <= safe_ || document.flaw == Flaw::kEmptied) &&
-        fitting.front().index < restored) {
+    ASSIGN_OR_RETURN(const auto stated, StatedAt(log_, document, rows_to_));
+    const bool emptied = MismatchOf(*std::ranges::find(all, restored, &PastContent::index),
+                                    stated) == Flaw::kEmptied;
+    if ((restored <= safe_ || emptied) && fitting.front().index < restored) {
       RETURN_IF_ERROR(OfferEarlierFit(log_, package(), document, rows_to_, restored, files_));
       return false;
     }
@@ -519,6 +521,9 @@ Status FindInPackages(LogPast* log, const ShortfallScope& scope, const PastCaptu
   if (late.ok())
     late = FindLateDeletions(log, safe, scope.as_of, named, std::move(changes), &files);
   found->spoiled.insert(found->spoiled.begin(), files.spoiled().begin(), files.spoiled().end());
+  // Many old offers must not push the needed commands out of a shortened list.
+  std::stable_partition(found->spoiled.begin(), found->spoiled.end(),
+                        [](const Spoiled& one) { return one.kind != Spoiled::Kind::kUnfit; });
   return failed.ok() ? late : failed;
 }
 

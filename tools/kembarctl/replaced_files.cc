@@ -25,14 +25,12 @@ std::string CommandForFiles(const Context& context, const Spoiled& way, const st
 }
 
 Result<std::vector<Spoiled>> AskForEarlierFits(const client::LogHandle& handle,
-                                               const v1::ShowPackageResponse& shown,
-                                               const v1::AsOf& as_of) {
+                                               const v1::ShowPackageResponse& shown) {
   ASSIGN_OR_RETURN(const auto node, handle.Reader());
   AskedPast past(handle, node);
   std::vector<NeededDocument> needed;
   for (const auto& one : shown.documents()) needed.push_back(client::NeededFrom(one));
-  return FindEarlierFits(&past, shown.package().package(), needed,
-                         as_of.has_index() ? as_of.index() : kNewestRecord);
+  return FindEarlierFits(&past, shown.package().package(), needed, kNewestRecord);
 }
 
 }  // namespace
@@ -79,7 +77,9 @@ std::string ReplacedFilesText(const Json& files) {
 
 Json EarlierFilesJson(const Context& context, const v1::ShowPackageResponse& shown,
                       const v1::AsOf& as_of) {
-  const auto found = AskForEarlierFits(context.handle, shown, as_of);
+  // The file may have got a good content since an earlier moment.
+  if (as_of.at_case() != v1::AsOf::AT_NOT_SET) return Json::array();
+  const auto found = AskForEarlierFits(context.handle, shown);
   if (!found.ok()) {
     Note(Msg("warning: {}", {found.status().what()}));
     return {};

@@ -38,6 +38,7 @@ class UnfitTest(ShortfallCase):
             self.assertIn(one["command"].replace(jambi.dir, "DIR"), cluster.ctl("package", "show", one["package"]).out)
         assert_keys_kept("earlier files of package show", "package show",
                          {"earlier_files": cluster.ctl_json("package", "show", "paket/2")["earlier_files"]})
+        self.assertEqual(cluster.ctl_json("package", "show", "paket/2", "--as-of", done["as_of"])["earlier_files"], [])
         for package, kinds in (("paket/3", ["mismatch"]), ("paket/6", [])):
             plan = cluster.ctl_json("restore", "package", package, "--dry-run", "--dir", jambi.dir,
                                     "--dsn", jambi.server.dsn(DATABASE, user="kembar"))

@@ -354,6 +354,18 @@ TEST_F(ShortfallTest, AnOldMismatchGetsTheNewestVersionThatFitsAndIsWhole) {
   EXPECT_EQ(Found(), Said());
 }
 
+TEST_F(ShortfallTest, AFileThatWasEmptiedInTheLastSecondIsNotSetBackUnasked) {
+  File("a", "");
+  File("a", "bid");
+  const DocumentsHere lost{.missing = std::make_shared<const PackedIndices>(std::set{last_})};
+  Row("1", "", "a");
+  Report(time_us_, kRows);
+  Safe();
+  File("a", "", time_us_ + 1);
+  EXPECT_EQ(Found(), (Said{FileBack("a", last_ - 1), "a"}));
+  EXPECT_EQ(Found(lost), Said{"a"});
+}
+
 TEST_F(ShortfallTest, WhatAPathHeldForSomebodyElseIsNotOffered) {
   File("a", "another bid");
   Delete("a");
