@@ -150,6 +150,7 @@ enum class Condition : uint8_t {
   kCanaryOff,
   kFilesNotRecorded,
   kUploadDamaged,
+  kUploadsNotSynced,
   kFilesKeepChanging,
   kTablesNotCaptured,
   kSchemaNotCaptured,

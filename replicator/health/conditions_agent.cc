@@ -45,6 +45,12 @@ constexpr ConditionInfo kAgentRows[] = {
         Words("the disk may have damaged {} {file|files} among the uploads, such as {}"),
         Words("open each file. If it is right: touch FILE. If not, restore it, with any options "
               "behind its name: kembarctl restore documents --to DIR --overwrite --path FILE")),
+    Row(kUploadsNotSynced, "uploads-not-synced", kWarning, 0,
+        Words("the disk of the uploads has failed to store {} {file or directory|files or "
+              "directories}, such as {} ({})"),
+        Words("check that disk and its free room. The alarm ends when the disk has them. If a file "
+              "stays named, replace it with the copy from: kembarctl restore documents --to "
+              "NEW_DIR --path FILE")),
     Acceptable(Row(kFilesKeepChanging, "files-keep-changing", kWarning, 4,
                    Words("the versions of {} take {} a day at each site. In [documents] of "
                          "agent.toml, the line {} ends that"),

@@ -253,6 +253,9 @@ constexpr Meaning kRows[] = {
     {kUploadDamaged, Words("The contents of these files have changed on the server of SPSE, "
                            "although the agent saw nobody write to them. That disk may be failing. "
                            "The log keeps the earlier version.")},
+    {kUploadsNotSynced,
+     Words("The agent records these files all the same. But the server of SPSE may have them only "
+           "in its memory. After a restart, they may be empty or missing there.")},
     {kFilesKeepChanging,
      Words("Nothing is lost. But every version of these files is kept, so they fill the disks and "
            "the line. A log file or a dump does not belong among the uploads.")},

@@ -44,6 +44,12 @@ std::vector<Alarm> FileAlarms(const documents::SourceStatus& status, const std::
          .values = {std::to_string(status.damaged.size()), SomeFilesText(status.damaged)},
          .subjects = paths});
   }
+  if (const documents::SyncFailures& unsynced = status.unsynced; unsynced.count > 0) {
+    alarms.push_back(
+        {.condition = Condition::kUploadsNotSynced,
+         .values = {std::to_string(unsynced.count), SomeFilesText(unsynced.paths), unsynced.why},
+         .subjects = NamesThatFit(unsynced.paths, kSubjectsBytesMax)});
+  }
   return alarms;
 }
 

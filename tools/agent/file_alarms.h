@@ -12,7 +12,7 @@
 
 namespace kembar::agent {
 
-// The alarms about files that are not recorded, and about damaged ones.
+// The alarms about files that are not recorded, damaged, or not synced.
 std::vector<Alarm> FileAlarms(const documents::SourceStatus& status, const std::string& dir);
 
 }  // namespace kembar::agent

@@ -266,6 +266,7 @@ Status Auditor::Compare(const Tree& tree, const Status& read, const Known& known
       unwritten_ = true;
     }
     if (sha256 == known.sha256) {
+      if (MayBeRewritten(known, reader_->facts())) recorder_->disk().Note(next_);
       recorder_->SetUntil(next_, reader_->facts().ctime_ns);
     } else if (damaged) {
       AddDamaged(next_, reader_->facts().ctime_ns);

@@ -4,7 +4,6 @@
 #include <sys/stat.h>
 
 #include <algorithm>
-#include <functional>
 #include <map>
 #include <sstream>
 #include <utility>
@@ -42,7 +41,11 @@ bool EventsTellAllOf(const Tree& tree, const std::string& path) {
 }  // namespace
 
 CtimeKeeper::CtimeKeeper(const Parts& parts) : parts_(parts) {
-  parts_.rereader.on_equal = std::bind_front(&CtimeKeeper::NoteEqual, this);
+  parts_.rereader.on_equal = [this](const std::string& path, int64_t ctime_ns) {
+    // It gets no record, but a program may have written the same content again.
+    parts_.recorder.disk().Note(path);
+    NoteEqual(path, ctime_ns);
+  };
 }
 
 std::string CtimeKeeper::Item() const {

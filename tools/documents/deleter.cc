@@ -72,6 +72,8 @@ Result<std::vector<std::string>> Deleter::Continue(const Tree& tree, const Turn&
     std::erase_if(paths, [&](const auto& path) { return vanished_.at(path) > turn.deletable_ns; });
   }
   if (paths.empty()) return paths;
+  for (const std::string& path : paths) parts_.disk.Note(path);
+  parts_.disk.SyncNoted(tree);
   RETURN_IF_ERROR(gate_.Delete(paths, turn.confirmed));
   for (const std::string& path : paths) vanished_.erase(path);
   TellHeld("", 0);

@@ -27,6 +27,7 @@ class Deleter {
     DeletionGate& gate;
     DeletionGate::Missing& vanished;
     Candidates& candidates;
+    DiskSync& disk;
     std::function<bool(const std::string& path)> skips;
     std::function<void(const std::string& path)> on_link;
     std::function<void(std::string why, uint64_t held)> on_held;

@@ -70,7 +70,9 @@ Status PlaceKeeper::Record(const Tree& tree) {
   while (!todo.empty()) {
     Examine(tree, todo.extract(todo.begin()).value(), &todo);
     const bool is_due = unsent_.size() >= kPlacesInBatch || (todo.empty() && !unsent_.empty());
-    if (is_due) RETURN_IF_ERROR(recorder_->RecordFacts(std::exchange(unsent_, {})));
+    if (!is_due) continue;
+    recorder_->disk().SyncNoted(tree);
+    RETURN_IF_ERROR(recorder_->RecordFacts(std::exchange(unsent_, {})));
   }
   return {};
 }
@@ -98,6 +100,11 @@ void PlaceKeeper::Examine(const Tree& tree, const std::string& path, std::set<st
   }
   const auto known = known_.find(path);
   if (wanted == (known == known_.end() ? std::nullopt : std::optional(known->second))) return;
+  // A file that is new or has changed may still grow. It is synced with its content.
+  const auto file = recorder_->known().find(path);
+  const bool waits = facts.ok() && !directory &&
+                     (file == recorder_->known().end() || !IsAsKnown(file->second, *facts));
+  recorder_->disk().Note(waits ? ParentOf(path) : path);
   unsent_.push_back(client::MakeDraft(wanted ? v1::RECORD_KIND_PUT : v1::RECORD_KIND_DELETE,
                                       kNoPackage, PlaceItem(source_, path),
                                       wanted ? EncodePlace(path, *wanted) : ""));

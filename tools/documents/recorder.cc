@@ -45,7 +45,7 @@ Recorder::Recorder(std::vector<std::string> nodes, std::string log, std::string 
       cluster_(std::move(nodes)),
       follower_(&cluster_, std::move(log)),
       transfers_(&follower_, {upload.timeout, upload.bytes_per_s, &claims_},
-                 &mapping->attachments(), stop_) {}
+                 &mapping->attachments(), &disk_, stop_) {}
 
 Status Recorder::ReadLog(const std::function<Status(client::NodeStubs*)>& read) {
   const Status status = client::ReadCommitted(&follower_, client::Deadline::After(kPatience), read);

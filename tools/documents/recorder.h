@@ -97,6 +97,8 @@ class Recorder {
   // Call it after each turn. The sites then delete the chunks for which no record will come.
   Status GiveUpLeftovers(const Candidates& candidates);
   const Transfers& transfers() const { return transfers_; }
+  // Record syncs its files. Whoever records another change of the directory syncs it with this.
+  DiskSync& disk() { return disk_; }
   // Records that these known files were deleted. A file that another directory still has stays.
   Status Delete(const std::vector<std::string>& paths);
 
@@ -149,6 +151,7 @@ class Recorder {
   client::PrimaryFollower follower_;
   client::Claims claims_;
   UploaderName uploader_;
+  DiskSync disk_;
   Transfers transfers_;
   int64_t ask_room_ns_ = 0;
   bool is_writer_ = false;  // OfferWhatFits was called. Another agent must give nothing up

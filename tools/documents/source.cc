@@ -110,6 +110,7 @@ class DocumentsSource::Capture {
     recorder_.ForgetWrites(candidates_, vanished_);
     // Removes an unused confirmation. Otherwise it would confirm the next loss.
     if (confirmed_ && vanished_.empty() && MonoNs() < reconcile_at_ns_) SpendConfirmation(tree);
+    recorder_.disk().EndTurn(tree, known_, MonoNs());
     AdvanceMoment(began_us);
     if (other_root_ || !vanished_.empty() || !no_room_.ok()) return {};
     return ctimes_.Save(tree, HearsAll() ? began_us : scan_began_us_);
@@ -187,6 +188,7 @@ class DocumentsSource::Capture {
   void SpendConfirmation(const Tree& tree) {
     confirmed_ = false;
     confirmation_.Spend(tree);
+    recorder_.disk().Note(kConfirmFile);  // or a power cut would bring it back
   }
 
   // Writes a small file. Its age in the mirror's log shows how far behind the capture is.
@@ -268,11 +270,7 @@ class DocumentsSource::Capture {
   // A path that is a link is reported at once, and what is gone is not reported any more.
   void Reconsider(const Tree& tree, const std::string& path) {
     if (!path.empty() && tree.LinkOnTheWayTo(path) == path) return NoteLink(path);
-    for (auto at = unreadable_.lower_bound(path);
-         at != unreadable_.end() && at->starts_with(path);) {
-      const bool gone = IsPlainPath(*at) && tree.Stat(*at).status().code() == Code::kNotFound;
-      at = gone && IsBelow(*at, path) ? unreadable_.erase(at) : std::next(at);
-    }
+    ForgetGonePaths(tree, path, &unreadable_);
   }
 
   // Watches a directory with everything in it, and compares it with the log. Files and deletions
@@ -520,6 +518,7 @@ class DocumentsSource::Capture {
     facts_.restless = candidates_.restless().size();
     facts_.unrecorded = FirstPaths({&unreadable_, &candidates_.restless()});
     facts_.unreadable_records = recorder_.unreadable();
+    facts_.unsynced = recorder_.disk().failures();
     facts_.watches = watcher_.watches();
     facts_.unwatched = watcher_.unwatched();
     facts_.auditing = auditor_.running();
@@ -544,7 +543,7 @@ class DocumentsSource::Capture {
   Hints hints_;
   std::map<std::string, int64_t> vanished_;  // when each was noticed, by the steady clock
   DeletionGate deletions_{&options_, &recorder_, &vanished_, source_->desk.get()};
-  Deleter deleter_{{options_, known_, deletions_, vanished_, candidates_,
+  Deleter deleter_{{options_, known_, deletions_, vanished_, candidates_, recorder_.disk(),
                     std::bind_front(&Capture::Skips, this),
                     std::bind_front(&Capture::NoteLink, this),
                     std::bind_front(&Capture::NoteHeld, this), source_->on_note}};

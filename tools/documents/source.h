@@ -23,6 +23,7 @@
 
 #include "replicator/schema/incident_rules.h"
 #include "replicator/schema/items.h"
+#include "tools/documents/disk_sync.h"
 #include "tools/documents/plan.h"
 #include "tools/documents/upload.h"
 #include "tools/documents/watcher.h"
@@ -73,6 +74,7 @@ struct SourceStatus {
   // The first paths of these two, and all damaged files. They are percent-encoded.
   // Behind one that is recorded stand a blank, and the options that restore its trusted version.
   std::vector<std::string> unrecorded = {}, damaged = {};
+  SyncFailures unsynced = {};
   uint64_t unreadable_records = 0;  // records of any source that cannot be decoded
   uint64_t watches = 0;
   uint64_t unwatched = 0;  // directories without inotify events

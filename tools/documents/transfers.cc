@@ -53,6 +53,7 @@ class Transfers::Filler {
       }
       RETURN_IF_ERROR(Take(file.path));
     }
+    if (!read_.empty()) slice_.syncing = owner_.disk_.Begin(tree_, std::exchange(read_, {}));
     RETURN_IF_ERROR(owner_.uploader_.Flush());
     slice_.sent = Sent();
     digests_.merge(owner_.uploader_.TakeDigests());
@@ -114,6 +115,7 @@ class Transfers::Filler {
     // All chunks are asked for, because a site may have changed since the earlier slices.
     for (const Digest& digest : file.document.chunks) digests_.emplace(AsBytes(digest));
     payload_ += 3 * path.size() + file.document.chunks.size() * sizeof(Digest);
+    read_.push_back({path, reading->reader.TakeFile(), file.facts});
     slice_.finished.push_back(std::move(file));
     slice_.unfinished.clear();
     owner_.begun_.erase(path);
@@ -139,13 +141,21 @@ class Transfers::Filler {
   uint64_t counted_ = 0;  // bytes that were sent, or may have to be
   size_t payload_ = 0;
   std::set<std::string> digests_;
+  std::vector<DiskSync::Entry> read_;  // the finished files stay open, because they may be moved
 };
 
+bool Transfers::Slice::Wait(client::Millis longest) const {
+  const auto until = std::chrono::steady_clock::now() + longest;
+  return ensuring->Wait(longest) &&
+         (!syncing.valid() || syncing.wait_until(until) == std::future_status::ready);
+}
+
 Transfers::Transfers(client::PrimaryFollower* follower, UploadOptions options,
-                     const capture::AttachmentRules* rules, std::stop_token stop)
+                     const capture::AttachmentRules* rules, DiskSync* disk, std::stop_token stop)
     : follower_(follower),
       options_(options),
       rules_(*rules),
+      disk_(*disk),
       stop_(std::move(stop)),
       uploader_(follower, options, stop_) {}
 
@@ -282,7 +292,8 @@ Result<client::Millis> Transfers::SendSlice(const Tree& tree, Candidates* candid
       options_.claims == nullptr ? v1::UploadClaim() : options_.claims->current());
   for (const ReadFileVersion& file : slice.finished)
     finished_[file.document.path] = file.facts.inode;
-  const bool has_files = !slice.finished.empty();
+  // After a full slice, more files wait. They are read while this one travels and is synced.
+  const bool is_awaited = !slice.finished.empty() && slice.finished.size() < kSliceFilesMax;
   slices_.push_back(std::move(slice));
   if (begun_.size() > kBegunFilesMax) {
     // The primary keeps what it has got of this file, so it is only read again.
@@ -291,7 +302,7 @@ Result<client::Millis> Transfers::SendSlice(const Tree& tree, Candidates* candid
     NoteLeftover(least->second->reader.document());
     begun_.erase(least);
   }
-  return has_files ? kNewSliceWait : client::Millis(0);
+  return is_awaited ? kNewSliceWait : client::Millis(0);
 }
 
 Result<std::vector<ReadFileVersion>> Transfers::Await(client::Millis wait) {
@@ -300,10 +311,10 @@ Result<std::vector<ReadFileVersion>> Transfers::Await(client::Millis wait) {
     client::WaitUnlessStopped(stop_, std::chrono::steady_clock::now() + wait);
     return std::vector<ReadFileVersion>();
   }
-  const auto has_ended = [](const Slice& one) { return one.ensuring->Wait(client::Millis(0)); };
+  const auto has_ended = [](const Slice& one) { return one.Wait(client::Millis(0)); };
   auto slice = std::ranges::max_element(slices_, {}, &Slice::urgency);
   const bool other_has_ended = std::ranges::any_of(slices_, has_ended);
-  if (!slice->ensuring->Wait(other_has_ended ? client::Millis(0) : wait)) {
+  if (!slice->Wait(other_has_ended ? client::Millis(0) : wait)) {
     slice = std::ranges::find_if(slices_, has_ended);
   }
   if (slice == slices_.end()) {

@@ -5,12 +5,13 @@
 // A slice has whole files, or a part of one file. It is as large as the line carries in a few
 // seconds. The primary gets it at once, and the wait for the mirrors goes on in the background.
 // Only two slices are under way, and those of urgent files that pass them. So little is sent in
-// vain if a file is deleted or changed.
+// vain if a file is deleted or changed. While a slice travels, its files are synced.
 //
 // Thread-safety: none; used by one thread. The stop token ends long calls.
 #pragma once
 
 #include <functional>
+#include <future>
 #include <list>
 #include <map>
 #include <memory>
@@ -23,6 +24,7 @@
 #include <vector>
 
 #include "tools/documents/candidates.h"
+#include "tools/documents/disk_sync.h"
 #include "tools/documents/upload.h"
 #include "tools/documents/weak_hashes.h"
 #include "tools/mapping/attachment_rules.h"
@@ -40,9 +42,9 @@ struct ReadFileVersion {
 
 class Transfers {
  public:
-  // `follower` and `rules` outlive this. `rules` say which weak hashes a document needs.
+  // `follower`, `rules` and `disk` outlive this. `rules` say which weak hashes a document needs.
   Transfers(client::PrimaryFollower* follower, UploadOptions options,
-            const capture::AttachmentRules* rules, std::stop_token stop);
+            const capture::AttachmentRules* rules, DiskSync* disk, std::stop_token stop);
 
   struct Questions {
     // Is asked before a file is read. It sets `refusal` if the file must not be recorded.
@@ -89,6 +91,10 @@ class Transfers {
     uint64_t sent = 0;       // bytes that the primary lacked
     int64_t began_ns = 0;
     std::unique_ptr<Ensuring> ensuring;
+    std::future<void> syncing = {};  // of the finished files, if it has any
+
+    // Waits at most this long for the mirrors and the disk. True: there is a result.
+    bool Wait(client::Millis longest) const;
   };
   class Filler;
 
@@ -104,6 +110,7 @@ class Transfers {
   client::PrimaryFollower* const follower_;
   const UploadOptions options_;
   const capture::AttachmentRules& rules_;
+  DiskSync& disk_;
   const std::stop_token stop_;
   Uploader uploader_;
   std::map<std::string, std::unique_ptr<Reading>> begun_;  // the files that are read in part

@@ -130,6 +130,12 @@ bool HasTime(const FileFacts& facts, int64_t mtime_ns) {
   });
 }
 
+Result<FileFacts> FactsOfOpen(int fd, const std::string& path) {
+  struct stat facts;
+  if (fstat(fd, &facts) != 0) return Failed(Msg::Plain(Shown(path)));
+  return FactsOf(facts);
+}
+
 bool IsOwnFile(const std::string& path) { return FileName(path).starts_with(".kembar-"); }
 
 std::string ShortPath(const std::string& path) {
@@ -164,6 +170,13 @@ Result<Tree> Tree::Open(const std::string& root, bool create) {
 Result<Tree> Tree::Subtree(const std::string& path) const {
   ASSIGN_OR_RETURN(Fd directory, OpenDirectory(path));
   return Of(std::move(directory), (real_path_ == "/" ? "" : real_path_) + "/" + path);
+}
+
+void ForgetGonePaths(const Tree& tree, const std::string& directory, std::set<std::string>* paths) {
+  for (auto at = paths->lower_bound(directory); at != paths->end() && at->starts_with(directory);) {
+    const bool gone = IsPlainPath(*at) && tree.Stat(*at).status().code() == Code::kNotFound;
+    at = gone && IsBelow(*at, directory) ? paths->erase(at) : std::next(at);
+  }
 }
 
 Result<Tree> ConfiguredTree::Open() {
@@ -227,9 +240,7 @@ Result<FileFacts> Tree::Stat(const std::string& path) const {
 
 Result<FileFacts> Tree::StatDirectory(const std::string& path) const {
   ASSIGN_OR_RETURN(const Fd directory, OpenDirectory(path));
-  struct stat facts;
-  if (fstat(directory.get(), &facts) != 0) return Failed(Msg::Plain(Shown(path)));
-  return FactsOf(facts);
+  return FactsOfOpen(directory.get(), path);
 }
 
 std::string Tree::LinkOnTheWayTo(const std::string& path) const {

@@ -61,6 +61,8 @@ struct FileFacts {
 };
 // Whether the file has this mtime, as exactly as its disk can keep it. Its ctime shows how exactly.
 bool HasTime(const FileFacts& facts, int64_t mtime_ns);
+// The facts of an open file or directory. `path` names it in errors.
+Result<FileFacts> FactsOfOpen(int fd, const std::string& path);
 
 struct TreeScan {
   std::unordered_map<std::string, FileFacts> files;  // by path
@@ -127,6 +129,9 @@ class Tree {
   std::string real_path_;
 };
 
+// Removes those of `paths` that lie below `directory`, and do not exist any more.
+void ForgetGonePaths(const Tree& tree, const std::string& directory, std::set<std::string>* paths);
+
 // The directory of an agent's configuration, which is opened again and again. It is used by one
 // thread.
 class ConfiguredTree {
@@ -151,6 +156,8 @@ class ContentReader {
   // Returns the SHA-256 of all bytes. Call it after the last chunk.
   Digest Finish() { return whole_.Finish(); }
   const FileFacts& facts() const { return facts_; }
+  // Gives the open file away. Call it after the last chunk.
+  Fd TakeFile() { return std::move(*fd_); }
 
  private:
   FileFacts facts_;  // the facts of the file when it was opened
@@ -170,6 +177,7 @@ class DocumentReader {
   const Document& document() const { return document_; }
   const FileFacts& facts() const { return reader_.facts(); }
   uint64_t rest() const { return rest_; }  // the bytes that are not read yet
+  Fd TakeFile() { return reader_.TakeFile(); }
 
  private:
   ContentReader reader_;

@@ -81,7 +81,8 @@ class TransfersTest : public SourceCase {
   const capture::AttachmentRules rules_{};
   const Result<Tree> tree_ = Tree::Open(root_.string());
   Candidates candidates_{0};
-  Transfers transfers_{&follower_, {}, &rules_, {}};
+  DiskSync disk_;
+  Transfers transfers_{&follower_, {}, &rules_, &disk_, {}};
   Outcomes failed_;
   std::vector<Document> arrived_;
 };

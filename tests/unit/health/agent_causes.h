@@ -67,6 +67,9 @@ inline std::map<Condition, std::vector<Alarm>> AgentAlarms() {
        })},
       {Condition::kFilesNotRecorded, OfDocuments([](auto* s) { s->unreadable = 1; })},
       {Condition::kUploadDamaged, OfDocuments([](auto* s) { s->damaged = {"a/<1>.pdf"}; })},
+      {Condition::kUploadsNotSynced, OfDocuments([](auto* s) {
+         s->unsynced = {1, {"a/<1>.pdf"}, "sync: Input/output error"};
+       })},
       {Condition::kFilesKeepChanging, {agent::ChurnAlarm({{"a/<1>.log", 750'000'000}}, {})}},
       {Condition::kTablesNotCaptured,
        OfPostgres([](auto* s) { s->not_captured["public.a"] = {.why = "it has no key"}; })},
