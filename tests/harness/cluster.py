@@ -149,13 +149,14 @@ class Daemon:
         self.config_path = os.path.join(folder, f"{self.PROGRAM}.toml")
         self.log_path = os.path.join(folder, f"{self.PROGRAM}.log")
         self.process = None
+        self.launcher = []  # words before the program, which end by executing it
         os.makedirs(folder, exist_ok=True)
 
     def start(self, *options, wait=True, env=None):
         assert not self.running(), f"{self.name} runs already"
         with open(self.log_path, "ab") as log:
             self.process = subprocess.Popen(
-                [program(self.PROGRAM), "--config", self.config_path, *options],
+                [*self.launcher, program(self.PROGRAM), "--config", self.config_path, *options],
                 stdin=subprocess.DEVNULL, stdout=log, stderr=log, preexec_fn=die_with_parent,
                 env=dict(os.environ, **(env or {})))
         if wait:

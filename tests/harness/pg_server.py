@@ -73,12 +73,12 @@ class PgServer:
     """One server. `settings` are additional lines of postgresql.conf. `programs` is the directory of the
     server's programs, if it is not the installed server. `office` names a database that is set up as
     the guide says: it belongs to the plain role epns, which also runs all SQL there. `template` is a
-    stopped server, whose data this one begins with."""
+    stopped server, whose data this one begins with. `below` is the folder in which it makes its own."""
 
-    def __init__(self, name="postgres", settings=None, programs=None, office=None, template=None):
+    def __init__(self, name="postgres", settings=None, programs=None, office=None, template=None, below=None):
         self.office = office
         self.name, self.port, self.programs = name, free_port(), programs or bin_dir()
-        self.folder = tempfile.mkdtemp(prefix="kembar-pg-")
+        self.folder = tempfile.mkdtemp(prefix="kembar-pg-", dir=below)
         self.data = os.path.join(self.folder, "data")
         self.log_path = os.path.join(self.folder, "server.log")
         self.process = None

@@ -170,7 +170,7 @@ class Server:
         return self.pid.isdigit() and self.try_shell("systemctl is-system-running").out in ("running\n", "degraded\n")
 
     def power_off(self):
-        """A power cut: each process is killed. What it has written stays, also without fsync."""
+        """Each process is killed. Unlike in tests/harness/power.py, what it has written stays without fsync."""
         if self.machine is not None:
             self.machine.kill()
             self.machine.wait()
