@@ -34,7 +34,7 @@ set(busy_tests bench_test chaos_test documents_test documents_sink_test kill_pri
   pg_sync_test rot_random_test)
 
 # These set up many offices, or play a long day. They get more time than the others of the second tier.
-set(longest_tests planted_long_test silence_long_test slips_long_test upgrade_long_test)
+set(longest_tests planted_long_test power_cuts_long_test silence_long_test slips_long_test upgrade_long_test)
 
 # Further arguments are more environment, or the cases to run.
 function(kembar_e2e name script)

@@ -37,7 +37,7 @@ class SteadyUploads(PowerCase):
 
 class FirstCopy(PowerCase):
     def cut_in_first_copy(self, kind, *names):
-        """The uploads were just copied to this server, so some are lost. Those in the log are not."""
+        """The uploads were just copied to this server, so some may be lost. Those in the log are not."""
         self.install(root=kind, home=kind)
         trap, agent = Trap(self), self.tebo.agent
         trap.set(400, "*.pdf")
