@@ -36,6 +36,7 @@ constexpr std::pair<size_t, std::string_view> kRunbookNumbers[] = {
     {12, "Stop and start"},
     {13, "Certificates"},
     {14, "Much was lost at once"},
+    {18, "SPSE's server has lost its data"},
     {15, "Both sites are lost"},
     {15, "The archive raises an alarm"},
     {16, "A table is damaged"},

@@ -54,6 +54,12 @@ bool IsSamePlace(const Seat& a, const Seat& b) {
   return (a.machine == b.machine && a.place == b.place) || ReadSameObject(a, b);
 }
 
+// Another server may have the host name of the new one. Then only the mark tells them apart.
+bool IsMeant(const WriterOrder& move, const Applicant& applicant) {
+  if (!move.host.empty() && move.host != applicant.seat.host) return false;
+  return move.mark.empty() || move.mark == applicant.mark;
+}
+
 }  // namespace
 
 std::string WriterItemPrefix(std::string_view source) {
@@ -88,6 +94,7 @@ Claim DecodeWriterClaim(std::string_view payload) {
 std::string EncodeWriterOrder(const WriterOrder& order) {
   WriterJson json = {{"of", order.of}, {"host", order.host}};
   if (order.first_copy_lost) json["first_copy_lost"] = true;
+  if (!order.mark.empty()) json["mark"] = order.mark;
   return DumpWriterJson(json);
 }
 
@@ -121,8 +128,9 @@ void WriterItems::Add(std::string_view item, std::string_view payload, uint64_t 
     return word == kWriterItemWords[static_cast<size_t>(what)];
   };
   const WriterJson json = ParseJson<WriterJson>(payload);
-  const WriterOrder order{WriterText(json, "of"), WriterText(json, "host"), time_us,
-                          json.contains("first_copy_lost"), json.contains("plain")};
+  const WriterOrder order{
+      WriterText(json, "of"),           WriterText(json, "host"), time_us,
+      json.contains("first_copy_lost"), json.contains("plain"),   WriterText(json, "mark")};
   if (is(WriterItem::kClaim)) {
     claim = DecodeWriterClaim(payload);
   } else if (is(WriterItem::kReply)) {
@@ -154,10 +162,9 @@ Ruling JudgeApplicant(const WriterItems& items, const Applicant& applicant, int6
   // A process that has given way never comes back. Otherwise an old agent that nobody has stopped
   // would take the source at the next move, before the new one can.
   if (items.claim && applicant.held && *applicant.held != items.id()) return Ruling::kReplaced;
-  const bool allowed =
-      applicant.confirmed ||
-      (items.IsMoving(now_us) && (items.move->host.empty() || items.move->host == seat.host));
   const bool same_place = !items.claim || IsSamePlace(items.claim->seat, seat);
+  const bool allowed =
+      applicant.confirmed || (items.IsMoving(now_us) && IsMeant(*items.move, applicant));
   if (items.IsStopped()) {
     if (applicant.held) return Ruling::kStopped;
     if (allowed) return Ruling::kTake;

@@ -67,6 +67,8 @@ struct WriterOrder {
   bool first_copy_lost = false;
   // Its TakeoverNote says that it is no takeover. An order of an older release may be one.
   bool plain = false;
+  // Only for the move of a takeover: the text with which it has marked its result.
+  std::string mark = {};
 };
 
 // Each number is the index of the order or question that is answered.
@@ -118,6 +120,7 @@ struct Applicant {
   // The id of the claim under which this process has recorded, or was told to stop.
   std::optional<std::string> held = {};
   Liveness claimant = Liveness::kUnknown;
+  std::string mark = {};  // that a takeover has left in its place
 };
 
 enum class Ruling : uint8_t {

@@ -25,6 +25,7 @@ class WriterGate {
     std::string object;
     Trace trace = Trace::kNone;
     bool confirmed = false;
+    std::string mark = {};
   };
   struct Admission {
     bool taken = false;  // a person has accepted this source, although the log may differ from it

@@ -5,6 +5,7 @@
 #include <cstdlib>
 #include <vector>
 
+#include "node/service/files.h"
 #include "tools/documents/canary.h"
 
 namespace kembar::documents {
@@ -75,6 +76,14 @@ Trace TraceOfDirectory(const Tree& tree, const KnownFiles& known,
   return 2 * same > newest.size() ? Trace::kContinues : Trace::kNone;
 }
 
+std::string ReadTakeoverMark(const Tree& tree) {
+  constexpr size_t kMarkBytesMax = 512;
+  const Result<Fd> file = tree.OpenFile(kTakeoverMark);
+  const Result<std::string> text =
+      file.ok() ? ReadToEnd(file->get(), kTakeoverMark, kMarkBytesMax) : file.status();
+  return text.ok() ? text->substr(0, text->find('\n')) : "";
+}
+
 Status DirectoryWriter::Check(const Tree& tree, bool confirmed) {
   if (gate_ != nullptr && !gate_->holds()) in_doubt_ = true;
   if (!in_doubt_) return {};
@@ -85,7 +94,8 @@ Status DirectoryWriter::Check(const Tree& tree, bool confirmed) {
         .place = dir_,
         .object = std::to_string(tree.id().first) + ":" + std::to_string(tree.id().second),
         .trace = TraceOfDirectory(tree, known, recorder_->mounts()),
-        .confirmed = confirmed};
+        .confirmed = confirmed,
+        .mark = ReadTakeoverMark(tree)};
     ASSIGN_OR_RETURN(admission, gate_->Admit(reading, stop_));
   }
   if (!confirmed && !admission.taken) RETURN_IF_ERROR(RefuseOldCopy(tree));

@@ -21,6 +21,10 @@ namespace kembar::documents {
 Trace TraceOfDirectory(const Tree& tree, const KnownFiles& known,
                        const std::set<std::string>& mounts);
 
+// A takeover leaves this file in its result. See WriterOrder::mark.
+inline constexpr char kTakeoverMark[] = ".kembar-takeover";
+std::string ReadTakeoverMark(const Tree& tree);  // empty: none can be read
+
 class DirectoryWriter {
  public:
   // Without a `gate`, every agent is the writer. The gate and the recorder must outlive this.

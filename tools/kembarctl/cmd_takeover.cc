@@ -11,13 +11,13 @@
 namespace kembar::admin {
 namespace {
 
-Result<Answer> RunTakeover(Context* context, const TakeoverOptions& given, bool rehearse) {
+Result<Answer> RunTakeover(Context* context, const TakeoverOptions& given) {
   TakeoverOptions options = given;
   options.as_of = context->selected.as_of;
   options.reason = context->selected.reason;
   options.here = context->globals.here;
   options.tls = context->globals.tls;
-  if (rehearse) {
+  if (options.rehearse) {
     CatchRehearsalSignals();
     ASSIGN_OR_RETURN(Rehearsed done, Rehearse(context->handle, options, AskWhetherSpseWorked));
     return Answer{std::move(done.json), Fixed(done.text), done.passed ? kExitOk : kExitFailed,
@@ -40,41 +40,20 @@ Result<Answer> RunTakeover(Context* context, const TakeoverOptions& given, bool 
 void AddTakeoverCommand(CommandLine* line) {
   const auto o = std::make_shared<TakeoverOptions>();
   o->config_dir = kConfigDir;
-  const auto rehearse = std::make_shared<bool>();
   line->Add("takeover", Msg("Run the office at this site: after a disaster, or on the way home"),
-            [o, rehearse](Context* context) { return RunTakeover(context, *o, *rehearse); })
+            RunTakeover, o)
       .Is({.group = Group::kBadDay,
            .brief = Words("Run the office at this site"),
            .past_damage = true,
-           .restores = true})
-      .Option("--to", &o->to, Msg("This site"))
-      .Option("--without", &o->without, Msg("A site that is lost; may be repeated"),
-              {.one_value = true})
-      .Option("--dry-run", &o->dry_run, Msg("Only say whether it would work here"))
-      .Option("--rehearse", rehearse.get(),
-              Msg("Try SPSE here on restored data, while the office works on"),
-              {.excludes = "--dry-run"})
-      .Option("--due", &o->due, Msg("For the timer: only if this site was set up to take over"))
-      .Option("--remember", &o->remember,
-              Msg("Write the options into takeover.toml, for the real takeover"))
-      .Option("--dsn", &o->dsn, Msg("Any database of the server to use, as its superuser"))
-      .Option("--database", &o->database,
-              Msg("The name of the new database (default: as at the office)"))
-      .Option("--set-aside", &o->set_aside,
-              Msg("A database of this server that nobody needs; it is renamed"))
-      .Option("--extension", &o->extensions,
-              Msg("An extension that a superuser may create; may be repeated"), {.one_value = true})
-      .Option("--dir", &o->dir,
-              Msg("Where the files go (default: the empty directory at the office's path)"))
-      .Option("--owner", &o->owner,
-              Msg("USER[:GROUP] who gets all files (default: as at the office)"))
-      .Option("--config-dir", &o->config_dir, Msg("Where agent.toml and the mapping go"))
-      .Option("--no-start", &o->no_start, Msg("Start and stop no service"))
-      .Option("--trust-schema", &o->trust_schema, Msg("Run the SQL of the log as a superuser"))
-      .Option("--accept-loss", &o->accept_loss, Msg("Continue although data may be missing"))
-      .Option("--emergency", &o->emergency,
-              Msg("Accept a loss without approval, if no colleague can be reached"))
-      .Shared({"--as-of", "--reason"})
+           .restores = true});
+  for (const TakeoverOption& option : TakeoverOptionTable()) {
+    const auto add = [&](auto member) {
+      line->Option(std::string(option.name), &(o.get()->*member), Msg(option.about),
+                   {.one_value = option.IsList(), .excludes = option.excludes});
+    };
+    if (!option.about.english.empty()) std::visit(add, option.value);
+  }
+  line->Shared({"--as-of", "--reason"})
       .Footer(
           Msg("Shows its plan and what can be lost, and asks once. If it is interrupted, type it "
               "again.\nWithout --without, it first waits for the last row and file of the other "

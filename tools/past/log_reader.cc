@@ -128,6 +128,22 @@ Result<std::vector<v1::Package>> LogReader::Packages(const v1::AsOf& as_of,
   return std::vector(std::move_iterator(packages.begin()), std::move_iterator(packages.end()));
 }
 
+Status LogReader::ReadRange(uint64_t from, uint64_t to,
+                            const std::function<Status(const Version&)>& each) {
+  constexpr client::Millis kWithoutRecord{15'000};
+  const auto take = [&](const Version& version) -> Result<bool> {
+    RETURN_IF_ERROR(each(version));
+    from = version.index + 1;
+    return from <= to;
+  };
+  while (from <= to) {
+    const uint64_t before = from;
+    RETURN_IF_ERROR(Watch(from, client::Deadline::After(kWithoutRecord), take));
+    if (from == before) return {Code::kUnavailable, Msg("the node has ended the watch")};
+  }
+  return {};
+}
+
 Status LogReader::Watch(uint64_t from, const client::Deadline& deadline,
                         const std::function<Result<bool>(const Version&)>& each) {
   auto request = client::RequestFor<v1::ReadRequest>(log_);

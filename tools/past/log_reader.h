@@ -88,6 +88,8 @@ class LogReader {
   // data (replicator/schema/other_data.h) are passed without an item.
   Status Watch(uint64_t from, const client::Deadline& deadline,
                const std::function<Result<bool>(const Version&)>& each);
+  // The same for the committed records `from` to `to`.
+  Status ReadRange(uint64_t from, uint64_t to, const std::function<Status(const Version&)>& each);
 
  private:
   // If the payload is a reference to parts, replaces it by the complete payload.

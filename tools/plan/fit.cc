@@ -6,6 +6,7 @@
 #include "replicator/base/escape.h"
 #include "replicator/base/join.h"
 #include "tools/plan/log_losses.h"
+#include "tools/write_rows/objects.h"
 
 namespace kembar::admin {
 namespace {
@@ -140,12 +141,37 @@ void FitFolder(const TargetFacts& target, Losses* losses) {
   }
 }
 
+void FitRights(const restore::Captured& captured, const TargetFacts& target, Losses* losses) {
+  if (target.to_trust_schema.empty()) return;
+  std::set<std::string> names;
+  for (const std::string* const dump : {&captured.pre_data, &captured.post_data}) {
+    for (const restore::SchemaObject& object : restore::SplitSchema(*dump).objects) {
+      if (restore::NeedsSuperuser(object)) names.insert(object.What());
+    }
+  }
+  if (names.empty()) return;
+  losses->push_back(
+      {LossKind::kNeedsSuperuser,
+       Msg("only a superuser may create these parts of the database: {}", {FirstNames(names)}),
+       names,
+       {},
+       TrustHint(target.to_trust_schema)});
+}
+
 }  // namespace
+
+Msg TrustHint(const std::string& command) {
+  return Msg(
+      "a superuser can create them, but then the SQL of the log could take over this server. "
+      "Only if nobody has broken into SPSE: {}",
+      {command});
+}
 
 Losses FitPlan(const RestorePlan& plan, const TargetFacts& target) {
   Losses losses = plan.losses;
   if (plan.database) {
     FitServer(*plan.database, target, &losses);
+    FitRights(plan.database->captured, target, &losses);
     FitValues(target.values, &losses);
     FitLocale(*plan.database, target, &losses);
   }

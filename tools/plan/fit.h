@@ -34,6 +34,8 @@ struct BaseFacts {
 struct TargetFacts {
   int version = 0;  // of PostgreSQL
   ExtensionFacts extensions = {};
+  // A plain role will run the SQL of the log. This is the command that lets a superuser do it.
+  std::string to_trust_schema = {};
   std::optional<postgres::Locale> locale = {};  // of a database that exists
   std::string missing_locale = {};              // for one that is created
   // Settings that roles have here, and not at the office: each role with a setting's name.
@@ -47,6 +49,9 @@ struct TargetFacts {
 
 // Returns the losses of the plan, and then those of the target.
 Losses FitPlan(const RestorePlan& plan, const TargetFacts& target);
+
+// The hint that names this command, and its risk.
+Msg TrustHint(const std::string& command);
 
 // The command that makes a database like that of the office.
 std::string CreatedbCommand(const capture::DatabaseOffice& office);

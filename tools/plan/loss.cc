@@ -17,45 +17,54 @@ namespace {
 struct PolicyRow {
   LossKind kind;
   std::string_view id;
+  LossOrigin origin;
   std::array<Policy, 5> of;  // by Restoring
+  bool mended_later = false;
 };
 
 constexpr auto PolicyTable() {
   using enum LossKind;
+  using enum LossOrigin;
   using enum Policy;
   // clang-format off
   return std::to_array<PolicyRow>({
-      //                                  takeover  dry run  rehearsal  drill  restore
-      {kFirstCopy,      "first-copy",      {kAsk,  kRefuse, kAsk,    kWait,   kNote}},
-      {kGap,            "gap",             {kNote, kNote,   kNote,   kRefuse, kNote}},
-      {kAcceptedGap,    "accepted-gap",    {kNote, kNote,   kNote,   kNote,   kNote}},
-      {kExcluded,       "excluded",        {kNote, kNote,   kNote,   kNote,   kNote}},
-      {kAwaitsCopy,     "awaits-copy",     {kNote, kNote,   kNote,   kRefuse, kNote}},
-      {kUnknownValues,  "unknown-values",  {kAsk,  kAsk,    kAsk,    kRefuse, kNote}},
-      {kLaterWork,      "later-work",      {kNote, kNote,   kNote,   kNote,   kNote}},
-      {kReleased,       "released",        {kNote, kNote,   kNote,   kNote,   kRefuse}},
-      {kMissingFiles,   "missing-files",   {kNote, kNote,   kNote,   kNote,   kNote}},
-      {kMismatch,       "mismatch",        {kNote, kNote,   kNote,   kNote,   kNote}},
-      {kPassedOver,     "passed-over",     {kNote, kNote,   kNote,   kNote,   kNote}},
-      {kSpoiled,        "spoiled",         {kNote, kNote,   kNote,   kNote,   kNote}},
-      {kNotKnown,       "not-known",       {kNote, kNote,   kNote,   kNote,   kNote}},
-      {kOlderServer,    "older-server",    {kAsk,  kRefuse, kAsk,    kNote,   kNote}},
-      {kFormerServer,   "former-server",   {kNote, kNote,   kNote,   kNote,   kNote}},
-      {kExtension,      "extension",       {kAsk,  kRefuse, kAsk,    kNote,   kNote}},
-      {kEmptiedValues,  "emptied-values",  {kAsk,  kAsk,    kAsk,    kRefuse, kRefuse}},
-      {kRefusedRows,    "refused-rows",    {kAsk,  kAsk,    kAsk,    kRefuse, kRefuse}},
-      {kLocale,         "locale",          {kNote, kNote,   kNote,   kNote,   kNote}},
-      {kRoleSettings,   "role-settings",   {kNote, kNote,   kNote,   kNote,   kNote}},
-      {kFileAccess,     "file-access",     {kNote, kNote,   kNote,   kNote,   kNote}},
-      {kStoredPaths,    "stored-paths",    {kNote, kRefuse, kNote,   kNote,   kNote}},
-      {kUnprovenSwitch, "unproven-switch", {kAsk,  kAsk,    kNote,   kNote,   kNote}},
-      {kDamagedRecords, "damaged-records", {kAsk,  kAsk,    kNote,   kNote,   kNote}},
-      {kAbsentContents, "absent-contents", {kAsk,  kAsk,    kNote,   kNote,   kNote}},
-      {kSilentAgent,    "silent-agent",    {kAsk,  kAsk,    kNote,   kNote,   kNote}},
-      {kStillWorks,     "still-works",     {kAsk,  kAsk,    kNote,   kNote,   kNote}},
-      {kChangedTarget,  "changed-target",  {kAsk,  kAsk,    kNote,   kNote,   kNote}},
-      {kRowsDiffer,     "rows-differ",     {kAsk,  kAsk,    kRefuse, kRefuse, kRefuse}},
-      {kFilesDiffer,    "files-differ",    {kAsk,  kAsk,    kRefuse, kRefuse, kRefuse}}});
+    //                                              takeover dry run rehearsal drill  restore
+    {kFirstCopy,      "first-copy",      kLog,     {kAsk,  kRefuse, kAsk,    kWait,   kNote}},
+    {kGap,            "gap",             kLog,     {kNote, kNote,   kNote,   kRefuse, kNote}},
+    {kAcceptedGap,    "accepted-gap",    kLog,     {kNote, kNote,   kNote,   kNote,   kNote}},
+    {kExcluded,       "excluded",        kLog,     {kNote, kNote,   kNote,   kNote,   kNote}},
+    {kAwaitsCopy,     "awaits-copy",     kLog,     {kNote, kNote,   kNote,   kRefuse, kNote}},
+    {kUnknownValues,  "unknown-values",  kLog,     {kAsk,  kAsk,    kAsk,    kRefuse, kNote}},
+    {kLaterWork,      "later-work",      kLog,     {kNote, kNote,   kNote,   kNote,   kNote}},
+    {kReleased,       "released",        kLog,     {kNote, kNote,   kNote,   kNote,   kRefuse}},
+    {kMissingFiles,   "missing-files",   kLog,     {kNote, kNote,   kNote,   kNote,   kNote}},
+    {kMismatch,       "mismatch",        kLog,     {kNote, kNote,   kNote,   kNote,   kNote}},
+    {kPassedOver,     "passed-over",     kLog,     {kNote, kNote,   kNote,   kNote,   kNote}},
+    {kSpoiled,        "spoiled",         kLog,     {kNote, kNote,   kNote,   kNote,   kNote}},
+    {kNotKnown,       "not-known",       kLog,     {kNote, kNote,   kNote,   kNote,   kNote}},
+    {kOlderServer,    "older-server",    kTarget,  {kAsk,  kRefuse, kAsk,    kNote,   kNote}},
+    {kFormerServer,   "former-server",   kTarget,  {kNote, kNote,   kNote,   kNote,   kNote}},
+    {kExtension,      "extension",       kTarget,  {kAsk,  kRefuse, kAsk,    kNote,   kNote}},
+    {kNeedsSuperuser, "needs-superuser", kBuilt,   {kNote, kNote,   kNote,   kNote,   kNote}},
+    {kEmptiedValues,  "emptied-values",  kBuilt,   {kAsk,  kAsk,    kAsk,    kRefuse, kRefuse}},
+    {kRefusedRows,    "refused-rows",    kBuilt,   {kAsk,  kAsk,    kAsk,    kRefuse, kRefuse}},
+    {kLocale,         "locale",          kBuilt,   {kNote, kNote,   kNote,   kNote,   kNote}},
+    {kRoleSettings,   "role-settings",   kTarget,  {kNote, kNote,   kNote,   kNote,   kNote}, true},
+    {kFileAccess,     "file-access",     kTarget,  {kNote, kNote,   kNote,   kNote,   kNote}, true},
+    {kStoredPaths,    "stored-paths",    kTarget,  {kNote, kRefuse, kNote,   kNote,   kNote}, true},
+    {kUnprovenSwitch, "unproven-switch", kSwitch,  {kAsk,  kAsk,    kNote,   kNote,   kNote}},
+    {kDamagedRecords, "damaged-records", kSwitch,  {kAsk,  kAsk,    kNote,   kNote,   kNote}},
+    {kAbsentContents, "absent-contents", kSwitch,  {kAsk,  kAsk,    kNote,   kNote,   kNote}},
+    {kSilentAgent,    "silent-agent",    kSources, {kAsk,  kAsk,    kNote,   kNote,   kNote}},
+    {kBlockedSource,  "blocked-source",  kSources, {kNote, kNote,   kNote,   kNote,   kNote}},
+    {kStillWorks,     "still-works",     kSources, {kAsk,  kAsk,    kNote,   kNote,   kNote}},
+    {kChangedTarget,  "changed-target",  kSources, {kAsk,  kAsk,    kNote,   kNote,   kNote}},
+    {kRefusedParts,   "refused-parts",   kResult,  {kFail, kRefuse, kRefuse, kRefuse, kRefuse}},
+    {kNotValid,       "not-valid",       kResult,  {kNote, kNote,   kRefuse, kRefuse, kNote}},
+    {kLowSequence,    "low-sequence",    kResult,  {kNote, kNote,   kNote,   kRefuse, kNote}},
+    {kUnusable,       "unusable",        kResult,  {kNote, kNote,   kNote,   kRefuse, kNote}},
+    {kRowsDiffer,     "rows-differ",     kResult,  {kAsk,  kAsk,    kRefuse, kRefuse, kRefuse}},
+    {kFilesDiffer,    "files-differ",    kResult,  {kAsk,  kAsk,    kRefuse, kRefuse, kRefuse}}});
   // clang-format on
 }
 constexpr auto kPolicies = PolicyTable();
@@ -74,7 +83,8 @@ bool EndsByItself(const Loss& loss) {
 
 bool StopsCommand(const Loss& loss, Restoring command, bool accept_loss) {
   const Policy policy = PolicyOf(loss.kind, command);
-  return policy != Policy::kNote && (policy != Policy::kAsk || !accept_loss);
+  return policy != Policy::kNote && policy != Policy::kFail &&
+         (policy != Policy::kAsk || !accept_loss);
 }
 
 Json CostJson(const Cost& cost) {
@@ -111,6 +121,10 @@ bool IsCovered(const Loss& loss, const Losses& shown) {
            one.cost.files.value_or(UINT64_MAX) >= loss.cost.files.value_or(UINT64_MAX);
   });
 }
+
+LossOrigin OriginOf(LossKind kind) { return PolicyRowOf(kind).origin; }
+
+bool CanBeMendedLater(LossKind kind) { return PolicyRowOf(kind).mended_later; }
 
 Policy PolicyOf(LossKind kind, Restoring command) {
   return PolicyRowOf(kind).of.at(static_cast<size_t>(command));

@@ -36,6 +36,7 @@ enum class LossKind : uint8_t {
   kOlderServer,
   kFormerServer,
   kExtension,
+  kNeedsSuperuser,
   kEmptiedValues,
   kRefusedRows,
   kLocale,
@@ -47,16 +48,34 @@ enum class LossKind : uint8_t {
   kDamagedRecords,
   kAbsentContents,
   kSilentAgent,
+  kBlockedSource,
   // The gate of a takeover shows these.
   kStillWorks,
   kChangedTarget,
   // Only the result shows these (outcome.h).
+  kRefusedParts,
+  kNotValid,
+  kLowSequence,
+  kUnusable,
   kRowsDiffer,
   kFilesDiffer,
 };
+
+// What shows a loss.
+enum class LossOrigin : uint8_t {
+  kLog,
+  kTarget,
+  kBuilt,  // a probe of the target foresees it, and the built database tells for certain
+  kSwitch,
+  kSources,
+  kResult,
+};
+LossOrigin OriginOf(LossKind kind);
 inline bool IsOfTarget(LossKind kind) {
-  return kind >= LossKind::kOlderServer && kind <= LossKind::kStoredPaths;
+  return OriginOf(kind) == LossOrigin::kTarget || OriginOf(kind) == LossOrigin::kBuilt;
 }
+// Whether its hint still helps when a takeover has ended.
+bool CanBeMendedLater(LossKind kind);
 
 inline constexpr std::nullopt_t kUncounted = std::nullopt;
 struct Cost {
@@ -92,6 +111,7 @@ enum class Restoring : uint8_t { kTakeover, kDryRun, kRehearsal, kDrill, kRestor
 enum class Policy : uint8_t {
   kNote,    // it names the loss, and goes on
   kAsk,     // it needs --accept-loss
+  kFail,    // it does all its work, and then ends with this error
   kRefuse,  // it does not end well, whatever is accepted
   kWait,    // it says that it could not run
 };

@@ -54,6 +54,28 @@ Losses UnplannedFiles(const std::vector<documents::Trouble>& troubles, const Fil
            files.paths, files.cost, Msg("remove the cause, and type the command again")}};
 }
 
+Losses LossesOfRefused(const std::vector<restore::RefusedPart>& refused) {
+  Losses losses;
+  std::set<std::string> names;
+  std::vector<std::string> reasons;
+  for (const restore::RefusedPart& part : refused) {
+    if (part.not_valid) {
+      losses.push_back(
+          {LossKind::kNotValid,
+           Msg("rows violate {}, so it is NOT VALID: {}", {part.object.name, part.reason}),
+           {part.object.name}});
+    } else if (names.insert(part.What()).second) {
+      reasons.push_back(part.What() + ": " + part.reason);
+    }
+  }
+  if (!names.empty()) {
+    losses.push_back({LossKind::kRefusedParts,
+                      Msg("parts of the database were refused, such as {}", {FirstNames(reasons)}),
+                      names});
+  }
+  return losses;
+}
+
 void ForgetStayingFiles(const FilesCopy& copy, Losses* losses) {
   const auto loss = std::ranges::find(*losses, LossKind::kMissingFiles, &Loss::kind);
   if (loss == losses->end() || copy.staying.empty()) return;

@@ -8,6 +8,7 @@
 
 #include "tools/plan/restore_plan.h"
 #include "tools/write_rows/compare.h"
+#include "tools/write_rows/objects.h"
 
 namespace kembar::admin {
 
@@ -16,6 +17,9 @@ Losses UnplannedRows(const restore::CompareReport& report, const DatabaseCopy& c
                      const Losses& shown);
 // One kFilesDiffer for these files; nothing if there are none.
 Losses UnplannedFiles(const std::vector<documents::Trouble>& troubles, const FilesCopy& copy);
+
+// One kNotValid for each such constraint, and one kRefusedParts for all the others.
+Losses LossesOfRefused(const std::vector<restore::RefusedPart>& refused);
 
 // Whether a person who has accepted `shown` has accepted this loss of the result. A loss that could
 // not be counted explains what follows from it. `refused`: the server has refused parts.

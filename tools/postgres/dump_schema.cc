@@ -61,6 +61,9 @@ std::string Tidy(std::string dump) {
   for (const Statement& statement : SplitStatements(dump)) {
     const auto& words = statement.words;
     const bool has_password = words.size() > 2 && words[1] == "USER" && words[2] == "MAPPING";
+    // Only the pg_dump of version 10 writes it. It names the database, and may be a takeover's
+    // mark.
+    if (statement.sql.starts_with("COMMENT ON DATABASE ")) continue;
     // Newer versions write another command for psql after the last statement.
     if (has_password || IsRepackTrigger(statement) || !statement.sql.ends_with(';')) continue;
     if (!schema.empty()) schema.append(statement.comments);

@@ -13,6 +13,17 @@
 #include "replicator/base/digest.h"
 
 namespace kembar {
+namespace {
+
+// Containers share the boot of their host, but not its numbers of processes.
+std::string SystemOfProcess(const std::string& process) {
+  const std::string boot = FirstLineOf("/proc/sys/kernel/random/boot_id");
+  struct stat processes {};
+  if (boot.empty() || ::stat(("/proc/" + process + "/ns/pid").c_str(), &processes) != 0) return {};
+  return SeatFingerprint(boot, std::to_string(processes.st_ino));
+}
+
+}  // namespace
 
 std::string SeatFingerprint(const std::string& a, const std::string& b) {
   return ToHex(Sha256({"kembar writer\n", a, "\n", b})).substr(0, 24);
@@ -27,15 +38,16 @@ Seat SeatOfThisProcess() {
   char host[256] = "";
   if (::gethostname(host, sizeof host - 1) == 0) seat.host = host;
   seat.machine = SeatFingerprint(FirstLineOf("/etc/machine-id"), seat.host);
-  // Containers share the boot of their host, but not its numbers of processes.
-  const std::string boot = FirstLineOf("/proc/sys/kernel/random/boot_id");
-  struct stat processes {};
-  if (!boot.empty() && ::stat("/proc/self/ns/pid", &processes) == 0) {
-    seat.system = SeatFingerprint(boot, std::to_string(processes.st_ino));
-  }
+  seat.system = SystemOfProcess("self");
   seat.run = RandomUuid();
   seat.pid = ::getpid();
   return seat;
+}
+
+bool IsSeatOfProcess(const Seat& seat, int process) {
+  if (process == 0 || seat.system.empty()) return false;
+  if (seat.system == SystemOfProcess("self")) return seat.pid == process;
+  return seat.system == SystemOfProcess(std::to_string(process));
 }
 
 bool HasEnded(const Seat& other, const Seat& self) {

@@ -16,6 +16,8 @@ std::string SeatFingerprint(const std::string& a, const std::string& b);
 std::string RefusedItem(const std::string& source, const Seat& seat);
 // Without a place and an object.
 Seat SeatOfThisProcess();
+// Whether this process of this machine has that seat. It may run in a container.
+bool IsSeatOfProcess(const Seat& seat, int process);
 // True only if that is certain. A reload ends a capture before it starts the next one.
 bool HasEnded(const Seat& other, const Seat& self);
 

@@ -34,14 +34,17 @@ Result<TakeoverConfig> ParseTakeoverConfig(const std::string& text, const std::s
   config.exists = true;
   ASSIGN_OR_RETURN(const ConfigFile file, ConfigFile::Parse(text, path, {"[takeover]"}));
   const ConfigRange absolute{.text = "an absolute path", .check = CheckAbsolute};
-  RETURN_IF_ERROR(file.One("takeover")
-                      .Read({{"log", &config.log, kAnyText, "as --log"},
-                             {"database", &config.database, kAnyText, "as --database"},
-                             {"port", &config.port, kAnyText, "of the PostgreSQL of this server"},
-                             {"dir", &config.dir, absolute, "as --dir"},
-                             {"owner", &config.owner, kAnyText, "as --owner"},
-                             {"set_aside", &config.set_aside, kAnyText, "as --set-aside"},
-                             {"extensions", &config.extensions, kAnyText, "as --extension"}}));
+  std::vector<ConfigKey> keys = {
+      {"log", &config.options.log, kAnyText, "--log"},
+      {"port", &config.port, kAnyText, "of the PostgreSQL of this server"}};
+  for (const TakeoverOption& option : TakeoverOptionTable()) {
+    const auto add = [&](auto member) {
+      keys.push_back({option.key, &(config.options.*member),
+                      option.key == "dir" ? absolute : kAnyText, option.name});
+    };
+    if (!option.key.empty()) std::visit(add, option.value);
+  }
+  RETURN_IF_ERROR(file.One("takeover").Read(keys));
   return config;
 }
 
@@ -66,7 +69,7 @@ Result<TakeoverConfig> ReadTakeoverConfig(const std::string& config_dir) {
   return ParseTakeoverConfig(text, path);
 }
 
-Status RememberInTakeoverConfig(const std::string& config_dir, const TakeoverConfig& given) {
+Status RememberInTakeoverConfig(const std::string& config_dir, const TakeoverOptions& given) {
   const std::string path = config_dir + "/" + kTakeoverFile;
   std::error_code error;
   std::filesystem::create_directories(config_dir, error);
@@ -74,16 +77,15 @@ Status RememberInTakeoverConfig(const std::string& config_dir, const TakeoverCon
   if (std::filesystem::exists(path, error)) {
     ASSIGN_OR_RETURN(text, ReadConfigFile(path));
   }
-  for (const auto& [key, value] : {std::pair("database", given.database),
-                                   {"dir", given.dir},
-                                   {"owner", given.owner},
-                                   {"set_aside", given.set_aside}}) {
-    if (!value.empty()) text = WithTakeoverKey(text, key, Quoted(value));
-  }
-  if (!given.extensions.empty()) {
-    const auto quote = [](std::string* list, const std::string& name) { *list += Quoted(name); };
-    text = WithTakeoverKey(text, "extensions",
-                           "[" + absl::StrJoin(given.extensions, ", ", quote) + "]");
+  ASSIGN_OR_RETURN(const TakeoverConfig before, ParseTakeoverConfig(text, path));
+  const auto quote = [](std::string* list, const std::string& one) { *list += Quoted(one); };
+  for (const TakeoverOption& option : TakeoverOptionTable()) {
+    const std::string values = absl::StrJoin(ValuesOf(given, option), ", ", quote);
+    if (option.key.empty() || values.empty() ||
+        ValuesOf(before.options, option) == ValuesOf(given, option))
+      continue;
+    text = WithTakeoverKey(text, std::string(option.key),
+                           option.IsList() ? "[" + values + "]" : values);
   }
   RETURN_IF_ERROR(ParseTakeoverConfig(text, path)
                       .status()

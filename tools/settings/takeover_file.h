@@ -5,9 +5,9 @@
 #pragma once
 
 #include <string>
-#include <vector>
 
 #include "replicator/base/status.h"
+#include "tools/settings/takeover_options.h"
 
 namespace kembar::admin {
 
@@ -15,15 +15,14 @@ inline constexpr char kTakeoverFile[] = "takeover.toml";
 
 struct TakeoverConfig {
   bool exists = false;
-  std::string log, database, port, dir, owner;
-  std::string set_aside;                // a database of this server that may be renamed
-  std::vector<std::string> extensions;  // a superuser may create these
+  std::string port;
+  TakeoverOptions options;  // the log, and those that have a key
 };
 
 Result<TakeoverConfig> ReadTakeoverConfig(const std::string& config_dir);
 Status WriteTakeoverConfig(const std::string& config_dir, const std::string& log);
 // Writes the values of `given` that are not empty into the file, and makes the file if there is
 // none. All other lines stay.
-Status RememberInTakeoverConfig(const std::string& config_dir, const TakeoverConfig& given);
+Status RememberInTakeoverConfig(const std::string& config_dir, const TakeoverOptions& given);
 
 }  // namespace kembar::admin

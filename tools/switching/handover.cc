@@ -198,15 +198,39 @@ Result<std::vector<AwaitedSource>> StopSourcesAgain(const client::LogHandle& han
 
 Status MoveSource(const client::LogHandle& handle, const std::string& source,
                   const std::string& host, bool first_copy_lost) {
-  return MoveSource(handle, source, host, first_copy_lost, {});
+  return MoveSource(handle, source, WriterOrder{.host = host, .first_copy_lost = first_copy_lost},
+                    TakeoverNote());
 }
 
-Status MoveSource(const client::LogHandle& handle, const std::string& source,
-                  const std::string& host, bool first_copy_lost, const TakeoverNote& note) {
+Status MoveSource(const client::LogHandle& handle, const std::string& source, WriterOrder move,
+                  const TakeoverNote& note) {
   ASSIGN_OR_RETURN(const WriterItems items, WriterItemsOf(handle, source));
-  const WriterOrder move{.of = items.id(), .host = host, .first_copy_lost = first_copy_lost};
+  move.of = items.id();
   const std::string payload = WithTakeoverNote(EncodeWriterOrder(move), note);
   return handle.Put(kNoPackage, WriterItemName(source, WriterItem::kMove), payload).status();
+}
+
+Result<bool> WriterAnswers(const client::LogHandle& handle, const std::string& source) {
+  const client::NodeView* const primary = handle.cluster()->Primary(handle.log());
+  // No agent records into a log that takes nothing.
+  if (primary == nullptr || primary->Log(handle.log())->state() == v1::LOG_STATE_STALLED)
+    return false;
+  const bool has_reported =
+      std::ranges::any_of(primary->Log(handle.log())->sources(), [&source](const auto& one) {
+        return one.source() == source && one.silent_ms() < kWriterLivesMs;
+      });
+  const Result<v1::AppendResponse> asked =
+      handle.Put(kNoPackage, WriterItemName(source, WriterItem::kQuestion), client::HostName());
+  if (asked.status().code() == Code::kDenied) return has_reported;  // this person may only read
+  RETURN_IF_ERROR(asked.status());
+  ASSIGN_OR_RETURN(client::PrimaryFollower* const follower, handle.Follower());
+  client::WriterItemsReader reader(follower, source);
+  const client::Deadline give_up = client::Deadline::After(kAgentAnswerWait);
+  while (client::Backoff(kAgentLookEvery, kAgentLookEvery).Wait(give_up)) {
+    ASSIGN_OR_RETURN(const WriterItems items, reader.Read(handle.deadline()));
+    if (items.reply.question >= asked->index()) return true;
+  }
+  return false;
 }
 
 Status ResumeSource(const client::LogHandle& handle, const std::string& source) {

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "replicator/schema/takeover_note.h"
+#include "replicator/schema/writer.h"
 #include "tools/client/log_handle.h"
 
 namespace kembar::admin {
@@ -42,9 +43,13 @@ Result<std::vector<AwaitedSource>> StopSourcesAgain(const client::LogHandle& han
 // only machine whose agent may do that (HostName); empty: any.
 Status MoveSource(const client::LogHandle& handle, const std::string& source,
                   const std::string& host = "", bool first_copy_lost = false);
-// The same for a takeover.
-Status MoveSource(const client::LogHandle& handle, const std::string& source,
-                  const std::string& host, bool first_copy_lost, const TakeoverNote& note);
+// The same for a takeover. It sets `move.of`.
+Status MoveSource(const client::LogHandle& handle, const std::string& source, WriterOrder move,
+                  const TakeoverNote& note);
+
+inline constexpr int64_t kWriterLivesMs = 90'000;  // a capture reports every 30 s
+// Asks the agent that has claimed the source whether it lives, as another agent would.
+Result<bool> WriterAnswers(const client::LogHandle& handle, const std::string& source);
 
 // Takes back StopSources and MoveSource, unless another agent has taken the source.
 Status ResumeSource(const client::LogHandle& handle, const std::string& source);

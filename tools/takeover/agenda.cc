@@ -34,26 +34,18 @@ void JudgeVersion(const TakeoverFacts& facts, Agenda* agenda) {
   }
 }
 
-std::string AgainWithout(const TakeoverFacts& facts, const std::string& option) {
-  std::string command = facts.remember;
-  for (const auto& [name, value] : facts.typed) {
-    if (name != option && !value.empty()) command += " " + name + " " + ShellWord(value);
-  }
-  return command;
-}
-
 // The hint that chooses a value for an option, now and for the day of the disaster.
 Msg Choosing(const TakeoverFacts& facts, const std::string& option, const std::string& value) {
-  return Msg::Plain(AgainWithout(facts, option) + " " + option + " " + ShellWord(value));
+  return Msg::Plain(TakeoverCommand(facts.again, option) + " " + option + " " + ShellWord(value));
 }
 
 Msg AnotherDirectory(const TakeoverFacts& facts) {
-  return Msg("choose another directory: {} --dir DIR", {AgainWithout(facts, "--dir")});
+  return Msg("choose another directory: {} --dir DIR", {TakeoverCommand(facts.again, "--dir")});
 }
 
 void JudgeExtensions(const TakeoverFacts& facts, Agenda* agenda) {
   if (facts.database->not_agreed.empty()) return;
-  std::string command = AgainWithout(facts, "");
+  std::string command = TakeoverCommand(facts.again);
   for (const std::string& name : facts.database->not_agreed)
     command += " --extension " + ShellWord(name);
   // This loss is never needed, so --accept-loss does not accept it. A warm standby has them all.
@@ -177,7 +169,7 @@ void JudgeDirectory(const TakeoverFacts& facts, Agenda* agenda) {
   } else if (!user.empty()) {
     AddLack(agenda, true, Msg("this server has no user {}, who owns the files", {user}),
             Msg("useradd -- {}; or name SPSE's user: {} --owner USER",
-                {ShellWord(user), AgainWithout(facts, "--owner")}));
+                {ShellWord(user), TakeoverCommand(facts.again, "--owner")}));
   } else if (directory.owner.empty()) {
     agenda->warnings.push_back(
         Msg("The files will belong to you. Root can give them to SPSE's user with --owner."));
@@ -195,6 +187,33 @@ void JudgeDirectory(const TakeoverFacts& facts, Agenda* agenda) {
     agenda->warnings.push_back(
         Msg("The files of {} go into the same directory.", {FirstNames(directory.other_sources)}));
   }
+}
+
+// SPSE may have work there that the log lacks, and that nobody has given up.
+void JudgeReplacing(const TakeoverFacts& facts, Agenda* agenda) {
+  const auto judge = [&](const std::string& place, PlaceStanding standing) {
+    const std::string command =
+        TakeoverCommand(facts.real, "--set-aside") + " --set-aside " + ShellWord(place);
+    if (standing == PlaceStanding::kOwnResult) {
+      AddLack(agenda, true,
+              Msg("{} is the result of the last takeover, and SPSE may have worked on it", {place}),
+              Msg("to set it aside and restore again: {}", {command}));
+    } else if (standing == PlaceStanding::kUntold) {
+      AddLack(agenda, true, Msg("it cannot be told whether {} has all that the log has", {place}),
+              Msg("if SPSE runs here, start the agent, and see kembarctl status. To set it aside "
+                  "and restore: {}",
+                  {command}));
+    }
+  };
+  if (facts.may_replace) return;
+  if (facts.database) judge(facts.database->name, facts.database->look.standing);
+  if (!facts.directory) return;
+  const DirectoryFacts& directory = *facts.directory;
+  // A doubt about the folder changes nothing if the database must be restored in any case.
+  const bool matters = directory.look.standing == PlaceStanding::kOwnResult
+                           ? directory.other_files > 0
+                           : !facts.database || IsLive(facts.database->look.standing);
+  if (matters && directory.trouble.ok()) judge(directory.dir, directory.look.standing);
 }
 
 Msg FailoverStepText(const TakeoverFacts& facts) {
@@ -244,6 +263,7 @@ Msg FilesStepText(const DirectoryFacts& directory) {
 Agenda MakeAgenda(const TakeoverFacts& facts, const Losses& losses, Restoring command) {
   Agenda agenda;
   agenda.lacks = Obstacles(losses, command, facts.accept_loss);
+  JudgeReplacing(facts, &agenda);
   if (facts.database) JudgeDatabase(facts, &agenda);
   if (facts.directory) JudgeDirectory(facts, &agenda);
   const bool any = facts.database || facts.directory;

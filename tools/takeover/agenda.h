@@ -15,7 +15,9 @@
 #include "node/service/finding.h"
 #include "replicator/base/status.h"
 #include "tools/plan/fit.h"
+#include "tools/settings/takeover_options.h"
 #include "tools/target/occupant.h"
+#include "tools/target/standing_look.h"
 
 namespace kembar::admin {
 
@@ -48,6 +50,8 @@ struct DatabaseFacts {
   uint64_t sessions = 0;      // of other programs in the occupant
   uint64_t prepared = 0;      // its prepared transactions, which prevent a new name
   std::string standby = {};   // the warm standby; empty: there is none
+  std::optional<Whose> whose = {};
+  StandingLook look = {};
 };
 
 struct DirectoryFacts {
@@ -67,6 +71,8 @@ struct DirectoryFacts {
   bool can_add_user = false;
   std::vector<std::string> other_missing_users = {};
   std::vector<std::string> other_sources = {};  // further captured directories
+  std::optional<Whose> whose = {};
+  StandingLook look = {};
 };
 
 struct TakeoverFacts {
@@ -79,9 +85,11 @@ struct TakeoverFacts {
   bool no_start = false;  // the operator has said that no service is to be started
   bool accept_loss = false;
   bool lacks_notifier = false;
+  // A person has asked to replace what SPSE may work on: by --set-aside, or by an earlier moment.
+  bool may_replace = false;
   // The command to which a hint adds an option. In a dry run it writes that into takeover.toml.
-  std::string remember = "kembarctl takeover --dry-run --remember";
-  std::map<std::string, std::string> typed = {};  // the options that a real run must repeat
+  TakeoverOptions again = {.dry_run = true, .remember = true};
+  TakeoverOptions real = {};  // the takeover itself, for a choice that is never remembered
   std::optional<DatabaseFacts> database = {};
   std::optional<DirectoryFacts> directory = {};
   std::vector<Status> agent_lacks = {};  // why no agent could record here

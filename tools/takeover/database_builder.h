@@ -13,6 +13,7 @@
 #include <functional>
 #include <map>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "tools/takeover/server.h"
@@ -28,13 +29,13 @@ class DatabaseBuilder {
  public:
   // With `trust_schema`, the worker is a superuser. All pointers must outlive the builder.
   DatabaseBuilder(const TargetServer* server, restore::LogReader* log, const DatabaseCopy* copy,
-                  std::string work_name, bool trust_schema, restore::OnRefused on_refused)
+                  std::string work_name, bool trust_schema)
       : server_(server),
         log_(log),
         copy_(copy),
         work_(std::move(work_name)),
-        trust_(trust_schema),
-        on_refused_(std::move(on_refused)) {}
+        trust_(trust_schema) {}
+  DatabaseBuilder(const DatabaseBuilder&) = delete;
 
   // Makes the roles and the worker. Call it first. `before_commit` runs when only the server's
   // admin connection sees them.
@@ -59,6 +60,9 @@ class DatabaseBuilder {
   // Gives the worker's objects to the office's roles, and removes the worker.
   Status Finish(const std::string& database);
 
+  // What the server has refused since the last call.
+  std::vector<restore::RefusedPart> TakeRefused() { return std::exchange(refused_, {}); }
+
  private:
   Status MakeWorker();
   Status ApplySettings(const std::string& database);
@@ -71,7 +75,11 @@ class DatabaseBuilder {
   const DatabaseCopy* const copy_;
   const std::string work_;
   bool trust_;
-  const restore::OnRefused on_refused_;
+  std::vector<restore::RefusedPart> refused_;
+  const restore::OnRefused on_refused_ = [this](const restore::RefusedPart& part) {
+    refused_.push_back(part);
+    return Status();
+  };
   RolePlan roles_;
   LocalRoles local_;
   std::string password_;

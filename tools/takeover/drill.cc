@@ -10,7 +10,6 @@
 #include <filesystem>
 #include <optional>
 #include <random>
-#include <set>
 
 #include "node/service/clock.h"
 #include "node/service/config_file.h"
@@ -18,7 +17,6 @@
 #include "replicator/base/utf8.h"
 #include "replicator/log/record.h"
 #include "tools/plan/ask.h"
-#include "tools/plan/outcome.h"
 #include "tools/plan/whole_moment.h"
 #include "tools/postgres/scratch.h"
 #include "tools/settings/drill_file.h"
@@ -29,6 +27,7 @@
 #include "tools/takeover/directory_builder.h"
 #include "tools/takeover/drill_limits.h"
 #include "tools/takeover/past_drills.h"
+#include "tools/takeover/restored_office.h"
 #include "tools/target/folder.h"
 
 namespace kembar::admin {
@@ -98,7 +97,7 @@ class Driller {
     const std::string config_dir =
         options_.config.empty() ? kConfigDir : fs::absolute(options_.config).parent_path();
     ASSIGN_OR_RETURN(const TakeoverConfig takeover, ReadTakeoverConfig(config_dir));
-    extensions_ = takeover.extensions;
+    extensions_ = takeover.options.extensions;
     RETURN_IF_ERROR(handle_.Open());
     const std::string& name = handle_.log();
     const client::NodeView* const node = handle_.cluster()->Find(drill_.site);
@@ -204,6 +203,15 @@ class Driller {
       AddTrouble(stop.result.what());
   }
 
+  Status Examine(const RestoredOffice& office) {
+    ASSIGN_OR_RETURN(const Examined found,
+                     ExamineRestored(plan_, plan_.losses, office, handle_.audience()));
+    drill_.rows += found.rows;
+    drill_.files += found.files;
+    AddLosses(found.losses);
+    return {};
+  }
+
   // The log keeps it in English. What fails after the drill was stopped says nothing about the log.
   void AddTrouble(const Msg& text) {
     if (watch_ && !watch_->reason().ok()) return;
@@ -220,35 +228,17 @@ class Driller {
         TargetServer::Open(scratch_->Dsn(postgres::Scratch::kSuperuser, "postgres"), ""));
     // Privileges may name this role, which every installed server has.
     RETURN_IF_ERROR(server.admin()->Execute("CREATE ROLE postgres SUPERUSER"));
-    const auto on_refused = [this](const restore::RefusedPart& refused) {
-      AddTrouble(refused.not_valid
-                     ? Msg("rows violate {}: {}", {refused.object.name, refused.reason})
-                     : Msg::Plain(refused.What() + ": " + refused.reason));
-      return Status();
-    };
     const std::string name = WorkName(handle_.log());
-    DatabaseBuilder builder(&server, log_.get(), &copy, name, /*trust_schema=*/false, on_refused);
+    DatabaseBuilder builder(&server, log_.get(), &copy, name, /*trust_schema=*/false);
     RETURN_IF_ERROR(builder.Begin());
     RETURN_IF_ERROR(
         builder.Create(extensions_, handle_.audience()->Progress(Msg("Database, in records")))
             .status());
-    ASSIGN_OR_RETURN(
-        const auto report,
-        builder.Compare(name, handle_.audience()->Progress(Msg("Comparison, in rows"))));
-    CountRows(report);
-    RETURN_IF_ERROR(
-        builder.TryAsApplication(name).Prepend(Msg("as role {}", {builder.roles().application})));
+    RETURN_IF_ERROR(Examine({&builder, name, builder.TakeRefused()}));
     ASSIGN_OR_RETURN(const std::string dsn, builder.WorkerDsn(name));
     RETURN_IF_ERROR(RunChecks(dsn));
-    return builder.Finish(name);
-  }
-
-  void CountRows(const restore::CompareReport& report) {
-    for (const restore::TableFinding& table : report.tables) drill_.rows += table.rows;
-    AddLosses(UnplannedRows(report, *plan_.database, plan_.losses));
-    for (const restore::LowSequence& sequence : report.sequences_behind) {
-      AddTrouble(Msg("sequence {} would give out numbers again", {sequence.name.Display()}));
-    }
+    RETURN_IF_ERROR(builder.Finish(name));
+    return Examine({.refused = builder.TakeRefused()});
   }
 
   Status RunChecks(const std::string& dsn) {
@@ -279,27 +269,12 @@ class Driller {
     if (!keeps.ok()) return {Code::kIo, keeps.status().what()};
     ASSIGN_OR_RETURN(auto troubles, FillDirectory(&fetcher, plan_.files, arrangement, directory,
                                                   /*sync=*/false, handle_.audience()));
-    std::set<std::string> reported;
-    for (const documents::Trouble& trouble : troubles) reported.insert(trouble.path);
-    if (const Status tried = TryFilesAsApplication(plan_.files, arrangement, directory);
-        !tried.ok()) {
-      AddTrouble(Msg("the application's user cannot use the documents: {}", {tried.what()}));
-    }
-    ASSIGN_OR_RETURN(
-        const auto findings,
-        documents::CompareDocuments(found.documents, directory, true,
-                                    handle_.audience()->Progress(Msg("compare documents")),
-                                    watch_->token(), *keeps));
-    for (const documents::FileFinding& file : findings) {
-      if (file.state == documents::FileState::kIdentical) {
-        ++drill_.files;
-      } else if (!reported.contains(file.path)) {
-        troubles.push_back({file.package, file.path,
-                            Msg("it is not as in the log") + ": " + Msg::Plain(file.what)});
-      }
-    }
-    AddLosses(UnplannedFiles(troubles, plan_.files));
-    return {};
+    return Examine({.dir = directory,
+                    .arrangement = arrangement,
+                    .keeps = *keeps,
+                    .unwritten = std::move(troubles),
+                    .is_scratch = true,
+                    .stop = watch_->token()});
   }
 
   const client::LogHandle handle_;

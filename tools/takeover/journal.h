@@ -6,7 +6,7 @@
 // It is first written when the old agents are stopped and the moment is chosen. All steps before
 // that can simply be repeated.
 //
-// Thread-safety: none. The last two functions are pure.
+// Thread-safety: none. Only the first two functions are not pure.
 #pragma once
 
 #include <cstdint>
@@ -20,6 +20,8 @@
 #include "replicator/schema/writer.h"
 #include "tools/json/json.h"
 #include "tools/plan/loss.h"
+#include "tools/takeover/course.h"
+#include "tools/write_rows/objects.h"
 
 namespace kembar::admin {
 
@@ -33,46 +35,55 @@ struct Repairs {
 
 struct TakeoverJournal {
   std::string log, site;  // empty: there is no journal
-  std::string as_of;      // as it was typed
-  uint64_t index = 0;     // the moment that is restored
-  bool site_lost = false;
+  CourseProgress progress;
+
+  // ---- What was chosen when the old agents had stopped
+  std::string as_of;       // as it was typed
+  uint64_t index = 0;      // the moment that is restored
+  bool site_lost = false;  // a source is not waited for
   bool newest = false;
   bool later_is_suspect = true;  // as in PlanRequest
   int64_t safe_until_us = 0;
   std::string database, dir;
-  std::string built;  // the name of the database until it gets its own
-  bool warm_database = false, warm_dir = false;
-  // For each source, the id and the run of its writer when it was stopped.
+  bool warm_dir = false;
+  std::string from;            // the site that hands over, or that is lost
+  std::string former_host;     // where the old agent runs; empty: here, or not known
+  uint64_t stopped_index = 0;  // the last record at that time
+  // For each source, the id and the run of its writer.
   std::map<std::string, std::pair<std::string, std::string>> writers;
-  std::map<std::string, std::string> results;  // of the steps that have ended
+  std::set<std::string> awaited;      // the sources that the gate asks again
+  std::vector<std::string> standbys;  // the names of the warm copies in the log
+
+  // ---- Names that are chosen before they are used
+  std::string built;  // of the database until it gets its own
+  bool warm_database = false;
+  std::string aside;         // for the old database of this server
+  std::string aside_suffix;  // of the folder for the old files
+
+  // ---- For people
+  Losses losses;      // those that were shown and agreed to, and those of the result
+  Losses stopped_at;  // those of the result that have stopped a run. The next one may accept them
+  std::vector<restore::RefusedPart> refused;  // without the SQL of rows
   std::vector<Msg> remarks;
   std::vector<std::string> logins;
-  std::vector<std::string> standbys;  // the names of the warm copies in the log
-  std::string left_out;               // why the result is not complete; empty: it is
-  bool finished = false;
-  bool at_gate = false;  // the awaited agents may record again, and the gate is not passed
-  Losses losses;         // those that were shown and agreed to
-  Losses stopped_at;  // those of the result that have stopped a run. The next one may accept them
-  std::string former_host;  // where the old agent runs; empty: here, or not known
+  std::string owner_dsn;  // how the owner of the database enters it
   Repairs repairs;
-  std::string aside;              // the name that the old database of this server gets
-  std::string from;               // the site that hands over, or that is lost
-  uint64_t stopped_index = 0;     // the last record when the old agents had stopped
-  std::set<std::string> awaited;  // the sources that the gate asks again
-  std::string aside_suffix;       // of the folder for the old files
 };
 
 Result<TakeoverJournal> ReadJournal(const std::string& config_dir);
+// A file that was only deleted may return after a power cut. So an unbegun journal is written
+// empty.
 Status WriteJournal(const std::string& config_dir, const TakeoverJournal& journal);
-Status RemoveJournal(const std::string& config_dir);
 
-// Whether nothing has happened to the sources since the journal was written, except that the agent
-// of this machine has taken them. Otherwise the journal belongs to an earlier takeover.
-bool IsCurrent(const TakeoverJournal& journal, const std::map<std::string, WriterItems>& writers,
-               const std::string& host);
+// "done" or "skipped" for each step that has ended (agenda.h). The file has its progress in this
+// form.
+std::map<std::string, std::string> StepResults(const TakeoverJournal& journal);
 
-// False: a source has moved, so SPSE may run here, and nothing is looked at again.
-bool IsBeforeGate(const TakeoverJournal& journal,
-                  const std::map<std::string, WriterItems>& writers);
+// Whether nothing has happened to the sources since the journal was written, except that the next
+// agent has taken them. Otherwise the journal belongs to an earlier takeover.
+bool IsCurrent(const TakeoverJournal& journal, const std::map<std::string, WriterItems>& writers);
+// Whether this source, or any, has another writer than the one that the takeover has stopped.
+bool IsTaken(const TakeoverJournal& journal, const std::string& source, const WriterItems& items);
+bool IsTaken(const TakeoverJournal& journal, const std::map<std::string, WriterItems>& writers);
 
 }  // namespace kembar::admin

@@ -1,31 +1,58 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/takeover/last_lines.h"
 
+#include <algorithm>
 #include <filesystem>
 #include <utility>
 #include <vector>
 
 #include "node/service/clock.h"
+#include "node/service/host.h"
 #include "node/service/language.h"
 #include "replicator/base/escape.h"
 #include "tools/site/this_server.h"
 #include "tools/switching/late_list.h"
 #include "tools/takeover/login.h"
 #include "tools/takeover/repairs.h"
+#include "tools/write_rows/left_out.h"
 
 namespace kembar::admin {
 namespace {
 
+std::string ConfigDirOf(const TakeoverOptions& command) {
+  return command.config_dir.empty() ? kConfigDir : command.config_dir;
+}
+
+Msg PasswordTask(const TakeoverJournal& journal) {
+  Msg task = Msg("The log has no passwords. Give SPSE's roles theirs:") + "\n";
+  for (const std::string& role : journal.logins) task += PasswordCommand(role);
+  return task;
+}
+
+// What needs more rights, or is not allowed in a log, is only a comment in the file.
+Msg HintForRefused(const TakeoverJournal& journal, TakeoverOptions command) {
+  const std::string file = ConfigDirOf(command) + "/" + restore::kLeftOutFile;
+  if (std::ranges::any_of(journal.refused, &restore::RefusedPart::LacksRights)) {
+    command.trust_schema = true;
+    return TrustHint(TakeoverCommand(command));
+  }
+  const bool can_be_run = std::ranges::any_of(journal.refused, [](const restore::RefusedPart& one) {
+    return !one.not_valid && restore::CheckSchemaSql(one.object.sql).ok();
+  });
+  if (!can_be_run || journal.owner_dsn.empty())
+    return Msg("read their SQL in {}, and type what you know from your own SPSE into psql", {file});
+  return Msg("remove the causes that {} names, and then: {}",
+             {file, HostSystem().PostgresProgram("psql") + " " + DsnToType(journal.owner_dsn) +
+                        " -f " + ShellWord(file)});
+}
+
 Msg RestForPeople(const TakeoverJournal& journal, const std::string& config_dir) {
   std::vector<Msg> tasks;
-  if (!journal.results.contains(kAgentStep) || journal.results.at(kAgentStep) != kStepDone) {
+  if (!journal.progress.agent_started) {
     tasks.push_back(Msg("Start the agent:") + "\n  kembar-agent --config " +
                     ShellWord(config_dir + "/agent.toml") + "\n");
   }
-  if (!journal.logins.empty()) {
-    tasks.push_back(Msg("The log has no passwords. Give SPSE's roles theirs:") + "\n");
-    for (const std::string& role : journal.logins) tasks.back() += PasswordCommand(role);
-  }
+  if (!journal.logins.empty()) tasks.push_back(PasswordTask(journal));
   if (std::error_code error;
       config_dir == kConfigDir && !std::filesystem::exists(config_dir + "/notify.toml", error)) {
     tasks.push_back(
@@ -57,10 +84,12 @@ Msg RestForPeople(const TakeoverJournal& journal, const std::string& config_dir)
 
 // After the takeover, nobody can wait or choose again. Only some faults of this server can be
 // mended.
-Losses Settled(Losses losses) {
+Losses Settled(const TakeoverJournal& journal, const TakeoverOptions& command) {
+  Losses losses = journal.losses;
   for (Loss& loss : losses) {
     loss.instead.reset();
-    if (loss.kind < LossKind::kRoleSettings || loss.kind > LossKind::kStoredPaths) loss.hint = {};
+    if (!CanBeMendedLater(loss.kind)) loss.hint = {};
+    if (loss.kind == LossKind::kRefusedParts) loss.hint = HintForRefused(journal, command);
   }
   return losses;
 }
@@ -95,22 +124,36 @@ Json TakeoverJson(const TakeoverJournal& journal, const std::map<std::string, st
 }
 
 TakenOver LastLines(const TakeoverJournal& journal, const TakeoverBook& late,
-                    const std::string& config_dir, int64_t start_ns) {
+                    const TakeoverOptions& command, int64_t start_ns) {
+  const Losses losses = Settled(journal, command);
   Msg text = Msg("{} has taken over.", {SiteName(journal.site)}) + "\n";
   if (!journal.database.empty()) text += Msg("SPSE's database: {}", {journal.database}) + "\n";
   if (!journal.dir.empty()) text += Msg("SPSE's uploads: {}", {journal.dir}) + "\n";
-  text += PlanText(journal.remarks, Settled(journal.losses)) + LateText(late);
+  text += PlanText(journal.remarks, losses) + LateText(late);
   if (!journal.database.empty() || !journal.dir.empty()) {
-    text += RestForPeople(journal, config_dir);
+    text += RestForPeople(journal, ConfigDirOf(command));
   }
-  TakenOver answer{TakeoverJson(journal, journal.results, start_ns), text};
-  if (journal.left_out.empty()) return answer;
-  answer.trouble = {Code::kDiverged,
-                    Msg("all else is done, but parts of the database were refused, such as {}",
-                        {journal.left_out}),
-                    Msg("fix the causes, then run {} with psql, as the owner of the database",
-                        {Msg("{}/kembar-left-out.sql", {config_dir})})};
+  TakenOver answer{TakeoverJson(journal, StepResults(journal), start_ns), text};
+  for (const Loss& loss : losses) {
+    if (PolicyOf(loss.kind, Restoring::kTakeover) == Policy::kFail)
+      answer.trouble = {Code::kDiverged, Msg("all else is done, but {}", {loss.what}), loss.hint};
+  }
   return answer;
+}
+
+Msg WhileAgentCompares(const TakeoverJournal& journal, const TakeoverOptions& command) {
+  Losses of_server = Settled(journal, command);
+  std::erase_if(of_server, [](const Loss& one) {
+    return one.hint.empty() && OriginOf(one.kind) != LossOrigin::kResult;
+  });
+  Msg text = PlanText(journal.remarks, of_server);
+  if (!journal.logins.empty()) text += PasswordTask(journal);
+  text += RepairsText(journal.repairs);
+  if (text.empty())
+    return Msg("The agent compares the log with this server. SPSE may be started meanwhile.");
+  return Msg("The agent compares the log with this server. Meanwhile, go on in a second "
+             "terminal.") +
+         "\n" + text + Msg("After that, SPSE may be started.");
 }
 
 }  // namespace kembar::admin

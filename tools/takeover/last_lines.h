@@ -16,7 +16,10 @@ namespace kembar::admin {
 // `results` are those of the steps. `start_ns` is by the steady clock.
 Json TakeoverJson(const TakeoverJournal& journal, const std::map<std::string, std::string>& results,
                   int64_t start_ns);
+// `command` is the takeover as a hint prints it.
 TakenOver LastLines(const TakeoverJournal& journal, const TakeoverBook& late,
-                    const std::string& config_dir, int64_t start_ns);
+                    const TakeoverOptions& command, int64_t start_ns);
+// What people must do before SPSE starts, and then that it may.
+Msg WhileAgentCompares(const TakeoverJournal& journal, const TakeoverOptions& command);
 
 }  // namespace kembar::admin

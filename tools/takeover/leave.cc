@@ -29,26 +29,19 @@
 namespace kembar::admin {
 namespace {
 
-constexpr int64_t kWriterLivesMs = 90'000;  // a capture reports every 30 s
-
 // A DSN need not name all that the agent has found out.
 bool IsOwnSeat(const Seat& seat, const OwnSourceFacts& own) {
   const std::string server = own.is_database ? postgres::KeywordsOf(own.place)["host"] : "";
-  return IsSeatAt(seat, own.host, own.place, own.is_database) &&
+  return seat.machine == own.machine && NameOnePlace(seat.place, own.place, own.is_database) &&
          (server.empty() || server == postgres::KeywordsOf(seat.place)["host"]);
 }
 
 // Whether the other agent may read the very database that this DSN names.
 bool ReadsSameServer(const Seat& other, const Seat& self, const std::string& dsn) {
-  const auto is_local = [](const std::string& place) {
-    const std::string host = postgres::KeywordsOf(place)["host"];
-    return host.empty() || host.starts_with('/') || host.starts_with("127.") ||
-           host == "localhost" || host == "::1";
-  };
   if (other.system == self.system)
-    return IsOwnSeat(other, {.host = other.host, .place = dsn, .is_database = true});
+    return IsOwnSeat(other, {.machine = other.machine, .place = dsn, .is_database = true});
   // A server on the network has many names.
-  return !is_local(dsn) || !is_local(other.place);
+  return !IsLocalDsn(dsn) || !IsLocalDsn(other.place);
 }
 
 client::LogHandle HandleOfAgent(const client::LogHandle& handle, const AgentFile& file) {
@@ -58,11 +51,11 @@ client::LogHandle HandleOfAgent(const client::LogHandle& handle, const AgentFile
 }
 
 OldPlaces PlacesOfAgent(const AgentFile& file, const std::string& site) {
-  OldPlaces places{.site = site, .dsn = file.dsn, .dir = file.documents};
-  places.connect = [dsn = file.dsn] { return postgres::OpenForOperator(dsn); };
-  if (file.config.postgres) places.rows_source = file.config.postgres->Source();
+  OldPlaces places{.site = site,
+                   .connects = {[dsn = file.dsn] { return postgres::OpenForOperator(dsn); }}};
+  if (file.config.postgres) places.database = {file.config.postgres->Source(), file.dsn};
   if (file.config.documents)
-    places.files_source = std::string(kDocumentsSources) + file.config.documents->options.name;
+    places.folder = {file.config.documents->options.Source(), file.documents};
   return places;
 }
 
@@ -148,14 +141,22 @@ Result<Departure> FindDeparture(const client::LogHandle& given, const std::strin
     const Seat seat = items.claim.value_or(Claim()).seat;
     const bool gone = HasEnded(seat, self);
     const bool near = seat.system == self.system && seat.pid > 0;
-    const OwnSourceFacts own{
-        .host = self.host,
-        .place = place,
-        .is_database = source.starts_with(kDatabaseSources),
-        .writer_lives =
-            status != view.sources.end() && status->silent_ms() < kWriterLivesMs && !gone,
-        .writer_is_ours = near && seat.pid == DaemonProcess("kembar-agent", path),
-        .writer_is_hidden = !near && seat.machine == self.machine};
+    OwnSourceFacts own{.machine = self.machine,
+                       .place = place,
+                       .is_database = source.starts_with(kDatabaseSources),
+                       .writer_lives = status != view.sources.end() &&
+                                       status->silent_ms() < kWriterLivesMs && !gone,
+                       .writer_is_ours = IsSeatOfProcess(seat, DaemonProcess("kembar-agent", path)),
+                       .writer_is_hidden = !near && seat.machine == self.machine};
+    // The source may have moved to a copy of this machine. An agent of an earlier boot cannot
+    // answer.
+    if (own.writer_is_hidden && own.writer_lives && !own.writer_is_ours &&
+        IsOwnSeat(items.claim.value_or(Claim()).former, own)) {
+      ASSIGN_OR_RETURN(const bool answers, WriterAnswers(handle, source));
+      ASSIGN_OR_RETURN(const auto now, ReadWriters(handle));
+      own.writer_is_hidden = !answers || !now.contains(source) ||
+                             now.at(source).claim.value_or(Claim()).seat.run != seat.run;
+    }
     if (IsRecordedElsewhere(items, own, WallUs())) {
       departure.elsewhere.push_back({source, seat.host});
       if (own.is_database) departure.shares_slot = ReadsSameServer(seat, self, place);

@@ -20,8 +20,8 @@ namespace kembar::admin {
 
 // One source of this server's agent.toml, and what is known of its writer.
 struct OwnSourceFacts {
-  std::string host;   // of this server
-  std::string place;  // the directory, or the DSN
+  std::string machine;  // of this server, as in a Seat
+  std::string place;    // the directory, or the DSN
   bool is_database = false;
   bool writer_lives = false;    // it has reported lately, and its process is not known to be gone
   bool writer_is_ours = false;  // its process is the one that runs with this agent.toml

@@ -37,7 +37,10 @@ void TakeAgentFile(const std::filesystem::path& path, const std::string& log, Lo
     if (config.postgres) local->sources.push_back(config.postgres->Source());
     if (config.documents)
       local->sources.push_back(std::string(kDocumentsSources) + config.documents->options.name);
-    if (!other_log) local->dir = file->documents;
+    if (other_log) return;
+    local->dir = file->documents;
+    local->config = config;
+    local->process = DaemonProcess("kembar-agent", path);
   }
   if (other_log) return;
   const std::string institution = OwnIdentity() == nullptr ? "" : OwnIdentity()->institution + "/";

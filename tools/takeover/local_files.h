@@ -34,6 +34,8 @@ struct LocalAgent {
   bool other_log = false;             // it is about another log
   std::string warm_dir;               // of any file
   std::vector<std::string> standbys;  // their names in the log
+  agent::AgentConfig config = {};     // of agent.toml, if that is about this log
+  int process = 0;                    // that runs with it; 0: none
 
   bool KeepsWarmDatabase() const {
     return std::ranges::any_of(standbys, [](auto& one) { return one.ends_with("/database"); });

@@ -2,8 +2,6 @@
 #include "tools/takeover/old_places.h"
 
 #include <algorithm>
-#include <array>
-#include <filesystem>
 #include <map>
 #include <optional>
 #include <utility>
@@ -15,8 +13,11 @@
 #include "replicator/schema/writer.h"
 #include "tools/documents/tree.h"
 #include "tools/documents/weak_hashes.h"
+#include "tools/plan/ask.h"
 #include "tools/plan/asked_past.h"
+#include "tools/settings/seat.h"
 #include "tools/switching/late_list.h"
+#include "tools/takeover/parting.h"
 #include "tools/target/database.h"
 #include "tools/write_rows/compare.h"
 
@@ -31,13 +32,40 @@ class LateOwners {
   void Take(const capture::Mapping& mapping, const restore::OtherRow& one) {
     const TableName& root = mapping.RuleTable(*one.table);
     const capture::RowAttachments found = mapping.attachments().Of(root, *one.row);
-    LateRow row{one.item, one.package, found.holder, {}, mapping.DocumentsOf(root, *one.row)};
+    LateRow row{one.item,
+                one.package,
+                found.holder,
+                {},
+                mapping.DocumentsOf(root, *one.row),
+                Sha256({one.payload}),
+                one.logged_package};
     for (const AttachmentNumber& number : found.attachment.numbers)
       row.numbers.push_back(HolderOfNumber(number.table, number.number));
     row.files.push_back(found.attachment.document.value_or(found.attachment.folder));
     rows_.push_back(std::move(row));
   }
   bool IsFull() const { return rows_.size() >= kRowsMax; }
+
+  // A database that was set back has rows in old versions, which are not late.
+  Status ForgetLogged(restore::LogReader* log, const Parting& parting) {
+    if (rows_.empty() || parting.reached >= parting.last) return {};
+    std::map<std::string, Digest> unknown;
+    for (const LateRow& row : rows_) unknown[row.item] = row.sha256;
+    std::pair<std::string, std::string> passed;  // the item whose remaining versions are too old
+    const restore::ListQuery query{.item_prefix = kRowPrefix,
+                                   .as_of = restore::AtIndex(parting.last),
+                                   .versions_max = restore::kAllVersions,
+                                   .deleted = true};
+    RETURN_IF_ERROR(log->List(query, [&](const restore::Version& one) {
+      const auto row = unknown.find(one.item);
+      if (row == unknown.end() || passed == std::pair(one.package, one.item)) return Status();
+      if (one.index <= parting.reached) passed = {one.package, one.item};
+      if (!one.deleted && one.sha256 == row->second) unknown.erase(row);
+      return Status();
+    }));
+    std::erase_if(rows_, [&unknown](const LateRow& row) { return !unknown.contains(row.item); });
+    return {};
+  }
 
   // Adds the rows that were taken.
   void Settle(LateFind* find) {
@@ -51,8 +79,11 @@ class LateOwners {
         for (const std::string& file : row.files) files_.emplace(file, row.package);
       }
     }
-    for (const LateRow& row : std::exchange(rows_, {}))
-      find->Add(row.package, /*is_file=*/false, row.item.substr(sizeof kRowPrefix - 1));
+    for (const LateRow& row : std::exchange(rows_, {})) {
+      const bool is_placed = row.package != kNoPackage || row.logged_package.empty();
+      find->Add(is_placed ? row.package : row.logged_package, /*is_file=*/false,
+                row.item.substr(sizeof kRowPrefix - 1));
+    }
   }
 
   std::optional<std::string> OfFile(const std::string& item) const {
@@ -70,6 +101,8 @@ class LateOwners {
     std::optional<NameId> holder;
     std::vector<NameId> numbers;
     std::vector<std::string> files;
+    Digest sha256;
+    std::string logged_package;
   };
   std::vector<LateRow> rows_;
   std::map<NameId, std::string> holders_;
@@ -82,8 +115,8 @@ class Examination {
       : handle_(handle), past_(past), places_(places) {}
 
   Result<TakeoverBook> Run() {
-    RETURN_IF_ERROR(Examine(places_.rows_source, /*is_database=*/true));
-    RETURN_IF_ERROR(Examine(places_.files_source, /*is_database=*/false));
+    RETURN_IF_ERROR(Examine(places_.database));
+    RETURN_IF_ERROR(Examine(places_.folder));
     RecordQuarantines(handle_, places_.site);
     return std::move(found_);
   }
@@ -96,82 +129,86 @@ class Examination {
     return {};
   }
 
-  // The record before the claim that has followed the last claim of this place; 0: there is none.
-  Result<uint64_t> FindParting(const std::string& source, bool is_database) {
+  Status Examine(const OldPlace& place) {
+    if (place.source.empty()) return {};
+    const bool is_database = &place == &places_.database;
     ASSIGN_OR_RETURN(book_, ReadTakeoverBook(handle_));
-    uint64_t next = 1, parted = 0;
-    const PastQuery claims{.package = kNoPackage,
-                           .prefix = WriterItemName(source, WriterItem::kClaim),
-                           .as_of = kNewestRecord,
-                           .older = true,
-                           .with_payload = true,
-                           .strict = true};
-    const std::string& place = is_database ? places_.dsn : places_.dir;
-    RETURN_IF_ERROR(past_->Versions(claims, [&](const PastVersion& one) {
-      const bool is_ours =
-          IsSeatAt(DecodeWriterClaim(one.payload).seat, client::HostName(), place, is_database);
-      if (is_ours) parted = next - 1;
-      next = one.index;
-      return !is_ours;
-    }));
-    return parted;
-  }
-
-  // A database with the old name and a later state was restored since, and has nothing late.
-  Result<bool> IsRestoredAfter(uint64_t parted) const {
-    ASSIGN_OR_RETURN(const auto connection, places_.connect());
-    ASSIGN_OR_RETURN(const uint64_t reached, RecordOfCanary(past_->items(), connection.get()));
-    return reached > parted;
-  }
-
-  Status Examine(const std::string& source, bool is_database) {
-    if (source.empty()) return {};
-    const Result<uint64_t> parted = FindParting(source, is_database);
-    if (parted.status().code() != Code::kCorrupt) RETURN_IF_ERROR(parted.status());
-    if (parted.ok() && *parted == 0) return {};
-    LateFind find{
-        parted.ok() ? *parted : 0, source, places_.site,
-        OnThisHost(is_database ? postgres::KeywordsOf(places_.dsn)["dbname"] : places_.dir)};
+    ASSIGN_OR_RETURN(seats_, ReadSeats(past_->items(), place.source));
+    RETURN_IF_ERROR(handle_.cluster()->Refresh());
+    ASSIGN_OR_RETURN(const PlanRequest now, RequestAtSite(handle_, {}));
+    PartingSigns signs{SeatOfThisProcess().machine, place.name, is_database, place.is_seat,
+                       now.last};
+    const std::string name = is_database ? postgres::KeywordsOf(place.name)["dbname"] : place.name;
+    LateFind find{0, place.source, places_.site, OnThisHost(name)};
+    const Status compared =
+        is_database ? TryEachWayIn(&signs, &find) : CompareFiles(FindParting(seats_, signs), &find);
+    const Parting parting = FindParting(seats_, signs);
     for (const auto& [stopped_at, takeover] : book_.takeovers) {
-      if (places_.site.empty() && stopped_at <= find.parted_at) find.site = takeover.from;
+      if (places_.site.empty() && stopped_at <= parting.last) find.site = takeover.from;
     }
-    const auto earlier = book_.finds.find(find.Item());
-    const bool known = earlier != book_.finds.end();
-    if (known && earlier->second.given_up && parted.ok()) {
-      found_.finds.insert(*earlier);
-      return {};
-    }
-    Status compared = parted.status();
-    if (compared.ok() && is_database) {
-      const Result<bool> restored = IsRestoredAfter(find.parted_at);
-      if (restored.ok() && *restored) return {};
-      compared = restored.status();
-    }
-    if (compared.ok()) compared = is_database ? CompareRows(&find) : CompareFiles(&find);
+    // A database is renamed in one step, so one that still has its name was not set aside.
+    const LateFind* earlier = EarlierFind(find, parting, name, /*given_up=*/false);
+    if (earlier == nullptr && is_database)
+      earlier = EarlierFind(find, parting, place.aside, /*given_up=*/true);
     if (!compared.ok()) find.unexamined = compared.what().English();
-    if (!compared.ok() && known) find.packages = earlier->second.packages;
+    if (!compared.ok() && earlier != nullptr) find.packages = earlier->packages;
+    if (compared.ok() && find.packages.empty() && earlier == nullptr) return {};
+    find.parted_at = earlier != nullptr ? earlier->parted_at : parting.last;
+    if (earlier == nullptr && book_.finds.contains(find.Item())) find.parted_at = now.last;
     found_.finds[find.Item()] = find;
     return Tell(RecordLateFind(handle_, find, &book_));
   }
 
-  Status CompareRows(LateFind* find) {
-    restore::LogReader* const log = past_->items();
-    ASSIGN_OR_RETURN(const restore::Boundary boundary,
-                     restore::FindBoundary(log, restore::AtIndex(find->parted_at), find->source));
-    ASSIGN_OR_RETURN(const restore::Captured captured, restore::ReadCaptured(log, boundary));
+  // The result of an earlier look at the same place, which now lies at `where`.
+  const LateFind* EarlierFind(const LateFind& find, const Parting& parting,
+                              const std::string& where, bool given_up) const {
+    const LateFind* newest = nullptr;
+    for (const auto& [item, one] : book_.finds) {
+      if (one.source == find.source && (one.site == find.site || one.site.empty()) &&
+          one.given_up == given_up && one.parted_at >= parting.first &&
+          one.where.ends_with(":" + where) &&
+          (newest == nullptr || one.parted_at > newest->parted_at))
+        newest = &one;
+    }
+    return newest;
+  }
+
+  Status TryEachWayIn(PartingSigns* signs, LateFind* find) {
+    Status compared;
+    for (const ConnectInside& connect : places_.connects) {
+      find->packages.clear();
+      owners_ = {};
+      compared = CompareRows(connect, signs, find);
+      if (compared.ok()) break;
+    }
+    return compared;
+  }
+
+  Status CompareRows(const ConnectInside& connect, PartingSigns* signs, LateFind* find) {
+    const std::unique_ptr<restore::LogReader> reader = past_->items()->Strict();
+    restore::LogReader* const log = reader.get();
+    ASSIGN_OR_RETURN(const auto connection, connect());
+    ASSIGN_OR_RETURN(signs->canary, ReadDatabaseCanary(log, connection.get()));
+    const Parting parting = FindParting(seats_, *signs);
+    ASSIGN_OR_RETURN(const restore::Captured captured,
+                     restore::ReadCaptured(log, restore::AtIndex(parting.nearest), find->source));
     ASSIGN_OR_RETURN(const restore::Migration migration, restore::ReadMigration(log, captured));
     ASSIGN_OR_RETURN(const auto mapping, capture::Mapping::Parse(captured.mapping, find->source));
-    ASSIGN_OR_RETURN(const auto connection, places_.connect());
     RETURN_IF_ERROR(connection->BeginReading());
+    Status listed;
+    const auto settle = [&] {
+      if (listed.ok()) listed = owners_.ForgetLogged(log, parting);
+      owners_.Settle(find);
+    };
     const auto take = [&](const restore::OtherRow& one) {
       owners_.Take(mapping, one);
-      if (owners_.IsFull()) owners_.Settle(find);
+      if (owners_.IsFull()) settle();
     };
     const Result<restore::CompareReport> report = restore::CompareDatabase(
         connection.get(), log, captured, migration, {},
         handle_.audience()->Progress(Msg("The old database, in rows")), take);
-    owners_.Settle(find);
-    return report.status();
+    settle();
+    return report.ok() ? listed : report.status();
   }
 
   // The files whose content the log has never had under their path.
@@ -183,7 +220,7 @@ class Examination {
       }
     }
     ASSIGN_OR_RETURN(const auto excluded, capture::Exclusion::Parse(patterns));
-    ASSIGN_OR_RETURN(const documents::Tree tree, documents::Tree::Open(places_.dir));
+    ASSIGN_OR_RETURN(const documents::Tree tree, documents::Tree::Open(places_.folder.name));
     const auto skip = [&](const std::string& path) {
       return documents::IsOwnFile(path) || path == "lost+found" || excluded.Covers(path) ||
              places_.staying.contains(path);
@@ -214,16 +251,24 @@ class Examination {
     return unknown;
   }
 
-  Status CompareFiles(LateFind* find) {
+  Status CompareFiles(const Parting& parting, LateFind* find) {
     restore::LogReader* const log = past_->items();
-    const v1::AsOf then = restore::AtIndex(find->parted_at);
+    const v1::AsOf then = restore::AtIndex(parting.last);
     ASSIGN_OR_RETURN(const auto stored, log->Get(kNoPackage, kOfficePrefix + find->source, then));
     capture::DocumentsOffice office = capture::DecodeDocumentsOffice(stored ? stored->payload : "");
-    ASSIGN_OR_RETURN(const std::set<std::string> paths, UnknownFiles(office));
+    ASSIGN_OR_RETURN(std::set<std::string> paths, UnknownFiles(office));
+    // An interrupted run has named its files before it moved them.
+    if (const LateFind* const begun =
+            EarlierFind(*find, parting, places_.folder.aside, /*given_up=*/true)) {
+      for (const auto& [package, late] : begun->packages) {
+        for (const std::string& name : late.names) paths.erase(DecodePath(name).value_or(""));
+      }
+      found_.finds[begun->Item()] = *begun;
+    }
     if (paths.empty()) return {};
     const PastQuery mappings{.package = kNoPackage,
                              .prefix = kMappingPrefix + std::string(kDatabaseSources),
-                             .as_of = find->parted_at,
+                             .as_of = parting.last,
                              .with_payload = true};
     RETURN_IF_ERROR(past_->Versions(mappings, [&office](const PastVersion& one) {
       if (office.mapping.empty()) office.mapping = one.payload;
@@ -245,22 +290,11 @@ class Examination {
   AskedPast* const past_;
   const OldPlaces& places_;
   TakeoverBook book_, found_;
+  std::vector<PastSeat> seats_;  // of the source that is examined
   LateOwners owners_;
 };
 
 }  // namespace
-
-bool IsSeatAt(const Seat& seat, const std::string& host, const std::string& place,
-              bool is_database) {
-  if (seat.host != host) return false;
-  if (!is_database)
-    return std::filesystem::path(seat.place) / "" == std::filesystem::path(place) / "";
-  std::map<std::string, std::string> theirs = postgres::KeywordsOf(seat.place),
-                                     ours = postgres::KeywordsOf(place);
-  return std::ranges::all_of(std::array{"port", "dbname"}, [&](const char* key) {
-    return ours[key].empty() || ours[key] == theirs[key];
-  });
-}
 
 Result<TakeoverBook> ExamineOldPlaces(const client::LogHandle& handle, const OldPlaces& places) {
   ASSIGN_OR_RETURN(auto node, handle.Reader());
@@ -269,13 +303,13 @@ Result<TakeoverBook> ExamineOldPlaces(const client::LogHandle& handle, const Old
 }
 
 Status NoteSetAside(const client::LogHandle& handle, const std::string& source,
-                    const std::string& before, const std::string& now, TakeoverBook* found) {
+                    const std::string& where, TakeoverBook* found) {
   for (const auto& [item, find] : found->finds) {
-    if (find.source != source || find.where != OnThisHost(before)) continue;
+    if (find.source != source) continue;
     LateFind moved = find;
     moved.given_up = true;
-    moved.where = OnThisHost(now);
-    return RecordLateFind(handle, moved, found);
+    moved.where = OnThisHost(where);
+    RETURN_IF_ERROR(RecordLateFind(handle, moved, found));
   }
   return {};
 }

@@ -6,39 +6,40 @@
 // Thread-safety: none.
 #pragma once
 
-#include <functional>
-#include <memory>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "replicator/health/takeovers.h"
 #include "replicator/schema/writer.h"
 #include "tools/plan/restore_plan.h"
 #include "tools/postgres/connection.h"
+#include "tools/target/standing_look.h"
 
 namespace kembar::admin {
 
-// Whether that agent ran on `host`, and read this folder or DSN. The server's name in a DSN does
-// not count, because a server has many names.
-bool IsSeatAt(const Seat& seat, const std::string& host, const std::string& place,
-              bool is_database);
+struct OldPlace {
+  std::string source = {};  // empty: there is no such place
+  std::string name = {};    // the folder, or a DSN of which only the port and the database count
+  bool is_seat = false;     // the source has not moved away from it
+  std::string aside = {};   // where an interrupted run has begun to put it; empty: none has
+};
 
 struct OldPlaces {
   std::string site = {};     // of this server; empty: not known
   bool is_replaced = false;  // so the finds must reach the log
-  // An empty source means that there is no such place.
-  std::string rows_source = {}, dsn = {};  // only the port and the name of the database count
-  // A log may have built this database, so the role is no superuser.
-  std::function<Result<std::unique_ptr<postgres::Connection>>()> connect = {};
-  std::string files_source = {}, dir = {};
+  OldPlace database = {}, folder = {};
+  // The ways in, in the order in which they are tried. A log may have built this database, so no
+  // role is a superuser.
+  std::vector<ConnectInside> connects = {};
   std::set<std::string> staying = {};  // these files stay with SPSE
 };
-// Returns the finds of these places. One from which the source has never moved away has none. One
-// that cannot be read, or whose past is damaged, is recorded as not examined.
+// Returns the finds of these places. One that cannot be read, or whose past is damaged, is recorded
+// as not examined.
 Result<TakeoverBook> ExamineOldPlaces(const client::LogHandle& handle, const OldPlaces& places);
-// Says in the log where the data of a source in `found` lies from now on. It is not examined again.
+// Says in the log where the data of a source in `found` lies from now on.
 Status NoteSetAside(const client::LogHandle& handle, const std::string& source,
-                    const std::string& before, const std::string& now, TakeoverBook* found);
+                    const std::string& where, TakeoverBook* found);
 // The finds that lie at this site. If the log cannot be read, it warns.
 TakeoverBook LateAtSite(const client::LogHandle& handle, const std::string& site);
 

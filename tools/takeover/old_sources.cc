@@ -8,36 +8,99 @@
 
 #include "node/service/host.h"
 #include "node/service/language.h"
+#include "replicator/health/incident_alarms.h"
 #include "replicator/log/record.h"
 #include "replicator/schema/items.h"
 #include "tools/documents/tree.h"
 #include "tools/plan/ask.h"
 #include "tools/plan/asked_past.h"
 #include "tools/settings/seat.h"
-#include "tools/site/this_server.h"
 
 namespace kembar::admin {
 
-Losses LossesOfSilence(const std::vector<AwaitedSource>& sources) {
+Losses LossesOfSilence(const std::vector<AwaitedSource>& sources,
+                       const std::vector<BlockedSource>& blocked) {
   Losses losses;
   for (const AwaitedSource& one : sources) {
     if (one.why_not.empty()) continue;
+    const auto said = std::ranges::find(blocked, one.source, &BlockedSource::source);
     losses.push_back(
         {LossKind::kSilentAgent,
          Msg("the newest data of {} may not be in the log: {}", {one.source, one.why_not}),
          {one.source},
          UncountedOf(one.source),
-         Msg("start the agent there")});
+         said == blocked.end()
+             ? Msg("start the agent there")
+             : Msg("let the agent there record. It has last reported: {}", {said->why})});
   }
   return losses;
 }
 
-bool EndsHere(const WriterItems& items, const TakeoverSetting& setting,
-              const TakeoverFacts& facts) {
+Loss LossOfBlocked(const BlockedSource& blocked) {
+  return {LossKind::kBlockedSource,
+          Msg("the agent cannot record {} any more, so its newest data may not be in the log",
+              {blocked.source}),
+          {blocked.source},
+          UncountedOf(blocked.source)};
+}
+
+bool IsReadByOwnAgent(const TakeoverSetting& setting, const Survey& survey,
+                      const std::string& source, const WriterItems& items) {
+  const StandingLook* const look = survey.LookOf(source);
+  if (look == nullptr || !look->is_seat || !items.claim) return false;
+  const Seat self = SeatOfThisProcess(), &seat = items.claim->seat;
+  if (source.starts_with(kDatabaseSources) &&
+      !(IsLocalDsn(seat.place) && IsLocalDsn(setting.options.dsn)) &&
+      postgres::KeywordsOf(seat.place)["host"] != postgres::KeywordsOf(setting.options.dsn)["host"])
+    return false;
+  if (look->read_here && !HasEnded(seat, self)) return true;
+  // An agent that has started since could not claim a source that it cannot read.
+  return setting.local.process != 0 && seat.machine == self.machine;
+}
+
+bool EndsHere(const TakeoverSetting& setting, const Survey& survey, const std::string& source,
+              const WriterItems& items) {
   const Seat seat = items.claim.value_or(Claim()).seat;
-  if (facts.directory && facts.directory->shared && seat.place.starts_with('/')) return true;
-  return setting.starts_agent && seat.system == SeatOfThisProcess().system &&
-         seat.pid == DaemonProcess("kembar-agent", setting.options.config_dir + "/agent.toml");
+  const auto& directory = survey.facts.directory;
+  return (directory && directory->shared && seat.place.starts_with('/')) ||
+         IsReadByOwnAgent(setting, survey, source, items) ||
+         (setting.starts_agent && IsSeatOfProcess(seat, setting.local.process));
+}
+
+Result<std::vector<BlockedSource>> FindBlockedSources(const TakeoverSetting& setting,
+                                                      const Survey& survey,
+                                                      const std::vector<Incident>& open) {
+  ASSIGN_OR_RETURN(const auto log, restore::OpenLog(setting.handle));
+  ASSIGN_OR_RETURN(const auto writers, ReadWriters(setting.handle));
+  // On an exact copy of the server, a refused agent reports under the writer's name.
+  const bool writer_is_here = std::ranges::any_of(writers, [&survey](const auto& one) {
+    const StandingLook* const look = survey.LookOf(one.first);
+    return look != nullptr && look->read_here;
+  });
+  std::vector<BlockedSource> blocked;
+  for (const auto& [source, items] : writers) {
+    const bool is_own = IsReadByOwnAgent(setting, survey, source, items);
+    std::vector<Msg> reports;
+    for (const Incident& one : open) {
+      if (one.source == source && (StopsCapture(one.kind) || one.held > 0))
+        reports.push_back(AlarmMsg(IncidentAlarm(one)));
+    }
+    std::vector<std::string> names = {kTroublePrefix + source};
+    if (is_own && items.claim) names.push_back(RefusedItem(source, items.claim->seat));
+    for (const std::string& item : names) {
+      ASSIGN_OR_RETURN(const auto said, log->Get(kNoPackage, item, {}));
+      for (const Alarm& alarm : DecodeTrouble(said ? said->payload : "[]", source)) {
+        using enum Condition;
+        if (alarm.condition == kCaptureFails || alarm.condition == kCaptureBlocked ||
+            alarm.condition == kWriterRefused)
+          reports.push_back(AlarmMsg(alarm));
+      }
+    }
+    if (!reports.empty())
+      blocked.push_back({source, reports.front(),
+                         is_own && writer_is_here && !IsLive(survey.LookOf(source)->standing)});
+  }
+  return blocked;
 }
 
 namespace {
@@ -77,11 +140,11 @@ Result<Losses> AskSourcesAgain(const client::LogHandle& handle,
 // the old one does not know. So that site leads the log while a silent agent is asked there. It
 // goes on leading if the agent has more to record. After an interruption the takeover would begin
 // anew, so this is not done with work on the target.
-Result<Losses> AskWhereHeard(const TakeoverSetting& setting, const GateFacts& facts,
+Result<Losses> AskWhereHeard(const TakeoverSetting& setting, const CourseFacts& facts,
                              const TakeoverJournal& journal) {
   const client::LogHandle& handle = setting.handle;
   ASSIGN_OR_RETURN(Losses losses, AskSourcesAgain(handle, journal.awaited, journal.index));
-  if (FindLoss(losses, LossKind::kSilentAgent) == nullptr || facts.target_has_work ||
+  if (FindLoss(losses, LossKind::kSilentAgent) == nullptr || facts.TargetHasWork() ||
       journal.from.empty())
     return losses;
   const failover::Request back = setting.SwitchoverTo(journal.from);
@@ -91,7 +154,7 @@ Result<Losses> AskWhereHeard(const TakeoverSetting& setting, const GateFacts& fa
   RETURN_IF_ERROR(SwitchAsAgreed(handle, back, {}));
   ASSIGN_OR_RETURN(losses, AskSourcesAgain(handle, journal.awaited, journal.index));
   const bool records_on = FindLoss(losses, LossKind::kStillWorks) != nullptr &&
-                          (facts.may_repeat || !setting.options.accept_loss);
+                          (facts.MayBringNewWork() || !setting.options.accept_loss);
   if (!records_on) RETURN_IF_ERROR(SwitchAsAgreed(handle, setting.SwitchoverTo(journal.site), {}));
   return losses;
 }
@@ -106,10 +169,16 @@ Status SwitchAsAgreed(const client::LogHandle& handle, const failover::Request& 
   return handle.cluster()->Refresh();
 }
 
-Status LeaveBehind(const Losses& losses, bool accept_loss, TakeoverJournal* journal) {
-  const std::vector<Check> stops = Obstacles(losses, Restoring::kTakeover, accept_loss);
-  if (!stops.empty())
-    return {Code::kUnavailable, stops.back().result.what(), stops.back().result.advice()};
+Status RefusalOfSources(const Losses& losses) {
+  const std::vector<Check> stops = Obstacles(losses, Restoring::kTakeover, /*accept_loss=*/false);
+  if (stops.empty()) return {};
+  return {Code::kUnavailable, stops.back().result.what(), stops.back().result.advice()};
+}
+
+void LeaveBehind(const Losses& losses, TakeoverJournal* journal) {
+  for (const Loss& loss : losses) {
+    if (!IsCovered(loss, journal->losses)) journal->losses.push_back(loss);
+  }
   if (FindLoss(losses, LossKind::kStillWorks) != nullptr) {
     journal->newest = false;
     journal->later_is_suspect = true;
@@ -119,38 +188,18 @@ Status LeaveBehind(const Losses& losses, bool accept_loss, TakeoverJournal* jour
   if (!losses.empty() && journal->newest && !journal->site_lost && journal->safe_until_us != 0 &&
       std::ranges::count(journal->remarks, again) == 0)
     journal->remarks.push_back(again);
-  return {};
 }
 
-Result<bool> PassGate(const TakeoverSetting& setting, const GateFacts& facts,
-                      TakeoverJournal* journal) {
-  if (journal->awaited.empty()) return true;
-  const std::string& config_dir = setting.options.config_dir;
-  journal->at_gate = true;
-  RETURN_IF_ERROR(WriteJournal(config_dir, *journal));
-  ASSIGN_OR_RETURN(Losses losses, AskWhereHeard(setting, facts, *journal));
-  const bool changed = FindLoss(losses, LossKind::kStillWorks) != nullptr;
-  if (changed && facts.target_has_work) {
+Result<Losses> AskOldSources(const TakeoverSetting& setting, const CourseFacts& facts,
+                             const TakeoverJournal& journal) {
+  ASSIGN_OR_RETURN(Losses losses, AskWhereHeard(setting, facts, journal));
+  if (FindLoss(losses, LossKind::kStillWorks) != nullptr && facts.TargetHasWork()) {
     losses.back().hint =
         Msg("it has worked on this server too; to set this server's work aside, delete {}, and "
             "type the command again",
-            {config_dir + "/takeover.state"});
+            {setting.options.config_dir + "/takeover.state"});
   }
-  const bool outdated = changed && !facts.target_has_work, repeats = outdated && facts.may_repeat;
-  const Status left =
-      repeats ? Status() : LeaveBehind(losses, setting.options.accept_loss, journal);
-  if (repeats || !left.ok()) {
-    for (const std::string& source : journal->awaited)
-      RETURN_IF_ERROR(ResumeSource(setting.handle, source));
-    journal->at_gate = !outdated;  // otherwise the next run begins anew
-  } else {
-    std::erase_if(losses, [journal](const Loss& one) { return IsCovered(one, journal->losses); });
-    journal->losses.insert(journal->losses.end(), losses.begin(), losses.end());
-    journal->at_gate = false;
-  }
-  RETURN_IF_ERROR(WriteJournal(config_dir, *journal));
-  RETURN_IF_ERROR(left);
-  return !repeats;
+  return losses;
 }
 
 }  // namespace kembar::admin

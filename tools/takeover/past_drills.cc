@@ -81,13 +81,26 @@ TakeoverTime ExpectTakeoverTime(const PastDrills& past, const TakeoverFacts& fac
   return {seconds, text};
 }
 
-Msg FailedRehearsalWarning(const PastDrills& past, const std::string& site) {
-  const auto last = std::find_if(past.rbegin(), past.rend(), [&site](const auto& one) {
-    return one.second.site == site && one.second.kind == DrillKind::kRehearsal;
-  });
-  if (last == past.rend() || last->second.result == DrillResult::kPassed) return {};
-  return Msg("The rehearsal of {} has failed. Remove the cause, and rehearse again.",
-             {MomentMsg(last->second.time_us)});
+std::vector<Msg> WarningsOfDrills(const PastDrills& past, const std::string& site) {
+  std::vector<Msg> warnings;
+  for (const bool of_rehearsal : {false, true}) {
+    // A drill that could not run has found nothing.
+    const auto last = std::find_if(past.rbegin(), past.rend(), [&](const auto& one) {
+      const Drill& drill = one.second;
+      return drill.site == site && (drill.kind == DrillKind::kRehearsal) == of_rehearsal &&
+             drill.result != DrillResult::kImpossible;
+    });
+    if (last == past.rend() || last->second.result == DrillResult::kPassed) continue;
+    const Msg when = MomentMsg(last->second.time_us);
+    Msg text =
+        of_rehearsal
+            ? Msg("The rehearsal of {} has failed. Remove the cause, and rehearse again.", {when})
+            : Msg("The drill of {} has failed. A takeover may meet the same.", {when});
+    for (const std::string& trouble : last->second.troubles)
+      text += "\n- " + Msg::Finished(trouble);
+    warnings.push_back(std::move(text));
+  }
+  return warnings;
 }
 
 }  // namespace kembar::admin

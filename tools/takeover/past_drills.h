@@ -8,6 +8,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "replicator/health/drill.h"
 #include "replicator/schema/protocols.h"
@@ -32,7 +33,7 @@ struct TakeoverTime {
 };
 TakeoverTime ExpectTakeoverTime(const PastDrills& past, const TakeoverFacts& facts);
 
-// Empty, unless the last rehearsal at this site has failed.
-Msg FailedRehearsalWarning(const PastDrills& past, const std::string& site);
+// What the last drill and the last rehearsal at this site have found, if they have failed.
+std::vector<Msg> WarningsOfDrills(const PastDrills& past, const std::string& site);
 
 }  // namespace kembar::admin

@@ -15,6 +15,7 @@
 #include "tools/site/this_server.h"
 #include "tools/switching/lost_agents.h"
 #include "tools/takeover/login.h"
+#include "tools/takeover/own_office.h"
 #include "tools/takeover/past_drills.h"
 #include "tools/takeover/rehearsal_end.h"
 #include "tools/takeover/repairs.h"
@@ -59,7 +60,7 @@ TakeoverTime LookAhead(const client::LogHandle& handle, const Survey& survey, Ag
   if (!past.ok())
     return {std::nullopt,
             Msg("It is not known how long the takeover will take: {}", {past.status().what()})};
-  if (const Msg failed = FailedRehearsalWarning(*past, survey.facts.site); !failed.empty())
+  for (const Msg& failed : WarningsOfDrills(*past, survey.facts.site))
     agenda->warnings.push_back(failed);
   return ExpectTakeoverTime(*past, survey.facts);
 }
@@ -120,14 +121,10 @@ Result<RestorePlan> PlanOfDryRun(const TakeoverSetting& setting, const LogView& 
 
 }  // namespace
 
-Status RememberOptions(const TakeoverSetting& setting, const TakeoverOptions& typed) {
-  const TakeoverOptions& all = setting.options;
-  return RememberInTakeoverConfig(all.config_dir, {.log = setting.handle.log(),
-                                                   .database = typed.database,
-                                                   .dir = typed.dir.empty() ? "" : all.dir,
-                                                   .owner = typed.owner,
-                                                   .set_aside = typed.set_aside,
-                                                   .extensions = all.extensions});
+Status RememberOptions(const TakeoverSetting& setting) {
+  TakeoverOptions all = setting.options;  // the others have come from that file
+  all.log = setting.handle.log();
+  return RememberInTakeoverConfig(all.config_dir, all);
 }
 
 Status RecordReadiness(const client::LogHandle& handle, const std::string& site,
@@ -152,10 +149,10 @@ Result<Readiness> CheckReadiness(const client::LogHandle& given, const TakeoverO
   const LogView view = MakeLogView(handle.cluster()->nodes(), handle.log());
   ASSIGN_OR_RETURN(RestorePlan plan, PlanOfDryRun(setting, view, open));
   std::vector<Msg> of_rehearsal;
-  ASSIGN_OR_RETURN(const Survey survey,
-                   SurveyBehindRehearsal(setting, std::move(plan), &of_rehearsal));
+  ASSIGN_OR_RETURN(Survey survey, SurveyBehindRehearsal(setting, std::move(plan), &of_rehearsal));
+  survey.facts.may_replace |= !options.as_of.empty() && options.as_of != kNewest;
   const bool remembers = options.remember && !HasTargetOfOthers(survey.facts, options);
-  if (remembers) RETURN_IF_ERROR(RememberOptions(setting, options));
+  if (remembers) RETURN_IF_ERROR(RememberOptions(setting));
   Losses losses = survey.runs_here ? survey.plan.losses : survey.AllLosses();
   Agenda agenda =
       survey.runs_here ? Agenda() : MakeAgenda(survey.facts, losses, Restoring::kDryRun);
@@ -165,9 +162,7 @@ Result<Readiness> CheckReadiness(const client::LogHandle& given, const TakeoverO
     ASSIGN_OR_RETURN(agenda.warnings.emplace_back(), DescribeChoices(handle, open));
   }
   // Another place, or another user, says nothing about the takeover that this site was set up for.
-  const bool as_set_up =
-      remembers || (options.dir.empty() && options.database.empty() && options.owner.empty() &&
-                    options.set_aside.empty() && options.extensions.empty());
+  const bool as_set_up = remembers || !HasRememberedKind(options);
   const bool counts = as_set_up && (!options.dsn.empty() || ::geteuid() == 0);
   const bool is_set_up = setting.config.exists || remembers;
   if (view.primary_reachable && (counts || setting.options.config_dir != kConfigDir)) {
@@ -190,7 +185,7 @@ Result<Readiness> CheckReadiness(const client::LogHandle& given, const TakeoverO
   const std::string name = SiteName(site);
   Msg text = AgendaText(agenda, {}) + of_plan + time.text + "\n";
   if (survey.runs_here && agenda.lacks.empty()) {
-    text = Msg("SPSE is recorded on this server already.") + "\n";
+    text = RunsHereMsg(survey) + "\n";
     if (!options.as_of.empty()) text += of_plan;
   } else if (agenda.lacks.empty()) {
     text += (remembers ? Msg("{} could take over. Your choice is in {}.",

@@ -23,8 +23,8 @@ Result<Readiness> CheckReadiness(const client::LogHandle& given, const TakeoverO
 // wrong.
 void CheckReadinessIfSetUp(const client::LogHandle& handle, const std::string& here,
                            const TlsFiles& tls);
-// Writes the options that were `typed` into takeover.toml.
-Status RememberOptions(const TakeoverSetting& setting, const TakeoverOptions& typed);
+// Writes the options that were typed into takeover.toml.
+Status RememberOptions(const TakeoverSetting& setting);
 // Records what this site lacks, in English, if the log says something else.
 Status RecordReadiness(const client::LogHandle& handle, const std::string& site,
                        const std::vector<std::string>& lacks);

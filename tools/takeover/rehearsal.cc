@@ -16,7 +16,6 @@
 #include "replicator/base/time.h"
 #include "replicator/base/utf8.h"
 #include "replicator/log/record.h"
-#include "tools/plan/outcome.h"
 #include "tools/takeover/database_builder.h"
 #include "tools/takeover/directory_builder.h"
 #include "tools/takeover/drill_limits.h"
@@ -26,6 +25,7 @@
 #include "tools/takeover/rehearsal_end.h"
 #include "tools/takeover/rehearsal_folder.h"
 #include "tools/takeover/rehearsal_plan.h"
+#include "tools/takeover/restored_office.h"
 #include "tools/target/folder.h"
 
 namespace kembar::admin {
@@ -69,10 +69,17 @@ class RehearsalRun {
     handle_.audience()->Note(Msg("Warning: {}", {text}));
   }
 
-  void AddLosses(const Losses& found) {
-    plan_.losses.insert(plan_.losses.end(), found.begin(), found.end());
-    for (const Check& stop : Obstacles(found, Restoring::kRehearsal, facts().accept_loss))
+  Status Examine(const RestoredOffice& office) {
+    ASSIGN_OR_RETURN(const Examined found,
+                     ExamineRestored(copy(), plan_.losses, office, handle_.audience()));
+    drill_.rows += found.rows;
+    drill_.files += found.files;
+    plan_.losses.insert(plan_.losses.end(), found.losses.begin(), found.losses.end());
+    for (const Check& stop : Obstacles(found.losses, Restoring::kRehearsal, facts().accept_loss))
       AddTrouble(stop.result.what());
+    for (const Loss& loss : Noted(found.losses, Restoring::kRehearsal, facts().accept_loss))
+      handle_.audience()->Note(Msg("Warning: {}", {LossText(loss)}));
+    return {};
   }
 
   // The database gets its name last, so SPSE cannot begin with half of the data.
@@ -138,14 +145,9 @@ class RehearsalRun {
                           .WithHint(Msg("enlarge that disk")));
     }
     audience->Note(Msg("The rehearsal restores the database {}.", {state_.database}));
-    const auto on_refused = [this](const restore::RefusedPart& part) {
-      AddTrouble(part.not_valid ? Msg("rows violate {}: {}", {part.object.name, part.reason})
-                                : Msg::Plain(part.What() + ": " + part.reason));
-      return Status();
-    };
     ASSIGN_OR_RETURN(const auto log, restore::OpenLog(handle_));
     DatabaseBuilder builder(&server(), log.get(), &*copy().database, WorkName(state_.log),
-                            setting_.options.trust_schema, on_refused);
+                            setting_.options.trust_schema);
     ASSIGN_OR_RETURN(const LocalRoles before, server().Roles());
     RETURN_IF_ERROR(builder.Begin([&] { return NoteNewRoles(builder.roles(), before); }));
     logins_ = builder.roles().logins;
@@ -154,11 +156,9 @@ class RehearsalRun {
                         .Create(setting_.options.extensions,
                                 audience->Progress(Msg("Database, in records")), name)
                         .status());
-    ASSIGN_OR_RETURN(const auto report,
-                     builder.Compare(name, audience->Progress(Msg("Comparison, in rows"))));
-    for (const restore::TableFinding& table : report.tables) drill_.rows += table.rows;
-    AddLosses(UnplannedRows(report, *copy().database, plan_.losses));
+    RETURN_IF_ERROR(Examine({&builder, name, builder.TakeRefused()}));
     RETURN_IF_ERROR(builder.Finish(name));
+    RETURN_IF_ERROR(Examine({.refused = builder.TakeRefused()}));
     ASSIGN_OR_RETURN(state_.oid, OidOfDatabase(server(), name));
     return Save();
   }
@@ -184,14 +184,10 @@ class RehearsalRun {
                                                         /*sync=*/true, handle_.audience()));
     constexpr int64_t kCoarsestTimeUs = 2'000'000;  // of a file system
     state_.filled_us = WallUs() - kCoarsestTimeUs;
-    ASSIGN_OR_RETURN(const DirectoryState filled,
-                     LookAtDirectory(files, arrangement, dir, plan_.survey.target.keeps));
-    drill_.files = filled.equal;
-    AddLosses(UnplannedFiles(troubles.empty() ? TroublesOf(filled) : troubles, files));
-    if (arrangement.others && !CanReach(*arrangement.others, dir)) {
-      handle_.audience()->Note(
-          Msg("{} may not enter a directory above {}.", {arrangement.others->Text(), dir}));
-    }
+    RETURN_IF_ERROR(Examine({.dir = dir,
+                             .arrangement = arrangement,
+                             .keeps = plan_.survey.target.keeps,
+                             .unwritten = troubles}));
     return Save();
   }
 
@@ -249,18 +245,17 @@ class RehearsalRun {
 
 }  // namespace
 
-Result<Rehearsed> Rehearse(const client::LogHandle& handle, TakeoverOptions options,
+Result<Rehearsed> Rehearse(const client::LogHandle& handle, const TakeoverOptions& options,
                            const AskPeople& ask) {
   if (std::error_code error;
       options.due && !std::filesystem::exists(options.config_dir + "/" + kTakeoverFile, error))
     return Rehearsed{};
-  options.dry_run = true;  // it has the same defaults
   ASSIGN_OR_RETURN(const TakeoverSetting setting, CompleteOptions(handle, options));
   ::umask(022);  // as in a takeover
   ASSIGN_OR_RETURN(const Fd lock, LockRehearsal(setting.options.config_dir));
   RETURN_IF_ERROR(RehearsalRun::EndAndTell(setting, /*killed=*/true));
   ASSIGN_OR_RETURN(RehearsalPlan plan, PlanRehearsal(setting));
-  if (options.remember) RETURN_IF_ERROR(RememberOptions(setting, options));
+  if (options.remember) RETURN_IF_ERROR(RememberOptions(setting));
   return RehearsalRun(setting, std::move(plan)).Run(ask);
 }
 

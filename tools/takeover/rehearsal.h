@@ -25,7 +25,7 @@ struct Rehearsed {
 };
 // Asks whether SPSE has worked. nullopt: no answer will come.
 using AskPeople = std::function<std::optional<bool>()>;
-Result<Rehearsed> Rehearse(const client::LogHandle& handle, TakeoverOptions options,
+Result<Rehearsed> Rehearse(const client::LogHandle& handle, const TakeoverOptions& options,
                            const AskPeople& ask);
 
 }  // namespace kembar::admin

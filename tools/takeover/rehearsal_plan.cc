@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/takeover/rehearsal_plan.h"
 
-#include <absl/strings/str_replace.h>
-
 #include <algorithm>
 #include <vector>
 
@@ -46,8 +44,8 @@ Status CheckServerIsFree(const TakeoverSetting& setting, const Survey& survey) {
                 "leave")};
   }
   ASSIGN_OR_RETURN(const TakeoverJournal journal, ReadJournal(setting.options.config_dir));
-  if (!journal.log.empty() && !journal.finished &&
-      IsCurrent(journal, writers, client::HostName())) {
+  if (!journal.log.empty() && journal.progress.phase != Phase::kFinished &&
+      IsCurrent(journal, writers) && !IsTaken(journal, writers)) {
     return {Code::kPrecondition,
             Msg("a takeover has begun on this server, so no rehearsal may run here")};
   }
@@ -88,7 +86,6 @@ Status AvoidWarmCopies(TakeoverSetting setting, RehearsalPlan* plan) {
 // A rehearsal uses no warm copy, starts and stops no agent, and adds no user.
 Agenda JudgeForRehearsal(TakeoverFacts facts, const Losses& losses) {
   facts.no_start = true;
-  facts.remember = absl::StrReplaceAll(facts.remember, {{"--dry-run --remember", "--rehearse"}});
   if (facts.database) facts.database->standby.clear();
   if (facts.directory) facts.directory->can_add_user = false;
   if (facts.directory && facts.directory->shared) facts.directory->occupant = Occupant::kInUse;

@@ -11,15 +11,6 @@
 namespace kembar::admin {
 namespace {
 
-// Quotes within quotes are hard to type, and plain values need none.
-std::string DsnToType(std::string dsn) {
-  const auto is_plain = [](const auto& option) {
-    return ShellWord(option.second) == option.second;
-  };
-  if (std::ranges::all_of(postgres::KeywordsOf(dsn), is_plain)) std::erase(dsn, '\'');
-  return ShellWord(dsn);
-}
-
 // The command logs in as the agent does, because a superuser must not run the functions of a log.
 std::string CommandAfterTakeover(const TakeoverSetting& setting, const Survey& survey,
                                  const Spoiled& spoiled) {
@@ -41,6 +32,15 @@ std::string CommandAfterTakeover(const TakeoverSetting& setting, const Survey& s
 }
 
 }  // namespace
+
+// Quotes within quotes are hard to type, and plain values need none.
+std::string DsnToType(std::string dsn) {
+  const auto is_plain = [](const auto& option) {
+    return ShellWord(option.second) == option.second;
+  };
+  if (std::ranges::all_of(postgres::KeywordsOf(dsn), is_plain)) std::erase(dsn, '\'');
+  return ShellWord(dsn);
+}
 
 Repairs RepairsOf(const TakeoverSetting& setting, const Survey& survey) {
   const auto command_of = [&](const Spoiled& one) {

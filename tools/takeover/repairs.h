@@ -13,5 +13,7 @@ namespace kembar::admin {
 Repairs RepairsOf(const TakeoverSetting& setting, const Survey& survey);
 // Each line ends with a line break. It is empty if there is nothing to type.
 Msg RepairsText(const Repairs& found);
+// A DSN as one word of a printed command.
+std::string DsnToType(std::string dsn);
 
 }  // namespace kembar::admin

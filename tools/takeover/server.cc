@@ -151,6 +151,18 @@ std::string TargetServer::AgentDsn(const std::string& database) const {
   return DsnWith(kServiceUserName, "", database);
 }
 
+// The socket admits only the user of the system who has the name of the role.
+std::string TargetServer::PasswordDsn(const std::string& role, const std::string& database) const {
+  std::map<std::string, std::string> known = postgres::KeywordsOf(admin_->where());
+  std::string dsn;
+  postgres::AppendOption("host", known["host"].starts_with('/') ? "127.0.0.1" : known["host"],
+                         &dsn);
+  postgres::AppendOption("port", known["port"], &dsn);
+  postgres::AppendOption("dbname", database, &dsn);
+  postgres::AppendOption("user", role, &dsn);
+  return dsn.substr(dsn.find_first_not_of(' '));
+}
+
 Result<TargetServer::AgentLogin> TargetServer::LogInAgent(const std::string& database,
                                                           const std::string& earlier_dsn) const {
   const std::string role = kServiceUserName;

@@ -46,6 +46,8 @@ class TargetServer {
   Result<AgentLogin> LogInAgent(const std::string& database, const std::string& earlier_dsn) const;
   // The same without a password, so it may be shown.
   std::string AgentDsn(const std::string& database) const;
+  // For a person who enters as this role, and is asked for its password.
+  std::string PasswordDsn(const std::string& role, const std::string& database) const;
   // kPrecondition: the agent's role exists here, and is a superuser or can become one.
   Status CheckAgentRole() const;
 

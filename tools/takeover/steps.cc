@@ -15,8 +15,11 @@
 #include "tools/site/this_server.h"
 #include "tools/switching/handover.h"
 #include "tools/takeover/directory_builder.h"
+#include "tools/takeover/last_lines.h"
 #include "tools/takeover/old_places.h"
+#include "tools/takeover/restored_office.h"
 #include "tools/takeover/warm_files.h"
+#include "tools/target/database.h"
 #include "tools/target/uploads_mark.h"
 #include "tools/write_files/directory_sink.h"
 #include "tools/write_rows/left_out.h"
@@ -26,24 +29,18 @@ namespace {
 
 constexpr size_t kRemarksMax = 50;
 
-std::string AsideSuffix(const char* format) { return FormatTime(WallUs(), format); }
+bool IsAskedLoss(const Loss& loss) {
+  return PolicyOf(loss.kind, Restoring::kTakeover) == Policy::kAsk;
+}
+
+void RenewLossesOfRefused(TakeoverJournal* journal) {
+  std::erase_if(journal->losses, [](const Loss& one) {
+    return one.kind == LossKind::kRefusedParts || one.kind == LossKind::kNotValid;
+  });
+  for (Loss& loss : LossesOfRefused(journal->refused)) journal->losses.push_back(std::move(loss));
+}
 
 }  // namespace
-
-Status TakeoverSteps::Begin() {
-  if (log_) return {};
-  ASSIGN_OR_RETURN(log_, restore::OpenLog(handle_));
-  return journal_->results.contains(kSourcesStep) ? Status() : LookAtOldPlaces();
-}
-
-Status TakeoverSteps::Run(const std::string& step) {
-  RETURN_IF_ERROR(Begin());
-  if (step == kDatabaseStep) return MakeDatabase();
-  if (step == kFilesStep) return MakeFiles();
-  if (step == kCompareStep) return Compare();
-  if (step == kConfigurationStep) return Configure();
-  return step == kSourcesStep ? MoveSources() : StartAgent();
-}
 
 void TakeoverSteps::Remark(Msg text) {
   std::vector<Msg>& remarks = journal_->remarks;
@@ -55,10 +52,11 @@ void TakeoverSteps::Remark(Msg text) {
 // The new agent makes the log equal to what it finds. So a loss must be accepted before it starts.
 // The option accepts only a loss that the operator has seen: in the plan, or in an earlier run.
 Status TakeoverSteps::Accept(const Losses& found) {
+  const Loss* const refused = FindLoss(journal_->losses, LossKind::kRefusedParts);
   Losses unseen, others;
   for (const Loss& loss : found) {
     const bool seen = IsCovered(loss, journal_->stopped_at) ||
-                      IsForeseen(loss, journal_->losses, !journal_->left_out.empty());
+                      IsForeseen(loss, journal_->losses, refused != nullptr);
     (seen ? others : unseen).push_back(loss);
   }
   const bool accepts = setting_.options.accept_loss;
@@ -70,11 +68,9 @@ Status TakeoverSteps::Accept(const Losses& found) {
     return {};
   }
   journal_->stopped_at.insert(journal_->stopped_at.end(), unseen.begin(), unseen.end());
-  RETURN_IF_ERROR(Save());
   if (found.size() > 1) handle_.audience()->Note(LossesText(found));
   Msg what = stops[0].result.what();
-  if (found[0].kind == LossKind::kRowsDiffer && !journal_->left_out.empty())
-    what += "; " + Msg::Plain(journal_->left_out);
+  if (found[0].kind == LossKind::kRowsDiffer && refused != nullptr) what += "; " + refused->what;
   return {Code::kDiverged, what,
           accepts
               ? Msg("the plan has not shown this loss; to accept it too, type the command again")
@@ -86,9 +82,8 @@ Status TakeoverSteps::Accept(const Losses& found) {
 Status TakeoverSteps::NoteBuilt() {
   ASSIGN_OR_RETURN(survey_->target.locale,
                    postgres::ReadLocale(survey_->server->admin(), journal_->built));
-  const auto is_shown = [](const Loss& one) {
-    return one.kind >= LossKind::kEmptiedValues && one.kind <= LossKind::kLocale;
-  };
+  survey_->target.to_trust_schema.clear();
+  const auto is_shown = [](const Loss& one) { return OriginOf(one.kind) == LossOrigin::kBuilt; };
   Losses shown = survey_->AllLosses();
   std::erase_if(shown, [&](const Loss& one) {
     return !is_shown(one) ||
@@ -113,33 +108,29 @@ Status TakeoverSteps::StopAgent() const {
 
 Result<DatabaseBuilder*> TakeoverSteps::Builder() {
   if (builder_) return &*builder_;
-  const auto on_refused = [this](const restore::RefusedPart& part) {
-    refused_.push_back(part);
-    return Status::Ok();
-  };
   builder_.emplace(&*survey_->server, log_.get(), &*survey_->plan.database, WorkName(handle_.log()),
-                   setting_.options.trust_schema, on_refused);
+                   setting_.options.trust_schema);
   RETURN_IF_ERROR(builder_->Begin());
-  journal_->logins.assign(builder_->roles().logins.begin(), builder_->roles().logins.end());
   return &*builder_;
 }
 
 Status TakeoverSteps::KeepRefused() {
   restore::LeftOutFile file(setting_.options.config_dir + "/" + restore::kLeftOutFile,
                             {.plain_role = !setting_.options.trust_schema, .continues = true});
-  for (const restore::RefusedPart& part : std::exchange(refused_, {})) {
-    if (part.not_valid) {
-      Remark(Msg("Rows violate {}, so it is NOT VALID.", {part.object.name}));
-      continue;
-    }
-    file.Add(part);
-    if (journal_->left_out.empty()) journal_->left_out = part.What() + ": " + part.reason;
+  std::vector<restore::RefusedPart>& kept = journal_->refused;
+  ASSIGN_OR_RETURN(DatabaseBuilder* const builder, Builder());
+  for (restore::RefusedPart& part : builder->TakeRefused()) {
+    if (!part.not_valid) file.Add(part);
+    if (part.object.type == restore::kRowsType) part.object.sql.clear();
+    if (std::ranges::count(kept, part.object, &restore::RefusedPart::object) == 0)
+      kept.push_back(std::move(part));
   }
+  RenewLossesOfRefused(journal_);
   return file.Finish();
 }
 
 // False: there is no standby at the right moment, so the database must be restored.
-Result<bool> TakeoverSteps::PromoteStandby(DatabaseBuilder* builder) {
+Result<bool> TakeoverSteps::AwaitStandby() {
   const TargetServer& server = *survey_->server;
   const DatabaseCopy& copy = *survey_->plan.database;
   const uint64_t wanted = copy.captured.boundary.index;
@@ -164,28 +155,34 @@ Result<bool> TakeoverSteps::PromoteStandby(DatabaseBuilder* builder) {
         Msg("The warm copy is not at that moment, so the database is restored from the log."));
     return false;
   }
-  journal_->warm_database = true;
-  journal_->built = standby->database;
-  RETURN_IF_ERROR(Save());
-  RETURN_IF_ERROR(builder->Promote(*standby));
+  standby_ = std::move(standby);
   return true;
 }
 
-Status TakeoverSteps::MakeDatabase() {
+Status TakeoverSteps::ChooseDatabase() {
   if (survey_->server->local())
     RETURN_IF_ERROR(survey_->server->PrepareSettings(handle_.audience()));
   // During an incident the warm copies stand still.
   if (journal_->newest) {
     RETURN_IF_ERROR(EndIncidents());
   }
+  RETURN_IF_ERROR(Builder().status());  // it ends what the server still does for a killed run
+  ASSIGN_OR_RETURN(journal_->warm_database, AwaitStandby());
+  if (standby_) journal_->built = standby_->database;
+  if (!journal_->warm_database) journal_->built = WorkName(handle_.log());
+  journal_->refused.clear();
+  return {};
+}
+
+Status TakeoverSteps::BuildDatabase() {
   ASSIGN_OR_RETURN(DatabaseBuilder* const builder, Builder());
-  ASSIGN_OR_RETURN(journal_->warm_database, PromoteStandby(builder));
+  journal_->logins.assign(builder->roles().logins.begin(), builder->roles().logins.end());
+  journal_->owner_dsn = survey_->server->PasswordDsn(builder->roles().owner, journal_->database);
+  if (const auto standby = std::exchange(standby_, std::nullopt))
+    RETURN_IF_ERROR(builder->Promote(*standby));
   if (journal_->warm_database) return NoteBuilt();
-  journal_->built = WorkName(handle_.log());
   // Not earlier, because this stops the agent that fills the warm copies.
-  if (!journal_->dir.empty() && !journal_->results.contains(kFilesStep))
-    RETURN_IF_ERROR(BeginFiles());
-  RETURN_IF_ERROR(Save());
+  if (!journal_->dir.empty() && !journal_->progress.has_files) RETURN_IF_ERROR(BeginFiles());
   ASSIGN_OR_RETURN(restore::Restored restored,
                    builder->Create(setting_.options.extensions,
                                    handle_.audience()->Progress(Msg("Database, in records"))));
@@ -206,36 +203,37 @@ Status TakeoverSteps::TakeWarmDirectory() {
   return taken.code() == Code::kNotFound ? Status() : taken;
 }
 
-Status TakeoverSteps::BeginFiles() {
-  const FilesCopy& files = survey_->plan.files;
-  const std::string& dir = journal_->dir;
+Status TakeoverSteps::AddOwner() {
   if (const std::string& user = survey_->facts.directory->missing_user; !user.empty()) {
     RETURN_IF_ERROR(RunToEnd({"useradd", "--system", "--user-group", "--no-create-home", "--shell",
                               "/bin/false", "--", user}));
     Remark(Msg("The user {} was added. Let SPSE run as this user.", {user}));
   }
+  return {};
+}
+
+Status TakeoverSteps::BeginFiles() {
+  const FilesCopy& files = survey_->plan.files;
+  const std::string& dir = journal_->dir;
   RETURN_IF_ERROR(StopAgent());
   RETURN_IF_ERROR(TakeWarmDirectory());
   ASSIGN_OR_RETURN(trust_, FindTrustedFiles(handle_, files, *journal_));
   const documents::Arrangement arrangement = ArrangementHere(setting_, files, dir);
   ASSIGN_OR_RETURN(const DirectoryState state,
                    LookAtDirectory(files, arrangement, dir, survey_->target.keeps));
-  std::string& suffix = journal_->aside_suffix;
-  if (suffix.empty()) suffix = AsideSuffix(".before-%Y-%m-%d");
-  RETURN_IF_ERROR(Save());
-  RETURN_IF_ERROR(NoteSetAside(handle_, files.sources.front(), dir, dir + suffix, &late_));
+  const std::string& suffix = journal_->aside_suffix;
+  RETURN_IF_ERROR(NoteSetAside(handle_, files.sources.front(), dir + suffix, &late_));
   ASSIGN_OR_RETURN(const std::vector<std::string> asides, SetFilesAside(state, dir, suffix));
   for (const std::string& aside : asides)
     Remark(Msg("Files that the log does not have are in {}.", {aside}));
   if (!asides.empty())
-    RETURN_IF_ERROR(
-        NoteSetAside(handle_, files.sources.front(), dir + suffix, Join(asides, ", "), &late_));
+    RETURN_IF_ERROR(NoteSetAside(handle_, files.sources.front(), Join(asides, ", "), &late_));
   fill_.emplace(handle_, files, arrangement, dir,
                 std::bind_front(&documents::FileTrust::Trusts, trust_.get()));
   return {};
 }
 
-Status TakeoverSteps::MakeFiles() {
+Status TakeoverSteps::FillFiles() {
   const FilesCopy& files = survey_->plan.files;
   if (!fill_) RETURN_IF_ERROR(BeginFiles());
   ASSIGN_OR_RETURN(const std::vector<documents::Trouble> troubles,
@@ -247,89 +245,77 @@ Status TakeoverSteps::MakeFiles() {
 
 // ---- The comparison -----------------------------------------------------------------------------
 
-Result<Losses> TakeoverSteps::CompareRows() {
-  ASSIGN_OR_RETURN(DatabaseBuilder* const builder, Builder());
-  const Result<restore::CompareReport> report =
-      builder->Compare(journal_->built, handle_.audience()->Progress(Msg("Comparison, in rows")));
-  if (report.status().code() == Code::kInvalid) {
-    return Losses{{LossKind::kRowsDiffer,
-                   report.status().what(),
-                   {},
-                   {.rows = kUncounted},
-                   Msg("remove the cause, and type the command again")}};
+Status TakeoverSteps::Compare(Acted* acted) {
+  const RestorePlan& plan = survey_->plan;
+  RestoredOffice office{.database = journal_->built,
+                        .refused = journal_->refused,
+                        .dir = journal_->dir,
+                        .keeps = survey_->target.keeps};
+  if (plan.database && !has_office_name_) {
+    ASSIGN_OR_RETURN(office.builder, Builder());
   }
-  RETURN_IF_ERROR(report.status());
-  Losses differing = UnplannedRows(*report, *survey_->plan.database, journal_->losses);
-  if (!differing.empty()) return differing;
-  const Status tried = builder->TryAsApplication(journal_->built);
-  if (tried.code() == Code::kUnavailable) return tried;
-  if (!tried.ok()) {
-    Remark(Msg("The role {} cannot use the database: {}",
-               {builder->roles().application, tried.what()}));
-  }
-  return differing;
-}
-
-// The step before has checked the hash of each file that it has not trusted.
-Result<Losses> TakeoverSteps::CompareFiles() {
-  const FilesCopy& files = survey_->plan.files;
-  const std::string& dir = journal_->dir;
-  const documents::Arrangement arrangement = ArrangementHere(setting_, files, dir);
-  ASSIGN_OR_RETURN(const DirectoryState state,
-                   LookAtDirectory(files, arrangement, dir, survey_->target.keeps));
-  if (!state.wrong_owner.empty()) {
-    Remark(Msg("The owner or the mode of {} could not be set.", {JsonPath(state.wrong_owner)}));
-  }
-  if (const Status tried = TryFilesAsApplication(files, arrangement, dir); !tried.ok()) {
-    Remark(Msg("SPSE's user cannot use the files: {}", {tried.what()}));
-  }
-  if (arrangement.others && !CanReach(*arrangement.others, dir)) {
-    Remark(Msg("{} may not enter a directory above {}.", {arrangement.others->Text(), dir}));
-  }
-  return UnplannedFiles(TroublesOf(state), files);
-}
-
-// What differs in a warm standby is no loss, because the log has it.
-Status TakeoverSteps::ReplaceStandby(const Msg& difference) {
-  Remark(Msg("The warm copy {} was not used: {}.", {journal_->built, difference}));
-  handle_.audience()->Note(
-      Msg("The warm copy differs from the log, so the database is restored from the log."));
-  journal_->results.erase(kDatabaseStep);
-  journal_->warm_database = false;
-  journal_->left_out.clear();
-  RETURN_IF_ERROR(Save());
-  RETURN_IF_ERROR(MakeDatabase());
-  journal_->results[kDatabaseStep] = kStepDone;
-  return Save();
-}
-
-Status TakeoverSteps::Compare() {
+  if (!office.dir.empty()) office.arrangement = ArrangementHere(setting_, plan.files, office.dir);
+  ASSIGN_OR_RETURN(const Examined found,
+                   ExamineRestored(plan, journal_->losses, office, handle_.audience()));
+  std::erase_if(journal_->losses, [](const Loss& one) {
+    return OriginOf(one.kind) == LossOrigin::kResult && !IsAskedLoss(one);
+  });
   Losses rows, files;
-  if (survey_->plan.database && !rows_rechecked_) {
-    ASSIGN_OR_RETURN(rows, CompareRows());
+  for (const Loss& loss : found.losses) {
+    (!IsAskedLoss(loss)                   ? journal_->losses
+     : loss.kind == LossKind::kRowsDiffer ? rows
+                                          : files)
+        .push_back(loss);
   }
-  if (!rows.empty() && journal_->warm_database) {
-    RETURN_IF_ERROR(ReplaceStandby(rows[0].what));
-    ASSIGN_OR_RETURN(rows, CompareRows());
+  // What differs in a warm standby is no loss, because the log has it.
+  if (!rows.empty() && std::exchange(journal_->warm_database, false)) {
+    Remark(Msg("The warm copy {} was not used: {}.", {journal_->built, rows[0].what}));
+    handle_.audience()->Note(
+        Msg("The warm copy differs from the log, so the database is restored from the log."));
+    acted->rows_gone = true;
+    return {};
   }
-  if (!journal_->dir.empty()) {
-    ASSIGN_OR_RETURN(files, CompareFiles());
-  }
-  const Status of_rows = Accept(rows);
   // The next run makes it anew, because the cause may be gone by then.
-  if (!of_rows.ok()) {
-    journal_->results.erase(kDatabaseStep);
-    journal_->left_out.clear();
+  Status accepted = Accept(rows);
+  acted->rows_gone = !accepted.ok();
+  if (accepted.ok()) accepted = Accept(files);
+  acted->files_gone = !accepted.ok() && !files.empty();
+  return accepted;
+}
+
+// The parts that need them were refused too, so all are tried in their order.
+Status TakeoverSteps::TrustSchema() {
+  std::vector<restore::RefusedPart> left;
+  std::vector<restore::SchemaObject> objects;
+  for (const restore::RefusedPart& part : journal_->refused) {
+    if (part.not_valid || part.object.sql.empty()) {
+      left.push_back(part);
+    } else {
+      objects.push_back(part.object);
+    }
   }
-  Status of_files = of_rows.ok() ? Accept(files) : of_rows;
-  if (!of_files.ok() && !files.empty()) journal_->results.erase(kFilesStep);
-  RETURN_IF_ERROR(Save());
-  return of_files;
+  handle_.audience()->Note(
+      Msg("A superuser creates the parts of {} that were refused.", {journal_->database}));
+  RETURN_IF_ERROR(
+      handle_.audience()->Confirm(Msg("Type {} to continue:", {journal_->site}), journal_->site));
+  ASSIGN_OR_RETURN(const auto inside, survey_->server->Connect(journal_->database));
+  RETURN_IF_ERROR(restore::FindNames(inside.get()));
+  RETURN_IF_ERROR(inside->Execute("BEGIN; SET LOCAL check_function_bodies = off"));
+  RETURN_IF_ERROR(
+      restore::MakeObjects(inside.get(), objects, [&left](const restore::RefusedPart& part) {
+        // A person or an interrupted run may have created it.
+        if (!restore::Contains({"42710", "42723", "42P07"}, part.sqlstate)) left.push_back(part);
+        return Status();
+      }));
+  RETURN_IF_ERROR(inside->Execute("COMMIT"));
+  journal_->refused = std::move(left);
+  RenewLossesOfRefused(journal_);
+  return {};
 }
 
 // ---- The agent ----------------------------------------------------------------------------------
 
-Status TakeoverSteps::Configure() {
+Status TakeoverSteps::Configure(Acted* acted) {
   RETURN_IF_ERROR(StopAgent());
   if (setting_.starts_agent && !journal_->dir.empty()) {
     if (Status marked = MarkUploads(journal_->dir, handle_.log()); !marked.ok())
@@ -338,27 +324,23 @@ Status TakeoverSteps::Configure() {
   if (!survey_->plan.database) return WriteAgent();
   const TargetServer& server = *survey_->server;
   ASSIGN_OR_RETURN(const bool unnamed, server.Has(journal_->built));
-  if (unnamed) {
-    ASSIGN_OR_RETURN(DatabaseBuilder* const builder, Builder());
-    RETURN_IF_ERROR(builder->Finish(journal_->built));
-    RETURN_IF_ERROR(KeepRefused());
-  }
-  if (unnamed && journal_->built != journal_->database) {
-    constexpr size_t kNameBytes = 40;  // the suffix must fit, too
-    const std::string stem = journal_->database.size() > kNameBytes ? "spse" : journal_->database;
-    // The name is kept, so that the log is right about it after an interruption.
-    std::string& aside = journal_->aside;
-    ASSIGN_OR_RETURN(const bool used, server.Has(aside));
-    if (aside.empty() || used) aside = stem + AsideSuffix("_before_%Y%m%d_%H%M%S");
-    RETURN_IF_ERROR(Save());
-    RETURN_IF_ERROR(
-        NoteSetAside(handle_, survey_->plan.database->source(), journal_->database, aside, &late_));
-    ASSIGN_OR_RETURN(const bool moved, server.Rename(journal_->built, journal_->database, aside));
-    if (moved) Remark(Msg("The old database of this server is now called {}.", {aside}));
-    RETURN_IF_ERROR(Save());
-  }
+  acted->rows_gone = !unnamed && !has_office_name_;
+  if (acted->rows_gone)
+    return {Code::kNotFound, Msg("the restored database {} is gone", {journal_->built})};
+  if (unnamed) RETURN_IF_ERROR(NameDatabase());
+  ASSIGN_OR_RETURN(const bool has_old, server.Has(journal_->aside));
+  if (has_old) Remark(Msg("The old database of this server is now called {}.", {journal_->aside}));
   RETURN_IF_ERROR(server.AdmitAgent(journal_->database, handle_.audience()));
   return WriteAgent();
+}
+
+Status TakeoverSteps::NameDatabase() {
+  ASSIGN_OR_RETURN(DatabaseBuilder* const builder, Builder());
+  RETURN_IF_ERROR(builder->Finish(journal_->built));
+  RETURN_IF_ERROR(KeepRefused());
+  if (journal_->built == journal_->database) return {};
+  RETURN_IF_ERROR(NoteSetAside(handle_, survey_->plan.database->source(), journal_->aside, &late_));
+  return survey_->server->Rename(journal_->built, journal_->database, journal_->aside).status();
 }
 
 Status TakeoverSteps::WriteAgent() {
@@ -400,6 +382,18 @@ Status TakeoverSteps::WriteAgent() {
 }
 
 Status TakeoverSteps::MoveSources() {
+  const RestorePlan& plan = survey_->plan;
+  const std::string mark = MarkOfResult(
+      journal_->index, Dump(Json{journal_->log, journal_->stopped_index, journal_->writers}));
+  std::vector<std::string> sources;
+  if (plan.database) {
+    RETURN_IF_ERROR(MarkRestoredDatabase(survey_->server->admin(), journal_->database, mark));
+    sources.push_back(plan.database->source());
+  }
+  if (!journal_->dir.empty()) {
+    RETURN_IF_ERROR(MarkRestoredFolder(journal_->dir, mark));
+    sources.push_back(plan.files.sources.front());
+  }
   RETURN_IF_ERROR(EndIncidents());
   for (const std::string& standby : journal_->standbys) {
     ASSIGN_OR_RETURN(const auto reported, log_->Get(kNoPackage, standby, {}));
@@ -413,18 +407,18 @@ Status TakeoverSteps::MoveSources() {
     note.until_us = journal_->safe_until_us;
   }
   RETURN_IF_ERROR(RecordTakeover(note.until_us));
-  const auto lacks = [this](std::string_view sources) {
-    return std::ranges::any_of(
-        survey_->plan.shortfall.unfinished,
-        [sources](const std::string& one) { return one.starts_with(sources); });
-  };
-  if (const std::optional<DatabaseCopy>& database = survey_->plan.database) {
-    RETURN_IF_ERROR(
-        MoveSource(handle_, database->source(), client::HostName(), lacks(kDatabaseSources), note));
+  ASSIGN_OR_RETURN(const auto writers, ReadWriters(handle_));
+  for (const std::string& source : sources) {
+    if (writers.contains(source) && IsTaken(*journal_, source, writers.at(source))) continue;
+    const bool lacks =
+        std::ranges::any_of(plan.shortfall.unfinished, [&source](const std::string& one) {
+          return one.starts_with(kDatabaseSources) == source.starts_with(kDatabaseSources);
+        });
+    RETURN_IF_ERROR(MoveSource(
+        handle_, source,
+        WriterOrder{.host = client::HostName(), .first_copy_lost = lacks, .mark = mark}, note));
   }
-  if (journal_->dir.empty()) return {};
-  return MoveSource(handle_, survey_->plan.files.sources.front(), client::HostName(),
-                    lacks(kDocumentsSources), note);
+  return {};
 }
 
 Status TakeoverSteps::StartAgent() {
@@ -437,8 +431,7 @@ Status TakeoverSteps::StartAgent() {
   // A restart would interrupt a copy that is running.
   RETURN_IF_ERROR(
       RunToEnd({"systemctl", "start", "kembar-agent"}).WithHint(Msg("kembarctl doctor")));
-  handle_.audience()->Note(
-      Msg("The agent compares the log with this server. SPSE may be started meanwhile."));
+  handle_.audience()->Note(WhileAgentCompares(*journal_, survey_->facts.real));
   CopyAmount amount{.in_log = true};
   if (survey_->facts.directory) amount.files = survey_->facts.directory->files;
   ASSIGN_OR_RETURN(const AgentFile file,

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/service/clock.h"
+#include "replicator/base/time.h"
 #include "replicator/log/record.h"
 #include "tools/plan/log_losses.h"
 #include "tools/plan/outcome.h"
@@ -16,33 +18,66 @@ namespace kembar::admin {
 
 // ---- What this server had before ----------------------------------------------------------------
 
-// The agent's role may read all tables, but may have no way in any more.
-Result<std::unique_ptr<postgres::Connection>> TakeoverSteps::ConnectToOldDatabase() {
-  auto connection = postgres::OpenForOperator(survey_->server->AgentDsn(journal_->database));
-  if (connection.ok()) return connection;
-  ASSIGN_OR_RETURN(DatabaseBuilder* const builder, Builder());
-  ASSIGN_OR_RETURN(const std::string dsn, builder->WorkerDsn(journal_->database));
-  return postgres::Connection::Open({dsn});
+// Whether the database with the office's name is the result, and not the old one.
+Result<bool> TakeoverSteps::HasOfficeName() const {
+  ASSIGN_OR_RETURN(const bool unnamed, survey_->server->Has(journal_->built));
+  if (unnamed) return journal_->built == journal_->database;
+  ASSIGN_OR_RETURN(const bool named, survey_->server->Has(journal_->database));
+  // An older journal has no name for the old one.
+  return named && journal_->progress.phase >= Phase::kCompared &&
+         (!journal_->aside.empty() || journal_->stopped_index == 0);
 }
 
-Status TakeoverSteps::LookAtOldPlaces() {
+// A text that changes when somebody has written there.
+Result<std::string> TakeoverSteps::WritesInOldDatabase() const {
+  ASSIGN_OR_RETURN(
+      const postgres::Value writes,
+      survey_->server->admin()->QueryValue("SELECT concat_ws(' ', datid, tup_inserted, "
+                                           "tup_updated) FROM pg_stat_database WHERE datname = $1",
+                                           {journal_->database}));
+  return postgres::Text(writes);
+}
+
+Result<OldPlaces> TakeoverSteps::OldDatabase() {
   OldPlaces places{.site = journal_->site, .is_replaced = true};
-  if (const std::optional<DatabaseCopy>& copy = survey_->plan.database) {
-    const TargetServer& server = *survey_->server;
-    ASSIGN_OR_RETURN(const bool exists, server.Has(journal_->database));
-    TargetLook look;
-    if (exists && journal_->built != journal_->database) {
-      ASSIGN_OR_RETURN(look, server.LookAt(log_.get(), journal_->database));
-    }
-    if (look.whose == Whose::kThisOffice && !look.warm) places.rows_source = copy->source();
-    places.dsn = server.AgentDsn(journal_->database);
-    places.connect = [this] { return ConnectToOldDatabase(); };
-  }
+  if (!survey_->plan.database) return places;
+  const TargetServer& server = *survey_->server;
+  ASSIGN_OR_RETURN(const bool is_result, HasOfficeName());
+  if (is_result) return places;
+  ASSIGN_OR_RETURN(const TargetLook look, server.LookAt(log_.get(), journal_->database));
+  // An old dump may lack every sign of the office. But SPSE has used what stands at the agent's
+  // place.
+  const bool may_be_ours =
+      look.whose == Whose::kThisOffice ||
+      (look.whose == Whose::kUnknown && survey_->facts.database->look.has_agent);
+  if (!may_be_ours || look.warm || look.occupant == Occupant::kNone) return places;
+  ASSIGN_OR_RETURN(writes_examined_, WritesInOldDatabase());
+  ASSIGN_OR_RETURN(const bool is_used, server.Has(journal_->aside));
+  const std::string dsn = server.AgentDsn(journal_->database);
+  places.database = {survey_->plan.database->source(), dsn, survey_->facts.database->look.is_seat,
+                     is_used ? "" : journal_->aside};
+  // The agent's role may read all tables, but may have no way in any more.
+  places.connects = {[dsn] { return postgres::OpenForOperator(dsn); },
+                     [this]() -> Result<std::unique_ptr<postgres::Connection>> {
+                       ASSIGN_OR_RETURN(DatabaseBuilder* const builder, Builder());
+                       ASSIGN_OR_RETURN(const std::string worker,
+                                        builder->WorkerDsn(journal_->database));
+                       return postgres::Connection::Open({worker});
+                     }};
+  return places;
+}
+
+Status TakeoverSteps::ExamineOld() {
+  ASSIGN_OR_RETURN(OldPlaces places, OldDatabase());
+  std::string& suffix = journal_->aside_suffix;
   if (FilesCopy& files = survey_->plan.files; !journal_->dir.empty() && !journal_->warm_dir) {
-    places.dir = journal_->dir;
-    places.staying = files.staying = FindNeededFiles(files, places.dir);
-    ASSIGN_OR_RETURN(const TargetLook look, LookAtFolder(log_.get(), places.dir));
-    if (look.whose == Whose::kThisOffice) places.files_source = files.sources.front();
+    const DirectoryFacts& folder = *survey_->facts.directory;
+    places.staying = files.staying = FindNeededFiles(files, folder.dir);
+    // The files that a resumed run finds beside the restored ones stay with SPSE.
+    if (!journal_->progress.has_files && documents::Tree::Open(folder.dir).ok() &&
+        (folder.whose == Whose::kThisOffice || folder.look.has_agent))
+      places.folder = {files.sources.front(), folder.dir, folder.look.is_seat,
+                       suffix.empty() ? "" : folder.dir + suffix};
     ForgetStayingFiles(files, &journal_->losses);
     if (!files.staying.empty()) {
       Remark(Msg("These files were only on this server. They fit their rows, so they stay: {}.",
@@ -50,36 +85,50 @@ Status TakeoverSteps::LookAtOldPlaces() {
     }
   }
   ASSIGN_OR_RETURN(late_, ExamineOldPlaces(handle_, places));
+  if (suffix.empty()) suffix = FormatTime(WallUs(), ".before-%Y-%m-%d");
+  return {};
+}
+
+// The name is kept, so that the log is right about it after an interruption.
+Status TakeoverSteps::ChooseAside() {
+  if (has_office_name_ || journal_->built == journal_->database) return {};
+  // SPSE or one of its jobs may have used the old database during the restore.
+  ASSIGN_OR_RETURN(const std::string writes, WritesInOldDatabase());
+  if (writes_examined_ && writes != writes_examined_) {
+    ASSIGN_OR_RETURN(const OldPlaces places, OldDatabase());
+    ASSIGN_OR_RETURN(late_, ExamineOldPlaces(handle_, places));
+  }
+  constexpr size_t kNameBytes = 40;  // the suffix must fit, too
+  const std::string stem = journal_->database.size() > kNameBytes ? "spse" : journal_->database;
+  ASSIGN_OR_RETURN(const bool used, survey_->server->Has(journal_->aside));
+  if (journal_->aside.empty() || used)
+    journal_->aside = stem + FormatTime(WallUs(), "_before_%Y%m%d_%H%M%S");
   return {};
 }
 
 // ---- What an earlier run has restored -----------------------------------------------------------
 
 // SPSE can have entered the database only under the office's name.
-Status TakeoverSteps::RecheckRows(TargetWork* work) {
-  const TargetServer& server = *survey_->server;
-  ASSIGN_OR_RETURN(const bool unnamed, server.Has(journal_->built));
-  ASSIGN_OR_RETURN(const bool named, server.Has(journal_->database));
-  // Before the rename, the database of that name is the old one. An older journal does not tell.
-  const bool renamed = named && journal_->results.contains(kCompareStep) &&
-                       (!journal_->aside.empty() || journal_->stopped_index == 0);
-  rows_rechecked_ = unnamed ? journal_->built == journal_->database : renamed;
-  if (!rows_rechecked_) {
-    if (!unnamed) journal_->results.erase(kDatabaseStep);
-    journal_->results.erase(kCompareStep);
-    journal_->results.erase(kConfigurationStep);
-    return {};
+Status TakeoverSteps::RecheckRows(Acted* acted) {
+  ASSIGN_OR_RETURN(has_office_name_, HasOfficeName());
+  if (has_office_name_) {
+    RETURN_IF_ERROR(FindWorkInRows());
+    return journal_->progress.has_files ? Status() : AcceptWork(acted);  // one question for both
   }
-  const std::vector<std::string> logins = journal_->logins;
+  ASSIGN_OR_RETURN(acted->unchecked, survey_->server->Has(journal_->built));
+  acted->rows_gone = !acted->unchecked;
+  return {};
+}
+
+Status TakeoverSteps::FindWorkInRows() {
   ASSIGN_OR_RETURN(DatabaseBuilder* const builder, Builder());
-  journal_->logins = logins;
   const Result<restore::CompareReport> report = builder->Compare(
       journal_->database, handle_.audience()->Progress(Msg("Comparison, in rows")));
   RETURN_IF_ERROR(builder->Finish(journal_->database));
   builder_.reset();
   if (report.status().code() == Code::kInvalid) {
-    work->replaced.insert(journal_->database);
-    work->cost.rows = kUncounted;
+    replaced_.insert(journal_->database);
+    work_.rows = kUncounted;
     return {};
   }
   RETURN_IF_ERROR(report.status());
@@ -89,31 +138,31 @@ Status TakeoverSteps::RecheckRows(TargetWork* work) {
     restore::TableFinding table = *std::ranges::find(
         report->tables, name, [](const restore::TableFinding& one) { return one.name.Display(); });
     table.extra = 0;
-    if (!table.Equal()) work->replaced.insert(name);
-    *work->cost.rows += loss.cost.rows.value_or(0);
-    work->cost.packages.insert(loss.cost.packages.begin(), loss.cost.packages.end());
+    if (!table.Equal()) replaced_.insert(name);
+    *work_.rows += loss.cost.rows.value_or(0);
+    work_.packages.insert(loss.cost.packages.begin(), loss.cost.packages.end());
   }
   return {};
 }
 
-Status TakeoverSteps::RecheckFiles(TargetWork* work) {
+Status TakeoverSteps::RecheckFiles(Acted* acted) {
   const FilesCopy& files = survey_->plan.files;
   const std::string& dir = journal_->dir;
   const documents::Arrangement arrangement = ArrangementHere(setting_, files, dir);
   ASSIGN_OR_RETURN(const DirectoryState state,
                    LookAtDirectory(files, arrangement, dir, survey_->target.keeps));
   const std::set<std::string> other(state.other.begin(), state.other.end());
-  work->cost.files = other.size();
+  work_.files = other.size();
   FilesCopy gone;
   for (const documents::PlacedDocument* placed : state.lacking) {
     if (other.contains(placed->document.path)) {
-      work->replaced.insert(JsonPath(placed->document.path));
-      work->cost.AddPackage(placed->package);
+      replaced_.insert(JsonPath(placed->document.path));
+      work_.AddPackage(placed->package);
     } else {
       gone.found.documents.push_back(*placed);
     }
   }
-  if (gone.found.documents.empty()) return {};
+  if (gone.found.documents.empty()) return AcceptWork(acted);
   documents::Fetcher fetcher(handle_.log(), NodesOf(handle_, files.found));
   ASSIGN_OR_RETURN(
       const std::vector<documents::Trouble> troubles,
@@ -122,28 +171,23 @@ Status TakeoverSteps::RecheckFiles(TargetWork* work) {
     Remark(Msg("{} restored {file was|files were} gone, and came back again.", {CountMsg(back)}));
   Losses lost = UnplannedFiles(troubles, files);
   std::erase_if(lost, [this](const Loss& one) { return IsCovered(one, journal_->losses); });
-  return Accept(lost);
+  RETURN_IF_ERROR(Accept(lost));
+  return AcceptWork(acted);
 }
 
-Result<bool> TakeoverSteps::RecheckTarget() {
-  RETURN_IF_ERROR(Begin());
-  TargetWork work;
-  if (survey_->plan.database && journal_->results.contains(kDatabaseStep))
-    RETURN_IF_ERROR(RecheckRows(&work));
-  if (!journal_->dir.empty() && journal_->results.contains(kFilesStep))
-    RETURN_IF_ERROR(RecheckFiles(&work));
-  if (!work.replaced.empty()) {
+Status TakeoverSteps::AcceptWork(Acted* acted) {
+  if (!replaced_.empty()) {
     RETURN_IF_ERROR(Accept(
         {{LossKind::kChangedTarget,
-          Msg("restored data was changed on this server meanwhile: {}",
-              {FirstNames(work.replaced)}),
-          work.replaced, work.cost,
+          Msg("restored data was changed on this server meanwhile: {}", {FirstNames(replaced_)}),
+          replaced_, work_,
           Msg("to set these changes aside and restore again, delete {}, and type the command again",
               {setting_.options.config_dir + "/takeover.state"})}}));
   }
-  const Msg cost = CostMsg(work.cost);
+  const Msg cost = CostMsg(work_);
   if (!cost.empty()) Remark(Msg("SPSE has worked on this server already. That stays: {}.", {cost}));
-  return !cost.empty() || !work.replaced.empty();
+  acted->has_work = !cost.empty() || !replaced_.empty();
+  return {};
 }
 
 // ---- The record ---------------------------------------------------------------------------------

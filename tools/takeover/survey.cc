@@ -19,6 +19,7 @@
 #include "tools/takeover/directory_builder.h"
 #include "tools/takeover/extensions.h"
 #include "tools/takeover/new_server.h"
+#include "tools/takeover/own_office.h"
 #include "tools/target/database.h"
 #include "tools/target/folder.h"
 #include "tools/write_rows/stopping_settings.h"
@@ -49,12 +50,12 @@ Status FindDatabaseOccupant(restore::LogReader* log, const TakeoverSetting& sett
   ASSIGN_OR_RETURN(const bool exists, server.Has(facts->name));
   if (!exists) return {};
   ASSIGN_OR_RETURN(const TargetLook look, server.LookAt(log, facts->name));
+  facts->whose = look.whose;
   // After a failover with a loss, this site's own warm copy has a state that the log lacks.
   if (look.occupant == Occupant::kInUse && look.whose == Whose::kAnotherOffice &&
       !(look.warm && setting.local.KeepsWarmDatabase())) {
     facts->occupant = Occupant::kInUse;
     facts->refusal = DatabaseRefusal(look);
-    survey->runs_here = false;  // it is a clone
     return {};
   }
   // Only the agent of this server can be made to leave, and the rename needs that.
@@ -113,6 +114,10 @@ Status LookAtContents(const TakeoverOptions& options, Survey* survey) {
   DatabaseFacts* const facts = &*survey->facts.database;
   TargetFacts& target = survey->target;
   target.version = facts->version;
+  if (!options.trust_schema)
+    target.to_trust_schema =
+        TakeoverCommand(options.rehearse ? survey->facts.again : survey->facts.real) +
+        " --trust-schema";
   ASSIGN_OR_RETURN(target.extensions, TryExtensions(server.admin(), copy.captured,
                                                     options.extensions, options.trust_schema));
   facts->not_agreed = target.extensions.not_agreed;
@@ -149,10 +154,9 @@ Status LookAtServer(restore::LogReader* log, const TakeoverSetting& setting, boo
   if (Status dump = postgres::FindPgDump(facts.version).status(); !dump.ok()) {
     survey->facts.agent_lacks.push_back(std::move(dump));
   }
-  if (survey->place.first == system) {
-    ASSIGN_OR_RETURN(survey->runs_here, server.Has(survey->place.second));
-    if (survey->runs_here && setting.options.database.empty()) facts.name = survey->place.second;
-    survey->runs_here = survey->runs_here && facts.name == survey->place.second;
+  if (survey->place.first == system && setting.options.database.empty()) {
+    ASSIGN_OR_RETURN(const bool has_its_name, server.Has(survey->place.second));
+    if (has_its_name) facts.name = survey->place.second;
   }
   RETURN_IF_ERROR(server.CheckAgentRole());
   RETURN_IF_ERROR(LookAtContents(setting.options, survey));
@@ -170,6 +174,7 @@ Status LookAtServer(restore::LogReader* log, const TakeoverSetting& setting, boo
   }
   if (is_usable) {
     facts.standby = standby->database;
+    if (standby->owner_is_superuser) survey->target.to_trust_schema.clear();
     ASSIGN_OR_RETURN(survey->target.locale, postgres::ReadLocale(server.admin(), facts.standby));
   }
   if (resumed) facts.shared_roles.clear();
@@ -259,6 +264,7 @@ Result<DirectoryFacts> SurveyDirectory(restore::LogReader* log, const TakeoverSe
   const LocalAgent& local = setting.local;
   DirectoryFacts facts{.dir = ChooseDirectory(setting, files), .office_dir = files.office.dir};
   ASSIGN_OR_RETURN(const TargetLook look, LookThroughFolder(log, facts.dir, files.found.documents));
+  if (!look.nested) facts.whose = look.whose;
   facts.warm = look.warm && !look.nested;
   facts.refusal = FolderRefusal(look, facts.dir);
   // A takeover stops the agents of its own office, so it may use their very folder.
@@ -315,17 +321,20 @@ void SurveyAgent(const TakeoverSetting& setting, const std::map<std::string, Wri
   }
 }
 
-void RepeatRealRun(const TakeoverOptions& typed, TakeoverFacts* facts) {
-  std::string& command = facts->remember = "kembarctl takeover";
-  for (const std::string& site : typed.without) command += " --without " + ShellWord(site);
-  for (const std::string& name : typed.extensions) command += " --extension " + ShellWord(name);
-  if (typed.no_start) command += " --no-start";
-  if (typed.trust_schema) command += " --trust-schema";
-  if (typed.accept_loss) command += " --accept-loss";
-  if (typed.emergency) command += " --emergency";
-  facts->typed = {{"--database", typed.database}, {"--dir", typed.dir},
-                  {"--owner", typed.owner},       {"--as-of", typed.as_of},
-                  {"--reason", typed.reason},     {"--set-aside", typed.set_aside}};
+// What is typed with a hint must reach the same server, log and files. A password is not shown.
+void SurveyCommands(const TakeoverSetting& setting, TakeoverFacts* facts) {
+  const TakeoverOptions& options = setting.options;
+  TakeoverOptions& again = facts->again = setting.typed;
+  again.to = options.to;
+  if (setting.handle.options().log != setting.config.options.log) again.log = setting.handle.log();
+  again.config_dir = options.config_dir == kConfigDir ? "" : options.config_dir;
+  if (postgres::KeywordsOf(options.dsn).contains("password")) again.dsn = "DSN";
+  again.due = false;
+  TakeoverOptions& real = facts->real = again;
+  real.dry_run = real.rehearse = real.remember = false;
+  if ((options.dry_run || options.rehearse) && client::IsSame(options.here, options.to))
+    again.to.clear();
+  again.remember |= options.dry_run;
 }
 
 void SurveySites(const TakeoverSetting& setting, const LogView& view, TakeoverFacts* facts) {
@@ -345,18 +354,6 @@ void SurveySites(const TakeoverSetting& setting, const LogView& view, TakeoverFa
   std::error_code error;
   facts->lacks_notifier = options.config_dir == kConfigDir &&
                           !std::filesystem::exists(options.config_dir + "/notify.toml", error);
-  // What is typed with the hint must reach the same server, log and files. A password is not shown.
-  if (setting.typed) RepeatRealRun(*setting.typed, facts);
-  if (options.here.empty() || setting.typed) facts->remember += " --to " + ShellWord(options.to);
-  if (!setting.handle.options().log.empty() && !setting.config.exists)
-    facts->remember += " --log " + ShellWord(view.log);
-  if (options.config_dir != kConfigDir)
-    facts->remember += " --config-dir " + ShellWord(options.config_dir);
-  if (!options.dsn.empty()) {
-    facts->remember +=
-        " --dsn " +
-        (postgres::KeywordsOf(options.dsn).contains("password") ? "DSN" : ShellWord(options.dsn));
-  }
 }
 
 Losses LossesOfSwitch(const Foreseen& foreseen, const std::string& site) {
@@ -398,30 +395,25 @@ Result<TakeoverSetting> CompleteOptions(const client::LogHandle& given, Takeover
   const auto absolute = [&error](const std::string& path) -> std::string {
     return (std::filesystem::absolute(path, error) / "").lexically_normal().parent_path();
   };
+  const TakeoverOptions typed = options;
   options.config_dir = absolute(options.config_dir);
   const bool installed = options.config_dir == kConfigDir;
-  TakeoverSetting setting{.options = std::move(options)};
+  TakeoverSetting setting{.options = std::move(options), .typed = typed};
   TakeoverOptions& o = setting.options;
   ASSIGN_OR_RETURN(setting.config, ReadTakeoverConfig(o.config_dir));
   const client::LogHandle handle =
-      given.options().log.empty() ? given.OfLog(setting.config.log) : given;
-  if (o.database.empty()) o.database = setting.config.database;
-  if (o.owner.empty()) o.owner = setting.config.owner;
-  if (o.set_aside.empty()) o.set_aside = setting.config.set_aside;
-  for (const std::string& name : setting.config.extensions) {
-    if (std::ranges::count(o.extensions, name) == 0) o.extensions.push_back(name);
-  }
-  if (!setting.config.dir.empty()) setting.config.dir = absolute(setting.config.dir);
-  if (o.dir.empty()) o.dir = setting.config.dir;
+      given.options().log.empty() ? given.OfLog(setting.config.options.log) : given;
+  AddRemembered(setting.config.options, &o);
   if (!o.dir.empty()) o.dir = absolute(o.dir);
   if (!o.database.empty() && !capture::IsPlainSqlName(o.database)) {
     return WrongUsage(Msg("--database is not the name of a database"), Msg());
   }
   const std::string& here = o.here;
-  if (o.to.empty() && o.dry_run) o.to = here;
+  const bool is_trial = o.dry_run || o.rehearse;
+  if (o.to.empty() && is_trial) o.to = here;
   if (o.to.empty()) return WrongUsage(Msg("--to is missing"), Msg("name this site with --to"));
   RETURN_IF_ERROR(ChooseOwnerOfFiles(&setting));
-  if (!o.dry_run && o.without.empty()) {
+  if (!is_trial && o.without.empty()) {
     ASSIGN_OR_RETURN(setting.lacks_files,
                      AwaitFilling(handle, o.to, Filled::kRecords, o.accept_loss));
   }
@@ -450,14 +442,7 @@ Result<std::map<std::string, WriterItems>> ReadWriters(const client::LogHandle& 
   for (const v1::SourceStatus& source :
        MakeLogView(handle.cluster()->nodes(), handle.log()).sources) {
     if (source.retired()) continue;
-    WriterItems& items = writers[source.source()];
-    const restore::ListQuery query{.package = kNoPackage,
-                                   .item_prefix = WriterItemPrefix(source.source()),
-                                   .with_payload = true};
-    RETURN_IF_ERROR(log->List(query, [&items](const restore::Version& version) {
-      items.Add(version.item, version.payload, version.index, version.time_us);
-      return Status::Ok();
-    }));
+    ASSIGN_OR_RETURN(writers[source.source()], ReadWriterItems(log.get(), source.source()));
   }
   return writers;
 }
@@ -483,6 +468,7 @@ Result<Survey> MakeSurvey(const TakeoverSetting& setting, RestorePlan plan, bool
   ASSIGN_OR_RETURN(const auto writers, ReadWriters(handle));
   TakeoverFacts& facts = survey.facts;
   SurveySites(setting, MakeLogView(handle.cluster()->nodes(), handle.log()), &facts);
+  SurveyCommands(setting, &facts);
   SurveyAgent(setting, writers, &facts);
   const FilesCopy& files = survey.plan.files;
   if (!files.sources.empty()) {
@@ -492,20 +478,22 @@ Result<Survey> MakeSurvey(const TakeoverSetting& setting, RestorePlan plan, bool
     if (survey.plan.database)
       survey.target.bases = ProbeBases(*survey.plan.database, survey.target.dir);
   }
-  if (survey.plan.database) {
-    RETURN_IF_ERROR(SurveyDatabase(log.get(), setting, resumed, &survey));
-  } else {
-    survey.runs_here = facts.directory && facts.directory->dir == setting.local.dir;
-  }
-  for (const auto& [source, items] : writers) {
-    const bool is_database = source.starts_with(kDatabaseSources);
-    if (!items.claim || is_database != survey.plan.database.has_value()) continue;
-    // A clone has the same system identifier, and two sites may have the same paths.
-    const Seat& seat = items.claim->seat;
-    const bool same_place = is_database || (facts.directory && seat.place == facts.directory->dir);
-    survey.runs_here = survey.runs_here && seat.host == client::HostName() && same_place;
-  }
+  if (survey.plan.database) RETURN_IF_ERROR(SurveyDatabase(log.get(), setting, resumed, &survey));
+  // What takeover.toml remembers was meant for the database that was there on that day.
+  const std::string& aside = setting.typed.set_aside;
+  facts.may_replace =
+      resumed || (facts.database && aside == facts.database->name) ||
+      (facts.directory && NameOnePlace(aside, facts.directory->dir, /*is_database=*/false));
+  RETURN_IF_ERROR(LookForOwnOffice(setting, resumed, &survey));
   return survey;
+}
+
+const StandingLook* Survey::LookOf(const std::string& source) const {
+  if (facts.database && plan.database && source == plan.database->source())
+    return &facts.database->look;
+  return facts.directory && !plan.files.sources.empty() && source == plan.files.sources.front()
+             ? &facts.directory->look
+             : nullptr;
 }
 
 failover::Request TakeoverSetting::SwitchoverTo(const std::string& site) const {

@@ -20,19 +20,6 @@
 
 namespace kembar::admin {
 
-struct TakeoverOptions {
-  std::string to;
-  std::vector<std::string> without;
-  std::string dsn, database, dir, owner, config_dir;
-  std::string as_of, reason;
-  std::string set_aside;
-  std::vector<std::string> extensions;
-  std::string here;  // the node of this server; empty: not known
-  TlsFiles tls;      // of this program
-  bool dry_run = false, due = false, remember = false, no_start = false;
-  bool trust_schema = false, accept_loss = false, emergency = false;
-};
-
 // The command line, completed by the files of this server.
 struct TakeoverSetting {
   TakeoverOptions options;
@@ -41,8 +28,8 @@ struct TakeoverSetting {
   LocalAgent local = {};
   std::optional<documents::Owner> owner = {};  // of --owner
   bool starts_agent = false;
-  bool lacks_files = false;                   // it is a new server, and they are still on their way
-  std::optional<TakeoverOptions> typed = {};  // only for a real takeover
+  bool lacks_files = false;    // it is a new server, and they are still on their way
+  TakeoverOptions typed = {};  // before they were completed
 
   std::string Reason() const { return options.reason.empty() ? "takeover" : options.reason; }
   failover::Request SwitchoverTo(const std::string& site) const;
@@ -57,14 +44,21 @@ Result<std::map<std::string, WriterItems>> ReadWriters(const client::LogHandle& 
 Result<PlanRequest> RequestOfTakeover(const TakeoverSetting& setting,
                                       const std::vector<Incident>& open);
 
+struct OfficePlaces {
+  std::string database, dir;
+  std::optional<StandingLook> rows = {}, files = {};  // unset: the log has no such source
+};
+
 struct Survey {
   RestorePlan plan = {};
   TargetFacts target = {};
   DatabasePlace place = {};  // where the database was recorded last
   std::optional<TargetServer> server = {};
   TakeoverFacts facts = {};
-  bool runs_here = false;  // the agent of this server has recorded the office last
+  std::optional<OfficePlaces> runs_here = {};  // SPSE can work here as it is (own_office.h)
 
+  // How the place stands into which this source would be restored; null: there is none.
+  const StandingLook* LookOf(const std::string& source) const;
   Losses AllLosses() const { return FitPlan(plan, target); }
 };
 // Looks at this server. `resumed`: an earlier run has chosen the

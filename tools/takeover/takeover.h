@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 // takeover.h — makes this site run the office (docs/more/takeover.md).
 //
-//   survey.*     looks at this server                      agenda.*   judges that (pure)
-//   takeover.*   asks, fails over, and runs the steps      journal.*  how far it has come
-//   steps.*      carries out the plan of tools/plan, on database_builder.* and directory_builder.*
+//   course.*     decides what comes next (pure)            takeover.*  the loop that follows it
+//   attempt*     asks, fails over, and stops the agents    journal.*   how far it has come
+//   survey.*     looks at this server                      agenda.*    judges that (pure)
+//   steps*       carries out the plan of tools/plan, on database_builder.* and directory_builder.*
+//   restored_office.*  whether the result is good          old_places.*  what is set aside
 //   readiness.*  the dry run, and what a site prepares before the day
 //   repairs.*    the commands that people type afterwards
 //   drill.*      a trial with the same plan and the two builders

@@ -40,35 +40,6 @@ Result<postgres::Rows> CopyOwnTable(postgres::Connection* connection, const std:
   return rows;
 }
 
-struct DatabaseCanary {
-  CanarySign sign = CanarySign::kNone;
-  uint64_t index = 0;  // of the first record that has it
-};
-// The best sign among the rows of its canary.
-Result<DatabaseCanary> ReadDatabaseCanary(restore::LogReader* log,
-                                          postgres::Connection* connection) {
-  ASSIGN_OR_RETURN(const postgres::Rows rows, CopyOwnTable(connection, "canary", "source, at"));
-  CanarySign best = CanarySign::kNone;
-  uint64_t newest = 0;
-  for (const auto& row : rows) {
-    const int64_t written_us = UtcTimeUs(postgres::Text(row.at(1)));
-    if (written_us == 0) continue;
-    const std::array<std::string_view, 1> key = {postgres::Text(row[0])};
-    ASSIGN_OR_RETURN(const ItemVersions canaries,
-                     ReadCanaries(log, RowItem(agent::kCanaryTable, key), written_us));
-    best = std::max(best, CanarySign::kAhead);
-    uint64_t first = 0;
-    for (const restore::Version& version : canaries) {
-      const Result<capture::Row> canary = capture::DecodeRow(version.payload);
-      const int64_t logged_us = canary.ok() ? UtcTimeUs(canary->Text("at").value_or("")) : 0;
-      if (logged_us == written_us) first = version.index;
-      if (logged_us > written_us) best = CanarySign::kStrange;
-    }
-    newest = std::max(newest, first);
-  }
-  return DatabaseCanary{newest == 0 ? best : CanarySign::kEarlier, newest};
-}
-
 Status ReadSignsOfServer(restore::LogReader* log, postgres::Connection* connection,
                          const std::string& name, DatabaseSigns* signs) {
   ASSIGN_OR_RETURN(
@@ -155,9 +126,45 @@ Result<TargetLook> LookAtDatabase(restore::LogReader* log, postgres::Connection*
   return look;
 }
 
-Result<uint64_t> RecordOfCanary(restore::LogReader* log, postgres::Connection* connection) {
-  ASSIGN_OR_RETURN(const DatabaseCanary canary, ReadDatabaseCanary(log, connection));
-  return canary.index;
+// The best sign among the rows of its canary.
+Result<DatabaseCanary> ReadDatabaseCanary(restore::LogReader* log,
+                                          postgres::Connection* connection) {
+  ASSIGN_OR_RETURN(const postgres::Rows rows, CopyOwnTable(connection, "canary", "source, at"));
+  CanarySign best = CanarySign::kNone;
+  uint64_t newest = 0, next = 0;
+  for (const auto& row : rows) {
+    const int64_t written_us = UtcTimeUs(postgres::Text(row.at(1)));
+    if (written_us == 0) continue;
+    const std::array<std::string_view, 1> key = {postgres::Text(row[0])};
+    ASSIGN_OR_RETURN(const ItemVersions canaries,
+                     ReadCanaries(log, RowItem(agent::kCanaryTable, key), written_us));
+    best = std::max(best, CanarySign::kAhead);
+    uint64_t first = 0, later = 0;
+    for (const restore::Version& version : canaries) {
+      const Result<capture::Row> canary = capture::DecodeRow(version.payload);
+      const int64_t logged_us = canary.ok() ? UtcTimeUs(canary->Text("at").value_or("")) : 0;
+      if (logged_us == written_us) first = version.index;
+      if (first == 0) later = version.index;
+      if (logged_us > written_us) best = CanarySign::kStrange;
+    }
+    if (first > newest) next = later;
+    newest = std::max(newest, first);
+  }
+  return DatabaseCanary{newest == 0 ? best : CanarySign::kEarlier, newest, next};
+}
+
+Status MarkRestoredDatabase(postgres::Connection* connection, const std::string& name,
+                            const std::string& mark) {
+  return connection->Execute("COMMENT ON DATABASE " + postgres::QuoteIdent(name) + " IS " +
+                             postgres::QuoteLiteral(mark));
+}
+
+Result<std::string> ReadTakeoverMark(postgres::Connection* connection, const std::string& name) {
+  ASSIGN_OR_RETURN(const postgres::Value mark,
+                   connection->QueryValue("SELECT pg_catalog.shobj_description(oid, 'pg_database')"
+                                          " FROM pg_catalog.pg_database WHERE datname = $1",
+                                          {name}));
+  return postgres::Text(mark);
 }
 
 Status DatabaseRefusal(const TargetLook& look) {

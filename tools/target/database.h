@@ -20,8 +20,19 @@ namespace kembar::admin {
 Result<TargetLook> LookAtDatabase(restore::LogReader* log, postgres::Connection* connection,
                                   const std::string& name);
 
-// The database has been at this record of the log, or beyond it. 0: its canary does not tell.
-Result<uint64_t> RecordOfCanary(restore::LogReader* log, postgres::Connection* connection);
+struct DatabaseCanary {
+  CanarySign sign = CanarySign::kNone;
+  uint64_t index = 0;  // the database has been at this record; 0: its canary does not tell
+  uint64_t next = 0;   // it has not been at this one; 0: no later canary is known
+};
+Result<DatabaseCanary> ReadDatabaseCanary(restore::LogReader* log,
+                                          postgres::Connection* connection);
+
+// The mark of a takeover's result (standing.h) is the comment of the database, which no agent
+// records. `connection` may lead to any database of the server.
+Status MarkRestoredDatabase(postgres::Connection* connection, const std::string& name,
+                            const std::string& mark);
+Result<std::string> ReadTakeoverMark(postgres::Connection* connection, const std::string& name);
 
 // Says which other office has the database, and what the operator can do.
 Status DatabaseRefusal(const TargetLook& look);

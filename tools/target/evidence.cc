@@ -60,11 +60,23 @@ Result<ItemVersions> ReadCanaries(restore::LogReader* log, const std::string& it
   return versions;
 }
 
+Result<WriterItems> ReadWriterItems(restore::LogReader* log, const std::string& source) {
+  WriterItems items;
+  const restore::ListQuery query{
+      .package = kNoPackage, .item_prefix = WriterItemPrefix(source), .with_payload = true};
+  RETURN_IF_ERROR(log->List(query, [&items](const restore::Version& version) {
+    items.Add(version.item, version.payload, version.index, version.time_us);
+    return Status::Ok();
+  }));
+  return items;
+}
+
 Result<std::vector<PastSeat>> ReadSeats(restore::LogReader* log, std::string_view kind) {
   constexpr uint32_t kClaimsMax = 1'000;
   std::vector<std::string> items;
-  const restore::ListQuery query{.package = kNoPackage,
-                                 .item_prefix = WriterItemPrefix(kind.substr(0, kind.find('/')))};
+  const restore::ListQuery query{
+      .package = kNoPackage,
+      .item_prefix = WriterItemPrefix(kind.substr(0, kind.find_last_not_of('/') + 1))};
   RETURN_IF_ERROR(ListEvidence(log, query, [&items](const restore::Version& version) {
     if (!SourceOfWriterItem(version.item, WriterItem::kClaim).empty())
       items.push_back(version.item);
@@ -82,7 +94,7 @@ Result<std::vector<PastSeat>> ReadSeats(restore::LogReader* log, std::string_vie
       if (!newest) newest = claim;
       present = present && claim.id == newest->id && claim.seat.place == newest->seat.place &&
                 claim.seat.machine == newest->seat.machine;
-      seats.push_back({claim.seat, version.index, present});
+      seats.push_back({claim.seat, version.index, claim.id, present});
     }
   }
   return seats;

@@ -28,12 +28,17 @@ Result<ItemVersions> ReadEvidence(restore::LogReader* log, const std::string& pa
 Result<ItemVersions> ReadCanaries(restore::LogReader* log, const std::string& item,
                                   int64_t written_us);
 
+// What the log says about the writer of a source. It needs no primary.
+Result<WriterItems> ReadWriterItems(restore::LogReader* log, const std::string& source);
+
 struct PastSeat {
   Seat seat;
-  uint64_t index = 0;    // of its claim
-  bool present = false;  // the source has been read at this place ever since
+  uint64_t index = 0;         // of its claim
+  std::string claim_id = {};  // it changes when the source moves
+  bool present = false;       // the source has been read at this place ever since
 };
-// Where the sources have been read whose names begin with `kind`, such as "documents/".
+// Where a source has been read, the newest seat first. A `kind` such as "documents/" means all
+// sources whose names begin with it.
 Result<std::vector<PastSeat>> ReadSeats(restore::LogReader* log, std::string_view kind);
 
 // The system identifier of a PostgreSQL server, and the name of a database there.

@@ -198,7 +198,7 @@ class FolderLooker {
     // All file systems give their roots the same few numbers.
     constexpr uint64_t kRootInodesMax = 256;
     const std::string inode = ":" + std::to_string(tree.id().second);
-    for (const auto& [seat, index, present] : seats_) {
+    for (const auto& [seat, index, claim_id, present] : seats_) {
       if (!seat.object.ends_with(inode)) continue;
       const bool same_boot = !seat.system.empty() && seat.system == self_.system;
       const bool here = (same_boot || seat.machine == self_.machine) &&

@@ -6,12 +6,22 @@
 
 #include <sstream>
 
+#include "tools/documents/directory_writer.h"
+
 namespace kembar::admin {
 namespace {
 
-// The application may own the way to the folder, so the path leads through the open folder.
-std::string PathOfUploadsMark(const documents::Tree& tree) {
-  return "/proc/self/fd/" + std::to_string(tree.root()) + "/" + kUploadsMark;
+Status WriteFolderMark(const documents::Tree& tree, const std::string& dir, const char* name,
+                       const std::string& line) {
+  // The application may own the way to the folder, so the path leads through the open folder.
+  const std::string path = "/proc/self/fd/" + std::to_string(tree.root()) + "/" + name;
+  // A job of the application, such as `chmod -R`, would fail at a file of root. But on some shares,
+  // root cannot give a file away.
+  struct stat folder {};
+  if (::fstat(tree.root(), &folder) != 0) return SystemError(Msg::Plain(dir));
+  const SystemUser owner{folder.st_uid, folder.st_gid};
+  if (WriteFile(path, line, {.mode = 0644, .owner = owner}).ok()) return {};
+  return WriteFile(path, line, {.mode = 0644}).Prepend(Msg::Plain(dir));
 }
 
 }  // namespace
@@ -19,21 +29,25 @@ std::string PathOfUploadsMark(const documents::Tree& tree) {
 Status MarkUploads(const std::string& dir, const std::string& log) {
   ASSIGN_OR_RETURN(const documents::Tree tree, documents::Tree::Open(dir));
   if (LogOfUploads(tree) == log || ::faccessat(tree.root(), ".", W_OK, 0) != 0) return {};
-  const std::string line = std::to_string(tree.id().second) + " " + log + "\n";
-  // A job of the application, such as `chmod -R`, would fail at a file of root. But on some shares,
-  // root cannot give a file away.
-  struct stat folder {};
-  if (::fstat(tree.root(), &folder) != 0) return SystemError(Msg::Plain(dir));
-  const SystemUser owner{folder.st_uid, folder.st_gid};
-  if (WriteFile(PathOfUploadsMark(tree), line, {.mode = 0644, .owner = owner}).ok()) return {};
-  return WriteFile(PathOfUploadsMark(tree), line, {.mode = 0644}).Prepend(Msg::Plain(dir));
+  return WriteFolderMark(tree, dir, kUploadsMark,
+                         std::to_string(tree.id().second) + " " + log + "\n");
+}
+
+Status MarkRestoredFolder(const std::string& dir, const std::string& mark) {
+  ASSIGN_OR_RETURN(const documents::Tree tree, documents::Tree::Open(dir));
+  return WriteFolderMark(tree, dir, documents::kTakeoverMark, mark + "\n");
 }
 
 Status UnmarkUploads(const std::string& dir) {
   const Result<documents::Tree> tree = documents::Tree::Open(dir);
-  if (dir.empty() || !tree.ok() || LogOfUploads(*tree).empty()) return {};
-  const bool gone = ::unlinkat(tree->root(), kUploadsMark, 0) == 0 && ::fsync(tree->root()) == 0;
-  return gone ? Status() : SystemError(Msg("delete {}", {dir + "/" + kUploadsMark}));
+  if (dir.empty() || !tree.ok()) return {};
+  const auto remove = [&](const char* name) {
+    const bool gone = ::unlinkat(tree->root(), name, 0) == 0 && ::fsync(tree->root()) == 0;
+    return gone ? Status() : SystemError(Msg("delete {}", {dir + "/" + name}));
+  };
+  if (!documents::ReadTakeoverMark(*tree).empty())
+    RETURN_IF_ERROR(remove(documents::kTakeoverMark));
+  return LogOfUploads(*tree).empty() ? Status() : remove(kUploadsMark);
 }
 
 std::string LogOfUploads(const documents::Tree& tree) {

@@ -15,7 +15,10 @@ inline constexpr char kUploadsMark[] = ".kembar-uploads";
 
 // A folder in which even root cannot write stays without a mark. That is no error.
 Status MarkUploads(const std::string& dir, const std::string& log);
-// Only when no agent records the folder any more. After a takeover, the other site may share it.
+// Says that the folder is the result of a takeover (standing.h).
+Status MarkRestoredFolder(const std::string& dir, const std::string& mark);
+// Removes both marks. Only when no agent records the folder any more. After a takeover, the other
+// site may share it.
 Status UnmarkUploads(const std::string& dir);
 // Empty: it has no mark, or the mark was copied from another folder.
 std::string LogOfUploads(const documents::Tree& tree);

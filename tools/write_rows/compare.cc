@@ -345,7 +345,11 @@ class Comparer {
     --table.finding.identical;
     ASSIGN_OR_RETURN(const std::vector<std::string> owners, OwnersOf(version, name));
     if (!owners.empty()) ++table.finding.differing;
-    if (each_other_ && !owners.empty()) each_other_({table.shape, &found, version.item, owners[0]});
+    if (each_other_ && !owners.empty()) {
+      // The database may have used the key for a row of another package.
+      ASSIGN_OR_RETURN(const std::string package, placer_.Place(*table.shape, version.item, found));
+      each_other_({table.shape, &found, version.item, package, payload, owners[0]});
+    }
     table.finding.packages.insert(owners.begin(), owners.end());
     for (const std::string& owner : owners) {
       Add({RowState::kDiffers, name.table, name.key, columns}, &packages_[owner].differing);
@@ -379,7 +383,7 @@ class Comparer {
     ASSIGN_OR_RETURN(const std::string package, placer_.Place(*table.shape, item, row));
     if (!Wanted(package)) return {};
     ++table.finding.extra;
-    if (each_other_) each_other_({table.shape, &row, item, package});
+    if (each_other_) each_other_({table.shape, &row, item, package, payload});
     table.finding.packages.insert(package);
     table.Sums().AddExtra(row);
     Add({RowState::kExtra, name.table, name.key, {}}, &packages_[package].extra);

@@ -138,6 +138,8 @@ struct OtherRow {
   const capture::TableShape* table;
   const capture::Row* row;
   std::string item, package;
+  std::string_view payload;
+  std::string logged_package = {};  // that of the row which the log has under this key; or empty
 };
 using EachOtherRow = std::function<void(const OtherRow&)>;
 // The same for tables that the caller has read.

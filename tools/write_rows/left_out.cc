@@ -16,8 +16,6 @@
 namespace kembar::restore {
 namespace {
 
-constexpr std::string_view kLacksPrivilege = "42501";
-
 // Takes the first line off `text`, and returns it without its end.
 std::string_view TakeSqlLine(std::string_view* text) {
   const std::string_view line = text->substr(0, text->find('\n'));
@@ -67,7 +65,7 @@ std::string RunnableSql(const RefusedPart& part, const LeftOutRules& rules) {
   const std::string& sql = part.object.sql;
   if (sql.find('\0') != sql.npos) return {};
   if (part.object.type == kRowsType) return InsertsOfCopy(sql);
-  if (rules.plain_role && part.sqlstate == kLacksPrivilege) return {};
+  if (rules.plain_role && part.LacksRights()) return {};
   const bool allowed =
       CheckSchemaSql(sql).ok() &&
       std::ranges::none_of(postgres::SplitStatements(sql), &postgres::Statement::has_psql_command);

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/write_rows/objects.h"
 
+#include <algorithm>
+
 #include "proto/wire/credentials.h"
 #include "tools/postgres/catalog.h"
 #include "tools/postgres/statements.h"
@@ -168,6 +170,25 @@ Status CheckSchemaSql(const std::string& sql) {
     RETURN_IF_ERROR(Check(statement));
   }
   return {};
+}
+
+bool NeedsSuperuser(const SchemaObject& object) {
+  if (Contains({"EVENT TRIGGER", "OPERATOR CLASS", "OPERATOR FAMILY", "TEXT SEARCH PARSER",
+                "TEXT SEARCH TEMPLATE", "SHELL TYPE"},
+               object.type))
+    return true;
+  // The owner of one of its types may create a cast. Only PostgreSQL's own types have no schema.
+  if (object.type == "CAST")
+    return object.name.find('.') == std::string::npos ||
+           object.sql.find(" WITHOUT FUNCTION") != std::string::npos;
+  return object.type == "FUNCTION" && CheckSchemaSql(object.sql).ok() &&
+         std::ranges::any_of(postgres::SplitStatements(object.sql), [](const Statement& one) {
+           const auto is_internal = [](const std::string& a, const std::string& b) {
+             return a == "LANGUAGE" && b == "INTERNAL";
+           };
+           return Contains(one.outer_words, "LEAKPROOF") ||
+                  std::ranges::adjacent_find(one.outer_words, is_internal) != one.outer_words.end();
+         });
 }
 
 // A function can take every role of which the user who logged in is a member. Before PostgreSQL 16,

@@ -39,7 +39,13 @@ struct SchemaObject {
   std::string sql;
   std::string drop = {};  // the SQL that drops an index
   bool operator==(const SchemaObject&) const = default;
+
+  // The name of a cast begins with its type.
+  std::string What() const { return name.starts_with(type + " ") ? name : type + " " + name; }
 };
+// Whether a log may have this object, and PostgreSQL lets only a superuser create it.
+bool NeedsSuperuser(const SchemaObject& object);
+
 // The objects of a dump, in the order of pg_dump. Settings of the search path are left out.
 struct SchemaText {
   std::vector<SchemaObject> roles;
@@ -59,7 +65,8 @@ struct RefusedPart {
   std::string sqlstate;
   bool not_valid = false;  // the constraint was created anyway, as NOT VALID
 
-  std::string What() const { return object.type + " " + object.name; }
+  std::string What() const { return object.What(); }
+  bool LacksRights() const { return sqlstate == "42501"; }
 };
 // An error from this callback ends the work.
 using OnRefused = std::function<Status(const RefusedPart&)>;

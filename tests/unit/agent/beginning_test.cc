@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 // beginning_test.cc — how a session begins, and how soon it follows one that has failed.
-#include "tools/agent/postgres/beginning.h"
+#include "tools/target/beginning.h"
 
 #include <gtest/gtest.h>
+
+#include "tools/agent/postgres/session_pause.h"
 
 #include <functional>
 #include <vector>

@@ -23,19 +23,10 @@ using postgres::Rows;
 using postgres::Text;
 using postgres::Value;
 
-constexpr int kVersionTruncate = 110'000;
-constexpr int kVersionWalStatus = 130'000;
-constexpr int kVersionViaRoot = 130'000;
 constexpr int kVersionRowFilter = 150'000;
-constexpr int kVersionLossReason = 170'000;
 constexpr int kAgentLockWaitMs = 1'500;  // autovacuum gives way after a second
 constexpr int kReaderLockWaitMs = 1'000;
 constexpr char kFindCanary[] = "SELECT pg_catalog.to_regclass('kembar.canary')";
-
-Lsn LsnOf(const Value& value) {
-  const Result<Lsn> lsn = capture::ParseLsn(Text(value));
-  return lsn.ok() ? *lsn : 0;
-}
 
 // Returns why the changes of a table cannot be captured, or an empty text if they can.
 std::string WhyRefused(const postgres::TableInfo& table, int version) {
@@ -103,11 +94,6 @@ bool IsSnapshotSlot(const PostgresConfig& config, const std::string& name) {
   const std::string prefix = SnapshotSlotPrefix(config);
   const size_t end = name.find_first_not_of("0123456789", prefix.size());
   return name.starts_with(prefix) && end != std::string::npos && name.substr(end) == "_snapshot";
-}
-
-// The name of a slot has only letters, digits and '_'.
-std::string DropSlotCommand(const std::string& slot) {
-  return "sudo -u postgres psql -c \"SELECT pg_drop_replication_slot('" + slot + "')\"";
 }
 
 postgres::ConnectOptions Database::Options(const std::string& role) const {
@@ -178,14 +164,8 @@ Status Database::CheckKeys() {
 }
 
 Status Database::CheckNotEmptied() {
-  ASSIGN_OR_RETURN(
-      const Value filled,
-      connection_->QueryValue(
-          "SELECT 1 FROM pg_publication WHERE pubname = $1 UNION ALL SELECT 1 FROM pg_tables"
-          " WHERE schemaname !~ '^pg_' AND schemaname NOT IN ('information_schema', 'kembar') "
-          "LIMIT 1",
-          {config_.publication}));
-  return filled ? Status() : Emptied();
+  ASSIGN_OR_RETURN(const bool emptied, IsEmptied(connection(), config_));
+  return emptied ? Emptied() : Status();
 }
 
 Status Database::Emptied() const {
@@ -310,25 +290,6 @@ Result<Inventory> Database::PrepareTables() {
   return inventory;
 }
 
-Result<Database::Publication> Database::ReadPublication(bool ours) {
-  const int version = connection_->server_version();
-  ASSIGN_OR_RETURN(
-      const Rows found,
-      connection_->Query(std::string("SELECT puballtables, pubinsert AND pubupdate AND pubdelete") +
-                             (version >= kVersionTruncate ? " AND pubtruncate" : "") +
-                             (version >= kVersionViaRoot ? " AND NOT pubviaroot" : "") +
-                             " FROM pg_catalog.pg_publication WHERE pubname = $1",
-                         {config_.publication}));
-  if (found.empty()) return Publication::kMissing;
-  const bool all_tables = found[0][0] == "t";
-  if (!all_tables && found[0][1] == "t") return Publication::kRight;
-  if (ours) return all_tables ? Publication::kAllTables : Publication::kWrongOptions;
-  return Status(Code::kInvalid,
-                Msg("{}: publication {} is not ours: it is for all tables, or leaves changes out",
-                    {connection_->where(), config_.publication}),
-                Msg("drop it, or set postgres.publication to another name"));
-}
-
 // After a change of the options, all tables are read again, because ReadInventory notices it.
 Status Database::PreparePublication(bool ours) {
   ASSIGN_OR_RETURN(const Publication found, ReadPublication(ours));
@@ -420,91 +381,12 @@ Status Database::PrepareCanary() {
       "COMMENT ON TABLE kembar.canary IS 'written by kembar-agent: how fresh is the copy?'");
 }
 
-// The application's role owns the table, and could attach code to it. That code would run with the
-// agent's right to replicate. So `sql` runs only if the table has none; the lock keeps it so.
-Result<Value> Database::UseCanary(const std::string& sql,
-                                  const std::vector<postgres::ValueView>& parameters) {
-  const auto use = [&]() -> Result<Value> {
-    ASSIGN_OR_RETURN(
-        const Value plain,
-        connection_->QueryValue(
-            "BEGIN ISOLATION LEVEL READ COMMITTED; LOCK TABLE ONLY kembar.canary IN ROW EXCLUSIVE "
-            "MODE;"
-            " SELECT 1 FROM pg_class c WHERE c.oid = 'kembar.canary'::regclass AND relkind = 'r'"
-            " AND relchecks = 0 AND NOT relispartition"
-            " AND NOT EXISTS (SELECT FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0 AND "
-            "NOT attisdropped"
-            " AND (atthasdef OR atttypid NOT IN ('text'::regtype, 'timestamptz'::regtype)))"
-            " AND NOT EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND (indexprs IS NOT "
-            "NULL OR indpred IS NOT NULL))"
-            " AND NOT EXISTS (SELECT FROM pg_trigger WHERE tgrelid = c.oid)"
-            " AND NOT EXISTS (SELECT FROM pg_rewrite WHERE ev_class = c.oid)"
-            " AND NOT EXISTS (SELECT FROM pg_statistic_ext WHERE stxrelid = c.oid)"));
-    if (plain) return connection_->QueryValue(sql, parameters);
-    return Status(
-        Code::kDenied,
-        Msg("somebody has changed the table kembar.canary: drop it, and restart the agent"));
-  };
-  Result<Value> result = use();
-  const std::string sqlstate = connection_->sqlstate();
-  RETURN_IF_ERROR(connection_->Execute(result.ok() ? "COMMIT" : "ROLLBACK"));
-  if (sqlstate == "55P03") return Status(Code::kTimeout, result.status().what());
-  if (sqlstate.starts_with("42") || sqlstate == "3F000") {
-    return Status(Code::kDenied, result.status().what());
-  }
-  return result;
-}
-
 Status Database::WriteCanary(bool echo) {
   const std::string write =
       "INSERT INTO kembar.canary (source, at) VALUES ($1, pg_catalog.clock_timestamp()) "
       "ON CONFLICT (source) DO UPDATE SET at = ";
-  return UseCanary(write + (echo ? "canary.at" : "excluded.at"), {config_.name}).status();
-}
-
-Result<bool> Database::CanaryIsOlder(std::string_view at) {
-  const Result<Value> newer =
-      UseCanary("SELECT 1 FROM ONLY kembar.canary WHERE source = $1 AND at >= $2::timestamptz",
-                {config_.name, at});
-  RETURN_IF_ERROR(newer.status());
-  return !*newer;
-}
-
-Result<std::optional<SlotState>> Database::ReadSlot() {
-  const bool wal_status = connection_->server_version() >= kVersionWalStatus;
-  // A plain role does not see pg_stat_replication, but it sees which standbys the server waits for.
-  const std::string sql =
-      std::string("SELECT plugin = 'pgoutput' AND database = current_database(), ") +
-      (wal_status ? "wal_status" : "'reserved'") +
-      ", confirmed_flush_lsn, pg_catalog.pg_current_wal_lsn(), restart_lsn, "
-      "current_setting('synchronous_standby_names'), database, "
-      "pg_catalog.pg_current_wal_insert_lsn(), " +
-      (connection_->server_version() >= kVersionLossReason ? "invalidation_reason" : "NULL") +
-      " FROM pg_catalog.pg_replication_slots WHERE slot_name = $1";
-  ASSIGN_OR_RETURN(const Rows rows, connection_->Query(sql, {config_.slot}));
-  if (rows.empty()) return std::optional<SlotState>();
-  const std::vector<Value>& row = rows[0];
-  if (row[0] != "t") {
-    return Status(
-        Code::kInvalid,
-        Msg("{}: slot {} is not ours: it belongs to {}",
-            {connection_->where(), config_.slot,
-             row[6] ? Msg("another plugin or another database ({})", {*row[6]})
-                    : Msg("a physical standby")}),
-        Msg("if nothing reads it any more: {}; otherwise set postgres.slot to another name",
-            {DropSlotCommand(config_.slot)}));
-  }
-  SlotState state{.confirmed = LsnOf(row[2]),
-                  .written = LsnOf(row[3]),
-                  .synchronous = NamesStandby(Text(row[5]), config_.application_name),
-                  .unfinished = !row[2]};
-  // A server that gives a slot up for its size forgets where its WAL began.
-  const bool was_idle = row[8] == "idle_timeout";
-  state.wal_gone = row[4] && ((row[1] == "lost" && !was_idle) || state.confirmed > LsnOf(row[7]));
-  if (row[1] == "lost" || !row[4]) {
-    state.lost_by = was_idle ? "idle_replication_slot_timeout" : "max_slot_wal_keep_size";
-  }
-  return std::optional<SlotState>(std::move(state));
+  return UseCanary(connection(), write + (echo ? "canary.at" : "excluded.at"), {config_.name})
+      .status();
 }
 
 Result<std::string> Database::OpenTransactions() {

@@ -16,10 +16,9 @@
 #include "tools/postgres/catalog.h"
 #include "tools/postgres/standby_names.h"
 #include "tools/settings/agent_config.h"
+#include "tools/target/capture_objects.h"
 
 namespace kembar::agent {
-
-using capture::Lsn;
 
 // From this version on, a generated column in a replica identity makes updates and deletes fail.
 inline constexpr int kVersionGeneratedIdentity = 180'000;
@@ -51,16 +50,6 @@ struct Inventory {
   }
 };
 
-// The replication slot, and what the server says about it.
-struct SlotState {
-  std::string lost_by;  // the setting that has removed its WAL; empty: that is still there
-  Lsn confirmed = 0;
-  Lsn written = 0;           // the server has written WAL up to here
-  bool synchronous = false;  // commits wait for this agent
-  bool wal_gone = false;     // its WAL was reset or deleted
-  bool unfinished = false;   // a session still creates it, and waits for open transactions
-};
-
 // One ordinary connection. It waits only briefly for a lock, because the stream waits meanwhile.
 class Database {
  public:
@@ -87,9 +76,11 @@ class Database {
   // kUnavailable: pg_restore or psql is at work in the database. It may take two seconds.
   Status CheckNoReload();
 
-  enum class Publication : uint8_t { kMissing, kRight, kWrongOptions, kAllTables };
+  using Publication = agent::Publication;
   // Fails as PreparePublication does, but changes nothing.
-  Result<Publication> ReadPublication(bool ours);
+  Result<Publication> ReadPublication(bool ours) {
+    return agent::ReadPublication(connection(), config_, ours);
+  }
   // A reload of the database begins with this error. The next session finds out.
   Status PublicationDropped() const;
   // Creates the publication. `ours`: the agent has used it before, so it corrects wrong options.
@@ -111,19 +102,14 @@ class Database {
   // kTimeout: the table is locked. kDenied: it is gone, or is not as the agent has created it.
   // An `echo` leaves the time of the row as it is (canary_pace.h).
   Status WriteCanary(bool echo);
-  // Whether the server's canary row is older than `at`, or is missing. It fails as WriteCanary.
-  Result<bool> CanaryIsOlder(std::string_view at);
 
-  // nullopt: there is no slot. kInvalid: the slot belongs to somebody else.
-  Result<std::optional<SlotState>> ReadSlot();
+  Result<std::optional<SlotState>> ReadSlot() { return agent::ReadSlot(connection(), config_); }
   // Describes the oldest open transactions that have written something. A snapshot waits for them.
   Result<std::string> OpenTransactions();
 
  private:
   Status SetReplicaIdentityFull(const std::vector<TableName>& tables);
   Status PublishTables(Inventory* inventory);
-  Result<postgres::Value> UseCanary(const std::string& sql,
-                                    const std::vector<postgres::ValueView>& parameters);
 
   const PostgresConfig& config_;
   std::unique_ptr<postgres::Connection> connection_;
@@ -139,8 +125,6 @@ Result<Inventory> ReadInventory(postgres::Connection* connection, const Postgres
 std::string SnapshotSlot(const PostgresConfig& config);
 // Whether this is that name, in any process.
 bool IsSnapshotSlot(const PostgresConfig& config, const std::string& name);
-// The command with which an operator drops a slot.
-std::string DropSlotCommand(const std::string& slot);
 
 // Lists tables for a message, such as "a.b, a.c and 3 more".
 std::string NamesText(const std::vector<TableName>& tables);

@@ -155,19 +155,25 @@ Result<capture::SchemaHistory> LogClient::ReadSchemaHistory() {
 
 Status LogClient::ReadFrom(uint64_t from, uint64_t to,
                            const std::function<Status(const restore::Version&)>& each) {
-  const auto take = [&](const restore::Version& version) -> Result<bool> {
-    RETURN_IF_ERROR(each(version));
-    from = version.index + 1;
-    return from <= to;
+  const auto take = [&](const restore::Version& version) {
+    from = version.index + 1;  // a repeated reading goes on there
+    return each(version);
   };
-  while (from <= to) {
-    const uint64_t before = from;
-    RETURN_IF_ERROR(Read([&](restore::LogReader* log, const v1::AsOf&) {
-      return log->Watch(from, Deadline::After(timeout_), take);
-    }));
-    if (from == before) return {Code::kUnavailable, Msg("the node has ended the watch")};
-  }
-  return {};
+  return Read(
+      [&](restore::LogReader* log, const v1::AsOf&) { return log->ReadRange(from, to, take); });
+}
+
+Result<StartFacts> LogClient::CompareWith(const PostgresConfig& config,
+                                          postgres::Connection* database,
+                                          const postgres::SystemIdentity& known,
+                                          const postgres::SystemIdentity& server) {
+  ASSIGN_OR_RETURN(const LogStanding standing, Standing());
+  StartFacts facts;
+  RETURN_IF_ERROR(Read([&](restore::LogReader* log, const v1::AsOf&) -> Status {
+    ASSIGN_OR_RETURN(facts, ReadStartFacts({config, database, log, standing.index}, known, server));
+    return {};
+  }));
+  return facts;
 }
 
 Result<restore::Captured> LogClient::ReadCaptured() {

@@ -15,6 +15,7 @@
 #include "tools/agent/postgres/capturer.h"
 #include "tools/client/appender.h"
 #include "tools/past/captured.h"
+#include "tools/target/start_facts.h"
 
 namespace kembar::agent {
 
@@ -72,6 +73,10 @@ class LogClient {
   // Passes the records from index `from` up to `to` to `each`, as LogReader::Watch does.
   Status ReadFrom(uint64_t from, uint64_t to,
                   const std::function<Status(const restore::Version&)>& each);
+  // As ReadStartFacts.
+  Result<StartFacts> CompareWith(const PostgresConfig& config, postgres::Connection* database,
+                                 const postgres::SystemIdentity& known,
+                                 const postgres::SystemIdentity& server);
   // Reads the tables, sequences, SQL and mapping. Call it after Fence.
   Result<restore::Captured> ReadCaptured();
   // Reads the recent records of the tables.

@@ -14,11 +14,11 @@
 #include <string>
 #include <vector>
 
-#include "tools/agent/postgres/beginning.h"
 #include "tools/agent/postgres/large_objects_job.h"
 #include "tools/agent/postgres/office_job.h"
 #include "tools/agent/postgres/progress_jobs.h"
 #include "tools/agent/postgres/snapshot_job.h"
+#include "tools/target/beginning.h"
 
 namespace kembar::agent {
 

@@ -9,13 +9,14 @@
 #include "replicator/schema/protocols.h"
 #include "tools/agent/incident_watcher.h"
 #include "tools/agent/postgres/history_gap.h"
-#include "tools/agent/postgres/identity.h"
 #include "tools/agent/postgres/last_known.h"
 #include "tools/agent/postgres/load_rows.h"
 #include "tools/agent/postgres/session.h"
-#include "tools/agent/postgres/start_facts.h"
+#include "tools/agent/postgres/session_pause.h"
 #include "tools/agent/room_checks.h"
 #include "tools/postgres/slots.h"
+#include "tools/target/identity.h"
+#include "tools/target/start_facts.h"
 
 namespace kembar::agent {
 namespace {
@@ -131,7 +132,11 @@ Status Session::Run() {
   stats_.waits_for.clear();
   stats_.side_trouble.clear();
   context_->Publish();
-  RETURN_IF_ERROR(NoteWrongSetup(database_.Connect()));
+  const Status connected = NoteWrongSetup(database_.Connect());
+  // The database may be lost with its disk. The agent must tell that, and go on with the files.
+  if (stats_.wrong_setup && stats_.earlier_us != 0 && context_->config.documents)
+    context_->first.may_refuse = false;
+  RETURN_IF_ERROR(connected);
   ASSIGN_OR_RETURN(stream_.connection, postgres::ReplicationStream::Open(database_.Options("")));
   ASSIGN_OR_RETURN(const postgres::SystemIdentity identity, stream_.connection->IdentifySystem());
   RETURN_IF_ERROR(log_.Connect());
@@ -197,7 +202,7 @@ Result<StartFacts> Session::GatherFacts(const postgres::SystemIdentity& known,
                                         const postgres::SystemIdentity& server,
                                         const Marker& marker) {
   if (marker.lsn != 0) RETURN_IF_ERROR(AwaitReload());
-  Result<StartFacts> facts = ReadStartFacts(postgres_, known, server, &database_, &log_);
+  Result<StartFacts> facts = log_.CompareWith(postgres_, database_.connection(), known, server);
   RETURN_IF_ERROR(NoteWrongSetup(facts.status()));
   facts->marker = marker;
   facts->accepts = context_->first.accept_new_database;

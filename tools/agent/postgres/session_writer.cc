@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 // session_writer.cc — see session.h: a source has one writer (tools/agent/writer_watch.h).
 #include "node/service/clock.h"
-#include "tools/agent/postgres/identity.h"
 #include "tools/agent/postgres/session.h"
-#include "tools/agent/postgres/start_facts.h"
 #include "tools/target/database.h"
+#include "tools/target/identity.h"
+#include "tools/target/start_facts.h"
 
 namespace kembar::agent {
 
@@ -14,7 +14,13 @@ Result<Trace> Session::TraceOf(const postgres::SystemIdentity& server,
                                const postgres::SystemIdentity& known, const Marker& marker) {
   if (!CheckSameDatabase(source_, known, server).ok()) return Trace::kNone;
   if (marker.last && server.flushed < marker.lsn) return Trace::kNone;
-  ASSIGN_OR_RETURN(const auto canary, ReadCanaryState(postgres_, &database_, &log_));
+  ASSIGN_OR_RETURN(const LogStanding standing, log_.Standing());
+  auto canary = StartFacts::Canary::kUnknown;
+  RETURN_IF_ERROR(log_.Read([&](restore::LogReader* log, const v1::AsOf&) -> Status {
+    ASSIGN_OR_RETURN(canary,
+                     ReadCanaryState({postgres_, database_.connection(), log, standing.index}));
+    return {};
+  }));
   if (canary == StartFacts::Canary::kOlder || canary == StartFacts::Canary::kIdleSince)
     return Trace::kNone;
   // A standby of the server that was promoted has no slot.
@@ -45,10 +51,13 @@ Result<std::vector<v1::Draft>> Session::BecomeWriter(const postgres::SystemIdent
   ASSIGN_OR_RETURN(const postgres::Value started,
                    database_.connection()->QueryValue(
                        "SELECT extract(epoch FROM pg_catalog.pg_postmaster_start_time())"));
+  ASSIGN_OR_RETURN(const std::string mark,
+                   admin::ReadTakeoverMark(database_.connection(), server.database));
   Result<client::WriterGate::Admission> admission =
       context_->writer->Admit({.place = database_.connection()->where(),
                                .object = postgres::Text(started) + " " + server.database,
-                               .trace = trace},
+                               .trace = trace,
+                               .mark = mark},
                               stop_);
   // Another database under this name is a wrong setup, which ends the agent at its start.
   if (!admission.ok() && context_->writer->refusal() == Condition::kWriterRefused) {

@@ -10,10 +10,11 @@
 #include "replicator/schema/writer.h"
 #include "tools/agent/postgres/commit_checks.h"
 #include "tools/agent/postgres/guard.h"
-#include "tools/agent/postgres/identity.h"
 #include "tools/agent/postgres/log_client.h"
 #include "tools/agent/postgres/publish.h"
-#include "tools/agent/postgres/start_facts.h"
+#include "tools/target/evidence.h"
+#include "tools/target/identity.h"
+#include "tools/target/start_facts.h"
 #include "tools/write_rows/sql.h"
 
 namespace kembar::agent {
@@ -51,12 +52,17 @@ Status CheckStart(const AgentConfig& config, Database* database, bool log_answer
   if (log_answers) {
     RETURN_IF_ERROR(log.Connect());
     ASSIGN_OR_RETURN(const auto recorded, log.Get(kNoPackage, kIdentityPrefix + source.Source()));
-    ASSIGN_OR_RETURN(const WriterItems writer, ReadWriterItems(&log, source.Source()));
-    const bool moving = writer.IsMoving(WallUs());
+    bool moving = false;
+    RETURN_IF_ERROR(log.Read([&](restore::LogReader* reader, const v1::AsOf&) -> Status {
+      ASSIGN_OR_RETURN(const WriterItems writer, admin::ReadWriterItems(reader, source.Source()));
+      moving = writer.IsMoving(WallUs());
+      return {};
+    }));
     if (recorded && !moving) {
       const postgres::SystemIdentity known = DecodeIdentity(*recorded);
       if (Status same = CheckSameDatabase(source.Source(), known, server); !same.ok()) {
-        const Result<StartFacts> facts = ReadStartFacts(source, known, server, database, &log);
+        const Result<StartFacts> facts =
+            log.CompareWith(source, database->connection(), known, server);
         if (!facts.ok() || !IsSuccessor(*facts)) return same;
       }
     }

@@ -81,12 +81,6 @@ bool HasKeyColumnsOf(const capture::TableShape& was, const capture::TableShape& 
 
 }  // namespace
 
-uint32_t OidOf(const capture::TableShape& table) {
-  uint32_t oid = table.identity.table;
-  if (oid == 0) ReadNumber(StorageParts::Of(table).oid, &oid);
-  return oid;
-}
-
 bool TablePast::HasOnlyName(const TableName& name) const {
   return stays.empty() ||
          (stays.size() == 1 && stays[0].name == name && stays[0].until == UINT64_MAX);

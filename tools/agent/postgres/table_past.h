@@ -14,11 +14,9 @@
 #include <vector>
 
 #include "replicator/schema/history.h"
+#include "tools/target/capture_objects.h"
 
 namespace kembar::agent {
-
-// 0: the record does not tell it.
-uint32_t OidOf(const capture::TableShape& table);
 
 // A table since the log last had all its rows. It points into a SchemaHistory.
 struct TablePast : capture::TableCourse {

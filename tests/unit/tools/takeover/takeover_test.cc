@@ -10,6 +10,7 @@
 #include "tools/takeover/agenda.h"
 #include "tools/takeover/journal.h"
 #include "tools/takeover/leave.h"
+#include "tools/takeover/parting.h"
 #include "tools/takeover/roles.h"
 
 namespace kembar::admin {
@@ -85,10 +86,77 @@ TEST(Agenda, AcceptsOnlyALossThatItShowsAndThatIsNeeded) {
               HasSubstr("kembarctl takeover --dry-run --remember --extension earthdistance"));
 }
 
+TEST(Agenda, ReplacesAResultOrAPlaceInDoubtOnlyIfAPersonAsks) {
+  for (const PlaceStanding standing : {PlaceStanding::kOwnResult, PlaceStanding::kUntold}) {
+    TakeoverFacts facts = ReadySite();
+    facts.real = {.to = "jambi", .without = {"tebo"}, .set_aside = "other"};
+    facts.accept_loss = true;
+    facts.database->look.standing = standing;
+    EXPECT_THAT(
+        MakeAgenda(facts).lacks.at(0).result.hint(),
+        testing::EndsWith("kembarctl takeover --to jambi --without tebo --set-aside epns_prod"));
+    facts.may_replace = true;
+    EXPECT_THAT(MakeAgenda(facts).lacks, IsEmpty());
+  }
+}
+
+TEST(TakeoverOptions, APrintedCommandHasEachOption) {
+  for (const TakeoverOption& option : TakeoverOptionTable()) {
+    TakeoverOptions options, completed;
+    std::string expected = "kembarctl takeover " + std::string(option.name);
+    std::visit(
+        [&]<class Value>(Value TakeoverOptions::*member) {
+          if constexpr (std::is_same_v<Value, bool>) {
+            options.*member = true;
+          } else {
+            options.*member = Value{"a; b"};
+            expected += " 'a; b'";
+          }
+        },
+        option.value);
+    EXPECT_EQ(TakeoverCommand(options), expected);
+    EXPECT_EQ(TakeoverCommand(options, option.name), "kembarctl takeover");
+    AddRemembered(options, &completed);
+    EXPECT_EQ(TakeoverCommand(completed), option.key.empty() ? "kembarctl takeover" : expected);
+  }
+}
+
+TEST(Parting, NeedsNoHostName) {
+  const Seat alike{.host = "lpse", .machine = "same", .place = "port=5432 dbname=epns"};
+  const std::vector<PastSeat> seats = {
+      {alike, 500, "jambi", true}, {alike, 300, "tebo"}, {alike, 10, "tebo"}};
+  const auto parting = [&seats](const DatabaseCanary& canary, bool is_seat,
+                                const char* machine = "same") {
+    const Parting found = FindParting(seats, {machine, "dbname=epns", true, is_seat, 900, canary});
+    return std::vector{found.first, found.reached, found.nearest, found.last};
+  };
+  EXPECT_THAT(parting({CanarySign::kEarlier, 450, 510}, false, "renamed"),
+              ElementsAre(10, 450, 499, 499));
+  EXPECT_THAT(parting({CanarySign::kStrange}, false), ElementsAre(10, 499, 499, 499));
+  EXPECT_THAT(parting({CanarySign::kEarlier, 600, 620}, true), ElementsAre(500, 600, 619, 900))
+      << "it was set back";
+  EXPECT_THAT(parting({}, true), ElementsAre(500, 0, 900, 900));
+  EXPECT_THAT(parting({}, false, "renamed"), ElementsAre(0, 0, 900, 900));
+}
+
+TEST(TakeoverMove, DoesNotAdmitTheOldServerUnderTheSameName) {
+  const Seat old{
+      .host = "lpse", .machine = "same", .system = "first boot", .place = "/files", .run = "1"};
+  WriterItems items{.claim = Claim{"id", old}, .stop = WriterOrder{"id"}};
+  items.Add("writer/s/move", EncodeWriterOrder({.of = "id", .host = "lpse", .mark = "mark"}), 7, 0);
+  Applicant agent{
+      {.host = "lpse", .machine = "same", .system = "next boot", .place = "/files", .run = "2"}};
+  EXPECT_EQ(JudgeApplicant(items, agent, 1), Ruling::kStopped);
+  agent.seat.machine = "of a copy";
+  EXPECT_EQ(JudgeApplicant(items, agent, 1), Ruling::kRefuse);
+  agent.mark = "mark";
+  EXPECT_EQ(JudgeApplicant(items, agent, 1), Ruling::kTake);
+}
+
 TEST(Departure, ASourceIsElsewhereIfItHasMovedAwayOrAnotherAgentLives) {
-  const Seat here{.host = "jambi", .place = "host=/run port=5432 dbname=epns"};
-  const Seat there{.host = "tebo", .place = here.place};
-  OwnSourceFacts own{.host = "jambi", .place = "dbname=epns", .is_database = true};
+  const Seat here{.machine = "jambi", .place = "host=/run port=5432 dbname=epns"};
+  const Seat there{.machine = "tebo", .place = here.place};
+  OwnSourceFacts own{.machine = "jambi", .place = "dbname=epns", .is_database = true};
   const auto is_elsewhere = [&own](const Seat& seat, const Seat& former, bool offered = false) {
     WriterItems items{.claim = Claim{"id", seat, former}};
     if (offered) items.move = WriterOrder{.of = "id", .time_us = 1};
@@ -174,11 +242,13 @@ TEST(TakeoverJournal, CountsUntilTheSourceMovesOn) {
     WriterItems items;
     items.claim = claim;
     items.stop = WriterOrder{stopped};
-    return IsCurrent(journal, {{"s", items}}, "jambi");
+    return IsCurrent(journal, {{"s", items}});
   };
   const Seat tebo{.host = "tebo", .run = "run1"}, jambi{.host = "jambi", .run = "run2"};
   EXPECT_TRUE(is_current({"first", tebo}, "first"));
   EXPECT_FALSE(is_current({"first", tebo}, "none")) << "the old agent records again";
+  EXPECT_FALSE(is_current({"second", jambi, tebo}, "first")) << "this server has no agent yet";
+  journal.progress.phase = Phase::kConfigured;
   EXPECT_TRUE(is_current({"second", jambi, tebo}, "first"));
   EXPECT_FALSE(is_current({"third", tebo, jambi}, "third")) << "the office has gone home";
 }

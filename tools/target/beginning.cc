@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "tools/agent/postgres/beginning.h"
+#include "tools/target/beginning.h"
 
 #include <algorithm>
 #include <utility>
@@ -110,16 +110,6 @@ Beginning DecideBeginning(const StartFacts& facts) {
   plan.new_slot = facts.slot != StartFacts::Slot::kUsable || IsSuccessor(facts);
   plan.expected = plan.expected || IsSuccessor(facts);
   return plan;
-}
-
-std::chrono::milliseconds SessionPause::After(std::string failure, Reach reach) {
-  constexpr std::chrono::milliseconds kFirst{200}, kShort{3'000}, kLong{60'000};
-  // The same failure may name another process or another place in the WAL.
-  std::erase_if(failure, [](char c) { return (c >= '0' && c <= '9') || (c >= 'A' && c <= 'F'); });
-  const bool repeats = std::exchange(failure_, failure) == failure;
-  if (reach == Reach::kWorked) pause_ = {};
-  pause_ = std::clamp(2 * pause_, kFirst, repeats && reach == Reach::kBegun ? kLong : kShort);
-  return pause_;
 }
 
 }  // namespace kembar::agent

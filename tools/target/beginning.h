@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 // beginning.h — decides how a session begins: it streams on, it compares and copies everything, or
-// it waits for a person (docs/internals/capture.md, "How a session begins"). It also decides how
-// soon a session follows one that has failed.
+// it waits for a person (docs/internals/capture.md, "How a session begins"). The look of a takeover
+// asks the same question (standing.h).
 //
 // Pure.
 #pragma once
 
-#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -80,17 +79,5 @@ Beginning DecideBeginning(const StartFacts& facts);
 // Whether another server has taken the place of the recorded one, as after pg_upgrade. Its rows
 // must still prove that.
 bool IsSuccessor(const StartFacts& facts);
-
-// A session that cannot begin costs nothing, and is tried every few seconds. One that has begun
-// may read the whole database, so the pause grows to a minute while its failure repeats.
-class SessionPause {
- public:
-  enum class Reach : uint8_t { kNotBegun, kBegun, kWorked };
-  std::chrono::milliseconds After(std::string failure, Reach reach);
-
- private:
-  std::chrono::milliseconds pause_{0};
-  std::string failure_;
-};
 
 }  // namespace kembar::agent

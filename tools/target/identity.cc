@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "tools/agent/postgres/identity.h"
+#include "tools/target/identity.h"
 
 #include <nlohmann/json.hpp>
 

@@ -1,0 +1,238 @@
+// SPDX-License-Identifier: Apache-2.0
+// course_test.cc — the course of a takeover in a small model of two sites. The command is
+// interrupted before and after each action. Meanwhile a site works, an agent falls silent, or the
+// target vanishes.
+#include "tools/takeover/course.h"
+
+#include <gtest/gtest.h>
+
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace kembar::admin {
+namespace {
+
+enum class Meanwhile : uint8_t {
+  kNothing,
+  kOldSiteWorks,
+  kTargetWorks,
+  kBothWork,
+  kSilence,
+  kRowsVanish,
+  kFilesVanish,
+  kAgentStarts
+};
+// kUnsaved: the action is done, and the journal does not have it.
+enum class CourseBreak : uint8_t { kBefore, kUnsaved, kAfter, kError };
+
+struct CourseDay {
+  bool lost = false;  // the old site
+  bool accepts_loss = false, wrong_warm_copy = false;
+};
+
+// Data is a count of bids.
+class TwoSites {
+ public:
+  explicit TwoSites(CourseDay day) : day_(day), warm_(day.wrong_warm_copy) {}
+
+  // Returns the last action; nothing: the command was killed.
+  std::optional<Act> Type(int at = -1, CourseBreak how = CourseBreak::kBefore) {
+    CourseFacts facts;
+    journal_ = {};
+    for (int step = 0; step < 100; ++step) {
+      const Act act = NextAct(journal_.progress, facts);
+      acts.push_back(act);
+      if (act >= Act::kFail) return Judged(act, facts);
+      const auto breaks = [&](CourseBreak one) { return step == at && how == one; };
+      if (breaks(CourseBreak::kBefore)) return std::nullopt;
+      const Acted acted = breaks(CourseBreak::kError) && act != Act::kBeginAgain
+                              ? Acted{.failed = true}
+                              : Do(act, facts);
+      if (breaks(CourseBreak::kUnsaved)) return std::nullopt;
+      if (Advance(act, acted, &journal_.progress, &facts)) file_ = journal_;
+      if (breaks(CourseBreak::kAfter)) return std::nullopt;
+      facts.seen = seen_;
+      facts.seen.awaits = journal_.awaits;
+      facts.seen.taken = taken_ && journal_.progress.phase != Phase::kUnbegun;
+    }
+    ADD_FAILURE() << "the course does not end";
+    return Act::kFail;
+  }
+
+  void Happen(Meanwhile what) {
+    using enum Meanwhile;
+    if (what == kOldSiteWorks || what == kBothWork) ++at_old_site_;
+    if (what == kTargetWorks || what == kBothWork) target_work_ = named_.has_value();
+    if (what == kSilence) silent_ = true;
+    if (what == kAgentStarts) taken_ = offered_;
+    if (what == kFilesVanish) files_.reset();
+    if (what != kRowsVanish) return;
+    built_.reset();
+    named_.reset();
+  }
+  void AcceptLoss() { day_.accepts_loss = true; }
+
+  std::vector<Act> acts;
+
+ private:
+  struct Journal {
+    CourseProgress progress;
+    int moment = 0;
+    bool awaits = false, accepted = false;
+  };
+
+  Act Judged(Act end, const CourseFacts& facts) const {
+    if (end != Act::kFail) {
+      EXPECT_TRUE(leads_ && offered_ && named_ && named_ == files_) << "a false success";
+    } else if (facts.did.contains(Act::kStopSources) && file_.progress.phase == Phase::kUnbegun) {
+      EXPECT_FALSE(stopped_) << "nobody records, and no journal says why";
+    }
+    return end;
+  }
+
+  Acted AskOldAgent() {
+    stopped_ = true;
+    if (day_.lost) return {};
+    if (!silent_) in_log_ = at_old_site_;
+    return {.silent = silent_, .has_work = in_log_ != journal_.moment};
+  }
+
+  void Look() {
+    seen_ = {.runs_here = offered_ && named_ && files_,
+             .switches = !leads_,
+             .hands_over = !leads_ && !day_.lost,
+             .rows = true,
+             .files = true,
+             .starts_agent = true,
+             .accepts_loss = day_.accepts_loss};
+  }
+
+  Acted Do(Act act, const CourseFacts& facts) {
+    using enum Act;
+    switch (act) {
+      case kReadJournal:
+        if (stopped_ || file_.progress.at_gate) journal_ = file_;
+        return {};
+      case kSurvey:
+      case kLookAgain: Look(); return {};
+      case kBeginAgain:
+      case kDropJournal: journal_ = {}; return {};
+      case kAgree: return {};
+      default: EXPECT_TRUE(facts.IsAgreed()) << "a change before the question"; return Change(act);
+    }
+  }
+
+  Acted Change(Act act) {
+    using enum Act;
+    switch (act) {
+      case kSwitch:
+        EXPECT_TRUE(day_.lost || stopped_) << "the last bids could not reach the log";
+        leads_ = true;
+        break;
+      case kStopSources:
+        EXPECT_EQ(file_.progress.phase, Phase::kUnbegun) << "an old journal would count again";
+        taken_ = false;
+        journal_.accepted = AskOldAgent().silent;
+        journal_.awaits = !day_.lost && !silent_;
+        return {.failed = journal_.accepted && !day_.accepts_loss};
+      case kFixMoment: journal_.moment = in_log_; break;
+      case kRecheckRows:
+        return {.has_work = !built_ && target_work_,
+                .unchecked = built_.has_value(),
+                .rows_gone = !built_ && !named_};
+      case kBuildDatabase:
+        built_ = warm_ ? -1 : journal_.moment;
+        warm_ = false;
+        break;
+      case kFillFiles: EXPECT_FALSE(target_work_) << "new uploads are set aside"; [[fallthrough]];
+      case kRecheckFiles: files_ = journal_.moment; break;
+      case kCompare: return {.rows_gone = built_ != journal_.moment, .files_gone = !files_};
+      case kAskSources:
+        EXPECT_TRUE(file_.progress.at_gate) << "a kill would end the journal";
+        return AskOldAgent();
+      case kCloseGate: journal_.accepted = day_.accepts_loss; break;
+      case kResumeSources: stopped_ = offered_ = false; break;
+      case kConfigure:
+        EXPECT_FALSE(built_ && target_work_) << "new bids are set aside";
+        if (built_) named_ = built_;
+        built_.reset();
+        break;
+      case kMoveSources:
+        EXPECT_TRUE(stopped_ && named_ == journal_.moment && files_ == journal_.moment);
+        EXPECT_TRUE(day_.lost || taken_ || journal_.accepted ||
+                    (!silent_ && named_ == at_old_site_))
+            << "a loss that nobody has accepted";
+        offered_ = true;
+        break;
+      case kStartAgent: taken_ = true; break;
+      default: break;
+    }
+    return {};
+  }
+
+  CourseDay day_;
+  bool warm_;
+  Journal file_, journal_;
+  CourseSight seen_;
+  int at_old_site_ = 5, in_log_ = 4;
+  bool silent_ = false, stopped_ = false, leads_ = false, offered_ = false, taken_ = false;
+  std::optional<int> built_, named_, files_;
+  bool target_work_ = false;
+};
+
+void LiveThroughBreak(CourseDay day, int at, CourseBreak how, Meanwhile what) {
+  SCOPED_TRACE("action " + std::to_string(at) + ", break " + std::to_string(static_cast<int>(how)) +
+               ", event " + std::to_string(static_cast<int>(what)));
+  TwoSites sites(day);
+  sites.Type(at, how);
+  sites.Happen(what);
+  if (sites.Type() == Act::kFail) {
+    EXPECT_TRUE(!day.accepts_loss && (what == Meanwhile::kSilence || what == Meanwhile::kBothWork));
+    EXPECT_EQ(sites.Type(), Act::kFail) << "a repetition has accepted a loss";
+    sites.AcceptLoss();
+    EXPECT_EQ(sites.Type(), Act::kEnd);
+  }
+  EXPECT_EQ(sites.Type(), Act::kEndAgain);
+}
+
+TEST(Course, SurvivesABreakAtEachActionWhateverHappensMeanwhile) {
+  using enum CourseBreak;
+  for (int kind = 0; kind < 8; ++kind) {
+    SCOPED_TRACE("day " + std::to_string(kind));
+    const CourseDay day{(kind & 1) != 0, (kind & 2) != 0, (kind & 4) != 0};
+    TwoSites unbroken(day);
+    ASSERT_EQ(unbroken.Type(), Act::kEnd);
+    for (int at = 0; at < std::ssize(unbroken.acts); ++at) {
+      for (int what = 0; what <= static_cast<int>(Meanwhile::kAgentStarts); ++what) {
+        for (const CourseBreak how : {kBefore, kUnsaved, kAfter, kError})
+          LiveThroughBreak(day, at, how, static_cast<Meanwhile>(what));
+        ASSERT_FALSE(HasFailure());
+      }
+    }
+  }
+}
+
+TEST(Course, RestoresAServerOnWhichSpseRunsOnlyForAnEarlierMoment) {
+  CourseFacts facts{{.runs_here = true}, {{Act::kReadJournal, {}}, {Act::kSurvey, {}}}};
+  EXPECT_EQ(NextAct({}, facts), Act::kKeepRunning);
+  facts.seen.goes_back = true;
+  EXPECT_EQ(NextAct({}, facts), Act::kAgree);
+  EXPECT_EQ(NextAct({.phase = Phase::kFinished}, facts), Act::kEndAgain);
+}
+
+TEST(Course, BeginsAgainOnlyOnceForOneCause) {
+  CourseProgress progress;
+  CourseFacts facts;
+  for (const Act end : {Act::kBeginAgain, Act::kFail}) {
+    Advance(Act::kStopSources, {}, &progress, &facts);
+    EXPECT_FALSE(Advance(Act::kFixMoment, {.outdated = true}, &progress, &facts));
+    ASSERT_EQ(NextAct(progress, facts), Act::kResumeSources);
+    Advance(Act::kResumeSources, {}, &progress, &facts);
+    ASSERT_EQ(NextAct(progress, facts), end);
+    Advance(end, {}, &progress, &facts);
+  }
+}
+
+}  // namespace
+}  // namespace kembar::admin

@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+// takeover_options.h — the options of `takeover`. One table serves the command line, takeover.toml
+// and the commands that hints print.
+//
+// Pure.
+#pragma once
+
+#include <span>
+#include <string>
+#include <string_view>
+#include <variant>
+#include <vector>
+
+#include "proto/wire/credentials.h"
+#include "replicator/base/msg.h"
+
+namespace kembar::admin {
+
+struct TakeoverOptions {
+  std::string to = {}, log = {};
+  std::vector<std::string> without = {};
+  std::string dsn = {}, database = {}, dir = {}, owner = {}, config_dir = {};
+  std::string as_of = {}, reason = {};
+  std::string set_aside = {};                // a place of this server that nobody needs
+  std::vector<std::string> extensions = {};  // a superuser may create these
+  bool dry_run = false, rehearse = false, due = false, remember = false, no_start = false;
+  bool trust_schema = false, accept_loss = false, emergency = false;
+  // These two are no options.
+  std::string here = {};  // the node of this server; empty: not known
+  TlsFiles tls = {};      // of this program
+};
+
+struct TakeoverOption {
+  std::string_view name;  // such as "--dir"
+  std::variant<bool TakeoverOptions::*, std::string TakeoverOptions::*,
+               std::vector<std::string> TakeoverOptions::*>
+      value;
+  Words about = {};           // empty: other commands have it too, and it is declared with them
+  std::string_view key = {};  // in takeover.toml; empty: it is not remembered
+  const char* excludes = nullptr;
+
+  bool IsList() const {
+    return std::holds_alternative<std::vector<std::string> TakeoverOptions::*>(value);
+  }
+};
+std::span<const TakeoverOption> TakeoverOptionTable();
+
+// The values of one option; empty: it is not given. A flag has one empty value.
+std::vector<std::string> ValuesOf(const TakeoverOptions& options, const TakeoverOption& option);
+// Whether `options` choose anything that takeover.toml could remember.
+bool HasRememberedKind(const TakeoverOptions& options);
+// Completes `typed` with what takeover.toml has.
+void AddRemembered(const TakeoverOptions& remembered, TakeoverOptions* typed);
+// The command for a shell, without the option `except`.
+std::string TakeoverCommand(const TakeoverOptions& options, std::string_view except = {});
+
+}  // namespace kembar::admin
