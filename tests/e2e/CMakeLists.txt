@@ -28,6 +28,7 @@ set(short_pg_standstill_test Standstill.test_the_mirror_is_lost Standstill.test_
 set(short_pg_sync_test KEMBAR_ROUNDS=1)
 set(short_rejoin_test KEMBAR_ROUNDS=2)
 set(short_rot_random_test KEMBAR_DAMAGES=8)
+set(short_takeover_rebuild_test RebuildTest.test_a_rollback_names_the_later_bids)
 
 # Two tests run on each processor, because most of them wait. These compute, and take one for themselves.
 set(busy_tests bench_test chaos_test documents_test documents_sink_test kill_primary_test life_test pg_chaos_test

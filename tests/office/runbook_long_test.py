@@ -13,7 +13,7 @@ import shlex
 from application import DATABASE, PASSWORD, TENDER, UPLOADS, USER, file_sums, row_sums
 from cluster import SOURCE, Awaited, main, wait_for
 from office import DebianPostgres, OfficeTest
-from printed import INSTALL, QUARANTINE, RUNBOOK, printed
+from printed import INSTALL, QUARANTINE, RESTORE, RUNBOOK, printed
 from servers import Terminal
 
 TENDER_CODE, BID = 10074391000, "2026/07/329777.pdf"
@@ -197,15 +197,15 @@ class RunbookTest(OfficeTest):
         self.wait_captured()
         self.application.sql("DROP TABLE peserta")
         self.wait_incident("rows-lost")
-        self.type(self.tebo, printed(RUNBOOK, "systemctl stop kembar-agent"))
-        self.type(self.tebo, printed(RUNBOOK, "*pg_drop_replication_slot*"))
-        self.type(self.tebo, printed(RUNBOOK, "sudo -u postgres createdb *"))
-        self.type(self.tebo, printed(RUNBOOK, "kembarctl restore postgres *epns_baru*", PASSWORD=PASSWORD))
+        self.type(self.tebo, printed(RESTORE, "systemctl stop kembar-agent"))
+        self.type(self.tebo, printed(RESTORE, "*pg_drop_replication_slot*"))
+        self.type(self.tebo, printed(RESTORE, "sudo -u postgres createdb *"))
+        self.type(self.tebo, printed(RESTORE, "kembarctl restore *epns_baru*--roles*", PASSWORD=PASSWORD))
         self.assertEqual(row_sums(self.tebo, "psql", "epns_baru"), rows)
-        move = printed(RUNBOOK, "kembarctl source move postgres/*")
+        move = printed(RESTORE, "kembarctl source move postgres/*")
         self.type(self.tebo, move, agree="postgres/epns_prod")
         self.tebo.shell("sed -i s/dbname=epns_prod/dbname=epns_baru/ /etc/kembar/agent.toml")
-        self.type(self.tebo, printed(RUNBOOK, "systemctl start kembar-agent"))
+        self.type(self.tebo, printed(RESTORE, "systemctl start kembar-agent"))
         self.wait_no_incident()
         self.application.as_postgres("INSERT INTO rekap VALUES (4711, 1)", "epns_baru")
         self.until(self.tebo, "kembarctl package history paket/4711", "row/public.rekap/4711")

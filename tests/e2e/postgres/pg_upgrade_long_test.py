@@ -10,7 +10,7 @@ from cluster import main, wait_for
 from pg_case import DATABASE, PUBLICATION, SLOT
 from pg_releases import fetch
 from pg_server import PgServer, bin_dir
-from printed import INSTALL, RUNBOOK, printed
+from printed import INSTALL, RESTORE, printed
 from vanished_case import VanishedCase
 
 FLOATS = "ALTER TABLE tawaran ADD skor float8 DEFAULT 80.1; CREATE TABLE jejak AS SELECT 80.1::float8 AS n;"
@@ -139,8 +139,8 @@ class Upgrade(VanishedCase):
                                         f"ALTER ROLE epns IN DATABASE {DATABASE} SET bytea_output = escape;"
                                         "CREATE ROLE laporan; GRANT SELECT ON paket TO laporan")
         self.audit()
-        self.type(printed(RUNBOOK, "sudo -u postgres createdb *"))
-        self.cluster.ctl(*shlex.split(printed(RUNBOOK, "kembarctl restore postgres *epns_baru*", {
+        self.type(printed(RESTORE, "sudo -u postgres createdb *"))
+        self.cluster.ctl(*shlex.split(printed(RESTORE, "kembarctl restore *epns_baru*--roles*", {
             "localhost": f"127.0.0.1 port={self.server.port}", "last-good": "newest"}))[1:])
         self.assertEqual(self.server.sql("epns_baru", "SELECT current_setting('timezone'),"
                                          " has_table_privilege('laporan', 'paket', 'SELECT')"), "Asia/Jayapura|t")

@@ -1,0 +1,93 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""SPSE's own server is rebuilt by page 10: after dropped tables, a dead database disk, and a rollback of the machine."""
+import re
+
+from application import DATABASE, PASSWORD, TENDER, UPLOADS, USER, file_sums, row_sums
+from cluster import main, wait_for
+from guide import Reader
+from office import DebianPostgres, OfficeTest
+from printed import RUNBOOK, printed
+from servers import Terminal
+
+DISKS = "var/lib/postgresql var/lib/kembar home/file"
+SERVICES = f"kembar-agent kembard {DebianPostgres.service}"
+
+
+class RebuildTest(OfficeTest):
+    def bid(self, name):
+        self.application.sql(TENDER)
+        self.tebo.shell(f"head -c 9000 /dev/urandom >{UPLOADS}/1/{name}.pdf", USER)
+
+    def sums(self):
+        return row_sums(self.tebo, "psql", DATABASE) + file_sums(self.tebo, UPLOADS)
+
+    def until(self, server, line, pattern):
+        try:
+            wait_for(pattern, lambda: re.search(pattern, server.try_shell(line).out), 120, poll_s=1)
+        finally:
+            print(f"{server.name}# {line}\n{server.try_shell(line).out}", flush=True)
+
+    def type(self, server, line):
+        shown = Terminal(server, line).finish(answers={r"Type (\w+) to [^\n]*: ": r"\1",
+                                                       r"Enter (new password.*|it again): ": PASSWORD})
+        print(f"{server.name}# {line}\n{shown}", flush=True)
+        return shown
+
+    def safe_with_a_new_bid(self, name):
+        self.bid(name)
+        both = (f"kembarctl compare postgres --at jambi --dsn dbname={DATABASE};"
+                f"kembarctl compare documents --at jambi --dir {UPLOADS}")
+        wait_for("the bid in Jambi", lambda: self.tebo.try_shell(both).code == 0, 90, poll_s=1)
+        for server in (self.tebo, self.jambi):
+            self.until(server, "kembarctl status", r"(?m)^(\S+ )?Safe\b")
+        self.step(f"Safe: {name}")
+        return self.sums()
+
+    def drop_a_table(self):
+        self.application.sql("DROP TABLE peserta")
+        self.until(self.tebo, "kembarctl incident list", "It is open")
+        self.type(self.tebo, printed(RUNBOOK, "kembarctl takeover --to tebo --as-of last-good"))
+
+    def lose_the_database_disk(self):
+        self.tebo.shell(f"systemctl stop {DebianPostgres.service}; pg_dropcluster 15 main; pg_createcluster --start 15 main")
+        self.tebo.power_off()
+        self.tebo.power_on()
+        self.until(self.tebo, "kembarctl --output json status", "capture-(fails|blocked)")
+        shown = self.type(self.tebo, printed(RUNBOOK, "kembarctl takeover --to tebo"))
+        self.type(self.tebo, re.search(r"(?s)(sudo -u postgres [^\r]*password epns').*SPSE may be started", shown)[1])
+
+    def roll_the_machine_back(self):
+        tebo, jambi = self.tebo, self.jambi
+        tebo.shell(f"systemctl stop {SERVICES}; cd /; rm -r {DISKS}; tar -xf /root/snapshot.tar")
+        tebo.power_off()
+        tebo.power_on()
+        self.application.sql("INSERT INTO peserta (lls_id, psr_harga) VALUES (77, 1)")
+        self.until(jambi, "kembarctl status", "Critical|NOT safe|Not safe")
+        self.type(jambi, "kembarctl failover --to jambi --accept-loss --emergency --reason rollback")
+        self.type(tebo, printed(RUNBOOK, "kembarctl repair --node tebo"))
+        self.until(tebo, "kembarctl incident list", "It is open")
+        shown = self.type(tebo, printed(RUNBOOK, "kembarctl takeover --to tebo --as-of last-good"))
+        self.assertRegex(shown, r"(?s)came too late.*/77: 1 row")
+        for server in (tebo, jambi):
+            server.shell(f"kembarctl --yes acknowledge {server.name} --reason 'the committee knows'")
+
+    def test_three_bad_days(self):
+        self.open_office(DebianPostgres(), {"tebo": "Debian 12", "jambi": "Debian 12"})
+        reader = Reader(self.servers, self.application)
+        reader.install(self.systems)
+        reader.set_up()
+        self.application.stop()
+        self.assign_documents()
+        for day in (self.drop_a_table, self.lose_the_database_disk, self.roll_the_machine_back):
+            if day == self.roll_the_machine_back:
+                self.tebo.shell(f"systemctl stop {SERVICES}; tar --format=posix -C / -cf /root/snapshot.tar {DISKS};"
+                                f"systemctl start {SERVICES}")
+            good = self.safe_with_a_new_bid(day.__name__)
+            day()
+            self.assertEqual(self.sums(), good)
+        self.safe_with_a_new_bid("last")
+
+
+if __name__ == "__main__":
+    main()
