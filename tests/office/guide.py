@@ -74,7 +74,7 @@ class Reader:
         accept_site(tebo)
         code = tebo.expect(r"(?:this code|kode ini): +(\S+)\n").group(1)
         jambi = self._type(*second)
-        accept_site(jambi)
+        accept_site(jambi, "jambi" if self.servers["jambi"].host == self.servers["tebo"].host else "")
         jambi.answer("(Code that the other site shows|Kode yang .*): ", code + "\n")
         self._finish(jambi, *second)
         tebo.answer(r"(SPSE's database|Basis data SPSE).*\]: ", "\n")
@@ -117,6 +117,7 @@ def enter_address(server, path):
     server.write(path, text)
 
 
-def accept_site(terminal):
-    for question in ("(This site|Nama situs)", "Domain ", "(Address for the other site|Alamat untuk)"):
+def accept_site(terminal, name=""):
+    terminal.answer(r"(This site|Nama situs).*\]: ", name + "\n")
+    for question in ("Domain ", "(Address for the other site|Alamat untuk)"):
         terminal.answer(question + r".*\]: ", "\n")

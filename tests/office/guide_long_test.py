@@ -3,9 +3,11 @@
 """An office reads the whole guide, once in each language. Each output that the guide shows must be printed.
 
 The test prints all that the commands have printed, so a page can be corrected from it.
+Each server in Jambi is a copy of Tebo's virtual machine.
 """
 import contextlib
 import re
+from datetime import datetime, timezone
 
 from application import DATABASE, PASSWORD, ROLE, UPLOADS, USER, file_sums, row_sums
 from cluster import Awaited, main, say, wait_for
@@ -18,8 +20,13 @@ from tenders import Tenders
 BIDS = [f"{UPLOADS}/2026/07/{number}.pdf" for number in (329777, 329784, 329791)]  # of paket/4711
 
 
+def sums_of(server):
+    return row_sums(server, "psql", DATABASE) + file_sums(server, UPLOADS)
+
+
 class GuideTest(OfficeTest):
     application_class = Tenders
+    jambi_is_a_copy = True
 
     def test_english(self):
         self.read_the_guide("en")
@@ -30,7 +37,7 @@ class GuideTest(OfficeTest):
     def test_five_bids_behind_a_cut_line(self):
         self.install("en")
         self.wait_safe()
-        self.prepare_jambi()
+        self.prepare_the_copy()
         self.network.cut(self.jambi)
         late = range(4711, 4716)
         for number, package in enumerate(late, 1):
@@ -51,7 +58,7 @@ class GuideTest(OfficeTest):
         self.follow(WAY_HOME, 4, "tebo")
         self.follow(WAY_HOME, 6, "leave")
         self.wait_safe()
-        self.assertEqual(*(row_sums(one, "psql", DATABASE) + file_sums(one, UPLOADS) for one in self.servers.values()))
+        self.assertEqual(sums_of(self.tebo), sums_of(self.jambi))
         self.assert_late(late)
         self.step("at home")
 
@@ -126,7 +133,23 @@ class GuideTest(OfficeTest):
                         "systemctl reload kembar-agent"):
             self.type("tebo", printed(INSTALL, pattern))
 
+    def prepare_the_copy(self):
+        """It keeps its old database and uploads. Tebo then takes a bid that only the log can bring there."""
+        who = "uname -n; cat /etc/machine-id; psql -Atc 'SELECT system_identifier FROM pg_control_system()'"
+        self.assertEqual(*(one.shell(who, "postgres") for one in self.servers.values()))
+        self.bid(self.tebo, 4730, 90)
+        accepted = datetime.now(timezone.utc)
+        self.wait_safe()
+        wait_for("the bid to be safe", lambda: datetime.fromisoformat(self.status(self.jambi)["safe_until"]) > accepted,
+                 120, poll_s=1)
+        self.safe_sums = sums_of(self.tebo)
+        self.type("jambi", printed(INSTALL, "kembarctl takeover --dry-run"), code=None)
+        self.type("jambi", printed(INSTALL, "kembarctl takeover * --set-aside *"))
+
     def prepare_jambi(self):
+        """The guide shows a server on which SPSE was installed anew."""
+        self.jambi.shell(f"dropdb {DATABASE}; dropdb epns_latihan; dropuser {ROLE}", "postgres")
+        self.jambi.shell(f"rm -r /home/file; userdel --remove {USER}")
         self.install_spse(self.jambi)
         self.type("jambi", printed(INSTALL, "kembarctl takeover --dry-run"), code=1)
         self.type("jambi", printed(INSTALL, "kembarctl takeover * --set-aside *"))
@@ -190,7 +213,7 @@ class GuideTest(OfficeTest):
         self.wait_safe()
         _, site, line = steps[-1]
         self.assertRegex(self.type(site, line), "Safe|Aman")
-        self.prepare_jambi()
+        self.prepare_the_copy()
 
     def follow(self, section, step, *answers):
         for number, site, line in commands(self.language, section):
@@ -201,6 +224,7 @@ class GuideTest(OfficeTest):
         self.tebo.power_off()
         self.repeat(8, "jambi", printed(RUNBOOK, "kembarctl status"))
         self.follow(DISASTER, 2, "jambi")
+        self.assertEqual(sums_of(self.jambi), self.safe_sums)
         self.follow(DISASTER, 3, PASSWORD, PASSWORD)
 
     def go_home(self):

@@ -29,7 +29,7 @@ from guide import Reader, install_command
 from printed import INSTALL, printed
 from roots import POSTGRES, debian_root
 from runbook import WAY_HOME, commands
-from servers import Network, Server, Terminal, require_servers
+from servers import Image, Network, Server, Terminal, require_servers
 
 ADDRESSES = {"tebo": "10.1.0.5", "jambi": "10.2.0.5"}
 # The rows of the guide's table that the test bed can follow, and what deploy/package.sh calls their packages.
@@ -68,6 +68,7 @@ class OfficeTest(unittest.TestCase):
     maxDiff = None
     application_class = Application
     shared = {}  # folders of this machine that both servers may read
+    jambi_is_a_copy = False  # each server in Jambi is a copy of Tebo's, from before Kembar was installed
 
     def setUp(self):
         require_servers()
@@ -104,7 +105,8 @@ class OfficeTest(unittest.TestCase):
         """The new server has the address of the old one, and nothing of its disk."""
         old = self.servers[site]
         self.network.cut(old)
-        new = self.add_server(site, Server(f"{site}2", old.address, old.root, self.network, old.shared))
+        new = self.add_server(site, Server(f"{site}2", old.address, old.root, self.network, old.shared,
+                                           image=self.image if site == "jambi" else None))
         postgres.install(new)
         Terminal(new, install_command(self.systems[site])).finish()
         self.servers["jambi" if site == "tebo" else "tebo"].shell("ip neighbour flush all")
@@ -145,13 +147,17 @@ class OfficeTest(unittest.TestCase):
         self.step("the packages and the root are made")
         self.systems, self.network = systems, self.ended_later(Network())
         self.servers, self.mailboxes = {}, {}
-        for name, root in roots.items():
-            shared = {"/mnt": packages, **self.shared, **(postgres.shared if name == "tebo" else {})}
-            self.add_server(name, Server(name, ADDRESSES[name], root, self.network, shared))
-        self.tebo, self.jambi = self.servers["tebo"], self.servers["jambi"]
+
+        def add(site, shared, image=None):
+            return self.add_server(site, Server(site, ADDRESSES[site], roots[site], self.network,
+                                                {"/mnt": packages, **self.shared, **shared}, image=image))
+
+        self.tebo = add("tebo", postgres.shared)
         postgres.install(self.tebo)
         self.application = self.application_class(self.tebo, postgres.programs)
         self.application.install()
+        self.image = self.ended_later(Image(self.tebo)) if self.jambi_is_a_copy else None
+        self.jambi = add("jambi", {}, self.image)
         self.addCleanup(self.assert_unharmed)
         self.addCleanup(self.application.stop)
         self.application.start()

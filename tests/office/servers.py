@@ -30,6 +30,7 @@ DISK = """
 mount -t tmpfs none /run  # systemd-nspawn keeps files there
 mount -t tmpfs -o size=16G none "$1"
 mkdir "$1/upper" "$1/work" "$1/root"
+[ -z "$4" ] || tar -C "$1/upper" --numeric-owner --xattrs --xattrs-include='*' -xf "$4"
 mount -t overlay none -o "lowerdir=$2,upperdir=$1/upper,workdir=$1/work" "$1/root"
 echo "$3" >"$1/root/etc/hostname"
 echo "127.0.0.1 localhost $3" >"$1/root/etc/hosts"
@@ -130,18 +131,36 @@ def only_child(pid):
         return children.read().strip()
 
 
+class Image:
+    """The disk of a server, as one copies a virtual machine. The server is shut down for it, and starts again."""
+
+    def __init__(self, server):
+        self.host, self.file = server.host, tempfile.NamedTemporaryFile(prefix="kembar-image-")
+        server.try_shell("systemctl poweroff")  # this may end the shell too
+        server.machine.wait(120 * PATIENCE)
+        server.power_off()
+        must(*server.place.enter, "tar", "-C", os.path.join(server.folder.name, "upper"), "--numeric-owner",
+             "--xattrs", "--xattrs-include=trusted.overlay.opaque", "-cf", self.file.name, ".", seconds=300)
+        server.power_on()
+
+    def end(self):
+        self.file.close()
+
+
 class Server:
     """`shared` maps folders of the server to folders of this machine, which it may read. A server `with_firewall` may
-    change the rules of its own network."""
+    change the rules of its own network. A server with an `image` of the same root is a copy: it has that host name,
+    machine id, and all files."""
 
-    def __init__(self, name, address, root, network, shared=None, with_firewall=False):
+    def __init__(self, name, address, root, network, shared=None, with_firewall=False, image=None):
+        self.host = image.host if image else name
         self.capabilities = ["--capability=CAP_NET_ADMIN"] if with_firewall else []
         self.name, self.address, self.root, self.shared = name, address, root, shared or {}
         self.folder = tempfile.TemporaryDirectory(prefix=f"kembar-{name}-")
         self.groups = [os.path.join(parent, f"{GROUP_PREFIX}{name}-{os.getpid()}") for parent in own_groups()]
         self.console = tempfile.TemporaryFile("w+", errors="replace")
         self.machine, self.pid = None, None
-        self.place = Namespaces(DISK, self.folder.name, root, name)
+        self.place = Namespaces(DISK, self.folder.name, root, self.host, image.file.name if image else "")
         network.plug(self)
 
     def power_on(self):
@@ -151,7 +170,7 @@ class Server:
         self.machine = subprocess.Popen(
             [*self.place.enter, "sh", "-ec", join + 'exec "$@"', "-",
              "unshare", "--pid", "--fork", "--kill-child", "--mount-proc",
-             "systemd-nspawn", "--boot", "--directory", os.path.join(self.folder.name, "root"), "--machine", self.name,
+             "systemd-nspawn", "--boot", "--directory", os.path.join(self.folder.name, "root"), "--machine", self.host,
              "--register=no", "--keep-unit", "--console=passive", "--resolv-conf=off", "--link-journal=no",
              "--timezone=off", "--network-namespace-path=/proc/self/ns/net", *self.capabilities,
              *(f"--bind={counters}" for counters in glob.glob("/dev/shm/kembar-coverage")),  # tests/coverage.py
