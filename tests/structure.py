@@ -83,7 +83,7 @@ LAYERS = {
     "tools/past": [*CLIENT, "tools/mapping"],
     "tools/write_files": [*CLIENT, "tools/documents"],
     "tools/write_rows": [*CLIENT, *tools("mapping postgres past")],
-    "tools/incidents": [*CLIENT, *tools("mapping past")],
+    "tools/incidents": [*CLIENT, "replicator/plan", *tools("mapping past")],
     "tools/settings": [*TOOL, *WIRE, *tools("mapping documents write_files")],
     "tools/room": [*CLIENT, *tools("mapping documents postgres settings")],
     "tools/status": [*CLIENT, "tools/json"],

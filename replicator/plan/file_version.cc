@@ -41,6 +41,13 @@ PastContents ContentsOf(std::vector<PastVersion> versions) {
   return contents;
 }
 
+// A file that moves to another package is deleted in the old one afterwards.
+bool LivesAt(const PastContent& content, const std::vector<PastVersion>& versions, uint64_t index) {
+  return content.index <= index && std::ranges::none_of(versions, [&](const PastVersion& one) {
+           return one.package == content.package && one.index > content.index && one.index <= index;
+         });
+}
+
 Result<std::optional<int64_t>> RowsArrivedUntil(LogPast* log, uint64_t as_of) {
   std::optional<int64_t> until_us;
   const PastQuery query{kNoPackage, kProgressPrefix, as_of, /*older=*/false, /*with_payload=*/true};

@@ -28,6 +28,8 @@ struct PastContent {
 using PastContents = std::vector<PastContent>;  // the newest first
 // Takes all versions of one item, in any order. Those that cannot be read are no contents.
 PastContents ContentsOf(std::vector<PastVersion> versions);
+// Whether the path has this content of these versions at the record `index`.
+bool LivesAt(const PastContent& content, const std::vector<PastVersion>& versions, uint64_t index);
 
 // What was in transit at the record `as_of`.
 struct Transit {

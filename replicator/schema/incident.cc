@@ -150,8 +150,9 @@ std::string EncodeRoutine(bool accepted, const std::string& reason) {
 }
 
 std::string EncodeAcceptance(const Acceptance& acceptance) {
-  return IncidentPayload(
-      {{"deletions", acceptance.deletions}, {"everywhere", acceptance.everywhere}});
+  IncidentJson json = {{"deletions", acceptance.deletions}, {"everywhere", acceptance.everywhere}};
+  if (acceptance.left_out) json["left_out"] = true;
+  return IncidentPayload(json);
 }
 
 std::string EncodeWatchNote(const WatchNote& note) {
@@ -181,7 +182,8 @@ void IncidentBook::Take(std::string_view item, std::string_view payload, uint64_
         std::min(IncidentNumber(json, "for_s"), static_cast<uint64_t>(kExpectedSecondsMax)));
     expected_[name] = {time_us, time_us + for_s * 1'000'000};
   } else if (item.starts_with(kIncidentAcceptPrefix)) {
-    accepted_[name] = {IncidentNumber(json, "deletions"), IncidentFlag(json, "everywhere"), index};
+    accepted_[name] = {IncidentNumber(json, "deletions"), IncidentFlag(json, "everywhere"), index,
+                       IncidentFlag(json, "left_out")};
   } else if (item.starts_with(kRoutinePrefix)) {
     routines_.erase(name);
     if (IncidentFlag(json, "accepted")) routines_.insert(name);

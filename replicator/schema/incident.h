@@ -98,6 +98,7 @@ struct Acceptance {
   uint64_t deletions = 0;  // for a directory: so many deletions follow
   bool everywhere = true;  // false: a warm directory needs a confirmation of its own
   uint64_t index = 0;      // of its record; 0: there is none
+  bool left_out = false;   // a takeover has left these files out. That excuses no other loss
 };
 std::string EncodeAcceptance(const Acceptance& acceptance);
 

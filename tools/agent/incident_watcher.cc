@@ -6,6 +6,7 @@
 #include <map>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <thread>
 
 #include "node/service/clock.h"
@@ -14,6 +15,8 @@
 #include "replicator/log/record.h"
 #include "replicator/log/record_time.h"
 #include "replicator/schema/percent.h"
+#include "replicator/schema/takeover_note.h"
+#include "replicator/schema/writer.h"
 #include "tools/client/follower.h"
 #include "tools/client/incident_book.h"
 #include "tools/documents/deletions.h"
@@ -108,12 +111,12 @@ class IncidentWatcher {
       return {Code::kUnavailable, Msg("no node has committed a record of log {}", {log})};
     inquiry_ = {cluster_.Stubs(node->address), log};
     cluster_.HangUpExcept(node->address);
-    if (judge_) {
+    if (judge_ && !moved_) {
       ASSIGN_OR_RETURN(const v1::Record last,
                        inquiry_.RecordAt(std::min(newest_, judge_->moment().index)));
       if (judge_->moment() == LogMoment{last.index(), RecordTime(last)}) return {};
-      judge_.reset();
     }
+    judge_.reset();
     ASSIGN_OR_RETURN(const v1::Record last, inquiry_.RecordAt(newest_));
     const LogMoment newest{newest_, RecordTime(last)};
     ASSIGN_OR_RETURN(const IncidentBook book,
@@ -124,8 +127,23 @@ class IncidentWatcher {
     passed_ = {{MonoNs(), newest}};
     news_ = 0;
     written_.clear();
-    GiveLeave(book, newest.time_us);
+    if (desk_) RETURN_IF_ERROR(GiveFirstLeave(book, newest));
     ASSIGN_OR_RETURN(judge_, inquiry_.Prepare(source_, note_, book, newest, stop));
+    return {};
+  }
+
+  // Deletions need not wait for the judge, unless it must say what a takeover has left out.
+  Status GiveFirstLeave(const IncidentBook& book, const LogMoment& newest) {
+    restore::LogReader log(inquiry_.node, inquiry_.log);
+    ASSIGN_OR_RETURN(const auto order,
+                     log.Get(kNoPackage, move_item_, restore::AtIndex(newest.index)));
+    taken_over_at_ = order && !TakeoverNoteIn(order->payload).site.empty() ? order->index : 0;
+    orders_read_to_ = newest.index;
+    moved_ = false;
+    left_out_.reset();
+    const incidents::GoingBackReader reader{&log, source_};
+    ASSIGN_OR_RETURN(const auto awaited, reader.AwaitedOrder(newest.index));
+    awaited ? desk_->Give(std::nullopt) : GiveLeave(book, newest.time_us);
     return {};
   }
 
@@ -138,9 +156,14 @@ class IncidentWatcher {
       request.set_from(judge_->moment().index + 1);
     }
     const auto stream = inquiry_.node->log->Watch(&context, request);
-    for (v1::ReadResponse response; stream->Read(&response);) {
+    for (v1::ReadResponse response; !moved_ && stream->Read(&response);) {
       const std::lock_guard lock(mutex_);
-      for (const v1::Record& record : response.records()) judge_->Take(record);
+      for (const v1::Record& record : response.records()) {
+        moved_ = desk_ && record.index() > orders_read_to_ && record.item() == move_item_;
+        if (moved_) break;
+        judge_->Take(record);
+      }
+      if (moved_) desk_->Give(std::nullopt);
     }
     context.TryCancel();  // a message that cannot be decoded leaves the call open
     return FromGrpc(stream->Finish(), context);
@@ -150,12 +173,17 @@ class IncidentWatcher {
   Result<std::vector<incidents::Finding>> Tick(int64_t passed_ns) {
     const std::lock_guard lock(mutex_);
     if (ended_) return *ended_;
-    if (judge_->moment().index < newest_) return std::vector<incidents::Finding>();
+    if (moved_ || judge_->moment().index < newest_) return std::vector<incidents::Finding>();
     if (passed_.back().second == judge_->moment()) {
       judge_->Wait(passed_ns / 1'000);
     } else {
       passed_.emplace_back(MonoNs(), judge_->moment());
       if (passed_.size() > kPassedMomentsMax) passed_.pop_front();
+    }
+    if (!judge_->goes_back()) {
+      left_out_.reset();
+    } else if (!left_out_) {
+      left_out_ = std::make_shared<const std::set<std::string>>(judge_->LeftOut());
     }
     GiveLeave(judge_->book(), judge_->log_time_us());
     if (const auto held = desk_ ? desk_->News(&news_) : std::nullopt) TakeHeld(*held);
@@ -164,19 +192,22 @@ class IncidentWatcher {
 
   void GiveLeave(const IncidentBook& book, int64_t now_us) const {
     if (!desk_) return;
-    documents::DeletionDesk::Leave leave{.expected = book.Expects(source_, now_us)};
+    documents::DeletionDesk::Leave leave{.expected = book.Expects(source_, now_us),
+                                         .left_out = left_out_};
+    // The capture writes an acceptance when it has used a release. A takeover closes incidents too,
+    // but it brings their held files back.
+    const uint64_t used_at = std::max(book.AcceptanceOf(source_).index, taken_over_at_);
     bool holds = false;  // an open incident is about held deletions
     for (const Incident& incident : book.All(source_)) {
       const std::optional<IncidentEnd>& end = incident.end;
       if (!end && incident.kind == IncidentKind::kHidden) leave.hidden = true;
       if (!end) leave.expected = false;  // an announcement does not excuse an earlier loss
-      // The capture writes an acceptance when it has used the release.
-      const bool closed = end && !end->by.empty() && end->index > book.AcceptanceOf(source_).index;
+      const bool closed = end && !end->by.empty() && end->index > used_at;
       if (closed) leave.released = std::max(leave.released, incident.held);
       holds = holds || (!end && incident.held > 0);
     }
     for (const Incident& expiry : book.Expiries(source_)) {
-      if (expiry.end || expiry.index < book.AcceptanceOf(source_).index) continue;
+      if (expiry.end || expiry.index < used_at) continue;
       leave.released = std::max(leave.released, expiry.held);
     }
     if (holds) leave.released = 0;
@@ -198,7 +229,7 @@ class IncidentWatcher {
     std::vector<std::string> items;
     items.reserve(held.paths.size());
     for (const std::string& path : held.paths) items.push_back(DocumentItem(EncodePath(path)));
-    judge_->Hold(items, before, held.hidden);
+    judge_->Hold(std::move(items), before, held.hidden);
   }
 
   // Writes a new incident, a loss that has grown, or the end.
@@ -272,6 +303,7 @@ class IncidentWatcher {
   }
 
   const std::string source_, writer_;
+  const std::string move_item_ = WriterItemName(source_, WriterItem::kMove);
   const IncidentRules rules_;
   const std::shared_ptr<documents::DeletionDesk> desk_;
   client::Cluster cluster_;
@@ -286,8 +318,12 @@ class IncidentWatcher {
   uint64_t news_ = 0;
   std::map<std::string, Incident> written_;  // what this watcher appended last, by id
   int64_t written_ns_ = 0;
+  uint64_t orders_read_to_ = 0;  // the judge knows the orders to move the source up to this record
+  uint64_t taken_over_at_ = 0;   // the last of them, if it is that of a takeover
+  std::shared_ptr<const std::set<std::string>> left_out_;
 
-  std::mutex mutex_;  // guards these two while the reading thread runs
+  std::mutex mutex_;    // guards these three while the reading thread runs
+  bool moved_ = false;  // a later order has come, so a new judge is needed
   std::unique_ptr<incidents::Judge> judge_;
   std::optional<Status> ended_;
   mutable std::mutex trouble_mutex_;

@@ -66,17 +66,26 @@ Result<std::vector<std::string>> Deleter::Continue(const Tree& tree, const Turn&
   });
   if (paths.empty() || (!IsSettled() && !late) || !gate_.IsReady()) return Paths();
   if (gate_.LooksMoved(tree, parts_.candidates.Next(kOfferedFiles))) return Paths();
+  Paths left_out;
   if (!turn.confirmed) {
-    if (Holds(tree, paths, turn.other_root)) return Paths();
     // The log keeps a file for as long as its only copy may still be on its way.
-    std::erase_if(paths, [&](const auto& path) { return vanished_.at(path) > turn.deletable_ns; });
+    const auto waits = [&](const auto& path) { return vanished_.at(path) > turn.deletable_ns; };
+    left_out = gate_.TakeLeftOut(&paths);
+    std::erase_if(left_out, waits);
+    if (!left_out.empty()) {
+      paths = left_out;  // the next turn judges the others
+    } else if (paths.empty() || Holds(tree, paths, turn.other_root)) {
+      return Paths();
+    }
+    std::erase_if(paths, waits);
   }
   if (paths.empty()) return paths;
   for (const std::string& path : paths) parts_.disk.Note(path);
   parts_.disk.SyncNoted(tree);
-  RETURN_IF_ERROR(gate_.Delete(paths, turn.confirmed));
+  RETURN_IF_ERROR(left_out.empty() ? gate_.Delete(paths, turn.confirmed)
+                                   : gate_.DeleteLeftOut(paths));
   for (const std::string& path : paths) vanished_.erase(path);
-  TellHeld("", 0);
+  if (left_out.empty()) TellHeld("", 0);
   return paths;
 }
 

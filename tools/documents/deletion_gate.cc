@@ -40,6 +40,12 @@ Status DeletionGate::NoteMounts(const TreeScan& scan) {
   return mounts == recorder_.mounts() ? Status() : recorder_.RecordMounts(std::move(mounts));
 }
 
+bool DeletionGate::LacksFileBelow(const std::string& mount) const {
+  return std::ranges::any_of(missing_, [&](const auto& entry) {
+    return IsBelow(entry.first, mount) && recorder_.known().contains(entry.first);
+  });
+}
+
 std::string DeletionGate::WhyOtherTree(const Tree& tree, bool other_root) const {
   if (other_root) {
     return Msg("{} is not the directory that was there when the agent started: is it mounted?",
@@ -51,8 +57,7 @@ std::string DeletionGate::WhyOtherTree(const Tree& tree, bool other_root) const 
         .English();
   }
   for (const std::string& mount : unmounted_) {
-    const auto is_below = [&mount](const auto& entry) { return IsBelow(entry.first, mount); };
-    if (std::ranges::any_of(missing_, is_below)) {
+    if (LacksFileBelow(mount)) {
       return Msg("the file system at {} is not mounted", {EncodePath(mount)}).English();
     }
   }
@@ -112,6 +117,34 @@ bool DeletionGate::LooksMoved(const Tree& tree, const std::vector<std::string>& 
     return known != recorder_.known().end() &&
            looks.contains({known->second.size, known->second.mtime_ns});
   });
+}
+
+std::vector<std::string> DeletionGate::TakeLeftOut(std::vector<std::string>* paths) const {
+  std::vector<std::string> taken;
+  const auto left_out = Leave().left_out;
+  if (!left_out) return taken;
+  std::erase_if(*paths, [&](const std::string& path) {
+    if (!at_start_.contains(path) || !left_out->contains(DocumentItem(EncodePath(path))))
+      return false;
+    taken.push_back(path);
+    return true;
+  });
+  return taken;
+}
+
+Status DeletionGate::DeleteLeftOut(const std::vector<std::string>& paths) {
+  RETURN_IF_ERROR(
+      recorder_.RecordFact(kIncidentAcceptPrefix + options_.Source(),
+                           EncodeAcceptance({.deletions = paths.size(), .left_out = true})));
+  RETURN_IF_ERROR(recorder_.Delete(paths));
+  for (const std::string& path : paths) at_start_.erase(path);
+  too_many_.clear();
+  // A disk of the old server may have seemed to be missing only because of these files.
+  std::set<std::string> mounts = recorder_.mounts();
+  std::erase_if(unmounted_, [&](const std::string& mount) {
+    return !LacksFileBelow(mount) && mounts.erase(mount) > 0;
+  });
+  return mounts == recorder_.mounts() ? Status() : recorder_.RecordMounts(std::move(mounts));
 }
 
 void DeletionGate::Hold(const std::vector<std::string>& paths, bool hidden) {

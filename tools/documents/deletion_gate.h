@@ -49,6 +49,11 @@ class DeletionGate {
   // that was moved takes long to be recorded again.
   bool LooksMoved(const Tree& tree, const std::vector<std::string>& waiting) const;
 
+  // Removes the files that a takeover has left out from `paths`, and returns them.
+  std::vector<std::string> TakeLeftOut(std::vector<std::string>* paths) const;
+  // Records their deletions. They count towards no limit, here or at a warm directory.
+  Status DeleteLeftOut(const std::vector<std::string>& paths);
+
   void Hold(const std::vector<std::string>& paths, bool hidden);
   // Records the deletions. If a person wants them, it first says so in the log.
   Status Delete(const std::vector<std::string>& paths, bool confirmed);
@@ -59,6 +64,7 @@ class DeletionGate {
 
  private:
   DeletionDesk::Leave Leave() const;
+  bool LacksFileBelow(const std::string& mount) const;
   Status NoteMounts(const TreeScan& scan);
   uint64_t CountLost(const std::vector<std::string>& paths) const;
   Status Accept(uint64_t deletions, bool everywhere);

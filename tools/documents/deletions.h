@@ -7,8 +7,10 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -28,6 +30,8 @@ class DeletionDesk {
     bool hidden = false;    // an incident about hidden files is open
     bool expected = false;  // a person has announced a clean-up
     uint64_t released = 0;  // a person has closed the incident about so many held deletions
+    // The items of the files that a takeover has left out. Null: its first comparison is over.
+    std::shared_ptr<const std::set<std::string>> left_out = {};
   };
 
   // ---- For the capture ----
@@ -44,7 +48,7 @@ class DeletionDesk {
   }
 
   // ---- For the watcher ----
-  void Give(const Leave& leave) {
+  void Give(const std::optional<Leave>& leave) {
     const std::lock_guard lock(mutex_);
     leave_ = leave;
   }

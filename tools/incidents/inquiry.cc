@@ -13,6 +13,7 @@
 #include "replicator/schema/writer.h"
 #include "tools/client/incident_book.h"
 #include "tools/client/needs.h"
+#include "tools/client/released.h"
 #include "tools/incidents/expiry.h"
 #include "tools/incidents/moved_rows.h"
 #include "tools/past/log_reader.h"
@@ -177,6 +178,25 @@ Result<RowHomes> ReadHomes(const Inquiry& inquiry, const LostRows& lost, uint64_
   return moved.homes();
 }
 
+Result<std::vector<GoingBack>> ReadOrdersToMove(const Inquiry& inquiry, const std::string& source,
+                                                uint64_t from, uint64_t to,
+                                                const std::stop_token& stop) {
+  restore::LogReader log(inquiry.node, inquiry.log, stop);
+  const auto moment_of = [&inquiry](uint64_t index) -> Result<LogMoment> {
+    ASSIGN_OR_RETURN(const v1::Record record, inquiry.RecordAt(index));
+    return LogMoment{index, RecordTime(record)};
+  };
+  const auto released = [&inquiry]() -> Result<ReleasedPuts> {
+    ASSIGN_OR_RETURN(auto contents, client::ReadReleasedContents({inquiry.node}, inquiry.log));
+    return std::move(contents.anywhere);
+  };
+  auto orders = GoingBackReader{&log, source, moment_of, released}.Read(from, to);
+  if (orders.status().code() != Code::kCorrupt) return orders;
+  LogWarning("source={} it is not known what a takeover has left out: {}", source,
+             orders.status().ToString());
+  return std::vector<GoingBack>();  // what cannot be judged is an incident
+}
+
 }  // namespace
 
 Result<v1::Record> Inquiry::RecordAt(uint64_t index) const {
@@ -232,6 +252,10 @@ Result<std::unique_ptr<Judge>> Inquiry::Prepare(const std::string& source, const
       return !stop.stop_requested();
     };
     RETURN_IF_ERROR(client::ListItems(node.get(), request, know));
+  }
+  if (source.starts_with(kDocumentsSources)) {
+    ASSIGN_OR_RETURN(auto orders, ReadOrdersToMove(*this, source, from, newest.index, stop));
+    judge->Expect(std::move(orders));
   }
   if (stop.stop_requested()) return Status(Code::kCancelled, Msg("stopping"));
   return judge;

@@ -7,7 +7,6 @@
 
 #include "replicator/base/digest.h"
 #include "replicator/base/time.h"
-#include "replicator/health/reports.h"
 #include "replicator/log/record.h"
 #include "replicator/log/record_time.h"
 #include "replicator/schema/document.h"
@@ -31,10 +30,7 @@ constexpr int64_t kUnreadUs = 60 * kJudgeSecondUs;
 constexpr int64_t kTableChangedUs = 600 * kJudgeSecondUs;
 // An expiry becomes an incident if its table is empty within this time.
 constexpr int64_t kExpiryWatchedUs = 3'600 * kJudgeSecondUs;
-// The former writer may report for so long, until it sees the new claim.
-constexpr int64_t kFormerWriterUs = 4 * kJudgeSecondUs;
 constexpr std::string_view kKembarRows = "row/kembar.";
-constexpr std::string_view kKembarFiles = "document/.kembar-";
 
 uint32_t ContentNumber(std::string_view digest) {
   uint32_t content = 0;
@@ -49,10 +45,6 @@ std::string_view TableOfItem(std::string_view item) {
   if (!item.starts_with(kRowPrefix) || item.starts_with(kKembarRows)) return {};
   item.remove_prefix(sizeof kRowPrefix - 1);
   return item.substr(0, item.find('/'));
-}
-
-bool IsOfficeFile(std::string_view item) {
-  return item.starts_with(kDocumentPrefix) && !item.starts_with(kKembarFiles);
 }
 
 }  // namespace
@@ -96,7 +88,7 @@ void Judge::Take(const v1::Record& record) {
   log_time_us_ = std::max(log_time_us_, RecordTime(record));
   const bool is_item = client::IsCountedItem(record);
   if (is_item && record.item() == claim_item_) TakeClaim(record);
-  if (is_item && files_ && ledger_.compared()) TakeProgress(record);
+  if (is_item && files_ && (ledger_.compared() || goes_back())) TakeProgress(record);
   if (is_item && record.item().starts_with(kIncidentItems)) {
     TakeOwnItem(record);
   } else if (is_item && record.source() == source_) {
@@ -104,6 +96,7 @@ void Judge::Take(const v1::Record& record) {
     files_ ? TakeOfDirectory(record) : TakeOfDatabase(record);
   }
   moment_ = {record.index(), RecordTime(record)};
+  TakeOrders();
   if (record.batch_end()) claims_ = false;
   if (record.batch_end() && !IsRefilling()) LookIfDue(Now());
 }
@@ -125,6 +118,7 @@ void Judge::TakeOwnItem(const v1::Record& record) {
   book_.Take(record.item(), record.payload(), record.index(), RecordTime(record), record.source());
   if (const Acceptance acceptance = book_.AcceptanceOf(source_);
       acceptance.index == record.index()) {
+    if (acceptance.left_out) return;  // the ledger has none of these files
     accepts_step_ = true;
     accepted_deletions_ = acceptance.deletions;
     if (!files_ || acceptance.deletions == 0) return;
@@ -175,15 +169,60 @@ void Judge::TakeClaim(const v1::Record& record) {
   ledger_.CompareWith(moment_);
 }
 
-// A directory has been compared when its report names a moment after the move. With a file that
-// cannot be read, that never happens.
 void Judge::TakeProgress(const v1::Record& record) {
   if (record.item() != kProgressPrefix + source_) return;
-  const CaptureReport report = DecodeCaptureReport(record.payload()).value_or(CaptureReport{});
-  const int64_t passed_us = RecordTime(record) - moved_us_;
-  const bool through =
-      report.until_us != 0 && report.behind_ms < (passed_us - kFormerWriterUs) / 1'000;
-  if (through || passed_us > kDayUs) ledger_.CompareWith(std::nullopt);
+  const int64_t time_us = RecordTime(record);
+  if (HasCompared(record.payload(), time_us, moved_us_) || time_us - moved_us_ > kDayUs)
+    ledger_.CompareWith(std::nullopt);
+  if (EndsGoingBack(record.payload(), time_us, back_.order.time_us))
+    EndGoingBack(/*compared=*/true);
+}
+
+void Judge::Expect(std::vector<GoingBack> orders) {
+  orders_ = std::move(orders);
+  TakeOrders();
+}
+
+// From the order of a takeover on, the ledger has the restored folder in the place of the log's. So
+// the records that make the log equal to it change nothing, and all others count as usual.
+void Judge::TakeOrders() {
+  while (!orders_.empty() && orders_.front().order.index <= moment_.index) {
+    EndGoingBack(/*compared=*/false);
+    back_ = std::move(orders_.front());
+    orders_.erase(orders_.begin());
+    back_at_ = 0;
+    ledger_.Undo(back_.as_of.index, back_.stopped_at);
+    for (const auto& [item, difference] : back_.files) Assume(item, difference.restored);
+  }
+}
+
+void Judge::Assume(const std::string& item, const std::optional<GoingBack::File>& file) {
+  ledger_.Forget(item);
+  if (file) ledger_.Know({item, file->package, {}, ContentNumber(AsBytes(file->sha256))});
+}
+
+// The ledger follows the log again. A restored file that the comparison has not found is lost.
+void Judge::EndGoingBack(bool compared) {
+  bool lost = false;
+  for (const auto& [item, difference] : std::exchange(back_.files, {})) {
+    if (compared && !difference.logged) {
+      ledger_.Delete({item, difference.restored->package, {}}, moment_);
+      lost = true;
+    } else {
+      Assume(item, difference.logged);
+    }
+  }
+  if (!lost) return;
+  back_at_ = moment_.index + 1;
+  EndStep(log_time_us_, log_time_us_, /*accepted=*/false);
+}
+
+std::set<std::string> Judge::LeftOut() const {
+  std::set<std::string> items;
+  for (const auto& [item, difference] : back_.files) {
+    if (!difference.restored) items.insert(item);
+  }
+  return items;
 }
 
 void Judge::TakeTable(const std::string& item, const std::string& payload, uint64_t index,
@@ -246,6 +285,7 @@ void Judge::TakeOfDirectory(const v1::Record& record) {
   const std::string& item = record.item();
   const bool deletes = record.kind() == v1::RECORD_KIND_DELETE;
   if (deletes) ++step_deletions_;
+  if (back_.files.erase(item) > 0) back_at_ = record.index();
   if (IsOfficeFile(item) && deletes) {
     ledger_.Delete({item, record.package(), {}}, moment_);
   } else if (IsOfficeFile(item)) {
@@ -292,8 +332,12 @@ bool Judge::IsRefilling() const {
   return ledger_.is_gaining() && log_time_us_ - step_began_us_ < kUnreadUs;
 }
 
-void Judge::Hold(const std::vector<std::string>& items, const LogMoment& before, bool hidden) {
+void Judge::Hold(std::vector<std::string> items, const LogMoment& before, bool hidden) {
   held_ = items.size();
+  // The capture cannot miss a restored file that the log has deleted.
+  for (const auto& [item, difference] : back_.files) {
+    if (hidden && !difference.logged) items.push_back(item);
+  }
   changed_ = true;
   lost_us_ = Now();
   // The log still has all held files, so the present is a good moment for a second loss.
@@ -346,17 +390,21 @@ void Judge::Open(const Loss& loss) {
   std::set<std::string> ids;
   for (const Incident& incident : book_.AllAndExpiries(source_)) ids.insert(incident.id);
   for (const Finding& finding : findings_) ids.insert(finding.incident.id);
-  uint64_t id = loss.last_good.index + 1;
+  // No state of the log is good while it has what a takeover has left out.
+  const bool mixed =
+      loss.last_good.index > back_.as_of.index && (goes_back() || loss.last_good.index < back_at_);
+  const LogMoment last_good = mixed ? back_.as_of : loss.last_good;
+  uint64_t id = last_good.index + 1;
   while (ids.contains(std::to_string(id))) ++id;
   const IncidentKind of_files = hidden_ ? IncidentKind::kHidden : IncidentKind::kFilesLost;
   findings_.push_back({.incident = {.id = std::to_string(id),
                                     .source = source_,
                                     .kind = files_ ? of_files : IncidentKind::kRowsLost,
                                     .time_us = log_time_us_,
-                                    .last_good_index = loss.last_good.index,
-                                    .last_good_time_us = loss.last_good.time_us},
+                                    .last_good_index = last_good.index,
+                                    .last_good_time_us = last_good.time_us},
                        .loss = {},
-                       .claim = ledger_.Open(loss.last_good, {.hidden = hidden_.has_value()})});
+                       .claim = ledger_.Open(last_good, {.hidden = hidden_.has_value()})});
   hidden_.reset();
   much_since_us_.reset();
   Update();

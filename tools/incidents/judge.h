@@ -10,6 +10,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <unordered_set>
 #include <vector>
@@ -18,6 +19,7 @@
 #include "kembar/v1/tender.pb.h"
 #include "replicator/schema/history.h"
 #include "replicator/schema/incident.h"
+#include "tools/incidents/going_back.h"
 #include "tools/incidents/losses.h"
 
 namespace kembar::incidents {
@@ -53,12 +55,15 @@ class Judge {
   // Takes an item that exists at the start.
   void Know(const v1::ItemVersion& version);
 
+  // Takes the result of GoingBackReader::Read. Call it after Know.
+  void Expect(std::vector<GoingBack> orders);
+
   void Take(const v1::Record& record);
   // Says that this much time has passed without a record.
   void Wait(int64_t us);
   // Replaces the deletions that the capture of a directory holds back. They were noticed after
   // `before`. `hidden`: a mount is the cause.
-  void Hold(const std::vector<std::string>& items, const LogMoment& before, bool hidden);
+  void Hold(std::vector<std::string> items, const LogMoment& before, bool hidden);
   // Judges now, without waiting for further records.
   void Conclude();
 
@@ -66,6 +71,10 @@ class Judge {
   const std::vector<Finding>& findings() const { return findings_; }
   // See LossLedger::DeletedDuring. Nothing: the finding has ended meanwhile.
   std::optional<std::unordered_set<uint64_t>> DeletedDuring(const Finding& finding) const;
+  // Whether the log still differs from the folder that a takeover has restored.
+  bool goes_back() const { return !back_.files.empty(); }
+  // The items of the files that this takeover has left out, and that the log still has.
+  std::set<std::string> LeftOut() const;
   const IncidentBook& book() const { return book_; }
   const LogMoment& moment() const { return moment_; }
   // The present time by the clock of the log.
@@ -77,6 +86,9 @@ class Judge {
   void TakeOwnItem(const v1::Record& record);
   void TakeClaim(const v1::Record& record);
   void TakeProgress(const v1::Record& record);
+  void TakeOrders();
+  void Assume(const std::string& item, const std::optional<GoingBack::File>& file);
+  void EndGoingBack(bool compared);
   void TakeOfDatabase(const v1::Record& record);
   void TakeOfDirectory(const v1::Record& record);
   void TakeTable(const std::string& item, const std::string& payload, uint64_t index,
@@ -119,6 +131,10 @@ class Judge {
   int64_t newest_file_ns_ = 0;
   std::string marker_;   // the payload that has ended the database's last step
   bool claims_ = false;  // this batch has a claim, so its marker only repeats the last one
+
+  std::vector<GoingBack> orders_;  // those that are still to come
+  GoingBack back_;                 // it keeps the files that the new agent has not recorded yet
+  uint64_t back_at_ = 0;           // since this record, the log has nothing that was left out
 
   std::optional<uint64_t> held_;     // how many deletions are held back; nothing: not known yet
   std::optional<LogMoment> hidden_;  // files are hidden since this moment

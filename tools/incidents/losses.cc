@@ -145,6 +145,17 @@ void LossLedger::Know(const Item& item) {
   Insert({name, item.content, packages_.NumberOf(item.package)}, table);
 }
 
+void LossLedger::Forget(std::string_view name) {
+  const LivingItems::Entry* const found = living_.Find(LossId(name));
+  if (found != nullptr) Remove(LivingItems::Entry(*found), 0);
+}
+
+void LossLedger::Undo(uint64_t as_of, uint64_t last) {
+  std::erase_if(steps_, [&](const Step& step) {
+    return step.before.index >= as_of && step.before.index < last;
+  });
+}
+
 void LossLedger::CompareWith(const std::optional<LogMoment>& before) {
   compared_ = before;
   renewed_.clear();

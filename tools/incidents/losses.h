@@ -82,6 +82,10 @@ class LossLedger {
 
   // Adds an item that existed before the first step.
   void Know(const Item& item);
+  // Removes a file, which is no loss.
+  void Forget(std::string_view name);
+  // A takeover has undone the records after `as_of`, up to `last`. Their steps count no more.
+  void Undo(uint64_t as_of, uint64_t last);
 
   // These two add to the current step. `before` is the moment just before the change.
   void Put(const Item& item, const LogMoment& before);

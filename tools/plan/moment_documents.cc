@@ -38,13 +38,6 @@ Result<VersionsByItem> VersionsOfNeeded(PlanPast* past, const client::Needs& nee
   return versions;
 }
 
-// A file that moves to another package is deleted in the old one afterwards.
-bool LivesAt(const PastContent& content, const std::vector<PastVersion>& versions, uint64_t index) {
-  return content.index <= index && std::ranges::none_of(versions, [&](const PastVersion& one) {
-           return one.package == content.package && one.index > content.index && one.index <= index;
-         });
-}
-
 // If the moment cuts a transaction, the rows before it count too, and their sizes and hashes hold.
 Result<client::Needs> NeedsOfRestoredRows(PlanPast* past, const std::vector<std::string>& packages,
                                           const DocumentsOfMoment& found) {

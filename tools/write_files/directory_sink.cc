@@ -346,7 +346,11 @@ class DirectorySink::Session {
   // Deletes what the log has deleted, unless so many files are gone that an operator must confirm
   // it. Removes an unneeded confirmation, so that it does not confirm the next loss.
   Status Delete(const Tree& tree, std::map<std::string, FileFacts> gone) {
-    const bool wanted = !gone.empty() && gone.size() <= wanted_deletions_;
+    const DeletionLimit& limit = sink_->options_.mass_delete;
+    // A few ordinary deletions may arrive together with the wanted ones.
+    const uint64_t others = gone.size() - std::min<uint64_t>(gone.size(), wanted_deletions_);
+    const bool wanted =
+        others < gone.size() && (others == 0 || lost_ + held_.size() + others < limit.min);
     const bool confirmed = unlinkat(tree.root(), kConfirmFile, 0) == 0 || wanted;
     wanted_deletions_ -= std::min<uint64_t>(wanted_deletions_, gone.size());
     // What was wanted at the start of the session is done now, as far as the log had it.
@@ -354,7 +358,6 @@ class DirectorySink::Session {
     if (gone.empty() && !confirmed) return {};
     const bool news = held_.empty();
     held_.merge(gone);
-    const DeletionLimit& limit = sink_->options_.mass_delete;
     const uint64_t all = documents_.size() + held_.size() + lost_;
     uint64_t lost = lost_ + held_.size();
     if (limit.IsExceeded(lost, all)) lost = lost_ + CountLost(held_, documents_);
