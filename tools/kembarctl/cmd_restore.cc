@@ -15,6 +15,7 @@
 #include "tools/past/log_reader.h"
 #include "tools/plan/incidents.h"
 #include "tools/plan/package_past.h"
+#include "tools/plan/replaced.h"
 #include "tools/settings/application.h"
 #include "tools/target/aside.h"
 #include "tools/target/database.h"
@@ -153,7 +154,7 @@ Layout ShowNotes(const std::string& path, Layout title) {
   return If(path, Stack({std::move(title), notes}));
 }
 
-Result<Answer> RepairDatabase(Context* context, const RestorePlan& plan,
+Result<Answer> RepairDatabase(Context* context, const PlanRequest& request, RestorePlan* plan,
                               restore::RepairOptions options) {
   options.on_wait = [](const Msg& text) { Note(text); };
   const int64_t start_ns = MonoNs();
@@ -162,7 +163,8 @@ Result<Answer> RepairDatabase(Context* context, const RestorePlan& plan,
   RETURN_IF_ERROR(RebuildDamagedIndexes(context->handle, options.dsn, options.tables));
   ASSIGN_OR_RETURN(
       const restore::RepairReport report,
-      restore::Repair(log.get(), plan.database->captured, options).Prepend(Msg("restore")));
+      restore::Repair(log.get(), plan->database->captured, options).Prepend(Msg("restore")));
+  CountOnlyReplaced(log.get(), request, {report.overwritten}, plan);
   Json json = WithRepairNotes(report, RepairedJson(report, SecondsSince(start_ns)));
   const Layout deleted = ShowNotes(
       "deleted_in_log", Line("Deleted in the log, but still in the database (they stay):"));
@@ -210,10 +212,9 @@ Result<Answer> RunRestorePostgres(Context* context, const TargetOptions& options
   }
   ASSIGN_OR_RETURN(const PlanRequest request,
                    RequestOfRestore(context, {.files = false, .tables = tables}));
-  ASSIGN_OR_RETURN(const RestorePlan plan,
-                   MakePlan(context->handle, request).Prepend(Msg("restore")));
+  ASSIGN_OR_RETURN(RestorePlan plan, MakePlan(context->handle, request).Prepend(Msg("restore")));
   if (whole) return RestoreDatabase(context, options, plan, request.as_of);
-  ASSIGN_OR_RETURN(Answer answer, RepairDatabase(context, plan,
+  ASSIGN_OR_RETURN(Answer answer, RepairDatabase(context, request, &plan,
                                                  {options.dsn, request.scope.packages, tables,
                                                   options.overwrite, given}));
   return WithPlan(plan, {}, std::move(answer));
@@ -314,21 +315,33 @@ Json WarnOfInexact(const std::vector<documents::PlacedDocument>& all) {
   return TroublesJson(inexact);
 }
 
-Result<RestorePlan> PlanDocuments(Context* context, const TargetOptions& options) {
+Result<PlanRequest> RequestOfDocuments(Context* context, const TargetOptions& options) {
   ASSIGN_OR_RETURN(PlanRequest request, RequestOfRestore(context, {.rows = false}));
   if (!options.paths.empty()) {
-    request.scope.pick = [&](const RestorePlan&) {
-      return ListDocumentsAtPaths(context->handle, options.paths, options.dir, request.as_of);
+    request.scope.pick = [context, &options, as_of = request.as_of](const RestorePlan&) {
+      return ListDocumentsAtPaths(context->handle, options.paths, options.dir, as_of);
     };
   }
-  return MakePlan(context->handle, request);
+  return request;
 }
 
 // How many documents are too new for --as-of; null: that is not known.
-Json NewerJson(const Losses& losses) {
-  if (const Loss* const later = FindLoss(losses, LossKind::kLaterWork))
-    return OrNull(later->cost.files);
-  return OrNull(FindLoss(losses, LossKind::kNotKnown) == nullptr, 0);
+Json NewerJson(const RestorePlan& plan) {
+  const uint64_t newer = plan.files.newer;
+  return OrNull(newer > 0 || FindLoss(plan.losses, LossKind::kNotKnown) == nullptr, newer);
+}
+
+// The records of the documents that --overwrite may write in the place of a file.
+Result<std::set<uint64_t>> FindOccupied(const TargetOptions& options,
+                                        const DocumentsOfMoment& found) {
+  std::set<uint64_t> occupied;
+  const Result<documents::Tree> tree = documents::Tree::Open(options.dir);
+  if (!options.overwrite || tree.status().code() == Code::kNotFound) return occupied;
+  RETURN_IF_ERROR(tree.status());
+  for (const documents::PlacedDocument& placed : found.documents) {
+    if (tree->Stat(placed.document.path).ok()) occupied.insert(placed.index);
+  }
+  return occupied;
 }
 
 Result<Answer> RunRestoreDocuments(Context* context, const TargetOptions& options) {
@@ -339,7 +352,8 @@ Result<Answer> RunRestoreDocuments(Context* context, const TargetOptions& option
       .owner = owner,
       .owner_takes_all = !options.owner.empty(),
       .whole = context->selected.packages.empty() && options.paths.empty()};
-  ASSIGN_OR_RETURN(const RestorePlan plan, PlanDocuments(context, options));
+  ASSIGN_OR_RETURN(const PlanRequest request, RequestOfDocuments(context, options));
+  ASSIGN_OR_RETURN(RestorePlan plan, MakePlan(context->handle, request));
   ASSIGN_OR_RETURN(const std::vector<std::string> packages, context->Packages());
   const DocumentsOfMoment& found = plan.files.found;
   const auto arrangement = ChooseArrangement(options, plan.files, owner);
@@ -351,6 +365,7 @@ Result<Answer> RunRestoreDocuments(Context* context, const TargetOptions& option
   ASSIGN_OR_RETURN(const TargetLook look, LookAtFolderToRepair(&log, options.dir));
   if (options.overwrite)
     RETURN_IF_ERROR(KeepForeignFiles(look, options.dir, found.documents, &context->terminal));
+  ASSIGN_OR_RETURN(const std::set<uint64_t> occupied, FindOccupied(options, found));
   // If the trial fails, each file that must be written reports that itself.
   if (const auto keeps = documents::TryDisk(options.dir, owner); keeps.ok()) rules.keeps = *keeps;
   documents::Fetcher fetcher(context->handle.log(), NodesOf(context->handle, found));
@@ -361,6 +376,10 @@ Result<Answer> RunRestoreDocuments(Context* context, const TargetOptions& option
                       .Prepend(Msg("restore documents"))
                       .WithHint(Msg("run the same command again: it continues where it stopped")));
   report->missing.insert(report->missing.end(), found.unreadable.begin(), found.unreadable.end());
+  if (look.occupant == Occupant::kInUse && !look.nested) {
+    std::erase_if(report->written, [&](const auto* one) { return !occupied.contains(one->index); });
+    CountOnlyReplaced(&log, request, {.files = report->written}, &plan);
+  }
   if (!report->refused.empty()) Note(Msg("--overwrite replaces files that differ"));
   const Json inexact = WarnOfInexact(found.documents);
   if (report->files == 0 && found.released.empty()) NoteDeletions(*context, packages);
@@ -377,7 +396,7 @@ Result<Answer> RunRestoreDocuments(Context* context, const TargetOptions& option
                  {"referenced", found.referenced.documents.size()},
                  {"dangling", TroublesJson(found.referenced.dangling)},
                  {"differing", TroublesJson(found.referenced.differing)},
-                 {"newer", NewerJson(plan.losses)},
+                 {"newer", NewerJson(plan)},
                  {"inexact", inexact},
                  {"owner", owner ? Json(owner->Text()) : Json()},
                  {"seconds", SecondsSince(start_ns)}},

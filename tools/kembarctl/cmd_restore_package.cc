@@ -22,6 +22,7 @@
 #include "tools/past/log_reader.h"
 #include "tools/plan/package_names.h"
 #include "tools/plan/package_past.h"
+#include "tools/plan/replaced.h"
 #include "tools/postgres/local_login.h"
 #include "tools/settings/application.h"
 #include "tools/target/aside.h"
@@ -41,7 +42,8 @@ struct PackageRestoreOptions : Application {
 
 struct PackageFiles {
   std::vector<documents::PlacedDocument> write;
-  Json listed = Json::array();  // those of `write`
+  std::vector<const documents::PlacedDocument*> replacing;  // those that take another file's place
+  Json listed = Json::array();                              // those of `write`
   Json newer = Json::array(), taken = Json::array();
   uint64_t bytes = 0, there = 0;
 };
@@ -76,6 +78,9 @@ class PackageRestorer {
     if (options_.dry_run && !Refused() && rows_.Written() > 0) RETURN_IF_ERROR(TryWrite());
     Answer answer = MakeAnswer();
     answer.json = WithRepairNotes(rows_, std::move(answer.json));
+    const ReplacedByRepair replaced{rows_.overwritten, files_.replacing};
+    CountOnlyReplaced(log_.get(), request_, Refused() ? ReplacedByRepair() : replaced,
+                      &wanted_.plan);
     return WithPlan(wanted_.plan, {}, std::move(answer));
   }
 
@@ -200,6 +205,7 @@ class PackageRestorer {
                                  {"owner", owner.Text()},
                                  {"replaces", differs}});
         files_.write.push_back(placed);
+        if (differs) files_.replacing.push_back(&placed);
         files_.bytes += document.size;
       }
     }

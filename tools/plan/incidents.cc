@@ -40,10 +40,18 @@ Result<IncidentsNode> FindIncidentsNode(const client::LogHandle& handle) {
   return found;
 }
 
-Result<Msg> LeftOutAfter(const client::LogHandle& handle, uint64_t index) {
+Result<Cost> CostAfter(const client::LogHandle& handle, uint64_t index) {
   ASSIGN_OR_RETURN(const IncidentsNode at, FindIncidentsNode(handle));
   AskedPast past(handle, at.inquiry.node);
-  ASSIGN_OR_RETURN(const Cost cost, CostOfGoingBack(&past, {}, index, std::max(index, at.newest)));
+  return CostOfGoingBack(&past, {}, index, std::max(index, at.newest));
+}
+
+Msg LeftOutMsg(const Cost& cost) {
+  if (!cost.rows || !cost.files) {
+    return Msg(
+        "It leaves out {} that were written later. The agent could not record all of that work.",
+        {RowsAndFilesMsg(cost.rows, cost.files)});
+  }
   return Msg(
       "It leaves out {} {row|rows} and {} {file|files} that were written later, in {} "
       "{package|packages}.",
@@ -56,8 +64,9 @@ Status ConfirmOldMoment(const client::LogHandle& handle, const Incident& ended) 
   const int64_t age_ms = std::max<int64_t>(WallUs() - ended.last_good_time_us, 0) / 1'000;
   audience->Note(Msg("No incident is open. The last good moment of incident {} was {}, {} ago.",
                      {ended.id, MomentMsg(ended.last_good_time_us), DurationMsg(age_ms)}));
-  const Result<Msg> left_out = LeftOutAfter(handle, ended.last_good_index);
-  audience->Note(left_out.ok() ? *left_out : Msg("warning: {}", {left_out.status().what()}));
+  const Result<Cost> left_out = CostAfter(handle, ended.last_good_index);
+  audience->Note(left_out.ok() ? LeftOutMsg(*left_out)
+                               : Msg("warning: {}", {left_out.status().what()}));
   if (!audience->CanAsk()) return {};
   return audience->Confirm(Msg("Type {} to use that old moment:", {kLastGood}), kLastGood);
 }
@@ -127,15 +136,17 @@ Result<uint64_t> FindLastGood(const client::LogHandle& handle) {
 
 Result<Msg> DescribeChoices(const client::LogHandle& handle, const std::vector<Incident>& open) {
   const Incident& first = *EarliestIncident(open);
-  ASSIGN_OR_RETURN(const Msg left_out, LeftOutAfter(handle, first.last_good_index));
+  ASSIGN_OR_RETURN(const Cost left_out, CostAfter(handle, first.last_good_index));
   Msg text;
   for (const Incident& incident : open) {
     text += AlarmMsg(IncidentAlarm(incident)) + "\n";
   }
   text += Msg("--as-of last-good gives the state of {}.", {MomentMsg(first.last_good_time_us)});
-  text += "\n  " + left_out;
+  text += "\n  " + LeftOutMsg(left_out);
   text += "\n" + Msg("--as-of newest gives everything that was recorded.");
-  return text + "\n  " + Msg("It leaves out what was deleted or overwritten.");
+  text += "\n  " + Msg("It leaves out what was deleted or overwritten.");
+  if (left_out.rows && left_out.files) return text;
+  return text + "\n  " + Msg("It also leaves out the work that the agent could not record.");
 }
 
 Status RequireChoice(const client::LogHandle& handle, const std::string& as_of,

@@ -11,6 +11,7 @@
 #include "replicator/plan/late_files.h"
 #include "replicator/schema/incident.h"
 #include "replicator/schema/other_data.h"
+#include "tools/plan/unrecorded.h"
 #include "tools/plan/whole_moment.h"
 #include "tools/write_rows/sql.h"
 
@@ -31,6 +32,58 @@ Loss LossOfAlarm(LossKind kind, Alarm alarm) {
   return {kind, Msg("at {}, {}", {source, NoteMsg(alarm)}),
           names.empty() ? std::set{source} : std::set(names.begin(), names.end()),
           UncountedOf(source)};
+}
+
+Result<Cost> CountLaterRecords(LogPast* past, const RestoreScope& scope, uint64_t index,
+                               uint64_t last, const std::set<uint64_t>& taken) {
+  Cost cost;
+  const auto count = [&](const PastVersion& one) {
+    if (one.index <= index || one.deleted || taken.contains(one.index) ||
+        IsOtherData(one.package, one.item))
+      return true;
+    const ItemName name = ParseItem(one.item);
+    const bool is_file = IsDocument(one.item);
+    if (is_file ? documents::IsOwnFile(name.key) : restore::IsOwn(name.table)) return true;
+    ++*(is_file ? cost.files : cost.rows);
+    cost.AddPackage(one.package);
+    return true;
+  };
+  // A few records are read faster than the names of all rows.
+  constexpr uint64_t kFewRecords = 20'000;
+  if (!scope.IsPart() && last - index <= std::min(kFewRecords, index / 4)) {
+    std::map<std::pair<std::string, std::string>, PastVersion> newest;
+    RETURN_IF_ERROR(past->Records(index, last, [&](const PastVersion& one) {
+      if (IsDocument(one.item) ? scope.files : scope.rows && one.item.starts_with(kRowPrefix))
+        newest[{one.package, one.item}] = {one.package, one.item, one.index, 0, one.deleted};
+      return true;
+    }));
+    for (const auto& one : newest) count(one.second);
+    return cost;
+  }
+  std::set<std::string> packages(scope.packages.begin(), scope.packages.end()), prefixes;
+  if (packages.empty()) packages.emplace();
+  for (const TableName& table : scope.tables) prefixes.insert(RowPrefix(table));
+  if (scope.rows && prefixes.empty()) prefixes.insert(kRowPrefix);
+  if (scope.files) prefixes.insert(kDocumentPrefix);
+  for (const std::string& package : packages) {
+    for (const std::string& prefix : prefixes) {
+      RETURN_IF_ERROR(past->Versions(
+          {.package = package, .prefix = prefix, .as_of = kNewestRecord, .living = true}, count));
+    }
+  }
+  return cost;
+}
+
+// The log cannot count the work that it has not got.
+Result<Cost> WithUnrecorded(PlanPast* past, const RestoreScope& scope, uint64_t last, Cost cost) {
+  ASSIGN_OR_RETURN(const std::set<std::string> sources, FindUnrecordedSources(past, last));
+  for (const std::string& source : sources) {
+    if (scope.files && source.starts_with(kDocumentsSources)) cost.files = kUncounted;
+    if (scope.rows && source.starts_with(kDatabaseSources) &&
+        (scope.source.empty() || scope.source == source))
+      cost.rows = kUncounted;
+  }
+  return cost;
 }
 
 class LossFinder {
@@ -269,7 +322,9 @@ class LossFinder {
   Status FindLaterWork() {
     if (!IsEarlier() || (scope_.pick && scope_.packages.empty())) return {};
     ASSIGN_OR_RETURN(Cost cost,
-                     CostOfGoingBack(past_, scope_, plan_->index, last(), LaterFilesTaken()));
+                     CountLaterRecords(past_, scope_, plan_->index, last(), LaterFilesTaken()));
+    plan_->files.newer = *cost.files;
+    ASSIGN_OR_RETURN(cost, WithUnrecorded(past_, scope_, last(), cost));
     if (CostMsg(cost).empty()) return {};
     Add({LossKind::kLaterWork,
          Msg("what was written after record {} is left out", {plan_->index}),
@@ -428,44 +483,10 @@ Status FindLosses(PlanPast* past, const PlanRequest& request, RestorePlan* plan)
   return LossFinder(past, request, plan).Run();
 }
 
-Result<Cost> CostOfGoingBack(LogPast* past, const RestoreScope& scope, uint64_t index,
-                             uint64_t last, const std::set<uint64_t>& taken) {
-  Cost cost;
-  const auto count = [&](const PastVersion& one) {
-    if (one.index <= index || one.deleted || taken.contains(one.index) ||
-        IsOtherData(one.package, one.item))
-      return true;
-    const ItemName name = ParseItem(one.item);
-    const bool is_file = IsDocument(one.item);
-    if (is_file ? documents::IsOwnFile(name.key) : restore::IsOwn(name.table)) return true;
-    ++*(is_file ? cost.files : cost.rows);
-    cost.AddPackage(one.package);
-    return true;
-  };
-  // A few records are read faster than the names of all rows.
-  constexpr uint64_t kFewRecords = 20'000;
-  if (!scope.IsPart() && last - index <= std::min(kFewRecords, index / 4)) {
-    std::map<std::pair<std::string, std::string>, PastVersion> newest;
-    RETURN_IF_ERROR(past->Records(index, last, [&](const PastVersion& one) {
-      if (IsDocument(one.item) ? scope.files : scope.rows && one.item.starts_with(kRowPrefix))
-        newest[{one.package, one.item}] = {one.package, one.item, one.index, 0, one.deleted};
-      return true;
-    }));
-    for (const auto& one : newest) count(one.second);
-    return cost;
-  }
-  std::set<std::string> packages(scope.packages.begin(), scope.packages.end()), prefixes;
-  if (packages.empty()) packages.emplace();
-  for (const TableName& table : scope.tables) prefixes.insert(RowPrefix(table));
-  if (scope.rows && prefixes.empty()) prefixes.insert(kRowPrefix);
-  if (scope.files) prefixes.insert(kDocumentPrefix);
-  for (const std::string& package : packages) {
-    for (const std::string& prefix : prefixes) {
-      RETURN_IF_ERROR(past->Versions(
-          {.package = package, .prefix = prefix, .as_of = kNewestRecord, .living = true}, count));
-    }
-  }
-  return cost;
+Result<Cost> CostOfGoingBack(PlanPast* past, const RestoreScope& scope, uint64_t index,
+                             uint64_t last) {
+  ASSIGN_OR_RETURN(Cost cost, CountLaterRecords(past, scope, index, last, {}));
+  return WithUnrecorded(past, scope, last, std::move(cost));
 }
 
 }  // namespace kembar::admin

@@ -14,10 +14,10 @@ namespace kembar::admin {
 // The plan has its tables and files. This adds its losses, notes, shortfall and proven moment.
 Status FindLosses(PlanPast* past, const PlanRequest& request, RestorePlan* plan);
 
-// Counts the rows and files of the newest state that were written after the record `index`. The
-// records in `taken` do not count. `last` is the last record.
-Result<Cost> CostOfGoingBack(LogPast* past, const RestoreScope& scope, uint64_t index,
-                             uint64_t last, const std::set<uint64_t>& taken = {});
+// Counts the rows and files of the newest state that were written after the record `index`. `last`
+// is the last record. Those of a source that is not being recorded are kUncounted.
+Result<Cost> CostOfGoingBack(PlanPast* past, const RestoreScope& scope, uint64_t index,
+                             uint64_t last);
 
 Cost CostOfRows(const restore::CountedRows& counted);
 

@@ -36,6 +36,7 @@ struct DatabaseCopy {
 struct FilesCopy {
   DocumentsOfMoment found = {};
   documents::Places places = {};
+  uint64_t newer = 0;  // how many files of the log are too new for the plan's record
   // The rest is only for a whole office.
   // The captured directories that are not retired. The one with the most files is the first.
   std::vector<std::string> sources = {};

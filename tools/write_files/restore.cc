@@ -489,6 +489,7 @@ Result<RestoreReport> RestoreDocuments(Fetcher* fetcher,
       troubles.push_back({placed.package, placed.document.path, written.status().what()});
     } else if (*written) {
       ++report.files;
+      report.written.push_back(&placed);
       report.bytes += placed.document.size;
     } else {
       ++report.skipped;

@@ -24,6 +24,7 @@ struct RestoreReport {
   uint64_t skipped = 0;          // files that were already there
   std::vector<Trouble> missing;  // files that no node could deliver
   std::vector<Trouble> refused;  // a different file exists there, or the name is not possible
+  std::vector<const PlacedDocument*> written;  // those of `files`, among the given documents
 };
 
 // Says whether a file with these facts is known to have the document's content on the disk. Many

@@ -69,6 +69,7 @@ class Repairer {
     for (const PlannedRow& row : plan_) {
       TableRepair& count = report_.tables[row.table->name];
       ++(row.deleted ? count.deleted : row.columns.empty() ? count.inserted : count.updated);
+      if (in_the_way_.contains(row.item)) report_.overwritten.push_back(in_the_way_.at(row.item));
     }
     RETURN_IF_ERROR(CompleteRows());
     if (rules_.dry_run) return std::move(report_);
@@ -266,6 +267,8 @@ class Repairer {
       const bool taken = !row.deleted && takers.contains(row.item) && (rules_.overwrite || !older);
       if (taken) report_.taken.emplace_back(NoteOf(row)).package = takers.at(row.item).package;
       if (row.deleted ? older && rules_.overwrite && !row.key.empty() : older || rules_.overwrite) {
+        in_the_way_[row.item] = {taken ? takers.at(row.item).package : row.package, row.item,
+                                 capture::StoredDigest(found.at(row.item)), older};
         plan_.push_back(std::move(row));
         continue;
       }
@@ -523,6 +526,7 @@ class Repairer {
   TakenRows taken_;
   Plan plan_;
   Plan unkeyed_;  // they join the plan only so that CompleteRows asks for all values at once
+  std::map<std::string, ReplacedRow> in_the_way_;  // of planned rows, by item
   RepairReport report_;
 };
 

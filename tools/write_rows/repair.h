@@ -39,6 +39,12 @@ struct RowNote {
   std::string key;                   // the row's key, as in the item's name
   std::vector<std::string> columns;  // the columns that differ
 };
+// A row of the database that is updated or deleted, as it was there.
+struct ReplacedRow {
+  std::string package, item;
+  Digest sha256{};
+  bool older = false;  // the log had it in this state before the boundary
+};
 struct TableRepair {
   uint64_t inserted = 0;
   uint64_t updated = 0;
@@ -60,6 +66,7 @@ struct RepairReport {
   std::vector<RowNote> taken;
   // Rows that are not written, because they would lead to a row or a file of another package.
   std::vector<RowNote> tied;
+  std::vector<ReplacedRow> overwritten;  // empty if the repair is refused
   std::set<std::string> parents;  // the items of the rows that were added because others need them
   std::vector<LowSequence> sequences;  // those that were raised
   std::map<Misfit, MisfitRows> misfits;

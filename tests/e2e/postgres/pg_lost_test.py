@@ -119,6 +119,8 @@ class Lost(CaptureTest):
         agent.start()
         wait_for("a restarted agent to wait too", lambda: "because the database was set back" in
                  agent.log_tail(200).rpartition("starting version")[2])
+        choices = cluster.try_ctl("restore", "postgres", "--dsn", server.dsn("postgres")).err
+        self.assertIn("It leaves out an unknown number of rows", " ".join(choices.split()))
         self.restore(cluster, "jambi", server, "terbaru", "--as-of", "newest")
         self.assertEqual(pg_checksum.difference(newest, server.checksum("terbaru")), [], "the old copy was recorded")
         cluster.ctl("--yes", "incident", "close", incident["id"], "--reason", "salinan lama dipakai")

@@ -8,8 +8,11 @@
 #include "replicator/health/gaps.h"
 #include "replicator/health/reports.h"
 #include "replicator/log/record.h"
+#include "replicator/schema/incident.h"
+#include "replicator/schema/writer.h"
 #include "tests/unit/tools/plan/fake_past.h"
 #include "tools/plan/fit.h"
+#include "tools/plan/replaced.h"
 
 namespace kembar::admin {
 namespace {
@@ -62,6 +65,53 @@ TEST_F(RestorePlanTest, ARowTakesALaterVersionOnlyIfThatWasInTransit) {
   past_.Write("a", 3);
   State(3);
   EXPECT_EQ(Brought({then}), "1 later-work mismatch ");
+}
+
+TEST_F(RestorePlanTest, WorkThatTheLogCannotGetIsNotCountedAsNone) {
+  const v1::AsOf then = restore::AtIndex(Commit());
+  past_.Write("a", 1);
+  const auto later = [&] { return CostMsg(Plan({then}).losses.at(0).cost).English(); };
+  const std::string known = "1 file, in 1 package (paket/1)";
+  const std::string unknown = "an unknown number of rows and " + known;
+  const auto say = [this](const std::string& item, const Alarm& alarm) {
+    past_.Put(kNoPackage, item, EncodeTrouble({alarm}));
+  };
+  const std::string refused = kRefusedPrefix + past_.source + "/7";
+  say(refused, {Condition::kWriterStopped, {"tebo", "epns"}});
+  EXPECT_EQ(later(), known);
+  say(refused, {Condition::kWriterRefused, {"tebo", "epns"}});
+  say(refused, {Condition::kWriterStopped, {"tebo", "epns"}});
+  EXPECT_EQ(later(), unknown);
+  Report();
+  EXPECT_EQ(later(), known);
+  say(kTroublePrefix + past_.source, {Condition::kCaptureFails, {"no login"}});
+  EXPECT_EQ(later(), unknown);
+  Report();
+
+  const Incident incident{.id = "9", .source = past_.source, .kind = IncidentKind::kSetBack};
+  past_.Put(kNoPackage, IncidentItem(incident), EncodeIncident(incident));
+  EXPECT_EQ(later(), unknown);
+  EXPECT_EQ(Plan({then, {.rows = false}}).losses.at(0).cost.rows, 0U);
+  past_.Put(kNoPackage, IncidentEndItem(incident), EncodeIncidentEnd({}));
+  EXPECT_EQ(later(), unknown);
+  Report();
+  EXPECT_EQ(later(), known);
+}
+
+TEST_F(RestorePlanTest, ARepairCountsOnlyTheLaterWorkThatItReplaces) {
+  PlanRequest request{restore::AtIndex(Commit())};
+  past_.Put("paket/1", "row/public.t/1", "changed back");
+  request.last = past_.Put("paket/2", "row/public.t/2", "not in the database");
+  RestorePlan plan = Plan(request);
+  EXPECT_EQ(KindsOfLosses(plan.losses), "later-work ");
+  CountOnlyReplaced(&past_, request, {}, &plan);
+  EXPECT_EQ(KindsOfLosses(plan.losses), "");
+  const std::vector<restore::ReplacedRow> rows = {
+      {"paket/1", "row/public.t/1", Sha256({"changed back"}), true},
+      {"paket/2", "row/public.t/2", Sha256({"of an old dump"}), true},
+      {"paket/3", "row/public.t/3", Sha256({"never recorded"}), false}};
+  CountOnlyReplaced(&past_, request, {rows}, &plan);
+  EXPECT_EQ(CostMsg(plan.losses.at(0).cost).English(), "2 rows, in 2 packages (paket/1, paket/3)");
 }
 
 TEST_F(RestorePlanTest, TheNewestSafeVersionIsNeverReplacedByAnOlderOne) {
