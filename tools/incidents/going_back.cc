@@ -24,6 +24,20 @@ namespace {
 
 using FileHistories = std::map<std::string, std::vector<PastVersion>>;  // by item
 
+Result<std::optional<restore::Version>> FactAt(restore::LogReader* log, const std::string& item,
+                                               uint64_t at) {
+  std::optional<restore::Version> found;
+  const restore::ListQuery query{.package = kNoPackage,
+                                 .item_prefix = item,
+                                 .as_of = restore::AtIndex(at),
+                                 .with_payload = true};
+  RETURN_IF_ERROR(log->List(query, [&](restore::Version one) {
+    if (one.item == item) found = std::move(one);
+    return Status::Ok();
+  }));
+  return found;
+}
+
 bool IsOrderOfTakeover(const restore::Version& order) {
   return !order.deleted && !TakeoverNoteIn(order.payload).site.empty();
 }
@@ -82,9 +96,8 @@ Result<client::Needs> NeedsOfTakeover(restore::LogReader* log, uint64_t as_of) {
 
 // The takeover gives its agent the configuration of the restored record.
 Result<capture::Exclusion> ExclusionAt(const GoingBackReader& reader, uint64_t as_of) {
-  ASSIGN_OR_RETURN(
-      const auto office,
-      reader.log->Get(kNoPackage, capture::OfficeItem(reader.source), restore::AtIndex(as_of)));
+  ASSIGN_OR_RETURN(const auto office,
+                   FactAt(reader.log, capture::OfficeItem(reader.source), as_of));
   const auto keys = capture::DecodeDocumentsOffice(office ? office->payload : "").keys;
   const auto patterns = ParseJson(keys.contains("exclude") ? keys.at("exclude") : "[]");
   if (!patterns.is_array()) return capture::Exclusion();
@@ -146,11 +159,9 @@ bool EndsGoingBack(std::string_view report, int64_t time_us, int64_t moved_us) {
 }
 
 Result<std::optional<restore::Version>> GoingBackReader::AwaitedOrder(uint64_t at) const {
-  const v1::AsOf as_of = restore::AtIndex(at);
-  ASSIGN_OR_RETURN(auto order,
-                   log->Get(kNoPackage, WriterItemName(source, WriterItem::kMove), as_of));
+  ASSIGN_OR_RETURN(auto order, FactAt(log, WriterItemName(source, WriterItem::kMove), at));
   if (!order || !IsOrderOfTakeover(*order)) return std::optional<restore::Version>();
-  ASSIGN_OR_RETURN(const auto report, log->Get(kNoPackage, kProgressPrefix + source, as_of));
+  ASSIGN_OR_RETURN(const auto report, FactAt(log, kProgressPrefix + source, at));
   if (report && EndsGoingBack(report->payload, report->time_us, order->time_us)) order.reset();
   return order;
 }
