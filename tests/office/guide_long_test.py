@@ -14,6 +14,7 @@ from cluster import Awaited, main, say, wait_for
 from guide import Reader
 from office import DebianPostgres, OfficeTest
 from printed import INSTALL, PAGES, RUNBOOK, printed
+from roots import POSTGRES
 from runbook import DISASTER, LOST_MIRROR, WAY_HOME, commands
 from tenders import Tenders
 
@@ -143,12 +144,11 @@ class GuideTest(OfficeTest):
         wait_for("the bid to be safe", lambda: datetime.fromisoformat(self.status(self.jambi)["safe_until"]) > accepted,
                  120, poll_s=1)
         self.safe_sums = sums_of(self.tebo)
-        self.type("jambi", printed(INSTALL, "kembarctl takeover --dry-run"), code=None)
-        self.type("jambi", printed(INSTALL, "kembarctl takeover * --set-aside *"))
+        self.type("jambi", printed(INSTALL, "kembarctl takeover --dry-run"))
 
     def prepare_jambi(self):
-        """The guide shows a server on which SPSE was installed anew."""
-        self.jambi.shell(f"dropdb {DATABASE}; dropdb epns_latihan; dropuser {ROLE}", "postgres")
+        """The guide shows a server on which PostgreSQL and SPSE were installed anew."""
+        self.jambi.shell(f"pg_dropcluster --stop {POSTGRES} main; pg_createcluster --start {POSTGRES} main")
         self.jambi.shell(f"rm -r /home/file; userdel --remove {USER}")
         self.install_spse(self.jambi)
         self.type("jambi", printed(INSTALL, "kembarctl takeover --dry-run"), code=1)
