@@ -233,6 +233,7 @@ Status IndexWasDamaged() {
 
 void IndexEntries::Add(const std::string& log, std::span<const RecordView> records,
                        const LogEnd& end) {
+  logs.insert(log);
   std::string key = keys::ItemsPrefix(log);  // its memory is used again for each entry
   const size_t names_at = key.size();
   std::vector<std::string_view> payloads;
@@ -273,11 +274,13 @@ void IndexEntries::Add(const std::string& log, std::span<const RecordView> recor
 }
 
 void IndexEntries::AddSpare(const std::string& log, uint64_t index, std::string_view hashes) {
+  logs.insert(log);
   bytes += AddEntry(keys::WithNumber(keys::SparePrefix(log), index),
                     hashes.substr(hashes.size() - sizeof(Digest)), &positions);
 }
 
 void IndexEntries::AddGap(const std::string& log, uint64_t first, uint64_t last) {
+  logs.insert(log);
   bytes += AddEntry(keys::WithNumber(keys::UnindexedPrefix(log), first), keys::WithNumber({}, last),
                     &positions);
 }
@@ -288,8 +291,12 @@ Status IndexWriter::Add(const IndexEntries& entries) {
   const bool were_few = waiting_.bytes < kUnstoredBytesMax;
   for (const auto& [size, more] : entries.versions) waiting_.versions[size] += more;
   waiting_.positions += entries.positions;
-  for (const auto& [log, end] : entries.ends) waiting_.ends[log] = end;
+  for (const auto& [log, end] : entries.ends) {
+    waiting_.ends[log] = end;
+    waiting_.logs.insert(log);
+  }
   waiting_.bytes += entries.bytes;
+  waiting_.logs.insert(entries.logs.begin(), entries.logs.end());
   const bool are_few = waiting_.bytes < kUnstoredBytesMax;
   const bool too_many = waiting_.bytes >= kUnstoredBytesMax * 3 / 2;
   lock.Unlock();
@@ -309,6 +316,7 @@ Status IndexWriter::StoreWaiting() {
   if (!failed_.ok() || (waiting_.ends.empty() && waiting_.bytes == 0)) return failed_;
   const IndexEntries entries = std::exchange(waiting_, {});
   being_stored_ = &entries;
+  storing_logs_ = entries.logs;
   lock.Unlock();
   uint64_t deleted = 0;
   const Status stored = StoreEntries(entries, db_.get(), &deleted);
@@ -316,6 +324,7 @@ Status IndexWriter::StoreWaiting() {
   {
     const MutexLock stored_now(&mutex_);
     being_stored_ = nullptr;
+    if (stored.ok()) storing_logs_.clear();
   }
   if (stored.code() != Code::kCorrupt) return Remember(stored);
   // A damaged file was in the way. The log goes on, and the index is made again. Without its format
@@ -355,7 +364,11 @@ Status IndexWriter::CheckIndexed(const std::string& log) const {
 
 Status IndexWriter::Read(const std::string& log, const std::function<Status()>& reader) {
   return ReadStored(log, [&] {
-    RETURN_IF_ERROR(Store());
+    MutexLock lock(&mutex_);
+    const bool is_stored =
+        failed_.ok() && !waiting_.logs.contains(log) && !storing_logs_.contains(log);
+    lock.Unlock();
+    if (!is_stored) RETURN_IF_ERROR(Store());
     return whole() ? reader() : IndexWasDamaged();
   });
 }

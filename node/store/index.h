@@ -17,6 +17,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <utility>
@@ -46,6 +47,7 @@ struct IndexEntries {
   std::string positions;                   // if a key occurs twice, the later entry counts
   std::map<std::string, LogEnd> ends;      // how far the index has come in each log
   size_t bytes = 0;                        // the approximate size of all entries
+  std::set<std::string> logs;              // whose entries these are
 };
 
 // A log whose index ends before its records do. Its appends add no entries, so that the index grows
@@ -70,7 +72,8 @@ class IndexWriter {
   Status Store() EXCLUDES(mutex_);
   // kUnavailable: the index of this log lags, or has lost entries.
   Status CheckIndexed(const std::string& log) const;
-  // Every reader of the index must run inside this. It fails like CheckIndexed.
+  // Every reader of the index must run inside this. It fails like CheckIndexed. It waits for
+  // no entries of other logs, unless some of its own are among them.
   Status Read(const std::string& log, const std::function<Status()>& reader) EXCLUDES(mutex_);
   // The same without the waiting entries, for a reader that has asked NewestUnstored before.
   Status ReadStored(const std::string& log, const std::function<Status()>& reader) const;
@@ -108,6 +111,7 @@ class IndexWriter {
   Mutex mutex_;
   IndexEntries waiting_ GUARDED_BY(mutex_);
   const IndexEntries* being_stored_ GUARDED_BY(mutex_) = nullptr;
+  std::set<std::string> storing_logs_ GUARDED_BY(mutex_);  // it stays after a failure
   Status failed_ GUARDED_BY(mutex_);
   std::atomic<uint64_t> losses_ = 0, regained_ = 0;
   mutable Mutex lags_mutex_;

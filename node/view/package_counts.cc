@@ -5,9 +5,9 @@
 
 #include <algorithm>
 #include <chrono>
+#include <ctime>
 #include <future>
 #include <memory>
-#include <thread>
 #include <utility>
 
 #include "node/service/clock.h"
@@ -19,15 +19,6 @@
 namespace kembar {
 namespace {
 
-// To count half a million files takes many seconds. The alarms must not be outdated for a quarter
-// of an hour after that, so the pauses of a round grow beyond this only by the smaller factor.
-constexpr int64_t kRestLongUs = 30'000'000;
-constexpr int64_t kLongRestFactor = 4;
-constexpr std::chrono::seconds kRestingLookEvery{2};
-constexpr int64_t kAwaitedPauseMs = 50;  // until the follower has looked at a log
-// The pause after a count of loose rows, as a multiple of its time: at least, and for each log.
-constexpr int64_t kLoosePauseFactor = 200;
-constexpr int64_t kLoosePauseFactorOfALog = 10;
 // MayLack reads at most so much of what lies between the last count and the moment that it is asked
 // for, and waits so long for the counter's thread.
 constexpr uint64_t kSuspectRecordsMax = 50'000;
@@ -37,6 +28,13 @@ constexpr std::chrono::seconds kSuspectsWait{2};
 // of the others, because the exact number no longer matters.
 constexpr uint64_t kLooseTimes = 20;
 constexpr size_t kChangedNamesMax = 100'000;  // after more changes, all packages are read again
+
+// The processor time of this thread.
+int64_t ThreadBusyUs() {
+  timespec busy{};
+  ::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &busy);
+  return int64_t{busy.tv_sec} * 1'000'000 + busy.tv_nsec / 1'000;
+}
 
 }  // namespace
 
@@ -112,25 +110,6 @@ std::optional<std::pair<PackageCounts, bool>> PackageCounter::Review(const std::
   const bool overdue = last.counts.arriving > 0 && now.marks.files_copied > last.counts.as_of;
   last.counts.outdated = place.all || overdue || last.basis->IsOutdated(now);
   return std::pair(last.counts, last.basis->IsOvertaken(now, last.fell_behind));
-}
-
-PackageCounter::Instant PackageCounter::Hurry(const std::string& name) {
-  const Instant until = Instant::clock::now() + std::chrono::milliseconds(options_.wait_ms);
-  {
-    const MutexLock lock(&mutex_);
-    if (!hurried_.emplace(name, until).second) return hurried_.at(name);
-  }
-  thread_.Run([this, name] {
-    // This fails only if the log was removed, or the engine stops.
-    if (auto fresh = engine_->ReadStatus(name); fresh.ok() && !stopping_) {
-      round_.erase(name);  // that status is older
-      CountOrForget(name, std::move(fresh->at(name)), &logs_[name]);
-    }
-    const MutexLock lock(&mutex_);
-    hurried_.erase(name);
-    hurry_ended_.NotifyAll();
-  });
-  return until;
 }
 
 std::set<std::string> PackageCounter::Uncounted() const {
@@ -235,105 +214,10 @@ Status PackageCounter::Forget(const std::string& log) {
 
 // ---- Counting ----------------------------------------------------------------------------------
 
-int64_t PackageCounter::RestUs(int64_t took_us) {
-  round_took_us_ += took_us;
-  const int64_t budget_us = std::min(options_.pause_factor * round_took_us_,
-                                     kRestLongUs + kLongRestFactor * round_took_us_);
-  return budget_us - std::exchange(round_rested_us_, budget_us);
-}
-
-void PackageCounter::Run() {
-  if (round_.empty()) {
-    round_took_us_ = round_rested_us_ = 0;
-    // This fails only while the engine stops. Then what is known about the logs must stay.
-    if (auto statuses = engine_->ReadStatus({}); statuses.ok()) {
-      round_ = *std::move(statuses);
-      std::erase_if(logs_, [this](const auto& log) { return !round_.contains(log.first); });
-    }
-    loose_pause_factor_ = std::max(kLoosePauseFactor, kLoosePauseFactorOfALog * std::ssize(round_));
-    CountAwaited();
-  } else {
-    for (const std::string& name : Uncounted()) {
-      if (AwaitsFirstCount(name)) Hurry(name);
-    }
-  }
-  int64_t rest_us = 0;
-  while (!round_.empty() && rest_us == 0 && !stopping_) {
-    const auto next = round_.extract(round_.begin());
-    const int64_t begin_us = MonoUs();
-    if (CountOrForget(next.key(), std::move(next.mapped()), &logs_[next.key()])) {
-      rest_us = RestUs(MonoUs() - begin_us);
-    }
-  }
-  if (round_.empty()) {
-    const bool soon =
-        std::ranges::any_of(Uncounted(), std::bind_front(&PackageCounter::AwaitsFirstCount, this));
-    rest_us += std::min(options_.pause_ms, soon ? kAwaitedPauseMs : INT64_MAX) * 1'000;
-  }
-  RestUntil(Instant::clock::now() + std::chrono::microseconds(rest_us));
-}
-
-bool PackageCounter::AwaitsFirstCount(const std::string& name) const {
-  const auto log = logs_.find(name);
-  const bool tried =
-      log != logs_.end() && (!log->second.told.empty() || log->second.judged.as_of != 0);
-  return !tried && engine_->CommitIndex(name) > 0 && engine_->store()->CheckIndexed(name).ok();
-}
-
-void PackageCounter::RestUntil(Instant end) {
-  if (end <= Instant::clock::now() + kRestingLookEvery) {
-    thread_.At(end, [this] { Run(); });
-    return;
-  }
-  thread_.After(kRestingLookEvery, [this, end] {
-    if (const auto statuses = engine_->ReadStatus({}); statuses.ok()) {  // or the engine stops
-      for (const auto& [name, status] : *statuses) {
-        const auto last = Review(name, status);
-        const bool due = last && last->first.outdated && MonoUs() >= logs_[name].rested_us;
-        if (due || (last && last->second) || AwaitsFirstCount(name)) Hurry(name);
-      }
-    }
-    RestUntil(end);
-  });
-}
-
-void PackageCounter::CountAwaited() {
-  struct Awaited {
-    std::string name;
-    ReplicaStatus status;
-    Log* log;
-  };
-  std::vector<Awaited> awaited;
-  size_t unread = 0;
-  for (const std::string& name : Uncounted()) {
-    if (!round_.contains(name) || !engine_->store()->CheckIndexed(name).ok()) continue;
-    Log& log = logs_[name];
-    if (!log.told.empty()) continue;  // its count fails, so it must be followed by a pause
-    awaited.push_back({name, std::move(round_.extract(name).mapped()), &log});
-    if (log.judged.as_of == 0) ++unread;
-  }
-  std::ranges::sort(awaited, {}, [](const Awaited& one) { return one.status.last_index; });
-  std::atomic<size_t> next = 0;
-  const auto work = [&] {
-    for (size_t i = next++; i < awaited.size() && !stopping_; i = next++) {
-      CountOrForget(awaited[i].name, std::move(awaited[i].status), awaited[i].log);
-    }
-  };
-  std::vector<std::jthread> others;
-  while (others.size() + 1 < std::min(unread, options_.first_threads)) others.emplace_back(work);
-  work();
-}
-
 bool PackageCounter::CountOrForget(const std::string& name, ReplicaStatus status, Log* log) {
   if (!engine_->store()->CheckIndexed(name).ok()) return false;
-  const int64_t begin_us = MonoUs();
   const Result<bool> counted = Count(name, std::move(status), log);
   if (stopping_) return false;
-  if (!counted.ok() || *counted) {
-    // If each log rests like this, all together make no more load than the rounds do.
-    const int64_t factor = options_.pause_factor * std::ssize(logs_);
-    log->rested_us = MonoUs() + options_.pause_ms * 1'000 + factor * (MonoUs() - begin_us);
-  }
   const std::string before = std::exchange(log->told, counted.status().message());
   if (counted.ok()) return *counted;
   if (log->told != before) {
@@ -381,6 +265,8 @@ Result<bool> PackageCounter::Count(const std::string& name, ReplicaStatus status
                      UnfinishedFirstCopies(*engine_->store(), name, scope.as_of));
     if (std::exchange(log->unfinished, unfinished) != unfinished) changes.all = true;
   }
+  // The first read of the index may have stored the entries of other logs. That is not its cost.
+  const int64_t begin_us = ThreadBusyUs();
   ASSIGN_OR_RETURN(const bool read, ReadAgain(changes, scope, log));
   log->loose_changed = log->loose_changed || changes.loose || read;
   if (read || log->flawed || !log->arriving.empty() || scope.waiting != log->judged.waiting ||
@@ -392,6 +278,10 @@ Result<bool> PackageCounter::Count(const std::string& name, ReplicaStatus status
   counts.as_of = scope.as_of;
   RETURN_IF_ERROR(AddLoose(name, log, &counts));
   log->judged = scope;
+  // If each log rests like this, all together make about as much load as the rounds do. The clock
+  // would also count how long it has waited for a busy office.
+  log->rested_us = MonoUs() + options_.pause_ms * 1'000 +
+                   options_.pause_factor * log_count_ * (ThreadBusyUs() - begin_us);
   const auto basis =
       std::make_shared<const CountBasis>(CountBasis{sight, log->unfinished, log->needs_to});
   const MutexLock lock(&mutex_);

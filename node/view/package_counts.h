@@ -9,6 +9,7 @@
 // wait for the counts after a start, so several threads make them without a pause. A pause after
 // every other count keeps the load small. The pauses of one round over all logs share one budget.
 // The long pause after a large log holds up no small one, and no log whose index has become ready.
+// Neither does its count: that runs on another thread, and short counts of other logs go on.
 // When a catch-up or a first copy ends, its log is counted at once. Daily work causes at most one
 // such count after each other one, so it at most doubles the load.
 //
@@ -51,6 +52,7 @@ struct PackageCounterOptions {
   int64_t pause_factor = 50;
   int64_t wait_ms = 500;     // how long after the end of a catch-up CountsNow waits for the count
   size_t first_threads = 1;  // how many logs are counted at once after a start
+  uint64_t long_records = 50'000;  // a count that must read so many records is a long one
 };
 
 class PackageCounter final : public Fold {
@@ -134,6 +136,15 @@ class PackageCounter final : public Fold {
                                                        const ReplicaStatus& status);
   // Has the log counted without a pause. Returns until when a caller may wait for that.
   Instant Hurry(const std::string& name);
+  void EndHurry(const std::string& name);
+  // The logs that need not wait for a pause or a count of another log.
+  Engine::Statuses DueLogs();
+  bool MayTakeLong(const std::string& name) const;
+  // CountOrForget, by CountAside if other logs could have to wait for it.
+  bool CountFairly(const std::string& name, ReplicaStatus status);
+  // Has these logs counted by another thread. Until that ends, it makes the short counts that are
+  // due.
+  void CountAside(std::set<std::string> names, const std::function<void()>& count);
   // Counts the next log of this round that has changed, then pauses.
   void Run();
   // Pauses until then. A long pause still counts the logs that need not wait for it.
@@ -170,6 +181,8 @@ class PackageCounter final : public Fold {
   std::map<std::string, ReplicaStatus> round_;
   int64_t round_took_us_ = 0, round_rested_us_ = 0;  // counter's thread only
   int64_t loose_pause_factor_ = 0;                   // it is set when a round begins
+  int64_t log_count_ = 1;                            // and so is this
+  Instant looked_;  // when all logs were last looked at; counter's thread only
   std::atomic<bool> stopping_{false};
 
   mutable Mutex mutex_;
@@ -177,6 +190,7 @@ class PackageCounter final : public Fold {
   std::map<std::string, LastCount> counts_ GUARDED_BY(mutex_);
   std::map<std::string, Instant> hurried_ GUARDED_BY(mutex_);  // see Hurry
   CondVar hurry_ended_;
+  std::set<std::string> aside_ GUARDED_BY(mutex_);  // another thread uses their entries of `logs_`
   std::set<std::string> uncounted_ GUARDED_BY(mutex_);
   EventLoop thread_{"kembar-packages"};
 };

@@ -184,6 +184,39 @@ TEST(PackageCounter, CountsSeveralLogsAtOnceAfterAStart) {
   follower.Stop();
 }
 
+// The count of the large log ends only when the small one has been counted again.
+TEST_F(PackageCountsTest, ALongCountHoldsUpNoOtherLog) {
+  CreateLog create{.state = MakeControl({"tebo"}, Mode::kMaxPerformance)};
+  create.state.config.sync_mirrors = 0;
+  ASSERT_TRUE(node_.Order("large", create).status.ok());
+  std::atomic<bool> held = false, released = false;
+  PackageCounterOptions options{.pause_ms = 1, .pause_factor = 0, .long_records = 10};
+  options.documents = [&](const std::string& log) {
+    if (log == "large" && node_.engine->CommitIndex(log) >= 10) {
+      held = true;
+      released.wait(false);
+    }
+    return DocumentsHere();
+  };
+  PackageCounter counter(node_.engine.get(), options);
+  Follower follower(node_.engine.get(), {&counter});
+  AppendRequest rows;
+  rows.source = "kembarctl/uji";
+  rows.position = 1;
+  rows.drafts.assign(10, {.kind = RecordKind::kPut, .package = "paket/1", .item = "row/a"});
+  ASSERT_TRUE(node_.Append("large", std::move(rows)).get().status.ok());
+  follower.Start();
+  ASSERT_TRUE(WaitUntil([&] { return counter.applied("large").index >= 10; }));
+  counter.Start();
+  EXPECT_TRUE(WaitUntil([&held] { return held.load(); }));
+  Append("paket/1", "row/a");
+  EXPECT_TRUE(WaitUntil([&counter] { return counter.Counts()["tebo"].all() == 1; }));
+  released = true;
+  released.notify_all();
+  EXPECT_TRUE(WaitUntil([&counter] { return counter.Counts()["large"].all() == 1; }));
+  follower.Stop();
+}
+
 TEST(PackageCounter, NamesTheLogsThatItHasNotLookedAt) {
   TestNode node("tebo", nullptr);
   ASSERT_TRUE(node.engine->Start().ok());
