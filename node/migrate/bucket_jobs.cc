@@ -11,6 +11,7 @@
 #include "node/chunks/blob_store.h"
 #include "node/chunks/bucket_packs.h"
 #include "node/chunks/local_packs.h"
+#include "node/chunks/pack_recovery.h"
 #include "node/migrate/migrate.h"
 #include "node/migrate/owner.h"
 #include "node/objects/bucket.h"
@@ -73,11 +74,26 @@ Status CheckNoOtherNodeUses(const BucketJob& job, const std::string& folder, Obj
   });
 }
 
+// Only a new index of chunks asks the bucket what it holds. But `init` has started the node once.
+// Without a bucket, the mark has no effect.
+Status HaveBucketListed(const BucketJob& job, ObjectStore* bucket) {
+  constexpr size_t kMarkBufferBytes = size_t{4} << 20;
+  const std::string dir = job.data + "/blobs";
+  const auto own = BucketClaim::Open(job.data, job.node, bucket);
+  if ((own.ok() && (*own)->made()) || ::access((dir + "/CURRENT").c_str(), F_OK) != 0) return {};
+  ASSIGN_OR_RETURN(const auto db, RocksDatabase::Open(ChunkDatabaseOptions(dir, kMarkBufferBytes)));
+  ChunkIndex index(db.get());
+  RETURN_IF_ERROR(index.Load(/*rescued=*/false));
+  index.Add([&db](rocksdb::WriteBatch* batch) { PackRecovery::MarkUnlisted(*db, batch); });
+  return index.Save();
+}
+
 }  // namespace
 
 Status TakeBucket(const BucketJob& job, const std::string& folder) {
   ASSIGN_OR_RETURN(const StoppedHub hub, OpenStoppedHub(job));
   RETURN_IF_ERROR(CheckNoOtherNodeUses(job, folder, hub.bucket.get()));
+  RETURN_IF_ERROR(HaveBucketListed(job, hub.bucket.get()));
   RETURN_IF_ERROR(BucketClaim::Take(job.data, folder, hub.bucket.get()));
   // The folder may lack packs. Without this file, the scrub reads everything as if it were late.
   RETURN_IF_ERROR(DeleteDurably(job.data + kScrubFile));
