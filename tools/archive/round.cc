@@ -31,12 +31,14 @@ class RoundRunner {
     // Damage is looked at again in each round, so its alarm lasts as long as its cause.
     const bool checks = IsSampleDue(report_->sampled_us, began_us_) || !report_->damage.empty();
     Note(Write());
-    if (checks && round_.written.end) Note(Check());
-    if (round_.failure.ok() || !round_.damage.ok()) report_->damage = round_.damage.message();
+    const bool paused = round_.written.paused;
+    if (checks && round_.written.end && !paused) Note(Check());
+    const bool finished = round_.failure.ok() && !paused;
+    if (finished || !round_.damage.ok()) report_->damage = round_.damage.message();
     report_->failure = round_.failure.message();
     report_->renewal = renewal_.Encode(key_, AboutRenewal());
     round_.steps_to_renew = renewal_.waiting();
-    if (round_.failure.ok() && round_.written.end) report_->written_us = began_us_;
+    if (finished && round_.written.end) report_->written_us = began_us_;
     return std::move(round_);
   }
 

@@ -80,7 +80,7 @@ class StepWriter {
     const Status added = AddEverything();
     // What was under way is kept, also if the node has failed meanwhile.
     while (!sending_.empty() && !store_failed_) RETURN_IF_ERROR(FinishOldest());
-    RETURN_IF_ERROR(added);
+    if (!written_.paused) RETURN_IF_ERROR(added);
     return std::move(written_);
   }
 
@@ -94,6 +94,7 @@ class StepWriter {
     ASSIGN_OR_RETURN(released_, source_->ReadReleased());
     ASSIGN_OR_RETURN(const Source::Reach reach, source_->Now());
     RETURN_IF_ERROR(AddRecords(reach.committed));
+    may_pause_ = false;
     RETURN_IF_ERROR(ForgiveReleased());
     const bool needed = has_news_ || options_.must_write;
     if (head_.after.size() == 0 || (!needed && head_.signed_records == first_)) return {};
@@ -165,7 +166,7 @@ class StepWriter {
     if (wanted_.size() >= kChunksPerRequest || wanted_bytes_ >= options_.pack_bytes) {
       RETURN_IF_ERROR(AddWantedChunks());
     }
-    return IsFull() ? EndStep() : Status();
+    return IsFull() ? EndFullStep() : Status();
   }
 
   Status AddGap(const Source::Entry& lost) {
@@ -251,7 +252,7 @@ class StepWriter {
 
   Status AddWantedChunks() {
     while (!wanted_.empty()) {
-      if (IsFull()) RETURN_IF_ERROR(EndStep());
+      if (IsFull()) RETURN_IF_ERROR(EndFullStep());
       std::vector<Digest> digests;
       for (uint64_t bytes = bytes_;
            !wanted_.empty() && bytes < options_.pack_bytes && digests.size() < kChunksPerRequest;
@@ -291,6 +292,13 @@ class StepWriter {
 
   int64_t LockEnd() const {
     return options_.lock_us == 0 ? 0 : options_.now_us() + options_.lock_us;
+  }
+
+  // A pause leaves the archive as an interruption does, but loses no pack.
+  Status EndFullStep() {
+    RETURN_IF_ERROR(EndStep());
+    written_.paused = may_pause_ && options_.now_us() - began_us_ >= options_.turn_us;
+    return written_.paused ? Status(Code::kCancelled, Msg("stopping")) : Status();
   }
 
   Status EndStep() {
@@ -336,6 +344,8 @@ class StepWriter {
   const WriteOptions& options_;
   Written written_;
   uint64_t first_ = 0;  // how many records the archive had before this run
+  const int64_t began_us_ = options_.now_us();
+  bool may_pause_ = true;
   bool has_news_ = false;
   ReleasedContents released_;
 

@@ -26,12 +26,14 @@ struct WriteOptions {
   std::string left_why = {};    // empty: as in the last step
   uint64_t pack_bytes = uint64_t{32} << 20;
   std::function<void(uint64_t done, uint64_t total)> progress = {};  // counts records
+  int64_t turn_us = INT64_MAX;  // after this time, it pauses at the end of a full step
 };
 
 struct Written {
   std::optional<End> end;  // the newest step; nothing: the log has no record yet
   uint64_t steps = 0;      // how many steps this run has written
   uint64_t bytes = 0;      // the size of their objects
+  bool paused = false;     // its turn has ended, and another run must write the rest
 };
 
 // A log that has got nothing but reports of archives counts as unchanged.

@@ -211,6 +211,7 @@ Status Cluster::Refresh(Millis longest) {
           std::async(std::launch::async, AskNode, channels_.get(), node, log, longest));
     }
     for (std::future<NodeView>& answer : answers) all.push_back(answer.get());
+    if (!looks_further_) break;
     round = Unasked(all, only_);
   }
   nodes_ = Merge(std::move(all));

@@ -58,6 +58,8 @@ class Cluster {
   // log; if there are several, it asks only the addresses that were given, because a hub may know
   // hundreds of sites.
   void LookOnlyFor(std::string log) { only_ = std::move(log); }
+  // From now on, Refresh asks no address that it has not been given.
+  void LookNoFurther() { looks_further_ = false; }
 
   // Asks all nodes again. kUnavailable when none answers. A node that shares no protocol with this
   // program is not reachable; if no other is, the error is kPrecondition and names both versions.
@@ -105,6 +107,7 @@ class Cluster {
   const std::shared_ptr<ChannelPool> channels_;
   const bool owns_pool_;
   std::optional<std::string> only_;  // the only log to look for; unset: all logs
+  bool looks_further_ = true;
   std::vector<NodeView> nodes_;
 };
 

@@ -70,6 +70,10 @@ LogHandle LogHandle::OfNodes(std::string nodes) const {
   return Anew({std::move(nodes), options_.log, timeout()});
 }
 
+LogHandle LogHandle::OfOnlyNode(std::string address) const {
+  return Anew({std::move(address), options_.log, timeout(), /*only_these=*/true});
+}
+
 Cluster* LogHandle::cluster() const { return connection_->cluster.get(); }
 
 const std::string& LogHandle::log() const { return connection_->log; }
@@ -85,6 +89,7 @@ Result<Cluster*> LogHandle::Connect() const {
   auto fresh = std::make_unique<Cluster>(std::move(addresses),
                                          std::make_shared<ChannelPool>(PatienceFor(timeout())));
   fresh->LookOnlyFor(options_.log);
+  if (options_.only_these) fresh->LookNoFurther();
   RETURN_IF_ERROR(fresh->Refresh());
   connection_->cluster = std::move(fresh);
   return cluster();

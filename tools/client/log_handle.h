@@ -29,9 +29,10 @@ inline std::string OwnSource() { return kPersonSource + Actor(); }
 class LogHandle {
  public:
   struct Options {
-    std::string nodes = {};  // HOST:PORT[,HOST:PORT…]
-    std::string log = {};    // empty: the nodes' only log
-    Millis timeout{30'000};  // without progress
+    std::string nodes = {};   // HOST:PORT[,HOST:PORT…]
+    std::string log = {};     // empty: the nodes' only log
+    Millis timeout{30'000};   // without progress
+    bool only_these = false;  // the other sites of the log are not asked
   };
   LogHandle() = default;  // it must be assigned before it is used
   // `audience` must outlive all copies.
@@ -47,6 +48,7 @@ class LogHandle {
   // Copies with a connection of their own.
   LogHandle OfLog(std::string log) const;
   LogHandle OfNodes(std::string nodes) const;
+  LogHandle OfOnlyNode(std::string address) const;
 
   // Returns the cluster, after one Refresh. kUnavailable: no node answers.
   Result<Cluster*> Connect() const;

@@ -52,16 +52,17 @@ Status RecordArchiveReport(const client::LogHandle& handle, const ArchiveReport&
 }
 
 // One log that knows of a disk speaks for all, so that a new log is not written under it either.
-Result<ArchivePlace> OpenArchivePlace(const client::LogHandle& handle, const archive::Setup& setup,
-                                      const std::string& config_file,
-                                      const std::vector<std::string>& logs) {
+Result<ArchivePlace> OpenArchivePlace(
+    const std::function<client::LogHandle(const std::string& log)>& handle_of,
+    const archive::Setup& setup, const std::string& config_file,
+    const std::vector<std::string>& logs) {
   ASSIGN_OR_RETURN(auto store, setup.OpenStore());
   if (!setup.on_disk()) return ArchivePlace{std::move(store)};
   ASSIGN_OR_RETURN(const archive::DirectoryFacts now,
                    archive::LookAtDirectory(store.get(), config_file));
   for (const std::string& log : logs) {
     // The round of this log tells it, if its reports cannot be read.
-    const auto reports = ReadArchiveReports(handle.OfLog(log), setup);
+    const auto reports = ReadArchiveReports(handle_of(log), setup);
     if (reports.ok()) RETURN_IF_ERROR(archive::CheckDiskIsThere(*reports, now));
   }
   ASSIGN_OR_RETURN(std::string label, archive::Label(store.get()));

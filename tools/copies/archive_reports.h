@@ -5,6 +5,7 @@
 // Thread-safety: as LogHandle.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -29,8 +30,9 @@ struct ArchivePlace {
   std::string label = {}, mount_point = {};  // of a disk
 };
 // kPrecondition: the archive was on a mounted disk, and none is there. A new disk gets its label.
-Result<ArchivePlace> OpenArchivePlace(const client::LogHandle& handle, const archive::Setup& setup,
-                                      const std::string& config_file,
-                                      const std::vector<std::string>& logs);
+Result<ArchivePlace> OpenArchivePlace(
+    const std::function<client::LogHandle(const std::string& log)>& handle_of,
+    const archive::Setup& setup, const std::string& config_file,
+    const std::vector<std::string>& logs);
 
 }  // namespace kembar::admin

@@ -36,6 +36,7 @@ class NodeArchiveSource final : public archive::Source {
                     Msg("{} has no committed record of log {}", {site_, log()}));
     }
     is_protected_ = status->state() == v1::LOG_STATE_PROTECTED;
+    has_primary_ = status->state() != v1::LOG_STATE_NO_PRIMARY;
     const bool leads = is_primary_ && status->role() == v1::ROLE_PRIMARY;
     return Reach{status->commit_index(), leads ? status->last_index() : UINT64_MAX};
   }
@@ -135,7 +136,8 @@ class NodeArchiveSource final : public archive::Source {
       ASSIGN_OR_RETURN(KeptCheckpoints kept, ParseKeptCheckpoints(text).Prepend(Msg::Plain(site_)));
       const auto awaited =
           ParseCheckpointNote(is_protected_ ? answer->cosigned() : answer->newest());
-      if ((awaited.ok() && awaited->checkpoint.size >= records) || !backoff.Wait(give_up)) {
+      if ((awaited.ok() && awaited->checkpoint.size >= records) || !has_primary_ ||
+          !backoff.Wait(give_up)) {
         return kept;
       }
     }
@@ -178,6 +180,7 @@ class NodeArchiveSource final : public archive::Source {
   uint64_t listed_to_ = 0;
   bool is_primary_ = false;
   bool is_protected_ = false;
+  bool has_primary_ = true;  // only a primary signs
 };
 
 }  // namespace

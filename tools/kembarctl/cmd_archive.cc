@@ -1,13 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/kembarctl/cmd_archive.h"
 
-#include <sys/file.h>
-
 #include <algorithm>
 #include <filesystem>
 #include <map>
 
-#include "node/service/fd.h"
 #include "node/service/files.h"
 #include "tools/archive/config.h"
 #include "tools/archive/disks.h"
@@ -16,24 +13,13 @@
 #include "tools/archive/reader.h"
 #include "tools/archive/round.h"
 #include "tools/copies/archive_reports.h"
-#include "tools/copies/archive_source.h"
+#include "tools/kembarctl/archive_run.h"
 #include "tools/site/service_folders.h"
 #include "tools/site/this_server.h"
 #include "tools/target/folder.h"
 
 namespace kembar::admin {
 namespace {
-
-constexpr char kArchiveFile[] = "/archive.toml";
-
-struct ArchiveOptions {
-  std::string config = std::string(kConfigDir) + kArchiveFile;
-  std::string to;
-  std::string history;
-  std::string name;
-  archive::StartOrders orders;
-  bool past_damage = false;
-};
 
 // ---- archive key -------------------------------------------------------------------------------
 
@@ -43,175 +29,6 @@ Result<Answer> RunArchiveKey(Context*, const ArchiveOptions& options) {
                 Stack({Line("{file} holds a new key with the fingerprint {fingerprint}."),
                        Line("Print the file twice, and lock the papers away in two other "
                             "buildings. Without this key nobody can read the archive.")})};
-}
-
-// ---- archive run -------------------------------------------------------------------------------
-
-// Two runs at once do no harm, but would send everything twice.
-Result<Fd> WaitForOtherRun(const std::string& file) {
-  Fd held(::open(file.c_str(), O_RDONLY | O_CLOEXEC));
-  if (!held.ok()) return SystemError(Msg("open {}", {file}));
-  if (::flock(held.get(), LOCK_EX | LOCK_NB) == 0) return held;
-  Note(Msg("Another run of this archive is under way. This one waits for it."));
-  if (::flock(held.get(), LOCK_EX) != 0) return SystemError(Msg("lock {}", {file}));
-  return held;
-}
-
-// Without --log: those that the configuration names, or all that this server's node holds.
-Result<std::vector<std::string>> LogsToArchive(Context* context, const archive::Config& config) {
-  if (context->globals.log.empty() && !config.logs.empty()) return config.logs;
-  ASSIGN_OR_RETURN(const client::Cluster* const cluster, context->handle.Connect());
-  const std::string& site =
-      context->selected.at.empty() ? context->globals.here : context->selected.at;
-  const client::NodeView* const node = cluster->Find(site);
-  std::vector<std::string> logs;
-  for (const std::string& log : cluster->Logs()) {
-    if (node == nullptr || !node->reachable || node->Log(log) != nullptr) logs.push_back(log);
-  }
-  if (context->globals.log.empty() && !logs.empty()) return logs;
-  RETURN_IF_ERROR(context->handle.Open());
-  return std::vector{context->handle.log()};
-}
-
-// What all rounds of one run share.
-struct ArchiveRunning {
-  const ArchiveOptions& options;
-  const archive::Setup& setup;
-  Result<ArchivePlace> place;
-  int64_t renew_for_us;  // for each log
-};
-
-archive::Round TryRound(const Context& context, const client::LogHandle& handle,
-                        const ArchiveRunning& run, bool keeps, ArchiveReport* report) {
-  const auto source = OpenArchiveSource(handle, context.globals.here, run.options.past_damage);
-  if (!run.place.ok() || !source.ok()) {
-    archive::Round round;
-    round.failure = run.place.ok() ? source.status() : run.place.status();
-    report->failure = round.failure.message();
-    return round;
-  }
-  const archive::RoundOptions round{
-      .orders = run.options.orders,
-      .write = {.now_us = WallUs,
-                .lock_us = run.setup.lock_us(),
-                .left_why = context.ReasonOr("no reason was given") + " (" + client::Actor() + ")",
-                .progress = ShowProgress(Msg("Archive, in records"))},
-      .past_errors = run.options.past_damage,
-      // Each attempt may wait long, so none follows a failure. The last report tells the error.
-      .keep =
-          [&](const ArchiveReport& so_far) {
-            return keeps = keeps && RecordArchiveReport(handle, so_far).ok();
-          },
-      .renew_for_us = run.renew_for_us};
-  return archive::RunRound(run.place->store.get(), run.setup.key, handle.log(), source->get(),
-                           round, report);
-}
-
-// Adds an entry to `logs` if the records were written.
-Status ArchiveOneLog(const Context& context, const client::LogHandle& handle,
-                     const ArchiveRunning& run, Json* logs) {
-  RETURN_IF_ERROR(handle.Open());
-  // A log that cannot give or take a report needs its archive most, so the round runs anyway.
-  const Result<std::vector<ArchiveReport>> read = ReadArchiveReports(handle, run.setup);
-  const std::vector<ArchiveReport> known = read.ok() ? *read : std::vector<ArchiveReport>();
-  const std::string label = run.place.ok() ? run.place->label : "";
-  ArchiveReport report = archive::ReportOfDisk(known, run.setup.name(), label);
-  report.overdue_s = run.setup.config.overdue_s;
-  if (!label.empty()) {
-    // A disk that is known keeps its report, wherever it is mounted.
-    if (std::ranges::count(known, label, &ArchiveReport::disk) != 0) {
-      report.place = run.place->store->where();
-    }
-    report.mount_point = run.place->mount_point;
-  } else if (!run.setup.on_disk()) {
-    report.disk = report.mount_point = "";
-  }
-  Status recorded = read.status();
-  if (report.begun_us == 0 && recorded.ok()) {
-    // The first round may take days, or may never end.
-    report.begun_us = WallUs();
-    recorded = RecordArchiveReport(handle, report);
-  }
-  const archive::Round round = TryRound(context, handle, run, recorded.ok(), &report);
-  if (recorded.ok()) recorded = RecordArchiveReport(handle, report);
-  for (const ArchiveReport& other : archive::WaitingTheirTurn(known, report)) {
-    if (recorded.ok() && round.failure.ok()) recorded = RecordArchiveReport(handle, other);
-  }
-  if (const std::optional<archive::End>& end = round.written.end) {
-    logs->push_back({{"log", handle.log()},
-                     {"history", end->ShortId()},
-                     {"records", end->records()},
-                     {"root", ToHex(end->head.after.Root())},
-                     {"signed_records", end->head.signed_records},
-                     {"unsigned_records", end->records() - end->head.signed_records},
-                     {"missing_chunks", end->head.owed.size()},
-                     {"new_records", round.new_records},
-                     {"steps", round.written.steps},
-                     {"bytes", round.written.bytes},
-                     {"locked_until", TimeOrNull(end->head.locked_until_us)},
-                     {"renewed", round.renewed},
-                     {"steps_to_renew", round.steps_to_renew},
-                     {"left_steps_not_renewed", round.left_not_renewed},
-                     {"disk", label.empty() ? Json() : Json(report.name)},
-                     {"sampled_steps", round.sampled_steps}});
-  }
-  RETURN_IF_ERROR(round.damage);
-  RETURN_IF_ERROR(round.failure);
-  return recorded;
-}
-
-// Keeps the first error for the end of the command, and prints the others at once.
-void AddTroubleOfLog(const std::string& log, const Status& status, Answer* answer) {
-  if (status.ok()) return;
-  if (!answer->trouble.ok()) return PrintError(status.Prepend(Msg("log {}", {log})));
-  answer->trouble = status.Prepend(Msg("log {}", {log}));
-}
-
-// An archive that is there already goes on, because the agent may leave its folder out.
-Status CheckArchiveFolder(const archive::Setup& setup) {
-  Status unused = setup.on_disk() ? CheckFolderIsUnused(nullptr, setup.config.directory) : Status();
-  if (unused.ok()) return {};
-  const auto store = setup.OpenStore();
-  if (!store.ok()) return unused;
-  const auto logs = archive::FindLogs(store->get(), setup.key);
-  return logs.ok() && !logs->empty() ? Status() : unused;
-}
-
-Result<Answer> RunArchiveRun(Context* context, const ArchiveOptions& options) {
-  ASSIGN_OR_RETURN(const archive::Setup setup, archive::ReadSetup(options.config));
-  RETURN_IF_ERROR(CheckArchiveFolder(setup));
-  ASSIGN_OR_RETURN(const Fd alone, WaitForOtherRun(options.config));
-  ASSIGN_OR_RETURN(const std::vector<std::string> logs, LogsToArchive(context, setup.config));
-  if (logs.size() > 1 && (options.orders.new_history || options.orders.from_step != 0)) {
-    return WrongUsage(Msg("--new-history and --from-step are about one log"), Msg("--log NAME"));
-  }
-  const Layout one =
-      Stack({Line("The archive has {records} {record|records} of log {log}. This run has sent "
-                  "{bytes:bytes}."),
-             If("locked_until", Line("No lock ends before {locked_until:time}.")),
-             If("disk", Line("Alarms call this disk {disk}.")),
-             If("steps_to_renew",
-                Line("The next run renews the locks of {steps_to_renew} more {step|steps}.")),
-             If("left_steps_not_renewed",
-                Line("warning: the server did not renew the locks of {left_steps_not_renewed} "
-                     "{step|steps} of a history that was left.")),
-             If("sampled_steps", Line("A sample was read back: {sampled_steps} of its steps.")),
-             If("unsigned_records",
-                Line("warning: no checkpoint signs the last {unsigned_records} {record|records}.")),
-             If("missing_chunks",
-                Line("warning: no site could give {missing_chunks} {part|parts} of documents."))});
-  Answer answer{{{"archive", setup.name()}, {"logs", Json::array()}}, Each("logs", one)};
-  // The timer comes every hour, and starts no run while one lasts.
-  constexpr int64_t kRenewingUs = kDayUs / 24 / 3;
-  const ArchiveRunning run{options, setup,
-                           OpenArchivePlace(context->handle, setup, options.config, logs),
-                           kRenewingUs / std::ssize(logs)};
-  for (const std::string& log : logs) {
-    AddTroubleOfLog(log,
-                    ArchiveOneLog(*context, context->handle.OfLog(log), run, &answer.json["logs"]),
-                    &answer);
-  }
-  return answer;
 }
 
 // ---- archive verify, archive restore -----------------------------------------------------------

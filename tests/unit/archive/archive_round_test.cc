@@ -14,6 +14,7 @@
 #include "tools/archive/reader.h"
 #include "tools/archive/renewal.h"
 #include "tools/archive/round.h"
+#include "tools/archive/turns.h"
 
 namespace kembar::archive {
 namespace {
@@ -516,6 +517,35 @@ TEST_F(ArchiveRound, AnInterruptedRestoreContinues) {
   const Reading rest = *RestoreHistory(OpenShelf(), end, dir_, {});
   EXPECT_LT(rest.bytes, whole.bytes * 3 / 4);
   ExpectCopyOf(log_, rest);
+}
+
+TEST_F(ArchiveRound, ATurnEndsAfterAStepAndIsNoFinishedRun) {
+  options_.write.turn_us = 0;
+  report_.place = bucket_.where();
+  report_.damage = "found before";
+  int turns = 0;
+  for (; turns < 100 && Succeed().written.paused; ++turns) {
+    EXPECT_EQ(report_.written_us, 0);
+    EXPECT_EQ(report_.damage, "found before");
+  }
+  EXPECT_GT(turns, 2);
+  EXPECT_NE(report_.written_us, 0);
+  ExpectWhole();
+}
+
+TEST(ArchiveTurns, NoLogBecomesOverdueWhileOthersWrite) {
+  for (const int64_t overdue_s : {600, 10'800, 691'200}) {
+    LogTurns turns(overdue_s);
+    EXPECT_EQ(turns.TurnUs(1), INT64_MAX);
+    EXPECT_TRUE(turns.IsDue("tebo", 0));
+    turns.Finish("tebo", 0);
+    EXPECT_FALSE(turns.IsDue("tebo", 60'000'000));
+    for (const int64_t logs : {2, 50}) {
+      int64_t now_us = 0;
+      while (!turns.IsDue("tebo", now_us)) now_us += (logs - 1) * turns.TurnUs(logs);
+      EXPECT_LT(now_us, overdue_s * 1'000'000);
+    }
+  }
 }
 
 }  // namespace
