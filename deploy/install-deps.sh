@@ -28,7 +28,7 @@ build_packages=(
 package_packages=(debhelper help2man openssl patchelf rpm)
 test_packages=("${package_packages[@]}" clang clang-format clang-tidy libclang-rt-dev libclang-dev llvm-dev
   iproute2 curl faketime bindfs haproxy "postgresql$postgres"
-  llvm vde-wirefilter rsync restic pgbouncer qemu-user xfsprogs
+  llvm vde-wirefilter rsync restic pgbouncer qemu-user xfsprogs gpg gpg-agent
   golang-go golang-golang-x-mod-dev python3-grpcio python3-grpc-tools python3-protobuf
   python3-xlsxwriter strace time prometheus chromium busybox-static debootstrap buildah systemd-container libcap2-bin gettext flake8 mypy shellcheck)
 

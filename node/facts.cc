@@ -2,6 +2,7 @@
 // facts.cc — what a node says about itself: the methods of Parts that collect it from all parts.
 #include <algorithm>
 
+#include "node/config/role.h"
 #include "node/parts.h"
 #include "node/watch/hooks.h"
 #include "node/watch/notified.h"
@@ -98,6 +99,7 @@ NodeFacts Parts::Facts(Engine::Statuses logs) const {
   for (auto& [log, status] : logs) {
     LogFacts& known = facts.logs[log] = FactsOf(log, std::move(status), now, &facts.unreadable);
     if (counts.contains(log) && !known.indexed_to) known.packages = counts.at(log);
+    known.hub = IsHubFor(*at, log);
     known.uncounted = uncounted.contains(log) || known.indexed_to.has_value();
     if (space.logs.contains(log)) known.space = space.logs.at(log);
     known.space.quota_bytes = limits.Of(log).quota_bytes;  // also before a new log is measured
@@ -106,9 +108,12 @@ NodeFacts Parts::Facts(Engine::Statuses logs) const {
   for (const auto& [name, peer] : links->Peers()) {
     if (!peer.refused.empty()) facts.refused_links[name] = peer.refused;
     if (peer.linked) facts.clocks_apart_ms[name] = peer.clocks_apart_ms;
+    if (OwnIdentity() != nullptr && peer.institution != OwnIdentity()->institution) {
+      facts.foreign_peers[name] = peer.institution;
+    }
   }
   facts.failed_hooks = hooks->Failures();
-  facts.undelivered = ReadUndelivered(config.data);
+  DescribeReceivers(config.file, config.data, &facts);
   DescribeNotify(config.file, config.data, MonoMs() - started_ms, &facts);
   AddProofs(&facts);
   facts.certificate_s = OwnSecondsValid();

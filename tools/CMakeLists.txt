@@ -27,7 +27,8 @@ add_library(kembar_archive STATIC ${ARCHIVE_SOURCES})
 target_link_libraries(kembar_archive PUBLIC kembar_objects kembar_copy PRIVATE OpenSSL::Crypto)
 
 # Messages to people, by mail and webhook.
-add_library(kembar_notify STATIC notify/config.cc notify/letter.cc notify/memory.cc notify/post.cc notify/round.cc)
+add_library(kembar_notify STATIC notify/config.cc notify/letter.cc notify/memory.cc notify/post.cc notify/round.cc
+  notify/sight.cc)
 target_link_libraries(kembar_notify PUBLIC kembar_transfer PRIVATE nlohmann_json::nlohmann_json)
 kembar_optimise_less(kembar_notify)
 kembar_use_pch(kembar_import kembar_mapping kembar_postgres kembar_propose kembar_archive kembar_notify)

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <set>
 
+#include "node/config/role.h"
 #include "replicator/base/config_text.h"
 #include "replicator/base/utf8.h"
 #include "replicator/schema/identity.h"
@@ -168,7 +169,9 @@ std::vector<ConfigKey> MirrorKeys(NodeConfig* c) {
   return {{"accept_logs", &c->accept_logs, kLogIds,
            "logs that this node begins to mirror when a peer offers them"},
           {"logs_per_peer", &c->logs_per_peer, Between(1, 100'000),
-           "how many logs of one peer this node mirrors; beyond, new ones are refused"}};
+           "how many logs of one peer this node mirrors; beyond, new ones are refused"},
+          {"hub_for", &c->hub_for, kLogIds,
+           "logs whose SPSE cannot run here; empty: all, if the files are those of `init --hub`"}};
 }
 
 Status CheckBlobsStore(const std::string& store) {
@@ -269,6 +272,7 @@ Status FindMistakes(const ConfigFile& toml, const NodeConfig& config) {
   };
   for (const std::string& log : config.accept_logs)
     check_log(toml.One("mirror"), "accept_logs", log);
+  for (const std::string& log : config.hub_for) check_log(toml.One("mirror"), "hub_for", log);
   for (size_t i = 0; i < config.shares.size(); ++i)
     check_log(toml.All("log")[i], "id", config.shares[i].log);
   for (size_t i = 0; i < config.peers.size(); ++i) {
@@ -317,6 +321,7 @@ Result<NodeConfig> LoadConfig(const std::string& file) {
   ASSIGN_OR_RETURN(const std::string text, ReadConfigFile(file));
   ASSIGN_OR_RETURN(NodeConfig config, ParseConfig(text, file));
   config.file = file;
+  config.looks_like_hub = LooksLikeHub(file, text);
   return config;
 }
 
@@ -342,7 +347,7 @@ std::vector<std::string> KeepFixed(const NodeConfig& running, NodeConfig* next) 
       NodeTables(&before), NodeTables(next),
       {"node.disk_reserve", "node.log_level", "node.scrub_every_s", "node.release_wait_s",
        "limits.checkpoint_ms", "limits.source_silence_s", "limits.stop_ms", "mirror.accept_logs",
-       "blobs.local_room", "blobs.upload_after_s", "page"});
+       "mirror.hub_for", "blobs.local_room", "blobs.upload_after_s", "page"});
 }
 
 bool AcceptsLog(const NodeConfig& config, std::string_view log, std::string_view peer) {

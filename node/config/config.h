@@ -78,6 +78,8 @@ struct NodeConfig {
 
   std::vector<std::string> accept_logs = {"*"};
   uint64_t logs_per_peer = 1'000;
+  std::vector<std::string> hub_for;  // see role.h
+  bool looks_like_hub = false;       // only LoadConfig sets it
 };
 
 // `text` is the content of `file`. Relative paths in it are relative to the file's directory.

@@ -7,6 +7,7 @@
 #include "node/service/log.h"
 #include "node/service/refusals.h"
 #include "replicator/base/bytes.h"
+#include "replicator/health/peers.h"
 
 namespace kembar {
 namespace {
@@ -178,17 +179,13 @@ WebAnswer CommitteePages::ShowTo(const std::string& log, const Account& account,
   if (request.path == "/runbook") return {RenderRunbook(query)};
   if (request.path == "/alarm") return {RenderAlarm(query)};
   NodeSnapshot snapshot = snapshot_();
-  std::erase_if(snapshot.logs, [&log](const auto& one) { return one.first != log; });
+  const size_t others =
+      std::erase_if(snapshot.logs, [&log](const auto& one) { return one.first != log; });
   if (snapshot.logs.empty()) {
     return {RenderFailure(query, {Code::kUnavailable, Msg("the state of {} is not known", {log})})};
   }
-  // A hub has links with other offices too.
-  const Config& members = snapshot.logs.at(log).control.config;
-  const auto is_stranger = [&members](const auto& peer) {
-    return members.Find(peer.first) == nullptr;
-  };
-  std::erase_if(snapshot.refused_links, is_stranger);
-  std::erase_if(snapshot.clocks_apart_ms, is_stranger);
+  HideOtherPeers({}, &snapshot);
+  if (others > 0) HideErrorsOfHub(&snapshot);
   if (request.path == "/") return {RenderStatusPage(snapshot, query, packages)};
   if (request.path == "/package") return {RenderPackage(snapshot, query, packages)};
   if (request.path != "/report")

@@ -27,6 +27,7 @@
 #include "proto/wire/signed_order.h"
 #include "replicator/base/utf8.h"
 #include "replicator/health/full_site.h"
+#include "replicator/health/peers.h"
 #include "replicator/log/items.h"
 #include "replicator/schema/items.h"
 
@@ -101,10 +102,6 @@ bool MustBeLossy(const ReplicaStatus& status, const ControlState& next) {
          !next.config.HasMember(status.control.primary);
 }
 
-bool Belongs(const std::string& node, const ReplicaStatus& status) {
-  return status.primary == node || status.control.config.Find(node) != nullptr;
-}
-
 // The peers that belong to an institution; none if its name is empty.
 std::set<std::string> NodesOf(const std::string& institution, const PeerViews& peers) {
   std::set<std::string> names;
@@ -114,18 +111,11 @@ std::set<std::string> NodesOf(const std::string& institution, const PeerViews& p
   return names;
 }
 
-// Another institution hears only of its own nodes, and of those of the logs that it may see.
-void HideOtherPeers(const ServerContext& call, PeerViews* peers, NodeFacts* facts) {
-  const std::string institution = ForeignInstitution(call);
-  if (institution.empty()) return;
-  const std::set<std::string> theirs = NodesOf(institution, *peers);
-  const auto hidden = [&](const auto& peer) {
-    const auto has = [&peer](const auto& log) { return Belongs(peer.first, log.second); };
-    return !theirs.contains(peer.first) && std::ranges::none_of(facts->logs, has);
-  };
-  std::erase_if(*peers, hidden);
-  std::erase_if(facts->refused_links, hidden);
-  std::erase_if(facts->clocks_apart_ms, hidden);
+void DescribeHub(const NodeFacts& facts, v1::HubStatus* out) {
+  for (const auto& [name, log] : facts.logs) {
+    if (log.hub) out->add_logs(name);
+    if (log.without_receiver) out->add_without_receiver(name);
+  }
 }
 
 // What only people of this node's institution may do to it; see CheckOwnPerson.
@@ -160,11 +150,18 @@ class AdminService final : public v1::Admin::Service {
                         FromProto(request->caller()));
       if (!together.ok()) return ToGrpc(together, call);
     }
-    PeerViews peers = parts_.peers();
+    const PeerViews peers = parts_.peers();
     auto logs = StatusOf(*call, request->log(), Right::kStatus, peers);
     if (!logs.ok()) return gate_.Answer(request->log(), logs.status(), call);
     NodeFacts facts = parts_.facts(*std::move(logs));
-    HideOtherPeers(*call, &peers, &facts);
+    // Another institution, and whoever asks about one log of several, hears of no other office.
+    const std::string institution = ForeignInstitution(*call);
+    const bool has_others = engine_->Logs().size() > facts.logs.size();
+    if (!institution.empty() && has_others) HideErrorsOfHub(&facts);
+    if (!institution.empty() || has_others) {
+      HideOtherPeers(NodesOf(institution, peers), &facts);
+    }
+    DescribeHub(facts, response->mutable_hub());
     response->set_node(parts_.node);
     response->set_node_uuid(engine_->store()->node_uuid());
     response->set_version(KEMBAR_VERSION);
@@ -491,7 +488,7 @@ class AdminService final : public v1::Admin::Service {
     const std::set<std::string> theirs = NodesOf(institution, peers);
     std::erase_if(*logs, [&](const auto& log) {
       const Verdict verdict = gate_.Judge(*call.auth_context(), {.right = right, .log = log.first});
-      const auto shares = [&log](const std::string& node) { return Belongs(node, log.second); };
+      const auto shares = [&log](const std::string& node) { return IsSiteOfLog(node, log.second); };
       return !verdict.allowed || (verdict.if_shared && std::ranges::none_of(theirs, shares));
     });
     if (!asked.empty() && logs->empty()) return unknown;

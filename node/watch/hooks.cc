@@ -8,8 +8,6 @@
 #include <utility>
 
 #include "node/service/clock.h"
-#include "node/service/files.h"
-#include "node/service/host.h"
 #include "node/service/log.h"
 #include "node/service/program.h"
 #include "replicator/base/join.h"
@@ -77,13 +75,6 @@ Status RunHook(const HookConfig& hook, const std::vector<std::string>& change,
   }
   WaitForProgram(child);
   return JudgeExit(ended.si_status, hook.timeout_s);
-}
-
-std::string ReadUndelivered(const std::string& data) {
-  for (const std::string& folder : {data + "/..", std::string(kStateFolder)}) {
-    if (std::string text = FirstLineOf(folder + "/" + kUndeliveredNote); !text.empty()) return text;
-  }
-  return {};
 }
 
 void Hooks::Start() {

@@ -33,10 +33,6 @@ std::vector<std::string> FirstChange(const HookState& told, const HookState& now
 Status RunHook(const HookConfig& hook, const std::vector<std::string>& change,
                const std::stop_token& stop);
 
-// Reads what kembar-notify could not deliver last time, from its note: beside the data directory,
-// or in the folder where the installed service leaves it.
-std::string ReadUndelivered(const std::string& data);
-
 // Once a second, its own thread calls `configured` and `look`, and runs the programs.
 class Hooks {
  public:

@@ -6,8 +6,13 @@
 #include <algorithm>
 #include <cstdlib>
 #include <filesystem>
+#include <optional>
+#include <sstream>
 
+#include "node/service/config_file.h"
+#include "node/service/files.h"
 #include "node/service/host.h"
+#include "replicator/base/config_text.h"
 
 namespace kembar {
 namespace {
@@ -17,6 +22,31 @@ int64_t FileWrittenUs(const std::filesystem::path& file) {
   struct stat facts {};
   if (::stat(file.c_str(), &facts) != 0) return 0;
   return int64_t{facts.st_mtim.tv_sec} * 1'000'000 + facts.st_mtim.tv_nsec / 1'000;
+}
+
+// The first line of the note is about the whole node. Each further one begins with a log and a tab.
+void ReadUndelivered(const std::string& data, NodeFacts* facts) {
+  std::string text = ContentOrNothing(data + "/../" + kUndeliveredNote);
+  if (text.empty()) text = ContentOrNothing(std::string(kStateFolder) + "/" + kUndeliveredNote);
+  std::istringstream lines(text);
+  std::getline(lines, facts->undelivered);
+  for (std::string log, what; std::getline(lines, log, '\t') && std::getline(lines, what);) {
+    if (facts->logs.contains(log)) facts->logs.at(log).undelivered = what;
+  }
+}
+
+// The `logs` of all receivers, with each name in quotes. Nothing: the file cannot be used, and
+// kembar-notify raises that alarm.
+std::optional<std::string> LogsOfReceivers(const std::string& file) {
+  const Result<std::string> text = ReadFileIfAny(file);
+  if (!text.ok()) return std::nullopt;
+  const auto parsed = ConfigFile::Parse(*text, file, {kTopOfFile, "[[mail]]", "[[webhook]]"});
+  if (!parsed.ok()) return std::nullopt;
+  std::string logs;
+  for (const char* kind : {"mail", "webhook"}) {
+    for (const ConfigSection& receiver : parsed->All(kind)) logs += receiver.Json("logs");
+  }
+  return logs;
 }
 
 }  // namespace
@@ -43,6 +73,15 @@ void DescribeNotify(const std::string& config_file, const std::string& data, int
   facts->notify_silent_ms = std::abs(facts->wall_us - std::max(ran_us, set_up_us)) / 1'000;
   // Its timer did not run while the server was off.
   if (installed) facts->notify_silent_ms = std::min(facts->notify_silent_ms, uptime_ms);
+}
+
+void DescribeReceivers(const std::string& config_file, const std::string& data, NodeFacts* facts) {
+  ReadUndelivered(data, facts);
+  if (std::ranges::none_of(facts->logs, [](const auto& log) { return log.second.hub; })) return;
+  const std::optional<std::string> named = LogsOfReceivers(BesideFile("notify.toml", config_file));
+  for (auto& [name, log] : facts->logs) {
+    log.without_receiver = log.hub && named && named->find(Quoted(name)) == std::string::npos;
+  }
 }
 
 }  // namespace kembar

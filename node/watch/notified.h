@@ -18,4 +18,7 @@ namespace kembar {
 void DescribeNotify(const std::string& config_file, const std::string& data, int64_t uptime_ms,
                     NodeFacts* facts);
 
+// Sets `undelivered` of the node and of its logs, and `without_receiver` of the logs of a hub.
+void DescribeReceivers(const std::string& config_file, const std::string& data, NodeFacts* facts);
+
 }  // namespace kembar

@@ -218,6 +218,8 @@ void ToProto(const Alarm& in, const std::string& node, v1::Alarm* out) {
   out->set_accepted_by(ReadableText(in.accepted_by));
   out->set_reason(ReadableText(in.reason));
   out->set_command(ReadableText(in.command));
+  for (const std::string& peer : in.peers) out->add_peers(ReadableText(peer));
+  for (const std::string& log : in.only_logs) out->add_only_logs(ReadableText(log));
 }
 
 std::optional<Alarm> FromProto(const v1::Alarm& in) {
@@ -232,7 +234,16 @@ std::optional<Alarm> FromProto(const v1::Alarm& in) {
                .subjects = {in.subjects().begin(), in.subjects().end()},
                .accepted_by = in.accepted_by(),
                .reason = in.reason(),
-               .command = in.command()};
+               .command = in.command(),
+               .peers = {in.peers().begin(), in.peers().end()},
+               .only_logs = {in.only_logs().begin(), in.only_logs().end()}};
+}
+
+bool CountsFor(const v1::Alarm& alarm, const std::string& log) {
+  return CountsFor(Alarm{.log = alarm.log(),
+                         .peers = {alarm.peers().begin(), alarm.peers().end()},
+                         .only_logs = {alarm.only_logs().begin(), alarm.only_logs().end()}},
+                   log);
 }
 
 Severity FromProto(v1::Severity in) {

@@ -57,6 +57,8 @@ Status FromProto(const HistoryField& in, EpochHistory* out);
 void ToProto(const Alarm& in, const std::string& node, v1::Alarm* out);
 // Returns nothing if this version does not know the condition; then only its text can be shown.
 std::optional<Alarm> FromProto(const v1::Alarm& in);
+// As in conditions.h, also for a condition that this version does not know.
+bool CountsFor(const v1::Alarm& alarm, const std::string& log);
 Severity FromProto(v1::Severity in);  // kUnknown when unset or of a later version
 
 // ---- Words for people and for JSON -------------------------------------------------------------

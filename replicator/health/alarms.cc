@@ -8,15 +8,13 @@
 #include "replicator/base/time.h"
 #include "replicator/health/damage_alarms.h"
 #include "replicator/health/disk_alarms.h"
+#include "replicator/health/peers.h"
 #include "replicator/schema/items.h"
-#include "replicator/schema/protocols.h"
 
 namespace kembar {
 namespace {
 
 constexpr int64_t kDayS = 86'400;
-constexpr int64_t kClocksApartMs = 2'000;
-constexpr int64_t kClocksFarApartMs = 60'000;
 // kembar-notify runs every minute, and one run may take more than a minute.
 constexpr int64_t kNotifySilentMs = 240'000;
 constexpr uint64_t kNearQuotaPercent = 80;
@@ -108,7 +106,7 @@ class AlarmJudge {
       Raise(Condition::kNotErased, {bucket->not_erased});
     }
     RaiseAll(CertificateAlarms(facts_.certificate_s));
-    RaiseAll(RenewalAlarms(facts_.ends, facts_.wall_us));
+    RaiseAll(RenewalAlarmsOfNode(facts_));
     RaiseAll(DiskHealthAlarms(facts_));
     if (!facts_.access_unreadable.empty()) {
       Raise(Condition::kAccessUnreadable, {facts_.access_unreadable});
@@ -122,22 +120,17 @@ class AlarmJudge {
     if (facts_.stopping) Raise(Condition::kStopping);
     if (facts_.no_connections) Raise(Condition::kNoConnections);
     if (facts_.no_threads) Raise(Condition::kNoThreads);
-    for (const auto& [peer, why] : facts_.refused_links) {
-      const std::optional<std::string> versions = VersionsIn(why);
-      versions ? Raise(Condition::kVersionsDiffer, {*versions})
-               : Raise(Condition::kLinkRefused, {peer, why});
-    }
     if (!facts_.page_fault.empty()) Raise(Condition::kPageFault, {facts_.page_fault});
     for (const auto& [hook, why] : facts_.failed_hooks) Raise(Condition::kHookFailed, {hook, why});
     if (!facts_.undelivered.empty()) Raise(Condition::kUndelivered, {facts_.undelivered});
     if (facts_.notify_silent_ms > kNotifySilentMs) {
       Raise(Condition::kNotifySilent).since_us = facts_.notified_us;
     }
-    for (const auto& [peer, ms] : facts_.clocks_apart_ms) {
-      if (ms <= kClocksApartMs) continue;
-      Raise(ms > kClocksFarApartMs ? Condition::kClocksFarApart : Condition::kClocksApart,
-            {peer, std::to_string(ms / 1000)});
+    for (const auto& [name, log] : facts_.logs) {
+      if (!log.undelivered.empty())
+        Raise(Condition::kUndelivered, {log.undelivered}).only_logs = {name};
     }
+    RaiseAll(PeerAlarms(facts_));
   }
 
   void JudgeLog(const LogFacts& status) {
@@ -153,8 +146,8 @@ class AlarmJudge {
       case LogState::kSolo: Raise(Condition::kSolo); break;
       case LogState::kNoPrimary:
         Raise(Condition::kNoPrimary).since_us = Since(status.primary_contact_ms_ago);
-        alarms_.back().command = LostSiteCommand(status.primary, facts_.node,
-                                                 !status.sources.empty() || !status.followed);
+        alarms_.back().command = LostSiteCommand(
+            status.primary, facts_.node, !status.sources.empty() || !status.followed, status.hub);
         break;
     }
     for (const PeerStatus& peer : status.peers) {

@@ -93,6 +93,9 @@ struct LogFacts : ReplicaStatus {
   std::optional<uint64_t> packs_read_percent = {};
   // How many rows and files came too late for a takeover, in the old places of this site.
   uint64_t late = 0;
+  bool hub = false;               // this node only keeps a copy of it, and cannot run its SPSE
+  bool without_receiver = false;  // at a hub: no receiver in notify.toml names this log
+  std::string undelivered = {};   // what kembar-notify could not deliver to those who name it
 };
 
 // The bucket in which a node keeps its packs.
@@ -122,6 +125,8 @@ struct NodeFacts {
   std::map<std::string, std::string> refused_links;
   // By how many milliseconds, at least, the clock of a linked peer differs from this one's.
   std::map<std::string, int64_t> clocks_apart_ms;
+  // The institution of each peer that belongs to another one than this node.
+  std::map<std::string, std::string> foreign_peers = {};
   std::map<std::string, std::string> failed_hooks;  // for each hook program, why it has failed
   std::string undelivered;  // what kembar-notify could not deliver at this site; empty: nothing
   // When kembar-notify last ran on this server (0: never), and for how long it should have run

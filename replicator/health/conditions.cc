@@ -87,6 +87,12 @@ const ConditionInfo* FindCondition(std::string_view id, size_t places) {
 
 Severity SeverityOf(const Alarm& alarm) { return InfoOf(alarm.condition).severity; }
 
+bool CountsFor(const Alarm& alarm, const std::string& log) {
+  if (!alarm.log.empty()) return alarm.log == log;
+  return (alarm.peers.empty() && alarm.only_logs.empty()) ||
+         std::ranges::count(alarm.only_logs, log) > 0;
+}
+
 bool IsNote(const Alarm& alarm) {
   return InfoOf(alarm.condition).demand == Demand::kNothing || !alarm.accepted_by.empty();
 }
@@ -123,9 +129,12 @@ Msg AdviceOf(const Alarm& alarm) {
   }
 }
 
-std::string LostSiteCommand(const std::string& lost, const std::string& heir, bool captures) {
-  const std::string command = captures ? "kembarctl takeover" : "kembarctl failover";
-  return command + " --to " + heir + (lost.empty() || lost == heir ? "" : " --without " + lost);
+std::string LostSiteCommand(const std::string& lost, const std::string& heir, bool captures,
+                            bool hub) {
+  const bool is_other = !lost.empty() && lost != heir;
+  if (hub && is_other) return "kembarctl invite " + lost;
+  const std::string command = captures && !hub ? "kembarctl takeover" : "kembarctl failover";
+  return command + " --to " + heir + (is_other ? " --without " + lost : "");
 }
 
 bool Explains(Condition cause, Condition symptom) {

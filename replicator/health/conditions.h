@@ -228,16 +228,22 @@ struct Alarm {
   std::string reason = {};
   // The command that the advice names, if it depends on the log; empty: the table's advice holds.
   std::string command = {};
+  // With one of these, an alarm without `log` is no fault of the whole node (peers.h).
+  std::vector<std::string> peers = {};      // the other sites that it is about
+  std::vector<std::string> only_logs = {};  // the logs in whose verdicts it counts
 };
 
+// Whether the alarm counts in the verdict of this log.
+bool CountsFor(const Alarm& alarm, const std::string& log);
 bool IsNote(const Alarm& alarm);
 // What to do.
 Msg AdviceOf(const Alarm& alarm);
 // The condition whose advice and section of the runbook fit this alarm. It is usually its own.
 const ConditionInfo& RemedyOf(const Alarm& alarm);
 // The runbook's command for a lost primary site. A log that `captures` nothing has no office to
-// take over.
-std::string LostSiteCommand(const std::string& lost, const std::string& heir, bool captures);
+// take over. A `hub` cannot run SPSE, so it fills a new server.
+std::string LostSiteCommand(const std::string& lost, const std::string& heir, bool captures,
+                            bool hub = false);
 // Whether `symptom` follows from `cause`, so that one act ends both, and one message tells of both.
 bool Explains(Condition cause, Condition symptom);
 // Whether a restart of a node brings this condition about for some seconds.

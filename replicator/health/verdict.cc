@@ -256,7 +256,7 @@ LogVerdict VerdictOf(const NodeFacts& node, const std::string& log,
   facts.archives = known.archives;
   facts.uncounted = known.uncounted;
   for (const Alarm& alarm : alarms) {
-    if (alarm.log.empty() || alarm.log == log) facts.alarms.push_back(alarm);
+    if (CountsFor(alarm, log)) facts.alarms.push_back(alarm);
   }
   const PartProof notifier = NotifierProof(node.node, node.notified_us, facts.alarms);
   if (notifier.time_us != 0 || !notifier.fresh) facts.notifiers.push_back(notifier);

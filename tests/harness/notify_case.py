@@ -40,6 +40,7 @@ class MailServer(socketserver.BaseRequestHandler):
                 data = b"".join(iter(self.lines.readline, b".\r\n"))
                 mail = email.message_from_bytes(data, policy=email.policy.strict)
                 self.server.received.append(mail.get_content())
+                self.server.letters.append((to, mail))
                 self.server.envelopes.append((to, str(mail["Subject"])))
                 self.say("250 ok")
             else:
@@ -90,7 +91,7 @@ class Server(socketserver.ThreadingTCPServer):
     def __init__(self, port, handler):
         super().__init__(("127.0.0.1", port), handler)
         self.port = self.server_address[1]
-        self.received, self.envelopes, self.logins, self.refused = [], [], [], []
+        self.received, self.envelopes, self.logins, self.refused, self.letters = [], [], [], [], []
         self.tls, self.status, self.offers, self.answer = None, 200, "CRAM-MD5 PLAIN", b""
 
     def handle_error(self, *_):

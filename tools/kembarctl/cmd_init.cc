@@ -151,6 +151,16 @@ Status CheckInitOptions(const InitOptions& given) {
       Msg("leave it out, and write the receivers into {}", {given.dir + "/notify.toml"}));
 }
 
+Layout AfterReplacement(const InitOptions& site) {
+  const Layout empty = Line("{site} has no data yet. kembarctl status shows what has arrived.");
+  if (!site.hub)
+    return Stack({empty, Line("If SPSE is to run here: sudo kembarctl takeover --to {site}")});
+  return Stack({empty,
+                Line("{site} is a hub again. If it had a bucket, take that now, or all documents "
+                     "cross the lines again."),
+                Line("Go on with docs/more/hub.md, \"The hub is lost\".")});
+}
+
 Result<Answer> RunInit(Context* context, const InitOptions& given) {
   RETURN_IF_ERROR(CheckInitOptions(given));
   InitOptions site = given;
@@ -171,7 +181,7 @@ Result<Answer> RunInit(Context* context, const InitOptions& given) {
   v1::Site other;
   ASSIGN_OR_RETURN(const bool leads, SetUpSite(context->handle, &site, &other));
   if (!leads && !site.hub) PrepareTakeover(site.dir, site.log, &context->terminal);
-  if (site.hub) {
+  if (given.hub) {
     return Answer{{{"site", site.site}, {"dir", site.dir}},
                   Stack({Line("{site} is a hub, and waits for its offices."),
                          Line("Move {dir}/authority.key to a disk that you keep offline."),
@@ -193,12 +203,7 @@ Result<Answer> RunInit(Context* context, const InitOptions& given) {
              Line("The committee's page: {page}"),
              Line("A person gets an account with: sudo kembarctl account add NAME --all"),
              Line("Move {dir}/authority.key to a disk that you keep offline.")});
-  if (site.replaces) {
-    return Answer{
-        json,
-        Stack({joined, Line("{site} has no data yet. kembarctl status shows what has arrived."),
-               Line("If SPSE is to run here: sudo kembarctl takeover --to {site}")})};
-  }
+  if (site.replaces) return Answer{json, Stack({joined, AfterReplacement(site)})};
   const bool may_protect = leads && site.dir == kConfigDir && CanProtect().ok() &&
                            (!LocalPostgresPorts().empty() || !site.recorded.documents.empty());
   if (!may_protect || !site.answered) {

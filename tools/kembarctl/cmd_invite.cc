@@ -28,6 +28,7 @@ struct InviteOptions : Invited {
   std::string code, allowed;
   std::string dir = kConfigDir;
   uint64_t port = 0;
+  MailReceivers mail;
 };
 
 // The node has its own port, so the invitation takes the next free one.
@@ -114,18 +115,36 @@ void TellOfNewcomer(const client::LogHandle& own, const v1::StatusResponse& here
   }
 }
 
+Status CheckInviteOptions(const InviteOptions& options) {
+  for (const Status& checked : {kName.check(options.name), CheckMailReceivers(options.mail)}) {
+    if (!checked.ok()) return WrongUsage(checked.what(), checked.advice());
+  }
+  return {};
+}
+
+Status PrepareRoleAndReceivers(const InviteOptions& options, const v1::StatusResponse& here,
+                               Admission* admission) {
+  // With --office, a known site may also join its ordinary mirror again.
+  const bool is_office =
+      (options.office && options.at_hub) || admission->settled.kind == v1::Welcome::KIND_OFFICE;
+  for (const std::string& log : admission->settled.logs) {
+    if (is_office) RETURN_IF_ERROR(admission->changes.BecomeHub(options.dir, here, log));
+    RETURN_IF_ERROR(admission->changes.AddReceivers(options.dir, options.mail, log));
+  }
+  return {};
+}
+
 Result<Answer> RunInvite(Context* context, const InviteOptions& given) {
   InviteOptions options = given;
   options.log = context->globals.log;
-  if (const Status name = kName.check(options.name); !name.ok()) {
-    return WrongUsage(name.what(), name.advice());
-  }
+  RETURN_IF_ERROR(CheckInviteOptions(options));
   ASSIGN_OR_RETURN(const std::string code,
                    ParseJoinCode(options.code.empty() ? NewJoinCode() : options.code));
   ASSIGN_OR_RETURN(const client::LogHandle own, OpenSite(context->handle, options.dir));
   ASSIGN_OR_RETURN(const v1::StatusResponse here, AskOwnNode(own));
   ASSIGN_OR_RETURN(const SiteFiles site, ReadSiteFiles(options.dir));
-  options.at_hub = WasSetUpAsHub(options.dir);
+  RETURN_IF_ERROR(SiteChanges().AddReceivers(options.dir, options.mail, options.name));  // a trial
+  options.at_hub = site.hub;
   ASSIGN_OR_RETURN(const Invitation plan, PlanInvitation(here, options));
   ASSIGN_OR_RETURN(const HostPort listen, ParseHostPort(site.listen));
   ASSIGN_OR_RETURN(const HostPort reached, ParseHostPort(site.address));
@@ -142,8 +161,9 @@ Result<Answer> RunInvite(Context* context, const InviteOptions& given) {
   };
   const auto take_in = [&](const v1::Site& other, const v1::Candidacy& candidacy, bool binding,
                            v1::Welcome* welcome) -> Result<Invitation> {
-    ASSIGN_OR_RETURN(const Admission admission, PrepareAdmission(own, options.dir, options.allowed,
-                                                                 plan, other, candidacy, welcome));
+    ASSIGN_OR_RETURN(Admission admission, PrepareAdmission(own, options.dir, options.allowed, plan,
+                                                           other, candidacy, welcome));
+    RETURN_IF_ERROR(PrepareRoleAndReceivers(options, here, &admission));
     if (!binding) return admission.settled;
     RETURN_IF_ERROR(succession.MakeWay(other, candidacy));
     RETURN_IF_ERROR(admission.changes.Write([&options] { return ReloadNode(options.dir); }));
@@ -208,7 +228,7 @@ Result<Answer> JoinFromRunningSite(Context* context, const std::string& dir,
   ASSIGN_OR_RETURN(const SiteFiles site, ReadSiteFiles(dir));
   v1::Candidacy candidacy;
   candidacy.set_set_up(true);
-  candidacy.set_hub(WasSetUpAsHub(dir));
+  candidacy.set_hub(site.hub);
   for (const v1::LogStatus& log : here.logs()) {
     const bool chosen = context->globals.log.empty() || context->globals.log == log.log();
     if (chosen && log.role() == v1::ROLE_PRIMARY) candidacy.add_logs(log.log());
@@ -227,9 +247,12 @@ Result<Answer> JoinFromRunningSite(Context* context, const std::string& dir,
   const bool joins_hub = undecided && MayBeUntoldHub(joined.welcome)
                              ? AskWhetherHub(*context, joined.site.name(), site.access_file)
                              : joined.welcome.hub();
+  const bool is_its_hub = joined.welcome.guest_is_hub();
   SiteChanges changes;
-  RETURN_IF_ERROR(changes.Trust(dir, joined.site,
-                                {.log = joined.log, .administer = !joins_hub, .ask_it = !hub}));
+  RETURN_IF_ERROR(
+      changes.Trust(dir, joined.site,
+                    {.log = joined.log, .administer = !joins_hub, .ask_it = !hub && !is_its_hub}));
+  if (is_its_hub) RETURN_IF_ERROR(changes.BecomeHub(dir, here, joined.log));
   RETURN_IF_ERROR(changes.Write());
   RETURN_IF_ERROR(ReloadNode(dir));
   const std::string& other = joined.site.name();
@@ -260,6 +283,9 @@ void AddInviteCommand(CommandLine* line) {
       .Is({.group = Group::kSetUp, .brief = Words("Let another server join this site")})
       .Option("name", &o->name, Msg("The site that joins, such as tebo"), kRequired)
       .Option("--office", &o->office, Msg("It brings a log of its own, and this site keeps a copy"))
+      .Option("--mail-to", &o->mail.to,
+              Msg("Who gets this site's alarms about its log: mail addresses, with commas between "
+                  "them"))
       .Option("--code", &o->code, Msg("The code (default: a random one)"))
       .Option("--port", &o->port,
               Msg("Where this command waits (default: the port after the node's)"),

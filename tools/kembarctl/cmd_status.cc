@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // cmd_status.cc — `status`, `check`, `verify` and `source`: show the state of a log at each node,
-// and of the captures that feed it. `hub status`, `log list`: every log of the nodes that --node
-// names.
-#include <absl/strings/str_split.h>
-#include <fmt/core.h>
-
+// and of the captures that feed it.
 #include <algorithm>
 #include <future>
 #include <set>
@@ -16,205 +12,14 @@
 #include "replicator/log/record.h"
 #include "tools/kembarctl/checkpoints.h"
 #include "tools/kembarctl/commands.h"
+#include "tools/kembarctl/hub_status.h"
 #include "tools/kembarctl/page.h"
 #include "tools/kembarctl/status_text.h"
-#include "tools/site/running_site.h"
 #include "tools/status/log_view.h"
 #include "tools/status/verdict_facts.h"
 
 namespace kembar::admin {
 namespace {
-
-// ---- hub status, log list, check --all ---------------------------------------------------------
-//
-// Only the nodes that --node names are asked, and what they say of their logs is shown. So a hub
-// with 1,000 logs answers at once, also when many of the other sites are silent.
-
-constexpr size_t kLogsNamed = 10;
-
-// One log at one node, with its worst alarm there.
-struct HubLog {
-  const client::NodeView* node = nullptr;
-  // The status is empty if the alarm concerns the whole node.
-  const v1::LogStatus* status = &v1::LogStatus::default_instance();
-  std::optional<v1::Alarm> alarm = {};  // or the evidence that is missing
-  LogVerdict verdict = {};
-
-  Severity severity() const { return alarm ? FromProto(alarm->severity()) : Severity::kOk; }
-  std::string name() const { return status->log().empty() ? node->label() : status->log(); }
-  bool silent() const { return !node->reachable; }
-};
-
-// An alarm of the whole node has a line of its own. It makes no log look worse, but none is safe.
-void AddHubVerdict(HubLog* log) {
-  log->verdict = VerdictAtNode(*log->node, log->status->log());
-  const auto is_own = [](const Alarm& reason) { return IsGap(reason.condition); };
-  const std::vector<Alarm>& reasons = log->verdict.reasons;
-  auto reason = std::ranges::find_if(reasons, is_own);
-  if (reason == reasons.end() && log->node->status.alarms().empty()) reason = reasons.begin();
-  if (reason == reasons.end() || log->severity() == Severity::kCritical) return;
-  ToProto(*reason, log->node->name, &log->alarm.emplace());
-}
-
-// A node that --node names may hold logs that no other one knows. That is less likely if it is a
-// site of each log that is shown, and these then say how much it is missed.
-void AddSilentNodes(const client::LogHandle& handle, std::vector<HubLog>* logs) {
-  const std::set<std::string> named =
-      absl::StrSplit(handle.options().nodes, absl::ByAnyChar(", \t\r\n"));
-  for (const client::NodeView& node : handle.cluster()->nodes()) {
-    if (node.reachable || !named.contains(node.address)) continue;
-    const auto has_it = [&node](const HubLog& log) {
-      return log.status->log().empty() || std::ranges::count(SitesOf(*log.status), node.name) > 0;
-    };
-    const bool shown = !node.name.empty() && std::ranges::all_of(*logs, has_it);
-    const Alarm alarm{.condition = shown ? Condition::kNodeSilent : Condition::kNeededNodeSilent,
-                      .values = {node.label()}};
-    HubLog row{&node};
-    ToProto(alarm, node.label(), &row.alarm.emplace());
-    logs->push_back(std::move(row));
-  }
-}
-
-// Takes the rows of silent nodes out, and returns a sentence about each.
-std::vector<Msg> TakeSilentNodes(std::vector<HubLog>* logs) {
-  std::vector<Msg> sentences;
-  for (const HubLog& log : *logs) {
-    if (!log.silent()) continue;
-    sentences.push_back(Msg("{} does not answer, so its logs are not shown: {}",
-                            {log.name(), log.node->error.what()}));
-  }
-  std::erase_if(*logs, [](const HubLog& log) { return log.silent(); });
-  return sentences;
-}
-
-// Returns all logs, the worst first, and ignores --log. The result points into the cluster's nodes.
-Result<std::vector<HubLog>> AllLogs(Context* context) {
-  context->handle = context->handle.OfLog("");
-  ASSIGN_OR_RETURN(const client::Cluster* cluster, context->handle.Connect());
-  std::vector<HubLog> logs;
-  for (const client::NodeView& node : cluster->nodes()) {
-    std::map<std::string, size_t> places;
-    for (const v1::LogStatus& log : node.status.logs()) {
-      places[log.log()] = logs.size();
-      logs.push_back({&node, &log});
-    }
-    for (const v1::Alarm& alarm : node.status.alarms()) {
-      if (const auto known = FromProto(alarm); known && IsNote(*known)) continue;  // an older node
-      const auto [place, is_new] = places.try_emplace(alarm.log(), logs.size());
-      if (is_new) logs.push_back({&node});
-      HubLog& log = logs[place->second];
-      if (!log.alarm) log.alarm = alarm;  // a node names its worst alarms first
-    }
-  }
-  for (HubLog& log : logs) {
-    if (!log.status->log().empty()) AddHubVerdict(&log);
-  }
-  AddSilentNodes(context->handle, &logs);
-  std::ranges::stable_sort(logs, IsWorse, &HubLog::severity);
-  return logs;
-}
-
-size_t Count(const std::vector<HubLog>& logs, Severity severity) {
-  return static_cast<size_t>(std::ranges::count(logs, severity, &HubLog::severity));
-}
-
-Json HubJson(const std::vector<HubLog>& logs) {
-  return ListOf(logs, [](const HubLog& log) -> Json {
-    const v1::LogStatus& status = *log.status;
-    const v1::Alarm& alarm = log.alarm ? *log.alarm : v1::Alarm::default_instance();
-    const v1::PackageTotals& count = status.packages();
-    return {{"log", status.log()},
-            {"node", log.node->label()},
-            {"primary", status.primary()},
-            {"state", LogStateText(status.state())},
-            {"severity", SeverityName(log.severity())},
-            {"safe", log.verdict.safe},
-            {"safe_until", TimeOrNull(log.verdict.safe_until_us)},
-            {"alarm", alarm.text()},
-            {"since", TimeOrNull(alarm.since_us())},
-            {"packages", count.complete() + count.incomplete() + count.at_risk() +
-                             count.unproven() + count.arriving()},
-            {"incomplete", count.incomplete()},
-            {"count_outdated", count.outdated()}};
-  });
-}
-
-std::string HubTable(const std::vector<HubLog>& logs, bool with_sites) {
-  std::vector<Cells> table = {
-      {Say("LOG"), Say("SITE"), Say("STATE"), Say("SINCE"), Say("SAFE UNTIL")}};
-  for (const HubLog& log : logs) {
-    if (!log.alarm) continue;
-    std::optional<Alarm> alarm = FromProto(*log.alarm);
-    std::string since;
-    if (alarm && alarm->since_us != 0) since = FormatMoment(std::exchange(alarm->since_us, 0));
-    const int64_t until_us = log.verdict.safe_until_us;
-    table.push_back({log.name(), log.node->name,
-                     alarm ? AlarmText(*alarm, ReaderLanguage()) : log.alarm->text(), since,
-                     until_us == 0 ? "" : FormatMoment(until_us)});
-  }
-  if (!with_sites) {
-    for (Cells& row : table) row.erase(row.begin() + 1);
-  }
-  return TableText(table, TerminalWidth());
-}
-
-std::string HubText(std::vector<HubLog> logs, bool several_nodes) {
-  if (logs.empty()) {
-    return SeverityWord(Severity::kUnknown, ReaderLanguage()) + ": " +
-           Say("this node holds no log yet") + ".\n" + NextText("kembarctl invite NAME");
-  }
-  std::string verdict = SeverityWord(logs.front().severity(), ReaderLanguage()) + ": ";
-  const std::vector<Msg> silent = TakeSilentNodes(&logs);
-  for (const Msg& sentence : silent) verdict += Say(sentence) + "\n";
-  const Msg counts = Msg("of {} logs, {} are critical and {} need a look",
-                         {CountMsg(logs.size()), CountMsg(Count(logs, Severity::kCritical)),
-                          CountMsg(Count(logs, Severity::kWarning))});
-  verdict += Say(silent.empty() ? counts : Msg("At the sites that answer: {}", {counts})) + ".\n";
-  if (logs.empty() || logs.front().severity() == Severity::kOk) return verdict;
-  const HubLog& worst = logs.front();
-  const std::string at = several_nodes ? "--node " + ShellWord(worst.node->address) + " " : "";
-  // The status of any of its logs explains an alarm of a whole node.
-  const auto& held = worst.node->status.logs();
-  const std::string log =
-      worst.status->log().empty() && !held.empty() ? held[0].log() : worst.status->log();
-  return verdict + "\n" + HubTable(logs, several_nodes) + "\n" +
-         NextText(log.empty() ? "kembarctl doctor"
-                              : "kembarctl " + at + "--log " + ShellWord(log) + " status");
-}
-
-Result<Answer> RunLogList(Context* context) {
-  ASSIGN_OR_RETURN(std::vector<HubLog> logs, AllLogs(context));
-  for (const Msg& silent : TakeSilentNodes(&logs)) Note(Msg("warning: {}", {silent}));
-  return Answer{
-      HubJson(logs),
-      Stack({Rows("LOG {log} | PRIMARY SITE {primary} | STATE {severity} | PACKAGES {packages} | "
-                  "SAFE UNTIL {safe_until:time}"),
-             Each("",
-                  If("count_outdated", Line("The count of packages of log {log} is out of date."))),
-             Line("{:size} {log|logs}")})};
-}
-
-// `status` gives the same answer if there are several logs and none is named.
-Result<Answer> RunHubStatus(Context* context) {
-  ASSIGN_OR_RETURN(const std::vector<HubLog> logs, AllLogs(context));
-  return Answer{HubJson(logs), Fixed(HubText(logs, context->handle.cluster()->nodes().size() > 1))};
-}
-
-Result<Answer> CheckHub(Context* context) {
-  ASSIGN_OR_RETURN(const std::vector<HubLog> logs, AllLogs(context));
-  const Severity worst = logs.empty() ? Severity::kUnknown : logs.front().severity();
-  const size_t troubled = Count(logs, worst);
-  std::string text = worst == Severity::kOk ? "all " : std::to_string(troubled) + " of ";
-  text += std::to_string(logs.size()) + " logs are " + std::string(SeverityName(worst));
-  for (size_t i = 0; worst != Severity::kOk && i < std::min(troubled, kLogsNamed); ++i) {
-    text += (i == 0 ? ": " : ", ") + logs[i].name();
-  }
-  const std::string figures =
-      fmt::format("'logs'={} 'critical'={} 'warning'={}", logs.size(),
-                  Count(logs, Severity::kCritical), Count(logs, Severity::kWarning));
-  Print(PluginLine(worst, text, figures) + "\n");
-  return Answer{.code = static_cast<int>(worst)};
-}
 
 // ---- status, check, verify ---------------------------------------------------------------------
 
@@ -342,7 +147,7 @@ void WaitUntilEnded(Context* context, const std::string& node, const std::set<st
 Status ExplainNothingEnded(const client::NodeView& view, const std::string& log,
                            const std::string& id) {
   for (const v1::Alarm& alarm : view.status.alarms()) {
-    if (alarm.id() != id || (!alarm.log().empty() && alarm.log() != log)) continue;
+    if (alarm.id() != id || !CountsFor(alarm, log)) continue;
     const std::optional<Alarm> known = FromProto(alarm);
     if (known && IsNote(*known)) continue;
     const bool too_old = known && !alarm.acceptable() && !GapsOf(*known).empty();

@@ -70,16 +70,34 @@ Summary ExplainTwoPrimaries(const LogView& view, const std::string& other) {
 }
 
 // A log that captures nothing has no office to take over.
-Summary ExplainLostPrimary(const NodeRow& primary, const NodeRow& mirror, bool captures) {
+std::string WaysAfterLoss(const NodeRow& primary, const NodeRow& mirror, bool captures) {
+  const std::string lost = Say("The server is lost:    {}",
+                               {LostSiteCommand(primary.name, mirror.name, captures, mirror.hub)});
+  if (mirror.hub)
+    return lost + "\n  " +
+           Say("That fills a new server: see the runbook, \"The mirror is a hub\".");
   const std::string failover = LostSiteCommand(primary.name, mirror.name, /*captures=*/false);
+  return lost + (captures ? "\n  " + Say("The same without SPSE: {}", {failover}) : "") + "\n  " +
+         Say("Its server is new: {}", {"kembarctl invite " + primary.name});
+}
+
+std::string WaysBesideHub(const LogView& view) {
+  std::string text;
+  for (const NodeRow& row : view.nodes) {
+    if (row.hub || !row.reachable || row.role != NodeRole::kMirror) continue;
+    text += "\n  " + Say("It goes on in {}:  {}",
+                         {SiteName(row.name),
+                          LostSiteCommand(view.primary, row.name, !view.sources.empty())});
+  }
+  return text;
+}
+
+Summary ExplainLostPrimary(const NodeRow& primary, const NodeRow& mirror, bool captures) {
   Summary summary{
       .verdict = Silence(primary),
-      .next =
-          Say("call the server room in {}.", {SiteName(primary.name)}) + "\n  " +
-          Say("Only the line is cut:  wait. Nothing is lost.") + "\n  " +
-          Say("The server is lost:    {}", {LostSiteCommand(primary.name, mirror.name, captures)}) +
-          (captures ? "\n  " + Say("The same without SPSE: {}", {failover}) : "") + "\n  " +
-          Say("Its server is new: {}", {"kembarctl invite " + primary.name}),
+      .next = Say("call the server room in {}.", {SiteName(primary.name)}) + "\n  " +
+              Say("Only the line is cut:  wait. Nothing is lost.") + "\n  " +
+              WaysAfterLoss(primary, mirror, captures),
       .covered = {Condition::kNoPrimary, Condition::kNeededNodeSilent, Condition::kNodeSilent,
                   Condition::kBehind, Condition::kFarBehind, Condition::kLagUnknown}};
   const std::string site = SiteName(mirror.name);
@@ -148,7 +166,9 @@ Summary ExplainLog(const LogView& view) {
   const NodeRow* primary = FindRow(view, view.primary);
   const NodeRow* mirror = BestMirror(view);
   if (primary != nullptr && !primary->answers() && mirror != nullptr) {
-    return ExplainLostPrimary(*primary, *mirror, !view.sources.empty());
+    Summary summary = ExplainLostPrimary(*primary, *mirror, !view.sources.empty());
+    if (mirror->hub) summary.next += WaysBesideHub(view);
+    return summary;
   }
   const bool critical = WorstOf(view) == Severity::kCritical;
   for (const NodeRow& row : view.nodes) {

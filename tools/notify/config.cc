@@ -1,24 +1,31 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/notify/config.h"
 
+#include <strings.h>
+
 #include <algorithm>
+#include <array>
 #include <sstream>
 
 #include "node/service/config_file.h"
 #include "replicator/base/config_text.h"
+#include "replicator/base/utf8.h"
+#include "replicator/schema/limits.h"
 
 namespace kembar::notify {
 namespace {
 
-// An unknown key does not keep the known ones from being used.
-void NoteUnknownKeys(const ConfigSection& section, const std::vector<std::string_view>& known,
+// An unknown key does not keep the known ones from being used. Returns whether there is one.
+bool NoteUnknownKeys(const ConfigSection& section, const std::vector<std::string_view>& known,
                      Config* config) {
+  const size_t before = config->faults.size();
   for (const auto& entry : section.Texts()) {
     const std::string& name = entry.first;
     if (std::ranges::count(known, name) > 0) continue;
     config->faults.push_back(
         section.Error(name, Msg("unknown key or section"), DidYouMean(name, known)));
   }
+  return config->faults.size() > before;
 }
 
 // Reads a list of texts. One text counts as a list of one.
@@ -65,34 +72,38 @@ std::vector<std::string> MailAddresses(const std::string& text) {
   return addresses;
 }
 
-Status ReadMail(const ConfigSection& section, const std::string& file, Language language,
-                Config* config) {
-  NoteUnknownKeys(section,
-                  {"from", "to", "server", "user", "password", "verify", "authorities", "language"},
-                  config);
-  Mail mail{.language = language};
+// False: the receiver must hear nothing, because he would hear of more logs than were meant.
+bool ReadReceiverLogs(const ConfigSection& section, std::vector<std::string>* logs,
+                      Config* config) {
+  if (section.Json("logs").empty()) return true;
+  const auto is_name = [](const std::string& log) { return IsPlainName(log, kLogIdBytesMax); };
+  if (ReadList(section, "logs", logs).ok() && !logs->empty() && std::ranges::all_of(*logs, is_name))
+    return true;
+  config->faults.push_back(
+      section.Error("logs", Msg("is no list of logs, so this receiver gets no message"),
+                    Msg("write e.g. logs = [\"tebo\"], or delete the whole section")));
+  return false;
+}
+
+Status ReadSender(const ConfigSection& section, const std::string& file, Mail* mail) {
   std::string from;
-  std::vector<std::string> to;
   RETURN_IF_ERROR(section.ReadKnown({{"from", &from, kAnyText, "", "kembar@tebokab.go.id"},
-                                     {"server", &mail.server, kAnyText, ""},
-                                     {"user", &mail.user, kAnyText, ""},
-                                     {"password", &mail.password, kAnyText, ""},
-                                     {"verify", &mail.verify, kAnyText, ""},
-                                     {"authorities", &mail.authorities, kAnyText, ""}}));
-  RETURN_IF_ERROR(ReadList(section, "to", &to));
-  ReadLanguage(section, &mail.language, config);
+                                     {"server", &mail->server, kAnyText, ""},
+                                     {"user", &mail->user, kAnyText, ""},
+                                     {"password", &mail->password, kAnyText, ""},
+                                     {"verify", &mail->verify, kAnyText, ""},
+                                     {"authorities", &mail->authorities, kAnyText, ""}}));
   const std::vector<std::string> senders = MailAddresses(from);
   if (senders.empty()) return section.Error("from", Msg("has no address"));
-  mail.from = senders.back();
+  mail->from = senders.back();
   if (const size_t open = from.rfind('<'); open != std::string::npos) {
-    mail.from_name = Without(from.substr(0, open), " \"");
+    mail->from_name = Without(from.substr(0, open), " \"");
   }
-  mail.authorities = BesideFile(mail.authorities, file);
-  for (const std::string& text : to) {
-    for (std::string& address : MailAddresses(text)) {
-      if (std::ranges::count(mail.to, address) == 0) mail.to.push_back(std::move(address));
-    }
-  }
+  mail->authorities = BesideFile(mail->authorities, file);
+  return {};
+}
+
+void NoteFaultsOfSender(const ConfigSection& section, const Mail& mail, Config* config) {
   if (mail.user.empty() != mail.password.empty()) {
     config->faults.push_back(section.Error(mail.user.empty() ? "user" : "password",
                                            Msg("is missing: a login needs user and password")));
@@ -108,17 +119,40 @@ Status ReadMail(const ConfigSection& section, const std::string& file, Language 
                           "password may be sent in clear"),
                       Msg("add verify = true")));
   }
+}
+
+// The receivers of offices share one login, so that a new password is entered once.
+bool SharesSender(const ConfigSection& section) {
+  const auto has = [&section](const char* key) { return !section.Json(key).empty(); };
+  return has("logs") &&
+         std::ranges::none_of(
+             std::array{"from", "server", "user", "password", "verify", "authorities"}, has);
+}
+
+// `sender` is this section, or the one whose sender it shares.
+Status ReadMail(const ConfigSection& section, const ConfigSection& sender, const std::string& file,
+                Language language, Config* config) {
+  Mail mail{.language = language};
+  std::vector<std::string> to;
+  RETURN_IF_ERROR(ReadSender(sender, file, &mail));
+  RETURN_IF_ERROR(ReadList(section, "to", &to));
+  ReadLanguage(section.Json("language").empty() ? sender : section, &mail.language, config);
+  for (const std::string& text : to) {
+    for (std::string& address : MailAddresses(text)) {
+      if (std::ranges::count(mail.to, address) == 0) mail.to.push_back(std::move(address));
+    }
+  }
+  if (&sender == &section) NoteFaultsOfSender(section, mail, config);
   if (mail.to.empty()) {
     config->faults.push_back(section.Error("to", Msg("has no address"),
                                            Msg("write e.g. to = [\"lpse@tebokab.go.id\"]")));
-  } else {
+  } else if (ReadReceiverLogs(section, &mail.logs, config)) {
     config->mails.push_back(std::move(mail));
   }
   return {};
 }
 
 Status ReadWebhook(const ConfigSection& section, Language language, Config* config) {
-  NoteUnknownKeys(section, {"name", "url", "fields", "language"}, config);
   Webhook hook{.language = language};
   RETURN_IF_ERROR(section.ReadKnown({{"name", &hook.name, kAnyText, "", "Mattermost"},
                                      {"url", &hook.url, kAnyText, "", "https://…"}}));
@@ -128,7 +162,44 @@ Status ReadWebhook(const ConfigSection& section, Language language, Config* conf
     return section.Error("fields", Msg("must be a table"),
                          Msg("write e.g. fields = {chat_id = \"-100\"}"));
   }
-  config->webhooks.push_back(std::move(hook));
+  if (ReadReceiverLogs(section, &hook.logs, config)) config->webhooks.push_back(std::move(hook));
+  return {};
+}
+
+// Also if the key is mistyped.
+bool NamesLogs(const ConfigSection& section) {
+  return std::ranges::any_of(section.Texts(), [](const auto& key) {
+    return strncasecmp(key.first.c_str(), "log", 3) == 0 && key.first != "login";
+  });
+}
+
+// In a file with the receivers of offices, an unknown key may be a mistyped `logs`. And the mistake
+// in one office's section must not silence the others.
+Status ReadReceivers(const ConfigFile& parsed, const std::string& file, Language language,
+                     Config* config) {
+  const std::vector<ConfigSection>&mails = parsed.All("mail"), &hooks = parsed.All("webhook");
+  const bool has_offices =
+      std::ranges::any_of(mails, NamesLogs) || std::ranges::any_of(hooks, NamesLogs);
+  const auto is_usable = [&](const ConfigSection& section,
+                             const std::vector<std::string_view>& keys) {
+    return !NoteUnknownKeys(section, keys, config) || !has_offices || !section.Json("logs").empty();
+  };
+  const auto go_on = [&](const Status& read) {
+    if (has_offices && !read.ok()) config->faults.push_back(read);
+    return has_offices ? Status() : read;
+  };
+  const auto own = std::ranges::find_if_not(mails, NamesLogs);
+  for (const ConfigSection& section : mails) {
+    if (!is_usable(section, {"from", "to", "server", "user", "password", "verify", "authorities",
+                             "language", "logs"}))
+      continue;
+    const ConfigSection& sender = own != mails.end() && SharesSender(section) ? *own : section;
+    RETURN_IF_ERROR(go_on(ReadMail(section, sender, file, language, config)));
+  }
+  for (const ConfigSection& section : hooks) {
+    if (!is_usable(section, {"name", "url", "fields", "language", "logs"})) continue;
+    RETURN_IF_ERROR(go_on(ReadWebhook(section, language, config)));
+  }
   return {};
 }
 
@@ -178,12 +249,7 @@ Result<Config> ParseConfig(std::string_view text, const std::string& file, Confi
       &config);
   ReadLanguage(top, &language, &config);
   RETURN_IF_ERROR(ReadWatched(top, &config));
-  for (const ConfigSection& section : parsed.All("mail")) {
-    RETURN_IF_ERROR(ReadMail(section, file, language, &config));
-  }
-  for (const ConfigSection& section : parsed.All("webhook")) {
-    RETURN_IF_ERROR(ReadWebhook(section, language, &config));
-  }
+  RETURN_IF_ERROR(ReadReceivers(parsed, file, language, &config));
   if (config.faults.empty() && config.mails.empty() && config.webhooks.empty()) {
     config.faults.emplace_back(Code::kInvalid, Msg("{}: nobody is notified", {file}),
                                Msg("add a section [[mail]] or [[webhook]]"));

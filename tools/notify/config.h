@@ -24,6 +24,7 @@ struct Mail {
   bool verify = false;      // check the server's certificate, and send no password in clear
   std::string authorities;  // those that sign that certificate; empty: the system's
   Language language = Language::kEnglish;
+  std::vector<std::string> logs = {};  // it hears only of these (sight.h); empty: the key is absent
 };
 
 // One section [[webhook]].
@@ -32,6 +33,7 @@ struct Webhook {
   std::string url;
   std::string fields = "{}";  // a JSON object, which is posted with the text
   Language language = Language::kEnglish;
+  std::vector<std::string> logs = {};  // it hears only of these (sight.h); empty: the key is absent
 };
 
 struct Config {

@@ -10,6 +10,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <filesystem>
+#include <map>
 #include <optional>
 
 #include "node/service/clock.h"
@@ -19,6 +20,7 @@
 #include "node/service/language.h"
 #include "replicator/base/config_text.h"
 #include "replicator/base/escape.h"
+#include "replicator/base/join.h"
 #include "tools/notify/round.h"
 #include "tools/notify/watch.h"
 #include "tools/settings/saved_sites.h"
@@ -107,9 +109,23 @@ Result<Config> LoadConfig(const std::string& file) {
 }
 
 // Leaves the note that the node of this server reads, and shows as an alarm at both sites.
-Status LeaveNote(const NotifyOptions& options, const std::vector<std::string>& troubles) {
+// Its first line is about the whole site. Each further one begins with a log and a tab.
+Status LeaveNote(const NotifyOptions& options, const std::vector<std::string>& faults,
+                 const Memory& memory) {
+  std::map<std::string, std::vector<std::string>> troubles = {{"", faults}};
+  for (const auto& [name, reason] : memory.undelivered) {
+    const std::string text = UndeliveredNotice(name, reason).text.english;
+    if (!memory.undelivered_logs.contains(name)) {
+      troubles[""].push_back(text);
+      continue;
+    }
+    for (const std::string& log : memory.undelivered_logs.at(name)) troubles[log].push_back(text);
+  }
   std::string note;
-  for (const std::string& text : troubles) note += (note.empty() ? "" : "; ") + PlainLine(text);
+  for (const auto& [log, texts] : troubles) {
+    if (!log.empty()) note += "\n" + log + "\t";
+    note += PlainLine(Join(texts, "; "));
+  }
   return WriteFile(std::filesystem::path(options.state).replace_filename(kUndeliveredNote), note);
 }
 
@@ -143,11 +159,10 @@ int Notify(const NotifyOptions& options) {
     for (const auto& [name, reason] : memory.undelivered) {
       const auto notice = UndeliveredNotice(name, reason);
       Complain(Msg::Plain(notice.text.In(ReaderLanguage())));
-      troubles.push_back(notice.text.english);
     }
     if (writes) written.push_back(WriteFile(options.state, EncodeMemory(memory)));
   }
-  if (writes) written.push_back(LeaveNote(options, troubles));
+  if (writes) written.push_back(LeaveNote(options, troubles, memory));
   std::erase_if(written, [](const Status& status) { return status.ok(); });
   for (const Status& failure : written) Complain(failure.Told());
   if (!config.ok()) return kWrongSetUp;

@@ -333,6 +333,8 @@ std::string EncodeMemory(const Memory& memory) {
   for (const auto& [name, reason] : memory.undelivered) {
     const Notice alarm = UndeliveredNotice(name, reason);
     undelivered[name] = json::array({alarm.severity, alarm.text.english, alarm.advice.english});
+    if (memory.undelivered_logs.contains(name))
+      undelivered[name].push_back(memory.undelivered_logs.at(name));
   }
   json all = {{"alarms", alarms}, {"receivers", receivers}, {"undelivered", undelivered}};
   for (const auto& [login, refused] : memory.refused_logins) {
@@ -360,6 +362,8 @@ Memory DecodeMemory(std::string_view text) {
       const std::string said = entry.value().at(1);
       const size_t before = entry.key().size() + kNotDelivered.size();
       memory.undelivered[entry.key()] = said.substr(std::min(before, said.size()));
+      if (entry.value().size() > 3)
+        entry.value().at(3).get_to(memory.undelivered_logs[entry.key()]);
     }
     for (const auto& entry : all["refused_logins"].items()) {
       memory.refused_logins[entry.key()] = {

@@ -119,6 +119,8 @@ struct Memory {
   std::map<std::string, Receiver> receivers;
   // The receivers that the last run could not reach, each with the reason.
   std::map<std::string, std::string> undelivered;
+  // For those of them who have `logs`: the only logs that this concerns.
+  std::map<std::string, std::vector<std::string>> undelivered_logs;
   struct RefusedLogin {
     int64_t last = 0;  // when it was refused
     int64_t pause_s = 0;

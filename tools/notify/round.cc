@@ -2,24 +2,36 @@
 #include "tools/notify/round.h"
 
 #include <algorithm>
-#include <future>
+#include <atomic>
+#include <functional>
 #include <iterator>
+#include <memory>
+#include <thread>
 
+#include "node/service/clock.h"
 #include "node/service/random.h"
 #include "replicator/base/digest.h"
 #include "tools/notify/letter.h"
 #include "tools/notify/post.h"
+#include "tools/notify/sight.h"
 
 namespace kembar::notify {
 namespace {
+
+// A mail server takes only some connections of one client. The next run follows within a minute.
+constexpr size_t kMailsAtOnce = 8;
+constexpr int64_t kMailsBeginWithinMs = 90'000;
 
 // The same news for one webhook, or for some addresses of one section [[mail]].
 struct Errand {
   const Mail* mail = nullptr;
   const Webhook* hook = nullptr;
+  std::shared_ptr<const Sight> sight;
   News news;
   std::vector<std::string> receivers = {};  // their names in the memory
   std::vector<std::string> addresses = {};  // of a mail: one for each receiver
+
+  const std::vector<std::string>& logs() const { return mail != nullptr ? mail->logs : hook->logs; }
 };
 
 struct ErrandEnd {
@@ -46,34 +58,35 @@ std::string NewReceiverName(const std::string& name, std::set<std::string>* name
 // twice. A state file may also have one entry for all addresses of a section.
 void AddMailErrands(const Mail& mail, const Seen& seen, int64_t now, Memory* memory,
                     std::set<std::string>* names, std::vector<Errand>* errands) {
+  const auto sight = std::make_shared<const Sight>(SightOf(mail.logs, *memory, seen));
   std::string together;
   for (const std::string& address : mail.to) together += (together.empty() ? "" : ", ") + address;
   const auto shared = memory->receivers.find(std::string(kMailPrefix) + together);
   for (const std::string& address : mail.to) {
     const std::string name = NewReceiverName(std::string(kMailPrefix) + address, names);
     if (shared != memory->receivers.end()) memory->receivers.try_emplace(name, shared->second);
-    const News news = memory->NewsFor(name, seen, now);
+    const News news = NewsInSight(*sight, name, now, memory);
     if (news.empty()) continue;
     auto errand = std::ranges::find_if(
         *errands, [&](const Errand& other) { return other.mail == &mail && other.news == news; });
     if (errand == errands->end())
-      errand = errands->insert(errand, Errand{.mail = &mail, .news = news});
+      errand = errands->insert(errand, Errand{.mail = &mail, .sight = sight, .news = news});
     errand->receivers.push_back(name);
     errand->addresses.push_back(address);
   }
 }
 
-ErrandEnd RunErrand(const Config& config, const Memory& memory, const Seen& seen,
-                    const Errand& errand, int64_t now) {
+ErrandEnd RunErrand(const Config& config, const Memory& memory, const Errand& errand, int64_t now) {
+  const Sight& sight = *errand.sight;
   const Language language = errand.mail != nullptr ? errand.mail->language : errand.hook->language;
-  const Letter letter =
-      WriteLetter(config.site, memory, errand.news, language, seen.logs, seen.notes);
+  const Letter letter = WriteLetter(config.site, sight.memory, errand.news, language,
+                                    sight.seen.logs, sight.seen.notes);
   if (errand.mail != nullptr) {
     if (const auto* const refused = memory.LoginWaits(LoginName(*errand.mail), now)) {
       return {std::vector(errand.addresses.size(), refused->reason)};
     }
     Letter explained = letter;
-    std::ranges::move(Meanings(memory, errand.news, language), std::back_inserter(explained));
+    std::ranges::move(Meanings(sight.memory, errand.news, language), std::back_inserter(explained));
     Posted posted = PostMail(*errand.mail, errand.addresses,
                              MailMessage(*errand.mail, explained, now, RandomUuid()));
     ErrandEnd end{.reasons = {}, .login_refused = posted.login_refused};
@@ -111,16 +124,80 @@ void NoteErrand(const Errand& errand, const ErrandEnd& end, int64_t now, Memory*
     std::string& name = names[reasons[i]];
     name += name.empty() ? receiver : ", " + receiver.substr(kMailPrefix.size());
   }
-  for (const auto& [reason, name] : names) memory->undelivered[name] = reason;
+  for (const auto& [reason, name] : names) {
+    memory->undelivered[name] = reason;
+    if (!errand.logs().empty()) memory->undelivered_logs[name] = errand.logs();
+  }
+}
+
+// The errands with these `numbers` use one mail server and one login. With a password, the first
+// goes alone, so that a wrong one is not tried once for each office.
+void RunErrandsOfLogin(const std::vector<Errand>& errands, const std::vector<size_t>& numbers,
+                       const std::function<ErrandEnd(const Errand&)>& run,
+                       std::vector<ErrandEnd>* ends) {
+  const int64_t last_begin_ms = MonoMs() + kMailsBeginWithinMs;
+  std::atomic<size_t> next = 0;
+  std::string refused;
+  if (const Errand& first = errands[numbers.front()]; !first.mail->user.empty()) {
+    const ErrandEnd& end = (*ends)[numbers[next++]] = run(first);
+    if (end.login_refused) refused = end.reasons.front();
+  }
+  const auto work = [&] {
+    for (size_t i = next++; i < numbers.size(); i = next++) {
+      const Errand& errand = errands[numbers[i]];
+      const std::string why_not =
+          MonoMs() < last_begin_ms ? refused : Msg("the mail server is too slow").English();
+      (*ends)[numbers[i]] =
+          why_not.empty() ? run(errand) : ErrandEnd{std::vector(errand.addresses.size(), why_not)};
+    }
+  };
+  std::vector<std::jthread> threads;
+  while (threads.size() < std::min(numbers.size(), kMailsAtOnce)) threads.emplace_back(work);
+}
+
+// No server waits for another one.
+std::vector<ErrandEnd> RunErrands(const Config& config, const Memory& memory,
+                                  const std::vector<Errand>& errands, int64_t now) {
+  const auto run = [&](const Errand& errand) { return RunErrand(config, memory, errand, now); };
+  std::vector<ErrandEnd> ends(errands.size());
+  std::map<std::string, std::vector<size_t>> by_login;
+  std::vector<std::jthread> threads;
+  for (size_t i = 0; i < errands.size(); ++i) {
+    if (errands[i].mail != nullptr) {
+      by_login[LoginName(*errands[i].mail)].push_back(i);
+    } else {
+      threads.emplace_back([&, i] { ends[i] = run(errands[i]); });
+    }
+  }
+  for (const auto& login : by_login) {
+    threads.emplace_back(
+        [&, numbers = login.second] { RunErrandsOfLogin(errands, numbers, run, &ends); });
+  }
+  threads.clear();
+  return ends;
+}
+
+// Makes alarms of what the last run could not deliver.
+void TakeUndelivered(Memory* memory, Seen* seen) {
+  for (const auto& [name, reason] : memory->undelivered) {
+    const Notice notice = UndeliveredNotice(name, reason);
+    const std::vector<std::string>& logs = memory->undelivered_logs[name];
+    if (logs.empty()) seen->alarms[name] = notice;
+    for (const std::string& log : logs) {
+      const std::string begin = log + ": ";
+      Notice& of_log = seen->alarms[begin + name] = notice;
+      of_log.log = log;
+      of_log.text = {begin + notice.text.english, begin + notice.text.indonesian};
+    }
+  }
+  memory->undelivered.clear();
+  memory->undelivered_logs.clear();
 }
 
 }  // namespace
 
 void RunRound(const Config& config, Seen seen, int64_t now, Memory* memory) {
-  for (const auto& [name, reason] : memory->undelivered) {
-    seen.alarms[name] = UndeliveredNotice(name, reason);
-  }
-  memory->undelivered.clear();
+  TakeUndelivered(memory, &seen);
   for (const Status& fault : config.faults) {
     const std::string text = fault.ToString();
     seen.alarms[AlarmKey("", "notify", text)] = {
@@ -136,18 +213,14 @@ void RunRound(const Config& config, Seen seen, int64_t now, Memory* memory) {
   for (const Mail& mail : config.mails) AddMailErrands(mail, seen, now, memory, &names, &errands);
   for (const Webhook& hook : config.webhooks) {
     const std::string name = NewReceiverName("webhook " + hook.name, &names);
-    News news = memory->NewsFor(name, seen, now);
+    const auto sight = std::make_shared<const Sight>(SightOf(hook.logs, *memory, seen));
+    News news = NewsInSight(*sight, name, now, memory);
     if (news.empty()) continue;
-    errands.push_back({.hook = &hook, .news = std::move(news), .receivers = {name}});
+    errands.push_back(
+        {.hook = &hook, .sight = sight, .news = std::move(news), .receivers = {name}});
   }
-  std::vector<std::future<ErrandEnd>> running;
-  running.reserve(errands.size());
-  for (const Errand& errand : errands) {
-    running.push_back(std::async(std::launch::async, RunErrand, std::cref(config),
-                                 std::cref(*memory), std::cref(seen), std::cref(errand), now));
-  }
-  for (const auto& one : running) one.wait();  // they read the memory
-  for (size_t i = 0; i < errands.size(); ++i) NoteErrand(errands[i], running[i].get(), now, memory);
+  const std::vector<ErrandEnd> ends = RunErrands(config, *memory, errands, now);
+  for (size_t i = 0; i < errands.size(); ++i) NoteErrand(errands[i], ends[i], now, memory);
   memory->Tidy(names, now);
   std::erase_if(memory->refused_logins, [&config](const auto& one) {
     return std::ranges::count(config.mails, one.first, LoginName) == 0;

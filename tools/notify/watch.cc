@@ -4,7 +4,9 @@
 #include <algorithm>
 #include <chrono>
 
+#include "proto/wire/convert.h"
 #include "proto/wire/credentials.h"
+#include "replicator/base/config_text.h"
 #include "replicator/base/utf8.h"
 #include "replicator/schema/items.h"
 #include "tools/client/cluster.h"
@@ -148,28 +150,57 @@ void AddAlarmsOf(const admin::LogView& view, const std::string& site, Seen* seen
     AddAlarmRow(view, row, seen);
   }
   for (const admin::AlarmRow& row : view.notes) {
+    if (row.alarm && !row.alarm->peers.empty()) continue;  // see AddPeersWithoutLog
     Remark& note = seen->notes.emplace_back(Remark{view.log, row.id, InBoth(admin::NoteOf(row))});
     if (row.alarm) note.subjects = {row.alarm->subjects.begin(), row.alarm->subjects.end()};
   }
 }
 
+// These alarms count for no log, so only the site that raises them tells of them.
+void AddPeersWithoutLog(const client::NodeView& node, Seen* seen) {
+  for (const v1::Alarm& said : node.status.alarms()) {
+    const std::optional<Alarm> alarm = FromProto(said);
+    if (!alarm || alarm->peers.empty() || !alarm->only_logs.empty()) continue;
+    seen->alarms[AlarmKey("", said.id(), said.text())] = {
+        .severity = std::string(SeverityName(SeverityOf(*alarm))),
+        .id = said.id(),
+        .text = InBoth(AlarmMsg(*alarm)),
+        .advice = InBoth(AdviceOf(*alarm))};
+  }
+}
+
+// A receiver whose log is missing must not believe that all is well.
+std::set<std::string> WatchedByName(const Config& config) {
+  std::set<std::string> logs(config.logs.begin(), config.logs.end());
+  for (const Mail& mail : config.mails) logs.insert(mail.logs.begin(), mail.logs.end());
+  for (const Webhook& hook : config.webhooks) logs.insert(hook.logs.begin(), hook.logs.end());
+  return logs;
+}
+
 Seen LookAtLogs(const Config& config, const Status& certified) {
   client::Cluster cluster(config.nodes);
-  if (config.logs.size() == 1) cluster.LookOnlyFor(config.logs.front());
+  std::set<std::string> logs = WatchedByName(config);
+  if (config.logs.size() == 1 && logs.size() == 1) cluster.LookOnlyFor(config.logs.front());
   const Status asked = certified.ok() ? cluster.Refresh() : certified;
   const std::set<std::string> held = cluster.Logs();
-  std::vector<std::string> logs = config.logs;
-  if (logs.empty()) logs.assign(held.begin(), held.end());
-  if (logs.empty()) logs.emplace_back();
+  if (config.logs.empty()) logs.insert(held.begin(), held.end());
+  if (config.logs.empty() && held.empty()) logs = {""};
   admin::Limits limits;
   if (OwnIdentity() != nullptr && OwnIdentity()->kind == Identity::Kind::kPerson) {
     limits.certificate_s = OwnSecondsValid();  // nodes and agents watch their own
   }
   const Answers answers(cluster.nodes());
   Seen seen;
+  if (const client::NodeView* const own = cluster.Find(config.site))
+    AddPeersWithoutLog(*own, &seen);
   for (const std::string& wanted : logs) {
     Result<std::string> log = wanted;
     if (!held.contains(wanted)) log = asked.ok() ? cluster.ResolveLog(wanted) : asked;
+    if (log.ok() && *log != wanted && std::ranges::count(config.logs, wanted) == 0) {
+      // Two offices may differ only in upper and lower case, so a receiver's name must be exact.
+      log =
+          Status(Code::kNotFound, Msg("there is no log {}", {wanted}), DidYouMean(wanted, {*log}));
+    }
     if (log.ok()) {
       AddAlarmsOf(admin::MakeLogView(answers.About(*log), *log, limits), config.site, &seen);
     } else {

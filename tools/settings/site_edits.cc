@@ -127,6 +127,27 @@ std::string WithListValue(std::string text, std::string_view key, const std::str
   return text;
 }
 
+std::string WithWatchedLog(const std::string& text, const std::string& log) {
+  const TomlLines lines = absl::StrSplit(text, '\n');
+  const auto section =
+      std::ranges::find_if(lines, [](const std::string& line) { return LineBegins(line, '['); });
+  const std::string top = absl::StrJoin(lines.begin(), section, "\n");
+  return WithListValue(top, "logs", log) + text.substr(top.size());
+}
+
+std::string WithHubFor(const std::string& text, const std::string& log) {
+  TomlLines lines = absl::StrSplit(text, '\n');
+  const auto is_key = [](const std::string& line) { return SetsKey(line, "hub_for"); };
+  if (std::ranges::any_of(lines, is_key)) return WithListValue(text, "hub_for", log);
+  const std::string key = "hub_for = [" + Quoted(log) + "]";
+  const auto section = std::ranges::find_if(lines, [](const std::string& line) {
+    return absl::StrReplaceAll(line, {{" ", ""}, {"\t", ""}}).starts_with("[mirror]");
+  });
+  if (section == lines.end()) return WithLastLineEnded(text) + "\n[mirror]\n" + key + "\n";
+  lines.insert(section + 1, key);
+  return absl::StrJoin(lines, "\n");
+}
+
 std::string WithAddress(std::string text, const std::string& from, const std::string& to) {
   const auto is_border = [&text](size_t at) {
     return at < text.size() && std::string_view("\"', ").find(text[at]) != std::string_view::npos;
@@ -176,6 +197,19 @@ std::string WithAccessForNow(const std::string& text, const std::string& institu
   if (text.find(of_hub) != text.npos) return text;
   return absl::StrReplaceAll(WithAccess(text, institution, log, /*administer=*/false),
                              {{of_hub, PeopleEntryForNow(institution, log)}});
+}
+
+bool HasEntryOfHub(const std::string& text, const std::string& institution) {
+  const TomlLines lines = absl::StrSplit(text, '\n');
+  bool found = false;
+  for (const TomlBlock& caller : BlocksOf(lines, "caller")) {
+    if (caller.values.Texts()["who"] != "spiffe://" + institution + "/person/*") continue;
+    if (caller.values.Json("may").find("administer") != std::string::npos) return false;
+    // Few rights alone prove nothing, because an office may give a mirror no more.
+    found = found ||
+            (caller.begin > 0 && lines[caller.begin - 1].starts_with("# The people of the hub "));
+  }
+  return found;
 }
 
 std::vector<std::string> AuthoritiesOf(const std::string& pem, const std::string& institution) {

@@ -18,6 +18,10 @@ std::string WithPeer(const std::string& text, const std::string& name, const std
                      const std::string& institution);
 // Adds `value` to the list `key`. A list that is absent or has "*" already stands for everything.
 std::string WithListValue(std::string text, std::string_view key, const std::string& value);
+// notify.toml, which watches this log too. The `logs` of its receivers stay as they are.
+std::string WithWatchedLog(const std::string& text, const std::string& log);
+// kembard.toml with this log, or "*", in `mirror.hub_for`.
+std::string WithHubFor(const std::string& text, const std::string& log);
 // Replaces an address wherever it stands in quotes or between commas.
 std::string WithAddress(std::string text, const std::string& from, const std::string& to);
 
@@ -34,6 +38,9 @@ std::string WithAccess(const std::string& text, const std::string& institution,
 // WithAccess is called for it.
 std::string WithAccessForNow(const std::string& text, const std::string& institution,
                              const std::string& log);
+// Whether access.toml has taken this institution in as a hub, and nobody has let it administer
+// since.
+bool HasEntryOfHub(const std::string& text, const std::string& institution);
 
 // The certificates in `pem` that are authorities of this institution, each as PEM.
 std::vector<std::string> AuthoritiesOf(const std::string& pem, const std::string& institution);

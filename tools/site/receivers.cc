@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <string_view>
 
+#include "node/service/config_file.h"
 #include "replicator/base/config_text.h"
 #include "replicator/base/join.h"
 
@@ -27,6 +28,11 @@ bool IsMailWord(std::string_view text, std::string_view signs) {
   });
 }
 
+std::string AddressesKey(std::vector<std::string> addresses) {
+  for (std::string& address : addresses) address = Quoted(address);
+  return "to = [" + Join(addresses, ", ") + "]\n";
+}
+
 }  // namespace
 
 Status CheckMailReceivers(const MailReceivers& mail) {
@@ -44,9 +50,27 @@ Status CheckMailReceivers(const MailReceivers& mail) {
 }
 
 std::string MailReceiverKeys(const MailReceivers& mail) {
+  return AddressesKey(SingleReceivers(mail)) + "server = " + Quoted(mail.server) + "\n";
+}
+
+Result<std::string> WithReceiversOfLog(const std::string& text, const MailReceivers& mail,
+                                       const std::string& log, const std::string& institution) {
+  ASSIGN_OR_RETURN(const ConfigFile file,
+                   ConfigFile::Parse(text, "notify.toml", {kTopOfFile, "[[mail]]"}));
   std::vector<std::string> addresses = SingleReceivers(mail);
-  for (std::string& address : addresses) address = Quoted(address);
-  return "to = [" + Join(addresses, ", ") + "]\nserver = " + Quoted(mail.server) + "\n";
+  bool has_server = false;
+  for (const ConfigSection& section : file.All("mail")) {
+    has_server = has_server || section.Json("logs").empty();
+    if (section.Json("logs").find(Quoted(log)) == std::string::npos) continue;
+    std::erase_if(addresses, [to = section.Json("to")](const std::string& address) {
+      return to.find(Quoted(address)) != to.npos;
+    });
+  }
+  if (addresses.empty()) return text;
+  const std::string server = "from = " + Quoted("kembar@" + institution) +
+                             "\nserver = " + Quoted(mail.server) + "\nverify = true\n";
+  return text + "\n[[mail]]\nlogs = [" + Quoted(log) + "]\n" + AddressesKey(addresses) +
+         (has_server ? "" : server);
 }
 
 }  // namespace kembar::admin

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// receivers.h — who gets the alarms of a new site by mail, as the options of `init` say.
+// receivers.h — who gets alarms by mail, as the options of `init` and `invite` say.
 //
 // Pure.
 #pragma once
@@ -20,5 +20,10 @@ struct MailReceivers {
 Status CheckMailReceivers(const MailReceivers& mail);
 // The keys `to` and `server` of notify.toml.
 std::string MailReceiverKeys(const MailReceivers& mail);
+
+// notify.toml with a section for those of `mail` who do not hear of this log yet. It shares the
+// mail server of the site's own receivers. If these get no mail, it has that of `mail`.
+Result<std::string> WithReceiversOfLog(const std::string& text, const MailReceivers& mail,
+                                       const std::string& log, const std::string& institution);
 
 }  // namespace kembar::admin

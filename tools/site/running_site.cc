@@ -11,6 +11,7 @@
 #include <filesystem>
 
 #include "node/config/config.h"
+#include "node/config/role.h"
 #include "node/service/config_file.h"
 #include "node/service/fd.h"
 #include "node/service/files.h"
@@ -23,7 +24,6 @@
 #include "replicator/text/texts.h"
 #include "tools/client/log_handle.h"
 #include "tools/settings/site_edits.h"
-#include "tools/settings/takeover_file.h"
 #include "tools/site/site_look.h"
 #include "tools/site/this_server.h"
 
@@ -73,10 +73,11 @@ Status TryPutMember(const client::LogHandle& handle, const v1::Site& site) {
       .status();
 }
 
-bool IsPreparedForSpse(const std::string& dir) {
-  std::error_code error;
-  return std::filesystem::exists(dir + "/agent.toml", error) ||
-         std::filesystem::exists(dir + "/" + kTakeoverFile, error);
+// Whether this site has taken its peer `name` in as a hub.
+Result<bool> KnowsAsHub(const SiteFiles& site, const std::string& name) {
+  if (!site.peers.contains(name)) return false;
+  ASSIGN_OR_RETURN(const std::string access, ReadConfigFile(site.access_file));
+  return HasEntryOfHub(access, site.peers.at(name).institution);
 }
 
 }  // namespace
@@ -95,8 +96,7 @@ v1::Site SiteFiles::Describe(const std::string& site) const {
 
 Result<SiteFiles> ReadSiteFiles(const std::string& dir) {
   const std::string file = dir + "/" + kNodeFile;
-  ASSIGN_OR_RETURN(const std::string text, ReadConfigFile(file));
-  ASSIGN_OR_RETURN(const NodeConfig node, ParseConfig(text, file));
+  ASSIGN_OR_RETURN(const NodeConfig node, LoadConfig(file));
   if (node.tls.certificate.empty() || node.access.empty()) {
     return Status(Code::kPrecondition,
                   Msg("kembard.toml must name a certificate and an access file in [tls]"),
@@ -104,6 +104,8 @@ Result<SiteFiles> ReadSiteFiles(const std::string& dir) {
   }
   SiteFiles site;
   site.name = node.name;
+  site.hub = IsHubFor(node, kEveryLog);
+  site.hub_for = node.hub_for;
   site.listen = node.listen;
   site.address = node.address;
   site.authorities_file = node.tls.authorities;
@@ -117,29 +119,21 @@ Result<SiteFiles> ReadSiteFiles(const std::string& dir) {
   return site;
 }
 
-// In every release, only a hub's draft names no log. People may have renamed the draft. But `init`
-// writes a peer above [mirror] unless the site begins alone, and later peers come at the end.
-bool WasSetUpAsHub(const std::string& dir) {
-  const std::string draft = ContentOrNothing(dir + "/notify.draft.toml");
-  if (draft.find("\nnodes = ") != draft.npos) return draft.find("logs = ") == draft.npos;
-  const std::string node = ContentOrNothing(dir + "/" + kNodeFile);
-  return node.starts_with("# Written by kembarctl init.") &&
-         node.find("\n[mirror]") < node.find("\n[[peer]]") && !IsPreparedForSpse(dir);
-}
-
 Result<bool> IsHubOf(const std::string& dir, const v1::StatusResponse& here,
                      const std::string& other) {
-  if (here.logs_size() > 1 || WasSetUpAsHub(dir)) return true;
+  ASSIGN_OR_RETURN(const SiteFiles site, ReadSiteFiles(dir));
+  const std::vector<std::string> shared = LogsOfSite(here, other);
+  const bool is_named = std::ranges::find_first_of(shared, site.hub_for) != shared.end();
+  if (site.hub || is_named || here.logs_size() > 1) return true;
   // People may have written the files. But a hub has never asked its office, and is not prepared to
   // run SPSE.
-  ASSIGN_OR_RETURN(const SiteFiles site, ReadSiteFiles(dir));
   ASSIGN_OR_RETURN(const SavedSites saved, ReadSavedSites(dir));
   return site.peers.contains(other) && saved.nodes.find(',') == std::string::npos &&
-         !IsPreparedForSpse(dir);
+         !IsPreparedForSpse(dir + "/" + kNodeFile);
 }
 
 Status SiteChanges::Edit(const std::string& file,
-                         const std::function<std::string(std::string)>& edit) {
+                         const std::function<Result<std::string>(std::string)>& edit) {
   std::error_code error;
   if (!std::filesystem::exists(file, error)) return {};
   auto text = std::ranges::find(texts_, file, &Text::file);
@@ -147,7 +141,7 @@ Status SiteChanges::Edit(const std::string& file,
     ASSIGN_OR_RETURN(const std::string before, ReadConfigFile(file));
     text = texts_.insert(text, Text{file, before, before});
   }
-  text->after = edit(text->after);
+  ASSIGN_OR_RETURN(text->after, edit(text->after));
   if (text->after == text->before || !file.ends_with(".toml")) return {};
   return ConfigFile::Parse(text->after, file, {kTopOfFile}).status();
 }
@@ -197,7 +191,7 @@ Status SiteChanges::Trust(const std::string& dir, const v1::Site& other, const S
   RETURN_IF_ERROR(Edit(dir + "/agent.toml", moved));
   for (const char* file : {"notify.toml", "notify.draft.toml"}) {
     RETURN_IF_ERROR(Edit(dir + "/" + file, [&](const std::string& text) {
-      return WithListValue(moved(text), "logs", sharing.log);
+      return WithWatchedLog(moved(text), sharing.log);
     }));
   }
   RETURN_IF_ERROR(Edit(dir + "/" + kNodeFile, [&](const std::string& text) {
@@ -205,6 +199,33 @@ Status SiteChanges::Trust(const std::string& dir, const v1::Site& other, const S
                          sharing.log);
   }));
   return {};
+}
+
+Status SiteChanges::BecomeHub(const std::string& dir, const v1::StatusResponse& here,
+                              const std::string& log) {
+  if (!here.has_hub()) return {};  // that node would refuse its file
+  ASSIGN_OR_RETURN(const SiteFiles site, ReadSiteFiles(dir));
+  // People may have written the files of a hub.
+  const bool only_hub = site.hub || (site.hub_for.empty() && here.logs_size() > 1 &&
+                                     !IsPreparedForSpse(dir + "/" + kNodeFile));
+  return Edit(dir + "/" + kNodeFile, [&](const std::string& text) {
+    return WithHubFor(text, only_hub ? kEveryLog : log);
+  });
+}
+
+Status SiteChanges::AddReceivers(const std::string& dir, const MailReceivers& mail,
+                                 const std::string& log) {
+  if (mail.to.empty()) return {};
+  const std::string file = dir + "/notify.toml";
+  // A file with only this section would end `no-notifier`, although nobody hears of the other logs.
+  if (std::error_code error; !std::filesystem::exists(file, error)) {
+    return {Code::kNotFound, Msg("--mail-to needs {}, which this site does not have", {file}),
+            Msg("first enter this site's own receivers, as docs/more/notify.md says")};
+  }
+  ASSIGN_OR_RETURN(const SiteFiles site, ReadSiteFiles(dir));
+  return Edit(file, [&](const std::string& text) {
+    return WithReceiversOfLog(text, mail, log, site.institution);
+  });
 }
 
 Status ReloadNode(const std::string& dir) {
@@ -313,13 +334,17 @@ Result<Admission> PrepareAdmission(const client::LogHandle& own, const std::stri
   }
   ASSIGN_OR_RETURN(const bool was_hub, IsHubOf(dir, here, other.name()));
   const bool hub = was_hub || settled.kind == v1::Welcome::KIND_OFFICE;
-  const bool hub_comes = candidacy.hub() && settled.kind == v1::Welcome::KIND_KNOWN_SITE;
+  ASSIGN_OR_RETURN(const bool known_as_hub, KnowsAsHub(site, other.name()));
+  const bool known = settled.kind == v1::Welcome::KIND_KNOWN_SITE;
+  const bool hub_returns = known_as_hub && (known || settled.kind == v1::Welcome::KIND_REPLACEMENT);
+  const bool hub_comes = hub_returns || (known && candidacy.hub());
   Admission admission{settled, {}};
   for (const std::string& log : settled.logs) {
     RETURN_IF_ERROR(admission.changes.Trust(
         dir, other, {.log = log, .administer = !hub_comes, .ask_it = !hub}));
   }
   welcome->set_kind(settled.kind);
+  welcome->set_guest_is_hub(hub_returns);
   welcome->set_hub(hub);
   welcome->set_no_hub(!hub);
   return admission;

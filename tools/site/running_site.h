@@ -13,6 +13,7 @@
 #include "kembar/v1/join.pb.h"
 #include "tools/client/log_handle.h"
 #include "tools/site/invitation.h"
+#include "tools/site/receivers.h"
 
 namespace kembar::admin {
 
@@ -26,14 +27,14 @@ struct SiteFiles {
   std::string authorities_file, access_file;
   std::string authorities;  // as PEM
   std::map<std::string, Peer> peers;
+  bool hub = false;                       // it is nothing but a hub
+  std::vector<std::string> hub_for = {};  // see node/config/role.h
 
   // This site or one of its peers, as another site must know it. Without an authority: unknown.
   v1::Site Describe(const std::string& site) const;
 };
 Result<SiteFiles> ReadSiteFiles(const std::string& dir);
 
-// Whether `init --hub` has set this site up.
-bool WasSetUpAsHub(const std::string& dir);
 // Whether this site only keeps copies for its peer `other`, and so needs no rights there.
 Result<bool> IsHubOf(const std::string& dir, const v1::StatusResponse& here,
                      const std::string& other);
@@ -49,6 +50,10 @@ class SiteChanges {
  public:
   // Prepares that the site in `dir` trusts `other`, and shares a log with it.
   Status Trust(const std::string& dir, const v1::Site& other, const Sharing& sharing);
+  // Prepares that the site says of itself that it is the hub of this log. `here` is its node.
+  Status BecomeHub(const std::string& dir, const v1::StatusResponse& here, const std::string& log);
+  // Prepares that these people hear of this log. kNotFound: the site has no notify.toml.
+  Status AddReceivers(const std::string& dir, const MailReceivers& mail, const std::string& log);
   // Writes the files, and calls `then`. If either fails, it writes the old texts again. The changes
   // take no right and no authority away, so a kill between two files does not either.
   Status Write(const std::function<Status()>& then = [] { return Status(); }) const;
@@ -57,7 +62,7 @@ class SiteChanges {
   struct Text {
     std::string file, before, after;
   };
-  Status Edit(const std::string& file, const std::function<std::string(std::string)>& edit);
+  Status Edit(const std::string& file, const std::function<Result<std::string>(std::string)>& edit);
 
   std::vector<Text> texts_;
 };

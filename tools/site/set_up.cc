@@ -120,8 +120,8 @@ Status InstallSite(const SetUp& site, const SiteDraft& draft, const Meeting& mee
                                   meeting.page_fingerprint}));
   SiteChanges changes;
   for (const v1::Site& third : meeting.joined.welcome.others()) {
-    RETURN_IF_ERROR(
-        changes.Trust(draft.path(), third, {.log = site.log, .may_be_hub = site.replaces}));
+    RETURN_IF_ERROR(changes.Trust(
+        draft.path(), third, {.log = site.log, .ask_it = !site.hub, .may_be_hub = site.replaces}));
     ASSIGN_OR_RETURN(const std::string institution, InstitutionOf(third.authority()));
     audience->Note(
         Msg("This site also trusts {}, of the institution {}.", {third.name(), institution}));
@@ -173,6 +173,7 @@ Result<bool> SetUpSite(const client::LogHandle& handle, SetUp* site, v1::Site* o
   *other = joined.site;
   site->log = joined.log;
   site->replaces = joined.welcome.kind() == v1::Welcome::KIND_REPLACEMENT;
+  site->hub = site->hub || joined.welcome.guest_is_hub();
   site->joins_hub =
       MayBeUntoldHub(joined.welcome) ? site->is_hub(other->name()) : joined.welcome.hub();
   const bool leads = site->join.empty() ? !site->hub && !site->alone

@@ -64,6 +64,7 @@ Status WriteNode(const NewSite& site, const v1::Site& other, const std::string& 
   const std::string peer =
       other.name().empty() ? "" : WithPeer("", other.name(), other.address(), institution);
   const std::string logs = site.log.empty() ? "" : Quoted(site.log);
+  const std::string role = site.hub ? "hub_for = [\"*\"]\n" : "";
   const std::string announced =
       site.address == site.listen ? "" : "\naddress = " + Quoted(site.address);
   return WriteSiteFile(draft, "kembard.toml",
@@ -72,7 +73,7 @@ Status WriteNode(const NewSite& site, const v1::Site& other, const std::string& 
                            Quoted(site.site) + "\nlisten = " + Quoted(site.listen) + announced +
                            "\nhttp = " + Quoted(HttpListenOf(site.listen)) +
                            "\ndata = " + Quoted(site.data) + "\ndisk_reserve = \"2GiB\"\n" + peer +
-                           "\n[mirror]\naccept_logs = [" + logs +
+                           "\n[mirror]\n" + role + "accept_logs = [" + logs +
                            "]\n\n[page]\nlisten = " + Quoted(PageListenOf(site.listen)) +
                            "\ncertificate = \"page.pem\"\n\n[tls]\ncertificate = " +
                            Quoted("node-" + site.site + ".pem") +
@@ -80,7 +81,8 @@ Status WriteNode(const NewSite& site, const v1::Site& other, const std::string& 
 }
 
 std::string AddressesOf(const NewSite& site, const v1::Site& other) {
-  return LocalAddressOf(site.listen) + (other.name().empty() ? "" : "," + other.address());
+  const bool only_itself = site.hub || other.name().empty();
+  return LocalAddressOf(site.listen) + (only_itself ? "" : "," + other.address());
 }
 
 // A node that finds its folder empty takes it for a mount point without its disk. And it
@@ -109,7 +111,7 @@ std::string NotifyFileText(const NewSite& site, const v1::Site& other,
       "# user = \"kembar\"\n# password = \"\"\n\n"
       "# [[webhook]]\n# name = \"Mattermost\"\n# url = \"https://chat.example/hooks/abc\"\n",
       {Quoted(site.site), Quoted(AddressesOf(site, other)),
-       site.log.empty() ? "" : "logs = [" + Quoted(site.log) + "]\n",
+       site.hub || site.log.empty() ? "" : "logs = [" + Quoted(site.log) + "]\n",
        Quoted(site.dir + "/node-" + site.site + ".pem"), Quoted(site.dir + "/authorities.pem"),
        Quoted("kembar@" + site.institution), receiver_keys});
 }

@@ -41,6 +41,7 @@ struct NewSite {
   std::string dir = kConfigDir;
   bool joins_hub = false;  // the other site only keeps copies
   MailReceivers mail = {};
+  bool hub = false;  // this site only keeps copies
 };
 
 // Where the page of a new site listens: beside the node's `address`. Port 7401 gives 7443.

@@ -140,6 +140,7 @@ NodeRole RoleOf(const NodeRow& row, const NodeReport* own, const LogView& view) 
 NodeRow MakeRow(const NodeView& node, const std::vector<NodeReport>& reports, const LogView& view) {
   NodeRow row{.name = node.label(), .address = node.address, .reachable = node.reachable};
   row.misfit = !node.reachable && node.error.cause() == Cause::kMisfit;
+  row.hub = std::ranges::count(node.status.hub().logs(), view.log) > 0;
   row.version = node.status.version();
   row.versions_differ = VersionsIn(node.error.message());
   row.counts = Contains(view.config.members(), row.name);
@@ -164,7 +165,17 @@ NodeRow MakeRow(const NodeView& node, const std::vector<NodeReport>& reports, co
 
 // What several nodes say alike has one row, with the subjects of all.
 void AddSaid(const v1::Alarm& alarm, std::vector<AlarmRow>* list, LogView* view) {
-  if (!alarm.log().empty() && alarm.log() != view->log) return;
+  // A node that has lost the log does not know that its peer is a site of it.
+  const auto is_site = [view](const std::string& peer) {
+    return Contains(view->config.members(), peer) || Contains(view->config.left_out(), peer);
+  };
+  if (!CountsFor(alarm, view->log) && std::ranges::none_of(alarm.peers(), is_site)) {
+    if (!alarm.log().empty() || !alarm.only_logs().empty()) return;
+    // Its peer has no log. Programs find it among the alarms, and people among the notes.
+    view->for_programs.push_back(
+        {alarm.id(), FromProto(alarm.severity()), alarm.text(), {alarm.node()}, FromProto(alarm)});
+    list = &view->notes;
+  }
   const std::optional<Alarm> known = FromProto(alarm);
   // An older node raises as an alarm what is a note today.
   std::vector<AlarmRow>& rows = known && IsNote(*known) ? view->notes : *list;
@@ -231,7 +242,8 @@ void AddNodeAlarms(const std::vector<NodeView>& nodes, LogView* view) {
   for (AlarmRow& row : view->alarms) {
     LeadToFullSite(view->log, &row);
     if (heir == nullptr || !row.alarm || row.alarm->condition != Condition::kNoPrimary) continue;
-    row.alarm->command = LostSiteCommand(view->primary, heir->name, !view->sources.empty());
+    row.alarm->command =
+        LostSiteCommand(view->primary, heir->name, !view->sources.empty(), heir->hub);
   }
 }
 
@@ -478,10 +490,11 @@ LogView MakeLogView(const std::vector<NodeView>& asked, const std::string& log,
 }
 
 const NodeRow* BestMirror(const LogView& view) {
+  const auto rank = [](const NodeRow& row) { return std::pair(row.durable_index, !row.hub); };
   const NodeRow* best = nullptr;
   for (const NodeRow& row : view.nodes) {
     if (row.name == view.primary || !row.reachable || !row.durable_index) continue;
-    if (best == nullptr || *row.durable_index > *best->durable_index) best = &row;
+    if (best == nullptr || rank(row) > rank(*best)) best = &row;
   }
   return best;
 }

@@ -49,6 +49,7 @@ struct NodeRow {
   std::optional<std::string> versions_differ;  // set if that is why it cannot be asked
   uint64_t quarantines = 0;
   std::optional<v1::DocumentsHeld> documents = {};
+  bool hub = false;  // it says that it cannot run the SPSE of this log
 
   bool answers() const { return reachable || linked; }  // it answers us or another node
 };
@@ -118,7 +119,7 @@ std::optional<int64_t> RoomDays(const v1::StatusResponse& node, const v1::LogSta
 // Makes the view from the answers of all nodes. Ignores nodes of other logs.
 LogView MakeLogView(const std::vector<client::NodeView>& asked, const std::string& log,
                     const Limits& limits = {});
-// The reachable mirror with the most records, or null.
+// The reachable mirror with the most records, or null. Of two equal ones, it is not the hub.
 const NodeRow* BestMirror(const LogView& view);
 // The releases of all nodes that count or will count again. They decide which features are on.
 Releases ReleasesOf(const LogView& view);

@@ -18,7 +18,7 @@ std::vector<Alarm> KnownAlarmsAt(const client::NodeView& node, const std::string
                                  Severity* others = nullptr) {
   std::vector<Alarm> alarms;
   for (const v1::Alarm& alarm : node.status.alarms()) {
-    if (!alarm.log().empty() && alarm.log() != log) continue;
+    if (!CountsFor(alarm, log)) continue;
     if (std::optional<Alarm> known = FromProto(alarm)) {
       if (!IsNote(*known)) alarms.push_back(*std::move(known));
     } else if (others != nullptr) {

@@ -65,7 +65,7 @@ class HubNodesTest(InitCase):
     def set_up_nodes(self):
         self.s3 = start_s3(self)
         self.s3.make_bucket("hub")
-        words = shlex.split(self.line(self.hub2, "kembarctl init --hub *"))[1:]
+        words = shlex.split(self.line(self.hub2, "kembarctl init --hub --site hub2 *"))[1:]
         self.finish(self.begin(self.hub1, *(word.replace("hub2", "hub1") for word in words), *self.hub1.own))
         for name in ("authority.pem", "authority.key"):
             shutil.copy(f"{self.hub1.folder}/{name}", self.hub2.folder)
@@ -102,7 +102,7 @@ class HubNodesTest(InitCase):
         self.wait_recorded()
 
     def shares(self):
-        rows = self.type(self.hub2, "* hub status", "--output", "json").json()
+        rows = self.type(self.hub2, "* --node * hub status", "--output", "json").json()
         return {row["log"]: row["node"] for row in rows if row["log"]}
 
     def fill_new_node(self):
@@ -153,13 +153,15 @@ class HubNodesTest(InitCase):
         status = self.tebo.status("tebo")
         self.assertEqual((status["state"], {node["name"] for node in status["nodes"]}), ("protected", {"tebo", "hub2"}))
         self.assertEqual({alarm["id"] for alarm in status["alarms"]}, {"no-notifier"})
-        self.assertRegex(self.type(self.hub2, "* hub status").out, r"(?s)bungo +hub1 .*Next: kembarctl --node ")
+        self.assertRegex(self.type(self.hub2, "* --node * hub status").out,
+                         r"(?s)bungo +hub1 .*Next: kembarctl --node ")
         wait_all_sent(self.hub2)
         wait_for("the old packs to go", lambda: sum(self.s3.objects("hub").values()) < 1.1 * FILES * FILE_BYTES,
                  60, poll_s=1)
 
         self.hub1.kill9()
-        self.assertRegex(self.type(self.hub2, "* hub status").out, f"^Critical: {self.hub1.address} does not answer")
+        self.assertRegex(self.type(self.hub2, "* --node * hub status").out,
+                         f"^Critical: {self.hub1.address} does not answer")
         self.assertIn(self.hub1.address, self.type(self.hub2, "* check --all", code=2).out)
         self.tebo.kill9()
         done = self.hub2.ctl("--log", "tebo", "restore", "documents", "--to", self.path("restored"))

@@ -120,6 +120,7 @@ language = "en"
 certificate = "%(folder)s/person-siti.pem"
 authorities = "%(folder)s/authorities.pem"
 [[mail]]
+logs = ["tebo"]
 from = "kembar@example.org"
 to = ["lpse@example.org"]
 server = "127.0.0.1:%(closed)d"
@@ -129,6 +130,7 @@ verify = true
 authorities = "%(folder)s/authorities.pem"
 language = "id"
 [[webhook]]
+logs = ["tebo"]
 language = "en"
 name = "chat"
 url = "http://127.0.0.1:%(webhook)d/"

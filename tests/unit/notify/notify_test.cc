@@ -10,6 +10,7 @@
 #include "tools/notify/letter.h"
 #include "tools/notify/memory.h"
 #include "tools/notify/post.h"
+#include "tools/notify/sight.h"
 
 namespace kembar::notify {
 namespace {
@@ -85,7 +86,7 @@ TEST(NotifyConfigTest, WhatCannotMeanWhatItSaysIsAFault) {
       {top + "mail = []\n", "nobody is notified"},
       {top + "[[email]]\nto = [\"a@x.id\"]\n", "notify.toml:3: email: unknown key or section"},
       {top + kOneMail + "sever = \"x\"\n", "did you mean server?"},
-      {top + kOneMail + "logs = [\"tebo\"]\n", "notify.toml:7: mail.logs: unknown"},
+      {top + kOneMail + "nodes = [\"a:1\"]\n", "notify.toml:7: mail.nodes: unknown"},
       {top + kOneMail + "password = \"x\"\n", "mail.user: is missing"},
       {top + "logs = []\n" + kOneMail, "logs: is empty"},
       {top + "language = \"jv\"\n" + kOneMail, "language: must be"},
@@ -341,6 +342,64 @@ TEST(NotifyLetterTest, TextStaysText) {
   }
   EXPECT_THAT(chat, Not(HasSubstr("@channel")));
   EXPECT_THAT(chat, HasSubstr("a@x.id"));
+}
+
+TEST(NotifyConfigTest, AReceiverWithLogsSharesTheSitesSender) {
+  const Result<Config> config =
+      NotifyConfig(std::string(kWatched) + "[[mail]]\nlogs = 'tebo'\nto = 't@x.id'\n" + kOneMail +
+                   "user = 'k'\npassword = 'p'\nlanguage = 'id'\n");
+  ASSERT_TRUE(config.ok()) << config.status().ToString();
+  EXPECT_THAT(config->faults, IsEmpty());
+  const Mail& mail = config->mails.at(0);
+  EXPECT_THAT(mail.logs, ElementsAre("tebo"));
+  EXPECT_THAT(mail.to, ElementsAre("t@x.id"));
+  EXPECT_EQ(mail.password, "p");
+  EXPECT_EQ(mail.language, Language::kIndonesian);
+  // The password goes to no other server.
+  const char* const other = "[[mail]]\nlogs = 'tebo'\nto = 't@x.id'\nserver = 'y:25'\n";
+  EXPECT_EQ(NotifyConfig(std::string(kWatched) + kOneMail + other)->mails.size(), 1U);
+}
+
+TEST(NotifyConfigTest, AMistakeInLogsNeverMeansAll) {
+  for (const char* line :
+       {"logs = []", "logs = ''", "logs = ['']", "logs = ['*']", "logs = 7", "loggs = ['tebo']"}) {
+    for (const char* section : {kOneMail, "[[mail]]\nto = 't@x.id'\n",
+                                "[[webhook]]\nname = 'w'\nurl = 'https://x.id'\n"}) {
+      const Result<Config> config = NotifyConfig(std::string(kWatched) + kOneMail + section + line);
+      ASSERT_TRUE(config.ok()) << line;
+      EXPECT_EQ(config->faults.size(), 1U) << line;
+      EXPECT_EQ(config->mails.size() + config->webhooks.size(), 1U) << line;
+    }
+  }
+}
+
+TEST(NotifySightTest, NoLetterNamesAnotherOffice) {
+  Seen seen{.logs = {{"tebo", {}}, {"bungo", {}}}, .notes = {{"bungo", "paused", {"a", "a"}}}};
+  for (const auto& [log, id] :
+       std::vector<std::pair<std::string, std::string>>{{"bungo", "no-primary"},
+                                                        {"", "clocks-far-apart"},
+                                                        {"", "notify"},
+                                                        {"tebo", "unknown"},
+                                                        {"tebo", "access-mistaken"}}) {
+    seen.alarms[AlarmKey(log, id, "")] = {"critical", log, id, {"bungo", "bungo"}, {}};
+  }
+  Memory memory;
+  memory.Remember(seen, kFirstRun);
+  const auto tell = [&](const std::vector<std::string>& logs, const char* receiver, int64_t now) {
+    const Sight sight = SightOf(logs, memory, seen);
+    const News news = NewsInSight(sight, receiver, now, &memory);
+    memory.Told(receiver, news, now);
+    return testing::PrintToString(WriteLetter("hub", sight.memory, news, Language::kEnglish,
+                                              sight.seen.logs, sight.seen.notes));
+  };
+  const auto only_own =
+      testing::AllOf(HasSubstr("access.toml has no effect"), HasSubstr("not known"),
+                     HasSubstr("do not reach everybody"), Not(HasSubstr("bungo")));
+  EXPECT_THAT(tell({"tebo"}, "office", kFirstRun), only_own);
+  EXPECT_THAT(tell({}, "narrowed later", kFirstRun), HasSubstr("bungo"));
+  seen.alarms.clear();
+  EXPECT_THAT(tell({"tebo"}, "narrowed later", kFirstRun + kWeekS), only_own);
+  EXPECT_THAT(memory.receivers["narrowed later"].known, IsEmpty());
 }
 
 }  // namespace

@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: Apache-2.0
+// hub_files_test.cc — the role of a hub and the receivers of its offices, in files that people have
+// edited.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "node/config/role.h"
+#include "tools/settings/site_edits.h"
+#include "tools/site/receivers.h"
+
+namespace kembar::admin {
+namespace {
+
+TEST(HubFiles, TheRoleNamesLogsAndEndsTheGuess) {
+  for (const char* mirror :
+       {"", "[ mirror ] # ours\nlogs_per_peer = 2", "[mirror]\nhub_for = []"}) {
+    const std::string text = WithHubFor(
+        WithHubFor(std::string("[node]\nname = 'a'\ndata = 'd'\n") + mirror, "bungo"), "kerinci");
+    EXPECT_EQ(WithHubFor(text, "bungo"), text);
+    Result<NodeConfig> config = kembar::ParseConfig(text, "kembard.toml");
+    ASSERT_TRUE(config.ok()) << text;
+    config->looks_like_hub = true;
+    EXPECT_TRUE(IsHubFor(*config, "bungo") && IsHubFor(*config, "kerinci"));
+    EXPECT_FALSE(IsHubFor(*config, "tebo") || IsHubFor(*config, kEveryLog));
+  }
+}
+
+TEST(HubFiles, ANewOfficeIsAddedToNoReceiver) {
+  const std::string receiver = "[[mail]]\nlogs = [\"tebo\"]\n";
+  EXPECT_EQ(WithWatchedLog(receiver, "bungo"), receiver);
+  EXPECT_EQ(WithWatchedLog("logs = ['tebo']\n" + receiver, "bungo"),
+            "logs = [\"bungo\", 'tebo']\n" + receiver);
+}
+
+TEST(HubFiles, AReceiverIsEnteredOnce) {
+  const MailReceivers mail{.to = {"a@x.id, b@x.id"}};
+  const std::string own = "[[mail]]\nto = 'a@x.id'";
+  const std::string text = *WithReceiversOfLog(own, mail, "tebo", "hub.id");
+  EXPECT_EQ(text, own + "\n[[mail]]\nlogs = [\"tebo\"]\nto = [\"a@x.id\", \"b@x.id\"]\n");
+  EXPECT_EQ(*WithReceiversOfLog(text, mail, "tebo", "hub.id"), text);
+  EXPECT_THAT(*WithReceiversOfLog("[[webhook]]\n", mail, "tebo", "hub.id"),
+              testing::HasSubstr("from = \"kembar@hub.id\""));
+}
+
+TEST(HubFiles, OnlyTheEntryOfAHubTellsOfOne) {
+  const std::string of_hub = WithAccess("", "hub.id", "tebo", /*administer=*/false);
+  EXPECT_TRUE(HasEntryOfHub(of_hub, "hub.id"));
+  EXPECT_FALSE(HasEntryOfHub(of_hub, "jambi.id"));
+  EXPECT_FALSE(HasEntryOfHub(WithAccess("", "hub.id", "tebo", /*administer=*/true), "hub.id"));
+  EXPECT_FALSE(HasEntryOfHub(WithAccessForNow("", "hub.id", "tebo"), "hub.id"));
+}
+
+}  // namespace
+}  // namespace kembar::admin
