@@ -134,6 +134,9 @@ def parse():
           files=(1_000, "documents of each office"), bytes=(20_000_000, "bytes in these"),
           cache=(64, "the hub's cache in MiB")
           ).add_argument("--offices", type=int, nargs="+", default=[5, 50], help="each has a node and a link (5 50)")
+    local("province", "how long small offices wait at a hub with certificates, while a large one makes its first copy",
+          offices=(11, "small offices, each with a database, files and an agent"), small=(2_000, "rows of each"),
+          rows=(2_000_000, "rows of the large office"), seconds=(20, "how long it is measured before that copy"))
     local("scrub", "what appends lose while the scrub reads at its default rate",
           bytes=(500_000_000, "bytes of the log's records"), size=(1000, "bytes of a record"),
           seconds=(2.0, "how long each load is measured in each round"),
@@ -237,6 +240,7 @@ def main():
     modules["line"] = "line_rows"
     modules["bucket"] = "bucket"
     modules["offices"] = "offices"
+    modules["province"] = "province"
     modules["capture"] = "capture"
     module = __import__(modules.get(args.command, "measure"))
     try:

@@ -7,7 +7,6 @@ agent and no database runs, so that one machine can hold fifty offices.
 import argparse
 import contextlib
 import os
-import re
 import shutil
 import subprocess
 import tempfile
@@ -18,6 +17,7 @@ from typing import Any
 from cluster import Node, die_with_parent, program, run, wait_for
 from hub_case import bytes_in, set_blobs, wait_all_sent
 from measure import memory_of
+from province_case import by_log
 from s3_servers import SeaweedFS
 
 BATCH = 500  # records of one append
@@ -52,11 +52,6 @@ def fill(office: Node, hub: Node, args: argparse.Namespace) -> None:
                 attachments = ";".join(names[first:first + FILES_OF_PACKAGE])
                 rows.write(f'paket/{first},Rehab jalan,PUPR,1000,PL,CV Maju,1,2019-08-05,,"{attachments}"\n')
         must(command(office, "kembarctl", "import", "manual", rows.name))
-
-
-def by_log(metrics: str, name: str, label: str = "") -> dict[str, float]:
-    found = re.findall(rf'^kembar_log_{name}{{log="([^"]+)"{label}}} (\S+)', metrics, re.M)
-    return {log: float(value) for log, value in found}
 
 
 def append_and_leave(office: Node) -> subprocess.Popen[bytes]:

@@ -75,6 +75,14 @@ class Bench(ClusterTest):
         self.assertEqual(figures[-1]["fetched_bytes"], 0)
         self.assertTrue(0 < figures[-1]["tables_percent"] < 1, figures)
 
+    @unittest.skipIf(absent(), absent())
+    @unittest.skipIf(os.path.exists("/run/systemd/system"), "init would restart the services of this machine")
+    def test_province(self):
+        figures = self.bench("province", "--offices", 2, "--small", 80, "--rows", 4_000, "--seconds", 1, seconds=200)
+        self.assertLess(0, figures["copy_packages"])
+        self.assertTrue(0 < figures["copy_record_max_s"] <= figures["copy_verdict_max_s"], figures)
+        self.assertTrue(0 < figures["restart_small_safe_s"] <= figures["restart_all_safe_s"], figures)
+
     def test_hub(self):
         figures = self.bench("hub", "--logs", "1", "3", "--seconds", "0.2", "--rounds", "1")
         self.assertEqual([figure["logs"] for figure in figures], [1, 3])
