@@ -98,13 +98,14 @@ LAYERS = {
     "tools/takeover": [*CLIENT, "replicator/plan",
                        *tools("json mapping documents postgres past plan settings site status switching target "
                               "write_files write_rows")],
+    "tools/changes": [*CLIENT, *tools("mapping postgres past target write_rows")],
     "tools/terminal": [*CLIENT, "tools/json"],
     # The programs.
     "tools/agent": [*CLIENT, *tools("mapping documents incidents postgres past room settings target write_rows")],
     "tools/notify": [*CLIENT, "node/transfer", *tools("settings status target")],
     "tools/kembarctl": [*CLIENT, "replicator/checkpoints", "replicator/plan", "replicator/proof",
                         *tools("json archive mapping copies documents import postgres propose past plan settings site "
-                               "status switching takeover target terminal write_files write_rows")],
+                               "changes status switching takeover target terminal write_files write_rows")],
     "tests": ["replicator", "node", "tools", "tests", *WIRE],
 }
 

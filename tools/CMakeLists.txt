@@ -97,6 +97,7 @@ kembar_tool_library(switching kembar_status kembar_past)
 kembar_tool_library(plan kembar_status kembar_target kembar_incidents)
 kembar_tool_library(takeover kembar_plan kembar_switching kembar_site kembar_target)
 kembar_tool_library(copies kembar_archive kembar_import kembar_documents kembar_switching kembar_target)
+kembar_tool_library(changes kembar_write_rows kembar_target)
 kembar_tool_library(terminal kembar_json)
 kembar_optimise_less(kembar_room kembar_target)
 kembar_optimise_less(kembar_json kembar_settings kembar_status kembar_site kembar_plan kembar_takeover kembar_copies
@@ -105,12 +106,13 @@ kembar_optimise_less(kembar_json kembar_settings kembar_status kembar_site kemba
 file(GLOB CTL_SOURCES CONFIGURE_DEPENDS kembarctl/*.cc)
 list(REMOVE_ITEM CTL_SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/kembarctl/main.cc)
 add_library(kembar_ctl STATIC ${CTL_SOURCES})
-target_link_libraries(kembar_ctl PUBLIC kembar_takeover kembar_copies kembar_terminal CLI11::CLI11)
+target_link_libraries(kembar_ctl PUBLIC kembar_takeover kembar_copies kembar_changes kembar_terminal CLI11::CLI11)
 target_precompile_headers(kembar_ctl REUSE_FROM kembar_grpc_pch)
 kembar_optimise_less(kembar_ctl)
 kembar_join(kembar_tools_joined kembar_grpc_pch kembar_client kembar_past kembar_documents kembar_write_rows
   kembar_incidents kembar_settings kembar_room kembar_agent_core kembar_json kembar_status kembar_site kembar_plan
-  kembar_switching kembar_write_files kembar_target kembar_takeover kembar_copies kembar_terminal kembar_ctl)
+  kembar_switching kembar_write_files kembar_target kembar_takeover kembar_copies kembar_changes kembar_terminal
+  kembar_ctl)
 add_executable(kembarctl kembarctl/main.cc)
 target_link_libraries(kembarctl PRIVATE kembar_allocator kembar_ctl)
 target_precompile_headers(kembarctl REUSE_FROM kembar_grpc_pch)

@@ -40,6 +40,7 @@ constexpr std::pair<size_t, std::string_view> kRunbookNumbers[] = {
     {15, "Both sites are lost"},
     {15, "The archive raises an alarm"},
     {16, "A table is damaged"},
+    {17, "Values were overwritten"},
 };
 
 // A section of the runbook, from the text of its heading on; empty: there is none. Place 0 has the

@@ -179,6 +179,9 @@ def parse():
     parts = ["size", "updated", "refilled"]
     years.add_argument("--only", nargs="+", choices=parts, default=parts, metavar="PART",
                        help=f"measure only these of {', '.join(parts)}")
+    local("undo", "how long a wrong UPDATE takes to be listed and undone, and how long the application waits",
+          rows=(2_000_000, "rows of the database"), tables=(200, "its tables"),
+          changed=(100_000, "rows that the UPDATE changes"))
     local("idle", "the records, bytes and packets of a day on which nobody works; it needs root",
           seconds=(1_200, "how long it is measured"), settle=(40, "seconds between the first copy and the measurement")
           ).add_argument("--beside", metavar="DIR", help="the directory of other programs, which run at the same time")
@@ -236,7 +239,7 @@ def main():
                "documents": "transfer", "certificates": "compare", "attack": "attack", "scrub": "scrub"}
     modules["signatures"] = "signatures"
     modules["archive"] = "archive_speed"
-    modules.update(years="years", idle="idle", takeover="takeover_speed")
+    modules.update(years="years", idle="idle", takeover="takeover_speed", undo="undo_speed")
     modules["line"] = "line_rows"
     modules["bucket"] = "bucket"
     modules["offices"] = "offices"

@@ -282,6 +282,9 @@ APPEND = "echo note | kembarctl append --package catatan/1 --file - --item"
 CHANGED = ["tebo: kembarctl --output json log read | wc -l >then",
            f"tebo: echo a mistake $RANDOM >{UPLOADS}/paket/1/penawaran.pdf",
            sql("tebo", "UPDATE tawaran SET isi = 'a mistake ' || random() WHERE id = 1"), recorded]
+OVERWRITTEN = [sql("tebo", "UPDATE tawaran SET isi = 'a mistake ' || random() WHERE id = 1"), recorded,
+               "tebo: kembarctl change list --top 1000 --table public.tawaran | grep -oP '^Change \\K[0-9]+'"
+               " | sort -n | tail -1 >id"]
 DELETED = [f"tebo: rm -f {UPLOADS}/paket/2/penawaran.pdf",
            sql("tebo", "DELETE FROM tawaran WHERE id = 2; DELETE FROM paket WHERE id = 2"), recorded]
 # Jambi has an older copy of the uploads, with a file of its own.

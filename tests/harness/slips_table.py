@@ -60,6 +60,7 @@ class Row:
 READ_ONLY = {f"kembarctl {command}": options.split() for command, options in {
     "account list": "",
     "archive verify": "--config --past-damage",
+    "change list": "--since --table --top",
     "check": "--crit-lag --crit-source --warn-lag --warn-source",
     "checkpoint": "--cosigned --covering --evidence --keys",
     "compare documents": "--dir",
@@ -253,6 +254,12 @@ RESTORES = [
     Row("kembarctl restore postgres --left-out", "{} --trust-schema --dsn dbname=pulih", done_in_part("run left.sql"),
         refused("is not empty"), "left.sql", wrong_files(refused("exists")), at="jambi",
         given=[database("pulih"), steps.without_foreign_keys("pulih")]),
+    Row("kembarctl change undo", "$(<id) {}", done("Undone: 1 value"), done("nothing is left to undo"),
+        given=steps.OVERWRITTEN, then=[recorded], replaces=FIRST_BID[1:], slips=[
+            Slip("other", f"--dsn '{OTHER_DB}'", refused("another office")),
+            Slip("copy", f"--dsn 'host={ADDRESS['jambi']} user=postgres dbname=pulih'", refused("does not record"),
+                 [database("pulih"), "jambi: kembarctl --log tebo restore postgres --trust-schema --dsn dbname=pulih"]),
+            Slip("number", "1", refused("not the number of a change"))]),
     Row("kembarctl drill run", "--dir {}", done("drill: passed"), done("drill: passed"), "/mnt/disk", among_uploads(),
         at="jambi"),
     Row("kembarctl takeover --dry-run", "--remember --config-dir {}", done("Your choice is in"),

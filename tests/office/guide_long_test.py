@@ -88,8 +88,8 @@ class GuideTest(OfficeTest):
     def read_the_guide(self, language):
         self.install(language)
         for part in (self.check_the_packages, self.prepare_jambi, self.give_the_page, self.week_month_year,
-                     self.get_a_package_back, self.get_much_back, self.answer_alarms, self.replace_the_mirror,
-                     self.take_over, self.go_home, self.accept_a_gap, self.remove_kembar):
+                     self.get_a_package_back, self.get_values_back, self.get_much_back, self.answer_alarms,
+                     self.replace_the_mirror, self.take_over, self.go_home, self.accept_a_gap, self.remove_kembar):
             part()
             self.step(part.__name__)
         for number in PAGES:
@@ -187,6 +187,19 @@ class GuideTest(OfficeTest):
         self.repeat(4, "tebo", printed(INSTALL, "kembarctl package list *"))
         self.type("tebo", printed(RUNBOOK, "kembarctl restore documents * --path *"))
         self.wait_state("complete")
+
+    def get_values_back(self):
+        others = "SELECT * FROM paket WHERE pkt_id <> 4711 ORDER BY 1"
+        right = self.application.as_postgres(others, DATABASE)
+        self.application.sql("UPDATE paket SET pkt_pagu = 0")
+        self.application.sql("UPDATE paket SET pkt_pagu = 625000001 WHERE pkt_id = 4711")
+        listing = printed(RUNBOOK, "kembarctl change list")
+        self.repeat(10, "tebo", listing)
+        number = re.search(r"(\d+) (at|pada) .*\s+public.paket: 60 ", self.type("tebo", listing))[1]
+        shown = self.type("tebo", printed(RUNBOOK, "kembarctl change undo N", N=number), "undo")
+        self.screen.note(printed(RUNBOOK, "kembarctl change undo N"), shown)
+        self.assertEqual(self.application.as_postgres(others, DATABASE), right)
+        self.wait_safe()
 
     def get_much_back(self):
         self.tebo.shell(f"for file in {UPLOADS}/2026/07/*; do echo encrypted >$file; done", USER)

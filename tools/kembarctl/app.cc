@@ -399,7 +399,7 @@ int Main(int argc, char** argv) {
         AddRestoreCommands,  AddCutCommands,        AddIncidentCommands, AddCheckpointCommands,
         AddCompareCommands,  AddAuditCommands,      AddDrillCommands,    AddTakeoverCommand,
         AddFailoverCommands, AddQuarantineCommands, AddMappingCommands,  AddProofCommands,
-        AddReleaseCommands,  AddSpaceCommand}) {
+        AddReleaseCommands,  AddSpaceCommand,       AddChangeCommands}) {
     add(&line);
   }
   line.Add("completion", Msg("Completion for a shell"));

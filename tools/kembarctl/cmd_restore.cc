@@ -7,6 +7,7 @@
 #include <set>
 
 #include "replicator/base/escape.h"
+#include "tools/changes/change_list.h"
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/deletions.h"
 #include "tools/kembarctl/left_out_report.h"
@@ -38,7 +39,7 @@ struct TargetOptions {
   std::vector<std::string> tables, paths, given;
   std::string left_out = restore::kLeftOutFile;
   bool overwrite = false, strict = false, roles = false, trust_schema = false;
-  bool accept_behind = false;
+  bool accept_behind = false, dry_run = false;
 };
 
 // ---- restore postgres --------------------------------------------------------------------------
@@ -148,10 +149,43 @@ Json RepairedJson(const restore::RepairReport& report, double seconds) {
                                         {"seconds", seconds}});
 }
 
-Layout ShowNotes(const std::string& path, Layout title) {
+Layout ShowNotes(const std::string& path, size_t shown, Layout title) {
   const Layout notes =
       Rows(path, "PACKAGE {package} | TABLE {table} | KEY {key} | COLUMNS {columns}");
-  return If(path, Stack({std::move(title), notes}));
+  return If(path, Stack({std::move(title), FirstRows(path, shown, notes)}));
+}
+
+// Null: it is not known. The rows may be written already, so the command must not fail.
+Json LaterWorkJson(restore::LogReader* log, const restore::RepairReport& report, uint64_t until) {
+  const auto work = changes::CountLaterWork(log, report.boundary, until, report.replaced);
+  if (!work.ok()) {
+    Note(
+        Msg("warning: the later work in these rows cannot be counted: {}", {work.status().what()}));
+    return nullptr;
+  }
+  return {{"rows", work->rows},
+          {"changes", work->changes},
+          {"largest", OrNull(work->largest != 0, work->largest)},
+          {"rows_of_largest", work->rows_of_largest},
+          {"rows_of_others", work->rows_of_others}};
+}
+
+Layout ShowLaterWork(bool refused, bool dry_run, uint64_t newest) {
+  const Layout count = refused ? Line(
+                                     "Warning: --overwrite would undo {later_work.changes} later "
+                                     "{change|changes} in {later_work.rows} {row|rows}.")
+                               : Line(
+                                     "Warning: this repair undoes {later_work.changes} later "
+                                     "{change|changes} in {later_work.rows} {row|rows}.");
+  const Layout others = Line(
+      "Change {later_work.largest:plain} wrote {later_work.rows_of_largest} of these rows. Other "
+      "work wrote {later_work.rows_of_others}.");
+  const Layout advice =
+      refused || dry_run ? Line(
+                               "If change {later_work.largest:plain} is the mistake, undo only "
+                               "that: kembarctl change undo {later_work.largest:plain}")
+                         : Fixed(Msg("The log keeps that work, with --as-of {}.", {newest}) + "\n");
+  return If("later_work.rows", Stack({count, If("later_work.rows_of_others", others), advice}));
 }
 
 Result<Answer> RepairDatabase(Context* context, const PlanRequest& request, RestorePlan* plan,
@@ -160,28 +194,35 @@ Result<Answer> RepairDatabase(Context* context, const PlanRequest& request, Rest
   const int64_t start_ns = MonoNs();
   ASSIGN_OR_RETURN(const auto log, restore::OpenLog(context->handle));
   RETURN_IF_ERROR(CheckDatabaseToRepair(log.get(), options.dsn).Prepend(Msg("restore")));
-  RETURN_IF_ERROR(RebuildDamagedIndexes(context->handle, options.dsn, options.tables));
+  if (!options.dry_run)
+    RETURN_IF_ERROR(RebuildDamagedIndexes(context->handle, options.dsn, options.tables));
+  ASSIGN_OR_RETURN(const restore::Boundary newest, restore::FindBoundary(log.get(), {}, ""));
   ASSIGN_OR_RETURN(
       const restore::RepairReport report,
       restore::Repair(log.get(), plan->database->captured, options).Prepend(Msg("restore")));
   CountOnlyReplaced(log.get(), request, {report.overwritten}, plan);
   Json json = WithRepairNotes(report, RepairedJson(report, SecondsSince(start_ns)));
-  const Layout deleted = ShowNotes(
-      "deleted_in_log", Line("Deleted in the log, but still in the database (they stay):"));
+  json["dry_run"] = options.dry_run;
+  json["later_work"] = LaterWorkJson(log.get(), report, newest.index);
+  const Layout later = ShowLaterWork(!report.refused.empty(), options.dry_run, newest.index);
+  const Layout deleted =
+      ShowNotes("deleted_in_log", SIZE_MAX,
+                Line("Deleted in the log, but still in the database (they stay):"));
   if (report.refused.empty()) {
     const Layout tables = Rows("tables",
                                "TABLE {name} | INSERTED {inserted} | UPDATED {updated} | DELETED "
                                "{deleted} | UNCHANGED {unchanged}");
     if (report.Written() == 0) NoteDeletions(*context, options.packages);
     const Layout done =
-        report.Written() == 0
-            ? Line(
-                  "Nothing was restored: the database lacks no row that the log "
-                  "has at that moment.")
+        report.Written() == 0 ? Line(
+                                    "Nothing was restored: the database lacks no row that the log "
+                                    "has at that moment.")
+        : options.dry_run
+            ? DryRunLine()
             : Line(
                   "repaired as of record {as_of}, {boundary_lsn}, {boundary_time:time}"
                   ", in {seconds} s");
-    return Answer{std::move(json), Stack({deleted, tables, RepairNotes(report), done})};
+    return Answer{std::move(json), Stack({deleted, tables, RepairNotes(report), later, done})};
   }
   const restore::RowNote& first = report.refused.front();
   const Status trouble(
@@ -189,10 +230,15 @@ Result<Answer> RepairDatabase(Context* context, const PlanRequest& request, Rest
       Msg("restore: {} {row is|rows are} newer in the database or not ours, such as {} {} ({}); "
           "nothing was written to the database",
           {report.refused.size(), first.table.Display(), first.key, first.package}),
-      Msg("--overwrite takes the log's state for all of them"));
-  const Layout refused =
-      ShowNotes("refused", Line("In a state that the log does not know (newer, or not ours):"));
-  return Answer{std::move(json), Stack({deleted, refused, TakenNotes()}), kExitFailed, trouble};
+      Msg("change list and change undo keep later work; --overwrite takes the log's state for all "
+          "of these rows"));
+  constexpr size_t kRefusedShown = 3;  // the whole refusal must fit on one screen
+  const Layout refused = ShowNotes("refused", kRefusedShown,
+                                   Line("These rows are newer than that moment, or not ours:"));
+  const Layout kept = If("deleted_in_log", Line("The database also has {deleted_in_log:size} "
+                                                "{row|rows} that the log had deleted by then."));
+  return Answer{std::move(json), Stack({refused, kept, TakenNotes(kRefusedShown), later}),
+                kExitFailed, trouble};
 }
 
 Result<Answer> RunRestorePostgres(Context* context, const TargetOptions& options) {
@@ -205,10 +251,11 @@ Result<Answer> RunRestorePostgres(Context* context, const TargetOptions& options
   }
   const bool whole = selected.packages.empty() && tables.empty();
   ASSIGN_OR_RETURN(const restore::GivenValues given, ParseGivenValues(options.given));
-  if ((options.overwrite || !given.empty()) && whole) {
-    return WrongUsage(
-        Msg("{} goes with --package or --table", {given.empty() ? "--overwrite" : "--set"}),
-        Msg("a whole database can only be restored into an empty one"));
+  if ((options.overwrite || options.dry_run || !given.empty()) && whole) {
+    return WrongUsage(Msg("{} goes with --package or --table", {options.dry_run ? "--dry-run"
+                                                                : given.empty() ? "--overwrite"
+                                                                                : "--set"}),
+                      Msg("a whole database can only be restored into an empty one"));
   }
   ASSIGN_OR_RETURN(const PlanRequest request,
                    RequestOfRestore(context, {.files = false, .tables = tables}));
@@ -216,7 +263,7 @@ Result<Answer> RunRestorePostgres(Context* context, const TargetOptions& options
   if (whole) return RestoreDatabase(context, options, plan, request.as_of);
   ASSIGN_OR_RETURN(Answer answer, RepairDatabase(context, request, &plan,
                                                  {options.dsn, request.scope.packages, tables,
-                                                  options.overwrite, given}));
+                                                  options.overwrite, given, options.dry_run}));
   return WithPlan(plan, {}, std::move(answer));
 }
 
@@ -503,8 +550,10 @@ void AddRestoreCommands(CommandLine* line) {
       .Is({.past_damage = true, .restores = true})
       .Option("--dsn", &o->dsn, Msg("The database to write to (libpq DSN)"), kRequired)
       .Option("--overwrite", &o->overwrite,
-              Msg("With --package or --table: also replace rows in a state that the log does not "
-                  "know, and delete rows that are deleted in the log"))
+              Msg("With --package or --table: also replace newer rows, which undoes later work, "
+                  "and delete rows that are deleted in the log"))
+      .Option("--dry-run", &o->dry_run,
+              Msg("With --package or --table: show what would be written, and change nothing"))
       .Option("--roles", &o->roles,
               Msg("Also create the source's roles (no passwords), with owners and rights"))
       .Option("--strict", &o->strict,

@@ -94,7 +94,7 @@ AddCommands AddInitCommands, AddLogCommands, AddStatusCommands, AddImportCommand
     AddExportCommands, AddPackageCommands, AddRestoreCommands, AddCutCommands, AddCompareCommands,
     AddAuditCommands, AddDrillCommands, AddFailoverCommands, AddQuarantineCommands;
 AddCommands AddIncidentCommands, AddMappingCommands, AddTakeoverCommand, AddRestorePackageCommand;
-AddCommands AddSpaceCommand;
+AddCommands AddSpaceCommand, AddChangeCommands;
 AddCommands AddCheckpointCommands, AddProofCommands, AddReleaseCommands;
 
 // ---- What commands share, and what unit tests call ----------------------------------------------

@@ -20,6 +20,8 @@ constexpr std::string_view kExamples[] = {
     "archive run",
     "archive verify",
     "audit",
+    "change list --table public.penawaran --since 2d",
+    "change undo 4711",
     "check",
     "checkpoint",
     "checkpoint --keys",

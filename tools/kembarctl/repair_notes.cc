@@ -57,6 +57,31 @@ Result<restore::GivenValues> ParseGivenValues(const std::vector<std::string>& op
   return given;
 }
 
+Layout FirstRows(std::string key, size_t shown, Layout rows) {
+  return [key = std::move(key), shown, rows = std::move(rows)](const Json& json) {
+    const Json& all = json.at(key);
+    if (all.size() <= shown) return rows(json);
+    Json first;
+    for (size_t i = 0; i < shown; ++i) first[key].push_back(all[i]);
+    return rows(first) +
+           Say("… and {} more. --output json lists all.", {CountMsg(all.size() - shown)}) + "\n";
+  };
+}
+
+Layout DryRunLine() {
+  return Line("Nothing was changed. Only the real run checks the database's constraints.");
+}
+
+Json RaisedSequencesJson(const std::vector<restore::LowSequence>& sequences) {
+  return ListOf(sequences, [](const restore::LowSequence& one) -> Json {
+    return {{"name", one.name.Display()}, {"from", one.database}, {"to", one.needed}};
+  });
+}
+
+Layout RaisedSequences() {
+  return Rows("raised_sequences", "RAISED SEQUENCE {name} | FROM {from} | TO {to}");
+}
+
 Json WithRepairNotes(const restore::RepairReport& report, Json json) {
   json["fitted"] = ListOf(report.misfits, [](const auto& one) -> Json {
     return {{"name", one.first.name},
@@ -64,9 +89,7 @@ Json WithRepairNotes(const restore::RepairReport& report, Json json) {
             {"rows", one.second.rows},
             {"as_of", one.second.as_of}};
   });
-  json["raised_sequences"] = ListOf(report.sequences, [](const restore::LowSequence& one) -> Json {
-    return {{"name", one.name.Display()}, {"from", one.database}, {"to", one.needed}};
-  });
+  json["raised_sequences"] = RaisedSequencesJson(report.sequences);
   json["taken_rows"] = ListOf(report.taken, [](const restore::RowNote& one) -> Json {
     return {{"package", one.package}, {"table", one.table.Display()}, {"key", one.key}};
   });
@@ -76,19 +99,19 @@ Json WithRepairNotes(const restore::RepairReport& report, Json json) {
   return json;
 }
 
-Layout TakenNotes() {
+Layout TakenNotes(size_t shown) {
   return Stack(
       {If("taken_rows", Line("Warning: rows of other packages have these keys now, and --overwrite "
                              "replaces them. The log keeps the values that it has recorded.")),
-       Rows("taken_rows", "PACKAGE {package} | TABLE {table} | KEY {key}"),
+       FirstRows("taken_rows", shown,
+                 Rows("taken_rows", "PACKAGE {package} | TABLE {table} | KEY {key}")),
        If("tied_rows", Line("Warning: these rows stay away, because they would lead to a row or a "
                             "file of another package.")),
-       Rows("tied_rows", "TABLE {table} | KEY {key}")});
+       FirstRows("tied_rows", shown, Rows("tied_rows", "TABLE {table} | KEY {key}"))});
 }
 
 Layout RepairNotes(const restore::RepairReport& report) {
-  std::vector<Layout> parts = {
-      Rows("raised_sequences", "RAISED SEQUENCE {name} | FROM {from} | TO {to}"), TakenNotes()};
+  std::vector<Layout> parts = {RaisedSequences(), TakenNotes()};
   uint64_t as_of = UINT64_MAX;
   bool may_set = false;
   for (const auto& [misfit, count] : report.misfits) {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// repair_notes.h — what `restore package` and a repair by `restore postgres` share: the option
-// --set, and the account of fitted rows and raised sequences.
+// repair_notes.h — what the commands share that write into a database in use: the option --set,
+// and the account of fitted rows and raised sequences.
 #pragma once
 
 #include <string>
@@ -15,10 +15,18 @@ inline constexpr Words kSetValueHelp(
     "SCHEMA.TABLE.COLUMN=VALUE in SQL, for old rows that lack today's value; may be repeated");
 Result<restore::GivenValues> ParseGivenValues(const std::vector<std::string>& options);
 
+// Applies `rows` to the first elements of the list `key`, and counts the others.
+Layout FirstRows(std::string key, size_t shown, Layout rows);
+// The last line of a dry run that has not tried to write.
+Layout DryRunLine();
+// The value of the key "raised_sequences", and its table.
+Json RaisedSequencesJson(const std::vector<restore::LowSequence>& sequences);
+Layout RaisedSequences();
+
 // Adds the keys "fitted", "raised_sequences", "taken_rows" and "tied_rows".
 Json WithRepairNotes(const restore::RepairReport& report, Json json);
 // Both need these keys. The first is a part of the second.
-Layout TakenNotes();
+Layout TakenNotes(size_t shown = SIZE_MAX);
 Layout RepairNotes(const restore::RepairReport& report);
 // Whether rows stay away because their table is gone.
 bool LeavesRows(const restore::RepairReport& report);

@@ -144,20 +144,39 @@ Status LogReader::ReadRange(uint64_t from, uint64_t to,
   return {};
 }
 
+Result<bool> LogReader::Pass(const v1::Record& record,
+                             const std::function<Result<bool>(const Version&)>& each) {
+  Version version = VersionOf(record, RecordTime(record));
+  if (!client::IsCountedItem(record) || IsOtherData(record.package(), record.item())) {
+    version = {.index = version.index, .time_us = version.time_us};
+  }
+  version.source = record.source();
+  version.epoch = record.epoch();
+  RETURN_IF_ERROR(MakeWhole(&version));
+  return each(version);
+}
+
+Status LogReader::Read(uint64_t from, uint64_t to,
+                       const std::function<Result<bool>(const Version&)>& each) {
+  auto request = client::RequestFor<v1::ReadRequest>(log_);
+  request.set_from(from);
+  request.set_to(to);
+  Result<bool> more = true;
+  RETURN_IF_ERROR(client::ReadRecords(node_.get(), request, client::Deadline::Never(),
+                                      [&](const v1::Record& record) {
+                                        more = Pass(record, each);
+                                        return more.ok() && *more;
+                                      }));
+  return more.status();
+}
+
 Status LogReader::Watch(uint64_t from, const client::Deadline& deadline,
                         const std::function<Result<bool>(const Version&)>& each) {
   auto request = client::RequestFor<v1::ReadRequest>(log_);
   request.set_from(from);
   Result<bool> more = true;
   const auto take = [&](const v1::Record& record) {
-    Version version = VersionOf(record, RecordTime(record));
-    if (!client::IsCountedItem(record) || IsOtherData(record.package(), record.item())) {
-      version = {.index = version.index, .time_us = version.time_us};
-    }
-    version.source = record.source();
-    version.epoch = record.epoch();
-    const Status whole = MakeWhole(&version);
-    more = whole.ok() ? each(version) : whole;
+    more = Pass(record, each);
     return more.ok() && *more;
   };
   const Status status = client::WatchRecords(node_.get(), request, deadline, take);

@@ -90,8 +90,12 @@ class LogReader {
                const std::function<Result<bool>(const Version&)>& each);
   // The same for the committed records `from` to `to`.
   Status ReadRange(uint64_t from, uint64_t to, const std::function<Status(const Version&)>& each);
+  // The same for the committed records from `from` to `to`.
+  Status Read(uint64_t from, uint64_t to, const std::function<Result<bool>(const Version&)>& each);
 
  private:
+  Result<bool> Pass(const v1::Record& record,
+                    const std::function<Result<bool>(const Version&)>& each);
   // If the payload is a reference to parts, replaces it by the complete payload.
   Status MakeWhole(Version* version);
 

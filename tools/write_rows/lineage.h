@@ -44,6 +44,7 @@ class Lineage {
       : history_(std::move(history)), last_sql_(std::move(last_sql)) {}
   static Result<Lineage> Read(LogReader* log);
 
+  const capture::SchemaHistory& history() const { return history_; }
   // The shape of a row that was recorded with these columns, and stayed so up to `until`. If no
   // record fits, the shape has only the names and the key, and its index is 0.
   TableStage StageOf(const TableName& table, const std::vector<std::string>& columns,

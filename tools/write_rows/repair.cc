@@ -15,6 +15,7 @@
 #include "tools/write_rows/float_text.h"
 #include "tools/write_rows/objects.h"
 #include "tools/write_rows/repair_plan.h"
+#include "tools/write_rows/repair_writer.h"
 #include "tools/write_rows/taken_rows.h"
 
 namespace kembar::restore {
@@ -30,18 +31,6 @@ RowNote NoteOf(const PlannedRow& row) {
 std::vector<std::string> ColumnsToRead(const PlannedRow& row) {
   return row.deleted && row.key.empty() ? PayloadColumns(*row.table) : row.row.columns;
 }
-
-// Lists the triggers and foreign keys of the tables $1. For each, it returns the SQL that suspends
-// it until all rows are written, and the SQL that restores it.
-constexpr char kSuspendRules[] =
-    "SELECT format('ALTER TABLE %s DISABLE TRIGGER %I', tgrelid::regclass, tgname),"
-    " format('ALTER TABLE %s ENABLE %s TRIGGER %I', tgrelid::regclass,"
-    " CASE tgenabled WHEN 'A' THEN 'ALWAYS' END, tgname) FROM pg_trigger"
-    " WHERE NOT tgisinternal AND tgenabled IN ('O', 'A') AND tgrelid = ANY ($1::oid[])"
-    " UNION ALL SELECT format('ALTER TABLE %s ALTER CONSTRAINT %I DEFERRABLE',"
-    " conrelid::regclass, conname), format('ALTER TABLE %s ALTER CONSTRAINT %I NOT DEFERRABLE',"
-    " conrelid::regclass, conname) FROM pg_constraint WHERE contype = 'f' AND coninhcount = 0"
-    " AND NOT condeferrable AND (conrelid = ANY ($1::oid[]) OR confrelid = ANY ($1::oid[]))";
 
 class Repairer {
  public:
@@ -266,6 +255,8 @@ class Repairer {
       }
       const bool taken = !row.deleted && takers.contains(row.item) && (rules_.overwrite || !older);
       if (taken) report_.taken.emplace_back(NoteOf(row)).package = takers.at(row.item).package;
+      if (!row.deleted || (older && rules_.overwrite && !row.key.empty()))
+        report_.replaced.insert({{row.item, row.item}, {row.found_as, row.item}});
       if (row.deleted ? older && rules_.overwrite && !row.key.empty() : older || rules_.overwrite) {
         in_the_way_[row.item] = {taken ? takers.at(row.item).package : row.package, row.item,
                                  capture::StoredDigest(found.at(row.item)), older};
@@ -364,22 +355,10 @@ class Repairer {
   // ---- Writing ----
 
   Status Write() {
-    std::set<TableName> tables;
-    for (const PlannedRow& row : plan_) {
-      tables.insert({row.table->name, row.table->root});
-    }
-    const std::string names =
-        CommaList(tables, [](const TableName& name) { return QuoteLiteral(QuoteTable(name)); });
-    ASSIGN_OR_RETURN(const postgres::Value oids,
-                     connection_->QueryValue("SELECT ARRAY[" + names + "]::regclass[]::oid[]"));
-    ASSIGN_OR_RETURN(const auto rules, connection_->Query(kSuspendRules, {Text(oids)}));
-    for (const auto& rule : rules) RETURN_IF_ERROR(connection_->Execute(Text(rule[0])));
-    RETURN_IF_ERROR(connection_->Execute("SET CONSTRAINTS ALL DEFERRED"));
-    RETURN_IF_ERROR(WriteRows());
-    RETURN_IF_ERROR(connection_->Execute("SET CONSTRAINTS ALL IMMEDIATE"));
-    for (const auto& rule : rules) RETURN_IF_ERROR(connection_->Execute(Text(rule[1])));
-    RETURN_IF_ERROR(Check());
-    RETURN_IF_ERROR(AddLargeObjects());
+    RETURN_IF_ERROR(WritePlanned(connection_, plan_));
+    RETURN_IF_ERROR(
+        AddLargeObjects(connection_, log_, plan_, {report_.boundary.index, rules_.earlier})
+            .status());
     std::vector<NumberedRow> written;
     uint64_t then = report_.boundary.index;
     for (const PlannedRow& row : plan_) {
@@ -388,128 +367,6 @@ class Repairer {
       then = std::min(then, row.until);
     }
     ASSIGN_OR_RETURN(report_.sequences, FindSequencesToRaise(connection_, log_, written, then));
-    return {};
-  }
-
-  Status DeleteRow(const PlannedRow& row) {
-    return DeleteRows(connection_, *row.table, {&row.key, 1}).Prepend(Msg::Plain(row.item));
-  }
-
-  Status UpdateRow(const PlannedRow& row) {
-    std::vector<capture::ValueView> values;
-    const std::string changes = CommaList(row.columns, [&](const std::string& column) {
-      values.push_back(row.row.Text(column));
-      return QuoteIdent(column) + " = $" + std::to_string(values.size());
-    });
-    const std::string sql = "UPDATE ONLY " + QuoteTable(row.table->name) + " SET " + changes;
-    const auto update = [&](const std::string& condition) {
-      return connection_->Execute(sql + " WHERE " + condition, values);
-    };
-    return ForKeys(row.table->name, row.table->key, {&row.key, 1}, update);
-  }
-
-  // Inserts the row. If it has columns that differ, updates these.
-  Status PutRow(const PlannedRow& row) {
-    if (!row.columns.empty()) return UpdateRow(row).Prepend(Msg::Plain(row.item));
-    std::vector<std::string> columns = row.row.columns;
-    std::vector<capture::ValueView> values(row.row.values.begin(), row.row.values.end());
-    columns.insert(columns.end(), row.fills.columns.begin(), row.fills.columns.end());
-    values.insert(values.end(), row.fills.values.begin(), row.fills.values.end());
-    std::string sql = "INSERT INTO " + QuoteTable(row.table->name);
-    size_t number = 0;
-    const auto parameter = [&number](const std::string&) { return "$" + std::to_string(++number); };
-    sql += columns.empty() ? " DEFAULT VALUES"
-                           : " (" + QuoteColumns(columns) + ") OVERRIDING SYSTEM VALUE VALUES (" +
-                                 CommaList(columns, parameter) + ")";
-    return connection_->Execute(sql, values).Prepend(Msg::Plain(row.item));
-  }
-
-  Status PutRows(const std::vector<PlannedRow*>& rows) {
-    for (const PlannedRow* const row : rows) RETURN_IF_ERROR(PutRow(*row));
-    return {};
-  }
-
-  Status WriteRows() {
-    std::vector<PlannedRow*> waiting;
-    for (PlannedRow& row : plan_) {
-      if (row.deleted) RETURN_IF_ERROR(DeleteRow(row));
-      if (!row.deleted) waiting.push_back(&row);
-    }
-    ASSIGN_OR_RETURN(const auto trouble, Try(connection_, [&] { return PutRows(waiting); }));
-    // A row may need a unique value that another row releases only later.
-    while (trouble && !waiting.empty()) {
-      std::vector<PlannedRow*> refused;
-      for (PlannedRow* const row : waiting) {
-        ASSIGN_OR_RETURN(const auto refusal, Try(connection_, [&] { return PutRow(*row); }));
-        if (refusal) refused.push_back(row);
-      }
-      if (refused.size() == waiting.size()) return Replace(refused);
-      waiting = std::move(refused);
-    }
-    return {};
-  }
-
-  // Rows that exchange unique values, or whose identity column has changed, can't be updated. They
-  // are deleted and inserted, unless other rows or unknown columns would be lost with them.
-  Status Replace(const std::vector<PlannedRow*>& rows) {
-    constexpr char kTakesOthers[] =
-        "SELECT 1 FROM pg_constraint WHERE contype = 'f' AND confrelid = $1::regclass"
-        " AND confdeltype IN ('c', 'n', 'd')";
-    for (PlannedRow* const row : rows) {
-      if (row->columns.empty()) continue;  // it is not there
-      const capture::TableShape& table = *row->table;
-      ASSIGN_OR_RETURN(const postgres::Value takes_others,
-                       connection_->QueryValue(kTakesOthers, {QuoteTable(table.name)}));
-      if (takes_others || PayloadColumns(table).size() > row->row.columns.size()) continue;
-      RETURN_IF_ERROR(DeleteRow(*row));
-      row->columns.clear();
-    }
-    return PutRows(rows);
-  }
-
-  // Compares the planned rows with those that the database has now.
-  Status Check() {
-    ASSIGN_OR_RETURN(const auto found, Find(plan_));
-    for (const PlannedRow& row : plan_) {
-      const std::string& there = found.at(row.item);
-      const bool right = row.deleted ? there.empty() : capture::StoredDigest(there) == row.sha256;
-      if (right || row.key.empty()) continue;
-      return Status(Code::kDiverged,
-                    Msg("{} is not as the log has it after writing it", {row.item}),
-                    Msg("a rule or a generated value of that table changes what is written"));
-    }
-    return {};
-  }
-
-  // Adds the large objects that the planned rows refer to and that the database lacks. Each gets
-  // the owner of the table that names it, or the application could not read it.
-  Status AddLargeObjects() {
-    std::map<std::string, const capture::TableShape*> missing;
-    for (const PlannedRow& row : plan_) {
-      for (const capture::Column& column : row.table->columns) {
-        if (row.deleted || (column.type != "oid" && column.type != "lo")) continue;
-        if (const auto oid = row.row.Text(column.name)) missing.emplace(*oid, row.table);
-      }
-    }
-    if (missing.empty()) return {};
-    ASSIGN_OR_RETURN(const auto there,
-                     connection_->Query("SELECT oid FROM pg_largeobject_metadata"));
-    for (const auto& row : there) missing.erase(Text(row[0]));
-    for (const auto& [oid, table] : missing) {
-      ASSIGN_OR_RETURN(const uint64_t written,
-                       WriteLargeObjects(connection_, log_, report_.boundary.index, oid + "/"));
-      if (written == 0 && rules_.earlier != 0) {
-        RETURN_IF_ERROR(WriteLargeObjects(connection_, log_, rules_.earlier, oid + "/").status());
-      }
-      ASSIGN_OR_RETURN(
-          const auto statements,
-          connection_->Query("SELECT format('ALTER LARGE OBJECT %s OWNER TO %s', m.oid,"
-                             " c.relowner::regrole) FROM pg_largeobject_metadata m, pg_class c"
-                             " WHERE m.oid = $1::oid AND c.oid = $2::regclass"
-                             " AND m.lomowner <> c.relowner",
-                             {oid, QuoteTable(table->name)}));
-      for (const auto& row : statements) RETURN_IF_ERROR(connection_->Execute(Text(row[0])));
-    }
     return {};
   }
 

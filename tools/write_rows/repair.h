@@ -30,6 +30,7 @@ struct RepairOptions {
   std::set<TableName> tables;  // used instead of packages; their rows must fit into memory
   bool overwrite = false;
   GivenValues given = {};
+  bool dry_run = false;
   OnWait on_wait = {};
 };
 
@@ -67,6 +68,8 @@ struct RepairReport {
   // Rows that are not written, because they would lead to a row or a file of another package.
   std::vector<RowNote> tied;
   std::vector<ReplacedRow> overwritten;  // empty if the repair is refused
+  // Rows that it replaces, or would with `overwrite`: from their old and new items to the old one.
+  std::map<std::string, std::string> replaced;
   std::set<std::string> parents;  // the items of the rows that were added because others need them
   std::vector<LowSequence> sequences;  // those that were raised
   std::map<Misfit, MisfitRows> misfits;

@@ -95,12 +95,16 @@ Status WithAdviceFor(const std::string& sqlstate, const Status& error) {
           "empty database"));
 }
 
+// A lock that comes just after its timeout is reported as a cancelled statement.
+bool IsLockTrouble(const std::string& sqlstate) {
+  return Contains({"55P03", "40P01", "57014"}, sqlstate);
+}
+
 std::optional<Msg> WhyNoTrial(const std::string& sqlstate, const Status& error) {
   if (sqlstate == "25006") return Msg("this database can only be read");
   if (sqlstate == "42501" || error.code() == Code::kDenied)
     return Msg("this role lacks the rights");
-  // A lock that comes just after its timeout is reported as a cancelled statement.
-  if (Contains({"55P03", "40P01", "57014"}, sqlstate)) return Msg("these tables are in use");
+  if (IsLockTrouble(sqlstate)) return Msg("these tables are in use");
   return std::nullopt;
 }
 

@@ -49,6 +49,8 @@ Status CheckGivenColumns(GivenValues given, const TableShapes& tables);
 
 // Gives a hint to the errors of the server after which the same restore would fail again.
 Status WithAdviceFor(const std::string& sqlstate, const Status& error);
+// Whether a statement has failed because another session holds a lock.
+bool IsLockTrouble(const std::string& sqlstate);
 // Why this session cannot write now, whatever the rows are. Nothing: the error has another cause.
 std::optional<Msg> WhyNoTrial(const std::string& sqlstate, const Status& error);
 

@@ -39,6 +39,7 @@ Result<RepairReport> Repair(LogReader* log, const Captured& captured,
                    ReadHistories(log, captured.boundary.index, then, heirs));
   return RepairRows(connection.get(), log, captured, rows,
                     {.overwrite = options.overwrite,
+                     .dry_run = options.dry_run,
                      .given = options.given,
                      .named = options.tables,
                      .on_wait = options.on_wait});

@@ -134,6 +134,11 @@ class Bench(ClusterTest):
         self.assertLess(plan["node_read_mb"], 10)
         self.assertIn(cold["syncs"], range(1, 100))
 
+    def test_undo(self):
+        figures = self.bench("undo", "--rows", 5000, "--tables", 10, "--changed", 500)
+        self.assertEqual([one["what"] for one in figures], ["the wrong UPDATE", "change list", "change undo"])
+        self.assertLess(0, figures[-1]["command_mib"])
+
     def test_catch_up(self):
         figures = self.bench("catch-up", "--bytes", "20000000", "--mbit", "1", "--seconds", "1", "--rounds", "1")
         self.assertLessEqual({"Kembar", "cp"}, {figure.get("by") for figure in figures})
