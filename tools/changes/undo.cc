@@ -49,6 +49,7 @@ class Undoer {
     for (bool first = true;; first = false) {
       // The work has gone on while the person thought, or while the tables were in use.
       RETURN_IF_ERROR(AwaitCapture(handle_, log_.get(), connection_.get()));
+      RETURN_IF_ERROR(CheckTablesUnchanged());
       RETURN_IF_ERROR(FollowLog());
       Result<UndoReport> report = TryWrite();
       if (report.ok()) return report;

@@ -90,6 +90,18 @@ class UndoAtLength(UndoCase):
         self.migrate("DROP TABLE penawaran")
         self.assert_refused("no table public.penawaran", slip)
 
+    def test_a_table_made_anew_and_commits_that_wait(self):
+        self.open_twins("ALTER TABLE tawar ADD nilai float8 DEFAULT 80.1", application_name='"cermin"')
+        slip = self.slip("UPDATE tawar SET nilai = 0.1; DELETE FROM paket WHERE id = 7")
+        self.migrate("CREATE TABLE baru AS TABLE tawar; DROP TABLE tawar; ALTER TABLE baru RENAME TO tawar;"
+                     "ALTER TABLE tawar ADD PRIMARY KEY (id), ADD FOREIGN KEY (paket) REFERENCES paket")
+        self.work("UPDATE tawar SET nilai = 1 WHERE id = 2; UPDATE tawar SET nilai = 0.1 WHERE id = 2")
+        self.server.set(synchronous_standby_names="cermin")
+        self.server.reload()
+        wait_for("commits to wait", lambda: self.sql("SHOW synchronous_standby_names") == "cermin")
+        self.assertIn("cermin", self.cluster.ctl("--yes", "change", "undo", slip, "--dsn", self.dsn).err)
+        self.assert_as_twin()
+
     def test_refusals(self):
         self.open_twins(TIED, NOTES)
         self.assert_refused("has no primary key", self.slip("UPDATE jejak SET isi = 'b'"))
