@@ -26,7 +26,6 @@ class RedmineUndoTest(RedmineRunbookTest):
         dump = self.tebo.shell(f"pg_dump --clean {DATABASE}", "postgres")
         self.jambi.write("/tmp/twin.sql", dump)
         self.jambi.shell(f"runuser -u postgres -- psql -Xq -v ON_ERROR_STOP=1 {DATABASE} </tmp/twin.sql")
-        twin.serve()
         return twin
 
     def work(self, method, path, **issue):
@@ -48,7 +47,8 @@ class RedmineUndoTest(RedmineRunbookTest):
         office.sql("UPDATE issues SET estimated_hours = id / 4.0")
         self.twin = self.make_twin()
         self.follow_the_guide()
-        self.wait_safe(self.tebo)
+        self.get_ready("jambi")
+        self.twin.serve()
 
         office.sql("UPDATE issues SET estimated_hours = 0; DELETE FROM attachments WHERE id % 2 = 0")
         self.work("PUT", f"/issues/{issues[0]}.json", estimated_hours=77)
@@ -79,6 +79,7 @@ class RedmineUndoTest(RedmineRunbookTest):
         self.twin.sql("UPDATE journal_details SET old_value = '0.0' WHERE prop_key = 'estimated_hours'")
         self.assertEqual(office.sql(ROWS).splitlines(), self.twin.sql(ROWS).splitlines())
         self.assertEqual(office.downloads(), office.bids)
+        self.step("both have the same rows")
         self.wait_safe(self.tebo)
 
 
