@@ -88,9 +88,9 @@ class LogReader {
   // data (replicator/schema/other_data.h) are passed without an item.
   Status Watch(uint64_t from, const client::Deadline& deadline,
                const std::function<Result<bool>(const Version&)>& each);
-  // The same for the committed records `from` to `to`.
+  // The same for the records `from` to `to`. It waits for those that this node has not committed.
   Status ReadRange(uint64_t from, uint64_t to, const std::function<Status(const Version&)>& each);
-  // The same for the committed records from `from` to `to`.
+  // It does not wait, so it may end before `to`.
   Status Read(uint64_t from, uint64_t to, const std::function<Result<bool>(const Version&)>& each);
 
  private:
