@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""SPSE's own server is rebuilt by page 10: after dropped tables, a dead database disk, and a rollback of the machine."""
+"""SPSE's own server is rebuilt by page 10: after dropped tables, a dead database disk, and a rollback."""
 import re
 
 from application import DATABASE, PASSWORD, TENDER, UPLOADS, USER, file_sums, row_sums
@@ -50,7 +50,8 @@ class RebuildTest(OfficeTest):
         self.type(self.tebo, printed(RUNBOOK, "kembarctl takeover --to tebo --as-of last-good"))
 
     def lose_the_database_disk(self):
-        self.tebo.shell(f"systemctl stop {DebianPostgres.service}; pg_dropcluster 15 main; pg_createcluster --start 15 main")
+        self.tebo.shell(f"systemctl stop {DebianPostgres.service};"
+                        "pg_dropcluster 15 main; pg_createcluster --start 15 main")
         self.tebo.power_off()
         self.tebo.power_on()
         self.until(self.tebo, "kembarctl --output json status", "capture-(fails|blocked)")

@@ -154,14 +154,15 @@ class RebuildTest(RebuildCase):
 
     def test_all_commands_find_the_same_and_each_hint_works(self):
         admin = self.tebo.server.admin
-        admin.sql(DATABASE, "CREATE CAST (bigint AS text) WITH INOUT AS IMPLICIT; SET session_replication_role = replica;"
-                            "INSERT INTO penawaran VALUES (50, 4711)")
+        admin.sql(DATABASE, "CREATE CAST (bigint AS text) WITH INOUT AS IMPLICIT;"
+                            "SET session_replication_role = replica; INSERT INTO penawaran VALUES (50, 4711)")
         self.wait_loss("needs-superuser")
         self.wait_safe()
         found = ["not-valid", "refused-parts"]
         self.assertEqual([one["kind"] for one in self.drill(code=1)["losses"]], found)
         planned = self.cluster.ctl(*self.words(self.jambi, "--dry-run")).out
-        self.assertRegex(planned, r"(?s)The drill of .* has failed.*rows violate.*CAST \(bigint AS text\).*--trust-schema")
+        self.assertRegex(planned,
+                         r"(?s)The drill of .* has failed.*rows violate.*CAST \(bigint AS text\).*--trust-schema")
         self.lose_tebo()
         done = self.take_over(self.jambi, *LOST, code=1)
         self.assertEqual(kinds(done), found)
