@@ -47,14 +47,16 @@ class RebuildTest(OfficeTest):
     def drop_a_table(self):
         self.application.sql("DROP TABLE peserta")
         self.until(self.tebo, "kembarctl incident list", "It is open")
-        self.type(self.tebo, printed(RUNBOOK, "kembarctl takeover --to tebo --as-of last-good"))
+        shown = self.type(self.tebo, printed(RUNBOOK, "kembarctl takeover --to tebo --as-of last-good"))
+        self.assertIn("Stop SPSE on this server", shown)
+        self.assertNotIn("source leave", shown)
 
     def lose_the_database_disk(self):
         self.tebo.shell(f"systemctl stop {DebianPostgres.service};"
                         "pg_dropcluster 15 main; pg_createcluster --start 15 main")
         self.tebo.power_off()
         self.tebo.power_on()
-        self.until(self.tebo, "kembarctl --output json status", "capture-(fails|blocked)")
+        self.until(self.tebo, "kembarctl --output json status", "capture-blocked")
         shown = self.type(self.tebo, printed(RUNBOOK, "kembarctl takeover --to tebo"))
         self.type(self.tebo, re.search(r"(?s)(sudo -u postgres [^\r]*password epns').*SPSE may be started", shown)[1])
 

@@ -15,9 +15,10 @@
 namespace kembar {
 namespace {
 
-// Containers share the boot of their host, but not its numbers of processes.
+// Containers share the boot of their host, but not its numbers of processes. A container may have a
+// boot id of its own, which a service in a sandbox does not see. So it is read through the process.
 std::string SystemOfProcess(const std::string& process) {
-  const std::string boot = FirstLineOf("/proc/sys/kernel/random/boot_id");
+  const std::string boot = FirstLineOf("/proc/" + process + "/root/proc/sys/kernel/random/boot_id");
   struct stat processes {};
   if (boot.empty() || ::stat(("/proc/" + process + "/ns/pid").c_str(), &processes) != 0) return {};
   return SeatFingerprint(boot, std::to_string(processes.st_ino));
