@@ -69,9 +69,9 @@ struct DirectoryFacts {
   std::string owner = {};         // who gets the files; empty: the user who types the command
   std::string missing_user = {};  // the usual owner, if this machine does not have him
   bool can_add_user = false;
+  std::optional<Whose> whose = {};
   std::vector<std::string> other_missing_users = {};
   std::vector<std::string> other_sources = {};  // further captured directories
-  std::optional<Whose> whose = {};
   StandingLook look = {};
 };
 

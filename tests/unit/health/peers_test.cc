@@ -13,7 +13,7 @@
 namespace kembar {
 namespace {
 
-NodeFacts NodeWithTroubledPeer(const std::string& peer) {
+NodeSnapshot NodeWithTroubledPeer(const std::string& peer) {
   NodeSnapshot node = WellNode();
   node.logs["other"] = node.logs[kLogId];
   node.logs["other"].control.config.members.back().name = "bungo";
@@ -31,7 +31,7 @@ admin::LogView ViewWithAlarmsOf(const NodeFacts& facts) {
 }
 
 TEST(PeerAlarmsTest, CountOnlyForTheLogsOfThatPeer) {
-  NodeFacts node = NodeWithTroubledPeer("bungo");
+  NodeSnapshot node = NodeWithTroubledPeer("bungo");
   node.logs["other"].undelivered = "e-mail to kepala";
   const std::vector<Alarm> alarms = NodeAlarms(node);
   EXPECT_THAT(alarms, testing::Each(testing::Field(&Alarm::log, "")));
@@ -44,20 +44,20 @@ TEST(PeerAlarmsTest, CountOnlyForTheLogsOfThatPeer) {
 }
 
 TEST(PeerAlarmsTest, APeerWithoutALogStillRaisesThem) {
-  const NodeFacts node = NodeWithTroubledPeer("kerinci");
+  const NodeSnapshot node = NodeWithTroubledPeer("kerinci");
   EXPECT_EQ(NodeAlarms(node).size(), 3U);
   EXPECT_TRUE(ViewWithAlarmsOf(node).verdict.safe);
   EXPECT_EQ(ViewWithAlarmsOf(node).notes.size(), 3U);
 }
 
 TEST(PeerAlarmsTest, CountAlsoIfTheNodeHasLostTheLog) {
-  NodeFacts node = NodeWithTroubledPeer("jambi");
+  NodeSnapshot node = NodeWithTroubledPeer("jambi");
   node.logs.clear();
   EXPECT_EQ(ViewWithAlarmsOf(node).alarms.size(), 3U);
 }
 
 TEST(PeerAlarmsTest, AreHiddenFromOtherOffices) {
-  NodeFacts node = NodeWithTroubledPeer("bungo");
+  NodeSnapshot node = NodeWithTroubledPeer("bungo");
   node.logs.erase("other");
   HideOtherPeers({"bungo"}, &node);
   EXPECT_EQ(NodeAlarms(node).size(), 3U);
