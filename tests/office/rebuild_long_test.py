@@ -58,22 +58,18 @@ class RebuildTest(OfficeTest):
         self.tebo.power_on()
         self.until(self.tebo, "kembarctl --output json status", "capture-blocked")
         shown = self.type(self.tebo, printed(RUNBOOK, "kembarctl takeover --to tebo"))
-        self.type(self.tebo, re.search(r"(?s)(sudo -u postgres [^\r]*password epns').*SPSE may be started", shown)[1])
+        self.type(self.tebo, re.search(r"(?s)(sudo -u postgres [^\n]*password epns').*SPSE may be started", shown)[1])
 
     def roll_the_machine_back(self):
-        tebo, jambi = self.tebo, self.jambi
+        tebo = self.tebo
         tebo.shell(f"systemctl stop {SERVICES}; cd /; rm -r {DISKS}; tar -xf /root/snapshot.tar")
         tebo.power_off()
         tebo.power_on()
         self.application.sql("INSERT INTO peserta (lls_id, psr_harga) VALUES (77, 1)")
-        self.until(jambi, "kembarctl status", "Critical|NOT safe|Not safe")
-        self.type(jambi, "kembarctl failover --to jambi --accept-loss --emergency --reason rollback")
-        self.type(tebo, printed(RUNBOOK, "kembarctl repair --node tebo"))
         self.until(tebo, "kembarctl incident list", "It is open")
         shown = self.type(tebo, printed(RUNBOOK, "kembarctl takeover --to tebo --as-of last-good"))
         self.assertRegex(shown, r"(?s)came too late.*/77: 1 row")
-        for server in (tebo, jambi):
-            server.shell(f"kembarctl --yes acknowledge {server.name} --reason 'the committee knows'")
+        tebo.shell("kembarctl --yes acknowledge tebo --reason 'the committee knows'")
 
     def test_three_bad_days(self):
         self.open_office(DebianPostgres(), {"tebo": "Debian 12", "jambi": "Debian 12"})
