@@ -7,6 +7,7 @@
 #include "replicator/log/items.h"
 #include "replicator/log/record_time.h"
 #include "replicator/schema/writer.h"
+#include "replicator/schema/items.h"
 
 namespace kembar {
 namespace {
@@ -15,9 +16,23 @@ namespace {
 constexpr size_t kRefusedAgentsMax = 16;
 constexpr size_t kRefusalBytesMax = size_t{8} << 10;
 
+bool TellsOfRefusals(std::string_view item) {
+  return item.starts_with(kRefusedPrefix) || !SourceOfWriterItem(item, WriterItem::kClaim).empty();
+}
+
 }  // namespace
 
 void RefusedWriters::Take(const Record& record, Log* state) {
+  // With a claim, the source is recorded again. A stopped agent may have died before it saw that.
+  if (const std::string source = SourceOfWriterItem(record.item, WriterItem::kClaim);
+      !source.empty()) {
+    std::erase_if(state->agents, [&](const auto& agent) {
+      const Alarm& alarm = agent.second.alarm;
+      return record.kind == RecordKind::kPut && alarm.source == source &&
+             alarm.condition == Condition::kWriterStopped;
+    });
+    return;
+  }
   state->agents.erase(record.item);
   const std::string name = record.item.substr(sizeof kRefusedPrefix - 1);
   if (record.kind != RecordKind::kPut || record.payload.size() > kRefusalBytesMax) return;
@@ -52,7 +67,7 @@ Status RefusedWriters::Apply(const std::string& log, std::span<const RecordView>
   const MutexLock lock(&mutex_);
   Log& state = logs_[log];
   for (const RecordView& view : records) {
-    if (view.index != 0 && view.package == kNoPackage && view.item.starts_with(kRefusedPrefix) &&
+    if (view.index != 0 && view.package == kNoPackage && TellsOfRefusals(view.item) &&
         IsItem(view.kind) && !IsIgnored(view)) {
       Take(ToRecord(view), &state);
     }
@@ -65,12 +80,12 @@ Status RefusedWriters::Rewind(const std::string& log, const Applied& committed) 
   Log state{.applied = committed, .agents = {}};
   const ItemQuery query{.package = kNoPackage,
                         .package_prefix = {},
-                        .item_prefix = kRefusedPrefix,
+                        .item_prefix = kWriterPrefix,
                         .as_of = committed.index};
   // A damaged record is left out. An agent that still runs writes the next one soon.
   std::vector<uint64_t> newest;
   RETURN_IF_ERROR(ForEachVersion(*store_, log, query, [&newest](const ItemVersion& version) {
-    if (version.kind == RecordKind::kPut) newest.push_back(version.index);
+    if (version.kind == RecordKind::kPut && TellsOfRefusals(version.item)) newest.push_back(version.index);
     return true;
   }));
   std::ranges::sort(newest);

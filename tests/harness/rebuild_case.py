@@ -6,7 +6,7 @@ import shlex
 import shutil
 import subprocess
 
-from cluster import wait_for
+from cluster import Awaited, wait_for
 from home_case import HomeCase
 from pg_case import DATABASE
 
@@ -67,4 +67,7 @@ dir = "{tebo.dir}"
         self.wait_recorded(site)
         if self.late():
             self.cluster.ctl("--yes", "acknowledge", site.name, "--reason", "the committee knows")
-        wait_for("Safe", lambda: re.search(r"(?m)^(\S+ )?Safe\b", self.cluster.try_ctl("status").out), 60)
+        try:
+            wait_for("Safe", lambda: re.search(r"(?m)^(\S+ )?Safe\b", self.cluster.try_ctl("status").out), 60)
+        except Awaited:
+            self.fail("the office does not become safe:\n" + self.cluster.try_ctl("status").out)

@@ -54,6 +54,14 @@ class RebuildTest(RebuildCase):
         self.assertTrue(os.path.exists(f"{tebo.dir}/last.doc"))
         self.assert_safe_with(tebo, [100])
 
+    def test_the_alarm_of_a_stopped_agent_ends_when_the_next_one_records(self):
+        before = self.cluster.status()["commit_index"]
+        self.bid(self.tebo, 1, 100)
+        self.wait_safe()
+        self.take_over(self.tebo, "--as-of", before)
+        self.wait_alarm("writer-stopped")  # that agent still runs, and is killed now
+        self.assert_safe_with(self.tebo, [])
+
     def test_tables_are_dropped_while_the_agent_is_stopped(self):
         self.bid(self.tebo, 1, 100)
         self.wait_safe()
