@@ -233,7 +233,7 @@ Status IndexWasDamaged() {
 
 void IndexEntries::Add(const std::string& log, std::span<const RecordView> records,
                        const LogEnd& end) {
-  logs.insert(log);
+  NoteFirst(log, records.empty() ? 0 : records.front().index);
   std::string key = keys::ItemsPrefix(log);  // its memory is used again for each entry
   const size_t names_at = key.size();
   std::vector<std::string_view> payloads;
@@ -273,14 +273,19 @@ void IndexEntries::Add(const std::string& log, std::span<const RecordView> recor
   ends[log] = end;
 }
 
+void IndexEntries::NoteFirst(const std::string& log, uint64_t index) {
+  uint64_t& first = firsts.try_emplace(log, index).first->second;
+  first = std::min(first, index);
+}
+
 void IndexEntries::AddSpare(const std::string& log, uint64_t index, std::string_view hashes) {
-  logs.insert(log);
+  NoteFirst(log, index);
   bytes += AddEntry(keys::WithNumber(keys::SparePrefix(log), index),
                     hashes.substr(hashes.size() - sizeof(Digest)), &positions);
 }
 
 void IndexEntries::AddGap(const std::string& log, uint64_t first, uint64_t last) {
-  logs.insert(log);
+  NoteFirst(log, first);
   bytes += AddEntry(keys::WithNumber(keys::UnindexedPrefix(log), first), keys::WithNumber({}, last),
                     &positions);
 }
@@ -293,10 +298,10 @@ Status IndexWriter::Add(const IndexEntries& entries) {
   waiting_.positions += entries.positions;
   for (const auto& [log, end] : entries.ends) {
     waiting_.ends[log] = end;
-    waiting_.logs.insert(log);
+    waiting_.NoteFirst(log, end.last_index);
   }
   waiting_.bytes += entries.bytes;
-  waiting_.logs.insert(entries.logs.begin(), entries.logs.end());
+  for (const auto& [log, first] : entries.firsts) waiting_.NoteFirst(log, first);
   const bool are_few = waiting_.bytes < kUnstoredBytesMax;
   const bool too_many = waiting_.bytes >= kUnstoredBytesMax * 3 / 2;
   lock.Unlock();
@@ -316,7 +321,7 @@ Status IndexWriter::StoreWaiting() {
   if (!failed_.ok() || (waiting_.ends.empty() && waiting_.bytes == 0)) return failed_;
   const IndexEntries entries = std::exchange(waiting_, {});
   being_stored_ = &entries;
-  storing_logs_ = entries.logs;
+  storing_firsts_ = entries.firsts;
   lock.Unlock();
   uint64_t deleted = 0;
   const Status stored = StoreEntries(entries, db_.get(), &deleted);
@@ -324,7 +329,7 @@ Status IndexWriter::StoreWaiting() {
   {
     const MutexLock stored_now(&mutex_);
     being_stored_ = nullptr;
-    if (stored.ok()) storing_logs_.clear();
+    if (stored.ok()) storing_firsts_.clear();
   }
   if (stored.code() != Code::kCorrupt) return Remember(stored);
   // A damaged file was in the way. The log goes on, and the index is made again. Without its format
@@ -362,11 +367,14 @@ Status IndexWriter::CheckIndexed(const std::string& log) const {
           Msg("try again later, or ask another site")};
 }
 
-Status IndexWriter::Read(const std::string& log, const std::function<Status()>& reader) {
+Status IndexWriter::Read(const std::string& log, const std::function<Status()>& reader,
+                         uint64_t as_of) {
+  const auto matter = [&](const std::map<std::string, uint64_t>& firsts) {
+    return firsts.contains(log) && firsts.at(log) <= as_of;
+  };
   return ReadStored(log, [&] {
     MutexLock lock(&mutex_);
-    const bool is_stored =
-        failed_.ok() && !waiting_.logs.contains(log) && !storing_logs_.contains(log);
+    const bool is_stored = failed_.ok() && !matter(waiting_.firsts) && !matter(storing_firsts_);
     lock.Unlock();
     if (!is_stored) RETURN_IF_ERROR(Store());
     return whole() ? reader() : IndexWasDamaged();

@@ -17,7 +17,6 @@
 #include <map>
 #include <memory>
 #include <optional>
-#include <set>
 #include <span>
 #include <string>
 #include <utility>
@@ -41,13 +40,14 @@ struct IndexEntries {
   void AddSpare(const std::string& log, uint64_t index, std::string_view hashes);
   // Notes that these records cannot be read, so that the index knows nothing about them.
   void AddGap(const std::string& log, uint64_t first, uint64_t last);
+  void NoteFirst(const std::string& log, uint64_t index);
 
   // Entries are concatenated in a string: key and value, each preceded by its length.
   std::map<size_t, std::string> versions;  // sorted by key length; each key occurs only once
   std::string positions;                   // if a key occurs twice, the later entry counts
   std::map<std::string, LogEnd> ends;      // how far the index has come in each log
   size_t bytes = 0;                        // the approximate size of all entries
-  std::set<std::string> logs;              // whose entries these are
+  std::map<std::string, uint64_t> firsts;  // the first record of each log that they are about
 };
 
 // A log whose index ends before its records do. Its appends add no entries, so that the index grows
@@ -72,9 +72,10 @@ class IndexWriter {
   Status Store() EXCLUDES(mutex_);
   // kUnavailable: the index of this log lags, or has lost entries.
   Status CheckIndexed(const std::string& log) const;
-  // Every reader of the index must run inside this. It fails like CheckIndexed. It waits for
-  // no entries of other logs, unless some of its own are among them.
-  Status Read(const std::string& log, const std::function<Status()>& reader) EXCLUDES(mutex_);
+  // Every reader of the index must run inside this. It fails like CheckIndexed. It stores the
+  // waiting entries only if some of them are about records of this log up to `as_of`.
+  Status Read(const std::string& log, const std::function<Status()>& reader,
+              uint64_t as_of = UINT64_MAX) EXCLUDES(mutex_);
   // The same without the waiting entries, for a reader that has asked NewestUnstored before.
   Status ReadStored(const std::string& log, const std::function<Status()>& reader) const;
   // A lag begins only before the first reader comes, or between Lose and Regain.
@@ -111,7 +112,7 @@ class IndexWriter {
   Mutex mutex_;
   IndexEntries waiting_ GUARDED_BY(mutex_);
   const IndexEntries* being_stored_ GUARDED_BY(mutex_) = nullptr;
-  std::set<std::string> storing_logs_ GUARDED_BY(mutex_);  // it stays after a failure
+  std::map<std::string, uint64_t> storing_firsts_ GUARDED_BY(mutex_);  // it stays after a failure
   Status failed_ GUARDED_BY(mutex_);
   std::atomic<uint64_t> losses_ = 0, regained_ = 0;
   mutable Mutex lags_mutex_;

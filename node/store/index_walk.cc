@@ -274,7 +274,8 @@ Result<std::optional<std::set<std::string>>> PackagesOfDocuments(const View& vie
 
 Status RocksStore::VisitItems(const std::string& log, const ItemRange& range,
                               const ItemVisitor& each) const {
-  return index_->Read(log, [&] { return VisitStoredItems(log, range, each); });
+  return index_->Read(
+      log, [&] { return VisitStoredItems(log, range, each); }, range.as_of);
 }
 
 Result<uint64_t> RocksStore::NewestIndexOf(const std::string& log, const std::string& package,

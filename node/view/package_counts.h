@@ -52,7 +52,8 @@ struct PackageCounterOptions {
   int64_t pause_factor = 50;
   int64_t wait_ms = 500;     // how long after the end of a catch-up CountsNow waits for the count
   size_t first_threads = 1;  // how many logs are counted at once after a start
-  uint64_t long_records = 50'000;  // a count that must read so many records is a long one
+  // A count that must read so many records is a long one. Each may be a package of its own.
+  uint64_t long_records = 2'000;
 };
 
 class PackageCounter final : public Fold {
