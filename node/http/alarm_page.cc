@@ -21,8 +21,8 @@ HttpAnswer RenderAlarm(const HttpQuery& query) {
   page.Html("<h2>{}</h2>\n", {page.Say(Words("What it means"))});
   page.Paragraph(page.Say(MeaningOf(info->condition)));
   page.Html("<h2>{}</h2>\n", {page.Say(Words("What to do"))});
-  page.Paragraph(page.Say(info->advice));
-  LinkToRunbook({.condition = info->condition}, &page);
+  page.Paragraph(TextIn(page.language, info->WholeAdvice()));
+  LinkToRunbook(RunbookOf({.condition = info->condition}), &page);
   return page.End();
 }
 

@@ -59,7 +59,9 @@ class HubPage : HtmlPage {
     ActionSection();
     if (!node_.logs.empty()) GridSection();
     if (!own_alarms_.empty()) {
-      BeginStaffDetails(own_alarms_, this);
+      SituationFacts facts;
+      for (const Alarm& alarm : own_alarms_) facts.alarms.push_back({alarm, {node_.node}});
+      BeginStaffDetails(facts, this);
       Html("</details>\n");
     }
     return End(NodeLine(node_, *this) + " · " +

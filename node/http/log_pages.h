@@ -15,6 +15,7 @@
 
 #include "node/http/pages.h"
 #include "node/http/statement.h"
+#include "replicator/health/situation.h"
 
 namespace kembar {
 
@@ -80,9 +81,9 @@ void HistorySections(const NodeSnapshot& node, const std::string& log, const Log
 std::string NodeLine(const NodeSnapshot& node, const Wording& wording);
 // Lists alarms for officials.
 void AlarmList(const std::vector<Alarm>& alarms, bool see_all, HtmlPage* page);
-// Begins a folded part with the inner names and the advice of each alarm, for operators. The caller
-// ends it with "</details>".
-void BeginStaffDetails(const std::vector<Alarm>& alarms, HtmlPage* page);
+// Begins a folded part with the inner names of the alarms and with their steps, for operators. The
+// caller ends it with "</details>".
+void BeginStaffDetails(const SituationFacts& facts, HtmlPage* page);
 
 struct StatementWish {
   std::string package;  // its name or a tender's code; empty: the statement of disturbance

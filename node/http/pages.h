@@ -25,6 +25,7 @@
 #include "node/watch/watch.h"
 #include "replicator/content/exchange.h"
 #include "replicator/health/alarms.h"
+#include "replicator/health/runbook.h"
 
 namespace kembar {
 
@@ -80,8 +81,8 @@ HttpAnswer RenderFailure(const HttpQuery& query, const Status& failure);
 // The runbook (pages 8 to 11 of docs/guide/), so that nobody has to look for it on the day
 // of a disaster. It is compiled into the program. `query`: lang; section, a number (default: all).
 HttpAnswer RenderRunbook(const HttpQuery& query);
-// Adds a link to the section that says what to do about this alarm, if there is one.
-void LinkToRunbook(const Alarm& alarm, HtmlPage* page);
+// Adds a link to that section, if it is one.
+void LinkToRunbook(Runbook section, HtmlPage* page);
 
 // What the alarm with the id in the query means, and what to do.
 HttpAnswer RenderAlarm(const HttpQuery& query);

@@ -15,34 +15,6 @@ extern const char* const kRunbookIndonesian;
 
 namespace {
 
-// The numbers by which addresses and alarms name sections. They stay when a section moves.
-constexpr std::pair<size_t, std::string_view> kRunbookNumbers[] = {
-    {1, "The server room is lost"},
-    {20, "The mirror is a hub"},
-    {2, "The server comes back"},
-    {21, "A planned move"},
-    {22, "An address changes"},
-    {23, "An office behind a router"},
-    {3, "The line is down"},
-    {24, "The mirror is lost"},
-    {4, "The disk is full"},
-    {5, "A package is missing"},
-    {6, "A source has sent nothing"},
-    {7, "Two sites contradict each other"},
-    {8, "A site has the wrong data directory"},
-    {9, "A disk with errors"},
-    {10, "A drill did not pass"},
-    {11, "The agent raises an alarm"},
-    {12, "Stop and start"},
-    {13, "Certificates"},
-    {14, "Much was lost at once"},
-    {18, "SPSE's server has lost its data"},
-    {15, "Both sites are lost"},
-    {15, "The archive raises an alarm"},
-    {16, "A table is damaged"},
-    {17, "Values were overwritten"},
-};
-
 // A section of the runbook, from the text of its heading on; empty: there is none. Place 0 has the
 // title of the whole. Both languages have the same sections at the same places.
 std::string_view RunbookSection(Language language, size_t place) {
@@ -60,21 +32,10 @@ std::string RunbookTitle(Language language, size_t place) {
 // The number of the section at this place; 0 for the beginning of a page.
 size_t RunbookNumber(size_t place) {
   const std::string title = RunbookTitle(Language::kEnglish, place);
-  for (const auto& [number, heading] : kRunbookNumbers) {
-    if (heading == title) return number;
+  for (const RunbookEntry& entry : RunbookEntries()) {
+    if (entry.title.english == title) return static_cast<size_t>(entry.number);
   }
   return 0;
-}
-
-// The name by which Markdown links to a heading: "the-line-is-down".
-std::string RunbookAnchor(const std::string& title) {
-  std::string anchor;
-  for (const char c : title) {
-    if (c >= 'A' && c <= 'Z') anchor += static_cast<char>(c - 'A' + 'a');
-    if ((c >= 'a' && c <= 'z') || (c >= '0' && c <= '9')) anchor += c;
-    if (c == ' ' || c == '-') anchor += '-';
-  }
-  return anchor;
 }
 
 bool HasRunbookAnchor(Language language, std::string_view anchor) {
@@ -148,18 +109,12 @@ HttpAnswer RenderRunbook(const HttpQuery& query) {
   return page.End();
 }
 
-void LinkToRunbook(const Alarm& alarm, HtmlPage* page) {
-  constexpr size_t kAgentSection = 11;
-  size_t section = RemedyOf(alarm).runbook;
-  if (section == 0 && !alarm.source.empty()) section = kAgentSection;
-  if (section == 0) return;
-  size_t named = 0;  // of several sections with this number, the last one tells of alarms
-  for (size_t place = 1; !RunbookSection(Language::kEnglish, place).empty(); ++place) {
-    if (RunbookNumber(place) == section) named = place;
-  }
+void LinkToRunbook(Runbook section, HtmlPage* page) {
+  const RunbookEntry* const entry = FindInRunbook(section);
+  if (entry == nullptr) return;
   page->Html(" ");
-  page->Link("/runbook", {{"section", std::to_string(section)}},
-             RunbookTitle(page->language, 0) + ": " + RunbookTitle(page->language, named));
+  page->Link("/runbook", {{"section", std::to_string(static_cast<int>(section))}},
+             RunbookTitle(page->language, 0) + ": " + page->Say(entry->title));
 }
 
 }  // namespace kembar

@@ -165,7 +165,7 @@ class StatusPage : HtmlPage {
     Html("<nav>");
     if (access_.ok() && verdict_.severity == Severity::kCritical) LinkToStatement();
     if (!verdict_.reasons.empty() && reader_.SeesAll()) {
-      LinkToRunbook(verdict_.reasons.front(), this);
+      LinkToRunbook(RunbookOf(verdict_.reasons.front()), this);
     }
     Html("</nav>");
     EndSection();
@@ -450,10 +450,10 @@ class StatusPage : HtmlPage {
         std::ranges::all_of(*audits, &PastCheck::passed));
   }
 
-  // The alarms with their advice, and when each capture was last heard.
+  // The alarms with their steps, and when each capture was last heard.
   void StaffSection() {
     if (verdict_.reasons.empty() && facts_.sources.empty()) return;
-    BeginStaffDetails(verdict_.reasons, this);
+    BeginStaffDetails(SituationAtNode(node_, log_, verdict_.reasons), this);
     if (!facts_.sources.empty()) {
       BeginTable({Words("Source"), Words("Last heard"), Words("#Limit")});
       for (const SourceSeen& source : facts_.sources) {

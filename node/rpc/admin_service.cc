@@ -55,9 +55,12 @@ void AddFacts(const LogFacts& in, v1::LogStatus* out) {
     to->set_last_index(source.index);
     to->set_last_time_us(source.time_us);
     to->set_retired(source.retired);
+    to->set_place(source.place);
     to->set_silent_ms(source.silent_ms);
     for (const Alarm& alarm : source.alarms) to->add_troubles(ReadableText(AlarmText(alarm)));
   }
+  out->set_home_site(ReadableText(in.office.home));
+  out->set_application_site(ReadableText(in.office.application));
   out->set_uncounted(in.uncounted);
   if (!in.packages) return;
   v1::PackageTotals* totals = out->mutable_packages();

@@ -114,16 +114,15 @@ void TakeExclusions(const Record& record, std::map<std::string, Alarm>* notes) {
   if (auto note = ExclusionNote(record.payload, source)) (*notes)[source] = *std::move(note);
 }
 
-// A quarantine has a warning of its own.
-void TakeLateFind(const Record& record,
-                  std::map<std::string, std::pair<std::string, uint64_t>>* late) {
-  TakeoverBook book;
-  book.Take(record.item, record.payload, RecordTime(record), record.source);
-  for (const auto& [item, find] : book.finds) {
-    late->erase(item);
-    if (find.source != kQuarantineFind && find.Amount() > 0 && late->size() < kCapturesMax)
-      (*late)[item] = {Shortened(find.site), find.Amount()};
-  }
+std::string HomeOf(std::string_view first_payload) {
+  const Result<ControlState> control = DecodeControl(first_payload);
+  return control.ok() ? control->primary : "";
+}
+
+// A command must have the whole place, or none.
+std::string PlaceOfClaim(const Record& record) {
+  const std::string place = DecodeWriterClaim(record.payload).seat.place;
+  return place.size() <= kNameBytesMax && ReadableText(place) == place ? place : "";
 }
 
 void TakeArchive(const Record& record, std::map<std::string, ArchiveReport>* archives) {
@@ -154,6 +153,21 @@ std::vector<Alarm> WorstFew(std::vector<Alarm> alarms) {
 }
 
 }  // namespace
+
+// A quarantine has a warning of its own.
+void Sources::TakeTakeover(const Record& record, Log* state) {
+  TakeoverBook book;
+  book.Take(record.item, record.payload, RecordTime(record), record.source);
+  for (const auto& [item, find] : book.finds) {
+    state->late.erase(item);
+    if (find.source != kQuarantineFind && find.Amount() > 0 && state->late.size() < kCapturesMax)
+      state->late[item] = {Shortened(find.site), find.Amount()};
+  }
+  for (const auto& [number, takeover] : book.takeovers) {
+    if (number >= state->last_takeover.first)
+      state->last_takeover = {number, Shortened(takeover.site)};
+  }
+}
 
 void Sources::TakeCarried(const Record& record, Log* state) {
   for (const auto& [name, report] : DecodeCarriedReports(record.item, record.payload)) {
@@ -245,7 +259,7 @@ void Sources::Take(const Record& record, Log* state) const {
   if (record.item.starts_with(kAcknowledgedPrefix)) return TakeAcknowledgement(record, state);
   if (record.item.starts_with(kReadinessPrefix)) return TakeReadiness(record, &state->drills);
   if (record.item.starts_with(kOfficePrefix)) return TakeExclusions(record, &state->excluded);
-  if (record.item.starts_with(kTakeoverItems)) return TakeLateFind(record, &state->late);
+  if (record.item.starts_with(kTakeoverItems)) return TakeTakeover(record, state);
   if (record.item.starts_with(kArchivePrefix)) return TakeArchive(record, &state->archives);
   if (record.item.starts_with(kStandbyPrefix) ||
       record.item.starts_with(std::string(kRetiredPrefix) + kStandbyPrefix)) {
@@ -272,6 +286,7 @@ void Sources::Take(const Record& record, Log* state) const {
   Source& source = state->sources[name.key];
   SourceSeen& seen = source.seen;
   seen.source = name.key;
+  if (record.item.starts_with(kWriterPrefix)) seen.place = PlaceOfClaim(record);
   seen.retired = name.kind == ItemKind::kRetired;
   if (name.kind == ItemKind::kTrouble) {
     seen.alarms.clear();
@@ -352,6 +367,8 @@ Status Sources::Describe(const std::string& log, LogFacts* facts, StatusTime now
 Status Sources::AddAcknowledged(const std::string& log, const Log& state, LogFacts* facts) const {
   facts->incidents = IncidentAlarms(state.incidents);
   facts->accepted = state.accepted;
+  const std::string& taken_to = state.last_takeover.second;
+  facts->office = {state.home, taken_to.empty() ? state.home : taken_to};
   for (const auto& [item, find] : state.late) {
     const bool is_site = facts->control.config.Find(find.first) != nullptr;
     if (node_ == (is_site ? find.first : facts->control.primary)) facts->late += find.second;
@@ -388,7 +405,10 @@ Status Sources::Apply(const std::string& log, std::span<const RecordView> record
   Log& state = logs_[log];
   for (const RecordView& view : records) {
     if (view.index == 0) continue;  // damaged; the next sign of life comes soon
-    if (view.index == 1) state.drills.log_begun_us = RecordTime(view);
+    if (view.index == 1) {
+      state.drills.log_begun_us = RecordTime(view);
+      state.home = HomeOf(view.payload);
+    }
     if (view.item.starts_with(kRowPrefix)) continue;  // most records are rows
     const auto begins = [&view](const char* prefix) { return view.item.starts_with(prefix); };
     if (view.package == kNoPackage && IsItem(view.kind) && std::ranges::any_of(kPrefixes, begins) &&
@@ -445,7 +465,10 @@ Result<Sources::Log> Sources::Read(const std::string& log, uint64_t as_of) const
   }
   // If the first record is damaged, no alarm reports a missing first drill. `verify` finds it.
   const Result<Record> first = ReadRecord(*store_, log, 1);
-  if (as_of > 0 && first.ok()) state.drills.log_begun_us = RecordTime(*first);
+  if (as_of > 0 && first.ok()) {
+    state.drills.log_begun_us = RecordTime(*first);
+    state.home = HomeOf(first->payload);
+  }
   return state;
 }
 

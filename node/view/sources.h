@@ -84,6 +84,8 @@ class Sources final : public Fold {
     std::map<std::string, Standby> standbys;
     std::map<std::string, Alarm> excluded;                         // by source
     std::map<std::string, std::pair<std::string, uint64_t>> late;  // by item: site and amount
+    std::string home;
+    std::pair<uint64_t, std::string> last_takeover;  // its number and its site
     DrillsSeen drills;
     DrillBook drill_book;
     std::map<std::string, ArchiveReport> archives;
@@ -99,6 +101,7 @@ class Sources final : public Fold {
   // What the records up to `as_of` say.
   Result<Log> Read(const std::string& log, uint64_t as_of) const;
   void Take(const Record& record, Log* state) const;
+  static void TakeTakeover(const Record& record, Log* state);
   static void TakeCarried(const Record& record, Log* state);
   static void TakeStandby(const Record& record, Log* state);
   static std::vector<PartProof> StandbysOf(const Log& state);

@@ -220,6 +220,7 @@ void ToProto(const Alarm& in, const std::string& node, v1::Alarm* out) {
   out->set_command(ReadableText(in.command));
   for (const std::string& peer : in.peers) out->add_peers(ReadableText(peer));
   for (const std::string& log : in.only_logs) out->add_only_logs(ReadableText(log));
+  for (const std::string& table : in.tables) out->add_tables(ReadableText(table));
 }
 
 std::optional<Alarm> FromProto(const v1::Alarm& in) {
@@ -236,7 +237,8 @@ std::optional<Alarm> FromProto(const v1::Alarm& in) {
                .reason = in.reason(),
                .command = in.command(),
                .peers = {in.peers().begin(), in.peers().end()},
-               .only_logs = {in.only_logs().begin(), in.only_logs().end()}};
+               .only_logs = {in.only_logs().begin(), in.only_logs().end()},
+               .tables = {in.tables().begin(), in.tables().end()}};
 }
 
 bool CountsFor(const v1::Alarm& alarm, const std::string& log) {

@@ -38,6 +38,13 @@ struct SourceSeen {
   std::vector<Alarm> alarms;      // the alarms that the capture has reported
   bool retired = false;           // an operator retired it, and it has made no progress since
   std::vector<Alarm> notes = {};  // what its configuration leaves out; that is no trouble
+  std::string place = {};         // the folder, or the address of the database; empty: not known
+};
+
+// Where an office works. Each is empty if it is not known.
+struct OfficeSites {
+  std::string home = {};         // the log's first primary site
+  std::string application = {};  // SPSE runs there: at home, or at the site of the last takeover
 };
 
 struct PackageCounts {
@@ -96,6 +103,7 @@ struct LogFacts : ReplicaStatus {
   bool hub = false;               // this node only keeps a copy of it, and cannot run its SPSE
   bool without_receiver = false;  // at a hub: no receiver in notify.toml names this log
   std::string undelivered = {};   // what kembar-notify could not deliver to those who name it
+  OfficeSites office = {};
 };
 
 // The bucket in which a node keeps its packs.

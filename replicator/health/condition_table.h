@@ -20,7 +20,7 @@ inline constexpr bool kUnhealthy = true;
 
 constexpr ConditionInfo Row(Condition condition, std::string_view id, Severity severity,
                             uint8_t runbook, Words sentence, Words advice, bool unhealthy = false) {
-  return {id, sentence, advice, condition, severity, runbook, unhealthy};
+  return {id, sentence, advice, {}, condition, severity, runbook, unhealthy};
 }
 
 // A note keeps the severity with which the nodes of older releases raise it.
@@ -34,11 +34,16 @@ constexpr ConditionInfo Acceptable(ConditionInfo row) {
 }
 
 // Advice that several rows give.
-inline constexpr Words kMakeRoom =
-    Words("make room on the disk or enlarge it; never delete anything in Kembar's own folder");
+inline constexpr Words kMakeRoom = Words(
+    "make room on the disk or enlarge it; never delete anything in Kembar's own folder. See what "
+    "takes the room: kembarctl space --at SITE");
 inline constexpr Words kCallThatSite =
     Words("call that site, and check the line between the sites");
-inline constexpr Words kUseSameVersion = Words("use the same version of kembarctl as the sites");
+inline constexpr Words kUseSameVersion =
+    Words("use the same version as the sites; yours is shown by: kembarctl --version");
+inline constexpr std::string_view kTypeDoctor = "kembarctl doctor",
+                                  kReadNodeJournal = "journalctl -u kembard",
+                                  kReadAgentJournal = "journalctl -u kembar-agent";
 
 // The number in each row is ConditionInfo::runbook.
 std::span<const ConditionInfo> NodeRows();   // what a node sees of itself

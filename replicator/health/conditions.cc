@@ -105,21 +105,29 @@ const ConditionInfo& RemedyOf(const Alarm& alarm) {
   return InfoOf(is_full ? Condition::kNoRoom : alarm.condition);
 }
 
+Msg ConditionInfo::WholeAdvice() const {
+  if (command.empty()) return advice;
+  return Msg(advice) + ": " + Msg::Plain(command.substr(0, command.find('{')));
+}
+
+// The last two values of this alarm are the table and its database.
+std::string VanishedRowsCommand(const Alarm& alarm) {
+  const size_t count = alarm.values.size();
+  if (count < 2) return "kembarctl incident list";
+  return "kembarctl restore postgres --dsn " + ShellWord(alarm.values[count - 1]) + " --table " +
+         ShellWord(alarm.values[count - 2]) + " --as-of newest";
+}
+
 Msg AdviceOf(const Alarm& alarm) {
-  // The last two values of this alarm are the table and its database.
-  if (const size_t count = alarm.values.size();
-      alarm.condition == Condition::kRowsVanished && count >= 2) {
-    return Msg("stop SPSE, and type this on its server: {}",
-               {"kembarctl restore postgres --dsn " + ShellWord(alarm.values[count - 1]) +
-                " --table " + ShellWord(alarm.values[count - 2]) + " --as-of newest"});
-  }
+  if (alarm.condition == Condition::kRowsVanished)
+    return Msg("stop SPSE, and type this on its server: {}", {VanishedRowsCommand(alarm)});
   if (alarm.condition == Condition::kPackagesIncomplete &&
       std::ranges::any_of(alarm.subjects, IsLackedHere)) {
     return Msg(
         "see which: kembarctl package list --state incomplete. If no other site can send "
         "their files, bring a copy of them: kembarctl import contents DIR --at SITE");
   }
-  if (alarm.command.empty()) return RemedyOf(alarm).advice;
+  if (alarm.command.empty()) return RemedyOf(alarm).WholeAdvice();
   switch (RemedyOf(alarm).condition) {
     case Condition::kQuotaFull:
       return Msg("raise the quota, or free room; see what takes it: {}", {alarm.command});

@@ -196,11 +196,19 @@ struct ConditionInfo {
   std::string_view id;  // the name for programs, such as "no-primary"
   Words sentence;       // each "{}" in it stands for a value of the alarm
   Words advice;
+  std::string_view command;  // it ends the advice; may be empty. "{log}" is the place of --log
   Condition condition;
   Severity severity;
-  uint8_t runbook = 0;     // which section says more (node/http/runbook_page.cc); 0: none
+  uint8_t runbook = 0;     // which section says more (runbook.h); 0: none
   bool unhealthy = false;  // the process itself is in trouble: /healthz answers 503
   Demand demand = Demand::kAct;
+
+  constexpr ConditionInfo Then(std::string_view to_type) const {
+    ConditionInfo row = *this;
+    row.command = to_type;
+    return row;
+  }
+  Msg WholeAdvice() const;
 };
 
 // All of them, in the order of the enumeration.
@@ -231,13 +239,16 @@ struct Alarm {
   // With one of these, an alarm without `log` is no fault of the whole node (peers.h).
   std::vector<std::string> peers = {};      // the other sites that it is about
   std::vector<std::string> only_logs = {};  // the logs in whose verdicts it counts
+  std::vector<std::string> tables = {};     // of an incident: those that have lost much
 };
 
 // Whether the alarm counts in the verdict of this log.
 bool CountsFor(const Alarm& alarm, const std::string& log);
 bool IsNote(const Alarm& alarm);
-// What to do.
+// What to do about this alarm alone. situation.h also knows the office and its other alarms.
 Msg AdviceOf(const Alarm& alarm);
+// Only for kRowsVanished.
+std::string VanishedRowsCommand(const Alarm& alarm);
 // The condition whose advice and section of the runbook fit this alarm. It is usually its own.
 const ConditionInfo& RemedyOf(const Alarm& alarm);
 // The runbook's command for a lost primary site. A log that `captures` nothing has no office to

@@ -10,23 +10,29 @@ namespace {
 constexpr ConditionInfo kLogRows[] = {
     // ---- What a node sees of a log -------------------------------------------------------------
     Row(kLogStopped, "log-stopped", kCritical, 7, Words("this site takes no more data: {}"),
-        Words("delete nothing; see the runbook, \"Two sites contradict each other\"")),
+        Words("delete nothing, and call the other site; see the runbook, \"Two sites contradict "
+              "each other\"")),
     Row(kNoPrimary, "no-primary", kCritical, 1, Words("the primary site does not answer"),
-        Words("call that site; only if it is lost: kembarctl failover")),
+        Words("call that site; if its server is lost, this shows how to take over: kembarctl "
+              "status")),
     Row(kStalled, "stalled", kCritical, 3,
         Words("new data is at one site only, and waits for the other"),
-        Words("bring the other site back; the waiting data is then sent automatically")),
+        Words("call the other site, and have it brought back; the waiting data is then sent "
+              "automatically")),
     Row(kSolo, "solo", kCritical, 3,
         Words("the primary site works alone: new data has no second copy"),
-        Words("bring the other site back today; if it is back, wait until it has all data")),
+        Words("call the other site, and have it brought back today; if it is back, wait until it "
+              "has all data")),
     Row(kOneCopy, "one-copy", kCritical, 3,
         Words("there is one copy only, because the log has no mirror site"),
         Words("switch the other site on; if its server is new: kembarctl invite NAME")),
     Row(kPeerTrouble, "peer-trouble", kCritical, 0, Words("something is wrong with {}: {}"),
-        Words("look at the alarms of that site")),
+        Words("find the fault at that site"))
+        .Then(kTypeDoctor),
     Row(kTwoHistories, "two-histories", kCritical, 7,
         Words("{} has signed a history that contradicts the signed records up to record {}"),
-        Words("delete nothing, and keep what this prints: kembarctl checkpoint --evidence")),
+        Words("delete nothing, and keep what this prints"))
+        .Then("kembarctl checkpoint --evidence{log}"),
     Row(kPrimaryChanged, "primary-changed", kWarning, 0,
         Words("{} became the primary site (epoch {}), and nobody of this site has ordered that"),
         Words("call that site; if the change was agreed: kembarctl acknowledge")),
@@ -35,10 +41,12 @@ constexpr ConditionInfo kLogRows[] = {
             "check the disk of this site. If the log lacks signed records: kembarctl acknowledge")),
     Row(kNotCosigned, "not-cosigned", kWarning, 0,
         Words("{} holds new records, but has not signed them"),
-        Words("look at the alarms of that site")),
+        Words("find the fault at that site"))
+        .Then(kTypeDoctor),
     Row(kDataDamaged, "data-damaged", kCritical, 9,
         Words("the disk has damaged {} {record|records} and {} {document|documents}; packages: {}"),
-        Words("keep the other site running: the data is fetched from there. Delete nothing")),
+        Words("call the other site, which must keep running: the data is fetched from there. "
+              "Delete nothing")),
     Row(kPeerDamaged, "peer-damaged", kCritical, 9,
         Words("the disk of {} has damaged {} {record|records} and {} {document|documents}; "
               "packages: {}"),
@@ -51,7 +59,8 @@ constexpr ConditionInfo kLogRows[] = {
         Words("is kembar-agent running there? If the source has ended for good: kembarctl source "
               "retire")),
     Row(kSourceLate, "source-late", kWarning, 6, Words("{} has sent nothing for a while"),
-        Words("is kembar-agent running there?")),
+        Words("find the fault on SPSE's server"))
+        .Then(kTypeDoctor),
     Row(kSourceStale, "source-stale", kWarning, 6,
         Words("nothing proves that the newest data of {} is recorded"),
         Words("on the server of SPSE: kembarctl doctor")),
@@ -77,19 +86,24 @@ constexpr ConditionInfo kLogRows[] = {
         Words("wait; if it lasts, check the line between the sites, then: kembarctl verify")),
     Row(kNotCounted, "not-counted", kWarning, 0,
         Words("it is not known yet whether the packages are complete"),
-        Words("wait, because they are being counted; if it lasts, read: journalctl -u kembard")),
+        Words("wait, because they are being counted; if it lasts, read"))
+        .Then(kReadNodeJournal),
     Row(kCatchingUp, "catching-up", kWarning, 3,
         Words("the mirror site is fetching what it missed"),
-        Words("wait; if it lasts, check the line between the sites")),
+        Words("wait; if it lasts, call the provider of the line between the sites")),
     Row(kLeftOut, "left-out", kWarning, 3, Words("{} is left out: new data does not wait for it"),
         Words("start that site, and it comes back by itself; if its server is new: kembarctl "
               "invite NAME")),
     Row(kIndexBuilding, "index-building", kWarning, 0,
         Words("site {} is making the index of this log, and has read {} of {} records"),
-        Words("wait. Small logs come first, and a restart does not make it faster")),
+        Words(
+            "wait. Small logs come first, and a restart does not make it faster. This tells more"))
+        .Then(kReadNodeJournal),
     Row(kPacksUnread, "packs-unread", kWarning, 0,
         Words("site {} is finding out which documents it holds, and has done {} % of that"),
-        Words("wait. Small logs come first, and a restart does not make it faster")),
+        Words(
+            "wait. Small logs come first, and a restart does not make it faster. This tells more"))
+        .Then(kReadNodeJournal),
     Row(kBeingFilled, "being-filled", kWarning, 0,
         Words("site {} is being filled with documents, the newest first"),
         Words("wait. If that takes days, bring the files on a disk: kembarctl import contents DIR "
@@ -101,11 +115,11 @@ constexpr ConditionInfo kLogRows[] = {
     Acceptable(
         Row(kFilesUnassigned, "files-unassigned", kWarning, 0,
             Words("{} {package has|packages have} files that no rule of the mapping assigns"),
-            Words("on SPSE's server, add the missing rules: sudo kembarctl mapping check "
-                  "/etc/kembar/spse-mapping.toml"))),
+            Words("on SPSE's server, add the missing rules"))
+            .Then("sudo kembarctl mapping check /etc/kembar/spse-mapping.toml")),
     Row(kQuotaNear, "quota-near", kWarning, 4,
         Words("the log has used {} % of its quota of {} MiB"),
-        Words("raise the quota, or tell the office: above the quota, new data is refused")),
+        Words("raise the quota, or call the office: above the quota, new data is refused")),
     Row(kQuotaFull, "quota-full", kCritical, 4,
         Words("the log has used its quota of {} MiB, and no new documents are stored here"),
         Words("raise the quota, or free room; see what takes it: kembarctl space --at SITE")),
@@ -132,8 +146,8 @@ constexpr ConditionInfo kLogRows[] = {
         Words("see kembarctl quarantine list, then use kembarctl acknowledge")),
     Row(kEndLost, "end-lost", kCritical, 9,
         Words("this disk has lost its newest writes, and records after record {} may be missing"),
-        Words(
-            "connect the other site, which sends them again; never delete files named *.log here")),
+        Words("call the other site, which sends them again when it is connected; never delete "
+              "files named *.log here")),
     Row(kEndWasLost, "end-was-lost", kWarning, 9,
         Words("this disk once lost its newest writes, after record {}"),
         Words("check the disk, and that nothing deletes files named *.log; then: kembarctl "
@@ -168,8 +182,8 @@ constexpr ConditionInfo kLogRows[] = {
     Row(kRowsExpired, "rows-expired", kWarning, 14,
         Words("clean-up {}: the oldest {} {row was|rows were} deleted in {}, to which nothing "
               "refers. The last good moment is {}, record {}"),
-        Words("if SPSE does that by itself, accept it for good with the command that kembarctl "
-              "incident list shows")),
+        Words("if SPSE does that by itself, accept it for good with the command that this shows"))
+        .Then("kembarctl incident list{log}"),
     Row(kDatabaseSetBack, "database-set-back", kCritical, 14,
         Words("incident {}: the database was set back to an older state, and lacks {} {row|rows}. "
               "It concerns {} {package|packages} worth {}. The last good moment is {}, record {}"),
@@ -187,20 +201,24 @@ constexpr ConditionInfo kLogRows[] = {
         Words("the last drill could not restore everything: {}"),
         Words("kembarctl drill list says what is wrong; repair it, then: kembarctl drill run")),
     Row(kDrillImpossible, "drill-impossible", kWarning, 10,
-        Words("the last drill could not run: {}"),
-        Words("remove the cause, then: kembarctl drill run")),
+        Words("the last drill could not run: {}"), Words("remove the cause, then"))
+        .Then("kembarctl drill run{log}"),
     Row(kDrillLate, "drill-late", kWarning, 10, Words("restoring was not tried for {} {day|days}"),
-        Words("at the mirror site: kembarctl drill run; and is kembar-drill.timer enabled?")),
+        Words("see that kembar-drill.timer is enabled at the mirror site, and type there"))
+        .Then("kembarctl drill run{log}"),
     Row(kNotReady, "not-ready", kWarning, 10, Words("{} is not ready to take over: {}"),
         Words("at that site, this says what to do: sudo kembarctl takeover --dry-run")),
     Row(kArchiveDamaged, "archive-damaged", kCritical, 15,
         Words("the archive {} cannot be trusted: {}"),
-        Words("on the server that writes it, this says what to do: sudo kembarctl archive run")),
+        Words("on the server that writes it, this says what to do"))
+        .Then("sudo kembarctl archive run"),
     Row(kArchiveLocksEnd, "archive-locks-end", kCritical, 15,
         Words("the locks of the archive {} were not renewed, and the first ends in {} {day|days}"),
-        Words("on the server that writes it: sudo kembarctl archive run")),
+        Words("on the server that writes it"))
+        .Then("sudo kembarctl archive run"),
     Row(kArchiveFails, "archive-fails", kWarning, 15, Words("the archive {} cannot be written: {}"),
-        Words("remove the cause; then, on the server that writes it: sudo kembarctl archive run")),
+        Words("remove the cause; then, on the server that writes it"))
+        .Then("sudo kembarctl archive run"),
     Row(kArchiveLate, "archive-late", kWarning, 15,
         Words("the archive {} is overdue: no run has finished for {} {hour|hours}"),
         Words("is kembar-archive.timer enabled? If the archive has ended: kembarctl archive "
@@ -212,7 +230,7 @@ constexpr ConditionInfo kLogRows[] = {
     // ---- What kembarctl sees, because it asks several nodes ------------------------------------
     Row(kFailoverUnfinished, "failover-unfinished", kCritical, 0,
         Words("a failover is not finished: {} has promised epoch {} to {}"),
-        Words("repeat the failover")),
+        Words("call the person who has begun it, and repeat that command")),
     Row(kSecondPrimary, "second-primary", kCritical, 0,
         Words("{} also says that it is the primary site (epoch {})"),
         Words("agree where SPSE goes on, and stop it at the other site; then: kembarctl failover")),
@@ -223,9 +241,9 @@ constexpr ConditionInfo kLogRows[] = {
         Words("{} does not answer, and is needed"), kCallThatSite),
     Row(kNodeSilent, "node-silent", kWarning, 0, Words("{} does not answer"), kCallThatSite),
     Row(kFarBehind, "far-behind", kCritical, 0, Words("{} is {} s behind the primary site"),
-        Words("check the line between the sites")),
+        Words("call the provider of the line between the sites")),
     Row(kBehind, "behind", kWarning, 0, Words("{} is {} s behind the primary site"),
-        Words("check the line between the sites")),
+        Words("call the provider of the line between the sites")),
     Row(kLagUnknown, "lag-unknown", kWarning, 0, Words("nobody knows how much {} holds"),
         kCallThatSite),
     Row(kStateUnknown, "state-unknown", kUnknown, 0, Words("the state of the log is not known"),

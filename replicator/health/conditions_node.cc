@@ -18,11 +18,15 @@ constexpr ConditionInfo kNodeRows[] = {
         Words("check the disk, and read: journalctl -u kembard"), kUnhealthy),
     Row(kFilesDamaged, "files-damaged", kCritical, 9,
         Words("the disk has damaged files of this server: {}"),
-        Words("do not stop kembard; if the alarm lasts, see the runbook, \"A disk with errors\"")),
+        Words("do not stop kembard; if the alarm lasts, see the runbook, \"A disk with errors\". "
+              "This tells more"))
+        .Then(kReadNodeJournal),
     Row(kScrubOverdue, "scrub-overdue", kWarning, 9,
         Words(
             "some data was not read from the disk for {} {hour|hours}, so damage may be unnoticed"),
-        Words("leave kembard running; if it lasts, the disk is too slow for node.scrub_every_s")),
+        Words("leave kembard running; if it lasts, the disk is too slow for node.scrub_every_s. "
+              "This tells more"))
+        .Then(kReadNodeJournal),
     Row(kDiskFull, "disk-full", kCritical, 4,
         Words("the disk is full, and only what frees room is stored here: {} MiB are free, {} MiB "
               "are needed"),
@@ -43,17 +47,22 @@ constexpr ConditionInfo kNodeRows[] = {
     Row(kBucketAway, "bucket-away", kCritical, 0,
         Words("the bucket cannot be used, so the documents in it cannot be read: {}"),
         Words("check the S3 server; kembard keeps trying. If you correct [blobs] or the secret "
-              "key, restart kembard")),
+              "key, restart kembard. This tells more"))
+        .Then(kTypeDoctor),
     Row(kDocumentsWait, "documents-wait", kCritical, 0,
         Words("new documents wait, because the local room of {} MiB is full and the bucket takes "
               "nothing: {}"),
-        Words("bring the S3 server back, or raise blobs.local_room; records are stored as usual")),
+        Words("bring the S3 server back, or raise blobs.local_room; records are stored as usual. "
+              "This tells more"))
+        .Then(kTypeDoctor),
     Row(kNotErased, "not-erased", kWarning, 0,
         Words("documents that were removed are still in the bucket: {}"),
         Words("let the access key erase them; kembard keeps trying, and stores new documents as "
-              "usual")),
+              "usual. This tells more"))
+        .Then(kReadNodeJournal),
     Row(kStopping, "stopping", kWarning, 0, Words("kembard is stopping"),
-        Words("start it again when its work is done"), kUnhealthy),
+        Words("start it again when its work is done"), kUnhealthy)
+        .Then("systemctl start kembard"),
     Row(kNoConnections, "no-connections", kCritical, 0,
         Words("too many connections or files are open, and no new client is taken"),
         Words("see who holds the connections: ss -tn; block him, or raise limits.connections"),
@@ -63,17 +72,20 @@ constexpr ConditionInfo kNodeRows[] = {
         Words("see who calls: journalctl -u kembard; take his rights away in access.toml"),
         kUnhealthy),
     Row(kLinkRefused, "link-refused", kCritical, 8, Words("the link with {} is refused: {}"),
-        Words("find out which server has an old or a copied data folder, and rebuild that one")),
+        Words("call that site; find out which server has an old or a copied data folder, and "
+              "rebuild that one")),
     Row(kDiskNotMounted, "disk-not-mounted", kCritical, 8,
         Words("the disk {} is not mounted, so this site stores its data on another disk"),
-        Words("stop kembard, mount the disk, and start kembard; it goes on with that disk")),
+        Words("type systemctl stop kembard, mount the disk, and start kembard; it goes on with "
+              "that disk")),
     Row(kBeganEmpty, "began-empty", kWarning, 8,
         Words("this site had data before, but found {} empty and fetches everything again"),
         Words("if its disk is not mounted: stop kembard, mount the disk, and start kembard. If the "
               "disk is new: kembarctl acknowledge")),
     Row(kVersionsDiffer, "versions-differ", kCritical, 0,
         Words("the versions cannot work together: {}"),
-        Words("upgrade the older one, as docs/more/upgrade.md says. No data is lost meanwhile")),
+        Words("call the site with the older one, and have it upgraded, as docs/more/upgrade.md "
+              "says. No data is lost meanwhile")),
     Row(kClocksFarApart, "clocks-far-apart", kCritical, 0,
         Words("the clock here and the clock of {} differ by {} s"),
         Words("correct the wrong clock at once: timedatectl set-ntp true")),
@@ -97,22 +109,27 @@ constexpr ConditionInfo kNodeRows[] = {
         kRenewAuthority),
     Row(kAccessUnreadable, "access-unreadable", kCritical, 13,
         Words("access.toml cannot be read, so rights that were to be removed are still valid: {}"),
-        Words("correct the file; it takes effect at once")),
+        Words("correct the file; it takes effect at once. This tells more"))
+        .Then(kTypeDoctor),
     Row(kAccessMistaken, "access-mistaken", kCritical, 13,
         Words("an entry of access.toml has no effect, so somebody may keep his rights: {}"),
-        Words("correct the file; it takes effect at once")),
+        Words("correct the file; it takes effect at once. This tells more"))
+        .Then(kTypeDoctor),
     Row(kRevocationUnreadable, "revocation-unreadable", kCritical, 13,
         Words("a stolen certificate may still be valid: {}"),
         Words("write the line as kembar-certificates revoke has printed it; it counts at once")),
     Row(kConfigMistaken, "config-mistaken", kWarning, 0,
         Words("a line of the configuration has no effect: {}"),
-        Words("correct the line, and restart kembard")),
+        Words("correct the line, and restart kembard"))
+        .Then("systemctl restart kembard"),
     Row(kPageFault, "page-fault", kWarning, 0, Words("the committee's page has a fault: {}"),
-        Words(
-            "correct [page] in kembard.toml, or its certificate; then: systemctl reload kembard")),
+        Words("correct [page] in kembard.toml, or its certificate; then"))
+        .Then("systemctl reload kembard"),
     Row(kHookFailed, "hook-failed", kWarning, 0,
         Words("the program {} could not be notified of a change: {}"),
-        Words("do its work by hand, and repair it; it is called again every minute")),
+        Words(
+            "do its work by hand, and repair it; it is called again every minute. This tells more"))
+        .Then(kReadNodeJournal),
     Row(kNotifySilent, "notify-silent", kWarning, 0,
         Words("kembar-notify does not run, so nobody gets messages from this site"),
         Words("on that server: systemctl enable --now kembar-notify.timer")),
@@ -122,7 +139,8 @@ constexpr ConditionInfo kNodeRows[] = {
                          "enter the receivers. If other monitoring watches it: kembarctl "
                          "acknowledge SITE --id no-notifier"))),
     Row(kUndelivered, "undelivered", kWarning, 0, Words("an alarm did not reach everybody: {}"),
-        Words("tell those people yourself, and check /etc/kembar/notify.toml")),
+        Words("tell those people yourself, check /etc/kembar/notify.toml, and try it"))
+        .Then("runuser -u kembar -- kembar-notify --test"),
 };
 
 }  // namespace

@@ -25,7 +25,8 @@ Alarm IncidentAlarm(const Incident& incident) {
                  std::to_string(incident.last_good_index)},
       .source = incident.source,
       .since_us = incident.time_us,
-      .subjects = std::move(subjects)};
+      .subjects = std::move(subjects),
+      .tables = incident.tables};
   if (SpoilsNewest(incident)) return alarm;
   if (incident.expiry) {
     alarm.condition = Condition::kRowsExpired;

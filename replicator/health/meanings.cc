@@ -286,8 +286,10 @@ constexpr Meaning kRows[] = {
                          "cannot report such a change without a key.")},
     {kHistoryGap, Words("The log has today's state of the database again. It lacks the steps in "
                         "between, so a moment in that time cannot be restored.")},
-    {kDeletionsUnseen},
-    {kExcluded},
+    {kDeletionsUnseen, Words("These rows are not in the database any more, and Kembar has not seen "
+                             "who deleted them. The log keeps their last versions.")},
+    {kExcluded, Words("Kembar does not record these tables or files, so a takeover does not bring "
+                      "their contents back.")},
     {kAuditDifferences},
     {kAuditLate,
      Words("Once a day, the agent compares all that SPSE has with the log, and corrects the log. "

@@ -21,7 +21,7 @@ nlohmann::ordered_json AlarmEntries(Language language) {
                        {"runbook", info.runbook},
                        {"sentence", TextIn(language, SentenceWithoutValues(info))},
                        {"meaning", TextIn(language, MeaningOf(info.condition))},
-                       {"advice", TextIn(language, info.advice)}});
+                       {"advice", TextIn(language, info.WholeAdvice())}});
   }
   return entries;
 }

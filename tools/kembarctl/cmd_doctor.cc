@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <filesystem>
 
+#include "node/config/config.h"
 #include "node/service/clock.h"
 #include "node/service/host.h"
 #include "node/service/program.h"
@@ -17,6 +18,7 @@
 #include "tools/site/mappings.h"
 #include "tools/site/system_checks.h"
 #include "tools/status/log_view.h"
+#include "tools/status/next_steps.h"
 #include "tools/status/verdict_facts.h"
 #include "tools/takeover/leave.h"
 
@@ -37,26 +39,58 @@ Status CheckOwnCertificate(const Context& context) {
           Msg(kRenewSite)};
 }
 
-// The verdict of the log; on a hub, that of its worst log.
-Result<LogVerdict> AskForVerdict(Context* context) {
+// The view of the log; on a hub, that of its worst log.
+Result<LogView> AskForView(Context* context) {
   if (context->globals.node.empty()) {
     return Status(Code::kPrecondition, Msg("no site can be asked whether the data is safe"));
   }
   ASSIGN_OR_RETURN(const client::Cluster* const cluster, context->handle.Connect());
   if (!context->globals.log.empty() || cluster->Logs().size() < 2) {
     RETURN_IF_ERROR(context->handle.Open());
-    return MakeLogView(cluster->nodes(), context->handle.log()).verdict;
+    LogView view = MakeLogView(cluster->nodes(), context->handle.log());
+    view.names_log = !context->globals.log.empty();
+    return view;
   }
-  std::vector<LogVerdict> verdicts;
+  std::vector<std::pair<std::string, LogVerdict>> verdicts;
   for (const client::NodeView& node : cluster->nodes()) {
     for (const v1::LogStatus& log : node.status.logs()) {
-      verdicts.push_back(VerdictAtNode(node, log.log()));
+      verdicts.emplace_back(log.log(), VerdictAtNode(node, log.log()));
     }
   }
-  return std::ranges::min(verdicts, [](const LogVerdict& a, const LogVerdict& b) {
+  const auto is_worse = [](const LogVerdict& a, const LogVerdict& b) {
     return a.severity == b.severity ? a.safe_until_us < b.safe_until_us
                                     : IsWorse(a.severity, b.severity);
-  });
+  };
+  const auto worst =
+      std::ranges::min_element(verdicts, is_worse, &decltype(verdicts)::value_type::second);
+  LogView view = MakeLogView(cluster->nodes(), worst->first);
+  view.verdict = worst->second;
+  view.names_log = true;
+  return view;
+}
+
+// The steps of the log, of which none may only lead back here. If this server has faults,
+// their hints come first, unless a situation says that they are only effects.
+std::vector<NextStep> StepsAfterDoctor(const LogView& view, const std::string& dir,
+                                       bool faultless) {
+  using enum Situation::Kind;
+  const std::vector<Situation> situations = SituationsIn(view);
+  if (view.verdict.safe || situations.empty()) return {};
+  const Result<NodeConfig> node = LoadConfig(dir + "/kembard.toml");
+  const auto is_here = [&node](const std::string& site) {
+    return !node.ok() || site == node->name;
+  };
+  const Situation& first = situations.front();
+  const bool is_away = first.kind == kPrimaryAway || first.kind == kMirrorAway;
+  if (!faultless && (first.kind == kOther || (is_away && is_here(first.site)))) return {};
+  std::vector<NextStep> steps = NextSteps(situations);
+  for (NextStep& step : steps) {
+    if (step.command != "kembarctl doctor" || (!step.at.empty() && !is_here(step.at))) continue;
+    step.text = faultless ? Msg("ask for help, with the file that this writes")
+                          : Msg("type the commands above, and test again");
+    if (faultless) step.command = "kembarctl support --to support.txt";
+  }
+  return steps;
 }
 
 // The first lines of `doctor` for a server without faults. It may still protect nothing.
@@ -75,19 +109,19 @@ std::string DoctorHeadline(const Result<LogVerdict>& asked, size_t passed) {
 }
 
 // The exit code stays that of the checks, because `check` is the command that tests the verdict.
-Answer WithVerdict(Context* context, Answer answer) {
-  const Result<LogVerdict> asked = AskForVerdict(context);
+Answer WithVerdict(Context* context, const std::string& dir, Answer answer) {
+  const Result<LogView> view = AskForView(context);
+  const Result<LogVerdict> asked = view.ok() ? Result<LogVerdict>(view->verdict) : view.status();
   LogVerdict verdict = asked.ok() ? *asked : LogVerdict();
   const bool faultless = answer.code == kExitOk;
   verdict.safe = verdict.safe && faultless;
   answer.json.update(VerdictJson(verdict));
   const std::string moment = MomentSentence(verdict, WallUs(), ReaderLanguage());
   std::string head = moment.empty() ? "" : Printable(moment) + "\n";
-  std::string next;
   if (faultless) head = DoctorHeadline(asked, answer.json["passed"].get<size_t>());
-  if (faultless && !verdict.reasons.empty()) {
-    next = "\n" + NextText(Say(AdviceOf(verdict.reasons.front())));
-  }
+  const auto steps = view.ok() ? StepsAfterDoctor(*view, dir, faultless) : std::vector<NextStep>();
+  answer.json["next"] = StepsJson(steps);
+  const std::string next = steps.empty() ? "" : "\n" + Say(StepsText(steps));
   answer.layout = [=, faults = answer.layout](const Json& json) {
     const std::string text = faults(json);
     const size_t second_line = text.find('\n') + 1;
@@ -133,7 +167,7 @@ Result<Answer> RunDoctor(Context* context, const DoctorOptions& options) {
   checks.push_back(
       {.what = "certificate", .result = CheckOwnCertificate(*context), .program = "kembarctl"});
   AddAddressChecks(options.dir, &checks);
-  return WithVerdict(context, FaultsOf(checks));
+  return WithVerdict(context, options.dir, FaultsOf(checks));
 }
 
 }  // namespace
@@ -159,11 +193,14 @@ Answer FaultsOf(const std::vector<Check>& checks) {
                      {"notes", notes}};
   const Layout hint = If("hint", Line("   {hint}"));
   const Layout noted = Each("notes", Stack({Line("\nNote: {warning}."), hint}));
+  const Layout again =
+      [line = Line("\nNext: type the commands, then kembarctl doctor")](const Json& all) {
+        return all.contains("next") && !all["next"].empty() ? "" : line(all);
+      };
   if (faults.empty()) return Answer{json, Stack({Line("All {passed} checks passed."), noted})};
   return Answer{json,
                 Stack({Line("Warning: {count} {fault|faults}, {passed} {check|checks} passed."),
-                       Each("faults", Stack({Line("\n{number}. {fault}."), hint})), noted,
-                       Line("\nNext: type the commands, then kembarctl doctor")}),
+                       Each("faults", Stack({Line("\n{number}. {fault}."), hint})), noted, again}),
                 kExitFailed};
 }
 

@@ -15,6 +15,7 @@
 #include "tools/kembarctl/commands.h"
 #include "tools/past/folder_cover.h"
 #include "tools/plan/incidents.h"
+#include "tools/status/next_steps.h"
 
 namespace kembar::admin {
 namespace {
@@ -109,12 +110,18 @@ Result<Answer> RunIncidentList(Context* context) {
   for (const Incident& incident : all) text += TextOfIncident(incident);
   ASSIGN_OR_RETURN(const std::string routines, RoutinesText(context->handle, all));
   text += routines;
+  // A node may not raise the alarm of a very new incident yet.
+  LogView view = MakeLogView(context->handle.cluster()->nodes(), context->handle.log());
+  view.names_log = !context->globals.log.empty();
+  std::erase_if(view.alarms, [](const AlarmRow& row) {
+    return !row.alarm || row.alarm->condition != Condition::kNoPrimary;
+  });
+  const size_t others = view.alarms.size();
   for (const Incident& one : all) {
-    if (!one.end && !one.expiry && !SpoilsNewest(one))
-      text += NextText(Say(AdviceOf(IncidentAlarm(one))));
+    if (!one.end && !one.expiry) view.alarms.push_back({.alarm = IncidentAlarm(one)});
   }
-  if (std::ranges::any_of(all, [](const Incident& one) { return !one.end && SpoilsNewest(one); })) {
-    text += NextText(Say("restore with --as-of last-good, or: kembarctl incident close ID"));
+  if (view.alarms.size() > others) {
+    for (const Situation& one : SituationsIn(view)) text += Say(StepsText(one.steps));
   }
   return Answer{ListOf(all, JsonOfIncident), Fixed(text)};
 }

@@ -16,6 +16,7 @@
 #include "tools/kembarctl/page.h"
 #include "tools/kembarctl/status_text.h"
 #include "tools/status/log_view.h"
+#include "tools/status/next_steps.h"
 #include "tools/status/verdict_facts.h"
 
 namespace kembar::admin {
@@ -30,7 +31,9 @@ Result<LogView> ViewOfLog(Context* context, Limits limits = {}) {
   const bool is_person = self != nullptr && self->kind == Identity::Kind::kPerson;
   if (is_person) limits.certificate_s = OwnSecondsValid();
   limits.authorities = RenewalAlarms({.authorities = AuthoritiesInUse()}, WallUs());
-  return MakeLogView(context->handle.cluster()->nodes(), context->handle.log(), limits);
+  LogView view = MakeLogView(context->handle.cluster()->nodes(), context->handle.log(), limits);
+  view.names_log = !context->globals.log.empty();
+  return view;
 }
 
 Result<Answer> ShowStatus(Context* context) {
@@ -42,7 +45,9 @@ Result<Answer> ShowStatus(Context* context) {
     RETURN_IF_ERROR(context->handle.cluster()->Refresh());
     ASSIGN_OR_RETURN(view, ViewOfLog(context));
   }
-  return Answer{StatusJson(view), Fixed(StatusText(view))};
+  Json json = StatusJson(view);
+  json["next"] = StepsJson(NextSteps(SituationsIn(view)));
+  return Answer{std::move(json), Fixed(StatusText(view))};
 }
 
 Result<Answer> RunStatus(Context* context) {
@@ -166,7 +171,8 @@ Status ExplainNothingEnded(const client::NodeView& view, const std::string& log,
   }
   if (row->condition >= Condition::kNoSource && row->condition <= Condition::kOwnCertificateEnds) {
     return {Code::kPrecondition,
-            Msg("the alarm {} cannot be accepted: it ends with its cause", {id}), row->advice};
+            Msg("the alarm {} cannot be accepted: it ends with its cause", {id}),
+            row->WholeAdvice()};
   }
   return {};
 }

@@ -12,6 +12,7 @@
 #include "replicator/log/epoch_history.h"
 #include "replicator/schema/items.h"
 #include "tools/status/log_view.h"
+#include "tools/status/next_steps.h"
 #include "tools/terminal/format.h"
 
 namespace kembar::admin {
@@ -19,12 +20,12 @@ namespace {
 
 constexpr size_t kAlarmsShown = 6;
 
-// Says what happened and what to do. It explains the alarms in `covered`, so they are not listed.
+// Says what happened. It explains the alarms in `covered`, so they are not listed.
 struct Summary {
   std::string verdict;  // without the severity
   std::vector<std::string> lines;
-  std::string next;
   std::set<Condition> covered;
+  std::set<const AlarmRow*> quoted;  // nor are these, which it has word for word
 };
 
 const NodeRow* FindRow(const LogView& view, const std::string& name) {
@@ -55,49 +56,16 @@ Summary WithMoment(const LogView& view, Summary summary) {
 }
 
 Summary ExplainTwoPrimaries(const LogView& view, const std::string& other) {
-  Summary summary{
-      .verdict =
-          Say("there are two primary sites, {} and {}", {SiteName(view.primary), SiteName(other)}),
-      .lines = {Say("Nothing is lost: each keeps what it accepted. But the two grow apart."),
-                Say("What one site lacks can be added again later, from quarantine.")},
-      .next = Say("agree where SPSE goes on, and stop it at the other site."),
-      .covered = {Condition::kSecondPrimary, Condition::kFailoverUnfinished}};
-  for (const std::string& site : {view.primary, other}) {
-    summary.next +=
-        "\n  " + Say("It goes on in {}:  {}", {SiteName(site), "kembarctl failover --to " + site});
-  }
-  return summary;
+  return {.verdict = Say("there are two primary sites, {} and {}",
+                         {SiteName(view.primary), SiteName(other)}),
+          .lines = {Say("Nothing is lost: each keeps what it accepted. But the two grow apart."),
+                    Say("What one site lacks can be added again later, from quarantine.")},
+          .covered = {Condition::kSecondPrimary, Condition::kFailoverUnfinished}};
 }
 
-// A log that captures nothing has no office to take over.
-std::string WaysAfterLoss(const NodeRow& primary, const NodeRow& mirror, bool captures) {
-  const std::string lost = Say("The server is lost:    {}",
-                               {LostSiteCommand(primary.name, mirror.name, captures, mirror.hub)});
-  if (mirror.hub)
-    return lost + "\n  " +
-           Say("That fills a new server: see the runbook, \"The mirror is a hub\".");
-  const std::string failover = LostSiteCommand(primary.name, mirror.name, /*captures=*/false);
-  return lost + (captures ? "\n  " + Say("The same without SPSE: {}", {failover}) : "") + "\n  " +
-         Say("Its server is new: {}", {"kembarctl invite " + primary.name});
-}
-
-std::string WaysBesideHub(const LogView& view) {
-  std::string text;
-  for (const NodeRow& row : view.nodes) {
-    if (row.hub || !row.reachable || row.role != NodeRole::kMirror) continue;
-    text += "\n  " + Say("It goes on in {}:  {}",
-                         {SiteName(row.name),
-                          LostSiteCommand(view.primary, row.name, !view.sources.empty())});
-  }
-  return text;
-}
-
-Summary ExplainLostPrimary(const NodeRow& primary, const NodeRow& mirror, bool captures) {
+Summary ExplainLostPrimary(const NodeRow& primary, const NodeRow& mirror) {
   Summary summary{
       .verdict = Silence(primary),
-      .next = Say("call the server room in {}.", {SiteName(primary.name)}) + "\n  " +
-              Say("Only the line is cut:  wait. Nothing is lost.") + "\n  " +
-              WaysAfterLoss(primary, mirror, captures),
       .covered = {Condition::kNoPrimary, Condition::kNeededNodeSilent, Condition::kNodeSilent,
                   Condition::kBehind, Condition::kFarBehind, Condition::kLagUnknown}};
   const std::string site = SiteName(mirror.name);
@@ -108,21 +76,10 @@ Summary ExplainLostPrimary(const NodeRow& primary, const NodeRow& mirror, bool c
 }
 
 Summary ExplainLostMirror(const LogView& view, const NodeRow& mirror) {
-  const bool left_out = mirror.role == NodeRole::kLeftOut;
-  Summary summary{
-      .verdict = Silence(mirror),
-      .next =
-          Say(left_out ? Msg("start the server in {} again. It fetches by itself what it lacks.",
-                             {SiteName(mirror.name)})
-                       : Msg("call {}. Only the line? Wait; it catches up by itself.",
-                             {SiteName(mirror.name)})),
-      .covered = {Condition::kStalled, Condition::kSolo, Condition::kNeededNodeSilent,
-                  Condition::kNodeSilent, Condition::kLagUnknown, Condition::kBehind,
-                  Condition::kFarBehind, Condition::kLeftOut}};
-  if (left_out) {
-    summary.next += "\n  " + Say("Its server is new: {}", {"kembarctl invite " + mirror.name});
-  }
-  summary.next += "\n  " + Say("Its server is lost: see the runbook, \"The mirror is lost\".");
+  Summary summary{.verdict = Silence(mirror),
+                  .covered = {Condition::kStalled, Condition::kSolo, Condition::kNeededNodeSilent,
+                              Condition::kNodeSilent, Condition::kLagUnknown, Condition::kBehind,
+                              Condition::kFarBehind, Condition::kLeftOut}};
   if (mirror.data_to_us) {
     summary.lines = {Say("What SPSE accepted after {} is in {} only, for now.",
                          {MomentMsg(*mirror.data_to_us), SiteName(view.primary)})};
@@ -140,69 +97,41 @@ std::string AlarmOf(const AlarmRow& row, const LogView& view) {
     }
     text = Say(NoteMsg(alarm));
   }
-  // An alarm that all sites raise needs no site names.
-  const bool everywhere = row.nodes.empty() || row.nodes.size() == view.nodes.size();
+  // An alarm that all sites raise needs no site names, and neither does one that begins with its
+  // site.
+  const bool everywhere = row.nodes.empty() || text.starts_with(Say(InSites(row.nodes)) + " ") ||
+                          row.nodes.size() == view.nodes.size();
   return Printable(everywhere ? text : Say(InSites(row.nodes)) + ": " + text);
 }
 
-// That site runs. So the advice for a lost site would be wrong.
-Summary ExplainVersions(const LogView& view, const AlarmRow& row) {
-  return {
-      .verdict = AlarmOf(row, view),
-      .next = std::string(PatternIn(ReaderLanguage(), InfoOf(Condition::kVersionsDiffer).advice)),
-      .covered = {Condition::kVersionsDiffer, Condition::kNoPrimary, Condition::kLagUnknown}};
-}
-
-Summary ExplainLog(const LogView& view) {
-  if (view.alarms.empty()) return ExplainSafe(view);
-  for (const AlarmRow& row : view.alarms) {
-    if (!row.alarm || row.alarm->condition != Condition::kSecondPrimary) continue;
-    return ExplainTwoPrimaries(view, row.alarm->values.front());
-  }
-  for (const AlarmRow& row : view.alarms) {
-    if (!row.alarm || row.alarm->condition != Condition::kVersionsDiffer) continue;
-    return WithMoment(view, ExplainVersions(view, row));
-  }
-  const NodeRow* primary = FindRow(view, view.primary);
-  const NodeRow* mirror = BestMirror(view);
-  if (primary != nullptr && !primary->answers() && mirror != nullptr) {
-    Summary summary = ExplainLostPrimary(*primary, *mirror, !view.sources.empty());
-    if (mirror->hub) summary.next += WaysBesideHub(view);
-    return summary;
-  }
-  const bool critical = WorstOf(view) == Severity::kCritical;
-  for (const NodeRow& row : view.nodes) {
-    const bool left_out = row.role == NodeRole::kLeftOut;
-    // Waiting does not mend a certificate, and its alarm says what does.
-    if (row.misfit) {
-      const auto refused =
-          std::ranges::find(view.alarms, InfoOf(Condition::kCertificateRefused).id, &AlarmRow::id);
-      if (refused == view.alarms.end()) continue;
-      return WithMoment(
-          view, {.verdict = AlarmOf(*refused, view), .next = Printable(Say(AdviceFor(*refused)))});
-    }
-    if (critical && view.primary_reachable && (row.counts || left_out) && !row.answers()) {
-      return ExplainLostMirror(view, row);
-    }
-  }
-  const AlarmRow& worst = view.alarms.front();
-  Summary summary{.verdict = AlarmOf(worst, view)};
-  summary.next = Printable(Say(AdviceFor(worst)));
+Summary Explain(const LogView& view, const Situation& situation) {
+  using enum Situation::Kind;
+  const AlarmRow& worst = view.alarms[situation.alarms.front()];
+  const NodeRow* const site = FindRow(view, situation.site);
+  const NodeRow* const mirror = BestMirror(view);
+  if (situation.kind == kTwoPrimaries) return ExplainTwoPrimaries(view, situation.site);
+  if (situation.kind == kPrimaryAway && mirror != nullptr)
+    return ExplainLostPrimary(*site, *mirror);
+  if (situation.kind == kMirrorAway && worst.severity == Severity::kCritical)
+    return ExplainLostMirror(view, *site);
+  Summary summary{.verdict = AlarmOf(worst, view), .quoted = {&worst}};
+  if (situation.kind == kVersions)
+    summary.covered = {Condition::kVersionsDiffer, Condition::kNoPrimary, Condition::kLagUnknown};
   return WithMoment(view, std::move(summary));
 }
 
-// If SPSE stands still, that and its way out come first. What is wrong with the sites follows.
-Summary Summarise(const LogView& view) {
-  Summary summary = ExplainLog(view);
-  if (view.alarms.empty()) return summary;
-  const AlarmRow& first = view.alarms.front();
-  if (!first.alarm || !StopsApplication(first.alarm->condition)) return summary;
+// If SPSE stands still, that comes first. What is wrong with the sites follows.
+Summary Summarise(const LogView& view, const std::vector<Situation>& situations) {
+  if (situations.empty()) return ExplainSafe(view);
+  if (situations.size() == 1 || situations[0].kind != Situation::Kind::kStandstill)
+    return Explain(view, situations[0]);
+  Summary summary = Explain(view, situations[1]);
+  const AlarmRow& first = view.alarms[situations[0].alarms.front()];
+  const Severity severity = view.alarms[situations[1].alarms.front()].severity;
   const std::string other = std::exchange(summary.verdict, AlarmOf(first, view));
-  if (other == summary.verdict) return summary;
   summary.lines.insert(summary.lines.begin(),
-                       SeverityWord(first.severity, ReaderLanguage()) + ": " + other + ".");
-  summary.next = Printable(Say(AdviceFor(first))) + "\n  " + Say("Then: {}", {summary.next});
-  summary.covered.insert(first.alarm->condition);
+                       SeverityWord(severity, ReaderLanguage()) + ": " + other + ".");
+  summary.quoted.insert(&first);
   return summary;
 }
 
@@ -210,7 +139,7 @@ std::string OtherAlarms(const LogView& view, const Summary& summary) {
   std::string text;
   size_t shown = 0;
   for (const AlarmRow& row : view.alarms) {
-    const bool is_verdict = summary.covered.empty() && &row == &view.alarms.front();
+    const bool is_verdict = summary.quoted.contains(&row);
     if (is_verdict || (row.alarm && summary.covered.contains(row.alarm->condition))) continue;
     if (++shown > kAlarmsShown) continue;
     text += SeverityWord(row.severity, ReaderLanguage()) + ": " + AlarmOf(row, view) + ".\n";
@@ -303,6 +232,8 @@ void AddPackageCounts(const LogView& view, std::vector<Cells>* table) {
   if (counter == nullptr || !counter->packages) return;
   const auto add = [&](const std::string& title, const v1::PackageTotals& count) {
     table->push_back(PackageCountCells(title, count));
+    if (view.state == v1::LOG_STATE_SOLO && count.at_risk() > 0)
+      table->back()[1] = Say("{} at two sites", {CountMsg(count.complete())});
     if (count.outdated()) {
       table->push_back({"", "", Say("this count is out of date"), ""});
     } else if (view.verdict.safe && count.at_risk() > 0) {  // that site may not know it yet
@@ -392,13 +323,14 @@ std::string Figures(const LogView& view, const Limits& limits) {
 }  // namespace
 
 std::string StatusText(const LogView& view) {
-  const Summary summary = Summarise(view);
+  const std::vector<Situation> situations = SituationsIn(view);
+  const Summary summary = Summarise(view, situations);
   std::string text = SeverityWord(WorstOf(view), ReaderLanguage()) + ": " + summary.verdict + ".\n";
   for (const std::string& line : summary.lines) text += line + "\n";
   text += OtherAlarms(view, summary) + LeftToCopyLines(view) + NoteLines(view) + FeaturesOff(view);
   text += "\n" + Say("Log {}, {}", {view.log, MomentText(WallUs(), 0, ReaderLanguage())}) + "\n" +
           FoldedTableText(Facts(view), TerminalWidth());
-  if (!summary.next.empty()) text += "\n" + NextText(summary.next);
+  if (!situations.empty()) text += "\n" + Say(StepsText(NextSteps(situations)));
   return text;
 }
 

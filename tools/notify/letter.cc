@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <map>
 #include <set>
+#include <sstream>
 #include <tuple>
 
 #include "replicator/base/escape.h"
@@ -66,9 +67,16 @@ std::string ShortLine(const std::string& line) {
   return text.size() < whole.size() ? text + "…" : text;
 }
 
-// An alarm with `subjects` that are news counts from the first of them.
+Letter AdviceLines(const Notice& alarm, Language language) {
+  Letter lines;
+  std::istringstream rest(alarm.advice.In(language) + "\n");
+  for (std::string line; std::getline(rest, line);) lines.push_back(PlainLine(line));
+  return lines;
+}
+
+// An alarm with `subjects` that are news counts from the first of them. `is_told`: its steps are.
 std::string AlarmLine(const Notice& alarm, const std::vector<std::string>& subjects, Tense tense,
-                      Language language) {
+                      bool is_told, Language language) {
   std::string text = ShortLine(alarm.text.In(language));
   int64_t later = subjects.empty() ? 0 : INT64_MAX;
   for (const std::string& one : subjects) later = std::min(later, alarm.subjects.at(one).from);
@@ -82,7 +90,8 @@ std::string AlarmLine(const Notice& alarm, const std::vector<std::string>& subje
   }
   return Fill(PatternIn(language, kBegun), {std::string(LoudSeverity(alarm.severity, language)),
                                             ClockText(alarm.first + later, language), text,
-                                            PlainLine(alarm.advice.In(language))});
+                                            is_told ? TextIn(language, Msg("see above."))
+                                                    : AdviceLines(alarm, language).front()});
 }
 
 // One line for each alarm, or for each kind of alarm.
@@ -99,18 +108,23 @@ void AddAlarmLines(const Memory& memory, const News& news, Tense tense, Language
     const bool stops = info != nullptr && StopsApplication(info->condition);
     kinds[{!stops, alarm.severity != "critical", alike ? alarm.id : key}].push_back(key);
   }
+  std::set<Letter> told;  // the alarms of one situation have the same steps
   for (const auto& [kind, alarms] : kinds) {
     const std::string& key = alarms.front();
     const auto subjects =
         news.subjects.contains(key) ? news.subjects.at(key) : std::vector<std::string>();
-    std::string& line =
-        letter->emplace_back(AlarmLine(memory.alarms.at(key), subjects, tense, language));
+    const Letter steps = AdviceLines(memory.alarms.at(key), language);
+    const bool is_told = steps.size() > 1 && !told.insert(steps).second;
+    const size_t first = letter->size();
+    letter->push_back(AlarmLine(memory.alarms.at(key), subjects, tense, is_told, language));
+    if (tense == Tense::kBegunNow && !is_told)
+      letter->insert(letter->end(), steps.begin() + 1, steps.end());
     if (alarms.size() == 1) continue;
     std::set<std::string> logs;
     for (const std::string& one : alarms) logs.insert(memory.alarms.at(one).log);
     std::string names;
     for (const std::string& log : logs) names += (names.empty() ? "" : ", ") + PlainLine(log);
-    line += Fill(PatternIn(language, kAlike), {std::to_string(alarms.size()), names});
+    (*letter)[first] += Fill(PatternIn(language, kAlike), {std::to_string(alarms.size()), names});
   }
 }
 

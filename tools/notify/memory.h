@@ -55,7 +55,7 @@ struct Notice {
   std::string log;       // empty: it is about no single log
   std::string id;        // the same for alarms of one kind; may be empty
   Phrase text;
-  Phrase advice;
+  Phrase advice;      // it may have several lines
   int64_t first = 0;  // when it was first and last seen
   int64_t last = 0;
   // When each subject was first and last seen, in seconds after `first`.

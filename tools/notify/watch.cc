@@ -12,6 +12,7 @@
 #include "tools/client/cluster.h"
 #include "tools/client/reader.h"
 #include "tools/status/log_view.h"
+#include "tools/status/next_steps.h"
 
 namespace kembar::notify {
 namespace {
@@ -116,7 +117,8 @@ std::string CaptureOfAlarm(const Alarm& alarm) {
 }
 
 // Two sites can raise one alarm with different subjects.
-void AddAlarmRow(const admin::LogView& view, const admin::AlarmRow& row, Seen* seen) {
+void AddAlarmRow(const admin::LogView& view, const admin::AlarmRow& row, const Phrase& steps,
+                 Seen* seen) {
   const std::string text = ReadableText(row.text);  // the state file is JSON
   const std::string indonesian = row.alarm ? AlarmText(*row.alarm, Language::kIndonesian) : text;
   const std::string key = KeyOfRow(view.log, row);
@@ -124,7 +126,7 @@ void AddAlarmRow(const admin::LogView& view, const admin::AlarmRow& row, Seen* s
                 .log = view.log,
                 .id = row.id,
                 .text = {view.log + ": " + text, view.log + ": " + indonesian},
-                .advice = InBoth(admin::AdviceFor(row)),
+                .advice = steps,
                 .former_key = AlarmKey(view.log, row.id, text)};
   if (row.alarm) {
     for (const std::string& subject : row.alarm->subjects) notice.subjects[subject] = {};
@@ -140,6 +142,11 @@ void AddAlarmsOf(const admin::LogView& view, const std::string& site, Seen* seen
   seen->logs[view.log] = {view.verdict.safe,
                           {MomentSentence(view.verdict, 0, Language::kEnglish),
                            MomentSentence(view.verdict, 0, Language::kIndonesian)}};
+  std::map<const admin::AlarmRow*, Phrase> steps;
+  for (const Situation& situation : admin::SituationsIn(view)) {
+    const Phrase lines = InBoth(Msg::Join(StepLines(situation.steps), "\n"));
+    for (const size_t place : situation.alarms) steps[&view.alarms[place]] = lines;
+  }
   for (const admin::AlarmRow& row : view.alarms) {
     // Without the index a node cannot raise most alarms, so none of them counts as over.
     if (row.id == InfoOf(Condition::kIndexBuilding).id) seen->unknown_logs.insert(view.log);
@@ -147,7 +154,7 @@ void AddAlarmsOf(const admin::LogView& view, const std::string& site, Seen* seen
     if (row.id == InfoOf(Condition::kNotifySilent).id && row.nodes == std::vector{site}) continue;
     // That is this program's own note, which it tells in its own words.
     if (row.id == InfoOf(Condition::kUndelivered).id && row.nodes == std::vector{site}) continue;
-    AddAlarmRow(view, row, seen);
+    AddAlarmRow(view, row, steps.at(&row), seen);
   }
   for (const admin::AlarmRow& row : view.notes) {
     if (row.alarm && !row.alarm->peers.empty()) continue;  // see AddPeersWithoutLog
@@ -202,7 +209,9 @@ Seen LookAtLogs(const Config& config, const Status& certified) {
           Status(Code::kNotFound, Msg("there is no log {}", {wanted}), DidYouMean(wanted, {*log}));
     }
     if (log.ok()) {
-      AddAlarmsOf(admin::MakeLogView(answers.About(*log), *log, limits), config.site, &seen);
+      admin::LogView view = admin::MakeLogView(answers.About(*log), *log, limits);
+      view.names_log = held.size() > 1;
+      AddAlarmsOf(view, config.site, &seen);
     } else {
       AddUnknownLog(wanted, log.status(), &seen);
     }

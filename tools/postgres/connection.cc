@@ -112,8 +112,10 @@ Status ConnectFailure(PGconn* conn) {
     hint = Msg("set the password in ~/.pgpass or the configuration's DSN");
   } else if (says("role \"") && says("does not exist")) {
     const std::string name = why.substr(why.find("role \"") + 6);
-    hint = Msg("sudo -u postgres createuser --replication {}",
-               {ShellWord(name.substr(0, name.find('"')))});
+    hint =
+        Msg("if the database has its data, and only this role is missing: sudo -u postgres "
+            "createuser --replication {}",
+            {ShellWord(name.substr(0, name.find('"')))});
   } else if (says("No such file or directory") && HasSocketInTmp(conn)) {
     hint = Msg("its socket is in /tmp; write host=/tmp into the DSN");
   } else if (absent) {

@@ -34,6 +34,10 @@ Status CheckRunning(const std::string& program, const std::string& file) {
   if (!state->alarm.empty())
     return {Code::kPrecondition, Msg::Finished(state->alarm), Msg::Finished(state->advice)};
   if (state->finished()) return {};
+  if (!state->is_first) {
+    return {Code::kPrecondition, Msg("the agent has not caught up since its start"),
+            Msg::Plain("kembarctl status")};
+  }
   return {Code::kPrecondition, Msg("the first copy is not finished"),
           Msg("sudo kembarctl protect    (it shows the time that is left)")};
 }

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "node/service/clock.h"
+#include "replicator/health/conditions.h"
 #include "replicator/text/texts.h"
 #include "tools/client/log_handle.h"
 #include "tools/settings/saved_sites.h"
@@ -88,6 +89,7 @@ CopyState ReadCopyState(const std::string& metrics, const std::string& health) {
                   .files = count("kembar_agent_documents_files"),
                   .new_files = count("kembar_agent_documents_recorded_total"),
                   .new_bytes = count("kembar_agent_documents_bytes_sent_total")};
+  state.is_first = health.find(InfoOf(Condition::kFirstCopy).sentence.english) != health.npos;
   constexpr std::string_view kCritical = "critical: ", kAdvice = "  what to do: ";
   const std::vector<std::string> lines = absl::StrSplit(health + "\n", '\n');
   const auto alarm = std::ranges::find_if(

@@ -27,6 +27,7 @@ struct CopyState {
   // Sent by this process of the agent.
   uint64_t new_files = 0, new_bytes = 0;
   std::string alarm = {}, advice = {};  // the first critical alarm; empty: there is none
+  bool is_first = false;                // the agent says that the log has never had everything
 
   bool finished() const { return rows_finished && files_finished; }
 };

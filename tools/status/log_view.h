@@ -100,6 +100,8 @@ struct LogView {
   LogVerdict verdict = {};
   std::vector<AlarmRow> notes = {};          // they ask nobody to act
   std::vector<PartProof> first_copies = {};  // the captures that tell how much is left
+  OfficeSites office = {};
+  bool names_log = false;  // the reader has several logs, so his commands must name this one
 };
 
 // What to do about an alarm; empty: this version does not know it.

@@ -58,7 +58,8 @@ class HubReceiversTest(ProvinceCase):
         for address in (OPERATOR, official("bungo")):
             self.assertIn("bungo: the clock here and the clock of bungo differ", mails[address])
         self.assertNotRegex(mails[OPERATOR], "kerinci|kembarctl takeover")
-        self.assertRegex(self.at_hub("--log", "tebo", "status").out, "The server is lost: +kembarctl invite tebo")
+        self.assertRegex(self.at_hub("--log", "tebo", "status").out,
+                         "the server is lost: .*\n +kembarctl invite tebo")
         self.assertIn("of 3 logs, 2 are critical", self.at_hub("hub", "status").out)
         self.assertEqual(self.safe_at_hub(), {"kerinci"})
         self.assertEqual(self.hub.labelled("kembar_alarm", log="", id="clocks-far-apart"), 1)

@@ -49,7 +49,7 @@ class Standstill(VanishedCase):
         self.assertEqual((next(iter(self.alarms())), alarm["severity"]), (name, "critical"))
         parts = [" ".join(part.split()) for part in self.cluster.try_ctl("status").out.split("\n\n")]
         self.assertRegex(parts[0], r"^Critical: [^.]*the application stands still")
-        self.assertTrue(parts[-1].startswith(f"Next: {alarm['advice']}"), parts[-1])
+        self.assertRegex(parts[-1], r"^Next: [^-]*(end the waiting|end that session|start that standby)")
         return alarm
 
     def goes_on(self, client, name):
@@ -60,10 +60,12 @@ class Standstill(VanishedCase):
         self.await_standby()
         self.cluster["jambi"].kill9()
         bid = self.stuck_bid()
-        alarm = self.told_first("commits-wait")
-        self.assertIn("Then: call Jambi", self.cluster.try_ctl("status").out)
+        self.assertIn("psql: ALTER SYSTEM", self.told_first("commits-wait")["advice"])
+        self.assertIn("- Call the server room in Jambi", self.cluster.try_ctl("status").out)
         self.assertIsNone(bid.poll(), "Kembar has released a commit")
-        self.admin(alarm["advice"].split("psql: ")[1])
+        options = shlex.split(self.cluster.status()["next"][0]["command"].removeprefix("sudo -u postgres psql"))
+        for statement in options[1::2]:
+            self.admin(statement)
         self.goes_on(bid, "commits-wait")
 
     def test_the_agent_is_frozen(self):

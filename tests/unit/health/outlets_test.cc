@@ -15,6 +15,7 @@
 #include "proto/wire/proof.h"
 #include "replicator/health/conditions.h"
 #include "replicator/health/incident_alarms.h"
+#include "replicator/health/situation.h"
 #include "replicator/schema/protocols.h"
 #include "tests/unit/health/agent_causes.h"
 #include "tests/unit/health/as_note.h"
@@ -225,7 +226,7 @@ const std::map<Condition, NodeCause>& LogCauses() {
   return *causes;
 }
 
-void ExpectOnPage(const ConditionInfo& info, Alarm alarm,
+void ExpectOnPage(const ConditionInfo& info, Alarm alarm, const std::vector<NextStep>& steps,
                   const std::function<HttpAnswer(const HttpQuery&)>& page) {
   alarm.since_us = 0;  // the page has words of its own for that
   const std::string colour = info.severity == Severity::kWarning ? "warn" : "bad";
@@ -239,7 +240,10 @@ void ExpectOnPage(const ConditionInfo& info, Alarm alarm,
     if (english) {
       EXPECT_THAT(body, HasSubstr(EscapeHtml(AlarmText(alarm))));
     }
-    EXPECT_THAT(body, HasSubstr(EscapeHtml(SiteName(TextIn(language, AdviceOf(alarm))))));
+    for (const NextStep& step : steps) {
+      EXPECT_THAT(body, HasSubstr(EscapeHtml(TextIn(language, Capitalised(StepSentence(step))))));
+      EXPECT_THAT(body, HasSubstr(EscapeHtml(step.command)));
+    }
   }
 }
 
@@ -276,7 +280,9 @@ void ExpectFromNode(const ConditionInfo& info, const NodeCause& cause) {
   const std::string severity(SeverityName(info.severity));
 
   const HttpPages pages = NodePages([&node] { return node; }, {});
-  ExpectOnPage(info, alarms[0], pages.at("/"));
+  const auto steps = NextSteps(SituationsOf(SituationAtNode(node, kLogId, alarms)));
+  ASSERT_FALSE(steps.empty());
+  ExpectOnPage(info, alarms[0], steps, pages.at("/"));
   const HttpAnswer health = pages.at("/healthz")({});
   EXPECT_EQ(health.status, info.unhealthy ? 503 : 200);
   EXPECT_THAT(health.body, HasSubstr(severity + ": " + AlarmText(alarms[0]) + "\n"));

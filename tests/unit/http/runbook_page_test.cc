@@ -13,7 +13,7 @@ using ::testing::Not;
 
 std::string LinkFor(Condition condition, Language language) {
   HtmlPage page({{"lang", language == Language::kEnglish ? "en" : "id"}}, 0);
-  LinkToRunbook({.condition = condition}, &page);
+  LinkToRunbook(RunbookOf({.condition = condition}), &page);
   return page.End().body;
 }
 

@@ -157,6 +157,23 @@ class ManyItems : public testing::Test {
   std::unique_ptr<RocksStore> store_ = MustOpen(Options(dir_.path()));
 };
 
+TEST_F(ManyItems, AReadOfOlderRecordsStoresNoNewerEntries) {
+  const auto writes_for = [this](uint64_t as_of) {
+    rocksdb::SetPerfLevel(rocksdb::PerfLevel::kEnableTime);
+    rocksdb::get_perf_context()->Reset();
+    const ItemRange range{.as_of = as_of, .living = true};
+    EXPECT_EQ(Items(*store_, "tebo", range, Visit::kNextItem),
+              Items(memory_, "tebo", range, Visit::kNextItem));
+    return rocksdb::get_perf_context()->write_memtable_time > 0;
+  };
+  WriteRows(1, 20);
+  EXPECT_TRUE(writes_for(10));
+  const uint64_t stored = log_.last();
+  DeleteRows(1, 5);
+  EXPECT_FALSE(writes_for(stored));
+  EXPECT_TRUE(writes_for(stored + 1));
+}
+
 TEST_F(ManyItems, AreFoundAmongTheOthersAndSurviveACrash) {
   // 10,000 keys of equal length make a file.
   WriteRows(9'900, 11'000);

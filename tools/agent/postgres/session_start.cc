@@ -136,6 +136,10 @@ Status Session::Run() {
   // The database may be lost with its disk. The agent must tell that, and go on with the files.
   if (stats_.wrong_setup && stats_.earlier_us != 0 && context_->config.documents)
     context_->first.may_refuse = false;
+  // A hint for the set-up would then be wrong. The steps of the alarm ask what has happened.
+  const bool was_recorded = stats_.earlier_us != 0 || stats_.caught_up_us != 0;
+  if (stats_.wrong_setup && was_recorded && !context_->first.may_refuse)
+    return connected.WithHint({});
   RETURN_IF_ERROR(connected);
   ASSIGN_OR_RETURN(stream_.connection, postgres::ReplicationStream::Open(database_.Options("")));
   ASSIGN_OR_RETURN(const postgres::SystemIdentity identity, stream_.connection->IdentifySystem());

@@ -81,7 +81,7 @@ Check CheckRoomForWal(const ServerFacts& facts, const PostgresConfig& config) {
   Check check{.what = Msg("room for WAL").English(), .result = {}};
   for (const Alarm& alarm : HarmAlarms(facts, config)) {
     if (alarm.condition != Condition::kWalFillsDisk) continue;
-    check.result = {Code::kFull, AlarmMsg(alarm), InfoOf(alarm.condition).advice};
+    check.result = {Code::kFull, AlarmMsg(alarm), AdviceOf(alarm)};
     return check;
   }
   if (!config.wal_dir.empty() && !facts.disk) {

@@ -100,11 +100,12 @@ TEST_F(StatusTextTest, ThePrimarySiteIsAway) {
   EXPECT_THAT(text, StartsWith("Critical: Tebo has not answered since 15 Nov 2023 05:04:20 WIB.\n"
                                "Data up to 15 Nov 2023 05:04:19 WIB is safe in Jambi.\n"
                                "What SPSE accepted after that is not in Jambi.\n\n"));
-  EXPECT_THAT(text,
-              HasSubstr("\nNext: call the server room in Tebo.\n"
-                        "  Only the line is cut:  wait. Nothing is lost.\n"
-                        "  The server is lost:    kembarctl takeover --to jambi --without tebo\n"
-                        "  The same without SPSE: kembarctl failover --to jambi --without tebo\n"));
+  EXPECT_THAT(text, HasSubstr("\nNext: call the server room in Tebo.\n"
+                              "- If only the line or the power is cut: wait. Nothing is lost.\n"));
+  EXPECT_THAT(text, ::testing::EndsWith(
+                        "- If the server is lost: have it unplugged, and take over. In Jambi:\n"
+                        "    kembarctl takeover --to jambi --without tebo\n"
+                        "  See page 8 of the guide, \"The server room is lost\".\n"));
   setenv("KEMBAR_LANG", "id", 1);
   EXPECT_THAT(Text(nodes), StartsWith("Kritis: Tebo tidak menjawab sejak "));
 }
@@ -123,8 +124,10 @@ TEST_F(StatusTextTest, TheMirrorSiteIsAway) {
   EXPECT_THAT(text, StartsWith("Critical: Jambi has not answered since 15 Nov 2023 05:10:20 WIB.\n"
                                "What SPSE accepted after 15 Nov 2023 05:10:19 WIB is in Tebo only, "
                                "for now.\n\n"));
-  EXPECT_THAT(text, HasSubstr("\nNext: call Jambi. Only the line? Wait; it catches up by itself."));
-  EXPECT_THAT(text, HasSubstr("see the runbook, \"The mirror is lost\"."));
+  EXPECT_THAT(text, HasSubstr("\nNext: call the server room in Jambi.\n"));
+  EXPECT_THAT(
+      text,
+      HasSubstr("kembarctl invite jambi\n  See page 11 of the guide, \"The mirror is lost\"."));
 }
 
 TEST_F(StatusTextTest, TheFirstCopyIsNotFinished) {
@@ -163,7 +166,7 @@ TEST_F(StatusTextTest, TwoPrimarySites) {
   const std::string text = Text(nodes);
   EXPECT_THAT(text, StartsWith("Critical: there are two primary sites, Tebo and Jambi.\n"
                                "Nothing is lost: "));
-  EXPECT_THAT(text, HasSubstr("  It goes on in Jambi:  kembarctl failover --to jambi\n"));
+  EXPECT_THAT(text, HasSubstr("In Jambi:\n    kembarctl failover --to jambi\n"));
 }
 
 TEST_F(StatusTextTest, AnAlarmCannotCommandTheTerminal) {
@@ -182,7 +185,7 @@ TEST_F(StatusTextTest, TwoSitesContradictEachOther) {
   EXPECT_THAT(text, StartsWith("Critical: Tebo: this site takes no more data: record 7 differs.\n"
                                "Data up to 15 Nov 2023 05:13:17 WIB is safe in Jambi.\n"
                                "Critical: Jambi: new data is at one site only"));
-  EXPECT_THAT(text, HasSubstr("\nNext: delete nothing; see the runbook"));
+  EXPECT_THAT(text, HasSubstr("\nNext: delete nothing, and call the other site; see the runbook"));
 }
 
 TEST_F(StatusTextTest, AnotherAlarmIsTheVerdictWithItsAdvice) {
@@ -194,7 +197,9 @@ TEST_F(StatusTextTest, AnotherAlarmIsTheVerdictWithItsAdvice) {
   EXPECT_THAT(text,
               StartsWith("Critical: Jambi: the disk is full, and only what frees room is stored"));
   EXPECT_THAT(text, HasSubstr(".\nWarning: Tebo: 2 packages are incomplete.\n\nLog lpse"));
-  EXPECT_THAT(text, HasSubstr("\nNext: make room on the disk"));
+  EXPECT_THAT(
+      text,
+      HasSubstr("\nNext: see what takes the room. In Jambi:\n    kembarctl space --at jambi\n"));
   setenv("KEMBAR_LANG", "id", 1);
   EXPECT_THAT(Text(nodes), HasSubstr(".\nPeringatan: Tebo: 2 paket tidak lengkap.\n"));
 }

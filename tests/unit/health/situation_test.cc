@@ -1,0 +1,152 @@
+// SPDX-License-Identifier: Apache-2.0
+// situation_test.cc — which steps follow from the alarms of an office.
+#include "replicator/health/situation.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <random>
+
+#include "node/http/pages.h"
+#include "replicator/base/escape.h"
+
+namespace kembar {
+namespace {
+
+using ::testing::Contains;
+using ::testing::ContainsRegex;
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::Not;
+
+class SituationTest : public ::testing::Test {
+ protected:
+  Alarm& Raise(Condition condition, const std::string& source = {}) {
+    const std::vector<std::string> values(PlacesIn(InfoOf(condition).sentence.english), "7");
+    facts_.alarms.push_back({{condition, values, "lpse", source}, {"jambi"}});
+    return facts_.alarms.back().alarm;
+  }
+  // "SITE: COMMAND"
+  std::vector<std::string> Commands() const {
+    std::vector<std::string> commands;
+    for (const NextStep& step : NextSteps(SituationsOf(facts_))) {
+      if (!step.command.empty()) commands.push_back(step.at + ": " + step.command);
+    }
+    return commands;
+  }
+  std::string Text() const {
+    return Msg::Join(StepLines(NextSteps(SituationsOf(facts_))), "\n").English();
+  }
+  SituationFacts::Site& tebo() { return facts_.sites[1]; }
+  SituationFacts::Site& jambi() { return facts_.sites[0]; }
+
+  SituationFacts facts_{.log = "lpse",
+                        .primary = "tebo",
+                        .sites = {{"jambi"}, {"tebo"}},
+                        .office = {"tebo", "tebo"},
+                        .places = {{"postgres/epns", "port=5432 dbname=epns"},
+                                   {"documents/files", "/home/$(id) {site}"}}};
+};
+
+TEST_F(SituationTest, ALostServerIsTakenOverOrFilledByItsHub) {
+  EXPECT_EQ(Text(), "");
+  tebo().answers = false;
+  Raise(Condition::kSourceSilent);
+  Raise(Condition::kNoPrimary);
+  EXPECT_EQ(Commands().back(), "jambi: kembarctl takeover --to jambi --without tebo");
+  Raise(Condition::kFilesLost, "documents/files");
+  EXPECT_EQ(Commands().back(),
+            "jambi: kembarctl takeover --to jambi --without tebo --as-of last-good");
+  jambi().hub = true;
+  EXPECT_THAT(Commands(), ElementsAre("tebo: kembarctl doctor", "jambi: kembarctl invite tebo"));
+}
+
+TEST_F(SituationTest, ALostPrimarySiteWithoutSpseNeedsNoTakeover) {
+  facts_.primary = "jambi";
+  jambi().answers = false;
+  Raise(Condition::kNoPrimary);
+  EXPECT_EQ(Commands().back(), "tebo: kembarctl failover --to tebo --without jambi");
+}
+
+TEST_F(SituationTest, OnlyATakeoverLeadsToTheWayHome) {
+  facts_.primary = "jambi";
+  tebo() = {.name = "tebo", .answers = false, .left_out = true};
+  Raise(Condition::kOneCopy);
+  EXPECT_EQ(Commands().back(), "jambi: kembarctl takeover --to jambi --without tebo");
+  facts_.office.application = "jambi";
+  EXPECT_THAT(Text(), ContainsRegex("do not start SPSE there.*page 9"));
+  EXPECT_THAT(Text(), Not(HasSubstr("The mirror is lost")));
+  Raise(Condition::kDatabaseSetBack, "postgres/epns");
+  EXPECT_EQ(Commands().front(), "jambi: kembarctl takeover --to jambi --as-of last-good");
+}
+
+TEST_F(SituationTest, ACauseComesBeforeItsWorseEffectButNotBeforeAnotherTrouble) {
+  Raise(Condition::kTablesNotCaptured, "postgres/epns");
+  Raise(Condition::kCopyWaits, "postgres/epns");
+  EXPECT_THAT(Text(), HasSubstr("pg_terminate_backend"));
+  facts_.alarms.erase(facts_.alarms.begin());
+  Raise(Condition::kDrillFailed);
+  EXPECT_THAT(Text(), HasSubstr("kembarctl drill list"));
+}
+
+TEST_F(SituationTest, ValuesOfTheLogAreQuoted) {
+  Raise(Condition::kFilesLost, "documents/files");
+  EXPECT_THAT(Commands(), Contains("tebo: kembarctl restore documents --to '/home/$(id) {site}' "
+                                   "--overwrite --as-of last-good"));
+  Raise(Condition::kRowsLost, "postgres/epns").tables = {"public.a;b", "public.c"};
+  facts_.names_log = true;
+  EXPECT_THAT(Commands(),
+              Contains("tebo: kembarctl restore postgres --dsn 'port=5432 dbname=epns' --table "
+                       "'public.a;b' --table public.c --as-of last-good --log lpse"));
+}
+
+TEST_F(SituationTest, AnyAlarmsHaveStepsOfWhichNoneAcceptsALossUnasked) {
+  const std::string sources[] = {"", "postgres/epns", "documents/files", "standby/a/b"};
+  for (uint32_t seed = 0; seed < 2'000; ++seed) {
+    std::mt19937 chance(seed);
+    facts_.alarms.clear();
+    for (auto& site : facts_.sites)
+      site = {site.name, chance() % 3 > 0, chance() % 4 == 0, chance() % 4 == 0};
+    for (uint32_t i = 0; i <= seed % 5; ++i) {
+      const Condition condition = Conditions()[chance() % Conditions().size()].condition;
+      Raise(condition, sources[chance() % 4]);
+    }
+    std::multiset<size_t> told;
+    for (const Situation& one : SituationsOf(facts_)) {
+      told.insert(one.alarms.begin(), one.alarms.end());
+      ASSERT_FALSE(one.steps.empty()) << seed;
+      for (const NextStep& step : one.steps) {
+        ASSERT_THAT(step.command, Not(HasSubstr("--accept-loss"))) << seed;
+        if (!step.when.empty()) continue;
+        for (const char* word : {"acknowledge", "close", "retire", "--without", "last-good"})
+          ASSERT_THAT(step.command, Not(HasSubstr(word))) << seed;
+      }
+    }
+    for (size_t i = 0; i < facts_.alarms.size(); ++i) ASSERT_EQ(told.count(i), 1U) << seed;
+  }
+}
+
+TEST_F(SituationTest, EachAdviceNamesACommandOrWhomToCall) {
+  for (const ConditionInfo& info : Conditions()) {
+    if (info.demand == Demand::kNothing) continue;
+    EXPECT_THAT(
+        info.WholeAdvice().English(),
+        ContainsRegex("(ctl|kembar-certificates|kembar-notify|psql:?|touch|: du|: ss|call) "))
+        << info.id;
+  }
+}
+
+TEST_F(SituationTest, EachPageIsASectionOfTheRunbookInBothLanguages) {
+  for (const RunbookEntry& entry : RunbookEntries()) {
+    const std::string number = std::to_string(static_cast<int>(entry.number));
+    for (const Language language : {Language::kEnglish, Language::kIndonesian}) {
+      const HttpQuery query = {{"section", number},
+                               {"lang", language == Language::kEnglish ? "en" : "id"}};
+      EXPECT_THAT(RenderRunbook(query).body,
+                  HasSubstr(EscapeHtml(TextIn(language, entry.title)) + "</h2>"));
+    }
+  }
+}
+
+}  // namespace
+}  // namespace kembar
