@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-# End-to-end tests: real kembard processes, driven by kembarctl. Every *_test.py below the folders e2e, office, formats
-# and life is one ctest test. Its labels are e2e, its folder and its name. The label `long` puts a test into the second
-# tier (tests/run.sh --long). Each promise keeps a case in the first tier (docs/internals/testing.md).
+# End-to-end tests: real kembard processes, driven by kembarctl. Every *_test.py below the folders e2e, office, days,
+# formats and life is one ctest test. Its labels are e2e, its folder and its name. The label `long` puts a test into the
+# second tier (tests/run.sh --long). Each promise keeps a case in the first tier (docs/internals/testing.md).
 
 # These belong to the second tier, and so does every *_long_test.py.
 set(long_tests bench_test committee_test documents_pair_test drill_test haproxy_test install_test main_job_test
@@ -35,7 +35,8 @@ set(busy_tests bench_test chaos_test documents_test documents_sink_test kill_pri
   pg_sync_test rot_random_test)
 
 # These set up many offices, or play a long day. They get more time than the others of the second tier.
-set(longest_tests planted_long_test power_cuts_long_test silence_long_test slips_long_test upgrade_long_test)
+set(longest_tests all_days_long_test planted_long_test power_cuts_long_test silence_long_test slips_long_test
+  upgrade_long_test)
 
 # Further arguments are more environment, or the cases to run.
 function(kembar_e2e name script)
@@ -46,18 +47,19 @@ function(kembar_e2e name script)
   string(REGEX MATCH "([^/]+)/([^/]+)_test\\.py$" _ ${script})
   set(subject ${CMAKE_MATCH_1})
   set(stem ${CMAKE_MATCH_2})
-  set(environment KEMBAR_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY} PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/harness ${settings})
+  set(environment KEMBAR_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}
+    PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/harness:${PROJECT_SOURCE_DIR}/tests/office ${settings})
   add_test(NAME ${name} COMMAND ${Python3_EXECUTABLE} -B ${script} -v ${cases})  # -v prints why a case is skipped
   set_tests_properties(${name} PROPERTIES LABELS "e2e;${subject};${stem}" TIMEOUT 900 ENVIRONMENT "${environment}")
   if(${stem}_test IN_LIST busy_tests)
     set_tests_properties(${name} PROPERTIES PROCESSORS 2 COST 100)
   endif()
-  if(subject STREQUAL office)  # its servers have their disks in memory. These tests are the longest, and begin first
+  if(subject MATCHES "^(office|days)$")  # their disks are in memory. These tests are the longest, and begin first
     set_tests_properties(${name} PROPERTIES RESOURCE_LOCK office COST 1000)
   endif()
 endfunction()
 
-foreach(folder e2e office formats life)
+foreach(folder e2e office days formats life)
   file(GLOB_RECURSE scripts CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/tests/${folder}/*_test.py)
   foreach(script ${scripts})
     get_filename_component(name ${script} NAME_WE)

@@ -29,6 +29,7 @@ from cluster import die_with_parent, run, wait_for
 
 CLONE_NEWNS, LOOP_MAJOR = 0x20000, 7
 FS_IOC_SHUTDOWN, WITHOUT_JOURNAL = 0x8004587D, 2
+WITNESS = "never-synced"
 BOOT_ID = "/proc/sys/kernel/random/boot_id"
 
 # The file $TRAP has a number and a pattern for "THREAD:PATH". That one of the matching syncs never returns.
@@ -99,10 +100,23 @@ def _freeze(pids):
     return pids + (_freeze(children) if children else [])
 
 
+def shut_down_without_journal(folder):
+    """Returns a file of that file system which was only in memory."""
+    handle, witness = os.open(folder, os.O_RDONLY | os.O_DIRECTORY), pathlib.Path(folder, WITNESS)
+    try:
+        device = os.fstat(handle).st_dev
+        assert os.major(device) == LOOP_MAJOR and device != os.stat(f"{folder}/..").st_dev, f"{folder} is not our disk"
+        witness.write_bytes(b"only in memory")
+        fcntl.ioctl(handle, FS_IOC_SHUTDOWN, struct.pack("I", WITHOUT_JOURNAL))
+    finally:
+        os.close(handle)
+    return witness
+
+
 class Disk:
     def __init__(self, case, folder, kind):
         self.folder, self.image = folder, folder + ".image"
-        self.witness = pathlib.Path(folder, "never-synced")
+        self.witness = pathlib.Path(folder, WITNESS)
         os.mkdir(folder)
         _must("truncate", "--size", "16G", self.image)
         _must(f"mkfs.{kind}", "-q", self.image)
@@ -113,14 +127,7 @@ class Disk:
         case.addCleanup(run, "umount", "--lazy", folder)
 
     def shut_down(self):
-        handle = os.open(self.folder, os.O_RDONLY | os.O_DIRECTORY)
-        try:
-            device = os.fstat(handle).st_dev
-            assert os.path.ismount(self.folder) and os.major(device) == LOOP_MAJOR, f"{self.folder} is not our disk"
-            self.witness.write_bytes(b"only in memory")
-            fcntl.ioctl(handle, FS_IOC_SHUTDOWN, struct.pack("I", WITHOUT_JOURNAL))
-        finally:
-            os.close(handle)
+        shut_down_without_journal(self.folder)
 
     def mount_again(self):
         wait_for(f"{self.folder} to be unused", lambda: run("umount", self.folder).code == 0)

@@ -36,6 +36,14 @@ ADDRESSES = {"tebo": "10.1.0.5", "jambi": "10.2.0.5"}
 PACKAGES = {"Debian 12": "debian", "another Debian, or Ubuntu": "deb"}
 
 
+def make_packages(folder, systems, source=SOURCE, programs=BIN):
+    os.chmod(folder, 0o755)
+    made = run("env", "-C", source, "sh", "-c", printed(INSTALL, "deploy/package.sh *", DIR=folder), seconds=300,
+               env={"KEMBAR_BIN": os.path.abspath(programs), "KEMBAR_COMPRESSION": "fast",
+                    "KEMBAR_PACKAGES": " ".join({PACKAGES[system] for system in systems})})
+    assert made.code == 0, str(made)
+
+
 class DebianPostgres:
     """PostgreSQL, as Debian installs it."""
     programs, service, shared = f"/usr/lib/postgresql/{POSTGRES}/bin", f"postgresql@{POSTGRES}-main", {}
@@ -84,11 +92,7 @@ class OfficeTest(unittest.TestCase):
 
     def make_packages(self, systems, source=SOURCE, programs=BIN):
         folder = self.enterContext(tempfile.TemporaryDirectory(prefix="kembar-packages-"))
-        os.chmod(folder, 0o755)
-        made = run("env", "-C", source, "sh", "-c", printed(INSTALL, "deploy/package.sh *", DIR=folder), seconds=300,
-                   env={"KEMBAR_BIN": os.path.abspath(programs), "KEMBAR_COMPRESSION": "fast",
-                        "KEMBAR_PACKAGES": " ".join({PACKAGES[system] for system in systems.values()})})
-        self.assertEqual(made.code, 0, str(made))
+        make_packages(folder, systems.values(), source, programs)
         return folder
 
     def root_of(self, site, packages):

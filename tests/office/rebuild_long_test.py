@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""SPSE's own server is rebuilt by page 10: after dropped tables, a dead database disk, and a rollback."""
+"""SPSE's own server is rebuilt by page 10, after a table was dropped."""
 import re
 
 from application import DATABASE, PASSWORD, TENDER, UPLOADS, USER, file_sums, row_sums
@@ -9,9 +9,6 @@ from guide import Reader
 from office import DebianPostgres, OfficeTest
 from printed import RUNBOOK, printed
 from servers import Terminal
-
-DISKS = "var/lib/postgresql var/lib/kembar home/file"
-SERVICES = f"kembar-agent kembard {DebianPostgres.service}"
 
 
 class RebuildTest(OfficeTest):
@@ -51,40 +48,16 @@ class RebuildTest(OfficeTest):
         self.assertIn("Stop SPSE on this server", shown)
         self.assertNotIn("source leave", shown)
 
-    def lose_the_database_disk(self):
-        self.tebo.shell(f"systemctl stop {DebianPostgres.service};"
-                        "pg_dropcluster 15 main; pg_createcluster --start 15 main")
-        self.tebo.power_off()
-        self.tebo.power_on()
-        self.until(self.tebo, "kembarctl --output json status", "capture-blocked")
-        shown = self.type(self.tebo, printed(RUNBOOK, "kembarctl takeover --to tebo"))
-        self.type(self.tebo, re.search(r"(?s)(sudo -u postgres [^\n]*password epns').*SPSE may be started", shown)[1])
-
-    def roll_the_machine_back(self):
-        tebo = self.tebo
-        tebo.shell(f"systemctl stop {SERVICES}; cd /; rm -r {DISKS}; tar -xf /root/snapshot.tar")
-        tebo.power_off()
-        tebo.power_on()
-        self.application.sql("INSERT INTO peserta (lls_id, psr_harga) VALUES (77, 1)")
-        self.until(tebo, "kembarctl incident list", "It is open")
-        shown = self.type(tebo, printed(RUNBOOK, "kembarctl takeover --to tebo --as-of last-good"))
-        self.assertRegex(shown, r"(?s)came too late.*/77: 1 row")
-        tebo.shell("kembarctl --yes acknowledge tebo --reason 'the committee knows'")
-
-    def test_three_bad_days(self):
+    def test_a_dropped_table(self):
         self.open_office(DebianPostgres(), {"tebo": "Debian 12", "jambi": "Debian 12"})
         reader = Reader(self.servers, self.application)
         reader.install(self.systems)
         reader.set_up()
         self.application.stop()
         self.assign_documents()
-        for day in (self.drop_a_table, self.lose_the_database_disk, self.roll_the_machine_back):
-            if day == self.roll_the_machine_back:
-                self.tebo.shell(f"systemctl stop {SERVICES}; tar --format=posix -C / -cf /root/snapshot.tar {DISKS};"
-                                f"systemctl start {SERVICES}")
-            good = self.safe_with_a_new_bid(day.__name__)
-            day()
-            self.assertEqual(self.sums(), good)
+        good = self.safe_with_a_new_bid("first")
+        self.drop_a_table()
+        self.assertEqual(self.sums(), good)
         self.safe_with_a_new_bid("last")
 
 

@@ -151,16 +151,17 @@ class Server:
     """`shared` maps folders of the server to folders of this machine, which it may read. A server `with_firewall` may
     change the rules of its own network. A server with an `image` of the same root is a copy: it has that host name,
     machine id, and all files."""
+    SET_UP = DISK
 
     def __init__(self, name, address, root, network, shared=None, with_firewall=False, image=None):
         self.host = image.host if image else name
-        self.capabilities = ["--capability=CAP_NET_ADMIN"] if with_firewall else []
+        self.options = ["--capability=CAP_NET_ADMIN"] if with_firewall else []
         self.name, self.address, self.root, self.shared = name, address, root, shared or {}
         self.folder = tempfile.TemporaryDirectory(prefix=f"kembar-{name}-")
         self.groups = [os.path.join(parent, f"{GROUP_PREFIX}{name}-{os.getpid()}") for parent in own_groups()]
         self.console = tempfile.TemporaryFile("w+", errors="replace")
         self.machine, self.pid = None, None
-        self.place = Namespaces(DISK, self.folder.name, root, self.host, image.file.name if image else "")
+        self.place = Namespaces(self.SET_UP, self.folder.name, root, self.host, image.file.name if image else "")
         network.plug(self)
 
     def power_on(self):
@@ -172,7 +173,7 @@ class Server:
              "unshare", "--pid", "--fork", "--kill-child", "--mount-proc",
              "systemd-nspawn", "--boot", "--directory", os.path.join(self.folder.name, "root"), "--machine", self.host,
              "--register=no", "--keep-unit", "--console=passive", "--resolv-conf=off", "--link-journal=no",
-             "--timezone=off", "--network-namespace-path=/proc/self/ns/net", *self.capabilities,
+             "--timezone=off", "--network-namespace-path=/proc/self/ns/net", *self.options,
              *(f"--bind={counters}" for counters in glob.glob("/dev/shm/kembar-coverage")),  # tests/coverage.py
              *(f"--bind-ro={outside}:{inside}" for inside, outside in self.shared.items())],
             stdin=subprocess.DEVNULL, stdout=self.console, stderr=self.console, preexec_fn=die_with_parent)

@@ -1,0 +1,33 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""The day of the first tier, and the rules by which every day is judged."""
+import types
+import unittest
+
+from cluster import main
+from live import installed, live
+from person import Typed
+from spse import Bid
+from verdict import wrongs
+
+
+class OneDayTest(unittest.TestCase):
+    def test_a_dead_database_disk(self):
+        with installed() as disks:
+            verdict, why, typed = live(disks, "database-disk-dead")
+        self.assertEqual((verdict, why), ("right", []))
+        self.assertNotIn("createuser", "".join(one.shown for one in typed if one.line == "kembarctl status"))
+
+    def test_only_the_disk_or_a_name_excuses_a_lacking_bid(self):
+        def judged(accepted, shown="", destroyed=None, there=False):
+            bid = Bid(7, "a.pdf", 1, "sum", accepted)
+            return len(wrongs(types.SimpleNamespace(accepted=[bid], refused=[]), {bid} if there else set(),
+                              [Typed("kembarctl takeover", shown, False)], [], destroyed))
+
+        stated, named = "send again what they sent after 00:01:40 UTC", "paket/7: 3 rows and 1 file"
+        self.assertEqual([judged(accepted, stated, 110) for accepted in (99, 105, 111)], [1, 0, 1])
+        self.assertEqual([judged(105, stated), judged(105, named), judged(105, named, there=True)], [1, 0, 1])
+
+
+if __name__ == "__main__":
+    main()

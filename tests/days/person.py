@@ -1,0 +1,233 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The operator. He is the same on all days, and knows nothing of Kembar.
+
+He reads `status`, and does each step whose condition holds. `knows` has the conditions that hold today. He types only
+what Kembar prints, or what stands in a section of the guide. A command that is refused spoils the day.
+"""
+import collections
+import dataclasses
+import json
+import re
+import time
+
+from application import PASSWORD, UPLOADS
+from cluster import PATIENCE, say
+from guide import enter_address
+from hardware import SECOND_DISK
+from office import ADDRESSES
+from printed import MOVE, printed, text_of
+from sites import OFFLINE
+from roots import POSTGRES
+from servers import Terminal
+from spse import install_spse
+
+LOOK_EVERY_S, READS_S, LASTS_S, GIVES_UP_S = 3, 6, 45 * PATIENCE, 200 * PATIENCE
+SCREEN_LINES = 24
+ANSWERS = {r"Type (?!the |yes)([\w/-]+) to [^:]*: ": r"\1", r"Type yes(, no or later| or no): ": "yes",
+           r"Enter (new password.*|it again): ": PASSWORD, r"\]: ": ""}
+ONLY_READS = re.compile(r"kembarctl (status|doctor|space|report|\w+ (list|show))|--dry-run|journalctl")
+FILLER = "/var/log/huge.log"
+
+
+@dataclasses.dataclass
+class Typed:
+    line: str
+    shown: str
+    spse_ran: bool  # it had been started again by then
+
+
+def flat(text):
+    """Without the breaks that a terminal needs."""
+    return " ".join(text.replace("\\\n", " ").split())
+
+
+class Person:
+    def __init__(self, province):
+        self.province, self.servers, self.spse, self.began = province, province.servers, None, time.monotonic()
+        self.knows = {"the committees have the list", "the change was agreed",
+                      "no note of the status names rows that SPSE misses"}
+        self.words = {"TEXT": "'as agreed'", "/DISK": OFFLINE}  # for the words in capitals
+        self.typed, self.moments, self.unplugged, self.old_server, self.spse_ran = [], [], set(), None, False
+        self.new_address = None  # of a server that he buys
+        self.misread = lambda text: text
+
+    # ---- Typing
+
+    def _begin(self, server, line):
+        for word, value in self.words.items():
+            line = re.sub(rf"(?:(?<!\w)|(?<=\\b)){word}\b", lambda _, value=value: value, line)
+        return line, Terminal(server, f"stty cols 80 rows {SCREEN_LINES}; PAGER=cat; export PAGER; {line}")
+
+    def _end(self, server, line, terminal, answers=None):
+        heir = re.search(r"--to (\w+)", line)
+        answers = {**(answers or {}), r"primary\s+to\s+continue: ": heir[1] if heir else server.host, **ANSWERS}
+        shown = re.sub(r"(?m)^.*\r|\x1b\[K", "", terminal.finish(None, answers=answers))
+        say(f"{time.monotonic() - self.began:4.0f} s  {server.name}# {line}\n{shown}")
+        self.typed.append(Typed(line, shown, self.spse_ran))
+        assert not re.search(r"(?m)^error:", shown) and (terminal.process.returncode == 0 or ONLY_READS.search(line)), \
+            f"`{line}` was refused: {flat(shown)[-400:]}"
+        return shown
+
+    def type(self, server, line):
+        """He also does what the command then asks of him."""
+        line, terminal = self._begin(server, line)
+        if line.startswith("kembarctl invite"):
+            return self._invite(server, line, terminal)
+        shown = self._end(server, line, terminal)
+        if "has taken over." in shown:
+            self._finish_takeover(server, shown)
+        if line.startswith("kembarctl package show") and (found := re.search(r"Next: (sudo kembarctl .*)", flat(shown))):
+            self.type(server, found[1])
+        return shown
+
+    def _invite(self, server, line, terminal):
+        found = terminal.expect(r"Type (\w+) to continue: |sudo (kembarctl init --join .*)\n")
+        if found[1]:
+            terminal.answer("", found[1] + "\n")
+            found = terminal.expect(r"()sudo (kembarctl init --join .*)\n")
+        code, guest = terminal.expect(r"\b\w{4}-\w{4}-\w{4}\b")[0], self.servers[line.split()[2]]
+        self._end(guest, *self._begin(guest, found[2]), answers={"other site shows: ": code})
+        self.knows -= {"the server is lost", "the server is lost, and is no hub", "the server is new"}
+        return self._end(server, line, terminal)
+
+    def _finish_takeover(self, server, shown):
+        screen = "\n".join(shown.splitlines()[-SCREEN_LINES:])
+        assert "has taken over." in screen and "Start SPSE" in screen, "the last screen lacks the result or a step"
+        self.spse.stop()
+        if self.spse.server is not server:
+            self.old_server = self.spse.server
+        tasks = shown.partition("Only people can do the rest:")[2].replace("\\\n", "")
+        for line in re.findall(r"(?m)^ +((?:sudo|kembarctl) .*)", tasks):
+            self.type(self.old_server if "source leave" in line else server, line)
+        self.knows -= {"the database is lost", "SPSE's server is new", "SPSE needs the lost rows",
+                       "that is SPSE's server, and an old state was put back"}
+        self.spse.start(server)
+        self.spse_ran = True
+
+    # ---- The work of his hands
+
+    def unplug(self, server):
+        self.province.network.cut(server)
+        self.unplugged.add(server)
+        if server is self.spse.server:
+            self.spse.stop()
+
+    def buy(self, site):
+        install_spse(self.province.buy(site, self.new_address))
+
+    def _empty_postgres(self, server):
+        server.shell(f"pg_dropcluster {POSTGRES} main; pg_createcluster --start {POSTGRES} main")
+
+    def _mount(self, server):
+        server.shell(f"mount --bind {SECOND_DISK} {UPLOADS}")
+        self.knows.discard("the disk of the uploads is not mounted")
+
+    def _correct_address(self, page):
+        site, server = next(one for one in self.servers.items() if one[1].address != ADDRESSES[one[0]])
+        other = next(name for name in self.servers if name != site)
+        self.words.update(OLD=ADDRESSES[site], NEW=server.address)
+        assert page == f"{MOVE}#an-address-changes", page
+        for pattern in ("sed -i *OLD*", "systemctl restart kembard", "systemctl try-restart kembar-agent"):
+            self.type(server, printed(MOVE, pattern))
+        self.type(self.servers[other], printed(MOVE, "kembarctl invite *").replace("tebo", site))
+        self.knows.discard("the server has a new address")
+
+    def _do(self, step, desk):
+        server, text, command = self.servers.get(step["at"], desk), step["text"], step["command"]
+        work = {"stop SPSE": self.spse.stop,
+                "unplugged|off the network": lambda: self.unplug(self.spse.server),
+                "install a new one|install Kembar": lambda: self.buy(command.split()[2]),
+                "start an empty PostgreSQL": lambda: self._empty_postgres(server),
+                "mount it": lambda: self._mount(server),
+                "make room": lambda: server.shell(f"rm -f {FILLER}"),
+                "switch it on": lambda: self.switch_on(self.old_server),
+                "enter the receivers": lambda: enter_address(server, "/etc/kembar/notify.toml"),
+                "correct it at both sites": lambda: self._correct_address(step["page"])}
+        for pattern, do in work.items():
+            if re.search(pattern, text):
+                do()
+        if "that old server" in text or "agent off there" in text:
+            server = self.old_server
+        if command and "PACKAGE" in command:
+            listed = [one.shown for one in self.typed if "package list" in one.line][-1]
+            for package in dict.fromkeys(re.findall(r"paket/\d+", listed)):
+                self.type(server, command.replace("PACKAGE", package))
+        elif command:
+            self.type(server, command)
+
+    def switch_on(self, server):
+        if server in self.unplugged:
+            self.unplugged.remove(server)
+            self.province.network.mend(server)
+            server.power_on()
+
+    # ---- Reading
+
+    def desks(self):
+        """The servers at which he can type, beginning with SPSE's."""
+        running = [one for one in self.servers.values() if one.machine is not None and one not in self.unplugged]
+        return sorted(running, key=lambda one: one is not self.spse.server)
+
+    def read(self, server):
+        """The steps that `status` shows there; none: it says Safe. An error has its hint as the only step."""
+        done = server.try_shell("kembarctl --output json status")
+        if not done.out.lstrip().startswith("{") or "next" not in done.json():
+            hint = re.search(r"hint: .*?((?:sudo )?(?:kembar[\w-]+|systemctl) [^();]*)\)?$", done.err.strip())
+            return [{"when": None, "at": None, "text": "", "command": hint and hint[1], "page": None}]
+        status = json.loads(self.misread(done.out))
+        assert status["safe"] == (not status["next"]), f"the verdict does not fit the steps: {status}"
+        if status["safe_until"]:
+            self.moments.append((time.time(), status["safe_until"]))
+        return status["next"]
+
+    def look(self):
+        return next(((desk, steps) for desk in self.desks() if (steps := self.read(desk))), (None, []))
+
+    def _follow(self, desk, steps, lasts):
+        shown = self.misread(self._status(desk))
+        if not all(step["command"] in flat(shown) for step in steps if step["command"]):
+            return False  # it has just changed
+        assert not steps[0]["text"] or "\nNext: " in "\n".join(shown.splitlines()[-SCREEN_LINES:]), "too many steps"
+        chosen = False
+        for step in steps:
+            after_a_while = {"it lasts", "nothing can bring it back, and the committee knows",
+                             *([] if chosen else ["none of this is so"])}
+            if step["page"]:
+                assert_section(step["page"])
+            if step["when"] in {None, *self.knows, *([] if chosen else ["you do not know the cause"]),
+                                *(after_a_while if lasts else [])}:
+                chosen = chosen or step["when"] is not None
+                self._do(step, desk)
+        return True
+
+    def _status(self, desk):
+        shown = Terminal(desk, "stty cols 80; kembarctl status").finish(None)
+        say(f"{time.monotonic() - self.began:4.0f} s  {desk.name}# kembarctl status\n{shown}")
+        self.typed.append(Typed("kembarctl status", shown, self.spse_ran))
+        return shown
+
+    def work(self, until=None):
+        """Until `status` says Safe at each site, or until he has typed a command with these words. He needs some seconds
+        to read, and gives a step time to take effect."""
+        seen, since, followed, gives_up = None, 0, collections.Counter(), time.monotonic() + GIVES_UP_S
+        first = len(self.typed)
+        while not (until and any(until in one.line for one in self.typed[first:])):
+            desk, steps = self.look()
+            if not steps and not until:
+                return
+            if (desk, steps) != seen:
+                seen, since, due = (desk, steps), time.monotonic(), time.monotonic() + READS_S
+            if time.monotonic() > gives_up:
+                raise AssertionError("the steps lead nowhere: " + flat(self._status(desk or self.desks()[0])))
+            if steps and time.monotonic() >= due and self._follow(desk, steps, time.monotonic() - since > LASTS_S):
+                followed[str(steps)] += 1
+                due = time.monotonic() + LASTS_S
+                if followed[str(steps)] == 1:
+                    gives_up = time.monotonic() + GIVES_UP_S
+            time.sleep(LOOK_EVERY_S)
+
+
+def assert_section(page):
+    file, anchor = page.split("#")
+    titles = re.findall(r"(?m)^## (.*)", text_of(file))
+    assert anchor in [re.sub(r"[^\w-]", "", title.lower().replace(" ", "-")) for title in titles], f"no {page}"
