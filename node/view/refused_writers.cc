@@ -6,8 +6,8 @@
 
 #include "replicator/log/items.h"
 #include "replicator/log/record_time.h"
-#include "replicator/schema/writer.h"
 #include "replicator/schema/items.h"
+#include "replicator/schema/writer.h"
 
 namespace kembar {
 namespace {
@@ -85,7 +85,8 @@ Status RefusedWriters::Rewind(const std::string& log, const Applied& committed) 
   // A damaged record is left out. An agent that still runs writes the next one soon.
   std::vector<uint64_t> newest;
   RETURN_IF_ERROR(ForEachVersion(*store_, log, query, [&newest](const ItemVersion& version) {
-    if (version.kind == RecordKind::kPut && TellsOfRefusals(version.item)) newest.push_back(version.index);
+    if (version.kind == RecordKind::kPut && TellsOfRefusals(version.item))
+      newest.push_back(version.index);
     return true;
   }));
   std::ranges::sort(newest);

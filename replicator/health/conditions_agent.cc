@@ -147,7 +147,7 @@ constexpr ConditionInfo kAgentRows[] = {
         .Then(kReadAgentJournal),
     Row(kAuditLate, "audit-late", kWarning, 0, Words("there was no audit for {} s"),
         Words("ask for a new audit"))
-        .Then("systemctl kill --signal=USR1 kembar-agent"),
+        .Then("systemctl kill --kill-who=main --signal=USR1 kembar-agent"),
     // ---- What kembar-agent sees of a warm standby ---------------------------------------------
     Row(kSinkStopped, "sink-stopped", kCritical, 0,
         Words("the warm copy is not filled any more: {}"),

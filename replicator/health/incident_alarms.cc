@@ -27,6 +27,8 @@ Alarm IncidentAlarm(const Incident& incident) {
       .since_us = incident.time_us,
       .subjects = std::move(subjects),
       .tables = incident.tables};
+  // Large objects count like a table, but have no such name.
+  std::erase_if(alarm.tables, [](const std::string& name) { return name.find('.') == name.npos; });
   if (SpoilsNewest(incident)) return alarm;
   if (incident.expiry) {
     alarm.condition = Condition::kRowsExpired;
@@ -41,6 +43,11 @@ Alarm IncidentAlarm(const Incident& incident) {
   alarm.values.resize(4);
   alarm.values.insert(alarm.values.end(), {packages, Join(incident.tables, ", "), incident.dsn});
   return alarm;
+}
+
+bool IsAboutIncident(const Alarm& alarm) {
+  return alarm.condition >= Condition::kFilesLost &&
+         alarm.condition <= Condition::kDatabaseMadeAnew;
 }
 
 std::vector<Alarm> IncidentAlarms(const IncidentBook& book) {

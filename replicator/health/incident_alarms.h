@@ -13,5 +13,6 @@ namespace kembar {
 
 Alarm IncidentAlarm(const Incident& incident);
 std::vector<Alarm> IncidentAlarms(const IncidentBook& book);
+bool IsAboutIncident(const Alarm& alarm);
 
 }  // namespace kembar

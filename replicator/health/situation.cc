@@ -144,10 +144,19 @@ std::vector<Situation> SituationsOf(const SituationFacts& facts) {
 }
 
 std::vector<NextStep> NextSteps(const std::vector<Situation>& situations) {
+  using enum Situation::Kind;
   std::vector<NextStep> steps;
   for (const Situation& one : situations) {
     steps.insert(steps.end(), one.steps.begin(), one.steps.end());
-    if (one.kind != Situation::Kind::kStandstill) break;
+    if (one.kind == kStandstill) continue;
+    // A mirror can be away for weeks, and that must hide no trouble of SPSE's server.
+    const auto of_spse = std::ranges::find_if(situations, [&one](const Situation& other) {
+      return (other.kind == kIncident || other.kind == kUnreadSource) &&
+             other.steps.back().at != one.site;
+    });
+    if (one.kind == kMirrorAway && of_spse != situations.end())
+      steps.insert(steps.end(), of_spse->steps.begin(), of_spse->steps.end());
+    break;
   }
   return steps;
 }

@@ -66,8 +66,8 @@ std::vector<Row> OfNodes() {
       {{kNotifySilent},
        {Do(Words("start its timer"), kSite, "systemctl enable --now kembar-notify.timer")}},
       {{kNoNotifier},
-       {Do(Words("copy the draft"), kSite,
-           "install -m 640 -g kembar /etc/kembar/notify.draft.toml /etc/kembar/notify.toml"),
+       {{Words("you have not made that file yet"), Words("copy the draft"), kSite,
+         "install -m 640 -g kembar /etc/kembar/notify.draft.toml /etc/kembar/notify.toml"},
         Do(Words("enter the receivers in that copy, and try them"), kSite,
            "runuser -u kembar -- kembar-notify --test"),
         EndIf(Words("other monitoring watches that site instead"))}},
@@ -155,7 +155,8 @@ std::vector<Row> OfAgents() {
          kSpse, "systemctl restart kembar-agent"}}},
       {{kAuditDifferences},
        {Do(Words("see what has differed"), kSpse, kReadAgentJournal),
-        Do(Words("ask for a new audit"), kSpse, "systemctl kill --signal=USR1 kembar-agent")}},
+        Do(Words("ask for a new audit"), kSpse,
+           "systemctl kill --kill-who=main --signal=USR1 kembar-agent")}},
   };
 }
 

@@ -37,6 +37,7 @@ constexpr StepRow kCorrectAddress = {Words("the server has a new address"),
                                      Words("correct it at both sites"), kAny, "", kNewAddress};
 constexpr Words kIsLost = Words("the server is lost");
 constexpr std::string_view kInvite = "kembarctl invite {site}";
+constexpr std::string_view kTakeover = "kembarctl takeover --to {heir} --without {site}{log}";
 constexpr std::string_view kFailover = "kembarctl failover --to {heir} --without {site}{log}";
 
 // The best mirror that can run SPSE takes over. A hub can only fill a new server.
@@ -49,13 +50,16 @@ void AddWaysWithoutSpse(Case* seen, Steps* steps) {
                steps);
   }
   seen->heir = heir->name;
-  constexpr StepRow kNewest = {kIsLost, Words("have it unplugged, and take over"), kHeir,
-                               "kembarctl takeover --to {heir} --without {site}{log}", kServerLost};
-  constexpr StepRow kLastGood = {
-      Words("the server is lost, or was broken into"),
-      Words("have it unplugged, and take over with the data from before the incident"), kHeir,
-      "kembarctl takeover --to {heir} --without {site} --as-of last-good{log}", kServerLost};
-  Add(*seen, {HasIncident(seen->facts) ? kLastGood : kNewest}, steps);
+  constexpr Words kTakeOver = Words("have it unplugged, and take over");
+  if (!HasIncident(seen->facts))
+    return Add(*seen, {{kIsLost, kTakeOver, kHeir, kTakeover, kServerLost}}, steps);
+  Add(*seen,
+      {{Words("the server is lost or broken into, and the incident has spoiled its data"),
+        Words("have it unplugged, and take over without all later work"), kHeir,
+        "kembarctl takeover --to {heir} --without {site} --as-of last-good{log}", kServerLost},
+       {Words("the server is lost, and the incident was harmless"), kTakeOver, kHeir,
+        "kembarctl takeover --to {heir} --without {site} --as-of newest{log}"}},
+      steps);
 }
 
 bool RunsSpse(const Case& seen) { return seen.facts.captures && seen.site == seen.Application(); }
@@ -69,6 +73,12 @@ void PrimaryAway(Case* seen, Steps* steps) {
   Add(*seen, {kCallSite, kWaitForLine, kTestServer, kCorrectAddress}, steps);
   if (RunsSpse(*seen) || heir->hub) return AddWaysWithoutSpse(seen, steps);
   Add(*seen, {{kIsLost, Words("go on without it"), kHeir, kFailover, kMirrorLost}}, steps);
+  if (!seen->facts.captures) return;
+  // The log does not tell of a move by hand.
+  Add(*seen,
+      {{Words("SPSE has run on that lost server"), Words("take over"), kHeir, kTakeover,
+        kServerLost}},
+      steps);
 }
 
 // SPSE has left that site. If it started there again, it would take bids that nobody records.
@@ -77,7 +87,7 @@ void AddWayHome(const Case& seen, Steps* steps) {
       {{kAlways, Words("bring a server back in {}, but do not start SPSE there"), kAny, "",
         kServerBack},
        {Words("it is the old server, and nobody has broken into it"),
-        Words("switch it on. It fetches what it lacks")},
+        Words("switch it on, and stop SPSE there if it starts by itself")},
        {Words("the server is new"), Words("install Kembar, and join it"), kHeir, kInvite}},
       steps);
 }
@@ -111,8 +121,20 @@ void MirrorAway(Case* seen, Steps* steps) {
   }
   Add(*seen,
       {{Words("the server is lost, and is no hub"), Words("install a new one, and fill it"), kHeir,
-        kInvite, kMirrorLost}},
+        kInvite, kMirrorLost},
+       {Words("it is a lost hub"), Words("its staff tell you what to type")}},
       steps);
+}
+
+// The refusal of a third site does not explain a silent primary.
+void RefusedSite(Case* seen, Steps* steps) {
+  const Site* const primary = seen->Find(seen->facts.primary);
+  const std::vector<std::string>& values = seen->cause.alarm.values;
+  const auto names_it = [&](const std::string& value) {
+    return (" " + value + " ").find(" " + primary->name + " ") != value.npos;
+  };
+  if (primary == nullptr || primary->answers || std::ranges::any_of(values, names_it))
+    AddStepsOfAlarm(seen, steps);
 }
 
 void TwoPrimaries(Case* seen, Steps* steps) {
@@ -151,11 +173,13 @@ constexpr StepRow kBrokenInto = {
     Words("somebody has broken in"),
     Words("take SPSE's server off the network. Then read the status at the other site"), kSpse};
 constexpr StepRow kMountDisk = {Words("the disk of the uploads is not mounted"),
-                                Words("stop SPSE, and mount it"), kSpse, "", kMuchLost};
-constexpr StepRow kRestoreNewest = {Words("uploads are missing on the right disk"),
+                                Words("stop SPSE, mount it, and start SPSE again"), kSpse, "",
+                                kMuchLost};
+constexpr StepRow kRestoreNewest = {Words("SPSE misses uploads on the right disk"),
                                     Words("bring them back"), kSpse,
                                     "kembarctl restore documents --to {place} --as-of newest{log}"};
-constexpr StepRow kOtherFault = {Words("none of this is so"), Words("find the fault"), kSpse,
+constexpr StepRow kOtherFault = {Words("none of this is so"),
+                                 Words("do what the message says, or find the fault"), kSpse,
                                  "kembarctl doctor", kAgentAlarm};
 
 void OldDatabase(Case* seen, Steps* steps) {
@@ -173,29 +197,35 @@ void HiddenFiles(Case* seen, Steps* steps) {
 void LostFiles(Case* seen, Steps* steps) {
   Add(*seen,
       {kBrokenInto,
-       {Words("it was a mistake"), Words("stop SPSE, and bring the files back"), kSpse,
+       {Words("files were deleted by mistake"), Words("bring them back"), kSpse,
+        "kembarctl restore documents --to {place} --as-of last-good{log}"},
+       {Words("files were overwritten by mistake"),
+        Words("set all files back to the last good moment, while SPSE is stopped"), kSpse,
         "kembarctl restore documents --to {place} --overwrite --as-of last-good{log}"},
        kIntended},
       steps);
 }
 
 void LostRows(Case* seen, Steps* steps) {
-  constexpr Words kDeleted = Words("rows were deleted by mistake");
-  constexpr StepRow kRestore = {
-      kDeleted, Words("bring them back"), kSpse,
-      "kembarctl restore postgres --dsn {place}{tables} --as-of last-good{log}"};
-  constexpr StepRow kUndo = {kDeleted, Words("find the change, and undo it"), kSpse,
-                             "kembarctl change list{log}"};
+  Add(*seen, {kBrokenInto}, steps);
+  if (!seen->cause.alarm.tables.empty()) {
+    Add(*seen,
+        {{Words("rows were deleted by mistake"),
+          Words("bring the rows back, while SPSE is stopped"), kSpse,
+          "kembarctl restore postgres --dsn {place}{tables} --as-of last-good{log}"}},
+        steps);
+  }
   Add(*seen,
-      {kBrokenInto,
-       seen->cause.alarm.tables.empty() ? kUndo : kRestore,
+      {{Words("a mistake has hit any other table"), Words("find the change, and undo it"), kSpse,
+        "kembarctl change list{log}"},
        {Words("tables were dropped"), kRebuild, kSpse, kRebuildLastGood},
        kIntended},
       steps);
 }
 
 void VanishedRows(Case* seen, Steps* steps) {
-  Add(*seen, {{kAlways, Words("stop SPSE, and bring the rows back"), kSpse, "{log}"}}, steps);
+  Add(*seen, {{kAlways, Words("bring the rows back, while SPSE is stopped"), kSpse, "{log}"}},
+      steps);
   steps->back().command.insert(0, VanishedRowsCommand(seen->cause.alarm));
 }
 
@@ -246,12 +276,12 @@ std::vector<CauseRow> MakeCauseRows() {
       {kStandstill, {kCommitsWait, kCommitsWaitForOther, kStatementsWait}, {}, AddStepsOfAlarm},
       {kTwoPrimaries, {kSecondPrimary}, Both(away, {kFailoverUnfinished}), TwoPrimaries},
       // Such a site runs, so the steps for a lost one would be wrong.
-      {kVersions, {kVersionsDiffer}, away, AddStepsOfAlarm},
-      {kRefusedSite, {kCertificateRefused, kLinkRefused}, away, AddStepsOfAlarm},
+      {kVersions, {kVersionsDiffer}, away, RefusedSite},
+      {kRefusedSite, {kCertificateRefused, kLinkRefused}, away, RefusedSite},
       {kPrimaryAway, away, Both(away, Incidents()), PrimaryAway},
       {kMirrorAway, away, away, MirrorAway<false>},
       {kOther, {kDiskNotMounted, kLogStopped, kTwoHistories}, {kStalled}, AddStepsOfAlarm},
-      {kFullSite, full, Both(unread, {kStalled, kBehind, kFarBehind}), FullSite},
+      {kFullSite, full, Both(late, {kCaptureFails, kStalled, kBehind, kFarBehind}), FullSite},
       {kOther, {kStoreClosed, kWalFillsDisk}, {}, AddStepsOfAlarm},
       {kTakeoverBegun, {kWriterStopped}, Both(unread, Incidents()), AddStepsOfAlarm},
       {kIncident, {kDatabaseSetBack, kDatabaseMadeAnew}, Both(unread, {kRowsLost}), OldDatabase},
@@ -259,14 +289,13 @@ std::vector<CauseRow> MakeCauseRows() {
       {kIncident, {kRowsLost}, unread, LostRows},
       {kIncident, {kFilesLost}, unread, LostFiles},
       {kIncident, {kRowsVanished}, late, VanishedRows},
-      {kOther, {kWriterRefused}, unread, AddStepsOfAlarm},
+      {kOther, {kWriterRefused}, {}, AddStepsOfAlarm},
       {kOther, {kCopyWaits}, Both(late, {kTablesNotCaptured}), AddStepsOfAlarm},
       {kOther, {kSlotGivenUp}, unread, AddStepsOfAlarm},
       {kUnreadSource, {kCaptureBlocked, kCaptureFails}, unread, UnreadSource},
-      // This can last for weeks, so it must hide no new trouble of SPSE's server.
       {kMirrorAway, away, away, MirrorAway<true>},
       {kOther, {kFilesNotRecorded, kTablesNotCaptured, kSchemaNotCaptured}, {}, AddStepsOfAlarm},
-      {kOther, {kSourceSilent, kSourceLate, kSourceStale}, late, SilentSource},
+      {kUnreadSource, {kSourceSilent, kSourceLate, kSourceStale}, late, SilentSource},
       {kOther, {kBeingFilled}, {}, AddStepsOfAlarm},
   };
 }

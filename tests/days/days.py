@@ -186,7 +186,7 @@ def uploads_deleted(day):
     day.morning()
     day.disk_loses_data()
     day.tebo.shell(f"rm -r {UPLOADS}")
-    day.alarm("it was a mistake", "uploads are missing on the right disk")
+    day.alarm("files were deleted by mistake", "SPSE misses uploads on the right disk")
 
 
 @bad_day
@@ -195,7 +195,8 @@ def ransomware(day):
     day.disk_loses_data()
     day.tebo.shell(f"for file in {UPLOADS}/*/*/*; do head -c 9000 /dev/urandom >$file; mv $file $file.locked; done",
                    USER)
-    day.alarm("somebody has broken in", "the server is lost, or was broken into", "the server is new")
+    day.alarm("somebody has broken in", "the server is new",
+              "the server is lost or broken into, and the incident has spoiled its data")
     day.go_home()
     assert not day.tebo.shell(f"find {UPLOADS} -name '*.locked'"), "the encrypted files are back"
 
@@ -330,4 +331,4 @@ def uploads_not_mounted(day):
     day.tebo.power_on()
     day.bids(3)
     day.spse.start()
-    day.alarm("the disk of the uploads is not mounted", "uploads are missing on the right disk")
+    day.alarm("the disk of the uploads is not mounted", "SPSE misses uploads on the right disk")

@@ -44,7 +44,7 @@ def flat(text):
 class Person:
     def __init__(self, province):
         self.province, self.servers, self.spse, self.began = province, province.servers, None, time.monotonic()
-        self.knows = {"the committees have the list", "the change was agreed",
+        self.knows = {"the committees have the list", "the change was agreed", "you have not made that file yet",
                       "no note of the status names rows that SPSE misses"}
         self.words = {"TEXT": "'as agreed'", "/DISK": OFFLINE}  # for the words in capitals
         self.typed, self.moments, self.unplugged, self.old_server, self.spse_ran = [], [], set(), None, False
@@ -97,6 +97,9 @@ class Person:
         if self.spse.server is not server:
             self.old_server = self.spse.server
         tasks = shown.partition("Only people can do the rest:")[2].replace("\\\n", "")
+        if "Type the commands above" in tasks:
+            above = shown.rpartition("second terminal")[2].replace("\\\n", "")
+            tasks += "".join(dict.fromkeys(re.findall(r"\n +(?:sudo )?kembarctl restore .*", above)))
         for line in re.findall(r"(?m)^ +((?:sudo|kembarctl) .*)", tasks):
             self.type(self.old_server if "source leave" in line else server, line)
         self.knows -= {"the database is lost", "SPSE's server is new", "SPSE needs the lost rows",
@@ -134,11 +137,12 @@ class Person:
 
     def _do(self, step, desk):
         server, text, command = self.servers.get(step["at"], desk), step["text"], step["command"]
-        work = {"stop SPSE": self.spse.stop,
+        work = {"^stop SPSE|while SPSE is stopped": self.spse.stop,
                 "unplugged|off the network": lambda: self.unplug(self.spse.server),
                 "install a new one|install Kembar": lambda: self.buy(command.split()[2]),
                 "start an empty PostgreSQL": lambda: self._empty_postgres(server),
                 "mount it": lambda: self._mount(server),
+                "start SPSE again": self.spse.start,
                 "make room": lambda: server.shell(f"rm -f {FILLER}"),
                 "switch it on": lambda: self.switch_on(self.old_server),
                 "enter the receivers": lambda: enter_address(server, "/etc/kembar/notify.toml"),

@@ -113,15 +113,14 @@ Result<Answer> RunIncidentList(Context* context) {
   // A node may not raise the alarm of a very new incident yet.
   LogView view = MakeLogView(context->handle.cluster()->nodes(), context->handle.log());
   view.names_log = !context->globals.log.empty();
-  std::erase_if(view.alarms, [](const AlarmRow& row) {
-    return !row.alarm || row.alarm->condition != Condition::kNoPrimary;
-  });
+  std::erase_if(view.alarms,
+                [](const AlarmRow& row) { return row.alarm && IsAboutIncident(*row.alarm); });
   const size_t others = view.alarms.size();
   for (const Incident& one : all) {
     if (!one.end && !one.expiry) view.alarms.push_back({.alarm = IncidentAlarm(one)});
   }
-  if (view.alarms.size() > others) {
-    for (const Situation& one : SituationsIn(view)) text += Say(StepsText(one.steps));
+  for (const Situation& one : SituationsIn(view)) {
+    if (std::ranges::max(one.alarms) >= others) text += Say(StepsText(one.steps));
   }
   return Answer{ListOf(all, JsonOfIncident), Fixed(text)};
 }

@@ -6,6 +6,7 @@
 #include <set>
 #include <sstream>
 #include <tuple>
+#include <utility>
 
 #include "replicator/base/escape.h"
 #include "replicator/base/time.h"
@@ -108,13 +109,13 @@ void AddAlarmLines(const Memory& memory, const News& news, Tense tense, Language
     const bool stops = info != nullptr && StopsApplication(info->condition);
     kinds[{!stops, alarm.severity != "critical", alike ? alarm.id : key}].push_back(key);
   }
-  std::set<Letter> told;  // the alarms of one situation have the same steps
+  Letter told;  // the last steps; the alarms of one situation have the same steps
   for (const auto& [kind, alarms] : kinds) {
     const std::string& key = alarms.front();
     const auto subjects =
         news.subjects.contains(key) ? news.subjects.at(key) : std::vector<std::string>();
     const Letter steps = AdviceLines(memory.alarms.at(key), language);
-    const bool is_told = steps.size() > 1 && !told.insert(steps).second;
+    const bool is_told = std::exchange(told, steps) == steps && steps.size() > 1;
     const size_t first = letter->size();
     letter->push_back(AlarmLine(memory.alarms.at(key), subjects, tense, is_told, language));
     if (tense == Tense::kBegunNow && !is_told)

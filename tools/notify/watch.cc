@@ -8,6 +8,7 @@
 #include "proto/wire/credentials.h"
 #include "replicator/base/config_text.h"
 #include "replicator/base/utf8.h"
+#include "replicator/health/incident_alarms.h"
 #include "replicator/schema/items.h"
 #include "tools/client/cluster.h"
 #include "tools/client/reader.h"
@@ -91,11 +92,6 @@ int64_t AwaySeconds(const admin::LogView& view) {
         {away_s, *row.contact_ms_ago / 1'000, static_cast<int64_t>(row.lag_seconds.value_or(0))});
   }
   return view.config.members().empty() ? -1 : away_s;
-}
-
-bool IsAboutIncident(const Alarm& alarm) {
-  return alarm.condition >= Condition::kFilesLost &&
-         alarm.condition <= Condition::kDatabaseMadeAnew;
 }
 
 // The text of an alarm changes with its subjects, so it is no part of such a key. Each incident has

@@ -55,8 +55,8 @@ TEST_F(SituationTest, ALostServerIsTakenOverOrFilledByItsHub) {
   Raise(Condition::kNoPrimary);
   EXPECT_EQ(Commands().back(), "jambi: kembarctl takeover --to jambi --without tebo");
   Raise(Condition::kFilesLost, "documents/files");
-  EXPECT_EQ(Commands().back(),
-            "jambi: kembarctl takeover --to jambi --without tebo --as-of last-good");
+  EXPECT_THAT(Text(),
+              ContainsRegex("spoiled.*tebo --as-of last-good.*harmless.*tebo --as-of newest"));
   jambi().hub = true;
   EXPECT_THAT(Commands(), ElementsAre("tebo: kembarctl doctor", "jambi: kembarctl invite tebo"));
 }
@@ -65,7 +65,7 @@ TEST_F(SituationTest, ALostPrimarySiteWithoutSpseNeedsNoTakeover) {
   facts_.primary = "jambi";
   jambi().answers = false;
   Raise(Condition::kNoPrimary);
-  EXPECT_EQ(Commands().back(), "tebo: kembarctl failover --to tebo --without jambi");
+  EXPECT_EQ(Commands().at(1), "tebo: kembarctl failover --to tebo --without jambi");
 }
 
 TEST_F(SituationTest, OnlyATakeoverLeadsToTheWayHome) {
@@ -76,6 +76,8 @@ TEST_F(SituationTest, OnlyATakeoverLeadsToTheWayHome) {
   facts_.office.application = "jambi";
   EXPECT_THAT(Text(), ContainsRegex("do not start SPSE there.*page 9"));
   EXPECT_THAT(Text(), Not(HasSubstr("The mirror is lost")));
+  Raise(Condition::kCaptureFails, "postgres/epns");
+  EXPECT_THAT(Text(), ContainsRegex("page 9.*PostgreSQL is only stopped"));
   Raise(Condition::kDatabaseSetBack, "postgres/epns");
   EXPECT_EQ(Commands().front(), "jambi: kembarctl takeover --to jambi --as-of last-good");
 }

@@ -23,7 +23,7 @@ TEST(AlarmPage, SaysWhatIsWrongWhatItMeansAndWhatToDo) {
   const std::string body = RenderAlarm({{"id", "wal-kept"}, {"lang", "en"}}).body;
   EXPECT_THAT(body, HasSubstr("the database server keeps … MiB of WAL"));
   EXPECT_THAT(body, HasSubstr("If it fills the disk, SPSE stops."));
-  EXPECT_THAT(body, HasSubstr("check the agent, the sites and the network"));
+  EXPECT_THAT(body, HasSubstr("server: kembarctl doctor"));
 }
 
 TEST(AlarmPage, EveryAlarmHasOneInBothLanguages) {
