@@ -41,6 +41,17 @@ bool ReportsBriskly(const Report& report) {
   return report.every_s > 0 && report.every_s < kProgressEveryS;
 }
 
+// A trouble that gets worse or better goes on. Otherwise the log would lack its alarm for kLastsUs.
+Condition MildFormOf(Condition condition) {
+  switch (condition) {
+    case Condition::kCaptureBlocked: return Condition::kCaptureFails;
+    case Condition::kCaptureFarBehind: return Condition::kCaptureBehind;
+    case Condition::kNotCopied: return Condition::kFirstCopy;
+    case Condition::kWalFillsDisk: return Condition::kWalKept;
+    default: return condition;
+  }
+}
+
 bool AllNodesRead(const Feature& feature, const v1::StatusResponse& primary) {
   Releases nodes = {{primary.node(), ReleaseOf(primary)}};
   for (const v1::PeerStatus& peer : primary.logs(0).peers()) {
@@ -301,7 +312,11 @@ std::vector<Alarm> ReportDiary::Lasting(const Report& report, int64_t now_us) {
       alarms.insert(alarms.begin(), std::move(old));
   }
   for (Alarm& alarm : alarms) {
-    const auto known = since_us_.find(alarm.condition);
+    auto known = since_us_.find(alarm.condition);
+    if (known == since_us_.end()) {
+      known = std::ranges::find(since_us_, MildFormOf(alarm.condition),
+                                [](const auto& one) { return MildFormOf(one.first); });
+    }
     // The clock may have been set back.
     alarm.since_us = known == since_us_.end() ? now_us : std::min(known->second, now_us);
     since_us[alarm.condition] = alarm.since_us;

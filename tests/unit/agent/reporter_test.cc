@@ -104,6 +104,13 @@ TEST_F(ReportDiaryTest, WritesAStandbyRegularlyAndWhenItsAlarmsChange) {
   EXPECT_EQ(look(40), "+standby");
 }
 
+TEST_F(ReportDiaryTest, ATroubleThatGetsWorseLeavesNoHole) {
+  Look(0, 0, {{Condition::kCaptureFails, {"it is stopped"}}});
+  EXPECT_EQ(Look(6, 0, {{Condition::kCaptureFails, {"it is stopped"}}}), "+trouble");
+  EXPECT_EQ(Look(7, 0, {{Condition::kCaptureBlocked, {"it is empty"}}}), "+trouble");
+  EXPECT_EQ(DecodeTrouble(payload_, "").at(0).condition, Condition::kCaptureBlocked);
+}
+
 TEST_F(ReportDiaryTest, WritesAnAlarmThatLasts) {
   Look(0, 0);
   const auto fails = [](const char* why) { return Alarm{Condition::kCaptureFails, {why}}; };
