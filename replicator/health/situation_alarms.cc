@@ -67,7 +67,7 @@ std::vector<Row> OfNodes() {
        {Do(Words("start its timer"), kSite, "systemctl enable --now kembar-notify.timer")}},
       {{kNoNotifier},
        {{Words("you have not made that file yet"), Words("copy the draft"), kSite,
-         "install -m 640 -g kembar /etc/kembar/notify.draft.toml /etc/kembar/notify.toml"},
+         "sudo install -m 640 -g kembar /etc/kembar/notify.draft.toml /etc/kembar/notify.toml"},
         Do(Words("enter the receivers in that copy, and try them"), kSite,
            "runuser -u kembar -- kembar-notify --test"),
         EndIf(Words("other monitoring watches that site instead"))}},

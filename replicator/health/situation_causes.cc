@@ -247,12 +247,12 @@ void UnreadSource(Case* seen, Steps* steps) {
 
 void SilentSource(Case* seen, Steps* steps) {
   Add(*seen,
-      {{Words("SPSE's server is new"), Words("fill it from the log"), kSpse,
-        "kembarctl takeover --to {spse}{log}", kDataLost},
-       {Words("SPSE still works on its server"), Words("find the fault"), kSpse, "kembarctl doctor",
-        kNothingSent},
+      {{Words("SPSE still works on its server"), Words("find the fault"), kSpse,
+        "kembarctl doctor"},
        {Words("this source has ended for good"), Words("retire it"), kSpse,
-        "kembarctl source retire {source}{log}"}},
+        "kembarctl source retire {source}{log}"},
+       {Words("SPSE's server is new"), Words("fill it from the log"), kSpse,
+        "kembarctl takeover --to {spse}{log}", kDataLost}},
       steps);
 }
 

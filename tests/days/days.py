@@ -45,7 +45,8 @@ class Day:
                 self.province.start(site, site)
         self.spse = self.person.spse = Spse(self.tebo)
         self.province.callback(self.spse.stop)
-        self.safe_with_a_new_bid()
+        for _ in range(2):  # so that even the last good moment is one of today
+            self.safe_with_a_new_bid()
         self.person.typed.clear()
 
     def safe_with_a_new_bid(self):
@@ -231,7 +232,8 @@ def machine_rolled_back(day):
 @bad_day
 def database_disk_dead(day):
     day.morning()
-    day.tebo.shell(f"systemctl kill --signal=KILL {DebianPostgres.service}; rm -rf /var/lib/postgresql/{POSTGRES}/main/*")
+    day.tebo.shell(f"systemctl kill --signal=KILL {DebianPostgres.service};"
+                   f"rm -rf /var/lib/postgresql/{POSTGRES}/main/*")
     day.disk_loses_data()
     day.alarm("the database is lost")
 
@@ -314,7 +316,8 @@ def upgrade_of_postgresql(day):
     day.tebo.shell(install)
     day.person.type(day.tebo, printed(INSTALL, "*/pg_upgrade *", OLDBIN=DebianPostgres.programs, NEWBIN=programs,
                                       OLDDATA=f"/etc/postgresql/{old}", NEWDATA=f"/etc/postgresql/{new}"))
-    day.person.type(day.tebo, printed(INSTALL, "*/pg_checksums *", NEWBIN=programs, NEWDATA=f"/var/lib/postgresql/{new}"))
+    day.person.type(day.tebo, printed(INSTALL, "*/pg_checksums *", NEWBIN=programs,
+                                      NEWDATA=f"/var/lib/postgresql/{new}"))
     day.tebo.shell(start)
     day.person.type(day.tebo, printed(INSTALL, "kembarctl protect"))
 

@@ -19,7 +19,7 @@ SECOND_DISK = "/media/second"
 
 def require_loop_devices():
     if run("losetup", "--find").code != 0:
-        raise unittest.SkipTest("this machine has no loop device")
+        raise unittest.SkipTest("this machine allows no loop device")
 
 
 class Hardware(Server):

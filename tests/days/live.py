@@ -40,7 +40,7 @@ def live(disks, name):
             traceback.print_exc(file=sys.stdout)
             wrongs = [str(error)]
         for server in day.person.desks() if wrongs and day.spse else []:
-            print(server.try_shell("journalctl -n 40 -o cat -u kembard -u kembar-agent | cut -c -400").out)
+            print(server.try_shell("journalctl -n 20 -o cat -u kembard -u kembar-agent | cut -c -300").out)
         return "wrong" if wrongs else "right", wrongs, day.person.typed
 
 

@@ -76,7 +76,7 @@ class Person:
         shown = self._end(server, line, terminal)
         if "has taken over." in shown:
             self._finish_takeover(server, shown)
-        if line.startswith("kembarctl package show") and (found := re.search(r"Next: (sudo kembarctl .*)", flat(shown))):
+        if "package show" in line and (found := re.search(r"Next: (sudo kembarctl .*)", flat(shown))):
             self.type(server, found[1])
         return shown
 
@@ -189,9 +189,11 @@ class Person:
 
     def _follow(self, desk, steps, lasts):
         shown = self.misread(self._status(desk))
-        if not all(step["command"] in flat(shown) for step in steps if step["command"]):
+        pasted = re.sub(r" \\\n +", " ", shown)  # a shell joins only these lines
+        if not all(step["command"] in pasted for step in steps if step["command"]):
             return False  # it has just changed
-        assert not steps[0]["text"] or "\nNext: " in "\n".join(shown.splitlines()[-SCREEN_LINES:]), "too many steps"
+        screen = "\n".join(shown.splitlines()[-SCREEN_LINES:])
+        assert re.search(r"(?ms)^(Critical|Warning|Unknown): .*^Next: |^Safe: |^error: ", screen), "too many steps"
         chosen = False
         for step in steps:
             after_a_while = {"it lasts", "nothing can bring it back, and the committee knows",
@@ -211,8 +213,8 @@ class Person:
         return shown
 
     def work(self, until=None):
-        """Until `status` says Safe at each site, or until he has typed a command with these words. He needs some seconds
-        to read, and gives a step time to take effect."""
+        """Until `status` says Safe at each site, or until he has typed a command with these words. He needs some
+        seconds to read, and gives a step time to take effect."""
         seen, since, followed, gives_up = None, 0, collections.Counter(), time.monotonic() + GIVES_UP_S
         first = len(self.typed)
         while not (until and any(until in one.line for one in self.typed[first:])):

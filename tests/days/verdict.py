@@ -42,5 +42,5 @@ def wrongs(spse, there, typed, moments, destroyed):
     harmed = {bid.package for bid in [*lacking, *spse.refused] if bid not in there}
     found += [f"paket/{package} was called lost, but is whole" for package in sorted(named - harmed)]
     found += [f"`{one.line}` names a loss, but no bid is lacking" for one in typed
-              if not harmed and re.search(r"is left out\. That concerns [1-9]", flat(one.shown))]
+              if not harmed and re.search(r"is left out\. That concerns [^.]*in [1-9]\d* package", flat(one.shown))]
     return found

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "node/service/clock.h"
+#include "node/service/fold_text.h"
 #include "replicator/log/epoch_history.h"
 #include "replicator/schema/items.h"
 #include "tools/status/log_view.h"
@@ -19,6 +20,7 @@ namespace kembar::admin {
 namespace {
 
 constexpr size_t kAlarmsShown = 6;
+constexpr int kStatusScreenLines = 24;  // a longer answer repeats its verdict above the steps
 
 // Says what happened. It explains the alarms in `covered`, so they are not listed.
 struct Summary {
@@ -325,13 +327,19 @@ std::string Figures(const LogView& view, const Limits& limits) {
 std::string StatusText(const LogView& view) {
   const std::vector<Situation> situations = SituationsIn(view);
   const Summary summary = Summarise(view, situations);
-  std::string text = SeverityWord(WorstOf(view), ReaderLanguage()) + ": " + summary.verdict + ".\n";
+  const std::string verdict =
+      SeverityWord(WorstOf(view), ReaderLanguage()) + ": " + summary.verdict + ".\n";
+  std::string text = verdict;
   for (const std::string& line : summary.lines) text += line + "\n";
   text += OtherAlarms(view, summary) + LeftToCopyLines(view) + NoteLines(view) + FeaturesOff(view);
   text += "\n" + Say("Log {}, {}", {view.log, MomentText(WallUs(), 0, ReaderLanguage())}) + "\n" +
           FoldedTableText(Facts(view), TerminalWidth());
-  if (!situations.empty()) text += "\n" + Say(StepsText(NextSteps(situations)));
-  return text;
+  if (situations.empty()) return text;
+  const std::string steps = "\n" + Say(StepsText(NextSteps(situations)));
+  const bool scrolls =
+      TerminalWidth() != 0 &&
+      std::ranges::count(FoldText(text + steps, TerminalWidth()), '\n') >= kStatusScreenLines;
+  return text + (scrolls ? "\n" + verdict : "") + steps;
 }
 
 std::string PluginLine(Severity severity, std::string text, const std::string& figures) {
