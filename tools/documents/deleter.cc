@@ -5,6 +5,7 @@
 #include <optional>
 
 #include "node/service/clock.h"
+#include "replicator/base/escape.h"
 #include "replicator/schema/percent.h"
 #include "tools/documents/likely_copies.h"
 
@@ -54,7 +55,7 @@ Result<std::vector<std::string>> Deleter::Continue(const Tree& tree, const Turn&
   Paths paths = SurelyVanished(tree);
   SpareCopied(turn.confirmed, &paths);
   if (vanished_.empty()) {
-    TellHeld(turn.other_root ? gate_.WhyOtherTree(tree, true) : "", 0);
+    TellHeld("", 0);
     RETURN_IF_ERROR(gate_.NoteNoneMissing(parts_.candidates, turn.rereading));
     return Paths();
   }
@@ -129,19 +130,22 @@ void Deleter::SpareCopied(bool confirmed, std::vector<std::string>* paths) {
       false,
       EncodePath(converted_.begin()->first) +
           " stays in the log, because a file without room may be its copy; if it is none: touch " +
-          parts_.options.dir + "/" + kConfirmFile);
+          ShellWord(parts_.options.dir + "/" + kConfirmFile));
 }
 
 void Deleter::TellHeld(const std::string& why, uint64_t held) const {
   const Msg text = Msg("{}; {} {deletion is|deletions are} held; to confirm {it|them}: {}",
-                       {why, held, "touch " + parts_.options.dir + "/" + kConfirmFile});
+                       {why, held, "touch " + ShellWord(parts_.options.dir + "/" + kConfirmFile)});
   parts_.on_held(why.empty() ? why : text.English(), held);
 }
 
 // If too many files vanished, the deletions are held back until an operator confirms them. In a
 // wrong directory, they are held back only until the right one returns.
 bool Deleter::Holds(const Tree& tree, const std::vector<std::string>& paths, bool other_root) {
-  std::string why = gate_.WhyOtherTree(tree, other_root);
+  // Another directory that has most of the files is no bare mount point. The rest can be restored.
+  const bool lacks_few = other_root && !gate_.lacks_mount() && 2 * vanished_.size() < known_.size();
+  std::string why = lacks_few ? gate_.WhyCovered(paths) : "";
+  if (why.empty()) why = gate_.WhyOtherTree(tree, other_root);
   // A missing canary alone may have been cleaned away.
   bool hidden =
       !why.empty() && (other_root || gate_.lacks_mount() || 2 * paths.size() > known_.size());

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "replicator/base/escape.h"
 #include "replicator/base/msg.h"
 #include "replicator/schema/incident.h"
 #include "replicator/schema/percent.h"
@@ -81,7 +82,7 @@ std::string DeletionGate::WhyCovered(const std::vector<std::string>& paths) cons
   if (found == paths.end()) return {};
   return Msg("a mount hides files such as {}; to bring them back: kembarctl restore documents "
              "--as-of newest --to {}",
-             {EncodePath(*found), options_.dir})
+             {EncodePath(*found), ShellWord(options_.dir)})
       .English();
 }
 
