@@ -98,7 +98,7 @@ LAYERS = {
     "tools/takeover": [*CLIENT, "replicator/plan",
                        *tools("json mapping documents postgres past plan settings site status switching target "
                               "write_files write_rows")],
-    "tools/changes": [*CLIENT, *tools("mapping postgres past target write_rows")],
+    "tools/changes": [*CLIENT, *tools("mapping postgres past switching target write_rows")],
     "tools/terminal": [*CLIENT, "tools/json"],
     # The programs.
     "tools/agent": [*CLIENT, *tools("mapping documents incidents postgres past room settings target write_rows")],

@@ -97,7 +97,7 @@ kembar_tool_library(switching kembar_status kembar_past)
 kembar_tool_library(plan kembar_status kembar_target kembar_incidents)
 kembar_tool_library(takeover kembar_plan kembar_switching kembar_site kembar_target)
 kembar_tool_library(copies kembar_archive kembar_import kembar_documents kembar_switching kembar_target)
-kembar_tool_library(changes kembar_write_rows kembar_target)
+kembar_tool_library(changes kembar_write_rows kembar_switching kembar_target)
 kembar_tool_library(terminal kembar_json)
 kembar_optimise_less(kembar_room kembar_target)
 kembar_optimise_less(kembar_json kembar_settings kembar_status kembar_site kembar_plan kembar_takeover kembar_copies

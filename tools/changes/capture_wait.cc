@@ -4,10 +4,10 @@
 #include <optional>
 #include <string>
 
-#include "replicator/log/record.h"
 #include "tools/client/writer_gate.h"
 #include "tools/target/database.h"
 #include "tools/target/evidence.h"
+#include "tools/switching/handover.h"
 
 namespace kembar::changes {
 
@@ -33,7 +33,7 @@ Status AwaitCapture(const client::LogHandle& handle, restore::LogReader* log,
   ASSIGN_OR_RETURN(const postgres::Rows start,
                    connection->Query("SELECT pg_current_wal_insert_lsn(), current_database()"));
   ASSIGN_OR_RETURN(const capture::Lsn lsn, capture::ParseLsn(postgres::Text(start.at(0)[0])));
-  std::optional<Result<v1::AppendResponse>> order;
+  std::optional<Result<uint64_t>> order;
   bool streams = false;
   client::Backoff pause(client::Millis(50), client::Millis(200));
   do {
@@ -49,12 +49,11 @@ Status AwaitCapture(const client::LogHandle& handle, restore::LogReader* log,
     ASSIGN_OR_RETURN(client::PrimaryFollower* const primary, handle.Follower());
     ASSIGN_OR_RETURN(const WriterItems writer,
                      client::WriterItemsReader(primary, newest.source).Read(handle.deadline()));
-    if (order && order->ok() && writer.reply.flush >= (*order)->index() && writer.reply.left == 0)
+    if (order && order->ok() && admin::HasFlushed(writer, **order))
       return {};
     // A takeover judges a stopped agent by its last answer.
     if (order || !quiet.expired() || writer.IsStopped()) continue;
-    order = handle.Put(kNoPackage, WriterItemName(newest.source, WriterItem::kFlush),
-                       EncodeWriterOrder({writer.id()}));
+    order = admin::OrderFlush(handle, newest.source, writer);
     if (order->ok()) continue;
     handle.audience()->Note(Msg("The agent cannot be asked, so this may need --timeout 90: {}",
                                 {order->status().what()}));

@@ -9,6 +9,7 @@
 #include <stop_token>
 #include <string>
 #include <vector>
+#include <utility>
 
 #include "replicator/schema/writer.h"
 #include "tools/client/follower.h"
@@ -46,22 +47,30 @@ class WriterGate {
   virtual void Flushed(int64_t flush_us, uint64_t left) = 0;
 };
 
+using WriterVersions = std::map<std::string, std::pair<uint64_t, int64_t>>;  // index and time, by item
+struct WriterListing {
+  WriterVersions versions;
+  WriterItems items;  // they need the payloads
+};
+// The writer's items of one source, as this node has them.
+Result<WriterListing> ListWriterItems(NodeStubs* node, const std::string& log, const std::string& source,
+                                      bool with_payload, const Deadline& deadline);
+
 // Reads the writer's items of one source at the primary. It is made for being asked every second:
 // payloads are sent only if an item has changed.
 //
 // Thread-safety: none.
 class WriterItemsReader {
  public:
-  WriterItemsReader(PrimaryFollower* follower, const std::string& source)
-      : follower_(follower), prefix_(WriterItemPrefix(source)) {}
+  WriterItemsReader(PrimaryFollower* follower, std::string source)
+      : follower_(follower), source_(std::move(source)) {}
 
   Result<WriterItems> Read(const Deadline& deadline);
 
  private:
   PrimaryFollower* const follower_;
-  const std::string prefix_;
-  std::map<std::string, std::pair<uint64_t, int64_t>> versions_;  // index and time, by item
-  WriterItems items_;
+  const std::string source_;
+  WriterListing last_;
 };
 
 }  // namespace kembar::client

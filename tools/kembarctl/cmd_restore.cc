@@ -157,7 +157,10 @@ Layout ShowNotes(const std::string& path, size_t shown, Layout title) {
 
 // Null: it is not known. The rows may be written already, so the command must not fail.
 Json LaterWorkJson(restore::LogReader* log, const restore::RepairReport& report, uint64_t until) {
-  const auto work = changes::CountLaterWork(log, report.boundary, until, report.replaced);
+  std::map<std::string, std::string> names;
+  for (const restore::ReplacedRow& row : report.replaced)
+    names.insert({{row.item, row.item}, {row.found_as, row.item}});
+  const auto work = changes::CountLaterWork(log, report.boundary, until, names);
   if (!work.ok()) {
     Note(
         Msg("warning: the later work in these rows cannot be counted: {}", {work.status().what()}));
@@ -200,7 +203,7 @@ Result<Answer> RepairDatabase(Context* context, const PlanRequest& request, Rest
   ASSIGN_OR_RETURN(
       const restore::RepairReport report,
       restore::Repair(log.get(), plan->database->captured, options).Prepend(Msg("restore")));
-  CountOnlyReplaced(log.get(), request, {report.overwritten}, plan);
+  CountOnlyReplaced(log.get(), request, {report.replaced}, plan);
   Json json = WithRepairNotes(report, RepairedJson(report, SecondsSince(start_ns)));
   json["dry_run"] = options.dry_run;
   json["later_work"] = LaterWorkJson(log.get(), report, newest.index);

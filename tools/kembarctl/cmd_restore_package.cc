@@ -78,7 +78,7 @@ class PackageRestorer {
     if (options_.dry_run && !Refused() && rows_.Written() > 0) RETURN_IF_ERROR(TryWrite());
     Answer answer = MakeAnswer();
     answer.json = WithRepairNotes(rows_, std::move(answer.json));
-    const ReplacedByRepair replaced{rows_.overwritten, files_.replacing};
+    const ReplacedByRepair replaced{rows_.replaced, files_.replacing};
     CountOnlyReplaced(log_.get(), request_, Refused() ? ReplacedByRepair() : replaced,
                       &wanted_.plan);
     return WithPlan(wanted_.plan, {}, std::move(answer));

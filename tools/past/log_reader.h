@@ -64,6 +64,7 @@ class LogReader {
   virtual ~LogReader() = default;
 
   const std::string& name() const { return log_; }
+  client::NodeStubs* node() const { return node_.get(); }
 
   // An error from `each` ends the listing, and is returned. Tests replace this method.
   using EachVersion = std::function<Status(Version)>;

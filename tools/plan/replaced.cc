@@ -16,10 +16,11 @@ Status CountReplacedRows(restore::LogReader* log, const std::vector<restore::Rep
                          uint64_t index, uint64_t last, Cost* cost) {
   std::set<std::string> older;
   for (const restore::ReplacedRow& row : rows) {
-    if (row.older) older.insert(row.item);
+    if (row.older && !row.stays) older.insert(row.item);
   }
   ASSIGN_OR_RETURN(restore::RowHistories now, restore::FindHistories(log, last, older));
   for (const restore::ReplacedRow& row : rows) {
+    if (row.stays) continue;
     if (row.older && (now[row.item].put.index <= index || now[row.item].put.sha256 != row.sha256))
       continue;
     ++*cost->rows;

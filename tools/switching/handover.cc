@@ -74,7 +74,7 @@ void TakeReply(const client::LogHandle& handle, WriterItem what, AwaitedAgent* a
   const WriterReply& reply = agent->items.reply;
   const bool flush = what == WriterItem::kFlush;
   const bool heard = (flush ? reply.flush : reply.stop) >= agent->order;
-  if (heard && (!flush || reply.left == 0)) {
+  if (flush ? HasFlushed(agent->items, agent->order) : heard) {
     agent->waiting = false;
   } else if (heard && reply.left < agent->left) {
     agent->left = reply.left;
@@ -111,16 +111,14 @@ Status FlushAgents(const client::LogHandle& handle, std::list<AwaitedAgent>* age
     // An agent that has stopped records nothing more. It was waited for before that.
     if (!agent.result.why_not.empty()) continue;
     if (agent.items.IsStopped()) {
-      const WriterItems& items = agent.items;
-      if (items.flush_index == 0 || items.reply.flush < items.flush_index || items.reply.left > 0) {
+      if (!HasFlushed(agent.items, agent.items.flush_index)) {
         agent.result.why_not = Msg("its agent was stopped before it had caught up");
       }
       continue;
     }
     handle.audience()->Note(Msg("Waiting until the agent on {} has recorded the rest of {}.",
                                 {agent.result.host, agent.result.source}));
-    ASSIGN_OR_RETURN(const uint64_t order, GiveOrder(handle, agent.result.source,
-                                                     WriterItem::kFlush, {agent.items.id()}));
+    ASSIGN_OR_RETURN(const uint64_t order, OrderFlush(handle, agent.result.source, agent.items));
     ExpectReply(order, &agent);
   }
   return AwaitReplies(handle, WriterItem::kFlush, agents);
@@ -169,6 +167,11 @@ Result<std::vector<AwaitedSource>> StopAgents(const client::LogHandle& handle,
 }
 
 }  // namespace
+
+Result<uint64_t> OrderFlush(const client::LogHandle& handle, const std::string& source,
+                            const WriterItems& items) {
+  return GiveOrder(handle, source, WriterItem::kFlush, {items.id()});
+}
 
 Result<std::vector<AwaitedSource>> AwaitSources(const client::LogHandle& handle) {
   ASSIGN_OR_RETURN(std::list<AwaitedAgent> agents, LivingAgents(handle));

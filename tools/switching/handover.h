@@ -25,6 +25,13 @@ struct AwaitedSource {
   Msg why_not;
 };
 
+// Asks the agent that `items` name to record all that its source has now. Returns the order's index.
+Result<uint64_t> OrderFlush(const client::LogHandle& handle, const std::string& source,
+                            const WriterItems& items);
+inline bool HasFlushed(const WriterItems& items, uint64_t order) {
+  return order != 0 && items.reply.flush >= order && items.reply.left == 0;
+}
+
 // Waits until the agent of each source that is not retired has recorded its last row and file. It
 // gives up on an agent that is silent for ten seconds, or makes no progress for --timeout.
 Result<std::vector<AwaitedSource>> AwaitSources(const client::LogHandle& handle);

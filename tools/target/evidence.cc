@@ -8,6 +8,7 @@
 #include "replicator/base/json.h"
 #include "replicator/log/record.h"
 #include "replicator/schema/items.h"
+#include "tools/client/writer_gate.h"
 
 namespace kembar::admin {
 namespace {
@@ -61,14 +62,10 @@ Result<ItemVersions> ReadCanaries(restore::LogReader* log, const std::string& it
 }
 
 Result<WriterItems> ReadWriterItems(restore::LogReader* log, const std::string& source) {
-  WriterItems items;
-  const restore::ListQuery query{
-      .package = kNoPackage, .item_prefix = WriterItemPrefix(source), .with_payload = true};
-  RETURN_IF_ERROR(log->List(query, [&items](const restore::Version& version) {
-    items.Add(version.item, version.payload, version.index, version.time_us);
-    return Status::Ok();
-  }));
-  return items;
+  ASSIGN_OR_RETURN(client::WriterListing found,
+                   client::ListWriterItems(log->node(), log->name(), source, /*with_payload=*/true, client::Deadline::Never())
+                       .Prepend(Msg("list items of log {} at {}", {log->name(), log->node()->address})));
+  return std::move(found.items);
 }
 
 Result<std::vector<PastSeat>> ReadSeats(restore::LogReader* log, std::string_view kind) {

@@ -58,7 +58,7 @@ class Repairer {
     for (const PlannedRow& row : plan_) {
       TableRepair& count = report_.tables[row.table->name];
       ++(row.deleted ? count.deleted : row.columns.empty() ? count.inserted : count.updated);
-      if (in_the_way_.contains(row.item)) report_.overwritten.push_back(in_the_way_.at(row.item));
+      if (in_the_way_.contains(row.item)) report_.replaced[in_the_way_.at(row.item)].stays = false;
     }
     RETURN_IF_ERROR(CompleteRows());
     if (rules_.dry_run) return std::move(report_);
@@ -255,11 +255,13 @@ class Repairer {
       }
       const bool taken = !row.deleted && takers.contains(row.item) && (rules_.overwrite || !older);
       if (taken) report_.taken.emplace_back(NoteOf(row)).package = takers.at(row.item).package;
-      if (!row.deleted || (older && rules_.overwrite && !row.key.empty()))
-        report_.replaced.insert({{row.item, row.item}, {row.found_as, row.item}});
-      if (row.deleted ? older && rules_.overwrite && !row.key.empty() : older || rules_.overwrite) {
-        in_the_way_[row.item] = {taken ? takers.at(row.item).package : row.package, row.item,
-                                 capture::StoredDigest(found.at(row.item)), older};
+      const bool writes = row.deleted ? older && rules_.overwrite && !row.key.empty() : older || rules_.overwrite;
+      if (writes || !row.deleted) {
+        report_.replaced.push_back({taken ? takers.at(row.item).package : row.package, row.item,
+            writes ? capture::StoredDigest(found.at(row.item)) : Digest(), older, /*stays=*/true, row.found_as});
+      }
+      if (writes) {
+        in_the_way_[row.item] = report_.replaced.size() - 1;
         plan_.push_back(std::move(row));
         continue;
       }
@@ -383,7 +385,7 @@ class Repairer {
   TakenRows taken_;
   Plan plan_;
   Plan unkeyed_;  // they join the plan only so that CompleteRows asks for all values at once
-  std::map<std::string, ReplacedRow> in_the_way_;  // of planned rows, by item
+  std::map<std::string, size_t> in_the_way_;  // of planned rows: their places in report_.replaced
   RepairReport report_;
 };
 

@@ -45,6 +45,8 @@ struct ReplacedRow {
   std::string package, item;
   Digest sha256{};
   bool older = false;  // the log had it in this state before the boundary
+  bool stays = false;  // it is not written after all; then only its items are known
+  std::string found_as = {};  // its item in the database, whose table may have another name now
 };
 struct TableRepair {
   uint64_t inserted = 0;
@@ -67,9 +69,7 @@ struct RepairReport {
   std::vector<RowNote> taken;
   // Rows that are not written, because they would lead to a row or a file of another package.
   std::vector<RowNote> tied;
-  std::vector<ReplacedRow> overwritten;  // empty if the repair is refused
-  // Rows that it replaces, or would with `overwrite`: from their old and new items to the old one.
-  std::map<std::string, std::string> replaced;
+  std::vector<ReplacedRow> replaced;  // the rows that it replaces, or would with `overwrite`
   std::set<std::string> parents;  // the items of the rows that were added because others need them
   std::vector<LowSequence> sequences;  // those that were raised
   std::map<Misfit, MisfitRows> misfits;

@@ -109,7 +109,8 @@ TEST_F(RestorePlanTest, ARepairCountsOnlyTheLaterWorkThatItReplaces) {
   const std::vector<restore::ReplacedRow> rows = {
       {"paket/1", "row/public.t/1", Sha256({"changed back"}), true},
       {"paket/2", "row/public.t/2", Sha256({"of an old dump"}), true},
-      {"paket/3", "row/public.t/3", Sha256({"never recorded"}), false}};
+      {"paket/3", "row/public.t/3", Sha256({"never recorded"}), false},
+      {.package = "paket/4", .item = "row/public.t/4", .stays = true}};
   CountOnlyReplaced(&past_, request, {rows}, &plan);
   EXPECT_EQ(CostMsg(plan.losses.at(0).cost).English(), "2 rows, in 2 packages (paket/1, paket/3)");
 }
