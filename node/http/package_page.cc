@@ -145,6 +145,11 @@ class PackagePage : HtmlPage {
     if (documents_.size() > shown.size()) {
       Paragraph(Say(Words("The statement lists all {}."), {Documents(documents_.size())}));
     }
+    if (!shown.empty()) {
+      Paragraph(
+          Say(Words("\"Received\" is when Kembar first stored the file. SPSE accepted it earlier, "
+                    "so this time does not show that a bid was late.")));
+    }
     EndSection();
     Hashes(shown);
   }
@@ -156,9 +161,12 @@ class PackagePage : HtmlPage {
       const std::vector<std::string> sites = SitesOfDocument(access_.sight, document);
       const bool known = document.received_us != 0;
       const bool fine = !IsLack(document.flaw) && (sites.size() > 1 || tender_.whole_here);
-      Html("<tr><td>{}<td class=\"w dim\">{}<td class=\"n dim\">{}<td class=\"w{}\">",
-           {DocumentName(document), known ? DatedMoment(document.received_us) : "",
-            known ? BytesText(document.size, language) : "", fine ? " wide" : ""});
+      Html(
+          "<tr><td>{}<td data-name=\"{}\" class=\"w dim\">{}<td class=\"n dim\">{}<td "
+          "class=\"w{}\">",
+          {DocumentName(document), Say(Words("Received")),
+           known ? DatedMoment(document.received_us) : "",
+           known ? BytesText(document.size, language) : "", fine ? " wide" : ""});
       State(fine || document.arriving ? Severity::kOk : Severity::kWarning,
             WhereText(document, sites));
     }

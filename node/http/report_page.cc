@@ -314,7 +314,7 @@ class StatementWriter : Wording {
         {Say(Words("Duration")), duration}};
     if (by_person) facts[1].second = facts[2].second = "……………………";
     if (outage.taken_over_us != 0) {
-      facts.emplace_back(Say(Words("Taken over by {}"), {SiteName(outage.successor)}),
+      facts.emplace_back(Say(Words("{} became the primary site"), {SiteName(outage.successor)}),
                          DatedMoment(outage.taken_over_us));
     }
     return facts;

@@ -111,7 +111,7 @@ details:has(.evidence){animation:stale 0s 60s forwards}@keyframes stale{to{--ok:
 table,tbody{display:block}tr{display:flex;flex-wrap:wrap;justify-content:space-between;gap:0 1rem;
 border-bottom:1px solid var(--rule);padding:.5rem 0}td,th{border:0;padding:0}
 td:first-child{flex:1 0 100%}thead,.wide,td:empty{display:none}
-td:not(:first-child){overflow-wrap:anywhere}
+td:not(:first-child){overflow-wrap:anywhere}td[data-name]::before{content:attr(data-name) " "}
 .runbook thead{display:block}.runbook td:first-child{font-weight:600}
 .pairs tr,.evidence tr{flex-wrap:nowrap}.pairs td:first-child,.evidence td:first-child{flex:1}
 .pairs td{overflow-wrap:normal}}

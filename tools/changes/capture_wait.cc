@@ -5,9 +5,9 @@
 #include <string>
 
 #include "tools/client/writer_gate.h"
+#include "tools/switching/handover.h"
 #include "tools/target/database.h"
 #include "tools/target/evidence.h"
-#include "tools/switching/handover.h"
 
 namespace kembar::changes {
 
@@ -49,8 +49,7 @@ Status AwaitCapture(const client::LogHandle& handle, restore::LogReader* log,
     ASSIGN_OR_RETURN(client::PrimaryFollower* const primary, handle.Follower());
     ASSIGN_OR_RETURN(const WriterItems writer,
                      client::WriterItemsReader(primary, newest.source).Read(handle.deadline()));
-    if (order && order->ok() && admin::HasFlushed(writer, **order))
-      return {};
+    if (order && order->ok() && admin::HasFlushed(writer, **order)) return {};
     // A takeover judges a stopped agent by its last answer.
     if (order || !quiet.expired() || writer.IsStopped()) continue;
     order = admin::OrderFlush(handle, newest.source, writer);

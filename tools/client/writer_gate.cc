@@ -6,8 +6,9 @@
 
 namespace kembar::client {
 
-Result<WriterListing> ListWriterItems(NodeStubs* node, const std::string& log, const std::string& source,
-                                      bool with_payload, const Deadline& deadline) {
+Result<WriterListing> ListWriterItems(NodeStubs* node, const std::string& log,
+                                      const std::string& source, bool with_payload,
+                                      const Deadline& deadline) {
   v1::ListItemsRequest request = ItemsRequest(log, {}, kNoPackage, WriterItemPrefix(source));
   request.set_with_payload(with_payload);
   WriterListing found;
@@ -30,7 +31,8 @@ Result<WriterItems> WriterItemsReader::Read(const Deadline& deadline) {
   WriterListing found;
   bool with_payload = false;
   const auto list = [&](NodeStubs* node) -> Status {
-    ASSIGN_OR_RETURN(found, ListWriterItems(node, follower_->log(), source_, with_payload, deadline));
+    ASSIGN_OR_RETURN(found,
+                     ListWriterItems(node, follower_->log(), source_, with_payload, deadline));
     return {};
   };
   Status read = ReadCommitted(follower_, deadline, list);

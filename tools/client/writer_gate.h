@@ -8,8 +8,8 @@
 #include <map>
 #include <stop_token>
 #include <string>
-#include <vector>
 #include <utility>
+#include <vector>
 
 #include "replicator/schema/writer.h"
 #include "tools/client/follower.h"
@@ -47,14 +47,16 @@ class WriterGate {
   virtual void Flushed(int64_t flush_us, uint64_t left) = 0;
 };
 
-using WriterVersions = std::map<std::string, std::pair<uint64_t, int64_t>>;  // index and time, by item
+using WriterVersions =
+    std::map<std::string, std::pair<uint64_t, int64_t>>;  // index and time, by item
 struct WriterListing {
   WriterVersions versions;
   WriterItems items;  // they need the payloads
 };
 // The writer's items of one source, as this node has them.
-Result<WriterListing> ListWriterItems(NodeStubs* node, const std::string& log, const std::string& source,
-                                      bool with_payload, const Deadline& deadline);
+Result<WriterListing> ListWriterItems(NodeStubs* node, const std::string& log,
+                                      const std::string& source, bool with_payload,
+                                      const Deadline& deadline);
 
 // Reads the writer's items of one source at the primary. It is made for being asked every second:
 // payloads are sent only if an item has changed.

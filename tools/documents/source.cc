@@ -163,15 +163,14 @@ class DocumentsSource::Capture {
   void Recognize(const Tree& tree) {
     confirmed_ = confirmation_.IsNew(tree, facts_.started_us);
     if (deletions_.IsReleased(facts_.held_deletions)) confirmed_ = true;
-    // If the directory contains the log's canary, it is the right one and was mounted late. An agent
-    // often may not write a canary, so a directory that lacks no recorded file is right too.
+    // A directory that was mounted late or restored has the log's canary, or lacks no file.
     const bool is_whole = last_root_ == tree.id() && reconcile_at_ns_ != 0 && vanished_.empty();
     other_root_ = root_ && root_ != tree.id() && LookAtCanary(tree, known_) != Canary::kSame &&
                   !confirmed_ && !is_whole;
     if (!other_root_ && root_ != tree.id()) {
       root_ = tree.id();
       if (is_whole) writer_.LookAgain();  // it may have been filled from an old copy
-      canary_at_ns_ = 0;  // write a canary now: it may have been refused before
+      canary_at_ns_ = 0;                  // write a canary now: it may have been refused before
     }
     // A mount raises no inotify event, so look at everything again.
     if (std::exchange(last_root_, tree.id()) != tree.id()) {

@@ -9,6 +9,7 @@
 #include "tools/changes/change_list.h"
 #include "tools/changes/undo.h"
 #include "tools/kembarctl/commands.h"
+#include "tools/kembarctl/next_step.h"
 #include "tools/kembarctl/repair_notes.h"
 #include "tools/plan/moment.h"
 #include "tools/settings/application.h"
@@ -115,9 +116,14 @@ Result<Answer> RunChangeList(Context* context, const ChangeOptions& options) {
   if (list.found > list.largest.size())
     parts.push_back(
         Line("There are {found} changes. Choose with --table, --package, --since or --top."));
-  parts.push_back(list.found == 0
-                      ? Line("The log has no such change in that time. --since looks further back.")
-                      : Fixed(NextText("sudo kembarctl change undo N")));
+  parts.push_back(
+      list.largest.empty()
+          ? Line("The log has no such change in that time. --since looks further back.")
+          : NextStep(Msg(
+                "if the first one is the mistake: {}",
+                {"sudo " +
+                 CommandForLog(*context,
+                               "change undo " + std::to_string(list.largest.front().end.index))})));
   return Answer{{{"changes", ListOf(list.largest, ListedChangeJson)}, {"found", list.found}},
                 Stack(std::move(parts))};
 }
@@ -218,12 +224,14 @@ Layout ShowUndo(const changes::UndoReport& report, bool dry_run) {
   if (dry_run) {
     return Stack({ShowUndoPlan(report), ShowWhatStays(), ShowUndoWarnings(), DryRunLine()});
   }
-  return Stack({ShowWhatStays(), RaisedSequences(),
-                If("lacking_objects",
-                   Line("Warning: the rows name {lacking_objects:size} large {object|objects} that "
-                        "neither the database nor the log has.")),
-                Line("Undone: {values} {value|values} and {returned} deleted {row|rows} are back. "
-                     "SPSE waited up to {locked_seconds} s.")});
+  return Stack(
+      {ShowWhatStays(), RaisedSequences(),
+       If("lacking_objects",
+          Line("Warning: the rows name {lacking_objects:size} large {object|objects} that "
+               "neither the database nor the log has.")),
+       Line("Undone: {values} {value|values} and {returned} deleted {row|rows} are back. "
+            "SPSE waited up to {locked_seconds} s."),
+       NextStep(Msg("tell the committees, so that they check what was computed meanwhile."))});
 }
 
 Result<Answer> RunChangeUndo(Context* context, const ChangeOptions& options) {

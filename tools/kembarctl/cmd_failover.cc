@@ -9,6 +9,7 @@
 #include "replicator/log/epoch_history.h"
 #include "replicator/log/record.h"
 #include "tools/kembarctl/commands.h"
+#include "tools/kembarctl/next_step.h"
 #include "tools/switching/failover.h"
 #include "tools/takeover/takeover.h"
 
@@ -66,7 +67,8 @@ Result<Answer> RunFailover(Context* context, const FailoverOptions& options) {
              Fixed(Msg("{} is primary of log {} now, after {} s, lost: {}",
                        {to, context->handle.log(),
                         Msg(Msg::Kind::kNumber, FormatTenths(done.seconds)), loss}) +
-                   "\n")})};
+                   "\n"),
+             NextIsStatus(*context)})};
 }
 
 // ---- repair -------------------------------------------------------------------------------------
@@ -158,8 +160,9 @@ Result<Answer> RunRepair(Context* context, const FailoverOptions& options) {
                  {"log", log},
                  {"quarantined", done.quarantined()},
                  {"from_index", done.index()}},
-                Line("{node} follows the primary of log {log} again: {quarantined} "
-                     "{record|records} from {from_index} on are in quarantine there")};
+                Stack({Line("{node} follows the primary of log {log} again: {quarantined} "
+                            "{record|records} from {from_index} on are in quarantine there"),
+                       NextIsStatus(*context)})};
 }
 
 }  // namespace

@@ -13,6 +13,7 @@
 #include "replicator/schema/percent.h"
 #include "tools/client/incident_book.h"
 #include "tools/kembarctl/commands.h"
+#include "tools/kembarctl/next_step.h"
 #include "tools/past/folder_cover.h"
 #include "tools/plan/incidents.h"
 #include "tools/status/next_steps.h"
@@ -107,7 +108,11 @@ Result<Answer> RunIncidentList(Context* context) {
            WallUs() - incident.last_good_time_us < kAgentNeedsUs;
   });
   std::string text = all.empty() ? Say("This log has had no incident.") + "\n" : "";
-  for (const Incident& incident : all) text += TextOfIncident(incident);
+  for (const bool ended : {true, false}) {  // the open ones must be on the last screen
+    for (const Incident& one : all) {
+      if (one.end.has_value() == ended) text += TextOfIncident(one);
+    }
+  }
   ASSIGN_OR_RETURN(const std::string routines, RoutinesText(context->handle, all));
   text += routines;
   // A node may not raise the alarm of a very new incident yet.
@@ -151,18 +156,20 @@ Result<Answer> RunIncidentClose(Context* context, const IncidentOptions& options
   std::erase_if(found, [](const Incident& incident) { return incident.end.has_value(); });
   const Json answer = {{"id", options.id}, {"open", false}, {"closed_now", !found.empty()}};
   if (found.empty()) return Answer{answer, Line("Incident {id} was closed already.")};
+  const Layout closed =
+      Stack({Line("Incident {id} is closed. The log keeps its history."), NextIsStatus(*context)});
   for (const Incident& incident : found) Note(AlarmMsg(IncidentAlarm(incident)));
   if (std::ranges::all_of(found, &Incident::expiry)) {  // its warning stands for the later ones too
     const std::set<std::string> tables(found[0].tables.begin(), found[0].tables.end());
     RETURN_IF_ERROR(EndExpiriesOf(tables, all, *context));
-    return Answer{answer, Line("Incident {id} is closed. The log keeps its history.")};
+    return Answer{answer, closed};
   }
   RETURN_IF_ERROR(context->terminal.Confirm(
       Msg("The warm copies will then lose the same data. Type the id {} to go on:", {options.id}),
       options.id));
   for (const Incident& incident : found)
     RETURN_IF_ERROR(EndIncident(context->handle, incident, reason));
-  return Answer{answer, Line("Incident {id} is closed. The log keeps its history.")};
+  return Answer{answer, closed};
 }
 
 // The table or the folder as RoutineItem takes it. The log must have had it.
@@ -267,7 +274,7 @@ Result<Answer> RunIncidentAccept(Context* context, const IncidentOptions& option
     // The acceptance holds without the counts, because each loss is judged anew.
     if (const Result<Json> folders = CountCoveredFiles(handle, place); folders.ok()) {
       answer["folders"] = *folders;
-      lines.emplace_back(CoveredFilesText);
+      lines.emplace(lines.begin(), CoveredFilesText);
     } else {
       Note(Msg("Its files could not be counted: {}", {folders.status().what()}));
     }

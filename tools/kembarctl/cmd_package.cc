@@ -83,7 +83,7 @@ Json ItemJson(const v1::ItemVersion& item, bool with_payload) {
 Result<v1::ShowPackageRequest> Prepare(Context* context, const std::string& typed) {
   RETURN_IF_ERROR(context->handle.Open());
   auto request = client::RequestFor<v1::ShowPackageRequest>(context->handle.log());
-  ASSIGN_OR_RETURN(*request.mutable_package(), CompletePackage(context->handle, typed));
+  ASSIGN_OR_RETURN(*request.mutable_package(), FindPackageToShow(context->handle, typed));
   ASSIGN_OR_RETURN(*request.mutable_as_of(), context->AsOf());
   return request;
 }

@@ -9,14 +9,34 @@
 #include "node/service/fd.h"
 #include "node/service/files.h"
 #include "replicator/base/digest.h"
+#include "replicator/base/escape.h"
 #include "replicator/schema/items.h"
 #include "tools/documents/tree.h"
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/losses.h"
+#include "tools/kembarctl/next_step.h"
 #include "tools/switching/late_list.h"
 
 namespace kembar::admin {
 namespace {
+
+// A person ends the warning of each site that has one.
+Layout AfterQuarantineList(const Context& context) {
+  Msg commands;
+  for (const client::NodeView& node : context.handle.cluster()->nodes()) {
+    const auto warns = [&context](const v1::Alarm& one) {
+      return one.id() == "quarantine" && one.log() == context.handle.log();
+    };
+    const auto& alarms = node.status.alarms();
+    if (std::none_of(alarms.begin(), alarms.end(), warns)) continue;
+    commands += "\n  " + Msg::Plain(CommandForLog(
+                             context, "acknowledge " + ShellWord(node.name) + " --id quarantine"));
+  }
+  if (commands.empty()) return Stack({});
+  return NextStep(
+      Msg("tell the committees what is missing or late. Then end the warning at its site:") +
+      commands);
+}
 
 Result<Answer> RunQuarantineList(Context* context, const QuarantineOptions& options) {
   ASSIGN_OR_RETURN(const std::vector<SetAside> asides, ReadAsides(context->handle, options));
@@ -52,7 +72,9 @@ Result<Answer> RunQuarantineList(Context* context, const QuarantineOptions& opti
           {Rows(
                "SITE {node} | ID {id} | SINCE {time:time} | RECORDS {records} | RESUBMITTED "
                "{resubmitted} | SUPERSEDED {superseded} | MISSING {missing} | PACKAGES {packages}"),
-           Line("{:size} in quarantine"), Fixed(LateText(book, options.package))})};
+           Fixed(LateText(book, options.package)), Line("{:size} in quarantine"),
+           Fixed(options.package.empty() ? LateAboveText(book) : Msg()),
+           AfterQuarantineList(*context)})};
 }
 
 Result<Answer> RunQuarantineShow(Context* context, const QuarantineOptions& options) {
@@ -86,10 +108,7 @@ Result<Answer> RunResubmit(Context* context, const QuarantineOptions& options) {
        {"missing", RecordNames(done.missing)},
        {"control_records", done.control},
        {"left_out", RecordNames(done.left_out)}},
-      Stack({Line("{resubmitted} {record|records} resubmitted, {already_present} were in the log "
-                  "already, "
-                  "{superseded} stay in quarantine because the log has newer data"),
-             If("missing", Line("SPSE and the log lack these rows and files. They stay too, "
+      Stack({If("missing", Line("SPSE and the log lack these rows and files. They stay too, "
                                 "because only SPSE can take them again. Tell the committees; "
                                 "kembarctl quarantine export prints the rows.")),
              Rows("missing", "MISSING {index:plain} | PACKAGE {package} | ITEM {item}"),
@@ -97,7 +116,11 @@ Result<Answer> RunResubmit(Context* context, const QuarantineOptions& options) {
                 Line("These stay too, because they would gain an authority that they did not "
                      "have. If one is still wanted, type its command again.")),
              Rows("left_out",
-                  "LEFT OUT {index:plain} | SOURCE {source} | PACKAGE {package} | ITEM {item}")})};
+                  "LEFT OUT {index:plain} | SOURCE {source} | PACKAGE {package} | ITEM {item}"),
+             Line("{resubmitted} {record|records} resubmitted, {already_present} were in the log "
+                  "already, "
+                  "{superseded} stay in quarantine because the log has newer data"),
+             NextStep(Msg::Plain(CommandForLog(*context, "quarantine list")))})};
 }
 
 }  // namespace

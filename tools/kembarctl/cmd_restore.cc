@@ -7,10 +7,11 @@
 #include <set>
 
 #include "replicator/base/escape.h"
-#include "tools/changes/change_list.h"
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/deletions.h"
 #include "tools/kembarctl/left_out_report.h"
+#include "tools/kembarctl/next_step.h"
+#include "tools/kembarctl/own_uploads.h"
 #include "tools/kembarctl/planned.h"
 #include "tools/kembarctl/repair_notes.h"
 #include "tools/past/log_reader.h"
@@ -55,21 +56,22 @@ Json ColumnJson(const std::pair<const std::pair<TableName, std::string>, uint64_
   return {{"table", column.first.Display()}, {"column", column.second}, {"rows", rows}};
 }
 
-// Says how to restore the documents that fit the database. Returns their --as-of; null: the newest.
-Json NameDocuments(Context* context, restore::LogReader* log, const v1::AsOf& as_of,
-                   const restore::Boundary& boundary) {
+// Says at the end of the answer how to restore the documents that fit the database.
+void NameDocuments(Context* context, restore::LogReader* log, const v1::AsOf& as_of,
+                   const restore::Boundary& boundary, Answer* answer) {
   Result<uint64_t> index = IndexOfDocuments(log, as_of, boundary);
   if (!index.ok()) {  // the database is restored already, so the command must not fail
     Note(Msg("warning: the documents cannot be listed: {}", {index.status().what()}));
     index = boundary.index;
   }
-  if (context->globals.output != "json") {
-    Note(Msg("documents of that moment: kembarctl restore documents --to DIR{}",
-             {*index != 0                          ? Msg(" --as-of {}", {*index})
-              : context->selected.as_of == kNewest ? Msg(" --as-of newest")
-                                                   : Msg()}));
-  }
-  return OrNull(*index != 0, *index);
+  std::string words = "restore documents --to DIR";
+  if (*index != 0 || context->selected.as_of == kNewest)
+    words += " --as-of " + (*index != 0 ? std::to_string(*index) : kNewest);
+  answer->json["documents_as_of"] = OrNull(*index != 0, *index);
+  answer->layout =
+      Stack({answer->layout,
+             NextStep(Msg("restore the files of that moment, with a new folder for DIR: {}",
+                          {CommandForLog(*context, words)}))});
 }
 
 Result<TargetFacts> ProbeDatabase(const std::string& dsn) {
@@ -120,7 +122,7 @@ Result<Answer> RestoreDatabase(Context* context, const TargetOptions& options,
   NoteText(warnings(answer.json));
   answer = WithPlan(plan, target, std::move(answer));
   answer.json.update(UnknownsJson(plan));
-  answer.json["documents_as_of"] = NameDocuments(context, log.get(), as_of, copy.captured.boundary);
+  NameDocuments(context, log.get(), as_of, copy.captured.boundary, &answer);
   return answer;
 }
 
@@ -153,42 +155,6 @@ Layout ShowNotes(const std::string& path, size_t shown, Layout title) {
   const Layout notes =
       Rows(path, "PACKAGE {package} | TABLE {table} | KEY {key} | COLUMNS {columns}");
   return If(path, Stack({std::move(title), FirstRows(path, shown, notes)}));
-}
-
-// Null: it is not known. The rows may be written already, so the command must not fail.
-Json LaterWorkJson(restore::LogReader* log, const restore::RepairReport& report, uint64_t until) {
-  std::map<std::string, std::string> names;
-  for (const restore::ReplacedRow& row : report.replaced)
-    names.insert({{row.item, row.item}, {row.found_as, row.item}});
-  const auto work = changes::CountLaterWork(log, report.boundary, until, names);
-  if (!work.ok()) {
-    Note(
-        Msg("warning: the later work in these rows cannot be counted: {}", {work.status().what()}));
-    return nullptr;
-  }
-  return {{"rows", work->rows},
-          {"changes", work->changes},
-          {"largest", OrNull(work->largest != 0, work->largest)},
-          {"rows_of_largest", work->rows_of_largest},
-          {"rows_of_others", work->rows_of_others}};
-}
-
-Layout ShowLaterWork(bool refused, bool dry_run, uint64_t newest) {
-  const Layout count = refused ? Line(
-                                     "Warning: --overwrite would undo {later_work.changes} later "
-                                     "{change|changes} in {later_work.rows} {row|rows}.")
-                               : Line(
-                                     "Warning: this repair undoes {later_work.changes} later "
-                                     "{change|changes} in {later_work.rows} {row|rows}.");
-  const Layout others = Line(
-      "Change {later_work.largest:plain} wrote {later_work.rows_of_largest} of these rows. Other "
-      "work wrote {later_work.rows_of_others}.");
-  const Layout advice =
-      refused || dry_run ? Line(
-                               "If change {later_work.largest:plain} is the mistake, undo only "
-                               "that: kembarctl change undo {later_work.largest:plain}")
-                         : Fixed(Msg("The log keeps that work, with --as-of {}.", {newest}) + "\n");
-  return If("later_work.rows", Stack({count, If("later_work.rows_of_others", others), advice}));
 }
 
 Result<Answer> RepairDatabase(Context* context, const PlanRequest& request, RestorePlan* plan,
@@ -225,7 +191,9 @@ Result<Answer> RepairDatabase(Context* context, const PlanRequest& request, Rest
             : Line(
                   "repaired as of record {as_of}, {boundary_lsn}, {boundary_time:time}"
                   ", in {seconds} s");
-    return Answer{std::move(json), Stack({deleted, tables, RepairNotes(report), later, done})};
+    const Layout next = options.dry_run ? Stack({}) : NextIsStatus(*context);
+    return Answer{std::move(json),
+                  Stack({deleted, tables, RepairNotes(report), later, done, next})};
   }
   const restore::RowNote& first = report.refused.front();
   const Status trouble(
@@ -290,6 +258,13 @@ Layout ShowDocuments() {
                                     "{file|files} on purpose. See kembarctl release list.")),
                 If("referenced", Line("{referenced} of these only because rows refer to them: "
                                       "recorded later, or deleted before"))});
+}
+
+Layout AfterDocuments(const Context& context, const documents::RestoreReport& report, bool is_own) {
+  if (!report.refused.empty())
+    return NextStep(Msg(
+        "look at the files that were not overwritten. --overwrite replaces files that differ."));
+  return is_own || !report.missing.empty() ? NextIsStatus(context) : Stack({});
 }
 
 // Returns who gets the files; nullopt: the user who restores. The application could not use files
@@ -413,6 +388,9 @@ Result<Answer> RunRestoreDocuments(Context* context, const TargetOptions& option
   }
   restore::LogReader log(found.node, context->handle.log());
   ASSIGN_OR_RETURN(const TargetLook look, LookAtFolderToRepair(&log, options.dir));
+  ASSIGN_OR_RETURN(const bool is_own, IsPathOfRunningAgent(&log, options.dir));
+  if (is_own && context->selected.as_of == kLastGood)
+    RETURN_IF_ERROR(TakeNewestCanary(&log, &plan.files.found.documents));
   if (options.overwrite)
     RETURN_IF_ERROR(KeepForeignFiles(look, options.dir, found.documents, &context->terminal));
   ASSIGN_OR_RETURN(const std::set<uint64_t> occupied, FindOccupied(options, found));
@@ -430,7 +408,7 @@ Result<Answer> RunRestoreDocuments(Context* context, const TargetOptions& option
     std::erase_if(report->written, [&](const auto* one) { return !occupied.contains(one->index); });
     CountOnlyReplaced(&log, request, {.files = report->written}, &plan);
   }
-  if (!report->refused.empty()) Note(Msg("--overwrite replaces files that differ"));
+  if (is_own) MarkUploadsAgain(context->handle, options.dir);
   const Json inexact = WarnOfInexact(found.documents);
   if (report->files == 0 && found.released.empty()) NoteDeletions(*context, packages);
   if (owner) Note(Msg("The restored files belong to {}.", {owner->Text()}));
@@ -450,7 +428,7 @@ Result<Answer> RunRestoreDocuments(Context* context, const TargetOptions& option
                  {"inexact", inexact},
                  {"owner", owner ? Json(owner->Text()) : Json()},
                  {"seconds", SecondsSince(start_ns)}},
-                ShowDocuments(),
+                Stack({ShowDocuments(), AfterDocuments(*context, *report, is_own)}),
                 report->missing.empty() && report->refused.empty() ? kExitOk : kExitFailed};
   return WithPlan(plan, {.dir = options.dir, .keeps = rules.keeps}, std::move(answer));
 }

@@ -15,6 +15,7 @@
 #include "replicator/schema/percent.h"
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/deletions.h"
+#include "tools/kembarctl/next_step.h"
 #include "tools/kembarctl/package_needs.h"
 #include "tools/kembarctl/planned.h"
 #include "tools/kembarctl/repair_notes.h"
@@ -377,8 +378,12 @@ class PackageRestorer {
                   "Nothing was changed. Without --dry-run, {package} gets back {rows} {row|rows} "
                   "and {files} {file|files}.")
             : Line("Restored: {package} has got back {rows} {row|rows} and {files} {file|files}.");
-    std::vector<Layout> parts = {newer, Rows("missing", "NOT IN THE LOG {path}"),
-                                 RepairNotes(rows_), summary};
+    std::vector<Layout> parts = {newer,
+                                 Rows("missing", "NOT IN THE LOG {path}"),
+                                 Rows("released", "RELEASED {path} | ORDER {order}"),
+                                 RepairNotes(rows_),
+                                 Fixed(ReplacedFilesText(replaced_)),
+                                 summary};
     if (nothing) {
       NoteDeletions(*context_, {package_});
     } else {
@@ -398,11 +403,11 @@ class PackageRestorer {
                             "\n"));
     }
     parts.push_back(LeftLayout());
-    parts.push_back(Rows("released", "RELEASED {path} | ORDER {order}"));
     parts.push_back(If("released", Line("The sites have released the contents of {released:size} "
                                         "{file|files} on purpose. See kembarctl release list.")));
-    parts.push_back(Fixed(ReplacedFilesText(replaced_)));
     if (lost_.empty()) {
+      if (!nothing && !options_.dry_run && LeftTables().empty())
+        parts.push_back(NextStep(Msg("ask the committee to check {} in SPSE.", {package_})));
       return {Facts(), Stack(std::move(parts)), LeavesRows(rows_) ? kExitFailed : kExitOk};
     }
     if (never_had_ > 0) {

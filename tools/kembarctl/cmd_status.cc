@@ -13,6 +13,7 @@
 #include "tools/kembarctl/checkpoints.h"
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/hub_status.h"
+#include "tools/kembarctl/next_step.h"
 #include "tools/kembarctl/page.h"
 #include "tools/kembarctl/status_text.h"
 #include "tools/status/log_view.h"
@@ -186,7 +187,7 @@ void NameOtherSites(Context* context, const std::string& node, const std::string
     const auto& alarms = other.status.alarms();
     if (other.name == node || std::none_of(alarms.begin(), alarms.end(), is_it)) continue;
     Note(Msg("note: {} raises this alarm too. Somebody of that site types: {}",
-             {other.name, "kembarctl acknowledge " + other.name + " --id " + id}));
+             {other.name, CommandForLog(*context, "acknowledge " + other.name + " --id " + id)}));
   }
 }
 
@@ -251,7 +252,8 @@ Result<Answer> RunAcknowledge(Context* context, const AcknowledgeOptions& option
   if (!id.empty()) NameOtherSites(context, node, id);
   return Answer{{{"node", node}, {"acknowledged", std::move(alarms)}},
                 Stack({Each("acknowledged", Line("acknowledged: {text}")),
-                       Line("{acknowledged:size} {alarm|alarms} of {node} acknowledged")})};
+                       Line("{acknowledged:size} {alarm|alarms} of {node} acknowledged"),
+                       NextIsStatus(*context)})};
 }
 
 Result<Answer> RunSourceList(Context* context) {

@@ -3,6 +3,7 @@
 // rehearses.
 #include "tools/kembarctl/ask_rehearsal.h"
 #include "tools/kembarctl/commands.h"
+#include "tools/kembarctl/next_step.h"
 #include "tools/settings/saved_sites.h"
 #include "tools/takeover/readiness.h"
 #include "tools/takeover/rehearsal.h"
@@ -32,7 +33,8 @@ Result<Answer> RunTakeover(Context* context, const TakeoverOptions& given) {
                       Msg::Plain("kembarctl takeover --help"));
   }
   ASSIGN_OR_RETURN(TakenOver done, TakeOverOffice(context->handle, options));
-  return Answer{std::move(done.json), Fixed(done.text), kExitOk, done.trouble};
+  const Layout next = done.trouble.ok() ? NextIsStatus(*context) : Stack({});
+  return Answer{std::move(done.json), Stack({Fixed(done.text), next}), kExitOk, done.trouble};
 }
 
 }  // namespace

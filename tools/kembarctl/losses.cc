@@ -85,11 +85,10 @@ void NameIgnored(const client::LogHandle& handle, client::IgnoredRecords* ignore
   if (records.empty()) return;
   answer->json["ignored"] = RecordNames(records);
   answer->layout = Stack(
-      {answer->layout,
-       Line("warning: {ignored:size} {record was|records were} ignored, because the source may not "
+      {Line("warning: {ignored:size} {record was|records were} ignored, because the source may not "
             "write that item:"),
-       Rows("ignored",
-            "IGNORED {index:plain} | SOURCE {source} | PACKAGE {package} | ITEM {item}")});
+       Rows("ignored", "IGNORED {index:plain} | SOURCE {source} | PACKAGE {package} | ITEM {item}"),
+       answer->layout});
 }
 
 Result<Answer> WithLosses(Result<Answer> answer, const client::Losses::List& lost) {
@@ -100,7 +99,7 @@ Result<Answer> WithLosses(Result<Answer> answer, const client::Losses::List& los
     if (!answer.ok()) return answer;
   } else {
     answer->json["damaged"] = json;
-    answer->layout = Stack({answer->layout, ShowLosses()});
+    answer->layout = Stack({ShowLosses(), answer->layout});
   }
   if (!answer->trouble.ok()) PrintError(answer->trouble);
   answer->trouble = {Code::kCorrupt,

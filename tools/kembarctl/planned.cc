@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/kembarctl/planned.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "tools/plan/incidents.h"
@@ -26,6 +27,14 @@ Answer WithPlan(const RestorePlan& plan, const TargetFacts& target, Answer answe
   const Losses losses = FitPlan(plan, target);
   Note(PlanText(plan.notes, losses));
   answer.json["losses"] = LossesJson(losses);
+  if (!losses.empty()) {
+    answer.layout = [layout = answer.layout,
+                     above = Say(LossesAboveText(losses))](const Json& json) {
+      constexpr ptrdiff_t kLinesBesideLosses = 14;  // more would push them off the screen
+      const std::string text = layout(json);
+      return std::ranges::count(text, '\n') > kLinesBesideLosses ? text + above : text;
+    };
+  }
   if (!Obstacles(losses, Restoring::kRestore, /*accept_loss=*/false).empty())
     answer.code = kExitFailed;
   return answer;

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/kembarctl/repair_notes.h"
+#include "tools/changes/change_list.h"
 
 #include <algorithm>
 #include <utility>
@@ -131,6 +132,41 @@ Layout RepairNotes(const restore::RepairReport& report) {
 bool LeavesRows(const restore::RepairReport& report) {
   return std::ranges::any_of(
       report.misfits, [](const auto& one) { return one.first.kind == MisfitKind::kNoTable; });
+}
+
+Json LaterWorkJson(restore::LogReader* log, const restore::RepairReport& report, uint64_t until) {
+  std::map<std::string, std::string> names;
+  for (const restore::ReplacedRow& row : report.replaced)
+    names.insert({{row.item, row.item}, {row.found_as, row.item}});
+  const auto work = changes::CountLaterWork(log, report.boundary, until, names);
+  if (!work.ok()) {
+    Note(
+        Msg("warning: the later work in these rows cannot be counted: {}", {work.status().what()}));
+    return nullptr;
+  }
+  return {{"rows", work->rows},
+          {"changes", work->changes},
+          {"largest", OrNull(work->largest != 0, work->largest)},
+          {"rows_of_largest", work->rows_of_largest},
+          {"rows_of_others", work->rows_of_others}};
+}
+
+Layout ShowLaterWork(bool refused, bool dry_run, uint64_t newest) {
+  const Layout count = refused ? Line(
+                                     "Warning: --overwrite would undo {later_work.changes} later "
+                                     "{change|changes} in {later_work.rows} {row|rows}.")
+                               : Line(
+                                     "Warning: this repair undoes {later_work.changes} later "
+                                     "{change|changes} in {later_work.rows} {row|rows}.");
+  const Layout others = Line(
+      "Change {later_work.largest:plain} wrote {later_work.rows_of_largest} of these rows. Other "
+      "work wrote {later_work.rows_of_others}.");
+  const Layout advice =
+      refused || dry_run ? Line(
+                               "If change {later_work.largest:plain} is the mistake, undo only "
+                               "that: kembarctl change undo {later_work.largest:plain}")
+                         : Fixed(Msg("The log keeps that work, with --as-of {}.", {newest}) + "\n");
+  return If("later_work.rows", Stack({count, If("later_work.rows_of_others", others), advice}));
 }
 
 }  // namespace kembar::admin

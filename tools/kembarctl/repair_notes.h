@@ -31,4 +31,9 @@ Layout RepairNotes(const restore::RepairReport& report);
 // Whether rows stay away because their table is gone.
 bool LeavesRows(const restore::RepairReport& report);
 
+// The value of the key "later_work", and its lines.
+// Null: it is not known. The rows may be written already, so the command must not fail.
+Json LaterWorkJson(restore::LogReader* log, const restore::RepairReport& report, uint64_t until);
+Layout ShowLaterWork(bool refused, bool dry_run, uint64_t newest);
+
 }  // namespace kembar::admin

@@ -87,6 +87,18 @@ bool StopsCommand(const Loss& loss, Restoring command, bool accept_loss) {
          (policy != Policy::kAsk || !accept_loss);
 }
 
+enum class LossHeading : uint8_t { kLost, kOnItsWay, kToCheck };
+
+LossHeading HeadingOfLoss(LossKind kind, bool more_may_come) {
+  using enum LossKind;
+  if (CanBeMendedLater(kind) || kind == kLocale || kind == kFormerServer || kind == kNotValid ||
+      kind == kLowSequence || kind == kUnusable)
+    return LossHeading::kToCheck;
+  const bool is_half =
+      kind == kMissingFiles || kind == kMismatch || kind == kPassedOver || kind == kSpoiled;
+  return more_may_come && is_half ? LossHeading::kOnItsWay : LossHeading::kLost;
+}
+
 Json CostJson(const Cost& cost) {
   return {{"rows", OrNull(cost.rows)}, {"files", OrNull(cost.files)}, {"packages", cost.packages}};
 }
@@ -184,15 +196,32 @@ Status LossError(const Loss& loss) {
 
 Msg LossText(const Loss& loss) { return Capitalised(LossError(loss).what()) + "."; }
 
-Msg LossesText(const Losses& losses) {
-  if (losses.empty()) return {};
-  Msg text = Msg("Not everything comes back:") + "\n";
-  for (const Loss& loss : losses) {
-    text += "- " + LossText(loss) + "\n";
-    if (const Msg hint = LossError(loss).advice(); !hint.empty())
-      text += Msg("hint: {}", {hint}) + "\n";
+Msg LossesText(const Losses& losses, bool more_may_come) {
+  constexpr std::pair<LossHeading, Words> kHeadings[] = {
+      {LossHeading::kLost, Words("Not everything comes back:")},
+      {LossHeading::kOnItsWay, Words("This does not come back, unless it is still on its way:")},
+      {LossHeading::kToCheck, Words("Check this before SPSE uses the data:")}};
+  Msg text;
+  for (const auto& [heading, words] : kHeadings) {
+    Msg lines;
+    for (const Loss& loss : losses) {
+      if (HeadingOfLoss(loss.kind, more_may_come) != heading) continue;
+      lines += "- " + LossText(loss) + "\n";
+      if (const Msg hint = LossError(loss).advice(); !hint.empty())
+        lines += Msg("hint: {}", {hint}) + "\n";
+    }
+    if (!lines.empty()) text += Msg(words) + "\n" + lines;
   }
   return text;
+}
+
+Msg LossesAboveText(const Losses& losses) {
+  if (losses.empty()) return {};
+  const bool lost = std::ranges::any_of(
+      losses, [](const Loss& one) { return HeadingOfLoss(one.kind, false) == LossHeading::kLost; });
+  return (lost ? Msg("Read above what does not come back.")
+               : Msg("Read above what you must check.")) +
+         "\n";
 }
 
 std::vector<RecordedLoss> LossesToRecord(const Losses& losses, const std::string& person) {

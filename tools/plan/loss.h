@@ -132,8 +132,11 @@ Msg CostMsg(const Cost& cost);
 // The loss with its cost and its hint, as an error and as sentences.
 Status LossError(const Loss& loss);
 Msg LossText(const Loss& loss);
-// A heading and one line for each loss; empty: there is none.
-Msg LossesText(const Losses& losses);
+// One line for each loss, under the heading of its kind; empty: there is none.
+// `more_may_come`: the takeover plans again when it has the last records of the other site.
+Msg LossesText(const Losses& losses, bool more_may_come = false);
+// One line that points to that text from the end of a long answer.
+Msg LossesAboveText(const Losses& losses);
 
 // For the record of a takeover by `person`. The settings of its server are no loss of data.
 std::vector<RecordedLoss> LossesToRecord(const Losses& losses, const std::string& person);

@@ -3,8 +3,11 @@
 
 #include <vector>
 
+#include "replicator/base/json.h"
 #include "replicator/base/utf8.h"
 #include "replicator/log/record.h"
+#include "tools/client/reader.h"
+#include "tools/json/json.h"
 #include "tools/past/log_reader.h"
 
 namespace kembar::admin {
@@ -39,6 +42,30 @@ Result<std::string> CompletePackage(const client::LogHandle& handle, const std::
                   Msg("give the whole name"));
   }
   return found.front();
+}
+
+Result<std::string> FindPackageToShow(const client::LogHandle& handle, const std::string& typed) {
+  Result<std::string> named = CompletePackage(handle, typed);
+  if (named.status().code() != Code::kNotFound || typed.empty()) return named;
+  ASSIGN_OR_RETURN(const client::NodeView* const view,
+                   handle.at().empty() ? handle.BestNode() : handle.Site(handle.at()));
+  if (!view->status.has_release()) return named;  // a node of version 0.1.0 writes no statement
+  auto request = client::RequestFor<v1::StatementRequest>(handle.log());
+  request.set_package(ReadableText(typed));
+  std::string facts;
+  const auto take = [&facts](const v1::StatementResponse& part) {
+    facts += part.facts();
+    return true;
+  };
+  const auto node = handle.cluster()->Stubs(view->address);
+  const Status asked =
+      client::ReadStream(node->tender, &v1::Tender::Stub::Statement, request, take);
+  if (asked.code() == Code::kNotFound) return named;
+  RETURN_IF_ERROR(asked);
+  const Json stated = ParseJson<Json>(facts, kOwnJson);
+  if (!stated.contains("package") || !stated["package"].is_string())
+    return Status(Code::kCorrupt, Msg("the statement of {} cannot be read", {view->label()}));
+  return stated["package"].get<std::string>();
 }
 
 }  // namespace kembar::admin

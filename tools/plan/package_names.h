@@ -18,4 +18,8 @@ bool IsNameOrCodeOf(const std::string& package, const std::string& typed);
 Result<std::string> CompletePackage(const client::LogHandle& handle, const std::string& name,
                                     const std::set<std::string>& unlisted = {});
 
+// The same, but it also takes all that `report` takes: the code of a tender, or the key of any row.
+// That is too loose for a command that changes something.
+Result<std::string> FindPackageToShow(const client::LogHandle& handle, const std::string& typed);
+
 }  // namespace kembar::admin

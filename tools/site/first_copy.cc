@@ -120,6 +120,9 @@ double ShareCopied(const CopyAmount& amount, const CopyState& state) {
 
 Msg CopyProgressText(const CopyAmount& amount, const CopyState& state, double first_share,
                      int64_t elapsed_ms) {
+  // Nobody has counted the rows of a takeover, so a share or a time would be a guess.
+  if (amount.in_log && amount.rows == 0 && !state.rows_finished)
+    return Msg("The agent still compares the rows. It has read {}.", {CountMsg(state.rows)});
   const double share = ShareCopied(amount, state);
   Msg text = Msg(amount.in_log ? Words("Compared: {} %") : Words("First copy: {} %"),
                  {static_cast<int>(share * 100)});

@@ -148,8 +148,15 @@ Result<Occupant> LookAtNewcomer(const SiteFiles& own, const v1::StatusResponse& 
     return Status(Code::kPrecondition,
                   Msg("site {} belongs to the institution {}, not to {}", {name, expected, its}),
                   Msg("only if the new server replaces it, type the command there again with "
-                      "--institution {}. Another office needs another name",
-                      {expected}));
+                      "--institution {}. If its domain has changed, add at {} the option "
+                      "--allow-institution {}. Another office needs another name",
+                      {expected, own.name, ShellWord(its)}));
+  }
+  if (occupant == Occupant::kForeign && order.replace && !other_case) {
+    return Status(Code::kPrecondition, Msg("{} knows another site called {}", {own.name, name}),
+                  Msg("another office needs another name and its own domain. Only if this server "
+                      "replaces that site, add at {} the option --allow-institution {}",
+                      {own.name, ShellWord(its)}));
   }
   if (!MayTakePlace(occupant, order)) {
     return Status(Code::kPrecondition, Msg("{} knows another site called {}", {own.name, name}),

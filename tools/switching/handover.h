@@ -25,7 +25,8 @@ struct AwaitedSource {
   Msg why_not;
 };
 
-// Asks the agent that `items` name to record all that its source has now. Returns the order's index.
+// Asks the agent that `items` name to record all that its source has now. Returns the order's
+// index.
 Result<uint64_t> OrderFlush(const client::LogHandle& handle, const std::string& source,
                             const WriterItems& items);
 inline bool HasFlushed(const WriterItems& items, uint64_t order) {

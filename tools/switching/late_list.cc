@@ -79,4 +79,14 @@ Msg LateText(const TakeoverBook& book, const std::string& only) {
   return lines.empty() ? Msg() : Msg::Join(lines, "\n") + "\n";
 }
 
+Msg LateAboveText(const TakeoverBook& book) {
+  uint64_t rows = 0, files = 0;
+  for (const auto& [package, late] : book.Late()) {
+    rows += late.rows;
+    files += late.files;
+  }
+  if (rows + files == 0) return {};
+  return Msg("In all, {} came too late. The list is above.", {RowsAndFilesMsg(rows, files)}) + "\n";
+}
+
 }  // namespace kembar::admin

@@ -25,5 +25,7 @@ void RecordQuarantines(const client::LogHandle& handle, const std::string& site)
 
 // Lines for people; empty: nothing came too late. If `only` names a package, it lists no other.
 Msg LateText(const TakeoverBook& book, const std::string& only = {});
+// Sums that list up, because it may be longer than a screen.
+Msg LateAboveText(const TakeoverBook& book);
 
 }  // namespace kembar::admin

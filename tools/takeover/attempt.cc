@@ -221,6 +221,7 @@ Status TakeoverAttempt::FixMoment(Acted* acted) {
       journal_.former_host = seat.host;
     journal_.writers[source] = {items.id(), seat.run};
   }
+  journal_.rebuilds = journal_.from.empty() && IsOwnServer();
   journal_.database = facts.database ? facts.database->name : "";
   journal_.dir = facts.directory ? facts.directory->dir : "";
   journal_.warm_dir = facts.directory && facts.directory->warm;

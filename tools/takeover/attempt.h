@@ -67,6 +67,7 @@ class TakeoverAttempt {
   Status DraftJournal();
   void TakeLosses();
   void SayDoubts() const;
+  bool IsOwnServer() const;  // SPSE has run here until now
   void SayWhatCanBeLost();
   bool WasAgreed();
 

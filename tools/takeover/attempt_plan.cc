@@ -216,12 +216,15 @@ void TakeoverAttempt::SayDoubts() const {
   for (const Msg& line : switch_.foreseen.lines) handle_.audience()->Note(Msg("  {}", {line}));
 }
 
+bool TakeoverAttempt::IsOwnServer() const {
+  return std::ranges::any_of(writers_, [this](const auto& one) {
+    return IsReadByOwnAgent(setting_, survey_, one.first, one.second);
+  });
+}
+
 void TakeoverAttempt::SayWhatCanBeLost() {
   Audience* const audience = handle_.audience();
   const std::string site = SiteName(options().to);
-  const bool rebuilds = std::ranges::any_of(writers_, [this](const auto& one) {
-    return IsReadByOwnAgent(setting_, survey_, one.first, one.second);
-  });
   const bool waits = survey_.facts.waits || (journal_.newest && !LeavesSiteOut() &&
                                              lost_.size() + given_up_.size() < writers_.size());
   if (!survey_.facts.waits) {
@@ -231,7 +234,7 @@ void TakeoverAttempt::SayWhatCanBeLost() {
             : Msg("{} gets all data up to {}. What SPSE accepted after that may be lost.",
                   {site, MomentMsg(journal_.safe_until_us)}));
   }
-  if (rebuilds) {
+  if (IsOwnServer()) {
     audience->Note(Msg("Stop SPSE on this server before you go on."));
   } else if (survey_.facts.waits && survey_.plan.shortfall.unfinished.empty() && blocked_.empty()) {
     audience->Note(Msg("Stop SPSE at the other site before you go on. Then nothing is lost."));
@@ -280,7 +283,8 @@ Status TakeoverAttempt::Agree() {
   if (!resumed) SayWhatCanBeLost();
   if (!journal_.awaited.empty() && phase() < Phase::kMoved)
     handle_.audience()->Note(Msg("Stop SPSE at the other site before you go on."));
-  handle_.audience()->Note(PlanText(survey_.plan.notes, journal_.losses) +
+  handle_.audience()->Note(PlanText(survey_.plan.notes, {}) +
+                           LossesText(journal_.losses, /*more_may_come=*/!resumed) +
                            RepairsText(journal_.repairs));
   if (WasAgreed()) return {};
   const Msg refusal = !command_->of_rehearsal.empty()

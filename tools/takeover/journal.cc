@@ -63,7 +63,8 @@ void ForEachOptionalField(Journal* j, const Each& each) {
   each("from", j->from);
   each("stopped_index", j->stopped_index);
   each("awaited", j->awaited);
-  // That of version 0.5.0 lacks this.
+  // That of version 0.5.0 lacks these.
+  each("rebuilds", j->rebuilds);
   each("owner_dsn", j->owner_dsn);
 }
 

@@ -46,6 +46,7 @@ struct TakeoverJournal {
   int64_t safe_until_us = 0;
   std::string database, dir;
   bool warm_dir = false;
+  bool rebuilds = false;       // SPSE stays on this server
   std::string from;            // the site that hands over, or that is lost
   std::string former_host;     // where the old agent runs; empty: here, or not known
   uint64_t stopped_index = 0;  // the last record at that time

@@ -46,7 +46,7 @@ Msg HintForRefused(const TakeoverJournal& journal, TakeoverOptions command) {
                         " -f " + ShellWord(file)});
 }
 
-Msg RestForPeople(const TakeoverJournal& journal, const std::string& config_dir) {
+Msg RestForPeople(const TakeoverJournal& journal, bool has_late, const std::string& config_dir) {
   std::vector<Msg> tasks;
   if (!journal.progress.agent_started) {
     tasks.push_back(Msg("Start the agent:") + "\n  kembar-agent --config " +
@@ -63,7 +63,9 @@ Msg RestForPeople(const TakeoverJournal& journal, const std::string& config_dir)
                     "\n  kembarctl source leave\n" +
                     Msg("If its Kembar is older than 0.3.0, upgrade it first.") + "\n");
   }
-  if (!journal.repairs.commands.empty()) tasks.push_back(RepairsText(journal.repairs));
+  if (!journal.repairs.commands.empty()) {
+    tasks.push_back(Msg("Type the commands above, which bring back what was spoiled.") + "\n");
+  }
   tasks.push_back(Msg("Start SPSE. Let the committees check the tenders before it is opened.") +
                   "\n");
   if (journal.site_lost || !journal.newest) {
@@ -74,9 +76,12 @@ Msg RestForPeople(const TakeoverJournal& journal, const std::string& config_dir)
     }
     tasks.back() += "\n";
   }
-  tasks.push_back(Msg("Send the letter of the runbook, so that SPSE's address leads to {}.",
-                      {SiteName(journal.site)}) +
-                  "\n");
+  if (!journal.rebuilds) {
+    tasks.push_back(Msg("Send the letter of the runbook, so that SPSE's address leads to {}.",
+                        {SiteName(journal.site)}) +
+                    "\n");
+  }
+  if (has_late) tasks.push_back(Msg("Give the list of late data to the committees.") + "\n");
   Msg text = Msg("Only people can do the rest:") + "\n";
   for (size_t i = 0; i < tasks.size(); ++i) text += std::to_string(i + 1) + ". " + tasks[i];
   return text;
@@ -126,12 +131,15 @@ Json TakeoverJson(const TakeoverJournal& journal, const std::map<std::string, st
 TakenOver LastLines(const TakeoverJournal& journal, const TakeoverBook& late,
                     const TakeoverOptions& command, int64_t start_ns) {
   const Losses losses = Settled(journal, command);
-  Msg text = Msg("{} has taken over.", {SiteName(journal.site)}) + "\n";
+  // The lists may be long. They come first, so that the last screen has the result and the tasks.
+  Msg text = PlanText(journal.remarks, losses) + LateText(late) + RepairsText(journal.repairs);
+  if (!text.empty()) text += "\n";
+  text += Msg("{} has taken over.", {SiteName(journal.site)}) + "\n";
   if (!journal.database.empty()) text += Msg("SPSE's database: {}", {journal.database}) + "\n";
   if (!journal.dir.empty()) text += Msg("SPSE's uploads: {}", {journal.dir}) + "\n";
-  text += PlanText(journal.remarks, losses) + LateText(late);
+  text += LossesAboveText(losses) + LateAboveText(late);
   if (!journal.database.empty() || !journal.dir.empty()) {
-    text += RestForPeople(journal, ConfigDirOf(command));
+    text += RestForPeople(journal, !late.Late().empty(), ConfigDirOf(command));
   }
   TakenOver answer{TakeoverJson(journal, StepResults(journal), start_ns), text};
   for (const Loss& loss : losses) {

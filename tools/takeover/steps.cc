@@ -177,6 +177,12 @@ Status TakeoverSteps::ChooseDatabase() {
 Status TakeoverSteps::BuildDatabase() {
   ASSIGN_OR_RETURN(DatabaseBuilder* const builder, Builder());
   journal_->logins.assign(builder->roles().logins.begin(), builder->roles().logins.end());
+  if (journal_->rebuilds) {  // a role that has outlived its database still has its password
+    ASSIGN_OR_RETURN(const postgres::Rows kept,
+                     survey_->server->admin()->Query(
+                         "SELECT rolname FROM pg_authid WHERE rolpassword IS NOT NULL"));
+    for (const auto& role : kept) std::erase(journal_->logins, postgres::Text(role[0]));
+  }
   journal_->owner_dsn = survey_->server->PasswordDsn(builder->roles().owner, journal_->database);
   if (const auto standby = std::exchange(standby_, std::nullopt))
     RETURN_IF_ERROR(builder->Promote(*standby));

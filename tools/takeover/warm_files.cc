@@ -5,6 +5,9 @@
 #include <utility>
 
 #include "node/service/clock.h"
+#include "replicator/base/escape.h"
+#include "replicator/schema/items.h"
+#include "replicator/schema/percent.h"
 #include "tools/takeover/directory_builder.h"
 
 namespace kembar::admin {
@@ -28,20 +31,22 @@ Result<std::unordered_set<std::string>> PathsRecordedAgain(const std::string& lo
   return paths;
 }
 
-Status TroubleOfTrusted(const Result<documents::OwedReport>& report) {
+Status TroubleOfTrusted(const Result<documents::OwedReport>& report, const std::string& dir) {
   if (report.ok() && report->damaged.empty()) return {};
   if (!report.ok()) {
     return report.status()
         .Prepend(Msg("all else is done, but not all files were read"))
         .WithHint(Msg("type the same command again: it continues"));
   }
+  std::string command = "kembarctl restore documents --to " + ShellWord(dir) + " --overwrite";
+  for (const documents::Trouble& one : report->damaged)
+    command += " --path " + ShellWord(DocumentItem(EncodePath(one.path)));
   const documents::Trouble& first = report->damaged.front();
   return {
       Code::kCorrupt,
       Msg("all else is done, but {} damaged {file was|files were} not repaired, such as {} ({})",
           {CountMsg(report->damaged.size()), JsonPath(first.path), first.why}),
-      Msg("the log has the good version. For each file: kembarctl restore documents --to DIR "
-          "--overwrite --path FILE")};
+      Msg("the log has the good version: {}", {command})};
 }
 
 }  // namespace
@@ -65,7 +70,7 @@ Result<std::unique_ptr<documents::FileTrust>> FindTrustedFiles(const client::Log
 TakenOver ReadTrustedFiles(const client::LogHandle& handle, const FilesCopy& files,
                            const std::string& dir, TakenOver answer) {
   const Result<documents::Tree> tree = documents::Tree::Open(dir);
-  if (!tree.ok() && answer.trouble.ok()) answer.trouble = TroubleOfTrusted(tree.status());
+  if (!tree.ok() && answer.trouble.ok()) answer.trouble = TroubleOfTrusted(tree.status(), dir);
   if (!tree.ok() || !documents::CheckedFiles::Load(*tree).HasOwed()) return answer;
   Audience* const audience = handle.audience();
   audience->Note(answer.text);
@@ -89,7 +94,7 @@ TakenOver ReadTrustedFiles(const client::LogHandle& handle, const FilesCopy& fil
     remark(Msg("{} warm {file was|files were} changed meanwhile, and so not compared with the log.",
                {CountMsg(report->changed)}));
   }
-  const Status trouble = TroubleOfTrusted(report);
+  const Status trouble = TroubleOfTrusted(report, dir);
   if (trouble.ok()) audience->Note(Msg("The reading has ended. Here are the tasks once more."));
   if (!trouble.ok() && !answer.trouble.ok()) audience->Warn(trouble);
   if (answer.trouble.ok()) answer.trouble = trouble;

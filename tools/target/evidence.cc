@@ -62,9 +62,11 @@ Result<ItemVersions> ReadCanaries(restore::LogReader* log, const std::string& it
 }
 
 Result<WriterItems> ReadWriterItems(restore::LogReader* log, const std::string& source) {
-  ASSIGN_OR_RETURN(client::WriterListing found,
-                   client::ListWriterItems(log->node(), log->name(), source, /*with_payload=*/true, client::Deadline::Never())
-                       .Prepend(Msg("list items of log {} at {}", {log->name(), log->node()->address})));
+  ASSIGN_OR_RETURN(
+      client::WriterListing found,
+      client::ListWriterItems(log->node(), log->name(), source, /*with_payload=*/true,
+                              client::Deadline::Never())
+          .Prepend(Msg("list items of log {} at {}", {log->name(), log->node()->address})));
   return std::move(found.items);
 }
 

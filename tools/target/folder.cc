@@ -54,6 +54,13 @@ bool IsSameCanary(const std::string& text, const FileFacts& facts, const Documen
           facts.mtime_ns % kSecondNs == 0 || !AreTimesNear(facts.mtime_ns, version.mtime_ns));
 }
 
+std::filesystem::path ResolvedFolder(const std::string& dir) {
+  std::error_code error;
+  std::filesystem::path path = std::filesystem::absolute(dir, error);
+  if (const auto real = std::filesystem::weakly_canonical(path, error); !error) path = real;
+  return (path / "").parent_path();
+}
+
 class FolderLooker {
  public:
   FolderLooker(restore::LogReader* log, const std::vector<PlacedDocument>* recorded)
@@ -62,10 +69,7 @@ class FolderLooker {
   Result<TargetLook> Look(const std::string& dir) {
     RETURN_IF_ERROR(ReadLog());
     RETURN_IF_ERROR(FindAgents());
-    std::error_code error;
-    std::filesystem::path path = std::filesystem::absolute(dir, error);
-    if (const auto real = std::filesystem::weakly_canonical(path, error); !error) path = real;
-    path = (path / "").parent_path();
+    std::filesystem::path path = ResolvedFolder(dir);
     TargetLook own;
     // The command itself says why a folder cannot be opened.
     if (const Result<Tree> tree = Tree::Open(dir); tree.ok()) {
@@ -323,6 +327,15 @@ Result<TargetLook> LookAtFolder(restore::LogReader* log, const std::string& dir)
 Result<TargetLook> LookThroughFolder(restore::LogReader* log, const std::string& dir,
                                      const std::vector<PlacedDocument>& recorded) {
   return FolderLooker(log, &recorded).Look(dir);
+}
+
+Result<bool> IsPathOfRunningAgent(restore::LogReader* log, const std::string& dir) {
+  ASSIGN_OR_RETURN(const std::vector<PastSeat> seats, ReadSeats(log, kDocumentsSources));
+  const Seat self = SeatOfThisProcess();
+  return std::ranges::any_of(seats, [&](const PastSeat& one) {
+    return one.present && !self.system.empty() && one.seat.system == self.system &&
+           !HasEnded(one.seat, self) && ResolvedFolder(one.seat.place) == ResolvedFolder(dir);
+  });
 }
 
 Status FolderRefusal(const TargetLook& look, const std::string& dir) {

@@ -21,6 +21,10 @@ Result<TargetLook> LookAtFolder(restore::LogReader* log, const std::string& dir)
 Result<TargetLook> LookThroughFolder(restore::LogReader* log, const std::string& dir,
                                      const std::vector<documents::PlacedDocument>& recorded);
 
+// Whether the source's writer runs on this machine, and reads the path `dir`. The folder may be
+// gone.
+Result<bool> IsPathOfRunningAgent(restore::LogReader* log, const std::string& dir);
+
 // Says who has the folder `dir`, which is in use or foreign, and what the operator can do.
 Status FolderRefusal(const TargetLook& look, const std::string& dir);
 

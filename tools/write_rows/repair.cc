@@ -255,10 +255,12 @@ class Repairer {
       }
       const bool taken = !row.deleted && takers.contains(row.item) && (rules_.overwrite || !older);
       if (taken) report_.taken.emplace_back(NoteOf(row)).package = takers.at(row.item).package;
-      const bool writes = row.deleted ? older && rules_.overwrite && !row.key.empty() : older || rules_.overwrite;
+      const bool writes =
+          row.deleted ? older && rules_.overwrite && !row.key.empty() : older || rules_.overwrite;
       if (writes || !row.deleted) {
         report_.replaced.push_back({taken ? takers.at(row.item).package : row.package, row.item,
-            writes ? capture::StoredDigest(found.at(row.item)) : Digest(), older, /*stays=*/true, row.found_as});
+                                    writes ? capture::StoredDigest(found.at(row.item)) : Digest(),
+                                    older, /*stays=*/true, row.found_as});
       }
       if (writes) {
         in_the_way_[row.item] = report_.replaced.size() - 1;

@@ -44,8 +44,8 @@ struct RowNote {
 struct ReplacedRow {
   std::string package, item;
   Digest sha256{};
-  bool older = false;  // the log had it in this state before the boundary
-  bool stays = false;  // it is not written after all; then only its items are known
+  bool older = false;         // the log had it in this state before the boundary
+  bool stays = false;         // it is not written after all; then only its items are known
   std::string found_as = {};  // its item in the database, whose table may have another name now
 };
 struct TableRepair {

@@ -40,10 +40,11 @@ class HomeTest(HomeCase):
         folder, database = (place.partition(":")[2] for place in stated["late"][0]["where"])
         self.assertEqual(read(f"{folder}/101.doc"), b"bid 101 for 2")
         self.assertEqual(tebo.server.admin.sql(database, "SELECT paket FROM penawaran WHERE id = 101"), "2")
-        self.assertIn("paket/2: 2 rows and 1 file", self.cluster.ctl("quarantine", "list").out)
+        listed = self.cluster.ctl("quarantine", "list").out
+        self.assertIn("paket/2: 2 rows and 1 file", listed)
         self.assertIn("came too late", self.cluster.try_ctl("report", "paket/2").out)
         self.assertEqual(self.warned(), [["tebo"]])
-        self.cluster.ctl("--yes", "acknowledge", "tebo", "--reason", "the committee knows")
+        self.assertIn("Next: kembarctl status", self.cluster.ctl(*listed.splitlines()[-1].split()[1:]).out)
         wait_for("the warning to end", lambda: not self.warned())
 
 

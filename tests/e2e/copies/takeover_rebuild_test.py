@@ -36,7 +36,10 @@ class RebuildTest(RebuildCase):
         self.bid(tebo, 3, 100)  # SPSE uses the number and the path again
         tebo.agent.start(wait=False)
         self.wait_alarm("database-set-back")
-        self.take_over(tebo, "--as-of", "last-good")
+        tebo.server.admin.sql("postgres", "ALTER ROLE epns PASSWORD 'kept'")
+        told = self.cluster.ctl("--yes", *self.words(tebo, "--as-of", "last-good"), seconds=120).out
+        self.assertRegex(told, r"(?s)paket/3: 2 rows.*Tebo has taken over.*late data.*Next: kembarctl status")
+        self.assertNotRegex(told, "letter|password epns'|source leave")
         self.assertEqual([one[:2] for one in self.late()], [("paket/3", 2)])
         self.assertEqual(self.sql("SELECT paket FROM penawaran WHERE id = 100"), "1")
         self.assert_safe_with(tebo, [100, 101])

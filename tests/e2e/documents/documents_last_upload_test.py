@@ -19,7 +19,7 @@ class LastUploadTest(PgTest, DocumentsCase):
 
     def follow_the_hint(self, database, *options):
         """Returns the names of the restored files, and what the second command has warned of."""
-        printed = re.search(r"kembarctl (restore documents --to DIR.*)", self.restore_rows(database, *options).err)[1]
+        printed = re.search(r"kembarctl (restore documents --to DIR.*)", self.restore_rows(database, *options).out)[1]
         done = self.cluster.ctl(*printed.replace("DIR", self.path(database)).split())
         return sorted(name for name in os.listdir(self.path(database)) if name.endswith(".pdf")), done.err
 

@@ -91,7 +91,7 @@ class DocumentsPairTest(PgTest, DocumentsCase):
         database = f"pulih{number}"
         dsn = self.server.create_database(database)
         first = self.cluster.ctl("--yes", "restore", "postgres", "--dsn", dsn, "--as-of", as_of, seconds=120)
-        boundary = re.search(r"restore documents --to DIR --as-of (\d+)", first.err).group(1)
+        boundary = re.search(r"restore documents --to DIR --as-of (\d+)", first.out).group(1)
         target, report = self.restore_documents(self.cluster, "--as-of", boundary, name=database)
         done = self.compare_documents(self.cluster, "--dir", target, "--as-of", boundary)
         self.assertEqual(done.code, 0, str(done))

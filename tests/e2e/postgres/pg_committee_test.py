@@ -137,6 +137,8 @@ class CommitteeInBrowser(AttachmentsCase):
         self.assertRegex(self.report(CODE), rf"\| 2026/penawaran 1.rhs \| \d+ \w+ 20\d\d [\d:]+ \S+ \| 3 kB "
                                             rf"\| Tebo and Jambi \| `{digest}` \|")
         self.assertIn(f"<dt>Kode tender<dd>{CODE}", self.report("paket/1", "--format", "html", language="id"))
+        self.assertIn("Jembatan Sungai Alai", self.cluster.try_ctl("package", "show", CODE).out)
+        self.assert_one_line_error(self.cluster.try_ctl("package", "show", "10074009509"), "no package")
         stated = self.cluster.ctl_json("report", CODE)["statement"]
         self.assertEqual([(one["name"], one["flaw"], one["sites"]) for one in stated["documents"]],
                          [("2026/penawaran 2.rhs", "no-file", []),

@@ -52,7 +52,7 @@ class NamesakeTest(NewServerCase, SlipCase):
         _, words = self.invite(self.hub, "tebo", "--yes")
         self.refused([*words, *namesake.own], "still answers", self.hub, namesake)
         self.lose_node()
-        self.refused([*words, *namesake.own], "needs another name", self.hub, namesake)
+        self.refused([*words, *namesake.own], "at hub the option --allow-institution tebo.go.id", self.hub, namesake)
         _, words = self.invite(namesake, "hub")
         self.refused([*words, *self.hub.own], "needs another name", self.hub, namesake)
         _, words = self.invite(self.hub, "tebo", "--allow-institution", "tebo.go.id")  # now only the guest objects

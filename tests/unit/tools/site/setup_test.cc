@@ -177,7 +177,10 @@ TEST(FirstCopy, ShowsTheShareAndTheTimeLeft) {
   EXPECT_EQ(CopyProgressText(amount, state, 0, 0).English(),
             "First copy: 0 %, 0 rows, 0 of 30 files");
   EXPECT_EQ(CopyProgressText({.files = 30, .in_log = true}, state, 0, 0).English(),
-            "Compared: 0 %, 0 of 30 files");
+            "The agent still compares the rows. It has read 0.");
+  EXPECT_EQ(
+      CopyProgressText({.files = 30, .in_log = true}, {.files_finished = false}, 0, 0).English(),
+      "Compared: 0 %, 0 of 30 files");
   state.rows = 100;
   EXPECT_EQ(CopyProgressText(amount, state, 0, 60'000).English(),
             "First copy: 25 %, 100 rows, 0 of 30 files, about 3 min left");

@@ -1,0 +1,86 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""A folder of uploads that is restored, or mounted late, is recorded again without a confirmation."""
+import os
+import re
+import shlex
+import shutil
+
+from cluster import main, run, wait_for
+from foreign_files import CAPABILITIES, ForeignFilesCase, as_nobody
+
+FILES = [f"paket/{number % 3}/{number}.pdf" for number in range(30)]
+
+
+class LostFolderTest(ForeignFilesCase):
+    def open_office(self, before, more=""):
+        for path in FILES:
+            self.begin_upload(path, path.encode()).close()
+        self.agent = self.launch(self.make_agent(more), before)
+        self.wait_safe()
+
+    def wait_safe(self):
+        wait_for("Safe", lambda: self.cluster.try_ctl("status").out.startswith("Safe"), 60)
+
+    def wait_incident(self):
+        return wait_for("an incident", lambda: self.cluster.ctl_json("incident", "list"), 60)[0]
+
+    def restore(self, moment):
+        done = self.cluster.ctl("restore", "documents", "--to", self.uploads, "--overwrite", "--as-of", moment)
+        self.assertRegex(done.out, r"0 missing, 0 not overwritten\nNext: kembarctl status.*\n$")
+
+    def assert_goes_on(self):
+        """Only in a folder that the agent believes does it record a deletion."""
+        self.upload("paket/1/new.pdf")
+        self.wait_safe()
+        os.remove(f"{self.uploads}/paket/1/new.pdf")
+        wait_for("the deletion", lambda: self.sizes("paket/1/new.pdf") == [5, None])
+        self.assertEqual([one["item"] for one in self.cluster.records()
+                          if one["kind"] == "delete" and one["item"].startswith("document/")],
+                         ["document/paket/1/new.pdf"])
+        self.assertNotIn(" 0 deletions", self.agent.log_tail(200))
+
+    def test_the_folder_itself_is_deleted(self):
+        self.open_office(as_nobody(CAPABILITIES))
+        owner = os.stat(self.uploads).st_uid
+        for keeps_inode in (False, True):  # a new folder may get the inode of the old one, unless that is open
+            if keeps_inode:
+                self.addCleanup(os.close, os.open(self.uploads, os.O_RDONLY))
+            shutil.rmtree(self.uploads)
+            wait_for("the alarm", lambda: self.agent.documents("alarms"))
+            self.restore("newest")
+            self.assertEqual(os.stat(self.uploads).st_uid, owner)
+            self.upload(f"paket/1/{keeps_inode}.pdf")
+        self.assert_goes_on()
+
+    def test_the_canary_is_newer_than_the_last_good_moment(self):
+        self.open_office([], "canary_every_s = 1\n")
+        for path in FILES:
+            os.remove(f"{self.uploads}/{path}")
+        number = self.wait_incident()["id"]
+        self.assertIn(f"kembarctl incident close {number} ", self.cluster.ctl("incident", "list").out)
+        canaries = len(self.sizes(".kembar-canary"))
+        wait_for("later canaries", lambda: len(self.sizes(".kembar-canary")) > canaries + 3)
+        os.rename(self.uploads, self.path("deleted"))
+        self.restore("last-good")
+        self.assert_goes_on()
+
+    def test_the_disk_is_mounted_late_and_hides_an_upload(self):
+        self.open_office(as_nobody(CAPABILITIES))
+        self.agent.terminate()
+        os.rename(self.uploads, self.path("disk"))
+        os.mkdir(self.uploads, 0o755)
+        self.launch(self.agent, as_nobody(CAPABILITIES))
+        self.wait_incident()
+        self.upload("hidden.pdf")
+        self.assertEqual(self.agent.documents("held_deletions"), len(FILES))
+        if run("mount", "--bind", self.path("disk"), self.uploads).code != 0:
+            self.skipTest("this user may not mount")
+        self.addCleanup(run, "umount", "-l", self.uploads)
+        hint = wait_for("the hint", lambda: re.search(r"back: kembarctl ([^;]*);", self.agent.get("/healthz")[1]))
+        self.cluster.ctl(*shlex.split(hint[1]))
+        self.assert_goes_on()
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+// last_lines_test.cc — what the last screen of a takeover has.
+#include "tools/takeover/last_lines.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <algorithm>
+
+#include "node/service/fold_text.h"
+
+namespace kembar::admin {
+namespace {
+
+using ::testing::HasSubstr;
+using ::testing::Not;
+using ::testing::StartsWith;
+
+TakeoverJournal JournalAtItsEnd() {
+  TakeoverJournal journal;
+  journal.site = "tebo";
+  journal.database = "epns_prod";
+  journal.dir = "/home/file/file_prod";
+  journal.logins = {"epns"};
+  return journal;
+}
+
+TEST(LastLines, LongListsStayWholeAndComeBeforeTheResult) {
+  TakeoverJournal journal = JournalAtItsEnd();
+  journal.former_host = "jambi";
+  journal.losses = {{LossKind::kGap, Msg::Plain("a gap")}};
+  TakeoverBook book;
+  for (int i = 1; i <= 30; ++i) {
+    const std::string package = "paket/" + std::to_string(i);
+    book.finds["old"].Add(package, /*is_file=*/true, "bid.pdf");
+    journal.repairs.commands.emplace_back(Msg::Plain(package), "kembarctl restore " + package);
+  }
+  const std::string text = LastLines(journal, book, {}, 0).text.English();
+  EXPECT_THAT(text, HasSubstr("paket/30: 1 file"));
+  EXPECT_THAT(text, HasSubstr("kembarctl restore paket/30"));
+  const std::string screen = text.substr(text.find("Tebo has taken over."));
+  EXPECT_LE(std::ranges::count(FoldText(screen, 80), '\n'), 22) << screen;
+  for (const char* words : {"what does not come back", "30 files came too late", "commands above",
+                            "password epns", "Send the letter"})
+    EXPECT_THAT(screen, HasSubstr(words));
+}
+
+TEST(LastLines, ARebuiltServerKeepsItsAddress) {
+  TakeoverJournal journal = JournalAtItsEnd();
+  journal.rebuilds = true;
+  EXPECT_THAT(LastLines(journal, {}, {}, 0).text.English(), Not(HasSubstr("letter")));
+}
+
+TEST(LastLines, ThePasswordComesBeforeTheStart) {
+  EXPECT_THAT(WhileAgentCompares(JournalAtItsEnd(), {}).English(),
+              ::testing::EndsWith("password epns'\nAfter that, SPSE may be started."));
+}
+
+TEST(LastLines, OnlyWhatIsLostIsCalledLost) {
+  const auto text = [](LossKind kind, bool more_may_come) {
+    return LossesText({{kind, Msg::Plain("it")}}, more_may_come).English();
+  };
+  EXPECT_THAT(text(LossKind::kLocale, false), StartsWith("Check this"));
+  EXPECT_THAT(text(LossKind::kMissingFiles, true), HasSubstr("unless it is still on its way"));
+  EXPECT_THAT(text(LossKind::kMissingFiles, false), StartsWith("Not everything comes back"));
+  EXPECT_THAT(text(LossKind::kLaterWork, true), StartsWith("Not everything comes back"));
+}
+
+}  // namespace
+}  // namespace kembar::admin

@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/kembarctl/next_step.h"
+
+#include "replicator/base/escape.h"
+#include "tools/terminal/format.h"
+
+namespace kembar::admin {
+
+std::string CommandForLog(const Context& context, const std::string& words) {
+  const std::string& log = context.handle.options().log;
+  return "kembarctl " + words + (log.empty() ? "" : " --log " + ShellWord(log));
+}
+
+Layout NextStep(const Msg& step) { return Fixed(NextText(Say(step))); }
+
+Layout NextIsStatus(const Context& context) {
+  return NextStep(Msg::Plain(CommandForLog(context, "status")));
+}
+
+}  // namespace kembar::admin

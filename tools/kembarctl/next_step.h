@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: Apache-2.0
+// next_step.h — the last lines of a command for a bad day, which say what to do next.
+//
+// Thread-safety: none.
+#pragma once
+
+#include <string>
+
+#include "tools/kembarctl/context.h"
+#include "tools/terminal/layout.h"
+
+namespace kembar::admin {
+
+// "kembarctl WORDS", for the log that the running command has named.
+std::string CommandForLog(const Context& context, const std::string& words);
+Layout NextStep(const Msg& step);
+// Only `status` knows whether the office is safe again, and what is left to do.
+Layout NextIsStatus(const Context& context);
+
+}  // namespace kembar::admin

@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: Apache-2.0
+// own_uploads.h — gives Kembar's own files back to a folder of uploads that was deleted with them.
+//
+// Thread-safety: none.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "tools/documents/fetch.h"
+#include "tools/past/log_reader.h"
+
+namespace kembar::admin {
+
+// The agent may have written a canary after the last good moment. With the one of that moment, it
+// would refuse the restored folder as an old copy.
+Status TakeNewestCanary(restore::LogReader* log, std::vector<documents::PlacedDocument>* files);
+// Writes the mark of `protect`, if `dir` is the folder of this server's installed agent. The files
+// are restored already, so an error is only a warning.
+void MarkUploadsAgain(const client::LogHandle& handle, const std::string& dir);
+
+}  // namespace kembar::admin
