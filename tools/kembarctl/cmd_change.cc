@@ -119,7 +119,7 @@ Result<Answer> RunChangeList(Context* context, const ChangeOptions& options) {
   parts.push_back(
       list.largest.empty()
           ? Line("The log has no such change in that time. --since looks further back.")
-          : NextStep(Msg(
+          : NextLine(Msg(
                 "if the first one is the mistake: {}",
                 {"sudo " +
                  CommandForLog(*context,
@@ -231,7 +231,7 @@ Layout ShowUndo(const changes::UndoReport& report, bool dry_run) {
                "neither the database nor the log has.")),
        Line("Undone: {values} {value|values} and {returned} deleted {row|rows} are back. "
             "SPSE waited up to {locked_seconds} s."),
-       NextStep(Msg("tell the committees, so that they check what was computed meanwhile."))});
+       NextLine(Msg("tell the committees, so that they check what was computed meanwhile."))});
 }
 
 Result<Answer> RunChangeUndo(Context* context, const ChangeOptions& options) {

@@ -33,7 +33,7 @@ Layout AfterQuarantineList(const Context& context) {
                              context, "acknowledge " + ShellWord(node.name) + " --id quarantine"));
   }
   if (commands.empty()) return Stack({});
-  return NextStep(
+  return NextLine(
       Msg("tell the committees what is missing or late. Then end the warning at its site:") +
       commands);
 }
@@ -120,7 +120,7 @@ Result<Answer> RunResubmit(Context* context, const QuarantineOptions& options) {
              Line("{resubmitted} {record|records} resubmitted, {already_present} were in the log "
                   "already, "
                   "{superseded} stay in quarantine because the log has newer data"),
-             NextStep(Msg::Plain(CommandForLog(*context, "quarantine list")))})};
+             NextLine(Msg::Plain(CommandForLog(*context, "quarantine list")))})};
 }
 
 }  // namespace

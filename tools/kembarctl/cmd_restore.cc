@@ -70,7 +70,7 @@ void NameDocuments(Context* context, restore::LogReader* log, const v1::AsOf& as
   answer->json["documents_as_of"] = OrNull(*index != 0, *index);
   answer->layout =
       Stack({answer->layout,
-             NextStep(Msg("restore the files of that moment, with a new folder for DIR: {}",
+             NextLine(Msg("restore the files of that moment, with a new folder for DIR: {}",
                           {CommandForLog(*context, words)}))});
 }
 
@@ -262,7 +262,7 @@ Layout ShowDocuments() {
 
 Layout AfterDocuments(const Context& context, const documents::RestoreReport& report, bool is_own) {
   if (!report.refused.empty())
-    return NextStep(Msg(
+    return NextLine(Msg(
         "look at the files that were not overwritten. --overwrite replaces files that differ."));
   return is_own || !report.missing.empty() ? NextIsStatus(context) : Stack({});
 }

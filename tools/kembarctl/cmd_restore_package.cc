@@ -407,7 +407,7 @@ class PackageRestorer {
                                         "{file|files} on purpose. See kembarctl release list.")));
     if (lost_.empty()) {
       if (!nothing && !options_.dry_run && LeftTables().empty())
-        parts.push_back(NextStep(Msg("ask the committee to check {} in SPSE.", {package_})));
+        parts.push_back(NextLine(Msg("ask the committee to check {} in SPSE.", {package_})));
       return {Facts(), Stack(std::move(parts)), LeavesRows(rows_) ? kExitFailed : kExitOk};
     }
     if (never_had_ > 0) {

@@ -11,10 +11,10 @@ std::string CommandForLog(const Context& context, const std::string& words) {
   return "kembarctl " + words + (log.empty() ? "" : " --log " + ShellWord(log));
 }
 
-Layout NextStep(const Msg& step) { return Fixed(NextText(Say(step))); }
+Layout NextLine(const Msg& step) { return Fixed(NextText(Say(step))); }
 
 Layout NextIsStatus(const Context& context) {
-  return NextStep(Msg::Plain(CommandForLog(context, "status")));
+  return NextLine(Msg::Plain(CommandForLog(context, "status")));
 }
 
 }  // namespace kembar::admin

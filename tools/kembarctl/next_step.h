@@ -13,7 +13,7 @@ namespace kembar::admin {
 
 // "kembarctl WORDS", for the log that the running command has named.
 std::string CommandForLog(const Context& context, const std::string& words);
-Layout NextStep(const Msg& step);
+Layout NextLine(const Msg& step);
 // Only `status` knows whether the office is safe again, and what is left to do.
 Layout NextIsStatus(const Context& context);
 

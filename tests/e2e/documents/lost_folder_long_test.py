@@ -9,7 +9,7 @@ import shutil
 from cluster import main, run, wait_for
 from foreign_files import CAPABILITIES, ForeignFilesCase, as_nobody
 
-FILES = [f"paket/{number % 3}/{number}.pdf" for number in range(30)]
+FILES = [f"paket/{number % 3}/{number}.pdf" for number in range(150)]
 
 
 class LostFolderTest(ForeignFilesCase):
@@ -23,7 +23,7 @@ class LostFolderTest(ForeignFilesCase):
         wait_for("Safe", lambda: self.cluster.try_ctl("status").out.startswith("Safe"), 60)
 
     def wait_incident(self):
-        return wait_for("an incident", lambda: self.cluster.ctl_json("incident", "list"), 60)[0]
+        return wait_for("an incident", lambda: self.cluster.ctl_json("incident", "list"), 40)[0]
 
     def restore(self, moment):
         done = self.cluster.ctl("restore", "documents", "--to", self.uploads, "--overwrite", "--as-of", moment)
@@ -35,9 +35,8 @@ class LostFolderTest(ForeignFilesCase):
         self.wait_safe()
         os.remove(f"{self.uploads}/paket/1/new.pdf")
         wait_for("the deletion", lambda: self.sizes("paket/1/new.pdf") == [5, None])
-        self.assertEqual([one["item"] for one in self.cluster.records()
-                          if one["kind"] == "delete" and one["item"].startswith("document/")],
-                         ["document/paket/1/new.pdf"])
+        self.assertEqual([path for path in FILES if not os.path.exists(f"{self.uploads}/{path}")], [])
+        self.identical(self.cluster)
         self.assertNotIn(" 0 deletions", self.agent.log_tail(200))
 
     def test_the_folder_itself_is_deleted(self):
