@@ -116,14 +116,14 @@ Result<Answer> RunChangeList(Context* context, const ChangeOptions& options) {
   if (list.found > list.largest.size())
     parts.push_back(
         Line("There are {found} changes. Choose with --table, --package, --since or --top."));
-  parts.push_back(
-      list.largest.empty()
-          ? Line("The log has no such change in that time. --since looks further back.")
-          : NextLine(Msg(
-                "if the first one is the mistake: {}",
-                {"sudo " +
-                 CommandForLog(*context,
-                               "change undo " + std::to_string(list.largest.front().end.index))})));
+  if (list.largest.empty()) {
+    parts.push_back(Line("The log has no such change in that time. --since looks further back."));
+  } else {
+    const std::string first = std::to_string(list.largest.front().end.index);
+    parts.push_back(
+        NextLine(Msg("undo the wrong change by its number. Only if that is {}: {}",
+                     {first, "sudo " + CommandForLog(*context, "change undo " + first)})));
+  }
   return Answer{{{"changes", ListOf(list.largest, ListedChangeJson)}, {"found", list.found}},
                 Stack(std::move(parts))};
 }

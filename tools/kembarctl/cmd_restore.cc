@@ -67,6 +67,7 @@ void NameDocuments(Context* context, restore::LogReader* log, const v1::AsOf& as
   std::string words = "restore documents --to DIR";
   if (*index != 0 || context->selected.as_of == kNewest)
     words += " --as-of " + (*index != 0 ? std::to_string(*index) : kNewest);
+  if (!context->selected.at.empty()) words += " --at " + ShellWord(context->selected.at);
   answer->json["documents_as_of"] = OrNull(*index != 0, *index);
   answer->layout =
       Stack({answer->layout,
@@ -260,6 +261,12 @@ Layout ShowDocuments() {
                                       "recorded later, or deleted before"))});
 }
 
+Layout NextIsLaterFiles(const Context& context, const std::string& dir) {
+  return NextLine(Msg(
+      "if the later files are good, bring them back too: {}",
+      {CommandForLog(context, "restore documents --to " + ShellWord(dir) + " --as-of newest")}));
+}
+
 Layout AfterDocuments(const Context& context, const documents::RestoreReport& report, bool is_own) {
   if (!report.refused.empty())
     return NextLine(Msg(
@@ -389,8 +396,6 @@ Result<Answer> RunRestoreDocuments(Context* context, const TargetOptions& option
   restore::LogReader log(found.node, context->handle.log());
   ASSIGN_OR_RETURN(const TargetLook look, LookAtFolderToRepair(&log, options.dir));
   ASSIGN_OR_RETURN(const bool is_own, IsPathOfRunningAgent(&log, options.dir));
-  if (is_own && context->selected.as_of == kLastGood)
-    RETURN_IF_ERROR(TakeNewestCanary(&log, &plan.files.found.documents));
   if (options.overwrite)
     RETURN_IF_ERROR(KeepForeignFiles(look, options.dir, found.documents, &context->terminal));
   ASSIGN_OR_RETURN(const std::set<uint64_t> occupied, FindOccupied(options, found));
@@ -408,7 +413,14 @@ Result<Answer> RunRestoreDocuments(Context* context, const TargetOptions& option
     std::erase_if(report->written, [&](const auto* one) { return !occupied.contains(one->index); });
     CountOnlyReplaced(&log, request, {.files = report->written}, &plan);
   }
-  if (is_own) MarkUploadsAgain(context->handle, options.dir);
+  const bool is_back = is_own && rules.whole && report->missing.empty() && report->refused.empty();
+  if (is_back) MarkUploadsAgain(context->handle, options.dir);
+  if (is_back && context->selected.as_of == kLastGood)
+    RETURN_IF_ERROR(RestoreNewestCanary(&log, &fetcher, options.dir, rules));
+  const bool lacks_later =
+      is_back && occupied.empty() && report->skipped == 0 && plan.files.newer > 0;
+  const Layout next = lacks_later ? NextIsLaterFiles(*context, options.dir)
+                                  : AfterDocuments(*context, *report, is_own);
   const Json inexact = WarnOfInexact(found.documents);
   if (report->files == 0 && found.released.empty()) NoteDeletions(*context, packages);
   if (owner) Note(Msg("The restored files belong to {}.", {owner->Text()}));
@@ -428,7 +440,7 @@ Result<Answer> RunRestoreDocuments(Context* context, const TargetOptions& option
                  {"inexact", inexact},
                  {"owner", owner ? Json(owner->Text()) : Json()},
                  {"seconds", SecondsSince(start_ns)}},
-                Stack({ShowDocuments(), AfterDocuments(*context, *report, is_own)}),
+                Stack({ShowDocuments(), next}),
                 report->missing.empty() && report->refused.empty() ? kExitOk : kExitFailed};
   return WithPlan(plan, {.dir = options.dir, .keeps = rules.keeps}, std::move(answer));
 }

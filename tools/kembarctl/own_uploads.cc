@@ -3,22 +3,25 @@
 
 #include <filesystem>
 
+#include "replicator/log/record.h"
 #include "replicator/schema/items.h"
 #include "tools/settings/application.h"
 #include "tools/target/uploads_mark.h"
 
 namespace kembar::admin {
 
-Status TakeNewestCanary(restore::LogReader* log, std::vector<documents::PlacedDocument>* files) {
-  for (documents::PlacedDocument& placed : *files) {
-    if (placed.document.path != kCanaryFile) continue;
-    ASSIGN_OR_RETURN(const auto newest, log->Get(placed.package, DocumentItem(kCanaryFile), {}));
-    if (!newest) continue;
-    const Result<Document> canary = DecodeDocument(newest->payload);
-    if (canary.ok() && canary->path == kCanaryFile)
-      placed = {placed.package, newest->index, *canary, newest->time_us};
-  }
-  return {};
+Status RestoreNewestCanary(restore::LogReader* log, documents::Fetcher* fetcher,
+                           const std::string& dir, const documents::RestoreRules& rules) {
+  ASSIGN_OR_RETURN(const auto newest, log->Get(kNoPackage, DocumentItem(kCanaryFile), {}));
+  if (!newest) return {};
+  ASSIGN_OR_RETURN(const Document canary, DecodeDocument(newest->payload));
+  if (canary.path != kCanaryFile) return {};
+  const documents::PlacedDocument placed{kNoPackage, newest->index, canary, newest->time_us};
+  documents::RestoreRules only_if_older = rules;
+  only_if_older.overwrite = false;
+  return documents::RestoreDocuments(fetcher, {placed}, dir, only_if_older,
+                                     [](uint64_t, uint64_t) {})
+      .status();
 }
 
 void MarkUploadsAgain(const client::LogHandle& handle, const std::string& dir) {

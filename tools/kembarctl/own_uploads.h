@@ -5,16 +5,17 @@
 #pragma once
 
 #include <string>
-#include <vector>
 
 #include "tools/documents/fetch.h"
 #include "tools/past/log_reader.h"
+#include "tools/write_files/restore.h"
 
 namespace kembar::admin {
 
 // The agent may have written a canary after the last good moment. With the one of that moment, it
-// would refuse the restored folder as an old copy.
-Status TakeNewestCanary(restore::LogReader* log, std::vector<documents::PlacedDocument>* files);
+// would refuse the restored folder as an old copy. Call it only when all files are back.
+Status RestoreNewestCanary(restore::LogReader* log, documents::Fetcher* fetcher,
+                           const std::string& dir, const documents::RestoreRules& rules);
 // Writes the mark of `protect`, if `dir` is the folder of this server's installed agent. The files
 // are restored already, so an error is only a warning.
 void MarkUploadsAgain(const client::LogHandle& handle, const std::string& dir);

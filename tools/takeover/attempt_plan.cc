@@ -283,9 +283,10 @@ Status TakeoverAttempt::Agree() {
   if (!resumed) SayWhatCanBeLost();
   if (!journal_.awaited.empty() && phase() < Phase::kMoved)
     handle_.audience()->Note(Msg("Stop SPSE at the other site before you go on."));
-  handle_.audience()->Note(PlanText(survey_.plan.notes, {}) +
-                           LossesText(journal_.losses, /*more_may_come=*/!resumed) +
-                           RepairsText(journal_.repairs));
+  handle_.audience()->Note(
+      PlanText(survey_.plan.notes, {}) +
+      LossesText(journal_.losses, /*more_may_come=*/!resumed && journal_.newest) +
+      RepairsText(journal_.repairs));
   if (WasAgreed()) return {};
   const Msg refusal = !command_->of_rehearsal.empty()
                           ? Msg("not confirmed; only the rehearsal was ended")

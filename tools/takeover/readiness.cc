@@ -178,7 +178,8 @@ Result<Readiness> CheckReadiness(const client::LogHandle& given, const TakeoverO
       survey.runs_here ? losses : Noted(losses, Restoring::kDryRun, options.accept_loss);
   Json json = DryRunJson(survey, agenda, losses, noted);
   const Repairs repairs = RepairsOf(setting, survey);
-  const Msg of_plan = PlanText(survey.plan.notes, {}) + LossesText(noted, /*more_may_come=*/true) +
+  const Msg of_plan = PlanText(survey.plan.notes, {}) +
+                      LossesText(noted, /*more_may_come=*/options.as_of.empty()) +
                       RepairsText(repairs);
   json["shortfall"] = repairs.shortfall;
   json["expected_seconds"] = OrNull(time.seconds);

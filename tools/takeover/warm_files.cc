@@ -31,7 +31,8 @@ Result<std::unordered_set<std::string>> PathsRecordedAgain(const std::string& lo
   return paths;
 }
 
-Status TroubleOfTrusted(const Result<documents::OwedReport>& report, const std::string& dir) {
+Status TroubleOfTrusted(const client::LogHandle& handle,
+                        const Result<documents::OwedReport>& report, const std::string& dir) {
   if (report.ok() && report->damaged.empty()) return {};
   if (!report.ok()) {
     return report.status()
@@ -40,7 +41,8 @@ Status TroubleOfTrusted(const Result<documents::OwedReport>& report, const std::
   }
   std::string command = "kembarctl restore documents --to " + ShellWord(dir) + " --overwrite";
   for (const documents::Trouble& one : report->damaged)
-    command += " --path " + ShellWord(DocumentItem(EncodePath(one.path)));
+    command += " --path " + ShellWord(kDocumentPrefix + EncodePath(one.path));
+  if (!handle.options().log.empty()) command += " --log " + ShellWord(handle.log());
   const documents::Trouble& first = report->damaged.front();
   return {
       Code::kCorrupt,
@@ -70,7 +72,8 @@ Result<std::unique_ptr<documents::FileTrust>> FindTrustedFiles(const client::Log
 TakenOver ReadTrustedFiles(const client::LogHandle& handle, const FilesCopy& files,
                            const std::string& dir, TakenOver answer) {
   const Result<documents::Tree> tree = documents::Tree::Open(dir);
-  if (!tree.ok() && answer.trouble.ok()) answer.trouble = TroubleOfTrusted(tree.status(), dir);
+  if (!tree.ok() && answer.trouble.ok())
+    answer.trouble = TroubleOfTrusted(handle, tree.status(), dir);
   if (!tree.ok() || !documents::CheckedFiles::Load(*tree).HasOwed()) return answer;
   Audience* const audience = handle.audience();
   audience->Note(answer.text);
@@ -94,7 +97,7 @@ TakenOver ReadTrustedFiles(const client::LogHandle& handle, const FilesCopy& fil
     remark(Msg("{} warm {file was|files were} changed meanwhile, and so not compared with the log.",
                {CountMsg(report->changed)}));
   }
-  const Status trouble = TroubleOfTrusted(report, dir);
+  const Status trouble = TroubleOfTrusted(handle, report, dir);
   if (trouble.ok()) audience->Note(Msg("The reading has ended. Here are the tasks once more."));
   if (!trouble.ok() && !answer.trouble.ok()) audience->Warn(trouble);
   if (answer.trouble.ok()) answer.trouble = trouble;

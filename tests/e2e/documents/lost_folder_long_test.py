@@ -26,8 +26,9 @@ class LostFolderTest(ForeignFilesCase):
         return wait_for("an incident", lambda: self.cluster.ctl_json("incident", "list"), 40)[0]
 
     def restore(self, moment):
+        """Returns the words of the next step."""
         done = self.cluster.ctl("restore", "documents", "--to", self.uploads, "--overwrite", "--as-of", moment)
-        self.assertRegex(done.out, r"0 missing, 0 not overwritten\nNext: kembarctl status.*\n$")
+        return shlex.split(re.search(r"0 missing, 0 not overwritten\nNext: .*?kembarctl (.*)", done.out)[1])
 
     def assert_goes_on(self):
         """Only in a folder that the agent believes does it record a deletion."""
@@ -47,7 +48,7 @@ class LostFolderTest(ForeignFilesCase):
                 self.addCleanup(os.close, os.open(self.uploads, os.O_RDONLY))
             shutil.rmtree(self.uploads)
             wait_for("the alarm", lambda: self.agent.documents("alarms"))
-            self.restore("newest")
+            self.assertEqual(self.restore("newest")[0], "status")
             self.assertEqual(os.stat(self.uploads).st_uid, owner)
             self.upload(f"paket/1/{keeps_inode}.pdf")
         self.assert_goes_on()
@@ -60,8 +61,10 @@ class LostFolderTest(ForeignFilesCase):
         self.assertIn(f"kembarctl incident close {number} ", self.cluster.ctl("incident", "list").out)
         canaries = len(self.sizes(".kembar-canary"))
         wait_for("later canaries", lambda: len(self.sizes(".kembar-canary")) > canaries + 3)
+        self.upload("paket/1/later.pdf")
         os.rename(self.uploads, self.path("deleted"))
-        self.restore("last-good")
+        self.cluster.ctl(*self.restore("last-good"))
+        self.assertTrue(os.path.exists(f"{self.uploads}/paket/1/later.pdf"))
         self.assert_goes_on()
 
     def test_the_disk_is_mounted_late_and_hides_an_upload(self):
