@@ -146,6 +146,12 @@ rocksdb::ColumnFamilyOptions OptionsOf(Family which, const RocksDatabaseOptions&
     // There are no filters, because nearly everything that is looked up exists.
     table.block_size = size_t{16} << 10;
   }
+  if (which >= Family::kItems && which <= Family::kPositions) {
+    // It makes the index a sixth smaller. Each block names its compression, so every release reads
+    // it.
+    family.compression = rocksdb::kZSTD;
+    family.compression_opts.level = 1;
+  }
   if (which == Family::kManyItems || which == Family::kManyNewest) {
     // These families hold only sorted files of many items. With all levels in use, a file usually
     // finds a level where it overlaps no other file, and is never merged. The rows of a large table
