@@ -220,13 +220,19 @@ Status ChangeStream::Emit(Batch batch) {
   RETURN_IF_ERROR(Tick());
   if (copies) on_copy();
   copy_window_.NoteSent(batch.bytes);
+  in_flight_.NoteWaiting(progress().waiting);
+  in_flight_.NoteSent(batch.drafts);
   writer_->Push(std::move(batch), /*hurry=*/stats_.slot.synchronous);
   return {};
 }
 
 Result<std::optional<std::string>> ChangeStream::CurrentPayload(const std::string& package,
                                                                 const std::string& item) {
-  RETURN_IF_ERROR(WaitIdle());
+  // Both numbers must come from one reading. Otherwise a batch could be in neither of them.
+  const LogWriter::Progress sent = progress();
+  in_flight_.NoteWaiting(sent.waiting);
+  log.ReadAsOf(sent.index);
+  RETURN_IF_ERROR(in_flight_.MayHave(item) ? WaitIdle() : sent.status);
   return log.Get(package, item);
 }
 

@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "tools/agent/postgres/copy_window.h"
+#include "tools/agent/postgres/items_in_flight.h"
 #include "tools/agent/postgres/session_context.h"
 #include "tools/postgres/replication.h"
 
@@ -100,6 +101,7 @@ class ChangeStream : private CaptureHost {
   bool reply_wanted_ = false;
   Clock::time_point feedback_at_, advanced_at_, connect_at_;
   CopyWindow copy_window_;
+  ItemsInFlight in_flight_;
 };
 
 }  // namespace kembar::agent
