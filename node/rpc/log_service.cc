@@ -9,6 +9,7 @@
 #include "node/rpc/lost_records.h"
 #include "node/rpc/services.h"
 #include "proto/wire/convert.h"
+#include "proto/wire/gathered_watch.h"
 #include "proto/wire/limits.h"
 #include "replicator/log/items.h"
 
@@ -244,7 +245,7 @@ class AppendStream final : public Call {
 };
 
 // Read and Watch send committed records in batches. A call waits for one
-// thing at a time: for a commit, for a worker, or for a write.
+// thing at a time: for a commit, for a worker, for a write, or for the end of a pause.
 class ReadCall final : public Call {
  public:
   ReadCall(RpcServer* server, LogService* service, bool follow)
@@ -256,11 +257,13 @@ class ReadCall final : public Call {
   }
   void Begin() override {
     next_ = std::max<uint64_t>(request_.from(), 1);
+    gathers_ = follow_ && context.client_metadata().contains(kGatherKey);
     Continue(/*woken=*/false);
   }
   void OnCancel() override {
     cancelled_ = true;
     engine_->CancelWait(wait_id_);
+    loop()->Cancel(pause_id_);
   }
 
  private:
@@ -312,8 +315,13 @@ class ReadCall final : public Call {
     const Status read = recent.empty() ? FillFromStore(limit) : FillFrom(recent);
     if (!read.ok()) return End(read);
     batch_bytes_ = std::min(2 * batch_bytes_, kBatchBytesMax);
-    writer_.Write(response_,
-                  Then([this](bool ok) { ok ? Continue(/*woken=*/false) : context.TryCancel(); }));
+    writer_.Write(response_, Then([this](bool ok) { ok ? OnSent() : context.TryCancel(); }));
+  }
+
+  void OnSent() {
+    if (cancelled_ || !gathers_ || next_ <= response_.commit_index())
+      return Continue(/*woken=*/false);
+    pause_id_ = loop()->After(kGatherPause, Kept([this] { Continue(/*woken=*/false); }));
   }
 
   Status FillFrom(const std::vector<SharedBatch>& recent) {
@@ -365,7 +373,8 @@ class ReadCall final : public Call {
   uint64_t next_ = 1;
   uint64_t batch_first_ = 0;  // where the batch in memory with record next_ begins; 0: not known
   size_t batch_bytes_ = kFirstBatchBytes;
-  uint64_t wait_id_ = 0;
+  uint64_t wait_id_ = 0, pause_id_ = 0;
+  bool gathers_ = false;
   bool cancelled_ = false;
 };
 

@@ -11,6 +11,7 @@
 
 #include "node/service/clock.h"
 #include "node/service/log.h"
+#include "proto/wire/gathered_watch.h"
 #include "replicator/health/incident_alarms.h"
 #include "replicator/log/record.h"
 #include "replicator/log/record_time.h"
@@ -149,6 +150,7 @@ class IncidentWatcher {
 
   Status Read(const std::stop_token& ends) {
     grpc::ClientContext context;
+    context.AddMetadata(kGatherKey, "1");  // findings are written only at each tick
     const std::stop_callback cancel(ends, [&context] { context.TryCancel(); });
     auto request = client::RequestFor<v1::ReadRequest>(inquiry_.log);
     {

@@ -165,15 +165,13 @@ bool IsGood(const PGresult* result) {
   return status == PGRES_TUPLES_OK || status == PGRES_COMMAND_OK || status == PGRES_EMPTY_QUERY;
 }
 
-Rows RowsOf(const PGresult* result) {
-  Rows rows;
+void AddRowsOf(const PGresult* result, Rows* rows) {
   for (int r = 0; r < PQntuples(result); ++r) {
-    std::vector<Value>& row = rows.emplace_back();
+    std::vector<Value>& row = rows->emplace_back();
     for (int c = 0; c < PQnfields(result); ++c) {
       row.push_back(PQgetisnull(result, r, c) != 0 ? Value() : PQgetvalue(result, r, c));
     }
   }
-  return rows;
 }
 
 // Cancels the running statement. The caller must still drain its results.
@@ -244,7 +242,7 @@ Result<std::string> Connection::ForServer(std::string_view text) {
                     {where_, PQparameterStatus(conn_, "server_encoding")}));
 }
 
-Result<Rows> Connection::Drain() {
+Result<Rows> Connection::Drain(RowsOfStatements wanted) {
   Result<Rows> rows = Rows();
   while (const ResultPtr result{PQgetResult(conn_), PQclear}) {
     const ExecStatusType status = PQresultStatus(result.get());
@@ -253,8 +251,11 @@ Result<Rows> Connection::Drain() {
     } else if (status == PGRES_COPY_OUT) {
       char* buffer = nullptr;
       while (PQgetCopyData(conn_, &buffer, /*async=*/0) > 0) PQfreemem(buffer);
+    } else if (rows.ok() && !IsGood(result.get())) {
+      rows = Failure(result.get());
     } else if (rows.ok()) {
-      rows = IsGood(result.get()) ? Result<Rows>(RowsOf(result.get())) : Failure(result.get());
+      if (wanted == RowsOfStatements::kLast) rows->clear();
+      AddRowsOf(result.get(), &*rows);
     }
     // A connection that is gone would answer with the same failure for ever.
     if (PQstatus(conn_) != CONNECTION_OK) break;
@@ -397,16 +398,32 @@ Result<Rows> Connection::Query(const std::string& sql, const std::vector<ValueVi
   return rows;
 }
 
-Result<Rows> Connection::QueryOften(const std::string& sql) {
+Result<std::string> Connection::Prepared(const std::string& sql) {
   if (!prepared_.contains(sql)) {
     const std::string name = "kembar_often_" + std::to_string(prepared_.size());
     RETURN_IF_ERROR(Query("PREPARE " + name + " AS " + sql).status());
     prepared_[sql] = name;
   }
-  return Query("EXECUTE " + prepared_.at(sql));
+  return "EXECUTE " + prepared_.at(sql);
 }
 
-Result<Rows> Connection::Send(const std::string& sql, const std::vector<ValueView>& parameters) {
+Result<Rows> Connection::QueryOften(const std::string& sql) {
+  ASSIGN_OR_RETURN(const std::string statement, Prepared(sql));
+  return Query(statement);
+}
+
+// One message is one transaction. With a stricter default level, all would share a snapshot.
+Result<Rows> Connection::QueryInTurn(const std::vector<std::string>& queries) {
+  std::string message = "SET TRANSACTION ISOLATION LEVEL READ COMMITTED";
+  for (const std::string& sql : queries) {
+    ASSIGN_OR_RETURN(const std::string statement, Prepared(sql));
+    message.append("; ").append(statement);
+  }
+  return Send(message, {}, RowsOfStatements::kAll);
+}
+
+Result<Rows> Connection::Send(const std::string& sql, const std::vector<ValueView>& parameters,
+                              RowsOfStatements wanted) {
   if (!in_transaction()) reading_ = false;
   sqlstate_.clear();
   std::vector<std::string> texts;
@@ -425,7 +442,7 @@ Result<Rows> Connection::Send(const std::string& sql, const std::vector<ValueVie
                        ? PQsendQuery(conn_, text.c_str())
                        : PQsendQueryParams(conn_, text.c_str(), count, nullptr, values.data(),
                                            nullptr, nullptr, /*resultFormat=*/0);
-  return sent == 1 ? Drain() : Failure(nullptr);
+  return sent == 1 ? Drain(wanted) : Failure(nullptr);
 }
 
 Result<Value> Connection::QueryValue(const std::string& sql,

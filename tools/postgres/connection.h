@@ -94,6 +94,9 @@ class Connection {
   Result<Rows> Query(const std::string& sql, const std::vector<ValueView>& parameters = {});
   // The same for one SELECT that is asked again and again. The server plans it only once.
   Result<Rows> QueryOften(const std::string& sql);
+  // Sends several of these in one message, outside a transaction, and returns the rows of all. Each
+  // sees what was committed before the one ahead of it has ended.
+  Result<Rows> QueryInTurn(const std::vector<std::string>& queries);
   // Returns the first value of the first row. nullopt: it is NULL, or there is no row.
   Result<Value> QueryValue(const std::string& sql, const std::vector<ValueView>& parameters = {});
   Status Execute(const std::string& sql, const std::vector<ValueView>& parameters = {}) {
@@ -137,8 +140,9 @@ class Connection {
   // Returns the error of `result`, or of the connection if it is null. Remembers the SQLSTATE.
   Status Failure(const pg_result* result);
   // Reads all remaining results and ends a running COPY, so that the connection is idle again.
-  // Returns the first error among the results, or else the rows of the last one.
-  Result<Rows> Drain();
+  // Returns the first error among the results, or else the rows that are wanted.
+  enum class RowsOfStatements : uint8_t { kLast, kAll };
+  Result<Rows> Drain(RowsOfStatements wanted = RowsOfStatements::kLast);
 
   // Converts a text that the server has sent, or one that it will get.
   void FromServer(std::string* text) const;
@@ -148,7 +152,10 @@ class Connection {
   std::optional<Charset> charset_;  // unset: the server converts
 
  private:
-  Result<Rows> Send(const std::string& sql, const std::vector<ValueView>& parameters = {});
+  Result<Rows> Send(const std::string& sql, const std::vector<ValueView>& parameters = {},
+                    RowsOfStatements wanted = RowsOfStatements::kLast);
+  // Returns the statement that runs this query with a kept plan.
+  Result<std::string> Prepared(const std::string& sql);
   Status BreakOffOn(const std::stop_token& let_go);
   Status BeginBehindPooler(const ConnectOptions& options, const std::string& port);
   Status ChooseEncoding(const ConnectOptions& options, bool replication);

@@ -8,6 +8,10 @@ namespace {
 
 constexpr char kUnknownName[] = "?";
 
+constexpr char kAnyExclusiveLock[] =
+    "SELECT pg_current_wal_flush_lsn(), EXISTS (SELECT FROM pg_locks"
+    " WHERE mode = 'AccessExclusiveLock' AND locktype = 'relation')";
+
 // Who creates a table locks it and its schema. The catalog shows neither a new table nor a new
 // schema.
 constexpr char kHiddenCommits[] =
@@ -24,22 +28,21 @@ constexpr char kHiddenCommits[] =
 
 // A commit becomes visible before it frees its locks. So the locks are read before the catalog.
 Result<Glance> TakeGlance(postgres::Connection* connection) {
-  ASSIGN_OR_RETURN(
-      const postgres::Rows first,
-      connection->QueryOften("SELECT pg_current_wal_flush_lsn(), EXISTS (SELECT FROM pg_locks "
-                             "WHERE mode = 'AccessExclusiveLock' AND locktype = 'relation')"));
-  Glance glance;
+  ASSIGN_OR_RETURN(const postgres::Rows first,
+                   connection->QueryInTurn({kAnyExclusiveLock, postgres::kTableFilesQuery}));
+  Glance glance{.files = postgres::Text(first.at(1).at(0))};
   ASSIGN_OR_RETURN(glance.lsn, capture::ParseLsn(postgres::Text(first.at(0).at(0))));
-  if (first.at(0).at(1) == "t") {
-    ASSIGN_OR_RETURN(const postgres::Rows hidden, connection->QueryOften(kHiddenCommits));
-    for (const std::vector<postgres::Value>& row : hidden) {
-      std::set<TableName>& created = glance.hidden[postgres::Number<uint32_t>(row[0])];
-      const std::string schema = row[2].value_or(kUnknownName);
-      if (row[1] == "t" && !schema.starts_with("pg_")) created.insert({schema, kUnknownName});
-    }
+  if (first.at(0).at(1) != "t") return glance;
+  // The holder may end before its locks are read again. Then only the later files show its work.
+  ASSIGN_OR_RETURN(postgres::Rows rows,
+                   connection->QueryInTurn({kHiddenCommits, postgres::kTableFilesQuery}));
+  glance.files = postgres::Text(rows.back().at(0));
+  rows.pop_back();
+  for (const std::vector<postgres::Value>& row : rows) {
+    std::set<TableName>& created = glance.hidden[postgres::Number<uint32_t>(row[0])];
+    const std::string schema = row[2].value_or(kUnknownName);
+    if (row[1] == "t" && !schema.starts_with("pg_")) created.insert({schema, kUnknownName});
   }
-  ASSIGN_OR_RETURN(const postgres::Rows files, connection->QueryOften(postgres::kTableFilesQuery));
-  glance.files = postgres::Text(files.at(0).at(0));
   return glance;
 }
 

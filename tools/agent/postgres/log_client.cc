@@ -300,7 +300,9 @@ void LogWriter::OnAck(const v1::AppendResponse& response) {
   ++progress_.batches;
   if (done.canary) progress_.canary_us = WallUs();
   lock.Unlock();
-  wakeup_->Wake();
+  // A session that woke earlier would confirm only a part, and the other commits would wait longer.
+  acks_to_come_ = acks_to_come_ > 0 ? acks_to_come_ - 1 : response.more_size();
+  if (acks_to_come_ == 0) wakeup_->Wake();
 }
 
 }  // namespace kembar::agent

@@ -164,10 +164,11 @@ class LogWriter {
   void OnAck(const v1::AppendResponse& response);
 
   Wakeup* const wakeup_;
-  // Only thread_ uses these three.
+  // Only thread_ uses these four.
   client::Cluster cluster_;
   client::Appender appender_;
   std::deque<Batch> sent_;  // batches that are not acknowledged; the appender has their drafts
+  int acks_to_come_ = 0;    // in the message that is being read
 
   mutable Mutex mutex_;
   std::vector<Batch> collected_ GUARDED_BY(mutex_);
