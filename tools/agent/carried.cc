@@ -20,7 +20,11 @@ capture::CarriedKeys CarriedOfSection(AgentConfig* config, std::string_view sect
 }  // namespace
 
 capture::CarriedKeys CarriedOfDatabase(AgentConfig config) {
-  return CarriedOfSection(&config, "[postgres]");
+  capture::CarriedKeys keys = CarriedOfSection(&config, "[postgres]");
+  // If this key is written, its default value has an effect too.
+  if (config.postgres->schema_dump_every_s == config.postgres->schema_check_every_s)
+    keys["schema_check_every_s"] = std::to_string(config.postgres->schema_check_every_s);
+  return keys;
 }
 
 std::string DescribeDocuments(AgentConfig config) {

@@ -60,10 +60,14 @@ Result<bool> HasOtherNames(Connection* connection, const TableInfo& table);
 // Tells whether the schema has changed. Temporary objects, VACUUM and ANALYZE leave it as it is.
 struct CatalogStamp {
   std::string files;  // its cheap part: the answer to kTableFilesQuery
-  std::string all;    // the number of the catalog's rows, and the transactions that wrote them
+  // It sums up the catalog's rows by the transactions that wrote them, without those of `excluded`.
+  std::string all;
+  // The same for each table that is not captured, with its indexes, types and sequences.
+  std::map<TableName, std::string> excluded = {};
   bool operator==(const CatalogStamp&) const = default;
 };
-Result<CatalogStamp> ReadCatalogStamp(Connection* connection);
+using IsCaptured = std::function<bool(const TableName&)>;
+Result<CatalogStamp> ReadCatalogStamp(Connection* connection, const IsCaptured& is_captured);
 // Its answer changes when a table is created, dropped, truncated or rewritten.
 inline constexpr char kTableFilesQuery[] =
     "SELECT concat(count(*), '/', sum(hashoid(relfilenode))) FROM pg_class"
@@ -84,6 +88,7 @@ struct SchemaTexts {
   capture::Lsn lsn = 0;                          // the end of the server's WAL after the dump
   std::map<uint32_t, TableName> sequences = {};  // their names in the SQL, by OID
   CatalogStamp stamp = {};                       // of the snapshot of the SQL
+  std::set<TableName> left_out = {};             // see DumpSchema; with their sequences
 };
 // Returns a pg_dump that knows a server of this version, such as 100023: the one in PATH if it is
 // new enough, and otherwise the newest that is installed.
@@ -91,7 +96,10 @@ Result<std::string> FindPgDump(int server_version);
 // Runs pg_dump, which must be at least as new as the server. An empty `snapshot` means a new one.
 // Leaves out publications, subscriptions, tablespaces, psql commands, and the tables that this role
 // may not read. The same database always gives the same texts. `let_go` ends it at once.
+//
+// pg_dump cannot describe what is dropped or renamed meanwhile (kDiverged). But such a table is
+// left out if it is not captured, and if nothing else needs it.
 Result<SchemaTexts> DumpSchema(const std::string& dsn, std::string snapshot,
-                               const std::stop_token& let_go);
+                               const IsCaptured& is_captured, const std::stop_token& let_go);
 
 }  // namespace kembar::postgres

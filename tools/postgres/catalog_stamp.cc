@@ -8,18 +8,21 @@ namespace kembar::postgres {
 namespace {
 
 // A catalog that a dump or the capture depends on. Its row counts unless `owner`, an OID in it, is
-// that of a temporary schema or relation.
+// that of a temporary schema or relation. If that is a part of a table, the row counts for the
+// table.
 struct StampedCatalog {
   const char* name;
   const char* owner = "0";
-  const char* only = "true";  // OIDs below 16384 belong to the system
+  const char* only = "true";     // OIDs below 16384 belong to the system
+  const char* version = "xmin";  // it changes with the row
 };
 constexpr StampedCatalog kStampedCatalogs[] = {
     {"class", "oid", "oid >= 16384"},
-    {"attribute", "attrelid", "attrelid >= 16384 AND attnum > 0"},
+    {"attribute", "attrelid", "attrelid >= 16384 AND (attnum > 0 OR attacl IS NOT NULL)"},
     {"attrdef", "adrelid"},
-    {"constraint", "connamespace"},
-    {"index", "indrelid"},
+    {"constraint", "coalesce(nullif(conrelid, 0), connamespace)"},
+    // An older server makes an index valid without a transaction.
+    {"index", "indrelid", "true", "concat(xmin, indisvalid)"},
     {"inherits", "inhrelid"},
     {"partitioned_table", "partrelid"},
     {"sequence", "seqrelid"},
@@ -28,12 +31,30 @@ constexpr StampedCatalog kStampedCatalogs[] = {
     {"policy", "polrelid"},
     {"statistic_ext", "stxrelid"},
     {"namespace", "oid"},
-    {"type", "typnamespace", "oid >= 16384"},
+    // An array type changes only with its element.
+    {"type", "coalesce(nullif(typrelid, 0), typnamespace)",
+     "oid >= 16384 AND typinput <> 'array_in'::regproc"},
     {"proc", "pronamespace", "oid >= 16384"},
     {"operator", "oprnamespace", "oid >= 16384"},
     {"collation", "collnamespace", "oid >= 16384"},
     {"description", "objoid", "objoid >= 16384"},
     {"depend", "objid", "classid = 'pg_class'::regclass AND objid >= 16384"},
+    {"depend", "0", "refclassid = 'pg_extension'::regclass"},
+    // A dump also has the rights on objects of the system, and the comment of the schema "public".
+    {"class", "0", "oid < 16384 AND relacl IS NOT NULL", "concat(oid, relacl)"},
+    {"attribute", "0", "attrelid < 16384 AND attacl IS NOT NULL"},
+    {"type", "0", "oid < 16384 AND typacl IS NOT NULL"},
+    {"proc", "0", "oid < 16384 AND proacl IS NOT NULL"},
+    {"description", "0", "objoid = 2200"},
+    // These two decide what the agent's role may read.
+    {"roles", "0", "true", "concat(oid, rolname, rolcanlogin, rolsuper, rolinherit)"},
+    {"database", "0", "datname = current_database()", "datdba"},
+    {"am"},
+    {"amop", "0", "oid >= 16384"},
+    {"amproc", "0", "oid >= 16384"},
+    {"transform"},
+    {"ts_parser"},
+    {"ts_template"},
     {"enum"},
     {"cast"},
     {"opclass"},
@@ -55,32 +76,51 @@ constexpr StampedCatalog kStampedCatalogs[] = {
     {"publication"},
     {"publication_rel"}};
 
+// The TOAST table, the indexes and the sequences of each ordinary table, and that table itself.
+constexpr char kPartsOfTables[] =
+    "heaps AS (SELECT pg_catalog.unnest(ARRAY[oid, reltoastrelid]) AS part, oid AS whole FROM "
+    "pg_class"
+    " WHERE relkind = 'r' AND oid >= 16384), parts AS (SELECT part, whole FROM heaps WHERE part <> "
+    "0"
+    " UNION ALL SELECT objid, whole FROM heaps JOIN (SELECT indexrelid, indrelid FROM pg_index"
+    " UNION ALL SELECT objid, refobjid FROM pg_depend JOIN pg_sequence ON seqrelid = objid"
+    " WHERE classid = 'pg_class'::regclass AND refclassid = classid) AS d (objid, heap) ON heap = "
+    "part)";
+
+// Gives one row for each table, and one without a name for all the rest. A full join never becomes
+// a nested loop, however wrong the statistics of the catalog are.
 std::string StampQuery() {
-  std::string sql =
-      "WITH schemas AS (SELECT oid FROM pg_namespace n WHERE nspname ~ '^pg_(toast_)?temp_' OR "
-      "NOT " +
-      OutsideRepack("n.oid") +
-      "), passing AS (TABLE schemas UNION ALL SELECT oid FROM pg_class WHERE relnamespace IN "
-      "(TABLE schemas))"
-      " SELECT (" +
-      kTableFilesQuery +
-      "), md5(concat_ws(' ',"
-      " (SELECT sum(hashtext(concat(oid, rolname, rolcanlogin))) FROM pg_roles)";
+  std::string rows;
   for (const StampedCatalog& catalog : kStampedCatalogs) {
-    sql += fmt::format(
-        ", (SELECT concat(count(*), '/', sum(xmin::text::bigint)) FROM pg_{} WHERE {} AND {}::oid "
-        "NOT IN (TABLE passing))",
-        catalog.name, catalog.only, catalog.owner);
+    rows += fmt::format("{}SELECT {}::oid, hashtext({}::text) FROM pg_{} WHERE {}",
+                        rows.empty() ? "" : " UNION ALL ", catalog.owner, catalog.version,
+                        catalog.name, catalog.only);
   }
-  return sql + "))";
+  return fmt::format(
+      "WITH schemas AS (SELECT oid FROM pg_namespace n WHERE nspname ~ '^pg_(toast_)?temp_' OR NOT "
+      "{}),"
+      " passing AS (TABLE schemas UNION ALL SELECT oid FROM pg_class WHERE relnamespace IN (TABLE "
+      "schemas)), {},"
+      " owners AS (SELECT owner, sum(hash) AS hash FROM ({}) AS r (owner, hash) GROUP BY 1),"
+      " sums AS (SELECT whole, sum(hash) AS hash FROM (SELECT * FROM owners WHERE owner NOT IN "
+      "(TABLE passing)) AS o"
+      " FULL JOIN parts ON part = owner GROUP BY 1)"
+      " SELECT ({}), nspname, relname, hash FROM sums LEFT JOIN pg_class c ON c.oid = whole"
+      " LEFT JOIN pg_namespace n ON n.oid = relnamespace WHERE hash IS NOT NULL ORDER BY whole",
+      OutsideRepack("n.oid"), kPartsOfTables, rows, kTableFilesQuery);
 }
 
 }  // namespace
 
-Result<CatalogStamp> ReadCatalogStamp(Connection* connection) {
+Result<CatalogStamp> ReadCatalogStamp(Connection* connection, const IsCaptured& is_captured) {
   static const std::string sql = StampQuery();
-  ASSIGN_OR_RETURN(const Rows rows, connection->QueryOften(sql));
-  return CatalogStamp{Text(rows.at(0).at(0)), Text(rows.at(0).at(1))};
+  ASSIGN_OR_RETURN(const Rows rows, connection->QueryDefinitions(sql));
+  CatalogStamp stamp{Text(rows.at(0).at(0)), ""};
+  for (const std::vector<Value>& row : rows) {
+    const TableName table{Text(row[1]), Text(row[2])};
+    (!row[2] || is_captured(table) ? stamp.all : stamp.excluded[table]) += Text(row[3]) + " ";
+  }
+  return stamp;
 }
 
 }  // namespace kembar::postgres

@@ -412,6 +412,23 @@ Result<Rows> Connection::QueryOften(const std::string& sql) {
   return Query(statement);
 }
 
+// The snapshot is read first, so no answer is older than it. Before version 14, CREATE and DROP
+// INDEX CONCURRENTLY may change an index without a transaction.
+Result<Rows> Connection::QueryDefinitions(const std::string& sql) {
+  if (in_transaction()) return Query(sql);  // behind a pooler, nothing may stay prepared
+  const std::string indexes = server_version() < 140'000
+                                  ? ", ARRAY(SELECT indexrelid FROM pg_index WHERE NOT indisvalid)"
+                                  : "";
+  ASSIGN_OR_RETURN(const Rows now, QueryOften("SELECT txid_current_snapshot()" + indexes));
+  if (now != definitions_as_of_) definitions_.clear();
+  definitions_as_of_ = now;
+  if (!definitions_.contains(sql)) {
+    ASSIGN_OR_RETURN(Rows rows, QueryOften(sql));
+    definitions_[sql] = std::move(rows);
+  }
+  return definitions_.at(sql);
+}
+
 // One message is one transaction. With a stricter default level, all would share a snapshot.
 Result<Rows> Connection::QueryInTurn(const std::vector<std::string>& queries) {
   std::string message = "SET TRANSACTION ISOLATION LEVEL READ COMMITTED";

@@ -97,6 +97,9 @@ class Connection {
   // Sends several of these in one message, outside a transaction, and returns the rows of all. Each
   // sees what was committed before the one ahead of it has ended.
   Result<Rows> QueryInTurn(const std::vector<std::string>& queries);
+  // Like QueryOften, for a query that reads only definitions from the catalog's tables: no locks,
+  // slots or statistics. The last answer is used again if no writing transaction has ended since.
+  Result<Rows> QueryDefinitions(const std::string& sql);
   // Returns the first value of the first row. nullopt: it is NULL, or there is no row.
   Result<Value> QueryValue(const std::string& sql, const std::vector<ValueView>& parameters = {});
   Status Execute(const std::string& sql, const std::vector<ValueView>& parameters = {}) {
@@ -164,6 +167,8 @@ class Connection {
   std::string where_;
   std::string sqlstate_;
   std::map<std::string, std::string> prepared_;  // the name of each query of QueryOften
+  std::map<std::string, Rows> definitions_;      // the answers of QueryDefinitions
+  Rows definitions_as_of_;                       // which transactions had ended before them
   bool reading_ = false;                         // see BeginReading
   Fd socket_;  // a copy for other threads, because libpq may close its own
   std::optional<std::stop_callback<std::function<void()>>> on_let_go_;

@@ -135,25 +135,91 @@ Result<std::string> DumpSection(Program dump, const std::string& section,
   return Tidy(end->output);
 }
 
-// The identity and the name of each object that a default, an index or a view may name.
+using RelationNames = std::map<uint32_t, TableName>;  // by OID
+
+// Those of the tables $1 that have lost their name since the snapshot. A cast shows the name of
+// now. A DROP that is not committed yet has locked the table's type.
+constexpr char kGoneTables[] =
+    "SELECT c.oid FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE c.oid = ANY "
+    "($1::oid[])"
+    " AND (c.oid::regclass::text <> format('%I.%I', nspname, relname) OR reltype IN (SELECT objid "
+    "FROM pg_locks"
+    " JOIN pg_database d ON d.oid = database WHERE datname = current_database()"
+    " AND classid = 'pg_type'::regclass AND mode = 'AccessExclusiveLock'))";
+// Those tables with their sequences. It gives nothing if the SQL of another object needs one of
+// them.
+constexpr char kUnlessNeeded[] =
+    " part (class, id) AS (SELECT 'pg_class'::regclass::oid, oid FROM gone"
+    " UNION SELECT classid, objid FROM pg_depend JOIN part ON (refclassid, refobjid) = (class, id)"
+    " WHERE deptype IN ('a', 'i') AND classid <> 'pg_statistic_ext'::regclass"
+    " AND NOT EXISTS (SELECT FROM pg_class WHERE oid = objid AND relkind IN ('r', 'p', 'f')))"
+    " SELECT c.oid, nspname, relname FROM part JOIN pg_class c ON (c.tableoid, c.oid) = (class, id)"
+    " JOIN pg_namespace n ON n.oid = relnamespace WHERE relkind IN ('r', 'p', 'S')"
+    " AND NOT EXISTS (SELECT FROM pg_depend JOIN part ON (refclassid, refobjid) = (class, id)"
+    " WHERE (classid, objid) NOT IN (TABLE part))";
+
+// Takes the `excluded` tables that are gone out of the dump. Returns whether it has found a new
+// one.
+Result<bool> LeaveOutGone(Connection* connection, const std::string& excluded, Program* dump,
+                          RelationNames* left_out) {
+  if (excluded.empty()) return false;
+  ASSIGN_OR_RETURN(const Rows rows, connection->Query(std::string("WITH RECURSIVE gone AS (") +
+                                                          kGoneTables + ")," + kUnlessNeeded,
+                                                      {"{" + excluded + "}"}));
+  const size_t before = left_out->size();
+  for (const auto& row : rows) {
+    const TableName name{Text(row[1]), Text(row[2])};
+    if (left_out->emplace(Number<uint32_t>(row[0]), name).second)
+      dump->words.push_back("--exclude-table=" + QuoteTable(name));
+  }
+  return left_out->size() > before;
+}
+
+// Each further attempt has the same snapshot and fewer tables, so no job can spoil them all.
+Result<SchemaTexts> DumpSections(Connection* connection, Program dump, const std::string& excluded,
+                                 const std::stop_token& let_go, RelationNames* left_out) {
+  RETURN_IF_ERROR(LeaveOutGone(connection, excluded, &dump, left_out).status());
+  while (true) {
+    const Result<std::string> pre_data = DumpSection(dump, "pre-data", let_go);
+    const Result<std::string> post_data =
+        pre_data.ok() ? DumpSection(dump, "post-data", let_go) : pre_data;
+    ASSIGN_OR_RETURN(const bool again, LeaveOutGone(connection, excluded, &dump, left_out));
+    if (again) continue;
+    RETURN_IF_ERROR(post_data.status());
+    return SchemaTexts{*pre_data, *post_data};
+  }
+}
+
+std::string OidsOfExcluded(const std::vector<TableInfo>& tables, const IsCaptured& is_captured) {
+  std::string oids;
+  for (const TableInfo& table : tables) {
+    if (!is_captured(table.shape.name))
+      oids += (oids.empty() ? "" : ",") + std::to_string(table.oid);
+  }
+  return oids;
+}
+
+// The identity, the name, the schema and the relation of each object that a default, an index or a
+// view may name.
 constexpr char kNamesInDump[] =
     "WITH r AS (SELECT oid, relname, relnamespace FROM pg_class WHERE oid >= 16384"
     " AND relpersistence <> 't' AND relkind IN ('r', 'p', 'S', 'v', 'm'))"
-    " SELECT concat('r', oid), relname, relnamespace FROM r"
-    " UNION ALL SELECT concat(attrelid, '.', attnum), attname, 0 FROM pg_attribute"
+    " SELECT concat('r', oid), relname, relnamespace, oid FROM r"
+    " UNION ALL SELECT concat(attrelid, '.', attnum), attname, 0, attrelid FROM pg_attribute"
     " JOIN r ON r.oid = attrelid WHERE attnum > 0"
-    " UNION ALL SELECT concat('t', oid), typname, typnamespace FROM pg_type"
+    " UNION ALL SELECT concat('t', oid), typname, typnamespace, 0 FROM pg_type"
     " WHERE oid >= 16384 AND typtype IN ('d', 'e')"
-    " UNION ALL SELECT concat('p', oid), proname, pronamespace FROM pg_proc WHERE oid >= 16384"
-    " UNION ALL SELECT concat('n', oid), nspname, 0 FROM pg_namespace";
+    " UNION ALL SELECT concat('p', oid), proname, pronamespace, 0 FROM pg_proc WHERE oid >= 16384"
+    " UNION ALL SELECT concat('n', oid), nspname, 0, 0 FROM pg_namespace";
 
 // pg_dump takes the names of objects from its snapshot, but the server writes expressions with the
 // names of now. After a rename or a drop in between, the two do not fit together (kDiverged).
-Status CheckNamesStayed(Connection* connection, const Rows& before) {
+Status CheckNamesStayed(Connection* connection, const Rows& before, const RelationNames& left_out) {
   ASSIGN_OR_RETURN(const Rows rows, connection->Query(kNamesInDump));
   std::map<Value, std::vector<Value>> now;
   for (const auto& row : rows) now[row[0]] = row;
   for (const auto& row : before) {
+    if (left_out.contains(Number<uint32_t>(row[3]))) continue;
     const auto found = now.find(row[0]);
     if (found != now.end() && found->second == row) continue;
     return Status(Code::kDiverged, Msg("it was changed after the snapshot"))
@@ -194,7 +260,7 @@ Result<std::string> FindPgDump(int server_version) {
 // Both sections come from one snapshot. Otherwise one could have a constraint on a table that the
 // other lacks, and a restore would fail.
 Result<SchemaTexts> DumpSchema(const std::string& dsn, std::string snapshot,
-                               const std::stop_token& let_go) {
+                               const IsCaptured& is_captured, const std::stop_token& let_go) {
   ASSIGN_OR_RETURN(const auto connection, Connection::Open({.dsn = dsn,
                                                             .application_name = kSchemaReader,
                                                             .lock_wait_ms = kBelowDeadlockMs,
@@ -204,7 +270,7 @@ Result<SchemaTexts> DumpSchema(const std::string& dsn, std::string snapshot,
     ASSIGN_OR_RETURN(snapshot, connection->ExportSnapshot());
   }
   ASSIGN_OR_RETURN(std::vector<TableInfo> tables, ListTables(connection.get()));
-  ASSIGN_OR_RETURN(CatalogStamp stamp, ReadCatalogStamp(connection.get()));
+  ASSIGN_OR_RETURN(CatalogStamp stamp, ReadCatalogStamp(connection.get(), is_captured));
   ASSIGN_OR_RETURN(const Rows names, connection->Query(kNamesInDump));
   ASSIGN_OR_RETURN(
       const Rows sequences,
@@ -233,17 +299,24 @@ Result<SchemaTexts> DumpSchema(const std::string& dsn, std::string snapshot,
       connection->QueryValue("SELECT 1 FROM pg_namespace n WHERE NOT " + OutsideRepack("n.oid")));
   if (repacks) dump.words.emplace_back("--exclude-schema=repack");
   ASSIGN_OR_RETURN(const std::string roles, DumpRolesAndSettings(connection.get()));
-  const Result<std::string> pre_data = DumpSection(dump, "pre-data", let_go);
-  const Result<std::string> post_data =
-      pre_data.ok() ? DumpSection(dump, "post-data", let_go) : pre_data;
+  RelationNames left_out;
+  Result<SchemaTexts> texts = DumpSections(connection.get(), std::move(dump),
+                                           OidsOfExcluded(tables, is_captured), let_go, &left_out);
   RETURN_IF_ERROR(connection->Execute("COMMIT"));
-  RETURN_IF_ERROR(CheckNamesStayed(connection.get(), names));
-  RETURN_IF_ERROR(post_data.status());
+  RETURN_IF_ERROR(CheckNamesStayed(connection.get(), names, left_out));
+  RETURN_IF_ERROR(texts.status());
   ASSIGN_OR_RETURN(const Value end, connection->QueryValue("SELECT pg_current_wal_flush_lsn()"));
-  ASSIGN_OR_RETURN(const capture::Lsn lsn, capture::ParseLsn(Text(end)));
-  SchemaTexts texts{roles + *pre_data, *post_data, std::move(tables), lsn, {}, std::move(stamp)};
+  ASSIGN_OR_RETURN(texts->lsn, capture::ParseLsn(Text(end)));
+  texts->pre_data.insert(0, roles);
+  texts->stamp = std::move(stamp);
+  std::erase_if(tables, [&](const TableInfo& table) { return left_out.contains(table.oid); });
+  texts->tables = std::move(tables);
   for (const auto& row : sequences)
-    texts.sequences[Number<uint32_t>(row[0])] = {Text(row[1]), Text(row[2])};
+    texts->sequences[Number<uint32_t>(row[0])] = {Text(row[1]), Text(row[2])};
+  for (const auto& [oid, name] : left_out) {
+    texts->sequences.erase(oid);
+    texts->left_out.insert(name);
+  }
   return texts;
 }
 

@@ -118,7 +118,8 @@ std::vector<ConfigKey> PostgresKeys(PostgresConfig* c) {
       {"canary_every_s", &c->canary_every_s, kPeriod, "how often the canary row is written"},
       {"sequences_every_s", &c->sequences_every_s, kPeriod, "how often sequences are read"},
       {"schema_check_every_s", &c->schema_check_every_s, kPeriod,
-       "how often to read the schema, even if no change was noticed"},
+       "how often to read the schema, even if no change was noticed; if the file lacks this key, "
+       "`pg_dump` runs only hourly"},
       {"large_objects_every_s", &c->large_objects_every_s, kPeriod,
        "how often large objects are read"},
       {"audit_every_s", &c->audit_every_s, kPeriod,
@@ -221,6 +222,8 @@ Status CheckLags(const ConfigSection& section, const auto& config) {
 Status CompletePostgres(const ConfigSection& section, const std::string& file, PostgresConfig* c) {
   if (c->slot.empty()) c->slot = SlotFor(c->name);
   if (c->application_name.empty()) c->application_name = c->name;
+  if (!section.Json("schema_check_every_s").empty())
+    c->schema_dump_every_s = c->schema_check_every_s;
   c->mapping_file = BesideFile(c->mapping_file, file);
   if (c->retained_wal_critical_bytes < c->retained_wal_warn_bytes) {
     return section.Error("retained_wal_critical", Msg("is less than retained_wal_warn"));

@@ -38,6 +38,7 @@ struct PostgresConfig {
   int64_t canary_every_s = 30;
   int64_t sequences_every_s = 10;
   int64_t schema_check_every_s = 60;
+  int64_t schema_dump_every_s = 3'600;  // it has no key, and follows a written schema_check_every_s
   int64_t large_objects_every_s = 3'600;
   int64_t audit_every_s = 86'400;
   bool audit_repair = true;

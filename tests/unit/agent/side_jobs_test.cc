@@ -39,7 +39,9 @@ TEST_F(SideJobsTest, TheyRunInTheirOrderAndAWishKeepsThePeriod) {
   EXPECT_EQ(Round({1'000}), (Jobs{kSnapshot, kSchema}));
   EXPECT_EQ(Round({1'999}), Jobs());
   EXPECT_EQ(Round({60'000}), (Jobs{kPoll, kCanary, kIncidents, kSequences, kPublish, kOffice,
-                                   kSchema, kDump, kLargeObjects}));
+                                   kSchema, kLargeObjects}));
+  EXPECT_FALSE(jobs_.IsDue(kDump, {3'599'999}));
+  EXPECT_TRUE(jobs_.IsDue(kDump, {3'600'000}));
 }
 
 TEST_F(SideJobsTest, ThePeriodOfLargeObjectsBeginsShort) {

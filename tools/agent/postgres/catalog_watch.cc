@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/agent/postgres/catalog_watch.h"
 
+#include <iterator>
 #include <utility>
 
 namespace kembar::agent {
@@ -52,6 +53,37 @@ void CatalogWatch::NoteChecked(const postgres::CatalogStamp& stamp, std::set<Tab
   blind_ = owes_check_ = false;
   std::erase_if(hidden_,
                 [this](const auto& commit) { return !glance_.hidden.contains(commit.first); });
+}
+
+void CatalogWatch::NoteSql(const postgres::CatalogStamp& stamp, const std::set<TableName>& left_out,
+                           int64_t rest_until_ms) {
+  sql_ = stamp;
+  for (const TableName& table : left_out) sql_.excluded.erase(table);
+  resting_ = left_out;
+  rest_until_ms_ = rest_until_ms;
+}
+
+bool CatalogWatch::ExcuseDump(const postgres::CatalogStamp& now, int64_t rest_until_ms) {
+  if (now.all != sql_.all) return false;
+  resting_ = ChangedExcluded(now);
+  rest_until_ms_ = rest_until_ms;
+  return true;
+}
+
+bool CatalogWatch::NeedsDump(const postgres::CatalogStamp& now, int64_t now_ms) const {
+  const auto rests = [&](const TableName& table) {
+    return now_ms < rest_until_ms_ && resting_.contains(table);
+  };
+  return now.all != sql_.all || !std::ranges::all_of(ChangedExcluded(now), rests);
+}
+
+std::set<TableName> CatalogWatch::ChangedExcluded(const postgres::CatalogStamp& now) const {
+  std::map<TableName, std::string> differing;
+  std::ranges::set_symmetric_difference(now.excluded, sql_.excluded,
+                                        std::inserter(differing, differing.end()));
+  std::set<TableName> tables;
+  for (const auto& [table, stamp] : differing) tables.insert(table);
+  return tables;
 }
 
 void CatalogWatch::NoteCopied(const postgres::CatalogStamp& stamp, std::set<TableName> uncopied) {

@@ -30,8 +30,14 @@ class CatalogWatch {
  public:
   // ---- The moment ----
   void NoteChecked(const postgres::CatalogStamp& stamp, std::set<TableName> uncopied);
-  // The log has got the SQL of this stamp.
-  void NoteSql(const postgres::CatalogStamp& stamp) { sql_ = stamp; }
+  // The log has got the SQL of this stamp, without the excluded tables `left_out`. These ask for no
+  // further dump before `rest_until_ms`.
+  void NoteSql(const postgres::CatalogStamp& stamp, const std::set<TableName>& left_out = {},
+               int64_t rest_until_ms = 0);
+  const postgres::CatalogStamp& sql() const { return sql_; }
+  // A dump has failed. True: that is no trouble, because at most excluded tables have changed.
+  // These then rest in the same way.
+  bool ExcuseDump(const postgres::CatalogStamp& now, int64_t rest_until_ms);
   // A copy has made the log's tables equal to its snapshot, which may be older than the last check.
   void NoteCopied(const postgres::CatalogStamp& stamp, std::set<TableName> uncopied);
   // The log has the SQL and the tables that the database had at this time, or later ones.
@@ -41,9 +47,9 @@ class CatalogWatch {
     if (confirmed_us_ > now_us) confirmed_us_ = 0;
   }
   bool NeedsCheck(const postgres::CatalogStamp& now) const {
-    return now != checked_ || !mark_.empty() || blind_;
+    return now.all != checked_.all || !mark_.empty() || blind_;
   }
-  bool NeedsDump(const postgres::CatalogStamp& now) const { return now != sql_; }
+  bool NeedsDump(const postgres::CatalogStamp& now, int64_t now_ms = 0) const;
   int64_t confirmed_us() const { return confirmed_us_; }  // 0: none
 
   // ---- The mark before the harm ----
@@ -66,7 +72,11 @@ class CatalogWatch {
   bool is_marked() const { return !mark_.empty(); }
 
  private:
+  std::set<TableName> ChangedExcluded(const postgres::CatalogStamp& now) const;
+
   postgres::CatalogStamp checked_, sql_;
+  std::set<TableName> resting_;
+  int64_t rest_until_ms_ = 0;
   int64_t confirmed_us_ = 0;
   Glance glance_;
   bool blind_ = false, owes_check_ = false;

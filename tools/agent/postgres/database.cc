@@ -65,6 +65,10 @@ Status NameForeignOwners(postgres::Connection* connection, Inventory* inventory)
   return {};
 }
 
+postgres::IsCaptured CapturedBy(const PostgresConfig& config) {
+  return [&config](const TableName& table) { return Captures(config, table); };
+}
+
 std::string SnapshotSlotPrefix(const PostgresConfig& config) {
   return config.slot.substr(0, 40) + "_";
 }
@@ -389,6 +393,10 @@ Status Database::WriteCanary(bool echo) {
       .status();
 }
 
+Result<postgres::CatalogStamp> Database::ReadStamp() {
+  return postgres::ReadCatalogStamp(connection(), CapturedBy(config_));
+}
+
 Result<std::string> Database::OpenTransactions() {
   ASSIGN_OR_RETURN(
       const Rows rows,
@@ -404,9 +412,10 @@ Result<std::string> Database::OpenTransactions() {
   return Text(rows.at(0).at(0));
 }
 
-SchemaDump BeginSchemaDump(const std::string& dsn, const std::string& snapshot,
+SchemaDump BeginSchemaDump(const PostgresConfig& config, const std::string& snapshot,
                            const std::stop_token& let_go) {
-  return std::async(std::launch::async, postgres::DumpSchema, dsn, snapshot, let_go);
+  return std::async(std::launch::async, postgres::DumpSchema, config.dsn, snapshot,
+                    CapturedBy(config), let_go);
 }
 
 }  // namespace kembar::agent

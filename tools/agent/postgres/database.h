@@ -103,6 +103,7 @@ class Database {
   // An `echo` leaves the time of the row as it is (canary_pace.h).
   Status WriteCanary(bool echo);
 
+  Result<postgres::CatalogStamp> ReadStamp();
   Result<std::optional<SlotState>> ReadSlot() { return agent::ReadSlot(connection(), config_); }
   // Describes the oldest open transactions that have written something. A snapshot waits for them.
   Result<std::string> OpenTransactions();
@@ -133,8 +134,8 @@ std::string NamesText(const std::vector<TableName>& tables);
 // stream must continue meanwhile: the commit that holds the lock may be waiting for the stream. The
 // destructor of the last copy of a SchemaDump waits for the thread.
 using SchemaDump = std::shared_future<Result<postgres::SchemaTexts>>;
-// If `snapshot` is empty, a new snapshot is taken.
-SchemaDump BeginSchemaDump(const std::string& dsn, const std::string& snapshot,
+// If `snapshot` is empty, a new snapshot is taken. `config` must outlive the dump.
+SchemaDump BeginSchemaDump(const PostgresConfig& config, const std::string& snapshot,
                            const std::stop_token& let_go);
 inline bool IsDone(const SchemaDump& dump) {
   return dump.valid() && dump.wait_for(std::chrono::seconds(0)) == std::future_status::ready;

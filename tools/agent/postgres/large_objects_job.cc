@@ -88,7 +88,9 @@ Status LargeObjectsJob::AddObjectOwners() {
   const std::string item = capture::ObjectOwnersItem(source_);
   std::string now = capture::EncodeObjectOwners(owners);
   ASSIGN_OR_RETURN(const auto recorded, log_.Get(kNoPackage, item));
-  return recorded == now ? Status() : batches_.AddChange(PutDraft(item, std::move(now)));
+  if (recorded == now) return {};
+  jobs_.Want(SideJob::kDump);  // the SQL creates their roles, and the stamp knows no large objects
+  return batches_.AddChange(PutDraft(item, std::move(now)));
 }
 
 }  // namespace kembar::agent

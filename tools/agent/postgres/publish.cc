@@ -119,10 +119,12 @@ Result<std::vector<TableName>> ReadFailingTables(postgres::Connection* connectio
   const std::string sql =
       "SELECT nspname, relname FROM pg_publication p JOIN pg_publication_rel ON prpubid = p.oid"
       " JOIN pg_class c ON c.oid = prrelid JOIN pg_namespace n ON n.oid = relnamespace"
-      " WHERE pubname = $1 AND pubinsert AND pubupdate AND pubdelete AND relkind = 'r'"
+      " WHERE pubname = " +
+      postgres::QuoteLiteral(config.publication) +
+      " AND pubinsert AND pubupdate AND pubdelete AND relkind = 'r'"
       " AND " +
       FailsIfPublished(connection->server_version()) + " ORDER BY 1, 2";
-  ASSIGN_OR_RETURN(const postgres::Rows rows, connection->Query(sql, {config.publication}));
+  ASSIGN_OR_RETURN(const postgres::Rows rows, connection->QueryDefinitions(sql));
   std::vector<TableName> tables;
   tables.reserve(rows.size());
   for (const auto& row : rows) tables.push_back({postgres::Text(row[0]), postgres::Text(row[1])});

@@ -15,6 +15,11 @@ namespace {
 
 constexpr int kDumpsMax = 3;  // after this many failures, rows are captured without the schema
 
+// A migration or a job may hold its lock for so long.
+int64_t DumpPatienceMs(const PostgresConfig& config) {
+  return 1'000 * std::clamp<int64_t>(5 * config.schema_check_every_s, 5, 60);
+}
+
 }  // namespace
 
 Status SchemaJobs::CheckSchema() {
@@ -29,7 +34,7 @@ Status SchemaJobs::CheckSchema() {
 // Finds new, changed and dropped tables. Updates the publication and marks them for reconciliation.
 // Inside a transaction, the records become a part of it.
 Status SchemaJobs::CompareTables() {
-  ASSIGN_OR_RETURN(const auto stamp, postgres::ReadCatalogStamp(database_.connection()));
+  ASSIGN_OR_RETURN(const auto stamp, database_.ReadStamp());
   ASSIGN_OR_RETURN(const postgres::Value rows,
                    database_.connection()->QueryValue(
                        "SELECT sum(greatest(reltuples, 0)::bigint) FROM pg_class WHERE relkind = "
@@ -117,7 +122,7 @@ std::vector<TableShape> SchemaJobs::Changed() const {
 
 void SchemaJobs::BeginDump() {
   dump_began_us_ = WallUs();
-  schema_dump_ = BeginSchemaDump(postgres_.dsn, "", context_->watch.ForReader());
+  schema_dump_ = BeginSchemaDump(postgres_, "", context_->watch.ForReader());
   schema_outdated_ = false;
 }
 
@@ -127,9 +132,28 @@ bool SchemaJobs::CanTakeSchema() const {
          (!schema_dump_.get().ok() || stream_.covered() >= schema_dump_.get()->lsn);
 }
 
+// Whether a lock or a job has spoilt a dump that the log can do without.
+Result<bool> SchemaJobs::IsExcused(const Dump& dump) {
+  if (dump.ok()) return !dump->left_out.empty() && dump->stamp == watch_.sql();
+  const Code code = dump.status().code();
+  if (code != Code::kUnavailable && code != Code::kDiverged) return false;
+  ASSIGN_OR_RETURN(const auto stamp, database_.ReadStamp());
+  if (!watch_.ExcuseDump(stamp, MonoMs() + DumpPatienceMs(postgres_))) return false;
+  LogInfo("source={} the log has the schema, so this dump is not needed: {}", source_,
+          dump.status().ToString());
+  if (!watch_.NeedsCheck(stamp) && !jobs_.HoldsMoment()) Confirm(dump_began_us_);
+  return true;
+}
+
 // Records the finished dump. Indexes, views and functions can change without any table's shape.
 Status SchemaJobs::TakeSchema() {
   const SchemaDump dump = schema_dump_;
+  ASSIGN_OR_RETURN(const bool excused, IsExcused(dump.get()));
+  if (excused) {
+    schema_dump_ = {};
+    stats_.schema_trouble.clear();
+    return {};
+  }
   // Mark changed tables as pending before their SQL reaches the log.
   const Dump& texts = dump.get();
   if (!schema_outdated_ && texts.ok() &&
@@ -141,8 +165,7 @@ Status SchemaJobs::TakeSchema() {
   if (texts.status().code() != Code::kUnavailable) {
     NoteSchema(texts.status());
   } else if (Clock::now() >= failure_counts_at_) {
-    failure_counts_at_ = Clock::now() + std::chrono::seconds(std::clamp<int64_t>(
-                                            5 * postgres_.schema_check_every_s, 5, 60));
+    failure_counts_at_ = Clock::now() + std::chrono::milliseconds(DumpPatienceMs(postgres_));
     NoteSchema(texts.status());
   }
   if (schema_outdated_) return {};
@@ -163,7 +186,10 @@ bool SchemaJobs::NoteSchema(const Status& status) {
   // A migration has torn the dump. That is no fault, and rows must not be copied without their SQL.
   if (status.code() == Code::kDiverged) {
     LogInfo("source={} the dump is repeated: {}", source_, status.ToString());
-    if (++torn_dumps_ >= kTornDumpsMax) stats_.schema_trouble = status.ToString();
+    const Msg hint =
+        Msg("if a job keeps replacing a table whose rows nobody needs, name it as SCHEMA.TABLE in "
+            "postgres.exclude");
+    if (++torn_dumps_ >= kTornDumpsMax) stats_.schema_trouble = status.WithHint(hint).ToString();
     return false;
   }
   torn_dumps_ = 0;
@@ -178,7 +204,11 @@ bool SchemaJobs::NoteSchema(const Status& status) {
 std::vector<v1::Draft> SchemaJobs::NewSchema(const Result<postgres::SchemaTexts>& dump) {
   std::vector<v1::Draft> drafts;
   if (!dump.ok()) return drafts;
-  watch_.NoteSql(dump->stamp);
+  watch_.NoteSql(dump->stamp, dump->left_out, MonoMs() + DumpPatienceMs(postgres_));
+  if (!dump->left_out.empty()) {
+    LogInfo("source={} the dump leaves out what is excluded and was just dropped or renamed: {}",
+            source_, NamesText(std::vector(dump->left_out.begin(), dump->left_out.end())));
+  }
   const auto take = [&drafts](const char* item, const std::string& now, std::string* before) {
     if (now == *before) return;
     *before = now;

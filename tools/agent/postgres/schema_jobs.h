@@ -60,6 +60,7 @@ class SchemaJobs : public SessionPart {
  private:
   bool AwaitsIdentity(const TableName& refused) const;
   Status CompareTables();
+  Result<bool> IsExcused(const Dump& dump);
   bool IsAccepted(const std::string& name) const;
   std::set<TableName> Uncopied() const;
   void AddMark(const std::optional<std::set<TableName>>& tables);

@@ -39,6 +39,9 @@ Status SchemaJobs::LoadShapes(const restore::Captured& recorded) {
   const bool valid =
       sql.ok() && sql->database == database && sql->sql == ToHex(Sha256({pre_data_}));
   sequence_records_ = {recorded.sequences, valid ? sql->sequences : SequenceRecords::Names()};
+  // The line may break while a table is locked, and then no new dump is possible.
+  if (valid && context_->last_dump.records == Sha256({pre_data_, post_data_, sql_tables_}))
+    watch_.NoteSql(context_->last_dump.stamp);
   // Only a marked table needs its history.
   ASSIGN_OR_RETURN(const capture::SchemaHistory history, recorded.incomplete.empty()
                                                              ? capture::SchemaHistory()
@@ -113,6 +116,7 @@ void SchemaJobs::AddSqlTables(const Result<postgres::SchemaTexts>& dump,
     if (Captures(postgres_, name)) sql.sequences[oid] = name;
   }
   std::string payload = capture::EncodeSqlTables(sql);
+  context_->last_dump = {watch_.sql(), Sha256({pre_data_, post_data_, payload})};
   if (std::exchange(sql_tables_, payload) == payload) return;
   drafts->push_back(PutDraft(capture::kSqlTablesItem, std::move(payload)));
   AddSequenceDrafts(sequence_records_.TakeSql(std::move(sql.sequences)), drafts);

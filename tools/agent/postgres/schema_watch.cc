@@ -27,10 +27,12 @@ void SchemaJobs::Confirm(int64_t time_us) {
 
 Result<int64_t> SchemaJobs::Watch(int64_t now_us) {
   watch_.NoteTime(now_us);
-  ASSIGN_OR_RETURN(const auto stamp, postgres::ReadCatalogStamp(database_.connection()));
+  ASSIGN_OR_RETURN(const auto stamp, database_.ReadStamp());
   if (watch_.NeedsCheck(stamp)) jobs_.Want(SideJob::kSchema);
-  if (watch_.NeedsDump(stamp) && !HasDump()) jobs_.Want(SideJob::kDump);
-  if (watch_.NeedsCheck(stamp) || watch_.NeedsDump(stamp) || jobs_.HoldsMoment()) {
+  // Only a dump can end the trouble of an earlier one.
+  const bool needs_dump = watch_.NeedsDump(stamp, MonoMs()) || !stats_.schema_trouble.empty();
+  if (needs_dump && !HasDump()) jobs_.Want(SideJob::kDump);
+  if (watch_.NeedsCheck(stamp) || needs_dump || jobs_.HoldsMoment()) {
     ListNotCaptured();
   } else {
     Confirm(now_us);

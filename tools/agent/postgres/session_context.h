@@ -12,6 +12,7 @@
 #include "tools/agent/postgres/log_client.h"
 #include "tools/agent/postgres/stats.h"
 #include "tools/agent/writer_watch.h"
+#include "tools/postgres/catalog.h"
 
 namespace kembar::agent {
 
@@ -30,6 +31,10 @@ struct SessionContext {
   int64_t began_us = 0;  // when the last stream began
   int64_t compare_at_ns =
       0;  // when a database that waits for a person is compared with the log again
+  struct {
+    postgres::CatalogStamp stamp;
+    Digest records;  // of its payloads; the log may not have got them
+  } last_dump = {};
   SourceStats stats;
   // When the last whole audit began, or else this process. The period goes on in the next session.
   std::chrono::steady_clock::time_point audit_began = std::chrono::steady_clock::now();

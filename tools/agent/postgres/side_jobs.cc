@@ -45,7 +45,8 @@ SideJobs::SideJobs(const PostgresConfig& config, int64_t now_ms) {
       std::min(config.schema_check_every_s > 0 ? config.schema_check_every_s * 500 : kSpaceMaxMs,
                kSpaceMaxMs);
   for (const SideJob job : {kOffice, kSchema, kDump}) {
-    Of(job).every_ms = config.schema_check_every_s * 1'000;
+    Of(job).every_ms =
+        (job == kDump ? config.schema_dump_every_s : config.schema_check_every_s) * 1'000;
     Of(job).due_ms = now_ms + Of(job).every_ms;
   }
 }

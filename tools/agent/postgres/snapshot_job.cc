@@ -191,7 +191,7 @@ Status SnapshotJob::AdvanceSnapshot() {
              capture::FormatLsn(snapshot.slot->consistent_point));
     if (snapshot.purpose != Purpose::kCompare) {
       snapshot.dump =
-          BeginSchemaDump(postgres_.dsn, snapshot.slot->snapshot, context_->watch.ForReader());
+          BeginSchemaDump(postgres_, snapshot.slot->snapshot, context_->watch.ForReader());
     }
   }
   snapshot.dumped = IsDone(snapshot.dump);
