@@ -90,11 +90,15 @@ class ColumnOfAges {
   std::string oldest_kept_, newest_kept_;
 };
 
+// A table by itself, or all partitions of one. It is never empty.
+using TableParts = std::vector<const capture::TableShape*>;
+enum class LossVerdict : uint8_t { kIncident, kExpiry, kRoutine };  // the worst first
+
 // Whether the table has lost its oldest rows. In the packages, that counts only after an
 // acceptance. `search` gets its rows.
-Result<bool> LostItsOldest(restore::LogReader* log, const v1::AsOf& as_of,
-                           const capture::TableShape& table, const ExpiryQuestion& question,
-                           ReferenceSearch* search) {
+Result<bool> LostItsOldest(restore::LogReader* log, const v1::AsOf& as_of, const TableParts& parts,
+                           bool accepted, const ExpiryQuestion& question, ReferenceSearch* search) {
+  const capture::TableShape& table = *parts.front();
   std::vector<ColumnOfAges> columns(table.columns.begin(), table.columns.end());
   bool outside = true;
   const auto take = [&](const restore::Version& version) -> Status {
@@ -105,10 +109,11 @@ Result<bool> LostItsOldest(restore::LogReader* log, const v1::AsOf& as_of,
     search->TakeOwn(row);
     return {};
   };
-  RETURN_IF_ERROR(log->List(
-      {.item_prefix = RowPrefix(table.name), .as_of = as_of, .in_log_order = true}, take));
+  for (const capture::TableShape* part : parts) {
+    RETURN_IF_ERROR(log->List(
+        {.item_prefix = RowPrefix(part->name), .as_of = as_of, .in_log_order = true}, take));
+  }
   // After a holiday, an accepted clean-up may leave a single login.
-  const bool accepted = question.routines.contains(table.name.Encoded());
   const size_t kept_min = accepted && outside ? 1 : kKeptRowsMin;
   return (outside || accepted) && std::ranges::any_of(columns, [&](const ColumnOfAges& column) {
            return column.ShowsExpiry(question.loss.last_good.time_us, kept_min);
@@ -144,33 +149,88 @@ Result<bool> HasAnyPackage(restore::LogReader* log, const v1::AsOf& as_of, const
   return found;
 }
 
-Result<bool> HaveRowsExpired(restore::LogReader* log, const ExpiryQuestion& question,
-                             const std::string& source) {
+// Judges the tables of a loss, as they were at its last good moment.
+struct TableExpiry {
+  restore::LogReader* log;
+  const ExpiryQuestion& question;
+  const restore::Captured& captured;
+  const capture::Mapping& mapping;
+  v1::AsOf as_of = restore::AtIndex(captured.boundary.index);
+
+  Result<LossVerdict> Of(const std::string& name) const {
+    TableParts parts;
+    for (const auto& [own, table] : captured.tables) {
+      if (own.Encoded() == name || table.root.Encoded() == name) parts.push_back(&table);
+    }
+    if (parts.empty()) return LossVerdict::kIncident;
+    ASSIGN_OR_RETURN(const bool each_alone, OnlyAcceptedPartitionsExpired(name, parts));
+    if (each_alone) return LossVerdict::kRoutine;
+    const bool accepted = question.routines.contains(name);
+    ASSIGN_OR_RETURN(const bool expired, HasExpired(parts, accepted));
+    if (!expired) return LossVerdict::kIncident;
+    return accepted ? LossVerdict::kRoutine : LossVerdict::kExpiry;
+  }
+
+  // A person knows better what chance explains, and what a table holds that was not read yet.
+  Result<bool> HasExpired(const TableParts& parts, bool accepted) const {
+    if (!accepted && !captured.incomplete.empty()) return false;
+    const Referred most = accepted ? Referred::kPerhaps : Referred::kNo;
+    for (const capture::TableShape* part : parts) {
+      if (ReferenceSearch(*part, mapping, captured.post_data, accepted).Answer() > most)
+        return false;
+    }
+    ReferenceSearch search(*parts.front(), mapping, captured.post_data, accepted);
+    ASSIGN_OR_RETURN(const bool oldest,
+                     LostItsOldest(log, as_of, parts, accepted, question, &search));
+    if (!oldest) return false;
+    RETURN_IF_ERROR(SearchOtherTables(log, captured, *parts.front(), &search));
+    return search.Answer() <= most;
+  }
+
+  // A partition can be accepted by its own name. Its oldest rows need not be those of its table.
+  Result<bool> OnlyAcceptedPartitionsExpired(const std::string& root,
+                                             const TableParts& parts) const {
+    const auto is_accepted = [&](const capture::TableShape* part) {
+      return part->name.Encoded() != root && question.routines.contains(part->name.Encoded());
+    };
+    if (std::ranges::none_of(parts, is_accepted)) return false;
+    size_t explained = 0, others = 0;
+    for (const capture::TableShape* part : parts) {
+      size_t deleted = 0;
+      const auto count = [&](const restore::Version& row) {
+        deleted += question.deleted.count(LossId(row.item));
+        return Status();
+      };
+      RETURN_IF_ERROR(log->List({.item_prefix = RowPrefix(part->name), .as_of = as_of}, count));
+      ASSIGN_OR_RETURN(const bool expired, deleted > 0 && is_accepted(part)
+                                               ? HasExpired({part}, true)
+                                               : Result<bool>(false));
+      (expired ? explained : others) += deleted;
+    }
+    return explained > 0 && others <= StrayDeletionsAmong(explained + others);
+  }
+};
+
+Result<LossVerdict> JudgeLostRows(restore::LogReader* log, const ExpiryQuestion& question,
+                                  const std::string& source) {
   const Loss& loss = question.loss;
   if (loss.tables.empty() || loss.emptied || loss.beside >= question.rules.min ||
       loss.beside > StrayDeletionsAmong(loss.claimed)) {
-    return false;
+    return LossVerdict::kIncident;
   }
   ASSIGN_OR_RETURN(const restore::Captured captured,
                    restore::ReadCaptured(log, restore::AtIndex(loss.last_good.index), source));
   ASSIGN_OR_RETURN(const auto mapping, capture::Mapping::Parse(captured.mapping, "mapping"));
-  if (mapping.packages().empty() || captured.post_data.empty()) return false;
-  const v1::AsOf as_of = restore::AtIndex(captured.boundary.index);
+  if (mapping.packages().empty() || captured.post_data.empty()) return LossVerdict::kIncident;
+  const TableExpiry expiry{log, question, captured, mapping};
+  LossVerdict worst = LossVerdict::kRoutine;
   for (const std::string& name : loss.tables) {
-    const auto table = std::ranges::find(captured.tables, name,
-                                         [](const auto& one) { return one.first.Encoded(); });
-    if (table == captured.tables.end()) return false;
-    // A person knows better what chance explains, and what a table holds that was not read yet.
-    const bool accepted = question.routines.contains(name);
-    ReferenceSearch search(table->second, mapping, captured.post_data, accepted);
-    if (search.certain() || (!accepted && !captured.incomplete.empty())) return false;
-    ASSIGN_OR_RETURN(const bool oldest,
-                     LostItsOldest(log, as_of, table->second, question, &search));
-    if (!oldest) return false;
-    RETURN_IF_ERROR(SearchOtherTables(log, captured, table->second, &search));
-    if (search.Answer() > (accepted ? Referred::kPerhaps : Referred::kNo)) return false;
+    ASSIGN_OR_RETURN(const LossVerdict verdict, expiry.Of(name));
+    if (verdict == LossVerdict::kIncident) return verdict;
+    worst = std::min(worst, verdict);
   }
-  return HasAnyPackage(log, as_of, kRowPrefix);  // or else the mapping does not fit this database
+  ASSIGN_OR_RETURN(const bool mapping_fits, HasAnyPackage(log, expiry.as_of, kRowPrefix));
+  return mapping_fits ? worst : LossVerdict::kIncident;
 }
 
 // Nothing in the log shows that a file can be made again. So only a person's word counts.
@@ -289,16 +349,15 @@ Result<std::set<std::string>> FindExpiredRows(restore::LogReader* log,
 Status JudgeExpiry(restore::LogReader* log, const ExpiryQuestion& question, Incident* incident) {
   incident->expiry = incident->routine = false;
   if (incident->kind == IncidentKind::kRowsLost && !question.loss.by_move) {
-    ASSIGN_OR_RETURN(incident->expiry, HaveRowsExpired(log, question, incident->source));
+    ASSIGN_OR_RETURN(const LossVerdict verdict, JudgeLostRows(log, question, incident->source));
+    incident->expiry = verdict != LossVerdict::kIncident;
+    incident->routine = verdict == LossVerdict::kRoutine;
   } else if (incident->kind == IncidentKind::kFilesLost && incident->packages == 0 &&
              incident->held <= question.loss.held) {  // all held deletions are recorded together
     ASSIGN_OR_RETURN(incident->expiry, HaveFilesExpired(log, question));
+    incident->routine = incident->expiry;
   }
-  if (!incident->expiry) return {};
-  incident->lost = question.loss.claimed;
-  incident->routine = std::ranges::all_of(
-      question.loss.tables,
-      [&question](const std::string& table) { return question.routines.contains(table); });
+  if (incident->expiry) incident->lost = question.loss.claimed;
   return {};
 }
 

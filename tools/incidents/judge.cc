@@ -232,6 +232,7 @@ void Judge::TakeTable(const std::string& item, const std::string& payload, uint6
     record.shape->columns = {};
     record.shape->identity.columns = {};
   }
+  if (record.shape) ledger_.SetRoot(record.name.Encoded(), record.shape->root.Encoded());
   tables_.Take(record);
   tables_.Shorten(record.name);
 }

@@ -126,14 +126,35 @@ uint32_t LossLedger::Groups::NumberOf(std::string_view name) {
   return numbers[all.back().name] = static_cast<uint32_t>(all.size() - 1);
 }
 
+uint32_t LossLedger::GroupOf(uint32_t table) const {
+  const uint32_t root = tables_.all[table].counts_as;
+  return root != 0 ? root : table;
+}
+
+void LossLedger::CountAs(uint32_t table, uint32_t group) {
+  Group& own = tables_.all[table];
+  tables_.all[GroupOf(table)].items -= own.own_items;
+  own.counts_as = group;
+  tables_.all[group].items += own.own_items;
+}
+
+void LossLedger::SetRoot(std::string_view table, std::string_view root) {
+  const uint32_t number = tables_.NumberOf(table);
+  if (!tables_.all[number].had_package) CountAs(number, tables_.NumberOf(root));
+}
+
 void LossLedger::Insert(const LivingItems::Entry& entry, uint32_t table) {
   living_.Set(entry);
-  ++tables_.all[table].items;
+  if (entry.package != 0 && !std::exchange(tables_.all[table].had_package, true))
+    CountAs(table, table);
+  ++tables_.all[table].own_items;
+  ++tables_.all[GroupOf(table)].items;
   if (packages_.all[entry.package].items++ == 0 && entry.package != 0) ++living_packages_;
 }
 
 void LossLedger::Remove(const LivingItems::Entry& entry, uint32_t table) {
-  --tables_.all[table].items;
+  --tables_.all[table].own_items;
+  --tables_.all[GroupOf(table)].items;
   if (--packages_.all[entry.package].items == 0 && entry.package != 0) --living_packages_;
   living_.Erase(entry.name);
 }
@@ -177,7 +198,7 @@ void LossLedger::AddGain(const Gain& gain, Step* step) const {
 void LossLedger::Put(const Item& item, const LogMoment& before) {
   const uint32_t table = tables_.NumberOf(item.table);
   const LivingItems::Entry entry{LossId(item.name), item.content, packages_.NumberOf(item.package)};
-  const bool first = tables_.all[table].items == 0;
+  const bool first = tables_.all[GroupOf(table)].items == 0;
   std::optional<LivingItems::Entry> was;
   if (const LivingItems::Entry* const found = living_.Find(entry.name)) {
     was = *found;
@@ -193,7 +214,7 @@ void LossLedger::Put(const Item& item, const LogMoment& before) {
   if (was) {
     const bool restores = former_.erase(entry.name ^ entry.content) > 0;
     NoteGone({.was = *was,
-              .group = of_ == Of::kRows ? table : was->content,
+              .group = of_ == Of::kRows ? GroupOf(table) : was->content,
               .overwritten = true,
               .kept = restores,
               .by_move = by_move},
@@ -201,7 +222,7 @@ void LossLedger::Put(const Item& item, const LogMoment& before) {
   }
   if (current_.gone.empty() && current_.gains.empty()) current_.before = before;
   if (current_.gains.empty()) current_.gained_after = before.index;
-  AddGain({of_ == Of::kRows ? table : entry.content, 1, first}, &current_);
+  AddGain({of_ == Of::kRows ? GroupOf(table) : entry.content, 1, first}, &current_);
 }
 
 void LossLedger::Delete(const Item& item, const LogMoment& before, std::string_view new_name) {
@@ -210,9 +231,10 @@ void LossLedger::Delete(const Item& item, const LogMoment& before, std::string_v
   const LivingItems::Entry was = *found;
   const uint32_t table = tables_.NumberOf(item.table);
   Remove(was, table);
+  const uint32_t heir = GroupOf(tables_.NumberOf(new_name));
   NoteGone({.was = was,
-            .group = of_ == Of::kRows ? table : was.content,
-            .heir = tables_.NumberOf(new_name),
+            .group = of_ == Of::kRows ? GroupOf(table) : was.content,
+            .heir = heir != GroupOf(table) ? heir : 0,
             .by_move = IsCompared(was.name)},
            before);
 }

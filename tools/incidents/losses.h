@@ -82,6 +82,9 @@ class LossLedger {
 
   // Adds an item that existed before the first step.
   void Know(const Item& item);
+  // `table` is a partition of `root`, or is `root` itself. A partition counts as its root until it
+  // gets a row of a package.
+  void SetRoot(std::string_view table, std::string_view root);
   // Removes a file, which is no loss.
   void Forget(std::string_view name);
   // A takeover has undone the records after `as_of`, up to `last`. Their steps count no more.
@@ -164,7 +167,11 @@ class LossLedger {
   };
   struct Group {
     std::string name = {};
-    uint64_t items = 0;
+    uint64_t items = 0;  // those that count for it
+    // Only a table has these.
+    uint64_t own_items = 0;
+    uint32_t counts_as = 0;  // 0: as itself
+    bool had_package = false;
   };
   // Gives numbers to names, from 1 on. The name "-" has the number 0.
   struct Groups {
@@ -191,6 +198,8 @@ class LossLedger {
   class Tally;
   class SpareRows;
 
+  uint32_t GroupOf(uint32_t table) const;
+  void CountAs(uint32_t table, uint32_t group);
   void Insert(const LivingItems::Entry& entry, uint32_t table);
   void Remove(const LivingItems::Entry& entry, uint32_t table);
   bool IsCompared(uint64_t name) const { return compared_ && !renewed_.contains(name); }

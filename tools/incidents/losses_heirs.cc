@@ -125,13 +125,17 @@ Status LossLedger::KeepFound(const std::function<Result<RowHomes>(const LostRows
     for (const Gain& gain : step.gains) sample.tables.insert(tables_.all[gain.group].name);
     if (!step.gains.empty()) sample.gained_after = std::min(sample.gained_after, step.gained_after);
   }
+  for (const Group& table : tables_.all) {
+    if (sample.tables.contains(tables_.all[table.counts_as].name)) sample.tables.insert(table.name);
+  }
   if (sample.rows.empty() || sample.tables.empty()) return {};
   ASSIGN_OR_RETURN(RowHomes homes, find(sample));
   SpareRows spare(steps_);
   for (const Block& block : blocks) {
     spare.GoBackTo(block.step);
     for (const std::string& home : homes[block.rows.front()->was.name]) {
-      const uint32_t heir = tables_.NumberOf(home);
+      const uint32_t heir = GroupOf(tables_.NumberOf(home));
+      if (heir == block.rows.front()->group) continue;  // another partition; its gain has counted
       for (Gone* const gone : block.rows) {
         if (gone->kept || !spare.Take(heir)) continue;
         gone->kept = true;

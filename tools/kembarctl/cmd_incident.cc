@@ -175,7 +175,8 @@ Result<Answer> RunIncidentClose(Context* context, const IncidentOptions& options
 // The table or the folder as RoutineItem takes it. The log must have had it.
 Result<std::string> PlaceOfRoutine(const client::LogHandle& handle, const IncidentOptions& options,
                                    const IncidentBook& book) {
-  std::string place, prefix;
+  std::string place;
+  std::vector<std::string> prefixes;
   if (options.table.empty()) {
     const std::string path = options.folder.substr(0, options.folder.find_last_not_of('/') + 1);
     if (!IsPlainPath(path)) {
@@ -184,14 +185,14 @@ Result<std::string> PlaceOfRoutine(const client::LogHandle& handle, const Incide
           Msg("--table SCHEMA.TABLE, or --folder with a path below the uploads folder"));
     }
     place = EncodePath(path) + "/";
-    prefix = kDocumentPrefix + place;
+    prefixes = {kDocumentPrefix + place};
   } else {
     ASSIGN_OR_RETURN(const TableName table, ParseTableName(options.table));
     place = table.Encoded();
-    prefix = RowPrefix(table);
     if (options.undo && book.routines().contains(place)) return place;
     ASSIGN_OR_RETURN(const bool is_member, IsAcceptableMember(handle, options.table));
     if (is_member) return place;
+    ASSIGN_OR_RETURN(prefixes, RowPrefixesOf(handle, table));
   }
   ASSIGN_OR_RETURN(const auto node, handle.Reader());
   bool found = false;
@@ -199,9 +200,11 @@ Result<std::string> PlaceOfRoutine(const client::LogHandle& handle, const Incide
     found = true;
     return false;
   };
-  RETURN_IF_ERROR(client::ListItems(
-      node.get(), client::ItemsRequest(handle.log(), {}, kNoPackage, prefix), note));
-  if (found) return place;
+  for (const std::string& prefix : prefixes) {
+    RETURN_IF_ERROR(client::ListItems(
+        node.get(), client::ItemsRequest(handle.log(), {}, kNoPackage, prefix), note));
+    if (found) return place;
+  }
   return Status(
       Code::kNotFound,
       Msg("the log has nothing of {} outside the packages", {options.table + options.folder}),

@@ -225,4 +225,17 @@ Result<bool> IsAcceptableMember(const client::LogHandle& handle, const std::stri
       Msg("announce each clean-up before it begins: kembarctl incident expect --for 30m"));
 }
 
+Result<std::vector<std::string>> RowPrefixesOf(const client::LogHandle& handle,
+                                               const TableName& table) {
+  std::vector<std::string> prefixes = {RowPrefix(table)};
+  ASSIGN_OR_RETURN(const auto log, restore::OpenLog(handle));
+  const Result<restore::Captured> captured = restore::ReadCaptured(log.get(), {}, "");
+  if (captured.status().code() == Code::kNotFound) return prefixes;
+  RETURN_IF_ERROR(captured.status());
+  for (const auto& [name, shape] : captured->tables) {
+    if (shape.root == table && name != table) prefixes.push_back(RowPrefix(name));
+  }
+  return prefixes;
+}
+
 }  // namespace kembar::admin

@@ -49,5 +49,8 @@ Status EndIncident(const client::LogHandle& handle, const Incident& incident,
 
 // kInvalid: the table is in the packages, and its clean-ups cannot be accepted.
 Result<bool> IsAcceptableMember(const client::LogHandle& handle, const std::string& table);
+// Where the log has the rows of this table, or of its partitions.
+Result<std::vector<std::string>> RowPrefixesOf(const client::LogHandle& handle,
+                                               const TableName& table);
 
 }  // namespace kembar::admin
