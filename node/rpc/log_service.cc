@@ -258,6 +258,7 @@ class ReadCall final : public Call {
   void Begin() override {
     next_ = std::max<uint64_t>(request_.from(), 1);
     gathers_ = follow_ && context.client_metadata().contains(kGatherKey);
+    if (gathers_) context.AddInitialMetadata(kGatherKey, "1");
     Continue(/*woken=*/false);
   }
   void OnCancel() override {

@@ -8,6 +8,7 @@
 namespace kembar {
 
 // With this key in the call's metadata, the node pauses whenever it has sent all that is committed.
+// It confirms that with the same key in its first metadata.
 inline constexpr char kGatherKey[] = "kembar-gather";
 inline constexpr std::chrono::milliseconds kGatherPause{100};
 

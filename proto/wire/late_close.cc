@@ -4,6 +4,7 @@
 #include <grpcpp/grpcpp.h>
 
 #include <chrono>
+#include <condition_variable>
 #include <map>
 #include <mutex>
 #include <thread>
@@ -22,6 +23,7 @@ class LateCloser {
     const std::lock_guard lock(mutex_);
     ending_ = true;
     changes_.Shutdown();
+    has_work_.notify_one();
   }
 
   void Keep(const std::shared_ptr<grpc::Channel>& channel) {
@@ -32,6 +34,7 @@ class LateCloser {
     kept_[channel.get()] = channel;
     channel->NotifyOnStateChange(GRPC_CHANNEL_CONNECTING, std::chrono::system_clock::now() + kWatch,
                                  &changes_, channel.get());
+    has_work_.notify_one();
   }
 
  private:
@@ -40,15 +43,25 @@ class LateCloser {
     return std::move(kept_.extract(tag).mapped());
   }
 
+  // A thread that waits in gRPC also reads the sockets of other threads, and must then wake them.
+  // So this one waits there only while it keeps a channel.
+  bool Next(void** tag, bool* changed) {
+    std::unique_lock lock(mutex_);
+    has_work_.wait(lock, [this] { return ending_ || !kept_.empty(); });
+    lock.unlock();
+    return changes_.Next(tag, changed);
+  }
+
   void Run() {
     void* tag = nullptr;
-    for (bool changed = false; changes_.Next(&tag, &changed);) {
+    for (bool changed = false; Next(&tag, &changed);) {
       const std::shared_ptr<grpc::Channel> channel = Take(tag);
       if (!changed) Keep(channel);
     }
   }
 
   grpc::CompletionQueue changes_;
+  std::condition_variable has_work_;
   std::mutex mutex_;  // guards the next two
   bool ending_ = false;
   std::map<void*, std::shared_ptr<grpc::Channel>> kept_;  // by the tag of its watch

@@ -158,17 +158,31 @@ class IncidentWatcher {
       request.set_from(judge_->moment().index + 1);
     }
     const auto stream = inquiry_.node->log->Watch(&context, request);
-    for (v1::ReadResponse response; !moved_ && stream->Read(&response);) {
-      const std::lock_guard lock(mutex_);
-      for (const v1::Record& record : response.records()) {
-        moved_ = desk_ && record.index() > orders_read_to_ && record.item() == move_item_;
-        if (moved_) break;
-        judge_->Take(record);
-      }
-      if (moved_) desk_->Give(std::nullopt);
+    for (v1::ReadResponse response; !moved_;) {
+      const auto asked = std::chrono::steady_clock::now();
+      if (!stream->Read(&response)) break;
+      const auto came = std::chrono::steady_clock::now();
+      const bool node_pauses =
+          Take(response) && context.GetServerInitialMetadata().contains(kGatherKey);
+      // Inside gRPC, this thread would wake for each message of the others. So it spends most of
+      // the node's pause outside. But if this answer was there already, more may be waiting.
+      if (node_pauses && came - asked >= kGatherPause / 50)
+        client::WaitUnlessStopped(ends, came + kGatherPause * 9 / 10);
     }
     context.TryCancel();  // a message that cannot be decoded leaves the call open
     return FromGrpc(stream->Finish(), context);
+  }
+
+  // Returns whether the judge has all that was committed at the time of this answer.
+  bool Take(const v1::ReadResponse& response) {
+    const std::lock_guard lock(mutex_);
+    for (const v1::Record& record : response.records()) {
+      moved_ = desk_ && record.index() > orders_read_to_ && record.item() == move_item_;
+      if (moved_) break;
+      judge_->Take(record);
+    }
+    if (moved_) desk_->Give(std::nullopt);
+    return judge_->moment().index >= response.commit_index();
   }
 
   // Returns the findings, once the judge has reached the end of the log.
