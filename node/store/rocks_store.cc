@@ -402,9 +402,13 @@ Result<std::vector<std::string>> RocksStore::QuarantinedFrames(const std::string
 
 Result<std::vector<std::string>> RocksStore::Removed() const {
   std::vector<std::string> logs;
+  // An idle node asks this many times a second.
+  const uint64_t written = db_->rocks()->GetLatestSequenceNumber();
+  if (written == none_removed_at_) return logs;
   PrefixScan scan(*db_, Family::kMeta, keys::RemovedKey(""));
   for (scan.SeekToFirst(); scan.Valid(); scan.Next()) logs.emplace_back(scan.rest());
   RETURN_IF_ERROR(scan.status());
+  if (logs.empty()) none_removed_at_ = written;
   return logs;
 }
 

@@ -183,6 +183,7 @@ class RocksStore final : public Store {
   int64_t created_us_ = 0;
 
   std::atomic<bool> replaced_index_ = false;
+  mutable std::atomic<uint64_t> none_removed_at_ = UINT64_MAX;  // a sequence number of `db_`
   mutable Mutex met_mutex_;
   mutable std::map<std::string, std::set<uint64_t>> met_ GUARDED_BY(met_mutex_);
   Mutex writing_;  // held during a Write, and while a repair needs a log that does not change

@@ -64,10 +64,15 @@ struct CatalogStamp {
   std::string all;
   // The same for each table that is not captured, with its indexes, types and sequences.
   std::map<TableName, std::string> excluded = {};
+  int64_t sum = 0;  // of all these rows
   bool operator==(const CatalogStamp&) const = default;
 };
 using IsCaptured = std::function<bool(const TableName&)>;
 Result<CatalogStamp> ReadCatalogStamp(Connection* connection, const IsCaptured& is_captured);
+// Brings a stamp up to date. That costs less, because `files` and `sum` show whether it still
+// holds.
+Status RenewCatalogStamp(Connection* connection, const IsCaptured& is_captured,
+                         CatalogStamp* stamp);
 // Its answer changes when a table is created, dropped, truncated or rewritten.
 inline constexpr char kTableFilesQuery[] =
     "SELECT concat(count(*), '/', sum(hashoid(relfilenode))) FROM pg_class"
@@ -101,5 +106,8 @@ Result<std::string> FindPgDump(int server_version);
 // left out if it is not captured, and if nothing else needs it.
 Result<SchemaTexts> DumpSchema(const std::string& dsn, std::string snapshot,
                                const IsCaptured& is_captured, const std::stop_token& let_go);
+
+// Whether this error of DumpSchema says that it gave way to a lock.
+bool HasMetLock(const Status& failure);
 
 }  // namespace kembar::postgres

@@ -407,15 +407,20 @@ Result<std::string> Connection::Prepared(const std::string& sql) {
   return "EXECUTE " + prepared_.at(sql);
 }
 
-Result<Rows> Connection::QueryOften(const std::string& sql) {
+Result<Rows> Connection::QueryOften(const std::string& sql,
+                                    const std::vector<ValueView>& parameters) {
+  if (in_transaction()) return Query(sql, parameters);
   ASSIGN_OR_RETURN(const std::string statement, Prepared(sql));
-  return Query(statement);
+  std::string values;
+  for (const ValueView& one : parameters)
+    values.append(values.empty() ? "(" : ", ").append(one ? QuoteLiteral(*one) : "NULL");
+  return Query(values.empty() ? statement : statement + values + ")");
 }
 
 // The snapshot is read first, so no answer is older than it. Before version 14, CREATE and DROP
 // INDEX CONCURRENTLY may change an index without a transaction.
 Result<Rows> Connection::QueryDefinitions(const std::string& sql) {
-  if (in_transaction()) return Query(sql);  // behind a pooler, nothing may stay prepared
+  if (in_transaction()) return Query(sql);
   const std::string indexes = server_version() < 140'000
                                   ? ", ARRAY(SELECT indexrelid FROM pg_index WHERE NOT indisvalid)"
                                   : "";

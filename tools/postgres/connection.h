@@ -92,8 +92,9 @@ class Connection {
   // have several statements; then the rows are those of the last. kUnavailable: the connection is
   // lost. After any server error, sqlstate() has the details.
   Result<Rows> Query(const std::string& sql, const std::vector<ValueView>& parameters = {});
-  // The same for one SELECT that is asked again and again. The server plans it only once.
-  Result<Rows> QueryOften(const std::string& sql);
+  // The same for one SELECT that is asked again and again. The server plans it only once. In a
+  // transaction it keeps no plan, because that may be behind a pooler.
+  Result<Rows> QueryOften(const std::string& sql, const std::vector<ValueView>& parameters = {});
   // Sends several of these in one message, outside a transaction, and returns the rows of all. Each
   // sees what was committed before the one ahead of it has ended.
   Result<Rows> QueryInTurn(const std::vector<std::string>& queries);

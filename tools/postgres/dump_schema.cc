@@ -72,14 +72,16 @@ std::string Tidy(std::string dump) {
   return schema + "\n";
 }
 
+// pg_dump limits its wait for a lock with statement_timeout.
+constexpr char kGaveUpWaiting[] = "canceling statement";
+
 Status DumpFailure(const std::string& section, const ProgramEnd& end) {
   std::string why = OneLine(ReadableText(end.errors.substr(0, 500)));
   if (why.empty()) why = end.failure;
   const auto says = [&why](std::string_view words) { return why.find(words) != std::string::npos; };
   Msg hint;
   if (says("permission denied")) hint = Msg("the agent's role must be able to read every table");
-  // pg_dump limits its wait for a lock with statement_timeout.
-  const bool away = says("connection to server") || says("canceling statement") ||
+  const bool away = says("connection to server") || says(kGaveUpWaiting) ||
                     says("terminating connection") || says("server closed the connection") ||
                     says("snapshot") || says("cache lookup failed") ||
                     says("could not open relation");
@@ -140,20 +142,21 @@ using RelationNames = std::map<uint32_t, TableName>;  // by OID
 // Those of the tables $1 that have lost their name since the snapshot. A cast shows the name of
 // now. A DROP that is not committed yet has locked the table's type.
 constexpr char kGoneTables[] =
-    "SELECT c.oid FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE c.oid = ANY "
-    "($1::oid[])"
-    " AND (c.oid::regclass::text <> format('%I.%I', nspname, relname) OR reltype IN (SELECT objid "
-    "FROM pg_locks"
-    " JOIN pg_database d ON d.oid = database WHERE datname = current_database()"
+    "SELECT c.oid FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace"
+    " WHERE c.oid = ANY ($1::oid[])"
+    " AND (c.oid::regclass::text <> format('%I.%I', nspname, relname) OR reltype IN (SELECT objid"
+    " FROM pg_locks JOIN pg_database d ON d.oid = database WHERE datname = current_database()"
     " AND classid = 'pg_type'::regclass AND mode = 'AccessExclusiveLock'))";
 // Those tables with their sequences. It gives nothing if the SQL of another object needs one of
 // them.
 constexpr char kUnlessNeeded[] =
     " part (class, id) AS (SELECT 'pg_class'::regclass::oid, oid FROM gone"
-    " UNION SELECT classid, objid FROM pg_depend JOIN part ON (refclassid, refobjid) = (class, id)"
+    " UNION"
+    " SELECT classid, objid FROM pg_depend JOIN part ON (refclassid, refobjid) = (class, id)"
     " WHERE deptype IN ('a', 'i') AND classid <> 'pg_statistic_ext'::regclass"
     " AND NOT EXISTS (SELECT FROM pg_class WHERE oid = objid AND relkind IN ('r', 'p', 'f')))"
-    " SELECT c.oid, nspname, relname FROM part JOIN pg_class c ON (c.tableoid, c.oid) = (class, id)"
+    " SELECT c.oid, nspname, relname FROM part"
+    " JOIN pg_class c ON (c.tableoid, c.oid) = (class, id)"
     " JOIN pg_namespace n ON n.oid = relnamespace WHERE relkind IN ('r', 'p', 'S')"
     " AND NOT EXISTS (SELECT FROM pg_depend JOIN part ON (refclassid, refobjid) = (class, id)"
     " WHERE (classid, objid) NOT IN (TABLE part))";
@@ -205,12 +208,16 @@ constexpr char kNamesInDump[] =
     "WITH r AS (SELECT oid, relname, relnamespace FROM pg_class WHERE oid >= 16384"
     " AND relpersistence <> 't' AND relkind IN ('r', 'p', 'S', 'v', 'm'))"
     " SELECT concat('r', oid), relname, relnamespace, oid FROM r"
-    " UNION ALL SELECT concat(attrelid, '.', attnum), attname, 0, attrelid FROM pg_attribute"
+    " UNION ALL"
+    " SELECT concat(attrelid, '.', attnum), attname, 0, attrelid FROM pg_attribute"
     " JOIN r ON r.oid = attrelid WHERE attnum > 0"
-    " UNION ALL SELECT concat('t', oid), typname, typnamespace, 0 FROM pg_type"
-    " WHERE oid >= 16384 AND typtype IN ('d', 'e')"
-    " UNION ALL SELECT concat('p', oid), proname, pronamespace, 0 FROM pg_proc WHERE oid >= 16384"
-    " UNION ALL SELECT concat('n', oid), nspname, 0, 0 FROM pg_namespace";
+    " UNION ALL"
+    " SELECT concat('t', oid), typname, typnamespace, 0 FROM pg_type WHERE oid >= 16384"
+    " AND typtype IN ('d', 'e')"
+    " UNION ALL"
+    " SELECT concat('p', oid), proname, pronamespace, 0 FROM pg_proc WHERE oid >= 16384"
+    " UNION ALL"
+    " SELECT concat('n', oid), nspname, 0, 0 FROM pg_namespace";
 
 // pg_dump takes the names of objects from its snapshot, but the server writes expressions with the
 // names of now. After a rename or a drop in between, the two do not fit together (kDiverged).
@@ -229,6 +236,11 @@ Status CheckNamesStayed(Connection* connection, const Rows& before, const Relati
 }
 
 }  // namespace
+
+bool HasMetLock(const Status& failure) {
+  return failure.code() == Code::kUnavailable &&
+         failure.message().find(kGaveUpWaiting) != std::string::npos;
+}
 
 // Debian's pg_dump in PATH is a wrapper, which takes the version of the machine's default server.
 // Red Hat's is often older than the server that was installed beside it.

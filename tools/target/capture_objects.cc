@@ -123,7 +123,7 @@ Result<std::optional<SlotState>> ReadSlot(postgres::Connection* connection,
       "pg_catalog.pg_current_wal_insert_lsn(), " +
       (connection->server_version() >= kVersionLossReason ? "invalidation_reason" : "NULL") +
       " FROM pg_catalog.pg_replication_slots WHERE slot_name = $1";
-  ASSIGN_OR_RETURN(const Rows rows, connection->Query(sql, {config.slot}));
+  ASSIGN_OR_RETURN(const Rows rows, connection->QueryOften(sql, {config.slot}));
   if (rows.empty()) return std::optional<SlotState>();
   const std::vector<Value>& row = rows[0];
   if (row[0] != "t") {

@@ -394,7 +394,8 @@ Status Database::WriteCanary(bool echo) {
 }
 
 Result<postgres::CatalogStamp> Database::ReadStamp() {
-  return postgres::ReadCatalogStamp(connection(), CapturedBy(config_));
+  RETURN_IF_ERROR(postgres::RenewCatalogStamp(connection(), CapturedBy(config_), &stamp_));
+  return stamp_;
 }
 
 Result<std::string> Database::OpenTransactions() {

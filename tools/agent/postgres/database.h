@@ -114,8 +114,9 @@ class Database {
 
   const PostgresConfig& config_;
   std::unique_ptr<postgres::Connection> connection_;
-  postgres::Value place_;  // tells its database, and the start of its server
-  int version_ = 0;        // a lost connection no longer tells it
+  postgres::CatalogStamp stamp_;  // the last one that was read
+  postgres::Value place_;         // tells its database, and the start of its server
+  int version_ = 0;               // a lost connection no longer tells it
   bool must_repeat_correction_ = false;
 };
 

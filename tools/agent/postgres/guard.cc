@@ -68,7 +68,7 @@ std::optional<WalDisk> MeasureWalDisk(const std::filesystem::path& wal) {
 Status ReadKembarSlots(Connection* connection, const PostgresConfig& config, ServerFacts* facts) {
   ASSIGN_OR_RETURN(
       const Rows rows,
-      connection->Query(
+      connection->QueryOften(
           "SELECT slot_name, database, database = current_database(), temporary, active_pid,"
           " pg_wal_lsn_diff(pg_current_wal_lsn(), restart_lsn)::bigint, confirmed_flush_lsn"
           " FROM pg_replication_slots WHERE plugin = 'pgoutput' ORDER BY 1"));
@@ -224,10 +224,9 @@ Result<WaitLook> LookUntilSure(const PostgresConfig& config, Lookout* lookout,
 Result<ServerFacts> ReadServerFacts(Connection* connection, const PostgresConfig& config) {
   ASSIGN_OR_RETURN(
       const Rows rows,
-      connection->Query(
+      connection->QueryOften(
           "SELECT current_setting('synchronous_standby_names'), pg_current_wal_lsn(),"
           " current_setting('max_slot_wal_keep_size', true) <> '-1',"
-          " (SELECT setting FROM pg_settings WHERE name = 'data_directory'),"
           " inet_client_addr() IS NOT DISTINCT FROM inet_server_addr()"
           " OR inet_server_addr() << '127.0.0.0/8',"
           " (SELECT obj_description(oid, 'pg_publication') FROM pg_publication WHERE pubname = $1)",
@@ -240,10 +239,14 @@ Result<ServerFacts> ReadServerFacts(Connection* connection, const PostgresConfig
   facts.limits_wal = row[2] == "t";
   if (!config.wal_dir.empty()) {
     facts.disk = MeasureDirectory(config.wal_dir);
-  } else if (row[3] && row[4] == "t") {
-    facts.disk = MeasureWalDisk(Text(row[3]) + "/pg_wal");
+  } else if (row[3] == "t") {
+    // Only the right to see it can change while the server runs.
+    ASSIGN_OR_RETURN(const Rows data,
+                     connection->QueryDefinitions(
+                         "SELECT setting FROM pg_settings WHERE name = 'data_directory'"));
+    if (!data.empty()) facts.disk = MeasureWalDisk(Text(data[0][0]) + "/pg_wal");
   }
-  facts.given_up = postgres::ParsePublicationNote(Text(row[5])).given_up;
+  facts.given_up = postgres::ParsePublicationNote(Text(row[4])).given_up;
   RETURN_IF_ERROR(ReadKembarSlots(connection, config, &facts));
   ASSIGN_OR_RETURN(facts.failing, ReadFailingTables(connection, config));
   return facts;

@@ -302,6 +302,7 @@ void LogWriter::OnAck(const v1::AppendResponse& response) {
   lock.Unlock();
   // A session that woke earlier would confirm only a part, and the other commits would wait longer.
   acks_to_come_ = acks_to_come_ > 0 ? acks_to_come_ - 1 : response.more_size();
+  if (sent_.empty()) acks_to_come_ = 0;
   if (acks_to_come_ == 0) wakeup_->Wake();
 }
 

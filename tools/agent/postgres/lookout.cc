@@ -64,10 +64,10 @@ Result<WaitLook> ReadWaits(postgres::Connection* connection, const PostgresConfi
   };
   ASSIGN_OR_RETURN(
       const postgres::Rows waits,
-      connection->Query(kListWaits, {config.slot, config.application_name + "-", name("copy"),
-                                     name("snapshot"), postgres::kSchemaReader}));
+      connection->QueryOften(kListWaits, {config.slot, config.application_name + "-", name("copy"),
+                                          name("snapshot"), postgres::kSchemaReader}));
   ASSIGN_OR_RETURN(const postgres::Rows rows,
-                   connection->Query(kReadStream, {config.slot, name("watch")}));
+                   connection->QueryOften(kReadStream, {config.slot, name("watch")}));
   const std::vector<postgres::Value>& row = rows.at(0);
   WaitLook look{.sees_all = row[0] == "t",
                 .standby_names = Text(row[1]),

@@ -136,7 +136,8 @@ bool SchemaJobs::CanTakeSchema() const {
 Result<bool> SchemaJobs::IsExcused(const Dump& dump) {
   if (dump.ok()) return !dump->left_out.empty() && dump->stamp == watch_.sql();
   const Code code = dump.status().code();
-  if (code != Code::kUnavailable && code != Code::kDiverged) return false;
+  // Another cause, such as a refused login, must be known before a migration needs the dump.
+  if (code != Code::kDiverged && !postgres::HasMetLock(dump.status())) return false;
   ASSIGN_OR_RETURN(const auto stamp, database_.ReadStamp());
   if (!watch_.ExcuseDump(stamp, MonoMs() + DumpPatienceMs(postgres_))) return false;
   LogInfo("source={} the log has the schema, so this dump is not needed: {}", source_,
@@ -151,7 +152,7 @@ Status SchemaJobs::TakeSchema() {
   ASSIGN_OR_RETURN(const bool excused, IsExcused(dump.get()));
   if (excused) {
     schema_dump_ = {};
-    stats_.schema_trouble.clear();
+    NoteSchema(Status::Ok());
     return {};
   }
   // Mark changed tables as pending before their SQL reaches the log.

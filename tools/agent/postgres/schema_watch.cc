@@ -31,7 +31,7 @@ Result<int64_t> SchemaJobs::Watch(int64_t now_us) {
   if (watch_.NeedsCheck(stamp)) jobs_.Want(SideJob::kSchema);
   // Only a dump can end the trouble of an earlier one.
   const bool needs_dump = watch_.NeedsDump(stamp, MonoMs()) || !stats_.schema_trouble.empty();
-  if (needs_dump && !HasDump()) jobs_.Want(SideJob::kDump);
+  if ((needs_dump || dump_failures_ > 0) && !HasDump()) jobs_.Want(SideJob::kDump);
   if (watch_.NeedsCheck(stamp) || needs_dump || jobs_.HoldsMoment()) {
     ListNotCaptured();
   } else {
