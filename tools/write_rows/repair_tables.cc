@@ -12,9 +12,8 @@ namespace kembar::restore {
 namespace {
 
 // A table may have had another name at that moment.
-Result<std::set<TableName>> TablesAsTheyWere(postgres::Connection* connection, LogReader* log,
+Result<std::set<TableName>> TablesAsTheyWere(const TableShapes& present, LogReader* log,
                                              uint64_t index, const std::set<TableName>& tables) {
-  ASSIGN_OR_RETURN(const TableShapes present, ReadTableShapes(connection));
   ASSIGN_OR_RETURN(const Lineage lineage, Lineage::Read(log));
   std::set<TableName> former, others = tables;
   for (const TableWay& way : lineage.FollowAll(index, present)) {
@@ -31,10 +30,15 @@ Result<std::set<TableName>> TablesAsTheyWere(postgres::Connection* connection, L
 Result<RepairReport> Repair(LogReader* log, const Captured& captured,
                             const RepairOptions& options) {
   ASSIGN_OR_RETURN(const auto connection, postgres::OpenForOperator(options.dsn));
-  ASSIGN_OR_RETURN(const postgres::Heirs heirs, postgres::ListHeirs(connection.get()));
+  ASSIGN_OR_RETURN(postgres::Heirs heirs, postgres::ListHeirs(connection.get()));
+  // The table also lacks the rows of a partition that was dropped since.
+  ASSIGN_OR_RETURN(const TableShapes present, ReadTableShapes(connection.get()));
+  for (const auto& [name, shape] : captured.tables) {
+    if (shape.root != name && !present.contains(name)) heirs[shape.root].insert(name);
+  }
   RepairOptions then = options;
-  ASSIGN_OR_RETURN(then.tables, TablesAsTheyWere(connection.get(), log, captured.boundary.index,
-                                                 options.tables));
+  ASSIGN_OR_RETURN(then.tables,
+                   TablesAsTheyWere(present, log, captured.boundary.index, options.tables));
   ASSIGN_OR_RETURN(const RowHistories rows,
                    ReadHistories(log, captured.boundary.index, then, heirs));
   return RepairRows(connection.get(), log, captured, rows,
