@@ -9,6 +9,7 @@ import time
 import unittest
 from argparse import Namespace
 from collections.abc import Iterable, Iterator
+from pathlib import Path
 from typing import Any
 from unittest import mock
 
@@ -55,6 +56,22 @@ def cpu_seconds_of_ended() -> float:
     """The processor time of all programs that this one has run to their end."""
     usage = resource.getrusage(resource.RUSAGE_CHILDREN)
     return usage.ru_utime + usage.ru_stime
+
+
+def cpu_with_children(pid: int) -> float:
+    """The processor time of a process, of its children that have ended, and of those that run."""
+    def fields(path: Path) -> list[str]:
+        return path.read_text(errors="replace").rsplit(")", 1)[1].split()
+
+    while True:
+        own = fields(Path(f"/proc/{pid}/stat"))[11:15]
+        ticks = sum(map(int, own))
+        for path in Path("/proc").glob("[0-9]*"):
+            with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+                other = fields(path / "stat")
+                ticks += sum(map(int, other[11:15])) if int(other[1]) == pid else 0
+        if own[2:] == fields(Path(f"/proc/{pid}/stat"))[13:15]:  # no child has ended meanwhile
+            return ticks / os.sysconf("SC_CLK_TCK")
 
 
 def busy_seconds() -> float:

@@ -11,16 +11,18 @@ from typing import Any
 from builds import Build, builds_of, cpu_seconds, median_ratio
 from cluster import Agent, Cluster, wait_for
 from measure import COPY_SECONDS, wait_at_rest
+from office_tables import add_office_tables
 from pg_server import PgServer, absent
 
 
 class Office:
-    """A database of pgbench, with an agent and two nodes of one build."""
+    """The tables of pgbench and of an office, with an agent and two nodes of one build."""
 
     def __init__(self, stack: contextlib.ExitStack, server: PgServer, database: str, build: Build) -> None:
         self._server, self._database = server, database
         dsn = server.create_database(database)
         server.pgbench(database, "-i", "-q")
+        add_office_tables(server, database)
         folder = stack.enter_context(tempfile.TemporaryDirectory(prefix="kembar-bench-"))
         cluster, agent = Cluster(folder, ("tebo", "jambi")), Agent("bench", os.path.join(folder, "agent"))
         stack.callback(cluster.stop)

@@ -14,11 +14,10 @@ import cluster
 import line
 import pg_server
 from apart import each_apart
-from builds import cpu_seconds
+from builds import cpu_seconds, cpu_with_children
+from line_office import LineOffice
 
 DAY_S = 86_400
-SHAPE = line.Shape(mbit=5, round_trip_ms=30)
-TABLES = "".join(f"CREATE TABLE tabel{number} (id serial PRIMARY KEY, nama text);" for number in range(205))
 PROGRAMS = ("kembard", "kembarctl", "kembar-agent")
 
 
@@ -32,22 +31,8 @@ def stored_bytes(data: str) -> int:
 def per_day(programs: str, seconds: float, settle_s: float) -> dict[str, float]:
     cluster.BIN = programs
     with contextlib.ExitStack() as stack:
-        folder = stack.enter_context(tempfile.TemporaryDirectory(prefix="kembar-bench-"))
-        wire = stack.enter_context(line.Line(SHAPE))
-        sites = wire.cluster(folder)
-        server = pg_server.PgServer("idle")
-        stack.callback(server.destroy)
-        dsn = server.start().create_database("epns")
-        server.sql("epns", TABLES)
-        uploads = os.path.join(folder, "uploads")
-        os.mkdir(uploads)
-        sites.start()
-        sites.create_log("tebo")
-        agent = cluster.Agent("other", os.path.join(folder, "agent"))
-        stack.callback(agent.stop)
-        agent.write_sections(sites, f'[postgres]\nname = "epns"\ndsn = "{dsn}"\n'
-                                    f'[documents]\nname = "epns"\ndir = "{uploads}"\n').start()
-        cluster.wait_for("the first copy", lambda: sites.status()["safe_until"], 300)
+        office = LineOffice(stack)
+        wire, sites, agent = office.wire, office.sites, office.agent
         time.sleep(settle_s)
 
         def counts() -> dict[str, float]:
@@ -57,7 +42,9 @@ def per_day(programs: str, seconds: float, settle_s: float) -> dict[str, float]:
                     "bytes written at the mirror": stored_bytes(sites["jambi"].data),
                     "packets on the line": carried.packets, "bytes on the line": carried.payload,
                     "bytes on the line, with headers": carried.bytes,
-                    "processor seconds of Kembar": cpu_seconds([*sites, agent])}
+                    "processor seconds of Kembar": cpu_seconds([*sites, agent]),
+                    "processor seconds on SPSE's server": sum(
+                        cpu_with_children(one.process.pid) for one in (agent, sites["tebo"], office.server))}
 
         before, began = counts(), time.monotonic()
         time.sleep(seconds)

@@ -182,7 +182,10 @@ def parse():
     local("undo", "how long a wrong UPDATE takes to be listed and undone, and how long the application waits",
           rows=(2_000_000, "rows of the database"), tables=(200, "its tables"),
           changed=(100_000, "rows that the UPDATE changes"))
-    local("idle", "the records, bytes and packets of a day on which nobody works; it needs root",
+    local("arrival", "how soon commits and uploads reach the mirror on 5 Mbit/s, and the moment's age; it needs root",
+          seconds=(60, "how long the office works"), bytes=(1_000_000, "bytes of an upload")
+          ).add_argument("--kembar-bin", help="the directory of kembard (default: that of this program)")
+    local("idle", "the records, bytes, packets and processor time of a day on which nobody works; it needs root",
           seconds=(1_200, "how long it is measured"), settle=(40, "seconds between the first copy and the measurement")
           ).add_argument("--beside", metavar="DIR", help="the directory of other programs, which run at the same time")
     args, rest = parser.parse_known_args()
@@ -239,7 +242,7 @@ def main():
                "documents": "transfer", "certificates": "compare", "attack": "attack", "scrub": "scrub"}
     modules["signatures"] = "signatures"
     modules["archive"] = "archive_speed"
-    modules.update(years="years", idle="idle", takeover="takeover_speed", undo="undo_speed")
+    modules.update(years="years", idle="idle", arrival="arrival", takeover="takeover_speed", undo="undo_speed")
     modules["line"] = "line_rows"
     modules["bucket"] = "bucket"
     modules["offices"] = "offices"

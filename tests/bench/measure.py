@@ -14,6 +14,7 @@ import time
 
 from builds import builds_of, busy_seconds, cpu_seconds, median_ratio
 from cluster import Agent, Cluster, program, wait_for
+from office_tables import add_office_tables
 from pg_server import PgServer, absent
 
 COPY_SECONDS = 300
@@ -83,6 +84,7 @@ class Pgbench:
         self.cpu_us = {way: [] for way in self.WAYS}  # of the whole machine, for a transaction
         self.captured = []  # for each round: rows a second, and seconds from the last commit until it was at both sites
         server.pgbench("postgres", "-i", "-q", "-s", str(args.scale), seconds=3600)
+        add_office_tables(server, "postgres")
 
     def measure(self, way):
         # so that no checkpoint of the run before disturbs it

@@ -11,6 +11,7 @@ from argparse import Namespace
 from pathlib import Path
 from typing import Any
 
+from builds import cpu_with_children
 from cluster import Agent, program, wait_for
 from measure import memory_of
 from pg_server import PgServer, absent, bin_dir
@@ -37,22 +38,6 @@ extern "C" int syncfs(int fd) noexcept { return Marked(SYS_syncfs, fd); }
 def bytes_read(pid: int) -> int:
     """From files, also if they were in the cache."""
     return int(Path(f"/proc/{pid}/io").read_text(encoding="ascii").split()[1])
-
-
-def cpu_with_children(pid: int) -> float:
-    """The processor time of a process, of its children that have ended, and of those that run."""
-    def fields(path: Path) -> list[str]:
-        return path.read_text(errors="replace").rsplit(")", 1)[1].split()
-
-    while True:
-        own = fields(Path(f"/proc/{pid}/stat"))[11:15]
-        ticks = sum(map(int, own))
-        for path in Path("/proc").glob("[0-9]*"):
-            with contextlib.suppress(FileNotFoundError, ProcessLookupError):
-                other = fields(path / "stat")
-                ticks += sum(map(int, other[11:15])) if int(other[1]) == pid else 0
-        if own[2:] == fields(Path(f"/proc/{pid}/stat"))[13:15]:  # no child has ended meanwhile
-            return ticks / os.sysconf("SC_CLK_TCK")
 
 
 class Target:

@@ -204,8 +204,17 @@ class Bench(ClusterTest):
     def test_idle(self):
         figures = {row["what"]: row for row in self.bench("idle", "--seconds", 3, "--settle", 0, "--beside", BIN)}
         self.assertIn("records", figures)
+        self.assertLess(0, figures["processor seconds on SPSE's server"]["per_day"])
         self.assertLess(0, figures["packets on the line"]["ratio"])
         self.assertLess(figures["bytes on the line"]["beside"], figures["bytes on the line, with headers"]["beside"])
+
+    @unittest.skipIf(absent() or line.absent(), absent() or line.absent())
+    def test_arrival(self):
+        commit, upload, moment, wide = self.bench("arrival", "--seconds", 3, "--bytes", 10_000, seconds=300)
+        for row in (commit, upload, moment, wide):
+            self.assertTrue(0.03 <= row["median_s"] <= row["worst_s"], f"nothing is faster than the line: {row}")
+        self.assertLess(4_000, wide["line_bytes_an_update"])
+        say(f"arrival: {[commit, upload, moment, wide]}")
 
     def test_years_and_idle_refuse_wrong_options(self):
         for words, cause in ((("idle", "--beside", self.folder), "there is no program"),

@@ -1,0 +1,34 @@
+# SPDX-License-Identifier: Apache-2.0
+"""An office with default settings, plain roles and certificates, whose mirror is at the other end of a real line."""
+import contextlib
+import os
+import tempfile
+
+from cluster import Agent, wait_for
+from line import Line, Shape
+from office_tables import add_office_tables
+from pg_server import PgServer
+
+SHAPE = Shape(mbit=5, round_trip_ms=30)
+
+
+class LineOffice:
+    def __init__(self, stack: contextlib.ExitStack) -> None:
+        """Returns when the office has its first safe moment."""
+        folder = stack.enter_context(tempfile.TemporaryDirectory(prefix="kembar-bench-"))
+        self.wire = stack.enter_context(Line(SHAPE))
+        self.sites = self.wire.cluster(folder)
+        self.server = PgServer("office", office="epns")
+        stack.callback(self.server.destroy)
+        self.server.start().create_database("epns")
+        add_office_tables(self.server, "epns")
+        self.uploads = os.path.join(folder, "uploads")
+        os.mkdir(self.uploads)
+        self.sites.start()
+        self.sites.create_log("tebo")
+        self.agent = Agent("other", os.path.join(folder, "agent"))
+        stack.callback(self.agent.stop)
+        self.agent.write_sections(
+            self.sites, f'[postgres]\nname = "epns"\ndsn = "{self.server.dsn("epns", user="kembar")}"\n'
+                        f'[documents]\nname = "epns"\ndir = "{self.uploads}"\n').start()
+        wait_for("the first copy", lambda: self.sites.status()["safe_until"], 300, poll_s=0.5)
