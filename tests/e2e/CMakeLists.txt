@@ -22,6 +22,7 @@ set(short_pg_audit_test Audit.test_a_repair_and_an_unlogged_table_are_told)
 set(short_pg_chaos_test KEMBAR_ROUNDS=6 KEMBAR_PACKAGES=50)  # each kind of fault once
 set(short_pg_harm_test Harm.test_dump_and_reload Harm.test_guard_while_the_agent_is_dead)
 set(short_pg_incident_test Incidents.test_ransomware)
+set(short_pg_large_values_test LargeValues.test_rows_of_the_stream)
 set(short_pg_lost_test Lost.test_dropped_slot Lost.test_server_set_back)
 set(short_pg_schema_test SchemaChanges.test_rewritten_rows)
 set(short_pg_standstill_test Standstill.test_the_mirror_is_lost Standstill.test_failed_side_jobs_spare_the_stream)

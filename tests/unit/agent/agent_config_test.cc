@@ -5,6 +5,7 @@
 
 #include <iterator>
 
+#include "tools/agent/carried.h"
 #include "tools/settings/agent_config.h"
 
 namespace kembar::agent {
@@ -28,6 +29,17 @@ TEST(AgentConfig, SmallestAndItsDefaults) {
   EXPECT_EQ(config->postgres->slot, "kembar_epns_prod");
   EXPECT_EQ(config->postgres->application_name, "Epns-prod");
   EXPECT_EQ(config->postgres->canary_every_s, 30);
+}
+
+TEST(AgentConfig, AWrittenPeriodOfTheSchemaHoldsForItsDumpAlsoAfterATakeover) {
+  const Result<AgentConfig> usual = ParseConfig(kSmall, "a.toml");
+  EXPECT_EQ(usual->postgres->schema_dump_every_s, 3'600);
+  EXPECT_FALSE(CarriedOfDatabase(*usual).contains("schema_check_every_s"));
+  for (const std::string period : {"0", "60", "7200"}) {
+    const auto config = ParseConfig(kSmall + ("schema_check_every_s = " + period), "a.toml");
+    EXPECT_EQ(std::to_string(config->postgres->schema_dump_every_s), period);
+    EXPECT_EQ(CarriedOfDatabase(*config)["schema_check_every_s"], period);
+  }
 }
 
 TEST(AgentConfig, WhatIsPrintedGivesTheSameAgainAndNoPassword) {

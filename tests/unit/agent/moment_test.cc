@@ -81,6 +81,23 @@ TEST(CatalogWatch, AHiddenCommitAndAFailedLookCountAsANewTable) {
   EXPECT_NE(watch.NoteHarm(9), std::nullopt);
 }
 
+TEST(CatalogWatch, AnExcludedTableRestsAfterItHasSpoiltADump) {
+  const TableName work{"s", "work"}, lasting{"s", "lasting"};
+  const postgres::CatalogStamp stamp{"1", "a", {{work, "1"}}};
+  CatalogWatch watch;
+  EXPECT_FALSE(watch.ExcuseDump(stamp, 100)) << "the SQL of the log is not known";
+  watch.NoteSql(stamp, {work}, 100);
+  EXPECT_FALSE(watch.NeedsDump({"2", "a", {{work, "2"}}}, 99));
+  EXPECT_TRUE(watch.NeedsDump({"2", "a", {{work, "2"}, {lasting, "1"}}}, 99));
+  EXPECT_TRUE(watch.NeedsDump({"1", "b"}, 99));
+  EXPECT_TRUE(watch.NeedsDump(stamp, 100)) << "its DROP was rolled back";
+  EXPECT_FALSE(watch.ExcuseDump({"1", "b"}, 200));
+  EXPECT_TRUE(watch.ExcuseDump(stamp, 200));
+  EXPECT_FALSE(watch.NeedsDump(stamp, 199));
+  watch.NoteSql(stamp, {}, 300);
+  EXPECT_FALSE(watch.NeedsDump(stamp, 300));
+}
+
 TEST(CatalogWatch, OnlyACorrectedClockTakesAConfirmationBack) {
   CatalogWatch watch;
   watch.NoteConfirmed(20);
