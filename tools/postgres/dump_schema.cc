@@ -151,8 +151,7 @@ constexpr char kGoneTables[] =
 // them.
 constexpr char kUnlessNeeded[] =
     " part (class, id) AS (SELECT 'pg_class'::regclass::oid, oid FROM gone"
-    " UNION"
-    " SELECT classid, objid FROM pg_depend JOIN part ON (refclassid, refobjid) = (class, id)"
+    " UNION SELECT classid, objid FROM pg_depend JOIN part ON (refclassid, refobjid) = (class, id)"
     " WHERE deptype IN ('a', 'i') AND classid <> 'pg_statistic_ext'::regclass"
     " AND NOT EXISTS (SELECT FROM pg_class WHERE oid = objid AND relkind IN ('r', 'p', 'f')))"
     " SELECT c.oid, nspname, relname FROM part"
@@ -208,16 +207,12 @@ constexpr char kNamesInDump[] =
     "WITH r AS (SELECT oid, relname, relnamespace FROM pg_class WHERE oid >= 16384"
     " AND relpersistence <> 't' AND relkind IN ('r', 'p', 'S', 'v', 'm'))"
     " SELECT concat('r', oid), relname, relnamespace, oid FROM r"
-    " UNION ALL"
-    " SELECT concat(attrelid, '.', attnum), attname, 0, attrelid FROM pg_attribute"
+    " UNION ALL SELECT concat(attrelid, '.', attnum), attname, 0, attrelid FROM pg_attribute"
     " JOIN r ON r.oid = attrelid WHERE attnum > 0"
-    " UNION ALL"
-    " SELECT concat('t', oid), typname, typnamespace, 0 FROM pg_type WHERE oid >= 16384"
+    " UNION ALL SELECT concat('t', oid), typname, typnamespace, 0 FROM pg_type WHERE oid >= 16384"
     " AND typtype IN ('d', 'e')"
-    " UNION ALL"
-    " SELECT concat('p', oid), proname, pronamespace, 0 FROM pg_proc WHERE oid >= 16384"
-    " UNION ALL"
-    " SELECT concat('n', oid), nspname, 0, 0 FROM pg_namespace";
+    " UNION ALL SELECT concat('p', oid), proname, pronamespace, 0 FROM pg_proc WHERE oid >= 16384"
+    " UNION ALL SELECT concat('n', oid), nspname, 0, 0 FROM pg_namespace";
 
 // pg_dump takes the names of objects from its snapshot, but the server writes expressions with the
 // names of now. After a rename or a drop in between, the two do not fit together (kDiverged).

@@ -132,7 +132,8 @@ class Excluded(JobCase):
 def months(table, column):
     return (f"CREATE TABLE {table} (id text, waktu date, {column} int, PRIMARY KEY (id, waktu))"
             "PARTITION BY RANGE (waktu);" +
-            "".join(f"CREATE TABLE {table}_{n} PARTITION OF {table} FOR VALUES FROM ('2025-{n}-1') TO ('2025-{n + 1}-1');"
+            "".join(f"CREATE TABLE {table}_{n} PARTITION OF {table}"
+                    f" FOR VALUES FROM ('2025-{n}-1') TO ('2025-{n + 1}-1');"
                     for n in range(1, 9)) +
             f"INSERT INTO {table} SELECT md5(random()::text), make_date(2025, m, n % 20 + 1), 1"
             " FROM generate_series(1, 8) m, generate_series(1, 160) n;")

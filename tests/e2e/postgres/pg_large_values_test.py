@@ -15,7 +15,7 @@ from routine_case import RoutineCase
 TABLES = """
 CREATE TABLE paket (id int PRIMARY KEY); INSERT INTO paket VALUES (1), (2);
 CREATE TABLE dok (id int PRIMARY KEY, paket_id int, n int, isi text, sidik text, ganjal text);
-ALTER TABLE dok ALTER isi SET STORAGE EXTERNAL, ALTER ganjal SET STORAGE PLAIN;
+ALTER TABLE dok ALTER isi SET STORAGE EXTERNAL, ALTER sidik SET STORAGE PLAIN, ALTER ganjal SET STORAGE PLAIN;
 INSERT INTO dok SELECT id, 1, 0, isi, md5(isi), repeat('x', 3000)
   FROM generate_series(1, 20) id, repeat(md5(id::text), CASE id WHEN 20 THEN 200 ELSE 9 END) isi;
 UPDATE dok SET ganjal = NULL"""

@@ -39,7 +39,8 @@ CREATE OPERATOR === (leftarg = int, rightarg = int, procedure = int4eq);
 ALTER OPERATOR === (int, int) SET (restrict = eqsel); CREATE OPERATOR FAMILY fa USING hash;
 ALTER OPERATOR FAMILY fa USING hash ADD OPERATOR 1 === (int, int);
 ALTER OPERATOR FAMILY fa USING hash ADD FUNCTION 1 hashint4(int);
-CREATE OPERATOR CLASS cl FOR TYPE int USING btree AS OPERATOR 3 ===; CREATE ACCESS METHOD am TYPE INDEX HANDLER bthandler;
+CREATE OPERATOR CLASS cl FOR TYPE int USING btree AS OPERATOR 3 ===;
+CREATE ACCESS METHOD am TYPE INDEX HANDLER bthandler;
 CREATE COLLATION co FROM "C"; CREATE CONVERSION cv FOR 'LATIN1' TO 'UTF8' FROM iso8859_1_to_utf8;
 CREATE LANGUAGE la HANDLER plpgsql_call_handler;
 CREATE TRANSFORM FOR int LANGUAGE la (TO SQL WITH FUNCTION int4recv(internal));
@@ -95,7 +96,8 @@ class Stamp(RoutineCase):
     def test_an_index_that_becomes_valid_later(self):
         reader = open_session(self, self.server)
         ask(reader, "BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT WHERE false")
-        with subprocess.Popen([*self.server.psql_args(DATABASE), "-c", "CREATE INDEX CONCURRENTLY lambat ON paket (n)"]):
+        with subprocess.Popen([*self.server.psql_args(DATABASE), "-c",
+                               "CREATE INDEX CONCURRENTLY lambat ON paket (n)"]):
             try:
                 wait_for("the index", lambda: self.sql("SELECT 1 FROM pg_index WHERE indisready AND NOT indisvalid"))
                 self.pass_moment()

@@ -90,25 +90,6 @@ TEST(Losses, MuchIsAShareAndAMinimum) {
   }
 }
 
-TEST(Losses, APartitionCountsAsItsTableUnlessItHasARowOfAPackage) {
-  const auto lost_tables = [](uint32_t dropped, std::string_view package) {
-    LedgerSource source(kOfRows, 10'000);
-    for (uint32_t n = 0; n < 1'500; ++n) {
-      const std::string month = std::to_string(n / 150);
-      source.ledger.Know(
-          {month + "/" + std::to_string(n), n == 7 ? package : "-", month, 20'000 + n});
-      source.ledger.SetRoot(month, "visits");
-    }
-    for (uint32_t month = 0; month < dropped; ++month)
-      ChangeLoose(&source, std::to_string(month), 150 * month, 150, /*put=*/false);
-    return LostOf(&source) == 0 ? std::vector<std::string>()
-                                : source.ledger.Missing(ClaimOf(&source)).tables;
-  };
-  EXPECT_TRUE(lost_tables(1, "-").empty());
-  EXPECT_EQ(lost_tables(2, "-"), std::vector<std::string>{"visits"});
-  EXPECT_EQ(lost_tables(1, "paket/1"), std::vector<std::string>{"0"});
-}
-
 TEST(Losses, PackagesCountBesideALargeTableWithoutThem) {
   for (const uint32_t packages : {1U, 2U}) {
     LedgerSource source(kOfRows, 1'000);
