@@ -104,6 +104,8 @@ class Pgbench:
         wait_for(f"{standby} to be synchronous", lambda: self.server.sql(
             "postgres", "SELECT count(*) FROM pg_stat_replication WHERE sync_state = 'sync' "
                         "AND state = 'streaming'") == "1" and knows(), 60)
+        # The agent's stream learns of the setting up to two seconds after its metric. This run is not measured.
+        self.server.pgbench("postgres", "-n", "-T", "3")
         self.measure(way)
         self.server.set(synchronous_standby_names="")
         self.server.reload()
