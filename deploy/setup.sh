@@ -25,6 +25,11 @@ fail() { echo "error: $*" >&2; exit 1; }
 has() { command -v "$1" >/dev/null; }
 is_debians() { [ -f "/usr/bin/$1" ] && [ ! -L "/usr/bin/$1" ]; }
 systemd_runs() { [ -d /run/systemd/system ]; }
+# It also counts if SELinux only warns, or is on from the next boot: the units are not written again then.
+has_selinux() {
+  [ -e /sys/fs/selinux/enforce ] || getenforce 2>/dev/null | grep -qE 'Enforcing|Permissive' ||
+    grep -qsiE '^SELINUX=(enforcing|permissive)' /etc/selinux/config
+}
 
 # The files of the tree that get a link at the same place below /usr.
 linked() {
@@ -71,7 +76,10 @@ install_units() {
   cp "$prefix/lib/systemd/system/$1"* "$units"
   for folder in "$prefix/share/kembar/hardening/$1"*; do
     rm -rf "${units:?}/${folder##*/}"
-    [ "${version:-0}" -lt "$hardening_from" ] || cp -r "$folder" "$units"
+    [ "${version:-0}" -ge "$hardening_from" ] || continue
+    cp -r "$folder" "$units"
+    # SELinux lets systemd mount nothing over the password files, and the service would not start.
+    ! has_selinux || sed -Ei '/^InaccessiblePaths=/s,-/etc/g?shadow-? ,,g' "$units/${folder##*/}"/*.conf
   done
   # What the administrator has disabled stays so at an upgrade.
   for unit in $new; do systemctl --quiet enable "$unit"; done

@@ -19,7 +19,7 @@ else
   certificates=$here/kembar-certificates proto=$share/proto client=$share/example.py
 fi
 for part in output options folder processes sites postgres disaster demo import \
-  own_database own_uploads first_copy compare report trial; do
+  own_database own_server own_uploads first_copy compare packages report trial; do
   # shellcheck source=/dev/null
   source "$share/try/$part.sh"
 done
@@ -29,7 +29,7 @@ check_programs() {
   [ "$mode" = import ] || programs+=(kembar-agent)
   for program in "${programs[@]}"; do
     [ -x "$bin/$program" ] ||
-      fail "there is no $program in $bin (hint: install kembar-node and kembar-agent, or set KEMBAR_BIN)"
+      fail "there is no {} in {} (hint: install kembar-node and kembar-agent, or set KEMBAR_BIN)" "$program" "$bin"
   done
   [ "$mode" = trial ] || python3 -c 'import sys; sys.exit(sys.version_info < (3, 10))' 2>/dev/null ||
     fail "the demo needs Python 3.10 or newer (hint: a trial with --dsn or --uploads needs no Python)"
@@ -38,6 +38,7 @@ check_programs() {
 parse_options "$@"
 check_folders
 check_programs
+[ -z "$on_server" ] || find_own_data
 set_own_variables_aside
 if [ "$mode" = trial ]; then
   check_own_data

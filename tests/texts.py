@@ -17,6 +17,9 @@ import tempfile
 PO = "replicator/text/id.po"
 # The functions that take a pattern. See replicator/base/msg.h and tools/terminal/layout.h.
 KEYWORDS = ["Msg", "Words", "Say", "Line", "Rows:1,1t", "Rows:2,2t"]
+# The same in the trial (deploy/try/output.sh). The demo speaks only English.
+SHELL_KEYWORDS = ["say", "fail", "fail_usage", "tell", "step", "note:2", "row:1", "section:1"]
+DEMO = {"deploy/try/demo.sh", "deploy/try/import.sh"}
 NAMED_WORDS = re.compile(r"\bWords (k\w+)\(")
 CHOICE = re.compile(r"\{[^{}|]*\|[^{}]*\}")
 # Phrases for which the guide has another word. See "The words" in docs/guide/01-what-kembar-does.md.
@@ -38,6 +41,10 @@ def extract(template: str) -> bool:
             constants.update(NAMED_WORDS.findall(file.read()))
     keywords = [f"--keyword={name}" for name in ["", *KEYWORDS, *sorted(constants)]]
     if not run("xgettext", "--c++", "--from-code=UTF-8", "--add-location=file", *keywords, "-o", template, *sources):
+        return False
+    scripts = sorted({"deploy/try.sh", *glob.glob("deploy/try/*.sh")} - DEMO)
+    if not run("xgettext", "--language=Shell", "--from-code=UTF-8", "--add-location=file", "--join-existing",
+               *(f"--keyword={name}" for name in ["", *SHELL_KEYWORDS]), "-o", template, *scripts):
         return False
     # xgettext takes a pattern such as "10 % of" for a format of printf.
     return run("sed", "-i", "/^#, c-format$/d", template)

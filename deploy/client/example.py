@@ -16,7 +16,7 @@ SOURCE = "example"
 
 
 def connect(address: str, files: list[str]) -> grpc.Channel:
-    options = [("grpc.max_receive_message_length", -1)]
+    options = [("grpc.max_receive_message_length", -1), ("grpc.enable_http_proxy", 0)]
     if not files:
         return grpc.insecure_channel(address, options)
     own, authorities = (pathlib.Path(file).read_bytes() for file in files)

@@ -58,12 +58,7 @@ bring_tebo_back() {
   [ "$mode" = import ] || wait_until 'that the status is "Safe" again' is_safe
 }
 
-# The language is chosen as the programs choose it.
-page_of() {  # site
-  local language=en
-  [[ ${KEMBAR_LANG:-${LC_ALL:-${LC_MESSAGES:-${LANG:-}}}} != id* ]] || language=id
-  echo "http://127.0.0.1:${http_port[$1]}/?lang=$language ($1)"
-}
+page_of() { echo "http://127.0.0.1:${http_port[$1]}/?lang=$language ($1)"; }  # site
 
 typed() { printf '%q ' "$@"; }
 
@@ -73,8 +68,8 @@ stay_up() {
   tell "try it:  $(typed "$bin/kembarctl" --node "$node" "${tls[@]}")package list"
   tell "append from Python, with Debian's python3-grpcio and python3-grpc-tools:"
   tell "  cd $(printf %q "$dir/work")"
-  tell "  /usr/bin/python3 -m grpc_tools.protoc $(typed "-I$proto")--python_out=. --grpc_python_out=." \
-    "$(printf %q "$proto")/kembar/v1/*.proto"
+  echo "  /usr/bin/python3 -m grpc_tools.protoc $(typed "-I$proto")--python_out=. --grpc_python_out=." \
+    "$(printf %q "$proto")/kembar/v1/*.proto" | tell_all
   tell "  PYTHONPATH=. $(typed /usr/bin/python3 "$client" "$node" "$log" "${files[@]}")'Selamat pagi'"
   tell "both sites stay up until Ctrl-C"
   while check_run; do

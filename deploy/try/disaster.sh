@@ -16,8 +16,8 @@ $(tls_section agent-spse)
 TEXT
     [ ! -d "$dir/tebo/postgres" ] || cat <<TEXT
 [postgres]
-name = "epns"
-dsn = "$(dsn tebo epns kembar)"
+name = "$database"
+dsn = "$(dsn tebo "$database" kembar)"
 set_replica_identity = true
 exclude = [${1:-}]
 mapping = "$mapping"
@@ -44,23 +44,25 @@ destroy_tebo() {
 run_takeover() {  # options...
   local server=host=/nonexistent shown=.
   # The advice of a takeover is meant for the real day. After a trial, nobody shall follow it and move a real folder.
-  [ "$mode" != trial ] || shown='^(\[|error: )'
+  [ "$mode" != trial ] || shown="^(\[|$(say "error: {}" ""))"
   [ ! -d "$dir/jambi/postgres" ] || server=$(dsn jambi postgres postgres)
-  ctl --output json takeover --to jambi --without tebo --dsn "$server" --dir "$dir/jambi/uploads" \
-    --config-dir "$dir/jambi" --no-start --reason "kembar-try: site tebo is lost" "$@" \
+  KEMBAR_LANG=$language ctl --output json takeover --to jambi --without tebo --dsn "$server" \
+    --dir "$dir/jambi/uploads" --config-dir "$dir/jambi" --no-start --reason "kembar-try: site tebo is lost" "$@" \
     2>&1 >"$dir/work/takeover.json" | tee "$dir/jambi/takeover.log" | sed -unE "/$shown/p" | tell_all ||
     [ -n "$(field seconds <"$dir/work/takeover.json")" ] ||
-      fail "the takeover has failed (hint: see $dir/jambi/takeover.log)"
+      fail "the takeover has failed (hint: see {})" "$dir/jambi/takeover.log"
 }
 
 takeover_progress() {
-  echo "$(size_text $(($(bytes_in "$dir/jambi/uploads") + $(bytes_in "$dir/jambi/postgres/data/base")))) are restored"
+  say "{} are restored" \
+    "$(size_text $(($(bytes_in "$dir/jambi/uploads") + $(bytes_in "$dir/jambi/postgres/data/base"))))"
 }
 
 take_over() {  # options...
   step "Taking over at jambi"
-  tell "kembarctl takeover --to jambi --without tebo" "$@"
+  echo "kembarctl takeover --to jambi --without tebo" "$@" | tell_all
   with_progress takeover_progress run_takeover "$@"
   takeover_seconds=$(field seconds <"$dir/work/takeover.json")
-  tell "jambi has taken over, in $takeover_seconds s"
+  [ "$mode" != trial ] || takeover_seconds=$((${takeover_seconds%.*} + 1))
+  tell "jambi has taken over, in {} s" "$takeover_seconds"
 }

@@ -10,7 +10,13 @@ alarms_of() {  # pattern
   grep -aoE "[{]\"id\":\"$1\",\"severity\":($json_text|[^\"}])*" <<<"$status" || true
 }
 
-sentences() { fields text | sed -E 's|^[a-z]+/[a-z]+: ||; s/ [(]since [^)]*[)]$//; s/\\(["\\])/\1/g; s/.*/\u&./'; }
+# Adds the alarms of its input to the report.
+note_alarms() {
+  local text
+  fields text | sed -E 's|^[a-z]+/[a-z0-9_]+: ||; s/ [(]since [^)]*[)]$//; s/\\(["\\])/\1/g' | while read -r text; do
+    say "$text" | sed 's/.*/\u&./'
+  done >>"$dir/work/gaps"
+}
 
 # Prints the tables that the agent cannot capture and that are not excluded yet, each with quotes and a comma.
 uncaptured_tables() {
@@ -23,12 +29,15 @@ uncaptured_tables() {
 # This is less than "Safe", because an office with a gap shall get its report too.
 is_recorded() {
   is_level && [[ $status == *'"first_copies":[]'* && $status == *'"safe_until":"'* && $status != *'"outdated":true'* ]] &&
-    [[ -z $own_dsn || $status == *'"source":"postgres/epns"'* ]] &&
+    [ -z "$(alarms_of first-copy)" ] &&
+    [[ -z $own_dsn || $status == *'"source":"postgres/'$database'"'* ]] &&
     [[ -z $own_uploads || $status == *'"source":"documents/uploads"'* ]] &&
     [ "$(fields '(missing|arriving)' <<<"$status" | total)" -eq 0 ]
 }
 
-recording_progress() { echo "jambi has $(size_text "$(bytes_in "$dir/jambi/data")")"; }
+recording_progress() {
+  say "jambi has {}" "$(size_text "$(bytes_in "$dir/jambi/data")")"
+}
 
 # It waits for as long as jambi grows.
 await_first_copy() {
@@ -37,8 +46,8 @@ await_first_copy() {
     megabytes=$(($(bytes_in "$dir/jambi/data") / 1000000))
     [ "$megabytes" -eq "$last" ] || last=$megabytes deadline=$((SECONDS + stall_seconds))
     if [ "$SECONDS" -ge "$deadline" ]; then
-      ctl status | tell_all || true
-      fail "the first copy stands still (hint: see $dir/tebo/agent.log)"
+      KEMBAR_LANG=$language ctl status | tell_all || true
+      fail "the first copy stands still (hint: see {})" "$dir/tebo/agent.log"
     fi
     sleep 0.5
   done
@@ -55,14 +64,14 @@ record_copy() {
     [ -n "$(uncaptured_tables)" ] || break
     # With such a table, the log gets no safe moment.
     tell "some tables cannot be captured; the trial goes on without them"
-    note gaps "$(alarms_of tables-not-captured | sentences)"
+    alarms_of tables-not-captured | note_alarms
     excluded+=$(uncaptured_tables)
     stop tebo/agent TERM
   done
   [ -z "$excluded" ] || note needs "Mend the tables that are not captured, or name them in the agent's key exclude."
   first_copy_seconds=$((SECONDS - begin))
-  ctl status | sed -n 1p | tell_all || true
-  alarms=$(alarms_of '[a-z-]+' | sentences)
-  [ -z "$alarms" ] || note gaps "$alarms"
+  # Other parts of the report tell of incomplete packages, and of a trial without files.
+  alarms=$(alarms_of '[a-z-]+' | sed -E '/^[{]"id":"(packages-incomplete|no-documents)"/d')
+  note_alarms <<<"$alarms"
   stored_bytes=$(bytes_in "$dir/jambi/data")
 }

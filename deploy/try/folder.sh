@@ -20,32 +20,33 @@ check_folders() {
   dir=$(readlink -m -- "$dir")
   if [ -n "$own_uploads" ]; then
     [[ -d $own_uploads && -r $own_uploads && -x $own_uploads ]] ||
-      fail "--uploads: $own_uploads is not a folder that you may read"
+      fail "--uploads: {} is not a folder that you may read" "$own_uploads"
     own_uploads=$(readlink -f -- "$own_uploads")
     if lies_in "$dir" "$own_uploads" || lies_in "$own_uploads" "$dir"; then
-      fail "of $dir and $own_uploads, one contains the other (hint: choose another --dir)"
+      fail "of {} and {}, one contains the other (hint: choose another --dir)" "$dir" "$own_uploads"
     fi
   fi
   [ -e "$dir" ] || return 0
-  [ -d "$dir" ] || fail "$dir is not a directory"
+  [ -d "$dir" ] || fail "{} is not a directory" "$dir"
   if [[ ! -r $dir || -L $dir/$marker ]] || [[ ! -f $dir/$marker && -n $(ls -A "$dir") ]]; then
-    fail "$dir holds something that is not from an earlier run (hint: choose another --dir)"
+    fail "{} holds something that is not from an earlier run (hint: choose another --dir)" "$dir"
   fi
   [[ $mode != trial || (-O $dir && ! -k $dir) ]] ||
-    fail "$dir is not yours alone, so the copy would not be private (hint: name a new folder with --dir)"
+    fail "{} is not yours alone, so the copy would not be private (hint: name a new folder with --dir)" "$dir"
 }
 
 # Empties the folder of an earlier run. Each process of this run inherits the lock.
 prepare_folder() {
-  { mkdir -p "$dir" && [ -w "$dir" ]; } 2>/dev/null || fail "you may not write to $dir (hint: choose another --dir)"
+  { mkdir -p "$dir" && [ -w "$dir" ]; } 2>/dev/null ||
+    fail "you may not write to {} (hint: choose another --dir)" "$dir"
   exec 7>>"$dir/$marker"
-  flock -w 3 7 || fail "an earlier run still uses $dir (hint: end it with Ctrl-C)"
+  flock -w 3 7 || fail "an earlier run still uses {} (hint: end it with Ctrl-C)" "$dir"
   echo "made by kembar-try; replaced by its next run" >"$dir/$marker"
   if [ "$mode" = trial ]; then
     chmod u=rwx,go=,g-s "$dir"
     [ "$(stat -c %a "$dir")" = 700 ] ||
-      fail "$dir cannot be closed to other users (hint: choose a --dir on another disk)"
-    rm -f "$dir/mapping.toml" "$dir/report.txt"
+      fail "{} cannot be closed to other users (hint: choose a --dir on another disk)" "$dir"
+    rm -f "$dir"/{mapping.toml,report.txt,incomplete.txt,owners.sql}
   fi
   rm -rf --one-file-system "$dir/tebo" "$dir/jambi" "$dir/work"
   mkdir -m 700 "$dir/tebo" "$dir/jambi" "$dir/work"

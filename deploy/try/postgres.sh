@@ -3,6 +3,7 @@
 # The private PostgreSQL server of each site. A random password keeps the other users of this machine out.
 
 declare -A postgres_port
+database=epns  # the office's
 
 # Prints the version and the folder of each installed server: those on the PATH, and then from old to new.
 installed_servers() {
@@ -19,11 +20,11 @@ installed_servers() {
 
 # Sets postgres_version and postgres_programs.
 choose_postgres() {  # oldest version that will do
-  local package="postgresql-$1 or postgresql$1-server"
-  [ -n "${own_version:-}" ] || package="postgresql or postgresql-server"
+  local packages=("postgresql-$1" "postgresql$1-server")
+  [ -n "${own_version:-}" ] || packages=(postgresql postgresql-server)
   read -r postgres_version postgres_programs < <(installed_servers | awk -v least="$1" '$1 >= least') ||
-    fail "this machine lacks the server programs of PostgreSQL $1 or newer" \
-      "(hint: install the package $package, or put the folder with its initdb on the PATH)"
+    fail "this machine lacks the server programs of PostgreSQL {} or newer (hint: {})" "$1" \
+      "$(say "install the package {} or {}, or put the folder with its initdb on the PATH" "${packages[@]}")"
   # PostgreSQL refuses to run as root. The user of the drills is preferred, because no real database belongs to it.
   postgres_user=
   [ "$(id -u)" -ne 0 ] || postgres_user=$(id -un kembar-drill 2>/dev/null || id -un postgres 2>/dev/null) ||
@@ -56,14 +57,15 @@ start_postgres() {  # site
   fi
   [ "$(env LC_ALL=C.UTF-8 locale charmap 2>/dev/null)" != UTF-8 ] || locale=C.UTF-8
   (exec_as_postgres initdb -D "$seen/data" -U postgres -A scram-sha-256 --pwfile "$seen/password" -E UTF8 \
-    --locale "$locale" --no-sync) >"$dir/$1/postgres.log" 2>&1 || fail "initdb: $(tail -n 1 "$dir/$1/postgres.log")"
+    --locale "$locale" --no-sync) >"$dir/$1/postgres.log" 2>&1 ||
+    fail "initdb has failed: {}" "$(tail -n 1 "$dir/$1/postgres.log")"
   pick_port 7432; postgres_port[$1]=$picked
   [ "$postgres_version" -lt 13 ] || settings=(-c max_slot_wal_keep_size=1GB)
   # The server logs no statement and no row, because these may have a password or a bid.
   start "$1/postgres" exec_as_postgres postgres -D "$seen/data" -p "$picked" -c listen_addresses=127.0.0.1 \
     -c unix_socket_directories= -c wal_level=logical -c shared_buffers=16MB -c max_locks_per_transaction=512 \
     -c log_min_error_statement=panic -c log_error_verbosity=terse "${settings[@]}"
-  wait_until "that the PostgreSQL of $1 listens" pg_isready -q -d "$(dsn "$1" postgres postgres)"
+  wait_until "$(say "the start of {}" "$1/postgres")" pg_isready -q -d "$(dsn "$1" postgres postgres)"
   as_superuser "$1" postgres <<<"CREATE ROLE kembar LOGIN REPLICATION PASSWORD '$password'
     IN ROLE pg_read_all_settings, pg_read_all_stats"
 }
@@ -77,5 +79,5 @@ start_both_servers() {
   start_postgres tebo
   start_postgres jambi
   as_superuser tebo postgres <<<"CREATE ROLE epns LOGIN PASSWORD '$password' ROLE kembar"
-  tell "each site has a PostgreSQL $postgres_version of its own in its folder; that of jambi is empty"
+  tell "each site has a PostgreSQL {} of its own in its folder; that of jambi is empty" "$postgres_version"
 }

@@ -47,8 +47,8 @@ await_keeper() {
   local code=$?
   trap '' INT TERM
   exec 8>&-
-  wait "$keeper" || fail "the copies of your data could not be deleted (hint: delete $dir)"
-  [ "$mode" != trial ] || echo "The copies of your data are deleted."
+  wait "$keeper" || fail "the copies of your data could not be deleted (hint: delete {})" "$dir"
+  [ "$mode" != trial ] || show_last_screen
   exit "$code"
 }
 
@@ -78,10 +78,10 @@ check_run() {
   local name
   for name in "${!pids[@]}"; do
     kill -0 "${pids[$name]}" 2>/dev/null ||
-      fail "$name has ended: $(tail -n 1 "$dir/$name.log") (hint: see $dir/$name.log)"
+      fail "{} has ended: {} (hint: see {})" "$name" "$(tail -n 1 "$dir/$name.log")" "$dir/$name.log"
   done
   [[ $mode != trial || $(free_bytes) -ge $spare_bytes ]] ||
-    fail "the disk of $dir is nearly full (hint: choose a --dir on a larger disk)"
+    fail "the disk of {} is nearly full (hint: choose a --dir on a larger disk)" "$dir"
 }
 
 # Repeats the command until it succeeds. The pause leaves processor time to the nodes.
@@ -89,7 +89,8 @@ wait_until() {  # what, command...
   local deadline=$((SECONDS + wait_seconds))
   until "${@:2}"; do
     check_run
-    [ "$SECONDS" -lt "$deadline" ] || fail "$1 did not happen within $wait_seconds s (hint: see $dir/*/*.log)"
+    [ "$SECONDS" -lt "$deadline" ] ||
+      fail "{} did not happen within {} s (hint: see {})" "$1" "$wait_seconds" "$dir/*/*.log"
     sleep 0.2
   done
 }
@@ -101,7 +102,7 @@ with_progress() {  # function, command...
   while kill -0 "$pid" 2>/dev/null; do
     check_run
     if [ $((SECONDS - told)) -ge "$progress_seconds" ]; then
-      tell "after $(duration_text $((SECONDS - begin))): $("$1")"
+      tell "after {}: {}" "$(duration_text $((SECONDS - begin)))" "$("$1")"
       told=$SECONDS
     fi
     sleep 0.2

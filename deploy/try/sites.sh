@@ -54,7 +54,7 @@ is_level() {
 
 start_site() {  # site
   start "$1/kembard" "$bin/kembard" --config "$dir/$1/kembard.toml"
-  wait_until "that site $1 listens" answers "$1"
+  wait_until "$(say "the start of {}" "$1/kembard")" answers "$1"
 }
 
 start_both() {
@@ -66,7 +66,8 @@ start_both() {
   start_site tebo
   start_site jambi
   ctl log create "$log" --primary "tebo=127.0.0.1:${node_port[tebo]}" --mirror "jambi=127.0.0.1:${node_port[jambi]}" \
-    >"$dir/work/create.txt" || fail "log $log could not be created"
-  wait_until "that log $log is protected" is_level
-  tell "tebo 127.0.0.1:${node_port[tebo]} (primary), jambi 127.0.0.1:${node_port[jambi]} (mirror), both below $dir"
+    >"$dir/work/create.txt" || fail "log {} could not be created" "$log"
+  wait_until "$(say "the joining of the sites")" is_level
+  tell "tebo {} (primary), jambi {} (mirror), both below {}" \
+    "127.0.0.1:${node_port[tebo]}" "127.0.0.1:${node_port[jambi]}" "$dir"
 }

@@ -46,6 +46,7 @@ Status ReadJson(Format format, std::string_view text, ImportFile* file) {
     AddMapped(i + 1, MapRow(format, rows[i].bytes, source), file);
   }
   if (!file->drafts.empty()) return {};
+  if (!rows.empty()) RETURN_IF_ERROR(CheckKindOfRow(rows[0].bytes));
   const std::optional<Format> own = rows.empty() ? std::nullopt : FormatOfRow(rows[0].bytes);
   if (own && own != format && own != Format::kManual) return OtherFormat(*own);
   if (format == Format::kManual || own == Format::kManual) {
@@ -118,10 +119,13 @@ Status ReadAsTable(Format format, std::string_view bytes, ImportFile* file) {
   }
   RETURN_IF_ERROR(table.status());
   file->notes = std::move(table->notes);
-  const std::optional<Format> own = FormatOfColumns(
-      [&table](const std::string& key) { return std::ranges::count(table->keys, key) > 0; });
+  const auto has = [&table](const std::string& key) {
+    return std::ranges::count(table->keys, key) > 0;
+  };
+  const std::optional<Format> own = FormatOfColumns(has);
   Status header = CheckManualHeader(*table);
   if (format == Format::kManual && header.ok()) return ReadManual(*table, file);
+  RETURN_IF_ERROR(CheckKindOfColumns(has));
   if (own == Format::kOcds || (!own && format == Format::kOcds)) {
     return {Code::kInvalid, Msg("is a table (CSV or a workbook), but OCDS is read only from JSON"),
             Msg("download the JSON form, and use {}", {ImportCommand(Format::kOcds)})};

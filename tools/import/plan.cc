@@ -67,6 +67,27 @@ Plan PlanImport(Format format, std::span<const ImportFile> files, const KnownVer
   return plan;
 }
 
+Status CheckReplacedPlans(Format format, std::span<const ImportFile> files,
+                          const KnownVersions& known, const Plan& plan) {
+  if (format != Format::kRup) return {};
+  std::set<std::string_view> earlier;
+  for (const ImportFile& file : files) {
+    const bool untitled =
+        std::ranges::all_of(file.drafts, [](const RowDraft& one) { return one.title.empty(); });
+    for (const RowDraft& draft : file.drafts) {
+      const bool repeats = !earlier.insert(draft.package).second;
+      if (!untitled || !plan.contains(&draft)) continue;
+      if (!repeats && !known.contains({draft.package, draft.item})) continue;
+      return {Code::kInvalid,
+              Msg("{} has no titles, so it may hold budget lines, and its row {} would replace the "
+                  "plan {}",
+                  {file.path, draft.row, draft.package}),
+              Msg("import a file of plans that has the column nama_paket")};
+    }
+  }
+  return {};
+}
+
 uint32_t VersionsNeeded(std::span<const ImportFile> files) {
   std::map<std::pair<std::string_view, std::string_view>, uint32_t> counts;
   uint32_t most = 1;

@@ -30,6 +30,9 @@ Digest VersionDigest(Format format, std::string_view payload);
 // The drafts to append. They point into the files.
 using Plan = std::set<const RowDraft*>;
 Plan PlanImport(Format format, std::span<const ImportFile> files, const KnownVersions& known);
+// kInvalid: a file without any title would replace a plan of SiRUP.
+Status CheckReplacedPlans(Format format, std::span<const ImportFile> files,
+                          const KnownVersions& known, const Plan& plan);
 
 // Returns how many versions of each item the plan needs: as many as one item has rows.
 uint32_t VersionsNeeded(std::span<const ImportFile> files);

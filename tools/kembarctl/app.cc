@@ -380,6 +380,8 @@ void CommandLine::Footer(const Msg& text) { last_->footer(HelpText(text)); }
 int Main(int argc, char** argv) {
   // An error must be one line, so gRPC must not print its own lines before it.
   setenv("GRPC_VERBOSITY", "NONE", /*replace=*/0);
+  if (argc > 2 && std::string_view(argv[1]) == "--trial")
+    return RunTrialStep(std::vector<std::string>(argv + 2, argv + argc));
   // SIGPIPE keeps its default action, so `kembarctl … | head` ends quietly.
   Globals globals;
   Selection selected;

@@ -64,6 +64,7 @@ class Importer {
     }
     RETURN_IF_ERROR(ReadKnown());
     plan_ = import::PlanImport(options_.format, files_, known_);
+    RETURN_IF_ERROR(import::CheckReplacedPlans(options_.format, files_, known_, plan_));
     return options_.manual() ? ReadKnownOtherwise() : StatePackages();
   }
 

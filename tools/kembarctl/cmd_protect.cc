@@ -27,13 +27,16 @@ struct Questions {
   const Terminal* terminal;
   bool yes = false;
   client::Millis wait;
+  // How the command that asks lets a person name these things.
+  Msg database_option = Msg::Plain("--database"), folder_option = Msg::Plain("--documents");
+  Msg port_hint = {};  // empty: that of ChooseDatabase
 
   Result<std::string> Ask(const Msg& question, const std::string& proposal) const {
     return terminal->Ask(question, proposal, wait);
   }
 
   // Asks until `take` accepts the answer, unless the option has given it.
-  Status Settle(const Msg& question, const char* option, const std::string& given,
+  Status Settle(const Msg& question, const Msg& option, const std::string& given,
                 const std::string& proposal,
                 const std::function<Status(const std::string&)>& take) const {
     if (!given.empty()) return take(given);
@@ -60,7 +63,11 @@ Result<Recorded> AskWhatToRecord(const Questions& questions, const Recorded& giv
   }
   const auto take_database = [&](const std::string& name) -> Status {
     if (name == kNothingOfIt) return {};
-    ASSIGN_OR_RETURN(const FoundDatabase chosen, ChooseDatabase(found, name));
+    const Result<FoundDatabase> only = ChooseDatabase(found, name);
+    if (only.status().code() == Code::kInvalid && !questions.port_hint.empty())
+      return {Code::kInvalid, only.status().what(), questions.port_hint};
+    RETURN_IF_ERROR(only.status());
+    const FoundDatabase& chosen = *only;
     recorded.database = chosen.name;
     recorded.port = chosen.port;
     recorded.socket_dir = SocketDirOf(chosen.port);
@@ -70,9 +77,9 @@ Result<Recorded> AskWhatToRecord(const Questions& questions, const Recorded& giv
     if (given.database.empty()) Note(Msg("Found the database {} at port {}", {one.name, one.port}));
   }
   const bool still_there = ChooseDatabase(found, before.database).ok();
-  RETURN_IF_ERROR(
-      questions.Settle(Msg("SPSE's database, or - for none"), "--database", given.database,
-                       still_there ? before.database : ProposedDatabase(found), take_database));
+  RETURN_IF_ERROR(questions.Settle(
+      Msg("SPSE's database, or - for none"), questions.database_option, given.database,
+      still_there ? before.database : ProposedDatabase(found), take_database));
   const auto take_folder = [&recorded](const std::string& folder) -> Status {
     if (folder == kNothingOfIt) return {};
     if (!folder.starts_with('/'))
@@ -87,7 +94,8 @@ Result<Recorded> AskWhatToRecord(const Questions& questions, const Recorded& giv
     if (std::filesystem::is_directory(folder, error)) proposal = folder;
   }
   RETURN_IF_ERROR(questions.Settle(Msg("The folder with SPSE's uploads, or - for none"),
-                                   "--documents", given.documents, proposal, take_folder));
+                                   questions.folder_option, given.documents, proposal,
+                                   take_folder));
   if (recorded.empty()) return Status(Code::kCancelled, Msg("there is nothing to record"));
   return recorded;
 }
@@ -155,6 +163,16 @@ Result<Answer> RunUnprotect(Context* context, const std::string& config_dir) {
 }
 
 }  // namespace
+
+Result<Recorded> AskWhatToTry(const Terminal& terminal, const Recorded& given) {
+  return AskWhatToRecord(
+      {.terminal = &terminal,
+       .wait = client::Deadline::Never().remaining(),
+       .database_option = Msg("the database"),
+       .folder_option = Msg::Plain("--uploads"),
+       .port_hint = Msg("name its port with PGPORT, and type the command again")},
+      given, {});
+}
 
 Result<Protection> AgreeOnProtection(Context* context, const client::LogHandle& handle,
                                      const Recorded& given, client::Millis wait) {

@@ -26,9 +26,9 @@ constexpr size_t kExamplePackages = 3, kExampleNamesMax = 5;
 // An office must not stay without its agent because the person has left.
 constexpr client::Millis kCompareWait = std::chrono::minutes(10);
 
-void ShowExample(const propose::PreviewPackage& package) {
-  NoteText("\n");
-  Note(Msg("{} {}: {} {file|files}", {package.package, package.title, package.files.size()}));
+std::string ExampleLines(const propose::PreviewPackage& package) {
+  std::string lines =
+      Say("{} {}: {} {file|files}", {package.package, package.title, package.files.size()}) + "\n";
   std::vector<std::pair<bool, std::string>> names;  // missing files come first
   names.reserve(package.files.size());
   for (const auto& [path, name] : package.files) {
@@ -38,8 +38,8 @@ void ShowExample(const propose::PreviewPackage& package) {
   }
   std::ranges::sort(names);
   for (size_t i = 0; i < std::min(names.size(), kExampleNamesMax); ++i)
-    NoteText("  " + PlainLine(names[i].second));
-  if (names.size() > kExampleNamesMax) NoteText("  …");
+    lines += "  " + Printable(PlainLine(names[i].second)) + "\n";
+  return names.size() > kExampleNamesMax ? lines + "  …\n" : lines;
 }
 
 // The rules of these packages that are only comments in the text.
@@ -86,6 +86,13 @@ Result<Likeness> CompareAndWrite(const Terminal& terminal, propose::Survey* surv
 
 }  // namespace
 
+std::string ExamplesText(std::vector<propose::PreviewPackage> packages) {
+  std::string text;
+  for (const auto& package : propose::ChooseExamples(std::move(packages), kExamplePackages))
+    text += ExampleLines(package);
+  return text;
+}
+
 Result<MappingAnswer> AskAboutPackages(const Terminal& terminal, propose::Survey* survey,
                                        const capture::Mapping& mapping,
                                        const std::set<std::string>& first, client::Millis wait) {
@@ -103,7 +110,7 @@ Result<MappingAnswer> AskAboutPackages(const Terminal& terminal, propose::Survey
   Note(Msg("Please open these packages in the application, and compare their files."));
   std::set<propose::RuleMark> shown;
   for (const propose::PreviewPackage& package : examples) {
-    ShowExample(package);
+    NoteText("\n" + ExampleLines(package));
     shown.insert(package.rules.begin(), package.rules.end());
   }
   NoteText("\n");

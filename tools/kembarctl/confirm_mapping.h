@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "tools/client/log_handle.h"
 #include "tools/propose/preview.h"
@@ -21,6 +22,9 @@ struct MappingAnswer {
   Likeness said = Likeness::kOpen;
   std::string text = {};  // the mapping with the rules that the person has confirmed; empty: none
 };
+
+// Three of these packages with their files, in the reader's language.
+std::string ExamplesText(std::vector<propose::PreviewPackage> packages);
 
 // It asks only at a terminal, and never with --yes. The packages have the files of doubtful rules
 // too. Only the doubtful rules that lead to the files shown can be confirmed. One of the

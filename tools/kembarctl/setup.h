@@ -25,6 +25,11 @@ Result<Answer> JoinFromRunningSite(Context* context, const std::string& dir,
 // Returns the answer of `doctor` for these checks.
 Answer FaultsOf(const std::vector<Check>& checks);
 
+// The first questions of `protect`, for `kembar-try --here`.
+Result<Recorded> AskWhatToTry(const Terminal& terminal, const Recorded& given);
+// Runs `kembarctl --trial WORDS` (trial_steps.cc), and returns the exit code.
+int RunTrialStep(const std::vector<std::string>& words);
+
 // Finds or asks for what `given` leaves open, shows the plan, and asks whether to follow it. It
 // changes nothing. kCancelled: the answer was no, or a question got no answer within `wait`.
 Result<Protection> AgreeOnProtection(Context* context, const client::LogHandle& handle,

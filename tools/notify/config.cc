@@ -91,8 +91,12 @@ Status ReadSender(const ConfigSection& section, const std::string& file, Mail* m
                                      {"server", &mail->server, kAnyText, ""},
                                      {"user", &mail->user, kAnyText, ""},
                                      {"password", &mail->password, kAnyText, ""},
-                                     {"verify", &mail->verify, kAnyText, ""},
                                      {"authorities", &mail->authorities, kAnyText, ""}}));
+  if (section.Json("verify") == Quoted("auto")) {
+    mail->verify = !mail->IsLocalWithoutLogin() || !mail->authorities.empty();
+  } else {
+    RETURN_IF_ERROR(section.ReadKnown({{"verify", &mail->verify, kAnyText, ""}}));
+  }
   const std::vector<std::string> senders = MailAddresses(from);
   if (senders.empty()) return section.Error("from", Msg("has no address"));
   mail->from = senders.back();
@@ -228,6 +232,14 @@ Status ReadWatched(const ConfigSection& top, Config* config) {
 }
 
 }  // namespace
+
+HostPort Mail::Address() const {
+  constexpr uint16_t kPlainPort = 25;
+  const Result<HostPort> parsed = ParseHostPort(server);
+  return parsed.ok() ? *parsed : HostPort{server, kPlainPort};
+}
+
+bool Mail::IsLocalWithoutLogin() const { return user.empty() && IsLoopback(Address().host); }
 
 std::vector<std::string> NodeAddresses(const std::string& text) {
   std::string spaced = text;

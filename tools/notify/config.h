@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "replicator/base/config_text.h"
 #include "replicator/base/status.h"
 #include "replicator/text/texts.h"
 
@@ -25,6 +26,10 @@ struct Mail {
   std::string authorities;  // those that sign that certificate; empty: the system's
   Language language = Language::kEnglish;
   std::vector<std::string> logs = {};  // it hears only of these (sight.h); empty: the key is absent
+
+  HostPort Address() const;
+  // The server is on this machine and gets no password, so nothing needs encryption.
+  bool IsLocalWithoutLogin() const;
 };
 
 // One section [[webhook]].

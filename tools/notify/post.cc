@@ -80,7 +80,14 @@ std::string GreetingName() {
   return full.find('.') != std::string::npos ? full : "%5B127.0.0.1%5D";
 }
 
-std::string MailFailure(CURLcode code, const Transfer& transfer, const MailTalk& talk) {
+std::string MailFailure(CURLcode code, const Transfer& transfer, const MailTalk& talk,
+                        const Mail& mail) {
+  if (code == CURLE_PEER_FAILED_VERIFICATION && mail.IsLocalWithoutLogin() &&
+      mail.authorities.empty()) {
+    return Msg("{}; for a mail server on this machine, write verify = \"auto\"",
+               {transfer.Failure()})
+        .English();
+  }
   if (code == CURLE_PEER_FAILED_VERIFICATION) {
     return Msg("{}; name the authority of the mail server with authorities = \"FILE\"",
                {transfer.Failure()})
@@ -141,7 +148,7 @@ std::optional<Posted> PostMailBy(const MailWay& way, bool may_decline, const Mai
     if (i < talk.refusals.size() && !talk.refusals[i].empty()) {
       posted.failed[to[i]] = talk.refusals[i];
     } else if (code != CURLE_OK) {
-      posted.failed[to[i]] = MailFailure(code, transfer, talk);
+      posted.failed[to[i]] = MailFailure(code, transfer, talk, mail);
     }
   }
   return posted;
@@ -184,12 +191,9 @@ std::string WithoutSecretsOf(const std::string& url, std::string text) {
 // Many servers offer CRAM-MD5 although they cannot check it. So it is used only where the password
 // would cross a network in clear, or where the server offers nothing else.
 Posted PostMail(const Mail& mail, const std::vector<std::string>& to, const std::string& message) {
-  constexpr uint16_t kPlainPort = 25;
-  const Result<HostPort> parsed = ParseHostPort(mail.server);
-  const HostPort server = parsed.ok() ? *parsed : HostPort{mail.server, kPlainPort};
+  const HostPort server = mail.Address();
   const bool here = IsLoopback(server.host);
-  // Without a password, a server on this machine needs no encryption.
-  const bool needs_tls = mail.verify && (!mail.user.empty() || !here);
+  const bool needs_tls = mail.verify && !mail.IsLocalWithoutLogin();
   std::optional<Posted> posted;
   if (!mail.user.empty()) {
     posted =

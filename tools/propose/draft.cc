@@ -282,6 +282,17 @@ class Proposer {
   void AddOwnFiles(const FileTable& table, const std::string& number) {
     proposal_.rules.push_back(OwnFilesRule(NameOf(table.table), number, table.only));
     proposal_.rules.back().doubt = table.doubt;
+    if (table.doubtful && !table.rule.is_folder)
+      proposal_.rules.back().rests_on = RestsOn::kNumbersOfFiles;
+  }
+
+  // A number that repeats, such as that of an author, leads to a row. That row need not be a file.
+  static RestsOn GroundOf(const FileTable& table, const Holder& holder) {
+    if (!holder.ids->numeric) return RestsOn::kMore;
+    if (table.doubtful) return RestsOn::kNumbersOfFiles;
+    const bool only_paths = !table.kept && table.size.empty() && table.hash.empty();
+    return !holder.proven || (only_paths && !holder.field->MostlyUnique()) ? RestsOn::kNumbersOfRows
+                                                                           : RestsOn::kMore;
   }
 
   void AddHolderRules(const FileTable& table, const Holders& holders) {
@@ -309,6 +320,7 @@ class Proposer {
                   KeyLine("none", numbers.none == holder.ids->none ? "" : holder.ids->none));
       ProposedRule& rule = proposal_.rules.back();
       rule.doubt = table.doubt;
+      rule.rests_on = GroundOf(table, holder);
       if (HoldsOtherTextsToo(holder, *holders.number)) {
         rule.evidence += " The other texts do not look like those of files.";
         rule.keys += kOptionalLine;

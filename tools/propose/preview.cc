@@ -96,8 +96,10 @@ class PackageWalk {
     return Through(way, rule, mark);
   }
 
-  static void NoteLack(const Way& way, const std::string& what) {
+  void NoteLack(const Way& way, const std::string& what) {
     way.trial->lacking.insert(way.package);
+    packages_[way.package].lacks.insert(what);
+    if (!noted_.emplace(way.trial, what).second) return;
     if (way.trial->lacks++ < kLacksNamedMax) way.trial->examples.push_back(ReadableText(what));
   }
 
@@ -146,6 +148,7 @@ class PackageWalk {
     const std::optional<uint64_t> size = survey_->SizeOf(path);
     if (size && (!stated || stated == size)) return;
     NoteLack(way, path);
+    way.trial->lacks_named_file = true;
     packages_[way.package].missing.insert(path);
   }
 
@@ -271,6 +274,7 @@ class PackageWalk {
   std::vector<std::string> paths_;  // sorted; read only for rules about folders
   std::map<RuleMark, RuleTrial> trials_;
   std::map<const void*, RuleTrial*> trial_of_;
+  std::set<std::pair<const RuleTrial*, std::string>> noted_;  // each lack counts once
   std::vector<PreviewPackage> packages_;
   std::map<TableName, std::unordered_map<std::string, Way>> rows_;  // by key
   std::map<TableName, Wanted> wanted_;

@@ -20,6 +20,7 @@ struct PreviewPackage {
   std::map<std::string, std::string> files = {};  // the path, and the name that people know
   std::set<RuleMark> rules = {};                  // those that lead to these files
   std::set<std::string> missing = {};  // the paths that have no file, or one of another size
+  std::set<std::string> lacks = {};    // these, empty folders, and numbers that lead to no file
 };
 
 // Follows the rules for the packages of the survey's sample, and for those that `also` names. Those
@@ -37,6 +38,7 @@ struct RuleTrial {
   std::set<size_t> packages, lacking;
   size_t lacks = 0;                   // files that are missing, or have another size
   std::vector<std::string> examples;  // of these
+  bool lacks_named_file = false;      // otherwise only numbers lead nowhere
 };
 struct MappingTrial {
   std::vector<PreviewPackage> packages;  // without their rules

@@ -9,6 +9,7 @@
 #include "replicator/base/join.h"
 #include "replicator/base/utf8.h"
 #include "replicator/text/texts.h"
+#include "tools/propose/chance.h"
 #include "tools/propose/draft.h"
 #include "tools/propose/example.h"
 #include "tools/propose/preview.h"
@@ -37,13 +38,14 @@ void NoteLacks(const MappingTrial& trial, std::vector<ProposedRule>* rules) {
     if (of.lacking.size() < kManyPackagesMin || (!many_in_all && !many(of))) continue;
     for (ProposedRule& rule : *rules) {
       if (!mark.Fits(RuleLines(rule))) continue;
+      Msg files = Msg::Plain(Join(of.examples, ", "));
+      if (of.lacks > of.examples.size())
+        files = Msg("{}, and {} more", {files, CountMsg(of.lacks - of.examples.size())});
+      if (!rule.doubt.empty()) rule.doubt += " ";
       rule.doubt +=
-          (rule.doubt.empty() ? "It would make " : " It would make ") +
-          PartText(of.lacking.size(), of.packages.size()) +
-          " packages incomplete. These files are missing or differ: " + Join(of.examples, ", ") +
-          (of.lacks > of.examples.size()
-               ? ", and " + CountText(of.lacks - of.examples.size()) + " more."
-               : ".");
+          Msg("It would make {} of {} packages incomplete. These files are missing or differ: {}.",
+              {CountMsg(of.lacking.size()), CountMsg(of.packages.size()), files})
+              .English();
     }
   }
 }
@@ -182,11 +184,13 @@ Result<Proposal> ProposeMapping(Survey* survey, const capture::Mapping& given,
   Proposal& proposal = draft.proposal;
   proposal.example = fit;
   proposal.notes.insert(proposal.notes.begin(), notes.begin(), notes.end());
+  RETURN_IF_ERROR(DropChanceRules(survey, given, &proposal.rules, &proposal.notes));
   ASSIGN_OR_RETURN(capture::Mapping in_force, WriteProposal(given, &proposal));
   // What a trusting draft would add to the rules in force is doubtful.
   if (draft.doubts) {
     ASSIGN_OR_RETURN(RuleDraft more, DraftRules(&study, in_force, true, nullptr));
     proposal.doubtful = std::move(more.proposal.rules);
+    RETURN_IF_ERROR(DropChanceRules(survey, in_force, &proposal.doubtful, &proposal.notes));
     const auto wider =
         capture::Mapping::Parse(WithDoubtful(ProposalText(proposal, given.text()), nullptr), "");
     const auto gives_files = [&in_force](const ProposedRule& rule) {
@@ -236,6 +240,7 @@ Result<MappingGap> FindMappingGap(Survey* survey, const capture::Mapping& mappin
   const capture::Mapping& known = trusting.ok() ? *trusting : mapping;
   ASSIGN_OR_RETURN(RuleDraft draft, DraftRules(&study, known, false, nullptr));
   std::vector<ProposedRule>& rules = draft.proposal.rules;
+  RETURN_IF_ERROR(DropChanceRules(survey, known, &rules, &draft.proposal.notes));
   RETURN_IF_ERROR(AddWatchedRules(study.fields, study.index, known, &rules));
   const bool awaits_answer = HasLineOfDoubt(mapping.text());
   if (rules.empty() && !awaits_answer) return gap;

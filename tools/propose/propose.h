@@ -22,12 +22,20 @@
 
 namespace kembar::propose {
 
+// What ties the rows of a rule to its files.
+enum class RestsOn : uint8_t {
+  kMore,           // names, sizes, hashes or other evidence
+  kNumbersOfRows,  // only numbers lead to the rows, which name their files
+  kNumbersOfFiles  // the files themselves are only called 1, 2, 3
+};
+
 struct ProposedRule {
   std::string kind;   // "member"
   std::string table;  // empty for a rule about paths
   std::string evidence;
   std::string keys;        // lines of TOML
   std::string doubt = {};  // why it is doubtful, although chance does not explain it
+  RestsOn rests_on = RestsOn::kMore;
 };
 struct UnassignedTable {
   std::string table;

@@ -136,7 +136,10 @@ class Service final : public v1::Join::Service {
 };
 
 Result<v1::JoinResponse> ExchangeAt(const std::string& address, const v1::JoinRequest& request) {
-  const auto channel = grpc::CreateChannel(address, grpc::InsecureChannelCredentials());
+  grpc::ChannelArguments arguments;
+  arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);  // root's shell may name one for its packages
+  const auto channel =
+      grpc::CreateCustomChannel(address, grpc::InsecureChannelCredentials(), arguments);
   const auto until = std::chrono::system_clock::now() + kJoinAnswerWait;
   for (auto state = channel->GetState(/*try_to_connect=*/true);
        state == GRPC_CHANNEL_IDLE || state == GRPC_CHANNEL_CONNECTING;

@@ -64,23 +64,16 @@ std::string ServiceOfServer(const std::string& data_dir) {
   return main.ok() && *main == "MainPID=" + pid + "\n" ? service : "";
 }
 
+// Every role may read these.
 Status ReadServerFacts(postgres::Connection* connection, PostgresFacts* facts) {
-  // This sets pending_restart also for settings that nobody has reloaded yet.
-  RETURN_IF_ERROR(connection->Execute("SELECT count(*) FROM pg_file_settings"));
   ASSIGN_OR_RETURN(
       const postgres::Rows rows,
       connection->Query(
           "SELECT pg_is_in_recovery(), current_setting('wal_level'), "
-          "current_setting('max_slot_wal_keep_size', true), current_setting('data_directory'), "
+          "current_setting('max_slot_wal_keep_size', true), current_database(), "
           "current_setting('max_replication_slots'), (SELECT count(*) FROM pg_replication_slots "
           "WHERE slot_name !~ '^kembar_'), current_setting('max_wal_senders'), (SELECT count(*) "
-          "FROM pg_stat_replication WHERE usename <> 'kembar'), current_setting('hba_file'), "
-          // A setting that only waits for a restart is listed as an error, too.
-          "coalesce((SELECT min(sourcefile || ':' || sourceline::text) FROM pg_file_settings f "
-          "WHERE error IS NOT NULL AND NOT EXISTS (SELECT 1 FROM pg_settings s "
-          "WHERE lower(s.name) = lower(f.name) AND s.pending_restart)), "
-          "(SELECT current_setting('hba_file') || ':' || min(line_number)::text "
-          "FROM pg_hba_file_rules WHERE type IS NULL))"));
+          "FROM pg_stat_replication WHERE usename <> 'kembar'), current_setting('is_superuser')"));
   const std::vector<postgres::Value>& row = rows.at(0);
   facts->version = connection->server_version();
   facts->standby = row[0] == "t";
@@ -90,8 +83,26 @@ Status ReadServerFacts(postgres::Connection* connection, PostgresFacts* facts) {
   facts->slots_of_others = postgres::Number(row[5]);
   facts->senders_max = postgres::Number(row[6]);
   facts->senders_of_others = postgres::Number(row[7]);
-  facts->hba_file = postgres::Text(row[8]);
-  facts->broken_file = postgres::Text(row[9]);
+  facts->database = postgres::Text(row[3]);
+  facts->files_read = row[8] == "on";
+  return {};
+}
+
+Status ReadConfigurationFacts(postgres::Connection* connection, PostgresFacts* facts) {
+  // This sets pending_restart also for settings that nobody has reloaded yet.
+  RETURN_IF_ERROR(connection->Execute("SELECT count(*) FROM pg_file_settings"));
+  ASSIGN_OR_RETURN(
+      const postgres::Rows rows,
+      connection->Query(
+          "SELECT current_setting('hba_file'), "
+          // A setting that only waits for a restart is listed as an error, too.
+          "coalesce((SELECT min(sourcefile || ':' || sourceline::text) FROM pg_file_settings f "
+          "WHERE error IS NOT NULL AND NOT EXISTS (SELECT 1 FROM pg_settings s "
+          "WHERE lower(s.name) = lower(f.name) AND s.pending_restart)), "
+          "(SELECT current_setting('hba_file') || ':' || min(line_number)::text "
+          "FROM pg_hba_file_rules WHERE type IS NULL))"));
+  facts->hba_file = postgres::Text(rows.at(0)[0]);
+  facts->broken_file = postgres::Text(rows.at(0)[1]);
   ASSIGN_OR_RETURN(const postgres::Rows next,
                    connection->Query(
                        "SELECT s.name, lower(coalesce((SELECT f.setting FROM pg_file_settings f "
@@ -100,7 +111,13 @@ Status ReadServerFacts(postgres::Connection* connection, PostgresFacts* facts) {
                        "'max_wal_senders') AND source <> 'command line'"));
   for (const auto& one : next)
     facts->at_next_start[postgres::Text(one[0])] = postgres::Text(one[1]);
-  const std::string& data_dir = postgres::Text(row[3]);
+  return {};
+}
+
+Status ReadMachineFacts(postgres::Connection* connection, PostgresFacts* facts) {
+  ASSIGN_OR_RETURN(const postgres::Value setting, connection->QueryValue("SHOW data_directory"));
+  const std::string& data_dir = postgres::Text(setting);
+  facts->machine_read = true;
   facts->service = ServiceOfServer(data_dir);
   std::error_code error;
   facts->wal_dir = data_dir + "/pg_wal";
@@ -109,27 +126,72 @@ Status ReadServerFacts(postgres::Connection* connection, PostgresFacts* facts) {
                : Status();
 }
 
+// The condition under which the plan makes the agent a member of the role `r`. A member of a
+// superuser could become one, so the agent is never made one.
+std::string IsRoleForAgent() {
+  return std::string(
+             "(r.rolname IN ('pg_read_all_settings', 'pg_read_all_stats') OR r.rolname !~ '^pg_' "
+             "AND r.oid IN (SELECT c.relowner") +
+         kOfficeRelations +
+         " UNION SELECT lomowner FROM pg_largeobject_metadata UNION SELECT datdba "
+         "FROM pg_database WHERE datname = current_database())) AND NOT r.rolsuper";
+}
+
+// `held` are the roles whose rights the agent will have. Only an owner can publish a table.
+Status ReadClosedObjects(postgres::Connection* connection, PostgresFacts* facts) {
+  ASSIGN_OR_RETURN(
+      const postgres::Rows rows,
+      connection->Query(
+          "WITH agent AS (SELECT r.oid FROM pg_roles r WHERE r.rolname = 'kembar' OR " +
+          IsRoleForAgent() +
+          "), held AS (SELECT h.oid FROM pg_roles h, agent a"
+          " WHERE pg_has_role(a.oid, h.oid, 'USAGE')),"
+          " office AS (SELECT c.oid, relkind, relnamespace, nspname, relname,"
+          " relowner NOT IN (TABLE held) AS alien" +
+          kOfficeRelations + " AND relkind IN ('r', 'p', 'S') AND " +
+          postgres::OutsideRepack("n.oid") +
+          ") SELECT CASE relkind WHEN 'S' THEN 'SEQUENCE' ELSE 'TABLE' END,"
+          " format('%I.%I', nspname, relname), alien FROM office c WHERE alien AND relkind <> 'S'"
+          " OR NOT EXISTS (SELECT FROM agent a WHERE has_table_privilege(a.oid, c.oid, 'SELECT'))"
+          " UNION SELECT 'SCHEMA', format('%I', nspname), false FROM office WHERE NOT EXISTS"
+          " (SELECT FROM agent a WHERE has_schema_privilege(a.oid, relnamespace, 'USAGE'))"
+          " UNION SELECT 'LARGE OBJECT', oid::text, lomowner NOT IN (TABLE held)"
+          " FROM pg_largeobject_metadata WHERE current_setting('lo_compat_privileges') = 'off'"
+          " AND CASE WHEN lomacl IS NULL THEN lomowner NOT IN (TABLE held) ELSE NOT EXISTS"
+          " (SELECT FROM aclexplode(nullif(lomacl, '{}')) WHERE privilege_type = 'SELECT'"
+          " AND (grantee = 0 OR grantee IN (TABLE held))) END ORDER BY 1 DESC, 2"));
+  for (const auto& row : rows)
+    facts->closed.push_back({postgres::Text(row[0]), postgres::Text(row[1]), row[2] == "t"});
+  ASSIGN_OR_RETURN(
+      const postgres::Value owner,
+      connection->QueryValue(
+          "SELECT r.rolname FROM pg_roles r WHERE r.rolname !~ '^(pg_|kembar$)' AND (r.rolname = "
+          "$1 OR " +
+              IsRoleForAgent() +
+              ") ORDER BY (SELECT count(*) FROM pg_class WHERE relowner = r.oid) DESC, 1 LIMIT 1",
+          {kAdvisedOwner}));
+  facts->plain_owner = postgres::Text(owner);
+  return {};
+}
+
 Status ReadTableFacts(postgres::Connection* connection, PostgresFacts* facts) {
   const std::string tables = std::string(kOfficeRelations) +
                              " AND c.relkind = 'r' AND c.relpersistence = 'p' AND " +
                              postgres::OutsideRepack("n.oid");
   ASSIGN_OR_RETURN(
-      facts->superuser_tables,
-      FirstColumn(connection, "SELECT c.oid::regclass::text" + tables +
-                                  " AND o.rolsuper AND pg_has_role((SELECT oid FROM pg_roles WHERE "
-                                  "rolname = 'kembar'), o.oid, 'USAGE') IS NOT TRUE ORDER BY 1"));
+      facts->keyless_tables,
+      FirstColumn(connection, "SELECT format('%I.%I', n.nspname, c.relname)" + tables +
+                                  " AND c.relreplident <> 'f' AND NOT EXISTS (SELECT FROM pg_index "
+                                  "WHERE indrelid = c.oid AND (indisreplident OR indisprimary AND "
+                                  "indimmediate AND c.relreplident = 'd')) ORDER BY 1"));
   // The sizes are those of the statistics, because the exact ones need a lock on each table.
-  ASSIGN_OR_RETURN(
-      const postgres::Rows sums,
-      connection->Query(
-          "SELECT count(*) FILTER (WHERE c.relreplident IN ('d', 'n') AND NOT EXISTS (SELECT 1 "
-          "FROM pg_index WHERE indrelid = c.oid AND indisprimary)), "
-          "sum(greatest(c.reltuples::bigint, pg_stat_get_live_tuples(c.oid))), "
-          "sum(c.relpages::bigint) * current_setting('block_size')::int" +
-          tables));
-  facts->keyless_tables = postgres::Number(sums.at(0)[0]);
-  facts->rows = postgres::Number(sums.at(0)[1]);
-  facts->bytes = postgres::Number(sums.at(0)[2]);
+  ASSIGN_OR_RETURN(const postgres::Rows sums,
+                   connection->Query(
+                       "SELECT sum(greatest(c.reltuples::bigint, pg_stat_get_live_tuples(c.oid))), "
+                       "sum(c.relpages::bigint) * current_setting('block_size')::int" +
+                       tables));
+  facts->rows = postgres::Number(sums.at(0)[0]);
+  facts->bytes = postgres::Number(sums.at(0)[1]);
   return {};
 }
 
@@ -223,10 +285,15 @@ Status RestartPostgres(const FoundDatabase& database, const std::string& service
 
 }  // namespace
 
-Result<AdminConnection> ConnectToLocal(const FoundDatabase& database) {
+std::string LocalDsn(const FoundDatabase& database) {
   std::string dsn = "user=postgres " + SocketKeywords(SocketDirOf(database.port));
   postgres::AppendOption("port", database.port, &dsn);
   postgres::AppendOption("dbname", database.name, &dsn);
+  return dsn;
+}
+
+Result<AdminConnection> ConnectToLocal(const FoundDatabase& database) {
+  const std::string dsn = LocalDsn(database);
   AdminConnection connection;
   const Status opened = AsPostgresUser([&]() -> Status {
     ASSIGN_OR_RETURN(connection,
@@ -253,18 +320,13 @@ Status ReadAgentRights(postgres::Connection* connection, PostgresFacts* facts) {
   facts->role_exists = !role.empty();
   facts->role_replicates = facts->role_exists && role[0][0] == "t";
   facts->role_creates = facts->role_exists && role[0][1] == "t";
-  // A member of a superuser could become one, so the agent is never made one.
   ASSIGN_OR_RETURN(
       facts->roles_lacking,
-      FirstColumn(connection,
-                  std::string("SELECT r.rolname FROM pg_roles r LEFT JOIN pg_roles k ON k.rolname "
-                              "= 'kembar' WHERE (r.rolname IN ('pg_read_all_settings', "
-                              "'pg_read_all_stats') OR r.rolname !~ '^pg_' AND r.oid IN (SELECT "
-                              "c.relowner") +
-                      kOfficeRelations +
-                      " UNION SELECT lomowner FROM pg_largeobject_metadata UNION SELECT datdba "
-                      "FROM pg_database WHERE datname = current_database())) AND NOT r.rolsuper "
-                      "AND pg_has_role(k.oid, r.oid, 'USAGE') IS NOT TRUE ORDER BY 1"));
+      FirstColumn(
+          connection,
+          "SELECT r.rolname FROM pg_roles r LEFT JOIN pg_roles k ON k.rolname = 'kembar' WHERE " +
+              IsRoleForAgent() + " AND pg_has_role(k.oid, r.oid, 'USAGE') IS NOT TRUE ORDER BY 1"));
+  if (!facts->files_read) return {};
   // The first rule that may apply decides. It admits the role only if it certainly applies.
   ASSIGN_OR_RETURN(
       const postgres::Value admits,
@@ -356,11 +418,19 @@ Result<std::vector<FoundDatabase>> ListDatabases(const std::vector<std::string>&
 
 Result<PostgresFacts> ReadPostgresFacts(const FoundDatabase& database) {
   ASSIGN_OR_RETURN(const AdminConnection connection, ConnectToLocal(database));
+  ASSIGN_OR_RETURN(PostgresFacts facts, ReadPostgresFactsAt(connection.get()));
+  RETURN_IF_ERROR(ReadMachineFacts(connection.get(), &facts));
+  return facts;
+}
+
+Result<PostgresFacts> ReadPostgresFactsAt(postgres::Connection* connection) {
   PostgresFacts facts;
-  facts.database = database.name;
-  RETURN_IF_ERROR(ReadServerFacts(connection.get(), &facts));
-  RETURN_IF_ERROR(ReadAgentRights(connection.get(), &facts));
-  RETURN_IF_ERROR(ReadTableFacts(connection.get(), &facts));
+  facts.machine_read = false;
+  RETURN_IF_ERROR(ReadServerFacts(connection, &facts));
+  if (facts.files_read) RETURN_IF_ERROR(ReadConfigurationFacts(connection, &facts));
+  RETURN_IF_ERROR(ReadAgentRights(connection, &facts));
+  RETURN_IF_ERROR(ReadTableFacts(connection, &facts));
+  RETURN_IF_ERROR(ReadClosedObjects(connection, &facts));
   return facts;
 }
 

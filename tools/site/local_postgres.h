@@ -27,6 +27,10 @@ std::string SocketDirOf(const std::string& port);
 // The databases of these servers, without those that every server has.
 Result<std::vector<FoundDatabase>> ListDatabases(const std::vector<std::string>& ports);
 Result<PostgresFacts> ReadPostgresFacts(const FoundDatabase& database);
+// The same for any server, and with any role. The facts say what could not be read.
+Result<PostgresFacts> ReadPostgresFactsAt(postgres::Connection* connection);
+// How the system's user postgres reaches this database.
+std::string LocalDsn(const FoundDatabase& database);
 Result<std::unique_ptr<postgres::Connection>> ConnectToLocal(const FoundDatabase& database);
 // Reads only the facts about the agent's role, on any server, as a superuser.
 Status ReadAgentRights(postgres::Connection* connection, PostgresFacts* facts);

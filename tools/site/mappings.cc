@@ -66,16 +66,22 @@ Status CheckColumnNames(const propose::Survey& survey, const capture::Mapping& m
   return mapping.CheckAgainst(tables);
 }
 
-Msg ProposalSummary(const propose::Proposal& proposal) {
+Msg ProposalSummary(const propose::Proposal& proposal, bool installed) {
   Msg summary(
       "The mapping assigns {} of {} {table|tables} and {} of {} {file|files} to packages.",
       {CountMsg(proposal.tables_in_all - proposal.tables.size()), CountMsg(proposal.tables_in_all),
        CountMsg(proposal.files_assigned), CountMsg(proposal.files_in_all)});
   for (const propose::ProposedRule& rule : proposal.doubtful) {
     if (!rule.doubt.empty())
-      summary = summary + "\n" + Msg("A rule for {} is doubtful: {}", {rule.table, rule.doubt});
+      summary = summary + "\n" +
+                Msg("A rule for {} is doubtful: {}", {rule.table, Msg::Finished(rule.doubt)});
   }
   if (proposal.text.find(kDoubtfulFiles) == std::string::npos) return summary;
+  if (!installed) {
+    return summary + "\n" +
+           Msg("Some rules for files are a guess. All packages are unproven until you confirm them "
+               "during the install.");
+  }
   return summary + "\n" +
          Msg("Doubtful rules lead to further files. All packages are unproven until a person "
              "confirms them, as with kembarctl mapping check.");

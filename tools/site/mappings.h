@@ -17,7 +17,8 @@ namespace kembar::admin {
 Result<capture::Mapping> ReadMappingFile(const std::string& file);
 // Whether the tables have the columns that the rules name.
 Status CheckColumnNames(const propose::Survey& survey, const capture::Mapping& mapping);
-Msg ProposalSummary(const propose::Proposal& proposal);
+// Before the install, it is `init` that asks about doubtful rules.
+Msg ProposalSummary(const propose::Proposal& proposal, bool installed = true);
 
 // Tests the mapping that this agent.toml names against its database and files.
 // It returns none where the agent's own checks fail already.

@@ -41,12 +41,19 @@ std::vector<std::string> MissingRights(const PostgresFacts& facts) {
   return rights;
 }
 
+Msg FirstObjectNames(const std::vector<std::string>& names) {
+  constexpr size_t kNamed = 5;
+  if (names.size() <= kNamed) return Msg::Plain(absl::StrJoin(names, ", "));
+  return Msg("{} and {} more", {absl::StrJoin(names.begin(), names.begin() + kNamed, ", "),
+                                CountMsg(names.size() - kNamed)});
+}
+
 // What a person should know beside the changes.
 Msg PlanRemarks(const PostgresFacts& facts) {
   Msg text = Msg("The agent adds a publication, a replication slot and the schema kembar.") + "\n";
-  if (facts.keyless_tables > 0)
+  if (!facts.keyless_tables.empty())
     text += Msg("It sets REPLICA IDENTITY FULL on each table without a key ({} of them).",
-                {facts.keyless_tables}) +
+                {facts.keyless_tables.size()}) +
             "\n";
   if (facts.version < kFirstVersionWithWalLimit) {
     text +=
@@ -54,12 +61,19 @@ Msg PlanRemarks(const PostgresFacts& facts) {
         "\n" + Msg("Kembar gives up its slot before the disk is full, and copies again later.") +
         "\n";
   }
-  if (!facts.superuser_tables.empty()) {
-    text += Msg("Warning: a table that belongs to a superuser cannot be recorded ({} of them, such "
-                "as {}).",
-                {facts.superuser_tables.size(), facts.superuser_tables.front()}) +
-            "\n" + Msg("kembarctl doctor says what to type.") + "\n";
-  }
+  if (facts.closed.empty()) return text;
+  for (const Msg& sentence : ClosedObjectsText(facts))
+    text += Msg("Warning: {}", {sentence}) + "\n";
+  text += Msg("Kembar does not change that. To mend it, run this as postgres in the database {}:",
+              {facts.database}) +
+          "\n";
+  constexpr size_t kStatementsShown = 20;
+  const std::vector<std::string> statements = OpeningStatements(facts);
+  for (size_t i = 0; i < std::min(statements.size(), kStatementsShown); ++i)
+    text += "  " + Msg::Plain(statements[i]) + ";\n";
+  if (statements.size() > kStatementsShown)
+    text += Msg("There are more. kembar-try --here writes all of them into a file.") + "\n";
+  text += Msg("Then type kembarctl protect again.") + "\n";
   return text;
 }
 
@@ -99,8 +113,9 @@ Result<PostgresPlan> PlanPostgres(const PostgresFacts& facts) {
       "logical");
   require_room("max_replication_slots", facts.slots_max, facts.slots_of_others);
   require_room("max_wal_senders", facts.senders_max, facts.senders_of_others);
-  if (facts.wal_unlimited) set("max_slot_wal_keep_size", WalLimitFor(facts.free_bytes));
-  if (!facts.hba_admits) {
+  if (facts.wal_unlimited && facts.machine_read)
+    set("max_slot_wal_keep_size", WalLimitFor(facts.free_bytes));
+  if (!facts.hba_admits && facts.files_read) {
     if (facts.database.find_first_of("\r\n") != std::string::npos) {
       return Status(Code::kInvalid, Msg("pg_hba.conf cannot name a database with a line break"));
     }
@@ -133,6 +148,69 @@ Msg PlanText(const PostgresFacts& facts, const PostgresPlan& plan) {
             "\n";
   }
   return text + PlanRemarks(facts);
+}
+
+ServerNeeds NeedsOfServer(const PostgresFacts& facts) {
+  ServerNeeds found;
+  std::vector<Msg>& needs = found.needs;
+  if (const Result<PostgresPlan> plan = PlanPostgres(facts); !plan.ok()) {
+    needs.push_back(Msg("The install would stop: {}.", {plan.status().what()}));
+  } else {
+    if (!plan->values.empty())
+      needs.push_back(Msg("The install asks, and then sets {}.",
+                          {absl::StrJoin(plan->values, ", ", absl::PairFormatter(" = "))}));
+    if (plan->restart)
+      needs.push_back(
+          Msg("PostgreSQL needs one restart. SPSE has no database for some seconds then."));
+    if (!plan->rights.empty())
+      needs.push_back(
+          Msg("It gets the role kembar, a schema, a publication and a replication slot."));
+    if (!plan->hba_line.empty())
+      needs.push_back(Msg("A new first line in {}: {}", {facts.hba_file, plan->hba_line}));
+  }
+  if (!facts.keyless_tables.empty())
+    needs.push_back(Msg("These tables have no key, and will get REPLICA IDENTITY FULL: {}.",
+                        {FirstObjectNames(facts.keyless_tables)}));
+  if (!facts.files_read)
+    found.unchecked.push_back(
+        Msg("This role could not check pg_hba.conf and the other configuration files."));
+  if (!facts.machine_read)
+    found.unchecked.push_back(Msg(
+        "It could not check the room for PostgreSQL's WAL. On SPSE's server, --here does that."));
+  return found;
+}
+
+std::vector<Msg> ClosedObjectsText(const PostgresFacts& facts) {
+  constexpr std::pair<const char*, Words> kClosedKinds[] = {
+      {"TABLE", Words("The agent cannot record these tables without another owner or right: {}.")},
+      {"SEQUENCE", Words("The agent may not read these sequences: {}.")},
+      {"SCHEMA", Words("The agent may not use these schemas: {}.")},
+      {"LARGE OBJECT", Words("The agent may not read these large objects: {}.")}};
+  std::vector<Msg> sentences;
+  for (const auto& [kind, words] : kClosedKinds) {
+    std::vector<std::string> names;
+    for (const ClosedObject& object : facts.closed) {
+      if (object.kind == kind) names.push_back(object.name);
+    }
+    if (!names.empty()) sentences.push_back(Msg(words, {FirstObjectNames(names)}));
+  }
+  return sentences;
+}
+
+std::vector<std::string> OpeningStatements(const PostgresFacts& facts) {
+  if (facts.closed.empty()) return {};
+  const std::string owner =
+      postgres::QuoteIdent(facts.plain_owner.empty() ? kAdvisedOwner : facts.plain_owner);
+  std::vector<std::string> statements;
+  if (facts.plain_owner.empty()) statements.push_back("CREATE ROLE " + owner);
+  for (const ClosedObject& object : facts.closed) {
+    statements.push_back(
+        object.needs_owner
+            ? Fill("ALTER {} {} OWNER TO {}", {object.kind, object.name, owner})
+            : Fill("GRANT {} ON {} {} TO {}", {object.kind == "SCHEMA" ? "USAGE" : "SELECT",
+                                               object.kind, object.name, owner}));
+  }
+  return statements;
 }
 
 std::string ServiceInCgroups(const std::string& text) {

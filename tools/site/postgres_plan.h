@@ -14,10 +14,22 @@
 
 namespace kembar::admin {
 
+// The role that is advised as an owner where the application has only a superuser.
+inline constexpr char kAdvisedOwner[] = "spse_owner";
+
+// Something that the agent could not read, also after the plan was followed.
+struct ClosedObject {
+  std::string kind;          // as SQL calls it: TABLE, SEQUENCE, SCHEMA or LARGE OBJECT
+  std::string name;          // quoted for SQL
+  bool needs_owner = false;  // otherwise a right is enough
+};
+
 struct PostgresFacts {
   std::string database;
   int version = 0;  // 100006 for 10.6
   bool standby = false;
+  bool machine_read = true;      // false: the service and the disk are unknown
+  bool files_read = true;        // false: the configuration files and pg_hba.conf are unknown
   std::string service;           // systemd's unit of the server; empty: it has none
   std::string broken_file = {};  // "FILE:LINE" that a start of the server would refuse
 
@@ -38,8 +50,9 @@ struct PostgresFacts {
   bool hba_admits = false;  // pg_hba.conf lets it in through the socket, without a password
   std::string hba_file = {};
 
-  std::vector<std::string> superuser_tables = {};  // tables that the role cannot record
-  uint64_t keyless_tables = 0;
+  std::vector<ClosedObject> closed = {};  // tables come before their sequences
+  std::string plain_owner = {};  // the application's role; empty: superusers own everything
+  std::vector<std::string> keyless_tables = {};
   uint64_t rows = 0, bytes = 0;  // estimates for all tables
 };
 
@@ -60,6 +73,17 @@ std::string AgentHbaLine(const std::string& database);
 Result<PostgresPlan> PlanPostgres(const PostgresFacts& facts);
 // Describes the plan, and what the agent will do in the database, for the person who must agree.
 Msg PlanText(const PostgresFacts& facts, const PostgresPlan& plan);
+
+// The same in short, for the report of a trial. It also names what was not read.
+struct ServerNeeds {
+  std::vector<Msg> needs, unchecked;
+};
+ServerNeeds NeedsOfServer(const PostgresFacts& facts);
+
+// One sentence for each kind of closed objects, with their first names.
+std::vector<Msg> ClosedObjectsText(const PostgresFacts& facts);
+// The statements that let the agent read them all. A person must run them.
+std::vector<std::string> OpeningStatements(const PostgresFacts& facts);
 
 // Returns the service that the text of /proc/PID/cgroup names; empty: none.
 std::string ServiceInCgroups(const std::string& text);

@@ -53,6 +53,14 @@ std::string MailReceiverKeys(const MailReceivers& mail) {
   return AddressesKey(SingleReceivers(mail)) + "server = " + Quoted(mail.server) + "\n";
 }
 
+// Unlike false, "auto" stays safe when somebody enters another server or a password.
+std::string MailVerifyKey(const MailReceivers& mail) {
+  const Result<HostPort> server = ParseHostPort(mail.server);
+  return server.ok() && IsLoopback(server->host)
+             ? "verify = \"auto\"  # as true, except on this machine without a password\n"
+             : "verify = true  # check the server's certificate; send no password in clear\n";
+}
+
 Result<std::string> WithReceiversOfLog(const std::string& text, const MailReceivers& mail,
                                        const std::string& log, const std::string& institution) {
   ASSIGN_OR_RETURN(const ConfigFile file,
@@ -68,7 +76,7 @@ Result<std::string> WithReceiversOfLog(const std::string& text, const MailReceiv
   }
   if (addresses.empty()) return text;
   const std::string server = "from = " + Quoted("kembar@" + institution) +
-                             "\nserver = " + Quoted(mail.server) + "\nverify = true\n";
+                             "\nserver = " + Quoted(mail.server) + "\n" + MailVerifyKey(mail);
   return text + "\n[[mail]]\nlogs = [" + Quoted(log) + "]\n" + AddressesKey(addresses) +
          (has_server ? "" : server);
 }

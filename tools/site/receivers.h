@@ -20,6 +20,7 @@ struct MailReceivers {
 Status CheckMailReceivers(const MailReceivers& mail);
 // The keys `to` and `server` of notify.toml.
 std::string MailReceiverKeys(const MailReceivers& mail);
+std::string MailVerifyKey(const MailReceivers& mail);
 
 // notify.toml with a section for those of `mail` who do not hear of this log yet. It shares the
 // mail server of the site's own receivers. If these get no mail, it has that of `mail`.

@@ -107,7 +107,6 @@ std::string NotifyFileText(const NewSite& site, const v1::Site& other,
       "site = {}\nnodes = {}\n{}certificate = {}\nauthorities = {}\n\n"
       "# Enter your own addresses and your mail server.\n"
       "[[mail]]\nfrom = {}\n{}"
-      "verify = true  # check the server's certificate; send no password in clear\n"
       "# user = \"kembar\"\n# password = \"\"\n\n"
       "# [[webhook]]\n# name = \"Mattermost\"\n# url = \"https://chat.example/hooks/abc\"\n",
       {Quoted(site.site), Quoted(AddressesOf(site, other)),
@@ -119,10 +118,11 @@ std::string NotifyFileText(const NewSite& site, const v1::Site& other,
 // The draft has everything but the receivers. Only notify.toml counts, and it may get a password.
 Status WriteNotifyFiles(const NewSite& site, const v1::Site& other, const std::string& draft) {
   const MailReceivers sample{.to = {"lpse@" + site.institution}};
-  RETURN_IF_ERROR(WriteSiteFile(draft, "notify.draft.toml",
-                                NotifyFileText(site, other, MailReceiverKeys(sample))));
+  RETURN_IF_ERROR(
+      WriteSiteFile(draft, "notify.draft.toml",
+                    NotifyFileText(site, other, MailReceiverKeys(sample) + MailVerifyKey(sample))));
   if (site.mail.to.empty()) return {};
-  std::string keys = MailReceiverKeys(site.mail);
+  std::string keys = MailReceiverKeys(site.mail) + MailVerifyKey(site.mail);
   if (ReaderLanguage() == Language::kIndonesian) keys += "language = \"id\"\n";
   std::optional<SystemUser> owner = ServiceUser();
   if (owner) owner->user = 0;  // the service's group may only read it

@@ -47,7 +47,7 @@ class HubOfficesTest(ProvinceCase):
         text = self.hub.read("notify.toml") + '[[mail]]\nlogs = ["bunga"]\nto = "salah@x.example"\n'
         os.remove(f"{self.hub.folder}/notify.toml")
         self.assertIn("this site's own receivers", self.at_hub(*invite, official("tebo")).err)
-        self.hub.write("notify.toml", text.replace("verify = true", 'user = "k"\npassword = "salah"\nverify = false'))
+        self.hub.write("notify.toml", text.replace('"auto"', 'false\nuser = "k"\npassword = "salah"'))
         self.assertEqual((self.mails(code=1), len(self.mail.logins)), ({}, 1))
         self.hub.write("notify.toml", text)
         mails = self.mails()

@@ -500,5 +500,20 @@ TEST(ImportFileForm, HasLimits) {
             "file.json: has more than 1048576 rows");
 }
 
+TEST(ImportFileForm, AnExportThatOnlyRefersToPlansIsRefusedByName) {
+  const std::pair<const char*, const char*> files[] = {
+      {"budget lines", "kd_rup,id_paket_anggaran_penyedia,pagu\n7,1,5\n"},
+      {"budget lines", R"([{"kd_rup":7,"MAK":"5.2","pagu":5}])"},
+      {"Pencatatan Non Tender", "kd_rup;Kd Nontender Pct;nama_paket;pagu\n7;1;Meja;5\n"},
+      {"Pencatatan Swakelola", R"([{"kd_rup":7,"kd_swakelola_pct":1,"nama_paket":"a"}])"},
+      {"E-Purchasing", "kd_rup,order_id,nama_paket\n7,1,Meja\n"}};
+  for (const auto& [kind, bytes] : files) {
+    for (const Format format : {Format::kRup, Format::kIsb, Format::kManual})
+      EXPECT_NE(ErrorOf(format, bytes).find(kind), std::string::npos) << bytes;
+  }
+  EXPECT_EQ(Parse(Format::kRup, "kd_rup,nama_paket,mak,pagu\n7,Meja,5.2,5\n").drafts.size(), 1U);
+  ExpectCostsOneRow(R"({"kd_rup":7,"kd_nontender_pct":1,"nama_paket":"a","pagu":5})");
+}
+
 }  // namespace
 }  // namespace kembar::import

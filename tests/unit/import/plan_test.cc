@@ -79,5 +79,23 @@ TEST(MergeReleases, ATenderCountsBeforeALaterPlan) {
   EXPECT_EQ(budget.value, "5");
 }
 
+TEST(PlanImport, AFileWithoutTitlesReplacesNoPlan) {
+  std::vector<ImportFile> files = {{.drafts = {{.package = "p", .item = "i", .payload = "b"}}}};
+  const auto passes = [&files](const KnownVersions& known) {
+    return CheckReplacedPlans(Format::kRup, files, known, PlanImport(Format::kRup, files, known))
+        .ok();
+  };
+  KnownVersions same, other;
+  same[{"p", "i"}] = {Sha256({"b"})};
+  other[{"p", "i"}] = {Sha256({"a"})};
+  EXPECT_TRUE(passes({}));
+  EXPECT_TRUE(passes(same));
+  EXPECT_FALSE(passes(other));
+  files[0].drafts[0].title = "Meja";
+  EXPECT_TRUE(passes(other));
+  files.push_back({.drafts = {{.package = "p", .item = "i", .payload = "c"}}});
+  EXPECT_FALSE(passes({}));
+}
+
 }  // namespace
 }  // namespace kembar::import

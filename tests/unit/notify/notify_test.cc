@@ -402,5 +402,19 @@ TEST(NotifySightTest, NoLetterNamesAnotherOffice) {
   EXPECT_THAT(memory.receivers["narrowed later"].known, IsEmpty());
 }
 
+TEST(NotifyConfigTest, AutoSkipsTheCheckOnlyOnThisMachineWithoutAPassword) {
+  const auto verifies = [](const std::string& keys) {
+    return NotifyConfig(kWatched + ("[[mail]]\nfrom = 'k@x.id'\nto = 'a@x.id'\n" + keys))
+        ->mails.at(0)
+        .verify;
+  };
+  EXPECT_FALSE(verifies("verify = 'auto'"));
+  EXPECT_FALSE(verifies("verify = 'auto'\nserver = '[::1]:25'"));
+  EXPECT_TRUE(verifies("verify = true"));
+  EXPECT_TRUE(verifies("verify = 'auto'\nserver = 'localhost.x.id:25'"));
+  EXPECT_TRUE(verifies("verify = 'auto'\nuser = 'k'\npassword = 'p'"));
+  EXPECT_TRUE(verifies("verify = 'auto'\nauthorities = 'mail.pem'"));
+}
+
 }  // namespace
 }  // namespace kembar::notify

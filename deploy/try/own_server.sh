@@ -1,0 +1,28 @@
+# SPDX-License-Identifier: Apache-2.0
+# shellcheck shell=bash disable=SC2154,SC2034
+# What `kembarctl init` would find on the user's server, and what it would change there.
+
+# For --here. It sets own_dsn and own_uploads.
+find_own_data() {
+  local name
+  # No variable of root's shell may lead to another server.
+  for name in "${!PG@}"; do [[ $name == PGPASSWORD || $name == PGPORT ]] || unset "$name"; done
+  say "The trial only reads your data. Press Enter to accept an answer in brackets."
+  for name in own_dsn own_name own_port own_uploads; do
+    IFS= read -r -u 3 -d '' "${name?}" || exit 1
+  done 3< <(part_of_init choose "${PGPORT:-}" "$own_uploads")
+  check_folders
+}
+
+check_own_server() {
+  (use_own_variables && part_of_init check "$dir/work" "$own_dsn" "${on_server:+$own_name}" "$own_port")
+  note needs "The other site needs PostgreSQL {} or newer." "$own_version"
+  [ ${#extensions[@]} -eq 0 ] || note needs "It also needs these extensions: {}." "${extensions[*]}"
+  [ -s "$dir/work/closed" ] || return 0
+  # The application would wait behind a statement that waits for its lock.
+  echo "SET client_encoding = 'UTF8'; SET lock_timeout = '2s';" | cat - "$dir/work/opening" >"$dir/owners.sql"
+}
+
+owners_command() {
+  printf 'sudo -iu postgres psql -v ON_ERROR_STOP=1 -1 -f - -p %q -d %q <%q\n' "$own_port" "$own_name" "$dir/owners.sql"
+}
