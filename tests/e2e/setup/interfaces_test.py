@@ -281,7 +281,8 @@ class SetUp(Finder):
                                                    text=True, env=os.environ | environment, preexec_fn=die_with_parent))
         self.addCleanup(first.kill)
         self.assertTrue(any("7KQP" in line for line in first.stderr), "the first site shows no code")
-        self.note_json("kembarctl init", run(*init("jambi"), "--join", address["tebo"], env=environment))
+        proxy = {"https_proxy": "http://" + address["jambi"], "no_proxy": ""}  # it does not answer; a join ignores it
+        self.note_json("kembarctl init", run(*init("jambi"), "--join", address["tebo"], env=environment | proxy))
         first.kill()
         self.note_json("kembarctl doctor", run(program("kembarctl"), "--output", "json", "doctor", "--dir",
                                                self.path("jambi")))

@@ -210,6 +210,18 @@ class PackageTest(unittest.TestCase):
         self.assertEqual(tebo.shell("find /opt /usr/bin /usr/share/doc /usr/share/man/man[18] /usr/lib/systemd/system"
                                     " /etc/systemd -maxdepth 3 -name 'kembar*'"), "")
 
+    def test_with_selinux_no_unit_mounts_over_a_password_file(self):
+        """SELinux does not run here. The server has only its configuration."""
+        tebo = self.machines[0]
+        tebo.shell("tar -xf /mnt/kembar-portable-*.tar.gz -C /; mkdir -p /etc/selinux")
+        units = {mode: tebo.shell(f"echo SELINUX={mode} >/etc/selinux/config; /opt/kembar/bin/kembar-setup >&2;"
+                                  "cat /usr/lib/systemd/system/kembar*.d/*") for mode in ("disabled", "enforcing")}
+        four = "-/etc/shadow -/etc/shadow- -/etc/gshadow -/etc/gshadow- "
+        self.assertNotIn("shadow", units["enforcing"])
+        self.assertEqual(units["enforcing"], units["disabled"].replace(four, ""))
+        if not os.path.exists("/sys/fs/selinux/enforce"):
+            self.assertEqual(units["disabled"].count(four), 3)
+
     def test_an_old_systemd_gets_only_what_it_knows(self):
         tebo = self.machines[0]
         tebo.shell("mv /usr/bin/systemctl /usr/bin/systemctl.new && cat >/usr/bin/systemctl <<'END'\n#!/bin/sh\n"
