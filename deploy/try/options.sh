@@ -2,6 +2,7 @@
 # shellcheck shell=bash disable=SC2154,SC2034
 # The command line. It sets the mode: demo, import or trial.
 
+# The text must have no apostrophe, because xgettext would then miss the patterns below.
 usage() {
   cat <<TEXT
 Usage: ${self:-kembar-try} --here [--uploads DIR] [--example TEXT] [--sample] [--dir DIR]
@@ -23,7 +24,7 @@ Options:
   --uploads DIR   your folder of uploaded files
   --example TEXT  the code or the title of one tender in your database
   --sample        copy only the files of the newest packages, about 1 GB
-  --dir DIR       where the two sites live (default: ./var); an earlier run's is replaced
+  --dir DIR       where the two sites live (default: ./var); it replaces an earlier run
   --data FILE...  no office and no PostgreSQL: import these RUP, OCDS or ISB files as JSON; ISB files
                   are named SPSE-* or RUP-Master*, of the others { begins an OCDS package
   --exit          end the demo instead of staying up until Ctrl-C; a trial always ends

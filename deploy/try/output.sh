@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash disable=SC2154,SC2034
 # What the reader sees: steps, errors, sizes and times. A message is a pattern and its values, as in
-# replicator/base/msg.h. The pattern must be a literal, because tests/texts.py looks for it.
+# replicator/base/msg.h. The pattern must be a literal, because tests/texts.py looks for it. It finds none
+# directly behind a brace.
 
 # The language is chosen as the programs choose it.
 language=en

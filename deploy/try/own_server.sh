@@ -24,5 +24,5 @@ check_own_server() {
 }
 
 owners_command() {
-  printf 'sudo -iu postgres psql -v ON_ERROR_STOP=1 -1 -f - -p %q -d %q <%q\n' "$own_port" "$own_name" "$dir/owners.sql"
+  printf 'sudo -iu postgres psql -v ON_ERROR_STOP=1 -p %q -d %q <%q\n' "$own_port" "$own_name" "$dir/owners.sql"
 }

@@ -121,7 +121,8 @@ report() {
   [ -n "$own_uploads" ] || note untried "No files were tried. Name their folder with --uploads."
   [ -z "$sample" ] || note untried "It has not compared the contents of the files outside the sample."
   note untried "It shows neither the load on the real server nor its live changes."
-  [ ! -s "$dir/work/closed" ] || note closed "{} names each of them, with the statement that mends it." "$dir/owners.sql"
+  [ ! -s "$dir/work/closed" ] ||
+    note closed "{} names each of them, with the statement that mends it." "$dir/owners.sql"
   report_verdict
   report_results
   report_examples

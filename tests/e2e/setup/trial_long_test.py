@@ -65,6 +65,32 @@ class Trial(TrialCase):
         self.assertEqual(pathlib.Path(self.path("elsewhere")).read_bytes(), b"bid")
         say(done.out)
 
+    def test_a_sample_tells_old_gaps_from_what_it_left_out(self):
+        self.open_database()
+        for number in range(1, 7):
+            os.truncate(f"{self.uploads}/bids/{number}.pdf", 2 * 10**12)
+        for lost in (13, 23):  # of the packages 2 and 12
+            os.remove(f"{self.uploads}/bids/{lost}.pdf")
+        self.assert_one_line_error(self.trial(*self.both), "--sample", code=1)
+        done = self.trial(*self.both, "--sample")
+        self.assert_report(done, "11 of 22 files were tried", "6 of 12 packages with files", "5 complete, 1 incomplete",
+                           "lacks already - 2 packages are incomplete", "13 TB for your data", "has about 12 TB")
+        self.assertNotRegex(done.out, "Every row and file came back|--accept-loss")
+        self.assertEqual(sorted(pathlib.Path(self.dir, "incomplete.txt").read_text("utf-8").splitlines()),
+                         ["paket/12 Pembangunan jalan desa 12: bids/23.pdf",
+                          "paket/2 Pembangunan jalan desa 2: bids/13.pdf"])
+        say(done.out)
+
+    def test_an_empty_database_and_one_with_only_large_objects(self):
+        self.open_database("CREATE TABLE kosong (n int PRIMARY KEY);")
+        self.assert_report(self.trial("--dsn", self.dsn), "There was nothing to try", code=1)
+        self.server.sql("own", "SELECT lo_from_bytea(n, 'scan') FROM generate_series(4711, 4713) n;"
+                               "GRANT SELECT ON LARGE OBJECT 4711 TO PUBLIC; ALTER LARGE OBJECT 4712 OWNER TO reader")
+        done = self.trial("--dsn", self.server.dsn("own"))
+        self.assert_report(done, "3 of 3 large objects", "may not read these large objects: 4713.")
+        self.assertNotRegex(done.out, "--accept-loss|epns|no documents")
+        say(done.out)
+
     def test_refusals(self):
         self.open_database()
         self.assert_one_line_error(self.trial("--dsn", self.dsn + "x"), "password authentication failed")

@@ -17,6 +17,8 @@ class Trial(TrialCase):
         for options, words, code in (
                 (["--dsn"], "needs a value", 2),
                 (["--example", "jalan"], "needs --dsn", 2),
+                (["--sample"], "needs --uploads", 2),
+                (["--here", "--dsn", self.dsn], "leave out --dsn", 2),
                 (["--dsn", "dbname=own", f"password={PASSWORD}"], "quotes", 2),
                 (["--uploads", self.uploads, "--data", __file__], "--data", 2),
                 (["--uploads", self.path("absent")], "absent", 1),
@@ -28,9 +30,12 @@ class Trial(TrialCase):
 
         _, dsn, _, uploads, _ = shlex.split(printed(README, "deploy/quickstart.sh --dsn *"))
         self.assert_report(self.trial(dsn, self.dsn, uploads, self.uploads), "36 of 36 rows", "24 of 24 files",
-                           "12 of 12 packages: 12 complete", "wal_level = logical", "5 Mbit/s")
+                           "12 of 12 packages: 12 complete", "wal_level = logical", "5 Mbit/s",
+                           "rows of public.paket", "jalan desa 12: 2 files 11.pdf 23.pdf", "of reserve",
+                           "could not check pg_hba.conf", "owner or right: public.paket, public.penawaran", "Next:")
         self.assertEqual(self.own_data(), before)
-        self.assertEqual(sorted(os.listdir(self.dir)), [".kembar-quickstart", "mapping.toml", "report.txt"])
+        self.assertEqual(sorted(os.listdir(self.dir)),
+                         [".kembar-quickstart", "mapping.toml", "owners.sql", "report.txt"])
 
 
 if __name__ == "__main__":
