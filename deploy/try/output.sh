@@ -61,8 +61,10 @@ duration_text() {  # seconds
     say "{} {second|seconds}" "$1"
   elif [ "$1" -lt 7200 ]; then
     say "{} {minute|minutes}" $((($1 + 30) / 60))
-  else
+  elif [ "$1" -lt 172800 ]; then
     say "{} {hour|hours}" $((($1 + 1800) / 3600))
+  else
+    say "{} {day|days}" $((($1 + 43200) / 86400))
   fi
 }
 

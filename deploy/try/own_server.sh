@@ -19,8 +19,7 @@ check_own_server() {
   note needs "The other site needs PostgreSQL {} or newer." "$own_version"
   [ ${#extensions[@]} -eq 0 ] || note needs "It also needs these extensions: {}." "${extensions[*]}"
   [ -s "$dir/work/closed" ] || return 0
-  # The application would wait behind a statement that waits for its lock.
-  echo "SET client_encoding = 'UTF8'; SET lock_timeout = '2s';" | cat - "$dir/work/opening" >"$dir/owners.sql"
+  echo "SET client_encoding = 'UTF8';" | cat - "$dir/work/opening" >"$dir/owners.sql"
 }
 
 owners_command() {

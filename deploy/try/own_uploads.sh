@@ -71,9 +71,7 @@ copy_own_uploads() {
   fi
   with_progress uploads_progress copy_files
   read -r tried_bytes tried_count < <(measure_files "$dir/tebo/uploads")
-  # A sample of a small office has all its files.
-  [ -z "$sample" ] || read -r upload_bytes upload_count < <(measure_files "$own_uploads")
-  [[ $tried_count -lt $upload_count || -s $dir/work/left-out ]] || sample=
+  [ ! -e "$dir/work/whole" ] || sample=
   list_links
   tell "your folder is not used again"
 }

@@ -30,8 +30,11 @@ packages_of_tebo() {
 # so the look at the real folder counts for it. Writes the list `states`, and the incomplete packages by their cause.
 judge_packages() (
   cd "$dir/work" || exit
+  # That look reads no contents. But if all data came back, any other flaw is in that data itself.
+  otherwise=${excluded:+capture}
+  [ ! -s losses ] || otherwise=capture
   packages_of_tebo |
-    awk -F '\t' -v otherwise="${excluded:+capture}" -v differs="$(say "a file or its row is missing or differs")" '
+    awk -F '\t' -v otherwise="$otherwise" -v differs="$(say "a file or its row is missing or differs")" '
       FILENAME == "left-out" { left[$1]; next }
       FILENAME == "lacks" { cause[$1] = $2; lacks[$1] = $3; next }
       !($1 in left) { print $3 >"states" }
@@ -44,9 +47,10 @@ judge_packages() (
   [ ! -s new-gaps ] || note gaps "These packages are incomplete, perhaps only because of what is named above: {}." \
     "$(cut -d ' ' -f 1 new-gaps | some)"
   [ -s old-gaps ] || return 0
-  note old "{} {package is|packages are} incomplete without any disaster. No copy can bring these files back." \
+  note old "{} {package is|packages are} incomplete without any disaster. These files are missing or differ:" \
     "$(wc -l <old-gaps)"
   sed -E 's/^(([^,]*,){5}).*/\1 …/; 5q' old-gaps >>old
+  note old "A file that was deleted during the trial is named here too."
   note old "The whole list is in {}." "$dir/incomplete.txt"
 )
 

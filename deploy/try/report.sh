@@ -3,6 +3,7 @@
 # The last screen of a trial. The steps collect its sentences in lists:
 #   losses              data that did not come back; the trial then ends with 1
 #   closed              what the real agent may not read, although that of the copy could
+#   unknown             why that could not be checked
 #   gaps                what else Kembar could not protect
 #   old                 what the office had lost before
 #   plan, needs         what the real server still needs
@@ -106,8 +107,13 @@ next_step() {
     say "mend what Kembar could not protect, and run the trial again."
   elif ! tried_something; then
     say "run the trial with the database and the folder that SPSE really uses."
+  elif [ -e "$dir/work/unknown" ]; then
+    say "run the trial with --here on SPSE's server, so that it can check that server."
+  elif [ -e "$dir/work/stops" ]; then
+    say "mend what would stop the install, and run the trial again."
   elif [ -s "$dir/work/closed" ]; then
     say "read owners.sql, and run it on SPSE's server. Then run the trial again."
+    [ -n "$on_server" ] || say "If that is another machine, first copy the file to it."
     echo "  $(owners_command)"
   elif [ -z "$own_dsn" ]; then
     say "run the trial with your database too."
@@ -127,7 +133,7 @@ report() {
   report_results
   report_examples
   [ ! -s "$dir/work/old" ] || section "What your server lacks already" old
-  section "What Kembar could not protect" losses closed gaps
+  section "What Kembar could not protect" losses closed unknown gaps
   report_costs
   [ -z "$own_dsn" ] || section "What the real server still needs" plan needs
   section "What this trial does not show" unchecked untried

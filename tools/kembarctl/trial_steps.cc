@@ -68,15 +68,20 @@ Status WriteTrialList(const std::string& file, const std::vector<Msg>& sentences
 }
 
 // Writes the lists `plan`, `unchecked` and `closed`, and the statements `opening`.
+// `unknown` says why it could not, and `stops` exists if the install would stop.
 Status CheckServerForTrial(const std::string& work, const std::string& dsn,
                            const FoundDatabase& local) {
   const Result<PostgresFacts> facts = FactsForTrial(dsn, local);
   // A dump may work where these checks do not, as behind a pooler.
   if (!facts.ok()) {
-    return WriteTrialList(work + "/plan", {Msg("The trial could not check the server: {}.",
-                                               {facts.status().what()})});
+    return WriteTrialList(
+        work + "/unknown",
+        {Msg(
+            "It is not known whether the real agent may read everything. The check has failed: {}.",
+            {facts.status().what()})});
   }
   const ServerNeeds found = NeedsOfServer(*facts);
+  if (!found.installable) RETURN_IF_ERROR(WriteFile(work + "/stops", ""));
   RETURN_IF_ERROR(WriteTrialList(work + "/plan", found.needs));
   RETURN_IF_ERROR(WriteTrialList(work + "/unchecked", found.unchecked));
   RETURN_IF_ERROR(WriteTrialList(work + "/closed", ClosedObjectsText(*facts)));
@@ -132,7 +137,7 @@ Status ProposeForTrial(const std::string& work, const Application& office,
 }
 
 // Writes the chosen `paths`, and the packages that have all their files among these (`sampled`) or
-// not (`left-out`).
+// not (`left-out`). `whole` exists if all files are chosen.
 Status SampleForTrial(const std::string& work, const Application& office, uint64_t bytes_max) {
   propose::MappingTrial trial;
   if (!office.dsn.empty()) {
@@ -146,6 +151,7 @@ Status SampleForTrial(const std::string& work, const Application& office, uint64
     files[path] = {facts.size, facts.mtime_ns};
   const std::set<std::string> chosen =
       propose::ChooseSample(trial.packages, files, kEnoughSampleBytes, bytes_max);
+  if (chosen.size() == files.size()) RETURN_IF_ERROR(WriteFile(work + "/whole", ""));
   std::string paths, sampled, left_out;
   for (const std::string& path : chosen) paths += "./" + path + '\0';
   const auto is_chosen = [&chosen](const auto& file) { return chosen.contains(file.first); };

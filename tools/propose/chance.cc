@@ -79,4 +79,18 @@ Status DropChanceRules(Survey* survey, const capture::Mapping& given,
   return {};
 }
 
+Status DropNamedChanceRules(Survey* survey, const capture::Mapping& given,
+                            std::vector<ProposedRule>* rules) {
+  std::string unfolded = given.text();
+  for (size_t at = 0; (at = unfolded.find("\n#", at)) != std::string::npos;) unfolded.erase(at, 2);
+  std::vector<ProposedRule> kept = *rules;
+  std::vector<std::string> notes;
+  RETURN_IF_ERROR(DropChanceRules(survey, given, &kept, &notes));
+  const auto is_named = [&unfolded](const std::string& note) {
+    return unfolded.find(note) != std::string::npos;
+  };
+  if (std::ranges::all_of(notes, is_named)) *rules = std::move(kept);
+  return {};
+}
+
 }  // namespace kembar::propose

@@ -16,5 +16,8 @@ namespace kembar::propose {
 // `rules` are to be added to `given`. Each dropped rule gets one sentence in `notes`.
 Status DropChanceRules(Survey* survey, const capture::Mapping& given,
                        std::vector<ProposedRule>* rules, std::vector<std::string>* notes);
+// The same for a mapping that is in use. It drops them only if its comments name them already.
+Status DropNamedChanceRules(Survey* survey, const capture::Mapping& given,
+                            std::vector<ProposedRule>* rules);
 
 }  // namespace kembar::propose

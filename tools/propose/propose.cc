@@ -240,7 +240,7 @@ Result<MappingGap> FindMappingGap(Survey* survey, const capture::Mapping& mappin
   const capture::Mapping& known = trusting.ok() ? *trusting : mapping;
   ASSIGN_OR_RETURN(RuleDraft draft, DraftRules(&study, known, false, nullptr));
   std::vector<ProposedRule>& rules = draft.proposal.rules;
-  RETURN_IF_ERROR(DropChanceRules(survey, known, &rules, &draft.proposal.notes));
+  RETURN_IF_ERROR(DropNamedChanceRules(survey, known, &rules));
   RETURN_IF_ERROR(AddWatchedRules(study.fields, study.index, known, &rules));
   const bool awaits_answer = HasLineOfDoubt(mapping.text());
   if (rules.empty() && !awaits_answer) return gap;

@@ -151,17 +151,19 @@ Status ReadClosedObjects(postgres::Connection* connection, PostgresFacts* facts)
           kOfficeRelations + " AND relkind IN ('r', 'p', 'S') AND " +
           postgres::OutsideRepack("n.oid") +
           ") SELECT CASE relkind WHEN 'S' THEN 'SEQUENCE' ELSE 'TABLE' END,"
-          " format('%I.%I', nspname, relname), alien FROM office c WHERE alien AND relkind <> 'S'"
+          " format('%I.%I', nspname, relname), alien, quote_ident(nspname)"
+          " FROM office c WHERE alien AND relkind <> 'S'"
           " OR NOT EXISTS (SELECT FROM agent a WHERE has_table_privilege(a.oid, c.oid, 'SELECT'))"
-          " UNION SELECT 'SCHEMA', format('%I', nspname), false FROM office WHERE NOT EXISTS"
+          " UNION SELECT 'SCHEMA', format('%I', nspname), false, '' FROM office WHERE NOT EXISTS"
           " (SELECT FROM agent a WHERE has_schema_privilege(a.oid, relnamespace, 'USAGE'))"
-          " UNION SELECT 'LARGE OBJECT', oid::text, lomowner NOT IN (TABLE held)"
+          " UNION SELECT 'LARGE OBJECT', oid::text, lomowner NOT IN (TABLE held), ''"
           " FROM pg_largeobject_metadata WHERE current_setting('lo_compat_privileges') = 'off'"
           " AND CASE WHEN lomacl IS NULL THEN lomowner NOT IN (TABLE held) ELSE NOT EXISTS"
           " (SELECT FROM aclexplode(nullif(lomacl, '{}')) WHERE privilege_type = 'SELECT'"
           " AND (grantee = 0 OR grantee IN (TABLE held))) END ORDER BY 1 DESC, 2"));
   for (const auto& row : rows)
-    facts->closed.push_back({postgres::Text(row[0]), postgres::Text(row[1]), row[2] == "t"});
+    facts->closed.push_back(
+        {postgres::Text(row[0]), postgres::Text(row[1]), row[2] == "t", postgres::Text(row[3])});
   ASSIGN_OR_RETURN(
       const postgres::Value owner,
       connection->QueryValue(

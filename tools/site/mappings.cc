@@ -67,7 +67,7 @@ Status CheckColumnNames(const propose::Survey& survey, const capture::Mapping& m
 }
 
 Msg ProposalSummary(const propose::Proposal& proposal, bool installed) {
-  Msg summary(
+  Msg summary = Msg(
       "The mapping assigns {} of {} {table|tables} and {} of {} {file|files} to packages.",
       {CountMsg(proposal.tables_in_all - proposal.tables.size()), CountMsg(proposal.tables_in_all),
        CountMsg(proposal.files_assigned), CountMsg(proposal.files_in_all)});

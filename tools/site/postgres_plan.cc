@@ -5,6 +5,7 @@
 #include <absl/strings/str_split.h>
 
 #include <algorithm>
+#include <set>
 
 #include "replicator/text/texts.h"
 #include "tools/postgres/connection.h"
@@ -39,6 +40,10 @@ std::vector<std::string> MissingRights(const PostgresFacts& facts) {
                      " TO " + role);
   }
   return rights;
+}
+
+std::string HeirOfClosed(const PostgresFacts& facts) {
+  return facts.plain_owner.empty() ? kAdvisedOwner : facts.plain_owner;
 }
 
 Msg FirstObjectNames(const std::vector<std::string>& names) {
@@ -154,6 +159,7 @@ ServerNeeds NeedsOfServer(const PostgresFacts& facts) {
   ServerNeeds found;
   std::vector<Msg>& needs = found.needs;
   if (const Result<PostgresPlan> plan = PlanPostgres(facts); !plan.ok()) {
+    found.installable = false;
     needs.push_back(Msg("The install would stop: {}.", {plan.status().what()}));
   } else {
     if (!plan->values.empty())
@@ -194,16 +200,25 @@ std::vector<Msg> ClosedObjectsText(const PostgresFacts& facts) {
     }
     if (!names.empty()) sentences.push_back(Msg(words, {FirstObjectNames(names)}));
   }
+  if (!sentences.empty()) {
+    sentences.push_back(
+        Msg("The remedy gives them to the role {}, which can then read, change and delete them.",
+            {HeirOfClosed(facts)}));
+  }
   return sentences;
 }
 
 std::vector<std::string> OpeningStatements(const PostgresFacts& facts) {
   if (facts.closed.empty()) return {};
-  const std::string owner =
-      postgres::QuoteIdent(facts.plain_owner.empty() ? kAdvisedOwner : facts.plain_owner);
-  std::vector<std::string> statements;
+  const std::string owner = postgres::QuoteIdent(HeirOfClosed(facts));
+  // The application would wait behind a statement that waits for its lock.
+  std::vector<std::string> statements = {"SET lock_timeout = '2s'"};
   if (facts.plain_owner.empty()) statements.push_back("CREATE ROLE " + owner);
+  std::set<std::string> granted = {""};
   for (const ClosedObject& object : facts.closed) {
+    // PostgreSQL checks a foreign key as the owner of the table, who must reach it.
+    if (object.needs_owner && granted.insert(object.schema).second)
+      statements.push_back(Fill("GRANT USAGE ON SCHEMA {} TO {}", {object.schema, owner}));
     statements.push_back(
         object.needs_owner
             ? Fill("ALTER {} {} OWNER TO {}", {object.kind, object.name, owner})

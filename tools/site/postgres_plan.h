@@ -22,6 +22,7 @@ struct ClosedObject {
   std::string kind;          // as SQL calls it: TABLE, SEQUENCE, SCHEMA or LARGE OBJECT
   std::string name;          // quoted for SQL
   bool needs_owner = false;  // otherwise a right is enough
+  std::string schema = {};   // of a table or a sequence, quoted for SQL
 };
 
 struct PostgresFacts {
@@ -77,10 +78,11 @@ Msg PlanText(const PostgresFacts& facts, const PostgresPlan& plan);
 // The same in short, for the report of a trial. It also names what was not read.
 struct ServerNeeds {
   std::vector<Msg> needs, unchecked;
+  bool installable = true;
 };
 ServerNeeds NeedsOfServer(const PostgresFacts& facts);
 
-// One sentence for each kind of closed objects, with their first names.
+// One sentence for each kind of closed objects, with their first names, and one about the remedy.
 std::vector<Msg> ClosedObjectsText(const PostgresFacts& facts);
 // The statements that let the agent read them all. A person must run them.
 std::vector<std::string> OpeningStatements(const PostgresFacts& facts);

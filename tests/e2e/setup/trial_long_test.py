@@ -81,6 +81,14 @@ class Trial(TrialCase):
                           "paket/2 Pembangunan jalan desa 2: bids/13.pdf"])
         say(done.out)
 
+    def test_the_remedy_for_a_superusers_tables_keeps_foreign_keys_working(self):
+        self.open_database("CREATE SCHEMA spse; GRANT USAGE ON SCHEMA spse TO pg_read_all_stats;"
+                           "SET search_path = spse;" + TENDERS)
+        self.assert_report(self.trial("--dsn", self.server.dsn("own")), "spse.paket", "role spse_owner", "jalan desa")
+        self.server.sql("own", pathlib.Path(self.dir, "owners.sql").read_text("utf-8"))
+        self.server.sql("own", "INSERT INTO spse.penawaran VALUES (99, 1)")
+        self.assert_report(self.trial("--dsn", self.server.dsn("own")), "37 of 37", "protect - Nothing was found")
+
     def test_an_empty_database_and_one_with_only_large_objects(self):
         self.open_database("CREATE TABLE kosong (n int PRIMARY KEY);")
         self.assert_report(self.trial("--dsn", self.dsn), "There was nothing to try", code=1)

@@ -56,6 +56,9 @@ TEST_F(ChanceRule, GoesIfARepeatedNumberLeadsToNoFile) {
       "catatan", 60,
       {Serial("id"), Tender(), Numbers("tema_id", [](int n) { return n > 52 ? n - 51 : 1; })});
   ExpectDropped(true);
+  std::string unnamed = ProposeMapping(&survey_, {})->text;
+  unnamed.erase(unnamed.find("\n# ---- What stays"));
+  EXPECT_EQ(FindMappingGap(&survey_, *capture::Mapping::Parse(unnamed, ""))->files.size(), 8U);
 }
 
 TEST_F(ChanceRule, StaysIfOnePackageFits) {
