@@ -53,6 +53,10 @@ report_sample() {
   say "{} of {} files were tried ({} of {})." "$tried_count" "$upload_count" \
     "$(size_text "$tried_bytes")" "$(size_text "$upload_bytes")"
   [ -s "$dir/work/left-out" ] || return 0
+  if [ "$whole" -eq 0 ]; then
+    say "No whole package fits, so they are the newest files that fit."
+    return 0
+  fi
   say "They are all files of {} of {} packages with files, the newest that fit." \
     "$whole" $((whole + $(wc -l <"$dir/work/left-out")))
 }
