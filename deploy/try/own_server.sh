@@ -15,7 +15,10 @@ find_own_data() {
 }
 
 check_own_server() {
-  (use_own_variables && part_of_init check "$dir/work" "$own_dsn" "${on_server:+$own_name}" "$own_port")
+  local whole=$own_dsn
+  # psql also takes the bare name of a database.
+  [[ $whole == *=* || $whole == postgres*://* ]] || whole="dbname='$(printf %s "$whole" | sed "s/['\\]/\\\\&/g")'"
+  (use_own_variables && part_of_init check "$dir/work" "$whole" "${on_server:+$own_name}" "$own_port")
   note needs "The other site needs PostgreSQL {} or newer." "$own_version"
   [ ${#extensions[@]} -eq 0 ] || note needs "It also needs these extensions: {}." "${extensions[*]}"
   [ -s "$dir/work/closed" ] || return 0

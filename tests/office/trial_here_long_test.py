@@ -35,6 +35,8 @@ class TrialHere(OfficeTest):
         self.tebo = self.ended_later(Server("tebo", ADDRESSES["tebo"], root, self.ended_later(Network()),
                                             {"/mnt": packages}))
         self.tebo.power_on()
+        # As Debian's installer writes it. Postfix's certificate gets this name, and not localhost.
+        self.tebo.write("/etc/hosts", "127.0.0.1 localhost\n127.0.1.1 tebo.lpse.example tebo\n")
         self.tebo.shell("cp /mnt/*.deb /root; apt-get install --yes --no-install-recommends postfix")
         DebianPostgres().install(self.tebo)
         LargeOffice(self.tebo, DebianPostgres.programs).install()

@@ -127,7 +127,7 @@ class Trial(TrialCase):
             os.mkdir(self.path(version))  # the folder of the programs also has an old openssl
             os.symlink(programs + "/initdb", self.path(version + "/initdb"))
             done = self.trial(*self.both, PATH=f"{self.path(version)}:{os.environ['PATH']}")
-            self.assert_report(done, "36 of 36 rows")
+            self.assert_report(done, "36 of 36 rows", "wal_level = logical", "right: public.paket")
             self.assertIn(f"a PostgreSQL {self.server.major()} of its own", done.out)
 
     def assert_private(self):
