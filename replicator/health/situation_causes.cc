@@ -197,6 +197,7 @@ void HiddenFiles(Case* seen, Steps* steps) {
 void LostFiles(Case* seen, Steps* steps) {
   Add(*seen,
       {kBrokenInto,
+       kMountDisk,
        {Words("files were deleted by mistake"), Words("bring them back"), kSpse,
         "kembarctl restore documents --to {place} --as-of last-good{log}"},
        {Words("files were overwritten by mistake"),

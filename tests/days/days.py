@@ -277,7 +277,8 @@ def certificates_expired(day):
     for server in (day.tebo, day.jambi):
         server.shell(f"""cd /etc/kembar; for file in node-*.pem agent-*.pem person-*.pem; do
             openssl pkey -in $file >/tmp/ending
-            LD_PRELOAD={FAKETIME} FAKETIME=-86380 openssl x509 -in $file -CA authority.pem -days 1 \
+            openssl x509 -in $file -x509toreq -key $file -copy_extensions copy | LD_PRELOAD={FAKETIME} \
+                FAKETIME=-86380 openssl x509 -req -copy_extensions copy -CA authority.pem -days 1 \
                 -CAkey {OFFLINE}/authority.key -set_serial $RANDOM >>/tmp/ending
             cat /tmp/ending >$file; done""")
     wait_for("their end", lambda: day.jambi.try_shell("openssl x509 -in /tmp/ending -checkend 0").code, poll_s=2)
