@@ -53,6 +53,7 @@ std::set<std::string> Deleter::MountsOfExcluded(std::set<std::string> mounts) co
 Result<std::vector<std::string>> Deleter::Continue(const Tree& tree, const Turn& turn) {
   using Paths = std::vector<std::string>;
   Paths paths = SurelyVanished(tree);
+  const bool all_are_sure = paths.size() == vanished_.size();
   SpareCopied(turn.confirmed, &paths);
   if (vanished_.empty()) {
     TellHeld("", 0);
@@ -78,6 +79,10 @@ Result<std::vector<std::string>> Deleter::Continue(const Tree& tree, const Turn&
     } else if (paths.empty() || Holds(tree, paths, turn.other_root)) {
       return Paths();
     }
+    // The first files of a large loss are judged together with the rest.
+    if (left_out.empty() && !late && !all_are_sure &&
+        parts_.options.mass_delete.IsExceeded(vanished_.size(), known_.size()))
+      return Paths();
     std::erase_if(paths, waits);
   }
   if (paths.empty()) return paths;

@@ -2,9 +2,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """A folder of uploads that is restored, or mounted late, is recorded again without a confirmation."""
 import os
+import pathlib
 import re
 import shlex
 import shutil
+import time
 
 from cluster import main, run, wait_for
 from foreign_files import CAPABILITIES, ForeignFilesCase, as_nobody
@@ -52,6 +54,19 @@ class LostFolderTest(ForeignFilesCase):
             self.assertEqual(os.stat(self.uploads).st_uid, owner)
             self.upload(f"paket/1/{keeps_inode}.pdf")
         self.assert_goes_on()
+
+    def test_the_first_files_of_a_large_loss_are_held_with_the_rest(self):
+        self.open_office([])
+        self.agent.terminate()
+        config = pathlib.Path(self.agent.config_path)
+        config.write_text(re.sub(r"settle_ms = \d+", "settle_ms = 4000", config.read_text("utf-8")), "utf-8")
+        self.launch(self.agent, [])
+        self.upload("paket/1/new.pdf")
+        for path in FILES:  # as slowly as in a large folder
+            os.remove(f"{self.uploads}/{path}")
+            time.sleep(0.02)
+        self.wait_incident()
+        self.assertEqual(self.sizes(FILES[0]), [len(FILES[0])])
 
     def test_the_canary_is_newer_than_the_last_good_moment(self):
         self.open_office([], "canary_every_s = 1\n")
