@@ -81,8 +81,8 @@ Result<Answer> RunSourceLeave(Context* context, const SourceMoveOptions& options
   };
   return Answer{
       {{"sources", ListOf(left.sources, json)}, {"slot", OrNull(!left.slot.empty(), left.slot)}},
-      Stack({Fixed(LateText(left.late)),
-             Line("This server has no agent any more. It goes on as a mirror.")})};
+      Stack({Fixed(LateText(left.late)), Line("This server has no agent any more. If kembard runs "
+                                              "here, it goes on as a mirror.")})};
 }
 
 }  // namespace

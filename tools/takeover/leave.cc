@@ -204,8 +204,13 @@ Result<Left> LeaveSources(const client::LogHandle& handle, const std::string& co
   RETURN_IF_ERROR(audience->Confirm(Msg("Type {} to continue:", {"leave"}), "leave"));
   RETURN_IF_ERROR(StopOwnAgent(config_dir, handle.deadline()));
   Left left{.sources = departure.elsewhere};
-  ASSIGN_OR_RETURN(left.late,
-                   ExamineOldPlaces(HandleOfAgent(handle, file), PlacesOfAgent(file, site)));
+  const client::LogHandle of_agent = HandleOfAgent(handle, file);
+  RETURN_IF_ERROR(of_agent.Open());
+  OldPlaces places = PlacesOfAgent(file, site);
+  // After a planned move, the old server does not know the certificate of its successor.
+  const client::NodeView* const node = site.empty() ? nullptr : of_agent.cluster()->Find(site);
+  places.has_node = node == nullptr || node->error.cause() != Cause::kMisfit;
+  ASSIGN_OR_RETURN(left.late, ExamineOldPlaces(of_agent, places));
   if (connection) {
     const std::string slot = file.config.postgres->slot;
     ASSIGN_OR_RETURN(const bool dropped,
@@ -213,8 +218,7 @@ Result<Left> LeaveSources(const client::LogHandle& handle, const std::string& co
     if (dropped) left.slot = slot;
   }
   RETURN_IF_ERROR(RetireAgentFile(config_dir, audience));
-  if (const Status told = ForgetRefusals(HandleOfAgent(handle, file)); !told.ok())
-    audience->Warn(told);
+  if (const Status told = ForgetRefusals(of_agent); !told.ok()) audience->Warn(told);
   return left;
 }
 

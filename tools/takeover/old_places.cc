@@ -117,7 +117,7 @@ class Examination {
   Result<TakeoverBook> Run() {
     RETURN_IF_ERROR(Examine(places_.database));
     RETURN_IF_ERROR(Examine(places_.folder));
-    RecordQuarantines(handle_, places_.site);
+    if (places_.has_node) RecordQuarantines(handle_, places_.site);
     return std::move(found_);
   }
 

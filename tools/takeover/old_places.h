@@ -33,6 +33,7 @@ struct OldPlaces {
   // role is a superuser.
   std::vector<ConnectInside> connects = {};
   std::set<std::string> staying = {};  // these files stay with SPSE
+  bool has_node = true;                // false: another server has taken the name of its site
 };
 // Returns the finds of these places. One that cannot be read, or whose past is damaged, is recorded
 // as not examined.
