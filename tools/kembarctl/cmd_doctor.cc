@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <filesystem>
 
-#include "node/config/config.h"
 #include "node/service/clock.h"
 #include "node/service/host.h"
 #include "node/service/program.h"
@@ -71,15 +70,12 @@ Result<LogView> AskForView(Context* context) {
 
 // The steps of the log, of which none may only lead back here. If this server has faults,
 // their hints come first, unless a situation says that they are only effects.
-std::vector<NextStep> StepsAfterDoctor(const LogView& view, const std::string& dir,
+std::vector<NextStep> StepsAfterDoctor(const LogView& view, const std::string& here,
                                        bool faultless) {
   using enum Situation::Kind;
   const std::vector<Situation> situations = SituationsIn(view);
   if (view.verdict.safe || situations.empty()) return {};
-  const Result<NodeConfig> node = LoadConfig(dir + "/kembard.toml");
-  const auto is_here = [&node](const std::string& site) {
-    return !node.ok() || site == node->name;
-  };
+  const auto is_here = [&here](const std::string& site) { return here.empty() || site == here; };
   const Situation& first = situations.front();
   const bool is_away = first.kind == kPrimaryAway || first.kind == kMirrorAway;
   if (!faultless && (first.kind == kOther || (is_away && is_here(first.site)))) return {};
@@ -109,7 +105,7 @@ std::string DoctorHeadline(const Result<LogVerdict>& asked, size_t passed) {
 }
 
 // The exit code stays that of the checks, because `check` is the command that tests the verdict.
-Answer WithVerdict(Context* context, const std::string& dir, Answer answer) {
+Answer WithVerdict(Context* context, Answer answer) {
   const Result<LogView> view = AskForView(context);
   const Result<LogVerdict> asked = view.ok() ? Result<LogVerdict>(view->verdict) : view.status();
   LogVerdict verdict = asked.ok() ? *asked : LogVerdict();
@@ -119,7 +115,8 @@ Answer WithVerdict(Context* context, const std::string& dir, Answer answer) {
   const std::string moment = MomentSentence(verdict, WallUs(), ReaderLanguage());
   std::string head = moment.empty() ? "" : Printable(moment) + "\n";
   if (faultless) head = DoctorHeadline(asked, answer.json["passed"].get<size_t>());
-  const auto steps = view.ok() ? StepsAfterDoctor(*view, dir, faultless) : std::vector<NextStep>();
+  const auto steps = view.ok() ? StepsAfterDoctor(*view, context->globals.here, faultless)
+                               : std::vector<NextStep>();
   answer.json["next"] = StepsJson(steps);
   const std::string next = steps.empty() ? "" : "\n" + Say(StepsText(steps));
   answer.layout = [=, faults = answer.layout](const Json& json) {
@@ -167,7 +164,7 @@ Result<Answer> RunDoctor(Context* context, const DoctorOptions& options) {
   checks.push_back(
       {.what = "certificate", .result = CheckOwnCertificate(*context), .program = "kembarctl"});
   AddAddressChecks(options.dir, &checks);
-  return WithVerdict(context, options.dir, FaultsOf(checks));
+  return WithVerdict(context, FaultsOf(checks));
 }
 
 }  // namespace
