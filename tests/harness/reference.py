@@ -109,8 +109,9 @@ def keys_page(page, daemon):
 
 def runbook_links(language):
     """The link to each section of the runbook, by the number that alarms give it."""
-    numbers = {heading: int(number) for number, heading
-               in re.findall(r'\{(\d+), "(.*)"\},', text_of("node/http/runbook_page.cc"))}
+    values = dict(re.findall(r"(k\w+) = (\d+),", text_of("replicator/health/runbook.h")))
+    numbers = {heading: int(values[name]) for name, heading
+               in re.findall(r'Runbook::(k\w+), \w+, Words\("(.*)"\)', text_of("replicator/health/runbook.cc"))}
     links = {}
     for page in PAGES[7:]:
         english, own = (re.findall(r"(?m)^## (.*)", text_of(guide_page(page, one))) for one in ("en", language))
