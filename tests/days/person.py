@@ -41,6 +41,12 @@ def flat(text):
     return " ".join(text.replace("\\\n", " ").split())
 
 
+def hint_in(error):
+    """The command with which its hint ends; None: there is none."""
+    found = re.search(r"^error: .*hint: .*?((?:sudo )?(?:kembar[\w-]+|systemctl) [^();]*)\)?$", flat(error))
+    return found and found[1]
+
+
 class Person:
     def __init__(self, province):
         self.province, self.servers, self.spse, self.began = province, province.servers, None, time.monotonic()
@@ -64,6 +70,8 @@ class Person:
         shown = re.sub(r"(?m)^.*\r|\x1b\[K", "", terminal.finish(None, answers=answers))
         say(f"{time.monotonic() - self.began:4.0f} s  {server.name}# {line}\n{shown}")
         self.typed.append(Typed(line, shown, self.spse_ran))
+        if line == "kembarctl doctor" and hint_in(shown):  # to name a fault is its work
+            return self.type(server, hint_in(shown))
         assert not re.search(r"(?m)^error:", shown) and (terminal.process.returncode == 0 or ONLY_READS.search(line)), \
             f"`{line}` was refused: {flat(shown)[-400:]}"
         return shown
@@ -176,8 +184,7 @@ class Person:
         """The steps that `status` shows there; none: it says Safe. An error has its hint as the only step."""
         done = server.try_shell("kembarctl --output json status")
         if not done.out.lstrip().startswith("{") or "next" not in done.json():
-            hint = re.search(r"hint: .*?((?:sudo )?(?:kembar[\w-]+|systemctl) [^();]*)\)?$", done.err.strip())
-            return [{"when": None, "at": None, "text": "", "command": hint and hint[1], "page": None}]
+            return [{"when": None, "at": None, "text": "", "command": hint_in(done.err), "page": None}]
         status = json.loads(self.misread(done.out))
         assert status["safe"] == (not status["next"]), f"the verdict does not fit the steps: {status}"
         if status["safe_until"]:
@@ -188,8 +195,8 @@ class Person:
         return next(((desk, steps) for desk in self.desks() if (steps := self.read(desk))), (None, []))
 
     def _follow(self, desk, steps, lasts):
-        shown = self.misread(self._status(desk))
-        pasted = re.sub(r" \\\n +", " ", shown)  # a shell joins only these lines
+        shown = self._status(desk)
+        pasted = self.misread(re.sub(r" \\\n +", " ", shown))  # a shell joins only these lines
         if not all(step["command"] in pasted for step in steps if step["command"]):
             return False  # it has just changed
         screen = "\n".join(shown.splitlines()[-SCREEN_LINES:])
