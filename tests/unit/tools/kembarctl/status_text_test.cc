@@ -125,9 +125,9 @@ TEST_F(StatusTextTest, TheMirrorSiteIsAway) {
                                "What SPSE accepted after 15 Nov 2023 05:10:19 WIB is in Tebo only, "
                                "for now.\n\n"));
   EXPECT_THAT(text, HasSubstr("\nNext: call the server room in Jambi.\n"));
-  EXPECT_THAT(
-      text,
-      HasSubstr("kembarctl invite jambi\n  See page 11 of the guide, \"The mirror is lost\"."));
+  EXPECT_THAT(text,
+              HasSubstr("kembarctl invite jambi\n- If it is a lost hub: its staff tell you what to "
+                        "type.\n  See page 11 of the guide, \"The mirror is lost\"."));
 }
 
 TEST_F(StatusTextTest, TheFirstCopyIsNotFinished) {
