@@ -86,7 +86,7 @@ class LastCopy(CaptureTest):
         cluster, copy = self.cluster, self.path("copy")
         done = cluster.try_ctl("export", "--to", copy)
         self.assertEqual(done.code, 1, str(done))
-        self.assertRegex(done.out, r"NOT complete(?s:.*)public\.tawar")
+        self.assertRegex(done.out, r"public\.tawar(?s:.*)NOT complete")
         self.assertEqual(cluster.try_ctl("export", "--to", copy).code, 1, "the gaps are still there")
         done = read_export(copy, "--to", self.path("read"))
         self.assertEqual(done.code, 1, str(done))
