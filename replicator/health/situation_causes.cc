@@ -151,6 +151,16 @@ void TwoPrimaries(Case* seen, Steps* steps) {
   }
 }
 
+// All sites answer. The primary site has every record, so it can always be chosen again.
+void UnfinishedChange(Case* seen, Steps* steps) {
+  seen->site = seen->facts.primary;
+  Add(*seen,
+      {{kAlways, InfoOf(kFailoverUnfinished).advice},
+       {Words("that does not end it"), Words("let {} stay the primary site"), kSite,
+        "kembarctl failover --to {site}{log}"}},
+      steps);
+}
+
 void FullSite(Case* seen, Steps* steps) {
   Add(*seen,
       {{kAlways, Words("see what takes the room"), kSite, "kembarctl space --at {site}{log}"},
@@ -284,6 +294,7 @@ std::vector<CauseRow> MakeCauseRows() {
       {kOther, {kDiskNotMounted, kLogStopped, kTwoHistories}, {kStalled}, AddStepsOfAlarm},
       {kFullSite, full, Both(late, {kCaptureFails, kStalled, kBehind, kFarBehind}), FullSite},
       {kOther, {kStoreClosed, kWalFillsDisk}, {}, AddStepsOfAlarm},
+      {kOther, {kFailoverUnfinished}, {kNoPrimary, kStalled, kPeerTrouble}, UnfinishedChange},
       {kTakeoverBegun, {kWriterStopped}, Both(unread, Incidents()), AddStepsOfAlarm},
       {kIncident, {kDatabaseSetBack, kDatabaseMadeAnew}, Both(unread, {kRowsLost}), OldDatabase},
       {kIncident, {kDirectoryHidden}, unread, HiddenFiles},

@@ -348,11 +348,14 @@ class World:
                 self.start(node.name)
 
     def _help(self):
-        """Repeats a failover that a fault has interrupted and that left the log without a primary."""
-        if self.primary() is None:
+        """Ends a failover that a fault has interrupted. With three nodes, the old primary may still work."""
+        primary = self.primary()
+        if primary is None:
             for name in self.rng.sample(self.names(), len(self.names())):
                 if self.failover(name):
                     break
+        elif "failover-unfinished" in [alarm["id"] for alarm in (self.status() or {"alarms": []})["alarms"]]:
+            self.failover(primary)
         return False
 
     def settle(self):

@@ -8,7 +8,9 @@ import os
 import random
 import threading
 
-from cluster import HANG_S, RUN_S, ClusterTest, main, say, wait_for
+import raw_grpc
+from chaos_rpc import data, number
+from cluster import HANG_S, LOG, RUN_S, ClusterTest, main, say, wait_for
 from proxied_case import SOURCE, ProxiedTest
 
 
@@ -50,6 +52,21 @@ class Rejoin(ProxiedTest):
             self.assertEqual(self.positions(cluster, node), [1, 4])
         self.assertEqual(cluster.records("tebo"), cluster.records("jambi"))
         self.check_quarantine(cluster, held_alone)
+
+    def test_status_leads_out_of_a_change_that_was_cut_off(self):
+        cluster = self.start_cluster("tebo", "jambi", "pusat")
+        for promised in ("jambi", "tebo"):
+            epoch = (cluster.wait_level()["epoch"] + 1) << 20
+            raw_grpc.call(cluster[promised].address, "/kembar.v1.Admin/Fence",
+                          data(1, LOG) + number(2, epoch) + data(3, "jambi"))
+            if promised == "jambi":  # it falls behind, because the other two go on
+                self.assertEqual(cluster.append("later", "x").code, 0)
+            wait_for("an effect", lambda: "no-primary" in [alarm["id"] for alarm in cluster.status()["alarms"]])
+            command = "kembarctl failover --to tebo"
+            wait_for("the step", lambda: [step["command"] for step in cluster.status()["next"]] == [None, command])
+            cluster.ctl("--yes", *command.split()[1:])
+            self.assertEqual(cluster.append(promised, "x").code, 0)
+            wait_for("the alarms to end", lambda: not cluster.status()["alarms"])
 
     def check_quarantine(self, cluster, held_alone):
         entries = cluster.ctl_json("quarantine", "list")
