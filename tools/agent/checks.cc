@@ -5,11 +5,11 @@
 #include "node/service/clock.h"
 #include "node/service/program.h"
 #include "replicator/base/escape.h"
-#include "tools/agent/component.h"
 #include "tools/agent/postgres/database.h"
 #include "tools/agent/postgres/log_client.h"
 #include "tools/agent/postgres/setup_checks.h"
 #include "tools/agent/room_checks.h"
+#include "tools/agent/tasks.h"
 #include "tools/documents/tree.h"
 #include "tools/write_rows/standby.h"
 

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// component.h — the four tasks of an agent: it captures a database or a directory, or fills a
-// standby of one.
+// component.h — what each task of an agent is: it runs, and it reports.
 //
 // Each component works on a thread of its own and can report its state at any time. Main, /healthz
 // and /metrics know only this interface. docs/reference/monitoring.md lists every metric and alarm.
@@ -19,7 +18,6 @@
 #include "replicator/health/conditions.h"
 #include "replicator/health/gaps.h"
 #include "tools/settings/agent_config.h"
-#include "tools/write_rows/sink.h"
 
 namespace kembar::agent {
 
@@ -67,37 +65,11 @@ struct FirstStart {
   bool accept_new_database = false;  // the agent takes its sources, whatever the log holds
 };
 
-// Each function creates a component from its section of the configuration, which must exist.
-//
-// [postgres] captures a database. When a session fails, the next one starts after a growing pause.
-// A wrong setup raises a critical alarm, unless `first` lets it end the component.
-Component MakePostgres(const AgentConfig& config, FirstStart first);
-// [documents] captures a directory.
-Component MakeDocuments(const AgentConfig& config, FirstStart first);
-// [sink] keeps a warm standby database, [documents_sink] a directory.
-Component MakeSink(const AgentConfig& config);
-Component MakeDocumentsSink(const AgentConfig& config);
-
 // A capture counts the period of its audits from its own start. This asks for its first audit when
 // that is due by the log, and raises the alarm if none comes. So a server that restarts every day
 // has audits too.
 Component WithAuditsOwed(Component capture, const AgentConfig& config, const std::string& source,
                          int64_t every_s);
-
-// These pure functions return the report that follows from `status`, and add its metrics to `page`.
-Report ReportOf(const documents::SourceStatus& status, const documents::SourceOptions& options,
-                int64_t now_us, MetricsPage* page);
-Report ReportOf(const restore::SinkStatus& status, const SinkConfig& config, int64_t now_us,
-                MetricsPage* page);
-Report ReportOf(const documents::DirectorySinkStatus& status, const StandbyConfig& config,
-                int64_t now_us, MetricsPage* page);
-
-// Runs the tests of `kembar-agent --check`: certificate, nodes, log, clocks, database, uploads
-// directory, and the standbys. UseTls must not have been called before.
-std::vector<Check> CheckAgent(const AgentConfig& config);
-// Tests the log, the database and the directory that `next` gives to a running capture, if they
-// differ from those of `running`. After an error, the reload must be refused.
-Status CheckReload(const AgentConfig& running, const AgentConfig& next);
 
 // Returns the answer of /healthz. Its status is 503 when an alarm is critical.
 HttpAnswer HealthOf(const std::vector<Report>& reports);
@@ -128,6 +100,8 @@ struct SourceMetrics {
 // when the last one began, or since when the first is owed (0: that is not known).
 void AddAuditAlarms(uint64_t differences, int64_t audit_us, int64_t every_s, int64_t now_us,
                     std::vector<Alarm>* alarms);
+// Whether this alarm tells of harm to the database's server. HarmAlarms raises these.
+bool IsHarm(Condition condition);
 // Formats seconds without a fraction, such as "17". An infinite age becomes "inf".
 std::string WholeSeconds(double seconds);
 

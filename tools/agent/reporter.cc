@@ -12,7 +12,6 @@
 #include "proto/wire/credentials.h"
 #include "proto/wire/release.h"
 #include "replicator/health/gaps.h"
-#include "tools/agent/postgres/harm.h"
 #include "tools/agent/postgres/log_client.h"
 #include "tools/client/reader.h"
 

@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "node/service/clock.h"
-#include "tools/documents/candidates.h"
 #include "tools/documents/plan.h"
 
 namespace kembar::documents {
@@ -32,13 +31,6 @@ std::vector<size_t> CopyOrder(const std::vector<FileToCopy>& files, int64_t wall
   }
   std::ranges::stable_sort(order, {}, [&after](size_t number) { return after[number]; });
   return order;
-}
-
-void CopyRest::Look(const Candidates& candidates, int64_t now_us) {
-  if (now_us < next_us_) return;
-  next_us_ = now_us + 1'000'000;
-  const uint64_t before = std::exchange(bytes_, candidates.Bytes());
-  if (bytes_ < before) pace_.Add(before - bytes_, now_us);
 }
 
 }  // namespace kembar::documents

@@ -12,18 +12,9 @@
 
 #include "tools/client/writer_gate.h"
 #include "tools/documents/recorder.h"
+#include "tools/documents/trace.h"
 
 namespace kembar::documents {
-
-// Whether the log goes on from this directory. It looks at the canary and at the files that were
-// recorded last, so it also works where the agent cannot write a canary. A file below one of
-// `mounts` proves nothing if it is missing.
-Trace TraceOfDirectory(const Tree& tree, const KnownFiles& known,
-                       const std::set<std::string>& mounts);
-
-// A takeover leaves this file in its result. See WriterOrder::mark.
-inline constexpr char kTakeoverMark[] = ".kembar-takeover";
-std::string ReadTakeoverMark(const Tree& tree);  // empty: none can be read
 
 class DirectoryWriter {
  public:

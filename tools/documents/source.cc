@@ -14,6 +14,7 @@
 #include "tools/documents/canary.h"
 #include "tools/documents/confirmation.h"
 #include "tools/documents/copy_order.h"
+#include "tools/documents/copy_rest.h"
 #include "tools/documents/ctime_keeper.h"
 #include "tools/documents/deleter.h"
 #include "tools/documents/deletion_gate.h"

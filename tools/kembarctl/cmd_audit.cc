@@ -7,7 +7,7 @@
 
 #include "replicator/base/json.h"
 #include "replicator/schema/items.h"
-#include "tools/documents/audit.h"
+#include "tools/documents/audit_report.h"
 #include "tools/kembarctl/commands.h"
 #include "tools/mapping/path_pattern.h"
 #include "tools/past/log_reader.h"

@@ -16,9 +16,9 @@
 #include "node/service/config_file.h"
 #include "proto/wire/credentials.h"
 #include "replicator/schema/items.h"
-#include "tools/documents/source.h"
+#include "tools/documents/fetch.h"
+#include "tools/documents/options.h"
 #include "tools/mapping/mapping.h"
-#include "tools/write_files/directory_sink.h"
 
 namespace kembar::agent {
 

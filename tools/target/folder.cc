@@ -14,12 +14,12 @@
 #include "replicator/log/record.h"
 #include "replicator/schema/percent.h"
 #include "tools/documents/canary.h"
+#include "tools/documents/claim.h"
 #include "tools/settings/agent_file.h"
 #include "tools/settings/running_daemons.h"
 #include "tools/settings/seat.h"
 #include "tools/target/evidence.h"
 #include "tools/target/uploads_mark.h"
-#include "tools/write_files/directory_sink.h"
 
 namespace kembar::admin {
 namespace {

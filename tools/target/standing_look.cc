@@ -9,7 +9,7 @@
 #include "replicator/health/reports.h"
 #include "replicator/log/record.h"
 #include "replicator/schema/takeover_note.h"
-#include "tools/documents/directory_writer.h"
+#include "tools/documents/trace.h"
 #include "tools/past/captured.h"
 #include "tools/settings/seat.h"
 #include "tools/target/database.h"

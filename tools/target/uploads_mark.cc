@@ -6,7 +6,7 @@
 
 #include <sstream>
 
-#include "tools/documents/directory_writer.h"
+#include "tools/documents/trace.h"
 
 namespace kembar::admin {
 namespace {

@@ -3,8 +3,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "tools/agent/component.h"
 #include "tools/agent/file_alarms.h"
+#include "tools/agent/tasks.h"
 
 namespace kembar::agent {
 namespace {

@@ -2,7 +2,7 @@
 // sink_alarms_test.cc — what the sink says of itself: metrics and alarms.
 #include <gtest/gtest.h>
 
-#include "tools/agent/component.h"
+#include "tools/agent/tasks.h"
 
 namespace kembar::agent {
 namespace {

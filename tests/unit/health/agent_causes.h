@@ -10,9 +10,9 @@
 #include "tests/unit/health/warm_copy_causes.h"
 #include "tests/unit/tools/node_views.h"
 #include "tools/agent/churn.h"
-#include "tools/agent/component.h"
 #include "tools/agent/postgres/standstill.h"
 #include "tools/agent/postgres/stats.h"
+#include "tools/agent/tasks.h"
 
 namespace kembar::agent_causes {
 

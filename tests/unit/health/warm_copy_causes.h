@@ -6,7 +6,7 @@
 #include <map>
 #include <vector>
 
-#include "tools/agent/component.h"
+#include "tools/agent/tasks.h"
 
 namespace kembar::warm_copy {
 

@@ -20,21 +20,13 @@
 #include <string_view>
 #include <vector>
 
+#include "tools/agent/drafts.h"
 #include "tools/agent/postgres/captured_state.h"
 #include "tools/past/log_reader.h"
 #include "tools/postgres/pgoutput.h"
 #include "tools/settings/agent_config.h"
 
 namespace kembar::agent {
-
-// Returns a PUT of an item, with the package and the package's details from `placement`.
-v1::Draft PutDraft(const std::string& item, std::string payload,
-                   const capture::Placement& placement = {});
-v1::Draft DeleteDraft(const std::string& item, const std::string& package = kNoPackage);
-// Returns the record that describes a table's shape.
-v1::Draft TableDraft(const TableShape& table);
-// Returns the record that ends a transaction, or a part of it.
-v1::Draft MarkerDraft(const std::string& source, const Marker& marker);
 
 // The records of one atomic append. The last draft is the marker.
 struct Batch {

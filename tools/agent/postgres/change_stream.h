@@ -14,6 +14,7 @@
 
 #include "tools/agent/postgres/copy_window.h"
 #include "tools/agent/postgres/items_in_flight.h"
+#include "tools/agent/postgres/log_writer.h"
 #include "tools/agent/postgres/session_context.h"
 #include "tools/postgres/replication.h"
 

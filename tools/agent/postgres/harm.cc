@@ -88,12 +88,6 @@ std::vector<Alarm> HarmAlarms(const ServerFacts& facts, const PostgresConfig& co
   return alarms;
 }
 
-bool IsHarm(Condition condition) {
-  using enum Condition;
-  return condition == kWalFillsDisk || condition == kWalKept || condition == kSlotLeftBehind ||
-         condition == kSlotGivenUp || condition == kUpdatesFail || StopsApplication(condition);
-}
-
 bool IsOnDiskOf(std::string_view mountinfo, const std::string& above, const std::string& path) {
   std::istringstream lines{std::string(mountinfo)};
   for (std::string line; std::getline(lines, line);) {

@@ -13,6 +13,7 @@
 
 #include "replicator/health/conditions.h"
 #include "replicator/schema/facts.h"
+#include "tools/agent/component.h"
 #include "tools/postgres/standby_names.h"
 #include "tools/settings/agent_config.h"
 
@@ -68,8 +69,6 @@ bool FillsDisk(const KembarSlot& slot, const ServerFacts& facts, const PostgresC
 std::vector<KembarSlot> SlotsToGiveUp(const ServerFacts& facts, const PostgresConfig& config);
 
 std::vector<Alarm> HarmAlarms(const ServerFacts& facts, const PostgresConfig& config);
-// Whether HarmAlarms is what raises this condition.
-bool IsHarm(Condition condition);
 
 // Whether `path` is on the file system of `above`, a directory that contains it. `mountinfo` is the
 // text of /proc/self/mountinfo.

@@ -7,6 +7,7 @@
 
 #include "node/service/clock.h"
 #include "node/service/log.h"
+#include "tools/agent/postgres/log_writer.h"
 
 namespace kembar::agent {
 

@@ -5,6 +5,7 @@
 #include <cstdint>
 
 #include "tools/agent/postgres/canary_pace.h"
+#include "tools/agent/postgres/log_writer.h"
 #include "tools/agent/postgres/schema_jobs.h"
 
 namespace kembar::agent {

@@ -10,6 +10,7 @@
 
 #include "tools/agent/postgres/guard.h"
 #include "tools/agent/postgres/log_client.h"
+#include "tools/agent/postgres/log_writer.h"
 #include "tools/agent/postgres/stats.h"
 #include "tools/agent/writer_watch.h"
 #include "tools/postgres/catalog.h"

@@ -13,6 +13,7 @@
 #include "tools/agent/postgres/load_rows.h"
 #include "tools/agent/postgres/session.h"
 #include "tools/agent/postgres/session_pause.h"
+#include "tools/agent/postgres/session_start.h"
 #include "tools/agent/room_checks.h"
 #include "tools/postgres/slots.h"
 #include "tools/target/identity.h"

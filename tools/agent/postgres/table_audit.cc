@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/agent/postgres/table_audit.h"
+#include "tools/agent/postgres/log_writer.h"
 
 #include <utility>
 

@@ -11,6 +11,7 @@
 #include <stop_token>
 #include <vector>
 
+#include "tools/agent/postgres/log_writer.h"
 #include "tools/agent/postgres/reconcile.h"
 
 namespace kembar::agent {

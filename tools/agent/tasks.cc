@@ -1,0 +1,371 @@
+// SPDX-License-Identifier: Apache-2.0
+// component.cc — see component.h: the capture of documents, and the two standbys. The capture of a
+// database is in postgres/.
+#include "tools/agent/tasks.h"
+
+#include <fmt/core.h>
+#include <sys/resource.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <atomic>
+#include <cmath>
+#include <memory>
+#include <optional>
+#include <thread>
+#include <type_traits>
+
+#include "node/service/clock.h"
+#include "node/service/log.h"
+#include "replicator/base/escape.h"
+#include "replicator/health/reports.h"
+#include "tools/agent/carried.h"
+#include "tools/agent/churn_watch.h"
+#include "tools/agent/file_alarms.h"
+#include "tools/agent/incident_watcher.h"
+#include "tools/agent/room_checks.h"
+#include "tools/agent/writer_watch.h"
+#include "tools/client/cluster.h"
+#include "tools/client/reader.h"
+#include "tools/documents/deletions.h"
+#include "tools/target/folder.h"
+
+namespace kembar::agent {
+namespace {
+
+struct FoundLog {
+  std::shared_ptr<client::NodeStubs> node;
+  v1::LogStatus status;
+};
+
+// Finds the node that a sink reads from. Used by one thread.
+class LogFinder {
+ public:
+  // `who` names the reader in the agent's log messages.
+  LogFinder(const AgentConfig& agent, const StandbyConfig& standby, std::string who)
+      : cluster_(agent.nodes), log_(agent.log), at_(standby.at), who_(std::move(who)) {}
+
+  // Asks all nodes. Chooses the node `at` if it is reachable, or else the primary or the node with
+  // the longest log.
+  Result<FoundLog> Find() {
+    cluster_.LookOnlyFor(log_);
+    RETURN_IF_ERROR(cluster_.Refresh());
+    ASSIGN_OR_RETURN(found_log_, cluster_.ResolveLog(log_));
+    const client::NodeView* node = at_.empty() ? nullptr : cluster_.Find(at_);
+    if (node == nullptr || node->Log(found_log_) == nullptr) node = cluster_.BestReader(found_log_);
+    if (node == nullptr) {
+      return Status(Code::kUnavailable, Msg("no reachable site holds log {}", {found_log_}));
+    }
+    RETURN_IF_ERROR(node->CheckIndexed(found_log_));
+    if (node->name != node_) {
+      LogInfo("{}: log {} is read at node {}", who_, found_log_, node->name);
+    }
+    node_ = node->name;
+    cluster_.HangUpExcept(node->address);
+    return FoundLog{cluster_.Stubs(node->address), *node->Log(found_log_)};
+  }
+
+  // Asks the chosen node for the index of its last committed record.
+  Result<uint64_t> Newest() const {
+    const client::NodeView node = cluster_.Ask(node_);
+    RETURN_IF_ERROR(node.error);
+    const v1::LogStatus* const log = node.Log(found_log_);
+    if (log == nullptr) {
+      return Status(Code::kUnavailable, Msg("node {} does not hold log {}", {node_, found_log_}));
+    }
+    return log->commit_index();
+  }
+
+ private:
+  client::Cluster cluster_;
+  const std::string log_;
+  const std::string at_;
+  const std::string who_;
+  std::string found_log_;
+  std::string node_;  // the name of the chosen node
+};
+
+// `lag_s` is infinite until this process has seen the standby follow the log.
+std::optional<Alarm> StandbyLagAlarm(const client::StandbyStatus& status, double lag_s,
+                                     const StandbyConfig& config) {
+  if (status.last_good_index != 0) {
+    return Alarm{Condition::kStandbyAtLastGood, {std::to_string(status.last_good_index)}};
+  }
+  if (std::isinf(lag_s)) {
+    if (status.state == "starting" || status.state == "filling") {
+      return Alarm{Condition::kStandbyFilling};
+    }
+    if (status.role_refused) return std::nullopt;  // the error says all that is known
+    if (status.found_empty) return Alarm{Condition::kStandbyEmpty};
+    lag_s = status.tried_s;  // an earlier process may have filled it, but nothing has come since
+  }
+  if (lag_s < static_cast<double>(config.lag_warn_s)) return std::nullopt;
+  const bool late = lag_s >= static_cast<double>(config.lag_critical_s);
+  return Alarm{late ? Condition::kStandbyFarBehind : Condition::kStandbyBehind,
+               {WholeSeconds(lag_s)}};
+}
+
+// Builds the report of a standby, and adds the alarms that both kinds have: it fails, or it is too
+// far behind.
+Report StandbyReport(const std::string& name, const auto& status, double lag_s,
+                     const StandbyConfig& config, const std::vector<Alarm>& own_alarms,
+                     const SourceMetrics& out) {
+  std::vector<Alarm> alarms;
+  if (status.state == "stopped") alarms.push_back({Condition::kSinkStopped, {status.error}});
+  if (status.state == "failing") alarms.push_back({Condition::kSinkFails, {status.error}});
+  if (const auto behind = StandbyLagAlarm(status, lag_s, config)) alarms.push_back(*behind);
+  alarms.insert(alarms.end(), own_alarms.begin(), own_alarms.end());
+  Report report{.component = status.source.empty() ? name : name + " " + status.source,
+                .state = status.state,
+                .alarms = WorstFirst(std::move(alarms)),
+                .every_s = std::clamp<int64_t>(config.lag_warn_s / 2, 2, 30),
+                .standby = name == "sink" ? "database" : "documents"};
+  out.Health(report, {"starting", "filling", "following", "failing", "stopped"});
+  out.Gauge("lag_seconds", "How far the standby is behind the log; +Inf: it was never in sync.",
+            std::floor(lag_s));
+  return report;
+}
+
+// Gives the node and the database of this machine priority for CPU and disk. Linux sets both for
+// one thread and the threads that it starts. If that is not allowed, the sink still works.
+void LowerPriority() {
+  constexpr int kNice = 10;
+  // The values are those of ioprio_set(2). Some versions of <linux/ioprio.h> are not valid C++.
+  constexpr int kWhoProcess = 1, kClassBestEffort = 2, kClassShift = 13;
+  const int lowest = kClassBestEffort << kClassShift | 7;
+  const bool lowered = setpriority(PRIO_PROCESS, static_cast<id_t>(gettid()), kNice) == 0 &&
+                       syscall(SYS_ioprio_set, kWhoProcess, 0, lowest) == 0;
+  if (!lowered) LogInfo("documents sink: it works with normal priority");
+}
+
+// Returns a function that writes notes of the component `who` into the program's log. A note about
+// a failure is a warning.
+auto LogNotesOf(const std::string& who) {
+  return [who](bool good, const std::string& text) {
+    LogAt(good ? Loudness::kInfo : Loudness::kWarning, "{}: {}", who, text);
+  };
+}
+
+// Creates the component for either kind of standby. `config` is a StandbyConfig.
+template <class Sink, class Config>
+Component MakeStandby(const std::string& name, const Config& config,
+                      const std::shared_ptr<Sink>& sink) {
+  sink->on_note = LogNotesOf(name);
+  const auto run = [sink, name](const std::stop_token& stop) {
+    if (std::is_same_v<Sink, documents::DirectorySink>) LowerPriority();
+    return sink->Run(stop).Prepend(Msg::Plain(name));
+  };
+  return {run, [=](MetricsPage* page) { return ReportOf(sink->status(), config, WallUs(), page); }};
+}
+
+bool HasCanary(const documents::SourceStatus& status, const documents::SourceOptions& options) {
+  return options.canary_every_s > 0 && status.may_write;
+}
+
+// A canary is recorded before a backlog, so it shows progress during a long first copy, too.
+// Without one, each recorded batch does that.
+int64_t ProgressOf(const documents::SourceStatus& status, const documents::SourceOptions& options) {
+  return HasCanary(status, options) ? status.canary_us
+                                    : std::max(status.caught_up_us, status.recorded_us);
+}
+
+std::vector<Alarm> DocumentsAlarms(const documents::SourceStatus& status,
+                                   const documents::SourceOptions& options, int64_t now_us) {
+  std::vector<Alarm> alarms;
+  // A time that was never set must not look healthy, so it counts as the start of this process.
+  const auto or_start = [&status](int64_t us) { return us != 0 ? us : status.started_us; };
+  if (!status.held.empty()) alarms.push_back({Condition::kCaptureBlocked, {status.held}});
+  if (!status.trouble.empty()) {
+    alarms.push_back({status.needs_operator ? Condition::kCaptureBlocked : Condition::kCaptureFails,
+                      {status.trouble}});
+  }
+  constexpr double kBehindWarnS = 300;
+  constexpr double kBehindCriticalS = 3'600;
+  const double behind = AgeSeconds(or_start(status.caught_up_us), now_us);
+  if (status.held.empty() && behind >= kBehindWarnS) {
+    alarms.push_back(
+        {behind >= kBehindCriticalS ? Condition::kCaptureFarBehind : Condition::kCaptureBehind,
+         {WholeSeconds(behind)}});
+  }
+  const double canary = AgeSeconds(or_start(status.canary_us), now_us);
+  const auto stale_s = static_cast<double>(3 * options.canary_every_s) + kBehindWarnS;
+  if (HasCanary(status, options) && canary > stale_s) {
+    alarms.push_back({Condition::kCanaryOld, {WholeSeconds(canary)}});
+  }
+  for (Alarm& alarm : FileAlarms(status, options.dir)) alarms.push_back(std::move(alarm));
+  if (status.unreadable_records > 0) {
+    alarms.push_back(
+        {Condition::kDocumentRecordsUnreadable, {std::to_string(status.unreadable_records)}});
+  }
+  if (status.unwatched > 0) {
+    alarms.push_back(
+        {Condition::kUnwatched,
+         {std::to_string(status.unwatched), std::to_string(options.reconcile_every_s)}});
+  }
+  AddAuditAlarms(status.audit_differences, or_start(status.audit_us), options.audit_every_s, now_us,
+                 &alarms);
+  return WorstFirst(std::move(alarms));
+}
+
+}  // namespace
+
+Report ReportOf(const documents::SourceStatus& s, const documents::SourceOptions& options,
+                int64_t now_us, MetricsPage* page) {
+  Report report{.component = "source " + s.source,
+                .state = s.state,
+                .alarms = DocumentsAlarms(s, options, now_us),
+                .source = s.source,
+                .progress_us = ProgressOf(s, options),
+                .every_s = options.canary_every_s,
+                .captured_us = s.captured_us,
+                .slack_s = s.remote || s.unwatched > 0 ? options.reconcile_every_s : 0,
+                .work = s.recorded - s.canaries + s.deleted,
+                .copied = s.files,
+                .to_copy = s.files + s.pending,
+                .waits_for = s.waits_for.substr(0, kReportedPathMax),
+                .departed_us = s.departed_us,
+                .left_bytes = s.left_bytes,
+                .left_s = s.left_s};
+  const SourceMetrics out{"kembar_agent_documents_", s.source, now_us, page};
+  out.Health(report, {"starting", "reconciling", "watching", "waiting", "stopped"});
+  out.Gauge("files", "Files in the log that are not deleted.", s.files);
+  out.Gauge("pending", "Changed files that are not recorded yet.", s.pending);
+  out.Gauge("held_deletions", "Deletions that wait for an operator's confirmation.",
+            s.held_deletions);
+  out.Gauge("symlinks", "Symbolic links, which are skipped.", s.symlinks);
+  out.Gauge("special_files", "Pipes, sockets and devices, which are skipped.", s.special);
+  out.Gauge("unreadable", "Files and directories that could not be read.", s.unreadable);
+  out.Gauge("unreadable_records", "Records of documents in the log that cannot be read.",
+            s.unreadable_records);
+  out.Gauge("watches", "Directories that are watched.", s.watches);
+  out.Gauge("unwatched", "Directories that could not be watched.", s.unwatched);
+  out.Age("lag_seconds", "Time since the log last had every known change; +Inf: never.",
+          s.caught_up_us);
+  out.Age("reconciled_age_seconds", "Time since the whole tree was last scanned; +Inf: never.",
+          s.reconciled_us);
+  out.Age("canary_age_seconds", "Age of the newest canary file that is in the log; +Inf: none.",
+          s.canary_us);
+  out.Gauge("audit_running", "Whether an audit runs.", s.auditing);
+  out.Age("audit_age_seconds", "Time since the last audit began; +Inf: none yet.", s.audit_us);
+  out.Gauge("audit_differences", "Files that differed in the last audit.", s.audit_differences);
+  out.Gauge("audit_unsettled", "Files that the last audit could not compare, because they changed.",
+            s.audit_unsettled);
+  out.Counter("audit_repaired_total",
+              "Files that were recorded again because an audit found a difference.",
+              s.audit_repaired);
+  out.Counter("recorded_total", "Versions of documents that were recorded.", s.recorded);
+  out.Counter("deleted_total", "Deletions that were recorded.", s.deleted);
+  out.Counter("bytes_sent_total", "Bytes of contents that were sent.", s.upload.bytes_sent);
+  out.Counter("chunks_sent_total", "Chunks that were sent.", s.upload.sent);
+  out.Counter("chunks_known_total", "Chunks that the node had already.",
+              s.upload.chunks - s.upload.sent);
+  out.Counter("reconciliations_total", "Times that the whole tree was scanned.", s.reconciliations);
+  out.Counter("events_lost_total", "Times that events were lost.", s.events_lost);
+  return report;
+}
+
+Report ReportOf(const restore::SinkStatus& s, const SinkConfig& config, int64_t now_us,
+                MetricsPage* page) {
+  std::vector<Alarm> alarms;
+  if (s.refused > 0) {
+    alarms.push_back({Condition::kStandbyLeftOut, {std::to_string(s.refused), s.why_refused}});
+  }
+  // The time since the source committed the log's newest transaction.
+  const double quiet = AgeSeconds(s.newest_time_us, now_us);
+  if (config.quiet_warn_s > 0 && s.newest_time_us != 0 &&
+      quiet >= static_cast<double>(config.quiet_warn_s)) {
+    alarms.push_back({Condition::kSourceQuiet, {WholeSeconds(quiet)}});
+  }
+  const SourceMetrics out{"kembar_agent_sink_", s.source, now_us, page};
+  out.Gauge("applied_index", "Index of the last record in the standby database; 0: none.",
+            s.applied_index);
+  out.Gauge("newest_index", "Index of the log's newest transaction, as last read.", s.newest_index);
+  out.Gauge("applied_timestamp_seconds",
+            "Commit time of the last transaction that was applied; 0: none.",
+            static_cast<double>(s.applied_time_us) / 1e6);
+  out.Counter("transactions_total", "Transactions that were applied.", s.transactions);
+  out.Counter("fillings_total", "Times that the standby database was filled from the beginning.",
+              s.fillings);
+  return StandbyReport("sink", s, s.LagSeconds(now_us), config, alarms, out);
+}
+
+Report ReportOf(const documents::DirectorySinkStatus& s, const StandbyConfig& config,
+                int64_t now_us, MetricsPage* page) {
+  std::vector<Alarm> alarms;
+  if (s.held > 0) alarms.push_back({Condition::kStandbyHeld, {std::to_string(s.held)}});
+  if (s.refused > 0) {
+    alarms.push_back({Condition::kStandbyIncomplete, {std::to_string(s.refused), s.why_refused}});
+  }
+  const SourceMetrics out{"kembar_agent_documents_sink_", s.source, now_us, page};
+  out.Gauge("applied_index", "Every record up to this index was applied.", s.applied_index);
+  out.Gauge("files", "Files of the source in the log.", s.files);
+  out.Gauge("pending", "Files that are still to be written.", s.pending);
+  out.Gauge("held_deletions", "Deletions that wait for an operator's confirmation.", s.held);
+  out.Gauge("incomplete",
+            "Files that are not as in the log, because something is missing or in the way.",
+            s.refused);
+  out.Counter("written_total", "Files that were written.", s.written);
+  out.Counter("bytes_total", "Bytes in the files that were written.", s.bytes);
+  out.Counter("deleted_total", "Files that were deleted.", s.deleted);
+  return StandbyReport("documents sink", s, AgeSeconds(s.in_sync_us, now_us), config, alarms, out);
+}
+
+Component MakeDocuments(const AgentConfig& config, FirstStart first) {
+  const documents::SourceOptions& options = config.documents->options;
+  const auto source = std::make_shared<documents::DocumentsSource>(
+      options, config.nodes, config.log, config.documents->mapping);
+  source->description = DescribeDocuments(config);
+  source->on_note = LogNotesOf("source " + options.Source());
+  const auto run = [source](const std::stop_token& stop) {
+    source->Run(stop);
+    return Status::Ok();
+  };
+  const auto report = [=](MetricsPage* page) {
+    return ReportOf(source->status(), options, WallUs(), page);
+  };
+  const auto writer =
+      std::make_shared<WriterWatch>(config, options.Source(), first.accept_new_database);
+  source->gate = writer;
+  Component writing = WriterWatch::Around(writer, {run, report, [source] { source->AskAudit(); }},
+                                          [source] { source->Wake(); });
+  writing = WithAuditsOwed(std::move(writing), config, options.Source(), options.audit_every_s);
+  writing = WithChurnWatch(std::move(writing), config, source.get());
+  source->check_room = RoomCheckForUploads(config);
+  source->desk = std::make_shared<documents::DeletionDesk>();
+  return WithIncidents(std::move(writing), config, options.Source(), options.incidents,
+                       source->desk);
+}
+
+Component MakeSink(const AgentConfig& agent) {
+  const SinkConfig& config = *agent.sink;
+  const auto open =
+      [finder = std::make_shared<LogFinder>(agent, config, "sink")](
+          const std::stop_token& stop) -> Result<std::unique_ptr<restore::LogReader>> {
+    ASSIGN_OR_RETURN(const FoundLog found, finder->Find());
+    return std::make_unique<restore::LogReader>(found.node, found.status.log(), stop);
+  };
+  return MakeStandby("sink", config,
+                     std::make_shared<restore::Sink>(config.dsn, config.source, open));
+}
+
+Component MakeDocumentsSink(const AgentConfig& agent) {
+  const DocumentsSinkConfig& config = *agent.documents_sink;
+  const auto find = [finder = std::make_shared<LogFinder>(agent, config, "documents sink"),
+                     source = config.source, dir = config.options.dir,
+                     looked = std::make_shared<bool>()]() -> Result<documents::FoundCapture> {
+    ASSIGN_OR_RETURN(const FoundLog log, finder->Find());
+    ASSIGN_OR_RETURN(const std::string name, documents::FindCapture(log.status, source));
+    if (!*looked) {
+      restore::LogReader reader(log.node, log.status.log());
+      RETURN_IF_ERROR(admin::CheckFolderForWarmCopy(&reader, dir));
+      *looked = true;
+    }
+    return documents::FoundCapture{log.node, log.status.log(), name,
+                                   [finder] { return finder->Newest(); }};
+  };
+  return MakeStandby("documents sink", config,
+                     std::make_shared<documents::DirectorySink>(config.options, find));
+}
+
+}  // namespace kembar::agent
