@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# Kembar: a replicated, mirrored tender data log. The link graph below is the architecture:
+# Kembar: a replicated, mirrored tender data log. deploy/layers.cmake has its layers. In short:
 #   replicator (pure)  <-  proto/wire (gRPC)  <-  node (RocksDB, HTTP), tools       tests see all
 cmake_minimum_required(VERSION 3.25)
 project(kembar VERSION 0.5.0 LANGUAGES CXX)
@@ -137,6 +137,33 @@ function(kembar_use_pch)
   foreach(target ${ARGN})
     target_precompile_headers(${target} REUSE_FROM kembar_pch)
   endforeach()
+endfunction()
+
+include(deploy/layers.cmake)
+# Makes the libraries of these layers, of all their sources but those after EXCEPT and a program's main.cc.
+function(kembar_libraries)
+  cmake_parse_arguments(the "" PCH EXCEPT ${ARGN})
+  list(TRANSFORM the_EXCEPT PREPEND ${PROJECT_SOURCE_DIR}/)
+  foreach(folder ${the_UNPARSED_ARGUMENTS})
+    set(name ${library_of_${folder}})
+    if(NOT TARGET ${name})
+      add_library(${name} STATIC)
+      list(REMOVE_DUPLICATES below_${name})
+      target_link_libraries(${name} PUBLIC ${below_${name}} kembar_warnings)
+      if(the_PCH)
+        target_precompile_headers(${name} REUSE_FROM ${the_PCH})
+      endif()
+    endif()
+    file(GLOB sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/${folder}/*.cc)
+    list(REMOVE_ITEM sources ${PROJECT_SOURCE_DIR}/${folder}/main.cc ${the_EXCEPT})
+    target_sources(${name} PRIVATE ${sources})
+  endforeach()
+endfunction()
+# Sets `result` to the layers below a top folder, without the further arguments.
+function(kembar_layers_in result top)
+  list(FILTER kembar_layers INCLUDE REGEX "^${top}/")
+  list(REMOVE_ITEM kembar_layers "" ${ARGN})
+  set(${result} ${kembar_layers} PARENT_SCOPE)
 endfunction()
 
 # With KEMBAR_JOIN, the library `name` compiles the sources of the other libraries, which then only lead to it. Their

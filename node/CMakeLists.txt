@@ -1,43 +1,23 @@
 # SPDX-License-Identifier: Apache-2.0
-# The node: all I/O around the core, in floors. Each is a library that knows only those before it.
-function(kembar_floor name folder)
-  file(GLOB sources CONFIGURE_DEPENDS ${folder}/*.cc)
-  list(REMOVE_ITEM sources ${CMAKE_CURRENT_SOURCE_DIR}/service/daemon.cc)  # needs gRPC: see below
-  add_library(${name} STATIC ${sources})
-  target_link_libraries(${name} PUBLIC kembar_replicator kembar_warnings ${ARGN})
-  if(NOT name STREQUAL "kembar_rpc")
-    kembar_use_pch(${name})
-  endif()
-endfunction()
+# The node: all I/O around the core.
+kembar_layers_in(layers node node/rpc)
+kembar_libraries(${layers} PCH kembar_pch EXCEPT node/service/daemon.cc)  # that file needs gRPC: see below
 
-kembar_floor(kembar_service service Threads::Threads prometheus-cpp::core fmt::fmt)
+target_link_libraries(kembar_service PUBLIC Threads::Threads prometheus-cpp::core fmt::fmt)
 target_link_libraries(kembar_service PRIVATE tomlplusplus::tomlplusplus spdlog::spdlog
   OpenSSL::Crypto PkgConfig::ZSTD)
 # Whoever only reads a configuration is not linked with an HTTP server.
 if(CMAKE_BUILD_TYPE STREQUAL "Release")
   set_target_properties(kembar_service PROPERTIES UNITY_BUILD OFF)
 endif()
-kembar_floor(kembar_copy copy kembar_service)
-kembar_floor(kembar_transfer transfer kembar_service PkgConfig::CURL)
-kembar_floor(kembar_objects objects kembar_transfer)
+target_link_libraries(kembar_transfer PUBLIC PkgConfig::CURL)
 pkg_check_modules(EXPAT REQUIRED IMPORTED_TARGET expat)
 target_link_libraries(kembar_objects PRIVATE PkgConfig::EXPAT OpenSSL::Crypto)
-kembar_floor(kembar_config config kembar_objects)
-kembar_floor(kembar_store store kembar_service)
 target_link_libraries(kembar_store PRIVATE RocksDB::rocksdb-shared)
-kembar_floor(kembar_engine engine kembar_service)
 target_compile_definitions(kembar_engine PRIVATE $<$<CONFIG:Debug>:KEMBAR_CHECK_INVARIANTS>)
-kembar_floor(kembar_signing signing kembar_engine)
-kembar_floor(kembar_chunks chunks kembar_objects kembar_store)
 target_link_libraries(kembar_chunks PRIVATE RocksDB::rocksdb-shared)
-kembar_floor(kembar_content content kembar_chunks kembar_engine)
-kembar_floor(kembar_repair repair kembar_content)
-kembar_floor(kembar_release release kembar_content kembar_signing)
-kembar_floor(kembar_migrate migrate kembar_chunks kembar_signing kembar_copy RocksDB::rocksdb-shared)
+target_link_libraries(kembar_migrate PUBLIC RocksDB::rocksdb-shared)
 target_link_libraries(kembar_migrate PRIVATE nlohmann_json::nlohmann_json tomlplusplus::tomlplusplus)
-kembar_floor(kembar_view view kembar_content)
-kembar_floor(kembar_watch watch kembar_view kembar_config)
-kembar_floor(kembar_http http kembar_watch)
 pkg_check_modules(PAGES REQUIRED IMPORTED_TARGET libmicrohttpd md4c-html)
 target_link_libraries(kembar_http PRIVATE PkgConfig::PAGES OpenSSL::Crypto)
 # The page `/runbook` shows the pages for a bad day and a move, wherever the node runs. Each title becomes a section.
@@ -73,13 +53,9 @@ target_link_libraries(kembar_daemon PUBLIC kembar_service
   PRIVATE PkgConfig::GRPC PkgConfig::SYSTEMD CLI11::CLI11 spdlog::spdlog nlohmann_json::nlohmann_json)
 kembar_use_pch(kembar_daemon)
 
-kembar_floor(kembar_rpc rpc kembar_view kembar_repair kembar_release kembar_wire)
+kembar_libraries(node/rpc node PCH kembar_grpc_pch)
 target_link_libraries(kembar_rpc PRIVATE PkgConfig::ZSTD)
-target_precompile_headers(kembar_rpc REUSE_FROM kembar_grpc_pch)
-
-add_library(kembar_node STATIC certificate_files.cc checks.cc chunk_bucket.cc facts.cc node.cc web.cc)
-target_link_libraries(kembar_node PUBLIC kembar_rpc kembar_http kembar_config PRIVATE grpc++_reflection)
-target_precompile_headers(kembar_node REUSE_FROM kembar_grpc_pch)
+target_link_libraries(kembar_node PRIVATE grpc++_reflection)
 
 kembar_optimise_less(kembar_config kembar_watch kembar_migrate kembar_http kembar_daemon kembar_node)
 
@@ -87,5 +63,5 @@ kembar_join(kembar_node_joined kembar_grpc_pch kembar_store kembar_engine kembar
   kembar_repair kembar_release kembar_migrate kembar_view kembar_watch kembar_http kembar_rpc kembar_node)
 
 add_executable(kembard main.cc)
-target_link_libraries(kembard PRIVATE kembar_allocator kembar_node kembar_migrate kembar_daemon)
+target_link_libraries(kembard PRIVATE kembar_allocator kembar_node kembar_daemon)
 target_precompile_headers(kembard REUSE_FROM kembar_grpc_pch)

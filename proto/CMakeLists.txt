@@ -37,8 +37,5 @@ kembar_pch(kembar_grpc_pch <grpcpp/grpcpp.h>
 target_link_libraries(kembar_grpc_pch PUBLIC kembar_proto)
 
 # What both ends of a connection share: status codes, conversions, limits, settings, credentials.
-file(GLOB WIRE_SOURCES CONFIGURE_DEPENDS wire/*.cc)
-add_library(kembar_wire STATIC ${WIRE_SOURCES})
-target_link_libraries(kembar_wire PUBLIC kembar_proto kembar_replicator kembar_warnings
-  PRIVATE kembar_service OpenSSL::Crypto)
-target_precompile_headers(kembar_wire REUSE_FROM kembar_grpc_pch)
+kembar_libraries(proto/wire PCH kembar_grpc_pch)
+target_link_libraries(kembar_wire PRIVATE OpenSSL::Crypto)

@@ -1,9 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-# The pure core: no gRPC, no RocksDB, no threads, no clock. Five libraries, each of which knows only
-# those before it.
-file(GLOB BASE_SOURCES CONFIGURE_DEPENDS base/*.cc)
-add_library(kembar_base STATIC ${BASE_SOURCES})
-target_link_libraries(kembar_base PUBLIC kembar_warnings PRIVATE OpenSSL::Crypto nlohmann_json::nlohmann_json)
+# The pure core: no gRPC, no RocksDB, no threads, no clock.
+kembar_layers_in(layers replicator)
+kembar_libraries(${layers})
+target_link_libraries(kembar_base PRIVATE OpenSSL::Crypto nlohmann_json::nlohmann_json)
 if(CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
   find_library(IPSEC_MB IPSec_MB REQUIRED)
   target_link_libraries(kembar_base PRIVATE ${IPSEC_MB})
@@ -15,31 +14,15 @@ set_source_files_properties(base/check.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION 
 # By itself, because the other files of this library are much quicker to compile.
 set_source_files_properties(base/json.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
-# What items and payloads mean.
-find_package(nlohmann_json REQUIRED)
-file(GLOB SCHEMA_SOURCES CONFIGURE_DEPENDS schema/*.cc)
-add_library(kembar_schema STATIC ${SCHEMA_SOURCES})
-target_link_libraries(kembar_schema PUBLIC kembar_base PRIVATE nlohmann_json::nlohmann_json)
+target_link_libraries(kembar_schema PRIVATE nlohmann_json::nlohmann_json)
 
 # What people read, in their language.
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 add_custom_command(OUTPUT catalog_rows.cc DEPENDS text/id.po text/make_catalog.py
   COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/text/make_catalog.py
           ${CMAKE_CURRENT_SOURCE_DIR}/text/id.po catalog_rows.cc)
-file(GLOB TEXT_SOURCES CONFIGURE_DEPENDS text/*.cc)
-add_library(kembar_text STATIC ${TEXT_SOURCES} ${CMAKE_CURRENT_BINARY_DIR}/catalog_rows.cc)
-target_link_libraries(kembar_text PUBLIC kembar_schema)
+target_sources(kembar_text PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/catalog_rows.cc)
 
-# Records, their hashes, and what a store must do.
-file(GLOB LOG_SOURCES CONFIGURE_DEPENDS log/*.cc)
-add_library(kembar_log STATIC ${LOG_SOURCES})
-target_link_libraries(kembar_log PUBLIC kembar_schema)
-
-# The state machines that decide.
-file(GLOB REPLICATOR_SOURCES CONFIGURE_DEPENDS core/*.cc checkpoints/*.cc link/*.cc content/*.cc failover/*.cc
-  health/*.cc plan/*.cc proof/*.cc release/*.cc)
-add_library(kembar_replicator STATIC ${REPLICATOR_SOURCES})
-target_link_libraries(kembar_replicator PUBLIC kembar_log kembar_text)
 # g++ 12 warns of the alternatives that a moved std::variant does not hold.
 target_compile_options(kembar_replicator PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
 kembar_use_pch(kembar_schema kembar_text kembar_replicator)

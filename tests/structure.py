@@ -7,107 +7,13 @@ Usage: structure.py SOURCE_DIR. Prints each breach as FILE:LINE: text; exit stat
 """
 import os
 import re
+import subprocess
 import sys
 
 LICENCE = "SPDX-License-Identifier: Apache-2.0"
 FILE_LINES_MAX = 600
 FUNCTION_LINES_MAX = 70
 LINE_CHARS_MAX = 100
-
-# Records and what they mean: for all who read or write a log.
-RECORDS = ["replicator/base", "replicator/schema", "replicator/log"]
-WIRE = ["proto/wire", "kembar/v1", "grpc/health"]
-
-# What every tool may use beside that: texts, clock, configuration, logging.
-TOOL = [*RECORDS, "replicator/text", "node/service"]
-# The same for a library that talks to nodes.
-CLIENT = [*TOOL, *WIRE, "replicator/health", "tools/client"]
-FLOOR = ["replicator", "node/service"]
-
-
-def tools(names):
-    return [f"tools/{name}" for name in names.split()]
-
-
-def nodes(names):
-    return [f"node/{name}" for name in names.split()]
-
-
-# Which directories the files of a directory may include from, besides their own. No program but kembarctl has
-# tools/kembarctl or tools/terminal, so no library prints.
-LAYERS = {
-    "replicator/base": [],
-    "replicator/schema": ["replicator/base"],
-    "replicator/text": ["replicator/base", "replicator/schema"],
-    "replicator/log": ["replicator/base", "replicator/schema"],
-    "replicator/core": ["replicator/base", "replicator/log"],
-    "replicator/failover": [*RECORDS, "replicator/core"],
-    "replicator/link": [*RECORDS, "replicator/core"],
-    "replicator/content": [*RECORDS, "replicator/core", "replicator/link", "replicator/health", "replicator/plan",
-                           "replicator/proof"],
-    "replicator/health": [*RECORDS, "replicator/core", "replicator/text"],
-    "replicator/plan": [*RECORDS, "replicator/health", "replicator/text"],
-    "replicator/proof": RECORDS,
-    "replicator/release": [*RECORDS, "replicator/core", "replicator/content", "replicator/health"],
-    "replicator/checkpoints": [*RECORDS, "replicator/core", "replicator/health"],
-    # What both ends of a connection share.
-    "proto/wire": ["replicator", "kembar/v1", "node/service"],
-    # The floors of a node: each knows only those above it in this list.
-    "node/service": ["replicator/base", "replicator/text"],
-    "node/copy": [*RECORDS, "node/service"],
-    "node/transfer": ["replicator/base", "node/service"],
-    "node/objects": ["replicator/base", *nodes("service transfer")],
-    "node/config": [*FLOOR, "node/objects", "proto/wire"],
-    "node/store": [*RECORDS, "node/service"],
-    "node/engine": FLOOR,
-    "node/chunks": [*FLOOR, *nodes("objects store")],
-    "node/content": [*FLOOR, *nodes("engine chunks")],
-    "node/repair": [*FLOOR, *nodes("store engine chunks content")],
-    "node/view": [*FLOOR, *nodes("engine content")],
-    "node/watch": [*FLOOR, *nodes("config engine view")],
-    "node/signing": [*FLOOR, *nodes("store engine")],
-    "node/release": [*FLOOR, *nodes("engine chunks content signing")],
-    "node/migrate": [*RECORDS, "replicator/core", *nodes("service copy objects store chunks repair signing")],
-    "node/rpc": [*FLOOR, *nodes("engine content repair view signing release"), *WIRE],
-    "node/http": [*FLOOR, *nodes("config engine chunks content view watch")],
-    "node": ["replicator", "node", *WIRE],
-    # The same holds for the tools.
-    "tools/json": [*TOOL, *WIRE],
-    "tools/import": TOOL,
-    "tools/mapping": TOOL,
-    "tools/client": [*RECORDS, "replicator/text", "replicator/health", *WIRE],
-    "tools/archive": [*TOOL, "replicator/health", *nodes("objects copy")],
-    "tools/postgres": [*TOOL, "tools/mapping"],
-    "tools/propose": [*TOOL, "tools/mapping"],
-    "tools/documents": [*CLIENT, "tools/mapping"],
-    "tools/past": [*CLIENT, "tools/mapping"],
-    "tools/write_files": [*CLIENT, "tools/documents"],
-    "tools/write_rows": [*CLIENT, *tools("mapping postgres past")],
-    "tools/incidents": [*CLIENT, "replicator/plan", *tools("mapping past")],
-    "tools/settings": [*TOOL, *WIRE, *tools("mapping documents write_files")],
-    "tools/room": [*CLIENT, *tools("mapping documents postgres settings")],
-    "tools/status": [*CLIENT, "tools/json"],
-    "tools/target": [*CLIENT, *tools("mapping documents postgres past settings write_files")],
-    "tools/site": [*CLIENT, *nodes("config transfer"),
-                   *tools("json documents postgres propose past room settings status target write_rows")],
-    "tools/switching": [*CLIENT, "replicator/failover", *tools("json past status")],
-    "tools/plan": [*CLIENT, "replicator/plan",
-                   *tools("json mapping documents incidents postgres past settings status target write_files "
-                          "write_rows")],
-    "tools/copies": [*CLIENT, "node/copy", *tools("json archive mapping documents import past switching target")],
-    "tools/takeover": [*CLIENT, "replicator/plan",
-                       *tools("json mapping documents postgres past plan settings site status switching target "
-                              "write_files write_rows")],
-    "tools/changes": [*CLIENT, *tools("mapping postgres past switching target write_rows")],
-    "tools/terminal": [*CLIENT, "tools/json"],
-    # The programs.
-    "tools/agent": [*CLIENT, *tools("mapping documents incidents postgres past room settings target write_rows")],
-    "tools/notify": [*CLIENT, "node/transfer", *tools("settings status target")],
-    "tools/kembarctl": [*CLIENT, "replicator/checkpoints", "replicator/plan", "replicator/proof",
-                        *tools("json archive mapping copies documents import postgres propose past plan settings site "
-                               "changes status switching takeover target terminal write_files write_rows")],
-    "tests": ["replicator", "node", "tools", "tests", *WIRE],
-}
 
 # The pure core may use these and the standard library only.
 PURE = "replicator/"
@@ -127,7 +33,7 @@ BANNED = [
 BARE_JSON = re.compile(r"::(parse|sax_parse|accept|from_cbor|from_msgpack)\(")
 NOT_JSON = re.compile(r"toml::parse|[^\w]::accept")
 JSON_PARSERS = {"replicator/base/json.cc": "parse", "replicator/schema/document.cc": "sax_parse",
-                "tools/import/row.cc": "sax_parse"}
+                "tools/copies/import/row.cc": "sax_parse"}
 
 errors = []
 
@@ -144,17 +50,15 @@ def sources(root):
                     yield os.path.relpath(os.path.join(folder, name), root)
 
 
-def layer_of(path):
-    folder = os.path.dirname(path)
-    while folder:
-        if folder in LAYERS:
-            return folder
-        folder = os.path.dirname(folder)
-    return None
+def read_layers(root):
+    """The folders that the files of each folder may include from. The first one is its own."""
+    table = subprocess.check_output(["cmake", "-P", os.path.join(root, "deploy/layers.cmake")], text=True)
+    rows = [line.removeprefix("-- ").rstrip(";").split(";") for line in table.splitlines()]
+    return {row[0]: row for row in rows}
 
 
-def check_includes(path, lines, graph):
-    layer = layer_of(path)
+def check_includes(path, lines, layers, graph):
+    layer = os.path.dirname(path)
     for number, line in enumerate(lines, 1):
         match = re.match(r'\s*#include\s+(["<])([^">]+)[">]', line)
         if not match:
@@ -163,9 +67,12 @@ def check_includes(path, lines, graph):
         if match.group(1) == '"':
             graph.setdefault(path, []).append((target, number))
             folder = os.path.dirname(target)
-            if layer is None:
-                error(path, number, "directory is not in the layer table")
-            elif not any(folder == ok or folder.startswith(ok + "/") for ok in LAYERS[layer] + [layer]):
+            if path.startswith("tests/"):
+                if folder not in layers and not target.startswith("tests/"):
+                    error(path, number, f"{target} is in no layer")
+            elif layer not in layers:
+                error(path, number, "deploy/layers.cmake has no row for this folder")
+            elif folder not in layers[layer]:
                 error(path, number, f"{layer} may not include {target}")
             elif folder == "node/migrate" and layer == "node" and path != "node/main.cc":
                 error(path, number, "only the main function of kembard includes the code for older formats")
@@ -270,6 +177,7 @@ def check_docs(root):
 
 def main():
     root = sys.argv[1]
+    layers = read_layers(root)
     graph = {}
     count = 0
     for path in sources(root):
@@ -283,7 +191,7 @@ def main():
         if path.endswith(".py"):
             check_test_imports(path, lines)
         if path.endswith((".h", ".cc")):
-            check_includes(path, lines, graph)
+            check_includes(path, lines, layers, graph)
             check_functions(path, lines)
     check_cycles(graph)
     check_docs(root)

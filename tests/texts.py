@@ -15,7 +15,7 @@ import sys
 import tempfile
 
 PO = "replicator/text/id.po"
-# The functions that take a pattern. See replicator/base/msg.h and tools/terminal/layout.h.
+# The functions that take a pattern. See replicator/base/msg.h and tools/kembarctl/terminal/layout.h.
 KEYWORDS = ["Msg", "Words", "Say", "Line", "Rows:1,1t", "Rows:2,2t"]
 # The same in the trial (deploy/try/output.sh). The demo speaks only English.
 SHELL_KEYWORDS = ["say", "fail", "fail_usage", "tell", "step", "note:2", "row:1", "section:1"]

@@ -4,9 +4,9 @@
 // archives, and which alarms are acknowledged. So every site sees when a capture has stopped, or
 // fails repeatedly.
 //
-// The agent writes its reports into the log (tools/agent/reporter.h). Other records of a capture do
-// not prove progress, because a session that fails at once also appends some. Imports run only when
-// somebody starts them, so they are not listed.
+// The agent writes its reports into the log (tools/agent/base/reporter.h). Other records of a
+// capture do not prove progress, because a session that fails at once also appends some. Imports
+// run only when somebody starts them, so they are not listed.
 //
 // Each record is read once, and only if it counts (replicator/schema/authors.h). Every report has
 // a limit of size, because one status tells of all logs of a hub.

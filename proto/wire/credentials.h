@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // credentials.h — how the two ends of a connection prove who they are. This is the only place that
 // chooses credentials, for nodes and for tools. The one exception is the exchange by which two
-// sites first learn of each other's authorities (tools/site/join.h).
+// sites first learn of each other's authorities (tools/office/site/join.h).
 //
 // A program has one identity: UseTls is called once, before the first connection. From then on each
 // connection uses TLS 1.3, both ends show a certificate, and every server must be a node. A program

@@ -4,7 +4,7 @@
 // Names of tables, files and packages are chosen by others. Whoever writes such a name into a
 // terminal, an SQL file, a Markdown page, a proposed command or a message calls the function of
 // that outlet. HTML has EscapeHtml (node/http/html.h), and SQL statements have QuoteIdent and
-// QuoteLiteral (tools/postgres/connection.h).
+// QuoteLiteral (tools/common/postgres/connection.h).
 //
 // Pure functions. They take any bytes, and return valid UTF-8.
 #pragma once

@@ -3,7 +3,7 @@
 //
 // "Safe" must be proven. It needs every piece of evidence, and no open alarm. Every place that says
 // "Safe" or names a moment takes both from here: a node with VerdictOf, kembarctl and kembar-notify
-// from LogView::verdict (tools/status/log_view.h).
+// from LogView::verdict (tools/common/status/log_view.h).
 //
 // Pure.
 #pragma once

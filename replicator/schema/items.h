@@ -54,8 +54,8 @@ inline constexpr char kRetiredPrefix[] = "retired/";
 inline constexpr char kIdentityPrefix[] = "source/";
 inline constexpr char kMountsPrefix[] = "mounts/";
 inline constexpr char kWriterPrefix[] = "writer/";      // see writer.h
-inline constexpr char kOfficePrefix[] = "office/";      // see tools/mapping/office.h
-inline constexpr char kPlacePrefix[] = "place/";        // see tools/documents/places.h
+inline constexpr char kOfficePrefix[] = "office/";      // see tools/common/mapping/office.h
+inline constexpr char kPlacePrefix[] = "place/";        // see tools/common/files/places.h
 inline constexpr char kProgressPrefix[] = "progress/";  // rewritten while the source works
 inline constexpr char kTroublePrefix[] = "trouble/";    // exists while the source has alarms
 // The report of a warm standby. The item's whole name is the standby's name.

@@ -23,7 +23,7 @@
 #include "proto/wire/credentials.h"
 #include "replicator/base/check.h"
 #include "replicator/base/digest.h"
-#include "tools/client/appender.h"
+#include "tools/common/client/appender.h"
 
 namespace kembar::bench {
 namespace {

@@ -9,7 +9,7 @@
 
 #include "replicator/base/check.h"
 #include "replicator/health/archive.h"
-#include "tools/archive/format.h"
+#include "tools/copies/archive/format.h"
 
 namespace kembar::archive {
 namespace {

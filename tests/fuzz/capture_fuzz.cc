@@ -16,7 +16,7 @@
 #include "replicator/schema/items.h"
 #include "replicator/schema/limits.h"
 #include "replicator/schema/row.h"
-#include "tools/mapping/mapping.h"
+#include "tools/common/mapping/mapping.h"
 
 namespace kembar::capture {
 namespace {

@@ -14,12 +14,12 @@
 #include "replicator/base/decimal.h"
 #include "replicator/base/time.h"
 #include "replicator/schema/limits.h"
-#include "tools/import/amount.h"
-#include "tools/import/date.h"
-#include "tools/import/import.h"
-#include "tools/import/json_rows.h"
-#include "tools/import/manual.h"
-#include "tools/import/reasons.h"
+#include "tools/copies/import/amount.h"
+#include "tools/copies/import/date.h"
+#include "tools/copies/import/import.h"
+#include "tools/copies/import/json_rows.h"
+#include "tools/copies/import/manual.h"
+#include "tools/copies/import/reasons.h"
 
 namespace {
 

@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include "replicator/base/check.h"
-#include "tools/postgres/pgoutput.h"
+#include "tools/common/postgres/pgoutput.h"
 
 namespace {
 

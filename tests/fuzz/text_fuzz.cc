@@ -9,8 +9,8 @@
 #include "replicator/base/config_text.h"
 #include "replicator/base/time.h"
 #include "replicator/base/utf8.h"
-#include "tools/terminal/format.h"
-#include "tools/write_rows/objects.h"
+#include "tools/kembarctl/terminal/format.h"
+#include "tools/restore/rows/objects.h"
 
 namespace kembar {
 namespace {

@@ -15,7 +15,7 @@
 #include "replicator/base/check.h"
 #include "replicator/core/replica.h"
 #include "replicator/log/control.h"
-#include "tools/client/cluster.h"
+#include "tools/common/client/cluster.h"
 
 namespace kembar {
 namespace {

@@ -6,7 +6,7 @@
 
 #include "node/config/config.h"
 #include "replicator/health/meanings.h"
-#include "tools/settings/agent_config.h"
+#include "tools/common/settings/agent_config.h"
 
 namespace kembar {
 namespace {

@@ -5,13 +5,13 @@
 #include "node/service/clock.h"
 #include "node/service/program.h"
 #include "replicator/base/escape.h"
+#include "tools/agent/base/log_client.h"
 #include "tools/agent/postgres/database.h"
-#include "tools/agent/postgres/log_client.h"
+#include "tools/agent/postgres/room_checks.h"
 #include "tools/agent/postgres/setup_checks.h"
-#include "tools/agent/room_checks.h"
 #include "tools/agent/tasks.h"
-#include "tools/documents/tree.h"
-#include "tools/write_rows/standby.h"
+#include "tools/common/files/tree.h"
+#include "tools/restore/rows/standby.h"
 
 namespace kembar::agent {
 namespace {

@@ -6,7 +6,7 @@
 #include <chrono>
 #include <cstddef>
 
-#include "tools/client/deadline.h"
+#include "tools/common/client/deadline.h"
 
 // A build with sanitizers has another allocator.
 #pragma weak MallocExtension_SetNumericProperty

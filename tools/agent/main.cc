@@ -15,10 +15,10 @@
 #include "node/service/log.h"
 #include "node/service/mutex.h"
 #include "replicator/health/alarms.h"
+#include "tools/agent/base/reporter.h"
 #include "tools/agent/free_memory.h"
 #include "tools/agent/postgres/guard.h"
 #include "tools/agent/postgres/removal.h"
-#include "tools/agent/reporter.h"
 #include "tools/agent/tasks.h"
 
 namespace kembar::agent {

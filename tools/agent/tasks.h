@@ -5,11 +5,11 @@
 
 #include <vector>
 
-#include "tools/agent/component.h"
+#include "tools/agent/base/component.h"
+#include "tools/agent/documents/source.h"
 #include "tools/agent/postgres/session_start.h"
-#include "tools/documents/source.h"
-#include "tools/write_files/directory_sink.h"
-#include "tools/write_rows/sink.h"
+#include "tools/restore/warm/directory_sink.h"
+#include "tools/restore/warm/sink.h"
 
 namespace kembar::agent {
 

@@ -6,7 +6,7 @@
 
 #include "node/service/clock.h"
 #include "replicator/log/record.h"
-#include "tools/archive/disks.h"
+#include "tools/copies/archive/disks.h"
 
 namespace kembar::admin {
 namespace {

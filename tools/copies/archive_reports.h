@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "replicator/health/archive.h"
-#include "tools/archive/config.h"
-#include "tools/client/log_handle.h"
+#include "tools/common/client/log_handle.h"
+#include "tools/copies/archive/config.h"
 
 namespace kembar::admin {
 

@@ -8,10 +8,10 @@
 #include <vector>
 
 #include "replicator/log/items.h"
-#include "tools/archive/format.h"
-#include "tools/client/fetcher.h"
-#include "tools/client/released.h"
-#include "tools/past/frames.h"
+#include "tools/common/client/fetcher.h"
+#include "tools/common/client/released.h"
+#include "tools/common/past/frames.h"
+#include "tools/copies/archive/format.h"
 
 namespace kembar::admin {
 namespace {

@@ -6,8 +6,8 @@
 
 #include <memory>
 
-#include "tools/archive/source.h"
-#include "tools/client/log_handle.h"
+#include "tools/common/client/log_handle.h"
+#include "tools/copies/archive/source.h"
 
 namespace kembar::admin {
 

@@ -11,11 +11,11 @@
 #include "replicator/schema/document.h"
 #include "replicator/schema/items.h"
 #include "replicator/schema/percent.h"
-#include "tools/client/log_handle.h"
-#include "tools/documents/tree.h"
-#include "tools/import/text.h"
-#include "tools/json/json.h"
-#include "tools/mapping/path_pattern.h"
+#include "tools/common/client/log_handle.h"
+#include "tools/common/files/tree.h"
+#include "tools/common/json/json.h"
+#include "tools/common/mapping/path_pattern.h"
+#include "tools/copies/import/text.h"
 
 namespace kembar::admin {
 namespace {

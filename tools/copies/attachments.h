@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "kembar/v1/log.pb.h"
-#include "tools/documents/tree.h"
-#include "tools/import/import.h"
+#include "tools/common/files/tree.h"
+#include "tools/copies/import/import.h"
 
 namespace kembar::admin {
 

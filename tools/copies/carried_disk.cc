@@ -8,7 +8,7 @@
 #include "replicator/log/record.h"
 #include "replicator/schema/items.h"
 #include "replicator/schema/limits.h"
-#include "tools/documents/copy_order.h"
+#include "tools/common/files/copy_order.h"
 
 namespace kembar::admin {
 namespace {

@@ -15,8 +15,8 @@
 #include <utility>
 #include <vector>
 
-#include "tools/documents/tree.h"
-#include "tools/mapping/path_pattern.h"
+#include "tools/common/files/tree.h"
+#include "tools/common/mapping/path_pattern.h"
 
 namespace kembar::admin {
 

@@ -10,12 +10,12 @@
 #include "replicator/base/bytes.h"
 #include "replicator/log/record.h"
 #include "replicator/schema/document.h"
-#include "tools/client/fetcher.h"
-#include "tools/client/losses.h"
-#include "tools/client/released.h"
-#include "tools/past/frames.h"
-#include "tools/switching/quarantine.h"
-#include "tools/target/folder.h"
+#include "tools/common/client/fetcher.h"
+#include "tools/common/client/losses.h"
+#include "tools/common/client/released.h"
+#include "tools/common/past/frames.h"
+#include "tools/common/target/folder.h"
+#include "tools/office/switching/quarantine.h"
 
 namespace kembar::admin {
 namespace {

@@ -9,7 +9,7 @@
 #include <string>
 
 #include "replicator/base/digest.h"
-#include "tools/client/log_handle.h"
+#include "tools/common/client/log_handle.h"
 
 namespace kembar::admin {
 

@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "tools/client/log_handle.h"
+#include "tools/common/client/log_handle.h"
 
 namespace kembar::admin {
 

@@ -8,8 +8,8 @@
 #include "replicator/log/items.h"
 #include "replicator/schema/authors.h"
 #include "replicator/schema/document.h"
+#include "tools/common/files/upload.h"
 #include "tools/copies/import_plan.h"
-#include "tools/documents/upload.h"
 
 namespace kembar::admin {
 namespace {

@@ -6,7 +6,7 @@
 
 #include <string>
 
-#include "tools/client/log_handle.h"
+#include "tools/common/client/log_handle.h"
 
 namespace kembar::admin {
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // import_plan.h — the sources under which imports append, and which records of an exported copy a
-// log lacks. tools/import/plan.h does the same for the rows of files.
+// log lacks. tools/copies/import/plan.h does the same for the rows of files.
 //
 // Pure.
 #pragma once
@@ -14,8 +14,8 @@
 
 #include "replicator/base/digest.h"
 #include "replicator/log/record.h"
-#include "tools/import/import.h"
-#include "tools/target/signs.h"
+#include "tools/common/target/signs.h"
+#include "tools/copies/import/import.h"
 
 namespace kembar::admin {
 

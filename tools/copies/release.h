@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "kembar/v1/release.pb.h"
-#include "tools/client/log_handle.h"
+#include "tools/common/client/log_handle.h"
 
 namespace kembar::admin {
 

@@ -7,15 +7,15 @@
 
 #include "node/service/fold_text.h"
 #include "replicator/base/config_text.h"
+#include "tools/common/settings/saved_sites.h"
+#include "tools/common/status/log_view.h"
 #include "tools/kembarctl/cmd_archive.h"
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/examples.h"
 #include "tools/kembarctl/losses.h"
 #include "tools/kembarctl/setup.h"
 #include "tools/kembarctl/status_text.h"
-#include "tools/settings/saved_sites.h"
-#include "tools/status/log_view.h"
-#include "tools/terminal/screen.h"
+#include "tools/kembarctl/terminal/screen.h"
 
 namespace kembar::admin {
 namespace {

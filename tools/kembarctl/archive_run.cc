@@ -9,14 +9,14 @@
 #include "node/service/clock.h"
 #include "node/service/fd.h"
 #include "node/service/files.h"
-#include "tools/archive/config.h"
-#include "tools/archive/disks.h"
-#include "tools/archive/histories.h"
-#include "tools/archive/round.h"
-#include "tools/archive/turns.h"
+#include "tools/common/target/folder.h"
+#include "tools/copies/archive/config.h"
+#include "tools/copies/archive/disks.h"
+#include "tools/copies/archive/histories.h"
+#include "tools/copies/archive/round.h"
+#include "tools/copies/archive/turns.h"
 #include "tools/copies/archive_reports.h"
 #include "tools/copies/archive_source.h"
-#include "tools/target/folder.h"
 
 namespace kembar::admin {
 namespace {

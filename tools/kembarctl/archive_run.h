@@ -4,9 +4,9 @@
 
 #include <string>
 
-#include "tools/archive/start.h"
+#include "tools/copies/archive/start.h"
 #include "tools/kembarctl/commands.h"
-#include "tools/site/this_server.h"
+#include "tools/office/site/this_server.h"
 
 namespace kembar::admin {
 

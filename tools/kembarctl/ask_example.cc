@@ -10,8 +10,8 @@
 #include "replicator/base/escape.h"
 #include "replicator/base/join.h"
 #include "replicator/text/texts.h"
-#include "tools/propose/proposal_text.h"
-#include "tools/site/mappings.h"
+#include "tools/office/propose/proposal_text.h"
+#include "tools/office/site/mappings.h"
 
 namespace kembar::admin {
 namespace {

@@ -7,8 +7,8 @@
 #include <optional>
 #include <string>
 
-#include "tools/propose/propose.h"
-#include "tools/terminal/terminal.h"
+#include "tools/kembarctl/terminal/terminal.h"
+#include "tools/office/propose/propose.h"
 
 namespace kembar::admin {
 

@@ -12,8 +12,8 @@
 #include <string>
 
 #include "node/service/language.h"
-#include "tools/takeover/rehearsal_state.h"
-#include "tools/terminal/terminal.h"
+#include "tools/kembarctl/terminal/terminal.h"
+#include "tools/office/leftovers/rehearsal_state.h"
 
 namespace kembar::admin {
 namespace {

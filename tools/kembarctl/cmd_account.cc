@@ -14,12 +14,12 @@
 #include "replicator/log/record_time.h"
 #include "replicator/schema/accounts.h"
 #include "replicator/schema/facts.h"
-#include "tools/import/mailed.h"
-#include "tools/import/text.h"
+#include "tools/common/past/log_reader.h"
+#include "tools/copies/import/mailed.h"
+#include "tools/copies/import/text.h"
 #include "tools/kembarctl/page.h"
-#include "tools/past/log_reader.h"
-#include "tools/plan/cut.h"
-#include "tools/site/this_server.h"
+#include "tools/office/site/this_server.h"
+#include "tools/restore/plan/cut.h"
 
 namespace kembar::admin {
 namespace {

@@ -6,17 +6,17 @@
 #include <map>
 
 #include "node/service/files.h"
-#include "tools/archive/config.h"
-#include "tools/archive/disks.h"
-#include "tools/archive/histories.h"
-#include "tools/archive/locks.h"
-#include "tools/archive/reader.h"
-#include "tools/archive/round.h"
+#include "tools/common/target/folder.h"
+#include "tools/copies/archive/config.h"
+#include "tools/copies/archive/disks.h"
+#include "tools/copies/archive/histories.h"
+#include "tools/copies/archive/locks.h"
+#include "tools/copies/archive/reader.h"
+#include "tools/copies/archive/round.h"
 #include "tools/copies/archive_reports.h"
 #include "tools/kembarctl/archive_run.h"
-#include "tools/site/service_folders.h"
-#include "tools/site/this_server.h"
-#include "tools/target/folder.h"
+#include "tools/office/site/service_folders.h"
+#include "tools/office/site/this_server.h"
 
 namespace kembar::admin {
 namespace {

@@ -7,15 +7,15 @@
 
 #include "replicator/base/json.h"
 #include "replicator/schema/items.h"
-#include "tools/documents/audit_report.h"
+#include "tools/common/files/audit_report.h"
+#include "tools/common/mapping/path_pattern.h"
+#include "tools/common/past/log_reader.h"
+#include "tools/common/status/audits.h"
+#include "tools/common/status/log_view.h"
+#include "tools/common/target/database.h"
 #include "tools/kembarctl/commands.h"
-#include "tools/mapping/path_pattern.h"
-#include "tools/past/log_reader.h"
-#include "tools/plan/cut.h"
-#include "tools/status/audits.h"
-#include "tools/status/log_view.h"
-#include "tools/target/database.h"
-#include "tools/write_files/restore.h"
+#include "tools/restore/files/restore.h"
+#include "tools/restore/plan/cut.h"
 
 namespace kembar::admin {
 namespace {

@@ -6,13 +6,13 @@
 #include "replicator/base/decimal.h"
 #include "replicator/base/join.h"
 #include "replicator/base/utf8.h"
-#include "tools/changes/change_list.h"
-#include "tools/changes/undo.h"
+#include "tools/common/settings/application.h"
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/next_step.h"
 #include "tools/kembarctl/repair_notes.h"
-#include "tools/plan/moment.h"
-#include "tools/settings/application.h"
+#include "tools/restore/changes/change_list.h"
+#include "tools/restore/changes/undo.h"
+#include "tools/restore/plan/moment.h"
 
 namespace kembar::admin {
 namespace {

@@ -7,12 +7,12 @@
 #include "replicator/base/decimal.h"
 #include "replicator/log/record.h"
 #include "replicator/schema/percent.h"
+#include "tools/common/past/log_reader.h"
 #include "tools/kembarctl/commands.h"
-#include "tools/past/log_reader.h"
-#include "tools/plan/ask.h"
-#include "tools/plan/cut.h"
-#include "tools/plan/incidents.h"
-#include "tools/write_files/restore.h"
+#include "tools/restore/files/restore.h"
+#include "tools/restore/plan/ask.h"
+#include "tools/restore/plan/cut.h"
+#include "tools/restore/plan/incidents.h"
 
 namespace kembar::admin {
 namespace {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // cmd_cut.cc — `cut list`: the moments at which rows and documents fit together.
 #include "tools/kembarctl/commands.h"
-#include "tools/plan/cut.h"
+#include "tools/restore/plan/cut.h"
 
 namespace kembar::admin {
 namespace {

@@ -5,13 +5,13 @@
 #include <cstdlib>
 #include <random>
 
+#include "tools/common/past/log_reader.h"
+#include "tools/common/settings/drill_file.h"
+#include "tools/common/status/log_view.h"
 #include "tools/kembarctl/commands.h"
-#include "tools/past/log_reader.h"
-#include "tools/settings/drill_file.h"
-#include "tools/status/log_view.h"
-#include "tools/takeover/drill.h"
-#include "tools/takeover/past_drills.h"
-#include "tools/takeover/readiness.h"
+#include "tools/office/drills/drill.h"
+#include "tools/office/leftovers/past_drills.h"
+#include "tools/office/takeover/readiness.h"
 
 namespace kembar::admin {
 namespace {

@@ -10,8 +10,8 @@
 #include "replicator/log/record.h"
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/next_step.h"
-#include "tools/switching/failover.h"
-#include "tools/takeover/takeover.h"
+#include "tools/office/switching/failover.h"
+#include "tools/office/takeover/takeover.h"
 
 namespace kembar::admin {
 namespace {

@@ -11,12 +11,12 @@
 #include "replicator/health/incident_alarms.h"
 #include "replicator/log/record.h"
 #include "replicator/schema/percent.h"
-#include "tools/client/incident_book.h"
+#include "tools/common/client/incident_book.h"
+#include "tools/common/past/folder_cover.h"
+#include "tools/common/status/next_steps.h"
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/next_step.h"
-#include "tools/past/folder_cover.h"
-#include "tools/plan/incidents.h"
-#include "tools/status/next_steps.h"
+#include "tools/restore/plan/incidents.h"
 
 namespace kembar::admin {
 namespace {

@@ -16,12 +16,12 @@
 #include "replicator/base/config_text.h"
 #include "tools/kembarctl/page.h"
 #include "tools/kembarctl/setup.h"
-#include "tools/site/join.h"
-#include "tools/site/local_postgres.h"
-#include "tools/site/running_site.h"
-#include "tools/site/set_up.h"
-#include "tools/site/site_look.h"
-#include "tools/takeover/readiness.h"
+#include "tools/office/site/join.h"
+#include "tools/office/site/local_postgres.h"
+#include "tools/office/site/running_site.h"
+#include "tools/office/site/set_up.h"
+#include "tools/office/site/site_look.h"
+#include "tools/office/takeover/readiness.h"
 
 namespace kembar::admin {
 namespace {

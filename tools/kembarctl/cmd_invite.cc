@@ -9,15 +9,15 @@
 #include "node/service/config_file.h"
 #include "node/service/listener.h"
 #include "replicator/base/config_text.h"
+#include "tools/common/settings/site_edits.h"
 #include "tools/kembarctl/setup.h"
-#include "tools/settings/site_edits.h"
-#include "tools/site/addresses.h"
-#include "tools/site/disk_advice.h"
-#include "tools/site/invitation.h"
-#include "tools/site/join.h"
-#include "tools/site/running_site.h"
-#include "tools/site/site_look.h"
-#include "tools/takeover/new_server.h"
+#include "tools/office/rebuild/new_server.h"
+#include "tools/office/site/addresses.h"
+#include "tools/office/site/disk_advice.h"
+#include "tools/office/site/invitation.h"
+#include "tools/office/site/join.h"
+#include "tools/office/site/running_site.h"
+#include "tools/office/site/site_look.h"
 
 namespace kembar::admin {
 namespace {

@@ -6,11 +6,11 @@
 #include "replicator/base/decimal.h"
 #include "replicator/log/epoch_history.h"
 #include "replicator/log/record.h"
-#include "tools/import/amount.h"
-#include "tools/import/import.h"
+#include "tools/common/status/staying_sites.h"
+#include "tools/copies/import/amount.h"
+#include "tools/copies/import/import.h"
 #include "tools/kembarctl/commands.h"
-#include "tools/site/members.h"
-#include "tools/status/staying_sites.h"
+#include "tools/office/site/members.h"
 
 namespace kembar::admin {
 namespace {

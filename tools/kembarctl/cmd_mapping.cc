@@ -8,14 +8,14 @@
 #include "node/service/config_file.h"
 #include "node/service/files.h"
 #include "node/service/host.h"
+#include "tools/common/postgres/local_login.h"
 #include "tools/kembarctl/ask_example.h"
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/confirm_mapping.h"
-#include "tools/postgres/local_login.h"
-#include "tools/propose/propose.h"
-#include "tools/site/live_survey.h"
-#include "tools/site/mappings.h"
-#include "tools/site/this_server.h"
+#include "tools/office/propose/propose.h"
+#include "tools/office/site/live_survey.h"
+#include "tools/office/site/mappings.h"
+#include "tools/office/site/this_server.h"
 
 namespace kembar::admin {
 namespace {

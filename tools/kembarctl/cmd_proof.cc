@@ -11,14 +11,14 @@
 #include "node/service/files.h"
 #include "replicator/base/escape.h"
 #include "replicator/base/utf8.h"
-#include "tools/import/import.h"
-#include "tools/import/mailed.h"
+#include "tools/common/target/file.h"
+#include "tools/copies/import/import.h"
+#include "tools/copies/import/mailed.h"
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/proof_view.h"
-#include "tools/plan/cut.h"
-#include "tools/plan/package_names.h"
-#include "tools/site/this_server.h"
-#include "tools/target/file.h"
+#include "tools/office/site/this_server.h"
+#include "tools/restore/plan/cut.h"
+#include "tools/restore/plan/package_names.h"
 
 namespace kembar::admin {
 namespace {

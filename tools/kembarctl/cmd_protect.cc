@@ -11,13 +11,13 @@
 
 #include "node/service/files.h"
 #include "node/service/host.h"
-#include "tools/documents/tree.h"
+#include "tools/common/files/tree.h"
 #include "tools/kembarctl/confirm_mapping.h"
 #include "tools/kembarctl/setup.h"
-#include "tools/site/first_copy.h"
-#include "tools/site/local_postgres.h"
-#include "tools/site/mappings.h"
-#include "tools/takeover/unprotect.h"
+#include "tools/office/site/first_copy.h"
+#include "tools/office/site/local_postgres.h"
+#include "tools/office/site/mappings.h"
+#include "tools/office/takeover/unprotect.h"
 
 namespace kembar::admin {
 namespace {

@@ -11,11 +11,11 @@
 #include "replicator/base/digest.h"
 #include "replicator/base/escape.h"
 #include "replicator/schema/items.h"
-#include "tools/documents/tree.h"
+#include "tools/common/files/tree.h"
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/losses.h"
 #include "tools/kembarctl/next_step.h"
-#include "tools/switching/late_list.h"
+#include "tools/office/switching/late_list.h"
 
 namespace kembar::admin {
 namespace {

@@ -4,10 +4,10 @@
 #include <algorithm>
 
 #include "replicator/health/conditions.h"
+#include "tools/common/target/handover.h"
 #include "tools/kembarctl/setup.h"
-#include "tools/switching/handover.h"
-#include "tools/switching/late_list.h"
-#include "tools/takeover/leave.h"
+#include "tools/office/switching/late_list.h"
+#include "tools/office/takeover/leave.h"
 
 namespace kembar::admin {
 namespace {

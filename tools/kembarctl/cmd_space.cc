@@ -3,9 +3,9 @@
 #include <algorithm>
 
 #include "replicator/health/disk_space.h"
-#include "tools/client/reader.h"
+#include "tools/common/client/reader.h"
+#include "tools/common/status/log_view.h"
 #include "tools/kembarctl/commands.h"
-#include "tools/status/log_view.h"
 
 namespace kembar::admin {
 namespace {

@@ -10,15 +10,15 @@
 #include "replicator/health/renewal.h"
 #include "replicator/health/signing.h"
 #include "replicator/log/record.h"
+#include "tools/common/status/log_view.h"
+#include "tools/common/status/next_steps.h"
+#include "tools/common/status/verdict_facts.h"
 #include "tools/kembarctl/checkpoints.h"
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/hub_status.h"
 #include "tools/kembarctl/next_step.h"
 #include "tools/kembarctl/page.h"
 #include "tools/kembarctl/status_text.h"
-#include "tools/status/log_view.h"
-#include "tools/status/next_steps.h"
-#include "tools/status/verdict_facts.h"
 
 namespace kembar::admin {
 namespace {

@@ -12,10 +12,10 @@
 #include "node/service/host.h"
 #include "node/service/program.h"
 #include "replicator/base/json.h"
-#include "tools/documents/tree.h"
+#include "tools/common/files/tree.h"
+#include "tools/common/status/log_view.h"
 #include "tools/kembarctl/setup.h"
 #include "tools/kembarctl/support_filter.h"
-#include "tools/status/log_view.h"
 
 namespace kembar::admin {
 namespace {

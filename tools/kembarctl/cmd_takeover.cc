@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 // cmd_takeover.cc — `takeover`: makes this site run the office, says whether it could, or
 // rehearses.
+#include "tools/common/settings/saved_sites.h"
 #include "tools/kembarctl/ask_rehearsal.h"
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/next_step.h"
-#include "tools/settings/saved_sites.h"
-#include "tools/takeover/readiness.h"
-#include "tools/takeover/rehearsal.h"
-#include "tools/takeover/takeover.h"
+#include "tools/office/drills/rehearsal.h"
+#include "tools/office/takeover/readiness.h"
+#include "tools/office/takeover/takeover.h"
 
 namespace kembar::admin {
 namespace {

@@ -12,9 +12,9 @@
 #include <vector>
 
 #include "tools/kembarctl/context.h"
-#include "tools/terminal/layout.h"
-#include "tools/write_rows/compare.h"
-#include "tools/write_rows/thresholds.h"
+#include "tools/kembarctl/terminal/layout.h"
+#include "tools/restore/rows/compare.h"
+#include "tools/restore/rows/thresholds.h"
 
 namespace CLI {
 class App;

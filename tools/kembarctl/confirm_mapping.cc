@@ -12,12 +12,12 @@
 #include "node/service/host.h"
 #include "replicator/base/escape.h"
 #include "replicator/base/join.h"
-#include "tools/client/log_handle.h"
+#include "tools/common/client/log_handle.h"
+#include "tools/common/settings/agent_file.h"
 #include "tools/kembarctl/ask_example.h"
-#include "tools/settings/agent_file.h"
-#include "tools/site/live_survey.h"
-#include "tools/site/mappings.h"
-#include "tools/site/this_server.h"
+#include "tools/office/site/live_survey.h"
+#include "tools/office/site/mappings.h"
+#include "tools/office/site/this_server.h"
 
 namespace kembar::admin {
 namespace {

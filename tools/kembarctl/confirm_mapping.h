@@ -10,9 +10,9 @@
 #include <string>
 #include <vector>
 
-#include "tools/client/log_handle.h"
-#include "tools/propose/preview.h"
-#include "tools/terminal/terminal.h"
+#include "tools/common/client/log_handle.h"
+#include "tools/kembarctl/terminal/terminal.h"
+#include "tools/office/propose/preview.h"
 
 namespace kembar::admin {
 

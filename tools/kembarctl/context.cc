@@ -4,8 +4,8 @@
 #include <algorithm>
 
 #include "replicator/base/decimal.h"
-#include "tools/plan/moment.h"
-#include "tools/plan/package_names.h"
+#include "tools/restore/plan/moment.h"
+#include "tools/restore/plan/package_names.h"
 
 namespace kembar::admin {
 

@@ -11,10 +11,10 @@
 
 #include "node/service/clock.h"
 #include "proto/wire/credentials.h"
-#include "tools/client/log_handle.h"
-#include "tools/plan/moment_documents.h"
-#include "tools/settings/saved_sites.h"
-#include "tools/terminal/terminal.h"
+#include "tools/common/client/log_handle.h"
+#include "tools/common/settings/saved_sites.h"
+#include "tools/kembarctl/terminal/terminal.h"
+#include "tools/restore/plan/moment_documents.h"
 
 namespace kembar::admin {
 

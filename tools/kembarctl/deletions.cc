@@ -5,10 +5,10 @@
 #include <span>
 
 #include "replicator/log/record.h"
-#include "tools/plan/asked_past.h"
-#include "tools/plan/package_past.h"
-#include "tools/terminal/layout.h"
-#include "tools/write_rows/sql.h"
+#include "tools/common/sql/sql.h"
+#include "tools/kembarctl/terminal/layout.h"
+#include "tools/restore/plan/asked_past.h"
+#include "tools/restore/repair/package_past.h"
 
 namespace kembar::admin {
 

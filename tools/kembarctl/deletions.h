@@ -7,13 +7,13 @@
 #include <string>
 #include <vector>
 
-#include "tools/json/json.h"
+#include "tools/common/json/json.h"
 #include "tools/kembarctl/context.h"
 
 namespace kembar::admin {
 
-// Both take the result of DeletionJson (tools/plan/package_past.h), and return nothing for null.
-// Says when it was deleted, in one line.
+// Both take the result of DeletionJson (tools/restore/repair/package_past.h), and return nothing
+// for null. Says when it was deleted, in one line.
 std::string DeletionText(const Json& deleted);
 // The last lines of an answer: the command that brings it back.
 std::string DeletionAdvice(const Json& deleted);

@@ -12,9 +12,9 @@
 
 #include "proto/wire/convert.h"
 #include "replicator/base/escape.h"
+#include "tools/common/status/verdict_facts.h"
 #include "tools/kembarctl/status_text.h"
-#include "tools/site/running_site.h"
-#include "tools/status/verdict_facts.h"
+#include "tools/office/site/running_site.h"
 
 namespace kembar::admin {
 namespace {

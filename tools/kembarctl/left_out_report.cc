@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/kembarctl/left_out_report.h"
 
-#include "tools/target/file.h"
+#include "tools/common/target/file.h"
 
 namespace kembar::admin {
 

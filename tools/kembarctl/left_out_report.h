@@ -8,7 +8,7 @@
 #include <string>
 
 #include "tools/kembarctl/commands.h"
-#include "tools/write_rows/left_out.h"
+#include "tools/restore/rows/left_out.h"
 
 namespace kembar::admin {
 

@@ -4,10 +4,10 @@
 #pragma once
 
 #include "replicator/base/status.h"
-#include "tools/client/ignored.h"
-#include "tools/client/log_handle.h"
-#include "tools/client/losses.h"
-#include "tools/terminal/layout.h"
+#include "tools/common/client/ignored.h"
+#include "tools/common/client/log_handle.h"
+#include "tools/common/client/losses.h"
+#include "tools/kembarctl/terminal/layout.h"
 
 namespace kembar::admin {
 

@@ -2,7 +2,7 @@
 #include "tools/kembarctl/next_step.h"
 
 #include "replicator/base/escape.h"
-#include "tools/terminal/format.h"
+#include "tools/kembarctl/terminal/format.h"
 
 namespace kembar::admin {
 

@@ -7,7 +7,7 @@
 #include <string>
 
 #include "tools/kembarctl/context.h"
-#include "tools/terminal/layout.h"
+#include "tools/kembarctl/terminal/layout.h"
 
 namespace kembar::admin {
 

@@ -5,8 +5,8 @@
 
 #include "replicator/log/record.h"
 #include "replicator/schema/items.h"
-#include "tools/settings/application.h"
-#include "tools/target/uploads_mark.h"
+#include "tools/common/settings/application.h"
+#include "tools/common/target/uploads_mark.h"
 
 namespace kembar::admin {
 

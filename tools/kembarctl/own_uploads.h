@@ -6,9 +6,9 @@
 
 #include <string>
 
-#include "tools/documents/fetch.h"
-#include "tools/past/log_reader.h"
-#include "tools/write_files/restore.h"
+#include "tools/common/files/fetch.h"
+#include "tools/common/past/log_reader.h"
+#include "tools/restore/files/restore.h"
 
 namespace kembar::admin {
 

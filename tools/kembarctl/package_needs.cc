@@ -10,11 +10,11 @@
 #include "replicator/log/record.h"
 #include "replicator/schema/items.h"
 #include "replicator/text/package_texts.h"
-#include "tools/client/follower.h"
-#include "tools/client/needs.h"
-#include "tools/client/reader.h"
+#include "tools/common/client/follower.h"
+#include "tools/common/client/needs.h"
+#include "tools/common/client/reader.h"
 #include "tools/kembarctl/context.h"
-#include "tools/terminal/format.h"
+#include "tools/kembarctl/terminal/format.h"
 
 namespace kembar::admin {
 namespace {

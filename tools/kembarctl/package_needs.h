@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "kembar/v1/tender.pb.h"
-#include "tools/client/channel.h"
-#include "tools/terminal/layout.h"
+#include "tools/common/client/channel.h"
+#include "tools/kembarctl/terminal/layout.h"
 
 namespace kembar::admin {
 

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "tools/kembarctl/commands.h"
-#include "tools/site/site_files.h"
+#include "tools/office/site/site_files.h"
 
 namespace kembar::admin {
 

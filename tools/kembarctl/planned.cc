@@ -4,8 +4,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "tools/plan/incidents.h"
-#include "tools/plan/moment.h"
+#include "tools/restore/plan/incidents.h"
+#include "tools/restore/plan/moment.h"
 
 namespace kembar::admin {
 

@@ -5,8 +5,8 @@
 #pragma once
 
 #include "tools/kembarctl/commands.h"
-#include "tools/plan/ask.h"
-#include "tools/plan/fit.h"
+#include "tools/restore/plan/ask.h"
+#include "tools/restore/plan/fit.h"
 
 namespace kembar::admin {
 

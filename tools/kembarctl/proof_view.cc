@@ -12,7 +12,7 @@
 #include "replicator/proof/story.h"
 #include "replicator/schema/items.h"
 #include "replicator/schema/percent.h"
-#include "tools/terminal/format.h"
+#include "tools/kembarctl/terminal/format.h"
 
 namespace kembar::admin {
 namespace {

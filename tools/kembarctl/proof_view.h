@@ -8,7 +8,7 @@
 
 #include "replicator/base/digest.h"
 #include "replicator/proof/verify.h"
-#include "tools/terminal/layout.h"
+#include "tools/kembarctl/terminal/layout.h"
 
 namespace kembar::admin {
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/kembarctl/repair_notes.h"
-#include "tools/changes/change_list.h"
+#include "tools/restore/changes/change_list.h"
 
 #include <algorithm>
 #include <utility>

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "tools/kembarctl/commands.h"
-#include "tools/write_rows/repair.h"
+#include "tools/restore/repair/repair.h"
 
 namespace kembar::admin {
 

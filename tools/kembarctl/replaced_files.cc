@@ -7,11 +7,11 @@
 #include "replicator/base/escape.h"
 #include "replicator/plan/fitting_files.h"
 #include "replicator/schema/percent.h"
-#include "tools/client/needs.h"
-#include "tools/plan/asked_past.h"
-#include "tools/plan/package_history.h"
-#include "tools/settings/application.h"
-#include "tools/terminal/layout.h"
+#include "tools/common/client/needs.h"
+#include "tools/common/settings/application.h"
+#include "tools/kembarctl/terminal/layout.h"
+#include "tools/restore/plan/asked_past.h"
+#include "tools/restore/repair/package_history.h"
 
 namespace kembar::admin {
 namespace {

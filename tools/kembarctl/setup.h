@@ -7,10 +7,10 @@
 #include <utility>
 
 #include "tools/kembarctl/commands.h"
-#include "tools/site/daemons.h"
-#include "tools/site/postgres_plan.h"
-#include "tools/site/protect.h"
-#include "tools/site/site_files.h"
+#include "tools/office/site/daemons.h"
+#include "tools/office/site/postgres_plan.h"
+#include "tools/office/site/protect.h"
+#include "tools/office/site/site_files.h"
 
 namespace kembar::admin {
 

@@ -12,9 +12,9 @@
 #include "node/service/fold_text.h"
 #include "replicator/log/epoch_history.h"
 #include "replicator/schema/items.h"
-#include "tools/status/log_view.h"
-#include "tools/status/next_steps.h"
-#include "tools/terminal/format.h"
+#include "tools/common/status/log_view.h"
+#include "tools/common/status/next_steps.h"
+#include "tools/kembarctl/terminal/format.h"
 
 namespace kembar::admin {
 namespace {

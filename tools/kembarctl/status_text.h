@@ -2,12 +2,12 @@
 // status_text.h — a log's state as people read it (`status`), and as monitoring systems do
 // (`check`).
 //
-// Thread-safety: as in tools/terminal/format.h.
+// Thread-safety: as in tools/kembarctl/terminal/format.h.
 #pragma once
 
 #include <string>
 
-#include "tools/status/log_view.h"
+#include "tools/common/status/log_view.h"
 
 namespace kembar::admin {
 

@@ -10,8 +10,8 @@
 
 #include "node/service/config_file.h"
 #include "replicator/base/config_text.h"
-#include "tools/postgres/connection.h"
-#include "tools/site/this_server.h"
+#include "tools/common/postgres/connection.h"
+#include "tools/office/site/this_server.h"
 
 namespace kembar::admin {
 namespace {

@@ -11,14 +11,14 @@
 
 #include "node/service/files.h"
 #include "replicator/base/join.h"
-#include "tools/documents/tree.h"
+#include "tools/common/files/tree.h"
 #include "tools/kembarctl/ask_example.h"
 #include "tools/kembarctl/confirm_mapping.h"
 #include "tools/kembarctl/setup.h"
-#include "tools/propose/sample.h"
-#include "tools/site/live_survey.h"
-#include "tools/site/local_postgres.h"
-#include "tools/site/mappings.h"
+#include "tools/office/propose/sample.h"
+#include "tools/office/site/live_survey.h"
+#include "tools/office/site/local_postgres.h"
+#include "tools/office/site/mappings.h"
 
 namespace kembar::admin {
 namespace {

@@ -21,10 +21,10 @@
 #include "replicator/base/config_text.h"
 #include "replicator/base/escape.h"
 #include "replicator/base/join.h"
+#include "tools/common/settings/saved_sites.h"
+#include "tools/common/target/file.h"
 #include "tools/notify/round.h"
 #include "tools/notify/watch.h"
-#include "tools/settings/saved_sites.h"
-#include "tools/target/file.h"
 
 namespace kembar::notify {
 namespace {

@@ -10,10 +10,10 @@
 #include "replicator/base/utf8.h"
 #include "replicator/health/incident_alarms.h"
 #include "replicator/schema/items.h"
-#include "tools/client/cluster.h"
-#include "tools/client/reader.h"
-#include "tools/status/log_view.h"
-#include "tools/status/next_steps.h"
+#include "tools/common/client/cluster.h"
+#include "tools/common/client/reader.h"
+#include "tools/common/status/log_view.h"
+#include "tools/common/status/next_steps.h"
 
 namespace kembar::notify {
 namespace {

@@ -5,8 +5,8 @@
 
 #include <iterator>
 
-#include "tools/agent/carried.h"
-#include "tools/settings/agent_config.h"
+#include "tools/agent/base/carried.h"
+#include "tools/common/settings/agent_config.h"
 
 namespace kembar::agent {
 namespace {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // beginning_test.cc — how a session begins, and how soon it follows one that has failed.
-#include "tools/target/beginning.h"
+#include "tools/common/target/beginning.h"
 
 #include <gtest/gtest.h>
 

@@ -4,7 +4,7 @@
 
 #include <gtest/gtest.h>
 
-#include "tools/postgres/storage_text.h"
+#include "tools/common/postgres/storage_text.h"
 
 namespace kembar::agent {
 namespace {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // charset_test.cc — every byte of a database comes back unchanged, also one without a meaning.
-#include "tools/postgres/charset.h"
+#include "tools/common/postgres/charset.h"
 
 #include <gtest/gtest.h>
 

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 // churn_test.cc — which files keep changing, and the line that leaves them out.
-#include "tools/agent/churn.h"
+#include "tools/agent/documents/churn.h"
 
 #include <gtest/gtest.h>
 
 #include "replicator/base/time.h"
 #include "replicator/schema/limits.h"
-#include "tools/agent/room_checks.h"
-#include "tools/mapping/path_pattern.h"
+#include "tools/agent/postgres/room_checks.h"
+#include "tools/common/mapping/path_pattern.h"
 
 namespace kembar::agent {
 namespace {

@@ -3,7 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "tools/agent/file_alarms.h"
+#include "tools/agent/documents/file_alarms.h"
 #include "tools/agent/tasks.h"
 
 namespace kembar::agent {

@@ -4,9 +4,9 @@
 
 #include <gtest/gtest.h>
 
+#include "tools/agent/documents/horizon.h"
 #include "tools/agent/postgres/catalog_watch.h"
 #include "tools/agent/postgres/side_jobs.h"
-#include "tools/documents/horizon.h"
 
 namespace kembar::agent {
 namespace {

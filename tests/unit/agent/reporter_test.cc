@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // reporter_test.cc — which records say how a capture is: progress now and then, and what lasts of
 // its alarms.
-#include "tools/agent/reporter.h"
+#include "tools/agent/base/reporter.h"
 
 #include <gtest/gtest.h>
 

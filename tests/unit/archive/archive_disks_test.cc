@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "node/service/data_mount.h"
-#include "tools/archive/disks.h"
+#include "tools/copies/archive/disks.h"
 
 namespace kembar::archive {
 namespace {

@@ -6,8 +6,8 @@
 #include "node/service/random.h"
 #include "replicator/base/time.h"
 #include "replicator/health/archive.h"
-#include "tools/archive/config.h"
-#include "tools/archive/format.h"
+#include "tools/copies/archive/config.h"
+#include "tools/copies/archive/format.h"
 
 namespace kembar::archive {
 namespace {

@@ -10,11 +10,11 @@
 #include "node/copy/log_copy.h"
 #include "tests/unit/archive/archive_world.h"
 #include "tests/unit/release_records.h"
-#include "tools/archive/histories.h"
-#include "tools/archive/reader.h"
-#include "tools/archive/renewal.h"
-#include "tools/archive/round.h"
-#include "tools/archive/turns.h"
+#include "tools/copies/archive/histories.h"
+#include "tools/copies/archive/reader.h"
+#include "tools/copies/archive/renewal.h"
+#include "tools/copies/archive/round.h"
+#include "tools/copies/archive/turns.h"
 
 namespace kembar::archive {
 namespace {

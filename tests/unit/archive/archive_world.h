@@ -17,8 +17,8 @@
 #include "replicator/log/record.h"
 #include "replicator/schema/document.h"
 #include "replicator/schema/items.h"
-#include "tools/archive/format.h"
-#include "tools/archive/source.h"
+#include "tools/copies/archive/format.h"
+#include "tools/copies/archive/source.h"
 
 namespace kembar::archive {
 

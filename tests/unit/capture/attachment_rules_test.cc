@@ -3,7 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "tools/mapping/mapping.h"
+#include "tools/common/mapping/mapping.h"
 
 namespace kembar::capture {
 namespace {

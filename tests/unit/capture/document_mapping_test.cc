@@ -2,7 +2,7 @@
 // document_mapping_test.cc — documents in a mapping: packages by path, references by column.
 #include <gtest/gtest.h>
 
-#include "tools/mapping/mapping.h"
+#include "tools/common/mapping/mapping.h"
 
 namespace kembar::capture {
 namespace {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // mapping_test.cc — which package a row belongs to; and what a mapping must not say.
-#include "tools/mapping/mapping.h"
+#include "tools/common/mapping/mapping.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // path_pattern_test.cc — paths as databases write them, and the patterns of a mapping.
-#include "tools/mapping/path_pattern.h"
+#include "tools/common/mapping/path_pattern.h"
 
 #include <gtest/gtest.h>
 

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 // pgoutput_test.cc — the server's messages, byte by byte, and what is not one of them.
-#include "tools/postgres/pgoutput.h"
+#include "tools/common/postgres/pgoutput.h"
 
 #include <gtest/gtest.h>
 
 #include "tests/unit/agent/pg_bytes.h"
-#include "tools/postgres/replication.h"
+#include "tools/common/postgres/replication.h"
 
 namespace kembar::postgres {
 namespace {

@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 // checked_files_test.cc — which warm files are read again, trusted and repaired, and what the agent
 // makes of a new ctime.
-#include "tools/documents/checked_files.h"
+#include "tools/common/files/checked_files.h"
 
 #include <gtest/gtest.h>
 
 #include "node/service/clock.h"
 #include "replicator/base/bytes.h"
 #include "tests/unit/documents/source_case.h"
-#include "tools/write_files/trusted_files.h"
-#include "tools/write_files/warm_reader.h"
+#include "tools/restore/files/trusted_files.h"
+#include "tools/restore/warm/warm_reader.h"
 
 namespace kembar::documents {
 namespace {

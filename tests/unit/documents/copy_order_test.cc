@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // copy_order_test.cc — the order of a first copy, and its time left.
-#include "tools/documents/copy_order.h"
+#include "tools/common/files/copy_order.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

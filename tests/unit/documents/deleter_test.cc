@@ -4,7 +4,7 @@
 
 #include "node/service/clock.h"
 #include "tests/unit/documents/source_case.h"
-#include "tools/documents/likely_copies.h"
+#include "tools/agent/documents/likely_copies.h"
 
 namespace kembar::documents {
 namespace {

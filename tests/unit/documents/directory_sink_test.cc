@@ -11,7 +11,7 @@
 #include <thread>
 
 #include "tests/unit/documents/fake_node.h"
-#include "tools/write_files/directory_sink.h"
+#include "tools/restore/warm/directory_sink.h"
 
 namespace kembar::documents {
 namespace {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // The source syncs what it records. tests/e2e/power shows the same with real power cuts.
-#include "tools/documents/disk_sync.h"
+#include "tools/agent/documents/disk_sync.h"
 
 #include <gmock/gmock.h>
 #include <sys/syscall.h>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // fetch_test.cc — documents of packages as asked for, slow and silent nodes, and what need not
 // stand in a directory.
-#include "tools/documents/fetch.h"
+#include "tools/common/files/fetch.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -11,7 +11,7 @@
 #include <fstream>
 
 #include "tests/unit/documents/fake_node.h"
-#include "tools/write_files/restore.h"
+#include "tools/restore/files/restore.h"
 
 namespace kembar::documents {
 namespace {

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 // horizon_test.cc — the moment and the deletions follow files that are moved or converted.
-#include "tools/documents/horizon.h"
+#include "tools/agent/documents/horizon.h"
 
 #include <gtest/gtest.h>
 
 #include "node/service/clock.h"
 #include "tests/unit/documents/source_case.h"
-#include "tools/documents/lineage.h"
+#include "tools/agent/documents/lineage.h"
 
 namespace kembar::documents {
 namespace {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // lineage_test.cc — seeded offices move, copy and convert their files. The moment must never pass a
 // content that waits, and temporary files must not stop it.
-#include "tools/documents/lineage.h"
+#include "tools/agent/documents/lineage.h"
 
 #include <gtest/gtest.h>
 
@@ -9,7 +9,7 @@
 #include <random>
 
 #include "node/service/clock.h"
-#include "tools/documents/horizon.h"
+#include "tools/agent/documents/horizon.h"
 
 namespace kembar::documents {
 namespace {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // places_test.cc — owners, modes and empty directories: the rule, and what the source records.
-#include "tools/documents/places.h"
+#include "tools/common/files/places.h"
 
 #include <gtest/gtest.h>
 

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 // plan_test.cc — what vanished, whether it can be meant, and when a file is at rest.
-#include "tools/documents/plan.h"
+#include "tools/common/files/plan.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
-#include "tools/documents/candidates.h"
+#include "tools/agent/documents/candidates.h"
 
 namespace kembar::documents {
 namespace {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // recorder_test.cc — what the recorder remembers of the log.
-#include "tools/documents/recorder.h"
+#include "tools/agent/documents/recorder.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -21,8 +21,8 @@
 #include <set>
 
 #include "tests/unit/documents/fake_node.h"
-#include "tools/write_files/restore.h"
-#include "tools/write_files/unfinished.h"
+#include "tools/restore/files/restore.h"
+#include "tools/restore/files/unfinished.h"
 
 namespace kembar::documents {
 namespace {

@@ -8,7 +8,7 @@
 #include <filesystem>
 
 #include "tests/unit/documents/source_case.h"
-#include "tools/documents/tree.h"
+#include "tools/common/files/tree.h"
 
 namespace kembar::documents {
 namespace {

@@ -4,9 +4,9 @@
 
 #include "node/service/clock.h"
 #include "tests/unit/documents/source_case.h"
-#include "tools/documents/canary.h"
-#include "tools/documents/rereader.h"
-#include "tools/documents/rollback.h"
+#include "tools/agent/documents/rereader.h"
+#include "tools/agent/documents/rollback.h"
+#include "tools/common/files/canary.h"
 
 namespace kembar::documents {
 namespace {

@@ -23,8 +23,8 @@
 #include <vector>
 
 #include "tests/unit/documents/fake_node.h"
-#include "tools/documents/fetch.h"
-#include "tools/documents/source.h"
+#include "tools/agent/documents/source.h"
+#include "tools/common/files/fetch.h"
 
 namespace kembar::documents {
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // source_test.cc — a real directory into a node in memory and back: recorded once, moved without
 // its content, deleted only when it is meant, restored equal.
-#include "tools/documents/source.h"
+#include "tools/agent/documents/source.h"
 #include "replicator/schema/items.h"
 #include "replicator/schema/limits.h"
 #include "replicator/schema/percent.h"
@@ -23,7 +23,7 @@
 
 #include "tests/unit/documents/fake_node.h"
 #include "tests/unit/documents/source_case.h"
-#include "tools/write_files/restore.h"
+#include "tools/restore/files/restore.h"
 
 namespace kembar::documents {
 namespace {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // suspects_test.cc — the rule that tells a version from damage.
-#include "tools/documents/suspects.h"
+#include "tools/agent/documents/suspects.h"
 
 #include <gtest/gtest.h>
 

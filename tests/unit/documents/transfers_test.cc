@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // transfers_test.cc — files travel in slices: a small one passes a large one, and the upload of a
 // file that is deleted or changed stops.
-#include "tools/documents/transfers.h"
+#include "tools/agent/documents/transfers.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

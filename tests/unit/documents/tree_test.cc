@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // tree_test.cc — reading a tree, its contents and its events, on a real directory; nothing outside
 // of it is ever seen.
-#include "tools/documents/tree.h"
+#include "tools/common/files/tree.h"
 #include "replicator/schema/limits.h"
 
 #include <fcntl.h>
@@ -16,7 +16,7 @@
 
 #include "replicator/schema/percent.h"
 #include "tests/unit/documents/source_case.h"
-#include "tools/documents/watcher.h"
+#include "tools/agent/documents/watcher.h"
 
 namespace kembar::documents {
 namespace {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // upload_test.cc — chunks reach the primary once, and again when another primary lacks them.
-#include "tools/documents/upload.h"
+#include "tools/common/files/upload.h"
 
 #include <gtest/gtest.h>
 

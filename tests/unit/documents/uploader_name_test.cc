@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // uploader_name_test.cc — no two running agents can give up each other's chunks.
-#include "tools/documents/uploader_name.h"
+#include "tools/agent/documents/uploader_name.h"
 
 #include <gtest/gtest.h>
 

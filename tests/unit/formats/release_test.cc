@@ -7,8 +7,8 @@
 
 #include "replicator/base/bytes.h"
 #include "tests/unit/tools/node_views.h"
+#include "tools/common/status/log_view.h"
 #include "tools/kembarctl/status_text.h"
-#include "tools/status/log_view.h"
 
 namespace kembar {
 namespace {

@@ -9,7 +9,7 @@
 #include "replicator/health/exclusions.h"
 #include "tests/unit/health/warm_copy_causes.h"
 #include "tests/unit/tools/node_views.h"
-#include "tools/agent/churn.h"
+#include "tools/agent/documents/churn.h"
 #include "tools/agent/postgres/standstill.h"
 #include "tools/agent/postgres/stats.h"
 #include "tools/agent/tasks.h"

@@ -22,9 +22,9 @@
 #include "tests/unit/health/disk_causes.h"
 #include "tests/unit/health/well_node.h"
 #include "tests/unit/tools/node_views.h"
-#include "tools/agent/component.h"
+#include "tools/agent/base/component.h"
+#include "tools/common/status/log_view.h"
 #include "tools/kembarctl/status_text.h"
-#include "tools/status/log_view.h"
 
 namespace kembar {
 namespace {

@@ -8,7 +8,7 @@
 
 #include "proto/wire/convert.h"
 #include "tests/unit/health/well_node.h"
-#include "tools/status/log_view.h"
+#include "tools/common/status/log_view.h"
 
 namespace kembar {
 namespace {

@@ -14,7 +14,7 @@
 #include <utility>
 
 #include "replicator/log/record.h"
-#include "tools/import/import.h"
+#include "tools/copies/import/import.h"
 
 namespace kembar::import {
 namespace {

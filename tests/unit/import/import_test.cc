@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // import_test.cc — files become drafts: exact bytes, a wrong row costs one row, and of a truncated
 // file nothing is taken.
-#include "tools/import/import.h"
+#include "tools/copies/import/import.h"
 #include "replicator/schema/limits.h"
 
 #include <gtest/gtest.h>

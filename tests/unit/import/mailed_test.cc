@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // mailed_test.cc — proofs, keys and passwords as mail programs and people leave them.
-#include "tools/import/mailed.h"
+#include "tools/copies/import/mailed.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

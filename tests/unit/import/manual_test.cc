@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // manual_test.cc — procurement by hand: an ordinary table gives the same contracts as a clean one,
 // a broken row costs one row, and nothing is guessed in silence.
-#include "tools/import/manual.h"
+#include "tools/copies/import/manual.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

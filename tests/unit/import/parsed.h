@@ -10,8 +10,8 @@
 
 #include "replicator/base/utf8.h"
 #include "replicator/text/catalog.h"
-#include "tools/import/import.h"
-#include "tools/import/reasons.h"
+#include "tools/copies/import/import.h"
+#include "tools/copies/import/reasons.h"
 
 namespace kembar::import {
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // plan_test.cc — which rows an import appends, which it finds there, and what releases say
 // together.
-#include "tools/import/plan.h"
+#include "tools/copies/import/plan.h"
 
 #include <gtest/gtest.h>
 

@@ -11,8 +11,8 @@
 #include "replicator/base/time.h"
 #include "replicator/text/texts.h"
 #include "tests/unit/import/parsed.h"
-#include "tools/import/amount.h"
-#include "tools/import/date.h"
+#include "tools/copies/import/amount.h"
+#include "tools/copies/import/date.h"
 
 namespace kembar::import {
 namespace {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Which losses are the application's own clean-up, and which stay incidents.
-#include "tools/incidents/expiry.h"
+#include "tools/common/incidents/expiry.h"
 
 #include <gtest/gtest.h>
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // What the judge of a directory expects after a takeover has gone back, and what it does not.
-#include "tools/incidents/going_back.h"
+#include "tools/common/incidents/going_back.h"
 
 #include <gtest/gtest.h>
 
@@ -13,8 +13,8 @@
 #include "replicator/schema/takeover_note.h"
 #include "replicator/schema/writer.h"
 #include "tests/unit/restore/fake_log.h"
-#include "tools/incidents/judge.h"
-#include "tools/mapping/office.h"
+#include "tools/common/incidents/judge.h"
+#include "tools/common/mapping/office.h"
 
 namespace kembar::incidents {
 namespace {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // When the records of a log are an incident, when it ends, and what the log's items say about it.
-#include "tools/incidents/judge.h"
+#include "tools/common/incidents/judge.h"
 
 #include <gtest/gtest.h>
 

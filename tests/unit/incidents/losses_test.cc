@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // What is much, and what the last good moment is: examples, and properties over random histories.
-#include "tools/incidents/losses.h"
+#include "tools/common/incidents/losses.h"
 
 #include <gtest/gtest.h>
 
@@ -9,7 +9,7 @@
 #include <set>
 #include <string>
 
-#include "tools/incidents/moved_rows.h"
+#include "tools/common/incidents/moved_rows.h"
 
 namespace kembar {
 namespace {

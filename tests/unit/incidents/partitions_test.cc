@@ -2,7 +2,7 @@
 // How the ledger of losses counts the partitions of a table.
 #include <gtest/gtest.h>
 
-#include "tools/incidents/losses.h"
+#include "tools/common/incidents/losses.h"
 
 namespace kembar {
 namespace {

@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "tests/unit/propose/fake_survey.h"
-#include "tools/propose/propose.h"
+#include "tools/office/propose/propose.h"
 
 namespace kembar::propose {
 namespace {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// fake_survey.h — a database and its uploads in memory, for tests of tools/propose.
+// fake_survey.h — a database and its uploads in memory, for tests of tools/office/propose.
 //
 // Thread-safety: none.
 #pragma once
@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "replicator/base/digest.h"
-#include "tools/propose/survey.h"
+#include "tools/office/propose/survey.h"
 
 namespace kembar::propose {
 

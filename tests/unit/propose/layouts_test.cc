@@ -8,8 +8,8 @@
 
 #include "replicator/base/decimal.h"
 #include "tests/unit/propose/fake_survey.h"
-#include "tools/propose/preview.h"
-#include "tools/propose/propose.h"
+#include "tools/office/propose/preview.h"
+#include "tools/office/propose/propose.h"
 
 namespace kembar::propose {
 namespace {

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 // propose_test.cc — which rules are proposed, and above all which are not.
-#include "tools/propose/propose.h"
+#include "tools/office/propose/propose.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "tests/unit/propose/fake_survey.h"
-#include "tools/propose/preview.h"
+#include "tools/office/propose/preview.h"
 
 namespace kembar::propose {
 namespace {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // sample_test.cc — which files a trial takes if it cannot take all.
-#include "tools/propose/sample.h"
+#include "tools/office/propose/sample.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -6,7 +6,7 @@
 
 #include "replicator/schema/protocols.h"
 #include "tests/unit/restore/fake_log.h"
-#include "tools/past/captured.h"
+#include "tools/common/past/captured.h"
 
 namespace kembar::restore {
 namespace {

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 // deleted_along_test.cc — the rows that go with a package without belonging to it.
-#include "tools/write_rows/deleted_along.h"
+#include "tools/restore/repair/deleted_along.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "tests/unit/restore/fake_log.h"
-#include "tools/write_rows/dependents.h"
+#include "tools/restore/repair/dependents.h"
 
 namespace kembar::restore {
 namespace {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // deletion_test.cc — what of a package was deleted together.
-#include "tools/write_rows/deletion.h"
+#include "tools/restore/repair/deletion.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // difference_test.cc — sums that tell whether two sides are equal, and where an extra row belongs.
-#include "tools/write_rows/compare.h"
+#include "tools/restore/rows/compare.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "tools/past/log_reader.h"
+#include "tools/common/past/log_reader.h"
 
 namespace kembar::restore {
 

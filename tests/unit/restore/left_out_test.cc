@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // left_out_test.cc — what kembar-left-out.sql would run, and who can read it.
-#include "tools/write_rows/left_out.h"
+#include "tools/restore/rows/left_out.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -9,7 +9,7 @@
 #include <filesystem>
 
 #include "node/service/files.h"
-#include "tools/postgres/statements.h"
+#include "tools/common/postgres/statements.h"
 
 namespace kembar::restore {
 namespace {

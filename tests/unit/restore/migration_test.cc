@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 // Tests of the rows that a log gives in the middle of a migration.
-#include "tools/write_rows/migration.h"
+#include "tools/restore/rows/migration.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "replicator/schema/fit.h"
 #include "tests/unit/restore/fake_log.h"
-#include "tools/plan/whole_moment.h"
-#include "tools/write_rows/lineage.h"
-#include "tools/write_rows/next_filling.h"
-#include "tools/write_rows/sql.h"
+#include "tools/common/sql/sql.h"
+#include "tools/restore/plan/whole_moment.h"
+#include "tools/restore/repair/lineage.h"
+#include "tools/restore/warm/next_filling.h"
 
 namespace kembar::restore {
 namespace {

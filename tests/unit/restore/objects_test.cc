@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // objects_test.cc — the text of pg_dump, split into objects.
-#include "tools/write_rows/objects.h"
+#include "tools/restore/rows/objects.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // row_history_test.cc — the rows of packages out of a log, with all their versions.
-#include "tools/write_rows/repair.h"
+#include "tools/restore/repair/repair.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -8,7 +8,7 @@
 #include <cmath>
 
 #include "tests/unit/restore/fake_log.h"
-#include "tools/write_rows/sink.h"
+#include "tools/restore/warm/sink.h"
 
 namespace kembar::restore {
 namespace {

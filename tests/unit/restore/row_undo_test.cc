@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // The choice of an undo for one key: examples, and seeded histories beside a plain model.
-#include "tools/changes/row_undo.h"
+#include "tools/restore/changes/row_undo.h"
 
 #include <gtest/gtest.h>
 

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 // schema_guard_test.cc — which SQL of a log may run, and how it is split into statements.
-#include "tools/write_rows/objects.h"
+#include "tools/restore/rows/objects.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "tools/postgres/statements.h"
+#include "tools/common/postgres/statements.h"
 
 namespace kembar::restore {
 namespace {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Tests of the numbers that a sequence skips after a restore.
-#include "tools/write_rows/sequence_rules.h"
+#include "tools/restore/rows/sequence_rules.h"
 
 #include <gtest/gtest.h>
 

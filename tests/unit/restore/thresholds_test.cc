@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // thresholds_test.cc — which packages need a tender, by date and category.
-#include "tools/write_rows/thresholds.h"
+#include "tools/restore/rows/thresholds.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // value_sums_test.cc — which columns differ in rows that cannot be paired.
-#include "tools/write_rows/value_sums.h"
+#include "tools/restore/rows/value_sums.h"
 
 #include <gtest/gtest.h>
 

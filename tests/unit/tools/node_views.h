@@ -8,7 +8,7 @@
 
 #include "proto/wire/release.h"
 #include "replicator/log/epoch_history.h"
-#include "tools/client/cluster.h"
+#include "tools/common/client/cluster.h"
 
 namespace kembar::admin {
 

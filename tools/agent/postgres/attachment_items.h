@@ -16,7 +16,7 @@
 #include "replicator/base/digest.h"
 #include "replicator/schema/attachment.h"
 #include "tools/agent/postgres/undo_log.h"
-#include "tools/mapping/mapping.h"
+#include "tools/common/mapping/mapping.h"
 
 namespace kembar::agent {
 

@@ -19,7 +19,7 @@
 #include "tools/agent/postgres/attachment_items.h"
 #include "tools/agent/postgres/undo_log.h"
 #include "tools/agent/postgres/vanished_incident.h"
-#include "tools/mapping/mapping.h"
+#include "tools/common/mapping/mapping.h"
 
 namespace kembar::agent {
 

@@ -6,8 +6,8 @@
 
 #include "replicator/schema/fit.h"
 #include "replicator/schema/row.h"
-#include "tools/client/follower.h"
-#include "tools/write_rows/sql.h"
+#include "tools/common/client/follower.h"
+#include "tools/common/sql/sql.h"
 
 namespace kembar::agent {
 namespace {

@@ -20,11 +20,11 @@
 #include <string_view>
 #include <vector>
 
-#include "tools/agent/drafts.h"
+#include "tools/agent/base/drafts.h"
 #include "tools/agent/postgres/captured_state.h"
-#include "tools/past/log_reader.h"
-#include "tools/postgres/pgoutput.h"
-#include "tools/settings/agent_config.h"
+#include "tools/common/past/log_reader.h"
+#include "tools/common/postgres/pgoutput.h"
+#include "tools/common/settings/agent_config.h"
 
 namespace kembar::agent {
 

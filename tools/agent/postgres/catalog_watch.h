@@ -12,7 +12,7 @@
 #include <set>
 #include <string>
 
-#include "tools/postgres/catalog.h"
+#include "tools/common/postgres/catalog.h"
 
 namespace kembar::agent {
 

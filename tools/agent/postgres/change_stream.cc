@@ -7,7 +7,7 @@
 #include "node/service/clock.h"
 #include "node/service/log.h"
 #include "tools/agent/postgres/log_writer.h"
-#include "tools/postgres/slots.h"
+#include "tools/common/postgres/slots.h"
 
 namespace kembar::agent {
 namespace {

@@ -16,7 +16,7 @@
 #include "tools/agent/postgres/items_in_flight.h"
 #include "tools/agent/postgres/log_writer.h"
 #include "tools/agent/postgres/session_context.h"
-#include "tools/postgres/replication.h"
+#include "tools/common/postgres/replication.h"
 
 namespace kembar::agent {
 

@@ -6,8 +6,8 @@
 
 #include "replicator/base/escape.h"
 #include "tools/agent/postgres/lookout.h"
-#include "tools/postgres/standby_names.h"
-#include "tools/write_rows/sql.h"
+#include "tools/common/postgres/standby_names.h"
+#include "tools/common/sql/sql.h"
 
 namespace kembar::agent {
 namespace {

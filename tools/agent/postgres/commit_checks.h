@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "node/service/finding.h"
-#include "tools/postgres/connection.h"
-#include "tools/settings/agent_config.h"
+#include "tools/common/postgres/connection.h"
+#include "tools/common/settings/agent_config.h"
 
 namespace kembar::agent {
 

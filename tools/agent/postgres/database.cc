@@ -11,8 +11,8 @@
 #include "replicator/base/msg.h"
 #include "tools/agent/postgres/harm.h"
 #include "tools/agent/postgres/publish.h"
-#include "tools/postgres/publication_note.h"
-#include "tools/write_rows/sql.h"
+#include "tools/common/postgres/publication_note.h"
+#include "tools/common/sql/sql.h"
 
 namespace kembar::agent {
 namespace {

@@ -13,10 +13,10 @@
 #include <string>
 #include <vector>
 
-#include "tools/postgres/catalog.h"
-#include "tools/postgres/standby_names.h"
-#include "tools/settings/agent_config.h"
-#include "tools/target/capture_objects.h"
+#include "tools/common/postgres/catalog.h"
+#include "tools/common/postgres/standby_names.h"
+#include "tools/common/settings/agent_config.h"
+#include "tools/common/target/capture_objects.h"
 
 namespace kembar::agent {
 

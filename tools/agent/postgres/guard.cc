@@ -17,13 +17,13 @@
 #include "node/service/files.h"
 #include "node/service/log.h"
 #include "replicator/base/time.h"
+#include "tools/agent/base/log_client.h"
+#include "tools/agent/base/reporter.h"
 #include "tools/agent/postgres/database.h"
 #include "tools/agent/postgres/last_known.h"
-#include "tools/agent/postgres/log_client.h"
 #include "tools/agent/postgres/publish.h"
-#include "tools/agent/reporter.h"
-#include "tools/postgres/publication_note.h"
-#include "tools/postgres/slots.h"
+#include "tools/common/postgres/publication_note.h"
+#include "tools/common/postgres/slots.h"
 
 namespace kembar::agent {
 namespace {

@@ -18,7 +18,7 @@
 #include "node/service/mutex.h"
 #include "tools/agent/postgres/harm.h"
 #include "tools/agent/postgres/lookout.h"
-#include "tools/postgres/connection.h"
+#include "tools/common/postgres/connection.h"
 
 namespace kembar::agent {
 

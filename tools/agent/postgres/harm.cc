@@ -5,7 +5,7 @@
 #include <sstream>
 
 #include "replicator/base/msg.h"
-#include "tools/write_rows/sql.h"
+#include "tools/common/sql/sql.h"
 
 namespace kembar::agent {
 namespace {

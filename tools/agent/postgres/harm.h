@@ -13,9 +13,9 @@
 
 #include "replicator/health/conditions.h"
 #include "replicator/schema/facts.h"
-#include "tools/agent/component.h"
-#include "tools/postgres/standby_names.h"
-#include "tools/settings/agent_config.h"
+#include "tools/agent/base/component.h"
+#include "tools/common/postgres/standby_names.h"
+#include "tools/common/settings/agent_config.h"
 
 namespace kembar::agent {
 

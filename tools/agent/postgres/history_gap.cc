@@ -2,8 +2,8 @@
 #include "tools/agent/postgres/history_gap.h"
 
 #include "replicator/schema/writer.h"
-#include "tools/agent/incident_watcher.h"
-#include "tools/agent/postgres/log_client.h"
+#include "tools/agent/base/incident_watcher.h"
+#include "tools/agent/base/log_client.h"
 
 namespace kembar::agent {
 namespace {

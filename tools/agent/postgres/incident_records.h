@@ -7,10 +7,10 @@
 #include <utility>
 #include <vector>
 
-#include "tools/agent/incident_watcher.h"
-#include "tools/agent/postgres/log_client.h"
-#include "tools/client/incident_book.h"
-#include "tools/incidents/inquiry.h"
+#include "tools/agent/base/incident_watcher.h"
+#include "tools/agent/base/log_client.h"
+#include "tools/common/client/incident_book.h"
+#include "tools/common/incidents/inquiry.h"
 
 namespace kembar::agent {
 

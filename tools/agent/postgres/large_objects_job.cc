@@ -6,7 +6,7 @@
 #include "node/service/clock.h"
 #include "replicator/base/bytes.h"
 #include "replicator/schema/limits.h"
-#include "tools/mapping/office.h"
+#include "tools/common/mapping/office.h"
 
 namespace kembar::agent {
 namespace {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/agent/postgres/last_known.h"
 
-#include "tools/agent/postgres/log_client.h"
-#include "tools/mapping/office.h"
+#include "tools/agent/base/log_client.h"
+#include "tools/common/mapping/office.h"
 
 namespace kembar::agent {
 

@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <string>
 
-#include "tools/settings/agent_config.h"
+#include "tools/common/settings/agent_config.h"
 
 namespace kembar::agent {
 

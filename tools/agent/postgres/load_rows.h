@@ -7,7 +7,7 @@
 
 #include <stop_token>
 
-#include "tools/agent/postgres/log_client.h"
+#include "tools/agent/base/log_client.h"
 
 namespace kembar::agent {
 

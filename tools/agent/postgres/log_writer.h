@@ -9,8 +9,8 @@
 
 #include "node/service/fd.h"
 #include "node/service/mutex.h"
+#include "tools/agent/base/log_client.h"
 #include "tools/agent/postgres/capturer.h"
-#include "tools/agent/postgres/log_client.h"
 
 namespace kembar::agent {
 

@@ -17,7 +17,7 @@
 #include <vector>
 
 #include "replicator/base/digest.h"
-#include "tools/write_rows/scratch.h"
+#include "tools/common/sql/scratch.h"
 
 namespace kembar::agent {
 

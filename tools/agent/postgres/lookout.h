@@ -10,8 +10,8 @@
 #include <memory>
 
 #include "tools/agent/postgres/standstill.h"
-#include "tools/postgres/connection.h"
-#include "tools/settings/agent_config.h"
+#include "tools/common/postgres/connection.h"
+#include "tools/common/settings/agent_config.h"
 
 namespace kembar::agent {
 

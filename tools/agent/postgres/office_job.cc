@@ -4,8 +4,8 @@
 #include <algorithm>
 #include <bit>
 
-#include "tools/agent/carried.h"
-#include "tools/postgres/locale.h"
+#include "tools/agent/base/carried.h"
+#include "tools/common/postgres/locale.h"
 
 namespace kembar::agent {
 namespace {

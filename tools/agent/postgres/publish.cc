@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "tools/agent/postgres/database.h"
-#include "tools/write_rows/sql.h"
+#include "tools/common/sql/sql.h"
 
 namespace kembar::agent {
 namespace {

@@ -11,8 +11,8 @@
 #include <string>
 #include <vector>
 
-#include "tools/postgres/catalog.h"
-#include "tools/settings/agent_config.h"
+#include "tools/common/postgres/catalog.h"
+#include "tools/common/settings/agent_config.h"
 
 namespace kembar::agent {
 

@@ -8,7 +8,7 @@
 #include "tools/agent/postgres/changed_values.h"
 #include "tools/agent/postgres/logged_rows.h"
 #include "tools/agent/postgres/vanished_rows.h"
-#include "tools/write_rows/sql.h"
+#include "tools/common/sql/sql.h"
 
 namespace kembar::agent {
 namespace {

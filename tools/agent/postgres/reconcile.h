@@ -18,12 +18,12 @@
 #include <string>
 #include <vector>
 
+#include "tools/agent/base/log_client.h"
 #include "tools/agent/postgres/database.h"
-#include "tools/agent/postgres/log_client.h"
 #include "tools/agent/postgres/table_past.h"
 #include "tools/agent/postgres/unseen_deletions.h"
 #include "tools/agent/postgres/vanished_incident.h"
-#include "tools/write_rows/sql.h"
+#include "tools/common/sql/sql.h"
 
 namespace kembar::agent {
 

@@ -9,9 +9,9 @@
 #include "replicator/base/escape.h"
 #include "tools/agent/postgres/database.h"
 #include "tools/agent/postgres/guard.h"
-#include "tools/client/deadline.h"
-#include "tools/postgres/publication_note.h"
-#include "tools/postgres/slots.h"
+#include "tools/common/client/deadline.h"
+#include "tools/common/postgres/publication_note.h"
+#include "tools/common/postgres/slots.h"
 
 namespace kembar::agent {
 namespace {

@@ -7,7 +7,7 @@
 
 #include <string>
 
-#include "tools/settings/agent_config.h"
+#include "tools/common/settings/agent_config.h"
 
 namespace kembar::agent {
 

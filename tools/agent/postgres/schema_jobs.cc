@@ -8,7 +8,7 @@
 #include "node/service/log.h"
 #include "replicator/schema/fit.h"
 #include "tools/agent/postgres/publish.h"
-#include "tools/write_rows/sql.h"
+#include "tools/common/sql/sql.h"
 
 namespace kembar::agent {
 namespace {

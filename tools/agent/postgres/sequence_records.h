@@ -12,7 +12,7 @@
 #include <optional>
 #include <utility>
 
-#include "tools/postgres/catalog.h"
+#include "tools/common/postgres/catalog.h"
 
 namespace kembar::agent {
 

@@ -18,7 +18,7 @@
 #include "tools/agent/postgres/office_job.h"
 #include "tools/agent/postgres/progress_jobs.h"
 #include "tools/agent/postgres/snapshot_job.h"
-#include "tools/target/beginning.h"
+#include "tools/common/target/beginning.h"
 
 namespace kembar::agent {
 

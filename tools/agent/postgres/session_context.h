@@ -8,12 +8,12 @@
 #include <optional>
 #include <string>
 
+#include "tools/agent/base/log_client.h"
+#include "tools/agent/base/writer_watch.h"
 #include "tools/agent/postgres/guard.h"
-#include "tools/agent/postgres/log_client.h"
 #include "tools/agent/postgres/log_writer.h"
 #include "tools/agent/postgres/stats.h"
-#include "tools/agent/writer_watch.h"
-#include "tools/postgres/catalog.h"
+#include "tools/common/postgres/catalog.h"
 
 namespace kembar::agent {
 

@@ -10,8 +10,8 @@
 #include "replicator/schema/other_data.h"
 #include "tools/agent/postgres/incident_records.h"
 #include "tools/agent/postgres/session.h"
-#include "tools/write_rows/compare.h"
-#include "tools/write_rows/kept_rows.h"
+#include "tools/restore/rows/compare.h"
+#include "tools/restore/rows/kept_rows.h"
 
 namespace kembar::agent {
 namespace {

@@ -7,17 +7,17 @@
 #include "node/service/clock.h"
 #include "node/service/log.h"
 #include "replicator/schema/protocols.h"
-#include "tools/agent/incident_watcher.h"
+#include "tools/agent/base/incident_watcher.h"
 #include "tools/agent/postgres/history_gap.h"
 #include "tools/agent/postgres/last_known.h"
 #include "tools/agent/postgres/load_rows.h"
+#include "tools/agent/postgres/room_checks.h"
 #include "tools/agent/postgres/session.h"
 #include "tools/agent/postgres/session_pause.h"
 #include "tools/agent/postgres/session_start.h"
-#include "tools/agent/room_checks.h"
-#include "tools/postgres/slots.h"
-#include "tools/target/identity.h"
-#include "tools/target/start_facts.h"
+#include "tools/common/postgres/slots.h"
+#include "tools/common/target/identity.h"
+#include "tools/common/target/start_facts.h"
 
 namespace kembar::agent {
 namespace {

@@ -2,7 +2,7 @@
 // session_start.h — the task of the agent's section [postgres], which must exist.
 #pragma once
 
-#include "tools/agent/component.h"
+#include "tools/agent/base/component.h"
 
 namespace kembar::agent {
 

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-// session_writer.cc — see session.h: a source has one writer (tools/agent/writer_watch.h).
+// session_writer.cc — see session.h: a source has one writer (tools/agent/base/writer_watch.h).
 #include "node/service/clock.h"
 #include "tools/agent/postgres/session.h"
-#include "tools/target/database.h"
-#include "tools/target/identity.h"
-#include "tools/target/start_facts.h"
+#include "tools/common/target/database.h"
+#include "tools/common/target/identity.h"
+#include "tools/common/target/start_facts.h"
 
 namespace kembar::agent {
 

@@ -8,14 +8,14 @@
 #include "node/service/clock.h"
 #include "replicator/base/escape.h"
 #include "replicator/schema/writer.h"
+#include "tools/agent/base/log_client.h"
 #include "tools/agent/postgres/commit_checks.h"
 #include "tools/agent/postgres/guard.h"
-#include "tools/agent/postgres/log_client.h"
 #include "tools/agent/postgres/publish.h"
-#include "tools/target/evidence.h"
-#include "tools/target/identity.h"
-#include "tools/target/start_facts.h"
-#include "tools/write_rows/sql.h"
+#include "tools/common/sql/sql.h"
+#include "tools/common/target/evidence.h"
+#include "tools/common/target/identity.h"
+#include "tools/common/target/start_facts.h"
 
 namespace kembar::agent {
 namespace {

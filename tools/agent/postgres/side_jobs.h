@@ -10,7 +10,7 @@
 #include <string>
 
 #include "replicator/base/status.h"
-#include "tools/settings/agent_config.h"
+#include "tools/common/settings/agent_config.h"
 
 namespace kembar::agent {
 

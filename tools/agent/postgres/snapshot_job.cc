@@ -9,7 +9,7 @@
 #include "node/service/clock.h"
 #include "node/service/log.h"
 #include "replicator/base/time.h"
-#include "tools/postgres/slots.h"
+#include "tools/common/postgres/slots.h"
 
 namespace kembar::agent {
 namespace {

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <set>
 
-#include "tools/postgres/standby_names.h"
+#include "tools/common/postgres/standby_names.h"
 
 namespace kembar::agent {
 namespace {

@@ -7,7 +7,7 @@
 
 #include "replicator/base/escape.h"
 #include "replicator/schema/attachment.h"
-#include "tools/write_rows/sql.h"
+#include "tools/common/sql/sql.h"
 
 namespace kembar::agent {
 namespace {

@@ -9,7 +9,7 @@
 #include <string>
 #include <utility>
 
-#include "tools/agent/component.h"
+#include "tools/agent/base/component.h"
 #include "tools/agent/postgres/capturer.h"
 #include "tools/agent/postgres/database.h"
 #include "tools/agent/postgres/harm.h"

@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "replicator/schema/history.h"
-#include "tools/target/capture_objects.h"
+#include "tools/common/target/capture_objects.h"
 
 namespace kembar::agent {
 

@@ -7,8 +7,8 @@
 #include "replicator/base/join.h"
 #include "replicator/base/json.h"
 #include "replicator/log/record.h"
-#include "tools/mapping/office.h"
-#include "tools/write_rows/sql.h"
+#include "tools/common/mapping/office.h"
+#include "tools/common/sql/sql.h"
 
 namespace kembar::agent {
 

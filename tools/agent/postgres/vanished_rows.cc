@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "replicator/schema/fit.h"
-#include "tools/write_rows/row_item.h"
+#include "tools/common/sql/row_item.h"
 
 namespace kembar::agent {
 namespace {

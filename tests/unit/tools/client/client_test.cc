@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// client_test.cc — discovery and waits of tools/client, and an answer that is not whole.
+// client_test.cc — discovery and waits of tools/common/client, and an answer that is not whole.
 #include <gmock/gmock.h>
 #include <grpcpp/grpcpp.h>
 #include <gtest/gtest.h>
@@ -11,9 +11,9 @@
 
 #include "node/service/fd.h"
 #include "proto/wire/connection.h"
-#include "tools/client/cluster.h"
-#include "tools/client/follower.h"
-#include "tools/client/reader.h"
+#include "tools/common/client/cluster.h"
+#include "tools/common/client/follower.h"
+#include "tools/common/client/reader.h"
 
 namespace kembar::client {
 namespace {

@@ -13,7 +13,7 @@
 #include "replicator/proof/story.h"
 #include "replicator/release/survey.h"
 #include "tests/unit/node/memory_log.h"
-#include "tools/client/needs.h"
+#include "tools/common/client/needs.h"
 
 namespace kembar {
 namespace {

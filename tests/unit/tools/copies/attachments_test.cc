@@ -9,7 +9,7 @@
 #include <fstream>
 
 #include "tools/copies/attachments.h"
-#include "tools/import/import.h"
+#include "tools/copies/import/import.h"
 #include "tools/kembarctl/commands.h"
 
 namespace kembar::import {

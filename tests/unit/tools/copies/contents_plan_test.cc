@@ -6,7 +6,7 @@
 #include <gtest/gtest.h>
 
 #include "replicator/schema/limits.h"
-#include "tools/site/disk_advice.h"
+#include "tools/office/site/disk_advice.h"
 
 namespace kembar::admin {
 namespace {

@@ -7,9 +7,9 @@
 #include <fstream>
 
 #include "tools/kembarctl/commands.h"
-#include "tools/plan/cut.h"
-#include "tools/plan/moment.h"
-#include "tools/site/members.h"
+#include "tools/office/site/members.h"
+#include "tools/restore/plan/cut.h"
+#include "tools/restore/plan/moment.h"
 
 namespace kembar::admin {
 namespace {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // status_text_test.cc — what people read of the states that matter most, in both languages.
-#include "tools/status/log_view.h"
+#include "tools/common/status/log_view.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

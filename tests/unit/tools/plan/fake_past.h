@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "tests/unit/restore/fake_log.h"
-#include "tools/plan/plan_past.h"
+#include "tools/restore/plan/plan_past.h"
 
 namespace kembar::admin {
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // item_versions_test.cc — which versions of a key that was used again are a package's own.
-#include "tools/plan/item_versions.h"
+#include "tools/restore/plan/item_versions.h"
 
 #include <gtest/gtest.h>
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // moment_documents_test.cc — which records leave a list of documents true.
-#include "tools/plan/moment_documents.h"
+#include "tools/restore/plan/moment_documents.h"
 
 #include <gtest/gtest.h>
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Tests of what the comparison of a restore excuses.
-#include "tools/plan/outcome.h"
+#include "tools/restore/plan/outcome.h"
 
 #include <gtest/gtest.h>
 

@@ -7,8 +7,8 @@
 #include "replicator/schema/items.h"
 #include "replicator/schema/percent.h"
 #include "tests/unit/documents/fake_node.h"
-#include "tools/plan/asked_past.h"
-#include "tools/plan/moment_documents.h"
+#include "tools/restore/plan/asked_past.h"
+#include "tools/restore/plan/moment_documents.h"
 
 namespace kembar::admin {
 namespace {

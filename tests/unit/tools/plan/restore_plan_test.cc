@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // restore_plan_test.cc — which version a plan takes, which losses it names, and what commands do.
-#include "tools/plan/restore_plan.h"
+#include "tools/restore/plan/restore_plan.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -11,8 +11,8 @@
 #include "replicator/schema/incident.h"
 #include "replicator/schema/writer.h"
 #include "tests/unit/tools/plan/fake_past.h"
-#include "tools/plan/fit.h"
-#include "tools/plan/replaced.h"
+#include "tools/restore/plan/fit.h"
+#include "tools/restore/repair/replaced.h"
 
 namespace kembar::admin {
 namespace {

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-// access_entries_test.cc — tools/settings/site_edits: the rights that `init` and `invite` write.
+// access_entries_test.cc — tools/common/settings/site_edits: the rights that `init` and `invite`
+// write.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "tools/settings/site_edits.h"
+#include "tools/common/settings/site_edits.h"
 
 namespace kembar::admin {
 namespace {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// addresses_test.cc — tools/site/addresses: the addresses that the files of a server have.
-#include "tools/site/addresses.h"
+// addresses_test.cc — tools/office/site/addresses: the addresses that the files of a server have.
+#include "tools/office/site/addresses.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

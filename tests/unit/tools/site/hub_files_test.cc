@@ -5,8 +5,8 @@
 #include <gtest/gtest.h>
 
 #include "node/config/role.h"
-#include "tools/settings/site_edits.h"
-#include "tools/site/receivers.h"
+#include "tools/common/settings/site_edits.h"
+#include "tools/office/site/receivers.h"
 
 namespace kembar::admin {
 namespace {

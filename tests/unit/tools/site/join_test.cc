@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // join_test.cc — two sites exchange who they are.
-#include "tools/site/join.h"
+#include "tools/office/site/join.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // memory_test.cc — whether the agent fits into a server's memory.
-#include "tools/room/memory.h"
+#include "tools/common/room/memory.h"
 
 #include <gtest/gtest.h>
 

@@ -4,10 +4,10 @@
 #include <gtest/gtest.h>
 
 #include "tools/kembarctl/support_filter.h"
-#include "tools/site/first_copy.h"
-#include "tools/site/postgres_plan.h"
-#include "tools/site/receivers.h"
-#include "tools/site/site_files.h"
+#include "tools/office/site/first_copy.h"
+#include "tools/office/site/postgres_plan.h"
+#include "tools/office/site/receivers.h"
+#include "tools/office/site/site_files.h"
 
 namespace kembar::admin {
 namespace {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // site_look_test.cc — whose a site is, and which invitation may replace one.
-#include "tools/site/site_look.h"
+#include "tools/office/site/site_look.h"
 
 #include <gtest/gtest.h>
 

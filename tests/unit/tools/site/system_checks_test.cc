@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 // system_checks_test.cc — what `init` and `doctor` make of the answers of systemd, firewalld and
 // SELinux.
-#include "tools/site/system_checks.h"
+#include "tools/office/site/system_checks.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "tools/site/firewall.h"
-#include "tools/site/service_folders.h"
+#include "tools/office/site/firewall.h"
+#include "tools/office/site/service_folders.h"
 
 namespace kembar::admin {
 namespace {

@@ -4,9 +4,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "tools/postgres/publication_note.h"
-#include "tools/site/postgres_plan.h"
-#include "tools/site/unprotect_plan.h"
+#include "tools/common/postgres/publication_note.h"
+#include "tools/office/site/postgres_plan.h"
+#include "tools/office/site/unprotect_plan.h"
 
 namespace kembar::admin {
 namespace {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // audit_documents_test.cc — the files of several audits as one; payloads may be anything.
-#include "tools/status/audits.h"
+#include "tools/common/status/audits.h"
 
 #include <gtest/gtest.h>
 

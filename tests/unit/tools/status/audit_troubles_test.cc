@@ -3,7 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "tools/status/audits.h"
+#include "tools/common/status/audits.h"
 
 namespace kembar::admin {
 namespace {

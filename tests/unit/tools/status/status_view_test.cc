@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // status_view_test.cc — status and check out of what nodes say: JSON shape, unknowns, severities.
-#include "tools/status/log_view.h"
+#include "tools/common/status/log_view.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

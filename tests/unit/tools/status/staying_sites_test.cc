@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// staying_sites_test.cc — tools/status/staying_sites: when `member remove` warns.
-#include "tools/status/staying_sites.h"
+// staying_sites_test.cc — tools/common/status/staying_sites: when `member remove` warns.
+#include "tools/common/status/staying_sites.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-// lost_agents_test.cc — tools/switching/lost_agents: which changes of a log leave an agent behind.
-#include "tools/switching/lost_agents.h"
+// lost_agents_test.cc — tools/office/switching/lost_agents: which changes of a log leave an agent
+// behind.
+#include "tools/office/switching/lost_agents.h"
 
 #include <gtest/gtest.h>
 

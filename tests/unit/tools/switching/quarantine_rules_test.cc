@@ -5,7 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "replicator/base/digest.h"
-#include "tools/switching/quarantine.h"
+#include "tools/office/switching/quarantine.h"
 
 namespace kembar::admin {
 namespace {

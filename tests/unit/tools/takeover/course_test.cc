@@ -2,7 +2,7 @@
 // course_test.cc — the course of a takeover in a small model of two sites. The command is
 // interrupted before and after each action. Meanwhile a site works, an agent falls silent, or the
 // target vanishes.
-#include "tools/takeover/course.h"
+#include "tools/office/takeover/course.h"
 
 #include <gtest/gtest.h>
 

@@ -6,7 +6,7 @@
 #include <cstdio>
 #include <fstream>
 
-#include "tools/settings/drill_file.h"
+#include "tools/common/settings/drill_file.h"
 
 namespace kembar::admin {
 namespace {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // drill_limits_test.cc — the room and the time of a drill.
-#include "tools/takeover/drill_limits.h"
+#include "tools/office/drills/drill_limits.h"
 
 #include <gtest/gtest.h>
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // last_lines_test.cc — what the last screen of a takeover has.
-#include "tools/takeover/last_lines.h"
+#include "tools/office/takeover/last_lines.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // login_test.cc — which servers would not let SPSE log in.
-#include "tools/takeover/login.h"
+#include "tools/office/takeover/login.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // past_drills_test.cc — when a sample will do, and how long a takeover takes.
-#include "tools/takeover/past_drills.h"
+#include "tools/office/leftovers/past_drills.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

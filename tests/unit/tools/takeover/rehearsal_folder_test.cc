@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // rehearsal_folder_test.cc — a rehearsal deletes only the files that are provably its own.
-#include "tools/takeover/rehearsal_folder.h"
+#include "tools/office/leftovers/rehearsal_folder.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -9,7 +9,7 @@
 
 #include "node/service/files.h"
 #include "tests/unit/store/rocks_test_util.h"
-#include "tools/documents/tree.h"
+#include "tools/common/files/tree.h"
 
 namespace kembar::admin {
 namespace {

@@ -7,11 +7,11 @@
 #include <algorithm>
 
 #include "tests/unit/english.h"
-#include "tools/takeover/agenda.h"
-#include "tools/takeover/journal.h"
-#include "tools/takeover/leave.h"
-#include "tools/takeover/parting.h"
-#include "tools/takeover/roles.h"
+#include "tools/office/rebuild/agenda.h"
+#include "tools/office/rebuild/roles.h"
+#include "tools/office/takeover/journal.h"
+#include "tools/office/takeover/leave.h"
+#include "tools/office/takeover/parting.h"
 
 namespace kembar::admin {
 namespace {

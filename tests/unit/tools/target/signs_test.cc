@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // signs_test.cc — whose a folder or a database is.
-#include "tools/target/signs.h"
+#include "tools/common/target/signs.h"
 
 #include <gtest/gtest.h>
 

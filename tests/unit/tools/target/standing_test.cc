@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // standing_test.cc — how the places of the ordinary bad days stand to the log.
-#include "tools/target/standing.h"
+#include "tools/common/target/standing.h"
 
 #include <gtest/gtest.h>
 

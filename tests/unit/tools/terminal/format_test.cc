@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // format_test.cc — what people see: exact money, tables that fit, clean bars.
-#include "tools/terminal/format.h"
+#include "tools/kembarctl/terminal/format.h"
 
 #include <gtest/gtest.h>
 

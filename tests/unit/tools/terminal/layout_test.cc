@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 // layout_test.cc — a command's JSON value as people see it.
-#include "tools/terminal/layout.h"
+#include "tools/kembarctl/terminal/layout.h"
 
 #include <gtest/gtest.h>
 
 #include <cstdlib>
 
-#include "tools/terminal/format.h"
+#include "tools/kembarctl/terminal/format.h"
 
 namespace kembar::admin {
 namespace {

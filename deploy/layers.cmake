@@ -1,0 +1,141 @@
+# SPDX-License-Identifier: Apache-2.0
+# The layers of Kembar. A row has a folder, its library without `kembar_`, and the folders that it may use.
+# CMake links by this table. tests/structure.py runs it as a script, and checks each #include against it.
+#
+# A row can use only rows before it, so there is no circle. Within one top folder, the name of that folder is left out.
+# Of a folder after TYPES, the row takes only declarations, and is not linked with it.
+cmake_policy(VERSION 3.25)
+
+function(kembar_layer folder library)
+  cmake_parse_arguments(row "" "" "USES;TYPES" ${ARGN})
+  string(REGEX MATCH "^[a-z]+" top ${folder})
+  set(folders "")
+  set(libraries "")
+  foreach(name ${row_USES} ${row_TYPES})
+    if(${top}/${name} IN_LIST kembar_layers)
+      set(used ${top}/${name})
+    elseif(name IN_LIST kembar_layers)
+      set(used ${name})
+    else()
+      message(FATAL_ERROR "${folder} uses ${name}, which no row before it has")
+    endif()
+    list(APPEND folders ${used})
+    if(name IN_LIST row_USES)
+      list(APPEND libraries ${library_of_${used}})
+    endif()
+  endforeach()
+  list(REMOVE_ITEM libraries kembar_${library})
+  set(kembar_layers ${kembar_layers} ${folder} PARENT_SCOPE)
+  set(library_of_${folder} kembar_${library} PARENT_SCOPE)
+  set(below_kembar_${library} ${below_kembar_${library}} ${libraries} PARENT_SCOPE)
+  if(CMAKE_SCRIPT_MODE_FILE)
+    message(STATUS "${folder};${folders}")
+  endif()
+endfunction()
+
+# The pure core.
+kembar_layer(replicator/base base)
+kembar_layer(replicator/schema schema USES base)
+kembar_layer(replicator/text text USES base schema)
+kembar_layer(replicator/log log USES base schema)
+set(records replicator/base replicator/schema replicator/log)
+kembar_layer(replicator/core replicator USES base log)
+kembar_layer(replicator/failover replicator USES ${records} core)
+kembar_layer(replicator/link replicator USES ${records} core)
+kembar_layer(replicator/health replicator USES ${records} core text)
+kembar_layer(replicator/plan replicator USES ${records} health text)
+kembar_layer(replicator/proof replicator USES ${records})
+kembar_layer(replicator/content replicator USES ${records} core link health plan proof)
+kembar_layer(replicator/release replicator USES ${records} core content health)
+kembar_layer(replicator/checkpoints replicator USES ${records} core health)
+set(floor ${kembar_layers} node/service)
+
+# What all programs share. The headers in kembar/ and grpc/ are made from proto/.
+kembar_layer(node/service service USES replicator/base replicator/text)
+kembar_layer(kembar/v1 proto)
+kembar_layer(grpc/health/v1 proto)
+kembar_layer(proto/wire wire USES ${floor} kembar/v1)
+set(wire proto/wire kembar/v1 grpc/health/v1)
+kembar_layer(node/copy copy USES ${records} service)
+kembar_layer(node/transfer transfer USES replicator/base service)
+kembar_layer(node/objects objects USES replicator/base service transfer)
+kembar_layer(node/config config USES ${floor} objects TYPES proto/wire)
+
+# kembard.
+kembar_layer(node/store store USES ${records} service)
+kembar_layer(node/engine engine USES ${floor})
+kembar_layer(node/chunks chunks USES ${floor} objects store)
+kembar_layer(node/content content USES ${floor} engine chunks)
+kembar_layer(node/repair repair USES ${floor} store engine chunks content)
+kembar_layer(node/view view USES ${floor} engine content)
+kembar_layer(node/watch watch USES ${floor} config engine view)
+kembar_layer(node/signing signing USES ${floor} store engine)
+kembar_layer(node/release release USES ${floor} engine chunks content signing)
+kembar_layer(node/migrate migrate USES ${records} replicator/core service copy objects store chunks repair signing)
+kembar_layer(node/rpc rpc USES ${floor} ${wire} engine content repair view signing release)
+kembar_layer(node/http http USES ${floor} config engine chunks content view watch)
+kembar_layer(node node USES ${floor} ${wire} objects config store engine chunks content repair view watch signing
+  release migrate rpc http)
+
+# The tools. Only kembarctl uses the terminal, so no other library prints.
+set(tool ${records} replicator/text node/service)
+set(client ${tool} ${wire} replicator/health common/client)
+kembar_layer(tools/common/json json USES ${tool} kembar/v1 proto/wire)
+kembar_layer(tools/common/mapping mapping USES ${tool})
+kembar_layer(tools/common/client client USES ${records} kembar/v1 proto/wire replicator/health replicator/text)
+kembar_layer(tools/common/postgres postgres USES ${tool})
+kembar_layer(tools/common/past past USES ${client})
+kembar_layer(tools/common/files files USES ${client})
+kembar_layer(tools/common/sql sql USES ${client} common/postgres common/past)
+kembar_layer(tools/common/incidents incidents USES ${client} replicator/plan common/mapping common/past)
+kembar_layer(tools/common/settings settings USES ${tool} proto/wire common/mapping common/files)
+kembar_layer(tools/common/room room USES ${client} common/mapping common/postgres common/files common/settings)
+kembar_layer(tools/common/status status USES ${client} common/json)
+kembar_layer(tools/common/target target USES ${client} common/postgres common/past common/files common/settings)
+
+kembar_layer(tools/restore/files restore_files USES ${client} common/files)
+kembar_layer(tools/restore/rows restore_rows USES ${client} common/mapping common/postgres common/past common/sql)
+kembar_layer(tools/restore/warm warm USES ${client} common/past common/files common/sql restore/files restore/rows)
+kembar_layer(tools/restore/plan plan USES ${client} replicator/plan common/json common/mapping common/postgres
+  common/past common/files common/sql common/incidents common/settings common/status restore/files restore/rows)
+kembar_layer(tools/restore/repair restore_repair USES ${client} common/mapping common/postgres common/past common/sql
+  common/incidents common/settings restore/rows restore/plan)
+kembar_layer(tools/restore/changes changes USES ${client} common/mapping common/postgres common/past common/sql
+  common/target restore/rows restore/repair)
+
+kembar_layer(tools/office/propose propose USES ${tool} common/mapping)
+kembar_layer(tools/office/switching switching USES ${client} replicator/failover common/json common/past common/status
+  common/target)
+kembar_layer(tools/office/site site USES ${client} node/config node/transfer common/json common/postgres common/past
+  common/files common/sql common/settings common/room common/status common/target office/propose)
+kembar_layer(tools/office/rebuild rebuild USES ${client} common/json common/mapping common/postgres common/past
+  common/settings common/status common/target restore/files restore/rows restore/plan office/switching office/site)
+kembar_layer(tools/office/leftovers leftovers USES ${client} common/json common/postgres common/past common/files
+  common/target restore/files office/rebuild)
+kembar_layer(tools/office/takeover takeover USES ${client} common/json common/postgres common/files common/settings
+  common/target restore/files restore/rows restore/warm restore/plan office/switching office/site office/rebuild
+  office/leftovers)
+kembar_layer(tools/office/drills drills USES ${client} common/json common/postgres common/settings common/status
+  common/target restore/plan office/rebuild office/leftovers office/takeover)
+
+kembar_layer(tools/copies/archive archive USES ${tool} node/copy node/objects replicator/health)
+kembar_layer(tools/copies/import import USES ${tool})
+kembar_layer(tools/copies copies USES ${client} node/copy common/json common/mapping common/past common/files
+  common/target office/switching copies/archive copies/import)
+
+kembar_layer(tools/agent/base agent_base USES ${client} common/mapping common/past common/incidents common/settings
+  common/target)
+kembar_layer(tools/agent/documents documents USES ${client} common/mapping common/files agent/base)
+kembar_layer(tools/agent/postgres agent_postgres USES ${client} common/mapping common/postgres common/past common/sql
+  common/incidents common/settings common/room common/target restore/rows agent/base)
+kembar_layer(tools/agent agent_core USES ${client} common/files common/target restore/rows restore/warm agent/base
+  agent/documents agent/postgres)
+
+kembar_layer(tools/notify notify USES ${client} node/transfer common/settings common/status common/target)
+
+kembar_layer(tools/kembarctl/terminal terminal USES ${client} common/json)
+kembar_layer(tools/kembarctl ctl USES ${client} replicator/checkpoints replicator/plan replicator/proof common/json
+  common/mapping common/postgres common/past common/files common/sql common/settings common/status common/target
+  restore/files restore/rows restore/warm restore/plan restore/repair restore/changes office/propose office/switching
+  office/site office/rebuild office/leftovers office/takeover office/drills copies/archive copies/import copies
+  kembarctl/terminal)

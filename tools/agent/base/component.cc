@@ -1,0 +1,142 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/agent/base/component.h"
+
+#include <fmt/core.h>
+#include <algorithm>
+#include <atomic>
+#include <cmath>
+#include <memory>
+#include <thread>
+
+#include "node/service/clock.h"
+#include "node/service/log.h"
+#include "replicator/base/escape.h"
+#include "replicator/health/reports.h"
+#include "tools/agent/base/log_client.h"
+#include "tools/common/client/cluster.h"
+
+namespace kembar::agent {
+namespace {
+
+// When the log got the last audit of this source. Without one, when the log began.
+Result<int64_t> AuditOwedSince(const AgentConfig& config, const std::string& source) {
+  LogClient log(config, source, client::Millis(3'000));
+  RETURN_IF_ERROR(log.Connect());
+  const std::string item = kAuditPrefix + source;
+  int64_t since_us = 0;
+  RETURN_IF_ERROR(
+      log.List({.package = kNoPackage, .item_prefix = item}, [&](const restore::Version& version) {
+        if (version.item == item) since_us = version.time_us;
+        return Status::Ok();
+      }));
+  if (since_us == 0) {
+    client::Cluster cluster(config.nodes);
+    cluster.LookOnlyFor(log.log());
+    RETURN_IF_ERROR(cluster.Refresh());
+    const client::NodeView* const node = cluster.BestReader(log.log());
+    if (node != nullptr) since_us = node->Log(log.log())->begun_us();
+  }
+  if (since_us == 0) return Status(Code::kUnavailable, Msg("the state of the log is not known"));
+  return std::min(since_us, WallUs());
+}
+
+// Runs until `stop`. `since_us` receives the result of AuditOwedSince.
+void AskForOwedAudit(const std::stop_token& stop, const AgentConfig& config,
+                     const std::string& source, int64_t every_s, const std::function<void()>& ask,
+                     std::atomic<int64_t>* since_us) {
+  constexpr int64_t kAgainS = 5, kLookEveryS = 600;
+  int64_t asked_for_us = 0, wait_s = 0;
+  do {
+    const Result<int64_t> since = AuditOwedSince(config, source);
+    wait_s = kAgainS;
+    if (!since.ok()) {
+      LogDebug("cannot read the last audit of {}: {}", source, since.status().ToString());
+      continue;
+    }
+    const int64_t before_us = since_us->exchange(*since);
+    // After an audit of this process, the capture's own period is right.
+    if (before_us != 0 && *since > before_us) return since_us->store(0);
+    const int64_t rest_s = every_s - (WallUs() - *since) / 1'000'000;
+    if (rest_s <= 0 && std::exchange(asked_for_us, *since) != *since) ask();
+    wait_s = rest_s > 0 ? std::min(rest_s, kLookEveryS) : 6 * kAgainS;
+  } while (client::WaitUnlessStopped(
+      stop, std::chrono::steady_clock::now() + std::chrono::seconds(wait_s)));
+}
+
+}  // namespace
+
+Component WithAuditsOwed(Component capture, const AgentConfig& config, const std::string& source,
+                         int64_t every_s) {
+  if (every_s == 0) return capture;
+  struct Owed {
+    std::atomic<int64_t> since_us{0};    // 0: not known, or nothing is owed
+    std::atomic<int64_t> working_us{0};  // since when this process has a moment
+  };
+  const auto owed = std::make_shared<Owed>();
+  const auto run = [=](const std::stop_token& stop) {
+    const std::jthread asking([&](const std::stop_token& ends) {
+      AskForOwedAudit(ends, config, source, every_s, capture.ask_audit, &owed->since_us);
+    });
+    return capture.run(stop);
+  };
+  const auto report = [=](MetricsPage* page) {
+    constexpr double kFirstAuditS = 3'600;  // the audit that was asked for has this time
+    Report said = capture.report(page);
+    if (said.captured_us != 0 && owed->working_us == 0) owed->working_us = WallUs();
+    const bool told = std::ranges::count(said.alarms, Condition::kAuditLate, &Alarm::condition) > 0;
+    if (!told && owed->working_us != 0 && AgeSeconds(owed->working_us, WallUs()) > kFirstAuditS) {
+      AddAuditAlarms(0, owed->since_us, every_s, WallUs(), &said.alarms);
+    }
+    return said;
+  };
+  return {run, report, capture.ask_audit};
+}
+
+HttpAnswer HealthOf(const std::vector<Report>& reports) {
+  std::string text;
+  bool critical = false;
+  for (const Report& report : reports) {
+    text += PlainLine(report.component + ": " + report.state) + "\n";
+    for (const Alarm& alarm : report.alarms) {
+      text += AlarmLines(alarm);
+      critical = critical || (SeverityOf(alarm) == Severity::kCritical && !IsNote(alarm));
+    }
+  }
+  return {.body = (critical ? "" : "ok\n") + text, .status = critical ? 503 : 200};
+}
+
+void SourceMetrics::Health(const Report& report, std::initializer_list<const char*> states) const {
+  for (const char* state : states) {
+    page->Gauge(prefix + "state", "1 for the state of this task.", report.state == state,
+                {{"source", source}, {"state", state}});
+  }
+  for (const Severity severity : {Severity::kCritical, Severity::kWarning}) {
+    const auto count = std::ranges::count_if(report.alarms, [severity](const Alarm& alarm) {
+      return SeverityOf(alarm) == severity && !IsNote(alarm);
+    });
+    page->Gauge(prefix + "alarms", "Alarms, as /healthz lists them.", count,
+                {{"source", source}, {"severity", std::string(SeverityName(severity))}});
+  }
+}
+
+std::string WholeSeconds(double seconds) { return fmt::format("{:.0f}", std::floor(seconds)); }
+
+void AddAuditAlarms(uint64_t differences, int64_t audit_us, int64_t every_s, int64_t now_us,
+                    std::vector<Alarm>* alarms) {
+  constexpr int64_t kGraceS = 3'600;
+  if (differences > 0) {
+    alarms->push_back({Condition::kAuditDifferences, {std::to_string(differences)}});
+  }
+  const double age = AgeSeconds(audit_us, now_us);
+  if (audit_us != 0 && every_s > 0 && age > static_cast<double>(2 * every_s + kGraceS)) {
+    alarms->push_back({Condition::kAuditLate, {WholeSeconds(age)}});
+  }
+}
+
+bool IsHarm(Condition condition) {
+  using enum Condition;
+  return condition == kWalFillsDisk || condition == kWalKept || condition == kSlotLeftBehind ||
+         condition == kSlotGivenUp || condition == kUpdatesFail || StopsApplication(condition);
+}
+
+}  // namespace kembar::agent

@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: Apache-2.0
+// incident_watcher.h — follows what a capture has written into the log, and appends an incident
+// when its source has lost much (docs/more/incidents.md). The nodes of all sites raise the alarm
+// from that record, and the warm standbys stop at its last good moment.
+//
+// The watcher has threads and connections of its own, so it never delays a capture.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "tools/agent/base/component.h"
+
+namespace kembar::agent {
+
+// The name under which the agent appends the incidents of `source`.
+inline std::string IncidentsWriter(const AgentConfig& config, const std::string& source) {
+  return FittingName("agent/", config.name + "/" + source + "/incidents");
+}
+
+// Returns a component that runs `capture` and the watcher of its source. `desk` is null for a
+// database.
+Component WithIncidents(Component capture, const AgentConfig& config, const std::string& source,
+                        const IncidentRules& rules, std::shared_ptr<documents::DeletionDesk> desk);
+
+}  // namespace kembar::agent

@@ -1,0 +1,498 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/agent/base/reporter.h"
+
+#include <algorithm>
+#include <cstdlib>
+#include <iterator>
+#include <memory>
+#include <set>
+
+#include "node/service/clock.h"
+#include "node/service/log.h"
+#include "proto/wire/credentials.h"
+#include "proto/wire/release.h"
+#include "replicator/health/gaps.h"
+#include "tools/agent/base/log_client.h"
+#include "tools/common/client/reader.h"
+
+namespace kembar::agent {
+namespace {
+
+constexpr std::chrono::seconds kLookEvery{1};
+constexpr int64_t kLastsUs = 5'000'000;  // an alarm that ends sooner is not recorded
+constexpr int64_t kRewriteMs = 30'000;   // the pause before a changed text is written
+constexpr int64_t kProgressEveryS = 30;  // for a capture without its own period
+// A newer moment is written this often, and sooner if it covers new data.
+constexpr int64_t kMomentEveryMs = 30'000, kMomentSoonMs = 5'000;
+constexpr int64_t kRaiseEveryMs = 10'000;
+constexpr int64_t kRaisedForMs = 150'000;  // the guard's timer tells them every minute
+constexpr int64_t kAwayAfterMs = 7'000;    // less than the timer allows the watch
+constexpr int64_t kDeniedPauseMs = 60'000;
+
+// The agents of two institutions may have the same name.
+std::string StandbyItemsOf(const AgentConfig& config) {
+  const Identity* const self = OwnIdentity();
+  return kStandbyPrefix + (self == nullptr ? "" : self->institution + "/") + config.name + "/";
+}
+
+// Somebody who has chosen so short a period wants to see each step of this capture.
+bool ReportsBriskly(const Report& report) {
+  return report.every_s > 0 && report.every_s < kProgressEveryS;
+}
+
+// A trouble that gets worse or better goes on. Otherwise the log would lack its alarm for kLastsUs.
+Condition MildFormOf(Condition condition) {
+  switch (condition) {
+    case Condition::kCaptureBlocked: return Condition::kCaptureFails;
+    case Condition::kCaptureFarBehind: return Condition::kCaptureBehind;
+    case Condition::kNotCopied: return Condition::kFirstCopy;
+    case Condition::kWalFillsDisk: return Condition::kWalKept;
+    default: return condition;
+  }
+}
+
+bool AllNodesRead(const Feature& feature, const v1::StatusResponse& primary) {
+  Releases nodes = {{primary.node(), ReleaseOf(primary)}};
+  for (const v1::PeerStatus& peer : primary.logs(0).peers()) {
+    nodes[peer.name()] =
+        peer.has_release() ? std::optional(FromProto(peer.release())) : std::nullopt;
+  }
+  return MembersWithout(feature, nodes).empty();
+}
+
+class LogReporter {
+ public:
+  explicit LogReporter(const AgentConfig& config) : config_(config) {}
+
+  void Tell(std::vector<Report> reports) {
+    const LookTime now{WallUs(), MonoMs()};
+    if (now.mono_ms < denied_until_ms_) return;
+    const Status written = Write(&reports, now);
+    if (!written.ok()) {
+      // The next call reads the log again, because we do not know which records have arrived.
+      log_.reset();
+      const bool denied = written.code() == Code::kDenied;
+      if (denied) denied_until_ms_ = now.mono_ms + kDeniedPauseMs;
+      LogAt(denied ? Loudness::kWarning : Loudness::kDebug, "cannot write reports to the log: {}",
+            written.ToString());
+    }
+    for (const Report& report : reports) {
+      if (report.source.starts_with(kDatabaseSources)) RaiseHarm(report, !written.ok(), now);
+      if (written.ok()) TellAccepted(report, now);
+    }
+  }
+
+  // When the agent ends, the log gets the newest moments, unless it has just failed to take
+  // records.
+  void TellLast(const std::vector<Report>& reports) {
+    std::vector<v1::Draft> drafts;
+    const LookTime now{WallUs(), MonoMs()};
+    for (const Report& report : reports) {
+      if (report.source.empty()) continue;
+      if (log_ == nullptr || !diaries_[report.source].known()) return;
+      if (auto draft = diaries_[report.source].LastLook(report, now)) drafts.push_back(*draft);
+    }
+    const Status written = drafts.empty() ? Status::Ok() : log_->Append(std::move(drafts));
+    if (!written.ok()) LogInfo("the last report was not written: {}", written.ToString());
+  }
+
+ private:
+  Status Connect() {
+    log_ = std::make_unique<LogClient>(config_, "agent/" + config_.name, client::Millis(3'000));
+    loaded_.clear();
+    read_in_ = 0;
+    ask_primary_ms_ = 0;
+    return log_->Connect();
+  }
+
+  // An append that has failed, or that of a killed process, may still be committed. Only a later
+  // acknowledgement rules that out. A new primary may also lack the last records.
+  Status ReadAgainIfUnsure() {
+    if (read_in_ != 0 && read_in_ == log_->acknowledged_in()) return {};
+    read_in_ = log_->acknowledged_in();
+    for (const std::string& source : loaded_) {
+      if (source.starts_with(kStandbyPrefix)) continue;  // each of its reports has all its alarms
+      ASSIGN_OR_RETURN(const auto trouble, log_->Get(kNoPackage, kTroublePrefix + source));
+      diaries_[source].TakeRecorded(trouble.value_or(""));
+    }
+    standbys_.clear();
+    return log_->List({.package = kNoPackage, .item_prefix = StandbyItemsOf(config_)},
+                      [this](const restore::Version& version) {
+                        if (!version.deleted) standbys_.insert(version.item);
+                        return Status::Ok();
+                      });
+  }
+
+  // The payload of a capture's newest report, which a report of the directory may carry.
+  Result<std::optional<std::string>> LastProgress(const std::string& source) {
+    ASSIGN_OR_RETURN(auto progress, log_->Get(kNoPackage, kProgressPrefix + source));
+    if (!progress || !source.starts_with(kDatabaseSources)) return progress;
+    const int64_t own_us = DecodeCaptureReport(*progress).value_or(CaptureReport{}).until_us;
+    const auto take = [&](const restore::Version& version) {
+      const CaptureReport carried = DecodeCarriedReports(version.item, version.payload)[source];
+      if (version.source == "agent/" + config_.name && own_us != 0 && carried.until_us > own_us) {
+        progress = EncodeCaptureReport(carried);
+      }
+      return Status::Ok();
+    };
+    const std::string carriers = kProgressPrefix + std::string(kDocumentsSources);
+    const Status listed = log_->List({.package = kNoPackage,
+                                      .item_prefix = carriers,
+                                      .with_payload = true,
+                                      .in_log_order = true},
+                                     take);
+    if (listed.code() != Code::kCorrupt) RETURN_IF_ERROR(listed);  // the own report is true, too
+    return progress;
+  }
+
+  Status Load(const std::string& source, LookTime now) {
+    if (loaded_.contains(source)) return {};
+    ASSIGN_OR_RETURN(const auto trouble, log_->Get(kNoPackage, kTroublePrefix + source));
+    ASSIGN_OR_RETURN(const auto progress, LastProgress(source));
+    diaries_[source].Load(trouble.value_or(""), progress, now);
+    loaded_.insert(source);
+    return {};
+  }
+
+  // Learns whether the reports may share a record. If the primary does not say it, they do not.
+  void AskPrimary(ReportDiary* rows, LookTime now) {
+    if (now.mono_ms < ask_primary_ms_) return;
+    ask_primary_ms_ = now.mono_ms + kMomentEveryMs;
+    const Result<v1::StatusResponse> primary = log_->PrimaryStatus();
+    joint_ = primary.ok() && AllNodesRead(kJointReportsFeature, *primary);
+    if (!primary.ok()) return LogDebug("cannot ask the primary: {}", primary.status().ToString());
+    const uint64_t epoch = primary->logs(0).epoch();
+    if (std::exchange(epoch_, epoch) != epoch) rows->ForgetOwnReport();
+  }
+
+  // An agent has at most one capture of each kind.
+  std::vector<v1::Draft> LookAtCaptures(const std::vector<Report>& reports, LookTime now) {
+    const Report *files = nullptr, *rows = nullptr;
+    for (const Report& report : reports) {
+      if (report.source.empty()) continue;
+      (report.source.starts_with(kDatabaseSources) ? rows : files) = &report;
+    }
+    if (files == nullptr || rows == nullptr) {
+      const Report* const only = files != nullptr ? files : rows;
+      return only == nullptr ? std::vector<v1::Draft>() : diaries_[only->source].Look(*only, now);
+    }
+    AskPrimary(&diaries_[rows->source], now);
+    return ReportDiary::LookAtBoth({&diaries_[files->source], files},
+                                   {&diaries_[rows->source], rows}, joint_, now);
+  }
+
+  Status Write(std::vector<Report>* reports, LookTime now) {
+    if (log_ == nullptr) RETURN_IF_ERROR(Connect());
+    RETURN_IF_ERROR(ReadAgainIfUnsure());
+    // A moment of one capture would pass for that of the whole log, while another is not named yet.
+    bool all_known = true;
+    for (const Report& report : *reports) {
+      all_known = all_known && !report.undecided;
+      if (report.source.empty()) continue;
+      RETURN_IF_ERROR(Load(report.source, now));
+      all_known = all_known && diaries_[report.source].known();
+    }
+    for (Report& report : *reports) {
+      if (!all_known) report.captured_us = 0;
+    }
+    std::vector<v1::Draft> drafts = LookAtCaptures(*reports, now);
+    std::set<std::string> standbys;
+    for (const Report& report : *reports) {
+      if (report.standby.empty()) continue;
+      const std::string& item = *standbys.insert(StandbyItemsOf(config_) + report.standby).first;
+      if (loaded_.insert(item).second) diaries_[item].Load({}, std::nullopt, now);
+      std::vector<v1::Draft> more = diaries_[item].LookAtStandby(item, report, now);
+      std::ranges::move(more, std::back_inserter(drafts));
+    }
+    // A standby that has left the configuration is not missed. During a reload, all may be away.
+    if (reports->size() == last_count_) {
+      for (const std::string& item : standbys_) {
+        if (standbys.contains(item)) continue;
+        drafts.push_back(DeleteDraft(item));
+        loaded_.erase(item);
+      }
+      standbys_.clear();
+    }
+    standbys_.merge(standbys);
+    last_count_ = reports->size();
+    return drafts.empty() ? Status::Ok() : log_->Append(std::move(drafts));
+  }
+
+  // The primary site decides, as it does by `exclude`. Its node knows who may accept a gap.
+  void TellAccepted(const Report& report, LookTime now) {
+    const auto& alarms = report.alarms;
+    if (!report.on_accepted || now.mono_ms < ask_accepted_ms_ ||
+        std::ranges::count(alarms, Condition::kTablesNotCaptured, &Alarm::condition) == 0) {
+      return;
+    }
+    ask_accepted_ms_ = now.mono_ms + kMomentSoonMs;
+    client::Cluster cluster(config_.nodes);
+    cluster.LookOnlyFor(log_->log());
+    const Status asked = cluster.Refresh();
+    if (!asked.ok()) return LogDebug("cannot ask for accepted gaps: {}", asked.ToString());
+    const client::NodeView* const node = cluster.BestReader(log_->log());
+    if (node == nullptr) return;
+    AcceptedGaps tables;
+    for (const v1::Alarm& note : node->status.notes()) {
+      if (note.id() != InfoOf(Condition::kTablesNotCaptured).id) continue;
+      if (note.log() != log_->log() || note.source() != report.source) continue;
+      const Alarm own{.condition = Condition::kTablesNotCaptured,
+                      .subjects = {note.subjects().begin(), note.subjects().end()}};
+      tables.Add({note.accepted_by(), note.reason(), GapsOf(own)});
+    }
+    report.on_accepted(std::move(tables));
+  }
+
+  // The guard's timer raises the same alarms while this agent does not look. So they are corrected
+  // when it looks again, and when one ends.
+  void RaiseHarm(const Report& report, bool log_is_closed, LookTime now) {
+    std::vector<Alarm> alarms = report.alarms;
+    std::erase_if(alarms, [](const Alarm& alarm) { return !IsHarm(alarm.condition); });
+    const std::optional<int64_t> before_ms = std::exchange(sure_ms_, report.sure_ms);
+    const bool returns = sure_ms_ && (!before_ms || *sure_ms_ - *before_ms > kAwayAfterMs);
+    if (returns && before_ms) loaded_.erase(report.source);
+    const bool ended = std::exchange(harms_, alarms.size()) > alarms.size();
+    if (!log_is_closed) alarms.clear();
+    const bool due = alarms.empty() ? raised_ms_.has_value()
+                                    : !raised_ms_ || now.mono_ms - *raised_ms_ >= kRaiseEveryMs;
+    if (!due && !returns && !ended) return;
+    raised_ms_ = alarms.empty() ? std::nullopt : std::optional(now.mono_ms);
+    const Status raised = RaiseAtNodes(config_, report.source, alarms);
+    if (!raised.ok()) LogDebug("cannot tell any node of alarms: {}", raised.ToString());
+  }
+
+  const AgentConfig& config_;
+  std::unique_ptr<LogClient> log_;              // null: not connected
+  std::map<std::string, ReportDiary> diaries_;  // by source, or by the item of a standby
+  std::set<std::string> loaded_;                // the diaries that know what the log holds
+  std::set<std::string> standbys_;              // the items of standbys that the log holds
+  uint64_t read_in_ = 0;              // LogClient::acknowledged_in, when the alarms were read
+  size_t last_count_ = 0;             // how many reports the last look had
+  std::optional<int64_t> raised_ms_;  // when the nodes were last told of harm directly
+  std::optional<int64_t> sure_ms_;    // these two are those of the last report
+  size_t harms_ = 0;
+  int64_t denied_until_ms_ = 0;
+  int64_t ask_accepted_ms_ = 0;
+  int64_t ask_primary_ms_ = 0;
+  bool joint_ = false;  // these two are what the primary has said last
+  uint64_t epoch_ = 0;
+};
+
+}  // namespace
+
+void ReportDiary::Load(const std::string& trouble, const std::optional<std::string>& progress,
+                       LookTime now) {
+  recorded_ = trouble;
+  has_progress_ = progress.has_value();
+  progress_us_ = 0;
+  written_ms_.reset();
+  ForgetOwnReport();
+  written_ = DecodeCaptureReport(progress.value_or("")).value_or(CaptureReport{});
+  // The moment of an earlier process stays true. One in the future comes from a wrong clock.
+  if (until_us_ == 0 && written_.until_us != 0 && written_.until_us <= now.wall_us) {
+    until_us_ = written_.until_us;
+    departed_us_ = written_.departed_us;
+    until_ms_ = now.mono_ms - std::max((now.wall_us - until_us_) / 1'000, written_.behind_ms);
+  }
+  if (trouble.empty()) return;
+  for (const Alarm& alarm : DecodeTrouble(trouble, "")) since_us_[alarm.condition] = alarm.since_us;
+}
+
+std::vector<Alarm> ReportDiary::Lasting(const Report& report, int64_t now_us) {
+  std::map<Condition, int64_t> since_us;
+  std::vector<Alarm> lasting;
+  std::vector<Alarm> alarms = report.alarms;
+  // Only a look ends the alarm of an earlier process that SPSE stands still.
+  for (Alarm& old : report.sure_ms || report.source.empty() || recorded_.empty()
+                        ? std::vector<Alarm>()
+                        : DecodeTrouble(recorded_, "")) {
+    if (StopsApplication(old.condition) &&
+        std::ranges::count(alarms, old.condition, &Alarm::condition) == 0)
+      alarms.insert(alarms.begin(), std::move(old));
+  }
+  for (Alarm& alarm : alarms) {
+    auto known = since_us_.find(alarm.condition);
+    if (known == since_us_.end()) {
+      known = std::ranges::find(since_us_, MildFormOf(alarm.condition),
+                                [](const auto& one) { return MildFormOf(one.first); });
+    }
+    // The clock may have been set back.
+    alarm.since_us = known == since_us_.end() ? now_us : std::min(known->second, now_us);
+    since_us[alarm.condition] = alarm.since_us;
+    if (now_us - alarm.since_us >= kLastsUs || StopsApplication(alarm.condition))
+      lasting.push_back(std::move(alarm));
+  }
+  since_us_ = std::move(since_us);
+  return lasting;
+}
+
+// A new moment is put on the steady clock at once, so that it stays right if the wall clock is set.
+void ReportDiary::NoteMoment(const Report& report, LookTime now) {
+  if (std::exchange(work_, report.work) != report.work) worked_us_ = now.wall_us;
+  worked_us_ = std::min(worked_us_, now.wall_us);  // the clock may have been set back
+  if (report.captured_us == 0 || report.captured_us == until_us_) return;
+  if (report.captured_us > now.wall_us) return;
+  until_us_ = report.captured_us;
+  departed_us_ = report.departed_us;
+  until_ms_ = now.mono_ms - (now.wall_us - until_us_) / 1'000;
+}
+
+bool ReportDiary::IsProgressDue(const Report& report, LookTime now) const {
+  // Use half of the period, because it is not exact. The clock may also be set back.
+  const int64_t every_s = report.every_s > 0 ? report.every_s : kProgressEveryS;
+  const int64_t waited_ms = written_ms_ ? now.mono_ms - *written_ms_ : kMomentEveryMs;
+  if (std::abs(report.progress_us - progress_us_) >= every_s * 500'000 &&
+      (ReportsBriskly(report) || until_us_ == 0 || waited_ms >= kMomentEveryMs)) {
+    return true;
+  }
+  // A capture that cannot begin is named by its alarm instead.
+  if (!has_progress_) return report.state != "starting" && report.state != "waiting";
+  if (report.waits_for != written_.waits_for && waited_ms >= kMomentSoonMs) return true;
+  if (until_us_ == 0) {
+    const bool moved = report.copied > written_.copied || report.left_bytes != written_.left_bytes;
+    return moved && waited_ms >= kMomentSoonMs;
+  }
+  if (until_us_ == written_.until_us) return false;
+  // The first moment, or the first after a long time.
+  if (std::abs(until_us_ - written_.until_us) >= 2 * kMomentEveryMs * 1'000) return true;
+  return waited_ms >= (written_.until_us < worked_us_ ? kMomentSoonMs : kMomentEveryMs);
+}
+
+bool ReportDiary::HasNews(const Report& report) const {
+  return until_us_ != 0 && (until_us_ != written_.until_us || report.progress_us != progress_us_);
+}
+
+// A record of its own tells readers where a pause or the first copy has ended.
+bool ReportDiary::MayBeCarried(LookTime now) const {
+  return written_.until_us != 0 && std::abs(now.wall_us - own_us_) < kOwnReportEveryUs &&
+         written_ms_ && now.mono_ms - *written_ms_ < 2 * kMomentEveryMs;
+}
+
+CaptureReport ReportDiary::NoteWritten(const Report& report, LookTime now) {
+  has_progress_ = true;
+  progress_us_ = report.progress_us;
+  written_ms_ = now.mono_ms;
+  written_ = {.until_us = until_us_,
+              .behind_ms = now.mono_ms - until_ms_,
+              .slack_s = report.slack_s,
+              .copied = report.copied,
+              .to_copy = report.to_copy,
+              .waits_for = report.waits_for,
+              .departed_us = departed_us_,
+              .left_bytes = report.left_bytes,
+              .left_s = report.left_s};
+  return written_;
+}
+
+v1::Draft ReportDiary::Progress(const Report& report, LookTime now, const CarriedReports& carried) {
+  own_us_ = now.wall_us;
+  return PutDraft(kProgressPrefix + report.source,
+                  EncodeCaptureReport(NoteWritten(report, now), carried));
+}
+
+std::optional<v1::Draft> ReportDiary::LastLook(const Report& report, LookTime now) {
+  NoteMoment(report, now);
+  if (until_us_ == 0 || until_us_ == written_.until_us) return std::nullopt;
+  return Progress(report, now);
+}
+
+std::vector<v1::Draft> ReportDiary::Look(const Report& report, LookTime now) {
+  std::vector<v1::Draft> drafts;
+  NoteMoment(report, now);
+  if (IsProgressDue(report, now)) drafts.push_back(Progress(report, now));
+  AddTrouble(report, now, &drafts);
+  return drafts;
+}
+
+std::vector<v1::Draft> ReportDiary::LookAtBoth(Capture files, Capture rows, bool joint,
+                                               LookTime now) {
+  joint = joint && !ReportsBriskly(*files.report) && !ReportsBriskly(*rows.report);
+  files.diary->NoteMoment(*files.report, now);
+  rows.diary->NoteMoment(*rows.report, now);
+  // New data is safe only when the moments of both captures cover it. Rows change so often that
+  // the directory follows them only if that costs no record.
+  rows.diary->worked_us_ = std::max(rows.diary->worked_us_, files.diary->worked_us_);
+  // A directory without events has departures at each scan, which are no reason to hurry.
+  if (files.report->slack_s == 0) {
+    rows.diary->worked_us_ = std::max(rows.diary->worked_us_, files.diary->written_.departed_us);
+  }
+  if (joint) files.diary->worked_us_ = rows.diary->worked_us_;
+  files.diary->worked_us_ = std::max(files.diary->worked_us_, rows.report->departed_us);
+  bool files_due = files.diary->IsProgressDue(*files.report, now);
+  bool rows_due = rows.diary->IsProgressDue(*rows.report, now);
+  if (joint && (files_due || rows_due)) {
+    files_due = files_due || files.diary->HasNews(*files.report);
+    rows_due = rows_due || rows.diary->HasNews(*rows.report);
+  }
+  std::vector<v1::Draft> drafts;
+  CarriedReports carried;
+  if (joint && files_due && rows_due && rows.diary->MayBeCarried(now)) {
+    carried[rows.report->source] = rows.diary->NoteWritten(*rows.report, now);
+  } else if (rows_due) {
+    drafts.push_back(rows.diary->Progress(*rows.report, now));
+  }
+  if (files_due) drafts.push_back(files.diary->Progress(*files.report, now, carried));
+  rows.diary->AddTrouble(*rows.report, now, &drafts);
+  files.diary->AddTrouble(*files.report, now, &drafts);
+  return drafts;
+}
+
+void ReportDiary::AddTrouble(const Report& report, LookTime now, std::vector<v1::Draft>* drafts) {
+  const std::vector<Alarm> lasting = Lasting(report, now.wall_us);
+  std::string trouble = lasting.empty() ? std::string() : EncodeTrouble(lasting);
+  if (trouble == recorded_) return;
+  const bool only_texts_differ =
+      !trouble.empty() && !recorded_.empty() &&
+      std::ranges::is_permutation(DecodeTrouble(trouble, ""), DecodeTrouble(recorded_, ""), {},
+                                  &Alarm::condition, &Alarm::condition);
+  if (only_texts_differ && now.mono_ms - trouble_written_ms_ < kRewriteMs) return;
+  const std::string item = kTroublePrefix + report.source;
+  drafts->push_back(trouble.empty() ? DeleteDraft(item) : PutDraft(item, trouble));
+  recorded_ = std::move(trouble);
+  trouble_written_ms_ = now.mono_ms;
+}
+
+// That a standby is not filled is told at once: its first report must not say that it works.
+std::vector<v1::Draft> ReportDiary::LookAtStandby(const std::string& item, const Report& report,
+                                                  LookTime now) {
+  StandbyHeartbeat heartbeat{.every_s = report.every_s, .alarms = Lasting(report, now.wall_us)};
+  if (heartbeat.alarms.empty() && report.state != "following") heartbeat.alarms = report.alarms;
+  std::string kinds;
+  for (const Alarm& alarm : heartbeat.alarms) kinds.append(InfoOf(alarm.condition).id).append(" ");
+  const bool due = !written_ms_ || now.mono_ms - *written_ms_ >= report.every_s * 1'000;
+  if (std::exchange(recorded_, kinds) == kinds && !due) return {};
+  written_ms_ = now.mono_ms;
+  return {PutDraft(item, EncodeStandbyHeartbeat(heartbeat))};
+}
+
+void ReportToLog(const std::stop_token& stop, const AgentConfig& config,
+                 const std::function<std::vector<Report>()>& look) {
+  LogReporter reporter(config);
+  do {
+    reporter.Tell(look());
+  } while (client::WaitUnlessStopped(stop, std::chrono::steady_clock::now() + kLookEvery));
+  reporter.TellLast(look());
+}
+
+Status RaiseAtNodes(const AgentConfig& config, const std::string& source,
+                    const std::vector<Alarm>& alarms) {
+  auto request = client::RequestFor<v1::RaiseAlarmsRequest>(config.log);
+  request.set_reporter("agent/" + config.name);
+  request.set_source(source);
+  if (!alarms.empty()) {
+    request.set_alarms(EncodeTrouble(alarms));
+    request.set_for_ms(kRaisedForMs);
+  }
+  client::Cluster cluster(config.nodes);
+  Status last(Code::kUnavailable, Msg("no node is known"));
+  bool taken = false;
+  for (const std::string& address : config.nodes) {
+    last = client::Call(cluster.Stubs(address)->admin.get(), &v1::Admin::Stub::RaiseAlarms, request,
+                        client::Millis(2'000), Msg::Plain(address))
+               .status();
+    taken = taken || last.ok();
+  }
+  return taken ? Status::Ok() : last;
+}
+
+}  // namespace kembar::agent

@@ -1,0 +1,298 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/agent/base/writer_watch.h"
+
+#include <unistd.h>
+
+#include <thread>
+#include <utility>
+
+#include "node/service/clock.h"
+#include "node/service/log.h"
+#include "node/service/random.h"
+#include "replicator/base/escape.h"
+#include "replicator/log/record.h"
+#include "tools/common/settings/seat.h"
+
+namespace kembar::agent {
+namespace {
+
+constexpr client::Millis kWriterLookEvery{1'000};
+constexpr client::Millis kWriterCallWait{3'000};
+// A writer that lives answers within two seconds. The rest is for a slow line.
+constexpr client::Millis kClaimantWait{10'000};
+constexpr int64_t kFlushReplyEveryMs = 2'000;
+
+v1::Draft WriterDraft(const std::string& item, std::string payload) {
+  return client::MakeDraft(v1::RECORD_KIND_PUT, kNoPackage, item, std::move(payload));
+}
+
+}  // namespace
+
+WriterWatch::WriterWatch(const AgentConfig& config, std::string source, bool accept)
+    : source_(std::move(source)),
+      appends_as_("agent/" + config.name + "/" + source_),
+      cluster_(config.nodes),
+      follower_(&cluster_, config.log),
+      reader_(&follower_, source_),
+      self_{.seat = SeatOfThisProcess()},
+      accept_(accept) {}
+
+Component WriterWatch::Around(const std::shared_ptr<WriterWatch>& watch, Component capture,
+                              std::function<void()> wake) {
+  const auto look = [watch, wake = std::move(wake)](const std::stop_token& ends) {
+    while (client::WaitUnlessStopped(ends, std::chrono::steady_clock::now() + kWriterLookEvery)) {
+      const Status looked = watch->Look(wake);
+      if (!looked.ok()) LogDebug("source={} {}", watch->source_, looked.ToString());
+    }
+  };
+  capture.run = [watch, look, run = std::move(capture.run)](const std::stop_token& stop) {
+    std::jthread thread(look);
+    Status ended = run(stop);
+    thread = {};  // this joins it
+    watch->Leave(/*failed=*/!ended.ok());
+    return ended;
+  };
+  capture.report = [watch, report = std::move(capture.report)](MetricsPage* page) {
+    Report amended = report(page);
+    watch->Amend(&amended);
+    return amended;
+  };
+  return capture;
+}
+
+// ---- The gate ----------------------------------------------------------------------------------
+
+Result<WriterWatch::Admission> WriterWatch::Admit(const Reading& reading,
+                                                  const std::stop_token& stop) {
+  const MutexLock log_lock(&log_mutex_);
+  self_.seat.place = reading.place;
+  self_.seat.object = reading.object;
+  self_.trace = reading.trace;
+  self_.mark = reading.mark;
+  self_.confirmed = reading.confirmed || accept_;
+  follower_.Failed();  // the node that was asked last may be a primary that was replaced
+  ASSIGN_OR_RETURN(const Ruling ruling, Decide(stop));
+  if (ruling != Ruling::kGoOn && ruling != Ruling::kTake) return Refuse(ruling);
+
+  Admission admission{.taken = ruling == Ruling::kTake};
+  const Claim before = items_.claim.value_or(Claim());
+  Claim claim{before.id, self_.seat, before.former};
+  if (admission.taken || claim.id.empty()) claim.id = RandomUuid();
+  if (admission.taken) claim.former = before.seat;
+  if (admission.taken && !self_.confirmed && items_.move && items_.move->plain) {
+    claim.plain_move_us = items_.move->time_us;
+  }
+  claim.astray = !admission.taken && (self_.trace == Trace::kNone ||
+                                      (before.astray && before.seat.object == self_.seat.object));
+  // Two agents that read the same directory are one writer. They do not claim it in turns.
+  const bool claimed = self_.held == claim.id && ReadSameObject(before.seat, self_.seat);
+  if (!claimed) {
+    admission.claim = {
+        WriterDraft(WriterItemName(source_, WriterItem::kClaim), EncodeClaim(claim))};
+  }
+  admitted_id_ = claim.id;
+  const MutexLock lock(&mutex_);
+  shared_.refusal.reset();
+  shared_.speaks = true;
+  return admission;
+}
+
+Result<Ruling> WriterWatch::Decide(const std::stop_token& stop) {
+  RETURN_IF_ERROR(ReadItems());
+  const Claim claim = items_.claim.value_or(Claim());
+  // An agent that has once met the living writer is a second one, even when the writer goes down.
+  self_.claimant = has_rival_                         ? Liveness::kAlive
+                   : HasEnded(claim.seat, self_.seat) ? Liveness::kGone
+                                                      : Liveness::kUnknown;
+  const Ruling ruling = JudgeApplicant(items_, self_, WallUs());
+  if (ruling != Ruling::kAsk) return ruling;
+  LogInfo("source={} asking whether the agent on {} still records it", source_, claim.seat.host);
+  ASSIGN_OR_RETURN(self_.claimant, AskClaimant(stop));
+  has_rival_ = self_.claimant == Liveness::kAlive;
+  if (has_rival_ || items_.claim.value_or(Claim()).seat.run == claim.seat.run) {
+    return JudgeApplicant(items_, self_, WallUs());
+  }
+  return Status(Code::kUnavailable, Msg("another agent has just begun to record {}", {source_}));
+}
+
+Result<Liveness> WriterWatch::AskClaimant(const std::stop_token& stop) {
+  const Result<uint64_t> asked =
+      Append(WriterDraft(WriterItemName(source_, WriterItem::kQuestion), self_.seat.host));
+  // Agents that may append only under the name of their source can neither ask nor answer.
+  if (asked.status().code() == Code::kDenied) return Liveness::kGone;
+  RETURN_IF_ERROR(asked.status());
+  const client::Deadline deadline = client::Deadline::After(kClaimantWait);
+  while (!deadline.expired()) {
+    if (!client::WaitUnlessStopped(stop, deadline.Within(kWriterLookEvery / 2).when())) {
+      return Status(Code::kCancelled, Msg("stopping"));
+    }
+    RETURN_IF_ERROR(ReadItems());
+    if (items_.reply.question >= *asked) return Liveness::kAlive;
+  }
+  return Liveness::kGone;
+}
+
+Status WriterWatch::Refuse(Ruling ruling) {
+  const Seat& seat = self_.seat;
+  const Seat writer = items_.claim.value_or(Claim()).seat;
+  const Msg other = Msg("the agent on {} ({})", {writer.host, writer.place});
+  Condition condition = Condition::kWriterRefused;
+  Msg why = Msg("{} belongs to {}", {source_, other});
+  Msg hint =
+      Msg("if this is a copy, stop this agent; to bring the application here with all safe data: "
+          "kembarctl takeover");
+  if (ruling == Ruling::kStopped) {
+    self_.held = items_.id();
+    condition = Condition::kWriterStopped;
+    why = Msg("this agent was told to stop for a takeover");
+    hint = Msg("to give the takeover up: kembarctl source resume {}", {ShellWord(source_)});
+  } else if (ruling == Ruling::kReplaced) {
+    condition = Condition::kWriterReplaced;
+    why = Msg("{} has moved to {}", {source_, other});
+    hint = Msg(
+        "stop this agent; to bring the application back with all safe data: kembarctl takeover");
+  } else if (self_.trace == Trace::kOlder) {
+    why = Msg("{}, and the log has a newer canary or newer files than {}", {why, seat.place});
+  }
+  const MutexLock lock(&mutex_);
+  shared_.holds = shared_.speaks = false;
+  shared_.refusal = Alarm{condition, {seat.host, seat.place}};
+  shared_.refused_item = RefusedItem(source_, seat);
+  return {Code::kPrecondition, Msg("nothing is recorded: {}", {why}), hint};
+}
+
+void WriterWatch::Claimed() {
+  const MutexLock log_lock(&log_mutex_);
+  self_.held = admitted_id_;
+  self_.confirmed = accept_ = has_rival_ = false;
+  const MutexLock lock(&mutex_);
+  shared_.holds = true;
+}
+
+WriterWatch::Shared WriterWatch::shared() const {
+  const MutexLock lock(&mutex_);
+  return shared_;
+}
+
+bool WriterWatch::holds() const {
+  const MutexLock lock(&mutex_);
+  return shared_.holds;
+}
+
+int64_t WriterWatch::flush_us() const {
+  const MutexLock lock(&mutex_);
+  return shared_.left > 0 ? shared_.flush_us : 0;
+}
+
+void WriterWatch::Flushed(int64_t flush_us, uint64_t left) {
+  const MutexLock lock(&mutex_);
+  if (flush_us == shared_.flush_us) shared_.left = left;
+}
+
+std::optional<Condition> WriterWatch::refusal() const {
+  const MutexLock lock(&mutex_);
+  return shared_.refusal ? std::optional(shared_.refusal->condition) : std::nullopt;
+}
+
+// The reports of any other agent would overwrite those of the writer.
+void WriterWatch::Amend(Report* report) const {
+  const MutexLock lock(&mutex_);
+  if (!shared_.speaks) report->source.clear();
+  report->undecided = !shared_.speaks && !shared_.looked;
+  if (shared_.refusal) report->alarms.insert(report->alarms.begin(), *shared_.refusal);
+}
+
+// ---- The watch ---------------------------------------------------------------------------------
+
+Status WriterWatch::ReadItems() {
+  if (!log_found_) {
+    RETURN_IF_ERROR(follower_.FindLog());
+    cluster_.LookOnlyFor(follower_.log());
+    log_found_ = true;
+  }
+  ASSIGN_OR_RETURN(items_, reader_.Read(client::Deadline::After(kWriterCallWait)));
+  return {};
+}
+
+// The writer and the other agents append under two names, because their clocks may differ.
+Result<uint64_t> WriterWatch::Append(v1::Draft draft) {
+  const bool as_writer = draft.item() == WriterItemName(source_, WriterItem::kReply);
+  uint64_t position = 0;
+  ASSIGN_OR_RETURN(const v1::AppendResponse appended,
+                   client::AppendNext(&follower_, appends_as_ + (as_writer ? "" : "/other"),
+                                      {std::move(draft)}, &position, kWriterCallWait));
+  return appended.index();
+}
+
+Status WriterWatch::Look(const std::function<void()>& wake) {
+  const MutexLock log_lock(&log_mutex_);
+  RETURN_IF_ERROR(ReadItems());
+  const Seat claimant = items_.claim.value_or(Claim()).seat;
+  const bool ours = self_.held == items_.id() &&
+                    (claimant.run == self_.seat.run || ReadSameObject(claimant, self_.seat));
+  const bool flush_open = items_.flush_index > items_.reply.flush ||
+                          (items_.flush_index == items_.reply.flush && items_.reply.left > 0);
+  MutexLock lock(&mutex_);
+  shared_.looked = true;
+  bool changed = shared_.holds && (!ours || items_.IsStopped());
+  if (changed) shared_.holds = shared_.speaks = false;
+  // An agent that cannot reach its source is never admitted. Its trouble must be told all the same,
+  // unless the source is that of another machine.
+  if (!self_.held && !shared_.refusal && !shared_.speaks) {
+    const bool near = claimant.machine == self_.seat.machine &&
+                      (claimant.system != self_.seat.system || HasEnded(claimant, self_.seat));
+    shared_.speaks = !items_.claim || near;
+  }
+  if (ours && flush_open && items_.flush_index != shared_.flush_index) {
+    shared_.flush_index = items_.flush_index;
+    shared_.flush_us = WallUs();
+    shared_.left = UINT32_MAX;
+    changed = true;
+  }
+  const Shared now = shared_;
+  lock.Unlock();
+  if (changed) wake();
+  if (ours) RETURN_IF_ERROR(Reply(now));
+  return Announce(now);
+}
+
+Status WriterWatch::Reply(const Shared& now) {
+  WriterReply reply = items_.reply;
+  reply.question = items_.question_index;
+  if (now.flush_index != 0) {
+    reply.flush = now.flush_index;
+    reply.left = now.left;
+  }
+  if (now.refusal && items_.IsStopped()) reply.stop = items_.stop_index;
+  const bool works = now.holds && reply.left > 0 && reply.left != items_.reply.left;
+  const bool news = reply.question != items_.reply.question || reply.stop != items_.reply.stop ||
+                    reply.flush != items_.reply.flush || (reply.left == 0 && items_.reply.left > 0);
+  if (!news && !(works && MonoMs() - replied_ms_ >= kFlushReplyEveryMs)) return {};
+  replied_ms_ = MonoMs();
+  return Append(WriterDraft(WriterItemName(source_, WriterItem::kReply), EncodeWriterReply(reply)))
+      .status();
+}
+
+Status WriterWatch::Announce(const Shared& now) {
+  const std::string payload = now.refusal ? EncodeTrouble({*now.refusal}) : "";
+  const bool due = !payload.empty() && MonoMs() - announced_ms_ >= kRefusedEveryUs / 1'000;
+  if (payload == announced_ && !due) return {};
+  if (!payload.empty()) announced_item_ = now.refused_item;
+  const v1::RecordKind kind = payload.empty() ? v1::RECORD_KIND_DELETE : v1::RECORD_KIND_PUT;
+  RETURN_IF_ERROR(Append(client::MakeDraft(kind, kNoPackage, announced_item_, payload)).status());
+  announced_ = payload;
+  announced_ms_ = MonoMs();
+  return {};
+}
+
+// The alarm ends with the agent. But an agent that ends because it is refused is started again by
+// its service, so it leaves the alarm there. That is not needed where the writer was stopped on
+// this very machine: whoever did that reads the error.
+void WriterWatch::Leave(bool failed) {
+  const MutexLock log_lock(&log_mutex_);
+  const bool stays = failed && self_.claimant != Liveness::kGone;
+  const Status told = Announce(stays ? shared() : Shared());
+  if (!told.ok()) LogWarning("source={} {}", source_, told.ToString());
+}
+
+}  // namespace kembar::agent

@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+// ctime_keeper.h — knows which new ctimes have brought no new content, so that the Rereader need
+// not read these files (docs/more/documents.md, "Files with a new ctime").
+//
+// It has three proofs: the notes of a takeover or a warm agent, events that tell of no writing, and
+// what an earlier process has left in the item office/SOURCE/checked.
+//
+// Thread-safety: none; used by the thread of its source.
+#pragma once
+
+#include <cstdint>
+#include <set>
+#include <string>
+
+#include "tools/agent/documents/audit.h"
+#include "tools/agent/documents/rereader.h"
+
+namespace kembar::documents {
+
+class CtimeKeeper {
+ public:
+  // All of these outlive the keeper.
+  struct Parts {
+    const SourceOptions& options;
+    Recorder& recorder;
+    Auditor& auditor;
+    Rereader& rereader;
+    const Candidates& candidates;
+    const std::set<std::string>& unreadable;
+  };
+  explicit CtimeKeeper(const Parts& parts);
+
+  // Reads the item of the log, once. The recorder is loaded.
+  Status Load();
+  // Applies the notes and the item to a scan of the whole tree, if it shows other disks than
+  // before.
+  void Recall(const Tree& tree, const TreeScan& scan);
+  // Returns the files of `hints` that have only got a new ctime. No event may be missing since the
+  // last scan. It takes the newest events from `watcher` into `later`.
+  std::set<std::string> Explain(const Tree& tree, const Hints& hints, Watcher* watcher,
+                                Hints* later);
+  // Now and then records how far it has come. Every change before `seen_us` has been noticed, and
+  // no recorded file is missing.
+  Status Save(const Tree& tree, int64_t seen_us);
+
+ private:
+  void NoteEqual(const std::string& path, int64_t ctime_ns);
+  std::string Item() const;
+  std::string Scope(const Tree& tree) const;
+
+  const Parts parts_;
+  const KnownFiles& known_ = parts_.recorder.known();
+  bool loaded_ = false;
+  std::string scope_;      // for which directory the item holds
+  int64_t saved_ns_ = 0;   // its ctime
+  int64_t newest_ns_ = 0;  // the newest ctime that has brought no new content
+  int64_t save_at_ns_ = 0;
+  Tree::Id recalled_root_;
+  std::set<std::string> recalled_mounts_;
+};
+
+}  // namespace kembar::documents

@@ -1,0 +1,168 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/agent/documents/deleter.h"
+
+#include <algorithm>
+#include <optional>
+
+#include "node/service/clock.h"
+#include "replicator/base/escape.h"
+#include "replicator/schema/percent.h"
+#include "tools/agent/documents/likely_copies.h"
+
+namespace kembar::documents {
+namespace {
+
+// After this time, deletions are judged although files still wait.
+constexpr int64_t kLateNs = 30 * kSecondNs;
+constexpr size_t kOfferedFiles = 1'024;  // so many ready files are looked at for moves
+constexpr int64_t kRestsPerLookAtExcluded = 100;
+
+}  // namespace
+
+void Deleter::NoteScan(const std::string& directory, const TreeScan& scan) {
+  for (const std::string& path : Vanished(known_, directory, scan)) {
+    if (parts_.skips(path)) {
+      excluded_.insert(path);
+    } else {
+      vanished_.try_emplace(path, MonoNs());
+    }
+  }
+}
+
+void Deleter::LookAtExcluded(const Tree& tree, TreeScan* scan) {
+  const int64_t began_ns = MonoNs();
+  if (scan == nullptr && began_ns < look_at_ns_) return;
+  std::erase_if(excluded_, [this](const std::string& path) { return !known_.contains(path); });
+  for (const std::string& path : excluded_) {
+    const Result<FileFacts> there = tree.Stat(path);
+    if (there.ok() && scan != nullptr) scan->files.emplace(path, *there);
+    if (!there.ok() && there.status().code() != Code::kIo && tree.LinkOnTheWayTo(path).empty())
+      vanished_.try_emplace(path, began_ns);
+  }
+  look_at_ns_ = MonoNs() + kRestsPerLookAtExcluded * (MonoNs() - began_ns);
+}
+
+std::set<std::string> Deleter::MountsOfExcluded(std::set<std::string> mounts) const {
+  std::erase_if(mounts, [this](const std::string& mount) {
+    const auto first = excluded_.lower_bound(mount + "/");
+    return first == excluded_.end() || !IsBelow(*first, mount);
+  });
+  return mounts;
+}
+
+Result<std::vector<std::string>> Deleter::Continue(const Tree& tree, const Turn& turn) {
+  using Paths = std::vector<std::string>;
+  Paths paths = SurelyVanished(tree);
+  const bool all_are_sure = paths.size() == vanished_.size();
+  SpareCopied(turn.confirmed, &paths);
+  if (vanished_.empty()) {
+    TellHeld("", 0);
+    RETURN_IF_ERROR(gate_.NoteNoneMissing(parts_.candidates, turn.rereading));
+    return Paths();
+  }
+  // Record renamed files under their new names first, so that they do not count as lost. But do
+  // not wait for ever: some files never settle.
+  const bool late = std::ranges::any_of(paths, [this](const std::string& path) {
+    return MonoNs() - vanished_.at(path) >=
+           std::max(10 * parts_.options.settle_ms * kMsNs, kLateNs);
+  });
+  if (paths.empty() || (!IsSettled() && !late) || !gate_.IsReady()) return Paths();
+  if (gate_.LooksMoved(tree, parts_.candidates.Next(kOfferedFiles))) return Paths();
+  Paths left_out;
+  if (!turn.confirmed) {
+    // The log keeps a file for as long as its only copy may still be on its way.
+    const auto waits = [&](const auto& path) { return vanished_.at(path) > turn.deletable_ns; };
+    left_out = gate_.TakeLeftOut(&paths);
+    std::erase_if(left_out, waits);
+    if (!left_out.empty()) {
+      paths = left_out;  // the next turn judges the others
+    } else if (paths.empty() || Holds(tree, paths, turn.other_root)) {
+      return Paths();
+    }
+    // The first files of a large loss are judged together with the rest.
+    if (left_out.empty() && !late && !all_are_sure &&
+        parts_.options.mass_delete.IsExceeded(vanished_.size(), known_.size()))
+      return Paths();
+    std::erase_if(paths, waits);
+  }
+  if (paths.empty()) return paths;
+  for (const std::string& path : paths) parts_.disk.Note(path);
+  parts_.disk.SyncNoted(tree);
+  RETURN_IF_ERROR(left_out.empty() ? gate_.Delete(paths, turn.confirmed)
+                                   : gate_.DeleteLeftOut(paths));
+  for (const std::string& path : paths) vanished_.erase(path);
+  if (left_out.empty()) TellHeld("", 0);
+  return paths;
+}
+
+// Returns the files that have been missing for long enough. Removes files from vanished_ that
+// came back, or that a symbolic link has replaced: those may have moved to another disk.
+std::vector<std::string> Deleter::SurelyVanished(const Tree& tree) {
+  const int64_t since_ns = MonoNs() - parts_.options.settle_ms * kMsNs;
+  std::vector<std::string> paths;
+  std::erase_if(vanished_, [&](const auto& entry) {
+    const std::string& path = entry.first;
+    if (!known_.contains(path)) return true;  // a turn that failed has recorded its deletion
+    const Status there = tree.Stat(path).status();
+    const std::string link = there.ok() ? "" : tree.LinkOnTheWayTo(path);
+    if (there.ok() && !parts_.skips(path)) parts_.candidates.Add(path);
+    if (!link.empty() && !parts_.skips(path)) parts_.on_link(link);
+    if (there.ok() || !link.empty()) return true;
+    // A file that cannot be read may still exist.
+    if (there.code() != Code::kIo && entry.second <= since_ns) paths.push_back(path);
+    return false;
+  });
+  return paths;
+}
+
+// A deletion does not wait for a file without room, unless that may be its copy. A person says
+// that a file was not converted by confirming its deletion, or by excluding it.
+void Deleter::SpareCopied(bool confirmed, std::vector<std::string>* paths) {
+  const std::map<std::string, uint64_t> before = std::exchange(converted_, {});
+  if (paths->empty() || (before.empty() && !parts_.candidates.HasRefused())) return;
+  const LikelyCopies copies(parts_.candidates.Waiting(), parts_.options.settle_ms * kMsNs);
+  std::erase_if(*paths, [&](const std::string& path) {
+    const Known& file = known_.at(path);
+    const auto last = before.find(path);
+    const std::optional<uint64_t> copy =
+        copies.FindConverted(path, file.size, vanished_.at(path),
+                             last == before.end() ? std::nullopt : std::optional(last->second));
+    if (copy && !confirmed && !parts_.skips(path) && !IsOwnFile(path)) converted_[path] = *copy;
+    return converted_.contains(path) || copies.HasMoved(file);
+  });
+  if (!before.empty() || converted_.empty()) return;
+  parts_.on_note(
+      false,
+      EncodePath(converted_.begin()->first) +
+          " stays in the log, because a file without room may be its copy; if it is none: touch " +
+          ShellWord(parts_.options.dir + "/" + kConfirmFile));
+}
+
+void Deleter::TellHeld(const std::string& why, uint64_t held) const {
+  const Msg text = Msg("{}; {} {deletion is|deletions are} held; to confirm {it|them}: {}",
+                       {why, held, "touch " + ShellWord(parts_.options.dir + "/" + kConfirmFile)});
+  parts_.on_held(why.empty() ? why : text.English(), held);
+}
+
+// If too many files vanished, the deletions are held back until an operator confirms them. In a
+// wrong directory, they are held back only until the right one returns.
+bool Deleter::Holds(const Tree& tree, const std::vector<std::string>& paths, bool other_root) {
+  // Another directory that has most of the files is no bare mount point. The rest can be restored.
+  const bool lacks_few = other_root && !gate_.lacks_mount() && 2 * vanished_.size() < known_.size();
+  std::string why = lacks_few ? gate_.WhyCovered(paths) : "";
+  if (why.empty()) why = gate_.WhyOtherTree(tree, other_root);
+  // A missing canary alone may have been cleaned away.
+  bool hidden =
+      !why.empty() && (other_root || gate_.lacks_mount() || 2 * paths.size() > known_.size());
+  if (why.empty()) {
+    why = gate_.WhyCovered(paths);
+    hidden = !why.empty();
+    if (!hidden) why = gate_.WhyTooMany(paths, parts_.candidates.empty());
+  }
+  if (why.empty()) return false;
+  TellHeld(why, paths.size());
+  gate_.Hold(paths, hidden);
+  return true;
+}
+
+}  // namespace kembar::documents

@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: Apache-2.0
+// deletion_gate.h — decides whether the capture of a directory may record that files are gone, or
+// must hold that back: they are too many, or a mount has hidden them (docs/more/incidents.md).
+//
+// Thread-safety: none; it belongs to the capture's thread.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "tools/agent/base/deletions.h"
+#include "tools/agent/documents/recorder.h"
+#include "tools/agent/documents/source.h"
+
+namespace kembar::documents {
+
+class DeletionGate {
+ public:
+  using Missing = std::map<std::string, int64_t>;  // each path with the steady time of its notice
+
+  // All arguments outlive the gate. `desk` may be null.
+  DeletionGate(const SourceOptions* options, Recorder* recorder, const Missing* missing,
+               DeletionDesk* desk)
+      : options_(*options), recorder_(*recorder), missing_(*missing), desk_(desk) {}
+
+  // Call it after each scan of the whole tree. It records the mounts.
+  Status NoteScan(const Tree& tree, const TreeScan& scan);
+  bool lacks_mount() const { return !unmounted_.empty(); }
+  // Says why this may be the wrong directory. Empty: it is the right one. `other_root`: it is not
+  // the one with which the capture began.
+  std::string WhyOtherTree(const Tree& tree, bool other_root) const;
+  // From now on, earlier deletions do not count towards the limit.
+  void CountAnew() { lost_lately_ = 0; }
+
+  // False until it is known what people have allowed.
+  bool IsReady() const { return desk_ == nullptr || desk_->leave().has_value(); }
+  // Whether a person has closed the incident about the `held` deletions.
+  bool IsReleased(uint64_t held);
+
+  // These two say why the deletions must wait. Empty: they need not. `settled`: no file is waiting
+  // to be recorded, so none of them can turn out to be renamed.
+  std::string WhyCovered(const std::vector<std::string>& paths) const;
+  std::string WhyTooMany(const std::vector<std::string>& paths, bool settled);
+
+  // Whether one of these files, which wait to be recorded, looks like a missing one. A large folder
+  // that was moved takes long to be recorded again.
+  bool LooksMoved(const Tree& tree, const std::vector<std::string>& waiting) const;
+
+  // Removes the files that a takeover has left out from `paths`, and returns them.
+  std::vector<std::string> TakeLeftOut(std::vector<std::string>* paths) const;
+  // Records their deletions. They count towards no limit, here or at a warm directory.
+  Status DeleteLeftOut(const std::vector<std::string>& paths);
+
+  void Hold(const std::vector<std::string>& paths, bool hidden);
+  // Records the deletions. If a person wants them, it first says so in the log.
+  Status Delete(const std::vector<std::string>& paths, bool confirmed);
+  // Call it when no file is missing. A release that was not needed must not confirm the next loss.
+  // The paths may be back with other contents, so the desk hears of it only when `candidates` has
+  // none of them, and no file is `rereading`.
+  Status NoteNoneMissing(const Candidates& candidates, bool rereading);
+
+ private:
+  DeletionDesk::Leave Leave() const;
+  bool LacksFileBelow(const std::string& mount) const;
+  Status NoteMounts(const TreeScan& scan);
+  uint64_t CountLost(const std::vector<std::string>& paths) const;
+  Status Accept(uint64_t deletions, bool everywhere);
+
+  const SourceOptions& options_;
+  Recorder& recorder_;
+  const Missing& missing_;
+  DeletionDesk* const desk_;
+  std::optional<Tree::Id> root_;        // the directory of the last scan
+  std::set<std::string> covered_;       // files that vanished when another file system came
+  std::set<std::string> at_start_;      // files that were missing at the first scan
+  uint64_t lost_lately_ = 0;            // files deleted since CountAnew, without moved ones
+  std::set<std::string> unmounted_;     // directories where a file system was mounted before
+  std::string too_many_;                // why deletions need an operator; empty: they do not
+  std::optional<uint64_t> back_among_;  // Candidates::added when the last path came back
+  bool told_none_ = false;              // the desk knows that nothing is held
+  bool released_ = false;               // the last answer of IsReleased
+  bool release_used_ = false;           // the desk still shows a release that is used
+};
+
+}  // namespace kembar::documents

@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/agent/documents/directory_writer.h"
+
+#include <algorithm>
+#include <cstdlib>
+#include <vector>
+
+#include "node/service/files.h"
+#include "tools/common/files/canary.h"
+
+namespace kembar::documents {
+
+Status DirectoryWriter::Check(const Tree& tree, bool confirmed) {
+  if (gate_ != nullptr && !gate_->holds()) in_doubt_ = true;
+  if (!in_doubt_) return {};
+  const KnownFiles& known = recorder_->known();
+  client::WriterGate::Admission admission;
+  if (gate_ != nullptr) {
+    const client::WriterGate::Reading reading{
+        .place = dir_,
+        .object = std::to_string(tree.id().first) + ":" + std::to_string(tree.id().second),
+        .trace = TraceOfDirectory(tree, known, recorder_->mounts()),
+        .confirmed = confirmed,
+        .mark = ReadTakeoverMark(tree)};
+    ASSIGN_OR_RETURN(admission, gate_->Admit(reading, stop_));
+  }
+  if (!confirmed && !admission.taken) RETURN_IF_ERROR(RefuseOldCopy(tree));
+  // A takeover restores the canary of its moment. With the former writer's last one in the log, an
+  // agent that restarts before it has recorded its own would refuse the directory as an old copy.
+  if (admission.taken && LookAtCanary(tree, known) == Canary::kOlder &&
+      MayHaveGoneBack(tree, known).empty()) {
+    RETURN_IF_ERROR(recorder_->Delete({kCanaryFile}));
+  }
+  for (const v1::Draft& claim : admission.claim) {
+    RETURN_IF_ERROR(recorder_->RecordFact(claim.item(), claim.payload()));
+  }
+  if (gate_ != nullptr) gate_->Claimed();
+  recorder_->BecomeWriter(dir_, !admission.claim.empty());
+  // A bare mount point must not get a canary, or the real directory would look like an old copy.
+  if (admission.taken) new_canary_ = known.size() == 1 || HoldsKnownFiles(tree, known);
+  in_doubt_ = false;
+  return {};
+}
+
+int64_t DirectoryWriter::Flushed(int64_t captured_us, uint64_t left) {
+  const int64_t flush_us = gate_ == nullptr ? 0 : gate_->flush_us();
+  if (flush_us == 0) return 0;
+  gate_->Flushed(flush_us, captured_us >= flush_us ? 0 : left);
+  return gate_->flush_us();
+}
+
+// Only the writer makes canaries, and it puts them into the directory before the log. So if the
+// log's canary is newer, this directory is an old copy. Old files must not become the newest
+// versions in the log.
+Status DirectoryWriter::RefuseOldCopy(const Tree& tree) const {
+  if (LookAtCanary(tree, recorder_->known()) != Canary::kOlder) return {};
+  return {Code::kPrecondition,
+          Msg("nothing is recorded: the log has a newer canary file than {}, so another agent "
+              "captures as {}, or this is an old copy of the directory",
+              {dir_, source_}),
+          Msg("to bring all safe files here: kembarctl takeover. Only if this directory has them "
+              "all, stop the other agent, and: touch {}/{}",
+              {dir_, kConfirmFile})};
+}
+
+}  // namespace kembar::documents

@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: Apache-2.0
+// disk_sync.h — brings the application's files and their names to its disk, so that the log is
+// never ahead of that disk (docs/internals/capture.md, "Syncs before records").
+//
+// It syncs only what is fresh, and never a whole file system. That needs no right to write. A sync
+// that fails stops nothing: the path is named until the disk is proven to have it.
+//
+// Thread-safety: none; used by the thread of its source. It has threads of its own.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <future>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "node/service/mutex.h"
+#include "tools/agent/documents/freshness.h"
+#include "tools/common/files/plan.h"
+
+namespace kembar::documents {
+
+struct SyncFailures {
+  uint64_t count = 0;                   // of files and folders
+  std::vector<std::string> paths = {};  // the first ones, percent-encoded
+  std::string why = {};                 // the newest error
+};
+
+class DiskSync {
+ public:
+  DiskSync();
+  ~DiskSync() { ending_ = true; }
+
+  struct Entry {
+    std::string path;
+    Fd fd = Fd();  // none: only the folders above the path are synced
+    FileFacts facts = {};
+  };
+  // Syncs open files, and each folder above them, in the background. This outlives the future.
+  std::future<void> Begin(const Tree& tree, std::vector<Entry> files);
+
+  // Notes a path for SyncNoted. It may be a file, a folder, or gone.
+  void Note(const std::string& path) { noted_.insert(path); }
+  // Returns when the noted paths and the folders above them are synced.
+  void SyncNoted(const Tree& tree);
+
+  // Call it in each turn, before the moment moves. It calls SyncNoted. Now and then it also looks,
+  // in the background, whether the disk has what has failed. `now_ns` is the steady clock.
+  void EndTurn(const Tree& tree, const KnownFiles& known, int64_t now_ns);
+  SyncFailures failures() const;
+
+ private:
+  int64_t FreshSince();
+  void SyncBatch(const Tree& tree, std::vector<Entry> files, int64_t since_ns);
+  void SyncFolder(const Tree& tree, const std::string& path, int64_t since_ns);
+  void Fail(const std::string& path, const Status& why);
+  void Recheck(const Tree& tree, const std::set<std::string>& paths, const KnownFiles& known);
+
+  Freshness freshness_;
+  std::set<std::string> noted_;
+  int64_t recheck_at_ns_ = 0;  // 0: nothing has failed
+  std::atomic<bool> ending_ = false;
+  mutable Mutex mutex_;
+  std::set<std::pair<int64_t, Tree::Id>> synced_folders_ GUARDED_BY(mutex_);  // with their ctimes
+  std::set<std::string> failed_ GUARDED_BY(mutex_);
+  std::set<std::string> failed_lately_ GUARDED_BY(mutex_);  // since the last Recheck began
+  std::set<Tree::Id> failed_files_ GUARDED_BY(mutex_);      // a new name does not mend them
+  Status why_ GUARDED_BY(mutex_);
+  std::future<void> recheck_;  // the last member, so it ends first
+};
+
+}  // namespace kembar::documents

@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/agent/documents/horizon.h"
+
+#include <algorithm>
+
+#include "node/service/clock.h"
+
+namespace kembar::documents {
+
+void Horizon::Follow(int64_t seen_ns, Candidates* candidates) {
+  seen_ns_ = seen_ns;
+  candidates->Follow(seen_ns);
+}
+
+int64_t Horizon::Advance(int64_t seen_us, int64_t now_ns, const Candidates& candidates,
+                         const Missed& vanished) {
+  const auto reach = [&] {
+    const auto is_earlier = [this](const auto& gone) { return gone.second <= target_->now_ns; };
+    if (!target_ || candidates.HasOneOfFirst(target_->count)) return;
+    if (std::ranges::any_of(vanished, is_earlier)) return;
+    reached_us_ = target_->seen_us;
+    reached_ns_ = target_->seen_ns;
+    departed_ns_ = candidates.departed_ns();
+    target_.reset();
+  };
+  if (seen_us == 0) target_.reset();
+  reach();
+  if (target_ || seen_us == 0) return reached_us_;
+  target_ = Target{seen_us, seen_ns_, now_ns, candidates.added()};
+  reach();
+  return reached_us_;
+}
+
+int64_t Horizon::Moment(int64_t now_ns, int64_t wall_us) {
+  constexpr int64_t kJitterUs = 10'000;
+  const int64_t by_age_us = wall_us - (now_ns - reached_ns_) / 1'000;
+  if (reached_us_ != 0 && reached_us_ > by_age_us + kJitterUs) reached_us_ = by_age_us;
+  return reached_us_;
+}
+
+int64_t Horizon::DepartedUs() const {
+  return departed_ns_ == 0 ? 0 : reached_us_ + (departed_ns_ - reached_ns_) / 1'000;
+}
+
+int64_t Horizon::AdvanceDeletions(int64_t settle_ns, const Candidates& candidates,
+                                  const Missed& vanished) {
+  const auto reach = [&] {
+    if (!deletions_ || candidates.HasCalmOneOfFirst(deletions_->count)) return;
+    deletable_ns_ = deletions_->missed_ns;
+    deletions_.reset();
+  };
+  const int64_t missed_ns = seen_ns_ - settle_ns;
+  const auto is_next = [&](const auto& gone) {
+    return gone.second > deletable_ns_ && gone.second <= missed_ns;
+  };
+  reach();
+  if (deletions_ || std::ranges::none_of(vanished, is_next)) return deletable_ns_;
+  deletions_ = Deletions{missed_ns, candidates.added()};
+  reach();
+  return deletable_ns_;
+}
+
+const std::string& Horizon::WaitsFor(const Candidates& candidates, int64_t now_ns) {
+  constexpr int64_t kHoldsNs = 10 * kSecondNs, kKeptNs = 2 * kSecondNs;
+  if (!target_ || now_ns - target_->now_ns < kHoldsNs) {
+    waits_for_.clear();
+  } else if (now_ns >= search_at_ns_) {
+    waits_for_ = candidates.HolderOfFirst(target_->count);
+    search_at_ns_ = now_ns + kKeptNs;
+  }
+  return waits_for_;
+}
+
+}  // namespace kembar::documents

@@ -1,0 +1,111 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/agent/documents/suspects.h"
+
+#include <algorithm>
+#include <sstream>
+
+#include "replicator/schema/percent.h"
+
+namespace kembar::documents {
+namespace {
+
+// How many characters two paths share at their beginning and at their end.
+int64_t LikenessOfPaths(const std::string& a, const std::string& b) {
+  return (std::mismatch(a.begin(), a.end(), b.begin(), b.end()).first - a.begin()) +
+         (std::mismatch(a.rbegin(), a.rend(), b.rbegin(), b.rend()).first - a.rbegin());
+}
+
+}  // namespace
+
+bool HasSizeAndTime(const Known& known, const FileFacts& facts) {
+  return known.size == facts.size && HasTime(facts, known.mtime_ns);
+}
+
+ContentVerdict JudgeContent(const ContentEvidence& evidence) {
+  const Known* const before = evidence.before;
+  if (before == nullptr || before->sha256 == evidence.sha256 ||
+      !HasSizeAndTime(*before, evidence.facts)) {
+    return evidence.suspected ? ContentVerdict::kDoubtful : ContentVerdict::kSound;
+  }
+  if (evidence.suspected) {
+    // Under a new name, the log has nothing better to keep.
+    const bool put_back =
+        evidence.earlier && (evidence.written || WentBack(*before, evidence.facts));
+    return evidence.renamed || put_back ? ContentVerdict::kDoubtful : ContentVerdict::kDamaged;
+  }
+  // A file that was open may have been changed through a mapping of memory.
+  if (evidence.earlier || before->open) return ContentVerdict::kSound;
+  if (!evidence.renamed && IsUntouched(*before, evidence.facts)) return ContentVerdict::kDamaged;
+  return evidence.written ? ContentVerdict::kSound : ContentVerdict::kDoubtful;
+}
+
+// Nobody knows the inode of a file that has left while the agent was stopped.
+const KnownFile* FindFormerName(const std::vector<const KnownFile*>& vanished,
+                                const std::string& path, const Digest& sha256,
+                                const FileFacts& facts) {
+  const auto equal = std::ranges::find_if(vanished, [&](const KnownFile* file) {
+    return file->second.sha256 == sha256 && HasSizeAndTime(file->second, facts);
+  });
+  if (equal != vanished.end()) return *equal;
+  const KnownFile* best = nullptr;
+  for (const KnownFile* file : vanished) {
+    const auto& [name, known] = *file;
+    if (!HasSizeAndTime(known, facts)) continue;
+    if (known.inode == facts.inode) return file;
+    if (known.inode != 0) continue;
+    if (best == nullptr || LikenessOfPaths(name, path) > LikenessOfPaths(best->first, path))
+      best = file;
+  }
+  return best;
+}
+
+std::string EncodeSuspect(const SuspectContent& suspect) {
+  return EncodePath(suspect.path) + " " + ToHex(suspect.sha256) + " " +
+         std::to_string(suspect.mtime_ns) + " " + EncodePath(suspect.good.path) + " " +
+         ToHex(suspect.good.sha256) + " " + std::to_string(suspect.good.index);
+}
+
+std::optional<SuspectContent> DecodeSuspect(std::string_view payload) {
+  std::istringstream line{std::string(payload)};
+  std::string name, hex, good_name, good_hex;
+  int64_t mtime_ns = 0;
+  uint64_t index = 0;
+  if (!(line >> name >> hex >> mtime_ns >> good_name >> good_hex >> index)) return std::nullopt;
+  const std::optional<std::string> path = DecodePath(name), good_path = DecodePath(good_name);
+  const std::optional<Digest> sha256 = DigestFromHex(hex), good_sha256 = DigestFromHex(good_hex);
+  if (!path || !good_path || !sha256 || !good_sha256) return std::nullopt;
+  return SuspectContent{*path, *sha256, mtime_ns, {*good_path, index, *good_sha256}};
+}
+
+void SuspectContents::Add(const SuspectContent& suspect) {
+  all_[{suspect.sha256, suspect.mtime_ns, suspect.path}] = suspect;
+}
+
+const SuspectContent* SuspectContents::Find(const std::string& path, const Digest& sha256,
+                                            int64_t mtime_ns) const {
+  auto at = all_.find({sha256, mtime_ns, path});
+  if (at == all_.end()) at = all_.lower_bound({sha256, mtime_ns, std::string()});
+  const bool found =
+      at != all_.end() && at->second.sha256 == sha256 && at->second.mtime_ns == mtime_ns;
+  return found ? &at->second : nullptr;
+}
+
+bool SuspectContents::HasPath(const std::string& path) const {
+  return std::ranges::any_of(all_, [&path](const auto& one) { return one.second.path == path; });
+}
+
+std::map<std::string, std::string> SuspectContents::Recorded(const KnownFiles& known) const {
+  std::map<std::string, std::string> files;
+  for (const auto& [key, one] : all_) {
+    const auto file = known.find(one.path);
+    if (file == known.end() || file->second.sha256 != one.sha256 ||
+        file->second.mtime_ns != one.mtime_ns) {
+      continue;
+    }
+    files[one.path] = "--as-of " + std::to_string(one.good.index) +
+                      (one.good.path == one.path ? "" : " --path " + EncodePath(one.good.path));
+  }
+  return files;
+}
+
+}  // namespace kembar::documents

@@ -1,0 +1,81 @@
+// SPDX-License-Identifier: Apache-2.0
+// suspects.h — the one rule that tells a new version of a file from damage (docs/more/audit.md, "A
+// damaged upload"), and the contents that it has not trusted.
+//
+// Pure. Thread-safety: none.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <tuple>
+#include <vector>
+
+#include "tools/common/files/plan.h"
+
+namespace kembar::documents {
+
+// A write changes one of these two, unless its program takes care. `chown`, `chmod`, a new name and
+// damage change neither.
+bool HasSizeAndTime(const Known& known, const FileFacts& facts);
+
+// What is known of a content that was read.
+struct ContentEvidence {
+  Digest sha256{};
+  FileFacts facts = {};
+  const Known* before = nullptr;  // the file's newest version in the log; null: it has none
+  bool renamed = false;           // that version has another path
+  bool written = false;           // an event has told that a program wrote or replaced the file
+  bool earlier = false;           // an earlier version has this content and this mtime
+  bool suspected = false;         // this content with this mtime was not trusted before
+};
+enum class ContentVerdict : uint8_t {
+  kSound,     // it may be recorded
+  kDoubtful,  // it is recorded, and named: `cp -p` looks like damage and a `chown`
+  kDamaged,   // it is only named
+};
+ContentVerdict JudgeContent(const ContentEvidence& evidence);
+
+// Which of the `vanished` files has got the name `path`; null: none.
+using KnownFile = KnownFiles::value_type;
+const KnownFile* FindFormerName(const std::vector<const KnownFile*>& vanished,
+                                const std::string& path, const Digest& sha256,
+                                const FileFacts& facts);
+
+// The last version of a file that was trusted.
+struct TrustedVersion {
+  std::string path;
+  uint64_t index = 0;  // it is the newest one as of this record
+  Digest sha256{};
+  bool operator==(const TrustedVersion&) const = default;
+};
+
+// A content that was found doubtful or damaged. `touch` makes it another one.
+struct SuspectContent {
+  std::string path;
+  Digest sha256{};
+  int64_t mtime_ns = 0;
+  TrustedVersion good = {};
+  bool operator==(const SuspectContent&) const = default;
+};
+std::string EncodeSuspect(const SuspectContent& suspect);
+// Accepts any bytes.
+std::optional<SuspectContent> DecodeSuspect(std::string_view payload);
+
+class SuspectContents {
+ public:
+  void Add(const SuspectContent& suspect);
+  // This content under this path, or else under any other one. Null: it is not suspected.
+  const SuspectContent* Find(const std::string& path, const Digest& sha256, int64_t mtime_ns) const;
+  bool HasPath(const std::string& path) const;  // slow if there are many
+  // The files whose newest version is suspected. Each has the options with which `restore
+  // documents` brings its trusted version.
+  std::map<std::string, std::string> Recorded(const KnownFiles& known) const;
+
+ private:
+  std::map<std::tuple<Digest, int64_t, std::string>, SuspectContent> all_;
+};
+
+}  // namespace kembar::documents

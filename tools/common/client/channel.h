@@ -1,0 +1,115 @@
+// SPDX-License-Identifier: Apache-2.0
+// channel.h — connections to nodes. All parts of a program share them.
+//
+// Thread-safety: ChannelPool and NodeStubs may be used from many threads.
+#pragma once
+
+#include <grpcpp/channel.h>
+
+#include <algorithm>
+#include <climits>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <string>
+
+#include "kembar/v1/admin.grpc.pb.h"
+#include "kembar/v1/blob.grpc.pb.h"
+#include "kembar/v1/checkpoint.grpc.pb.h"
+#include "kembar/v1/log.grpc.pb.h"
+#include "kembar/v1/release.grpc.pb.h"
+#include "kembar/v1/tender.grpc.pb.h"
+#include "proto/wire/connection.h"
+#include "tools/common/client/deadline.h"
+
+namespace kembar::client {
+
+class IgnoredRecords;
+class Losses;
+
+struct NodeStubs {
+  std::string address;
+  std::unique_ptr<v1::Admin::Stub> admin;
+  std::unique_ptr<v1::Log::Stub> log;
+  std::unique_ptr<v1::Tender::Stub> tender;
+  std::unique_ptr<v1::Blob::Stub> blob;
+  // If this is set, items whose records the node cannot read are noted here, and are no error.
+  std::shared_ptr<Losses> losses = nullptr;
+  std::unique_ptr<v1::Checkpoints::Stub> checkpoints = nullptr;
+  std::shared_ptr<grpc::Channel> channel = nullptr;
+  // If this is set, records that an older node has listed, but that do not count, are noted here.
+  std::shared_ptr<IgnoredRecords> ignored = nullptr;
+  std::unique_ptr<v1::ContentRelease::Stub> release = nullptr;
+};
+
+// Returns an empty request for this log.
+template <class Request>
+Request RequestFor(const std::string& log) {
+  Request request;
+  request.set_log(log);
+  return request;
+}
+
+// How long a node may take to answer on a new connection. TCP, TLS, HTTP/2 and the call are four
+// round trips, of up to two seconds each. Monitoring systems end a check after ten seconds.
+inline constexpr Millis kUsualPatience{9'000};
+
+// The same for a command with this --timeout, which is 30 s by default.
+inline Millis PatienceFor(Millis timeout) {
+  return std::max(std::clamp(timeout, Millis(2'000), kUsualPatience), timeout * 3 / 10);
+}
+
+class ChannelPool {
+ public:
+  explicit ChannelPool(Millis patience = kUsualPatience) : patience_(patience) {}
+  Millis patience() const { return patience_; }
+
+  // Connects when first used; the same address gives the same connection.
+  std::shared_ptr<NodeStubs> Get(const std::string& address) {
+    const std::lock_guard lock(mutex_);
+    auto& node = nodes_[address];
+    if (!node) {
+      const auto channel =
+          Connect(address, static_cast<int>(std::min<int64_t>(patience_.count(), INT_MAX)));
+      node = std::make_shared<NodeStubs>(
+          NodeStubs{address, v1::Admin::NewStub(channel), v1::Log::NewStub(channel),
+                    v1::Tender::NewStub(channel), v1::Blob::NewStub(channel)});
+      node->checkpoints = v1::Checkpoints::NewStub(channel);
+      node->release = v1::ContentRelease::NewStub(channel);
+      node->channel = channel;
+    }
+    return node;
+  }
+
+  // The next Get makes a new connection. Callers that hold the old one can still use it.
+  void Forget(const std::string& address) {
+    const std::lock_guard lock(mutex_);
+    nodes_.erase(address);
+  }
+
+  // The same for all addresses but this one.
+  void ForgetAllBut(const std::string& address) {
+    const std::lock_guard lock(mutex_);
+    std::erase_if(nodes_, [&address](const auto& node) { return node.first != address; });
+  }
+
+  // Returns when the patience with this address ends. It begins with the first call after an
+  // answer, so a lost site costs a program that time only once.
+  Deadline BeginToAsk(const std::string& address) {
+    const std::lock_guard lock(mutex_);
+    return unanswered_.try_emplace(address, Deadline::After(patience_)).first->second;
+  }
+  // The address has answered, or has refused the connection.
+  void EndWaitFor(const std::string& address) {
+    const std::lock_guard lock(mutex_);
+    unanswered_.erase(address);
+  }
+
+ private:
+  const Millis patience_;
+  std::mutex mutex_;
+  std::map<std::string, Deadline> unanswered_;
+  std::map<std::string, std::shared_ptr<NodeStubs>> nodes_;
+};
+
+}  // namespace kembar::client

@@ -1,0 +1,355 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/common/client/cluster.h"
+
+#include <grpcpp/grpcpp.h>
+#include <strings.h>
+
+#include <algorithm>
+#include <deque>
+#include <future>
+
+#include "proto/wire/credentials.h"
+#include "proto/wire/release.h"
+#include "proto/wire/rpc_status.h"
+#include "replicator/base/config_text.h"
+#include "replicator/health/conditions.h"
+
+namespace kembar::client {
+namespace {
+
+constexpr int kDiscoveryRoundsMax = 4;
+// A call on a connection that stands gets at least this time: one slow round trip.
+constexpr Millis kRoundTripWait(3'000);
+constexpr Millis kSilentNodeWait(1'000);  // for a node whose time is over
+
+const v1::Alarm* AlarmOfNode(const NodeView& node, const std::string& log, Condition condition) {
+  for (const v1::Alarm& alarm : node.status.alarms()) {
+    if (alarm.log() == log && alarm.id() == InfoOf(condition).id) return &alarm;
+  }
+  return nullptr;
+}
+constexpr Millis kSecondCallPause(100);
+
+struct Mention {
+  std::string name;
+  std::string address;
+};
+
+std::set<std::string> LogsOf(const std::vector<NodeView>& views) {
+  std::set<std::string> logs;
+  for (const NodeView& view : views) {
+    for (const v1::LogStatus& log : view.status.logs()) logs.insert(log.log());
+  }
+  return logs;
+}
+
+// Lists the nodes that the views mention for the log `only` (empty: for any log). A name or an
+// address that is not known is empty.
+std::vector<Mention> MentionsOf(const std::vector<NodeView>& views, const std::string& only = "") {
+  std::vector<Mention> mentions;
+  const auto add = [&mentions](const auto& nodes) {
+    for (const auto& node : nodes) mentions.push_back({node.name(), node.address()});
+  };
+  for (const NodeView& view : views) {
+    for (const v1::LogStatus& log : view.status.logs()) {
+      if (!only.empty() && !IsSame(log.log(), only)) continue;
+      add(log.control().config().members());
+      add(log.control().config().left_out());
+      add(log.peers());
+      mentions.push_back({log.primary(), log.primary_address()});
+    }
+  }
+  return mentions;
+}
+
+bool IsMentioned(const NodeView& view, const std::vector<Mention>& mentions) {
+  return std::ranges::any_of(mentions, [&view](const Mention& mention) {
+    const bool named = !view.name.empty() && mention.name == view.name;
+    return named || (!view.address.empty() && mention.address == view.address);
+  });
+}
+
+// Checks that a node has the name which its certificate gives it. Without certificates, every name
+// is believed. Sets `expired` if the node's certificate is not valid any more.
+Status CheckName(const grpc::ClientContext& answered, NodeView* view, bool* expired) {
+  if (OwnIdentity() == nullptr) return {};
+  const Result<Identity> node = CertifiedPeer(*answered.auth_context());
+  *expired = !node.ok();
+  RETURN_IF_ERROR(node.status());
+  view->institution = node->institution;
+  if (node->kind == Identity::Kind::kNode && node->name == view->status.node()) return {};
+  return {Code::kDenied, Msg("it says that it is node {}, but its certificate is of {}",
+                             {view->status.node(), node->ToString()})};
+}
+
+// Asks once. Returns gRPC's code. After all but a timeout of a connection that is still being made,
+// the next call gets a new connection: the old one may be dead, or have an expired certificate.
+grpc::StatusCode CallStatus(ChannelPool* channels, const std::string& log, Millis wait,
+                            NodeView* view) {
+  std::shared_ptr<NodeStubs> node = channels->Get(view->address);
+  if (node->channel->GetState(false) == GRPC_CHANNEL_TRANSIENT_FAILURE) {
+    channels->Forget(view->address);
+    node = channels->Get(view->address);
+  }
+  const bool stood = node->channel->GetState(false) == GRPC_CHANNEL_READY;
+  grpc::ClientContext context;
+  Deadline::After(std::max(wait, stood ? kRoundTripWait : kSilentNodeWait)).ApplyTo(&context);
+  auto request = RequestFor<v1::StatusRequest>(log);
+  ToProto(ThisRelease(), request.mutable_caller());
+  const grpc::Status status = node->admin->Status(&context, request, &view->status);
+  bool expired = false;
+  view->error = status.ok() ? CheckName(context, view, &expired) : FromGrpc(status, context);
+  const grpc::StatusCode code = expired ? grpc::UNAUTHENTICATED : status.error_code();
+  if (code == grpc::UNAUTHENTICATED || code == grpc::UNAVAILABLE ||
+      (code == grpc::DEADLINE_EXCEEDED && stood)) {
+    channels->Forget(view->address);
+  }
+  return code;
+}
+
+// Asks the node at the address of `view` about a log, or about all logs if `log` is empty. One
+// missed call does not make it silent.
+NodeView AskNode(ChannelPool* channels, NodeView view, const std::string& log, Millis longest) {
+  const Deadline end = channels->BeginToAsk(view.address).Within(longest);
+  grpc::StatusCode code = CallStatus(channels, log, end.remaining() / 3, &view);
+  if (code == grpc::UNAVAILABLE) Backoff(kSecondCallPause).Wait(Deadline::Never());
+  if (code == grpc::UNAVAILABLE || code == grpc::UNAUTHENTICATED ||
+      (code == grpc::DEADLINE_EXCEEDED && !end.expired())) {
+    code = CallStatus(channels, log, end.remaining(), &view);
+  }
+  // A connection that was given up after its time counts as silence, and not as a refusal.
+  const bool silent = code == grpc::DEADLINE_EXCEEDED ||
+                      (code == grpc::UNAVAILABLE && end.remaining() < kSilentNodeWait);
+  if (!silent) channels->EndWaitFor(view.address);
+  // Ask about all logs: the node may spell this one differently, and we need the node's name.
+  const bool refused = view.error.code() == Code::kNotFound || view.error.code() == Code::kDenied;
+  if (refused && !log.empty()) return AskNode(channels, std::move(view), "", longest);
+  if (view.error.ok()) {
+    view.name = view.status.node();
+    view.error = CheckTogether(Msg("node {}", {view.name}), ReleaseOf(view.status),
+                               Msg("this program"), ThisRelease());
+  }
+  view.reachable = view.error.ok();
+  if (!view.reachable) view.status.Clear();
+  return view;
+}
+
+}  // namespace
+
+bool IsSame(const std::string& a, const std::string& b) {
+  return strcasecmp(a.c_str(), b.c_str()) == 0;
+}
+
+const v1::LogStatus* NodeView::Log(const std::string& log) const {
+  const auto found = std::ranges::find(status.logs(), log, &v1::LogStatus::log);
+  return reachable && found != status.logs().end() ? &*found : nullptr;
+}
+
+std::vector<NodeView> Unasked(const std::vector<NodeView>& views,
+                              const std::optional<std::string>& only) {
+  if (only && only->empty() && LogsOf(views).size() > 1) return {};
+  std::set<std::string> addresses;
+  std::set<std::string> answered;
+  for (const NodeView& view : views) {
+    addresses.insert(view.address);
+    if (view.reachable) answered.insert(view.name);
+  }
+  std::vector<NodeView> fresh;
+  for (const Mention& mention : MentionsOf(views, only.value_or(""))) {
+    if (mention.name.empty() || mention.address.empty() || answered.contains(mention.name) ||
+        !addresses.insert(mention.address).second) {
+      continue;
+    }
+    fresh.push_back({.name = mention.name, .address = mention.address});
+  }
+  return fresh;
+}
+
+std::vector<NodeView> Merge(std::vector<NodeView> views) {
+  const std::vector<Mention> mentions = MentionsOf(views);
+  for (NodeView& view : views) {
+    for (const Mention& mention : mentions) {
+      if (view.name.empty() && mention.address == view.address) view.name = mention.name;
+    }
+  }
+  std::stable_partition(views.begin(), views.end(), [](const NodeView& v) { return v.reachable; });
+  std::vector<NodeView> merged;
+  std::set<std::string> seen;
+  for (NodeView& view : views) {
+    if (seen.insert(view.label()).second) merged.push_back(std::move(view));
+  }
+  std::ranges::stable_sort(merged, {}, &NodeView::name);
+  return merged;
+}
+
+std::vector<NodeView> OfLog(const std::vector<NodeView>& views, const std::string& log) {
+  const std::vector<Mention> of_log = MentionsOf(views, log);
+  const std::vector<Mention> of_all = MentionsOf(views);
+  std::vector<NodeView> nodes;
+  for (const NodeView& view : views) {
+    const bool unknown = !view.reachable && !IsMentioned(view, of_all);
+    if (view.Log(log) != nullptr || IsMentioned(view, of_log) || unknown) nodes.push_back(view);
+  }
+  return nodes;
+}
+
+Status Cluster::Refresh(Millis longest) {
+  const std::string log = only_.value_or("");
+  std::vector<NodeView> all;
+  std::vector<NodeView> round;
+  std::set<std::string> addresses;
+  const auto add = [&](const std::string& name, const std::string& address) {
+    if (addresses.insert(address).second) round.push_back({.name = name, .address = address});
+  };
+  for (const std::string& seed : seeds_) add("", seed);
+  // Ask the nodes that were known before, too: perhaps no seed answers any more.
+  for (const NodeView& view : nodes_) add(view.name, view.address);
+  for (int i = 0; i < kDiscoveryRoundsMax && !round.empty(); ++i) {
+    std::deque<std::future<NodeView>> answers;
+    for (const NodeView& node : round) {
+      answers.push_back(
+          std::async(std::launch::async, AskNode, channels_.get(), node, log, longest));
+    }
+    for (std::future<NodeView>& answer : answers) all.push_back(answer.get());
+    if (!looks_further_) break;
+    round = Unasked(all, only_);
+  }
+  nodes_ = Merge(std::move(all));
+  // A silent address without a name may belong to another log. The status of all logs tells that.
+  if (!log.empty() && std::ranges::count(nodes_, "", &NodeView::name) > 0) {
+    for (NodeView& view : nodes_) {
+      NodeView whole = view.reachable ? AskNode(channels_.get(), view, "", longest) : view;
+      if (whole.reachable) view = std::move(whole);
+    }
+    nodes_ = Merge(std::move(nodes_));
+  }
+  std::vector<Msg> tried;
+  for (const NodeView& view : nodes_) {
+    if (view.reachable) return Status::Ok();
+    tried.push_back(Msg::Plain(view.address) + ": " + view.error.what());
+  }
+  RETURN_IF_ERROR(CheckVersions());
+  if (nodes_.size() == 1) return nodes_.front().error.Prepend(Msg::Plain(nodes_.front().address));
+  return Status(Code::kUnavailable, Msg("no site answers: {}", {Msg::Join(tried, "; ")}),
+                nodes_.front().error.advice());
+}
+
+Status Cluster::CheckVersions() const {
+  for (const NodeView& view : nodes_) {
+    if (VersionsIn(view.error.message())) return view.error;
+  }
+  return {};
+}
+
+NodeView Cluster::Ask(const std::string& name) const {
+  const NodeView* known = Find(name);
+  if (known == nullptr) return {.name = name, .error = Status(Code::kNotFound, Msg("not known"))};
+  return AskNode(channels_.get(), {.name = name, .address = known->address}, only_.value_or(""),
+                 Millis::max());
+}
+
+std::set<std::string> Cluster::Logs() const { return LogsOf(nodes_); }
+
+Result<std::string> Cluster::ResolveLog(const std::string& wanted) const {
+  const std::set<std::string> logs = Logs();
+  for (const std::string& log : logs) {
+    if (IsSame(log, wanted)) return log;
+  }
+  if (logs.empty() || !wanted.empty()) RETURN_IF_ERROR(CheckVersions());  // that node may hold it
+  if (logs.empty()) {
+    return Status(Code::kNotFound, Msg("there is no log yet"),
+                  Msg("create one with kembarctl log create"));
+  }
+  if (!wanted.empty()) {
+    return Status(Code::kNotFound, Msg("there is no log {}", {wanted}),
+                  DidYouMean(wanted, {logs.begin(), logs.end()}));
+  }
+  if (logs.size() == 1) return *logs.begin();
+  return Status(Code::kInvalid, Msg("there are {} {log|logs}; which one?", {logs.size()}),
+                Msg("--log {}, or once: export KEMBAR_LOG={}", {*logs.begin(), *logs.begin()}));
+}
+
+Status NodeView::CheckIndexed(const std::string& log) const {
+  const v1::Alarm* const alarm = AlarmOfNode(*this, log, Condition::kIndexBuilding);
+  if (alarm == nullptr) return {};
+  return {Code::kUnavailable, Msg::Finished(alarm->text()),
+          Msg("try again later, or ask another site")};
+}
+
+bool NodeView::MakesAnIndex(const std::string& log) const {
+  return !CheckIndexed(log).ok() || AlarmOfNode(*this, log, Condition::kPacksUnread) != nullptr;
+}
+
+Status Cluster::AwaitIndex(const NodeView& node, const std::string& log, const Deadline& deadline) {
+  Status indexed = node.CheckIndexed(log);
+  for (Backoff backoff; !indexed.ok() && backoff.Wait(deadline);) {
+    const NodeView fresh = Ask(node.name);
+    if (fresh.Log(log) == nullptr) continue;  // it may be restarting
+    indexed = fresh.CheckIndexed(log);
+    if (!indexed.ok()) continue;
+    v1::StatusResponse& known = nodes_.at(static_cast<size_t>(&node - nodes_.data())).status;
+    *known.mutable_alarms() = fresh.status.alarms();
+    known.set_wall_us(fresh.status.wall_us());
+    for (v1::LogStatus& one : *known.mutable_logs()) {
+      if (one.log() == log) one = *fresh.Log(log);
+    }
+  }
+  return indexed;
+}
+
+const NodeView* Cluster::Find(const std::string& name) const {
+  for (const NodeView& view : nodes_) {
+    if (IsSame(view.name, name)) return &view;
+  }
+  return nullptr;
+}
+
+std::string Cluster::NameOf(const std::string& typed) const {
+  const NodeView* node = Find(typed);
+  return node == nullptr ? typed : node->name;
+}
+
+const NodeView* Cluster::Primary(const std::string& log) const {
+  const NodeView* best = BestReader(log);
+  return best != nullptr && best->Log(log)->role() == v1::ROLE_PRIMARY ? best : nullptr;
+}
+
+const NodeView* Cluster::BestReader(const std::string& log) const {
+  const auto rank = [&log](const NodeView& view) {
+    const v1::LogStatus& status = *view.Log(log);
+    const bool primary = status.role() == v1::ROLE_PRIMARY;
+    return std::pair(primary, primary ? status.epoch() : status.commit_index());
+  };
+  const NodeView* best = nullptr;
+  for (const NodeView& view : nodes_) {
+    if (view.Log(log) != nullptr && (best == nullptr || rank(view) > rank(*best))) best = &view;
+  }
+  return best;
+}
+
+std::vector<std::shared_ptr<NodeStubs>> Cluster::Holders(const std::string& log,
+                                                         const std::shared_ptr<NodeStubs>& first) {
+  std::vector<std::shared_ptr<NodeStubs>> holders = {first};
+  for (const NodeView& view : nodes_) {
+    if (view.Log(log) != nullptr && view.address != first->address)
+      holders.push_back(Stubs(view.address));
+  }
+  return holders;
+}
+
+Result<const NodeView*> Cluster::WaitForPrimary(const std::string& log, const Deadline& deadline) {
+  Backoff backoff;
+  while (true) {
+    Status status = Refresh(kBriefLook);
+    if (status.ok()) {
+      if (const NodeView* primary = Primary(log)) return primary;
+      status = Status(Code::kUnavailable, Msg("log {} has no reachable primary", {log}),
+                      Msg("see kembarctl status; if its site is lost: kembarctl takeover"));
+    }
+    // A node of another version may be the primary. A failover would be the wrong advice.
+    if (const Status versions = CheckVersions(); !versions.ok()) status = versions;
+    if (!backoff.Wait(deadline)) return status;
+  }
+}
+
+}  // namespace kembar::client

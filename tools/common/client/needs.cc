@@ -1,0 +1,295 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/common/client/needs.h"
+
+#include <algorithm>
+#include <functional>
+#include <optional>
+#include <span>
+#include <tuple>
+#include <utility>
+
+#include "proto/wire/convert.h"
+#include "replicator/log/record.h"
+#include "replicator/schema/file_walk.h"
+#include "replicator/schema/items.h"
+#include "tools/common/client/reader.h"
+
+namespace kembar::client {
+namespace {
+
+// For more holders than this, one listing of all attachments is faster than a call for each.
+constexpr size_t kHoldersAskedMax = 500;
+
+// Walks from packages to their files, with few calls for each round.
+class NeedsFinder {
+ public:
+  NeedsFinder(const ItemLister& list, const v1::AsOf& as_of,
+              const std::vector<std::string>& packages)
+      : list_(list), as_of_(as_of), only_(packages) {}
+
+  Result<Needs> Run() {
+    if (only_.empty()) RETURN_IF_ERROR(ReadPackage(""));
+    for (const std::string& package : only_) RETURN_IF_ERROR(ReadPackage(package));
+    RETURN_IF_ERROR(walk_.Run([this](const auto& holders) { return ReadRound(holders); },
+                              [this](const Way& way) { Lose(way, Flaw::kNoRow); }));
+    RETURN_IF_ERROR(ReadFolders());
+    std::ranges::sort(needs_.lost, {}, [](const LostNumber& one) {
+      return std::tie(one.package, one.what.table, one.what.number);
+    });
+    return std::move(needs_);
+  }
+
+ private:
+  // A package that holds a number.
+  struct Way {
+    std::string package;
+    AttachmentNumber number = {};
+  };
+  struct WayToFolder {
+    Way way;
+    AttachmentName attachment;  // which names the folder
+    uint64_t record = 0;
+  };
+  struct Folder {
+    std::vector<WayToFolder> ways;
+    std::vector<FileInFolder> files;
+  };
+  struct Listed {
+    AttachmentName name;
+    uint64_t index = 0;
+    std::string payload;
+  };
+
+  // Returns the attachments in the order of their names.
+  Result<std::vector<Listed>> List(const std::string& prefix) const {
+    v1::ListItemsRequest request = ItemsRequest("", as_of_, kNoPackage, prefix);
+    request.set_with_payload(true);
+    request.set_as_records(true);
+    request.set_living(true);
+    std::vector<Listed> listed;
+    RETURN_IF_ERROR(list_(request, [&listed](const v1::ItemVersion& version) {
+      const std::optional<AttachmentName> name = ParseAttachmentItem(version.item());
+      if (name && version.kind() == v1::RECORD_KIND_PUT)
+        listed.push_back({*name, version.index(), version.payload()});
+      return true;
+    }));
+    std::ranges::sort(listed, {},
+                      [](const Listed& one) { return std::pair(one.name.holder, one.name.row); });
+    return listed;
+  }
+
+  void AddUser(const std::string& item, const std::string& package) {
+    std::vector<std::string>& users = needs_.packages[IdOfName(item)];
+    // Packages mostly come in order, and one file may have thousands.
+    const auto at = std::ranges::lower_bound(users, package);
+    if (at == users.end() || *at != package) users.insert(at, package);
+  }
+
+  void AddDocument(const std::string& item, const std::string& package, const StatedFile& stated) {
+    DocumentNeed& need = needs_.documents.try_emplace(item, DocumentNeed{package}).first->second;
+    if (std::ranges::count(need.stated, stated) == 0) need.stated.push_back(stated);
+    AddUser(item, package);
+  }
+
+  void Ask(const std::string& package, const std::vector<AttachmentNumber>& numbers) {
+    for (const AttachmentNumber& number : numbers) {
+      walk_.Ask(HolderOfPackage(package), HolderOfNumber(number.table, number.number),
+                {{package, number}, number.optional});
+    }
+  }
+
+  // Reads what the rows of a package ("": of all) name themselves.
+  Status ReadPackage(const std::string& package) {
+    v1::ListItemsRequest request = ItemsRequest("", as_of_, package);
+    request.set_referring(true);
+    request.set_living(true);
+    RETURN_IF_ERROR(list_(request, [this](const v1::ItemVersion& row) {
+      if (row.kind() != v1::RECORD_KIND_PUT) return true;
+      for (const std::string& item : row.documents()) AddDocument(item, row.package(), {});
+      return true;
+    }));
+    ASSIGN_OR_RETURN(
+        std::vector<Listed> listed,
+        List(package.empty() ? kAttachmentPrefix : AttachmentsOf(HolderOfPackage(package))));
+    for (Listed& one : listed) {
+      if (one.name.ByNumber()) continue;
+      // No number leads to this attachment, so its memory is freed.
+      const Result<Attachment> row = DecodeAttachment(std::exchange(one.payload, {}));
+      if (row.ok()) {
+        Ask(row->package, row->numbers);
+        continue;
+      }
+      Lose({package.empty() ? kNoPackage : package, {"record", std::to_string(one.index)}},
+           Flaw::kNotWhole);
+    }
+    if (package.empty()) all_ = std::move(listed);
+    return {};
+  }
+
+  void Lose(const Way& way, Flaw flaw) {
+    needs_.lost.push_back(
+        {way.package, {.flaw = flaw, .table = way.number.table, .number = way.number.number}});
+  }
+
+  void Follow(const Way& way, const Result<Attachment>& row, const AttachmentName& name,
+              uint64_t index) {
+    if (!row.ok()) return Lose(way, Flaw::kNotWhole);
+    if (!only_.empty()) needs_.rows[row->row] = row->package;
+    AddUser(row->row, way.package);
+    Ask(way.package, row->numbers);
+    if (!row->folder.empty()) {
+      folders_[row->folder].ways.push_back({way, name, index});
+    } else if (row->document == "") {
+      Lose(way, Flaw::kNoFile);
+    } else if (row->document) {
+      AddDocument(*row->document, way.package, row->stated);
+    }
+  }
+
+  void Answer(std::span<const Listed> listed) {
+    for (const Listed& one : listed) {
+      const auto askers = walk_.Answer(one.name.holder);
+      if (askers.empty()) continue;
+      const Result<Attachment> row = DecodeAttachment(one.payload);
+      for (const auto& asker : askers) Follow(asker.way, row, one.name, one.index);
+    }
+  }
+
+  Status ReadRound(const std::vector<NameId>& holders) {
+    if (!all_ && holders.size() > kHoldersAskedMax) {
+      ASSIGN_OR_RETURN(all_, List(kAttachmentPrefix));
+    }
+    for (const NameId holder : holders) {
+      if (all_) {
+        const auto of = [](const Listed& one) { return one.name.holder; };
+        Answer({std::ranges::lower_bound(*all_, holder, {}, of),
+                std::ranges::upper_bound(*all_, holder, {}, of)});
+        continue;
+      }
+      ASSIGN_OR_RETURN(const std::vector<Listed> listed, List(AttachmentsOf(holder)));
+      Answer(listed);
+    }
+    return {};
+  }
+
+  // Gives each file below `prefix` to the folders that it lies in.
+  Status ListFiles(const std::string& prefix) {
+    v1::ListItemsRequest request = ItemsRequest("", as_of_, "", prefix);
+    request.set_versions_max(2);
+    std::string package;
+    FileInFolder file;
+    return list_(request, [&](const v1::ItemVersion& version) {
+      if (std::exchange(package, version.package()) != version.package() ||
+          file.item != version.item())
+        file = {version.item()};
+      if (file.put != 0) return true;
+      (version.kind() == v1::RECORD_KIND_PUT ? file.put : file.deletion) = version.index();
+      for (const std::string_view name : FoldersOfDocument(file.item)) {
+        const auto folder = folders_.find(name);
+        if (file.put != 0 && folder != folders_.end()) folder->second.files.push_back(file);
+      }
+      return true;
+    });
+  }
+
+  Result<std::optional<Document>> ReadFile(const FileInFolder& file) const {
+    v1::ListItemsRequest request = ItemsRequest("", {}, "", file.item);
+    request.mutable_as_of()->set_index(file.put);
+    request.set_with_payload(true);
+    std::optional<Document> found;
+    RETURN_IF_ERROR(list_(request, [&](const v1::ItemVersion& version) {
+      Result<Document> document = DecodeDocument(version.payload());
+      if (version.index() == file.put && document.ok()) found = *std::move(document);
+      return true;
+    }));
+    return found;
+  }
+
+  Result<uint64_t> FindSince(const WayToFolder& to, NameId folder) const {
+    return NamedSince(to.record, folder, [&](uint64_t as_of) -> Result<AttachmentVersion> {
+      v1::ListItemsRequest request =
+          ItemsRequest("", {}, kNoPackage, AttachmentItem(to.attachment));
+      request.mutable_as_of()->set_index(as_of);
+      request.set_with_payload(true);
+      AttachmentVersion found;
+      RETURN_IF_ERROR(list_(request, [&](const v1::ItemVersion& version) {
+        if (version.item() == request.item_prefix()) found = {version.index(), version.payload()};
+        return true;
+      }));
+      return found;
+    });
+  }
+
+  Status ReadFolders() {
+    const bool many = folders_.size() > kHoldersAskedMax;
+    if (many) RETURN_IF_ERROR(ListFiles(kDocumentPrefix));
+    const auto read = [this](const FileInFolder& file) { return ReadFile(file); };
+    for (const auto& [name, folder] : folders_) {
+      if (!many) RETURN_IF_ERROR(ListFiles(name));
+      for (const WayToFolder& to : folder.ways) {
+        const Way& way = to.way;
+        const auto since = [this, &to, id = IdOfName(name)] { return FindSince(to, id); };
+        ASSIGN_OR_RETURN(const auto ends, EndsInFolder(folder.files, since, read));
+        if (ends.empty() && !way.number.optional) Lose(way, Flaw::kNoFile);
+        for (const auto& end : ends) AddDocument(end.first, way.package, {});
+      }
+    }
+    return {};
+  }
+
+  const ItemLister& list_;
+  const v1::AsOf& as_of_;
+  const std::vector<std::string>& only_;
+  Needs needs_;
+  FileWalk<Way> walk_;
+  std::optional<std::vector<Listed>> all_;  // all attachments, which are listed at most once
+  std::map<std::string, Folder, std::less<>> folders_;
+};
+
+}  // namespace
+
+const std::vector<std::string>& Needs::PackagesOf(std::string_view item) const {
+  static const std::vector<std::string> kNobody;
+  const auto found = packages.find(IdOfName(item));
+  return found == packages.end() ? kNobody : found->second;
+}
+
+Result<Needs> FindNeeds(NodeStubs* node, const std::string& log, const v1::AsOf& as_of,
+                        const std::vector<std::string>& packages) {
+  const auto list = [&](v1::ListItemsRequest request, const Each<v1::ItemVersion>& each) {
+    request.set_log(log);
+    return ListItems(node, request, each);
+  };
+  return FindNeeds(list, as_of, packages);
+}
+
+Result<Needs> FindNeeds(const ItemLister& list, const v1::AsOf& as_of,
+                        const std::vector<std::string>& packages) {
+  return NeedsFinder(list, as_of, packages).Run().Prepend(Msg("read what rows refer to"));
+}
+
+NeededDocument NeededFrom(const v1::NeededDocument& in) {
+  // A later release may know further flaws.
+  const bool known = in.flaw() >= v1::FLAW_NONE && in.flaw() <= v1::FLAW_EMPTIED;
+  return {.flaw = known ? FromProtoEnum<Flaw>(in.flaw()) : Flaw::kNotWhole,
+          .item = in.item(),
+          .row = in.row(),
+          .table = in.table(),
+          .number = in.number(),
+          .index = in.index(),
+          .received_us = in.received_us(),
+          .size = in.size(),
+          .sha256 = in.sha256().size() == Digest().size() ? DigestFromBytes(in.sha256()) : Digest(),
+          .stated_size = in.stated_size(),
+          .algorithm = in.algorithm(),
+          .name = OwnFileName(in.name()),
+          .release = in.release()};
+}
+
+Assignment AssignmentOf(const v1::Package& package) {
+  const v1::Assignment said = package.assignment();
+  const bool known = said >= v1::ASSIGNMENT_NOT_NEEDED && said <= v1::ASSIGNMENT_BY_ROWS;
+  return known ? FromProtoEnum<Assignment>(said) : Assignment::kNotNeeded;
+}
+
+}  // namespace kembar::client

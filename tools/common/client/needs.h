@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: Apache-2.0
+// needs.h — which rows and documents do these packages need, besides those that are in them?
+// Restores, comparisons and drills all ask here, so they follow the same references as a node that
+// calls a package complete (docs/reference/mapping.md). A node of any release can be asked.
+//
+// Thread-safety: may be called from many threads.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <string>
+#include <string_view>
+#include <unordered_map>
+#include <vector>
+
+#include "kembar/v1/tender.pb.h"
+#include "replicator/base/status.h"
+#include "replicator/schema/attachment.h"
+#include "replicator/schema/needed.h"
+#include "tools/common/client/channel.h"
+
+namespace kembar::client {
+
+struct DocumentNeed {
+  std::string package;  // the first package that needs it
+  // What the rows that name it state. An entry is empty if the mapping names no size and no hash.
+  std::vector<StatedFile> stated = {};
+};
+struct LostNumber {
+  std::string package;
+  // With Flaw::kNoRow; kNoFile if the number's row leads to no file; kNotWhole if its attachment
+  // cannot be read.
+  NeededDocument what;
+};
+
+struct Needs {
+  // The rows that numbers lead to, such as those of the table of files. Each item has the package
+  // in which the log holds it, mostly "-".
+  std::map<std::string, std::string> rows;
+  // The documents that rows name, by item. The log may lack them, or hold them in any package.
+  std::map<std::string, DocumentNeed> documents;
+  std::vector<LostNumber> lost;
+  // The packages that need each of these rows and documents, by the id of its item.
+  std::unordered_map<NameId, std::vector<std::string>> packages;
+
+  // Empty if no package needs the item by a reference.
+  const std::vector<std::string>& PackagesOf(std::string_view item) const;
+};
+
+// If `packages` is empty, all packages count, and `rows` stays empty.
+Result<Needs> FindNeeds(NodeStubs* node, const std::string& log, const v1::AsOf& as_of,
+                        const std::vector<std::string>& packages);
+// The same for any reader of one log. The requests that `list` gets do not name the log.
+using ItemLister = std::function<Status(const v1::ListItemsRequest&,
+                                        const std::function<bool(const v1::ItemVersion&)>&)>;
+Result<Needs> FindNeeds(const ItemLister& list, const v1::AsOf& as_of,
+                        const std::vector<std::string>& packages);
+
+// Converts what ShowPackage answers, for the texts of replicator/text/package_texts.h.
+NeededDocument NeededFrom(const v1::NeededDocument& in);
+Assignment AssignmentOf(const v1::Package& package);
+
+}  // namespace kembar::client

@@ -1,0 +1,191 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/common/incidents/going_back.h"
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+#include <set>
+#include <utility>
+
+#include "replicator/base/json.h"
+#include "replicator/base/time.h"
+#include "replicator/health/reports.h"
+#include "replicator/health/takeovers.h"
+#include "replicator/log/record.h"
+#include "replicator/plan/file_version.h"
+#include "replicator/schema/items.h"
+#include "replicator/schema/takeover_note.h"
+#include "replicator/schema/writer.h"
+#include "tools/common/mapping/office.h"
+#include "tools/common/mapping/path_pattern.h"
+#include "tools/common/past/captured.h"
+
+namespace kembar::incidents {
+namespace {
+
+using FileHistories = std::map<std::string, std::vector<PastVersion>>;  // by item
+
+Result<std::optional<restore::Version>> FactAt(restore::LogReader* log, const std::string& item,
+                                               uint64_t at) {
+  std::optional<restore::Version> found;
+  const restore::ListQuery query{.package = kNoPackage,
+                                 .item_prefix = item,
+                                 .as_of = restore::AtIndex(at),
+                                 .with_payload = true};
+  RETURN_IF_ERROR(log->List(query, [&](restore::Version one) {
+    if (one.item == item) found = std::move(one);
+    return Status::Ok();
+  }));
+  return found;
+}
+
+bool IsOrderOfTakeover(const restore::Version& order) {
+  return !order.deleted && !TakeoverNoteIn(order.payload).site.empty();
+}
+
+// A takeover writes its record just before its orders. That of an older release has none.
+Result<std::optional<TakeoverRecord>> TakeoverBefore(restore::LogReader* log, uint64_t order) {
+  TakeoverBook book;
+  const restore::ListQuery query{.package = kNoPackage,
+                                 .item_prefix = kTakeoverItems,
+                                 .as_of = restore::AtIndex(order),
+                                 .in_log_order = true};
+  RETURN_IF_ERROR(log->List(query, [&book](const restore::Version& one) {
+    book.Take(one.item, one.payload, one.time_us, one.source);
+    return Status::Ok();
+  }));
+  if (book.takeovers.empty()) return std::optional<TakeoverRecord>();
+  return std::optional(book.takeovers.rbegin()->second);
+}
+
+// The files whose last change up to `at` is one that the takeover has gone back over.
+Result<FileHistories> ReadUndoneFiles(restore::LogReader* log, const TakeoverRecord& takeover,
+                                      uint64_t at) {
+  FileHistories files;
+  std::set<std::string> renewed;
+  restore::ListQuery query{
+      .item_prefix = kDocumentPrefix, .as_of = restore::AtIndex(at), .deleted = true};
+  RETURN_IF_ERROR(log->List(query, [&](const restore::Version& one) {
+    if (one.index > takeover.stopped_at) renewed.insert(one.item);
+    if (one.index > takeover.as_of && IsOfficeFile(one.item)) files.try_emplace(one.item);
+    return Status::Ok();
+  }));
+  for (const std::string& item : renewed) files.erase(item);
+  if (files.empty()) return files;
+  query.versions_max = restore::kAllVersions;
+  query.with_payload = true;
+  RETURN_IF_ERROR(log->List(query, [&files](restore::Version one) {
+    if (const auto file = files.find(one.item); file != files.end()) {
+      file->second.push_back({std::move(one.package), "", one.index, one.time_us, one.deleted,
+                              std::move(one.payload)});
+    }
+    return Status::Ok();
+  }));
+  return files;
+}
+
+// If the record cuts a transaction, the rows before it count too.
+Result<client::Needs> NeedsOfTakeover(restore::LogReader* log, uint64_t as_of) {
+  ASSIGN_OR_RETURN(client::Needs needs, log->NeedsOf(restore::AtIndex(as_of), {}));
+  const auto boundary = restore::FindBoundary(log, restore::AtIndex(as_of), "");
+  if (boundary.status().code() == Code::kNotFound) return needs;
+  RETURN_IF_ERROR(boundary.status());
+  ASSIGN_OR_RETURN(client::Needs before, log->NeedsOf(restore::AtIndex(boundary->index), {}));
+  needs.documents.merge(before.documents);
+  return needs;
+}
+
+// The takeover gives its agent the configuration of the restored record.
+Result<capture::Exclusion> ExclusionAt(const GoingBackReader& reader, uint64_t as_of) {
+  ASSIGN_OR_RETURN(const auto office,
+                   FactAt(reader.log, capture::OfficeItem(reader.source), as_of));
+  const auto keys = capture::DecodeDocumentsOffice(office ? office->payload : "").keys;
+  const auto patterns = ParseJson(keys.contains("exclude") ? keys.at("exclude") : "[]");
+  if (!patterns.is_array()) return capture::Exclusion();
+  return capture::Exclusion::Parse(patterns.get<std::vector<std::string>>());
+}
+
+Result<GoingBack> ReadGoingBack(const GoingBackReader& reader, const restore::Version& order,
+                                uint64_t at) {
+  GoingBack back{.order = {order.index, order.time_us}};
+  if (!IsOrderOfTakeover(order)) return back;
+  ASSIGN_OR_RETURN(const auto takeover, TakeoverBefore(reader.log, order.index));
+  if (!takeover || takeover->as_of >= takeover->stopped_at) return back;
+  ASSIGN_OR_RETURN(const FileHistories undone, ReadUndoneFiles(reader.log, *takeover, at));
+  if (undone.empty()) return back;
+  const uint64_t as_of = takeover->as_of;
+  ASSIGN_OR_RETURN(back.as_of, reader.moment_of(as_of));
+  back.stopped_at = takeover->stopped_at;
+  ASSIGN_OR_RETURN(const client::Needs needs, NeedsOfTakeover(reader.log, as_of));
+  ASSIGN_OR_RETURN(const ReleasedPuts released, reader.released());
+  ASSIGN_OR_RETURN(const capture::Exclusion excluded, ExclusionAt(reader, as_of));
+  for (const auto& [item, versions] : undone) {
+    const PastContents contents = ContentsOf(versions);
+    const auto is_foreign = [&reader](const PastContent& one) {
+      return !one.document.source.empty() && one.document.source != reader.source;
+    };
+    if (contents.empty() || is_foreign(contents.front())) continue;
+    const PastContent& newest = contents.front();
+    // A row may have chosen another version that was in transit. That is an ordinary change.
+    const PastContent& chosen = *ChooseVersion(contents, {}, {.as_of = as_of});
+    const bool logged = LivesAt(newest, versions, at);
+    const bool restored = (LivesAt(chosen, versions, as_of) || needs.documents.contains(item)) &&
+                          !released.contains(chosen.index);
+    if (logged == restored && (!logged || newest.document.sha256 == chosen.document.sha256))
+      continue;
+    if (restored && excluded.Covers(chosen.document.path)) continue;  // it will get no record
+    GoingBack::Difference& difference = back.files[item];
+    if (logged) difference.logged = {newest.package, newest.document.sha256};
+    if (restored) difference.restored = {newest.package, chosen.document.sha256};
+  }
+  return back;
+}
+
+}  // namespace
+
+bool IsOfficeFile(std::string_view item) {
+  return item.starts_with(kDocumentPrefix) && !item.starts_with("document/.kembar-");
+}
+
+bool HasCompared(std::string_view report, int64_t time_us, int64_t moved_us) {
+  // The former writer may report for so long, until it sees the move.
+  constexpr int64_t kFormerWriterUs = 4'000'000;
+  const CaptureReport said = DecodeCaptureReport(report).value_or(CaptureReport{});
+  return said.until_us != 0 && said.behind_ms < (time_us - moved_us - kFormerWriterUs) / 1'000;
+}
+
+bool EndsGoingBack(std::string_view report, int64_t time_us, int64_t moved_us) {
+  // An agent may use the order for a week.
+  return HasCompared(report, time_us, moved_us) || time_us - moved_us > 8 * kDayUs;
+}
+
+Result<std::optional<restore::Version>> GoingBackReader::AwaitedOrder(uint64_t at) const {
+  ASSIGN_OR_RETURN(auto order, FactAt(log, WriterItemName(source, WriterItem::kMove), at));
+  if (!order || !IsOrderOfTakeover(*order)) return std::optional<restore::Version>();
+  ASSIGN_OR_RETURN(const auto report, FactAt(log, kProgressPrefix + source, at));
+  if (report && EndsGoingBack(report->payload, report->time_us, order->time_us)) order.reset();
+  return order;
+}
+
+Result<std::vector<GoingBack>> GoingBackReader::Read(uint64_t from, uint64_t to) const {
+  std::vector<restore::Version> orders;
+  const restore::ListQuery query{.package = kNoPackage,
+                                 .item_prefix = WriterItemName(source, WriterItem::kMove),
+                                 .as_of = restore::AtIndex(to),
+                                 .versions_max = restore::kAllVersions,
+                                 .with_payload = true,
+                                 .deleted = true};
+  RETURN_IF_ERROR(log->List(query, [&](restore::Version one) {
+    if (one.item == query.item_prefix && one.index > from) orders.push_back(std::move(one));
+    return Status::Ok();
+  }));
+  ASSIGN_OR_RETURN(const auto awaited, AwaitedOrder(from));
+  if (awaited) orders.push_back(*awaited);
+  std::ranges::sort(orders, {}, &restore::Version::index);
+  std::vector<GoingBack> all;
+  for (const restore::Version& order : orders) {
+    ASSIGN_OR_RETURN(all.emplace_back(), ReadGoingBack(*this, order, std::max(order.index, from)));
+  }
+  return all;
+}
+
+}  // namespace kembar::incidents

@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+// going_back.h — how the folder of a takeover differs from the log, because the takeover has gone
+// back to an earlier moment (docs/more/incidents.md, "After a takeover"). The new agent expects
+// these differences in its first comparison.
+//
+// Pure, apart from what the log answers.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "replicator/log/release_book.h"
+#include "tools/common/incidents/losses.h"
+#include "tools/common/past/log_reader.h"
+
+namespace kembar::incidents {
+
+struct GoingBack {
+  struct File {
+    std::string package;
+    Digest sha256{};
+  };
+  // Unset: the path has no file there.
+  struct Difference {
+    std::optional<File> logged = {}, restored = {};
+  };
+
+  LogMoment order = {};  // it has moved the source. Any later order takes its place
+  LogMoment as_of = {};
+  uint64_t stopped_at = 0;                       // as in TakeoverRecord
+  std::map<std::string, Difference> files = {};  // by item
+};
+
+// Whether the item is a file, and none of the agent's own.
+bool IsOfficeFile(std::string_view item);
+
+// Whether this report of a directory, which was appended at `time_us`, names a moment after a move.
+// Then the new writer has compared all files. With a file that cannot be read, that never happens.
+bool HasCompared(std::string_view report, int64_t time_us, int64_t moved_us);
+// The same, but a takeover is not awaited for ever.
+bool EndsGoingBack(std::string_view report, int64_t time_us, int64_t moved_us);
+
+struct GoingBackReader {
+  restore::LogReader* log;
+  std::string source;  // a directory
+  std::function<Result<LogMoment>(uint64_t index)> moment_of = {};
+  std::function<Result<ReleasedPuts>()> released = {};
+
+  // The newest order, if it is that of a takeover, and the first comparison has not ended at `at`.
+  Result<std::optional<restore::Version>> AwaitedOrder(uint64_t at) const;
+  // One entry for that order at `from`, and for each later one up to `to`, the oldest first. An
+  // order that has not gone back has no files.
+  Result<std::vector<GoingBack>> Read(uint64_t from, uint64_t to) const;
+};
+
+}  // namespace kembar::incidents

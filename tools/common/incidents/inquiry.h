@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+// inquiry.h — asks one node for what a Judge needs, and for the packages that a loss concerns.
+//
+// Thread-safety: an Inquiry may be used by many threads, an Appraiser by one.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <set>
+#include <stop_token>
+#include <string>
+#include <unordered_map>
+#include <vector>
+
+#include "replicator/base/status.h"
+#include "tools/common/client/channel.h"
+#include "tools/common/incidents/judge.h"
+
+namespace kembar::incidents {
+
+struct Inquiry {
+  std::shared_ptr<client::NodeStubs> node;
+  std::string log;
+
+  Result<v1::Record> RecordAt(uint64_t index) const;
+  // Returns a judge that stands one day before the source's last sign of life, or at the last good
+  // moment of its incident if that is earlier. `book` and `newest` show the end of the log. This
+  // object must outlive the judge.
+  Result<std::unique_ptr<Judge>> Prepare(const std::string& source, const WatchNote& note,
+                                         const IncidentBook& book, const LogMoment& newest,
+                                         const std::stop_token& stop) const;
+  // Returns the incidents that the records up to `newest` show, and that the agent has not written.
+  // It needs some seconds for that, and its site may be lost before. The log is only judged if its
+  // last records may have lost much.
+  Result<std::vector<Incident>> FindUnwritten(const IncidentBook& book, uint64_t newest) const;
+};
+
+// Says what packages were worth at a last good moment. It reads them once for each moment.
+class Appraiser {
+ public:
+  // Sets `packages`, `value` and `examples` of the incident. `files` are the LossIds of lost files:
+  // the packages whose rows name them count too.
+  Status Describe(const Inquiry& inquiry, std::set<std::string> packages,
+                  const std::vector<uint64_t>& files, Incident* incident);
+
+ private:
+  uint64_t index_ = 0;
+  std::map<std::string, std::string> values_;        // by package
+  std::unordered_map<uint64_t, std::string> needs_;  // a package for the LossId of each named file
+};
+
+}  // namespace kembar::incidents

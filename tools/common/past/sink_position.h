@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: Apache-2.0
+// sink_position.h — says whether a warm database stands at a transaction of this log.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "replicator/base/decimal.h"
+#include "tools/common/past/captured.h"
+#include "tools/common/past/utc_time.h"
+
+namespace kembar::restore {
+
+// The boundary of the log up to which the database is complete. Two offices that were set up alike
+// can have an equal index and LSN, so the time of the commit counts, too.
+struct SinkPosition {
+  // Of kembar.sink_position.
+  static constexpr char kColumns[] = "log_index, lsn, committed, source";
+
+  uint64_t index = 0;  // 0: no sink of this source has filled the database, or it was promoted
+  std::string lsn;
+  int64_t time_us = 0;
+  std::string source;
+
+  static SinkPosition Of(const Boundary& boundary) {
+    return {boundary.index, capture::FormatLsn(boundary.marker.lsn), boundary.time_us,
+            boundary.source};
+  }
+  static SinkPosition OfRow(const std::vector<std::optional<std::string>>& row) {
+    SinkPosition position{.lsn = row.at(1).value_or(""),
+                          .time_us = UtcTimeUs(row.at(2).value_or("")),
+                          .source = row.at(3).value_or("")};
+    ReadNumber(row.at(0).value_or(""), &position.index);
+    return position;
+  }
+  bool operator==(const SinkPosition&) const = default;
+};
+
+}  // namespace kembar::restore

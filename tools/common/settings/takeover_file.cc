@@ -1,0 +1,101 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/common/settings/takeover_file.h"
+
+#include <filesystem>
+
+#include <absl/strings/ascii.h>
+#include <absl/strings/str_join.h>
+#include <absl/strings/str_split.h>
+
+#include "node/service/config_file.h"
+#include "node/service/files.h"
+#include "replicator/base/config_text.h"
+
+namespace kembar::admin {
+namespace {
+
+constexpr char kTakeoverFileText[] =
+    R"(# This site was set up to take over the office. Each night it checks whether it could, and
+# both sites warn if not. Every key: docs/more/takeover.md
+# If this site only keeps copies, delete this file, and type: kembarctl takeover --dry-run
+[takeover]
+log = {}
+# dir = "/home/file/file_prod"
+# owner = "appserv"
+)";
+
+Status CheckAbsolute(const std::string& path) {
+  if (path.starts_with('/')) return {};
+  return {Code::kInvalid, Msg("{} does not begin with /", {Quoted(path)})};
+}
+
+Result<TakeoverConfig> ParseTakeoverConfig(const std::string& text, const std::string& path) {
+  TakeoverConfig config;
+  config.exists = true;
+  ASSIGN_OR_RETURN(const ConfigFile file, ConfigFile::Parse(text, path, {"[takeover]"}));
+  const ConfigRange absolute{.text = "an absolute path", .check = CheckAbsolute};
+  std::vector<ConfigKey> keys = {
+      {"log", &config.options.log, kAnyText, "--log"},
+      {"port", &config.port, kAnyText, "of the PostgreSQL of this server"}};
+  for (const TakeoverOption& option : TakeoverOptionTable()) {
+    const auto add = [&](auto member) {
+      keys.push_back({option.key, &(config.options.*member),
+                      option.key == "dir" ? absolute : kAnyText, option.name});
+    };
+    if (!option.key.empty()) std::visit(add, option.value);
+  }
+  RETURN_IF_ERROR(file.One("takeover").Read(keys));
+  return config;
+}
+
+// The file has one table, so a new key goes to its end.
+std::string WithTakeoverKey(const std::string& text, const std::string& key,
+                            const std::string& value) {
+  std::string changed;
+  for (const absl::string_view line :
+       absl::StrSplit(absl::StripTrailingAsciiWhitespace(text), '\n')) {
+    if (absl::StripAsciiWhitespace(line.substr(0, line.find('='))) != key)
+      changed += std::string(line) + "\n";
+  }
+  return changed + key + " = " + value + "\n";
+}
+
+}  // namespace
+
+Result<TakeoverConfig> ReadTakeoverConfig(const std::string& config_dir) {
+  const std::string path = config_dir + "/" + kTakeoverFile;
+  if (std::error_code error; !std::filesystem::exists(path, error)) return TakeoverConfig();
+  ASSIGN_OR_RETURN(const std::string text, ReadConfigFile(path));
+  return ParseTakeoverConfig(text, path);
+}
+
+Status RememberInTakeoverConfig(const std::string& config_dir, const TakeoverOptions& given) {
+  const std::string path = config_dir + "/" + kTakeoverFile;
+  std::error_code error;
+  std::filesystem::create_directories(config_dir, error);
+  std::string text = Fill(kTakeoverFileText, {Quoted(given.log)});
+  if (std::filesystem::exists(path, error)) {
+    ASSIGN_OR_RETURN(text, ReadConfigFile(path));
+  }
+  ASSIGN_OR_RETURN(const TakeoverConfig before, ParseTakeoverConfig(text, path));
+  const auto quote = [](std::string* list, const std::string& one) { *list += Quoted(one); };
+  for (const TakeoverOption& option : TakeoverOptionTable()) {
+    const std::string values = absl::StrJoin(ValuesOf(given, option), ", ", quote);
+    if (option.key.empty() || values.empty() ||
+        ValuesOf(before.options, option) == ValuesOf(given, option))
+      continue;
+    text = WithTakeoverKey(text, std::string(option.key),
+                           option.IsList() ? "[" + values + "]" : values);
+  }
+  RETURN_IF_ERROR(ParseTakeoverConfig(text, path)
+                      .status()
+                      .WithHint(Msg("write each key of that file on one line")));
+  return WriteFile(path, text, {.mode = 0644});
+}
+
+Status WriteTakeoverConfig(const std::string& config_dir, const std::string& log) {
+  return WriteFile(config_dir + "/" + kTakeoverFile, Fill(kTakeoverFileText, {Quoted(log)}),
+                   {.mode = 0644});
+}
+
+}  // namespace kembar::admin

@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+// takeover_file.h — takeover.toml. If it exists, this site was set up to take over.
+//
+// Thread-safety: any thread.
+#pragma once
+
+#include <string>
+
+#include "replicator/base/status.h"
+#include "tools/common/settings/takeover_options.h"
+
+namespace kembar::admin {
+
+inline constexpr char kTakeoverFile[] = "takeover.toml";
+
+struct TakeoverConfig {
+  bool exists = false;
+  std::string port;
+  TakeoverOptions options;  // the log, and those that have a key
+};
+
+Result<TakeoverConfig> ReadTakeoverConfig(const std::string& config_dir);
+Status WriteTakeoverConfig(const std::string& config_dir, const std::string& log);
+// Writes the values of `given` that are not empty into the file, and makes the file if there is
+// none. All other lines stay.
+Status RememberInTakeoverConfig(const std::string& config_dir, const TakeoverOptions& given);
+
+}  // namespace kembar::admin

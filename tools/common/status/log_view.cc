@@ -1,0 +1,591 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/common/status/log_view.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <tuple>
+
+#include "proto/wire/convert.h"
+#include "proto/wire/proof.h"
+#include "proto/wire/release.h"
+#include "proto/wire/rpc_status.h"
+#include "replicator/base/escape.h"
+#include "replicator/base/json.h"
+#include "replicator/health/alarms.h"
+#include "replicator/health/full_site.h"
+#include "replicator/log/epoch_history.h"
+#include "tools/common/status/verdict_facts.h"
+
+namespace kembar::admin {
+namespace {
+
+constexpr int64_t kSilenceMs = 5'000;  // after this time without contact, nodes count as not linked
+
+using client::NodeView;
+
+// The answer of one node about the log.
+struct NodeReport {
+  const NodeView* node = nullptr;
+  const v1::LogStatus* log = nullptr;
+};
+
+bool IsPrimary(const NodeReport& report) { return report.log->role() == v1::ROLE_PRIMARY; }
+
+// Describes the log as its primary does, or else the best informed mirror. `reports` is not empty.
+void Describe(const std::vector<NodeReport>& reports, LogView* view) {
+  const NodeReport best = std::ranges::max(reports, {}, [](const NodeReport& v) {
+    return std::tuple(IsPrimary(v), v.log->epoch(), v.log->state() != v1::LOG_STATE_NO_PRIMARY,
+                      v.log->commit_index());
+  });
+  view->primary_reachable = IsPrimary(best);
+  view->primary = IsPrimary(best) ? best.node->name : best.log->primary();
+  view->state = best.log->state();
+  view->epoch = best.log->epoch();
+  view->commit_index = best.log->commit_index();
+  view->last_index = best.log->last_index();
+  view->drills = DrillsOf(*best.log);
+  view->office = {best.log->home_site(), best.log->application_site()};
+  const NodeReport latest = std::ranges::max(reports, {}, [](const NodeReport& v) {
+    return std::tuple(v.log->control_index() != 0, v.log->epoch(), v.log->control_index());
+  });
+  view->config = latest.log->control().config();
+  if (IsPrimary(best)) return;
+  for (const auto& [node, log] : reports) {
+    view->last_index = std::max({view->last_index, log->last_index(), log->primary_last_index()});
+  }
+}
+
+// Sets the latest contact between this node and any other node, as reported by either side.
+void SetContact(const std::vector<NodeReport>& reports, NodeRow* row) {
+  const auto note = [&](const NodeReport& report, int64_t ms_ago, bool connected) {
+    if (ms_ago < 0) return;
+    const int64_t time = report.node->status.wall_us() - ms_ago * 1000;
+    row->last_contact_us = std::max(row->last_contact_us.value_or(time), time);
+    row->contact_ms_ago = std::min(row->contact_ms_ago.value_or(ms_ago), ms_ago);
+    if (connected && ms_ago <= kSilenceMs) row->linked = true;
+  };
+  for (const NodeReport& report : reports) {
+    const bool own = report.node->name == row->name;
+    for (const v1::PeerStatus& peer : report.log->peers()) {
+      if (own || peer.name() == row->name) note(report, peer.contact_ms_ago(), peer.connected());
+    }
+    if (!IsPrimary(report) && (own || report.log->primary() == row->name)) {
+      note(report, report.log->primary_contact_ms_ago(),
+           report.log->state() != v1::LOG_STATE_NO_PRIMARY);
+    }
+  }
+}
+
+void AddTrouble(const std::string& text, NodeRow* row) {
+  if (text.empty() || row->trouble.find(text) != std::string::npos) return;
+  row->trouble += (row->trouble.empty() ? "" : "; ") + text;
+}
+
+// Takes what the node says about itself, and adds what the primary knows about it.
+void SetReported(const NodeReport* own, const v1::PeerStatus* peer, NodeRow* row) {
+  if (own != nullptr) {
+    row->durable_index = own->log->durable_index();
+    row->commit_index = own->log->commit_index();
+    row->quarantines = own->log->quarantines();
+    if (own->log->has_packages()) row->packages = own->log->packages();
+    row->documents = own->log->documents();
+    AddTrouble(own->log->trouble(), row);
+    AddTrouble(own->log->hard().alarm(), row);
+  }
+  if (peer == nullptr) return;
+  AddTrouble(peer->trouble(), row);
+  row->lag_bytes = peer->lag_bytes();
+  if (own != nullptr || (peer->contact_ms_ago() < 0 && peer->durable_index() == 0)) return;
+  row->durable_index = peer->durable_index();
+  row->commit_index = peer->commit_index();
+}
+
+void SetLag(const LogView& view, const NodeReport* own, const v1::PeerStatus* peer, NodeRow* row) {
+  if (!row->durable_index) return;
+  // Count only records that the primary has found equal to its own. So a node with a different
+  // history counts as behind.
+  uint64_t equal = *row->durable_index;
+  if (peer != nullptr && row->name != view.primary) equal = std::min(equal, peer->durable_index());
+  row->lag_records = view.last_index - std::min(view.last_index, equal);
+  if (own != nullptr && IsPrimary(*own) && row->name == view.primary) {
+    row->lag_seconds = 0;
+    return;
+  }
+  int64_t in_sync_ms = own != nullptr ? own->log->in_sync_ms_ago() : -1;
+  if (peer != nullptr && in_sync_ms < 0) {
+    in_sync_ms = peer->in_sync_ms_ago();
+  } else if (peer != nullptr && peer->in_sync_ms_ago() >= 0 && row->linked) {
+    in_sync_ms = std::min(in_sync_ms, peer->in_sync_ms_ago());
+  }
+  if (in_sync_ms < 0) return;
+  const bool in_sync = *row->lag_records == 0 && row->linked && in_sync_ms <= kSilenceMs;
+  row->lag_seconds = in_sync ? 0.0 : static_cast<double>(in_sync_ms) / 1000;
+}
+
+bool Contains(const google::protobuf::RepeatedPtrField<v1::Member>& members,
+              const std::string& name) {
+  return std::ranges::count(members, name, &v1::Member::name) > 0;
+}
+
+// A node that calls itself primary is shown so. Otherwise the log's configuration decides.
+NodeRole RoleOf(const NodeRow& row, const NodeReport* own, const LogView& view) {
+  if (own != nullptr && IsPrimary(*own)) return NodeRole::kPrimary;
+  if (Contains(view.config.left_out(), row.name)) return NodeRole::kLeftOut;
+  const bool known = !view.config.members().empty();
+  if (own != nullptr) return row.counts || !known ? NodeRole::kMirror : NodeRole::kRemoved;
+  if (!row.counts) return NodeRole::kUnknown;
+  return row.name == view.primary ? NodeRole::kPrimary : NodeRole::kMirror;
+}
+
+NodeRow MakeRow(const NodeView& node, const std::vector<NodeReport>& reports, const LogView& view) {
+  NodeRow row{.name = node.label(), .address = node.address, .reachable = node.reachable};
+  row.misfit = !node.reachable && node.error.cause() == Cause::kMisfit;
+  row.hub = std::ranges::count(node.status.hub().logs(), view.log) > 0;
+  row.version = node.status.version();
+  row.versions_differ = VersionsIn(node.error.message());
+  row.counts = Contains(view.config.members(), row.name);
+  const NodeReport* own = nullptr;
+  const v1::PeerStatus* peer = nullptr;
+  for (const NodeReport& report : reports) {
+    if (report.node->name == row.name) own = &report;
+    if (!IsPrimary(report) || report.node->name != view.primary) continue;
+    const auto found = std::ranges::find(report.log->peers(), row.name, &v1::PeerStatus::name);
+    if (found != report.log->peers().end()) peer = &*found;
+  }
+  if (peer != nullptr && peer->has_release()) row.release = FromProto(peer->release());
+  if (node.reachable) row.release = ReleaseOf(node.status);
+  row.role = RoleOf(row, own, view);
+  SetReported(own, peer, &row);
+  if (!row.reachable)
+    AddTrouble(row.versions_differ.value_or(Msg("does not answer").English()), &row);
+  SetContact(reports, &row);
+  SetLag(view, own, peer, &row);
+  return row;
+}
+
+// What several nodes say alike has one row, with the subjects of all.
+void AddSaid(const v1::Alarm& alarm, std::vector<AlarmRow>* list, LogView* view) {
+  // A node that has lost the log does not know that its peer is a site of it.
+  const auto is_site = [view](const std::string& peer) {
+    return Contains(view->config.members(), peer) || Contains(view->config.left_out(), peer);
+  };
+  if (!CountsFor(alarm, view->log) && std::ranges::none_of(alarm.peers(), is_site)) {
+    if (!alarm.log().empty() || !alarm.only_logs().empty()) return;
+    // Its peer has no log. Programs find it among the alarms, and people among the notes.
+    view->for_programs.push_back(
+        {alarm.id(), FromProto(alarm.severity()), alarm.text(), {alarm.node()}, FromProto(alarm)});
+    list = &view->notes;
+  }
+  const std::optional<Alarm> known = FromProto(alarm);
+  // An older node raises as an alarm what is a note today.
+  std::vector<AlarmRow>& rows = known && IsNote(*known) ? view->notes : *list;
+  // Compare the values too: the texts differ if two nodes noticed the alarm at different times.
+  auto row = std::ranges::find_if(rows, [&](const AlarmRow& r) {
+    const bool same = known && r.alarm && r.alarm->values == known->values &&
+                      r.alarm->accepted_by == known->accepted_by &&
+                      r.alarm->reason == known->reason;
+    return r.id == alarm.id() && (same || r.text == alarm.text());
+  });
+  if (row == rows.end()) {
+    row = rows.insert(row, {alarm.id(), FromProto(alarm.severity()), alarm.text(), {}, known});
+  } else if (known && row->alarm) {
+    std::vector<std::string>& subjects = row->alarm->subjects;
+    std::set<std::string> have(subjects.begin(), subjects.end());
+    for (const std::string& subject : known->subjects) {
+      if (have.insert(subject).second) subjects.push_back(subject);
+    }
+  }
+  row->nodes.push_back(alarm.node());
+}
+
+// Without --at, `space` reads the primary. A node does not send this command, because an older tool
+// would take it for that of a failover.
+void LeadToFullSite(const std::string& log, AlarmRow* row) {
+  if (!row->alarm || row->nodes.empty()) return;
+  Alarm& alarm = *row->alarm;
+  const Condition remedy = RemedyOf(alarm).condition;
+  if (remedy != Condition::kQuotaFull && remedy != Condition::kNoRoom) return;
+  const bool of_peer = alarm.condition == Condition::kPeerTrouble;
+  const std::string& site = of_peer ? alarm.values.front() : row->nodes.front();
+  alarm.command = "kembarctl space --at " + ShellWord(site) + " --log " + ShellWord(log);
+}
+
+uint64_t EpochNumberAtNode(const NodeView& node, const std::string& name) {
+  const v1::LogStatus* const log = node.Log(name);
+  return log == nullptr ? 0 : EpochNumber(log->epoch());
+}
+
+// Adds the alarms and the notes of the nodes. Ignores nodes that were removed from the log.
+// A node reads the alarms of a source from its log. They are outdated if another node knows a
+// later primary.
+void AddNodeAlarms(const std::vector<NodeView>& nodes, LogView* view) {
+  uint64_t newest = 0;
+  for (const NodeView& node : nodes) newest = std::max(newest, EpochNumberAtNode(node, view->log));
+  for (size_t i = 0; i < nodes.size(); ++i) {
+    if (view->nodes[i].role == NodeRole::kRemoved) continue;
+    const bool current = EpochNumberAtNode(nodes[i], view->log) == newest;
+    const auto holds = [current](const v1::Alarm& one) { return current || one.source().empty(); };
+    std::vector<Alarm> before;  // a node names the cause first
+    for (const v1::Alarm& alarm : nodes[i].status.alarms()) {
+      if (!holds(alarm)) continue;
+      std::optional<Alarm> known = alarm.log() == view->log ? FromProto(alarm) : std::nullopt;
+      const bool told = known && IsOnlyForPrograms(*known, before);
+      AddSaid(alarm, told ? &view->for_programs : &view->alarms, view);
+      if (known) before.push_back(*std::move(known));
+    }
+    for (const v1::Alarm& note : nodes[i].status.notes()) {
+      if (holds(note)) AddSaid(note, &view->notes, view);
+    }
+  }
+  // The mirror with the most records should take over, and an older node names no command.
+  const NodeRow* const heir = BestMirror(*view);
+  for (AlarmRow& row : view->alarms) {
+    LeadToFullSite(view->log, &row);
+    if (heir == nullptr || !row.alarm || row.alarm->condition != Condition::kNoPrimary) continue;
+    row.alarm->command =
+        LostSiteCommand(view->primary, heir->name, !view->sources.empty(), heir->hub);
+  }
+}
+
+void Raise(Condition condition, std::vector<std::string> values, LogView* view) {
+  const ConditionInfo& info = InfoOf(condition);
+  const Alarm alarm{.condition = condition, .values = std::move(values)};
+  view->alarms.push_back({std::string(info.id), info.severity, AlarmText(alarm), {}, alarm});
+}
+
+// Raises alarms about a second primary, and about a failover that has not ended.
+void JudgeEpochs(const std::vector<NodeReport>& reports, LogView* view) {
+  for (const NodeReport& report : reports) {
+    const std::string& node = report.node->name;
+    if (IsPrimary(report) && node != view->primary) {
+      Raise(Condition::kSecondPrimary, {node, EpochText(report.log->epoch())}, view);
+    }
+    const v1::HardState& hard = report.log->hard();
+    // A primary that restarts asks for promises, too. That is not a failover.
+    if (hard.promised_epoch() > view->epoch && !SamePrimary(hard.promised_epoch(), view->epoch)) {
+      Raise(Condition::kFailoverUnfinished,
+            {node, EpochText(hard.promised_epoch()), hard.promised_to()}, view);
+    }
+  }
+}
+
+void JudgeReach(LogView* view) {
+  size_t mirrors_in_contact = 0;
+  for (const NodeRow& row : view->nodes) {
+    if (row.counts && row.name != view->primary && row.answers()) ++mirrors_in_contact;
+  }
+  const bool strict = view->config.mode() != v1::MODE_MAX_PERFORMANCE;
+  for (const NodeRow& row : view->nodes) {
+    if (row.versions_differ) {
+      const auto is_told = [&row](const AlarmRow& alarm) {
+        return alarm.id == InfoOf(Condition::kVersionsDiffer).id &&
+               alarm.text.find("node " + row.name + " has") != std::string::npos;
+      };
+      if (std::ranges::none_of(view->alarms, is_told)) {
+        Raise(Condition::kVersionsDiffer, {*row.versions_differ}, view);
+      }
+      continue;
+    }
+    if (!row.counts || row.reachable) continue;
+    // Open links survive an expired certificate, but clients cannot connect any more.
+    if (row.misfit) {
+      Raise(Condition::kCertificateRefused, {row.name}, view);
+      continue;
+    }
+    // If another node is in contact with it, only we cannot reach it. Its alarms are then unknown.
+    const bool needed = !row.linked && (row.name == view->primary ||
+                                        mirrors_in_contact < view->config.sync_mirrors());
+    Raise(strict && needed ? Condition::kNeededNodeSilent : Condition::kNodeSilent, {row.name},
+          view);
+  }
+}
+
+// Sorts the alarms of several nodes, the worst first. Alarms of equal severity keep the order of
+// the table of conditions, because `status` gives advice for the first one.
+void SortAlarms(std::vector<AlarmRow>* alarms) {
+  const auto place = [](const AlarmRow& row) {
+    if (!row.alarm) return std::pair(true, Conditions().size());
+    return std::pair(!StopsApplication(row.alarm->condition),
+                     static_cast<size_t>(row.alarm->condition));
+  };
+  std::ranges::stable_sort(*alarms, [&](const AlarmRow& a, const AlarmRow& b) {
+    return a.severity == b.severity ? place(a) < place(b) : IsWorse(a.severity, b.severity);
+  });
+}
+
+void JudgeLag(const Limits& limits, LogView* view) {
+  for (const NodeRow& row : view->nodes) {
+    if (!row.counts || row.name == view->primary) continue;
+    if (!row.lag_seconds) {
+      Raise(Condition::kLagUnknown, {row.name}, view);
+    } else if (*row.lag_seconds >= std::min(limits.warn_lag_s, limits.crit_lag_s)) {
+      Raise(*row.lag_seconds >= limits.crit_lag_s ? Condition::kFarBehind : Condition::kBehind,
+            {row.name, std::to_string(static_cast<int64_t>(*row.lag_seconds))}, view);
+    }
+  }
+}
+
+void JudgeSources(const Limits& limits, LogView* view) {
+  if (limits.warn_source_s == 0 && limits.crit_source_s == 0) return;
+  std::erase_if(view->alarms, [](const AlarmRow& alarm) {
+    return alarm.id == InfoOf(Condition::kSourceSilent).id ||
+           alarm.id == InfoOf(Condition::kSourceLate).id ||
+           alarm.id == InfoOf(Condition::kSourceStale).id;
+  });
+  const auto beyond = [](double age, double limit) { return limit > 0 && age >= limit; };
+  for (const v1::SourceStatus& source : view->sources) {
+    if (source.retired()) continue;
+    const bool silent = beyond(AgeSeconds(source), limits.crit_source_s);
+    if (!silent && !beyond(AgeSeconds(source), limits.warn_source_s)) continue;
+    Raise(silent ? Condition::kSourceSilent : Condition::kSourceLate, {source.source()}, view);
+  }
+}
+
+// Judges the log by what the nodes prove, and by the alarms that the view has by now.
+void SetVerdict(const std::vector<NodeView>& nodes, const Limits& limits, LogView* view) {
+  std::vector<const NodeView*> members;
+  for (size_t i = 0; i < nodes.size(); ++i) {
+    if (view->nodes[i].role != NodeRole::kRemoved) members.push_back(&nodes[i]);
+  }
+  VerdictFacts facts = ProofOfNodes(members, view->log);
+  if (limits.warn_source_s != 0 || limits.crit_source_s != 0) {
+    for (PartProof& capture : facts.proof.captures) capture.fresh = capture.time_us != 0;
+  }
+  for (const AlarmRow& row : view->alarms) {
+    if (row.alarm) facts.alarms.push_back(*row.alarm);
+    if (!row.alarm) facts.other_alarms = std::min(facts.other_alarms, row.severity, IsWorse);
+  }
+  view->verdict = JudgeSafety(facts);
+  const bool had_alarms = !view->alarms.empty();
+  for (const Alarm& reason : view->verdict.reasons) {
+    if (had_alarms && !IsGap(reason.condition)) continue;
+    Raise(reason.condition, reason.values, view);
+    view->alarms.back().gap = true;
+  }
+  for (NodeRow& row : view->nodes) {
+    if (const int64_t until_us = view->verdict.UntilAt(row.name)) row.data_to_us = until_us;
+  }
+}
+
+// Takes the newest report about each capture. Ignores a replaced primary.
+void SetSources(const std::vector<NodeReport>& reports, LogView* view) {
+  std::map<std::string, v1::SourceStatus> sources;
+  uint64_t newest = 0;
+  for (const NodeReport& report : reports) newest = std::max(newest, report.log->epoch());
+  for (const NodeReport& report : reports) {
+    if (report.log->epoch() != newest) continue;
+    for (const v1::SourceStatus& source : report.log->sources()) {
+      v1::SourceStatus& newest_said = sources[source.source()];
+      if (newest_said.last_index() > source.last_index()) continue;
+      const v1::SourceStatus before = std::exchange(newest_said, source);
+      if (before.last_index() < source.last_index()) continue;
+      newest_said.set_silent_ms(std::max(before.silent_ms(), source.silent_ms()));
+      newest_said.set_retired(before.retired() || source.retired());
+    }
+  }
+  for (auto& [name, source] : sources) view->sources.push_back(std::move(source));
+}
+
+// The site with the most records has the newest reports.
+void SetFirstCopies(const std::vector<NodeReport>& reports, LogView* view) {
+  const auto best = std::ranges::max_element(
+      reports, {}, [](const NodeReport& one) { return one.log->commit_index(); });
+  if (best == reports.end()) return;
+  constexpr int64_t kPaceHoldsMs = 300'000;
+  for (PartProof& capture : FromProto(best->log->proof()).captures) {
+    if (capture.time_us != 0 || capture.left_bytes == 0) continue;
+    const auto source = std::ranges::find(view->sources, capture.name, &v1::SourceStatus::source);
+    const bool moves = view->state != v1::LOG_STATE_NO_PRIMARY &&
+                       view->state != v1::LOG_STATE_STALLED && source != view->sources.end() &&
+                       source->silent_ms() < kPaceHoldsMs;
+    if (!moves) capture.left_s = 0;
+    view->first_copies.push_back(std::move(capture));
+  }
+}
+
+Json DocumentsLeftJson(const std::optional<v1::DocumentsHeld>& documents) {
+  if (!documents) return nullptr;
+  const bool whole = documents->missing() == 0;
+  return {{"missing", documents->missing()},
+          {"left_bytes", OrNull(whole || documents->left_bytes() != 0, documents->left_bytes())},
+          {"left_seconds", OrNull(whole || documents->left_s() != 0, documents->left_s())}};
+}
+
+Json FirstCopyLeftJson(const PartProof& capture) {
+  return {{"source", capture.name},
+          {"left_bytes", capture.left_bytes},
+          {"left_seconds", OrNull(capture.left_s != 0, capture.left_s)}};
+}
+
+Json PackagesJson(const std::optional<v1::PackageTotals>& packages) {
+  if (!packages) return nullptr;
+  return {{"complete", packages->complete()}, {"incomplete", packages->incomplete()},
+          {"at_risk", packages->at_risk()},   {"unproven", packages->unproven()},
+          {"arriving", packages->arriving()}, {"outdated", packages->outdated()}};
+}
+
+Json ProtocolsJson(const std::optional<Release>& release) {
+  if (!release) return nullptr;
+  return {{"oldest", release->oldest_protocol}, {"newest", release->newest_protocol}};
+}
+
+}  // namespace
+
+DrillsSeen DrillsOf(const v1::LogStatus& log) {
+  DrillsSeen seen{.log_begun_us = log.begun_us()};
+  if (!log.drill().empty()) seen.last = DecodeDrill(log.drill(), 0);
+  return seen;
+}
+
+Json DrillJson(const Drill& drill) { return ParseJson<Json>(EncodeDrill(drill)); }
+
+std::optional<int64_t> RoomDays(const v1::StatusResponse& node, const v1::LogStatus& log) {
+  constexpr double kDaysMax = 3'650;
+  double days = kDaysMax;
+  const auto until_now = static_cast<double>(node.wall_us() - log.begun_us()) / kDayUs;
+  if (log.quota_bytes() > 0 && log.stored_bytes() > 0 && log.begun_us() > 0) {
+    const auto quota = static_cast<double>(log.quota_bytes());
+    const auto stored = static_cast<double>(log.stored_bytes());
+    days = std::max(quota - stored, 0.0) / stored * until_now;
+  }
+  if (node.disk_full_us() > 0) {
+    const auto disk = static_cast<double>(node.disk_full_us() - node.wall_us()) / kDayUs;
+    days = std::min(days, std::max(disk, 0.0));
+  }
+  if (days >= kDaysMax) return std::nullopt;
+  return static_cast<int64_t>(days);
+}
+
+LogView MakeLogView(const std::vector<NodeView>& asked, const std::string& log,
+                    const Limits& limits) {
+  LogView view{.log = log};
+  const std::vector<NodeView> nodes = client::OfLog(asked, log);
+  std::vector<NodeReport> reports;
+  for (const NodeView& node : nodes) {
+    if (const v1::LogStatus* status = node.Log(log)) reports.push_back({&node, status});
+  }
+  if (!reports.empty()) Describe(reports, &view);
+  SetSources(reports, &view);
+  SetFirstCopies(reports, &view);
+  for (const NodeView& node : nodes) view.nodes.push_back(MakeRow(node, reports, view));
+  AddNodeAlarms(nodes, &view);
+  JudgeEpochs(reports, &view);
+  if (LogStateText(view.state) == "unknown") Raise(Condition::kStateUnknown, {}, &view);
+  if (ModeText(view.config.mode()) == "unknown") Raise(Condition::kModeUnknown, {}, &view);
+  for (const Alarm& own : CertificateAlarms(limits.certificate_s)) {
+    Raise(Condition::kOwnCertificateEnds, own.values, &view);
+  }
+  for (const Alarm& own : limits.authorities) {
+    const auto is_told = [text = AlarmText(own)](const AlarmRow& alarm) {
+      return alarm.text.find(text) != std::string::npos;
+    };
+    if (std::ranges::none_of(view.alarms, is_told)) Raise(own.condition, own.values, &view);
+  }
+  JudgeReach(&view);
+  JudgeLag(limits, &view);
+  JudgeSources(limits, &view);
+  SetVerdict(nodes, limits, &view);
+  SortAlarms(&view.alarms);
+  return view;
+}
+
+const NodeRow* BestMirror(const LogView& view) {
+  const auto rank = [](const NodeRow& row) { return std::pair(row.durable_index, !row.hub); };
+  const NodeRow* best = nullptr;
+  for (const NodeRow& row : view.nodes) {
+    if (row.name == view.primary || !row.reachable || !row.durable_index) continue;
+    if (best == nullptr || rank(row) > rank(*best)) best = &row;
+  }
+  return best;
+}
+
+Releases ReleasesOf(const LogView& view) {
+  Releases releases;
+  for (const auto* group : {&view.config.members(), &view.config.left_out()}) {
+    for (const v1::Member& member : *group) releases[member.name()];
+  }
+  for (const NodeRow& row : view.nodes) {
+    if (releases.contains(row.name)) releases[row.name] = row.release;
+  }
+  return releases;
+}
+
+Severity WorstOf(const LogView& view) { return view.verdict.severity; }
+
+Json SourcesJson(const LogView& view) {
+  return ListOf(view.sources, [](const v1::SourceStatus& source) -> Json {
+    return {{"source", source.source()},
+            {"last_index", source.last_index()},
+            {"last_time", JsonTime(source.last_time_us())},
+            {"age_seconds", AgeSeconds(source)},
+            {"troubles", source.troubles()},
+            {"retired", source.retired()}};
+  });
+}
+
+Json StatusJson(const LogView& view) {
+  std::vector<AlarmRow> open = view.alarms;
+  std::erase_if(open, [](const AlarmRow& row) { return row.gap; });
+  open.insert(open.end(), view.for_programs.begin(), view.for_programs.end());
+  std::ranges::stable_sort(open, IsWorse, &AlarmRow::severity);
+  const Json alarms = ListOf(open, [](const AlarmRow& row) -> Json {
+    return {
+        {"id", row.id},
+        {"severity", SeverityName(row.severity)},
+        {"text", row.text},
+        {"nodes", row.nodes},
+        {"advice", AdviceFor(row).English()},
+        {"subjects", row.alarm ? SubjectNames(row.alarm->subjects) : std::vector<std::string>()}};
+  });
+  const Json notes = ListOf(view.notes, [](const AlarmRow& row) -> Json {
+    return {{"id", row.id}, {"text", NoteOf(row).English()}, {"nodes", row.nodes}};
+  });
+  static constexpr std::string_view kRoles[] = {"", "primary", "mirror", "left-out",
+                                                "removed"};  // as NodeRole
+  Json nodes = ListOf(view.nodes, [](const NodeRow& row) -> Json {
+    return {{"name", row.name},
+            {"address", row.address},
+            {"role", kRoles[static_cast<size_t>(row.role)]},
+            {"reachable", row.reachable},
+            {"durable_index", OrNull(row.durable_index)},
+            {"commit_index", OrNull(row.commit_index)},
+            {"lag_records", OrNull(row.lag_records)},
+            {"lag_bytes", OrNull(row.lag_bytes)},
+            {"lag_seconds", OrNull(row.lag_seconds)},
+            {"data_until", TimeOrNull(row.data_to_us.value_or(0))},
+            {"last_contact", TimeOrNull(row.last_contact_us.value_or(0))},
+            {"packages", PackagesJson(row.packages)},
+            {"documents", DocumentsLeftJson(row.documents)},
+            {"trouble", row.trouble},
+            {"quarantines", row.quarantines},
+            {"version", row.version},
+            {"protocols", ProtocolsJson(row.release)}};
+  });
+  const Releases releases = ReleasesOf(view);
+  const Json features = ListOf(Features(), [&releases](const Feature& feature) -> Json {
+    const std::vector<std::string> without = MembersWithout(feature, releases);
+    return {{"name", feature.name}, {"on", without.empty()}, {"waits_for", without}};
+  });
+  Json json = {{"log", view.log},
+               {"epoch", EpochNumber(view.epoch)},
+               {"restarts", EpochCount(view.epoch)},
+               {"primary", OrNull(!view.primary.empty(), view.primary)},
+               {"mode", ModeText(view.config.mode())},
+               {"state", LogStateText(view.state)},
+               {"last_index", view.last_index},
+               {"commit_index", view.commit_index},
+               {"sync_mirrors", view.config.sync_mirrors()},
+               {"left_out", ListOf(view.config.left_out(), &v1::Member::name)},
+               {"alarms", alarms},
+               {"notes", notes},
+               {"sources", SourcesJson(view)},
+               {"first_copies", ListOf(view.first_copies, FirstCopyLeftJson)},
+               {"drill", OrNull(view.drills.last.time_us != 0, DrillJson(view.drills.last))},
+               {"features", features},
+               {"nodes", std::move(nodes)}};
+  json.update(VerdictJson(view.verdict));
+  return json;
+}
+
+}  // namespace kembar::admin

@@ -1,0 +1,133 @@
+// SPDX-License-Identifier: Apache-2.0
+// log_view.h — combines the status answers of all nodes into one view of a log, with everything
+// that is wrong.
+//
+// Each node raises its own alarms (replicator/health). The view adds only what one node cannot see:
+// which nodes do not answer, and how far the nodes are apart. A value that no node has reported
+// stays unset and is shown as unknown.
+//
+// Pure.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "replicator/health/drill.h"
+#include "replicator/health/verdict.h"
+#include "replicator/schema/protocols.h"
+#include "tools/common/client/cluster.h"
+#include "tools/common/json/json.h"
+
+namespace kembar::admin {
+
+// The role of a node in a log. kRemoved: it still holds the log but is no longer a member.
+enum class NodeRole : uint8_t { kUnknown, kPrimary, kMirror, kLeftOut, kRemoved };
+
+struct NodeRow {
+  std::string name;
+  std::string address;
+  NodeRole role = NodeRole::kUnknown;
+  bool reachable = false;                 // it answered this program
+  bool misfit = false;                    // it is unreachable because we refuse its certificate
+  bool linked = false;                    // another node is in contact with it
+  bool counts = false;                    // it is a member: its acknowledgements count
+  std::optional<uint64_t> durable_index;  // if it does not answer: the last acknowledged index
+  std::optional<uint64_t> commit_index;
+  std::optional<uint64_t> lag_records;
+  std::optional<uint64_t> lag_bytes;  // reported by the primary
+  std::optional<double> lag_seconds;
+  std::optional<int64_t> last_contact_us;  // its last contact with any other node of the log
+  std::optional<int64_t> contact_ms_ago;   // the same, measured without any wall clock
+  // The site can restore all that the sources accepted before this time.
+  std::optional<int64_t> data_to_us;
+  std::optional<v1::PackageTotals> packages;
+  std::string trouble;
+  std::string version;
+  std::optional<Release> release;  // as the node says, or as its primary has heard it last
+  std::optional<std::string> versions_differ;  // set if that is why it cannot be asked
+  uint64_t quarantines = 0;
+  std::optional<v1::DocumentsHeld> documents = {};
+  bool hub = false;  // it says that it cannot run the SPSE of this log
+
+  bool answers() const { return reachable || linked; }  // it answers us or another node
+};
+
+// An alarm, with all nodes that raise it. `nodes` is empty if kembarctl itself raised it.
+struct AlarmRow {
+  std::string id;  // the id of the condition
+  Severity severity = Severity::kUnknown;
+  std::string text;  // in English
+  std::vector<std::string> nodes;
+  std::optional<Alarm> alarm;  // unset: a condition that this version does not know
+  bool gap = false;            // it is no alarm, but evidence that the verdict lacks
+};
+
+// The thresholds at which kembarctl raises an alarm.
+struct Limits {
+  double warn_lag_s = 60;
+  double crit_lag_s = 600;
+  // How long a capture may be silent. If one of the two is set, both replace the limit of the nodes
+  // (source_silence_s).
+  double warn_source_s = 0;
+  double crit_source_s = 0;
+  int64_t certificate_s = INT64_MAX;    // seconds until the operator's certificate expires
+  std::vector<Alarm> authorities = {};  // about those in the operator's own file of authorities
+};
+
+// Returns for how many seconds a capture has made no progress.
+inline double AgeSeconds(const v1::SourceStatus& source) {
+  return static_cast<double>(source.silent_ms()) / 1000;
+}
+
+struct LogView {
+  std::string log;
+  uint64_t epoch = 0;
+  std::string primary;  // empty: none is known
+  bool primary_reachable = false;
+  v1::LogState state = v1::LOG_STATE_NO_PRIMARY;
+  uint64_t last_index = 0;
+  uint64_t commit_index = 0;
+  v1::Config config;  // the latest that any node knows; without members if none knows it
+  std::vector<NodeRow> nodes;
+  // The captures that feed the log, sorted by name. Each has the newest report of any node, with
+  // the longest silence.
+  std::vector<v1::SourceStatus> sources;
+  std::vector<AlarmRow> alarms;             // why the log is not safe, the worst first
+  std::vector<AlarmRow> for_programs = {};  // only JSON has these; `alarms` tell people the same
+  DrillsSeen drills;
+  LogVerdict verdict = {};
+  std::vector<AlarmRow> notes = {};          // they ask nobody to act
+  std::vector<PartProof> first_copies = {};  // the captures that tell how much is left
+  OfficeSites office = {};
+  bool names_log = false;  // the reader has several logs, so his commands must name this one
+};
+
+// What to do about an alarm; empty: this version does not know it.
+inline Msg AdviceFor(const AlarmRow& row) { return row.alarm ? AdviceOf(*row.alarm) : Msg(); }
+inline Msg NoteOf(const AlarmRow& row) {
+  return row.alarm ? NoteMsg(*row.alarm) : Msg::Finished(row.text);
+}
+
+// What a node says about the drills of a log.
+DrillsSeen DrillsOf(const v1::LogStatus& log);
+Json DrillJson(const Drill& drill);
+
+// In how many days the log fills this node's disk or its quota, at its average growth. Returns
+// nothing if that is not known or is more than ten years away.
+std::optional<int64_t> RoomDays(const v1::StatusResponse& node, const v1::LogStatus& log);
+
+// Makes the view from the answers of all nodes. Ignores nodes of other logs.
+LogView MakeLogView(const std::vector<client::NodeView>& asked, const std::string& log,
+                    const Limits& limits = {});
+// The reachable mirror with the most records, or null. Of two equal ones, it is not the hub.
+const NodeRow* BestMirror(const LogView& view);
+// The releases of all nodes that count or will count again. They decide which features are on.
+Releases ReleasesOf(const LogView& view);
+// kOk: the log is safe.
+Severity WorstOf(const LogView& view);
+Json StatusJson(const LogView& view);
+Json SourcesJson(const LogView& view);
+
+}  // namespace kembar::admin

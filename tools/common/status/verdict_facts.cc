@@ -1,0 +1,164 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/common/status/verdict_facts.h"
+
+#include <algorithm>
+#include <tuple>
+
+#include "proto/wire/convert.h"
+#include "proto/wire/proof.h"
+#include "replicator/health/reports.h"
+#include "replicator/log/epoch_history.h"
+#include "tools/common/status/log_view.h"
+
+namespace kembar::admin {
+namespace {
+
+// The alarms of the node itself and of this log, as far as this version knows them.
+std::vector<Alarm> KnownAlarmsAt(const client::NodeView& node, const std::string& log,
+                                 Severity* others = nullptr) {
+  std::vector<Alarm> alarms;
+  for (const v1::Alarm& alarm : node.status.alarms()) {
+    if (!CountsFor(alarm, log)) continue;
+    if (std::optional<Alarm> known = FromProto(alarm)) {
+      if (!IsNote(*known)) alarms.push_back(*std::move(known));
+    } else if (others != nullptr) {
+      *others = std::min(*others, FromProto(alarm.severity()), IsWorse);
+    }
+  }
+  return alarms;
+}
+
+// A node of version 0.1.0 says only when each capture last made progress. A capture raises an alarm
+// when it has been behind for five minutes, so the moment is that much earlier.
+LogProof ProofOfOldNode(const client::NodeView& node, const v1::LogStatus& log) {
+  constexpr int64_t kBehindUs = 310'000'000;
+  const std::vector<Alarm> alarms = KnownAlarmsAt(node, log.log());
+  const int64_t now_us = node.status.wall_us();
+  LogProof proof;
+  int64_t until_us = now_us;
+  for (const v1::SourceStatus& source : log.sources()) {
+    if (source.retired()) continue;
+    int64_t time_us = std::min(source.last_time_us(), now_us - source.silent_ms() * 1'000);
+    for (const Alarm& alarm : alarms) {
+      if (alarm.source != source.source() || !MeansDataIsLacking(alarm.condition)) continue;
+      const bool fails = alarm.condition == Condition::kCaptureFails;
+      time_us = fails ? std::min(time_us, alarm.since_us) : 0;
+    }
+    time_us = std::max<int64_t>(time_us - kBehindUs, 0);
+    proof.captures.push_back({.name = source.source(), .time_us = time_us, .fresh = time_us != 0});
+    until_us = std::min(until_us, time_us);
+  }
+  const v1::PackageTotals& count = log.packages();
+  const bool has_data =
+      log.commit_index() > log.control_index() ||
+      count.complete() + count.incomplete() + count.at_risk() + count.unproven() > 0;
+  if (has_data) proof.last_record_us = now_us;
+  if (!has_data && proof.captures.empty()) until_us = 0;
+  const auto add = [&](const std::string& name, int64_t ms_ago, uint64_t missing) {
+    const int64_t held_us = ms_ago < 0 || missing > 0 ? 0 : until_us - ms_ago * 1'000;
+    proof.sites.push_back({name, std::max<int64_t>(held_us, 0), missing, held_us > 0});
+  };
+  const bool primary = log.role() == v1::ROLE_PRIMARY;
+  add(node.name, primary ? 0 : log.in_sync_ms_ago(), log.documents().missing());
+  // Only in this mode has an agent waited until the mirrors held its documents.
+  if (log.control().config().mode() == v1::MODE_MAX_PROTECTION) {
+    for (const v1::PeerStatus& peer : log.peers()) add(peer.name(), peer.in_sync_ms_ago(), 0);
+  }
+  return proof;
+}
+
+LogProof ProofAtNode(const client::NodeView& node, const v1::LogStatus& log) {
+  return log.has_proof() ? FromProto(log.proof()) : ProofOfOldNode(node, log);
+}
+
+// A site knows best what it holds, and its clock may be the right one. But it learns of a new
+// record or capture a moment later than the primary does.
+void TakeOwnWord(const client::NodeView& node, const v1::LogStatus& log, bool best_is_exact,
+                 LogProof* proof) {
+  const LogProof own = ProofAtNode(node, log);
+  const auto said = std::ranges::find(own.sites, node.name, &SiteProof::name);
+  auto site = std::ranges::find(proof->sites, node.name, &SiteProof::name);
+  if (said == own.sites.end()) {  // it cannot read the log
+    if (site != proof->sites.end()) *site = {.name = node.name};
+    return;
+  }
+  const bool knows_all =
+      std::ranges::equal(own.captures, proof->captures, {}, &PartProof::name, &PartProof::name);
+  const bool exact = log.has_proof() || !best_is_exact;
+  const bool usable = knows_all && exact && said->until_us != 0;
+  if (site == proof->sites.end()) {
+    proof->sites.push_back(knows_all ? *said : SiteProof{.name = node.name});
+  } else if (usable) {
+    const bool fresh = site->fresh && said->fresh;
+    *site = *said;
+    site->fresh = fresh;
+  } else if (said->missing_documents > site->missing_documents) {
+    *site = {.name = node.name, .missing_documents = said->missing_documents};
+  }
+}
+
+}  // namespace
+
+VerdictFacts ProofOfNodes(const std::vector<const client::NodeView*>& nodes,
+                          const std::string& log) {
+  std::vector<const client::NodeView*> holders = nodes;
+  std::erase_if(holders,
+                [&log](const client::NodeView* node) { return node->Log(log) == nullptr; });
+  VerdictFacts facts;
+  if (holders.empty()) return facts;
+  const client::NodeView* const best = std::ranges::max(holders, {}, [&log](const auto* node) {
+    const v1::LogStatus& status = *node->Log(log);
+    return std::tuple(EpochNumber(status.epoch()), status.has_proof(),
+                      status.role() == v1::ROLE_PRIMARY, status.commit_index());
+  });
+  const v1::LogStatus& status = *best->Log(log);
+  const bool primary = status.role() == v1::ROLE_PRIMARY;
+  const v1::Config& config = status.control().config();
+  const auto mirrors = static_cast<uint32_t>(std::max(config.members_size() - 1, 0));
+  facts.proof = ProofAtNode(*best, status);
+  facts.primary = primary ? best->name : status.primary();
+  facts.mirrors_needed = primary ? std::min(config.sync_mirrors(), mirrors) : 1;
+  facts.drills = DrillsOf(status);
+  // What the log lacks is the same at all sites. What only one site lacks is in its proof.
+  facts.uncounted = std::ranges::all_of(
+      holders, [&log](const client::NodeView* node) { return node->Log(log)->uncounted(); });
+  for (const std::string& one : status.archives()) {
+    facts.archives.push_back(DecodeArchiveReport(one));
+  }
+  for (const client::NodeView* node : holders) {
+    const v1::LogStatus& own = *node->Log(log);
+    if (node != best && SamePrimary(own.epoch(), status.epoch())) {
+      TakeOwnWord(*node, own, status.has_proof(), &facts.proof);
+    }
+    const PartProof notifier =
+        NotifierProof(node->name, own.proof().notified_us(), KnownAlarmsAt(*node, log));
+    if (notifier.time_us != 0 || !notifier.fresh) facts.notifiers.push_back(notifier);
+  }
+  // A node that answers without the log has lost it, whatever the primary remembers.
+  for (const client::NodeView* node : nodes) {
+    const auto site = std::ranges::find(facts.proof.sites, node->name, &SiteProof::name);
+    if (!node->reachable || node->Log(log) != nullptr || site == facts.proof.sites.end()) continue;
+    *site = {.name = node->name};
+  }
+  return facts;
+}
+
+LogVerdict VerdictAtNode(const client::NodeView& node, const std::string& log) {
+  VerdictFacts facts = ProofOfNodes({&node}, log);
+  facts.alarms = KnownAlarmsAt(node, log, &facts.other_alarms);
+  return JudgeSafety(facts);
+}
+
+Json VerdictJson(const LogVerdict& verdict) {
+  const Json evidence = ListOf(verdict.evidence, [](const Evidence& one) -> Json {
+    return {{"name", one.name},
+            {"ok", one.ok},
+            {"time", TimeOrNull(one.time_us)},
+            {"text", one.english}};
+  });
+  return {{"safe", verdict.safe},
+          {"safe_until", TimeOrNull(verdict.safe_until_us)},
+          {"evidence", evidence}};
+}
+
+}  // namespace kembar::admin

@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: Apache-2.0
+// aside.h — keeps the files that a repair would replace in a folder whose owner is not known.
+//
+// Thread-safety: none.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "tools/common/client/audience.h"
+#include "tools/common/files/fetch.h"
+#include "tools/common/target/signs.h"
+
+namespace kembar::admin {
+
+// Does nothing in a folder of this office. Elsewhere, each file that has another content than its
+// document gets a second name below `dir`/.kembar-aside…, and the audience is told where.
+Status KeepForeignFiles(const TargetLook& look, const std::string& dir,
+                        const std::vector<documents::PlacedDocument>& documents,
+                        Audience* audience);
+
+}  // namespace kembar::admin

@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+// database.h — the look at a database into which a command would write. It changes nothing, needs
+// no special right, and calls no function that the database or a log has brought.
+//
+// Thread-safety: the functions use the connections and the reader that they are given.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "tools/common/past/log_reader.h"
+#include "tools/common/postgres/connection.h"
+#include "tools/common/target/signs.h"
+
+namespace kembar::admin {
+
+// Looks at the database `name`, which exists. If it lets nobody in, `connection` may lead to
+// another database of its server. Without a `log`, it tells only whether somebody uses it.
+Result<TargetLook> LookAtDatabase(restore::LogReader* log, postgres::Connection* connection,
+                                  const std::string& name);
+
+struct DatabaseCanary {
+  CanarySign sign = CanarySign::kNone;
+  uint64_t index = 0;  // the database has been at this record; 0: its canary does not tell
+  uint64_t next = 0;   // it has not been at this one; 0: no later canary is known
+};
+Result<DatabaseCanary> ReadDatabaseCanary(restore::LogReader* log,
+                                          postgres::Connection* connection);
+
+// The mark of a takeover's result (standing.h) is the comment of the database, which no agent
+// records. `connection` may lead to any database of the server.
+Status MarkRestoredDatabase(postgres::Connection* connection, const std::string& name,
+                            const std::string& mark);
+Result<std::string> ReadTakeoverMark(postgres::Connection* connection, const std::string& name);
+
+// Says which other office has the database, and what the operator can do.
+Status DatabaseRefusal(const TargetLook& look);
+
+// For a repair, which writes into its own office's database. It refuses that of another office.
+Status CheckDatabaseToRepair(restore::LogReader* log, postgres::Connection* connection);
+Status CheckDatabaseToRepair(restore::LogReader* log, const std::string& dsn);
+
+// Where a warm database stands.
+struct WarmStanding {
+  std::string source;
+  uint64_t index = 0;
+  bool at_boundary = false;  // this log has that transaction there
+  bool ahead = false;        // this log does not reach so far
+};
+// Empty: it is no warm copy, or this role cannot read its position.
+Result<std::vector<WarmStanding>> ReadWarmStandings(restore::LogReader* log,
+                                                    postgres::Connection* connection);
+
+}  // namespace kembar::admin

@@ -1,0 +1,117 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/common/target/evidence.h"
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+#include <optional>
+
+#include "replicator/base/json.h"
+#include "replicator/log/record.h"
+#include "replicator/schema/items.h"
+#include "tools/common/client/writer_gate.h"
+
+namespace kembar::admin {
+namespace {
+
+// What only a look has read is no loss of the command that looks.
+Status ListEvidence(restore::LogReader* log, const restore::ListQuery& query,
+                    const restore::LogReader::EachVersion& each) {
+  const Status listed = log->Strict()->List(query, each);
+  return listed.code() == Code::kCorrupt ? Status() : listed;
+}
+
+DatabasePlace PlaceInIdentity(const std::string& payload) try {
+  const auto json = ParseJson<nlohmann::json>(payload);
+  return {json.value("system_identifier", ""), json.value("database", "")};
+} catch (const nlohmann::json::exception&) {
+  return {};
+}
+
+}  // namespace
+
+Result<ItemVersions> ReadEvidence(restore::LogReader* log, const std::string& package,
+                                  const std::string& item, uint32_t versions_max,
+                                  const v1::AsOf& as_of) {
+  ItemVersions versions;
+  const restore::ListQuery query{.package = package,
+                                 .item_prefix = item,
+                                 .as_of = as_of,
+                                 .versions_max = versions_max,
+                                 .with_payload = true};
+  RETURN_IF_ERROR(ListEvidence(log, query, [&](restore::Version version) {
+    if (version.item == item) versions.push_back(std::move(version));
+    return Status();
+  }));
+  std::ranges::sort(versions, std::greater{}, &restore::Version::index);
+  return versions;
+}
+
+Result<ItemVersions> ReadCanaries(restore::LogReader* log, const std::string& item,
+                                  int64_t written_us) {
+  constexpr uint32_t kAtOnce = 256;
+  constexpr int64_t kArrivesWithinUs = 240'000'000;  // fewer seconds than kAtOnce
+  ASSIGN_OR_RETURN(ItemVersions versions, ReadEvidence(log, kNoPackage, item, kAtOnce));
+  if (versions.empty() || versions.back().time_us <= written_us || written_us <= 0) return versions;
+  v1::AsOf then;
+  then.set_time_us(std::min(written_us + kArrivesWithinUs, versions.back().time_us));
+  ASSIGN_OR_RETURN(ItemVersions older, ReadEvidence(log, kNoPackage, item, kAtOnce, then));
+  for (restore::Version& version : older) {
+    if (version.index < versions.back().index) versions.push_back(std::move(version));
+  }
+  return versions;
+}
+
+Result<WriterItems> ReadWriterItems(restore::LogReader* log, const std::string& source) {
+  ASSIGN_OR_RETURN(
+      client::WriterListing found,
+      client::ListWriterItems(log->node(), log->name(), source, /*with_payload=*/true,
+                              client::Deadline::Never())
+          .Prepend(Msg("list items of log {} at {}", {log->name(), log->node()->address})));
+  return std::move(found.items);
+}
+
+Result<std::vector<PastSeat>> ReadSeats(restore::LogReader* log, std::string_view kind) {
+  constexpr uint32_t kClaimsMax = 1'000;
+  std::vector<std::string> items;
+  const restore::ListQuery query{
+      .package = kNoPackage,
+      .item_prefix = WriterItemPrefix(kind.substr(0, kind.find_last_not_of('/') + 1))};
+  RETURN_IF_ERROR(ListEvidence(log, query, [&items](const restore::Version& version) {
+    if (!SourceOfWriterItem(version.item, WriterItem::kClaim).empty())
+      items.push_back(version.item);
+    return Status();
+  }));
+  std::vector<PastSeat> seats;
+  for (const std::string& item : items) {
+    ASSIGN_OR_RETURN(const ItemVersions claims, ReadEvidence(log, kNoPackage, item, kClaimsMax));
+    std::optional<Claim> newest;
+    bool present = true;
+    for (const restore::Version& version : claims) {
+      WriterItems writer;
+      writer.Add(item, version.payload, version.index, version.time_us);
+      const Claim claim = writer.claim.value_or(Claim());
+      if (!newest) newest = claim;
+      present = present && claim.id == newest->id && claim.seat.place == newest->seat.place &&
+                claim.seat.machine == newest->seat.machine;
+      seats.push_back({claim.seat, version.index, claim.id, present});
+    }
+  }
+  return seats;
+}
+
+Result<std::vector<DatabasePlace>> ReadDatabasePlaces(restore::LogReader* log,
+                                                      const std::string& source) {
+  std::vector<DatabasePlace> places;
+  const restore::ListQuery query{.package = kNoPackage,
+                                 .item_prefix = kIdentityPrefix + source,
+                                 .versions_max = restore::kAllVersions,
+                                 .with_payload = true};
+  RETURN_IF_ERROR(ListEvidence(log, query, [&](const restore::Version& version) {
+    if (source.empty() || version.item == query.item_prefix)
+      places.push_back(PlaceInIdentity(version.payload));
+    return Status();
+  }));
+  return places;
+}
+
+}  // namespace kembar::admin

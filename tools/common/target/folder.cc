@@ -1,0 +1,378 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/common/target/folder.h"
+
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <cstdlib>
+#include <filesystem>
+#include <map>
+#include <set>
+#include <unordered_map>
+
+#include "replicator/base/escape.h"
+#include "replicator/log/record.h"
+#include "replicator/schema/percent.h"
+#include "tools/common/files/canary.h"
+#include "tools/common/files/claim.h"
+#include "tools/common/settings/agent_file.h"
+#include "tools/common/settings/running_daemons.h"
+#include "tools/common/settings/seat.h"
+#include "tools/common/target/evidence.h"
+#include "tools/common/target/uploads_mark.h"
+
+namespace kembar::admin {
+namespace {
+
+using documents::FileFacts, documents::PlacedDocument, documents::Tree;
+
+constexpr size_t kFilesSampled = 48;
+
+uint64_t TimesApartNs(int64_t a, int64_t b) {
+  return static_cast<uint64_t>(std::max(a, b)) - static_cast<uint64_t>(std::min(a, b));
+}
+
+bool AreTimesNear(int64_t a, int64_t b) { return TimesApartNs(a, b) <= documents::kCoarseNs; }
+
+// A large file is not read. Its size and time must do.
+bool HoldsVersion(const Tree& tree, const std::string& path, const FileFacts& facts,
+                  const Document& version) {
+  constexpr uint64_t kReadBytesMax = 4 << 20;
+  if (facts.size != version.size) return false;
+  Document there;
+  return facts.size <= kReadBytesMax && documents::ReadContent(tree, path, nullptr, &there).ok()
+             ? there.sha256 == version.sha256
+             : AreTimesNear(facts.mtime_ns, version.mtime_ns);
+}
+
+// Two agents may write the same text in the same second. A copy keeps the time, or cuts it to whole
+// seconds, or gets a later one.
+bool IsSameCanary(const std::string& text, const FileFacts& facts, const Document& version) {
+  constexpr uint64_t kFinestNs = 1'000;
+  return Sha256({text}) == version.sha256 &&
+         (TimesApartNs(facts.mtime_ns, version.mtime_ns) < kFinestNs ||
+          facts.mtime_ns % kSecondNs == 0 || !AreTimesNear(facts.mtime_ns, version.mtime_ns));
+}
+
+std::filesystem::path ResolvedFolder(const std::string& dir) {
+  std::error_code error;
+  std::filesystem::path path = std::filesystem::absolute(dir, error);
+  if (const auto real = std::filesystem::weakly_canonical(path, error); !error) path = real;
+  return (path / "").parent_path();
+}
+
+class FolderLooker {
+ public:
+  FolderLooker(restore::LogReader* log, const std::vector<PlacedDocument>* recorded)
+      : log_(log), recorded_(recorded) {}
+
+  Result<TargetLook> Look(const std::string& dir) {
+    RETURN_IF_ERROR(ReadLog());
+    RETURN_IF_ERROR(FindAgents());
+    std::filesystem::path path = ResolvedFolder(dir);
+    TargetLook own;
+    // The command itself says why a folder cannot be opened.
+    if (const Result<Tree> tree = Tree::Open(dir); tree.ok()) {
+      ASSIGN_OR_RETURN(own, LookInside(*tree));
+    }
+    while (own.occupant != Occupant::kInUse && path.has_relative_path()) {
+      path = path.parent_path();
+      RETURN_IF_ERROR(TakeIfInUse(Tree::Open(path), &own));
+    }
+    return own;
+  }
+
+ private:
+  Status ReadLog() {
+    if (log_ == nullptr) return {};
+    ASSIGN_OR_RETURN(seats_, ReadSeats(log_, kDocumentsSources));
+    for (const PastSeat& one : seats_) {
+      if (one.present && (since_ == 0 || one.index < since_)) since_ = one.index;
+    }
+    if (recorded_ == nullptr) return {};
+    for (const PlacedDocument& placed : *recorded_) {
+      const Document& document = placed.document;
+      if (placed.index > since_ && document.ctime_ns != 0 && document.size > 0)
+        by_ctime_.emplace(document.ctime_ns, &document);
+    }
+    return {};
+  }
+
+  // An agent often has no right to write a canary. On its own machine, its process tells of it.
+  Status FindAgents() {
+    for (const RunningDaemon& daemon : RunningDaemons("kembar-agent")) {
+      if (std::error_code error; !std::filesystem::is_regular_file(daemon.config, error)) continue;
+      const Result<AgentFile> file = ReadAgentFile(daemon.config);
+      struct stat facts {};
+      if (!file.ok() || file->documents.empty() ||
+          ::stat(daemon.Sees(file->documents).c_str(), &facts) != 0)
+        continue;
+      ASSIGN_OR_RETURN(const bool known, KnowsAgent(daemon.process, *file));
+      if (!known) strange_agents_.emplace(Tree::Id(facts.st_dev, facts.st_ino), daemon.config);
+    }
+    return {};
+  }
+
+  // The agent has claimed the source, or has told the log that it may not record.
+  Result<bool> KnowsAgent(int process, const AgentFile& file) const {
+    if (log_ == nullptr || (!file.config.log.empty() && file.config.log != log_->name()))
+      return false;
+    const auto is_its = [&](const PastSeat& one) {
+      return (one.seat.system == self_.system && one.seat.pid == process) ||
+             (one.seat.machine == self_.machine && one.seat.place == file.documents);
+    };
+    // The agents of the first releases made no claims.
+    if (seats_.empty() || std::ranges::any_of(seats_, is_its)) return true;
+    const std::string item = RefusedItem(file.config.documents->options.Source(),
+                                         {.machine = self_.machine, .place = file.documents});
+    ASSIGN_OR_RETURN(const ItemVersions refusals, ReadEvidence(log_, kNoPackage, item, 1));
+    return !refusals.empty();
+  }
+
+  TargetLook LookOf(const Tree& tree, const FolderSigns& signs) const {
+    TargetLook look = JudgeFolderSigns(signs);
+    look.place = tree.real_path();
+    if (strange_agents_.contains(tree.id())) look.agent = strange_agents_.at(tree.id());
+    look.mark = look.warm             ? documents::kClaimFile
+                : signs.strange_agent ? kUploadsMark
+                                      : kCanaryFile;
+    return look;
+  }
+
+  // A folder around the target, or in it, counts only if somebody uses it.
+  Status TakeIfInUse(const Result<Tree>& tree, TargetLook* look) const {
+    if (!tree.ok() || look->occupant == Occupant::kInUse) return {};
+    ASSIGN_OR_RETURN(const FolderSigns signs, ReadMarks(*tree));
+    if (JudgeFolderSigns(signs).occupant != Occupant::kInUse) return {};
+    *look = LookOf(*tree, signs);
+    look->nested = true;
+    return {};
+  }
+
+  Result<TargetLook> LookInside(const Tree& tree) const {
+    ASSIGN_OR_RETURN(FolderSigns signs, ReadMarks(tree));
+    TargetLook look = LookOf(tree, signs);
+    // Two logs may have the same name, so the mark of a warm copy does not tell whose it is.
+    const bool is_told = log_ == nullptr || signs.was_seat ||
+                         signs.canary == CanarySign::kCurrent ||
+                         signs.canary == CanarySign::kEarlier;
+    if (is_told && (recorded_ == nullptr || look.occupant == Occupant::kInUse)) return look;
+    std::set<std::string> marked;
+    const documents::TreeScan scan = ScanForMarks(tree, &marked);
+    RETURN_IF_ERROR(Sample(tree, scan, /*compares=*/!is_told, &signs));
+    const auto [in_place, elsewhere] = FindOriginals(tree, scan);
+    const bool only_a_part = elsewhere && !in_place && !signs.is_read;
+    signs.is_read = signs.is_read || in_place || elsewhere;
+    look = LookOf(tree, signs);
+    look.nested = only_a_part && look.occupant == Occupant::kInUse;
+    if (recorded_ == nullptr) return look;
+    for (const auto& [path, facts] : scan.directories) {
+      if (strange_agents_.contains({facts.device, facts.inode})) marked.insert(path);
+    }
+    for (const std::string& path : marked) RETURN_IF_ERROR(TakeIfInUse(tree.Subtree(path), &look));
+    return look;
+  }
+
+  documents::TreeScan ScanForMarks(const Tree& tree, std::set<std::string>* marked) const {
+    constexpr size_t kEnoughForSample = 50'000;
+    size_t seen = 0;
+    const auto skip = [&](const std::string& path) {
+      const std::string name = documents::FileName(path);
+      if (name != path &&
+          (name == kCanaryFile || name == kUploadsMark || name == documents::kClaimFile))
+        marked->insert(documents::ParentOf(path));
+      return documents::IsOwnFile(path) || path == "lost+found" ||
+             (recorded_ == nullptr && ++seen > kEnoughForSample);
+    };
+    return tree.Scan("", {.skip = skip});
+  }
+
+  // The signs that need no scan.
+  Result<FolderSigns> ReadMarks(const Tree& tree) const {
+    const std::string marked = LogOfUploads(tree);
+    const bool has_our_mark = log_ != nullptr && marked == log_->name();
+    FolderSigns signs{.strange_agent = strange_agents_.contains(tree.id()) ||
+                                       (!marked.empty() && !has_our_mark)};
+    if (const auto claim = documents::Claim::Peek(tree)) {
+      signs.warm = true;
+      signs.warm_of_other_log =
+          log_ != nullptr && !claim->owner.empty() && !claim->owner.starts_with(log_->name() + " ");
+    }
+    RETURN_IF_ERROR(ReadCanary(tree, &signs));
+    // All file systems give their roots the same few numbers.
+    constexpr uint64_t kRootInodesMax = 256;
+    const std::string inode = ":" + std::to_string(tree.id().second);
+    for (const auto& [seat, index, claim_id, present] : seats_) {
+      if (!seat.object.ends_with(inode)) continue;
+      const bool same_boot = !seat.system.empty() && seat.system == self_.system;
+      const bool here = (same_boot || seat.machine == self_.machine) &&
+                        seat.object == std::to_string(tree.id().first) + inode;
+      // A new folder may get the inode of a deleted one, and a cloned machine has the same inodes.
+      const bool runs = here && same_boot && !HasEnded(seat, self_);
+      const bool mounted = !here && tree.id().second > kRootInodesMax;
+      signs.was_seat |= runs || (here && (same_boot || signs.canary == CanarySign::kNone));
+      signs.is_read |= present && (runs || (mounted && signs.canary == CanarySign::kCurrent) ||
+                                   ((mounted || here) && has_our_mark));
+    }
+    size_t left = kFilesSampled;
+    for (auto one = by_ctime_.begin(); one != by_ctime_.end() && left > 0; ++one, --left) {
+      const Document& document = *one->second;
+      const Result<FileFacts> facts = tree.Stat(document.path);
+      signs.is_read =
+          signs.is_read || (facts.ok() && IsOriginal(tree, document.path, *facts, document));
+    }
+    return signs;
+  }
+
+  Status ReadCanary(const Tree& tree, FolderSigns* signs) const {
+    constexpr size_t kCanaryBytesMax = 512;
+    constexpr int64_t kCachedUs = 120'000'000;  // a client of NFS may show an old file so long
+    FileFacts facts;
+    const Result<Fd> file = tree.OpenFile(kCanaryFile, &facts);
+    const Result<std::string> text =
+        file.ok() ? ReadToEnd(file->get(), kCanaryFile, kCanaryBytesMax) : file.status();
+    if (!text.ok() || !text->starts_with(kDocumentsSources)) return {};
+    const int64_t written_s = std::strtoll(text->c_str() + (text->rfind(' ') + 1), nullptr, 10);
+    if (written_s <= 0 || written_s > documents::kTimeLimitNs / kSecondNs) return {};
+    // The agent renames the file at once. A copy has a later ctime, or another time than its text.
+    constexpr uint64_t kRenamedNs = 250'000'000, kClocksApartNs = 600'000'000'000;
+    signs->canary_made_here = TimesApartNs(facts.ctime_ns, facts.mtime_ns) < kRenamedNs &&
+                              TimesApartNs(facts.mtime_ns, written_s * kSecondNs) < kClocksApartNs;
+    signs->canary = CanarySign::kAhead;
+    if (log_ == nullptr) return {};
+    ASSIGN_OR_RETURN(const ItemVersions canaries,
+                     ReadCanaries(log_, DocumentItem(kCanaryFile), written_s * 1'000'000));
+    bool current = true;
+    for (const restore::Version& version : canaries) {
+      const Result<Document> canary = DecodeDocument(version.payload);
+      if (!canary.ok()) continue;
+      current = current && version.index > since_;
+      if (IsSameCanary(*text, facts, *canary)) {
+        // The present writer may lack the right to renew the canary of an earlier one.
+        const bool is_last = &version == &canaries.front();
+        signs->canary = current || is_last ? CanarySign::kCurrent : CanarySign::kEarlier;
+        signs->is_read = current && (canary->ctime_ns == 0 ? signs->canary_made_here
+                                                           : canary->ctime_ns == facts.ctime_ns);
+        break;
+      }
+      if (canary->mtime_ns > facts.mtime_ns) signs->canary = CanarySign::kStrange;
+      if (text->starts_with(canary->source + " "))
+        current = current && WallUs() - version.time_us < kCachedUs;
+    }
+    return {};
+  }
+
+  Status Sample(const Tree& tree, const documents::TreeScan& scan, bool compares,
+                FolderSigns* signs) const {
+    constexpr uint32_t kVersionsMax = 16;
+    const size_t step = scan.files.size() / kFilesSampled + 1;
+    size_t number = 0;
+    for (const auto& [path, facts] : scan.files) {
+      if (number++ % step != 0) continue;
+      ++signs->sampled;
+      if (!compares) continue;
+      ASSIGN_OR_RETURN(const ItemVersions versions,
+                       ReadEvidence(log_, "", DocumentItem(EncodePath(path)), kVersionsMax));
+      bool known = false, original = false;
+      for (const restore::Version& version : versions) {
+        const Result<Document> document = DecodeDocument(version.payload);
+        if (!document.ok()) continue;
+        known = known || HoldsVersion(tree, path, facts, *document);
+        if (!IsOriginal(tree, path, facts, *document)) continue;
+        original = true;
+        signs->is_read |= version.index > since_;
+      }
+      signs->known += known;
+      signs->originals += original;
+      signs->contrary += !known && !versions.empty();
+    }
+    return {};
+  }
+
+  static bool IsOriginal(const Tree& tree, const std::string& path, const FileFacts& facts,
+                         const Document& document) {
+    return facts.ctime_ns == document.ctime_ns && facts.mtime_ns == document.mtime_ns &&
+           documents::FileName(path) == documents::FileName(document.path) &&
+           HoldsVersion(tree, path, facts, document);
+  }
+
+  // Whether the tree has a file that the present writer has read: at its path, or at another one.
+  std::pair<bool, bool> FindOriginals(const Tree& tree, const documents::TreeScan& scan) const {
+    bool in_place = false, elsewhere = false;
+    for (const auto& [path, facts] : scan.files) {
+      for (auto [one, end] = by_ctime_.equal_range(facts.ctime_ns); one != end; ++one) {
+        bool& found = one->second->path == path ? in_place : elsewhere;
+        found = found || IsOriginal(tree, path, facts, *one->second);
+      }
+      if (in_place) break;
+    }
+    return {in_place, elsewhere};
+  }
+
+  restore::LogReader* const log_;
+  const std::vector<PlacedDocument>* const recorded_;  // null: nothing below the folder counts
+  const Seat self_ = SeatOfThisProcess();
+  std::vector<PastSeat> seats_;
+  std::map<Tree::Id, std::string> strange_agents_;  // their configurations, by their folders
+  uint64_t since_ = 0;  // the later records were read where the present writer reads
+  std::unordered_multimap<int64_t, const Document*> by_ctime_;  // those of `recorded_`
+};
+
+}  // namespace
+
+Result<TargetLook> LookAtFolder(restore::LogReader* log, const std::string& dir) {
+  return FolderLooker(log, nullptr).Look(dir);
+}
+
+Result<TargetLook> LookThroughFolder(restore::LogReader* log, const std::string& dir,
+                                     const std::vector<PlacedDocument>& recorded) {
+  return FolderLooker(log, &recorded).Look(dir);
+}
+
+Result<bool> IsPathOfRunningAgent(restore::LogReader* log, const std::string& dir) {
+  ASSIGN_OR_RETURN(const std::vector<PastSeat> seats, ReadSeats(log, kDocumentsSources));
+  const Seat self = SeatOfThisProcess();
+  return std::ranges::any_of(seats, [&](const PastSeat& one) {
+    return one.present && !self.system.empty() && one.seat.system == self.system &&
+           !HasEnded(one.seat, self) && ResolvedFolder(one.seat.place) == ResolvedFolder(dir);
+  });
+}
+
+Status FolderRefusal(const TargetLook& look, const std::string& dir) {
+  const bool other = look.whose == Whose::kAnotherOffice;
+  const Msg why =
+      look.occupant != Occupant::kInUse ? Msg("the files in {} are not those of this office", {dir})
+      : look.warm ? (other ? Msg("{} is the warm copy of another office", {look.place})
+                           : Msg("an agent keeps a warm copy in {}", {look.place}))
+      : other     ? Msg("the agent of another office records the uploads in {}", {look.place})
+                  : Msg("an agent records the uploads in {}", {look.place});
+  const std::string mark = look.place + "/" + look.mark;
+  return {Code::kPrecondition, Msg("{} cannot be used: {}", {dir, why}),
+          !other ? Msg("choose a folder outside it")
+          : look.agent.empty()
+              ? Msg("check the folder and --log; only if no other office needs it: rm {}",
+                    {ShellWord(mark)})
+              : Msg("check the folder and --log; that agent runs with {}", {look.agent})};
+}
+
+Status CheckFolderIsUnused(restore::LogReader* log, const std::string& dir) {
+  ASSIGN_OR_RETURN(TargetLook look, LookAtFolder(log, dir));
+  if (log == nullptr) look.whose = Whose::kUnknown;
+  return look.occupant == Occupant::kInUse ? FolderRefusal(look, dir) : Status();
+}
+
+Status CheckFolderForWarmCopy(restore::LogReader* log, const std::string& dir) {
+  ASSIGN_OR_RETURN(const TargetLook look, LookAtFolder(log, dir));
+  const bool is_own = look.warm && !look.nested && look.whose == Whose::kThisOffice;
+  if (is_own || look.occupant != Occupant::kInUse) return {};
+  return {Code::kInvalid, FolderRefusal(look, dir).what(),
+          Msg("a warm copy needs a directory of its own that is empty")};
+}
+
+Result<TargetLook> LookAtFolderToRepair(restore::LogReader* log, const std::string& dir) {
+  ASSIGN_OR_RETURN(TargetLook look, LookAtFolder(log, dir));
+  if (look.whose == Whose::kAnotherOffice) return FolderRefusal(look, dir);
+  return look;
+}
+
+}  // namespace kembar::admin

@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: Apache-2.0
+// standing.h — how a database or a folder stands to the log. signs.h says whose it is.
+//
+// A copy of a machine has its host name, its inodes, its system identifier and its canaries. So a
+// place continues the log only if both of these hold:
+// - An agent of this server would be the writer of its source there (JudgeApplicant).
+// - It has the end of the log, as that agent would judge it (DecideBeginning, TraceOfDirectory).
+//
+// The result of a takeover does neither until the new agent has copied it, but SPSE may work on it.
+// So the takeover writes one mark into its result and into its order to move the source.
+//
+// Pure. standing_look.h reads the signs.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "replicator/schema/writer.h"
+#include "tools/common/target/beginning.h"
+#include "tools/common/target/signs.h"
+
+namespace kembar::admin {
+
+enum class PlaceStanding : uint8_t {
+  kContinues,
+  kOwnResult,  // of the last takeover, and the new agent has not copied it yet
+  kParted,     // it is this office's, and the log has gone on without it
+  kForeign,
+  kAbsent,  // or empty
+  kUntold,
+};
+// Whether SPSE can work there as it is.
+inline bool IsLive(PlaceStanding standing) {
+  return standing == PlaceStanding::kContinues || standing == PlaceStanding::kOwnResult;
+}
+
+// Whether a place has the last change that the log has of its source.
+enum class EndSign : uint8_t { kReached, kLacked, kUnknown };
+// How far the last takeover by this site has come with a source.
+enum class MoveSign : uint8_t {
+  kNone,     // there was none, or its result is copied
+  kOffered,  // no agent has taken the source yet
+  kCopying,
+};
+
+struct StandingSigns {
+  bool filled = false;  // it exists, and has tables or files if the log has any
+  Whose whose = Whose::kUnknown;
+  bool has_agent = false;  // an agent of this server is set up for it, or has read it last
+  bool is_seat = false;    // that agent would be the writer
+  MoveSign move = MoveSign::kNone;
+  bool marked = false;          // it has the mark of that move
+  bool log_keeps_more = false;  // by an open incident, the source lacks what the log still has
+  EndSign end = EndSign::kUnknown;
+};
+PlaceStanding JudgeStanding(const StandingSigns& signs);
+
+struct DatabaseEnd {
+  agent::StartFacts start;
+  bool same_machine = false;  // the writer has read it since this machine has started
+  bool stream_unread =
+      false;  // only the stream could show the last transaction, and it did not open
+};
+EndSign JudgeDatabaseEnd(const DatabaseEnd& end);
+
+struct FolderEnd {
+  Trace by_canary = Trace::kNone, by_files = Trace::kNone;  // with its canary, and without it
+  uint64_t logged = 0, found = 0;  // paths of the log; they count only if `by_files` does not tell
+};
+EndSign JudgeFolderEnd(const FolderEnd& end);
+
+// The mark for a restore of record `index`. `unique` tells it from the marks of other takeovers.
+std::string MarkOfResult(uint64_t index, const std::string& unique);
+uint64_t IndexInMark(const std::string& mark);  // 0: it has none
+
+}  // namespace kembar::admin

@@ -1,0 +1,355 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/common/target/standing_look.h"
+
+#include <algorithm>
+#include <filesystem>
+#include <map>
+#include <utility>
+
+#include "replicator/health/reports.h"
+#include "replicator/log/record.h"
+#include "replicator/schema/takeover_note.h"
+#include "tools/common/files/trace.h"
+#include "tools/common/past/captured.h"
+#include "tools/common/settings/seat.h"
+#include "tools/common/target/database.h"
+#include "tools/common/target/evidence.h"
+#include "tools/common/target/folder.h"
+#include "tools/common/target/identity.h"
+#include "tools/common/target/start_facts.h"
+
+namespace kembar::admin {
+namespace {
+
+// Reads the signs that both kinds of place have.
+class SourceLooker {
+ public:
+  struct Place {
+    std::string name, object;  // as in a Seat
+    std::string of_agent;      // where this server's agent reads the source; empty: it does not
+    std::string mark;
+  };
+
+  SourceLooker(restore::LogReader* log, const StandingQuestion& question)
+      : log_(log), question_(question) {}
+
+  Status Read(const Place& place) {
+    ASSIGN_OR_RETURN(items_, ReadWriterItems(log_, question_.source));
+    ASSIGN_OR_RETURN(signs.move, ReadMove());
+    const Seat self = SeatAt(place), writer = items_.claim.value_or(Claim()).seat;
+    const bool same_boot = (!self.system.empty() && writer.system == self.system) ||
+                           IsSeatOfProcess(writer, question_.agent_process);
+    read_here_ = same_boot && (writer.place == self.place || writer.object == self.object);
+    signs.has_agent = read_here_ || NameOnePlace(place.of_agent, place.name, is_database());
+    if (signs.move != MoveSign::kNone && items_.move) {
+      mark_ = items_.move->mark;
+      signs.marked = mark_.empty() ? question_.in_journal : mark_ == place.mark;
+    }
+    if (!signs.has_agent || signs.move == MoveSign::kOffered) return {};
+    ASSIGN_OR_RETURN(signs.is_seat, read_here_ ? Result<bool>(true) : WouldBeWriter(place));
+    return signs.is_seat ? ReadIncidents() : Status();
+  }
+
+  // The state that the place must have at least.
+  v1::AsOf expected() const {
+    return signs.marked && IndexInMark(mark_) != 0 ? restore::AtIndex(IndexInMark(mark_))
+                                                   : v1::AsOf();
+  }
+  // Whether the owner and the end of the place could still change the answer.
+  bool NeedsMore() const {
+    return signs.filled && JudgeStanding(signs) != PlaceStanding::kOwnResult;
+  }
+  StandingLook Look() const {
+    return {JudgeStanding(signs), signs.has_agent, signs.is_seat,
+            signs.move,           read_here_,      IndexInMark(mark_)};
+  }
+
+  StandingSigns signs;
+  std::optional<IncidentKind> stopping;  // the open incident that stops the capture
+
+ private:
+  bool is_database() const { return question_.source.starts_with(kDatabaseSources); }
+
+  // It has the name of the place as the claim spells it.
+  Seat SeatAt(const Place& place) const {
+    const Claim claim = items_.claim.value_or(Claim());
+    Seat seat = SeatOfThisProcess();
+    seat.place = place.name;
+    seat.object = place.object;
+    for (const Seat* const other : {&claim.former, &claim.seat}) {
+      if (NameOnePlace(other->place, place.name, is_database())) seat.place = other->place;
+    }
+    return seat;
+  }
+
+  // The orders of a takeover do not count, because it can be given up.
+  Result<bool> WouldBeWriter(const Place& place) {
+    Applicant agent{.seat = SeatAt(place), .trace = Trace::kContinues};
+    if (items_.claim && HasEnded(items_.claim->seat, agent.seat)) agent.claimant = Liveness::kGone;
+    const Ruling ruling = JudgeApplicant({.claim = items_.claim}, agent, /*now_us=*/0);
+    if (ruling != Ruling::kAsk) return ruling == Ruling::kGoOn;
+    ASSIGN_OR_RETURN(const bool lives, question_.writer_answers());
+    // After a reboot, the agent of this server may have claimed the source meanwhile.
+    ASSIGN_OR_RETURN(items_, ReadWriterItems(log_, question_.source));
+    read_here_ = items_.claim && IsSeatOfProcess(items_.claim->seat, question_.agent_process);
+    return !lives || read_here_;
+  }
+
+  Result<MoveSign> ReadMove() const {
+    if (!items_.move || items_.move->plain) return MoveSign::kNone;
+    const bool is_taken = items_.move->of != items_.id();
+    const std::string& source = question_.source;
+    ASSIGN_OR_RETURN(const auto order,
+                     log_->Get(kNoPackage, WriterItemName(source, WriterItem::kMove), {}));
+    const std::string site = order ? TakeoverNoteIn(order->payload).site : "";
+    if (!order || (site.empty() ? !question_.in_journal : site != question_.site))
+      return MoveSign::kNone;
+    if (!is_taken) return MoveSign::kOffered;
+    const std::string item =
+        is_database() ? TransactionItem(source, true) : kProgressPrefix + source;
+    ASSIGN_OR_RETURN(const auto last, log_->Get(kNoPackage, item, {}));
+    if (!last || last->index < order->index) return MoveSign::kCopying;
+    if (is_database()) return MoveSign::kNone;
+    const CaptureReport report = DecodeCaptureReport(last->payload).value_or(CaptureReport{});
+    const bool copied =
+        report.until_us != 0 && report.behind_ms < (last->time_us - order->time_us) / 1'000;
+    return copied ? MoveSign::kNone : MoveSign::kCopying;
+  }
+
+  Status ReadIncidents() {
+    ASSIGN_OR_RETURN(const IncidentBook book, restore::ReadIncidents(log_, {}));
+    for (const Incident& one : book.Open(question_.source)) {
+      if (StopsCapture(one.kind)) stopping = one.kind;
+      signs.log_keeps_more |= one.held > 0;
+    }
+    return {};
+  }
+
+  restore::LogReader* const log_;
+  const StandingQuestion& question_;
+  WriterItems items_;
+  std::string mark_;  // of the move
+  bool read_here_ = false;
+};
+
+// ---- A database ---------------------------------------------------------------------------------
+
+// The agent may run with a file that this command does not know.
+Result<agent::PostgresConfig> CaptureOfDatabase(const StandingQuestion& question,
+                                                postgres::Connection* inside) {
+  const auto& known = question.agent.postgres;
+  if (known && known->Source() == question.source) return *known;
+  agent::PostgresConfig config;
+  config.name = question.source.substr(question.source.find('/') + 1);
+  ASSIGN_OR_RETURN(
+      const postgres::Value slot,
+      inside->QueryValue(
+          "SELECT slot_name FROM pg_replication_slots WHERE database = current_database()"
+          " AND plugin = 'pgoutput' AND NOT temporary ORDER BY slot_name::text !~ '^kembar' LIMIT "
+          "1"));
+  config.slot = postgres::Text(slot);
+  return config;
+}
+
+Result<postgres::SystemIdentity> IdentityOfServer(postgres::Connection* inside) {
+  ASSIGN_OR_RETURN(
+      const postgres::Rows rows,
+      inside->Query(
+          "SELECT (pg_control_system()).system_identifier, ('x'::text || left(pg_walfile_name("
+          "pg_current_wal_lsn()), 8))::bit(32)::bigint, pg_current_wal_flush_lsn(), "
+          "current_database()"));
+  const std::vector<postgres::Value>& row = rows.at(0);
+  ASSIGN_OR_RETURN(const capture::Lsn flushed, capture::ParseLsn(postgres::Text(row[2])));
+  return postgres::SystemIdentity{postgres::Text(row[0]), postgres::Number<uint32_t>(row[1]),
+                                  flushed, postgres::Text(row[3])};
+}
+
+// A copy can pass the log's last LSN with transactions of its own. A peek does not move the slot.
+void PeekAtLastTransaction(const agent::PostgresConfig& config, postgres::Connection* inside,
+                           DatabaseEnd* end) {
+  const capture::Marker& marker = end->start.marker;
+  if (end->start.slot != agent::StartFacts::Slot::kUsable || end->start.confirmed >= marker.lsn ||
+      marker.xid == 0 || !marker.last)
+    return;
+  const Result<postgres::Value> found = inside->QueryValue(
+      "SELECT 1 FROM pg_logical_slot_peek_binary_changes($1, $2::pg_lsn, NULL, 'proto_version', "
+      "'1',"
+      " 'publication_names', $3) WHERE lsn = $2::pg_lsn AND xid = $4::xid LIMIT 1",
+      {config.slot, capture::FormatLsn(marker.lsn), postgres::QuoteIdent(config.publication),
+       std::to_string(marker.xid)});
+  end->stream_unread = !found.ok();  // above all, an agent holds the slot
+  end->start.diverged = found.ok() && !*found;
+}
+
+// The log is read first, because a working server is ahead of it.
+Result<EndSign> ReadDatabaseEnd(restore::LogReader* log, const agent::PostgresConfig& config,
+                                postgres::Connection* inside, const SourceLooker& looker) {
+  restore::Version last;
+  for (const bool whole : {true, false}) {
+    ASSIGN_OR_RETURN(auto one, log->Get(kNoPackage, TransactionItem(config.Source(), whole), {}));
+    if (one && one->index > last.index) last = *std::move(one);
+  }
+  ASSIGN_OR_RETURN(const auto recorded,
+                   log->Get(kNoPackage, kIdentityPrefix + config.Source(), {}));
+  ASSIGN_OR_RETURN(const postgres::SystemIdentity server, IdentityOfServer(inside));
+  DatabaseEnd end{.same_machine = looker.Look().read_here};
+  ASSIGN_OR_RETURN(
+      end.start,
+      agent::ReadStartFacts({config, inside, log, last.index},
+                            agent::DecodeIdentity(recorded ? recorded->payload : ""), server));
+  ASSIGN_OR_RETURN(end.start.marker, capture::DecodeMarker(last.payload));
+  end.start.has_state = true;
+  end.start.open = looker.stopping;
+  PeekAtLastTransaction(config, inside, &end);
+  return JudgeDatabaseEnd(end);
+}
+
+Status ReadInsideDatabase(restore::LogReader* log, const StandingQuestion& question,
+                          const std::string& name, const ConnectInside& connect,
+                          SourceLooker* looker) {
+  StandingSigns& signs = looker->signs;
+  ASSIGN_OR_RETURN(const auto inside, connect());
+  RETURN_IF_ERROR(inside->Execute("SET lock_timeout = '5s'"));
+  ASSIGN_OR_RETURN(const agent::PostgresConfig config, CaptureOfDatabase(question, inside.get()));
+  ASSIGN_OR_RETURN(const bool emptied, agent::IsEmptied(inside.get(), config));
+  signs.filled = !emptied;
+  ASSIGN_OR_RETURN(const bool has_tables, agent::HasAnyTable(inside.get()));
+  bool lacks_tables = false;
+  if (!has_tables && (signs.marked || !emptied)) {
+    ASSIGN_OR_RETURN(const auto logged,
+                     restore::ReadCaptured(log, looker->expected(), question.source));
+    lacks_tables = !std::ranges::all_of(logged.tables,
+                                        [](const auto& one) { return restore::IsOwn(one.first); });
+    if (signs.marked) signs.filled = !lacks_tables;
+  }
+  if (!looker->NeedsMore()) return {};
+  if (!question.whose) {
+    ASSIGN_OR_RETURN(const TargetLook owner, LookAtDatabase(log, inside.get(), name));
+    signs.whose = owner.whose;
+  }
+  if (!signs.is_seat) return {};
+  ASSIGN_OR_RETURN(signs.end, ReadDatabaseEnd(log, config, inside.get(), *looker));
+  // The slot outlives dropped tables, and a stopped agent has not seen them go.
+  if (lacks_tables) signs.end = EndSign::kLacked;
+  return {};
+}
+
+// ---- A folder -----------------------------------------------------------------------------------
+
+bool HasAnyUpload(const documents::Tree& tree) {
+  bool found = false;
+  const auto skip = [&](const std::string& path) {
+    if (found || documents::IsOwnFile(path) || path == "lost+found") return true;
+    found = tree.Stat(path).ok();
+    return found;
+  };
+  tree.Scan("", {.skip = skip});
+  return found;
+}
+
+Result<documents::KnownFiles> ReadLoggedFiles(const client::LogHandle& handle,
+                                              const std::string& source, const v1::AsOf& as_of) {
+  ASSIGN_OR_RETURN(const auto node, handle.Reader());
+  documents::KnownFiles known;
+  const auto take = [&known](const documents::PlacedDocument& one) {
+    known[one.document.path] = documents::KnownFrom(one.package, one.document, one.time_us * 1'000);
+  };
+  RETURN_IF_ERROR(documents::ForEachDocument(node.get(), handle.log(), as_of, {.source = source},
+                                             take, nullptr));
+  return known;
+}
+
+EndSign ReadFolderEnd(const documents::Tree& tree, documents::KnownFiles known) {
+  FolderEnd end{.by_canary = documents::TraceOfDirectory(tree, known, {})};
+  known.erase(kCanaryFile);
+  end.by_files = documents::TraceOfDirectory(tree, known, {});
+  end.logged = known.size();
+  if (end.by_files == Trace::kNone) {
+    for (const auto& [path, file] : known) end.found += tree.Stat(path).ok() ? 1U : 0U;
+  }
+  return JudgeFolderEnd(end);
+}
+
+}  // namespace
+
+bool IsLocalDsn(const std::string& dsn) {
+  const std::string host = postgres::KeywordsOf(dsn)["host"];
+  return host.empty() || host.starts_with('/') || host.starts_with("127.") || host == "localhost" ||
+         host == "::1";
+}
+
+bool NameOnePlace(const std::string& a, const std::string& b, bool is_database) {
+  if (a.empty() || b.empty()) return false;
+  if (!is_database) return std::filesystem::path(a) / "" == std::filesystem::path(b) / "";
+  std::map<std::string, std::string> one = postgres::KeywordsOf(a), other = postgres::KeywordsOf(b);
+  const auto agrees = [&](const char* key) {
+    return one[key].empty() || other[key].empty() || one[key] == other[key];
+  };
+  return agrees("port") && agrees("dbname");
+}
+
+Result<StandingLook> LookHowDatabaseStands(const client::LogHandle& handle,
+                                           const StandingQuestion& question,
+                                           postgres::Connection* server, const std::string& name,
+                                           const ConnectInside& connect) {
+  ASSIGN_OR_RETURN(const auto reader, restore::OpenLog(handle));
+  ASSIGN_OR_RETURN(const postgres::Rows rows,
+                   server->Query("SELECT extract(epoch FROM pg_postmaster_start_time()),"
+                                 " EXISTS (SELECT FROM pg_database WHERE datname = $1)",
+                                 {name}));
+  SourceLooker::Place place{server->where(), postgres::Text(rows.at(0)[0]) + " " + name};
+  postgres::AppendOption("dbname", name, &place.name);
+  if (const auto& own = question.agent.postgres; own && own->Source() == question.source)
+    place.of_agent = own->dsn;
+  ASSIGN_OR_RETURN(place.mark, ReadTakeoverMark(server, name));
+  SourceLooker looker(reader.get(), question);
+  RETURN_IF_ERROR(looker.Read(place));
+  looker.signs.whose = question.whose.value_or(Whose::kUnknown);
+  looker.signs.filled = rows[0][1] == "t";
+  if (!looker.signs.filled) return looker.Look();
+  const Status inside =
+      ReadInsideDatabase(reader->Strict().get(), question, name, connect, &looker);
+  StandingLook look = looker.Look();
+  if (inside.ok() || !(look.is_seat || looker.signs.marked)) return look;
+  // A takeover must be able to replace a database that is too damaged for a look inside.
+  handle.audience()->Warn(inside);
+  look.standing = PlaceStanding::kUntold;
+  return look;
+}
+
+Result<StandingLook> LookHowFolderStands(const client::LogHandle& handle,
+                                         const StandingQuestion& question, const std::string& dir) {
+  ASSIGN_OR_RETURN(const auto log, restore::OpenLog(handle));
+  const Result<documents::Tree> tree = documents::Tree::Open(dir);
+  SourceLooker::Place place{dir};
+  if (const auto& own = question.agent.documents; own && own->options.Source() == question.source)
+    place.of_agent = own->options.dir;
+  if (tree.ok()) {
+    place.object = std::to_string(tree->id().first) + ":" + std::to_string(tree->id().second);
+    place.mark = documents::ReadTakeoverMark(*tree);
+  }
+  SourceLooker looker(log.get(), question);
+  RETURN_IF_ERROR(looker.Read(place));
+  if (!tree.ok()) {  // the command itself says why a folder cannot be opened
+    StandingLook look = looker.Look();
+    if (tree.status().code() != Code::kNotFound) look.standing = PlaceStanding::kUntold;
+    return look;
+  }
+  StandingSigns& signs = looker.signs;
+  signs.filled = HasAnyUpload(*tree);
+  if (!signs.filled && (signs.marked || signs.is_seat)) {
+    ASSIGN_OR_RETURN(const auto logged,
+                     ReadLoggedFiles(handle, question.source, looker.expected()));
+    signs.filled = logged.size() == logged.count(kCanaryFile);
+  }
+  if (!looker.NeedsMore()) return looker.Look();
+  ASSIGN_OR_RETURN(const TargetLook owner, question.whose ? TargetLook{.whose = *question.whose}
+                                                          : LookAtFolder(log.get(), dir));
+  signs.whose = owner.whose;
+  if (!signs.is_seat) return looker.Look();
+  ASSIGN_OR_RETURN(documents::KnownFiles logged, ReadLoggedFiles(handle, question.source, {}));
+  signs.end = ReadFolderEnd(*tree, std::move(logged));
+  return looker.Look();
+}
+
+}  // namespace kembar::admin

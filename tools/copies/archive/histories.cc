@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/copies/archive/histories.h"
+
+#include <algorithm>
+#include <map>
+
+namespace kembar::archive {
+namespace {
+
+// Whether the records of one end begin with those of the other. An end that lacks objects, and
+// cannot be compared for that reason, is damage and no history of its own.
+Result<bool> IsSameHistory(const Shelf& shelf, const End& better, const End& worse) {
+  const bool grows = worse.records() > better.records();
+  const End& shorter = grows ? better : worse;
+  const End& longer = grows ? worse : better;
+  if (shorter.records() == 0) return true;
+  const Result<Digest> root = shelf.RootAt(shelf.tree().ChainTo(longer.name), shorter.records());
+  if (root.status().code() == Code::kCorrupt) return worse.first_incomplete != 0;
+  RETURN_IF_ERROR(root.status());
+  return *root == shorter.head.after.Root();
+}
+
+}  // namespace
+
+Result<End> ReadEnd(const Shelf& shelf, const StepName& name) {
+  ASSIGN_OR_RETURN(Head head, shelf.ReadHead(name));
+  return End{name, std::move(head), shelf.FirstIncomplete(shelf.tree().ChainTo(name))};
+}
+
+Result<Ends> ReadEnds(const Shelf& shelf, bool past_left) {
+  Ends ends;
+  std::map<std::string, Status> refused;  // by the id of the end
+  for (const StepName& last : shelf.tree().Ends()) {
+    for (const StepName* step = &last; step != nullptr; step = shelf.tree().ParentOf(*step)) {
+      Result<End> end = ReadEnd(shelf, *step);
+      if (end.ok()) {
+        ends.readable.push_back(*std::move(end));
+        break;
+      }
+      if (end.status().code() != Code::kCorrupt) {
+        refused[last.id] = AtStep(step->number, end.status());
+        break;
+      }
+      if (step == &last) ends.unreadable.push_back(last);
+    }
+  }
+  for (const End& end : ends.readable) {
+    for (const std::string& id : end.head.left) {
+      std::erase_if(ends.unreadable, [&id](const StepName& step) { return step.id == id; });
+      if (past_left) refused.erase(id);
+    }
+  }
+  if (!refused.empty()) {
+    return WithNextHint(refused.begin()->second,
+                        Msg("if the server has lost this object, add --past-damage"));
+  }
+  SortBestFirst(&ends.readable);
+  return ends;
+}
+
+Result<Histories> FindHistories(const Shelf& shelf) {
+  ASSIGN_OR_RETURN(Ends ends, ReadEnds(shelf));
+  Histories found;
+  if (!ends.unreadable.empty()) {
+    found.doubt = shelf.ReadHead(ends.unreadable.front()).status();
+  }
+  for (const End& end : ends.readable) {
+    bool known = false;
+    for (size_t i = 0; i < found.best.size() && !known; ++i) {
+      ASSIGN_OR_RETURN(known, IsSameHistory(shelf, found.best[i], end));
+      if (!known || end.records() <= found.best[i].records()) continue;
+      found.doubt = {
+          Code::kCorrupt,
+          Msg("the archive has steps up to record {}, but something before them is missing",
+              {end.records()})};
+    }
+    if (!known) found.best.push_back(end);
+  }
+  found.ends = std::move(ends.readable);
+  return found;
+}
+
+Result<End> FindEnd(const Shelf& shelf, const std::string& id) {
+  const StepName* found = nullptr;
+  size_t count = 0;
+  for (const auto& entry : shelf.tree().by_id()) {
+    if (!entry.first.starts_with(id)) continue;
+    found = &entry.second;
+    ++count;
+  }
+  if (count == 1) return ReadEnd(shelf, *found);
+  return Status(Code::kNotFound, Msg("no single step of the archive has the id {}", {id}),
+                Msg("kembarctl archive verify lists the histories"));
+}
+
+}  // namespace kembar::archive

@@ -1,0 +1,195 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/copies/archive/round.h"
+
+#include <algorithm>
+
+#include "node/service/random.h"
+#include "replicator/base/bytes.h"
+#include "tools/copies/archive/histories.h"
+#include "tools/copies/archive/locks.h"
+#include "tools/copies/archive/reader.h"
+
+namespace kembar::archive {
+namespace {
+
+class RoundRunner {
+ public:
+  RoundRunner(ObjectStore* store, const Key& key, const std::string& log, Source* source,
+              const RoundOptions& options, ArchiveReport* report)
+      : store_(store), key_(key), log_(log), source_(source), options_(options), report_(report) {}
+
+  Round Run() {
+    if (report_->place != store_->where()) {
+      *report_ = {.name = report_->name,
+                  .place = store_->where(),
+                  .begun_us = report_->place.empty() ? report_->begun_us : began_us_,
+                  .overdue_s = report_->overdue_s,
+                  .disk = report_->disk,
+                  .mount_point = report_->mount_point};
+    }
+    renewal_ = Renewal::Decode(key_, AboutRenewal(), report_->renewal);
+    // Damage is looked at again in each round, so its alarm lasts as long as its cause.
+    const bool checks = IsSampleDue(report_->sampled_us, began_us_) || !report_->damage.empty();
+    Note(Write());
+    const bool paused = round_.written.paused;
+    if (checks && round_.written.end && !paused) Note(Check());
+    const bool finished = round_.failure.ok() && !paused;
+    if (finished || !round_.damage.ok()) report_->damage = round_.damage.message();
+    report_->failure = round_.failure.message();
+    report_->renewal = renewal_.Encode(key_, AboutRenewal());
+    round_.steps_to_renew = renewal_.waiting();
+    if (finished && round_.written.end) report_->written_us = began_us_;
+    return std::move(round_);
+  }
+
+ private:
+  // Keeps the first failure and the first damage.
+  void Note(const Status& status) {
+    if (round_.failure.ok()) round_.failure = status;
+    if (status.code() == Code::kDiverged) NoteDamaged(status);
+  }
+  void NoteDamaged(const Status& damage) {
+    if (round_.damage.ok()) round_.damage = damage;
+  }
+  // For the checks, whose kCorrupt is a finding and no failure.
+  Status Judge(const Status& checked) {
+    if (checked.code() != Code::kCorrupt) return checked;
+    NoteDamaged(checked);
+    return {};
+  }
+
+  Status Write() {
+    ASSIGN_OR_RETURN(Shelf shelf, Shelf::Open(store_, &key_, log_));
+    if (options_.past_errors) shelf.GoPastErrors();
+    const Result<FoundStart> start = FindStart(shelf, source_, options_.orders);
+    if (!start.ok()) {
+      // An archive that cannot go on must still keep what it has.
+      Note(start.status());
+      report_->locked_until_us = RenewIfDue(&shelf, nullptr, report_->locked_until_us);
+      return {};
+    }
+    const FoundStart& found = *start;
+    const std::optional<End>& last = found.start.end;
+    if (found.most_records < report_->records && HasLocks()) {
+      NoteDamaged({Code::kCorrupt,
+                   Msg("the bucket had {} {record|records}, and has lost {it|some of them}",
+                       {report_->records}),
+                   Msg("they are sent again; find out why the server did not keep them")});
+    }
+    WriteOptions write = options_.write;
+    write.locked_until_us = shelf.tree().by_id().empty() ? INT64_MAX : 0;
+    if (last) write.locked_until_us = last->head.locked_until_us;
+    const Chain kept = last ? shelf.tree().ChainTo(last->name) : Chain();
+    write.locked_until_us = RenewIfDue(&shelf, &kept, write.locked_until_us);
+    write.must_write = found.leaves || round_.renewed || !last;
+    if (!found.leaves) write.left_why.clear();
+    ASSIGN_OR_RETURN(round_.written, WriteSteps(shelf, source_, found.start, write));
+    if (!round_.written.end) return {};
+    if (renewal_.waiting() == 0) renewal_ = {};  // the newest head tells of it now
+    const End& end = *round_.written.end;
+    round_.new_records = end.records() - (last ? last->records() : 0);
+    report_->records = end.records();
+    report_->locked_until_us = end.head.locked_until_us;
+    return {};
+  }
+
+  // Begins or continues a renewal. Takes and returns the time before which no lock ends. New
+  // records must not wait for a renewal that fails, so its error is only noted.
+  int64_t RenewIfDue(Shelf* shelf, const Chain* needed, int64_t locked_until_us) {
+    const int64_t lock_us = options_.write.lock_us;
+    if (LastStep(*shelf) == 0) {
+      renewal_ = {};
+    } else if (IsRenewalDue(std::max(locked_until_us, renewal_.until_us()), lock_us, began_us_)) {
+      renewal_ = Renewal(began_us_ + lock_us, LastStep(*shelf));
+    }
+    if (renewal_.waiting() > 0) {
+      const Status listed = shelf->ListPacks();
+      Note(listed.ok() ? Renew(*shelf, needed, locked_until_us) : listed);
+    }
+    round_.renewed = renewal_.waiting() == 0 && renewal_.until_us() > locked_until_us;
+    return round_.renewed ? renewal_.until_us() : locked_until_us;
+  }
+
+  Status Renew(const Shelf& shelf, const Chain* needed, int64_t locked_until_us) {
+    const bool urgent = IsRenewalUrgent(locked_until_us, options_.write.lock_us, began_us_);
+    const int64_t start_us = options_.write.now_us();
+    uint64_t turns = 0;
+    const Renewed renewed = RenewLocks(shelf, needed, &renewal_, [&](const Renewed& so_far) {
+      // A server that fails slowly could take days.
+      const bool pauses = options_.write.now_us() - start_us >= options_.renew_for_us &&
+                          (!urgent || so_far.failed_steps > 0);
+      if (!IsProgressKept(++turns) && !pauses) return true;
+      report_->renewal = renewal_.Encode(key_, AboutRenewal());
+      // If nothing is kept, the next run would begin again.
+      return !(options_.keep && options_.keep(*report_) && pauses);
+    });
+    round_.left_not_renewed = renewed.failed_left;
+    return renewed.failure;
+  }
+
+  static uint64_t LastStep(const Shelf& shelf) {
+    const std::vector<StepName> ends = shelf.tree().Ends();
+    return ends.empty() ? 0 : ends.front().number;
+  }
+  std::string AboutRenewal() const {
+    return log_ + "\n" + store_->where() + "\n" + std::to_string(options_.write.lock_us);
+  }
+
+  // It lists the store again, because the steps of this round must be there too.
+  Status Check() {
+    if (HasLocks()) RETURN_IF_ERROR(Judge(ProveLock(store_, options_.write.now_us())));
+    ASSIGN_OR_RETURN(Shelf shelf, Shelf::Open(store_, &key_, log_));
+    RETURN_IF_ERROR(shelf.ListPacks());
+    End end = *round_.written.end;
+    const Chain chain = shelf.tree().ChainTo(end.name);
+    end.first_incomplete = shelf.FirstIncomplete(chain);
+    const std::vector<StepName> sample =
+        ChooseSample(chain.steps, report_->damaged_step, ReadBigEndian64(RandomBytes(8)));
+    ASSIGN_OR_RETURN(const Reading read, ReadSample(shelf, end, sample));
+    NoteDamaged(WithRewriteHint(read.damage, read.damaged_step));
+    report_->damaged_step = read.damaged_step;
+    round_.sampled_steps = read.steps;
+    if (HasLocks()) {
+      // A bucket that was copied from another one has lost its locks on the way.
+      const int64_t until_us =
+          std::min(end.head.locked_until_us, began_us_ + options_.write.lock_us);
+      uint64_t failed = 0;
+      Status locked = CheckLocks(shelf, sample, until_us, &failed);
+      if (locked.code() == Code::kCorrupt && !renewal_.Waits(failed)) {
+        renewal_ = Renewal(std::max(until_us, renewal_.until_us()), LastStep(shelf));
+        RETURN_IF_ERROR(Renew(shelf, &chain, end.head.locked_until_us));
+        locked = CheckLocks(shelf, sample, until_us, &failed);
+      }
+      if (locked.code() == Code::kCorrupt && read.damage.ok()) report_->damaged_step = failed;
+      RETURN_IF_ERROR(Judge(locked));
+    }
+    report_->sampled_us = began_us_;
+    return {};
+  }
+
+  bool HasLocks() const { return options_.write.lock_us != 0; }
+
+  ObjectStore* const store_;
+  const Key& key_;
+  const std::string& log_;
+  Source* const source_;
+  const RoundOptions& options_;
+  ArchiveReport* const report_;
+  const int64_t began_us_ = options_.write.now_us();
+  Renewal renewal_;
+  Round round_;
+};
+
+}  // namespace
+
+Round RunRound(ObjectStore* store, const Key& key, const std::string& log, Source* source,
+               const RoundOptions& options, ArchiveReport* report) {
+  return RoundRunner(store, key, log, source, options, report).Run();
+}
+
+Status WithRewriteHint(const Status& damage, uint64_t step) {
+  return damage.WithHint(Msg(
+      "while a site has the log, write it again: kembarctl archive run --from-step {}", {step}));
+}
+
+}  // namespace kembar::archive

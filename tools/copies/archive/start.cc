@@ -1,0 +1,87 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/copies/archive/start.h"
+
+#include <algorithm>
+
+#include "tools/copies/archive/histories.h"
+
+namespace kembar::archive {
+namespace {
+
+Result<Fit> FitOfEnd(Source* source, const Source::Reach& reach, const End& end) {
+  if (end.records() > reach.at_most) return Fit::kOther;
+  if (end.records() > reach.committed) return Fit::kAhead;
+  if (end.records() == 0) return Fit::kContinued;
+  ASSIGN_OR_RETURN(const Digest root, source->RootAt(end.records()));
+  return root == end.head.after.Root() ? Fit::kContinued : Fit::kOther;
+}
+
+// The newest of these steps that the log continues. It halves the chain until it has found it.
+Result<std::optional<End>> LastContinued(const Shelf& shelf, Source* source,
+                                         const Source::Reach& reach,
+                                         std::span<const StepName> steps) {
+  std::optional<End> found;
+  while (!steps.empty()) {
+    const size_t middle = steps.size() / 2;
+    Result<End> end = ReadEnd(shelf, steps[middle]);
+    Fit fit = Fit::kOther;
+    if (end.status().code() != Code::kCorrupt) {
+      RETURN_IF_ERROR(end.status());
+      ASSIGN_OR_RETURN(fit, FitOfEnd(source, reach, *end));
+    }
+    if (fit == Fit::kContinued && end->first_incomplete == 0) {
+      found = *std::move(end);
+      steps = steps.subspan(middle + 1);
+    } else {
+      steps = steps.first(middle);
+    }
+  }
+  return found;
+}
+
+Status OtherHistory(const End& other) {
+  return {Code::kDiverged,
+          Msg("the log does not continue the {} {record|records} that the archive holds",
+              {other.records()}),
+          Msg("if a failover with loss explains this: kembarctl archive run --new-history --reason "
+              "TEXT; if not, somebody has changed the log or the archive")};
+}
+
+}  // namespace
+
+Result<FoundStart> FindStart(const Shelf& shelf, Source* source, const StartOrders& orders) {
+  ASSIGN_OR_RETURN(const Ends ends, ReadEnds(shelf, /*past_left=*/true));
+  ASSIGN_OR_RETURN(const Source::Reach reach, source->Now());
+  FoundStart found;
+  std::vector<FittedEnd> fitted;
+  for (const End& end : ends.readable) {
+    ASSIGN_OR_RETURN(const Fit fit, FitOfEnd(source, reach, end));
+    fitted.push_back({end, fit});
+    if (end.first_incomplete == 0) found.most_records = std::max(found.most_records, end.records());
+  }
+  ASSIGN_OR_RETURN(found.start, PlanStart(fitted));
+  Start& start = found.start;
+  if (!start.others.empty() && !orders.new_history) return OtherHistory(start.others.front());
+  const auto leave = [&found](const StepName& step) {
+    found.start.left.push_back(step.id);
+    found.leaves = true;
+  };
+  std::ranges::for_each(ends.unreadable, leave);
+  for (const End& other : start.others) {
+    leave(other.name);
+    const Chain chain = shelf.tree().ChainTo(other.name);
+    ASSIGN_OR_RETURN(std::optional<End> common, LastContinued(shelf, source, reach, chain.steps));
+    if (common && (!start.end || common->records() > start.end->records())) {
+      start.end = std::move(common);
+    }
+  }
+  if (orders.from_step != 0 && start.end && start.end->name.number >= orders.from_step) {
+    leave(start.end->name);
+    const Chain chain = shelf.tree().ChainTo(start.end->name);
+    const auto before = std::span(chain.steps).first(orders.from_step - 1);
+    ASSIGN_OR_RETURN(start.end, LastContinued(shelf, source, reach, before));
+  }
+  return found;
+}
+
+}  // namespace kembar::archive

@@ -1,0 +1,245 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/kembarctl/terminal/format.h"
+
+#include <fmt/core.h>
+#include <sys/ioctl.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <clocale>
+#include <cstdlib>
+#include <cwchar>
+#include <memory>
+#include <sstream>
+
+#include "node/service/clock.h"
+#include "node/service/fold_text.h"
+#include "replicator/base/check.h"
+#include "replicator/base/decimal.h"
+#include "replicator/base/escape.h"
+#include "replicator/base/utf8.h"
+#include "replicator/health/conditions.h"
+#include "tools/kembarctl/terminal/screen.h"
+
+namespace kembar {
+namespace {
+
+constexpr size_t kColumnWidthMin = 8;
+constexpr size_t kColumnsMin = 40;
+constexpr size_t kNameWidthMax = 24;  // the first column names the row, and is cut last
+constexpr std::string_view kGap = "  ";
+constexpr int64_t kRedrawMs = 100;
+
+size_t GlyphWidth(char32_t code) {
+  // The C library knows the widths if its character set is Unicode. Only this function uses it.
+  static const bool unicode = std::setlocale(LC_CTYPE, "C.UTF-8") != nullptr;
+  const int width = unicode ? wcwidth(static_cast<wchar_t>(code)) : 1;
+  return width < 0 ? 1 : static_cast<size_t>(width);
+}
+
+// Cuts `text` to at most `width` columns. If it is cut, it ends with an ellipsis.
+std::string CutToWidth(const std::string& text, size_t width) {
+  if (DisplayWidth(text) <= width) return text;
+  size_t used = 0;
+  size_t at = 0;
+  while (at < text.size()) {
+    const Utf8Character glyph = FirstCharacter(std::string_view(text).substr(at));
+    used += GlyphWidth(glyph.code);
+    if (used >= width) break;
+    at += glyph.bytes;
+  }
+  return text.substr(0, at) + "…";
+}
+
+// Empty: the table cannot fit.
+std::vector<size_t> FitWidths(const std::vector<Cells>& rows, size_t width_max,
+                              const std::set<size_t>& numbers) {
+  std::vector<size_t> widths(rows.front().size());
+  for (const Cells& row : rows) CHECK(row.size() == widths.size());
+  size_t total = kGap.size() * (widths.size() - 1);
+  for (size_t c = 0; c < widths.size(); ++c) {
+    for (const Cells& row : rows) widths[c] = std::max(widths[c], DisplayWidth(row[c]));
+    total += widths[c];
+  }
+  for (; width_max > 0 && total > width_max; --total) {
+    size_t* widest = nullptr;
+    for (size_t c = 0; c < widths.size(); ++c) {
+      const bool is_name = c == 0 && widths.size() > 1 && widths[c] <= kNameWidthMax;
+      if (!numbers.contains(c) && !is_name && widths[c] > (widest ? *widest : kColumnWidthMin)) {
+        widest = &widths[c];
+      }
+    }
+    if (widest == nullptr) return {};  // names and numbers are never cut
+    --*widest;
+  }
+  return widths;
+}
+
+// A table that is too wide: each row as a paragraph, with a line for each cell.
+std::string RowsAsParagraphs(const std::vector<Cells>& rows) {
+  const Cells& headers = rows.front();
+  size_t widest = 0;
+  for (const std::string& header : headers) widest = std::max(widest, DisplayWidth(header));
+  std::string out;
+  for (size_t r = 1; r < rows.size(); ++r) {
+    for (size_t c = 0; c < headers.size(); ++c) {
+      if (rows[r][c].empty()) continue;
+      out.append(headers[c]).append(widest - DisplayWidth(headers[c]), ' ').append(kGap);
+      out.append(rows[r][c]).append("\n");
+    }
+    out += "\n";
+  }
+  return out;
+}
+
+// The line that DrawProgress has drawn.
+struct ProgressLine {
+  std::FILE* out = nullptr;  // null: nothing was drawn yet
+  int64_t next_ms = 0;       // when it may be drawn again
+  ~ProgressLine() {
+    if (out != nullptr) std::fputs("\r\x1b[K", out);
+  }
+};
+
+}  // namespace
+
+std::string Say(const Msg& message) { return TextIn(ReaderLanguage(), message, Printable); }
+
+std::string FormatRupiah(std::string_view decimal) {
+  return decimal.empty() ? "-" : RupiahText(Printable(decimal), ReaderLanguage());
+}
+
+std::string FormatCount(uint64_t count) { return Say(CountMsg(count)); }
+
+std::string FormatTenths(double value) { return fmt::format("{:.1f}", value); }
+
+std::string FormatMoment(int64_t time_us) {
+  return MomentText(time_us, WallUs(), ReaderLanguage());
+}
+
+size_t DisplayWidth(std::string_view text) {
+  size_t width = 0;
+  while (!text.empty()) {
+    const Utf8Character glyph = FirstCharacter(text);
+    width += GlyphWidth(glyph.code);
+    text.remove_prefix(glyph.bytes);
+  }
+  return width;
+}
+
+std::string Printable(std::string_view text) { return PlainLine(text); }
+
+size_t ColumnsOf(int fd) {
+  winsize size{};
+  if (isatty(fd) != 0)
+    return ioctl(fd, TIOCGWINSZ, &size) != 0 || size.ws_col == 0 ? 80 : size.ws_col;
+  const char* const asked = std::getenv("COLUMNS");
+  size_t columns = 0;
+  return asked != nullptr && ReadNumber(asked, &columns) && columns >= kColumnsMin ? columns : 0;
+}
+
+std::string ForScreen(const std::string& text, int fd) {
+  const std::string folded = FoldText(text, ColumnsOf(fd));
+  return UseColor(fd) ? Coloured(folded) : folded;
+}
+
+size_t TerminalWidth() { return ColumnsOf(STDOUT_FILENO); }
+
+bool UseColor(int fd) {
+  const char* off = std::getenv("NO_COLOR");
+  const char* term = std::getenv("TERM");
+  bool dumb = term == nullptr || std::string_view(term) == "dumb";
+  return isatty(fd) != 0 && !dumb && (off == nullptr || *off == '\0');
+}
+
+std::string Coloured(const std::string& text) {
+  constexpr std::string_view kColours[] = {"\x1b[32m", "\x1b[33m", "\x1b[37;41m", "\x1b[33m"};
+  const std::string next = Say("Next: {}", {""});
+  std::string out;
+  std::istringstream lines(text);
+  for (std::string line; std::getline(lines, line);) {
+    for (size_t i = 0; i < std::size(kColours); ++i) {
+      const std::string word = SeverityWord(static_cast<Severity>(i), ReaderLanguage()) + ":";
+      if (!line.starts_with(word)) continue;
+      line = std::string(kColours[i]) + word + "\x1b[0m" + line.substr(word.size());
+    }
+    // A command extends to the end of its line.
+    const size_t command = line.find("kembarctl ");
+    if (command != line.npos && (line.starts_with(next) || line.starts_with("  "))) {
+      line.insert(command, "\x1b[1m").append("\x1b[0m");
+    }
+    out += line + "\n";
+  }
+  return out;
+}
+
+std::string TableText(std::vector<Cells> rows, size_t width, const std::set<size_t>& numbers) {
+  if (rows.empty()) return {};
+  for (Cells& row : rows) std::ranges::transform(row, row.begin(), Printable);
+  const std::vector<size_t> widths = FitWidths(rows, width, numbers);
+  if (widths.empty()) return RowsAsParagraphs(rows);
+  std::string out;
+  for (const Cells& row : rows) {
+    std::string line;
+    for (size_t c = 0; c < widths.size(); ++c) {
+      const std::string cell = CutToWidth(row[c], widths[c]);
+      const std::string padding(widths[c] - DisplayWidth(cell), ' ');
+      line.append(numbers.contains(c) ? padding + cell : cell + padding).append(kGap);
+    }
+    line.erase(line.find_last_not_of(' ') + 1);
+    if (!line.empty()) out += line + "\n";
+  }
+  return out;
+}
+
+std::string FoldedTableText(std::vector<Cells> rows, size_t width) {
+  if (rows.empty()) return {};
+  for (Cells& row : rows) std::ranges::transform(row, row.begin(), Printable);
+  std::vector<size_t> widths = FitWidths(rows, width, {});
+  widths.resize(rows.front().size(), kColumnWidthMin);  // if it cannot fit, it is narrow at least
+  std::vector<Cells> lines;
+  for (const Cells& row : rows) {
+    const size_t first = lines.size();
+    for (size_t c = 0; c < row.size(); ++c) {
+      std::istringstream parts(FoldText(row[c], widths[c]));
+      size_t at = first;
+      for (std::string part; std::getline(parts, part); ++at) {
+        if (at == lines.size()) lines.emplace_back(row.size());
+        lines[at][c] = part;
+      }
+    }
+  }
+  return TableText(std::move(lines), 0);
+}
+
+std::string ProgressText(const std::string& label, uint64_t done, uint64_t total,
+                         int64_t elapsed_ms) {
+  if (total == 0) return Printable(label) + "  " + FormatCount(done);
+  done = std::min(done, total);
+  const double share = static_cast<double>(done) / static_cast<double>(total);
+  std::string line = fmt::format("{}  {} %  {}", Printable(label), static_cast<int>(share * 100),
+                                 Say("{} of {}", {CountMsg(done), CountMsg(total)}));
+  if (done == 0 || done == total) return line;
+  const auto left_ms = static_cast<int64_t>(static_cast<double>(elapsed_ms) * (1 - share) / share);
+  return line + "  " + Say("{} left", {DurationMsg(left_ms + 999)});
+}
+
+ProgressFn DrawProgress(const std::string& label, std::FILE* out, int64_t delay_ms) {
+  const auto line = std::make_shared<ProgressLine>();
+  line->next_ms = MonoMs() + delay_ms;
+  return [label, out, line, start_ms = MonoMs()](uint64_t done, uint64_t total) {
+    if (out == nullptr || MonoMs() < line->next_ms) return;
+    line->out = out;
+    line->next_ms = MonoMs() + kRedrawMs;
+    std::string text = ProgressText(label, done, total, MonoMs() - start_ms);
+    // Leave one column free: some terminals wrap a full line.
+    if (const size_t width = TerminalWidth(); width > 1) text = CutToWidth(text, width - 1);
+    std::fprintf(out, "\r%s\x1b[K", text.c_str());  // \x1b[K deletes the rest of the old line
+  };
+}
+
+ProgressFn ShowProgress(const Msg& label) {
+  return DrawProgress(Say(label), isatty(STDOUT_FILENO) != 0 ? stderr : nullptr, 2'000);
+}
+
+}  // namespace kembar

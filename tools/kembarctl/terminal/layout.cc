@@ -1,0 +1,141 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/kembarctl/terminal/layout.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "replicator/base/check.h"
+#include "tools/kembarctl/terminal/format.h"
+
+namespace kembar::admin {
+namespace {
+
+// The part of `json` at `path`; null if there is none. A format after the path is ignored.
+const Json& At(const Json& json, std::string_view path) {
+  path = path.substr(0, path.find(':'));
+  static const Json* const nothing = new Json(nullptr);
+  const Json* at = &json;
+  while (!path.empty()) {
+    const size_t dot = std::min(path.find('.'), path.size());
+    const auto found = at->find(std::string(path.substr(0, dot)));
+    if (found == at->end()) return *nothing;
+    at = &*found;
+    path.remove_prefix(std::min(dot + 1, path.size()));
+  }
+  return *at;
+}
+
+std::string AgoText(const Json& value) {
+  if (!value.is_number()) return Say("never");
+  const auto ms = static_cast<int64_t>(std::max(0.0, value.get<double>()) * 1000);
+  return Say("{} ago", {DurationMsg(ms)});
+}
+
+std::string PlainText(const Json& value) {
+  if (value.is_binary()) return Printable(Say(MsgOf(value)));
+  if (value.is_boolean()) return Say(value.get<bool>() ? Msg("yes") : Msg("NO"));
+  if (value.is_string()) return Printable(value.get<std::string>());
+  if (value.is_number_unsigned()) return FormatCount(value.get<uint64_t>());
+  if (value.is_number_float())
+    return Say(Msg(Msg::Kind::kNumber, FormatTenths(value.get<double>())));
+  if (!value.is_array()) return value.is_null() ? "?" : Printable(Dump(value));
+  std::string text;
+  for (const Json& element : value) text += (text.empty() ? "" : ", ") + PlainText(element);
+  return text;
+}
+
+// `part` is a path with or without a format: "value:rupiah".
+std::string Text(const Json& json, std::string_view part) {
+  const Json& value = At(json, part);
+  if (part.ends_with(":ago")) return AgoText(value);
+  if (part.ends_with(":size")) return FormatCount(value.size());
+  if (part.ends_with(":plain") && value.is_number()) return Dump(value);
+  if (part.ends_with(":bytes") && value.is_number_unsigned()) {
+    return BytesText(value.get<uint64_t>(), ReaderLanguage());
+  }
+  if (part.ends_with(":word") && value.is_array()) {
+    std::string words;
+    for (const Json& element : value) words += (words.empty() ? "" : ", ") + Text(element, ":word");
+    return words;
+  }
+  if (!value.is_string()) return PlainText(value);
+  const std::string text = value.get<std::string>();
+  if (part.ends_with(":rupiah")) return FormatRupiah(text);
+  if (part.ends_with(":word")) return Say(Msg::Finished(text));
+  if (!part.ends_with(":time")) return Printable(text);
+  const Result<int64_t> time = ParseTime(text);
+  return time.ok() ? FormatMoment(*time) : Printable(text);
+}
+
+bool IsNothing(const Json& value) {
+  if (value.is_boolean()) return !value.get<bool>();
+  if (value.is_number()) return value.get<double>() == 0;
+  return value.is_string() ? value.get<std::string>().empty() : value.empty();
+}
+
+}  // namespace
+
+Layout Line(const char* pattern) {
+  return [pattern](const Json& json) {
+    return Fill(PatternIn(ReaderLanguage(), pattern), {},
+                [&json](std::string_view part) { return Text(json, part); }) +
+           "\n";
+  };
+}
+
+Layout Rows(std::string path, const char* english) {
+  return [path = std::move(path), english](const Json& json) -> std::string {
+    const std::string columns(PatternIn(ReaderLanguage(), english));
+    const Json& list = At(json, path);
+    if (!list.is_array() || list.empty()) return "";
+    std::vector<Cells> rows(list.size() + 1);  // the first one has the headers
+    std::set<size_t> numbers;
+    for (size_t at = 0; at < columns.size();) {
+      const size_t open = columns.find(" {", at);
+      const size_t close = columns.find('}', open);
+      CHECK(close != columns.npos);
+      const std::string part = columns.substr(open + 2, close - open - 2);
+      const bool amount = part.ends_with(":rupiah") || part.ends_with(":size");
+      for (size_t i = 0; i < list.size(); ++i) {
+        if (amount || At(list[i], part).is_number()) numbers.insert(rows[0].size());
+        rows[i + 1].push_back(Text(list[i], part));
+      }
+      rows[0].push_back(columns.substr(at, open - at));
+      at = close + std::string_view("} | ").size();
+    }
+    return TableText(std::move(rows), TerminalWidth(), numbers);
+  };
+}
+
+Layout Each(std::string path, Layout layout) {
+  return [path = std::move(path), layout = std::move(layout)](const Json& json) {
+    std::string text;
+    const Json& list = At(json, path);
+    if (list.is_array()) {
+      for (const Json& element : list) text += layout(element);
+    }
+    return text;
+  };
+}
+
+Layout If(std::string path, Layout layout) {
+  return [path = std::move(path), layout = std::move(layout)](const Json& json) {
+    return IsNothing(At(json, path)) ? std::string() : layout(json);
+  };
+}
+
+Layout Stack(std::vector<Layout> layouts) {
+  return [layouts = std::move(layouts)](const Json& json) {
+    std::string text;
+    for (const Layout& layout : layouts) text += layout(json);
+    return text;
+  };
+}
+
+Layout Fixed(std::string text) {
+  return [text = std::move(text)](const Json&) { return text; };
+}
+
+Layout Fixed(const Msg& lines) { return Fixed(Say(lines)); }
+
+}  // namespace kembar::admin

@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: Apache-2.0
+// layout.h — how a command answers. It returns one JSON value, and a layout that turns this value
+// into lines and tables for people. --output chooses; no command prints both by itself.
+//
+//   return Answer{{{"log", log}, {"sites", sites}},
+//                 Stack({Line("{log} is stored at these sites:"),
+//                        Rows("sites", "SITE {name} | SIZE {bytes:bytes}")})};
+//
+// A path such as "packages.incomplete" selects a part of the value; the empty path selects the
+// whole value. Numbers are grouped, true and false become "yes" and "NO", the elements of a list
+// are joined by commas, and a null or absent part becomes "?". A format may follow:
+//   value:rupiah  an exact decimal as money
+//   when:time     an RFC 3339 time in the local zone
+//   age:ago       seconds as "9 min ago"; null as "never"
+//   size:bytes    "14.9 kB"
+//   index:plain   a number without separators, to be copied
+//   list:size     how many elements a list has
+//   state:word    English words that Kembar has stored or sent, in the reader's language
+//
+// Patterns and columns are literals in English, and replicator/text/id.po translates them. So does
+// a message within the value. "{one|many}" follows a number, as in replicator/base/msg.h. All
+// values go through Printable. Tables are cut to the width of the terminal. On a terminal with
+// colours, the verdict at the beginning of a line ("Critical: …") and the commands after "Next:"
+// are marked (format.h, Coloured).
+#pragma once
+
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "replicator/base/status.h"
+#include "tools/common/json/json.h"
+
+namespace kembar::admin {
+
+using Layout = std::function<std::string(const Json&)>;
+
+// Prints a line of text, in which "{PATH}" is replaced by that part of the value.
+Layout Line(const char* pattern);
+
+// Prints a table with a row for each element of the list at `path`, or nothing if it is empty.
+// `columns` gives the header and the path of each column: "SITE {name} | SIZE {bytes:bytes}".
+Layout Rows(std::string path, const char* columns);
+inline Layout Rows(const char* columns) { return Rows("", columns); }
+// Applies `layout` to each element of the list at `path`.
+Layout Each(std::string path, Layout layout);
+// Applies `layout` to the whole value, unless the part at `path` is null, false, 0 or empty.
+Layout If(std::string path, Layout layout);
+// Prints all `layouts`, one below the other.
+Layout Stack(std::vector<Layout> layouts);
+// Prints `text` as it is. The caller has translated it and made it printable.
+Layout Fixed(std::string text);
+// The same for a message, whose lines each end with a line break.
+Layout Fixed(const Msg& lines);
+
+// The result of a command. It is printed as JSON or by its layout. A null value is not printed.
+struct Answer {
+  Json json;
+  Layout layout;
+  int code = 0;    // the exit code
+  Status trouble;  // if not OK: printed after the value, and the exit code is 1
+};
+
+}  // namespace kembar::admin

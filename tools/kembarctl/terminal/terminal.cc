@@ -1,0 +1,84 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/kembarctl/terminal/terminal.h"
+
+#include <absl/strings/ascii.h>
+#include <absl/strings/match.h>
+#include <poll.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <climits>
+#include <iostream>
+#include <sstream>
+
+#include "node/service/clock.h"
+#include "node/service/fold_text.h"
+#include "tools/kembarctl/terminal/screen.h"
+
+namespace kembar::admin {
+
+void Print(std::string_view text) { std::fwrite(text.data(), 1, text.size(), stdout); }
+
+void Note(const Msg& lines) { NoteText(Say(lines)); }
+
+void NoteText(const std::string& lines) {
+  std::fflush(stdout);
+  std::istringstream rest(lines);
+  for (std::string line; std::getline(rest, line);) {
+    const std::string text = ForScreen(Printable(line) + "\n", STDERR_FILENO);
+    std::fwrite(text.data(), 1, text.size(), stderr);
+  }
+}
+
+void PrintError(const Status& status) {
+  std::string text = Printable(Say("error: {}", {status.what()}));
+  if (!status.advice().empty()) {
+    const std::string hint = Printable(Say("hint: {}", {status.advice()}));
+    text += ColumnsOf(STDERR_FILENO) != 0 ? "\n" + hint : " (" + hint + ")";
+  }
+  std::fflush(stdout);
+  std::fprintf(stderr, "%s\n", FoldText(text, ColumnsOf(STDERR_FILENO)).c_str());
+}
+
+void Terminal::Update(const Msg& line) {
+  constexpr int64_t kLineEveryMs = 30'000;
+  if (::isatty(STDERR_FILENO) == 1) {
+    // \x1b[K deletes the rest of the line.
+    std::fputs(line.empty() ? "\n" : ("\r" + Say(line) + "\x1b[K").c_str(), stderr);
+  } else if (MonoMs() >= next_update_ms_) {
+    Note(line);
+    next_update_ms_ = MonoMs() + kLineEveryMs;
+  }
+}
+
+bool Terminal::Agrees(const Msg& question, const std::string& word) {
+  if (yes_) return true;
+  std::fflush(stdout);
+  std::fprintf(stderr, "%s ", FoldText(Say(question), ColumnsOf(STDERR_FILENO)).c_str());
+  std::string typed;
+  std::getline(std::cin, typed);
+  // Only a person at the terminal has ended the line of the question.
+  const bool echoed = std::cin.good() && isatty(STDIN_FILENO) != 0;
+  if (!echoed && ColumnsOf(STDERR_FILENO) != 0) std::fputc('\n', stderr);
+  return absl::EqualsIgnoreCase(absl::StripAsciiWhitespace(typed), word);
+}
+
+bool Terminal::CanAsk() const { return !yes_ && ::isatty(STDIN_FILENO) == 1; }
+
+Result<std::string> Terminal::Ask(const Msg& question, const std::string& proposal,
+                                  client::Millis wait) const {
+  if (yes_) return proposal;
+  std::cerr << Say(question) << (proposal.empty() ? ": " : " [" + Printable(proposal) + "]: ")
+            << std::flush;
+  pollfd input = {.fd = STDIN_FILENO, .events = POLLIN, .revents = 0};
+  std::string typed;
+  if (::poll(&input, 1, static_cast<int>(std::min<int64_t>(wait.count(), INT_MAX))) != 1 ||
+      !std::getline(std::cin, typed)) {
+    std::cerr << "\n";
+    return Status(Code::kCancelled, Msg("nobody has answered; nothing was changed"));
+  }
+  absl::StripAsciiWhitespace(&typed);
+  return typed.empty() ? proposal : typed;
+}
+
+}  // namespace kembar::admin

@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: Apache-2.0
+// drill.h — tries a restore with the code of a takeover (docs/more/drill.md).
+//
+// Thread-safety: none.
+#pragma once
+
+#include <string>
+
+#include "replicator/health/drill.h"
+#include "tools/common/client/log_handle.h"
+#include "tools/restore/plan/loss.h"
+
+namespace kembar::admin {
+
+struct DrillOptions {
+  std::string config;
+  std::string directory;  // where it restores to
+  std::string programs;   // the directory with initdb and pg_ctl; empty: the newest installed
+  bool due = false;       // run only the drills that are due; the timer sets this
+};
+
+struct Drilled {
+  Drill drill;
+  Losses losses;
+};
+// Restores the copy of the site that `handle` reads, or else that of a mirror. Compares it with the
+// log, deletes it, and records the result in the log, where all sites see it.
+Result<Drilled> DrillAndRecord(const client::LogHandle& handle, const DrillOptions& options);
+
+}  // namespace kembar::admin

@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: Apache-2.0
+// drill_limits.h — the room and the time that a drill may take, and the age of what it restores.
+// The log is foreign input, and the disk may be that of the node. So a drill is measured before it
+// begins, and watched while it runs.
+//
+// Thread-safety: the functions are pure, except MeasureRoom. Any thread may use a DrillWatch.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <mutex>
+#include <optional>
+#include <stop_token>
+#include <string>
+#include <thread>
+
+#include "tools/common/client/deadline.h"
+#include "tools/restore/plan/restore_plan.h"
+
+namespace kembar::admin {
+
+// Room on a disk: what is free, what is needed, or what must stay.
+struct DrillRoom {
+  uint64_t bytes = 0;
+  uint64_t files = 0;
+};
+Result<DrillRoom> MeasureRoom(const std::string& directory);
+
+// What the restored office takes. The log stores equal files once, and a restore does not.
+DrillRoom RoomOfRestored(const RestorePlan& copy);
+// What must stay free. `configured` is drill.reserve, and `node_bytes` is what the node needs to
+// take documents; 0: not said.
+DrillRoom DrillReserve(uint64_t configured, uint64_t node_bytes);
+// kFull: `needed` does not fit into `free` beside the reserve.
+Status CheckDrillRoom(const std::string& directory, const DrillRoom& free, const DrillRoom& needed,
+                      const DrillRoom& reserve);
+// After how many seconds a drill is stopped. `configured` is drill.seconds_max.
+int64_t DrillSeconds(int64_t configured, const DrillRoom& restored);
+
+// The age of the proven moment, in seconds. Without one, nothing is proven since the log has begun.
+double AgeOfPlan(const RestorePlan& plan, int64_t log_begun_us, int64_t now_us);
+
+// Stops a drill at its deadline, or when its disk is down to the reserve.
+class DrillWatch {
+ public:
+  struct Limits {
+    std::string directory;
+    DrillRoom reserve;
+    int64_t seconds = 0;  // only to be shown
+    client::Deadline deadline = client::Deadline::Never();
+  };
+  // `on_stop` is called once, on another thread.
+  DrillWatch(Limits limits, std::function<void()> on_stop);
+
+  std::stop_token token() const { return stopped_.get_token(); }
+  // Why the drill was stopped. kTimeout: by the deadline. OK: it was not.
+  Status reason() const;
+
+ private:
+  Status Look() const;
+  void Run(const std::stop_token& ended);
+
+  const Limits limits_;
+  const std::function<void()> on_stop_;
+  mutable std::mutex mutex_;
+  Status reason_;  // guarded by mutex_
+  std::stop_source stopped_;
+  std::jthread thread_;  // the last member, so it ends first
+};
+
+}  // namespace kembar::admin

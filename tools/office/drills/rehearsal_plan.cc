@@ -1,0 +1,210 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/office/drills/rehearsal_plan.h"
+
+#include <algorithm>
+#include <vector>
+
+#include "node/service/language.h"
+#include "replicator/log/record.h"
+#include "replicator/schema/percent.h"
+#include "tools/office/leftovers/rehearsal_database.h"
+#include "tools/office/leftovers/rehearsal_folder.h"
+#include "tools/office/rebuild/database_builder.h"
+#include "tools/office/takeover/journal.h"
+#include "tools/office/takeover/login.h"
+#include "tools/restore/plan/incidents.h"
+
+namespace kembar::admin {
+namespace {
+
+// Another name or another folder does not help, because the SPSE of this server is the real one.
+Result<bool> IsRecordedHere(const TakeoverSetting& setting, const Survey& survey) {
+  if (survey.runs_here || !setting.local.sources.empty()) return true;
+  if (!survey.facts.database) return false;
+  const std::string& chosen = survey.facts.database->name;
+  ASSIGN_OR_RETURN(const auto log, restore::OpenLog(setting.handle));
+  for (const std::string& name : std::set{chosen, survey.place.second}) {
+    ASSIGN_OR_RETURN(const TargetLook look, survey.server->LookAt(log.get(), name));
+    if (look.occupant == Occupant::kInUse && !look.warm &&
+        (name == chosen || look.whose == Whose::kThisOffice))
+      return true;
+  }
+  return false;
+}
+
+Status CheckServerIsFree(const TakeoverSetting& setting, const Survey& survey) {
+  const TakeoverFacts& facts = survey.facts;
+  if (facts.database) RETURN_IF_ERROR(facts.database->trouble);
+  ASSIGN_OR_RETURN(const auto writers, ReadWriters(setting.handle));
+  ASSIGN_OR_RETURN(const bool recorded, IsRecordedHere(setting, survey));
+  if (recorded) {
+    return {Code::kPrecondition,
+            Msg("SPSE is recorded on this server, so no rehearsal may run here"),
+            Msg("rehearse at the other site; if the office has left this server: kembarctl source "
+                "leave")};
+  }
+  ASSIGN_OR_RETURN(const TakeoverJournal journal, ReadJournal(setting.options.config_dir));
+  if (!journal.log.empty() && journal.progress.phase != Phase::kFinished &&
+      IsCurrent(journal, writers) && !IsTaken(journal, writers)) {
+    return {Code::kPrecondition,
+            Msg("a takeover has begun on this server, so no rehearsal may run here")};
+  }
+  if (facts.database || facts.directory) return {};
+  return {Code::kPrecondition, Msg("the log holds no database and no directory yet")};
+}
+
+Status AvoidWarmCopies(TakeoverSetting setting, RehearsalPlan* plan) {
+  const TakeoverFacts& facts = plan->survey.facts;
+  if (facts.database) {
+    const std::string& name = facts.database->name;
+    ASSIGN_OR_RETURN(const bool warm, IsWarmDatabase(*plan->survey.server, name));
+    // An agent that has not begun may be about to fill this database.
+    const bool may_be_warm = facts.database->standby.empty() &&
+                             facts.database->occupant != Occupant::kNone &&
+                             setting.local.KeepsWarmDatabase();
+    if (warm || may_be_warm) {
+      plan->warm_database = name;
+      setting.options.database = NameWithSuffix(name, "_rehearsal");
+    }
+  }
+  if (facts.directory &&
+      (facts.directory->warm || DirectoriesMeet(facts.directory->dir, setting.local.warm_dir))) {
+    plan->warm_dir = facts.directory->dir;
+    setting.options.dir = plan->warm_dir + ".rehearsal";
+    if (DirectoriesMeet(setting.options.dir, setting.local.warm_dir)) {
+      return {Code::kPrecondition,
+              Msg("a rehearsal in {} would touch a warm copy", {plan->warm_dir}),
+              Msg("--dir names another directory")};
+    }
+  }
+  if (plan->warm_database.empty() && plan->warm_dir.empty()) return {};
+  ASSIGN_OR_RETURN(plan->survey,
+                   MakeSurvey(setting, std::move(plan->survey.plan), /*resumed=*/false));
+  return CheckServerIsFree(setting, plan->survey);
+}
+
+// A rehearsal uses no warm copy, starts and stops no agent, and adds no user.
+Agenda JudgeForRehearsal(TakeoverFacts facts, const Losses& losses) {
+  facts.no_start = true;
+  if (facts.database) facts.database->standby.clear();
+  if (facts.directory) facts.directory->can_add_user = false;
+  if (facts.directory && facts.directory->shared) facts.directory->occupant = Occupant::kInUse;
+  return MakeAgenda(facts, losses, Restoring::kRehearsal);
+}
+
+// Names the oldest file of a package, because a new one may be a sealed bid.
+Msg OpeningTask(const client::LogHandle& handle, const RestorePlan& copy) {
+  const DocumentsOfMoment& found = copy.files.found;
+  const Document* oldest = nullptr;
+  std::string package;
+  const auto item_of = [](const Document& one) { return DocumentItem(EncodePath(one.path)); };
+  for (const documents::PlacedDocument& placed : found.documents) {
+    const Document& document = placed.document;
+    if (document.size == 0 || (oldest != nullptr && document.mtime_ns >= oldest->mtime_ns))
+      continue;
+    const auto needing = found.referenced.packages.find(IdOfName(item_of(document)));
+    const bool by_rows = needing != found.referenced.packages.end() && !needing->second.empty();
+    const std::string& holder = by_rows ? needing->second.front() : placed.package;
+    if (holder == kNoPackage) continue;
+    oldest = &document;
+    package = holder;
+  }
+  if (oldest == nullptr)
+    return Msg(
+        "Open an old tender, and one of its documents. The mapping gives no tender a file, so "
+        "Kembar cannot name one.");
+  auto request = client::RequestFor<v1::ShowPackageRequest>(handle.log());
+  request.set_package(package);
+  *request.mutable_as_of() = found.as_of;
+  request.set_living(true);
+  const auto shown = client::ReadWhole(found.node->tender, &v1::Tender::Stub::ShowPackage, request);
+  std::string name = JsonPath(documents::FileName(oldest->path));
+  if (shown.ok()) {
+    if (!shown->package().title().empty()) package += " (" + shown->package().title() + ")";
+    for (const v1::NeededDocument& one : shown->documents()) {
+      if (one.item() == item_of(*oldest) && !one.name().empty()) name = one.name();
+    }
+  } else {
+    handle.audience()->Warn(shown.status());
+  }
+  return Msg("Open the tender {}, and its document {} ({}).",
+             {package, name, BytesMsg(oldest->size)});
+}
+
+Msg PointingTask(const std::string& from, const std::string& to) {
+  return Msg("In SPSE's configuration on this server, replace {} with {}.", {from, to});
+}
+
+}  // namespace
+
+Result<RehearsalPlan> PlanRehearsal(const TakeoverSetting& setting) {
+  const client::LogHandle& handle = setting.handle;
+  ASSIGN_OR_RETURN(const std::vector<Incident> open, OpenIncidents(handle));
+  ASSIGN_OR_RETURN(const PlanRequest request, RequestOfTakeover(setting, open));
+  ASSIGN_OR_RETURN(RestorePlan restored, MakePlan(handle, request));
+  RehearsalPlan plan;
+  ASSIGN_OR_RETURN(plan.survey, MakeSurvey(setting, std::move(restored), /*resumed=*/false));
+  RETURN_IF_ERROR(CheckServerIsFree(setting, plan.survey));
+  RETURN_IF_ERROR(AvoidWarmCopies(setting, &plan));
+  if (plan.survey.server) {  // the builder would drop it
+    const std::string work = WorkName(handle.log());
+    ASSIGN_OR_RETURN(const bool begun, plan.survey.server->Has(work));
+    if (begun) {
+      return Status(Code::kPrecondition,
+                    Msg("a takeover has begun on this server, so no rehearsal may run here"),
+                    Msg("if it was given up, drop the database {}", {work}));
+    }
+  }
+  plan.survey.target.locale.reset();  // that of a warm copy
+  plan.losses = plan.survey.AllLosses();
+  const Agenda judged = JudgeForRehearsal(plan.survey.facts, plan.losses);
+  const auto blocking = std::ranges::find_if(judged.lacks, &Check::blocks);
+  if (blocking == judged.lacks.end() || judged.lacks.size() > 1)
+    handle.audience()->Note(LacksText(judged.lacks));
+  if (blocking != judged.lacks.end())
+    return blocking->result.Prepend(Msg("the rehearsal cannot begin"));
+  for (const Msg& warning : judged.warnings) handle.audience()->Note(Msg("Note: {}", {warning}));
+  handle.audience()->Note(PlanText(plan.survey.plan.notes, plan.losses));
+  return plan;
+}
+
+Msg RehearsalTasks(const client::LogHandle& handle, const RehearsalPlan& plan,
+                   const std::set<std::string>& logins) {
+  const TakeoverFacts& facts = plan.survey.facts;
+  Msg text = Msg("The data is ready for the rehearsal.") + "\n";
+  if (facts.database) text += Msg("SPSE's database: {}", {facts.database->name}) + "\n";
+  if (facts.directory) text += Msg("SPSE's uploads: {}", {facts.directory->dir}) + "\n";
+  for (const Msg& warning : LoginWarnings(plan.survey)) text += Msg("Note: {}", {warning}) + "\n";
+  text += Msg("Leave this terminal open, and do this in another one:") + "\n";
+  int number = 0;
+  const auto add = [&](const Msg& task) { text += std::to_string(++number) + ". " + task + "\n"; };
+  add(
+      Msg("First cut SPSE on this server off from the outside. It must send no mail, and reach "
+          "neither another system nor the office's database. No bidder may reach it. Kembar's port "
+          "stays open."));
+  if (!logins.empty()) add(Msg("The log has no passwords. Give SPSE's roles theirs:"));
+  for (const std::string& role : logins) text += PasswordCommand(role);
+  const Msg why = Msg("SPSE must not touch the warm copy.") + " ";
+  if (!plan.warm_database.empty())
+    add(why + PointingTask(plan.warm_database, facts.database->name));
+  if (!plan.warm_dir.empty()) add(why + PointingTask(plan.warm_dir, facts.directory->dir));
+  add(Msg("Start SPSE on this server, and log in."));
+  add(OpeningTask(handle, plan.survey.plan) + " " + Msg("Open no bid that is still sealed."));
+  add(Msg("Upload a file. Kembar records nothing that you do here."));
+  add(Msg("Stop SPSE on this server. Then answer here, and the rehearsal's data is removed."));
+  return text;
+}
+
+Msg TasksAfterRehearsal(const RehearsalPlan& plan) {
+  const TakeoverFacts& facts = plan.survey.facts;
+  const Msg back = Msg("Point SPSE back.") + " ";
+  Msg text;
+  if (!plan.warm_database.empty())
+    text += back + PointingTask(facts.database->name, plan.warm_database) + "\n";
+  if (!plan.warm_dir.empty())
+    text += back + PointingTask(facts.directory->dir, plan.warm_dir) + "\n";
+  return text + Msg("Keep SPSE stopped on this server, and open its way to the outside again.") +
+         "\n";
+}
+
+}  // namespace kembar::admin

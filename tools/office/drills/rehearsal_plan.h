@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: Apache-2.0
+// rehearsal_plan.h — where a rehearsal restores to, when it refuses, and what it asks of people.
+//
+// Thread-safety: none.
+#pragma once
+
+#include <set>
+#include <string>
+
+#include "tools/office/rebuild/survey.h"
+
+namespace kembar::admin {
+
+struct RehearsalPlan {
+  Survey survey;  // of the places that the rehearsal uses
+  // What a takeover would use, if a warm copy is there. Empty: the rehearsal uses the same.
+  std::string warm_database = {}, warm_dir = {};
+  Losses losses = {};
+};
+// Changes nothing, and shows its warnings.
+Result<RehearsalPlan> PlanRehearsal(const TakeoverSetting& setting);
+
+// What people do when the data is ready. `logins` are the roles that need a password.
+Msg RehearsalTasks(const client::LogHandle& handle, const RehearsalPlan& plan,
+                   const std::set<std::string>& logins);
+// What they undo afterwards.
+Msg TasksAfterRehearsal(const RehearsalPlan& plan);
+
+}  // namespace kembar::admin

@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: Apache-2.0
+// past_drills.h — what the earlier drills of a log mean for the next drill, and for a takeover.
+//
+// Thread-safety: none. Only ReadPastDrills is not pure.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "replicator/health/drill.h"
+#include "replicator/schema/protocols.h"
+#include "tools/common/client/log_handle.h"
+#include "tools/office/rebuild/agenda.h"
+
+namespace kembar::admin {
+
+using PastDrills = std::map<uint64_t, Drill>;  // by the index of the record
+Result<PastDrills> ReadPastDrills(const client::LogHandle& handle);
+
+// Says why the next drill must restore all files. Empty: a sample will do.
+Msg WhyNoSample(const PastDrills& past, const Releases& members);
+
+// An older site takes each drill for a whole one. Says whether `next` would end an alarm there that
+// must stay.
+bool WouldMisleadOlderSite(const PastDrills& past, const Drill& next, const Releases& members);
+
+struct TakeoverTime {
+  std::optional<double> seconds;  // without warm copies; unset: it is not known
+  Msg text;
+};
+TakeoverTime ExpectTakeoverTime(const PastDrills& past, const TakeoverFacts& facts);
+
+// What the last drill and the last rehearsal at this site have found, if they have failed.
+std::vector<Msg> WarningsOfDrills(const PastDrills& past, const std::string& site);
+
+}  // namespace kembar::admin

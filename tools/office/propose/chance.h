@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: Apache-2.0
+// chance.h — drops the new rules that the data refutes. A real loss contradicts a rule too. So a
+// rule goes only if it rests on numbers alone, fails for each of its packages, and adds fewer files
+// than the other rules assign.
+//
+// Thread-safety: the function uses the Survey it is given.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "tools/office/propose/propose.h"
+
+namespace kembar::propose {
+
+// `rules` are to be added to `given`. Each dropped rule gets one sentence in `notes`.
+Status DropChanceRules(Survey* survey, const capture::Mapping& given,
+                       std::vector<ProposedRule>* rules, std::vector<std::string>* notes);
+// The same for a mapping that is in use. It drops them only if its comments name them already.
+Status DropNamedChanceRules(Survey* survey, const capture::Mapping& given,
+                            std::vector<ProposedRule>* rules);
+
+}  // namespace kembar::propose

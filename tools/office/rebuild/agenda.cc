@@ -1,0 +1,315 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/office/rebuild/agenda.h"
+
+#include <algorithm>
+
+#include "node/service/language.h"
+#include "replicator/base/escape.h"
+
+namespace kembar::admin {
+namespace {
+
+std::string MajorOf(int version) { return std::to_string(version / 10'000); }
+
+void AddLack(Agenda* agenda, bool blocks, const Msg& what, const Msg& hint) {
+  agenda->lacks.push_back(
+      {.what = "takeover", .result = {Code::kPrecondition, what, hint}, .blocks = blocks});
+}
+
+void JudgeVersion(const TakeoverFacts& facts, Agenda* agenda) {
+  const DatabaseFacts& database = *facts.database;
+  if (database.office_version == 0) {
+    agenda->warnings.push_back(
+        Msg("An older agent has written the log, so version and encoding of the database are not "
+            "known. It gets UTF8."));
+    return;
+  }
+  const std::string here = MajorOf(database.version), there = MajorOf(database.office_version);
+  const int major = database.version / 10'000;
+  if (major > database.office_version / 10'000) {
+    agenda->warnings.push_back(
+        Msg("This site has PostgreSQL {}, and the office has {}. The older one may refuse parts of "
+            "the database on the way home. It is best to have the same version at both sites.",
+            {here, there}));
+  }
+}
+
+// The hint that chooses a value for an option, now and for the day of the disaster.
+Msg Choosing(const TakeoverFacts& facts, const std::string& option, const std::string& value) {
+  return Msg::Plain(TakeoverCommand(facts.again, option) + " " + option + " " + ShellWord(value));
+}
+
+Msg AnotherDirectory(const TakeoverFacts& facts) {
+  return Msg("choose another directory: {} --dir DIR", {TakeoverCommand(facts.again, "--dir")});
+}
+
+void JudgeExtensions(const TakeoverFacts& facts, Agenda* agenda) {
+  if (facts.database->not_agreed.empty()) return;
+  std::string command = TakeoverCommand(facts.again);
+  for (const std::string& name : facts.database->not_agreed)
+    command += " --extension " + ShellWord(name);
+  // This loss is never needed, so --accept-loss does not accept it. A warm standby has them all.
+  AddLack(agenda, facts.database->standby.empty(),
+          Msg("only a superuser may create these extensions: {}",
+              {FirstNames(facts.database->not_agreed)}),
+          Msg("if you trust them: {}", {command}));
+}
+
+void JudgeOccupant(const TakeoverFacts& facts, Agenda* agenda) {
+  const DatabaseFacts& database = *facts.database;
+  const Msg other_name = Choosing(facts, "--database", database.name.substr(0, 50) + "_kembar");
+  if (database.occupant == Occupant::kInUse) {
+    AddLack(agenda, true, database.refusal.what(), other_name);
+  } else if (database.occupant == Occupant::kForeign) {
+    AddLack(agenda, true,
+            Msg("the database {} exists, and is not that of this office", {database.name}),
+            database.can_set_aside
+                ? Msg("if nobody needs it, such as after a new install: {}; otherwise: {}",
+                      {Choosing(facts, "--set-aside", database.name), other_name})
+                : other_name);
+  } else if (database.sessions > 0) {
+    AddLack(agenda, true, Msg("a program uses the old database {} of this server", {database.name}),
+            Msg("stop SPSE on this server, and type the command again"));
+  } else if (database.prepared > 0) {
+    AddLack(
+        agenda, true,
+        Msg("the old database {} of this server has prepared transactions, so it cannot be renamed",
+            {database.name}),
+        other_name);
+  }
+}
+
+void JudgeDisks(const TakeoverFacts& facts, Agenda* agenda) {
+  const DatabaseFacts* const database = facts.database ? &*facts.database : nullptr;
+  for (const DiskFacts& disk : facts.directory->disks) {
+    const bool shared =
+        database != nullptr && database->device == disk.device && database->standby.empty();
+    if (disk.free_bytes < disk.bytes) {
+      AddLack(agenda, true,
+              Msg("{} has {} of room, and the files need {}",
+                  {disk.dir, BytesMsg(disk.free_bytes), BytesMsg(disk.bytes)}),
+              AnotherDirectory(facts));
+    } else if (disk.free_files < disk.files) {
+      AddLack(agenda, true,
+              Msg("the disk of {} has too few inodes for {} {file|files}",
+                  {disk.dir, CountMsg(disk.files)}),
+              AnotherDirectory(facts));
+    } else if (shared && disk.bytes > 0 && disk.free_bytes - disk.bytes < database->bytes) {
+      AddLack(agenda, false,
+              Msg("{} has {} of room, and the files and the database need about {}",
+                  {disk.dir, BytesMsg(disk.free_bytes), BytesMsg(disk.bytes + database->bytes)}),
+              AnotherDirectory(facts));
+    }
+  }
+}
+
+void JudgeContents(const DatabaseFacts& database, Agenda* agenda) {
+  for (const Msg& setting : database.stopping_settings) agenda->warnings.push_back(setting);
+  if (!database.powerful_roles.empty()) {
+    agenda->warnings.push_back(
+        Msg("These roles have special rights here, so they own nothing without --trust-schema: {}.",
+            {FirstNames(database.powerful_roles)}));
+  }
+  if (!database.shared_roles.empty()) {
+    agenda->warnings.push_back(Msg("These roles exist here already, and are used as they are: {}.",
+                                   {FirstNames(database.shared_roles)}));
+  }
+}
+
+void JudgeDatabase(const TakeoverFacts& facts, Agenda* agenda) {
+  const DatabaseFacts& database = *facts.database;
+  if (!database.trouble.ok()) return agenda->lacks.push_back({kDatabaseStep, database.trouble});
+  JudgeVersion(facts, agenda);
+  if (!database.can_be_recorded && !database.can_be_restarted) {
+    AddLack(agenda, !facts.no_start,
+            Msg("PostgreSQL needs wal_level = logical, two free slots and two free senders"),
+            Msg("change these settings, and restart PostgreSQL"));
+  }
+  if (database.standby.empty() && database.free_bytes && *database.free_bytes < database.bytes) {
+    AddLack(agenda, false,
+            Msg("PostgreSQL has {} of room, and the database needs about {}",
+                {BytesMsg(*database.free_bytes), BytesMsg(database.bytes)}),
+            Msg("enlarge that disk"));
+  } else if (database.free_bytes && *database.free_bytes < database.bytes) {
+    agenda->warnings.push_back(
+        Msg("If the warm copy cannot be used, the database needs about {}. PostgreSQL has only {} "
+            "of room.",
+            {BytesMsg(database.bytes), BytesMsg(*database.free_bytes)}));
+  }
+  JudgeOccupant(facts, agenda);
+  JudgeExtensions(facts, agenda);
+  JudgeContents(database, agenda);
+}
+
+void JudgeDirectory(const TakeoverFacts& facts, Agenda* agenda) {
+  const DirectoryFacts& directory = *facts.directory;
+  if (directory.occupant == Occupant::kInUse)
+    return AddLack(agenda, true, directory.refusal.what(), directory.refusal.advice());
+  if (directory.trouble.code() == Code::kDenied && !directory.trouble.advice().empty())
+    return AddLack(agenda, true, directory.trouble.what(), directory.trouble.advice());
+  if (!directory.trouble.ok())
+    return AddLack(agenda, true, directory.trouble.what(), AnotherDirectory(facts));
+  if (directory.occupant == Occupant::kForeign) {
+    AddLack(agenda, true, Msg("the files in {} are not those of this office", {directory.dir}),
+            AnotherDirectory(facts));
+  } else if (!directory.in_the_way.empty()) {
+    const std::string path = directory.dir + "/" + directory.in_the_way;
+    AddLack(
+        agenda, true,
+        Msg("{} is a link, a mount or a special file, and the log has a file or a directory there",
+            {path}),
+        Msg::Plain("mv -T -- " + ShellWord(path) + " " + ShellWord(path + ".before")));
+  }
+  JudgeDisks(facts, agenda);
+  const std::string& user = directory.missing_user;
+  if (!user.empty() && directory.can_add_user) {
+    agenda->warnings.push_back(
+        Msg("This server has no user {}. Is SPSE installed here? The takeover adds that user.",
+            {user}));
+  } else if (!user.empty()) {
+    AddLack(agenda, true, Msg("this server has no user {}, who owns the files", {user}),
+            Msg("useradd -- {}; or name SPSE's user: {} --owner USER",
+                {ShellWord(user), TakeoverCommand(facts.again, "--owner")}));
+  } else if (directory.owner.empty()) {
+    agenda->warnings.push_back(
+        Msg("The files will belong to you. Root can give them to SPSE's user with --owner."));
+  }
+  if (!directory.other_missing_users.empty()) {
+    agenda->warnings.push_back(
+        Msg("This server lacks these users, so SPSE's user gets their files: {}.",
+            {FirstNames(directory.other_missing_users)}));
+  }
+  if (!directory.office_dir.empty() && directory.office_dir != directory.dir) {
+    agenda->warnings.push_back(Msg("The office had its files in {}. Here they are in {}.",
+                                   {directory.office_dir.substr(0, 200), directory.dir}));
+  }
+  if (!directory.other_sources.empty()) {
+    agenda->warnings.push_back(
+        Msg("The files of {} go into the same directory.", {FirstNames(directory.other_sources)}));
+  }
+}
+
+// SPSE may have work there that the log lacks, and that nobody has given up.
+void JudgeReplacing(const TakeoverFacts& facts, Agenda* agenda) {
+  const auto judge = [&](const std::string& place, PlaceStanding standing) {
+    const std::string command =
+        TakeoverCommand(facts.real, "--set-aside") + " --set-aside " + ShellWord(place);
+    if (standing == PlaceStanding::kOwnResult) {
+      AddLack(agenda, true,
+              Msg("{} is the result of the last takeover, and SPSE may have worked on it", {place}),
+              Msg("to set it aside and restore again: {}", {command}));
+    } else if (standing == PlaceStanding::kUntold) {
+      AddLack(agenda, true, Msg("it cannot be told whether {} has all that the log has", {place}),
+              Msg("if SPSE runs here, start the agent, and see kembarctl status. To set it aside "
+                  "and restore: {}",
+                  {command}));
+    }
+  };
+  if (facts.may_replace) return;
+  if (facts.database) judge(facts.database->name, facts.database->look.standing);
+  if (!facts.directory) return;
+  const DirectoryFacts& directory = *facts.directory;
+  // A doubt about the folder changes nothing if the database must be restored in any case.
+  const bool matters = directory.look.standing == PlaceStanding::kOwnResult
+                           ? directory.other_files > 0
+                           : !facts.database || IsLive(facts.database->look.standing);
+  if (matters && directory.trouble.ok()) judge(directory.dir, directory.look.standing);
+}
+
+Msg FailoverStepText(const TakeoverFacts& facts) {
+  const std::string site = SiteName(facts.site);
+  if (!facts.switches) return Msg("Stop the agent that has recorded SPSE so far.");
+  if (facts.waits && !facts.leaving.empty()) {
+    return Msg(
+        "Wait for the last row and file of {}, stop its agent, and make {} the primary site.",
+        {SiteName(facts.leaving), site});
+  }
+  std::vector<std::string> lost(facts.lost.size());
+  std::ranges::transform(facts.lost, lost.begin(), SiteName);
+  return lost.empty() ? Msg("Make {} the primary site.", {site})
+                      : Msg("Make {} the primary site, without {}.", {site, FirstNames(lost)});
+}
+
+Msg DatabaseStepText(const DatabaseFacts& database) {
+  Msg text = database.standby.empty()
+                 ? Msg("Create the database {} with its roles, and fill it.", {database.name})
+                 : Msg("Make the warm copy {} the database {}.", {database.standby, database.name});
+  if (!database.can_be_recorded && database.can_be_restarted) {
+    text += " " + Msg("PostgreSQL is restarted for this.");
+  }
+  if (database.occupant == Occupant::kEarlier) {
+    text += " " + Msg("The old database is kept under another name.");
+  }
+  return text;
+}
+
+Msg FilesStepText(const DirectoryFacts& directory) {
+  Msg text =
+      directory.warm
+          ? Msg("Take the warm directory {}, and check its {} {file|files}.",
+                {directory.dir, CountMsg(directory.files)})
+          : Msg("Restore {} {file|files} ({}) into {}.",
+                {CountMsg(directory.files), BytesMsg(directory.lacking_bytes), directory.dir});
+  if (!directory.owner.empty()) text += " " + Msg("They belong to {}.", {directory.owner});
+  if (directory.occupant == Occupant::kEarlier) {
+    text += " " + Msg("{} other {file|files} there {is|are} set aside.",
+                      {CountMsg(directory.other_files)});
+  }
+  return text;
+}
+
+}  // namespace
+
+Agenda MakeAgenda(const TakeoverFacts& facts, const Losses& losses, Restoring command) {
+  Agenda agenda;
+  agenda.lacks = Obstacles(losses, command, facts.accept_loss);
+  JudgeReplacing(facts, &agenda);
+  if (facts.database) JudgeDatabase(facts, &agenda);
+  if (facts.directory) JudgeDirectory(facts, &agenda);
+  const bool any = facts.database || facts.directory;
+  if (any) {
+    for (const Status& lack : facts.agent_lacks)
+      agenda.lacks.push_back({.what = kAgentStep, .result = lack, .blocks = !facts.no_start});
+    if (!facts.foreign_agent.ok()) agenda.lacks.push_back({kAgentStep, facts.foreign_agent});
+  } else {
+    agenda.warnings.push_back(Msg("The log holds no database and no directory."));
+  }
+  if (any && facts.lacks_notifier) {
+    agenda.warnings.push_back(
+        Msg("This server can tell nobody of an alarm. See page 3 of the guide, step 3."));
+  }
+  const auto if_any = [any](const Msg& text) { return any ? text : Msg(); };
+  agenda.steps = {
+      {kFailoverStep, FailoverStepText(facts)},
+      {kDatabaseStep, facts.database ? DatabaseStepText(*facts.database) : Msg()},
+      {kFilesStep, facts.directory ? FilesStepText(*facts.directory) : Msg()},
+      {kCompareStep, if_any(Msg("Compare the result with the log, and try it as SPSE's user."))},
+      {kConfigurationStep, if_any(Msg("Write the configuration of the agent."))},
+      {kSourcesStep, if_any(Msg("Let only this server record SPSE from now on."))},
+      {kAgentStep, facts.starts_agent ? if_any(Msg("Start the agent.")) : Msg()}};
+  return agenda;
+}
+
+Msg AgendaText(const Agenda& agenda, const std::map<std::string, std::string>& done) {
+  Msg text;
+  int number = 0;
+  for (const PlannedStep& step : agenda.steps) {
+    if (step.text.empty()) continue;
+    text += std::to_string(++number) + ". " + step.text;
+    if (done.contains(step.name)) text += " " + Msg("This is done.");
+    text += "\n";
+  }
+  for (const Msg& warning : agenda.warnings) text += Msg("Note: {}", {warning}) + "\n";
+  return text;
+}
+
+Msg LacksText(const std::vector<Check>& lacks) {
+  Msg text;
+  for (const Check& lack : lacks) {
+    text += "- " + lack.result.what() + "\n";
+    if (!lack.result.advice().empty()) text += Msg("hint: {}", {lack.result.advice()}) + "\n";
+  }
+  return text;
+}
+
+}  // namespace kembar::admin

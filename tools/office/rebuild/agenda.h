@@ -1,0 +1,125 @@
+// SPDX-License-Identifier: Apache-2.0
+// agenda.h — the steps of a takeover, and whether this server is free and prepared for them. What
+// comes back is decided in tools/restore/plan.
+//
+// Pure.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "node/service/finding.h"
+#include "replicator/base/status.h"
+#include "tools/common/settings/takeover_options.h"
+#include "tools/common/target/occupant.h"
+#include "tools/common/target/standing_look.h"
+#include "tools/restore/plan/fit.h"
+
+namespace kembar::admin {
+
+// A file system that gets files.
+struct DiskFacts {
+  std::string dir;
+  uint64_t device = 0;
+  uint64_t files = 0, bytes = 0;  // that it must take
+  uint64_t free_files = UINT64_MAX, free_bytes = 0;
+  documents::DiskKeeps keeps = {};
+};
+
+struct DatabaseFacts {
+  std::string name;
+  int office_version = 0;
+  uint64_t bytes = 0;  // an estimate; 0: not known
+
+  Status trouble = {};  // why the server cannot be used at all; then the rest is not known
+  int version = 0;
+  bool can_be_recorded = true;  // its settings allow that
+  bool can_be_restarted = false;
+  std::vector<Msg> stopping_settings = {};  // SPSE could save nothing with them
+  std::optional<uint64_t> free_bytes = {};
+  uint64_t device = 0;                                              // of its disk; 0: not known
+  std::vector<std::string> not_agreed = {};                         // as in ExtensionFacts
+  std::vector<std::string> shared_roles = {}, powerful_roles = {};  // as in RolePlan
+  Occupant occupant = Occupant::kNone;
+  Status refusal = {};        // says who has it, if it is in use
+  bool can_set_aside = true;  // false: PostgreSQL itself needs the occupant
+  uint64_t sessions = 0;      // of other programs in the occupant
+  uint64_t prepared = 0;      // its prepared transactions, which prevent a new name
+  std::string standby = {};   // the warm standby; empty: there is none
+  std::optional<Whose> whose = {};
+  StandingLook look = {};
+};
+
+struct DirectoryFacts {
+  std::string dir;
+  std::string office_dir = {};  // where the office had its files; empty: not known
+  Status trouble = {};          // why the directory cannot be used
+  bool warm = false;
+  uint64_t files = 0, lacking_bytes = 0;
+  std::vector<DiskFacts> disks = {};
+  std::string in_the_way = {};  // a link or a mount where the log has a file or a directory
+  Occupant occupant = Occupant::kNone;
+  Status refusal = {};  // says who has it, if it is in use or shared
+  bool shared = false;  // it is the very folder that the office's agent reads, or has read last
+  uint64_t other_files = 0;
+  std::string owner = {};         // who gets the files; empty: the user who types the command
+  std::string missing_user = {};  // the usual owner, if this machine does not have him
+  bool can_add_user = false;
+  std::optional<Whose> whose = {};
+  std::vector<std::string> other_missing_users = {};
+  std::vector<std::string> other_sources = {};  // further captured directories
+  StandingLook look = {};
+};
+
+struct TakeoverFacts {
+  std::string site;
+  std::vector<std::string> lost = {};  // the sites that are left out
+  std::string leaving = {};            // the primary site that hands over; empty: none does
+  bool switches = false;               // the primary site changes, or a site is left out
+  bool waits = false;                  // for the last row and file of the old agent
+  bool starts_agent = false;
+  bool no_start = false;  // the operator has said that no service is to be started
+  bool accept_loss = false;
+  bool lacks_notifier = false;
+  // A person has asked to replace what SPSE may work on: by --set-aside, or by an earlier moment.
+  bool may_replace = false;
+  // The command to which a hint adds an option. In a dry run it writes that into takeover.toml.
+  TakeoverOptions again = {.dry_run = true, .remember = true};
+  TakeoverOptions real = {};  // the takeover itself, for a choice that is never remembered
+  std::optional<DatabaseFacts> database = {};
+  std::optional<DirectoryFacts> directory = {};
+  std::vector<Status> agent_lacks = {};  // why no agent could record here
+  Status foreign_agent = {};             // agent.toml belongs to another office
+};
+
+struct PlannedStep {
+  std::string name;  // for programs
+  Msg text;          // empty: there is nothing to do
+};
+
+struct Agenda {
+  std::vector<PlannedStep> steps;
+  std::vector<Check> lacks;
+  std::vector<Msg> warnings;
+};
+
+// The names of the steps, in their order.
+inline constexpr char kFailoverStep[] = "failover", kDatabaseStep[] = "database",
+                      kFilesStep[] = "files", kCompareStep[] = "compare",
+                      kConfigurationStep[] = "configuration", kSourcesStep[] = "sources",
+                      kAgentStep[] = "agent";
+
+// `losses` are those of FitPlan. The ones that stop the command are the first lacks.
+Agenda MakeAgenda(const TakeoverFacts& facts, const Losses& losses = {},
+                  Restoring command = Restoring::kTakeover);
+
+// The numbered steps and the warnings, for people. `done` names steps that have ended.
+Msg AgendaText(const Agenda& agenda, const std::map<std::string, std::string>& done);
+// Each lack with its hint.
+Msg LacksText(const std::vector<Check>& lacks);
+
+}  // namespace kembar::admin

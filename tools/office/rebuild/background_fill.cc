@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/office/rebuild/background_fill.h"
+
+#include <utility>
+
+namespace kembar::admin {
+
+BackgroundFill::BackgroundFill(const client::LogHandle& handle, const FilesCopy& copy,
+                               documents::Arrangement arrangement, std::string dir,
+                               documents::TrustsFile trusts)
+    : fetcher_(handle.log(), NodesOf(handle, copy.found), documents::Fetcher::kSilence,
+               stop_.get_token()) {
+  auto fill = [this, &copy, owners = std::move(arrangement), to = std::move(dir),
+               known = std::move(trusts)] {
+    const auto note = [this](uint64_t done, uint64_t total) {
+      total_ = total;
+      done_ = done;
+    };
+    return FillDirectory(&fetcher_, copy, owners, to, /*sync=*/true, note, known);
+  };
+  result_ = std::async(std::launch::async, std::move(fill));
+}
+
+Result<std::vector<documents::Trouble>> BackgroundFill::Finish(Audience* audience) {
+  const documents::OnBytes show = ShowFilling(audience);
+  while (result_.wait_for(client::Millis(200)) != std::future_status::ready) show(done_, total_);
+  return result_.get();
+}
+
+}  // namespace kembar::admin

@@ -1,0 +1,89 @@
+// SPDX-License-Identifier: Apache-2.0
+// database_builder.h — builds the database of an office from its log, for a takeover or a drill.
+//
+// The log is data, never code. So all SQL of the log runs in sessions of a worker: a plain role
+// that exists only during this work, and that is a member of the office's roles. A superuser who
+// only switched to a plain role would not do, because a function can switch back.
+//
+// Each method may be called again after the program was killed.
+//
+// Thread-safety: none.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "tools/office/rebuild/server.h"
+#include "tools/restore/rows/compare.h"
+#include "tools/restore/rows/restore.h"
+
+namespace kembar::admin {
+
+// The name of the worker, and of the database while it is built.
+std::string WorkName(const std::string& log);
+
+class DatabaseBuilder {
+ public:
+  // With `trust_schema`, the worker is a superuser. All pointers must outlive the builder.
+  DatabaseBuilder(const TargetServer* server, restore::LogReader* log, const DatabaseCopy* copy,
+                  std::string work_name, bool trust_schema)
+      : server_(server),
+        log_(log),
+        copy_(copy),
+        work_(std::move(work_name)),
+        trust_(trust_schema) {}
+  DatabaseBuilder(const DatabaseBuilder&) = delete;
+
+  // Makes the roles and the worker. Call it first. `before_commit` runs when only the server's
+  // admin connection sees them.
+  Status Begin(const std::function<Status()>& before_commit = {});
+  const RolePlan& roles() const { return roles_; }
+
+  // Creates and fills a database. Without a `name`, which needs no quotes, it gets that of the
+  // worker. A superuser creates `extensions`.
+  Result<restore::Restored> Create(const std::vector<std::string>& extensions,
+                                   const restore::OnProgress& progress,
+                                   const std::string& name = {});
+  // Takes a warm standby from its sink. It must be at the moment of the copy.
+  Status Promote(const TargetServer::Standby& standby);
+
+  Result<restore::CompareReport> Compare(const std::string& database,
+                                         const restore::OnProgress& progress);
+  // Reads and writes as the application's role, and undoes that.
+  Status TryAsApplication(const std::string& database);
+  // The DSN of the worker.
+  Result<std::string> WorkerDsn(const std::string& database);
+
+  // Gives the worker's objects to the office's roles, and removes the worker.
+  Status Finish(const std::string& database);
+
+  // What the server has refused since the last call.
+  std::vector<restore::RefusedPart> TakeRefused() { return std::exchange(refused_, {}); }
+
+ private:
+  Status MakeWorker();
+  Status ApplySettings(const std::string& database);
+  Status ApplyRoleSettings(const std::string& database);
+  Status TakeFromSink(const TargetServer::Standby& standby);
+  restore::MadeRoles Owners() const;
+
+  const TargetServer* const server_;
+  restore::LogReader* const log_;
+  const DatabaseCopy* const copy_;
+  const std::string work_;
+  bool trust_;
+  std::vector<restore::RefusedPart> refused_;
+  const restore::OnRefused on_refused_ = [this](const restore::RefusedPart& part) {
+    refused_.push_back(part);
+    return Status();
+  };
+  RolePlan roles_;
+  LocalRoles local_;
+  std::string password_;
+  std::map<std::string, std::string> dsns_;  // by database
+};
+
+}  // namespace kembar::admin

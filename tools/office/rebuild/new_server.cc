@@ -1,0 +1,219 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/office/rebuild/new_server.h"
+
+#include <algorithm>
+#include <optional>
+#include <vector>
+
+#include "replicator/base/escape.h"
+#include "replicator/log/epoch_history.h"
+#include "replicator/text/texts.h"
+#include "tools/office/site/running_site.h"
+#include "tools/office/switching/lost_agents.h"
+
+namespace kembar::admin {
+namespace {
+
+constexpr client::Millis kFillingLookEvery{1'000};
+// As a multiple of --timeout. A thin line needs a while for one chunk.
+constexpr int kFillingTimeouts = 10;
+
+// What a site still lacks of the primary's log.
+struct StillToCome {
+  uint64_t records = 0, documents = 0, unchecked = 0;
+  uint64_t stored_bytes = 0;  // it grows while a large document arrives
+  bool has_records = false, counts = false;
+
+  bool IsNothing() const { return counts && records == 0 && documents == 0 && unchecked == 0; }
+  bool operator==(const StillToCome&) const = default;
+};
+
+// Unset: one of the two does not answer.
+std::optional<StillToCome> LookAtFilling(const client::LogHandle& handle, const std::string& site,
+                                         uint64_t until) {
+  const client::NodeView* const primary = handle.cluster()->Primary(handle.log());
+  const client::NodeView* const node = handle.cluster()->Find(site);
+  if (primary == nullptr || node == nullptr || !node->reachable) return std::nullopt;
+  const v1::LogStatus& all = *primary->Log(handle.log());
+  const v1::LogStatus* const held = node->Log(handle.log());
+  if (held == nullptr) return StillToCome{.records = until};
+  const auto more = [](uint64_t a, uint64_t b) { return a - std::min(a, b); };
+  const auto is_it = [node](const v1::Member& member) {
+    return member.name() == node->name &&
+           member.directory() == DirectoryOf(node->status.node_uuid());
+  };
+  return StillToCome{.records = more(until, held->commit_index()),
+                     .documents = more(held->documents().missing(), all.documents().missing()),
+                     .unchecked = more(until, held->documents().checked_to()),
+                     .stored_bytes = held->chunk_bytes(),
+                     .has_records = held->commit_index() >= until,
+                     .counts = held->commit_index() >= held->control_index() &&
+                               std::ranges::any_of(held->control().config().members(), is_it)};
+}
+
+// A node needs some seconds until it trusts a server that has just joined.
+Status AwaitHolderOfLog(const client::LogHandle& handle) {
+  ASSIGN_OR_RETURN(client::Cluster* const cluster, handle.Connect());
+  for (const client::Deadline deadline = handle.deadline(); cluster->Logs().empty();) {
+    const auto silent = std::ranges::find(cluster->nodes(), false, &client::NodeView::reachable);
+    if (silent == cluster->nodes().end()) break;
+    if (!client::Backoff(kFillingLookEvery, kFillingLookEvery).Wait(deadline))
+      return silent->error.Prepend(Msg::Plain(silent->label()));
+    RETURN_IF_ERROR(cluster->Refresh());
+  }
+  return {};
+}
+
+// The `invite` of an older site does not fail over, and neither does that of a script.
+Status RefuseWithoutPrimary(const client::LogHandle& handle, const std::string& site) {
+  ASSIGN_OR_RETURN(const client::NodeView* const holder, handle.BestNode());
+  return {Code::kNotFound,
+          Msg("{} gets nothing, because the log has no primary site", {SiteName(site)}),
+          Msg("if the old server is lost: kembarctl --log {} failover --to {}",
+              {handle.log(), holder->name})};
+}
+
+}  // namespace
+
+Result<std::map<std::string, Succession::Needed>> Succession::FindNeeded() const {
+  ASSIGN_OR_RETURN(const v1::StatusResponse here, AskOwnNode(own_));
+  std::map<std::string, Needed> all;
+  for (const std::string& log : LogsOfSilentPrimary(here, plan_)) {
+    Needed needed{own_.OfLog(log),
+                  {.to = here.node(),
+                   .without = {plan_.name},
+                   .command = "--log " + log + " failover",
+                   .reason = "a new server replaces " + plan_.name,
+                   .actor = client::Actor()}};
+    RETURN_IF_ERROR(needed.handle.Open());
+    const client::NodeView* const primary = needed.handle.cluster()->Primary(log);
+    if (primary != nullptr && primary->name != plan_.name) continue;  // a third site has gone on
+    // A node that has lost only its data answers, and so cannot be left out.
+    const client::NodeView* const old = needed.handle.cluster()->Find(plan_.name);
+    if (old != nullptr && old->reachable) {
+      const v1::LogStatus* const held = old->Log(log);
+      if (held == nullptr || held->durable_index() == 0) needed.request.without.clear();
+    }
+    all.emplace(log, std::move(needed));
+  }
+  return all;
+}
+
+Status Succession::AgreeTo(const Needed& needed) {
+  const std::string& here = needed.request.to;
+  const Result<Foreseen> foreseen = PreviewFailover(needed.handle, needed.request);
+  RETURN_IF_ERROR(foreseen.status().Prepend(
+      Msg("{} must be the primary site before it can fill a new server", {SiteName(here)})));
+  Audience* const audience = own_.audience();
+  audience->Note(Msg("{} of log {} to {}: what is known", {"failover", needed.handle.log(), here}));
+  for (const Msg& line : foreseen->lines) audience->Note("  " + line);
+  audience->Note(
+      Msg("When a new server of {} comes with the code, {} becomes the primary site, and fills it. "
+          "Until then nothing is changed.",
+          {SiteName(plan_.name), SiteName(here)}));
+  RETURN_IF_ERROR(audience->Confirm(Msg("Type {} to continue:", {here}), here));
+  agreed_[needed.handle.log()] = *foreseen;
+  return {};
+}
+
+Status Succession::Agree() {
+  ASSIGN_OR_RETURN(const auto all, FindNeeded());
+  for (const auto& [log, needed] : all) {
+    // A site that answers with its log may join again. MakeWay refuses a new server in its place.
+    const bool only_itself = !plan_.replaces || needed.handle.Site(plan_.name).ok();
+    if (!needed.request.without.empty() && only_itself) continue;
+    if (!IsUnattended()) {
+      RETURN_IF_ERROR(AgreeTo(needed));
+      continue;
+    }
+    own_.audience()->Note(
+        Msg("Warning: {} is silent, and a new server gets nothing without a failover. Without a "
+            "terminal, this command fails over only with --yes.",
+            {SiteName(plan_.name)}));
+  }
+  return {};
+}
+
+Status Succession::MakeWay(const v1::Site& newcomer, const v1::Candidacy& candidacy) {
+  ASSIGN_OR_RETURN(auto all, FindNeeded());
+  // A server that is set up may have the log, unless it was seen to be empty.
+  if (candidacy.set_up())
+    std::erase_if(all, [](const auto& one) { return !one.second.request.without.empty(); });
+  if (IsUnattended()) {
+    // The log still has the address of the old server.
+    const std::string nodes = ShellWord(own_.options().nodes + "," + newcomer.address());
+    std::vector<Msg> commands;
+    commands.reserve(all.size());
+    for (const auto& [log, needed] : all)
+      commands.push_back(
+          Msg("when the new node runs: kembarctl --node {} --log {} failover --to {}",
+              {nodes, log, needed.request.to}));
+    left_to_do_ = all.empty() ? Msg() : Msg::Join(commands, "; ");
+    return {};
+  }
+  for (const auto& [log, needed] : all) {
+    if (agreed_.contains(log)) continue;
+    if (!yes_) {
+      return {Code::kPrecondition,
+              Msg("{} still answered when it was invited, so nobody has agreed to a failover",
+                  {SiteName(plan_.name)}),
+              Msg("at {}, end the invitation with Ctrl-C, and type it again", {needed.request.to})};
+    }
+    RETURN_IF_ERROR(AgreeTo(needed));
+  }
+  for (const auto& [log, needed] : all) {
+    RETURN_IF_ERROR(FailOverAsAgreed(needed.handle, needed.request, agreed_.at(log)));
+    failed_over_ = true;
+    own_.audience()->Note(
+        Msg("{} is the primary site of the log {} now.", {SiteName(needed.request.to), log}));
+  }
+  return {};
+}
+
+Result<bool> AwaitFilling(const client::LogHandle& handle, const std::string& site, Filled enough,
+                          bool accept_loss) {
+  RETURN_IF_ERROR(AwaitHolderOfLog(handle));
+  RETURN_IF_ERROR(handle.BestNode().status());  // it knows the agents only when it has its index
+  ASSIGN_OR_RETURN(const client::NodeView* const node, handle.Site(site));
+  const client::NodeView* const primary = handle.cluster()->Primary(handle.log());
+  if (primary == nullptr && node->Log(handle.log()) == nullptr)
+    return RefuseWithoutPrimary(handle, site);
+  if (primary == nullptr || primary == node) return false;
+  const uint64_t until = primary->Log(handle.log())->commit_index();
+  StillToCome left = LookAtFilling(handle, site, until).value_or(StillToCome());
+  if (left.IsNothing()) return false;
+  // If a member has only got a new disk, the log shows the loss when that disk counts.
+  const auto& members = primary->Log(handle.log())->control().config().members();
+  const bool new_disk =
+      !left.counts && std::ranges::count(members, node->name, &v1::Member::name) > 0;
+  // The office may be lost before any agent has reached the log.
+  const bool only_empty = left.records == until && primary->Log(handle.log())->sources().empty();
+  if (!new_disk && !only_empty && FindLostAgents(handle, site).empty()) return false;
+  const auto is_enough = [&] {
+    return left.IsNothing() ||
+           (enough == Filled::kRecords && left.has_records && (left.counts || !new_disk));
+  };
+  if (is_enough()) return true;
+  Audience* const audience = handle.audience();
+  audience->Note(
+      Msg("{} is still fetching the data from {}. The takeover waits for that. You may press "
+          "Ctrl-C, and type the command again later.",
+          {SiteName(site), SiteName(primary->name)}));
+  const client::Millis patience = kFillingTimeouts * handle.timeout();
+  client::Deadline give_up = client::Deadline::After(patience);
+  while (!is_enough() && client::Backoff(kFillingLookEvery, kFillingLookEvery).Wait(give_up)) {
+    RETURN_IF_ERROR(handle.cluster()->Refresh());
+    const StillToCome now = LookAtFilling(handle, site, until).value_or(left);
+    if (std::exchange(left, now) != now) give_up = client::Deadline::After(patience);
+    audience->Update(Msg("Still to come: {} {record|records}, {} {document|documents}",
+                         {CountMsg(left.records), CountMsg(left.documents)}));
+  }
+  audience->Update(Msg());
+  if (is_enough()) return !left.IsNothing();
+  if (accept_loss) return false;
+  return Status{Code::kTimeout,
+                Msg("{} still lacks data, and nothing more arrives", {SiteName(site)}),
+                Msg("see kembarctl status, and then type the same command again")};
+}
+
+}  // namespace kembar::admin

@@ -1,0 +1,110 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/office/rebuild/own_office.h"
+
+#include <string>
+#include <utility>
+
+#include "tools/common/target/handover.h"
+
+namespace kembar::admin {
+namespace {
+
+Result<OfficePlaces> LookAtOfficePlaces(const TakeoverSetting& setting, const Survey& survey,
+                                        bool in_journal, OfficePlaces places) {
+  const client::LogHandle& handle = setting.handle;
+  const auto about = [&](const std::string& source, std::optional<Whose> whose) {
+    return StandingQuestion{setting.options.to,
+                            source,
+                            setting.local.config,
+                            setting.local.process,
+                            [&handle, source] { return WriterAnswers(handle, source); },
+                            whose,
+                            in_journal};
+  };
+  if (const auto& target = survey.facts.database; target && !places.rows) {
+    const std::string& name = places.database;
+    places.rows.emplace();  // the survey says why a server cannot be used
+    if (survey.server && target->version != 0) {
+      ASSIGN_OR_RETURN(places.rows, LookHowDatabaseStands(
+                                        handle,
+                                        about(survey.plan.database->source(),
+                                              name == target->name ? target->whose : std::nullopt),
+                                        survey.server->admin(), name,
+                                        [&] { return survey.server->Connect(name); }));
+    }
+  }
+  if (const auto& target = survey.facts.directory; target && !places.files) {
+    ASSIGN_OR_RETURN(
+        places.files,
+        LookHowFolderStands(handle,
+                            about(survey.plan.files.sources.front(),
+                                  places.dir == target->dir ? target->whose : std::nullopt),
+                            places.dir));
+  }
+  return places;
+}
+
+Result<OfficePlaces> LookAtTargets(const TakeoverSetting& setting, bool in_journal,
+                                   Survey* survey) {
+  TakeoverFacts& facts = survey->facts;
+  ASSIGN_OR_RETURN(OfficePlaces targets,
+                   LookAtOfficePlaces(setting, *survey, in_journal,
+                                      {facts.database ? facts.database->name : "",
+                                       facts.directory ? facts.directory->dir : ""}));
+  if (facts.database && targets.rows) facts.database->look = *targets.rows;
+  if (facts.directory && targets.files) facts.directory->look = *targets.files;
+  return targets;
+}
+
+void TakeIfLive(OfficePlaces places, Survey* survey) {
+  survey->runs_here.reset();
+  if (RunsHere(places.rows, places.files)) survey->runs_here = std::move(places);
+}
+
+}  // namespace
+
+bool RunsHere(const std::optional<StandingLook>& rows, const std::optional<StandingLook>& files) {
+  if (!rows) return files && IsLive(files->standing);
+  if (!files || IsLive(files->standing)) return IsLive(rows->standing);
+  return rows->standing == PlaceStanding::kContinues && !files->has_agent &&
+         files->move == MoveSign::kNone;
+}
+
+Status LookForOwnOffice(const TakeoverSetting& setting, bool in_journal, Survey* survey) {
+  ASSIGN_OR_RETURN(OfficePlaces places, LookAtTargets(setting, in_journal, survey));
+  // SPSE is where this server's agent reads, even if a takeover would restore into another place.
+  const LocalAgent& local = setting.local;
+  const std::string database =
+      local.config.postgres ? postgres::KeywordsOf(local.dsn)["dbname"] : "";
+  if (places.rows && !IsLive(places.rows->standing) && setting.options.database.empty() &&
+      !database.empty() && database != places.database) {
+    places.database = database;
+    places.rows.reset();
+  }
+  if (places.files && !places.files->has_agent && !IsLive(places.files->standing) &&
+      !local.dir.empty()) {
+    places.dir = local.dir;
+    places.files.reset();
+  }
+  ASSIGN_OR_RETURN(places, LookAtOfficePlaces(setting, *survey, in_journal, places));
+  TakeIfLive(std::move(places), survey);
+  return {};
+}
+
+Msg RunsHereMsg(const Survey& survey) {
+  const auto awaits = [](const auto& look) { return look && look->move == MoveSign::kOffered; };
+  return survey.runs_here && (awaits(survey.runs_here->rows) || awaits(survey.runs_here->files))
+             ? Msg("This server has the result of a takeover. SPSE is recorded here when its agent "
+                   "runs.")
+             : Msg("SPSE is recorded on this server already.");
+}
+
+Status LookAtResult(const TakeoverSetting& setting, Survey* survey) {
+  if (survey->facts.database) survey->facts.database->whose.reset();
+  if (survey->facts.directory) survey->facts.directory->whose.reset();
+  ASSIGN_OR_RETURN(OfficePlaces targets, LookAtTargets(setting, /*in_journal=*/true, survey));
+  TakeIfLive(std::move(targets), survey);
+  return {};
+}
+
+}  // namespace kembar::admin

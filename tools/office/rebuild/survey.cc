@@ -1,0 +1,537 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/office/rebuild/survey.h"
+
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <filesystem>
+#include <utility>
+
+#include "node/service/host.h"
+#include "replicator/base/escape.h"
+#include "replicator/log/record.h"
+#include "replicator/schema/percent.h"
+#include "tools/common/postgres/catalog.h"
+#include "tools/common/target/database.h"
+#include "tools/common/target/folder.h"
+#include "tools/office/rebuild/directory_builder.h"
+#include "tools/office/rebuild/extensions.h"
+#include "tools/office/rebuild/new_server.h"
+#include "tools/office/rebuild/own_office.h"
+#include "tools/office/site/site_files.h"
+#include "tools/restore/plan/incidents.h"
+#include "tools/restore/plan/probes.h"
+#include "tools/restore/rows/stopping_settings.h"
+
+namespace kembar::admin {
+namespace {
+
+constexpr char kUsualApplicationUser[] = "appserv";
+
+// A name that useradd takes, and that cannot be mistaken for an option or a number.
+bool IsPlainAccount(const std::string& name) {
+  const auto fits = [](char c) {
+    return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '_' || c == '-';
+  };
+  return !name.empty() && name.size() <= 32 && name[0] >= 'a' && std::ranges::all_of(name, fits);
+}
+
+std::string UserOf(const std::string& owner) { return owner.substr(0, owner.find(':')); }
+
+bool IsOfPostgres(const std::string& database) {
+  return database == "postgres" || database.starts_with("template");
+}
+
+Status FindDatabaseOccupant(restore::LogReader* log, const TakeoverSetting& setting,
+                            Survey* survey) {
+  const TargetServer& server = *survey->server;
+  DatabaseFacts* const facts = &*survey->facts.database;
+  ASSIGN_OR_RETURN(const bool exists, server.Has(facts->name));
+  if (!exists) return {};
+  ASSIGN_OR_RETURN(const TargetLook look, server.LookAt(log, facts->name));
+  facts->whose = look.whose;
+  // After a failover with a loss, this site's own warm copy has a state that the log lacks.
+  if (look.occupant == Occupant::kInUse && look.whose == Whose::kAnotherOffice &&
+      !(look.warm && setting.local.KeepsWarmDatabase())) {
+    facts->occupant = Occupant::kInUse;
+    facts->refusal = DatabaseRefusal(look);
+    return {};
+  }
+  // Only the agent of this server can be made to leave, and the rename needs that.
+  if (look.streams && setting.local.sources.empty()) {
+    facts->occupant = Occupant::kInUse;
+    facts->refusal = {
+        Code::kPrecondition,
+        Msg("the database {} is in use by the agent of another server", {facts->name})};
+    return {};
+  }
+  const bool may_go = facts->name == setting.options.set_aside ||
+                      look.whose == Whose::kThisOffice || look.occupant == Occupant::kNone;
+  facts->occupant = may_go && !IsOfPostgres(facts->name) ? Occupant::kEarlier : Occupant::kForeign;
+  return {};
+}
+
+// Returns the system identifier.
+Result<std::string> LookAtSettings(const TargetServer& server, DatabaseFacts* facts) {
+  postgres::Connection* const admin = server.admin();
+  ASSIGN_OR_RETURN(const postgres::Rows who,
+                   admin->Query("SELECT current_setting('is_superuser'), pg_is_in_recovery()"));
+  if (who.at(0)[0] != "on" || who.at(0)[1] != "f") {
+    return Status(Code::kPrecondition,
+                  Msg("{} is a standby, or its role is no superuser", {admin->where()}),
+                  Msg("name a primary server and its superuser with --dsn"));
+  }
+  ASSIGN_OR_RETURN(
+      const postgres::Rows rows,
+      admin->Query(
+          "SELECT (pg_control_system()).system_identifier, current_setting('wal_level') ="
+          " 'logical' AND current_setting('max_replication_slots')::int - (SELECT count(*)"
+          " FROM pg_replication_slots WHERE slot_name !~ '^kembar') >= 2 AND"
+          " current_setting('max_wal_senders')::int >= 2, current_setting('data_directory')"));
+  const std::vector<postgres::Value>& row = rows.at(0);
+  ASSIGN_OR_RETURN(facts->stopping_settings, restore::FindStoppingSettings(admin));
+  facts->version = admin->server_version();
+  facts->can_be_recorded = row[1] == "t";
+  // The server may be on another machine.
+  std::error_code error;
+  const std::filesystem::space_info space = std::filesystem::space(postgres::Text(row[2]), error);
+  if (struct stat disk{}; !error && ::stat(postgres::Text(row[2]).c_str(), &disk) == 0) {
+    facts->free_bytes = space.available;
+    facts->device = disk.st_dev;
+  }
+  if (server.local()) {
+    ASSIGN_OR_RETURN(const auto settings, server.PlanSettings());
+    facts->can_be_recorded = !settings.second.restart;
+    facts->can_be_restarted = !settings.first.service.empty();
+  }
+  return postgres::Text(row[0]);
+}
+
+Status LookAtContents(const TakeoverOptions& options, Survey* survey) {
+  const TargetServer& server = *survey->server;
+  const DatabaseCopy& copy = *survey->plan.database;
+  DatabaseFacts* const facts = &*survey->facts.database;
+  TargetFacts& target = survey->target;
+  target.version = facts->version;
+  if (!options.trust_schema)
+    target.to_trust_schema =
+        TakeoverCommand(options.rehearse ? survey->facts.again : survey->facts.real) +
+        " --trust-schema";
+  ASSIGN_OR_RETURN(target.extensions, TryExtensions(server.admin(), copy.captured,
+                                                    options.extensions, options.trust_schema));
+  facts->not_agreed = target.extensions.not_agreed;
+  ASSIGN_OR_RETURN(
+      const postgres::Value has_icu,
+      server.admin()->QueryValue(
+          "SELECT 1 FROM pg_collation WHERE collprovider = 'i' AND collname <> 'unicode' LIMIT 1"));
+  if (!has_icu || target.version < postgres::kFirstVersionWithIcuDatabases)
+    target.missing_locale = copy.office.icu;
+  for (const std::string& locale : {copy.office.ctype, copy.office.collate}) {
+    if (!locale.empty() && !server.HasLocale(locale)) target.missing_locale = locale;
+  }
+  ASSIGN_OR_RETURN(const LocalRoles local, server.Roles());
+  ASSIGN_OR_RETURN(const RolePlan roles, PlanRoles(copy.captured, copy.office, local));
+  facts->shared_roles.assign(roles.shared.begin(), roles.shared.end());
+  facts->powerful_roles.assign(roles.powerful.begin(), roles.powerful.end());
+  ASSIGN_OR_RETURN(target.own_settings, ProbeRoleSettings(server.admin(), copy, roles.shared));
+  return {};
+}
+
+bool HasRecordOnDisk(const TakeoverSetting& setting, uint64_t index) {
+  const client::NodeView here = setting.handle.cluster()->Ask(setting.options.to);
+  const v1::LogStatus* const held = here.Log(setting.handle.log());
+  return held != nullptr && held->durable_index() >= index;
+}
+
+Status LookAtServer(restore::LogReader* log, const TakeoverSetting& setting, bool resumed,
+                    Survey* survey) {
+  const DatabaseCopy& copy = *survey->plan.database;
+  DatabaseFacts& facts = *survey->facts.database;
+  ASSIGN_OR_RETURN(survey->server, TargetServer::Open(setting.options.dsn, setting.config.port));
+  const TargetServer& server = *survey->server;
+  ASSIGN_OR_RETURN(const std::string system, LookAtSettings(server, &facts));
+  if (Status dump = postgres::FindPgDump(facts.version).status(); !dump.ok()) {
+    survey->facts.agent_lacks.push_back(std::move(dump));
+  }
+  if (survey->place.first == system && setting.options.database.empty()) {
+    ASSIGN_OR_RETURN(const bool has_its_name, server.Has(survey->place.second));
+    if (has_its_name) facts.name = survey->place.second;
+  }
+  RETURN_IF_ERROR(server.CheckAgentRole());
+  RETURN_IF_ERROR(LookAtContents(setting.options, survey));
+  RETURN_IF_ERROR(ProbeValues(log, survey));
+  // A warm copy reads at the primary, so it may be ahead of the plan. The newest moment is chosen
+  // again after the switch, and only then must the warm copy be exactly there.
+  const bool newest = setting.options.as_of.empty() || setting.options.as_of == kNewest;
+  const auto comes = [&](uint64_t index) { return newest && HasRecordOnDisk(setting, index); };
+  ASSIGN_OR_RETURN(const auto standby, server.FindStandby(log, copy.source(), comes));
+  bool is_usable = standby && (newest || standby->index <= copy.captured.boundary.index);
+  if (is_usable) {
+    // A superuser must not add an extension where objects of the log are.
+    ASSIGN_OR_RETURN(const auto inside, server.Connect(standby->database));
+    ASSIGN_OR_RETURN(is_usable, HasExtensions(inside.get(), copy.captured));
+  }
+  if (is_usable) {
+    facts.standby = standby->database;
+    if (standby->owner_is_superuser) survey->target.to_trust_schema.clear();
+    ASSIGN_OR_RETURN(survey->target.locale, postgres::ReadLocale(server.admin(), facts.standby));
+  }
+  if (resumed) facts.shared_roles.clear();
+  if (standby && standby->database == facts.name) {
+    if (!is_usable && !resumed) facts.occupant = Occupant::kEarlier;
+    return {};
+  }
+  RETURN_IF_ERROR(FindDatabaseOccupant(log, setting, survey));
+  if (resumed && facts.occupant != Occupant::kInUse) {
+    facts.occupant = Occupant::kNone;
+    return {};
+  }
+  facts.can_set_aside = !IsOfPostgres(facts.name);
+  ASSIGN_OR_RETURN(const postgres::Value prepared,
+                   server.admin()->QueryValue(
+                       "SELECT count(*) FROM pg_prepared_xacts WHERE database = $1", {facts.name}));
+  facts.prepared = postgres::Number(prepared);
+  ASSIGN_OR_RETURN(const postgres::Value sessions,
+                   server.admin()->QueryValue(
+                       "SELECT count(*) FROM pg_stat_activity WHERE datname = $1 AND backend_type ="
+                       " 'client backend' AND usename <> 'kembar' AND application_name !~ '^kembar'"
+                       " AND application_name !~ '-(agent|copy|publish|snapshot|guard|watch)$'",
+                       {facts.name}));
+  facts.sessions = postgres::Number(sessions);
+  return {};
+}
+
+Status SurveyDatabase(restore::LogReader* log, const TakeoverSetting& setting, bool resumed,
+                      Survey* survey) {
+  const DatabaseCopy& copy = *survey->plan.database;
+  ASSIGN_OR_RETURN(const auto places, ReadDatabasePlaces(log, copy.source()));
+  if (!places.empty()) survey->place = places.front();
+  std::string name = setting.options.database.empty() ? copy.office.name : setting.options.database;
+  if (name.empty()) name = survey->place.second;  // an older agent has named it only there
+  survey->facts.database = {.name = capture::IsPlainSqlName(name) ? name : "spse",
+                            .office_version = copy.office.version,
+                            .bytes = copy.office.bytes};
+  Status looked = LookAtServer(log, setting, resumed, survey);
+  survey->facts.database->trouble = std::move(looked);
+  return {};
+}
+
+void LookAtUsers(const TakeoverSetting& setting, const FilesCopy& files,
+                 const documents::Arrangement& arrangement, DirectoryFacts* facts) {
+  if (arrangement.others) facts->owner = arrangement.others->Text();
+  if (::geteuid() != 0 || setting.owner) return;
+  std::set<std::string> missing;
+  for (const auto& [path, place] : files.places) {
+    if (!arrangement.accounts.contains(place.owner)) missing.insert(UserOf(place.owner));
+  }
+  // A name that stands for root here is not missing, but it gets nothing.
+  std::erase_if(missing, [](const auto& user) { return documents::ParseOwner(user).ok(); });
+  if (const std::string user = UserOf(files.usual_owner); missing.erase(user) != 0) {
+    facts->missing_user = facts->owner = user;
+    facts->can_add_user = setting.starts_agent && IsPlainAccount(user);
+  }
+  facts->other_missing_users.assign(missing.begin(), missing.end());
+}
+
+// Whether the application is installed here as at the office. The path is foreign text, so it
+// counts only if the directory waits for the files: it has none, and belongs to their owner.
+bool AwaitsFiles(const TakeoverSetting& setting, const FilesCopy& files) {
+  const std::filesystem::path dir = files.office.dir;
+  if (!dir.is_absolute() || dir != dir.lexically_normal() ||
+      !IsPlainPath(dir.relative_path().string()))
+    return false;
+  const std::optional<documents::Owner> has = documents::OwnerOf(dir);
+  const std::optional<documents::Owner> wanted =
+      setting.owner ? setting.owner : documents::LocalOwner(files.usual_owner);
+  if (!has || !wanted || has->user == 0 || has->user != wanted->user) return false;
+  const Result<DirectoryState> state = LookAtDirectory({}, {}, dir);
+  return state.ok() && state->other.empty();
+}
+
+std::string ChooseDirectory(const TakeoverSetting& setting, const FilesCopy& files) {
+  const LocalAgent& local = setting.local;
+  if (!setting.options.dir.empty()) return setting.options.dir;
+  if (!local.warm_dir.empty()) return local.warm_dir;
+  if (AwaitsFiles(setting, files)) return files.office.dir;
+  if (!local.dir.empty()) return local.dir;
+  return local.former_dir.empty() ? kUsualUploads : local.former_dir;
+}
+
+Result<DirectoryFacts> SurveyDirectory(restore::LogReader* log, const TakeoverSetting& setting,
+                                       const FilesCopy& files, bool resumed,
+                                       documents::DiskKeeps* keeps) {
+  const LocalAgent& local = setting.local;
+  DirectoryFacts facts{.dir = ChooseDirectory(setting, files), .office_dir = files.office.dir};
+  ASSIGN_OR_RETURN(const TargetLook look, LookThroughFolder(log, facts.dir, files.found.documents));
+  if (!look.nested) facts.whose = look.whose;
+  facts.warm = look.warm && !look.nested;
+  facts.refusal = FolderRefusal(look, facts.dir);
+  // A takeover stops the agents of its own office, so it may use their very folder.
+  const bool in_use = look.occupant == Occupant::kInUse;
+  if (in_use && (look.nested || look.whose != Whose::kThisOffice)) {
+    facts.occupant = Occupant::kInUse;
+    return facts;
+  }
+  facts.shared = in_use && !look.warm;
+  facts.other_sources.assign(files.sources.begin() + 1, files.sources.end());
+  const documents::Arrangement arrangement = ArrangementHere(setting, files, facts.dir);
+  LookAtUsers(setting, files, arrangement, &facts);
+  Result<DirectoryState> state = LookAtDirectory(files, arrangement, facts.dir);
+  facts.trouble = state.status();
+  if (!state.ok()) return facts;
+  Result<std::vector<DiskFacts>> disks = TryMounts(*state, arrangement, facts.dir);
+  facts.trouble = disks.status();
+  if (disks.ok()) facts.disks = *std::move(disks);
+  for (const DiskFacts& disk : facts.disks) keeps->Add(disk.keeps);
+  if (*keeps != documents::DiskKeeps()) {
+    ASSIGN_OR_RETURN(*state, LookAtDirectory(files, arrangement, facts.dir, *keeps));
+  }
+  facts.in_the_way = state->in_the_way;
+  facts.files = state->equal + state->lacking.size();
+  facts.lacking_bytes = state->lacking_bytes;
+
+  facts.other_files = state->other.size();
+  // The files that nobody claims are set aside, if this site has chosen the folder before.
+  const bool chosen = resumed || facts.dir == local.dir || facts.dir == local.warm_dir ||
+                      facts.dir == local.former_dir;
+  if (!state->other.empty())
+    facts.occupant =
+        chosen || look.whose == Whose::kThisOffice ? Occupant::kEarlier : Occupant::kForeign;
+  return facts;
+}
+
+void SurveyAgent(const TakeoverSetting& setting, const std::map<std::string, WriterItems>& writers,
+                 TakeoverFacts* facts) {
+  const std::string& config_dir = setting.options.config_dir;
+  if (!InstalledProgram("kembar-agent").starts_with('/')) {
+    facts->agent_lacks.emplace_back(Code::kNotFound, Msg("kembar-agent is not installed"),
+                                    Msg("install it as page 3 of the guide says"));
+  }
+  const Result<TlsFiles> tls =
+      FindAgentCertificate(config_dir, setting.local, setting.options.tls, /*make=*/false);
+  if (!tls.ok()) facts->agent_lacks.push_back(tls.status());
+  const auto is_foreign = [&writers](const std::string& source) {
+    return !writers.contains(source);
+  };
+  if (setting.local.other_log || std::ranges::any_of(setting.local.sources, is_foreign)) {
+    facts->foreign_agent = {
+        Code::kExists, Msg("{} belongs to another office", {Msg("{}/agent.toml", {config_dir})}),
+        Msg("choose another directory with --config-dir")};
+  }
+}
+
+// What is typed with a hint must reach the same server, log and files. A password is not shown.
+void SurveyCommands(const TakeoverSetting& setting, TakeoverFacts* facts) {
+  const TakeoverOptions& options = setting.options;
+  TakeoverOptions& again = facts->again = setting.typed;
+  again.to = options.to;
+  if (setting.handle.options().log != setting.config.options.log) again.log = setting.handle.log();
+  again.config_dir = options.config_dir == kConfigDir ? "" : options.config_dir;
+  if (postgres::KeywordsOf(options.dsn).contains("password")) again.dsn = "DSN";
+  again.due = false;
+  TakeoverOptions& real = facts->real = again;
+  real.dry_run = real.rehearse = real.remember = false;
+  if ((options.dry_run || options.rehearse) && client::IsSame(options.here, options.to))
+    again.to.clear();
+  again.remember |= options.dry_run;
+}
+
+void SurveySites(const TakeoverSetting& setting, const LogView& view, TakeoverFacts* facts) {
+  const TakeoverOptions& options = setting.options;
+  facts->site = options.to;
+  facts->lost = options.without;
+  const auto is_member = [&view](const std::string& site) {
+    return std::ranges::any_of(view.config.members(),
+                               [&](auto& one) { return one.name() == site; });
+  };
+  const bool leads = view.primary == options.to && view.primary_reachable;
+  facts->switches = !leads || std::ranges::any_of(options.without, is_member);
+  if (!leads && view.primary_reachable && options.without.empty()) facts->leaving = view.primary;
+  facts->starts_agent = setting.starts_agent;
+  facts->no_start = options.no_start;
+  facts->accept_loss = options.accept_loss;
+  std::error_code error;
+  facts->lacks_notifier = options.config_dir == kConfigDir &&
+                          !std::filesystem::exists(options.config_dir + "/notify.toml", error);
+}
+
+Losses LossesOfSwitch(const Foreseen& foreseen, const std::string& site) {
+  const std::string name = SiteName(site);
+  const Cost any{kUncounted, kUncounted};
+  Losses losses = {{LossKind::kUnprovenSwitch,
+                    Msg("it is not proven that {} has the whole log", {name}),
+                    {site},
+                    any}};
+  if (foreseen.lacks_records)
+    losses.push_back(
+        {LossKind::kDamagedRecords, Msg("{} has damaged records", {name}), {site}, any});
+  if (foreseen.lacks_documents) {
+    losses.push_back({LossKind::kAbsentContents,
+                      Msg("{} lacks the contents of some documents", {name}),
+                      {site},
+                      {.files = kUncounted}});
+  }
+  return losses;
+}
+
+Status ChooseOwnerOfFiles(TakeoverSetting* setting) {
+  const std::string& typed = setting->options.owner;
+  if (typed.empty()) return {};
+  const Result<documents::Owner> owner = documents::ParseOwner(typed);
+  if (!owner.ok()) return WrongUsage(Msg("--owner: {}", {owner.status().what()}), Msg("useradd"));
+  if (::geteuid() != 0 && owner->user != ::geteuid()) {
+    return WrongUsage(Msg("only root can give files to another user"),
+                      Msg("type the command with sudo"));
+  }
+  setting->owner = *owner;
+  return {};
+}
+
+}  // namespace
+
+Result<TakeoverSetting> CompleteOptions(const client::LogHandle& given, TakeoverOptions options) {
+  std::error_code error;
+  const auto absolute = [&error](const std::string& path) -> std::string {
+    return (std::filesystem::absolute(path, error) / "").lexically_normal().parent_path();
+  };
+  const TakeoverOptions typed = options;
+  options.config_dir = absolute(options.config_dir);
+  const bool installed = options.config_dir == kConfigDir;
+  TakeoverSetting setting{.options = std::move(options), .typed = typed};
+  TakeoverOptions& o = setting.options;
+  ASSIGN_OR_RETURN(setting.config, ReadTakeoverConfig(o.config_dir));
+  const client::LogHandle handle =
+      given.options().log.empty() ? given.OfLog(setting.config.options.log) : given;
+  AddRemembered(setting.config.options, &o);
+  if (!o.dir.empty()) o.dir = absolute(o.dir);
+  if (!o.database.empty() && !capture::IsPlainSqlName(o.database)) {
+    return WrongUsage(Msg("--database is not the name of a database"), Msg());
+  }
+  const std::string& here = o.here;
+  const bool is_trial = o.dry_run || o.rehearse;
+  if (o.to.empty() && is_trial) o.to = here;
+  if (o.to.empty()) return WrongUsage(Msg("--to is missing"), Msg("name this site with --to"));
+  RETURN_IF_ERROR(ChooseOwnerOfFiles(&setting));
+  if (!is_trial && o.without.empty()) {
+    ASSIGN_OR_RETURN(setting.lacks_files,
+                     AwaitFilling(handle, o.to, Filled::kRecords, o.accept_loss));
+  }
+  ASSIGN_OR_RETURN(const client::NodeView* const node, handle.Site(o.to));
+  o.to = node->name;
+  setting.handle = handle.At(o.to);
+  if (node->Log(handle.log()) == nullptr) {
+    return Status(Code::kNotFound, Msg("{} does not hold this log yet", {SiteName(o.to)}),
+                  Msg("kembarctl status"));
+  }
+  if (installed && !here.empty() && !client::IsSame(here, o.to)) {
+    return WrongUsage(Msg("this server is {}, not {}", {SiteName(here), SiteName(o.to)}),
+                      Msg("type the command on the server that takes over; after the way home, "
+                          "type here: kembarctl source leave"));
+  }
+  for (std::string& site : o.without) site = handle.cluster()->NameOf(site);
+  setting.local = ReadLocalAgent(o.config_dir, handle.log());
+  // The service reads only the usual file.
+  setting.starts_agent = installed && !o.no_start && HasSystemd() && ::geteuid() == 0;
+  return setting;
+}
+
+Result<std::map<std::string, WriterItems>> ReadWriters(const client::LogHandle& handle) {
+  ASSIGN_OR_RETURN(const auto log, restore::OpenLog(handle));
+  std::map<std::string, WriterItems> writers;
+  for (const v1::SourceStatus& source :
+       MakeLogView(handle.cluster()->nodes(), handle.log()).sources) {
+    if (source.retired()) continue;
+    ASSIGN_OR_RETURN(writers[source.source()], ReadWriterItems(log.get(), source.source()));
+  }
+  return writers;
+}
+
+Result<PlanRequest> RequestOfTakeover(const TakeoverSetting& setting,
+                                      const std::vector<Incident>& open) {
+  return RequestOf(setting.handle, setting.options.as_of, open, {.to_run = true});
+}
+
+Status ProbeValues(restore::LogReader* log, Survey* survey) {
+  survey->target.values = {};
+  const std::optional<DatabaseCopy>& copy = survey->plan.database;
+  if (!copy || !survey->server || copy->unknowns.values.empty()) return {};
+  ASSIGN_OR_RETURN(survey->target.values,
+                   restore::TryOldValues(survey->server->admin(), log, copy->migration));
+  return {};
+}
+
+Result<Survey> MakeSurvey(const TakeoverSetting& setting, RestorePlan plan, bool resumed) {
+  const client::LogHandle& handle = setting.handle;
+  Survey survey{std::move(plan)};
+  ASSIGN_OR_RETURN(const auto log, restore::OpenLog(handle));
+  ASSIGN_OR_RETURN(const auto writers, ReadWriters(handle));
+  TakeoverFacts& facts = survey.facts;
+  SurveySites(setting, MakeLogView(handle.cluster()->nodes(), handle.log()), &facts);
+  SurveyCommands(setting, &facts);
+  SurveyAgent(setting, writers, &facts);
+  const FilesCopy& files = survey.plan.files;
+  if (!files.sources.empty()) {
+    ASSIGN_OR_RETURN(facts.directory,
+                     SurveyDirectory(log.get(), setting, files, resumed, &survey.target.keeps));
+    survey.target.dir = facts.directory->dir;
+    if (survey.plan.database)
+      survey.target.bases = ProbeBases(*survey.plan.database, survey.target.dir);
+  }
+  if (survey.plan.database) RETURN_IF_ERROR(SurveyDatabase(log.get(), setting, resumed, &survey));
+  // What takeover.toml remembers was meant for the database that was there on that day.
+  const std::string& aside = setting.typed.set_aside;
+  facts.may_replace =
+      resumed || (facts.database && aside == facts.database->name) ||
+      (facts.directory && NameOnePlace(aside, facts.directory->dir, /*is_database=*/false));
+  RETURN_IF_ERROR(LookForOwnOffice(setting, resumed, &survey));
+  return survey;
+}
+
+const StandingLook* Survey::LookOf(const std::string& source) const {
+  if (facts.database && plan.database && source == plan.database->source())
+    return &facts.database->look;
+  return facts.directory && !plan.files.sources.empty() && source == plan.files.sources.front()
+             ? &facts.directory->look
+             : nullptr;
+}
+
+failover::Request TakeoverSetting::SwitchoverTo(const std::string& site) const {
+  return {.to = site,
+          .switchover = true,
+          .command = "takeover",
+          .reason = Reason(),
+          .actor = client::Actor()};
+}
+
+// A loss is accepted only if the failover needs that, because a colleague must approve of it.
+Result<PlannedSwitch> PlanSwitch(const TakeoverSetting& setting, const TakeoverFacts& facts) {
+  if (!facts.switches) return PlannedSwitch();
+  const TakeoverOptions& options = setting.options;
+  failover::Request request = setting.SwitchoverTo(options.to);
+  request.without = {options.without.begin(), options.without.end()};
+  request.switchover = !facts.leaving.empty();
+  Result<Foreseen> foreseen = PreviewFailover(setting.handle, request);
+  if (!foreseen.ok() && options.accept_loss) {
+    request.switchover = false;
+    request.accept_loss = true;
+    request.emergency = options.emergency;
+    foreseen = PreviewFailover(setting.handle, request);
+  }
+  RETURN_IF_ERROR(foreseen.status());
+  Losses losses = request.accept_loss ? LossesOfSwitch(*foreseen, options.to) : Losses();
+  return PlannedSwitch{std::move(request), *std::move(foreseen), std::move(losses)};
+}
+
+documents::Arrangement ArrangementHere(const TakeoverSetting& setting, const FilesCopy& files,
+                                       const std::string& dir) {
+  // The owner of a warm directory is the agent, and not the application.
+  std::optional<documents::Owner> fallback = documents::OwnerOf(dir);
+  if (fallback && (fallback->user == 0 || UserOf(fallback->Text()) == kServiceUserName)) {
+    fallback.reset();
+  }
+  if (!fallback && files.places.empty()) fallback = documents::LocalOwner(kUsualApplicationUser);
+  return ArrangementOf(files, setting.owner, fallback);
+}
+
+}  // namespace kembar::admin

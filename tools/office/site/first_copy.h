@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: Apache-2.0
+// first_copy.h — how far the agent of this server is with its first copy, by its own metrics.
+//
+// Pure, except AskAgent and WatchFirstCopy.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "replicator/base/status.h"
+#include "tools/common/client/audience.h"
+
+namespace kembar::admin {
+
+// What there is to copy. The numbers of the database are estimates.
+struct CopyAmount {
+  uint64_t rows = 0, row_bytes = 0;
+  uint64_t files = 0, file_bytes = 0;
+  bool in_log = false;  // the log has it all, as after a takeover, so the agent only compares
+};
+
+struct CopyState {
+  // A source that the agent does not have counts as finished.
+  bool rows_finished = true, files_finished = true;
+  uint64_t rows = 0;   // that the running copy has read
+  uint64_t files = 0;  // in the log
+  // Sent by this process of the agent.
+  uint64_t new_files = 0, new_bytes = 0;
+  std::string alarm = {}, advice = {};  // the first critical alarm; empty: there is none
+  bool is_first = false;                // the agent says that the log has never had everything
+
+  bool finished() const { return rows_finished && files_finished; }
+};
+
+// Reads the pages /metrics and /healthz of an agent.
+CopyState ReadCopyState(const std::string& metrics, const std::string& health);
+// kUnavailable: no agent answers at this address.
+Result<CopyState> AskAgent(const std::string& http);
+
+// The part of the work that is done, from 0 to 1. It is 1 only when the copy is finished.
+double ShareCopied(const CopyAmount& amount, const CopyState& state);
+// One line with the progress and the time left. `elapsed_ms` ago, the share was `first_share`.
+Msg CopyProgressText(const CopyAmount& amount, const CopyState& state, double first_share,
+                     int64_t elapsed_ms);
+
+// Shows the progress until the copy is finished. It fails if the agent is gone,
+// or if it has a critical alarm and gets no further.
+Result<CopyState> WatchFirstCopy(const std::string& http, const CopyAmount& amount,
+                                 Audience* audience);
+
+}  // namespace kembar::admin

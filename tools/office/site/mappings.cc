@@ -1,0 +1,150 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/office/site/mappings.h"
+
+#include <filesystem>
+
+#include "node/service/files.h"
+#include "node/service/host.h"
+#include "replicator/text/texts.h"
+#include "tools/common/postgres/local_login.h"
+#include "tools/common/settings/agent_file.h"
+#include "tools/office/site/live_survey.h"
+#include "tools/office/site/this_server.h"
+
+namespace kembar::admin {
+namespace {
+
+bool IsSampleMapping(const std::string& file) {
+  if (std::error_code error; !std::filesystem::exists(file, error)) return true;
+  const Result<std::string> text = ReadConfigFile(file);
+  const Result<std::string> sample = ReadConfigFile(InstalledFile(kMappingFile));
+  return text.ok() && sample.ok() && *text == *sample;
+}
+
+Status ReplaceSample(const std::string& agent_file, Audience* audience) {
+  ASSIGN_OR_RETURN(const AgentFile agent, ReadAgentFile(agent_file));
+  const std::string& file = agent.mapping;
+  if (file.empty() || !IsSampleMapping(file)) return {};
+  ASSIGN_OR_RETURN(capture::Mapping given, ReadMappingFile(file));
+  const Application application = {agent.dsn, agent.documents};
+  ASSIGN_OR_RETURN(const auto survey, OpenSurvey(application));
+  ASSIGN_OR_RETURN(const auto findings, propose::CheckMapping(survey.get(), given, false));
+  if (!findings.empty() || !CheckColumnNames(*survey, given).ok()) given = capture::Mapping();
+  ASSIGN_OR_RETURN(const propose::Proposal proposal, propose::ProposeMapping(survey.get(), given));
+  if (!proposal.has_packages) {
+    return {Code::kNotFound, Msg("no table looks like a table of packages")};
+  }
+  if (!proposal.rules.empty() || !proposal.doubtful.empty())
+    RETURN_IF_ERROR(WriteFile(file, proposal.text, {.mode = 0644}));
+  audience->Note(ProposalSummary(proposal));
+  if (!proposal.doubtful.empty())
+    audience->Note(Msg("Doubtful rules, which are not in force: {}.", {proposal.doubtful.size()}));
+  audience->Note(Msg("Please read {}. The comment on each rule gives its evidence.", {file}));
+  return {};
+}
+
+}  // namespace
+
+Result<capture::Mapping> ReadMappingFile(const std::string& file) {
+  if (file.empty()) return capture::Mapping();
+  ASSIGN_OR_RETURN(const std::string text, ReadConfigFile(file));
+  return capture::Mapping::Parse(text, file);
+}
+
+Status CheckColumnNames(const propose::Survey& survey, const capture::Mapping& mapping) {
+  std::vector<capture::TableShape> shapes;
+  for (const propose::SurveyedTable& table : survey.tables()) {
+    capture::TableShape& shape = shapes.emplace_back();
+    shape.name = shape.root = table.name;
+    for (const propose::SurveyedColumn& column : table.columns) {
+      shape.columns.push_back({column.name, ""});
+    }
+  }
+  std::vector<const capture::TableShape*> tables;
+  tables.reserve(shapes.size());
+  for (const capture::TableShape& shape : shapes) tables.push_back(&shape);
+  return mapping.CheckAgainst(tables);
+}
+
+Msg ProposalSummary(const propose::Proposal& proposal, bool installed) {
+  Msg summary = Msg(
+      "The mapping assigns {} of {} {table|tables} and {} of {} {file|files} to packages.",
+      {CountMsg(proposal.tables_in_all - proposal.tables.size()), CountMsg(proposal.tables_in_all),
+       CountMsg(proposal.files_assigned), CountMsg(proposal.files_in_all)});
+  for (const propose::ProposedRule& rule : proposal.doubtful) {
+    if (!rule.doubt.empty())
+      summary = summary + "\n" +
+                Msg("A rule for {} is doubtful: {}", {rule.table, Msg::Finished(rule.doubt)});
+  }
+  if (proposal.text.find(kDoubtfulFiles) == std::string::npos) return summary;
+  if (!installed) {
+    return summary + "\n" +
+           Msg("Some rules for files are a guess. All packages are unproven until you confirm them "
+               "during the install.");
+  }
+  return summary + "\n" +
+         Msg("Doubtful rules lead to further files. All packages are unproven until a person "
+             "confirms them, as with kembarctl mapping check.");
+}
+
+std::vector<Check> MappingChecks(const std::string& agent_file) {
+  const Result<AgentFile> agent = ReadAgentFile(agent_file);
+  if (!agent.ok() || agent->dsn.empty() || agent->mapping.empty()) return {};
+  const std::string& file = agent->mapping;
+  const Result<capture::Mapping> mapping = ReadMappingFile(file);
+  const Application application = {agent->dsn, agent->documents};
+  if (!mapping.ok() || !postgres::OpenForOperator(application.dsn).ok()) return {};
+  const auto survey = OpenSurvey(application, propose::TablesOfMapping(*mapping));
+  // The documents may have a mapping of their own. Then this one says nothing about them.
+  const bool own_files =
+      agent->documents_mapping.empty() || agent->documents_mapping == agent->mapping;
+  const bool with_files =
+      !application.dir.empty() && (own_files || mapping->attachments().LeadToFiles());
+  Result<std::vector<Check>> findings =
+      survey.ok() ? propose::CheckMapping(survey->get(), *mapping, with_files) : survey.status();
+  if (findings.ok() && findings->empty()) {
+    const Result<std::vector<Msg>> doubts = propose::DoubtMapping(survey->get(), *mapping);
+    if (!doubts.ok()) findings = doubts.status();
+    for (const Msg& doubt : doubts.ok() ? *doubts : std::vector<Msg>())
+      findings->push_back({"mapping", {}, {Code::kInvalid, doubt}});
+  }
+  const Check passed{.what = "mapping", .result = {}, .program = "kembarctl"};
+  std::vector<Check> checks;
+  if (!findings.ok())
+    checks.emplace_back(passed).warning =
+        findings.status().Prepend(Msg("the mapping could not be tested"));
+  const auto told = [&file](const Status& found) {
+    return found.Prepend(Msg("the mapping {} does not fit", {file}))
+        .WithHint(Msg::Plain(ApplicationCommand("mapping propose")));
+  };
+  for (const Check& one : findings.ok() ? *findings : std::vector<Check>())
+    checks.push_back({passed.what, told(one.result), told(one.warning), passed.program});
+  if (checks.empty() && own_files) {
+    const Result<propose::MappingGap> gap = propose::FindMappingGap(survey->get(), *mapping);
+    Status& warning = checks.emplace_back(passed).warning;
+    warning = gap.status().Prepend(Msg("the mapping could not be tested"));
+    if (gap.ok() && !gap->files.empty())
+      warning = {Code::kInvalid, gap->Told(), Msg::Plain("sudo kembarctl mapping check " + file)};
+  }
+  return checks.empty() ? std::vector{passed} : checks;
+}
+
+bool OfferProposal(const std::string& agent_file, Audience* audience) {
+  const Result<AgentFile> agent = ReadAgentFile(agent_file);
+  const bool named = agent.ok() && !agent->dsn.empty();  // otherwise `protect` will write the file
+  const std::string file = named ? agent->mapping : BesideFile(kMappingFile, agent_file);
+  if (file.empty() || !IsSampleMapping(file) || DaemonRuns("kembar-agent", agent_file))
+    return false;
+  audience->Note(Msg(
+      "Kembar looks for the packages and their files, and writes these rules into {}.", {file}));
+  return true;
+}
+
+void ProposeForAgent(const std::string& agent_file, Audience* audience) {
+  const Status proposed = ReplaceSample(agent_file, audience);
+  if (proposed.ok()) return;
+  audience->Note(Msg("Warning: the sample mapping stays: {}. Later, type:", {proposed.what()}));
+  audience->Note(Msg("  {}", {ApplicationCommand("mapping propose")}));
+}
+
+}  // namespace kembar::admin

@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+// mappings.h — tests and proposes the mapping of this server's agent. It needs no node.
+//
+// Thread-safety: none.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "node/service/finding.h"
+#include "tools/common/client/audience.h"
+#include "tools/office/propose/propose.h"
+
+namespace kembar::admin {
+
+// An empty name gives an empty mapping.
+Result<capture::Mapping> ReadMappingFile(const std::string& file);
+// Whether the tables have the columns that the rules name.
+Status CheckColumnNames(const propose::Survey& survey, const capture::Mapping& mapping);
+// Before the install, it is `init` that asks about doubtful rules.
+Msg ProposalSummary(const propose::Proposal& proposal, bool installed = true);
+
+// Tests the mapping that this agent.toml names against its database and files.
+// It returns none where the agent's own checks fail already.
+std::vector<Check> MappingChecks(const std::string& agent_file);
+
+// If the agent does not run yet and its mapping is still the sample that came with Kembar, this
+// adds a line about the proposal to the plan of `protect`, and returns true.
+bool OfferProposal(const std::string& agent_file, Audience* audience);
+// Replaces that sample by a proposal, and tells the person what it has found. If the sample fits
+// the database, its rules stay. The agent can work without a proposal, so a failure is only a
+// warning.
+void ProposeForAgent(const std::string& agent_file, Audience* audience);
+
+}  // namespace kembar::admin

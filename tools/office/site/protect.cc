@@ -1,0 +1,170 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/office/site/protect.h"
+
+#include <unistd.h>
+
+#include <filesystem>
+
+#include "node/service/files.h"
+#include "node/service/host.h"
+#include "tools/common/files/tree.h"
+#include "tools/common/postgres/connection.h"
+#include "tools/common/room/memory.h"
+#include "tools/common/room/survey.h"
+#include "tools/common/status/log_view.h"
+#include "tools/common/target/uploads_mark.h"
+#include "tools/office/site/first_copy.h"
+#include "tools/office/site/local_postgres.h"
+#include "tools/office/site/mappings.h"
+
+namespace kembar::admin {
+namespace {
+
+Result<CopyAmount> MeasureCopy(const Protection& protection) {
+  CopyAmount amount;
+  if (protection.postgres) {
+    amount.rows = protection.postgres->rows;
+    // A table that was never vacuumed has no size in the statistics.
+    amount.row_bytes = std::max(protection.postgres->bytes, 100 * amount.rows);
+  }
+  if (protection.recorded.documents.empty()) return amount;
+  ASSIGN_OR_RETURN(const documents::Tree tree,
+                   documents::Tree::Open(protection.recorded.documents));
+  for (const auto& [path, facts] : tree.Scan("", {}).files) {
+    ++amount.files;
+    amount.file_bytes += facts.size;
+  }
+  return amount;
+}
+
+Result<RoomPlan> PlanRoomForProtection(const client::LogHandle& handle,
+                                       const Protection& protection) {
+  const Recorded& recorded = protection.recorded;
+  agent::AgentConfig config;
+  if (!protection.writes_agent_file) {
+    ASSIGN_OR_RETURN(const AgentFile file, ReadAgentFile(AgentFilePath()));
+    config = file.config;
+  }
+  RETURN_IF_ERROR(handle.Open());
+  ASSIGN_OR_RETURN(RoomSurvey survey, RoomSurvey::Begin(handle.cluster(), handle.log()));
+  if (protection.postgres) {
+    ASSIGN_OR_RETURN(const auto connection, ConnectToLocal({recorded.database, recorded.port}));
+    RETURN_IF_ERROR(survey.AddPostgres(connection.get(), protection.postgres->wal_dir));
+    RETURN_IF_ERROR(
+        survey.AddDatabase(connection.get(), config.postgres.value_or(agent::PostgresConfig())));
+  }
+  if (!recorded.documents.empty()) {
+    documents::SourceOptions uploads = config.documents.value_or(agent::DocumentsConfig()).options;
+    uploads.dir = recorded.documents;
+    RETURN_IF_ERROR(survey.AddUploads(uploads));
+  }
+  const RoomFacts& facts = survey.facts();
+  RoomPlan plan = PlanRoom(facts);
+  // An agent that runs has its memory already.
+  if (!plan.fault.ok() || DaemonRuns("kembar-agent", AgentFilePath())) return plan;
+  const Status memory =
+      CheckAgentMemory(facts.rows, facts.files, ContentOrNothing("/proc/meminfo"));
+  if (memory.code() == Code::kFull && (facts.rows > 0 || facts.first_copy_of_files)) {
+    plan.fault = memory;
+    plan.of_first_copy = true;
+  } else if (plan.warning.ok()) {
+    plan.warning = memory;
+  }
+  return plan;
+}
+
+Status StartAgent() {
+  RETURN_IF_ERROR(RunToEnd({"systemctl", "enable", "kembar-agent"}));
+  // A restart would interrupt a copy that is running.
+  return RunToEnd({"systemctl", "start", "kembar-agent"})
+      .Prepend(Msg("the agent has not started"))
+      .WithHint(Msg("kembarctl doctor"));
+}
+
+}  // namespace
+
+Status CanProtect() {
+  if (::geteuid() != 0)
+    return {Code::kDenied, Msg("only root can do this"), Msg("sudo kembarctl protect")};
+  if (!InstalledProgram("kembar-agent").starts_with('/')) {
+    return {Code::kNotFound, Msg("kembar-agent is not installed on this server"),
+            Msg("use its installer")};
+  }
+  if (HasSystemd()) return {};
+  return {Code::kPrecondition, Msg("systemd does not run on this server"),
+          Msg("type what kembarctl doctor says, and start kembar-agent yourself")};
+}
+
+Result<bool> LogHasSources(const client::LogHandle& handle) {
+  RETURN_IF_ERROR(handle.Open());
+  return !MakeLogView(handle.cluster()->nodes(), handle.log()).sources.empty();
+}
+
+Result<Recorded> KeepAgentFile(const AgentFile& file, const Recorded& given) {
+  std::map<std::string, std::string> dsn = postgres::KeywordsOf(file.dsn);
+  const auto differs = [](const std::string& wanted, const std::string& has) {
+    return !wanted.empty() && wanted != (has.empty() ? kNothingOfIt : has);
+  };
+  if (differs(given.database, dsn["dbname"]) || differs(given.documents, file.documents)) {
+    return Status(Code::kExists, Msg("{} names another database or folder", {AgentFilePath()}),
+                  Msg("edit that file, or type kembarctl protect without options"));
+  }
+  dsn.emplace("host", kSocketDir);
+  dsn.emplace("port", kUsualPostgresPort);
+  dsn.emplace("user", kServiceUserName);
+  std::error_code error;
+  const bool usual = std::filesystem::equivalent(dsn["host"], SocketDirOf(dsn["port"]), error) &&
+                     dsn["user"] == kServiceUserName;
+  return Recorded{usual ? dsn["dbname"] : "", file.documents, dsn["port"]};
+}
+
+// An office is not left without protection because the room cannot be measured. The agent tests
+// PostgreSQL's disk again before it copies.
+Status CheckRoomForProtection(const client::LogHandle& handle, Protection* protection) {
+  const Result<RoomPlan> plan = PlanRoomForProtection(handle, *protection);
+  if (!plan.ok()) {
+    handle.audience()->Note(Msg(
+        "Warning: {}", {plan.status().Prepend(Msg("the room at the sites is not known")).Told()}));
+    return {};
+  }
+  if (!plan->fault.ok() && plan->of_first_copy) {
+    return {Code::kFull, Msg("{}; nothing was changed", {plan->fault.what()}),
+            plan->fault.advice()};
+  }
+  if (!plan->warning.ok()) handle.audience()->Note(Msg("Warning: {}", {plan->warning.Told()}));
+  if (protection->postgres) {
+    uint64_t& free = protection->postgres->free_bytes;
+    free -= std::min(free, plan->beside_postgres_bytes);
+  }
+  return {};
+}
+
+Status PrepareProtection(const Protection& protection, Audience* audience) {
+  const Recorded& recorded = protection.recorded;
+  if (protection.writes_agent_file) RETURN_IF_ERROR(ChangeRecorded(kConfigDir, recorded));
+  if (protection.postgres) {
+    RETURN_IF_ERROR(FollowPlan({recorded.database, recorded.port}, *protection.postgres,
+                               protection.plan, audience));
+  }
+  if (protection.proposes_mapping) ProposeForAgent(AgentFilePath(), audience);
+  return {};
+}
+
+Status StartProtection(const Protection& protection, Audience* audience) {
+  ASSIGN_OR_RETURN(const CopyAmount amount, MeasureCopy(protection));
+  RETURN_IF_ERROR(StartAgent());
+  ASSIGN_OR_RETURN(const AgentFile file, ReadAgentFile(AgentFilePath()));
+  if (!file.documents.empty() && !file.config.log.empty()) {
+    if (Status marked = MarkUploads(file.documents, file.config.log); !marked.ok())
+      audience->Warn(marked);
+  }
+  if (file.http.empty()) {
+    return Status(Code::kPrecondition,
+                  Msg("the agent runs, but it cannot be asked for its progress"),
+                  Msg("set http in {}, or see kembarctl status", {AgentFilePath()}));
+  }
+  audience->Note(Msg("The agent runs. It goes on with the first copy if you press Ctrl-C."));
+  return WatchFirstCopy(file.http, amount, audience).status();
+}
+
+}  // namespace kembar::admin

@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+// protect.h — the work of `protect`: it prepares PostgreSQL, starts the agent, and waits for the
+// first copy. It can be repeated at any point.
+//
+// Thread-safety: none.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "tools/common/client/log_handle.h"
+#include "tools/common/settings/agent_file.h"
+#include "tools/office/site/postgres_plan.h"
+#include "tools/office/site/site_files.h"
+
+namespace kembar::admin {
+
+// The answer for "no database" or "no folder".
+inline constexpr char kNothingOfIt[] = "-";
+
+// What `protect` will do. A person has agreed to it.
+struct Protection {
+  Recorded recorded;
+  bool writes_agent_file = false;
+  bool proposes_mapping = false;
+  std::optional<PostgresFacts> postgres;  // unset: no database of this server is prepared
+  PostgresPlan plan;
+};
+
+// Whether this server has what `protect` needs: systemd, the agent, and root at the keyboard.
+Status CanProtect();
+
+// Whether a source has ever written to the log. From then on it must keep its name.
+Result<bool> LogHasSources(const client::LogHandle& handle);
+// Takes what agent.toml says. A database counts only if it is reached as `init` sets it up.
+Result<Recorded> KeepAgentFile(const AgentFile& file, const Recorded& given);
+
+// kFull: the first copy does not fit at a site. Otherwise it takes the room of the copy from the
+// free room in `protection->postgres`. It changes nothing else.
+Status CheckRoomForProtection(const client::LogHandle& handle, Protection* protection);
+
+// Follows the plan, and proposes the mapping.
+Status PrepareProtection(const Protection& protection, Audience* audience);
+// Starts the agent, and returns when the first copy is finished.
+Status StartProtection(const Protection& protection, Audience* audience);
+
+}  // namespace kembar::admin

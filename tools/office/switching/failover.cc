@@ -1,0 +1,389 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/office/switching/failover.h"
+
+#include <algorithm>
+#include <future>
+#include <optional>
+
+#include "node/service/clock.h"
+#include "node/service/language.h"
+#include "proto/wire/convert.h"
+#include "proto/wire/signed_order.h"
+#include "replicator/base/msg.h"
+#include "replicator/failover/proposer.h"
+#include "tools/common/status/verdict_facts.h"
+#include "tools/office/switching/failover_words.h"
+
+namespace kembar::admin {
+namespace {
+
+using failover::NodeFact;
+
+constexpr client::Millis kCallTimeout{5'000};
+constexpr size_t kPackagesNamedMax = 20;
+constexpr uint64_t kRecordsLookedAt = 200;
+
+// Copies a node's answer into `fact`. An answer that cannot be read counts as an alarm.
+void FillWitness(const v1::FenceResponse& answer, NodeFact* fact) {
+  fact->promised_epoch = answer.promised_epoch();
+  fact->promised_to = answer.promised_to();
+  fact->commit_index = answer.commit_index();
+  fact->end_lost = answer.end_lost();
+  const v1::DocumentsHeld& documents = answer.documents();
+  fact->documents = {.checked_to = documents.checked_to(),
+                     .missing = documents.missing(),
+                     .packages = {documents.packages().begin(), documents.packages().end()}};
+  const v1::DamageHeld& damage = answer.damage();
+  fact->documents.damaged_records = damage.records();
+  fact->documents.damaged_packages = {damage.packages().begin(), damage.packages().end()};
+  fact->documents.damaged_files = damage.files();
+  Witness& held = fact->held;
+  held = {.name = fact->name,
+          .directory = answer.directory(),
+          .durable_index = answer.durable_index(),
+          .seen_epoch = answer.seen_epoch(),
+          .alarm = answer.alarm()};
+  if (held.durable_index == 0) return;
+  Status readable = FromProto(answer.history(), &held.history);
+  if (readable.ok()) readable = FromProto(answer.control(), &held.control);
+  if (!readable.ok())
+    held.alarm = Msg("what it says cannot be read: {}", {readable.what()}).English();
+}
+
+// Describes a package by its name, title and value.
+Msg Described(client::NodeStubs* node, const std::string& log, const std::string& name) {
+  auto request = client::RequestFor<v1::ShowPackageRequest>(log);
+  request.set_package(name);
+  v1::Package package;
+  const auto take_first = [&package](const v1::ShowPackageResponse& part) {
+    package = part.package();
+    return false;
+  };
+  client::ReadStream(node->tender, &v1::Tender::Stub::ShowPackage, request, take_first,
+                     client::Deadline::After(client::Millis(1'000)))
+      .IgnoreError();
+  Msg line = Msg::Plain(name);
+  if (!package.title().empty()) line += "  " + Msg::Plain(package.title());
+  if (!package.value().empty()) line += "  " + RupiahMsg(package.value());
+  return line;
+}
+
+class FailoverRun {
+ public:
+  FailoverRun(const client::LogHandle& handle, failover::Request request)
+      : handle_(handle),
+        cluster_(handle.cluster()),
+        log_(handle.log()),
+        request_(std::move(request)),
+        proposer_(request_, handle.timeout().count()) {}
+
+  // If it is set, it gets the account and gives the answer, and the operator is not asked.
+  std::function<bool(const Foreseen& foreseen)> decide;
+
+  Result<FailedOver> Run() {
+    // Check the approval first. A later refusal would leave the log without a primary.
+    if (request_.accept_loss && !request_.emergency) {
+      RETURN_IF_ERROR(Approve(handle_, request_.to, /*ask=*/true, /*remove=*/false));
+    }
+    std::optional<failover::Action> action = proposer_.Begin(MonoMs());
+    while (action) {
+      const client::Millis wait(action->after_ms);
+      if (wait.count() > 0) client::Backoff(wait, wait).Wait(client::Deadline::Never());
+      const failover::Answer answer =
+          std::visit([this](const auto& what) { return CarryOut(what); }, action->what);
+      action = proposer_.Step(answer, MonoMs());
+    }
+    const double seconds = SecondsSince(confirmed_ns_);
+    const failover::ProposerResult& result = proposer_.result();
+    for (const Msg& note : result.notes) handle_.audience()->Note(Msg("note: {}", {note}));
+    RETURN_IF_ERROR(result.status);
+    return FailedOver{result.epoch,     result.from_index, result.lossless && result.acknowledging,
+                      result.assurance, safe_until_us_,    seconds,
+                      not_waited_for_};
+  }
+
+ private:
+  // Calls a method of the node's Admin service.
+  template <class Request, class Response>
+  Result<Response> Call(const std::string& node, const Msg& doing,
+                        grpc::Status (v1::Admin::Stub::*method)(grpc::ClientContext*,
+                                                                const Request&, Response*),
+                        const Request& request) {
+    const client::NodeView* view = cluster_->Find(node);
+    if (view == nullptr) return Status(Code::kNotFound, Msg("site {} is not known", {node}));
+    return client::Call(cluster_->Stubs(view->address)->admin.get(), method, request,
+                        std::min(kCallTimeout, handle_.timeout()), doing + " " + Msg::Plain(node));
+  }
+
+  failover::Answer CarryOut(const failover::AskStatus& action) {
+    facts_.clear();
+    if (!action.node.empty()) {
+      facts_.push_back(Look(cluster_->Ask(action.node)));
+      return failover::Seen{facts_};
+    }
+    // If no node answers, the facts show that.
+    cluster_->Refresh().IgnoreError();
+    for (const client::NodeView& view : cluster_->nodes()) facts_.push_back(Look(view));
+    return failover::Seen{facts_};
+  }
+
+  // Asks for the same facts that the node reports with a promise. So the summary before the
+  // question and the decision after it are based on the same facts.
+  NodeFact Look(const client::NodeView& view) {
+    NodeFact fact{.name = view.label(), .address = view.address, .reachable = view.reachable};
+    const v1::LogStatus* status = view.Log(log_);
+    if (status == nullptr) return fact;
+    fact.is_primary = status->role() == v1::ROLE_PRIMARY;
+    fact.epoch = status->epoch();
+    fact.last_index = status->last_index();
+    fact.contact_ms_ago = status->primary_contact_ms_ago();
+    fact.in_sync_ms_ago = status->in_sync_ms_ago();
+    const bool follows = !fact.is_primary && status->state() != v1::LOG_STATE_NO_PRIMARY;
+    if (follows && fact.contact_ms_ago >= 0)
+      fact.linked_ms_ago[status->primary()] = fact.contact_ms_ago;
+    for (const v1::PeerStatus& peer : status->peers()) {
+      if (peer.connected() && peer.contact_ms_ago() >= 0)
+        fact.linked_ms_ago[peer.name()] = peer.contact_ms_ago();
+    }
+    const Status asked = AskPromise({}, &fact);
+    if (asked.ok()) return fact;
+    if (asked.code() == Code::kDenied) {
+      return {.name = fact.name,
+              .address = fact.address,
+              .refusal = asked.message(),
+              .is_primary = fact.is_primary};
+    }
+    handle_.audience()->Note(Msg("note: {}", {asked.Told()}));
+    return {.name = fact.name, .address = fact.address};
+  }
+
+  // The log keeps `account` in English. The operator reads `lines`.
+  struct Known {
+    std::vector<std::string> account;
+    std::vector<Msg> lines;
+
+    void Add(Msg line) { account.push_back(lines.emplace_back(std::move(line)).English()); }
+    void AddPackages(Msg title, const std::vector<Msg>& packages) {
+      if (!packages.empty()) Add(std::move(title));
+      for (const Msg& package : packages)
+        account.push_back("  " + lines.emplace_back("- " + package).English());
+    }
+  };
+
+  // Names the packages that a possible loss would affect.
+  void AddPackagesInDoubt(Known* known) {
+    const failover::Plan& plan = proposer_.plan();
+    const NodeFact& candidate = *failover::FindNode(facts_, request_.to);
+    std::vector<Msg> lacking;
+    lacking.reserve(candidate.documents.packages.size());
+    for (const std::string& package : candidate.documents.packages)
+      lacking.push_back(Described(cluster_->Stubs(candidate.address).get(), log_, package));
+    known->AddPackages(Msg("packages that lack documents:"), lacking);
+    if (plan.outlook.records_proven || plan.drains) return;
+    const auto list = [&](const std::string& node, uint64_t from, uint64_t to, Msg title) {
+      const client::NodeView* view = cluster_->Find(node);
+      if (view == nullptr || from > to) return;
+      known->AddPackages(std::move(title),
+                         PackagesOf(cluster_->Stubs(view->address).get(), log_, from, to));
+    };
+    if (const NodeFact* better = failover::FindNode(facts_, plan.outlook.better)) {
+      list(better->name, candidate.held.durable_index + 1, better->commit_index,
+           Msg("packages that would lose records which {} holds:", {better->name}));
+    }
+    const uint64_t last = candidate.commit_index;
+    list(request_.to, last > kRecordsLookedAt ? last - kRecordsLookedAt + 1 : 1, last,
+         Msg("packages of the last records that {} holds, which are most likely to lack records:",
+             {request_.to}));
+  }
+
+  // Says up to when each source was captured. What it accepted later was never in the log.
+  void AddSources(Known* known) {
+    const client::NodeView* view = cluster_->Find(request_.to);
+    if (view == nullptr || view->Log(log_) == nullptr) return;
+    const VerdictFacts facts = ProofOfNodes({view}, log_);
+    for (const PartProof& capture : facts.proof.captures) {
+      known->Add(capture.time_us == 0 ? Msg("{} has never been captured completely", {capture.name})
+                                      : Msg("{} had been captured up to {}; what it accepted after "
+                                            "that may not be in the log",
+                                            {capture.name, FormatTime(capture.time_us)}));
+    }
+    safe_until_us_ = JudgeSafety(facts).UntilAt(request_.to);
+    known->Add(safe_until_us_ == 0 ? Msg("No moment is known up to which {} has everything.",
+                                         {SiteName(request_.to)})
+                                   : Msg("Data up to {} is safe in {}.",
+                                         {FormatTime(safe_until_us_), SiteName(request_.to)}));
+  }
+
+  failover::Answer CarryOut(const failover::Confirm& action) {
+    Known known{action.account, FailoverWords(facts_, request_, proposer_.plan())};
+    AddPackagesInDoubt(&known);
+    AddSources(&known);
+    failover::Confirmed answer{.account = std::move(known.account)};
+    // A report reads the moment from this line.
+    if (safe_until_us_ != 0) answer.account.push_back("safe_until=" + JsonTime(safe_until_us_));
+    if (decide) {
+      const failover::Completeness& outlook = proposer_.plan().outlook;
+      const failover::DocumentsHeld& held = failover::FindNode(facts_, request_.to)->documents;
+      const bool damaged = held.damaged_records > 0 || !held.damaged_files.empty();
+      std::vector<Msg> doubts = outlook.doubts;
+      if (outlook.checking) doubts.pop_back();  // it names the progress, which always changes
+      answer.yes = decide({known.lines, std::move(doubts), damaged, damaged || held.missing > 0});
+      if (answer.yes) RenewPatience();
+      return answer;
+    }
+    Audience* const audience = handle_.audience();
+    audience->Note(Msg("{} of log {} to {}: what is known",
+                       {request_.switchover ? "switchover" : "failover", log_, request_.to}));
+    for (const Msg& line : known.lines) audience->Note("  " + line);
+    answer.yes = audience->Agrees(
+        Msg("type the name of the site that becomes primary to continue:"), request_.to);
+    if (answer.yes && request_.switchover) AwaitAgents();
+    RenewPatience();
+    confirmed_ns_ = MonoNs();
+    return answer;
+  }
+
+  // A site that came back during the question needs time to answer on a slow line.
+  void RenewPatience() {
+    for (const NodeFact& fact : facts_) {
+      if (request_.without.contains(fact.name)) cluster_->RenewPatience(fact.address);
+    }
+  }
+
+  // The agents follow the new primary, so the switchover goes on even if one has not caught up.
+  void AwaitAgents() {
+    const Result<std::vector<AwaitedSource>> awaited = AwaitSources(handle_);
+    const std::vector<AwaitedSource> unknown = {{"SPSE", "", awaited.status().what()}};
+    for (const AwaitedSource& one : awaited.ok() ? *awaited : unknown) {
+      if (one.why_not.empty()) continue;
+      not_waited_for_.push_back(one);
+    }
+  }
+
+  failover::Answer CarryOut(const failover::Pause& action) {
+    auto request = client::RequestFor<v1::PauseAppendsRequest>(log_);
+    request.set_for_ms(action.for_ms);
+    return failover::Paused{
+        Call(action.node, Msg("pause appends on"), &v1::Admin::Stub::PauseAppends, request)
+            .status()};
+  }
+
+  // Adds the node's answer to `fact`. The node also makes a promise, unless `action` is empty.
+  Status AskPromise(const failover::Fence& action, NodeFact* fact) {
+    auto request = client::RequestFor<v1::FenceRequest>(log_);
+    request.set_epoch(action.epoch);
+    request.set_candidate(action.candidate);
+    ASSIGN_OR_RETURN(const v1::FenceResponse response,
+                     Call(fact->name, Msg("fence site"), &v1::Admin::Stub::Fence, request));
+    FillWitness(response, fact);
+    return {};
+  }
+
+  failover::Answer CarryOut(const failover::Fence& action) {
+    const auto ask = [&](const std::string& node) -> Result<NodeFact> {
+      NodeFact fact{.name = node, .reachable = true};
+      RETURN_IF_ERROR(AskPromise(action, &fact));
+      fact.address = cluster_->Find(node)->address;
+      fact.epoch = fact.held.history.LastEpoch();
+      fact.last_index = fact.held.durable_index;
+      return fact;
+    };
+    std::vector<std::future<Result<NodeFact>>> calls;
+    for (const std::string& node : action.nodes) {
+      calls.push_back(std::async(std::launch::async, ask, node));
+    }
+    std::vector<Result<NodeFact>> answers;
+    answers.reserve(calls.size());
+    for (auto& call : calls) answers.push_back(call.get());
+    return failover::Fenced{std::move(answers)};
+  }
+
+  failover::Answer CarryOut(const failover::Promote& action) {
+    auto request = client::RequestFor<v1::PromoteRequest>(log_);
+    request.set_epoch(action.epoch);
+    request.set_emergency(request_.emergency);
+    ToProto(action.state, request.mutable_control());
+    const auto order = SignOrder(OrderText(action.state.log_uuid, action.epoch, action.node));
+    if (order.ok()) request.set_signed_order(*order);
+    if (!order.ok())
+      handle_.audience()->Note(Msg("note: the order is not signed: {}", {order.status().what()}));
+    const auto promoted = Call(action.node, Msg("promote"), &v1::Admin::Stub::Promote, request);
+    return failover::Promoted{promoted.status(), promoted.ok() ? promoted->index() : 0};
+  }
+
+  const client::LogHandle handle_;
+  client::Cluster* const cluster_;
+  const std::string log_;
+  const failover::Request request_;
+  failover::Proposer proposer_;
+  std::vector<NodeFact> facts_;  // the answers to the last AskStatus
+  int64_t confirmed_ns_ = 0;
+  int64_t safe_until_us_ = 0;  // of the site that becomes primary, when the operator was asked
+  std::vector<AwaitedSource> not_waited_for_;
+};
+
+}  // namespace
+
+std::vector<Msg> PackagesOf(client::NodeStubs* node, const std::string& log, uint64_t from,
+                            uint64_t to) {
+  auto request = client::RequestFor<v1::ReadRequest>(log);
+  request.set_from(from);
+  request.set_to(to);
+  const client::Deadline deadline = client::Deadline::After(client::Millis(3'000));
+  std::vector<std::string> names;
+  const Status read = client::ReadRecords(node, request, deadline, [&](const v1::Record& record) {
+    if (record.package() == kNoPackage) return true;
+    std::erase(names, record.package());
+    names.insert(names.begin(), record.package());
+    return true;
+  });
+  if (names.size() > kPackagesNamedMax) names.resize(kPackagesNamedMax);
+  std::vector<Msg> lines;
+  lines.reserve(names.size() + 1);
+  for (const std::string& name : names) lines.push_back(Described(node, log, name));
+  if (!read.ok()) lines.push_back(Msg("not all are known: {}", {read.Told()}));
+  return lines;
+}
+
+Status Approve(const client::LogHandle& handle, const std::string& node, bool ask, bool remove) {
+  ASSIGN_OR_RETURN(const client::NodeView* view, handle.Site(node));
+  auto request = client::RequestFor<v1::ApproveRequest>(handle.log());
+  request.set_ask(ask);
+  request.set_remove(remove);
+  return client::Call(handle.cluster()->Stubs(view->address)->admin.get(),
+                      &v1::Admin::Stub::Approve, request, kCallTimeout, Msg("node {}", {node}))
+      .status();
+}
+
+Result<FailedOver> FailOver(const client::LogHandle& handle, failover::Request request) {
+  return FailoverRun(handle, std::move(request)).Run();
+}
+
+Result<Foreseen> PreviewFailover(const client::LogHandle& handle, failover::Request request) {
+  std::optional<Foreseen> known;
+  FailoverRun run(handle, std::move(request));
+  run.decide = [&known](const Foreseen& foreseen) {
+    known = foreseen;
+    return false;
+  };
+  const Status refused = run.Run().status();
+  if (known) return *std::move(known);
+  return refused;
+}
+
+Status FailOverAsAgreed(const client::LogHandle& handle, const failover::Request& request,
+                        const Foreseen& shown) {
+  FailoverRun run(handle, request);
+  run.decide = [&](const Foreseen& now) {
+    const auto was_shown = [&shown](const Msg& doubt) {
+      return std::ranges::count(shown.doubts, doubt) != 0;
+    };
+    if (!request.accept_loss || std::ranges::all_of(now.doubts, was_shown)) return true;
+    handle.audience()->Note(Msg("What may be lost has changed. This is known now:"));
+    for (const Msg& line : now.lines) handle.audience()->Note("  " + line);
+    return handle.audience()->Agrees(Msg("Type {} to continue:", {request.to}), request.to);
+  };
+  return run.Run().status();
+}
+
+}  // namespace kembar::admin

@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/office/switching/late_list.h"
+
+#include <utility>
+
+#include "replicator/log/record.h"
+#include "replicator/schema/items.h"
+#include "tools/common/past/log_reader.h"
+
+namespace kembar::admin {
+
+Result<TakeoverBook> ReadTakeoverBook(const client::LogHandle& handle) {
+  ASSIGN_OR_RETURN(const auto log, restore::OpenLog(handle));
+  TakeoverBook book;
+  const restore::ListQuery query{
+      .package = kNoPackage, .item_prefix = kTakeoverItems, .in_log_order = true};
+  RETURN_IF_ERROR(log->List(query, [&book](const restore::Version& one) {
+    book.Take(one.item, one.payload, one.time_us, one.source);
+    return Status::Ok();
+  }));
+  return book;
+}
+
+Status RecordLateFind(const client::LogHandle& handle, const LateFind& find, TakeoverBook* book) {
+  if (std::exchange(book->finds[find.Item()], find) == find) return {};
+  return handle.Put(kNoPackage, find.Item(), find.Encode()).status();
+}
+
+std::vector<LateFind> FindsOfQuarantines(const std::vector<SetAside>& asides,
+                                         const NewestItems& items) {
+  std::vector<LateFind> finds;
+  for (const SetAside& aside : asides) {
+    LateFind find{aside.entry.first_index() - 1, kQuarantineFind, aside.node,
+                  "kembarctl quarantine export --of " + aside.node + " --id " +
+                      std::to_string(aside.entry.id())};
+    for (const v1::Record& record : aside.records) {
+      const std::string& item = record.item();
+      const Newest& newest = items.at({record.package(), item});
+      if (newest.record == &record && newest.standing == Standing::kMissing)
+        find.Add(record.package(), item.starts_with(kDocumentPrefix),
+                 item.substr(item.find('/') + 1));
+    }
+    if (!find.packages.empty()) finds.push_back(std::move(find));
+  }
+  return finds;
+}
+
+void RecordQuarantines(const client::LogHandle& handle, const std::string& site) {
+  const Status told = [&]() -> Status {
+    ASSIGN_OR_RETURN(const std::vector<SetAside> asides, ReadAsides(handle, {site, 0, "", ""}));
+    if (asides.empty()) return {};
+    ASSIGN_OR_RETURN(const auto node, handle.Reader());
+    ASSIGN_OR_RETURN(const NewestItems items, JudgeQuarantine(handle, asides, node.get()));
+    ASSIGN_OR_RETURN(TakeoverBook book, ReadTakeoverBook(handle));
+    for (const LateFind& find : FindsOfQuarantines(asides, items))
+      RETURN_IF_ERROR(RecordLateFind(handle, find, &book));
+    return {};
+  }();
+  if (!told.ok())
+    handle.audience()->Warn(told.Prepend(Msg("the list of late data is not in the log")));
+}
+
+Msg LateText(const TakeoverBook& book, const std::string& only) {
+  std::vector<Msg> lines;
+  for (const auto& [package, late] : book.Late()) {
+    if (!only.empty() && package != only) continue;
+    lines.push_back((package == kNoPackage ? Msg("Outside the packages") : Msg::Plain(package)) +
+                    ": " + RowsAndFilesMsg(late.rows, late.files));
+    for (const std::string& name : late.names) lines.push_back("  " + Msg::Plain(name));
+    if (late.names.size() < late.rows + late.files) lines.push_back("  " + Msg::Plain("…"));
+    for (const std::string& where : late.where) lines.push_back("  " + Msg("kept in: {}", {where}));
+  }
+  if (!lines.empty()) {
+    lines.insert(lines.begin(),
+                 Msg("This data came too late for a takeover. Kembar has not entered it into SPSE. "
+                     "The committee decides about it."));
+  }
+  for (const Msg& sentence : book.Unexamined()) lines.push_back(sentence);
+  return lines.empty() ? Msg() : Msg::Join(lines, "\n") + "\n";
+}
+
+Msg LateAboveText(const TakeoverBook& book) {
+  uint64_t rows = 0, files = 0;
+  for (const auto& [package, late] : book.Late()) {
+    rows += late.rows;
+    files += late.files;
+  }
+  if (rows + files == 0) return {};
+  return Msg("In all, {} came too late. The list is above.", {RowsAndFilesMsg(rows, files)}) + "\n";
+}
+
+}  // namespace kembar::admin

@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: Apache-2.0
+// late_list.h — reads, extends and shows the list of what came too late for a takeover
+// (docs/more/quarantine.md).
+//
+// Thread-safety: none.
+#pragma once
+
+#include <vector>
+
+#include "replicator/health/takeovers.h"
+#include "tools/office/switching/quarantine.h"
+
+namespace kembar::admin {
+
+Result<TakeoverBook> ReadTakeoverBook(const client::LogHandle& handle);
+// Appends the find, unless the log has it as it is. `book` gets it in any case.
+Status RecordLateFind(const client::LogHandle& handle, const LateFind& find, TakeoverBook* book);
+
+// The rows and files of these quarantines that SPSE lacks.
+std::vector<LateFind> FindsOfQuarantines(const std::vector<SetAside>& asides,
+                                         const NewestItems& items);
+// Records them for the quarantines of `site` (empty: of all), so that every statement names them.
+// A quarantine stays, so a failure is only a warning.
+void RecordQuarantines(const client::LogHandle& handle, const std::string& site);
+
+// Lines for people; empty: nothing came too late. If `only` names a package, it lists no other.
+Msg LateText(const TakeoverBook& book, const std::string& only = {});
+// Sums that list up, because it may be longer than a screen.
+Msg LateAboveText(const TakeoverBook& book);
+
+}  // namespace kembar::admin

@@ -1,0 +1,335 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/office/takeover/attempt.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "node/service/clock.h"
+#include "node/service/language.h"
+#include "replicator/base/check.h"
+#include "tools/common/settings/seat.h"
+#include "tools/office/rebuild/new_server.h"
+#include "tools/office/rebuild/own_office.h"
+#include "tools/office/site/this_server.h"
+#include "tools/office/switching/lost_agents.h"
+#include "tools/office/takeover/last_lines.h"
+#include "tools/office/takeover/readiness.h"
+#include "tools/office/takeover/warm_files.h"
+#include "tools/restore/plan/incidents.h"
+
+namespace kembar::admin {
+namespace {
+
+// The actions with which a numbered step can begin.
+constexpr std::pair<Act, const char*> kStepOfAct[] = {
+    {Act::kSwitch, kFailoverStep},         {Act::kEmptyJournal, kFailoverStep},
+    {Act::kChooseDatabase, kDatabaseStep}, {Act::kFillFiles, kFilesStep},
+    {Act::kCompare, kCompareStep},         {Act::kConfigure, kConfigurationStep},
+    {Act::kMoveSources, kSourcesStep},     {Act::kStartAgent, kAgentStep}};
+
+}  // namespace
+
+CourseSight TakeoverAttempt::Seen() const {
+  const TakeoverFacts& facts = survey_.facts;
+  const auto is_of_other = [this](const auto& one) {
+    const StandingLook* const look = survey_.LookOf(one.first);
+    return IsTaken(journal_, one.first, one.second) && (look == nullptr || !look->is_seat);
+  };
+  return {.runs_here = survey_.runs_here.has_value(),
+          .goes_back = GoesBack(),
+          .taken = IsTaken(journal_, writers_),
+          .superseded = std::ranges::any_of(writers_, is_of_other),
+          .switches = facts.switches,
+          .hands_over = journal_.newest && !facts.leaving.empty(),
+          .lacks_files = setting_.lacks_files,
+          .rows = facts.database.has_value(),
+          .files = facts.directory.has_value(),
+          .awaits = !journal_.awaited.empty(),
+          .starts_agent = setting_.starts_agent,
+          .accepts_loss = options().accept_loss,
+          .trusts_more = options().trust_schema &&
+                         std::ranges::any_of(journal_.refused, &restore::RefusedPart::LacksRights)};
+}
+
+void TakeoverAttempt::Announce(Act act) {
+  const auto* const row = std::ranges::find(kStepOfAct, act, &std::pair<Act, const char*>::first);
+  if (row == std::end(kStepOfAct) || std::exchange(announced_, row->second) == row->second) return;
+  std::vector<PlannedStep> steps = agenda_.steps;
+  std::erase_if(steps, [](const PlannedStep& one) { return one.text.empty(); });
+  const auto step = std::ranges::find(steps, announced_, &PlannedStep::name);
+  if (step != steps.end())
+    handle_.audience()->Note(
+        Msg("[{}/{}] {}", {step - steps.begin() + 1, steps.size(), step->text}));
+}
+
+Status TakeoverAttempt::Do(Act act, Acted* acted) {
+  using enum Act;
+  Announce(act);
+  switch (act) {
+    case kReadJournal: return TakeJournal();
+    case kSurvey: return MakePlanAndSurvey();
+    case kDropJournal: DropJournal(); return {};
+    case kAgree: return Agree();
+    case kAwaitFiles:  // that may take days, so the next attempt looks at everything again
+      acted->outdated = true;
+      return AwaitFiles();
+    case kSwitch: return Switch();
+    case kEmptyJournal:
+    case kOpenGate: return {};  // the loop saves the journal
+    case kStopSources: return StopOldSources();
+    case kFixMoment: return FixMoment(acted);
+    case kAskSources: return AskSources(acted);
+    case kCloseGate: LeaveBehind(std::exchange(of_sources_, {}), &journal_); return {};
+    case kResumeSources: return ResumeOldSources();
+    case kLookAgain: return LookAtResult(setting_, &survey_);
+    case kConclude: return RecordReadiness(handle_, options().to, {});
+    default: return DoStep(act, acted);
+  }
+}
+
+Status TakeoverAttempt::DoStep(Act act, Acted* acted) {
+  using enum Act;
+  if (!steps_) {
+    ASSIGN_OR_RETURN(auto log, restore::OpenLog(handle_));
+    steps_.emplace(setting_, &survey_, &journal_, &open_, std::move(log));
+  }
+  switch (act) {
+    case kAddOwner: return steps_->AddOwner();
+    case kExamineOld: return steps_->ExamineOld();
+    case kRecheckRows: return steps_->RecheckRows(acted);
+    case kRecheckFiles: return steps_->RecheckFiles(acted);
+    case kChooseDatabase: return steps_->ChooseDatabase();
+    case kBuildDatabase: return steps_->BuildDatabase();
+    case kFillFiles: return steps_->FillFiles();
+    case kCompare: return steps_->Compare(acted);
+    case kChooseAside: return steps_->ChooseAside();
+    case kConfigure: return steps_->Configure(acted);
+    case kMoveSources: return steps_->MoveSources();
+    case kStartAgent: return steps_->StartAgent();
+    default: CHECK(act == kTrustSchema); return steps_->TrustSchema();
+  }
+}
+
+// ---- The old sources ----------------------------------------------------------------------------
+
+Status TakeoverAttempt::AwaitFiles() {
+  RETURN_IF_ERROR(
+      AwaitFilling(handle_, options().to, Filled::kAll, options().accept_loss).status());
+  command_->setting.lacks_files = false;
+  command_->agreed = journal_;
+  return {};
+}
+
+Status TakeoverAttempt::Switch() {
+  return SwitchAsAgreed(handle_, switch_.request, switch_.foreseen);
+}
+
+// The sources whose agents are not waited for. It looks again, because an agent may have reported
+// during the question.
+Result<std::set<std::string>> TakeoverAttempt::SkippedSources() const {
+  std::set<std::string> skipped;
+  if (survey_.facts.waits) return skipped;
+  if (journal_.newest && !LeavesSiteOut()) {
+    skipped = FindLostAgents(handle_, options().to);
+  } else {
+    ASSIGN_OR_RETURN(const client::NodeView* const node, handle_.BestNode());
+    const v1::LogStatus& log = *node->Log(handle_.log());
+    for (const v1::SourceStatus& source : log.sources()) {
+      if (!journal_.newest || source.last_index() < log.control_index())
+        skipped.insert(source.source());
+    }
+  }
+  for (const auto& [source, items] : writers_) {  // this server's own agent is not lost
+    if (journal_.newest && IsReadByOwnAgent(setting_, survey_, source, items) &&
+        IsLive(survey_.LookOf(source)->standing))
+      skipped.erase(source);
+  }
+  for (const Loss& loss : given_up_) skipped.insert(loss.subjects.begin(), loss.subjects.end());
+  return skipped;
+}
+
+// Nothing of an agent that has outlived its site may be lost, also with --without.
+Status TakeoverAttempt::StopOldSources() {
+  RETURN_IF_ERROR(handle_.cluster()->Refresh());
+  ASSIGN_OR_RETURN(writers_, ReadWriters(handle_));
+  ASSIGN_OR_RETURN(const std::set<std::string> skipped, SkippedSources());
+  for (const auto& [source, items] : writers_) {
+    if (!items.IsStopped()) stopped_.insert(source);
+  }
+  ASSIGN_OR_RETURN(const std::vector<AwaitedSource> sources, StopSources(handle_, skipped));
+  for (const AwaitedSource& one : sources) {
+    const auto writer = writers_.find(one.source);
+    if (writer == writers_.end()) continue;
+    if (one.why_not.empty() && !EndsHere(setting_, survey_, one.source, writer->second))
+      journal_.awaited.insert(one.source);
+    // An interrupted takeover may have stopped it. But the move of a finished one must stay.
+    if (!writer->second.IsMoving(WallUs())) stopped_.insert(one.source);
+  }
+  of_sources_ = LossesOfSilence(sources, blocked_);
+  return options().accept_loss ? Status() : RefusalOfSources(of_sources_);
+}
+
+// A mirror shows its last records only when it has become the primary site. So the switch may
+// bring a loss to which nobody has agreed, or the late file of an earlier moment.
+Status TakeoverAttempt::PlanAgain(Acted* acted) {
+  const TakeoverFacts& facts = survey_.facts;
+  const int64_t proven_us = request_.safe_until_us;
+  ASSIGN_OR_RETURN(request_, RequestAtSite(handle_, request_));
+  if (facts.waits)
+    journal_.safe_until_us = std::max(journal_.safe_until_us, request_.safe_until_us);
+  request_.safe_until_us = journal_.newest ? journal_.safe_until_us : proven_us;
+  request_.seeks_repairs = !facts.waits || !of_sources_.empty();
+  const uint64_t boundary =
+      survey_.plan.database ? survey_.plan.database->captured.boundary.index : 0;
+  ASSIGN_OR_RETURN(survey_.plan, MakePlan(handle_, request_, std::exchange(survey_.plan, {})));
+  const RestorePlan& plan = survey_.plan;
+  if (plan.database && plan.database->captured.boundary.index != boundary) {
+    ASSIGN_OR_RETURN(const auto log, restore::OpenLog(handle_));
+    RETURN_IF_ERROR(ProbeValues(log.get(), &survey_));
+  }
+  Losses unseen = survey_.AllLosses();
+  std::erase_if(unseen, [this](const Loss& one) { return IsCovered(one, journal_.losses); });
+  acted->outdated = !Obstacles(unseen, Restoring::kTakeover, /*accept_loss=*/false).empty() ||
+                    FindLoss(unseen, LossKind::kAwaitsCopy) != nullptr ||
+                    plan.database.has_value() != facts.database.has_value() ||
+                    plan.files.sources.empty() == facts.directory.has_value() ||
+                    (options().as_of.empty() && !open_.empty());
+  if (acted->outdated) return {};
+  if (!journal_.newest) journal_.safe_until_us = plan.safe_until_us;
+  journal_.losses = switch_.losses;
+  journal_.repairs = {};
+  TakeLosses();
+  return {};
+}
+
+// No agent adds anything to the log any more.
+Status TakeoverAttempt::FixMoment(Acted* acted) {
+  RETURN_IF_ERROR(handle_.cluster()->Refresh());
+  ASSIGN_OR_RETURN(open_, OpenIncidents(handle_));
+  RETURN_IF_ERROR(PlanAgain(acted));
+  if (acted->outdated) return {};
+  LeaveBehind(given_up_, &journal_);
+  LeaveBehind(std::exchange(of_sources_, {}), &journal_);
+  for (const Msg& note : survey_.plan.notes) journal_.remarks.push_back(note);
+  const TakeoverFacts& facts = survey_.facts;
+  ASSIGN_OR_RETURN(writers_, ReadWriters(handle_));
+  for (const auto& [source, items] : writers_) {
+    const Seat seat = items.claim.value_or(Claim()).seat;
+    const StandingLook* const look = survey_.LookOf(source);
+    if (items.claim && seat.system != SeatOfThisProcess().system &&
+        (look == nullptr || !look->is_seat))
+      journal_.former_host = seat.host;
+    journal_.writers[source] = {items.id(), seat.run};
+  }
+  journal_.rebuilds = journal_.from.empty() && IsOwnServer();
+  journal_.database = facts.database ? facts.database->name : "";
+  journal_.dir = facts.directory ? facts.directory->dir : "";
+  journal_.warm_dir = facts.directory && facts.directory->warm;
+  ASSIGN_OR_RETURN(const PlanRequest now, RequestAtSite(handle_, {}));
+  journal_.stopped_index = now.last;
+  journal_.standbys = setting_.local.standbys;
+  return {};
+}
+
+Status TakeoverAttempt::AskSources(Acted* acted) {
+  ASSIGN_OR_RETURN(of_sources_, AskOldSources(setting_, *facts_, journal_));
+  acted->silent = FindLoss(of_sources_, LossKind::kSilentAgent) != nullptr;
+  acted->has_work = FindLoss(of_sources_, LossKind::kStillWorks) != nullptr;
+  return {};
+}
+
+Status TakeoverAttempt::ResumeOldSources() const {
+  for (const std::string& source : phase() == Phase::kUnbegun ? stopped_ : journal_.awaited)
+    RETURN_IF_ERROR(ResumeSource(handle_, source));
+  return {};
+}
+
+// ---- The ends -----------------------------------------------------------------------------------
+
+void TakeoverAttempt::PassOnChoices() {
+  if (facts_->did.contains(Act::kAwaitFiles)) return;
+  if (phase() == Phase::kUnbegun) {
+    return handle_.audience()->Note(
+        Msg("The last records of the other site change the plan. Nothing is restored yet."));
+  }
+  command_->setting.options.dir = journal_.dir;
+  command_->setting.options.database = journal_.database;
+  handle_.audience()->Note(
+      Msg("SPSE has worked at the other site meanwhile. The takeover begins again, and brings that "
+          "too."));
+}
+
+Status TakeoverAttempt::Refusal() const {
+  if (phase() == Phase::kUnbegun)
+    return {Code::kUnavailable, Msg("the log has changed since the plan was made")};
+  if (phase() < Phase::kMoved) return RefusalOfSources(of_sources_);
+  return {Code::kPrecondition,
+          Msg("the restored data is gone, or another agent has taken its place"),
+          Msg("see kembarctl status, and then type the same command again")};
+}
+
+TakenOver TakeoverAttempt::End() const {
+  TakenOver lines = LastLines(journal_, LateAtSite(handle_, journal_.site), survey_.facts.real,
+                              command_->start_ns);
+  if (!journal_.warm_dir) return lines;
+  return ReadTrustedFiles(handle_, survey_.plan.files, journal_.dir, std::move(lines));
+}
+
+// Lets the agents record again, if a takeover by another server was given up. Those that a takeover
+// by this server has replaced stay stopped.
+Status TakeoverAttempt::ResumeOwnSources() const {
+  ASSIGN_OR_RETURN(const auto writers, ReadWriters(handle_));
+  bool resumed = false;
+  for (const auto& [source, items] : writers) {
+    const StandingLook* const look = survey_.LookOf(source);
+    const bool is_replaced =
+        look != nullptr ? look->move == MoveSign::kOffered
+                        : journal_.writers.contains(source) && !IsTaken(journal_, source, items);
+    if (is_replaced || !items.IsStopped()) continue;
+    RETURN_IF_ERROR(ResumeSource(handle_, source));
+    resumed = true;
+  }
+  if (!setting_.starts_agent) return {};
+  return RunToEnd({"systemctl", resumed ? "restart" : "start", "kembar-agent"});
+}
+
+// The answer names only what the look has seen.
+void TakeoverAttempt::NameLivePlaces() {
+  const OfficePlaces places = survey_.runs_here.value_or(OfficePlaces());
+  journal_.database = places.database;
+  journal_.dir = places.dir;
+  if (!places.files || IsLive(places.files->standing)) return;
+  journal_.dir.clear();
+  journal_.warm_dir = false;
+  handle_.audience()->Note(Msg("Another agent records the uploads, so they were not looked at."));
+}
+
+// SPSE may be at work by now, so nothing is touched that it may have changed.
+Result<TakenOver> TakeoverAttempt::EndAgain() {
+  handle_.audience()->Note(Msg("This takeover was finished before. Nothing is restored again."));
+  NameLivePlaces();
+  RETURN_IF_ERROR(ResumeOwnSources());
+  return End();
+}
+
+Result<TakenOver> TakeoverAttempt::KeepRunning() {
+  const TakeoverFacts& facts = survey_.facts;
+  handle_.audience()->Note(RunsHereMsg(survey_));
+  NameLivePlaces();
+  std::map<std::string, std::string> results;
+  if (facts.switches) {
+    ASSIGN_OR_RETURN(switch_, PlanSwitch(setting_, facts));
+    handle_.audience()->Note(Msg("Make {} the primary site.", {SiteName(options().to)}));
+    SayDoubts();
+    RETURN_IF_ERROR(
+        handle_.audience()->Confirm(Msg("Type {} to continue:", {options().to}), options().to));
+    RETURN_IF_ERROR(Switch());
+    results[kFailoverStep] = kStepDone;
+  }
+  RETURN_IF_ERROR(ResumeOwnSources());
+  return TakenOver{
+      TakeoverJson(journal_, results, command_->start_ns),
+      Msg("{} is the primary site. Nothing had to be restored.", {SiteName(options().to)}) + "\n"};
+}
+
+}  // namespace kembar::admin

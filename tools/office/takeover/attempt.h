@@ -1,0 +1,108 @@
+// SPDX-License-Identifier: Apache-2.0
+// attempt.h — carries out the actions that course.h orders, and says what it has seen. It neither
+// chooses the next action nor saves the journal.
+//
+// Thread-safety: none.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "tools/office/takeover/old_sources.h"
+#include "tools/office/takeover/steps.h"
+#include "tools/office/takeover/takeover.h"
+
+namespace kembar::admin {
+
+// What the attempts of one command share.
+struct TakeoverCommandState {
+  TakeoverSetting setting;
+  int64_t start_ns = 0;
+  std::vector<Msg> of_rehearsal = {};          // what ending it has left for people
+  std::optional<TakeoverJournal> agreed = {};  // before the wait for the files
+};
+
+class TakeoverAttempt {
+ public:
+  // Both must outlive this object.
+  TakeoverAttempt(TakeoverCommandState* command, const CourseFacts* facts)
+      : command_(command),
+        facts_(facts),
+        handle_(command->setting.handle),
+        setting_(command->setting) {}
+
+  // For an action that does not end the attempt. It leaves `acted->failed` to the caller.
+  Status Do(Act act, Acted* acted);
+  CourseSight Seen() const;
+  TakeoverJournal& journal() { return journal_; }
+
+  // These end it.
+  void PassOnChoices();
+  Status Refusal() const;  // if the course fails although no action has
+  Result<TakenOver> KeepRunning();
+  Result<TakenOver> EndAgain();
+  TakenOver End() const;
+
+ private:
+  const TakeoverOptions& options() const { return setting_.options; }
+  LogView View() const { return MakeLogView(handle_.cluster()->nodes(), handle_.log()); }
+  Phase phase() const { return journal_.progress.phase; }
+  bool LeavesSiteOut() const { return !options().without.empty() && survey_.facts.switches; }
+  bool IsAbout(const TakeoverJournal& found) const;
+  bool GoesBack() const;
+
+  // attempt_plan.cc: all up to the question
+  Status TakeJournal();
+  void DropJournal();
+  Status MakePlanAndSurvey();
+  Status RecallMoment();
+  Status ChooseMoment();
+  Status Agree();
+  Status RefuseStaleMoment() const;
+  Status OfferToSetAside();
+  Status ChooseBlockedSources();
+  Status DraftJournal();
+  void TakeLosses();
+  void SayDoubts() const;
+  bool IsOwnServer() const;  // SPSE has run here until now
+  void SayWhatCanBeLost();
+  bool WasAgreed();
+
+  void Announce(Act act);
+  Status DoStep(Act act, Acted* acted);
+  Status AwaitFiles();
+  Status Switch();
+  Result<std::set<std::string>> SkippedSources() const;
+  Status StopOldSources();
+  Status PlanAgain(Acted* acted);
+  Status FixMoment(Acted* acted);
+  Status AskSources(Acted* acted);
+  Status ResumeOldSources() const;
+  Status ResumeOwnSources() const;
+  void NameLivePlaces();
+
+  TakeoverCommandState* const command_;
+  const CourseFacts* const facts_;
+  const client::LogHandle handle_;
+  TakeoverSetting setting_;
+  TakeoverJournal found_, journal_;  // the one in the file, and that of this attempt
+  std::map<std::string, WriterItems> writers_;
+  std::vector<Incident> open_;
+  PlanRequest request_;
+  Survey survey_;
+  Agenda agenda_;
+  std::string announced_;  // the step
+  Msg choices_;            // what the two choices of an open incident leave out
+  PlannedSwitch switch_;
+  std::set<std::string> lost_;  // the sources that an earlier failover has left behind
+  std::vector<BlockedSource> blocked_;
+  Losses given_up_;                     // those of them that are not waited for
+  std::set<std::string> stopped_;       // the sources whose agents this attempt has told to stop
+  Losses of_sources_;                   // what the last question to the old agents has found
+  std::optional<TakeoverSteps> steps_;  // it uses the members above
+};
+
+}  // namespace kembar::admin

@@ -1,0 +1,298 @@
+// SPDX-License-Identifier: Apache-2.0
+// attempt_plan.cc — see attempt.h: makes the plan, shows it, and asks. Nothing is changed here.
+#include <algorithm>
+#include <utility>
+
+#include "node/service/language.h"
+#include "tools/office/switching/lost_agents.h"
+#include "tools/office/takeover/attempt.h"
+#include "tools/office/takeover/login.h"
+#include "tools/office/takeover/repairs.h"
+#include "tools/restore/plan/incidents.h"
+
+namespace kembar::admin {
+
+bool TakeoverAttempt::IsAbout(const TakeoverJournal& found) const {
+  return found.log == handle_.log() && found.site == options().to &&
+         (options().as_of.empty() || options().as_of == found.as_of);
+}
+
+// A finished takeover counts until a new incident is a reason to restore.
+Status TakeoverAttempt::TakeJournal() {
+  ASSIGN_OR_RETURN(found_, ReadJournal(options().config_dir));
+  ASSIGN_OR_RETURN(open_, OpenIncidents(handle_));
+  ASSIGN_OR_RETURN(writers_, ReadWriters(handle_));
+  const auto agrees = [](const std::string& typed, const std::string& noted) {
+    return typed.empty() || noted.empty() || typed == noted;
+  };
+  const bool finished = found_.progress.phase == Phase::kFinished;
+  const bool continues = View().primary == found_.site && agrees(options().dir, found_.dir) &&
+                         agrees(options().database, found_.database) && IsCurrent(found_, writers_);
+  if (!IsAbout(found_) || !(finished ? open_.empty() : continues)) return {};
+  journal_ = found_;
+  setting_.options.dir = journal_.dir;
+  // SPSE may have got another database since the end.
+  setting_.options.database = finished && setting_.local.config.postgres ? "" : journal_.database;
+  return {};
+}
+
+void TakeoverAttempt::DropJournal() {
+  journal_ = {};
+  setting_ = command_->setting;
+}
+
+Status TakeoverAttempt::MakePlanAndSurvey() {
+  const bool resumed = phase() != Phase::kUnbegun;
+  RETURN_IF_ERROR(resumed ? RecallMoment() : ChooseMoment());
+  if (setting_.lacks_files) request_.lacks_contents = request_.seeks_repairs = false;
+  survey_ = {};  // two lists of files would need twice the memory
+  ASSIGN_OR_RETURN(RestorePlan plan, MakePlan(handle_, request_));
+  ASSIGN_OR_RETURN(survey_, MakeSurvey(setting_, std::move(plan), resumed));
+  for (const auto& [source, items] : writers_) {  // an older journal names all sources
+    if (EndsHere(setting_, survey_, source, items)) journal_.awaited.erase(source);
+  }
+  return {};
+}
+
+Status TakeoverAttempt::RecallMoment() {
+  ASSIGN_OR_RETURN(request_, RequestAtSite(handle_, {.scope = {.to_run = true}}));
+  if (phase() == Phase::kFinished) return {};
+  request_.later_is_suspect = journal_.later_is_suspect || journal_.progress.at_gate;
+  request_.seeks_repairs = journal_.repairs.shortfall.is_null();
+  request_.safe_until_us = journal_.safe_until_us;
+  if (journal_.newest && !journal_.progress.at_gate) {
+    request_.last = journal_.index;
+  } else {
+    request_.as_of = restore::AtIndex(journal_.index);
+  }
+  return {};
+}
+
+Status TakeoverAttempt::ChooseMoment() {
+  RETURN_IF_ERROR(RequireChoice(handle_, options().as_of, open_));
+  if (!open_.empty()) {
+    ASSIGN_OR_RETURN(choices_, DescribeChoices(handle_, open_));
+  }
+  ASSIGN_OR_RETURN(request_, RequestOfTakeover(setting_, open_));
+  journal_.newest = !request_.as_of.has_index();
+  journal_.later_is_suspect = request_.later_is_suspect;
+  const LogView view = View();
+  journal_.log = handle_.log();
+  journal_.site = options().to;
+  journal_.as_of = options().as_of;
+  const bool leads = view.primary == options().to;
+  journal_.site_lost = !options().without.empty();
+  if (!journal_.site_lost || leads) {
+    lost_ = FindLostAgents(handle_, options().to);
+    if (!lost_.empty()) journal_.site_lost = true;
+  }
+  request_.seeks_repairs = !journal_.newest || journal_.site_lost;
+  if (options().without.empty() && !leads && !view.primary.empty()) {
+    const client::NodeView* const primary = handle_.cluster()->Find(view.primary);
+    if (primary != nullptr && primary->reachable) return {};
+    return {Code::kUnavailable, Msg("{} does not answer", {SiteName(view.primary)}),
+            Msg("only if that site is lost: kembarctl takeover --to {} --without {}",
+                {options().to, view.primary})};
+  }
+  return {};
+}
+
+// The same command may be typed again after its journal was lost.
+bool TakeoverAttempt::GoesBack() const {
+  const auto has_moment = [this](const auto& place) {
+    return place && place->look.standing == PlaceStanding::kOwnResult &&
+           place->look.restored == survey_.plan.index;
+  };
+  return !journal_.newest && !(open_.empty() && (has_moment(survey_.facts.database) ||
+                                                 has_moment(survey_.facts.directory)));
+}
+
+// The command of a finished takeover is typed again, and only a part of this server is amiss. Its
+// old moment would leave out all that SPSE has done since.
+Status TakeoverAttempt::RefuseStaleMoment() const {
+  const auto may_go_on = [](const auto& place) {
+    return place && (place->look.standing == PlaceStanding::kContinues ||
+                     place->look.standing == PlaceStanding::kUntold);
+  };
+  if (journal_.newest || found_.progress.phase < Phase::kMoved || !IsAbout(found_) ||
+      !open_.empty() || !(may_go_on(survey_.facts.database) || may_go_on(survey_.facts.directory)))
+    return {};
+  return {
+      Code::kPrecondition,
+      Msg("SPSE has worked here since that takeover, but this server lacks a part of its data now"),
+      Msg("to bring the newest data: {}", {TakeoverCommand(survey_.facts.real, "--as-of")})};
+}
+
+// Only a person can know that nobody needs a database, so --yes does not agree to this.
+Status TakeoverAttempt::OfferToSetAside() {
+  const std::optional<DatabaseFacts>& database = survey_.facts.database;
+  Audience* const audience = handle_.audience();
+  if (!database || database->occupant != Occupant::kForeign || !database->can_set_aside ||
+      !audience->CanAsk())
+    return {};
+  audience->Note(
+      Msg("The database {} exists, and is not that of this office. After a new install of SPSE, "
+          "nobody needs it.",
+          {database->name}));
+  if (!audience->Agrees(Msg("Type {} to keep it under another name:", {"set-aside"}), "set-aside"))
+    return {};
+  command_->setting.options.set_aside = setting_.options.set_aside = database->name;
+  ASSIGN_OR_RETURN(survey_,
+                   MakeSurvey(setting_, std::exchange(survey_.plan, {}), /*resumed=*/false));
+  return {};
+}
+
+// The plan names a source that this server shows to be blocked, so its question covers that one.
+// Of any other source, only a person can know that it will not come back. --yes does not say so.
+Status TakeoverAttempt::ChooseBlockedSources() {
+  if (!journal_.newest || LeavesSiteOut()) return {};
+  ASSIGN_OR_RETURN(blocked_, FindBlockedSources(setting_, survey_, open_));
+  Audience* const audience = handle_.audience();
+  for (const BlockedSource& one : blocked_) {
+    if (lost_.contains(one.source)) continue;
+    if (!one.is_proven) {
+      ASSIGN_OR_RETURN(const bool lives, audience->CanAsk() ? WriterAnswers(handle_, one.source)
+                                                            : Result<bool>(false));
+      if (!lives) continue;
+      audience->Note(one.why);
+      if (!audience->Agrees(
+              Msg("If {} cannot be brought back, type {}. Otherwise press Enter to wait for it:",
+                  {one.source, "lost"}),
+              "lost"))
+        continue;
+    }
+    given_up_.push_back(LossOfBlocked(one));
+    journal_.site_lost = true;
+  }
+  return {};
+}
+
+Status TakeoverAttempt::DraftJournal() {
+  const TakeoverFacts& facts = survey_.facts;
+  journal_.remarks = command_->of_rehearsal;
+  if (facts.database) {
+    for (const Msg& setting : facts.database->stopping_settings)
+      journal_.remarks.push_back(setting);
+  } else if (!facts.directory) {
+    journal_.remarks.push_back(Msg("The log holds no database and no directory."));
+  }
+  for (const Msg& warning : LoginWarnings(survey_)) journal_.remarks.push_back(warning);
+  if (!setting_.lacks_files) {
+    ASSIGN_OR_RETURN(switch_, PlanSwitch(setting_, facts));
+  }
+  journal_.safe_until_us = survey_.plan.safe_until_us;
+  journal_.from = facts.lost.empty() ? facts.leaving : facts.lost.front();
+  // An unfinished takeover may have made the switch on which this one builds.
+  if (IsAbout(found_) && found_.progress.phase < Phase::kMoved && !IsTaken(found_, writers_)) {
+    if (!facts.switches) journal_.from = found_.from;
+    for (const Loss& loss : found_.losses) {
+      if (OriginOf(loss.kind) == LossOrigin::kSwitch && !IsCovered(loss, switch_.losses))
+        switch_.losses.push_back(loss);
+    }
+  }
+  journal_.losses = switch_.losses;
+  LeaveBehind(given_up_, &journal_);
+  return {};
+}
+
+// The journal keeps the kinds of losses that it has, unless the target is still to be built.
+void TakeoverAttempt::TakeLosses() {
+  journal_.index = survey_.plan.index;
+  if (journal_.repairs.shortfall.is_null()) journal_.repairs = RepairsOf(setting_, survey_);
+  if (journal_.progress.at_gate || phase() >= Phase::kMoved) return;
+  const bool built = journal_.progress.has_rows;
+  std::erase_if(journal_.losses,
+                [built](const Loss& one) { return IsOfTarget(one.kind) && !built; });
+  const Losses kept = journal_.losses;
+  for (Loss& loss : survey_.AllLosses()) {
+    if (FindLoss(kept, loss.kind) == nullptr && !(built && IsOfTarget(loss.kind)))
+      journal_.losses.push_back(std::move(loss));
+  }
+}
+
+void TakeoverAttempt::SayDoubts() const {
+  if (!switch_.request.accept_loss) return;
+  handle_.audience()->Note(Msg("Warning: you accept that data may be lost. This is known:"));
+  for (const Msg& line : switch_.foreseen.lines) handle_.audience()->Note(Msg("  {}", {line}));
+}
+
+bool TakeoverAttempt::IsOwnServer() const {
+  return std::ranges::any_of(writers_, [this](const auto& one) {
+    return IsReadByOwnAgent(setting_, survey_, one.first, one.second);
+  });
+}
+
+void TakeoverAttempt::SayWhatCanBeLost() {
+  Audience* const audience = handle_.audience();
+  const std::string site = SiteName(options().to);
+  const bool waits = survey_.facts.waits || (journal_.newest && !LeavesSiteOut() &&
+                                             lost_.size() + given_up_.size() < writers_.size());
+  if (!survey_.facts.waits) {
+    audience->Note(
+        journal_.safe_until_us == 0
+            ? Msg("It is not known up to which moment {} has all data.", {site})
+            : Msg("{} gets all data up to {}. What SPSE accepted after that may be lost.",
+                  {site, MomentMsg(journal_.safe_until_us)}));
+  }
+  if (IsOwnServer()) {
+    audience->Note(Msg("Stop SPSE on this server before you go on."));
+  } else if (survey_.facts.waits && survey_.plan.shortfall.unfinished.empty() && blocked_.empty()) {
+    audience->Note(Msg("Stop SPSE at the other site before you go on. Then nothing is lost."));
+  } else if (waits) {
+    audience->Note(Msg("Stop SPSE at the other site before you go on."));
+  }
+  if (options().accept_loss && waits) {
+    audience->Note(Msg(
+        "Warning: if its agent does not answer, you accept the loss of what it has not recorded."));
+  }
+  SayDoubts();
+  audience->Note(choices_);
+}
+
+bool TakeoverAttempt::WasAgreed() {
+  const std::optional<TakeoverJournal> agreed = std::exchange(command_->agreed, std::nullopt);
+  if (!agreed || agreed->site_lost != journal_.site_lost) return false;
+  return std::ranges::all_of(journal_.losses, [&agreed](const Loss& one) {
+    return PolicyOf(one.kind, Restoring::kTakeover) == Policy::kNote ||
+           IsCovered(one, agreed->losses);
+  });
+}
+
+Status TakeoverAttempt::Agree() {
+  const bool resumed = phase() != Phase::kUnbegun;
+  if (!resumed) {
+    RETURN_IF_ERROR(RefuseStaleMoment());
+    RETURN_IF_ERROR(OfferToSetAside());
+    RETURN_IF_ERROR(ChooseBlockedSources());
+    RETURN_IF_ERROR(DraftJournal());
+  }
+  survey_.facts.waits = journal_.newest && !journal_.site_lost;
+  survey_.facts.may_replace |= GoesBack();
+  agenda_ = MakeAgenda(survey_.facts, survey_.AllLosses());
+  TakeLosses();
+  const std::string site = SiteName(options().to);
+  if (std::ranges::any_of(agenda_.lacks, &Check::blocks)) {
+    const Status first = std::ranges::find_if(agenda_.lacks, &Check::blocks)->result;
+    if (agenda_.lacks.size() > 1) handle_.audience()->Note(LacksText(agenda_.lacks));
+    return first.Prepend(Msg("{} cannot take over", {site}));
+  }
+  handle_.audience()->Note(resumed ? Msg("The takeover by {} goes on:", {site})
+                                   : Msg("{} takes over:", {site}));
+  handle_.audience()->Note(AgendaText(agenda_, StepResults(journal_)));
+  handle_.audience()->Note(LacksText(agenda_.lacks));
+  if (!resumed) SayWhatCanBeLost();
+  if (!journal_.awaited.empty() && phase() < Phase::kMoved)
+    handle_.audience()->Note(Msg("Stop SPSE at the other site before you go on."));
+  handle_.audience()->Note(
+      PlanText(survey_.plan.notes, {}) +
+      LossesText(journal_.losses, /*more_may_come=*/!resumed && journal_.newest) +
+      RepairsText(journal_.repairs));
+  if (WasAgreed()) return {};
+  const Msg refusal = !command_->of_rehearsal.empty()
+                          ? Msg("not confirmed; only the rehearsal was ended")
+                          : Msg("not confirmed; nothing was changed");
+  return handle_.audience()->Confirm(Msg("Type {} to continue:", {options().to}), options().to,
+                                     refusal);
+}
+
+}  // namespace kembar::admin

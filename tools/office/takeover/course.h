@@ -1,0 +1,115 @@
+// SPDX-License-Identifier: Apache-2.0
+// course.h — decides what a takeover does next (docs/internals/architecture.md, "The course of a
+// takeover"). The loop in takeover.cc carries that out, and reports how it went.
+//
+// A command makes one attempt, or a few: it begins again when its plan is outdated. An attempt
+// knows nothing of earlier ones but the journal. So a command that was killed goes the same way.
+//
+// Pure.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <set>
+
+namespace kembar::admin {
+
+enum class Phase : uint8_t {
+  kUnbegun,     // no journal counts. All that happens here can be repeated
+  kRestoring,   // the old agents are stopped, and the moment is chosen
+  kCompared,    // the result is as planned
+  kConfigured,  // the database has the office's name, and agent.toml is written
+  kMoved,       // the result is marked, and only its agent may record
+  kFinished,
+};
+
+// The part of the journal that says how far the takeover has come. Only Advance changes it.
+struct CourseProgress {
+  Phase phase = Phase::kUnbegun;
+  bool has_rows = false, has_files = false;  // they were restored
+  bool at_gate = false;                      // the awaited agents may record again
+  bool agent_started = false;
+  bool operator==(const CourseProgress&) const = default;
+};
+
+enum class Act : uint8_t {
+  kReadJournal,  // takes it, if it is about this takeover and the log has not gone on without it
+  kSurvey,       // makes the plan, and looks at this server
+  kDropJournal,
+  kAgree,
+  kAwaitFiles,
+  kSwitch,
+  kEmptyJournal,
+  kStopSources,
+  kFixMoment,  // plans again, now that no agent adds anything
+  kExamineOld,
+  kAddOwner,
+  kRecheckRows,
+  kRecheckFiles,
+  kChooseDatabase,  // the warm copy, or a new one
+  kBuildDatabase,
+  kFillFiles,
+  kCompare,
+  kOpenGate,
+  kAskSources,
+  kCloseGate,
+  kResumeSources,
+  kChooseAside,
+  kConfigure,
+  kMoveSources,
+  kLookAgain,
+  kStartAgent,
+  kConclude,
+  kTrustSchema,  // a superuser creates what a finished takeover has left out
+  // These end an attempt.
+  kBeginAgain,
+  kFail,
+  kKeepRunning,  // nothing has to be restored
+  kEndAgain,     // it was finished before
+  kEnd,
+};
+
+// How an action went.
+struct Acted {
+  bool failed = false;
+  bool outdated = false;   // the plan no longer fits the log
+  bool silent = false;     // an old agent has not answered
+  bool has_work = false;   // SPSE has worked at the place that the action has looked at
+  bool unchecked = false;  // the database is there, but must be compared again
+  bool rows_gone = false, files_gone = false;  // they must be restored again
+};
+
+// What the command has seen of the log and of this server.
+struct CourseSight {
+  bool runs_here = false;            // SPSE can work here as it is (tools/common/target/standing.h)
+  bool goes_back = false;            // another moment is wanted than the one that this server has
+  bool taken = false;                // a new agent has taken a source of the journal
+  bool superseded = false;           // that is not the agent of this server
+  bool switches = false;             // the primary site changes, or a site is left out
+  bool hands_over = false;           // the old primary site takes the orders for the agents
+  bool lacks_files = false;          // they are still on their way to this site
+  bool rows = false, files = false;  // the log has them
+  bool awaits = false;               // there are agents that the gate must ask
+  bool starts_agent = false, accepts_loss = false;
+  bool trusts_more = false;  // --trust-schema is given, and parts were refused without it
+};
+
+struct CourseFacts {
+  CourseSight seen = {};
+  std::map<Act, Acted> did = {};  // in this attempt
+  std::set<Act> repeated = {};    // each action makes a command begin again only once
+
+  Acted Of(Act act) const { return did.contains(act) ? did.at(act) : Acted(); }
+  bool IsAgreed() const { return did.contains(Act::kAgree) && !Of(Act::kAgree).failed; }
+  bool TargetHasWork() const {
+    return Of(Act::kRecheckRows).has_work || Of(Act::kRecheckFiles).has_work;
+  }
+  // Whether a new attempt would bring what the gate finds at the old site.
+  bool MayBringNewWork() const { return !TargetHasWork() && !repeated.contains(Act::kAskSources); }
+};
+
+Act NextAct(const CourseProgress& progress, const CourseFacts& facts);
+// Takes how an action went. True: the journal must be saved before the next one.
+bool Advance(Act act, const Acted& acted, CourseProgress* progress, CourseFacts* facts);
+
+}  // namespace kembar::admin

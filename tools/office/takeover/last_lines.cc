@@ -1,0 +1,167 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/office/takeover/last_lines.h"
+
+#include <algorithm>
+#include <filesystem>
+#include <utility>
+#include <vector>
+
+#include "node/service/clock.h"
+#include "node/service/host.h"
+#include "node/service/language.h"
+#include "replicator/base/escape.h"
+#include "tools/office/site/this_server.h"
+#include "tools/office/switching/late_list.h"
+#include "tools/office/takeover/login.h"
+#include "tools/office/takeover/repairs.h"
+#include "tools/restore/rows/left_out.h"
+
+namespace kembar::admin {
+namespace {
+
+std::string ConfigDirOf(const TakeoverOptions& command) {
+  return command.config_dir.empty() ? kConfigDir : command.config_dir;
+}
+
+Msg PasswordTask(const TakeoverJournal& journal) {
+  Msg task = Msg("The log has no passwords. Give SPSE's roles theirs:") + "\n";
+  for (const std::string& role : journal.logins) task += PasswordCommand(role);
+  return task;
+}
+
+// What needs more rights, or is not allowed in a log, is only a comment in the file.
+Msg HintForRefused(const TakeoverJournal& journal, TakeoverOptions command) {
+  const std::string file = ConfigDirOf(command) + "/" + restore::kLeftOutFile;
+  if (std::ranges::any_of(journal.refused, &restore::RefusedPart::LacksRights)) {
+    command.trust_schema = true;
+    return TrustHint(TakeoverCommand(command));
+  }
+  const bool can_be_run = std::ranges::any_of(journal.refused, [](const restore::RefusedPart& one) {
+    return !one.not_valid && restore::CheckSchemaSql(one.object.sql).ok();
+  });
+  if (!can_be_run || journal.owner_dsn.empty())
+    return Msg("read their SQL in {}, and type what you know from your own SPSE into psql", {file});
+  return Msg("remove the causes that {} names, and then: {}",
+             {file, HostSystem().PostgresProgram("psql") + " " + DsnToType(journal.owner_dsn) +
+                        " -f " + ShellWord(file)});
+}
+
+Msg RestForPeople(const TakeoverJournal& journal, bool has_late, const std::string& config_dir) {
+  std::vector<Msg> tasks;
+  if (!journal.progress.agent_started) {
+    tasks.push_back(Msg("Start the agent:") + "\n  kembar-agent --config " +
+                    ShellWord(config_dir + "/agent.toml") + "\n");
+  }
+  if (!journal.logins.empty()) tasks.push_back(PasswordTask(journal));
+  if (std::error_code error;
+      config_dir == kConfigDir && !std::filesystem::exists(config_dir + "/notify.toml", error)) {
+    tasks.push_back(
+        Msg("This server can tell nobody of an alarm. See page 3 of the guide, step 3.") + "\n");
+  }
+  if (!journal.site_lost && !journal.former_host.empty()) {
+    tasks.push_back(Msg("On {}, where SPSE was:", {journal.former_host}) +
+                    "\n  kembarctl source leave\n" +
+                    Msg("If its Kembar is older than 0.3.0, upgrade it first.") + "\n");
+  }
+  if (!journal.repairs.commands.empty()) {
+    tasks.push_back(Msg("Type the commands above, which bring back what was spoiled.") + "\n");
+  }
+  tasks.push_back(Msg("Start SPSE. Let the committees check the tenders before it is opened.") +
+                  "\n");
+  if (journal.site_lost || !journal.newest) {
+    tasks.push_back(Msg("Extend all deadlines by the length of the outage."));
+    if (journal.safe_until_us != 0) {
+      tasks.back() += " " + Msg("Ask the bidders to send again what they sent after {}.",
+                                {MomentMsg(journal.safe_until_us)});
+    }
+    tasks.back() += "\n";
+  }
+  if (!journal.rebuilds) {
+    tasks.push_back(Msg("Send the letter of the runbook, so that SPSE's address leads to {}.",
+                        {SiteName(journal.site)}) +
+                    "\n");
+  }
+  if (has_late) tasks.push_back(Msg("Give the list of late data to the committees.") + "\n");
+  Msg text = Msg("Only people can do the rest:") + "\n";
+  for (size_t i = 0; i < tasks.size(); ++i) text += std::to_string(i + 1) + ". " + tasks[i];
+  return text;
+}
+
+// After the takeover, nobody can wait or choose again. Only some faults of this server can be
+// mended.
+Losses Settled(const TakeoverJournal& journal, const TakeoverOptions& command) {
+  Losses losses = journal.losses;
+  for (Loss& loss : losses) {
+    loss.instead.reset();
+    if (!CanBeMendedLater(loss.kind)) loss.hint = {};
+    if (loss.kind == LossKind::kRefusedParts) loss.hint = HintForRefused(journal, command);
+  }
+  return losses;
+}
+
+}  // namespace
+
+Json TakeoverJson(const TakeoverJournal& journal, const std::map<std::string, std::string>& results,
+                  int64_t start_ns) {
+  Json steps = Json::array();
+  for (const PlannedStep& step : MakeAgenda({.site = journal.site}).steps) {
+    const auto result = results.find(step.name);
+    steps.push_back(
+        {{"name", step.name}, {"result", result == results.end() ? kStepSkipped : result->second}});
+  }
+  std::vector<Msg> remarks = journal.remarks;
+  for (const Loss& loss : journal.losses) {
+    const bool asked = PolicyOf(loss.kind, Restoring::kTakeover) == Policy::kAsk;
+    remarks.push_back(asked ? Msg("This loss was accepted: {}.", {LossError(loss).what()})
+                            : LossText(loss));
+  }
+  return {{"primary", journal.site},
+          {"database", OrNull(!journal.database.empty(), journal.database)},
+          {"dir", OrNull(!journal.dir.empty(), journal.dir)},
+          {"safe_until", TimeOrNull(journal.safe_until_us)},
+          {"steps", std::move(steps)},
+          {"seconds", SecondsSince(start_ns)},
+          {"as_of", journal.index},
+          {"warm", {{"database", journal.warm_database}, {"dir", journal.warm_dir}}},
+          {"remarks", remarks},
+          {"losses", LossesJson(journal.losses)},
+          {"shortfall", journal.repairs.shortfall}};
+}
+
+TakenOver LastLines(const TakeoverJournal& journal, const TakeoverBook& late,
+                    const TakeoverOptions& command, int64_t start_ns) {
+  const Losses losses = Settled(journal, command);
+  // The lists may be long. They come first, so that the last screen has the result and the tasks.
+  Msg text = PlanText(journal.remarks, losses) + LateText(late) + RepairsText(journal.repairs);
+  if (!text.empty()) text += "\n";
+  text += Msg("{} has taken over.", {SiteName(journal.site)}) + "\n";
+  if (!journal.database.empty()) text += Msg("SPSE's database: {}", {journal.database}) + "\n";
+  if (!journal.dir.empty()) text += Msg("SPSE's uploads: {}", {journal.dir}) + "\n";
+  text += LossesAboveText(losses) + LateAboveText(late);
+  if (!journal.database.empty() || !journal.dir.empty()) {
+    text += RestForPeople(journal, !late.Late().empty(), ConfigDirOf(command));
+  }
+  TakenOver answer{TakeoverJson(journal, StepResults(journal), start_ns), text};
+  for (const Loss& loss : losses) {
+    if (PolicyOf(loss.kind, Restoring::kTakeover) == Policy::kFail)
+      answer.trouble = {Code::kDiverged, Msg("all else is done, but {}", {loss.what}), loss.hint};
+  }
+  return answer;
+}
+
+Msg WhileAgentCompares(const TakeoverJournal& journal, const TakeoverOptions& command) {
+  Losses of_server = Settled(journal, command);
+  std::erase_if(of_server, [](const Loss& one) {
+    return one.hint.empty() && OriginOf(one.kind) != LossOrigin::kResult;
+  });
+  Msg text = PlanText(journal.remarks, of_server);
+  if (!journal.logins.empty()) text += PasswordTask(journal);
+  text += RepairsText(journal.repairs);
+  if (text.empty())
+    return Msg("The agent compares the log with this server. SPSE may be started meanwhile.");
+  return Msg("The agent compares the log with this server. Meanwhile, go on in a second "
+             "terminal.") +
+         "\n" + text + Msg("After that, SPSE may be started.");
+}
+
+}  // namespace kembar::admin

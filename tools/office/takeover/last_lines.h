@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: Apache-2.0
+// last_lines.h — what a takeover says at its end, to people and to programs.
+//
+// Thread-safety: none.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+
+#include "tools/office/takeover/journal.h"
+#include "tools/office/takeover/takeover.h"
+
+namespace kembar::admin {
+
+// `results` are those of the steps. `start_ns` is by the steady clock.
+Json TakeoverJson(const TakeoverJournal& journal, const std::map<std::string, std::string>& results,
+                  int64_t start_ns);
+// `command` is the takeover as a hint prints it.
+TakenOver LastLines(const TakeoverJournal& journal, const TakeoverBook& late,
+                    const TakeoverOptions& command, int64_t start_ns);
+// What people must do before SPSE starts, and then that it may.
+Msg WhileAgentCompares(const TakeoverJournal& journal, const TakeoverOptions& command);
+
+}  // namespace kembar::admin

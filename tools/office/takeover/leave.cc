@@ -1,0 +1,225 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/office/takeover/leave.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <csignal>
+#include <cstdio>
+#include <filesystem>
+#include <map>
+#include <memory>
+
+#include "node/service/clock.h"
+#include "node/service/files.h"
+#include "node/service/host.h"
+#include "tools/common/postgres/local_login.h"
+#include "tools/common/postgres/slots.h"
+#include "tools/common/postgres/standby_names.h"
+#include "tools/common/settings/seat.h"
+#include "tools/common/target/handover.h"
+#include "tools/office/rebuild/survey.h"
+#include "tools/office/site/local_postgres.h"
+#include "tools/office/site/site_files.h"
+#include "tools/office/site/this_server.h"
+#include "tools/office/takeover/old_places.h"
+
+namespace kembar::admin {
+namespace {
+
+// A DSN need not name all that the agent has found out.
+bool IsOwnSeat(const Seat& seat, const OwnSourceFacts& own) {
+  const std::string server = own.is_database ? postgres::KeywordsOf(own.place)["host"] : "";
+  return seat.machine == own.machine && NameOnePlace(seat.place, own.place, own.is_database) &&
+         (server.empty() || server == postgres::KeywordsOf(seat.place)["host"]);
+}
+
+// Whether the other agent may read the very database that this DSN names.
+bool ReadsSameServer(const Seat& other, const Seat& self, const std::string& dsn) {
+  if (other.system == self.system)
+    return IsOwnSeat(other, {.machine = other.machine, .place = dsn, .is_database = true});
+  // A server on the network has many names.
+  return !IsLocalDsn(dsn) || !IsLocalDsn(other.place);
+}
+
+client::LogHandle HandleOfAgent(const client::LogHandle& handle, const AgentFile& file) {
+  return file.config.log.empty() || file.config.log == handle.options().log
+             ? handle
+             : handle.OfLog(file.config.log);
+}
+
+OldPlaces PlacesOfAgent(const AgentFile& file, const std::string& site) {
+  OldPlaces places{.site = site,
+                   .connects = {[dsn = file.dsn] { return postgres::OpenForOperator(dsn); }}};
+  if (file.config.postgres) places.database = {file.config.postgres->Source(), file.dsn};
+  if (file.config.documents)
+    places.folder = {file.config.documents->options.Source(), file.documents};
+  return places;
+}
+
+}  // namespace
+
+std::optional<std::string> LocalPortOf(const std::string& dsn) {
+  std::map<std::string, std::string> keywords = postgres::KeywordsOf(dsn);
+  keywords.emplace("port", kUsualPostgresPort);
+  const std::string& host = keywords["host"];
+  const std::string& port = keywords["port"];
+  std::error_code error;
+  if (::geteuid() != 0 || keywords.contains("hostaddr") || keywords.contains("service") ||
+      std::ranges::count(LocalPostgresPorts(), port) == 0) {
+    return std::nullopt;
+  }
+  if (host.empty() || std::filesystem::equivalent(host, SocketDirOf(port), error)) return port;
+  // An office that has chosen TCP may have closed the socket for postgres.
+  const bool loopback = host == "localhost" || host == "127.0.0.1";
+  return loopback && ConnectToLocal({"postgres", port}).ok() ? std::optional(port) : std::nullopt;
+}
+
+Result<std::unique_ptr<postgres::Connection>> ConnectToAgentsServer(const std::string& dsn,
+                                                                    const std::string& database) {
+  const std::optional<std::string> port = LocalPortOf(dsn);
+  return port ? ConnectToLocal({database, *port}) : postgres::OpenForOperator(dsn);
+}
+
+Status CheckNoCommitWaits(postgres::Connection* connection, const agent::PostgresConfig& config) {
+  ASSIGN_OR_RETURN(const postgres::Value names,
+                   connection->QueryValue("SHOW synchronous_standby_names"));
+  if (!postgres::NamesStandby(postgres::Text(names), config.application_name)) return {};
+  return {Code::kPrecondition, Msg("commits of this PostgreSQL wait for the agent"),
+          Msg("as its superuser: ALTER SYSTEM RESET synchronous_standby_names; SELECT "
+              "pg_reload_conf()")};
+}
+
+Status StopOwnAgent(const std::string& config_dir, const client::Deadline& deadline) {
+  if (config_dir == kConfigDir && HasSystemd())
+    RETURN_IF_ERROR(RunToEnd({"systemctl", "disable", "--now", "kembar-agent"}));
+  const std::string file = config_dir + "/agent.toml";
+  const int process = DaemonProcess("kembar-agent", file);
+  if (process != 0 && ::kill(process, SIGTERM) != 0) return SystemError(Msg("stop the agent"));
+  for (client::Backoff backoff; DaemonRuns("kembar-agent", file);) {
+    if (!backoff.Wait(deadline))
+      return {Code::kTimeout, Msg("the agent has not stopped"), Msg("type the command again")};
+  }
+  return {};
+}
+
+Status RetireAgentFile(const std::string& config_dir, Audience* audience) {
+  const std::string path = config_dir + "/agent.toml";
+  const std::string retired = config_dir + "/" + kRetiredAgentFile;
+  if (std::rename(path.c_str(), retired.c_str()) != 0) return SystemError(Msg("rename {}", {path}));
+  audience->Note(Msg("The agent's configuration is kept as {}.", {retired}));
+  return SyncDirectory(config_dir);
+}
+
+bool IsRecordedElsewhere(const WriterItems& items, const OwnSourceFacts& own, int64_t now_us) {
+  if (!items.claim || own.writer_is_ours || items.IsMoving(now_us)) return false;
+  if (own.writer_is_hidden && IsOwnSeat(items.claim->seat, own)) return false;
+  return own.writer_lives ||
+         (IsOwnSeat(items.claim->former, own) && !IsOwnSeat(items.claim->seat, own));
+}
+
+Result<Departure> FindDeparture(const client::LogHandle& given, const std::string& config_dir) {
+  const std::string path = config_dir + "/agent.toml";
+  if (std::error_code error; !std::filesystem::exists(path, error)) return Departure();
+  ASSIGN_OR_RETURN(const AgentFile file, ReadAgentFile(path));
+  const client::LogHandle handle = HandleOfAgent(given, file);
+  ASSIGN_OR_RETURN(const auto writers, ReadWriters(handle));
+  std::map<std::string, std::string> places;
+  if (file.config.postgres) places[file.config.postgres->Source()] = file.dsn;
+  if (file.config.documents)
+    places[std::string(kDocumentsSources) + file.config.documents->options.name] = file.documents;
+  Departure departure{.still_here = file.config.sink             ? "[sink]"
+                                    : file.config.documents_sink ? "[documents_sink]"
+                                                                 : ""};
+  const LogView view = MakeLogView(handle.cluster()->nodes(), handle.log());
+  const Seat self = SeatOfThisProcess();
+  for (const auto& [source, place] : places) {
+    const auto status = std::ranges::find(view.sources, source, &v1::SourceStatus::source);
+    const WriterItems items = writers.contains(source) ? writers.at(source) : WriterItems();
+    const Seat seat = items.claim.value_or(Claim()).seat;
+    const bool gone = HasEnded(seat, self);
+    const bool near = seat.system == self.system && seat.pid > 0;
+    OwnSourceFacts own{.machine = self.machine,
+                       .place = place,
+                       .is_database = source.starts_with(kDatabaseSources),
+                       .writer_lives = status != view.sources.end() &&
+                                       status->silent_ms() < kWriterLivesMs && !gone,
+                       .writer_is_ours = IsSeatOfProcess(seat, DaemonProcess("kembar-agent", path)),
+                       .writer_is_hidden = !near && seat.machine == self.machine};
+    // The source may have moved to a copy of this machine. An agent of an earlier boot cannot
+    // answer.
+    if (own.writer_is_hidden && own.writer_lives && !own.writer_is_ours &&
+        IsOwnSeat(items.claim.value_or(Claim()).former, own)) {
+      ASSIGN_OR_RETURN(const bool answers, WriterAnswers(handle, source));
+      ASSIGN_OR_RETURN(const auto now, ReadWriters(handle));
+      own.writer_is_hidden = !answers || !now.contains(source) ||
+                             now.at(source).claim.value_or(Claim()).seat.run != seat.run;
+    }
+    if (IsRecordedElsewhere(items, own, WallUs())) {
+      departure.elsewhere.push_back({source, seat.host});
+      if (own.is_database) departure.shares_slot = ReadsSameServer(seat, self, place);
+    } else {
+      departure.still_here = source;
+    }
+  }
+  return departure;
+}
+
+Result<Left> LeaveSources(const client::LogHandle& handle, const std::string& config_dir,
+                          const std::string& site) {
+  const std::string path = config_dir + "/agent.toml";
+  if (std::error_code error; !std::filesystem::exists(path, error)) return Left();
+  if (::access(config_dir.c_str(), W_OK) != 0) {
+    return Status(Code::kDenied, Msg("no file can be written in {}", {config_dir}),
+                  Msg("type the command with sudo"));
+  }
+  ASSIGN_OR_RETURN(const Departure departure, FindDeparture(handle, config_dir));
+  if (!departure.IsComplete()) {
+    return Status(
+        Code::kPrecondition,
+        Msg("the agent of this server is still needed for {}", {departure.still_here}),
+        Msg("type this only on the server that SPSE has left, when the takeover has ended"));
+  }
+  ASSIGN_OR_RETURN(const AgentFile file, ReadAgentFile(path));
+  std::unique_ptr<postgres::Connection> connection;
+  if (file.config.postgres && !departure.shares_slot) {
+    ASSIGN_OR_RETURN(connection, ConnectToAgentsServer(file.dsn, "postgres"));
+    RETURN_IF_ERROR(CheckNoCommitWaits(connection.get(), *file.config.postgres));
+  }
+  Audience* const audience = handle.audience();
+  for (const SourceElsewhere& one : departure.elsewhere)
+    audience->Note(Msg("The agent on {} records {} now.", {one.host, one.source}));
+  if (departure.shares_slot) {
+    audience->Note(
+        Msg("The agent of this server is switched off. The slot {} stays, because that agent may "
+            "use it. If it does not, drop it yourself.",
+            {file.config.postgres->slot}));
+  } else {
+    audience->Note(Msg(
+        "The agent of this server is switched off, and loses its replication slot. The database "
+        "and the files stay."));
+  }
+  RETURN_IF_ERROR(audience->Confirm(Msg("Type {} to continue:", {"leave"}), "leave"));
+  RETURN_IF_ERROR(StopOwnAgent(config_dir, handle.deadline()));
+  Left left{.sources = departure.elsewhere};
+  const client::LogHandle of_agent = HandleOfAgent(handle, file);
+  RETURN_IF_ERROR(of_agent.Open());
+  OldPlaces places = PlacesOfAgent(file, site);
+  // After a planned move, the old server does not know the certificate of its successor.
+  const client::NodeView* const node = site.empty() ? nullptr : of_agent.cluster()->Find(site);
+  places.has_node = node == nullptr || node->error.cause() != Cause::kMisfit;
+  ASSIGN_OR_RETURN(left.late, ExamineOldPlaces(of_agent, places));
+  if (connection) {
+    const std::string slot = file.config.postgres->slot;
+    ASSIGN_OR_RETURN(const bool dropped,
+                     postgres::DropSlot(connection.get(), slot, {.wait = handle.timeout()}));
+    if (dropped) left.slot = slot;
+  }
+  RETURN_IF_ERROR(RetireAgentFile(config_dir, audience));
+  if (const Status told = ForgetRefusals(of_agent); !told.ok()) audience->Warn(told);
+  return left;
+}
+
+}  // namespace kembar::admin

@@ -1,0 +1,349 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/office/takeover/old_places.h"
+
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "replicator/base/json.h"
+#include "replicator/log/record.h"
+#include "replicator/schema/percent.h"
+#include "replicator/schema/writer.h"
+#include "tools/common/files/tree.h"
+#include "tools/common/files/weak_hashes.h"
+#include "tools/common/settings/seat.h"
+#include "tools/common/target/database.h"
+#include "tools/office/switching/late_list.h"
+#include "tools/office/takeover/parting.h"
+#include "tools/restore/plan/ask.h"
+#include "tools/restore/plan/asked_past.h"
+#include "tools/restore/rows/compare.h"
+
+namespace kembar::admin {
+namespace {
+
+std::string OnThisHost(const std::string& place) { return client::HostName() + ":" + place; }
+
+// Follows the late rows of packages to the rows and files that they name.
+class LateOwners {
+ public:
+  void Take(const capture::Mapping& mapping, const restore::OtherRow& one) {
+    const TableName& root = mapping.RuleTable(*one.table);
+    const capture::RowAttachments found = mapping.attachments().Of(root, *one.row);
+    LateRow row{one.item,
+                one.package,
+                found.holder,
+                {},
+                mapping.DocumentsOf(root, *one.row),
+                Sha256({one.payload}),
+                one.logged_package};
+    for (const AttachmentNumber& number : found.attachment.numbers)
+      row.numbers.push_back(HolderOfNumber(number.table, number.number));
+    row.files.push_back(found.attachment.document.value_or(found.attachment.folder));
+    rows_.push_back(std::move(row));
+  }
+  bool IsFull() const { return rows_.size() >= kRowsMax; }
+
+  // A database that was set back has rows in old versions, which are not late.
+  Status ForgetLogged(restore::LogReader* log, const Parting& parting) {
+    if (rows_.empty() || parting.reached >= parting.last) return {};
+    std::map<std::string, Digest> unknown;
+    for (const LateRow& row : rows_) unknown[row.item] = row.sha256;
+    std::pair<std::string, std::string> passed;  // the item whose remaining versions are too old
+    const restore::ListQuery query{.item_prefix = kRowPrefix,
+                                   .as_of = restore::AtIndex(parting.last),
+                                   .versions_max = restore::kAllVersions,
+                                   .deleted = true};
+    RETURN_IF_ERROR(log->List(query, [&](const restore::Version& one) {
+      const auto row = unknown.find(one.item);
+      if (row == unknown.end() || passed == std::pair(one.package, one.item)) return Status();
+      if (one.index <= parting.reached) passed = {one.package, one.item};
+      if (!one.deleted && one.sha256 == row->second) unknown.erase(row);
+      return Status();
+    }));
+    std::erase_if(rows_, [&unknown](const LateRow& row) { return !unknown.contains(row.item); });
+    return {};
+  }
+
+  // Adds the rows that were taken.
+  void Settle(LateFind* find) {
+    for (bool grown = true; std::exchange(grown, false);) {
+      for (LateRow& row : rows_) {
+        if (row.package == kNoPackage && row.holder && holders_.contains(*row.holder))
+          row.package = holders_.at(*row.holder);
+        if (row.package == kNoPackage) continue;
+        for (const NameId number : row.numbers)
+          grown = holders_.emplace(number, row.package).second || grown;
+        for (const std::string& file : row.files) files_.emplace(file, row.package);
+      }
+    }
+    for (const LateRow& row : std::exchange(rows_, {})) {
+      const bool is_placed = row.package != kNoPackage || row.logged_package.empty();
+      find->Add(is_placed ? row.package : row.logged_package, /*is_file=*/false,
+                row.item.substr(sizeof kRowPrefix - 1));
+    }
+  }
+
+  std::optional<std::string> OfFile(const std::string& item) const {
+    if (files_.contains(item)) return files_.at(item);
+    for (const std::string_view folder : FoldersOfDocument(item)) {
+      if (const auto found = files_.find(folder); found != files_.end()) return found->second;
+    }
+    return std::nullopt;
+  }
+
+ private:
+  static constexpr size_t kRowsMax = 100'000;  // after a migration, every row may differ
+  struct LateRow {
+    std::string item, package;
+    std::optional<NameId> holder;
+    std::vector<NameId> numbers;
+    std::vector<std::string> files;
+    Digest sha256;
+    std::string logged_package;
+  };
+  std::vector<LateRow> rows_;
+  std::map<NameId, std::string> holders_;
+  std::map<std::string, std::string, std::less<>> files_;
+};
+
+class Examination {
+ public:
+  Examination(const client::LogHandle& handle, AskedPast* past, const OldPlaces& places)
+      : handle_(handle), past_(past), places_(places) {}
+
+  Result<TakeoverBook> Run() {
+    RETURN_IF_ERROR(Examine(places_.database));
+    RETURN_IF_ERROR(Examine(places_.folder));
+    if (places_.has_node) RecordQuarantines(handle_, places_.site);
+    return std::move(found_);
+  }
+
+ private:
+  // A place that stays can be examined again, and the person sees the list in any case.
+  Status Tell(Status recorded) const {
+    if (recorded.ok() || places_.is_replaced) return recorded;
+    handle_.audience()->Warn(recorded.Prepend(Msg("the list of late data is not in the log")));
+    return {};
+  }
+
+  Status Examine(const OldPlace& place) {
+    if (place.source.empty()) return {};
+    const bool is_database = &place == &places_.database;
+    ASSIGN_OR_RETURN(book_, ReadTakeoverBook(handle_));
+    ASSIGN_OR_RETURN(seats_, ReadSeats(past_->items(), place.source));
+    RETURN_IF_ERROR(handle_.cluster()->Refresh());
+    ASSIGN_OR_RETURN(const PlanRequest now, RequestAtSite(handle_, {}));
+    PartingSigns signs{SeatOfThisProcess().machine, place.name, is_database, place.is_seat,
+                       now.last};
+    const std::string name = is_database ? postgres::KeywordsOf(place.name)["dbname"] : place.name;
+    LateFind find{0, place.source, places_.site, OnThisHost(name)};
+    const Status compared =
+        is_database ? TryEachWayIn(&signs, &find) : CompareFiles(FindParting(seats_, signs), &find);
+    const Parting parting = FindParting(seats_, signs);
+    for (const auto& [stopped_at, takeover] : book_.takeovers) {
+      if (places_.site.empty() && stopped_at <= parting.last) find.site = takeover.from;
+    }
+    // A database is renamed in one step, so one that still has its name was not set aside.
+    const LateFind* earlier = EarlierFind(find, parting, name, /*given_up=*/false);
+    if (earlier == nullptr && is_database)
+      earlier = EarlierFind(find, parting, place.aside, /*given_up=*/true);
+    if (!compared.ok()) find.unexamined = compared.what().English();
+    if (!compared.ok() && earlier != nullptr) find.packages = earlier->packages;
+    if (compared.ok() && find.packages.empty() && earlier == nullptr) return {};
+    find.parted_at = earlier != nullptr ? earlier->parted_at : parting.last;
+    if (earlier == nullptr && book_.finds.contains(find.Item())) find.parted_at = now.last;
+    found_.finds[find.Item()] = find;
+    return Tell(RecordLateFind(handle_, find, &book_));
+  }
+
+  // The result of an earlier look at the same place, which now lies at `where`.
+  const LateFind* EarlierFind(const LateFind& find, const Parting& parting,
+                              const std::string& where, bool given_up) const {
+    const LateFind* newest = nullptr;
+    for (const auto& [item, one] : book_.finds) {
+      if (one.source == find.source && (one.site == find.site || one.site.empty()) &&
+          one.given_up == given_up && one.parted_at >= parting.first &&
+          one.where.ends_with(":" + where) &&
+          (newest == nullptr || one.parted_at > newest->parted_at))
+        newest = &one;
+    }
+    return newest;
+  }
+
+  Status TryEachWayIn(PartingSigns* signs, LateFind* find) {
+    Status compared;
+    for (const ConnectInside& connect : places_.connects) {
+      find->packages.clear();
+      owners_ = {};
+      compared = CompareRows(connect, signs, find);
+      if (compared.ok()) break;
+    }
+    return compared;
+  }
+
+  Status CompareRows(const ConnectInside& connect, PartingSigns* signs, LateFind* find) {
+    const std::unique_ptr<restore::LogReader> reader = past_->items()->Strict();
+    restore::LogReader* const log = reader.get();
+    ASSIGN_OR_RETURN(const auto connection, connect());
+    ASSIGN_OR_RETURN(signs->canary, ReadDatabaseCanary(log, connection.get()));
+    const Parting parting = FindParting(seats_, *signs);
+    ASSIGN_OR_RETURN(const restore::Captured captured,
+                     restore::ReadCaptured(log, restore::AtIndex(parting.nearest), find->source));
+    ASSIGN_OR_RETURN(const restore::Migration migration, restore::ReadMigration(log, captured));
+    ASSIGN_OR_RETURN(const auto mapping, capture::Mapping::Parse(captured.mapping, find->source));
+    RETURN_IF_ERROR(connection->BeginReading());
+    Status listed;
+    const auto settle = [&] {
+      if (listed.ok()) listed = owners_.ForgetLogged(log, parting);
+      owners_.Settle(find);
+    };
+    const auto take = [&](const restore::OtherRow& one) {
+      owners_.Take(mapping, one);
+      if (owners_.IsFull()) settle();
+    };
+    const Result<restore::CompareReport> report = restore::CompareDatabase(
+        connection.get(), log, captured, migration, {},
+        handle_.audience()->Progress(Msg("The old database, in rows")), take);
+    settle();
+    return report.ok() ? listed : report.status();
+  }
+
+  // The files whose content the log has never had under their path.
+  Result<std::set<std::string>> UnknownFiles(const capture::DocumentsOffice& office) {
+    std::vector<std::string> patterns;
+    if (office.keys.contains("exclude")) {
+      for (const auto& one : ParseJson(office.keys.at("exclude"))) {
+        if (one.is_string()) patterns.push_back(one.get<std::string>());
+      }
+    }
+    ASSIGN_OR_RETURN(const auto excluded, capture::Exclusion::Parse(patterns));
+    ASSIGN_OR_RETURN(const documents::Tree tree, documents::Tree::Open(places_.folder.name));
+    const auto skip = [&](const std::string& path) {
+      return documents::IsOwnFile(path) || path == "lost+found" || excluded.Covers(path) ||
+             places_.staying.contains(path);
+    };
+    documents::TreeScan scan = tree.Scan("", {.skip = skip});
+    if (!scan.unreadable.empty())
+      return Status(Code::kIo, Msg("{} cannot be read", {scan.unreadable.front()}));
+    std::map<std::string, std::set<Digest>> of_that_size;
+    RETURN_IF_ERROR(past_->FileVersions(kDocumentPrefix, [&](const PastVersion& one) {
+      const Result<Document> document = DecodeDocument(one.payload);
+      const auto there = document.ok() ? scan.files.find(document->path) : scan.files.end();
+      if (there == scan.files.end() || there->second.size != document->size) return true;
+      if (documents::HasTime(there->second, document->mtime_ns)) {
+        scan.files.erase(there);
+      } else {
+        of_that_size[document->path].insert(document->sha256);
+      }
+      return true;
+    }));
+    std::set<std::string> unknown;
+    for (const auto& [path, facts] : scan.files) {
+      Document read;
+      if (!of_that_size.contains(path) ||
+          !documents::ReadContent(tree, path, nullptr, &read).ok() ||
+          !of_that_size.at(path).contains(read.sha256))
+        unknown.insert(path);
+    }
+    return unknown;
+  }
+
+  Status CompareFiles(const Parting& parting, LateFind* find) {
+    restore::LogReader* const log = past_->items();
+    const v1::AsOf then = restore::AtIndex(parting.last);
+    ASSIGN_OR_RETURN(const auto stored, log->Get(kNoPackage, kOfficePrefix + find->source, then));
+    capture::DocumentsOffice office = capture::DecodeDocumentsOffice(stored ? stored->payload : "");
+    ASSIGN_OR_RETURN(std::set<std::string> paths, UnknownFiles(office));
+    // An interrupted run has named its files before it moved them.
+    if (const LateFind* const begun =
+            EarlierFind(*find, parting, places_.folder.aside, /*given_up=*/true)) {
+      for (const auto& [package, late] : begun->packages) {
+        for (const std::string& name : late.names) paths.erase(DecodePath(name).value_or(""));
+      }
+      found_.finds[begun->Item()] = *begun;
+    }
+    if (paths.empty()) return {};
+    const PastQuery mappings{.package = kNoPackage,
+                             .prefix = kMappingPrefix + std::string(kDatabaseSources),
+                             .as_of = parting.last,
+                             .with_payload = true};
+    RETURN_IF_ERROR(past_->Versions(mappings, [&office](const PastVersion& one) {
+      if (office.mapping.empty()) office.mapping = one.payload;
+      return true;
+    }));
+    ASSIGN_OR_RETURN(const auto mapping, capture::Mapping::Parse(office.mapping, find->source));
+    ASSIGN_OR_RETURN(const client::Needs needs, log->NeedsOf(then, {}));
+    for (const std::string& path : paths) {
+      const std::string item = DocumentItem(EncodePath(path));
+      std::optional<std::string> package = owners_.OfFile(item);
+      if (!package && needs.documents.contains(item)) package = needs.documents.at(item).package;
+      if (!package) package = mapping.PackageOfDocument(path);
+      find->Add(package.value_or(kNoPackage), /*is_file=*/true, JsonPath(path));
+    }
+    return {};
+  }
+
+  const client::LogHandle& handle_;
+  AskedPast* const past_;
+  const OldPlaces& places_;
+  TakeoverBook book_, found_;
+  std::vector<PastSeat> seats_;  // of the source that is examined
+  LateOwners owners_;
+};
+
+}  // namespace
+
+Result<TakeoverBook> ExamineOldPlaces(const client::LogHandle& handle, const OldPlaces& places) {
+  ASSIGN_OR_RETURN(auto node, handle.Reader());
+  AskedPast past(handle, std::move(node));
+  return Examination(handle, &past, places).Run();
+}
+
+Status NoteSetAside(const client::LogHandle& handle, const std::string& source,
+                    const std::string& where, TakeoverBook* found) {
+  for (const auto& [item, find] : found->finds) {
+    if (find.source != source) continue;
+    LateFind moved = find;
+    moved.given_up = true;
+    moved.where = OnThisHost(where);
+    RETURN_IF_ERROR(RecordLateFind(handle, moved, found));
+  }
+  return {};
+}
+
+TakeoverBook LateAtSite(const client::LogHandle& handle, const std::string& site) {
+  Result<TakeoverBook> book = ReadTakeoverBook(handle);
+  if (!book.ok()) {
+    handle.audience()->Warn(book.status());
+    return {};
+  }
+  std::erase_if(book->finds, [&site](const auto& one) { return one.second.site != site; });
+  return *std::move(book);
+}
+
+std::set<std::string> FindNeededFiles(const FilesCopy& files, const std::string& dir) {
+  std::set<std::string> needed;
+  const Result<documents::Tree> tree = documents::Tree::Open(dir);
+  if (!tree.ok()) return needed;
+  for (const auto& [path, stated] : files.found.referenced.stated_of_dangling) {
+    const auto uses = [all = &stated](HashKind kind) {
+      return std::ranges::count(*all, kind, &StatedFile::algorithm) > 0;
+    };
+    if (!uses(HashKind::kMd5) && !uses(HashKind::kSha1) && !uses(HashKind::kSha256)) continue;
+    documents::WeakHashes hashes(uses(HashKind::kMd5), uses(HashKind::kSha1));
+    const auto hash = [&hashes](const Digest&, const std::string& bytes) {
+      hashes.Update(bytes);
+      return Status::Ok();
+    };
+    Document read;
+    if (documents::ReadContent(*tree, path, hash, &read).ok() && hashes.Finish(&read).ok() &&
+        MismatchOf(read, stated) == Flaw::kNone)
+      needed.insert(path);
+  }
+  return needed;
+}
+
+}  // namespace kembar::admin

@@ -1,0 +1,205 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/office/takeover/old_sources.h"
+
+#include <algorithm>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "node/service/host.h"
+#include "node/service/language.h"
+#include "replicator/health/incident_alarms.h"
+#include "replicator/log/record.h"
+#include "replicator/schema/items.h"
+#include "tools/common/files/tree.h"
+#include "tools/common/settings/seat.h"
+#include "tools/restore/plan/ask.h"
+#include "tools/restore/plan/asked_past.h"
+
+namespace kembar::admin {
+
+Losses LossesOfSilence(const std::vector<AwaitedSource>& sources,
+                       const std::vector<BlockedSource>& blocked) {
+  Losses losses;
+  for (const AwaitedSource& one : sources) {
+    if (one.why_not.empty()) continue;
+    const auto said = std::ranges::find(blocked, one.source, &BlockedSource::source);
+    losses.push_back(
+        {LossKind::kSilentAgent,
+         Msg("the newest data of {} may not be in the log: {}", {one.source, one.why_not}),
+         {one.source},
+         UncountedOf(one.source),
+         said == blocked.end()
+             ? Msg("start the agent there")
+             : Msg("let the agent there record. It has last reported: {}", {said->why})});
+  }
+  return losses;
+}
+
+Loss LossOfBlocked(const BlockedSource& blocked) {
+  return {LossKind::kBlockedSource,
+          Msg("the agent cannot record {} any more, so its newest data may not be in the log",
+              {blocked.source}),
+          {blocked.source},
+          UncountedOf(blocked.source)};
+}
+
+bool IsReadByOwnAgent(const TakeoverSetting& setting, const Survey& survey,
+                      const std::string& source, const WriterItems& items) {
+  const StandingLook* const look = survey.LookOf(source);
+  if (look == nullptr || !look->is_seat || !items.claim) return false;
+  const Seat self = SeatOfThisProcess(), &seat = items.claim->seat;
+  if (source.starts_with(kDatabaseSources) &&
+      !(IsLocalDsn(seat.place) && IsLocalDsn(setting.options.dsn)) &&
+      postgres::KeywordsOf(seat.place)["host"] != postgres::KeywordsOf(setting.options.dsn)["host"])
+    return false;
+  if (look->read_here && !HasEnded(seat, self)) return true;
+  // An agent that has started since could not claim a source that it cannot read.
+  return setting.local.process != 0 && seat.machine == self.machine;
+}
+
+bool EndsHere(const TakeoverSetting& setting, const Survey& survey, const std::string& source,
+              const WriterItems& items) {
+  const Seat seat = items.claim.value_or(Claim()).seat;
+  const auto& directory = survey.facts.directory;
+  return (directory && directory->shared && seat.place.starts_with('/')) ||
+         IsReadByOwnAgent(setting, survey, source, items) ||
+         (setting.starts_agent && IsSeatOfProcess(seat, setting.local.process));
+}
+
+Result<std::vector<BlockedSource>> FindBlockedSources(const TakeoverSetting& setting,
+                                                      const Survey& survey,
+                                                      const std::vector<Incident>& open) {
+  ASSIGN_OR_RETURN(const auto log, restore::OpenLog(setting.handle));
+  ASSIGN_OR_RETURN(const auto writers, ReadWriters(setting.handle));
+  // On an exact copy of the server, a refused agent reports under the writer's name.
+  const bool writer_is_here = std::ranges::any_of(writers, [&survey](const auto& one) {
+    const StandingLook* const look = survey.LookOf(one.first);
+    return look != nullptr && look->read_here;
+  });
+  std::vector<BlockedSource> blocked;
+  for (const auto& [source, items] : writers) {
+    const bool is_own = IsReadByOwnAgent(setting, survey, source, items);
+    std::vector<Msg> reports;
+    for (const Incident& one : open) {
+      if (one.source == source && (StopsCapture(one.kind) || one.held > 0))
+        reports.push_back(AlarmMsg(IncidentAlarm(one)));
+    }
+    std::vector<std::string> names = {kTroublePrefix + source};
+    if (is_own && items.claim) names.push_back(RefusedItem(source, items.claim->seat));
+    for (const std::string& item : names) {
+      ASSIGN_OR_RETURN(const auto said, log->Get(kNoPackage, item, {}));
+      for (const Alarm& alarm : DecodeTrouble(said ? said->payload : "[]", source)) {
+        using enum Condition;
+        if (alarm.condition == kCaptureFails || alarm.condition == kCaptureBlocked ||
+            alarm.condition == kWriterRefused)
+          reports.push_back(AlarmMsg(alarm));
+      }
+    }
+    if (!reports.empty())
+      blocked.push_back({source, reports.front(),
+                         is_own && writer_is_here && !IsLive(survey.LookOf(source)->standing)});
+  }
+  return blocked;
+}
+
+namespace {
+
+Result<Losses> AskSourcesAgain(const client::LogHandle& handle,
+                               const std::set<std::string>& sources, uint64_t index) {
+  ASSIGN_OR_RETURN(const std::vector<AwaitedSource> asked, StopSourcesAgain(handle, sources));
+  Losses losses = LossesOfSilence(asked);
+  RETURN_IF_ERROR(handle.cluster()->Refresh());
+  ASSIGN_OR_RETURN(const PlanRequest now, RequestAtSite(handle, {}));
+  ASSIGN_OR_RETURN(auto node, handle.Reader());
+  Loss work{LossKind::kStillWorks,
+            Msg("SPSE still works at the other site"),
+            {},
+            {},
+            Msg("stop SPSE and its scheduled jobs there, and type the command again")};
+  std::set<NameId> counted;
+  const auto take = [&](const PastVersion& one) {
+    const ItemName name = ParseItem(one.item);
+    const bool is_file = name.kind == ItemKind::kDocument && !documents::IsOwnFile(name.key);
+    const bool is_row = (name.kind == ItemKind::kRow && !restore::IsOwn(name.table)) ||
+                        one.item.starts_with(kLargeObjectPrefix);
+    const bool is_sql = one.item == kPreDataItem || one.item == kPostDataItem;
+    if (!sources.contains(one.source) || !(is_file || is_row || is_sql)) return true;
+    work.subjects.insert(one.source);
+    work.cost.AddPackage(one.package);
+    if (!is_sql && counted.insert(IdOfName(one.item)).second)
+      ++*(is_file ? work.cost.files : work.cost.rows);
+    return true;
+  };
+  RETURN_IF_ERROR(AskedPast(handle, std::move(node)).Records(index, now.last, take));
+  if (!work.subjects.empty()) losses.push_back(std::move(work));
+  return losses;
+}
+
+// An agent may reach only the site that has handed over: a new server has keys that the agent of
+// the old one does not know. So that site leads the log while a silent agent is asked there. It
+// goes on leading if the agent has more to record. After an interruption the takeover would begin
+// anew, so this is not done with work on the target.
+Result<Losses> AskWhereHeard(const TakeoverSetting& setting, const CourseFacts& facts,
+                             const TakeoverJournal& journal) {
+  const client::LogHandle& handle = setting.handle;
+  ASSIGN_OR_RETURN(Losses losses, AskSourcesAgain(handle, journal.awaited, journal.index));
+  if (FindLoss(losses, LossKind::kSilentAgent) == nullptr || facts.TargetHasWork() ||
+      journal.from.empty())
+    return losses;
+  const failover::Request back = setting.SwitchoverTo(journal.from);
+  if (!PreviewFailover(handle, back).ok()) return losses;
+  handle.audience()->Note(
+      Msg("The old agent does not answer here, so it is asked in {}.", {SiteName(journal.from)}));
+  RETURN_IF_ERROR(SwitchAsAgreed(handle, back, {}));
+  ASSIGN_OR_RETURN(losses, AskSourcesAgain(handle, journal.awaited, journal.index));
+  const bool records_on = FindLoss(losses, LossKind::kStillWorks) != nullptr &&
+                          (facts.MayBringNewWork() || !setting.options.accept_loss);
+  if (!records_on) RETURN_IF_ERROR(SwitchAsAgreed(handle, setting.SwitchoverTo(journal.site), {}));
+  return losses;
+}
+
+}  // namespace
+
+Status SwitchAsAgreed(const client::LogHandle& handle, const failover::Request& request,
+                      const Foreseen& shown) {
+  RETURN_IF_ERROR(FailOverAsAgreed(handle, request, shown));
+  ASSIGN_OR_RETURN(client::PrimaryFollower* const follower, handle.Follower());
+  follower->Failed();
+  return handle.cluster()->Refresh();
+}
+
+Status RefusalOfSources(const Losses& losses) {
+  const std::vector<Check> stops = Obstacles(losses, Restoring::kTakeover, /*accept_loss=*/false);
+  if (stops.empty()) return {};
+  return {Code::kUnavailable, stops.back().result.what(), stops.back().result.advice()};
+}
+
+void LeaveBehind(const Losses& losses, TakeoverJournal* journal) {
+  for (const Loss& loss : losses) {
+    if (!IsCovered(loss, journal->losses)) journal->losses.push_back(loss);
+  }
+  if (FindLoss(losses, LossKind::kStillWorks) != nullptr) {
+    journal->newest = false;
+    journal->later_is_suspect = true;
+  }
+  const Msg again = Msg("Ask the bidders to send again what they sent after {}.",
+                        {MomentMsg(journal->safe_until_us)});
+  if (!losses.empty() && journal->newest && !journal->site_lost && journal->safe_until_us != 0 &&
+      std::ranges::count(journal->remarks, again) == 0)
+    journal->remarks.push_back(again);
+}
+
+Result<Losses> AskOldSources(const TakeoverSetting& setting, const CourseFacts& facts,
+                             const TakeoverJournal& journal) {
+  ASSIGN_OR_RETURN(Losses losses, AskWhereHeard(setting, facts, journal));
+  if (FindLoss(losses, LossKind::kStillWorks) != nullptr && facts.TargetHasWork()) {
+    losses.back().hint =
+        Msg("it has worked on this server too; to set this server's work aside, delete {}, and "
+            "type the command again",
+            {setting.options.config_dir + "/takeover.state"});
+  }
+  return losses;
+}
+
+}  // namespace kembar::admin

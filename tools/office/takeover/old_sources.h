@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+// old_sources.h — whether the sources that a takeover has stopped are still as it has restored them
+// (docs/more/takeover.md, "The gate").
+//
+// Thread-safety: none.
+#pragma once
+
+#include <vector>
+
+#include "tools/common/target/handover.h"
+#include "tools/office/rebuild/survey.h"
+#include "tools/office/switching/failover.h"
+#include "tools/office/takeover/journal.h"
+#include "tools/restore/plan/loss.h"
+
+namespace kembar::admin {
+
+// A source whose agent has last reported that it cannot go on.
+struct BlockedSource {
+  std::string source;
+  Msg why;
+  // That agent runs on this server, and the look shows that its place does not continue the log.
+  // Otherwise only a person can know whether its data is lost. PostgreSQL may just be stopped.
+  bool is_proven = false;
+};
+Result<std::vector<BlockedSource>> FindBlockedSources(const TakeoverSetting& setting,
+                                                      const Survey& survey,
+                                                      const std::vector<Incident>& open);
+Loss LossOfBlocked(const BlockedSource& blocked);
+
+// One loss for each agent that was waited for in vain.
+Losses LossesOfSilence(const std::vector<AwaitedSource>& sources,
+                       const std::vector<BlockedSource>& blocked = {});
+
+// Whether an agent runs on this server that reads the place which the takeover would replace.
+bool IsReadByOwnAgent(const TakeoverSetting& setting, const Survey& survey,
+                      const std::string& source, const WriterItems& items);
+// Whether the takeover itself ends that agent, or replaces the very place that it reads. Then it
+// cannot be asked again.
+bool EndsHere(const TakeoverSetting& setting, const Survey& survey, const std::string& source,
+              const WriterItems& items);
+
+// The error that refuses these losses of the old sources; OK: there is none.
+Status RefusalOfSources(const Losses& losses);
+// Notes in the journal that they are accepted.
+void LeaveBehind(const Losses& losses, TakeoverJournal* journal);
+
+// FailOverAsAgreed, after which the handle knows the new primary site.
+Status SwitchAsAgreed(const client::LogHandle& handle, const failover::Request& request,
+                      const Foreseen& shown);
+
+// Lets the awaited agents record what their sources have accepted meanwhile, and stops them again.
+// Agents of every release can do that. Returns what the result lacks, or may lack.
+Result<Losses> AskOldSources(const TakeoverSetting& setting, const CourseFacts& facts,
+                             const TakeoverJournal& journal);
+
+}  // namespace kembar::admin

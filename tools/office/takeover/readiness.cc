@@ -1,0 +1,229 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/office/takeover/readiness.h"
+
+#include <unistd.h>
+
+#include <filesystem>
+
+#include "node/service/clock.h"
+#include "node/service/files.h"
+#include "node/service/host.h"
+#include "replicator/base/config_text.h"
+#include "replicator/log/record.h"
+#include "tools/office/leftovers/past_drills.h"
+#include "tools/office/leftovers/rehearsal_end.h"
+#include "tools/office/rebuild/own_office.h"
+#include "tools/office/site/local_postgres.h"
+#include "tools/office/site/this_server.h"
+#include "tools/office/switching/lost_agents.h"
+#include "tools/office/takeover/login.h"
+#include "tools/office/takeover/repairs.h"
+#include "tools/restore/plan/incidents.h"
+
+namespace kembar::admin {
+namespace {
+
+// A restart would disturb the users of a server that has databases.
+Status PrepareUnusedPostgres(Audience* audience) {
+  const std::vector<std::string> ports = LocalPostgresPorts();
+  if (ports.size() != 1) return {};
+  ASSIGN_OR_RETURN(const std::vector<FoundDatabase> databases, ListDatabases(ports));
+  if (!databases.empty()) return {};
+  ASSIGN_OR_RETURN(TargetServer server, TargetServer::Open("", ports.front()));
+  return server.PrepareSettings(audience);
+}
+
+// While the site that is left out still answers, its failover cannot be judged.
+void PreviewSwitch(const TakeoverSetting& setting, const Survey& survey, Agenda* agenda,
+                   Losses* losses) {
+  const auto answers = [&setting](const std::string& site) {
+    return setting.handle.Site(site).ok();
+  };
+  if (std::ranges::any_of(setting.options.without, answers)) return;
+  const Result<PlannedSwitch> planned = PlanSwitch(setting, survey.facts);
+  if (planned.ok()) {
+    losses->insert(losses->begin(), planned->losses.begin(), planned->losses.end());
+    return;
+  }
+  if (!setting.options.without.empty())
+    return agenda->lacks.push_back({kFailoverStep, planned.status()});
+  // This does not hinder a takeover after the loss of the other site.
+  agenda->warnings.push_back(Msg("While the other site lives, the takeover would be refused: {}",
+                                 {planned.status().Told()}));
+}
+
+// Says how long the takeover will take, and warns of what SPSE would meet after it.
+TakeoverTime LookAhead(const client::LogHandle& handle, const Survey& survey, Agenda* agenda) {
+  if (survey.runs_here) return {};
+  for (const Msg& warning : LoginWarnings(survey)) agenda->warnings.push_back(warning);
+  const Result<PastDrills> past = ReadPastDrills(handle);
+  if (!past.ok())
+    return {std::nullopt,
+            Msg("It is not known how long the takeover will take: {}", {past.status().what()})};
+  for (const Msg& failed : WarningsOfDrills(*past, survey.facts.site))
+    agenda->warnings.push_back(failed);
+  return ExpectTakeoverTime(*past, survey.facts);
+}
+
+// A choice that lacks something is remembered, because the operator mends one lack after the other.
+// But a slip is not.
+bool HasTargetOfOthers(const TakeoverFacts& facts, const TakeoverOptions& typed) {
+  return !facts.foreign_agent.ok() ||
+         (!typed.dir.empty() && facts.directory && facts.directory->occupant == Occupant::kInUse) ||
+         (!(typed.database + typed.set_aside).empty() && facts.database &&
+          facts.database->occupant == Occupant::kInUse);
+}
+
+std::vector<std::string> LastingLacks(const Agenda& agenda) {
+  std::vector<std::string> lacks;
+  lacks.reserve(agenda.lacks.size());
+  for (const Check& lack : agenda.lacks) {
+    if (lack.what != kPassingLack) lacks.push_back(lack.result.message());
+  }
+  return lacks;
+}
+
+Json DryRunJson(const Survey& survey, const Agenda& agenda, const Losses& losses,
+                const Losses& noted) {
+  const TakeoverFacts& facts = survey.facts;
+  std::vector<Msg> warnings = agenda.warnings;
+  warnings.insert(warnings.end(), survey.plan.notes.begin(), survey.plan.notes.end());
+  for (const Loss& loss : noted) warnings.push_back(LossText(loss));
+  const auto step_json = [](const PlannedStep& step) -> Json {
+    return {{"name", step.name}, {"result", step.text.empty() ? "skipped" : "planned"}};
+  };
+  const auto lack_json = [](const Check& lack) -> Json {
+    return {{"what", lack.result.what()}, {"hint", lack.result.advice()}};
+  };
+  Json json = {{"primary", facts.site},
+               {"database", facts.database ? Json(facts.database->name) : Json()},
+               {"dir", facts.directory ? Json(facts.directory->dir) : Json()},
+               {"safe_until", TimeOrNull(survey.plan.safe_until_us)},
+               {"steps", ListOf(agenda.steps, step_json)},
+               {"ready", agenda.lacks.empty()},
+               {"lacks", ListOf(agenda.lacks, lack_json)},
+               {"warnings", warnings},
+               {"losses", LossesJson(losses)}};
+  json.update(UnknownsJson(survey.plan));
+  return json;
+}
+
+// While the office lives, its last rows and files are still to come.
+Result<RestorePlan> PlanOfDryRun(const TakeoverSetting& setting, const LogView& view,
+                                 const std::vector<Incident>& open) {
+  const TakeoverOptions& options = setting.options;
+  ASSIGN_OR_RETURN(PlanRequest request, RequestOfTakeover(setting, open));
+  request.seeks_repairs = !options.due && (request.as_of.has_index() || !options.without.empty() ||
+                                           !view.primary_reachable ||
+                                           !FindLostAgents(setting.handle, options.to).empty());
+  return MakePlan(setting.handle, request);
+}
+
+}  // namespace
+
+Status RememberOptions(const TakeoverSetting& setting) {
+  TakeoverOptions all = setting.options;  // the others have come from that file
+  all.log = setting.handle.log();
+  return RememberInTakeoverConfig(all.config_dir, all);
+}
+
+Status RecordReadiness(const client::LogHandle& handle, const std::string& site,
+                       const std::vector<std::string>& lacks) {
+  ASSIGN_OR_RETURN(const auto log, restore::OpenLog(handle));
+  const std::string item = kReadinessPrefix + site;
+  ASSIGN_OR_RETURN(const auto recorded, log->Get(kNoPackage, item, {}));
+  if (recorded ? DecodeReadiness(recorded->payload) == lacks : lacks.empty()) return {};
+  return handle.Put(kNoPackage, item, EncodeReadiness(lacks)).status();
+}
+
+Result<Readiness> CheckReadiness(const client::LogHandle& given, const TakeoverOptions& options) {
+  const int64_t start_ns = MonoNs();
+  std::error_code error;
+  if (options.due && !std::filesystem::exists(options.config_dir + "/" + kTakeoverFile, error)) {
+    return Readiness{};
+  }
+  ASSIGN_OR_RETURN(const TakeoverSetting setting, CompleteOptions(given, options));
+  const client::LogHandle& handle = setting.handle;
+  const std::string& site = setting.options.to;
+  ASSIGN_OR_RETURN(const std::vector<Incident> open, OpenIncidents(handle));
+  const LogView view = MakeLogView(handle.cluster()->nodes(), handle.log());
+  ASSIGN_OR_RETURN(RestorePlan plan, PlanOfDryRun(setting, view, open));
+  std::vector<Msg> of_rehearsal;
+  ASSIGN_OR_RETURN(Survey survey, SurveyBehindRehearsal(setting, std::move(plan), &of_rehearsal));
+  survey.facts.may_replace |= !options.as_of.empty() && options.as_of != kNewest;
+  const bool remembers = options.remember && !HasTargetOfOthers(survey.facts, options);
+  if (remembers) RETURN_IF_ERROR(RememberOptions(setting));
+  Losses losses = survey.runs_here ? survey.plan.losses : survey.AllLosses();
+  Agenda agenda =
+      survey.runs_here ? Agenda() : MakeAgenda(survey.facts, losses, Restoring::kDryRun);
+  agenda.warnings.insert(agenda.warnings.end(), of_rehearsal.begin(), of_rehearsal.end());
+  const TakeoverTime time = LookAhead(handle, survey, &agenda);
+  if (!open.empty()) {
+    ASSIGN_OR_RETURN(agenda.warnings.emplace_back(), DescribeChoices(handle, open));
+  }
+  // Another place, or another user, says nothing about the takeover that this site was set up for.
+  const bool as_set_up = remembers || !HasRememberedKind(options);
+  const bool counts = as_set_up && (!options.dsn.empty() || ::geteuid() == 0);
+  const bool is_set_up = setting.config.exists || remembers;
+  if (view.primary_reachable && (counts || setting.options.config_dir != kConfigDir)) {
+    const Status told = RecordReadiness(
+        handle, site, is_set_up ? LastingLacks(agenda) : std::vector<std::string>());
+    if (!told.ok())
+      handle.audience()->Note(
+          Msg("Note: {}", {Msg("the other site was not told: {}", {told.what()})}));
+  }
+  if (!options.without.empty() || (!options.due && view.primary_reachable))
+    PreviewSwitch(setting, survey, &agenda, &losses);
+  const Losses noted =
+      survey.runs_here ? losses : Noted(losses, Restoring::kDryRun, options.accept_loss);
+  Json json = DryRunJson(survey, agenda, losses, noted);
+  const Repairs repairs = RepairsOf(setting, survey);
+  const Msg of_plan = PlanText(survey.plan.notes, {}) +
+                      LossesText(noted, /*more_may_come=*/options.as_of.empty()) +
+                      RepairsText(repairs);
+  json["shortfall"] = repairs.shortfall;
+  json["expected_seconds"] = OrNull(time.seconds);
+  json["seconds"] = SecondsSince(start_ns);
+  const std::string name = SiteName(site);
+  Msg text = AgendaText(agenda, {}) + of_plan + time.text + "\n";
+  if (survey.runs_here && agenda.lacks.empty()) {
+    text = RunsHereMsg(survey) + "\n";
+    if (!options.as_of.empty()) text += of_plan;
+  } else if (agenda.lacks.empty()) {
+    text += (remembers ? Msg("{} could take over. Your choice is in {}.",
+                             {name, setting.options.config_dir + "/" + kTakeoverFile})
+                       : Msg("{} could take over. Nothing was changed.", {name})) +
+            "\n";
+  } else {
+    text += Msg("{} is not ready to take over:", {name}) + "\n" + LacksText(agenda.lacks);
+  }
+  return Readiness{std::move(json), text, agenda.lacks.empty()};
+}
+
+void CheckReadinessIfSetUp(const client::LogHandle& handle, const std::string& here,
+                           const TlsFiles& tls) {
+  if (::geteuid() != 0 || here.empty()) return;
+  TakeoverOptions options;
+  options.config_dir = kConfigDir;
+  options.here = here;
+  options.tls = tls;
+  options.dry_run = options.due = true;
+  const Result<Readiness> found = CheckReadiness(handle, options);
+  if (!found.ok()) return handle.audience()->Warn(found.status());
+  if (found->ready) return;
+  handle.audience()->Note(
+      Msg("The drill has also checked the plan for a takeover. Nothing was changed.") + "\n" +
+      found->text);
+}
+
+void PrepareTakeover(const std::string& config_dir, const std::string& log, Audience* audience) {
+  if (config_dir != kConfigDir || ::geteuid() != 0 || !HasSystemd() ||
+      !InstalledProgram("kembar-agent").starts_with('/')) {
+    return;
+  }
+  Status prepared = WriteTakeoverConfig(config_dir, log);
+  if (prepared.ok()) prepared = PrepareUnusedPostgres(audience);
+  if (!prepared.ok()) audience->Warn(prepared.WithHint(Msg("kembarctl takeover --dry-run")));
+}
+
+}  // namespace kembar::admin

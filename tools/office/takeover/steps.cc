@@ -1,0 +1,448 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/office/takeover/steps.h"
+
+#include <algorithm>
+#include <filesystem>
+#include <functional>
+
+#include "node/service/clock.h"
+#include "replicator/base/escape.h"
+#include "replicator/base/join.h"
+#include "replicator/log/record.h"
+#include "tools/common/target/database.h"
+#include "tools/common/target/handover.h"
+#include "tools/common/target/uploads_mark.h"
+#include "tools/office/rebuild/directory_builder.h"
+#include "tools/office/rebuild/restored_office.h"
+#include "tools/office/site/first_copy.h"
+#include "tools/office/site/this_server.h"
+#include "tools/office/takeover/last_lines.h"
+#include "tools/office/takeover/old_places.h"
+#include "tools/office/takeover/warm_files.h"
+#include "tools/restore/plan/incidents.h"
+#include "tools/restore/plan/outcome.h"
+#include "tools/restore/rows/left_out.h"
+#include "tools/restore/warm/directory_sink.h"
+
+namespace kembar::admin {
+namespace {
+
+constexpr size_t kRemarksMax = 50;
+
+bool IsAskedLoss(const Loss& loss) {
+  return PolicyOf(loss.kind, Restoring::kTakeover) == Policy::kAsk;
+}
+
+void RenewLossesOfRefused(TakeoverJournal* journal) {
+  std::erase_if(journal->losses, [](const Loss& one) {
+    return one.kind == LossKind::kRefusedParts || one.kind == LossKind::kNotValid;
+  });
+  for (Loss& loss : LossesOfRefused(journal->refused)) journal->losses.push_back(std::move(loss));
+}
+
+}  // namespace
+
+void TakeoverSteps::Remark(Msg text) {
+  std::vector<Msg>& remarks = journal_->remarks;
+  if (remarks.size() < kRemarksMax && std::ranges::count(remarks, text) == 0) {
+    remarks.push_back(std::move(text));
+  }
+}
+
+// The new agent makes the log equal to what it finds. So a loss must be accepted before it starts.
+// The option accepts only a loss that the operator has seen: in the plan, or in an earlier run.
+Status TakeoverSteps::Accept(const Losses& found) {
+  const Loss* const refused = FindLoss(journal_->losses, LossKind::kRefusedParts);
+  Losses unseen, others;
+  for (const Loss& loss : found) {
+    const bool seen = IsCovered(loss, journal_->stopped_at) ||
+                      IsForeseen(loss, journal_->losses, refused != nullptr);
+    (seen ? others : unseen).push_back(loss);
+  }
+  const bool accepts = setting_.options.accept_loss;
+  const std::vector<Check> stops = Obstacles(accepts ? unseen : found, Restoring::kTakeover, false);
+  if (stops.empty()) {
+    for (const Loss& loss : others) {
+      if (!IsCovered(loss, journal_->losses)) journal_->losses.push_back(loss);
+    }
+    return {};
+  }
+  journal_->stopped_at.insert(journal_->stopped_at.end(), unseen.begin(), unseen.end());
+  if (found.size() > 1) handle_.audience()->Note(LossesText(found));
+  Msg what = stops[0].result.what();
+  if (found[0].kind == LossKind::kRowsDiffer && refused != nullptr) what += "; " + refused->what;
+  return {Code::kDiverged, what,
+          accepts
+              ? Msg("the plan has not shown this loss; to accept it too, type the command again")
+              : stops[0].result.advice()};
+}
+
+// The database shows what the probes could only foresee. More lost rows than were accepted are
+// left to the comparison.
+Status TakeoverSteps::NoteBuilt() {
+  ASSIGN_OR_RETURN(survey_->target.locale,
+                   postgres::ReadLocale(survey_->server->admin(), journal_->built));
+  survey_->target.to_trust_schema.clear();
+  const auto is_shown = [](const Loss& one) { return OriginOf(one.kind) == LossOrigin::kBuilt; };
+  Losses shown = survey_->AllLosses();
+  std::erase_if(shown, [&](const Loss& one) {
+    return !is_shown(one) ||
+           (one.kind == LossKind::kRefusedRows && !IsCovered(one, journal_->losses));
+  });
+  std::erase_if(journal_->losses, is_shown);
+  journal_->losses.insert(journal_->losses.end(), shown.begin(), shown.end());
+  return KeepRefused();
+}
+
+Status TakeoverSteps::EndIncidents() {
+  for (const Incident& one : std::exchange(*open_, {}))
+    RETURN_IF_ERROR(EndIncident(handle_, one, setting_.Reason()));
+  return {};
+}
+
+Status TakeoverSteps::StopAgent() const {
+  return setting_.starts_agent ? RunToEnd({"systemctl", "stop", "kembar-agent"}) : Status();
+}
+
+// ---- The database -------------------------------------------------------------------------------
+
+Result<DatabaseBuilder*> TakeoverSteps::Builder() {
+  if (builder_) return &*builder_;
+  builder_.emplace(&*survey_->server, log_.get(), &*survey_->plan.database, WorkName(handle_.log()),
+                   setting_.options.trust_schema);
+  RETURN_IF_ERROR(builder_->Begin());
+  return &*builder_;
+}
+
+Status TakeoverSteps::KeepRefused() {
+  restore::LeftOutFile file(setting_.options.config_dir + "/" + restore::kLeftOutFile,
+                            {.plain_role = !setting_.options.trust_schema, .continues = true});
+  std::vector<restore::RefusedPart>& kept = journal_->refused;
+  ASSIGN_OR_RETURN(DatabaseBuilder* const builder, Builder());
+  for (restore::RefusedPart& part : builder->TakeRefused()) {
+    if (!part.not_valid) file.Add(part);
+    if (part.object.type == restore::kRowsType) part.object.sql.clear();
+    if (std::ranges::count(kept, part.object, &restore::RefusedPart::object) == 0)
+      kept.push_back(std::move(part));
+  }
+  RenewLossesOfRefused(journal_);
+  return file.Finish();
+}
+
+// False: there is no standby at the right moment, so the database must be restored.
+Result<bool> TakeoverSteps::AwaitStandby() {
+  const TargetServer& server = *survey_->server;
+  const DatabaseCopy& copy = *survey_->plan.database;
+  const uint64_t wanted = copy.captured.boundary.index;
+  ASSIGN_OR_RETURN(auto standby, server.FindStandby(log_.get(), copy.source()));
+  // An earlier run has promoted it, and was killed before it could note that.
+  if (!standby) return journal_->warm_database ? server.Has(journal_->built) : Result<bool>(false);
+  if (survey_->facts.database->standby.empty()) return false;
+  ProgressFn progress = handle_.audience()->Progress(Msg("The warm copy catches up"));
+  client::Deadline patience = handle_.deadline();
+  client::Backoff backoff(client::Millis(200), client::Millis(1'000));
+  while (standby && standby->index < wanted && backoff.Wait(patience)) {
+    const uint64_t before = standby->index;
+    progress(before, wanted);
+    ASSIGN_OR_RETURN(standby, server.FindStandby(log_.get(), copy.source()));
+    if (standby && standby->index > before) patience = handle_.deadline();
+  }
+  progress = nullptr;  // this removes its line
+  RETURN_IF_ERROR(StopAgent());
+  ASSIGN_OR_RETURN(standby, server.FindStandby(log_.get(), copy.source()));
+  if (!standby || standby->index != wanted) {
+    handle_.audience()->Note(
+        Msg("The warm copy is not at that moment, so the database is restored from the log."));
+    return false;
+  }
+  standby_ = std::move(standby);
+  return true;
+}
+
+Status TakeoverSteps::ChooseDatabase() {
+  if (survey_->server->local())
+    RETURN_IF_ERROR(survey_->server->PrepareSettings(handle_.audience()));
+  // During an incident the warm copies stand still.
+  if (journal_->newest) {
+    RETURN_IF_ERROR(EndIncidents());
+  }
+  RETURN_IF_ERROR(Builder().status());  // it ends what the server still does for a killed run
+  ASSIGN_OR_RETURN(journal_->warm_database, AwaitStandby());
+  if (standby_) journal_->built = standby_->database;
+  if (!journal_->warm_database) journal_->built = WorkName(handle_.log());
+  journal_->refused.clear();
+  return {};
+}
+
+Status TakeoverSteps::BuildDatabase() {
+  ASSIGN_OR_RETURN(DatabaseBuilder* const builder, Builder());
+  journal_->logins.assign(builder->roles().logins.begin(), builder->roles().logins.end());
+  if (journal_->rebuilds) {  // a role that has outlived its database still has its password
+    ASSIGN_OR_RETURN(const postgres::Rows kept,
+                     survey_->server->admin()->Query(
+                         "SELECT rolname FROM pg_authid WHERE rolpassword IS NOT NULL"));
+    for (const auto& role : kept) std::erase(journal_->logins, postgres::Text(role[0]));
+  }
+  journal_->owner_dsn = survey_->server->PasswordDsn(builder->roles().owner, journal_->database);
+  if (const auto standby = std::exchange(standby_, std::nullopt))
+    RETURN_IF_ERROR(builder->Promote(*standby));
+  if (journal_->warm_database) return NoteBuilt();
+  // Not earlier, because this stops the agent that fills the warm copies.
+  if (!journal_->dir.empty() && !journal_->progress.has_files) RETURN_IF_ERROR(BeginFiles());
+  ASSIGN_OR_RETURN(restore::Restored restored,
+                   builder->Create(setting_.options.extensions,
+                                   handle_.audience()->Progress(Msg("Database, in records"))));
+  survey_->target.values = std::move(restored.values);
+  return NoteBuilt();
+}
+
+// ---- The files ----------------------------------------------------------------------------------
+
+// The sink need not have caught up, because each file is checked and completed afterwards.
+Status TakeoverSteps::TakeWarmDirectory() {
+  const client::Deadline deadline = handle_.deadline();
+  client::Backoff backoff;
+  Status taken;
+  do {
+    taken = documents::TakeOver(journal_->dir, 0, client::Millis(0), true).status();
+  } while (taken.code() == Code::kPrecondition && backoff.Wait(deadline));
+  return taken.code() == Code::kNotFound ? Status() : taken;
+}
+
+Status TakeoverSteps::AddOwner() {
+  if (const std::string& user = survey_->facts.directory->missing_user; !user.empty()) {
+    RETURN_IF_ERROR(RunToEnd({"useradd", "--system", "--user-group", "--no-create-home", "--shell",
+                              "/bin/false", "--", user}));
+    Remark(Msg("The user {} was added. Let SPSE run as this user.", {user}));
+  }
+  return {};
+}
+
+Status TakeoverSteps::BeginFiles() {
+  const FilesCopy& files = survey_->plan.files;
+  const std::string& dir = journal_->dir;
+  RETURN_IF_ERROR(StopAgent());
+  RETURN_IF_ERROR(TakeWarmDirectory());
+  ASSIGN_OR_RETURN(trust_, FindTrustedFiles(handle_, files, *journal_));
+  const documents::Arrangement arrangement = ArrangementHere(setting_, files, dir);
+  ASSIGN_OR_RETURN(const DirectoryState state,
+                   LookAtDirectory(files, arrangement, dir, survey_->target.keeps));
+  const std::string& suffix = journal_->aside_suffix;
+  RETURN_IF_ERROR(NoteSetAside(handle_, files.sources.front(), dir + suffix, &late_));
+  ASSIGN_OR_RETURN(const std::vector<std::string> asides, SetFilesAside(state, dir, suffix));
+  for (const std::string& aside : asides)
+    Remark(Msg("Files that the log does not have are in {}.", {aside}));
+  if (!asides.empty())
+    RETURN_IF_ERROR(NoteSetAside(handle_, files.sources.front(), Join(asides, ", "), &late_));
+  fill_.emplace(handle_, files, arrangement, dir,
+                std::bind_front(&documents::FileTrust::Trusts, trust_.get()));
+  return {};
+}
+
+Status TakeoverSteps::FillFiles() {
+  const FilesCopy& files = survey_->plan.files;
+  if (!fill_) RETURN_IF_ERROR(BeginFiles());
+  ASSIGN_OR_RETURN(const std::vector<documents::Trouble> troubles,
+                   fill_->Finish(handle_.audience()));
+  ASSIGN_OR_RETURN(const documents::Tree tree, documents::Tree::Open(journal_->dir));
+  RETURN_IF_ERROR(trust_->NoteRestored(tree, files.found.documents, troubles));
+  return Accept(UnplannedFiles(troubles, files));
+}
+
+// ---- The comparison -----------------------------------------------------------------------------
+
+Status TakeoverSteps::Compare(Acted* acted) {
+  const RestorePlan& plan = survey_->plan;
+  RestoredOffice office{.database = journal_->built,
+                        .refused = journal_->refused,
+                        .dir = journal_->dir,
+                        .keeps = survey_->target.keeps};
+  if (plan.database && !has_office_name_) {
+    ASSIGN_OR_RETURN(office.builder, Builder());
+  }
+  if (!office.dir.empty()) office.arrangement = ArrangementHere(setting_, plan.files, office.dir);
+  ASSIGN_OR_RETURN(const Examined found,
+                   ExamineRestored(plan, journal_->losses, office, handle_.audience()));
+  std::erase_if(journal_->losses, [](const Loss& one) {
+    return OriginOf(one.kind) == LossOrigin::kResult && !IsAskedLoss(one);
+  });
+  Losses rows, files;
+  for (const Loss& loss : found.losses) {
+    (!IsAskedLoss(loss)                   ? journal_->losses
+     : loss.kind == LossKind::kRowsDiffer ? rows
+                                          : files)
+        .push_back(loss);
+  }
+  // What differs in a warm standby is no loss, because the log has it.
+  if (!rows.empty() && std::exchange(journal_->warm_database, false)) {
+    Remark(Msg("The warm copy {} was not used: {}.", {journal_->built, rows[0].what}));
+    handle_.audience()->Note(
+        Msg("The warm copy differs from the log, so the database is restored from the log."));
+    acted->rows_gone = true;
+    return {};
+  }
+  // The next run makes it anew, because the cause may be gone by then.
+  Status accepted = Accept(rows);
+  acted->rows_gone = !accepted.ok();
+  if (accepted.ok()) accepted = Accept(files);
+  acted->files_gone = !accepted.ok() && !files.empty();
+  return accepted;
+}
+
+// The parts that need them were refused too, so all are tried in their order.
+Status TakeoverSteps::TrustSchema() {
+  std::vector<restore::RefusedPart> left;
+  std::vector<restore::SchemaObject> objects;
+  for (const restore::RefusedPart& part : journal_->refused) {
+    if (part.not_valid || part.object.sql.empty()) {
+      left.push_back(part);
+    } else {
+      objects.push_back(part.object);
+    }
+  }
+  handle_.audience()->Note(
+      Msg("A superuser creates the parts of {} that were refused.", {journal_->database}));
+  RETURN_IF_ERROR(
+      handle_.audience()->Confirm(Msg("Type {} to continue:", {journal_->site}), journal_->site));
+  ASSIGN_OR_RETURN(const auto inside, survey_->server->Connect(journal_->database));
+  RETURN_IF_ERROR(restore::FindNames(inside.get()));
+  RETURN_IF_ERROR(inside->Execute("BEGIN; SET LOCAL check_function_bodies = off"));
+  RETURN_IF_ERROR(
+      restore::MakeObjects(inside.get(), objects, [&left](const restore::RefusedPart& part) {
+        // A person or an interrupted run may have created it.
+        if (!restore::Contains({"42710", "42723", "42P07"}, part.sqlstate)) left.push_back(part);
+        return Status();
+      }));
+  RETURN_IF_ERROR(inside->Execute("COMMIT"));
+  journal_->refused = std::move(left);
+  RenewLossesOfRefused(journal_);
+  return {};
+}
+
+// ---- The agent ----------------------------------------------------------------------------------
+
+Status TakeoverSteps::Configure(Acted* acted) {
+  RETURN_IF_ERROR(StopAgent());
+  if (setting_.starts_agent && !journal_->dir.empty()) {
+    if (Status marked = MarkUploads(journal_->dir, handle_.log()); !marked.ok())
+      handle_.audience()->Warn(marked);
+  }
+  if (!survey_->plan.database) return WriteAgent();
+  const TargetServer& server = *survey_->server;
+  ASSIGN_OR_RETURN(const bool unnamed, server.Has(journal_->built));
+  acted->rows_gone = !unnamed && !has_office_name_;
+  if (acted->rows_gone)
+    return {Code::kNotFound, Msg("the restored database {} is gone", {journal_->built})};
+  if (unnamed) RETURN_IF_ERROR(NameDatabase());
+  ASSIGN_OR_RETURN(const bool has_old, server.Has(journal_->aside));
+  if (has_old) Remark(Msg("The old database of this server is now called {}.", {journal_->aside}));
+  RETURN_IF_ERROR(server.AdmitAgent(journal_->database, handle_.audience()));
+  return WriteAgent();
+}
+
+Status TakeoverSteps::NameDatabase() {
+  ASSIGN_OR_RETURN(DatabaseBuilder* const builder, Builder());
+  RETURN_IF_ERROR(builder->Finish(journal_->built));
+  RETURN_IF_ERROR(KeepRefused());
+  if (journal_->built == journal_->database) return {};
+  RETURN_IF_ERROR(NoteSetAside(handle_, survey_->plan.database->source(), journal_->aside, &late_));
+  return survey_->server->Rename(journal_->built, journal_->database, journal_->aside).status();
+}
+
+Status TakeoverSteps::WriteAgent() {
+  const std::string& config_dir = setting_.options.config_dir;
+  const LocalAgent& before = setting_.local;
+  NewAgent agent;
+  agent.name = before.name.empty() ? "spse" : before.name;
+  agent.log = handle_.log();
+  agent.http = before.http.empty() && config_dir == kConfigDir ? kUsualAgentHttp : before.http;
+  for (const client::NodeView& node : handle_.cluster()->nodes()) {
+    agent.nodes.insert(node.name == journal_->site ? agent.nodes.begin() : agent.nodes.end(),
+                       node.address);
+  }
+  const Result<TlsFiles> tls =
+      FindAgentCertificate(config_dir, setting_.local, setting_.options.tls, /*make=*/true);
+  if (!tls.ok() && !setting_.options.no_start) return tls.status();
+  agent.tls = tls.ok() ? *tls : TlsFiles{"agent-spse.pem", "", setting_.options.tls.authorities};
+  if (const std::optional<DatabaseCopy>& database = survey_->plan.database) {
+    capture::CarriedKeys keys = database->office.keys;
+    if (database->office.version == 0) keys["set_replica_identity"] = "true";
+    ASSIGN_OR_RETURN(const TargetServer::AgentLogin login,
+                     survey_->server->LogInAgent(journal_->database, before.dsn));
+    if (!login.remark.empty()) Remark(login.remark);
+    agent.sources.push_back({database->source(), login.dsn,
+                             capture::Mapping::FromStored(database->captured.mapping),
+                             std::move(keys)});
+  }
+  if (const FilesCopy& files = survey_->plan.files; !journal_->dir.empty()) {
+    agent.sources.push_back(
+        {files.sources.front(), journal_->dir, files.office.mapping, files.office.keys});
+  }
+  const std::string file = config_dir + "/agent.toml", earlier = ContentOrNothing(file);
+  ASSIGN_OR_RETURN(std::vector<Msg> remarks, WriteAgentFiles(config_dir, std::move(agent)));
+  if (!earlier.empty() && earlier != ContentOrNothing(file))
+    handle_.audience()->Note(
+        Msg("A file was in the way, and is kept as {}.", {file + kKeptSuffix}));
+  for (Msg& remark : remarks) Remark(std::move(remark));
+  return {};
+}
+
+Status TakeoverSteps::MoveSources() {
+  const RestorePlan& plan = survey_->plan;
+  const std::string mark = MarkOfResult(
+      journal_->index, Dump(Json{journal_->log, journal_->stopped_index, journal_->writers}));
+  std::vector<std::string> sources;
+  if (plan.database) {
+    RETURN_IF_ERROR(MarkRestoredDatabase(survey_->server->admin(), journal_->database, mark));
+    sources.push_back(plan.database->source());
+  }
+  if (!journal_->dir.empty()) {
+    RETURN_IF_ERROR(MarkRestoredFolder(journal_->dir, mark));
+    sources.push_back(plan.files.sources.front());
+  }
+  RETURN_IF_ERROR(EndIncidents());
+  for (const std::string& standby : journal_->standbys) {
+    ASSIGN_OR_RETURN(const auto reported, log_->Get(kNoPackage, standby, {}));
+    if (!reported) continue;
+    RETURN_IF_ERROR(handle_.Put(kNoPackage, kRetiredPrefix + standby, "").status());
+  }
+  RETURN_IF_ERROR(ForgetRefusals(handle_));  // the old agent of this server was refused until now
+  TakeoverNote note{journal_->site};
+  if (journal_->site_lost || !journal_->newest ||
+      !Obstacles(journal_->losses, Restoring::kTakeover, /*accept_loss=*/false).empty()) {
+    note.until_us = journal_->safe_until_us;
+  }
+  RETURN_IF_ERROR(RecordTakeover(note.until_us));
+  ASSIGN_OR_RETURN(const auto writers, ReadWriters(handle_));
+  for (const std::string& source : sources) {
+    if (writers.contains(source) && IsTaken(*journal_, source, writers.at(source))) continue;
+    const bool lacks =
+        std::ranges::any_of(plan.shortfall.unfinished, [&source](const std::string& one) {
+          return one.starts_with(kDatabaseSources) == source.starts_with(kDatabaseSources);
+        });
+    RETURN_IF_ERROR(MoveSource(
+        handle_, source,
+        WriterOrder{.host = client::HostName(), .first_copy_lost = lacks, .mark = mark}, note));
+  }
+  return {};
+}
+
+Status TakeoverSteps::StartAgent() {
+  RETURN_IF_ERROR(RunToEnd({"systemctl", "enable", "kembar-agent"}));
+  // A server that had only kept copies may have switched these off.
+  for (const char* timer : {"kembar-guard.timer", "kembar-notify.timer"}) {
+    const Status started = RunToEnd({"systemctl", "enable", "--now", timer});
+    if (!started.ok()) Remark(Msg("{} could not be started: {}", {timer, started.what()}));
+  }
+  // A restart would interrupt a copy that is running.
+  RETURN_IF_ERROR(
+      RunToEnd({"systemctl", "start", "kembar-agent"}).WithHint(Msg("kembarctl doctor")));
+  handle_.audience()->Note(WhileAgentCompares(*journal_, survey_->facts.real));
+  CopyAmount amount{.in_log = true};
+  if (survey_->facts.directory) amount.files = survey_->facts.directory->files;
+  ASSIGN_OR_RETURN(const AgentFile file,
+                   ReadAgentFile(setting_.options.config_dir + "/agent.toml"));
+  return WatchFirstCopy(file.http, amount, handle_.audience()).status();
+}
+
+}  // namespace kembar::admin

@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: Apache-2.0
+// steps.h — the actions of a takeover after its moment is chosen (course.h). Each may be run again
+// if it was interrupted. They note their choices in the journal, and never save it.
+//
+// Thread-safety: none.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "tools/office/rebuild/background_fill.h"
+#include "tools/office/rebuild/database_builder.h"
+#include "tools/office/rebuild/survey.h"
+#include "tools/office/takeover/journal.h"
+#include "tools/office/takeover/old_places.h"
+#include "tools/restore/files/trusted_files.h"
+
+namespace kembar::admin {
+
+class TakeoverSteps {
+ public:
+  // All arguments must outlive this object. The survey is that of the journal's moment.
+  TakeoverSteps(const TakeoverSetting& setting, Survey* survey, TakeoverJournal* journal,
+                std::vector<Incident>* open, std::unique_ptr<restore::LogReader> log)
+      : handle_(setting.handle),
+        setting_(setting),
+        survey_(survey),
+        journal_(journal),
+        open_(open),
+        log_(std::move(log)) {}
+
+  // steps_gate.cc
+  Status ExamineOld();
+  Status RecheckRows(Acted* acted);
+  Status RecheckFiles(Acted* acted);
+  Status ChooseAside();
+
+  Status ChooseDatabase();
+  Status BuildDatabase();
+  Status AddOwner();  // of the files, if this server lacks that user
+  Status FillFiles();
+  Status Compare(Acted* acted);
+  Status Configure(Acted* acted);
+  Status MoveSources();
+  Status StartAgent();
+  Status TrustSchema();
+
+ private:
+  // steps_gate.cc
+  Result<bool> HasOfficeName() const;
+  Result<OldPlaces> OldDatabase();
+  Result<std::string> WritesInOldDatabase() const;
+  Status FindWorkInRows();
+  Status AcceptWork(Acted* acted);
+  Status RecordTakeover(const std::optional<int64_t>& until_us) const;
+
+  Result<bool> AwaitStandby();
+  Status BeginFiles();
+  Status TakeWarmDirectory();
+  Status NameDatabase();
+  Status WriteAgent();
+
+  Result<DatabaseBuilder*> Builder();
+  Status StopAgent() const;
+  Status KeepRefused();
+  Status Accept(const Losses& found);
+  Status NoteBuilt();
+  Status EndIncidents();
+  void Remark(Msg text);
+
+  const client::LogHandle handle_;
+  const TakeoverSetting& setting_;
+  Survey* const survey_;
+  TakeoverJournal* const journal_;
+  std::vector<Incident>* const open_;  // the incidents that are still to be closed
+  const std::unique_ptr<restore::LogReader> log_;
+  std::unique_ptr<documents::FileTrust> trust_;
+  TakeoverBook late_;  // what the old database and folder of this server hold beyond the log
+  std::optional<std::string> writes_examined_;  // see WritesInOldDatabase
+  bool has_office_name_ = false;                // an earlier run has given it to the database
+  Cost work_;                                   // of SPSE in what an earlier run has restored
+  std::set<std::string> replaced_;  // the tables and files that have lost restored data by it
+  std::optional<TargetServer::Standby> standby_;  // that is still to be promoted
+  std::optional<DatabaseBuilder> builder_;
+  std::optional<BackgroundFill> fill_;  // the last member, so that its thread ends first
+};
+
+}  // namespace kembar::admin

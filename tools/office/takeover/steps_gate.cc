@@ -1,0 +1,205 @@
+// SPDX-License-Identifier: Apache-2.0
+// steps_gate.cc — see steps.h: what is looked at before anything is given up.
+#include <algorithm>
+#include <utility>
+
+#include "node/service/clock.h"
+#include "replicator/base/time.h"
+#include "replicator/log/record.h"
+#include "tools/common/postgres/local_login.h"
+#include "tools/common/target/folder.h"
+#include "tools/office/rebuild/directory_builder.h"
+#include "tools/office/takeover/old_places.h"
+#include "tools/office/takeover/steps.h"
+#include "tools/restore/plan/log_losses.h"
+#include "tools/restore/plan/outcome.h"
+
+namespace kembar::admin {
+
+// ---- What this server had before ----------------------------------------------------------------
+
+// Whether the database with the office's name is the result, and not the old one.
+Result<bool> TakeoverSteps::HasOfficeName() const {
+  ASSIGN_OR_RETURN(const bool unnamed, survey_->server->Has(journal_->built));
+  if (unnamed) return journal_->built == journal_->database;
+  ASSIGN_OR_RETURN(const bool named, survey_->server->Has(journal_->database));
+  // An older journal has no name for the old one.
+  return named && journal_->progress.phase >= Phase::kCompared &&
+         (!journal_->aside.empty() || journal_->stopped_index == 0);
+}
+
+// A text that changes when somebody has written there.
+Result<std::string> TakeoverSteps::WritesInOldDatabase() const {
+  ASSIGN_OR_RETURN(
+      const postgres::Value writes,
+      survey_->server->admin()->QueryValue("SELECT concat_ws(' ', datid, tup_inserted, "
+                                           "tup_updated) FROM pg_stat_database WHERE datname = $1",
+                                           {journal_->database}));
+  return postgres::Text(writes);
+}
+
+Result<OldPlaces> TakeoverSteps::OldDatabase() {
+  OldPlaces places{.site = journal_->site, .is_replaced = true};
+  if (!survey_->plan.database) return places;
+  const TargetServer& server = *survey_->server;
+  ASSIGN_OR_RETURN(const bool is_result, HasOfficeName());
+  if (is_result) return places;
+  ASSIGN_OR_RETURN(const TargetLook look, server.LookAt(log_.get(), journal_->database));
+  // An old dump may lack every sign of the office. But SPSE has used what stands at the agent's
+  // place.
+  const bool may_be_ours =
+      look.whose == Whose::kThisOffice ||
+      (look.whose == Whose::kUnknown && survey_->facts.database->look.has_agent);
+  if (!may_be_ours || look.warm || look.occupant == Occupant::kNone) return places;
+  ASSIGN_OR_RETURN(writes_examined_, WritesInOldDatabase());
+  ASSIGN_OR_RETURN(const bool is_used, server.Has(journal_->aside));
+  const std::string dsn = server.AgentDsn(journal_->database);
+  places.database = {survey_->plan.database->source(), dsn, survey_->facts.database->look.is_seat,
+                     is_used ? "" : journal_->aside};
+  // The agent's role may read all tables, but may have no way in any more.
+  places.connects = {[dsn] { return postgres::OpenForOperator(dsn); },
+                     [this]() -> Result<std::unique_ptr<postgres::Connection>> {
+                       ASSIGN_OR_RETURN(DatabaseBuilder* const builder, Builder());
+                       ASSIGN_OR_RETURN(const std::string worker,
+                                        builder->WorkerDsn(journal_->database));
+                       return postgres::Connection::Open({worker});
+                     }};
+  return places;
+}
+
+Status TakeoverSteps::ExamineOld() {
+  ASSIGN_OR_RETURN(OldPlaces places, OldDatabase());
+  std::string& suffix = journal_->aside_suffix;
+  if (FilesCopy& files = survey_->plan.files; !journal_->dir.empty() && !journal_->warm_dir) {
+    const DirectoryFacts& folder = *survey_->facts.directory;
+    places.staying = files.staying = FindNeededFiles(files, folder.dir);
+    // The files that a resumed run finds beside the restored ones stay with SPSE.
+    if (!journal_->progress.has_files && documents::Tree::Open(folder.dir).ok() &&
+        (folder.whose == Whose::kThisOffice || folder.look.has_agent))
+      places.folder = {files.sources.front(), folder.dir, folder.look.is_seat,
+                       suffix.empty() ? "" : folder.dir + suffix};
+    ForgetStayingFiles(files, &journal_->losses);
+    if (!files.staying.empty()) {
+      Remark(Msg("These files were only on this server. They fit their rows, so they stay: {}.",
+                 {FirstNames(files.staying)}));
+    }
+  }
+  ASSIGN_OR_RETURN(late_, ExamineOldPlaces(handle_, places));
+  if (suffix.empty()) suffix = FormatTime(WallUs(), ".before-%Y-%m-%d");
+  return {};
+}
+
+// The name is kept, so that the log is right about it after an interruption.
+Status TakeoverSteps::ChooseAside() {
+  if (has_office_name_ || journal_->built == journal_->database) return {};
+  // SPSE or one of its jobs may have used the old database during the restore.
+  ASSIGN_OR_RETURN(const std::string writes, WritesInOldDatabase());
+  if (writes_examined_ && writes != writes_examined_) {
+    ASSIGN_OR_RETURN(const OldPlaces places, OldDatabase());
+    ASSIGN_OR_RETURN(late_, ExamineOldPlaces(handle_, places));
+  }
+  constexpr size_t kNameBytes = 40;  // the suffix must fit, too
+  const std::string stem = journal_->database.size() > kNameBytes ? "spse" : journal_->database;
+  ASSIGN_OR_RETURN(const bool used, survey_->server->Has(journal_->aside));
+  if (journal_->aside.empty() || used)
+    journal_->aside = stem + FormatTime(WallUs(), "_before_%Y%m%d_%H%M%S");
+  return {};
+}
+
+// ---- What an earlier run has restored -----------------------------------------------------------
+
+// SPSE can have entered the database only under the office's name.
+Status TakeoverSteps::RecheckRows(Acted* acted) {
+  ASSIGN_OR_RETURN(has_office_name_, HasOfficeName());
+  if (has_office_name_) {
+    RETURN_IF_ERROR(FindWorkInRows());
+    return journal_->progress.has_files ? Status() : AcceptWork(acted);  // one question for both
+  }
+  ASSIGN_OR_RETURN(acted->unchecked, survey_->server->Has(journal_->built));
+  acted->rows_gone = !acted->unchecked;
+  return {};
+}
+
+Status TakeoverSteps::FindWorkInRows() {
+  ASSIGN_OR_RETURN(DatabaseBuilder* const builder, Builder());
+  const Result<restore::CompareReport> report = builder->Compare(
+      journal_->database, handle_.audience()->Progress(Msg("Comparison, in rows")));
+  RETURN_IF_ERROR(builder->Finish(journal_->database));
+  builder_.reset();
+  if (report.status().code() == Code::kInvalid) {
+    replaced_.insert(journal_->database);
+    work_.rows = kUncounted;
+    return {};
+  }
+  RETURN_IF_ERROR(report.status());
+  for (const Loss& loss : UnplannedRows(*report, *survey_->plan.database, journal_->losses)) {
+    if (IsCovered(loss, journal_->losses)) continue;
+    const std::string& name = *loss.subjects.begin();
+    restore::TableFinding table = *std::ranges::find(
+        report->tables, name, [](const restore::TableFinding& one) { return one.name.Display(); });
+    table.extra = 0;
+    if (!table.Equal()) replaced_.insert(name);
+    *work_.rows += loss.cost.rows.value_or(0);
+    work_.packages.insert(loss.cost.packages.begin(), loss.cost.packages.end());
+  }
+  return {};
+}
+
+Status TakeoverSteps::RecheckFiles(Acted* acted) {
+  const FilesCopy& files = survey_->plan.files;
+  const std::string& dir = journal_->dir;
+  const documents::Arrangement arrangement = ArrangementHere(setting_, files, dir);
+  ASSIGN_OR_RETURN(const DirectoryState state,
+                   LookAtDirectory(files, arrangement, dir, survey_->target.keeps));
+  const std::set<std::string> other(state.other.begin(), state.other.end());
+  work_.files = other.size();
+  FilesCopy gone;
+  for (const documents::PlacedDocument* placed : state.lacking) {
+    if (other.contains(placed->document.path)) {
+      replaced_.insert(JsonPath(placed->document.path));
+      work_.AddPackage(placed->package);
+    } else {
+      gone.found.documents.push_back(*placed);
+    }
+  }
+  if (gone.found.documents.empty()) return AcceptWork(acted);
+  documents::Fetcher fetcher(handle_.log(), NodesOf(handle_, files.found));
+  ASSIGN_OR_RETURN(
+      const std::vector<documents::Trouble> troubles,
+      FillDirectory(&fetcher, gone, arrangement, dir, /*sync=*/true, handle_.audience()));
+  if (const size_t back = gone.found.documents.size() - troubles.size(); back > 0)
+    Remark(Msg("{} restored {file was|files were} gone, and came back again.", {CountMsg(back)}));
+  Losses lost = UnplannedFiles(troubles, files);
+  std::erase_if(lost, [this](const Loss& one) { return IsCovered(one, journal_->losses); });
+  RETURN_IF_ERROR(Accept(lost));
+  return AcceptWork(acted);
+}
+
+Status TakeoverSteps::AcceptWork(Acted* acted) {
+  if (!replaced_.empty()) {
+    RETURN_IF_ERROR(Accept(
+        {{LossKind::kChangedTarget,
+          Msg("restored data was changed on this server meanwhile: {}", {FirstNames(replaced_)}),
+          replaced_, work_,
+          Msg("to set these changes aside and restore again, delete {}, and type the command again",
+              {setting_.options.config_dir + "/takeover.state"})}}));
+  }
+  const Msg cost = CostMsg(work_);
+  if (!cost.empty()) Remark(Msg("SPSE has worked on this server already. That stays: {}.", {cost}));
+  acted->has_work = !cost.empty() || !replaced_.empty();
+  return {};
+}
+
+// ---- The record ---------------------------------------------------------------------------------
+
+Status TakeoverSteps::RecordTakeover(const std::optional<int64_t>& until_us) const {
+  const TakeoverRecord record{std::max(journal_->stopped_index, journal_->index),
+                              journal_->site,
+                              journal_->from,
+                              journal_->index,
+                              until_us,
+                              LossesToRecord(journal_->losses, client::Actor())};
+  return handle_.Put(kNoPackage, record.Item(), record.Encode()).status();
+}
+
+}  // namespace kembar::admin

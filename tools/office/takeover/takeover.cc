@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/office/takeover/takeover.h"
+
+#include <fcntl.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+
+#include <filesystem>
+#include <memory>
+#include <utility>
+
+#include "node/service/clock.h"
+#include "node/service/language.h"
+#include "tools/office/leftovers/rehearsal_end.h"
+#include "tools/office/takeover/attempt.h"
+
+namespace kembar::admin {
+namespace {
+
+Result<Fd> LockTakeover(const std::string& dir) {
+  ::umask(022);  // the services must be able to read what is written
+  std::error_code error;
+  std::filesystem::create_directories(dir, error);
+  Fd lock(::open(dir.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  if (!lock.ok() || ::access(dir.c_str(), W_OK) != 0) {
+    return Status(Code::kDenied, Msg("no file can be written in {}", {dir}),
+                  Msg("type the command with sudo"));
+  }
+  if (::flock(lock.get(), LOCK_EX | LOCK_NB) == 0) return lock;
+  return Status(Code::kUnavailable, Msg("another takeover is running on this server"));
+}
+
+// Adds what the person must know of the state in which the command ends.
+Status ErrorOfTakeover(const client::LogHandle& handle, const CourseFacts& facts,
+                       const Status& error) {
+  const bool has_switched = facts.repeated.size() > facts.repeated.count(Act::kAwaitFiles);
+  if (has_switched && error.code() == Code::kCancelled) {
+    const LogView view = MakeLogView(handle.cluster()->nodes(), handle.log());
+    return {Code::kCancelled,
+            Msg("the takeover is not finished, but {} is the primary site now",
+                {SiteName(view.primary)}),
+            Msg("see kembarctl status, and then type the same command again")};
+  }
+  return facts.IsAgreed() && error.hint().empty()
+             ? error.WithHint(Msg("type the same command again: it continues"))
+             : error;
+}
+
+// The one loop of a takeover. Nothing else saves the journal.
+Result<TakenOver> FollowCourse(TakeoverCommandState* command) {
+  const client::LogHandle& handle = command->setting.handle;
+  CourseFacts facts;
+  auto attempt = std::make_unique<TakeoverAttempt>(command, &facts);
+  Status first_error;
+  while (true) {
+    CourseProgress& progress = attempt->journal().progress;
+    const Act act = NextAct(progress, facts);
+    switch (act) {
+      case Act::kEnd: return attempt->End();
+      case Act::kEndAgain: return attempt->EndAgain();
+      case Act::kKeepRunning: return attempt->KeepRunning();
+      case Act::kFail:
+        return ErrorOfTakeover(handle, facts, first_error.ok() ? attempt->Refusal() : first_error);
+      case Act::kBeginAgain:
+        attempt->PassOnChoices();
+        Advance(act, {}, &progress, &facts);
+        attempt = std::make_unique<TakeoverAttempt>(command, &facts);
+        continue;
+      default: break;
+    }
+    Acted acted;
+    const Status done = attempt->Do(act, &acted);
+    acted.failed = !done.ok();
+    const CourseProgress before = progress;
+    const bool saves = Advance(act, acted, &progress, &facts);
+    const Status saved =
+        saves ? WriteJournal(command->setting.options.config_dir, attempt->journal()) : Status();
+    if (!saved.ok()) {
+      progress = before;
+      facts.did[act].failed = true;
+    }
+    for (const Status& error : {done, saved}) {
+      if (!error.ok() && !first_error.ok()) handle.audience()->Warn(error);
+      if (first_error.ok()) first_error = error;
+    }
+    if (first_error.ok()) facts.seen = attempt->Seen();
+  }
+}
+
+}  // namespace
+
+Result<TakenOver> TakeOverOffice(const client::LogHandle& handle, const TakeoverOptions& options) {
+  ASSIGN_OR_RETURN(TakeoverSetting setting, CompleteOptions(handle, options));
+  TakeoverCommandState command{std::move(setting), MonoNs()};
+  ASSIGN_OR_RETURN(const Fd lock, LockTakeover(command.setting.options.config_dir));
+  ASSIGN_OR_RETURN(command.of_rehearsal, EndRehearsalForTakeover(command.setting));
+  return FollowCourse(&command);
+}
+
+}  // namespace kembar::admin

@@ -1,0 +1,107 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/office/takeover/warm_files.h"
+
+#include <unordered_set>
+#include <utility>
+
+#include "node/service/clock.h"
+#include "replicator/base/escape.h"
+#include "replicator/schema/items.h"
+#include "replicator/schema/percent.h"
+#include "tools/office/rebuild/directory_builder.h"
+
+namespace kembar::admin {
+namespace {
+
+// The paths whose restored version is not the newest one of the new agent's source.
+Result<std::unordered_set<std::string>> PathsRecordedAgain(const std::string& log,
+                                                           const FilesCopy& files, bool newest) {
+  std::unordered_set<uint64_t> living;
+  if (!newest) {
+    const auto note = [&living](const documents::PlacedDocument& one) { living.insert(one.index); };
+    RETURN_IF_ERROR(documents::ForEachDocument(files.found.node.get(), log, {}, {}, note, nullptr));
+  }
+  std::unordered_set<std::string> paths;
+  for (const auto& placed : files.found.referenced.documents) paths.insert(placed.document.path);
+  for (const auto& placed : files.found.documents) {
+    const std::string& source = placed.document.source;
+    const bool is_other = !source.empty() && source != files.sources.front();
+    if (is_other || (!newest && !living.contains(placed.index))) paths.insert(placed.document.path);
+  }
+  return paths;
+}
+
+Status TroubleOfTrusted(const client::LogHandle& handle,
+                        const Result<documents::OwedReport>& report, const std::string& dir) {
+  if (report.ok() && report->damaged.empty()) return {};
+  if (!report.ok()) {
+    return report.status()
+        .Prepend(Msg("all else is done, but not all files were read"))
+        .WithHint(Msg("type the same command again: it continues"));
+  }
+  std::string command = "kembarctl restore documents --to " + ShellWord(dir) + " --overwrite";
+  for (const documents::Trouble& one : report->damaged)
+    command += " --path " + ShellWord(kDocumentPrefix + EncodePath(one.path));
+  if (!handle.options().log.empty()) command += " --log " + ShellWord(handle.log());
+  const documents::Trouble& first = report->damaged.front();
+  return {
+      Code::kCorrupt,
+      Msg("all else is done, but {} damaged {file was|files were} not repaired, such as {} ({})",
+          {CountMsg(report->damaged.size()), JsonPath(first.path), first.why}),
+      Msg("the log has the good version: {}", {command})};
+}
+
+}  // namespace
+
+Result<std::unique_ptr<documents::FileTrust>> FindTrustedFiles(const client::LogHandle& handle,
+                                                               const FilesCopy& files,
+                                                               const TakeoverJournal& journal) {
+  using documents::CheckedFiles;
+  CheckedFiles notes;
+  std::unordered_set<std::string> excepted;
+  if (journal.warm_dir) {
+    ASSIGN_OR_RETURN(const documents::Tree tree,
+                     documents::Tree::Open(journal.dir, /*create=*/true));
+    notes = CheckedFiles::Load(tree, CheckedFiles::From::kAnybody);
+    ASSIGN_OR_RETURN(excepted, PathsRecordedAgain(handle.log(), files, journal.newest));
+  }
+  return std::make_unique<documents::FileTrust>(journal.dir, std::move(notes), std::move(excepted),
+                                                WallNs() / kSecondNs);
+}
+
+TakenOver ReadTrustedFiles(const client::LogHandle& handle, const FilesCopy& files,
+                           const std::string& dir, TakenOver answer) {
+  const Result<documents::Tree> tree = documents::Tree::Open(dir);
+  if (!tree.ok() && answer.trouble.ok())
+    answer.trouble = TroubleOfTrusted(handle, tree.status(), dir);
+  if (!tree.ok() || !documents::CheckedFiles::Load(*tree).HasOwed()) return answer;
+  Audience* const audience = handle.audience();
+  audience->Note(answer.text);
+  if (!answer.trouble.ok()) audience->Warn(answer.trouble);
+  audience->Note(
+      Msg("SPSE may start now. Do these tasks in a second terminal. Meanwhile this command "
+          "reads the warm files, and repairs damaged ones. If it is interrupted, type it again."));
+  documents::Fetcher fetcher(handle.log(), NodesOf(handle, files.found));
+  const Result<documents::OwedReport> report =
+      documents::ReadOwedFiles(&fetcher, files.found.documents, *tree, ShowFilling(audience));
+  const auto remark = [&answer](const Msg& text) {
+    answer.json["remarks"].push_back(text);
+    answer.text += Msg("Note: {}", {text}) + "\n";
+  };
+  if (report.ok() && !report->repaired.empty()) {
+    remark(
+        Msg("{} damaged {file was|files were} repaired from the log, such as {}. Check the disk.",
+            {CountMsg(report->repaired.size()), JsonPath(report->repaired.front())}));
+  }
+  if (report.ok() && report->changed > 0) {
+    remark(Msg("{} warm {file was|files were} changed meanwhile, and so not compared with the log.",
+               {CountMsg(report->changed)}));
+  }
+  const Status trouble = TroubleOfTrusted(handle, report, dir);
+  if (trouble.ok()) audience->Note(Msg("The reading has ended. Here are the tasks once more."));
+  if (!trouble.ok() && !answer.trouble.ok()) audience->Warn(trouble);
+  if (answer.trouble.ok()) answer.trouble = trouble;
+  return answer;
+}
+
+}  // namespace kembar::admin

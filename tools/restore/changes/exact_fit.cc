@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/restore/changes/exact_fit.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "tools/common/sql/sql.h"
+
+namespace kembar::changes {
+
+ExactFit::ExactFit(restore::TableWay way) : way_(std::move(way)) {
+  for (const std::string& column : restore::PayloadColumns(first())) names_[column] = column;
+  const std::vector<std::string> present = restore::PayloadColumns(today());
+  for (size_t i = 1; i < way_.size(); ++i) {
+    const capture::TableShape &from = way_[i - 1].shape, &to = way_[i].shape;
+    Step step{capture::RowFit(from, to), restore::PayloadColumns(to)};
+    const auto source = [&step](const std::string& one) { return step.fit.SourceOf(one); };
+    keeps_key_ = keeps_key_ && std::ranges::equal(from.key, to.key, std::equal_to(), {}, source);
+    if (step.fit.ChangesNothing()) continue;
+    capture::Row any{restore::PayloadColumns(from), {}};
+    any.values.resize(any.columns.size(), "");
+    capture::FitNotes notes;
+    step.fit.Apply(any, &notes);
+    for (const auto& [oldest, name] : std::exchange(names_, {})) {
+      for (const std::string& column : step.columns) {
+        if (source(column) == name) names_[oldest] = column;
+      }
+      if (notes.dropped.contains(name) && !restore::Contains(present, name) &&
+          !restore::Contains(present, oldest))
+        dropped_.insert(oldest);
+    }
+    steps_.push_back(std::move(step));
+  }
+}
+
+const std::string* ExactFit::NameToday(const std::string& column) const {
+  const auto found = names_.find(column);
+  return found == names_.end() ? nullptr : &found->second;
+}
+
+ExactRow ExactFit::Apply(capture::Row row) const {
+  if (steps_.empty()) return {std::move(row)};
+  ExactRow exact;
+  for (const std::string& column : row.columns) {
+    if (NameToday(column) == nullptr && row.Text(column))
+      (IsDropped(column) ? exact.notes.dropped : exact.notes.unknown).insert(column);
+  }
+  std::set<std::string> unknown;
+  for (const Step& step : steps_) {
+    capture::FitNotes notes;
+    const capture::Row fitted = step.fit.Apply(row, &notes);
+    const std::set<std::string> unknown_before = std::exchange(unknown, {});
+    row = {step.columns, {}};
+    for (const std::string& column : step.columns) {
+      row.values.emplace_back(fitted.Text(column));
+      if (notes.unknown.contains(column) ||
+          (!unknown_before.empty() &&
+           unknown_before.contains(step.fit.SourceOf(column).value_or(""))))
+        unknown.insert(column);
+    }
+  }
+  for (size_t i = 0; i < row.columns.size(); ++i) {
+    if (unknown.contains(row.columns[i])) continue;
+    exact.row.columns.push_back(std::move(row.columns[i]));
+    exact.row.values.push_back(std::move(row.values[i]));
+  }
+  exact.notes.unknown.merge(unknown);
+  return exact;
+}
+
+}  // namespace kembar::changes

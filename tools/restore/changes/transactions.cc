@@ -1,0 +1,196 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/restore/changes/transactions.h"
+
+#include <map>
+#include <optional>
+#include <string>
+#include <unordered_map>
+#include <utility>
+
+namespace kembar::changes {
+namespace {
+
+using restore::AtIndex;
+
+// `until` is the index of a boundary after the record `index`.
+Result<Boundary> FirstBoundaryAfter(LogReader* log, uint64_t index, uint64_t until) {
+  ASSIGN_OR_RETURN(Boundary next, BoundaryUpTo(log, until));
+  for (uint64_t low = index; low + 1 < next.index;) {
+    const uint64_t middle = low + (next.index - low) / 2;
+    ASSIGN_OR_RETURN(Boundary found, BoundaryUpTo(log, middle));
+    if (found.index <= index) low = middle;
+    if (found.index > index) next = std::move(found);
+  }
+  return next;
+}
+
+class Scanner {
+ public:
+  Scanner(LogReader* log, const TransactionScan& scan)
+      : log_(log), scan_(scan), last_(scan.after) {}
+
+  Status Run() {
+    while (last_.index < scan_.until) {
+      const uint64_t from = last_.index + 1;
+      RETURN_IF_ERROR(
+          log_->Read(from, scan_.until, [this](const Version& one) { return Take(one); }));
+      if (const uint64_t part = std::exchange(part_of_copy_, 0); part != 0) {
+        ASSIGN_OR_RETURN(const Boundary end, FirstBoundaryAfter(log_, part, scan_.until));
+        RETURN_IF_ERROR(End(end));
+      } else if (last_.index < scan_.until) {
+        return {Code::kUnavailable,
+                Msg("the site has not sent all records up to {}", {scan_.until})};
+      }
+    }
+    return {};
+  }
+
+ private:
+  // Returns whether to read on.
+  Result<bool> Take(const Version& record) {
+    if (record.item.starts_with(kRowPrefix)) {
+      if (record.source.starts_with(kDatabaseSources) && !record.item.starts_with("row/kembar."))
+        scan_.on_row(record);
+    } else if (!record.deleted && (record.item.starts_with(kTransactionPrefix) ||
+                                   record.item.starts_with(kTransactionPartPrefix))) {
+      ASSIGN_OR_RETURN(const Boundary batch, restore::DecodeBoundary(record));
+      if (!first_) first_ = batch.marker;
+      if (record.item.starts_with(kTransactionPrefix)) {
+        RETURN_IF_ERROR(End(batch));
+      } else if (scan_.skips_copies && first_->xid == 0) {
+        part_of_copy_ = record.index;
+        return false;
+      }
+    }
+    return true;
+  }
+
+  // A batch between two transactions repeats the last marker. A copy may end a transaction whose
+  // last parts never came.
+  Status End(const Boundary& end) {
+    const capture::Marker first = *std::exchange(first_, std::nullopt);
+    const bool is_change = first.xid != 0 && first.xid == end.marker.xid && first.part == 1 &&
+                           end.marker != last_.marker;
+    const Transaction ended{std::exchange(last_, end), end, is_change};
+    return scan_.on_end ? scan_.on_end(ended) : Status();
+  }
+
+  LogReader* const log_;
+  const TransactionScan& scan_;
+  Boundary last_;
+  std::optional<capture::Marker> first_;  // of the open transaction
+  uint64_t part_of_copy_ = 0;
+};
+
+struct WrittenKey {
+  // A row leaves its package by a deletion there. So its first record is where it was before.
+  std::string first_package;
+  bool first_deletes = false;
+  Version last = {};
+};
+using WrittenKeys = std::unordered_map<std::string, WrittenKey>;  // by item
+
+// To read a whole table is much faster for each row than to ask for it. The size of the table is
+// not known, so the reading is given up when it has cost as much as the questions would.
+Status LookUpEarlier(LogReader* log, uint64_t index, const std::string& prefix, WrittenKeys keys,
+                     const std::function<Status(const ChangedKey&)>& each) {
+  constexpr size_t kRowsForOneQuestion = 100, kAlwaysAsked = 50;
+  const auto give = [&each](const Version* before, const WrittenKey& key) {
+    const Version* const after = key.last.deleted ? nullptr : &key.last;
+    const bool passing = before == nullptr && after == nullptr && !key.first_deletes;
+    const bool moved = before != nullptr && after != nullptr && before->package != after->package &&
+                       before->payload == after->payload;
+    return passing || moved ? Status() : each({before, after, &key.last});
+  };
+  bool asks = keys.size() <= kAlwaysAsked;
+  size_t budget = keys.size() * kRowsForOneQuestion;
+  const auto take = [&](const Version& row) -> Status {
+    const auto key = keys.find(row.item);
+    if (key != keys.end() && key->second.first_package == row.package) {
+      RETURN_IF_ERROR(give(&row, key->second));
+      keys.erase(key);
+    }
+    asks = --budget == 0 || keys.empty();
+    return asks ? Status(Code::kCancelled, Msg("it is found")) : Status();
+  };
+  if (!asks) {
+    Status listed =
+        log->List({.item_prefix = prefix, .as_of = AtIndex(index), .in_log_order = true}, take);
+    if (!asks && !listed.ok()) return listed;
+  }
+  for (const auto& [item, key] : keys) {
+    std::optional<Version> before;
+    if (asks) {
+      ASSIGN_OR_RETURN(before, log->Get(key.first_package, item, AtIndex(index)));
+    }
+    RETURN_IF_ERROR(give(before ? &*before : nullptr, key));
+  }
+  return {};
+}
+
+}  // namespace
+
+Status ScanTransactions(LogReader* log, const TransactionScan& scan) {
+  return Scanner(log, scan).Run();
+}
+
+Result<Boundary> BoundaryUpTo(LogReader* log, uint64_t index) {
+  if (index == 0) return Boundary();
+  Result<Boundary> found = restore::FindBoundary(log, AtIndex(index), "");
+  if (found.status().code() == Code::kNotFound) return Boundary();
+  return found;
+}
+
+Result<Transaction> FindChange(LogReader* log, uint64_t index) {
+  ASSIGN_OR_RETURN(Boundary end, restore::FindBoundary(log, {}, ""));
+  if (index < end.index) {
+    ASSIGN_OR_RETURN(end, BoundaryUpTo(log, index));
+  }
+  Transaction found;
+  bool has_rows = false;
+  if (end.index == index && end.marker.xid != 0) {
+    TransactionScan scan{.until = index, .skips_copies = true};
+    ASSIGN_OR_RETURN(scan.after, BoundaryUpTo(log, index - 1));
+    scan.on_row = [&has_rows](const Version&) { has_rows = true; };
+    scan.on_end = [&found](const Transaction& one) {
+      found = one;
+      return Status();
+    };
+    RETURN_IF_ERROR(ScanTransactions(log, scan));
+  }
+  if (found.is_change && has_rows) return found;
+  return Status(Code::kNotFound, Msg("{} is not the number of a change", {index}),
+                Msg("see kembarctl change list"));
+}
+
+// A very large transaction is read several times, each time for a share of its keys.
+Status ForEachChangedKey(LogReader* log, const Transaction& change,
+                         const std::function<Status(const ChangedKey&)>& each) {
+  constexpr uint64_t kRecordsInMemory = 300'000;
+  const uint64_t shares = 1 + (change.end.index - change.before.index) / kRecordsInMemory;
+  for (uint64_t share = 0; share < shares; ++share) {
+    std::map<std::string, WrittenKeys> tables;  // by the prefix of their rows
+    const auto take = [&](const Version& row) {
+      if (std::hash<std::string>()(row.item) % shares != share) return;
+      WrittenKeys& keys = tables[row.item.substr(0, row.item.find('/', sizeof kRowPrefix) + 1)];
+      keys.try_emplace(row.item, WrittenKey{row.package, row.deleted}).first->second.last = row;
+    };
+    RETURN_IF_ERROR(
+        ScanTransactions(log, {.after = change.before, .until = change.end.index, .on_row = take}));
+    for (auto& [prefix, keys] : tables)
+      RETURN_IF_ERROR(LookUpEarlier(log, change.before.index, prefix, std::move(keys), each));
+  }
+  return {};
+}
+
+Result<bool> IsCaptured(LogReader* log, const Version& version) {
+  std::string source = version.source;
+  const auto take = [&source](const Version& record) -> Result<bool> {
+    source = record.source;
+    return false;
+  };
+  if (source.empty()) RETURN_IF_ERROR(log->Read(version.index, version.index, take));
+  return source.starts_with(kDatabaseSources);
+}
+
+}  // namespace kembar::changes

@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: Apache-2.0
+// transactions.h — reads the transactions of a captured database from its log.
+//
+// A *change* is one transaction of the application that came through the stream, with all its
+// parts. Its number is the index of its last marker. The agent's copies are no changes.
+//
+// Thread-safety: the functions use the reader that they are given.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+
+#include "tools/common/past/captured.h"
+
+namespace kembar::changes {
+
+using restore::Boundary, restore::LogReader, restore::Version;
+
+// It has the rows that the capture wrote between two boundaries.
+struct Transaction {
+  Boundary before, end;
+  bool is_change = false;
+};
+
+struct TransactionScan {
+  Boundary after;             // index 0: from the first record
+  uint64_t until = 0;         // the index of a boundary
+  bool skips_copies = false;  // it may leave out rows that belong to no change
+  std::function<void(const Version&)> on_row = {};  // never for Kembar's own tables
+  std::function<Status(const Transaction&)> on_end = {};
+};
+Status ScanTransactions(LogReader* log, const TransactionScan& scan);
+
+// The newest boundary up to this record. Its index is 0 if there is none.
+Result<Boundary> BoundaryUpTo(LogReader* log, uint64_t index);
+// kNotFound: no change has this number.
+Result<Transaction> FindChange(LogReader* log, uint64_t index);
+
+// One key before and after a whole transaction, in whatever packages it was.
+struct ChangedKey {
+  const Version* before = nullptr;  // null: the log had no such row
+  const Version* after = nullptr;   // null: it is deleted
+  const Version* last = nullptr;    // its last record in the transaction
+};
+// Leaves out the rows that the transaction has both made and deleted, and those that the agent has
+// only moved to another package. So if both states are null, the log has lacked a deleted row.
+Status ForEachChangedKey(LogReader* log, const Transaction& change,
+                         const std::function<Status(const ChangedKey&)>& each);
+
+// Whether the capture itself has appended this version. A person may have resubmitted it.
+Result<bool> IsCaptured(LogReader* log, const Version& version);
+
+}  // namespace kembar::changes

@@ -1,0 +1,218 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/restore/changes/undo.h"
+
+#include <algorithm>
+#include <memory>
+#include <optional>
+#include <utility>
+
+#include "node/service/clock.h"
+#include "tools/common/postgres/local_login.h"
+#include "tools/common/postgres/standby_names.h"
+#include "tools/restore/changes/capture_wait.h"
+#include "tools/restore/repair/repair_writer.h"
+#include "tools/restore/rows/objects.h"
+
+namespace kembar::changes {
+namespace {
+
+Status NothingWritten(const Status& why) { return restore::RolledBack(why).WithHint(why.advice()); }
+
+class Undoer {
+ public:
+  explicit Undoer(const client::LogHandle& handle) : handle_(handle) {}
+
+  Result<UndoReport> Preview(const UndoOptions& options) {
+    ASSIGN_OR_RETURN(log_, restore::OpenLog(handle_));
+    ASSIGN_OR_RETURN(connection_, postgres::OpenForOperator(options.dsn));
+    RETURN_IF_ERROR(SetMillis("lock_timeout", handle_.timeout().count()));
+    RETURN_IF_ERROR(CheckRecordedDatabase(log_.get(), connection_.get()));
+    for (const uint64_t index : options.changes) {
+      ASSIGN_OR_RETURN(changes_.emplace_back(), FindChange(log_.get(), index));
+    }
+    RETURN_IF_ERROR(AwaitCapture(handle_, log_.get(), connection_.get()));
+    RETURN_IF_ERROR(AwaitHistory());
+    RETURN_IF_ERROR(connection_->Execute("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY"));
+    RETURN_IF_ERROR(restore::FindNames(connection_.get()));
+    ASSIGN_OR_RETURN(UndoPlan plan, PlanUndo(connection_.get(), present_, *history_));
+    RETURN_IF_ERROR(connection_->Execute("ROLLBACK"));
+    ASSIGN_OR_RETURN(locks_, restore::LocksToWrite(connection_.get(), plan.rows));
+    for (const auto& [name, table] : plan.report.tables) locked_tables_.insert(name);
+    return std::move(plan.report);
+  }
+
+  // Leaves the transaction open.
+  Result<UndoReport> Write() {
+    ASSIGN_OR_RETURN(standbys_, connection_->CommitLikeApplication());
+    const client::Deadline deadline = handle_.deadline();
+    client::Backoff pause(client::Millis(250), client::Millis(2'000));
+    for (bool first = true;; first = false) {
+      // The work has gone on while the person thought, or while the tables were in use.
+      RETURN_IF_ERROR(AwaitCapture(handle_, log_.get(), connection_.get()));
+      RETURN_IF_ERROR(CheckTablesUnchanged());
+      RETURN_IF_ERROR(FollowLog());
+      Result<UndoReport> report = TryWrite();
+      if (report.ok()) return report;
+      const std::string sqlstate = connection_->sqlstate();
+      if (!restore::IsLockTrouble(sqlstate))
+        return restore::WithAdviceFor(sqlstate, report.status());
+      RETURN_IF_ERROR(connection_->Execute("ROLLBACK"));
+      if (first) handle_.audience()->Note(Msg("The tables are in use. The undo tries again."));
+      if (pause.Wait(deadline)) continue;
+      return Status(Code::kTimeout, Msg("another session keeps a lock on these tables"),
+                    Msg("that may be an open transaction, a dump or a vacuum; try again later, or "
+                        "wait longer with --timeout"));
+    }
+  }
+
+  // Returns for how many seconds the tables were locked.
+  Result<double> Commit() {
+    if (!standbys_.empty()) handle_.audience()->Note(postgres::WaitsFor(standbys_));
+    RETURN_IF_ERROR(connection_->Execute("COMMIT")
+                        .Prepend(Msg("it is not known whether the undo was written"))
+                        .WithHint(Msg("run the same command again; it undoes nothing twice")));
+    return SecondsSince(locked_ns_);
+  }
+
+ private:
+  // Inside a transaction, the setting ends with a rollback.
+  Status SetMillis(const std::string& setting, int64_t ms) {
+    return connection_->Execute("SET " + setting + " = " +
+                                std::to_string(std::clamp<int64_t>(ms, 1, INT32_MAX)));
+  }
+
+  // After a TRUNCATE, the agent copies the table within some seconds.
+  Status AwaitHistory() {
+    const client::Deadline deadline = handle_.deadline();
+    client::Backoff pause(client::Millis(500), client::Millis(4'000));
+    while (true) {
+      Status read = ReadHistory();
+      if (read.code() != Code::kUnavailable) return read;
+      RETURN_IF_ERROR(connection_->Execute("ROLLBACK"));
+      if (!pause.Wait(deadline)) return read;
+    }
+  }
+
+  Status ReadHistory() {
+    ASSIGN_OR_RETURN(present_, restore::ReadCaptured(log_.get(), {}, ""));
+    ASSIGN_OR_RETURN(present_.tables, restore::ReadTableShapes(connection_.get()));
+    ASSIGN_OR_RETURN(floats_, restore::FloatText::Find(connection_.get(), present_));
+    ASSIGN_OR_RETURN(restore::Lineage lineage, restore::Lineage::Read(log_.get()));
+    history_.emplace(log_.get(), std::move(lineage), present_.tables, *floats_);
+    RETURN_IF_ERROR(connection_->Execute("BEGIN READ ONLY"));
+    for (const Transaction& change : changes_) RETURN_IF_ERROR(history_->Add(change));
+    RETURN_IF_ERROR(connection_->Execute("ROLLBACK"));
+    return FollowLog();
+  }
+
+  Status FollowLog() {
+    ASSIGN_OR_RETURN(const Boundary newest, restore::FindBoundary(log_.get(), {}, ""));
+    RETURN_IF_ERROR(connection_->Execute("BEGIN READ ONLY"));
+    RETURN_IF_ERROR(history_->Follow(newest.index));
+    return connection_->Execute("ROLLBACK");
+  }
+
+  // A session of SPSE looks for a deadlock when it has waited for deadlock_timeout, and ends itself
+  // if it finds one. So all waits together end well before that, and none comes later.
+  Status Lock() {
+    constexpr int64_t kUnforeseenWaitMs = 10;
+    ASSIGN_OR_RETURN(
+        const postgres::Value deadlock_ms,
+        connection_->QueryValue("SELECT setting FROM pg_settings WHERE name = 'deadlock_timeout'"));
+    const int64_t wait_ms =
+        std::min<int64_t>(postgres::kBelowDeadlockMs, postgres::Number<int64_t>(deadlock_ms) / 4);
+    const client::Deadline end = client::Deadline::After(client::Millis(wait_ms));
+    locked_ns_ = MonoNs();
+    for (auto lock = locks_.begin(); lock != locks_.end(); ++lock) {
+      RETURN_IF_ERROR(SetMillis("lock_timeout", end.remaining().count()));
+      Status locked = connection_->Execute(*lock);
+      if (locked.ok()) continue;
+      std::rotate(locks_.begin(), lock, lock + 1);  // SPSE may take this lock before the others
+      return locked;
+    }
+    return SetMillis("lock_timeout", std::min(wait_ms, kUnforeseenWaitMs));
+  }
+
+  Status CheckTablesUnchanged() {
+    ASSIGN_OR_RETURN(const restore::TableShapes now, restore::ReadTableShapes(connection_.get()));
+    for (const auto& [name, table] : history_->tables()) {
+      const capture::TableShape& was = present_.tables.at(name);
+      if (now.contains(name) && IsOneTable(was, now.at(name)) && was.HasFormOf(now.at(name)) &&
+          capture::RowFit(was, now.at(name)).ChangesNothing())
+        continue;
+      return ChangedMeanwhile(name);
+    }
+    return {};
+  }
+
+  static Status ChangedMeanwhile(const TableName& table) {
+    return {Code::kPrecondition, Msg("the table {} has changed meanwhile", {table.Display()}),
+            Msg("run the same command again; it undoes nothing twice")};
+  }
+
+  Result<UndoReport> TryWrite() {
+    constexpr int64_t kStalledMs = 30'000;
+    RETURN_IF_ERROR(connection_->Execute("BEGIN ISOLATION LEVEL READ COMMITTED"));
+    // If this command hangs or is suspended, the server frees SPSE.
+    RETURN_IF_ERROR(SetMillis("idle_in_transaction_session_timeout",
+                              std::max<int64_t>(kStalledMs, handle_.timeout().count())));
+    RETURN_IF_ERROR(Lock());
+    RETURN_IF_ERROR(CheckTablesUnchanged());
+    RETURN_IF_ERROR(restore::FindNames(connection_.get()));
+    ASSIGN_OR_RETURN(UndoPlan plan, PlanUndo(connection_.get(), present_, *history_));
+    for (const auto& [name, table] : plan.report.tables) {
+      if (!locked_tables_.contains(name)) return ChangedMeanwhile(name);
+    }
+    RETURN_IF_ERROR(restore::WritePlanned(connection_.get(), plan.rows));
+    std::vector<uint64_t> moments = {present_.boundary.index};
+    for (auto one = changes_.rbegin(); one != changes_.rend(); ++one)
+      moments.push_back(one->before.index);
+    ASSIGN_OR_RETURN(plan.report.lacking_objects,
+                     restore::AddLargeObjects(connection_.get(), log_.get(), plan.rows, moments));
+    RETURN_IF_ERROR(RaiseSequences(&plan));
+    return std::move(plan.report);
+  }
+
+  // TRUNCATE may have set a sequence back, so that it would give the returned keys again.
+  Status RaiseSequences(UndoPlan* plan) {
+    std::vector<restore::NumberedRow> returned;
+    for (const restore::PlannedRow& row : plan->rows) {
+      if (row.columns.empty()) returned.push_back({row.table->root, &row.row, row.index});
+    }
+    if (returned.empty()) return {};
+    ASSIGN_OR_RETURN(plan->report.sequences,
+                     restore::FindSequencesToRaise(connection_.get(), log_.get(), returned,
+                                                   changes_.front().before.index));
+    for (const restore::LowSequence& low : plan->report.sequences)
+      RETURN_IF_ERROR(restore::RaiseSequence(connection_.get(), low.name, low.needed));
+    return {};
+  }
+
+  const client::LogHandle& handle_;
+  std::unique_ptr<LogReader> log_;
+  std::unique_ptr<postgres::Connection> connection_;  // closing it rolls back
+  std::vector<Transaction> changes_;                  // the oldest first
+  restore::Captured present_;                         // with the database's tables
+  std::optional<restore::FloatText> floats_;
+  std::optional<UndoHistory> history_;
+  std::vector<std::string> locks_;
+  std::set<TableName> locked_tables_;  // those that the first plan writes
+  std::string standbys_;
+  int64_t locked_ns_ = 0;
+};
+
+}  // namespace
+
+Result<UndoReport> Undo(const client::LogHandle& handle, const UndoOptions& options) {
+  Undoer undoer(handle);
+  Result<UndoReport> report = undoer.Preview(options);
+  if (!report.ok()) return NothingWritten(report.status());
+  if (options.dry_run || report->tables.empty()) return report;
+  RETURN_IF_ERROR(options.confirm(*report));
+  report = undoer.Write();
+  if (!report.ok()) return NothingWritten(report.status());
+  ASSIGN_OR_RETURN(report->locked_s, undoer.Commit());
+  return report;
+}
+
+}  // namespace kembar::changes

@@ -1,0 +1,281 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/restore/changes/undo_history.h"
+
+#include <algorithm>
+
+#include "tools/common/sql/row_item.h"
+#include "tools/restore/repair/old_rows.h"
+
+namespace kembar::changes {
+namespace {
+
+using capture::TableRecord;
+using capture::TableShape;
+
+// Add gives it its hint.
+Status CannotKnow(Msg why) { return {Code::kPrecondition, std::move(why)}; }
+
+// An update can move a row between the partitions or the heirs of one table.
+const TableName& HeadOfFamily(const TableShape& table) {
+  return table.inherits.empty() ? table.root : table.inherits.back();
+}
+
+// Whether the stream has brought each change of the table's rows since its copy, under one name.
+bool ContinuesCopy(const TableShape& copy, const TableShape& mark) {
+  return !mark.gap && !mark.identity.missed && IsOneTable(copy, mark) && mark.name == copy.name &&
+         mark.key == copy.key &&
+         (mark.identity.width == 0 || mark.identity.published == copy.identity.published);
+}
+
+// A transaction that the agent could not record has left only the mark of its table.
+Status CheckRecorded(const capture::SchemaHistory& history, const Transaction& change) {
+  for (const auto& [name, records] : history.by_name()) {
+    const auto then = history.Of(name, change.end.index);
+    if (then.empty() || then.back().index < change.before.index) continue;
+    if (then.back().is_mark() && then.back().shape->identity.missed)
+      return CannotKnow(Msg("the agent could not record what it did to {}", {name.Display()}));
+  }
+  return {};
+}
+
+}  // namespace
+
+Status UnknownValue(const TableName& table, const std::string& column) {
+  return CannotKnow(Msg("a migration has changed the column {}, so its right value is unknown",
+                        {table.Display() + "." + column}));
+}
+
+const ExactFit* UndoHistory::FitFrom(const TableRecord& record) {
+  const auto [known, is_new] = fits_.try_emplace(record.index);
+  if (is_new) {
+    restore::TableWay way = lineage_.Follow({*record.shape, record.index}, present_);
+    if (!way.empty()) known->second.emplace(std::move(way));
+  }
+  return known->second ? &*known->second : nullptr;
+}
+
+Result<UndoHistory::Fitted> UndoHistory::Fit(const Version& version, uint64_t until) {
+  Fitted fitted;
+  ASSIGN_OR_RETURN(fitted.logged, capture::DecodeRow(version.payload).Prepend(version.Which()));
+  const TableRecord* const record = lineage_.history().RecordOfRow(
+      ParseItem(version.item).table, fitted.logged.columns, version.index, until);
+  if (record == nullptr)
+    return CannotKnow(Msg("the log does not describe the columns of {}", {version.Which()}));
+  fitted.fit = FitFrom(*record);
+  if (fitted.fit == nullptr) return fitted;
+  static_cast<ExactRow&>(fitted) = fitted.fit->Apply(fitted.logged);
+  // Another server may have written floating-point numbers with other digits.
+  const TableShape& today = fitted.fit->today();
+  if (IsOneTable(fitted.fit->first(), today) || !floats_.Concerns(today.name)) return fitted;
+  Version anew{.item = RowPrefix(today.name) + ParseItem(version.item).key,
+               .payload = PayloadOf(fitted.row)};
+  RETURN_IF_ERROR(floats_.Rewrite({&anew, 1}));
+  ASSIGN_OR_RETURN(fitted.row, capture::DecodeRow(anew.payload));
+  return fitted;
+}
+
+// Without its copy, the log may lack a row or its last version. An update then looks like an
+// insert.
+Status UndoHistory::CheckCopied(const TableName& table, const Transaction& change) const {
+  const capture::SchemaHistory& history = lineage_.history();
+  const TableRecord* const copy = history.LastCopy(table, change.before.index);
+  const auto continues = [&](const TableRecord* record) {
+    return record->index <= copy->index || record->index > change.end.index ||
+           (record->shape && ContinuesCopy(*copy->shape, *record->shape));
+  };
+  if (copy != nullptr && std::ranges::all_of(history.RecordsOf(IdOf(*copy->shape)), continues) &&
+      std::ranges::all_of(history.Of(table), [&](const auto& one) { return continues(&one); }))
+    return {};
+  return CannotKnow(Msg("the log had no complete copy of {} at that time", {table.Display()}));
+}
+
+Status UndoHistory::CheckEarlier(const Version& before, const Fitted& fitted) {
+  const ItemName name = ParseItem(before.item);
+  if (fitted.fit == nullptr)
+    return CannotKnow(Msg("the database has no table {} any more", {name.table.Display()}));
+  const TableShape& today = fitted.fit->today();
+  if (fitted.fit->first().key.empty() || today.key.empty())
+    return CannotKnow(Msg("the table {} has no primary key", {name.table.Display()}));
+  for (const std::string& column : today.key) {
+    if (fitted.fit->keeps_key() && !fitted.row.Text(column))
+      return UnknownValue(today.name, column);
+  }
+  if (!fitted.fit->keeps_key() ||
+      ParseItem(restore::ItemByKey(today, fitted.row).value_or("")).key != name.key)
+    return CannotKnow(Msg("the table {} has got another key since", {name.table.Display()}));
+  if (before.index < lineage_.history().LastCopy(name.table, read_.index)->index) return {};
+  ASSIGN_OR_RETURN(const bool captured, IsCaptured(log_, before));
+  if (captured) return {};
+  return CannotKnow(Msg("the earlier row does not come from the database: {}", {before.Which()}));
+}
+
+// An unknown value does no harm in a column that the change has left as it was.
+Status UndoHistory::CheckUpdate(const Fitted& before, const Fitted& after) {
+  const TableName& table = before.fit->today().name;
+  if (after.fit == nullptr || after.fit->today().name != table)
+    return CannotKnow(Msg("the log had no complete copy of {} at that time", {table.Display()}));
+  capture::FitNotes notes;
+  std::optional<capture::Row> carried;
+  if (before.fit != after.fit)
+    carried = capture::RowFit(before.fit->first(), after.fit->first()).Apply(before.logged, &notes);
+  const capture::Row& was = carried ? *carried : before.logged;
+  for (size_t i = 0; i < after.logged.columns.size(); ++i) {
+    const std::string& column = after.logged.columns[i];
+    if (!notes.unknown.contains(column) && was.Text(column) == after.logged.values[i]) continue;
+    const std::string* const name = after.fit->NameToday(column);
+    if (after.fit->IsDropped(column)) {
+      dropped_.insert(table.Display() + "." + column);
+    } else if (name == nullptr || before.row.Find(*name) == nullptr ||
+               after.row.Find(*name) == nullptr) {
+      return UnknownValue(table, name != nullptr ? *name : column);
+    }
+  }
+  return {};
+}
+
+Result<KeyHistory*> UndoHistory::Track(const Fitted& fitted, const Version& version) {
+  const TableShape& today = fitted.fit->today();
+  if (checked_.insert(fitted.fit).second) {
+    const TableShape* const logged = lineage_.history().ShapeAt(today.name);
+    if (!lineage_.IsWhole(today.name) || !logged->HasFormOf(today)) {
+      return Status(Code::kUnavailable,
+                    Msg("the agent has not finished its copy of {}", {today.name.Display()}),
+                    Msg("try again when kembarctl status says Safe"));
+    }
+    for (const restore::TableStage& stage : fitted.fit->way()) {
+      for (const TableName& name : lineage_.history().NamesOf(IdOf(stage.shape)))
+        names_[name].insert(today.name);
+    }
+  }
+  KeyHistory& history = tables_[today.name].keys[ParseItem(version.item).key];
+  if (history.key.empty()) {
+    ASSIGN_OR_RETURN(history.key, restore::KeyOf(fitted.row, today.key));
+    history.package = version.package;
+  }
+  return &history;
+}
+
+KeyHistory* UndoHistory::Tracked(const ExactFit* fit, const std::string& key) {
+  const auto table = fit == nullptr ? tables_.end() : tables_.find(fit->today().name);
+  if (table == tables_.end()) return nullptr;
+  const auto found = table->second.keys.find(key);
+  return found == table->second.keys.end() ? nullptr : &found->second;
+}
+
+Status UndoHistory::TakeInserted(const Version& after) {
+  ItemName name = ParseItem(after.item);
+  if (names_.contains(name.table)) {
+    ASSIGN_OR_RETURN(const Fitted fitted, Fit(after, after.index));
+    if (KeyHistory* const history = Tracked(fitted.fit, name.key))
+      history->undo.TakeChosen(nullptr, &fitted.row);
+  }
+  inserted_.push_back({after.package, std::move(name.table), std::move(name.key)});
+  return {};
+}
+
+Status UndoHistory::TakeChanged(const ChangedKey& key, const Transaction& change) {
+  if (key.before == nullptr && key.after == nullptr)
+    return CannotKnow(Msg("the log lacks the earlier version of {}", {key.last->item}));
+  if (key.before == nullptr) return TakeInserted(*key.after);
+  ASSIGN_OR_RETURN(const Fitted before, Fit(*key.before, change.before.index));
+  RETURN_IF_ERROR(CheckEarlier(*key.before, before));
+  ASSIGN_OR_RETURN(KeyHistory* const history, Track(before, *key.before));
+  history->last_package = key.last->package;
+  history->earlier_index = key.before->index;
+  history->index = key.last->index;
+  const TableName& table = before.fit->today().name;
+  std::set<std::string>& columns = tables_.at(table).columns;
+  if (key.after == nullptr) {
+    if (!before.notes.unknown.empty()) return UnknownValue(table, *before.notes.unknown.begin());
+    for (const std::string& column : before.notes.dropped)
+      dropped_.insert(table.Display() + "." + column);
+    columns.insert(before.row.columns.begin(), before.row.columns.end());
+    history->undo.TakeChosen(&before.row, nullptr);
+    return {};
+  }
+  ASSIGN_OR_RETURN(const Fitted after, Fit(*key.after, key.after->index));
+  RETURN_IF_ERROR(CheckUpdate(before, after));
+  for (size_t i = 0; i < after.row.columns.size(); ++i) {
+    const std::string& column = after.row.columns[i];
+    if (before.row.Text(column) != after.row.values[i]) columns.insert(column);
+  }
+  history->undo.TakeChosen(&before.row, &after.row);
+  return {};
+}
+
+Status UndoHistory::Add(const Transaction& change) {
+  RETURN_IF_ERROR(Follow(change.before.index));
+  read_ = change.before;
+  std::map<TableName, TableName> heads;
+  std::set<TableName> adds, removes;
+  const auto take = [&](const ChangedKey& key) -> Status {
+    const TableName table = ParseItem(key.last->item).table;
+    if (!heads.contains(table)) {
+      RETURN_IF_ERROR(CheckCopied(table, change));
+      heads[table] = HeadOfFamily(*lineage_.history().LastCopy(table, read_.index)->shape);
+    }
+    RETURN_IF_ERROR(TakeChanged(key, change));
+    const TableName& head = heads.at(table);
+    if (key.before == nullptr) adds.insert(head);
+    if (key.after == nullptr) removes.insert(head);
+    if (!adds.contains(head) || !removes.contains(head)) return {};
+    return CannotKnow(Msg("it both removes and adds keys of {}, and a changed key looks the same",
+                          {head.Display()}));
+  };
+  Status taken = CheckRecorded(lineage_.history(), change);
+  if (taken.ok()) taken = ForEachChangedKey(log_, change, take);
+  if (taken.code() == Code::kPrecondition && taken.hint().empty())
+    taken = taken.WithHint(restore::HowToSeeOldRows(change.before.index));
+  read_ = change.end;
+  return taken.Prepend(Msg("cannot undo change {}", {change.end.index}));
+}
+
+// `rows` has the last record of each item. After a rename, one key has two items.
+Status UndoHistory::TakeOthers(const std::map<std::string, Version>& rows,
+                               const Transaction& other) {
+  for (const auto& [item, row] : rows) {
+    const ItemName name = ParseItem(item);
+    if (!row.deleted) {
+      ASSIGN_OR_RETURN(const Fitted fitted, Fit(row, other.end.index));
+      KeyHistory* const history = Tracked(fitted.fit, name.key);
+      if (history == nullptr) continue;
+      history->undo.TakeOther(&fitted.row);
+      if (std::exchange(history->last_package, row.package) != row.package)
+        history->package = row.package;
+      continue;
+    }
+    if (!other.is_change) {
+      ASSIGN_OR_RETURN(const restore::Lineage::Cause cause, lineage_.CauseOf(log_, row));
+      if (cause == restore::Lineage::Cause::kMigration) continue;
+    }
+    const auto records = lineage_.history().Current(name.table, row.index);
+    KeyHistory* const history =
+        records.empty() ? nullptr : Tracked(FitFrom(records.back()), name.key);
+    if (history != nullptr) history->undo.TakeOther(nullptr);
+  }
+  return {};
+}
+
+Status UndoHistory::Follow(uint64_t until) {
+  if (tables_.empty()) return {};
+  std::map<std::string, Version> rows;
+  TransactionScan scan{.after = read_, .until = until};
+  scan.on_row = [&](const Version& row) {
+    const ItemName name = ParseItem(row.item);
+    const auto tables = names_.find(name.table);
+    const auto has_key = [&](const TableName& one) {
+      return tables_.at(one).keys.contains(name.key);
+    };
+    if (tables == names_.end() || std::ranges::none_of(tables->second, has_key)) return;
+    // A copy may put a row into its new package before it deletes it from the old one.
+    Version& last = rows[row.item];
+    if (!row.deleted || last.index == 0 || last.package == row.package) last = row;
+  };
+  scan.on_end = [&](const Transaction& other) {
+    read_ = other.end;
+    return TakeOthers(std::exchange(rows, {}), other);
+  };
+  return ScanTransactions(log_, scan);
+}
+
+}  // namespace kembar::changes

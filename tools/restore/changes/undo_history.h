@@ -1,0 +1,97 @@
+// SPDX-License-Identifier: Apache-2.0
+// undo_history.h — what the log says of the keys that some changes wrote: their states around these
+// changes, and after each later transaction. All is fitted to the tables of today.
+//
+// It refuses whatever the log cannot tell (docs/more/undo.md, "When it refuses").
+//
+// Thread-safety: none. `floats` uses its connection, inside the caller's transaction.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "tools/restore/changes/exact_fit.h"
+#include "tools/restore/changes/row_undo.h"
+#include "tools/restore/changes/transactions.h"
+#include "tools/restore/rows/float_text.h"
+
+namespace kembar::changes {
+
+struct KeyHistory {
+  restore::RowKey key;
+  RowUndo undo = {};
+  std::string package = {};       // where it would be without the changes
+  std::string last_package = {};  // where the log has it
+  uint64_t earlier_index = 0;     // of its version before the last change
+  uint64_t index = 0;             // of its last record in that change
+};
+struct TableHistory {
+  std::map<std::string, KeyHistory> keys;  // as their items end
+  std::set<std::string> columns;           // those that RowUndo::Choose needs
+};
+
+// A row or some of its values, for a person.
+struct NamedRow {
+  std::string package;
+  TableName table;
+  std::string key;
+  std::vector<std::string> columns = {};
+};
+
+class UndoHistory {
+ public:
+  // All arguments but `lineage` must outlive it.
+  UndoHistory(LogReader* log, restore::Lineage lineage, const restore::TableShapes& present,
+              const restore::FloatText& floats)
+      : log_(log), lineage_(std::move(lineage)), present_(present), floats_(floats) {}
+
+  // The changes must come in the order of the log. kUnavailable: a table awaits its copy.
+  Status Add(const Transaction& change);
+  // Takes the other transactions up to the boundary with this index.
+  Status Follow(uint64_t until);
+
+  const std::map<TableName, TableHistory>& tables() const { return tables_; }
+  const std::vector<NamedRow>& inserted() const { return inserted_; }
+  // Columns whose earlier values have no place any more, as SCHEMA.TABLE.COLUMN.
+  const std::set<std::string>& dropped() const { return dropped_; }
+
+ private:
+  struct Fitted : ExactRow {
+    const ExactFit* fit = nullptr;  // null: the table is gone
+    capture::Row logged = {};
+  };
+
+  const ExactFit* FitFrom(const capture::TableRecord& record);
+  // The row stayed as it is up to the record `until`.
+  Result<Fitted> Fit(const Version& version, uint64_t until);
+  Status CheckCopied(const TableName& table, const Transaction& change) const;
+  Status CheckEarlier(const Version& before, const Fitted& fitted);
+  Status CheckUpdate(const Fitted& before, const Fitted& after);
+  Result<KeyHistory*> Track(const Fitted& fitted, const Version& version);
+  KeyHistory* Tracked(const ExactFit* fit, const std::string& key);
+  Status TakeInserted(const Version& after);
+  Status TakeChanged(const ChangedKey& key, const Transaction& change);
+  Status TakeOthers(const std::map<std::string, Version>& rows, const Transaction& other);
+
+  LogReader* const log_;
+  restore::Lineage lineage_;
+  const restore::TableShapes& present_;
+  const restore::FloatText& floats_;
+  std::map<uint64_t, std::optional<ExactFit>> fits_;  // by a table's record
+  std::set<const ExactFit*> checked_;
+  std::map<TableName, std::set<TableName>> names_;  // today's tables that have had each name
+  std::map<TableName, TableHistory> tables_;
+  std::vector<NamedRow> inserted_;
+  std::set<std::string> dropped_;
+  Boundary read_;  // it has taken the log up to here
+};
+
+// The refusal for a value that a migration has made unknown.
+Status UnknownValue(const TableName& table, const std::string& column);
+
+}  // namespace kembar::changes

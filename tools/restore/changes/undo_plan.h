@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: Apache-2.0
+// undo_plan.h — compares the history of an undo with the database, and says what to write.
+//
+// Thread-safety: it only reads, inside the caller's transaction.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "tools/restore/changes/undo_history.h"
+#include "tools/restore/repair/repair_plan.h"
+#include "tools/restore/rows/sequences.h"
+
+namespace kembar::changes {
+
+struct TableUndo {
+  uint64_t updated = 0, values = 0;  // so many rows get so many earlier values
+  uint64_t returned = 0;             // deleted rows that come back
+};
+struct UndoExample : NamedRow {  // without a column, the whole row comes back
+  capture::Value now = {}, earlier = {};
+};
+struct UndoReport {
+  std::map<TableName, TableUndo> tables;
+  std::vector<UndoExample> examples;
+  std::vector<NamedRow> staying;  // values that were changed later
+  std::vector<NamedRow> deleted_later;
+  std::vector<NamedRow> inserted;
+  std::set<std::string> dropped;  // see UndoHistory
+  // These are known only after the write.
+  std::vector<restore::LowSequence> sequences;  // those that were raised
+  std::vector<std::string> lacking_objects;     // see AddLargeObjects
+  double locked_s = 0;
+};
+
+struct UndoPlan {
+  std::vector<restore::PlannedRow> rows;  // they point into `present`
+  UndoReport report;
+};
+Result<UndoPlan> PlanUndo(postgres::Connection* connection, const restore::Captured& present,
+                          const UndoHistory& history);
+
+}  // namespace kembar::changes

@@ -1,0 +1,163 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/restore/files/staged.h"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstdio>
+#include <map>
+#include <utility>
+
+#include "tools/restore/files/naming.h"
+
+namespace kembar::documents {
+namespace {
+
+// Returns the deepest folder above `path` that exists, and opens it.
+Result<std::pair<std::string, Fd>> NearestFolder(const Tree& tree, const std::string& path) {
+  for (std::string folder = ParentOf(path);; folder = ParentOf(folder)) {
+    Result<Fd> fd = tree.OpenDirectory(folder);
+    if (fd.ok()) return std::pair(folder, *std::move(fd));
+    if (fd.status().code() != Code::kNotFound || folder.empty()) return fd.status();
+  }
+}
+
+// Returns the path of the entry of `folder` that leads to `path`.
+std::string StepTowards(const std::string& folder, const std::string& path) {
+  return path.substr(0, path.find('/', folder.size() + 1));
+}
+
+}  // namespace
+
+Result<Occupant> OccupantOf(const Tree& tree, const Document& document) {
+  ASSIGN_OR_RETURN(const auto nearest, NearestFolder(tree, document.path));
+  const std::string next = StepTowards(nearest.first, document.path);
+  struct stat facts;
+  if (fstatat(nearest.second.get(), FileName(next).c_str(), &facts, AT_SYMLINK_NOFOLLOW) != 0) {
+    if (errno == ENOENT) return Occupant::kNothing;
+    return SystemError(Msg::Plain(document.path));
+  }
+  if (next != document.path || !S_ISREG(facts.st_mode)) return Occupant::kNoFile;
+  if (static_cast<uint64_t>(facts.st_size) != document.size) return Occupant::kOtherFile;
+  Document there;
+  RETURN_IF_ERROR(ReadContent(tree, document.path, nullptr, &there));
+  return there.sha256 == document.sha256 ? Occupant::kSame : Occupant::kOtherFile;
+}
+
+Result<Owner> Ownership::Of(const Tree& tree, const std::string& path, bool folder) const {
+  if (chosen) return *chosen;
+  const std::string logged = PlaceOf(places, path, folder).owner;
+  if (Result<Owner> known = ParseOwner(logged); known.ok() && known->Text() == logged) return known;
+  ASSIGN_OR_RETURN(const auto nearest, NearestFolder(tree, path));
+  const int above = nearest.second.get();
+  struct stat facts;
+  if (fstat(above, &facts) != 0) return SystemError(Msg("look at a folder"));
+  const Owner owner{facts.st_uid, facts.st_gid};
+  if (owner.user != 0) return owner;
+  std::vector<std::string> names;
+  if (!ListNames(above, &names)) return SystemError(Msg("read a folder"));
+  std::ranges::sort(names);
+  for (const std::string& name : names) {
+    if (IsOwnFile(name) || fstatat(above, name.c_str(), &facts, AT_SYMLINK_NOFOLLOW) != 0) continue;
+    if (facts.st_uid != 0) return Owner{facts.st_uid, facts.st_gid};
+  }
+  return owner;
+}
+
+StagedFiles::~StagedFiles() {
+  for (const Entry& entry : entries_) CleanUp(entry);
+  for (auto folder = made_.rbegin(); !kept_ && folder != made_.rend(); ++folder) {
+    // It stays if the application has put something into it meanwhile.
+    const Result<Fd> parent = tree_.OpenParent(*folder);
+    if (parent.ok()) unlinkat(parent->get(), FileName(*folder).c_str(), AT_REMOVEDIR);
+  }
+}
+
+void StagedFiles::CleanUp(const Entry& entry) const {
+  const Result<Fd> parent = tree_.OpenParent(entry.path);
+  if (!parent.ok()) return;
+  const int at = parent->get();
+  const std::string name = FileName(entry.path);
+  unlinkat(at, entry.staged.c_str(), 0);
+  if (kept_) {
+    unlinkat(at, entry.replaced.c_str(), 0);
+  } else if (entry.has_replaced) {
+    renameat(at, entry.replaced.c_str(), at, name.c_str());
+  } else if (entry.placed) {
+    unlinkat(at, name.c_str(), 0);
+  }
+}
+
+Status StagedFiles::MakeFolders(const std::string& path) {
+  while (true) {
+    ASSIGN_OR_RETURN(const auto nearest, NearestFolder(tree_, path));
+    const std::string next = StepTowards(nearest.first, path);
+    if (next == path) return {};
+    const int parent = nearest.second.get();
+    struct stat facts;
+    if (fstat(parent, &facts) != 0) return SystemError(Msg("look at a folder"));
+    ASSIGN_OR_RETURN(const Owner owner, ownership_.Of(tree_, next, true));
+    const auto logged = PlaceOf(ownership_.places, next, true);
+    const uint32_t mode = logged.owner.empty() ? facts.st_mode : logged.mode;
+    if (mkdirat(parent, FileName(next).c_str(), 0700) != 0)
+      return SystemError(Msg("create {}", {next}));
+    made_.push_back(next);
+    ASSIGN_OR_RETURN(const Fd made, tree_.OpenDirectory(next));
+    RETURN_IF_ERROR(owner.Take(made.get()));
+    if (fchmod(made.get(), mode & 03777) != 0) return SystemError(Msg("set the mode"));
+    if (fsync(made.get()) != 0 || fsync(parent) != 0) return SystemError(Msg("sync a folder"));
+  }
+}
+
+Status StagedFiles::Fetch(Fetcher* fetcher, const std::vector<PlacedDocument>& documents,
+                          const OnBytes& progress) {
+  std::vector<PlacedDocument> renamed;
+  std::vector<Owner> owners;
+  uint64_t done = 0, total = 0;
+  for (const PlacedDocument& placed : documents) {
+    const std::string& path = placed.document.path;
+    ASSIGN_OR_RETURN(owners.emplace_back(), ownership_.Of(tree_, path, false));
+    RETURN_IF_ERROR(MakeFolders(path));
+    const std::string name =
+        kUnfinished + std::to_string(getpid()) + "-" + std::to_string(entries_.size());
+    entries_.push_back({.path = path, .staged = name + "-new", .replaced = name + "-old"});
+    renamed.emplace_back(placed).document.path =
+        path.substr(0, path.rfind('/') + 1) + entries_.back().staged;
+    total += placed.document.size;
+  }
+  size_t next = 0;
+  const auto each = [&](const PlacedDocument& placed, const Result<bool>& written) -> Status {
+    const size_t at = next++;
+    RETURN_IF_ERROR(written.status().Prepend(Msg::Plain(documents[at].document.path)));
+    ASSIGN_OR_RETURN(const Fd file, tree_.OpenFile(placed.document.path));
+    RETURN_IF_ERROR(owners[at].Take(file.get()));
+    progress(done += placed.document.size, total);
+    return fsync(file.get()) == 0 ? Status() : SystemError(Msg("sync"));
+  };
+  // A sync of the whole file system would hold up the application. Each file is synced alone.
+  return RestoreEach(fetcher, renamed, tree_, {.sync = false}, each);
+}
+
+Status StagedFiles::Place(bool overwrite) {
+  std::map<std::string, std::string> folders;  // each with one of its files
+  for (Entry& entry : entries_) {
+    ASSIGN_OR_RETURN(const Fd parent, tree_.OpenParent(entry.path));
+    const int at = parent.get();
+    const std::string name = FileName(entry.path);
+    entry.has_replaced = overwrite && renameat(at, name.c_str(), at, entry.replaced.c_str()) == 0;
+    RETURN_IF_ERROR(
+        GiveName(at, entry.staged.c_str(), name.c_str(), false).Prepend(Msg::Plain(entry.path)));
+    entry.placed = true;
+    folders[ParentOf(entry.path)] = entry.path;
+  }
+  for (const auto& [folder, path] : folders) {
+    ASSIGN_OR_RETURN(const Fd parent, tree_.OpenParent(path));
+    if (fsync(parent.get()) != 0) return SystemError(Msg("sync {}", {folder}));
+  }
+  return {};
+}
+
+}  // namespace kembar::documents

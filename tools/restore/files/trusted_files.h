@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: Apache-2.0
+// trusted_files.h — lets a takeover skip the files that were checked lately, and reads and repairs
+// them afterwards, while the application works (docs/more/takeover.md, "Warm files").
+//
+// Thread-safety: many threads may call Trusts. All else belongs to one.
+#pragma once
+
+#include <cstdint>
+#include <mutex>
+#include <string>
+#include <unordered_map>
+#include <unordered_set>
+#include <utility>
+#include <vector>
+
+#include "tools/common/files/checked_files.h"
+#include "tools/restore/files/restore.h"
+
+namespace kembar::documents {
+
+class FileTrust {
+ public:
+  // The new agent records the `excepted` paths again. Their damage would become a new version.
+  FileTrust(std::string dir, CheckedFiles notes, std::unordered_set<std::string> excepted,
+            int64_t now_s)
+      : dir_(std::move(dir)),
+        notes_(std::move(notes)),
+        excepted_(std::move(excepted)),
+        now_s_(now_s) {}
+
+  // For RestoreRules::trusts. It trusts no file that could not be repaired later.
+  bool Trusts(const Document& document, const FileFacts& facts);
+  // Call it when the restore has given the files away and synced them. It notes them with their new
+  // ctimes. So the agent reads none of them for its moment, and takes another content for damage.
+  Status NoteRestored(const Tree& tree, const std::vector<PlacedDocument>& documents,
+                      const std::vector<Trouble>& failed);
+
+ private:
+  const std::string dir_;
+  const CheckedFiles notes_;
+  const std::unordered_set<std::string> excepted_;
+  const int64_t now_s_;
+  std::mutex mutex_;
+  // When each trusted file was checked, by its mark without a ctime. Guarded by mutex_.
+  std::unordered_map<CheckMark, int64_t> trusted_;
+  std::unordered_map<uint64_t, bool> repairable_;  // by device; guarded by mutex_
+};
+
+struct OwedReport {
+  std::vector<std::string> repaired;
+  std::vector<Trouble> damaged;  // these could not be repaired, and are still owed
+  uint64_t changed = 0;          // so many were not read, because a program has changed them
+};
+// Reads the files that a takeover has trusted, and that nobody has changed since. After an
+// interruption it goes on where it was.
+Result<OwedReport> ReadOwedFiles(Fetcher* fetcher, const std::vector<PlacedDocument>& documents,
+                                 const Tree& tree, const OnBytes& progress);
+
+// Puts the log's content in the place of the file that has the facts `damaged`. False: a program
+// has changed, moved or deleted that file, so nothing was done.
+Result<bool> RepairUnchanged(Fetcher* fetcher, const PlacedDocument& placed, const Tree& tree,
+                             const FileFacts& damaged);
+
+}  // namespace kembar::documents

@@ -1,0 +1,111 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/restore/plan/ask.h"
+
+#include <utility>
+
+#include "node/service/clock.h"
+#include "replicator/log/record.h"
+#include "replicator/text/package_texts.h"
+#include "tools/common/status/log_view.h"
+#include "tools/restore/plan/asked_past.h"
+#include "tools/restore/plan/incidents.h"
+#include "tools/restore/plan/moment.h"
+
+namespace kembar::admin {
+namespace {
+
+// The mapping may assign no files to a package. Then nobody must think that they are back.
+Status WarnOfUnassigned(client::NodeStubs* node, const std::string& log, const v1::AsOf& as_of,
+                        const std::vector<std::string>& packages, Audience* audience) {
+  for (const std::string& name : packages) {
+    if (name == kNoPackage) continue;
+    auto request = client::RequestFor<v1::ShowPackageRequest>(log);
+    request.set_package(name);
+    request.set_living(true);
+    *request.mutable_as_of() = as_of;
+    v1::Package package;
+    RETURN_IF_ERROR(client::ReadStream(node->tender, &v1::Tender::Stub::ShowPackage, request,
+                                       [&package](const v1::ShowPackageResponse& first) {
+                                         package = first.package();
+                                         return false;
+                                       }));
+    if (package.awaits_first_copy()) {
+      audience->Note(Msg("Unproven: {}", {CaveatMsg(client::AssignmentOf(package), 0, true)}));
+    }
+    if (package.assignment() != v1::ASSIGNMENT_NONE) continue;
+    audience->Note(Msg("Unproven: {}", {CaveatMsg(Assignment::kNone, 0, false)}));
+    audience->Note(Msg("Without --package, all files count."));
+    break;
+  }
+  return {};
+}
+
+// A time is refused if the log had nothing of the office then.
+Status CheckOfficeExisted(const client::LogHandle& handle, const v1::AsOf& as_of) {
+  ASSIGN_OR_RETURN(const auto log, restore::OpenLog(handle));
+  Status rows = restore::FindBoundary(log.get(), as_of, "").status();
+  if (rows.code() != Code::kNotFound) return rows;
+  ASSIGN_OR_RETURN(const uint64_t files, IndexOfDocuments(log.get(), as_of, {}));
+  return files != 0 ? Status() : rows;
+}
+
+}  // namespace
+
+Result<PlanRequest> RequestAtSite(const client::LogHandle& handle, PlanRequest request) {
+  ASSIGN_OR_RETURN(const client::NodeView* const site,
+                   handle.at().empty() ? handle.BestNode() : handle.Site(handle.at()));
+  const v1::LogStatus* const held = site->Log(handle.log());
+  request.last = held == nullptr ? 0 : held->commit_index();
+  if (request.last == 0 && request.scope.to_run) {
+    return Status(Code::kUnavailable, Msg("{} does not hold this log yet", {SiteName(site->name)}),
+                  Msg("kembarctl status"));
+  }
+  const LogView view = MakeLogView(handle.cluster()->nodes(), handle.log());
+  request.safe_until_us = view.verdict.UntilAt(site->name);
+  for (const SiteProof& one : view.verdict.sites) {
+    if (one.name == site->name) request.lacks_contents = one.missing_documents > 0;
+  }
+  for (const v1::SourceStatus& one : view.sources) request.sources[one.source()] = one.retired();
+  return request;
+}
+
+Result<PlanRequest> RequestOf(const client::LogHandle& handle, const std::string& as_of,
+                              const std::vector<Incident>& open, RestoreScope scope) {
+  ASSIGN_OR_RETURN(const Msg zone, CheckAsOf(as_of, WallUs()));
+  handle.audience()->Note(zone);
+  ASSIGN_OR_RETURN(const v1::AsOf moment, ChooseMoment(handle, as_of, scope.source));
+  if (const auto typed = ParseAsOf(as_of, WallUs());
+      scope.IsOffice() && typed.ok() && typed->has_time_us())
+    RETURN_IF_ERROR(CheckOfficeExisted(handle, moment));
+  return RequestAtSite(handle, {.as_of = moment,
+                                .scope = std::move(scope),
+                                .later_is_suspect = as_of == kLastGood || !open.empty()});
+}
+
+Result<RestorePlan> MakePlan(const client::LogHandle& handle, const PlanRequest& request,
+                             RestorePlan earlier) {
+  ASSIGN_OR_RETURN(const auto node, handle.Reader());
+  AskedPast past(handle, node);
+  ASSIGN_OR_RETURN(RestorePlan plan, PlanRestore(&past, request, std::move(earlier)));
+  plan.files.found.node = node;
+  const RestoreScope& scope = request.scope;
+  if (scope.files && (!scope.pick || plan.files.found.documents.empty()))
+    RETURN_IF_ERROR(WarnOfUnassigned(node.get(), handle.log(), request.as_of, scope.packages,
+                                     handle.audience()));
+  return plan;
+}
+
+Result<DocumentsOfMoment> ListFilesOfPlan(const client::LogHandle& handle, const v1::AsOf& as_of,
+                                          const std::vector<std::string>& packages,
+                                          bool later_is_suspect) {
+  ASSIGN_OR_RETURN(const auto node, handle.Reader());
+  AskedPast past(handle, node);
+  ASSIGN_OR_RETURN(
+      const Transit transit,
+      FindTransit(&past, as_of.has_index() ? as_of.index() : kNewestRecord, later_is_suspect));
+  ASSIGN_OR_RETURN(DocumentsOfMoment found, ListDocumentsOfMoment(&past, packages, as_of, transit));
+  RETURN_IF_ERROR(WarnOfUnassigned(node.get(), handle.log(), as_of, packages, handle.audience()));
+  return found;
+}
+
+}  // namespace kembar::admin

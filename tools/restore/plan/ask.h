@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+// ask.h — makes the plan of a restore with the answers of a node.
+//
+// Thread-safety: none.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "replicator/schema/incident.h"
+#include "tools/restore/plan/restore_plan.h"
+
+namespace kembar::admin {
+
+// Adds what the site from which `handle` reads has said of itself.
+Result<PlanRequest> RequestAtSite(const client::LogHandle& handle, PlanRequest request);
+// The request for what was typed after --as-of. `open` are the open incidents.
+Result<PlanRequest> RequestOf(const client::LogHandle& handle, const std::string& as_of,
+                              const std::vector<Incident>& open, RestoreScope scope);
+
+Result<RestorePlan> MakePlan(const client::LogHandle& handle, const PlanRequest& request,
+                             RestorePlan earlier = {});
+// Only the versions of the files that such a plan has, for a comparison.
+Result<DocumentsOfMoment> ListFilesOfPlan(const client::LogHandle& handle, const v1::AsOf& as_of,
+                                          const std::vector<std::string>& packages,
+                                          bool later_is_suspect);
+
+}  // namespace kembar::admin

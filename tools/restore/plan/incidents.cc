@@ -1,0 +1,241 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/restore/plan/incidents.h"
+
+#include <algorithm>
+#include <functional>
+#include <set>
+
+#include "node/service/clock.h"
+#include "node/service/language.h"
+#include "replicator/health/incident_alarms.h"
+#include "replicator/log/record.h"
+#include "tools/common/client/incident_book.h"
+#include "tools/common/incidents/expiry.h"
+#include "tools/common/incidents/inquiry.h"
+#include "tools/common/past/captured.h"
+#include "tools/common/past/log_reader.h"
+#include "tools/common/postgres/local_login.h"
+#include "tools/restore/plan/asked_past.h"
+#include "tools/restore/plan/log_losses.h"
+#include "tools/restore/rows/objects.h"
+
+namespace kembar::admin {
+namespace {
+
+// The node that is read, and the last record that it has committed.
+struct IncidentsNode {
+  incidents::Inquiry inquiry;
+  uint64_t newest = 0;
+};
+
+Result<IncidentsNode> FindIncidentsNode(const client::LogHandle& handle) {
+  ASSIGN_OR_RETURN(const std::shared_ptr<client::NodeStubs> node, handle.Reader());
+  IncidentsNode found{.inquiry = {node, handle.log()}};
+  for (const client::NodeView& view : handle.cluster()->nodes()) {
+    if (view.address != node->address) continue;
+    const client::NodeView now = handle.cluster()->Ask(view.name);
+    RETURN_IF_ERROR(now.error);
+    if (const v1::LogStatus* const log = now.Log(handle.log())) found.newest = log->commit_index();
+  }
+  return found;
+}
+
+Result<Cost> CostAfter(const client::LogHandle& handle, uint64_t index) {
+  ASSIGN_OR_RETURN(const IncidentsNode at, FindIncidentsNode(handle));
+  AskedPast past(handle, at.inquiry.node);
+  return CostOfGoingBack(&past, {}, index, std::max(index, at.newest));
+}
+
+Msg LeftOutMsg(const Cost& cost) {
+  if (!cost.rows || !cost.files) {
+    return Msg(
+        "It leaves out {} that were written later. The agent could not record all of that work.",
+        {RowsAndFilesMsg(cost.rows, cost.files)});
+  }
+  return Msg(
+      "It leaves out {} {row|rows} and {} {file|files} that were written later, in {} "
+      "{package|packages}.",
+      {CountMsg(*cost.rows), CountMsg(*cost.files), CountMsg(cost.packages.size())});
+}
+
+// The office may have worked for months since.
+Status ConfirmOldMoment(const client::LogHandle& handle, const Incident& ended) {
+  Audience* const audience = handle.audience();
+  const int64_t age_ms = std::max<int64_t>(WallUs() - ended.last_good_time_us, 0) / 1'000;
+  audience->Note(Msg("No incident is open. The last good moment of incident {} was {}, {} ago.",
+                     {ended.id, MomentMsg(ended.last_good_time_us), DurationMsg(age_ms)}));
+  const Result<Cost> left_out = CostAfter(handle, ended.last_good_index);
+  audience->Note(left_out.ok() ? LeftOutMsg(*left_out)
+                               : Msg("warning: {}", {left_out.status().what()}));
+  if (!audience->CanAsk()) return {};
+  return audience->Confirm(Msg("Type {} to use that old moment:", {kLastGood}), kLastGood);
+}
+
+}  // namespace
+
+Result<std::vector<Incident>> AllIncidents(const client::LogHandle& handle) {
+  ASSIGN_OR_RETURN(const IncidentsNode at, FindIncidentsNode(handle));
+  if (at.newest == 0) return std::vector<Incident>();
+  ASSIGN_OR_RETURN(
+      const IncidentBook book,
+      client::ReadIncidentBook(at.inquiry.node.get(), handle.log(), restore::AtIndex(at.newest)));
+  std::vector<Incident> all = book.AllAndExpiries();
+  const Result<std::vector<Incident>> unwritten = at.inquiry.FindUnwritten(book, at.newest);
+  if (unwritten.ok()) {
+    for (const Incident& one : *unwritten) {  // it may have grown out of an expiry
+      std::erase_if(all, [&one](const Incident& old) {
+        return old.expiry && old.id == one.id && old.source == one.source;
+      });
+      all.push_back(one);
+    }
+  } else {  // one damaged record must not prevent every restore
+    handle.audience()->Note(Msg("warning: the newest records cannot be checked for an incident: {}",
+                                {unwritten.status().what()}));
+  }
+  std::erase_if(all, [](const Incident& one) { return one.routine; });
+  return all;
+}
+
+Result<std::vector<Incident>> OpenIncidents(const client::LogHandle& handle) {
+  ASSIGN_OR_RETURN(std::vector<Incident> all, AllIncidents(handle));
+  std::erase_if(all,
+                [](const Incident& incident) { return incident.end || !SpoilsNewest(incident); });
+  return all;
+}
+
+// Incidents that were open at the same time are one accident, also after they have ended.
+Result<uint64_t> FindLastGood(const client::LogHandle& handle) {
+  ASSIGN_OR_RETURN(std::vector<Incident> all, AllIncidents(handle));
+  if (all.empty()) {
+    return Status(Code::kNotFound,
+                  Msg("this log has had no incident, so it has no last good moment"),
+                  Msg("for the newest state, leave --as-of out"));
+  }
+  if (std::ranges::all_of(all, &Incident::expiry)) {
+    RETURN_IF_ERROR(ConfirmOldMoment(handle, all.back()));
+    return all.back().last_good_index;
+  }
+  std::erase_if(all, [](const Incident& one) { return one.expiry; });
+  // An incident whose rows the log keeps may be open for weeks. It must not set another one back.
+  const auto harms = [](const Incident& one) { return !one.end && SpoilsNewest(one); };
+  if (std::ranges::any_of(all, harms)) std::erase_if(all, std::not_fn(harms));
+  const auto ended = [](const Incident& incident) {
+    return incident.end ? incident.end->index : UINT64_MAX;
+  };
+  const Incident last = std::ranges::max(all, {}, ended);
+  std::erase_if(all, [&](const Incident& incident) {
+    return ended(incident) < std::min(last.index, ended(last));
+  });
+  if (last.end) {
+    RETURN_IF_ERROR(ConfirmOldMoment(handle, *EarliestIncident(all)));
+  } else {
+    std::erase_if(all, [](const Incident& incident) { return incident.end.has_value(); });
+  }
+  return EarliestIncident(all)->last_good_index;
+}
+
+Result<Msg> DescribeChoices(const client::LogHandle& handle, const std::vector<Incident>& open) {
+  const Incident& first = *EarliestIncident(open);
+  ASSIGN_OR_RETURN(const Cost left_out, CostAfter(handle, first.last_good_index));
+  Msg text;
+  for (const Incident& incident : open) {
+    text += AlarmMsg(IncidentAlarm(incident)) + "\n";
+  }
+  text += Msg("--as-of last-good gives the state of {}.", {MomentMsg(first.last_good_time_us)});
+  text += "\n  " + LeftOutMsg(left_out);
+  text += "\n" + Msg("--as-of newest gives everything that was recorded.");
+  text += "\n  " + Msg("It leaves out what was deleted or overwritten.");
+  if (left_out.rows && left_out.files) return text;
+  return text + "\n  " + Msg("It also leaves out the work that the agent could not record.");
+}
+
+Status RequireChoice(const client::LogHandle& handle, const std::string& as_of,
+                     const std::vector<Incident>& open) {
+  if (!as_of.empty() || open.empty()) return {};
+  const Result<Msg> choices = DescribeChoices(handle, open);
+  handle.audience()->Note(choices.ok() ? *choices : Msg("warning: {}", {choices.status().what()}));
+  return {Code::kPrecondition,
+          Msg("incident {} is open, so the newest state may be damaged", {open.front().id}),
+          Msg("choose with --as-of last-good or --as-of newest")};
+}
+
+Status CheckPromotion(const client::LogHandle& handle, const std::string& as_of) {
+  ASSIGN_OR_RETURN(const std::vector<Incident> open, OpenIncidents(handle));
+  if (as_of.empty()) return RequireChoice(handle, as_of, open);
+  const bool held = std::ranges::any_of(open, [](const Incident& one) { return one.index != 0; });
+  if (held == (as_of == kLastGood)) return {};
+  if (held) {
+    return {Code::kPrecondition,
+            Msg("the warm copies stay at the last good moment while an incident is open"),
+            Msg("kembarctl incident close {} --reason TEXT", {open.front().id})};
+  }
+  return {Code::kPrecondition, Msg("no incident holds the warm copies at a last good moment"),
+          Msg("restore into a new database and directory with --as-of last-good")};
+}
+
+Status RebuildDamagedIndexes(const client::LogHandle& handle, const std::string& dsn,
+                             const std::set<TableName>& tables) {
+  if (tables.empty()) return {};
+  ASSIGN_OR_RETURN(const std::shared_ptr<client::NodeStubs> node, handle.Reader());
+  ASSIGN_OR_RETURN(const IncidentBook book, client::ReadIncidentBook(node.get(), handle.log(), {}));
+  std::set<std::string> damaged;
+  for (const Incident& incident : book.Open()) {
+    if (incident.kind != IncidentKind::kRowsVanished) continue;
+    damaged.insert(incident.tables.begin(), incident.tables.end());
+  }
+  for (const TableName& table : tables) {
+    if (!damaged.contains(table.Display())) continue;
+    ASSIGN_OR_RETURN(const auto connection, postgres::OpenForOperator(dsn));
+    RETURN_IF_ERROR(restore::FindNames(connection.get()));
+    RETURN_IF_ERROR(connection->Execute("REINDEX TABLE " + postgres::QuoteTable(table)));
+    handle.audience()->Note(
+        Msg("The indexes of the damaged table {} were rebuilt.", {table.Display()}));
+  }
+  return {};
+}
+
+Status EndIncident(const client::LogHandle& handle, const Incident& incident,
+                   const std::string& reason) {
+  if (incident.index == 0) {
+    RETURN_IF_ERROR(
+        handle.Put(kNoPackage, IncidentItem(incident), EncodeIncident(incident)).status());
+  }
+  const std::string end = EncodeIncidentEnd({.by = client::Actor(), .reason = reason});
+  return handle.Put(kNoPackage, IncidentEndItem(incident), end).status();
+}
+
+Result<bool> IsAcceptableMember(const client::LogHandle& handle, const std::string& table) {
+  using incidents::MemberCleanUp;
+  ASSIGN_OR_RETURN(const TableName name, ParseTableName(table));
+  ASSIGN_OR_RETURN(const auto log, restore::OpenLog(handle));
+  const Result<restore::Captured> captured = restore::ReadCaptured(log.get(), {}, "");
+  if (captured.status().code() == Code::kNotFound) return false;
+  RETURN_IF_ERROR(captured.status());
+  ASSIGN_OR_RETURN(const MemberCleanUp clean_up, incidents::CleanUpOfMember(*captured, name));
+  if (clean_up == MemberCleanUp::kNoRule) return false;
+  if (clean_up == MemberCleanUp::kPossible) return true;
+  return Status(
+      Code::kInvalid,
+      clean_up == MemberCleanUp::kNeeded ? Msg("the clean-ups of {} cannot be accepted, because "
+                                               "packages, files or other rows depend on its rows",
+                                               {table})
+                                         : Msg("the clean-ups of {} cannot be accepted, because no "
+                                               "column shows the age of its rows",
+                                               {table}),
+      Msg("announce each clean-up before it begins: kembarctl incident expect --for 30m"));
+}
+
+Result<std::vector<std::string>> RowPrefixesOf(const client::LogHandle& handle,
+                                               const TableName& table) {
+  std::vector<std::string> prefixes = {RowPrefix(table)};
+  ASSIGN_OR_RETURN(const auto log, restore::OpenLog(handle));
+  const Result<restore::Captured> captured = restore::ReadCaptured(log.get(), {}, "");
+  if (captured.status().code() == Code::kNotFound) return prefixes;
+  RETURN_IF_ERROR(captured.status());
+  for (const auto& [name, shape] : captured->tables) {
+    if (shape.root == table && name != table) prefixes.push_back(RowPrefix(name));
+  }
+  return prefixes;
+}
+
+}  // namespace kembar::admin

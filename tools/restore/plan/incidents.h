@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: Apache-2.0
+// incidents.h — what commands need to know of incidents (docs/more/incidents.md): which are open,
+// what `--as-of last-good` means, and that a restore must not take a damaged state unasked.
+//
+// Thread-safety: none.
+#pragma once
+
+#include <set>
+#include <string>
+#include <vector>
+
+#include "replicator/schema/incident.h"
+#include "replicator/schema/items.h"
+#include "tools/common/client/log_handle.h"
+
+namespace kembar::admin {
+
+inline constexpr char kLastGood[] = "last-good";
+inline constexpr char kNewest[] = "newest";
+
+// Returns the incidents of the log, the oldest first. It includes a loss at the end of the log that
+// the agent has not written an incident for; the `index` of that one is 0.
+Result<std::vector<Incident>> AllIncidents(const client::LogHandle& handle);
+// Only those that spoil the newest state (SpoilsNewest).
+Result<std::vector<Incident>> OpenIncidents(const client::LogHandle& handle);
+
+// Returns the last good record of the open incidents. If none is open, returns that of the
+// incident that ended last: then it says how old that is and what it leaves out, and asks at a
+// terminal. kNotFound: the log never had an incident.
+Result<uint64_t> FindLastGood(const client::LogHandle& handle);
+
+// Says in some lines what was lost, and what each of the two choices leaves out.
+// `open` must not be empty.
+Result<Msg> DescribeChoices(const client::LogHandle& handle, const std::vector<Incident>& open);
+// kPrecondition: an incident is open, and --as-of does not say which state is wanted.
+Status RequireChoice(const client::LogHandle& handle, const std::string& as_of,
+                     const std::vector<Incident>& open);
+// The same for warm copies. They can only be promoted at the moment at which they are held.
+Status CheckPromotion(const client::LogHandle& handle, const std::string& as_of);
+
+// Rebuilds the indexes of those `tables` from which rows have vanished. They still point to the
+// lost rows, so they would refuse these keys, or find other rows for them.
+Status RebuildDamagedIndexes(const client::LogHandle& handle, const std::string& dsn,
+                             const std::set<TableName>& tables);
+
+// Closes an incident in the operator's name. That needs a primary.
+Status EndIncident(const client::LogHandle& handle, const Incident& incident,
+                   const std::string& reason);
+
+// kInvalid: the table is in the packages, and its clean-ups cannot be accepted.
+Result<bool> IsAcceptableMember(const client::LogHandle& handle, const std::string& table);
+// Where the log has the rows of this table, or of its partitions.
+Result<std::vector<std::string>> RowPrefixesOf(const client::LogHandle& handle,
+                                               const TableName& table);
+
+}  // namespace kembar::admin

@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: Apache-2.0
+// item_versions.h — which versions of a key or a path are a package's own? The application may use
+// both again, after the package has lost them.
+//
+// Thread-safety: ListVersions uses the reader that it is given. All else is pure.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "tools/common/past/log_reader.h"
+#include "tools/restore/plan/moment_documents.h"
+
+namespace kembar::admin {
+
+using ItemVersions = std::vector<restore::Version>;  // of one item, the newest first
+
+// Returns all versions of all items that begin with `prefix`. An empty package means all.
+Result<std::map<std::string, ItemVersions>> ListVersions(restore::LogReader* log,
+                                                         const std::string& package,
+                                                         const std::string& prefix,
+                                                         const v1::AsOf& as_of, bool with_payload);
+bool IsAtOrBefore(const restore::Version& version, const v1::AsOf& as_of);
+const restore::Version* NewestPut(const ItemVersions& versions, const v1::AsOf& as_of);
+
+// The last record at which a package had an item, and the time when it lost it.
+struct HeldUntil {
+  uint64_t index = UINT64_MAX;  // it still has it
+  int64_t time_us = 0;
+};
+
+// Returns the last version of the row that had this key at the record `held`; 0: there is none. A
+// deletion ends a row, unless it comes back as it was.
+uint64_t LastOwnVersion(const ItemVersions& versions, uint64_t held);
+
+struct ChosenDocument {
+  documents::PlacedDocument placed;
+  bool doubtful = false;  // it was written after `held`, and no size or hash speaks for it
+  bool followed = false;  // the path got another content after `held`
+  bool set_back = false;  // see IsSetBack
+  Flaw mismatch = Flaw::kNone;
+};
+// As ChooseVersion, for a package that may have lost the path to another one.
+std::optional<ChosenDocument> ChooseDocument(const ItemVersions& versions,
+                                             const std::vector<StatedFile>& stated, Transit transit,
+                                             const HeldUntil& held);
+
+}  // namespace kembar::admin

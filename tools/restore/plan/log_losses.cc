@@ -1,0 +1,492 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/restore/plan/log_losses.h"
+
+#include <algorithm>
+#include <functional>
+
+#include "replicator/base/join.h"
+#include "replicator/health/exclusions.h"
+#include "replicator/health/gaps.h"
+#include "replicator/log/record.h"
+#include "replicator/plan/late_files.h"
+#include "replicator/schema/incident.h"
+#include "replicator/schema/other_data.h"
+#include "tools/common/sql/sql.h"
+#include "tools/restore/plan/unrecorded.h"
+#include "tools/restore/plan/whole_moment.h"
+
+namespace kembar::admin {
+namespace {
+
+// Mere lag only moves the moment.
+bool NeedsPerson(Condition condition) {
+  using enum Condition;
+  return condition == kCaptureBlocked || condition == kFilesNotRecorded ||
+         condition == kTablesNotCaptured || condition == kSchemaNotCaptured;
+}
+
+Loss LossOfAlarm(LossKind kind, Alarm alarm) {
+  const std::vector<std::string> names = SubjectNames(alarm.subjects);
+  const std::string source = std::exchange(alarm.source, {});
+  alarm.since_us = 0;
+  return {kind, Msg("at {}, {}", {source, NoteMsg(alarm)}),
+          names.empty() ? std::set{source} : std::set(names.begin(), names.end()),
+          UncountedOf(source)};
+}
+
+Result<Cost> CountLaterRecords(LogPast* past, const RestoreScope& scope, uint64_t index,
+                               uint64_t last, const std::set<uint64_t>& taken) {
+  Cost cost;
+  const auto count = [&](const PastVersion& one) {
+    if (one.index <= index || one.deleted || taken.contains(one.index) ||
+        IsOtherData(one.package, one.item))
+      return true;
+    const ItemName name = ParseItem(one.item);
+    const bool is_file = IsDocument(one.item);
+    if (is_file ? documents::IsOwnFile(name.key) : restore::IsOwn(name.table)) return true;
+    ++*(is_file ? cost.files : cost.rows);
+    cost.AddPackage(one.package);
+    return true;
+  };
+  // A few records are read faster than the names of all rows.
+  constexpr uint64_t kFewRecords = 20'000;
+  if (!scope.IsPart() && last - index <= std::min(kFewRecords, index / 4)) {
+    std::map<std::pair<std::string, std::string>, PastVersion> newest;
+    RETURN_IF_ERROR(past->Records(index, last, [&](const PastVersion& one) {
+      if (IsDocument(one.item) ? scope.files : scope.rows && one.item.starts_with(kRowPrefix))
+        newest[{one.package, one.item}] = {one.package, one.item, one.index, 0, one.deleted};
+      return true;
+    }));
+    for (const auto& one : newest) count(one.second);
+    return cost;
+  }
+  std::set<std::string> packages(scope.packages.begin(), scope.packages.end()), prefixes;
+  if (packages.empty()) packages.emplace();
+  for (const TableName& table : scope.tables) prefixes.insert(RowPrefix(table));
+  if (scope.rows && prefixes.empty()) prefixes.insert(kRowPrefix);
+  if (scope.files) prefixes.insert(kDocumentPrefix);
+  for (const std::string& package : packages) {
+    for (const std::string& prefix : prefixes) {
+      RETURN_IF_ERROR(past->Versions(
+          {.package = package, .prefix = prefix, .as_of = kNewestRecord, .living = true}, count));
+    }
+  }
+  return cost;
+}
+
+// The log cannot count the work that it has not got.
+Result<Cost> WithUnrecorded(PlanPast* past, const RestoreScope& scope, uint64_t last, Cost cost) {
+  ASSIGN_OR_RETURN(const std::set<std::string> sources, FindUnrecordedSources(past, last));
+  for (const std::string& source : sources) {
+    if (scope.files && source.starts_with(kDocumentsSources)) cost.files = kUncounted;
+    if (scope.rows && source.starts_with(kDatabaseSources) &&
+        (scope.source.empty() || scope.source == source))
+      cost.rows = kUncounted;
+  }
+  return cost;
+}
+
+class LossFinder {
+ public:
+  LossFinder(PlanPast* past, const PlanRequest& request, RestorePlan* plan)
+      : past_(past),
+        request_(request),
+        scope_(request.scope),
+        plan_(plan),
+        found_(plan->files.found) {}
+
+  Status Run() {
+    for (const auto step :
+         {&LossFinder::FindFirstCopies, &LossFinder::LeaveToFirstCopy, &LossFinder::FindGaps,
+          &LossFinder::FindExcluded, &LossFinder::FindMigration, &LossFinder::FindKeptRows,
+          &LossFinder::FindLaterWork, &LossFinder::FindMoment, &LossFinder::FindRepairs}) {
+      const Status found = (this->*step)();
+      if (found.code() != Code::kCorrupt && step != &LossFinder::FindLaterWork)
+        RETURN_IF_ERROR(found);
+      if (!found.ok() && unknown_.empty()) unknown_ = found.what();
+    }
+    AddFiles();
+    // A capture that has not begun has left no trace.
+    if (scope_.to_run && !plan_->database && !plan_->files.sources.empty())
+      plan_->notes.push_back(Msg("The log holds no database, so only files are restored."));
+    if (!unknown_.empty())
+      Add({LossKind::kNotKnown,
+           Msg("it is not known what else is lost: {}", {unknown_}),
+           {},
+           {kUncounted, kUncounted}});
+    std::ranges::stable_sort(plan_->losses, {}, &Loss::kind);
+    return {};
+  }
+
+ private:
+  void Add(Loss loss) { plan_->losses.push_back(std::move(loss)); }
+  uint64_t last() const { return std::max(request_.last, plan_->index); }
+  bool IsEarlier() const { return request_.as_of.has_index(); }
+
+  bool Concerns(const std::string& source) const {
+    if (scope_.rows && plan_->database && source == plan_->database->source()) return true;
+    if (request_.sources.contains(source) && request_.sources.at(source)) return false;
+    return source.starts_with(kDatabaseSources) ? scope_.rows && scope_.source.empty()
+                                                : scope_.files;
+  }
+
+  // Calls `each` with the source and the payload of each item of this kind.
+  Status ForEachSource(
+      const std::string& prefix,
+      const std::function<void(const std::string&, const std::string&)>& each) const {
+    const PastQuery query{.package = kNoPackage,
+                          .prefix = prefix,
+                          .as_of = plan_->index,
+                          .with_payload = true,
+                          .strict = true};
+    return past_->Versions(query, [&](const PastVersion& one) {
+      const std::string source = one.item.substr(prefix.size());
+      if (!one.deleted && Concerns(source)) each(source, one.payload);
+      return true;
+    });
+  }
+
+  Status FindFirstCopies() {
+    ASSIGN_OR_RETURN(captures_, FindPastCaptures(past_, plan_->index, last()));
+    std::vector<std::string>& unfinished = plan_->shortfall.unfinished = captures_.unfinished;
+    for (const auto& [source, retired] : request_.sources) {
+      if (!retired && !plan_->database && source.starts_with(kDatabaseSources) &&
+          std::ranges::count(unfinished, source) == 0)
+        unfinished.push_back(source);
+    }
+    std::erase_if(unfinished, [this](const std::string& source) { return !Concerns(source); });
+    for (const std::string& source : unfinished) {
+      const bool no_database = source.starts_with(kDatabaseSources) && !plan_->database;
+      Add({LossKind::kFirstCopy,
+           no_database
+               ? Msg("the first copy of {} was not finished, so the whole database is missing",
+                     {source})
+               : Msg("the first copy of {} was not finished", {source}),
+           {source},
+           UncountedOf(source),
+           Msg("wait if the office still runs")});
+    }
+    return {};
+  }
+
+  // A table that an unfinished first copy has not read is a part of that loss. It looks like the
+  // new table of a migration, but any lock may have kept the agent from it.
+  Status LeaveToFirstCopy() {
+    if (!plan_->database) return {};
+    DatabaseCopy& copy = *plan_->database;
+    restore::ColumnsByTable& values = copy.unknowns.values;
+    if (values.empty() || std::ranges::count(plan_->shortfall.unfinished, copy.source()) == 0)
+      return {};
+    ASSIGN_OR_RETURN(
+        const capture::SchemaHistory history,
+        restore::ReadSchemaHistory(past_->items(), restore::AtIndex(copy.captured.boundary.index)));
+    for (const auto& [name, shape] : copy.captured.tables) {
+      if (history.LastCopy(name) == nullptr && history.LastCopyOf(IdOf(shape)) == nullptr)
+        values[name].erase("");
+    }
+    std::erase_if(values, [](const auto& table) { return table.second.empty(); });
+    return {};
+  }
+
+  // The word of any site counts, because the office's own one may be lost.
+  Result<AcceptedGaps> ReadAccepted() const {
+    AcceptedGaps accepted;
+    const std::string key = AcceptanceKey(InfoOf(Condition::kTablesNotCaptured).id);
+    const PastQuery query{kNoPackage, kAcknowledgedPrefix, last(), /*older=*/true,
+                          /*with_payload=*/true};
+    RETURN_IF_ERROR(past_->Versions(query, [&](const PastVersion& one) {
+      if (!one.item.ends_with(key)) return true;
+      if (const auto consent = DecodeGapConsent(one.payload)) accepted.Add(*consent);
+      return true;
+    }));
+    return accepted;
+  }
+
+  // The agent also names the tables that only await their copy. Those are kAwaitsCopy.
+  bool OnlyAwaitsCopy(const std::string& subject) const {
+    return plan_->database &&
+           std::ranges::any_of(plan_->database->captured.incomplete, [&](const TableName& table) {
+             return subject == MarkedSubject(table.Display(), kLackedHere);
+           });
+  }
+
+  Status FindGaps() {
+    std::vector<Alarm> gaps;
+    RETURN_IF_ERROR(ForEachSource(kTroublePrefix, [&](const auto& source, const auto& payload) {
+      for (Alarm& alarm : DecodeTrouble(payload, source)) {
+        if (NeedsPerson(alarm.condition)) gaps.push_back(std::move(alarm));
+      }
+    }));
+    if (gaps.empty()) return {};
+    ASSIGN_OR_RETURN(const AcceptedGaps accepted, ReadAccepted());
+    for (const Alarm& gap : gaps) {
+      for (Alarm& part : accepted.Split(gap)) {
+        if (std::erase_if(part.subjects, std::bind_front(&LossFinder::OnlyAwaitsCopy, this)) > 0 &&
+            part.subjects.empty())
+          continue;
+        Add(LossOfAlarm(IsNote(part) ? LossKind::kAcceptedGap : LossKind::kGap, part));
+        for (const std::string& name : plan_->losses.back().subjects) {
+          gap_tables_.insert(name);
+          if (IsNote(part)) accepted_tables_.insert(name);
+        }
+      }
+    }
+    return {};
+  }
+
+  Status FindExcluded() {
+    return ForEachSource(kOfficePrefix, [this](const auto& source, const auto& payload) {
+      if (const auto note = ExclusionNote(payload, source))
+        Add(LossOfAlarm(LossKind::kExcluded, *note));
+    });
+  }
+
+  Status OfferWholeMoment(LossKind kind, Whole need, const std::set<std::string>& gaps) {
+    const auto loss = std::ranges::find(plan_->losses, kind, &Loss::kind);
+    if (loss == plan_->losses.end() || scope_.IsPart()) return {};
+    ASSIGN_OR_RETURN(auto whole, FindWholeMoment(past_->items(), *plan_->database, need, gaps));
+    if (!whole) return {};
+    if (!costs_.contains(whole->as_of)) {
+      ASSIGN_OR_RETURN(costs_[whole->as_of], CostOfGoingBack(past_, scope_, whole->as_of, last()));
+    }
+    whole->cost = costs_.at(whole->as_of);
+    loss->instead = std::move(whole);
+    return {};
+  }
+
+  Status FindMigration() {
+    if (!plan_->database) return {};
+    const DatabaseCopy& copy = *plan_->database;
+    const Msg wait = Msg("wait if the office still runs");
+    std::set<std::string> awaiting, by_name;
+    for (const TableName& table : copy.captured.incomplete) {
+      if (!gap_tables_.contains(table.Display()) &&
+          (scope_.tables.empty() || scope_.tables.contains(table)))
+        awaiting.insert(table.Display());
+    }
+    if (!awaiting.empty()) {
+      Add({LossKind::kAwaitsCopy,
+           Msg("rows may be missing in {}: the agent had not read these tables completely",
+               {restore::CommaList(awaiting, std::identity())}),
+           awaiting,
+           {.rows = kUncounted},
+           wait});
+    }
+    restore::ColumnsByTable values = copy.unknowns.values;
+    std::erase_if(
+        values, [this](const auto& one) { return accepted_tables_.contains(one.first.Display()); });
+    if (const std::vector<std::string> names = restore::ColumnNames(values); !names.empty()) {
+      Add({LossKind::kUnknownValues,
+           Msg("SPSE was changing its tables, so these values may be old or empty: {}",
+               {Join(names, ", ")}),
+           {names.begin(), names.end()},
+           copy.unknowns.rows ? CostOfRows(*copy.unknowns.rows) : Cost{.rows = kUncounted},
+           wait});
+    }
+    for (const TableName& table : copy.migration.by_name) by_name.insert(table.Display());
+    if (!by_name.empty()) {
+      plan_->notes.push_back(Msg(
+          "The columns of {} are matched by name, because the log does not know their identity.",
+          {restore::CommaList(by_name, std::identity())}));
+    }
+    RETURN_IF_ERROR(OfferWholeMoment(LossKind::kUnknownValues, Whole::kValues, accepted_tables_));
+    return OfferWholeMoment(LossKind::kAwaitsCopy, Whole::kTables, gap_tables_);
+  }
+
+  Status FindKeptRows() {
+    if (!plan_->database || scope_.IsPart()) return {};
+    ASSIGN_OR_RETURN(const IncidentBook book,
+                     restore::ReadIncidents(past_->items(), restore::AtIndex(plan_->index)));
+    for (const Incident& one : book.Open()) {
+      if (one.kind != IncidentKind::kRowsVanished || one.held == 0) continue;
+      std::vector<std::string> packages = one.examples;
+      if (one.packages > packages.size()) packages.emplace_back("…");
+      plan_->notes.push_back(
+          Msg("The log has kept {} {row|rows} of {} that the database had lost (incident {}). They "
+              "come back too. It concerns {} {package|packages} ({}).",
+              {one.held, Join(one.tables, ", "), one.id, one.packages,
+               packages.empty() ? "-" : Join(packages, ", ")}));
+    }
+    return {};
+  }
+
+  // The records after the moment that are restored, because a row leads to them.
+  std::set<uint64_t> LaterFilesTaken() const {
+    std::set<uint64_t> taken;
+    for (const documents::PlacedDocument& placed : found_.documents) {
+      if (placed.index > plan_->index) taken.insert(placed.index);
+    }
+    return taken;
+  }
+
+  Status FindLaterWork() {
+    if (!IsEarlier() || (scope_.pick && scope_.packages.empty())) return {};
+    ASSIGN_OR_RETURN(Cost cost,
+                     CountLaterRecords(past_, scope_, plan_->index, last(), LaterFilesTaken()));
+    plan_->files.newer = *cost.files;
+    ASSIGN_OR_RETURN(cost, WithUnrecorded(past_, scope_, last(), cost));
+    if (CostMsg(cost).empty()) return {};
+    Add({LossKind::kLaterWork,
+         Msg("what was written after record {} is left out", {plan_->index}),
+         {},
+         std::move(cost)});
+    return {};
+  }
+
+  // The time of the last transaction, or else that of the newest file. It proves nothing alone.
+  int64_t ClaimedMoment() const {
+    int64_t time_us = 0;
+    for (const auto& placed : found_.documents) time_us = std::max(time_us, placed.time_us);
+    if (plan_->database) time_us = plan_->database->captured.boundary.time_us;
+    return request_.safe_until_us == 0 ? time_us : std::min(request_.safe_until_us, time_us);
+  }
+
+  // An earlier record may lack a file, or a migration, from before its own time.
+  Status FindMoment() {
+    if (!scope_.IsOffice()) return {};
+    const int64_t proven_us = plan_->shortfall.unfinished.empty() ? request_.safe_until_us : 0;
+    plan_->safe_until_us = proven_us;
+    if (!IsEarlier()) return {};
+    const ShortfallScope then{plan_->index, last(), ClaimedMoment()};
+    plan_->safe_until_us = std::min({proven_us, then.safe_until_us, captures_.until_us});
+    ASSIGN_OR_RETURN(late_, FindLateFiles(past_, then));
+    bool lacks = late_.possible;
+    if (!lacks && plan_->database) {
+      ASSIGN_OR_RETURN(lacks, MayLackMigration(past_, plan_->database->source(), then));
+    }
+    if (!lacks) plan_->safe_until_us = std::min(proven_us, then.safe_until_us);
+    return {};
+  }
+
+  // The plan has followed all rows to their files. So the node is asked only if one is amiss.
+  Result<std::vector<std::string>> PackagesThatLack() const {
+    const Referenced& amiss = found_.referenced;
+    std::vector<std::string> names;
+    if (amiss.documents.empty() && amiss.dangling.empty() && amiss.differing.empty() &&
+        !request_.lacks_contents)
+      return names;
+    v1::ListPackagesRequest search;
+    search.set_lacking(true);
+    for (const uint64_t index :
+         std::set{plan_->index, found_.end_before_cut.value_or(plan_->index)}) {
+      ASSIGN_OR_RETURN(const auto packages,
+                       past_->items()->Packages(restore::AtIndex(index), search));
+      for (const v1::Package& package : packages) {
+        if (package.missing_documents() > 0) names.push_back(package.package());
+      }
+    }
+    // Each of the two states may be whole, and the rows of one not fit the files of the other.
+    for (const documents::Trouble& one : amiss.differing) {
+      if (found_.end_before_cut && one.package != kNoPackage) names.push_back(one.package);
+    }
+    return names;
+  }
+
+  Status FindRepairs() {
+    if (!request_.seeks_repairs) return {};
+    const Result<std::vector<std::string>> lacking = PackagesThatLack();
+    Shortfall searched = lacking.ok() ? FindShortfall(past_,
+                                                      {plan_->index, last(), request_.safe_until_us,
+                                                       *lacking, request_.later_is_suspect},
+                                                      captures_)
+                                      : Shortfall{.unknown = lacking.status().what()};
+    Shortfall& own = plan_->shortfall;
+    own.spoiled = std::move(searched.spoiled);
+    own.incomplete = std::move(searched.incomplete);
+    if (unknown_.empty()) unknown_ = searched.unknown;
+    own.unknown = unknown_;
+    const std::set<uint64_t> taken = LaterFilesTaken();
+    for (const Spoiled& file : late_.known) {
+      if (!request_.later_is_suspect && !taken.contains(file.as_of)) own.spoiled.push_back(file);
+    }
+    return {};
+  }
+
+  void AddFiles() {
+    std::map<std::string, NamedFiles> released;  // by order
+    NamedFiles missing, differing, set_back, spoiled;
+    for (const ReleasedDocument& one : found_.released) {
+      const std::string path = JsonPath(one.placed.document.path);
+      plan_->shortfall.released.push_back({one.placed.package, path, one.order});
+      released[one.order].Add(one.placed.package, path, found_.referenced);
+    }
+    for (const auto* list : {&found_.referenced.dangling, &found_.unreadable}) {
+      for (const auto& one : *list) missing.Add(one.package, JsonPath(one.path), found_.referenced);
+    }
+    for (const auto& one : found_.referenced.differing)
+      differing.Add(one.package, JsonPath(one.path), found_.referenced);
+    for (const auto& one : found_.referenced.set_back)
+      set_back.Add(one.package, JsonPath(one.path), found_.referenced);
+    for (const LackedFiles& one : plan_->shortfall.incomplete) {
+      for (const std::string& path : one.files) {
+        if (!differing.paths.contains(path)) missing.Add(one.package, path, found_.referenced);
+      }
+    }
+    for (const Spoiled& one : plan_->shortfall.spoiled) {
+      if (one.kind == Spoiled::Kind::kUnfit) continue;  // it is among `differing`
+      spoiled.cost.AddPackage(one.package);
+      for (const std::string& path : one.files) spoiled.Add(one.package, path, {});
+      if (one.files.empty()) spoiled.cost.rows = kUncounted;
+    }
+    const auto add = [this](LossKind kind, const NamedFiles& files, const Msg& what) {
+      if (!CostMsg(files.cost).empty()) Add({kind, what, files.paths, files.cost});
+    };
+    for (const auto& [order, files] : released) {
+      add(LossKind::kReleased, files,
+          Msg("the sites have released the contents of {} (order {})",
+              {FirstNames(files.paths), order}));
+    }
+    add(LossKind::kMissingFiles, missing,
+        Msg("the log lacks these needed files: {}", {FirstNames(missing.paths)}));
+    add(LossKind::kMismatch, differing,
+        Msg("these files were emptied, or do not have the size or the hash that their rows state: "
+            "{}",
+            {FirstNames(differing.paths)}));
+    add(LossKind::kPassedOver, set_back,
+        Msg("these files come back in an earlier version, because the rows of their last change "
+            "have not arrived: {}",
+            {FirstNames(set_back.paths)}));
+    add(LossKind::kSpoiled, spoiled, Msg("only one half of some changes may have arrived"));
+  }
+
+  PlanPast* const past_;
+  const PlanRequest& request_;
+  const RestoreScope& scope_;
+  RestorePlan* const plan_;
+  const DocumentsOfMoment& found_;
+  PastCaptures captures_;
+  LateFiles late_;
+  std::set<std::string> gap_tables_, accepted_tables_;
+  std::map<uint64_t, Cost> costs_;  // of going back to these records
+  Msg unknown_;                     // why a search has failed
+};
+
+}  // namespace
+
+void NamedFiles::Add(const std::string& package, const std::string& path,
+                     const Referenced& referenced) {
+  paths.insert(path);
+  cost.files = paths.size();
+  cost.AddPackage(package);
+  const auto users = referenced.packages.find(IdOfName(DocumentItem(path)));
+  if (users == referenced.packages.end()) return;
+  for (const std::string& user : users->second) cost.AddPackage(user);
+}
+
+Cost CostOfRows(const restore::CountedRows& counted) {
+  Cost cost{.rows = counted.rows};
+  for (const std::string& package : counted.packages) cost.AddPackage(package);
+  return cost;
+}
+
+Status FindLosses(PlanPast* past, const PlanRequest& request, RestorePlan* plan) {
+  return LossFinder(past, request, plan).Run();
+}
+
+Result<Cost> CostOfGoingBack(PlanPast* past, const RestoreScope& scope, uint64_t index,
+                             uint64_t last) {
+  ASSIGN_OR_RETURN(Cost cost, CountLaterRecords(past, scope, index, last, {}));
+  return WithUnrecorded(past, scope, last, std::move(cost));
+}
+
+}  // namespace kembar::admin

@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: Apache-2.0
+// log_losses.h — what a log lacks at the record of a plan, and up to which time it lacks nothing.
+//
+// Pure, apart from what the log answers.
+#pragma once
+
+#include <cstdint>
+#include <set>
+
+#include "tools/restore/plan/restore_plan.h"
+
+namespace kembar::admin {
+
+// The plan has its tables and files. This adds its losses, notes, shortfall and proven moment.
+Status FindLosses(PlanPast* past, const PlanRequest& request, RestorePlan* plan);
+
+// Counts the rows and files of the newest state that were written after the record `index`. `last`
+// is the last record. Those of a source that is not being recorded are kUncounted.
+Result<Cost> CostOfGoingBack(PlanPast* past, const RestoreScope& scope, uint64_t index,
+                             uint64_t last);
+
+Cost CostOfRows(const restore::CountedRows& counted);
+
+// Collects the subjects and the cost of a loss of files.
+struct NamedFiles {
+  std::set<std::string> paths;  // encoded
+  Cost cost;
+
+  // The packages whose rows lead to the file count too.
+  void Add(const std::string& package, const std::string& path, const Referenced& referenced);
+};
+
+}  // namespace kembar::admin

@@ -1,0 +1,267 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/restore/plan/loss.h"
+
+#include <algorithm>
+#include <array>
+
+#include "node/service/language.h"
+#include "replicator/base/join.h"
+#include "replicator/base/time.h"
+#include "replicator/health/gaps.h"
+#include "replicator/log/record.h"
+#include "replicator/schema/items.h"
+
+namespace kembar::admin {
+namespace {
+
+struct PolicyRow {
+  LossKind kind;
+  std::string_view id;
+  LossOrigin origin;
+  std::array<Policy, 5> of;  // by Restoring
+  bool mended_later = false;
+};
+
+constexpr auto PolicyTable() {
+  using enum LossKind;
+  using enum LossOrigin;
+  using enum Policy;
+  // clang-format off
+  return std::to_array<PolicyRow>({
+    //                                              takeover dry run rehearsal drill  restore
+    {kFirstCopy,      "first-copy",      kLog,     {kAsk,  kRefuse, kAsk,    kWait,   kNote}},
+    {kGap,            "gap",             kLog,     {kNote, kNote,   kNote,   kRefuse, kNote}},
+    {kAcceptedGap,    "accepted-gap",    kLog,     {kNote, kNote,   kNote,   kNote,   kNote}},
+    {kExcluded,       "excluded",        kLog,     {kNote, kNote,   kNote,   kNote,   kNote}},
+    {kAwaitsCopy,     "awaits-copy",     kLog,     {kNote, kNote,   kNote,   kRefuse, kNote}},
+    {kUnknownValues,  "unknown-values",  kLog,     {kAsk,  kAsk,    kAsk,    kRefuse, kNote}},
+    {kLaterWork,      "later-work",      kLog,     {kNote, kNote,   kNote,   kNote,   kNote}},
+    {kReleased,       "released",        kLog,     {kNote, kNote,   kNote,   kNote,   kRefuse}},
+    {kMissingFiles,   "missing-files",   kLog,     {kNote, kNote,   kNote,   kNote,   kNote}},
+    {kMismatch,       "mismatch",        kLog,     {kNote, kNote,   kNote,   kNote,   kNote}},
+    {kPassedOver,     "passed-over",     kLog,     {kNote, kNote,   kNote,   kNote,   kNote}},
+    {kSpoiled,        "spoiled",         kLog,     {kNote, kNote,   kNote,   kNote,   kNote}},
+    {kNotKnown,       "not-known",       kLog,     {kNote, kNote,   kNote,   kNote,   kNote}},
+    {kOlderServer,    "older-server",    kTarget,  {kAsk,  kRefuse, kAsk,    kNote,   kNote}},
+    {kFormerServer,   "former-server",   kTarget,  {kNote, kNote,   kNote,   kNote,   kNote}},
+    {kExtension,      "extension",       kTarget,  {kAsk,  kRefuse, kAsk,    kNote,   kNote}},
+    {kNeedsSuperuser, "needs-superuser", kBuilt,   {kNote, kNote,   kNote,   kNote,   kNote}},
+    {kEmptiedValues,  "emptied-values",  kBuilt,   {kAsk,  kAsk,    kAsk,    kRefuse, kRefuse}},
+    {kRefusedRows,    "refused-rows",    kBuilt,   {kAsk,  kAsk,    kAsk,    kRefuse, kRefuse}},
+    {kLocale,         "locale",          kBuilt,   {kNote, kNote,   kNote,   kNote,   kNote}},
+    {kRoleSettings,   "role-settings",   kTarget,  {kNote, kNote,   kNote,   kNote,   kNote}, true},
+    {kFileAccess,     "file-access",     kTarget,  {kNote, kNote,   kNote,   kNote,   kNote}, true},
+    {kStoredPaths,    "stored-paths",    kTarget,  {kNote, kRefuse, kNote,   kNote,   kNote}, true},
+    {kUnprovenSwitch, "unproven-switch", kSwitch,  {kAsk,  kAsk,    kNote,   kNote,   kNote}},
+    {kDamagedRecords, "damaged-records", kSwitch,  {kAsk,  kAsk,    kNote,   kNote,   kNote}},
+    {kAbsentContents, "absent-contents", kSwitch,  {kAsk,  kAsk,    kNote,   kNote,   kNote}},
+    {kSilentAgent,    "silent-agent",    kSources, {kAsk,  kAsk,    kNote,   kNote,   kNote}},
+    {kBlockedSource,  "blocked-source",  kSources, {kNote, kNote,   kNote,   kNote,   kNote}},
+    {kStillWorks,     "still-works",     kSources, {kAsk,  kAsk,    kNote,   kNote,   kNote}},
+    {kChangedTarget,  "changed-target",  kSources, {kAsk,  kAsk,    kNote,   kNote,   kNote}},
+    {kRefusedParts,   "refused-parts",   kResult,  {kFail, kRefuse, kRefuse, kRefuse, kRefuse}},
+    {kNotValid,       "not-valid",       kResult,  {kNote, kNote,   kRefuse, kRefuse, kNote}},
+    {kLowSequence,    "low-sequence",    kResult,  {kNote, kNote,   kNote,   kRefuse, kNote}},
+    {kUnusable,       "unusable",        kResult,  {kNote, kNote,   kNote,   kRefuse, kNote}},
+    {kRowsDiffer,     "rows-differ",     kResult,  {kAsk,  kAsk,    kRefuse, kRefuse, kRefuse}},
+    {kFilesDiffer,    "files-differ",    kResult,  {kAsk,  kAsk,    kRefuse, kRefuse, kRefuse}}});
+  // clang-format on
+}
+constexpr auto kPolicies = PolicyTable();
+static_assert(kPolicies.size() == static_cast<size_t>(LossKind::kFilesDiffer) + 1);
+static_assert(std::ranges::is_sorted(kPolicies, {}, &PolicyRow::kind));
+
+const PolicyRow& PolicyRowOf(LossKind kind) { return kPolicies.at(static_cast<size_t>(kind)); }
+
+// The verdict tells of these, and a recorded lack would outlast them until the next night.
+bool EndsByItself(const Loss& loss) {
+  if (loss.kind == LossKind::kFirstCopy)
+    return loss.subjects.begin()->starts_with(kDocumentsSources);
+  return loss.kind == LossKind::kUnknownValues || loss.kind == LossKind::kEmptiedValues ||
+         loss.kind == LossKind::kRefusedRows;
+}
+
+bool StopsCommand(const Loss& loss, Restoring command, bool accept_loss) {
+  const Policy policy = PolicyOf(loss.kind, command);
+  return policy != Policy::kNote && policy != Policy::kFail &&
+         (policy != Policy::kAsk || !accept_loss);
+}
+
+enum class LossHeading : uint8_t { kLost, kOnItsWay, kToCheck };
+
+LossHeading HeadingOfLoss(LossKind kind, bool more_may_come) {
+  using enum LossKind;
+  if (CanBeMendedLater(kind) || kind == kLocale || kind == kFormerServer || kind == kNotValid ||
+      kind == kLowSequence || kind == kUnusable)
+    return LossHeading::kToCheck;
+  const bool is_half =
+      kind == kMissingFiles || kind == kMismatch || kind == kPassedOver || kind == kSpoiled;
+  return more_may_come && is_half ? LossHeading::kOnItsWay : LossHeading::kLost;
+}
+
+Json CostJson(const Cost& cost) {
+  return {{"rows", OrNull(cost.rows)}, {"files", OrNull(cost.files)}, {"packages", cost.packages}};
+}
+
+Cost CostFrom(const Json& json) {
+  const auto count = [&json](const char* key) {
+    return json.at(key).is_null() ? kUncounted : std::optional(json.at(key).get<uint64_t>());
+  };
+  return {count("rows"), count("files"), json.at("packages").get<std::set<std::string>>()};
+}
+
+}  // namespace
+
+void Cost::AddPackage(const std::string& package) {
+  if (package != kNoPackage) packages.insert(package);
+}
+
+Cost UncountedOf(const std::string& source) {
+  return source.starts_with(kDatabaseSources) ? Cost{.rows = kUncounted}
+                                              : Cost{.files = kUncounted};
+}
+
+const Loss* FindLoss(const Losses& losses, LossKind kind) {
+  const auto found = std::ranges::find(losses, kind, &Loss::kind);
+  return found == losses.end() ? nullptr : &*found;
+}
+
+bool IsCovered(const Loss& loss, const Losses& shown) {
+  return std::ranges::any_of(shown, [&loss](const Loss& one) {
+    return one.kind == loss.kind && std::ranges::includes(one.subjects, loss.subjects) &&
+           one.cost.rows.value_or(UINT64_MAX) >= loss.cost.rows.value_or(UINT64_MAX) &&
+           one.cost.files.value_or(UINT64_MAX) >= loss.cost.files.value_or(UINT64_MAX);
+  });
+}
+
+LossOrigin OriginOf(LossKind kind) { return PolicyRowOf(kind).origin; }
+
+bool CanBeMendedLater(LossKind kind) { return PolicyRowOf(kind).mended_later; }
+
+Policy PolicyOf(LossKind kind, Restoring command) {
+  return PolicyRowOf(kind).of.at(static_cast<size_t>(command));
+}
+
+std::vector<Check> Obstacles(const Losses& losses, Restoring command, bool accept_loss) {
+  std::vector<Check> obstacles;
+  for (const Loss& loss : losses) {
+    if (!StopsCommand(loss, command, accept_loss)) continue;
+    Status error = LossError(loss);
+    if (command <= Restoring::kRehearsal && !accept_loss &&
+        PolicyOf(loss.kind, Restoring::kTakeover) == Policy::kAsk) {
+      error =
+          error.WithHint(Msg("{}; or add --accept-loss to go on with this loss", {error.advice()}));
+    }
+    obstacles.push_back({EndsByItself(loss) ? kPassingLack : "loss", std::move(error)});
+  }
+  return obstacles;
+}
+
+Losses Noted(Losses losses, Restoring command, bool accept_loss) {
+  std::erase_if(losses, [&](const Loss& one) { return StopsCommand(one, command, accept_loss); });
+  return losses;
+}
+
+std::string FirstNames(const std::vector<std::string>& names) {
+  constexpr ptrdiff_t kNamed = 5;
+  if (std::ssize(names) <= kNamed) return Join(names, ", ");
+  return Join(std::vector(names.begin(), names.begin() + kNamed), ", ") + ", …";
+}
+
+std::string FirstNames(const std::set<std::string>& names) {
+  return FirstNames(std::vector(names.begin(), names.end()));
+}
+
+Msg CostMsg(const Cost& cost) {
+  const size_t named = cost.files == 0U ? 5 : 20;  // people must ask for files again
+  Msg both = RowsAndFilesMsg(cost.rows, cost.files);
+  if (both.empty() || cost.packages.empty()) return both;
+  return Msg("{}, in {} {package|packages} ({})",
+             {both, CountMsg(cost.packages.size()),
+              SubjectsMsg({cost.packages.begin(), cost.packages.end()}, named)});
+}
+
+Status LossError(const Loss& loss) {
+  const Msg cost = CostMsg(loss.cost);
+  Msg hint = loss.hint;
+  if (const auto& earlier = loss.instead) {
+    const Msg later = CostMsg(earlier->cost);
+    hint = Msg("{}; or add --as-of {} for the last whole moment, {}, which leaves out {}",
+               {hint, earlier->as_of, MomentMsg(earlier->time_us),
+                later.empty() ? Msg("no later row or file") : later});
+  }
+  return {Code::kPrecondition,
+          cost.empty() ? loss.what : Msg("{}. That concerns {}", {loss.what, cost}), hint};
+}
+
+Msg LossText(const Loss& loss) { return Capitalised(LossError(loss).what()) + "."; }
+
+Msg LossesText(const Losses& losses, bool more_may_come) {
+  constexpr std::pair<LossHeading, Words> kHeadings[] = {
+      {LossHeading::kLost, Words("Not everything comes back:")},
+      {LossHeading::kOnItsWay, Words("This does not come back, unless it is still on its way:")},
+      {LossHeading::kToCheck, Words("Check this before SPSE uses the data:")}};
+  Msg text;
+  for (const auto& [heading, words] : kHeadings) {
+    Msg lines;
+    for (const Loss& loss : losses) {
+      if (HeadingOfLoss(loss.kind, more_may_come) != heading) continue;
+      lines += "- " + LossText(loss) + "\n";
+      if (const Msg hint = LossError(loss).advice(); !hint.empty())
+        lines += Msg("hint: {}", {hint}) + "\n";
+    }
+    if (!lines.empty()) text += Msg(words) + "\n" + lines;
+  }
+  return text;
+}
+
+Msg LossesAboveText(const Losses& losses) {
+  if (losses.empty()) return {};
+  const bool lost = std::ranges::any_of(
+      losses, [](const Loss& one) { return HeadingOfLoss(one.kind, false) == LossHeading::kLost; });
+  return (lost ? Msg("Read above what does not come back.")
+               : Msg("Read above what you must check.")) +
+         "\n";
+}
+
+std::vector<RecordedLoss> LossesToRecord(const Losses& losses, const std::string& person) {
+  std::vector<RecordedLoss> recorded;
+  for (const Loss& loss : losses) {
+    const bool asked = PolicyOf(loss.kind, Restoring::kTakeover) == Policy::kAsk;
+    if (IsOfTarget(loss.kind) && !asked) continue;
+    recorded.push_back({std::string(PolicyRowOf(loss.kind).id), loss.what.English(), loss.cost.rows,
+                        loss.cost.files, loss.cost.packages, asked ? person : ""});
+  }
+  return recorded;
+}
+
+Json LossesJson(const Losses& losses) {
+  return ListOf(losses, [](const Loss& loss) {
+    Json json = {{"kind", PolicyRowOf(loss.kind).id}, {"subjects", loss.subjects}};
+    json.update(CostJson(loss.cost));
+    json.update({{"what", loss.what}, {"hint", loss.hint}, {"instead", nullptr}});
+    if (!loss.instead) return json;
+    json["instead"] = {{"as_of", loss.instead->as_of}, {"time", JsonTime(loss.instead->time_us)}};
+    json["instead"].update(CostJson(loss.instead->cost));
+    return json;
+  });
+}
+
+Losses LossesFrom(const Json& json) {
+  Losses losses;
+  for (const Json& one : json) {
+    const auto* const row =
+        std::ranges::find(kPolicies, one.at("kind").get<std::string>(), &PolicyRow::id);
+    losses.push_back({row == kPolicies.end() ? LossKind::kNotKnown : row->kind,
+                      MsgOf(one.at("what")), one.at("subjects").get<std::set<std::string>>(),
+                      CostFrom(one), MsgOf(one.at("hint"))});
+    const Json& earlier = one.at("instead");
+    if (earlier.is_null()) continue;
+    const Result<int64_t> time_us = ParseTime(earlier.at("time").get<std::string>());
+    if (time_us.ok())
+      losses.back().instead = {earlier.at("as_of").get<uint64_t>(), *time_us, CostFrom(earlier)};
+  }
+  return losses;
+}
+
+}  // namespace kembar::admin

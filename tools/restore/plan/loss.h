@@ -1,0 +1,148 @@
+// SPDX-License-Identifier: Apache-2.0
+// loss.h — what a restore does not bring, what each command does about that, and how it is shown
+// (docs/more/restore.md, "The plan").
+//
+// Pure.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "node/service/finding.h"
+#include "replicator/health/takeovers.h"
+#include "tools/common/json/json.h"
+
+namespace kembar::admin {
+
+enum class LossKind : uint8_t {
+  // The log shows these (restore_plan.h).
+  kFirstCopy,
+  kGap,
+  kAcceptedGap,
+  kExcluded,
+  kAwaitsCopy,
+  kUnknownValues,
+  kLaterWork,
+  kReleased,
+  kMissingFiles,
+  kMismatch,
+  kPassedOver,
+  kSpoiled,
+  kNotKnown,
+  // The target shows these (fit.h).
+  kOlderServer,
+  kFormerServer,
+  kExtension,
+  kNeedsSuperuser,
+  kEmptiedValues,
+  kRefusedRows,
+  kLocale,
+  kRoleSettings,
+  kFileAccess,
+  kStoredPaths,
+  // The change of the primary site shows these.
+  kUnprovenSwitch,
+  kDamagedRecords,
+  kAbsentContents,
+  kSilentAgent,
+  kBlockedSource,
+  // The gate of a takeover shows these.
+  kStillWorks,
+  kChangedTarget,
+  // Only the result shows these (outcome.h).
+  kRefusedParts,
+  kNotValid,
+  kLowSequence,
+  kUnusable,
+  kRowsDiffer,
+  kFilesDiffer,
+};
+
+// What shows a loss.
+enum class LossOrigin : uint8_t {
+  kLog,
+  kTarget,
+  kBuilt,  // a probe of the target foresees it, and the built database tells for certain
+  kSwitch,
+  kSources,
+  kResult,
+};
+LossOrigin OriginOf(LossKind kind);
+inline bool IsOfTarget(LossKind kind) {
+  return OriginOf(kind) == LossOrigin::kTarget || OriginOf(kind) == LossOrigin::kBuilt;
+}
+// Whether its hint still helps when a takeover has ended.
+bool CanBeMendedLater(LossKind kind);
+
+inline constexpr std::nullopt_t kUncounted = std::nullopt;
+struct Cost {
+  std::optional<uint64_t> rows = 0, files = 0;
+  std::set<std::string> packages = {};  // those that are known
+
+  void AddPackage(const std::string& package);  // it skips "-"
+};
+// Any number of the rows of a database, or of the files of a folder.
+Cost UncountedOf(const std::string& source);
+
+// An earlier record at which a loss is not there, and what a restore of it leaves out.
+struct EarlierChoice {
+  uint64_t as_of = 0;
+  int64_t time_us = 0;
+  Cost cost = {};
+};
+
+struct Loss {
+  LossKind kind = LossKind::kNotKnown;
+  Msg what;                             // a sentence without its full stop
+  std::set<std::string> subjects = {};  // sources, tables, columns or encoded paths
+  Cost cost = {};
+  Msg hint = {};
+  std::optional<EarlierChoice> instead = {};
+};
+using Losses = std::vector<Loss>;
+const Loss* FindLoss(const Losses& losses, LossKind kind);  // null: there is none
+// Whether one of `shown` has the kind and all subjects of `loss`, and no smaller count.
+bool IsCovered(const Loss& loss, const Losses& shown);
+
+enum class Restoring : uint8_t { kTakeover, kDryRun, kRehearsal, kDrill, kRestore };
+enum class Policy : uint8_t {
+  kNote,    // it names the loss, and goes on
+  kAsk,     // it needs --accept-loss
+  kFail,    // it does all its work, and then ends with this error
+  kRefuse,  // it does not end well, whatever is accepted
+  kWait,    // it says that it could not run
+};
+Policy PolicyOf(LossKind kind, Restoring command);
+
+// Check::what of a lack that ends by itself while the office lives. It raises no alarm.
+inline constexpr char kPassingLack[] = "passing";
+// The losses with which the command cannot end well.
+std::vector<Check> Obstacles(const Losses& losses, Restoring command, bool accept_loss);
+// The others.
+Losses Noted(Losses losses, Restoring command, bool accept_loss);
+
+// "a, b, c, d, e, …"
+std::string FirstNames(const std::vector<std::string>& names);
+std::string FirstNames(const std::set<std::string>& names);
+// "3 rows and 1 file, in 2 packages (paket/1, paket/7)"; empty: it costs nothing.
+Msg CostMsg(const Cost& cost);
+// The loss with its cost and its hint, as an error and as sentences.
+Status LossError(const Loss& loss);
+Msg LossText(const Loss& loss);
+// One line for each loss, under the heading of its kind; empty: there is none.
+// `more_may_come`: the takeover plans again when it has the last records of the other site.
+Msg LossesText(const Losses& losses, bool more_may_come = false);
+// One line that points to that text from the end of a long answer.
+Msg LossesAboveText(const Losses& losses);
+
+// For the record of a takeover by `person`. The settings of its server are no loss of data.
+std::vector<RecordedLoss> LossesToRecord(const Losses& losses, const std::string& person);
+
+Json LossesJson(const Losses& losses);
+// Throws Json::exception. A kind that this release does not know becomes kNotKnown.
+Losses LossesFrom(const Json& json);
+
+}  // namespace kembar::admin

@@ -1,0 +1,119 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/restore/plan/moment.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <cstdio>
+
+#include "node/service/clock.h"
+#include "node/service/language.h"
+#include "replicator/base/decimal.h"
+#include "replicator/base/time.h"
+#include "tools/restore/plan/asked_past.h"
+#include "tools/restore/plan/cut.h"
+#include "tools/restore/plan/incidents.h"
+
+namespace kembar::admin {
+namespace {
+
+// Returns 0 if no month has this name in any language.
+int MonthNumber(std::string_view name) {
+  for (int month = 1; month <= 12; ++month) {
+    if (name == MonthMsg(month).English() || name == TextIn(Language::kIndonesian, MonthMsg(month)))
+      return month;
+  }
+  return 0;
+}
+
+// Rewrites "17 Dec 2026 13:56:04 WIB", "17 Des 2026 13.56.04 WIB" or "13:56:04 WIB" for ParseTime.
+std::string StandardTime(std::string text, int64_t now_us) {
+  int day = 0, year = 0, at = 0;
+  char name[4] = "";
+  std::string date = FormatTime(now_us, "%F ");
+  if (std::sscanf(text.c_str(), "%2d %3s %4d %n", &day, name, &year, &at) == 3) {
+    const int month = MonthNumber(name);
+    if (month == 0) return text;
+    date = fmt::format("{:04}-{:02}-{:02} ", year, month, day);
+    text.erase(0, static_cast<size_t>(at));
+  }
+  if (text.size() < 5 || (text[2] != ':' && text[2] != '.')) return text;
+  std::ranges::replace(text, '.', ':');
+  return date + text;
+}
+
+// The times of records do not tell their order after a clock was wrong. So a time becomes an index
+// here, and no reader compares times.
+Result<v1::AsOf> MomentAtTime(const client::LogHandle& handle, int64_t time_us) {
+  ASSIGN_OR_RETURN(const auto node, handle.Reader());
+  ASSIGN_OR_RETURN(const uint64_t index, AskedPast(handle, node).IndexAt(time_us, UINT64_MAX));
+  return restore::AtIndex(index);
+}
+
+}  // namespace
+
+Result<v1::AsOf> ParseAsOf(const std::string& text, int64_t now_us) {
+  v1::AsOf as_of;
+  if (text.empty() || text == kNewest) return as_of;
+  if (const std::string number = PlainNumber(text); IsDigits(number)) {
+    uint64_t index = 0;
+    if (!ReadNumber(number, &index) || index == 0) {
+      return WrongUsage(Msg("--as-of {} is not the number of a record", {text}));
+    }
+    return restore::AtIndex(index);
+  }
+  const Result<int64_t> time_us =
+      ParseTime(IsDate(text) ? text + " 23:59:59.999999" : StandardTime(text, now_us));
+  if (!time_us.ok()) {
+    return WrongUsage(
+        Msg("--as-of {} is not a time", {text}),
+        Msg("--as-of 2026-12-16 (the end of that day) or --as-of \"2026-12-16 14:30\""));
+  }
+  as_of.set_time_us(*time_us);
+  return as_of;
+}
+
+Result<Msg> CheckAsOf(const std::string& text, int64_t now_us) {
+  constexpr int64_t kClocksApartUs = 60'000'000;
+  const Result<v1::AsOf> as_of = ParseAsOf(text, now_us);
+  if (!as_of.ok() || !as_of->has_time_us()) return Msg();  // ChooseMoment reports the error
+  const int64_t time_us = as_of->time_us();
+  // A day means its end, and today may still be named.
+  const bool today = text == FormatTime(now_us, "%F");
+  if (time_us > now_us + kClocksApartUs && !today) {
+    return WrongUsage(
+        Msg("--as-of {} is in the future; on this machine it is now {}",
+            {text, FormatTime(now_us)}),
+        Msg("add a time zone such as WIB or +07; for the newest state, leave --as-of out"));
+  }
+  const bool has_zone = !IsDate(text) && !ParseTime(StandardTime(text, now_us) + "Z").ok();
+  if (has_zone) return Msg();
+  return Msg("--as-of was read in this machine's time zone, as {}", {FormatTime(time_us)});
+}
+
+Result<v1::AsOf> ChooseMoment(const client::LogHandle& handle, const std::string& text,
+                              const std::string& source) {
+  if (text == kLastGood) {
+    ASSIGN_OR_RETURN(const uint64_t index, FindLastGood(handle));
+    handle.audience()->Note(Msg("as of the last good moment, record {}", {index}));
+    return ParseAsOf(std::to_string(index), WallUs());
+  }
+  if (text != "cut") {
+    ASSIGN_OR_RETURN(v1::AsOf typed, ParseAsOf(text, WallUs()));
+    if (typed.has_time_us()) return MomentAtTime(handle, typed.time_us());
+    return typed;
+  }
+  ASSIGN_OR_RETURN(const std::vector<Cut> cuts, FindCuts(handle, source));
+  const auto whole = std::ranges::find(cuts, uint64_t{0}, &Cut::missing_documents);
+  if (whole == cuts.end()) {
+    return Status(Code::kNotFound,
+                  Msg("documents are missing at every moment that was tried; the newest lacks {}",
+                      {cuts.front().example}),
+                  Msg("--as-of INDEX restores as of any moment and names what is missing"));
+  }
+  handle.audience()->Note(Msg("as of the cut at record {}, {}",
+                              {whole->boundary.index, MomentMsg(whole->boundary.time_us)}));
+  return restore::AtIndex(whole->boundary.index);
+}
+
+}  // namespace kembar::admin

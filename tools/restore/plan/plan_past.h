@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: Apache-2.0
+// plan_past.h — all that a plan asks of a log. asked_past.h answers by calls to a node.
+//
+// Pure: an interface.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "replicator/plan/log_past.h"
+#include "tools/common/client/reader.h"
+#include "tools/common/files/fetch.h"
+#include "tools/common/past/log_reader.h"
+
+namespace kembar::admin {
+
+class PlanPast : public LogPast {
+ public:
+  // For what is restored. Unlike LogPast::Versions, it notes the damaged records that it meets.
+  virtual restore::LogReader* items() = 0;
+  // As documents::ListDocuments and ListPlaces.
+  virtual Result<std::vector<documents::PlacedDocument>> Files(
+      const v1::AsOf& as_of, const std::vector<std::string>& packages,
+      std::vector<documents::Trouble>* unreadable) = 0;
+  virtual Result<documents::Places> Places(const v1::AsOf& as_of) = 0;
+  // All versions of the documents whose items begin with `prefix`, in any order.
+  virtual Status FileVersions(const std::string& prefix, const Each& each) = 0;
+  // The orders by which this site has let contents go, by the records of these contents.
+  virtual std::map<uint64_t, std::string> Released() = 0;
+  // Reads the records `from` to `to`. False: `each` has stopped, or one is damaged or missing.
+  virtual Result<bool> AllRecordsPass(uint64_t from, uint64_t to,
+                                      const client::Each<v1::Record>& each) = 0;
+};
+
+}  // namespace kembar::admin

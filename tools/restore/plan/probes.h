@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: Apache-2.0
+// probes.h — finds facts of a target for fit.h, and changes nothing. The writers have the probes of
+// values (value_trial.h) and of disks (disk_trial.h).
+//
+// Thread-safety: none.
+#pragma once
+
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "tools/restore/plan/fit.h"
+
+namespace kembar::admin {
+
+// Where the absolute `base` of each rule of the mapping leads, if the files go to `dir`.
+std::vector<BaseFacts> ProbeBases(const DatabaseCopy& copy, const std::string& dir);
+
+// TargetFacts::own_settings of these roles.
+Result<std::set<std::pair<std::string, std::string>>> ProbeRoleSettings(
+    postgres::Connection* server, const DatabaseCopy& copy, const std::set<std::string>& roles);
+
+}  // namespace kembar::admin

@@ -1,0 +1,89 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/restore/plan/unrecorded.h"
+
+#include <algorithm>
+#include <map>
+#include <vector>
+
+#include "replicator/health/conditions.h"
+#include "replicator/health/reports.h"
+#include "replicator/log/record.h"
+#include "replicator/schema/incident.h"
+#include "replicator/schema/items.h"
+#include "replicator/schema/writer.h"
+#include "tools/common/past/captured.h"
+
+namespace kembar::admin {
+namespace {
+
+// For each source that is not retired, the time up to which its reports say that all is recorded.
+Result<std::map<std::string, int64_t>> ReadRecordedUntil(LogPast* past, uint64_t last) {
+  std::map<std::string, int64_t> until_us;
+  const PastQuery query{kNoPackage, kProgressPrefix, last, /*older=*/false, /*with_payload=*/true};
+  RETURN_IF_ERROR(past->Versions(query, [&until_us](const PastVersion& one) {
+    CarriedReports reports = DecodeCarriedReports(one.item, one.payload);
+    reports[ParseItem(one.item).key] = DecodeCaptureReport(one.payload).value_or(CaptureReport());
+    for (const auto& [source, report] : reports) {
+      const int64_t its_us = report.until_us == 0 ? 0 : one.time_us - report.behind_ms * 1'000;
+      until_us[source] = std::max(until_us[source], its_us);
+    }
+    return true;
+  }));
+  RETURN_IF_ERROR(past->Versions({kNoPackage, kRetiredPrefix, last}, [&](const PastVersion& one) {
+    const auto source = until_us.find(ParseItem(one.item).key);
+    if (!one.deleted && source != until_us.end() && one.time_us >= source->second)
+      until_us.erase(source);
+    return true;
+  }));
+  return until_us;
+}
+
+// Whether an item with this prefix has had one of these alarms at any time after `since_us`. A
+// takeover stops the agent, which then says something else.
+Result<bool> HadAlarmSince(LogPast* past, const std::string& prefix, uint64_t last,
+                           int64_t since_us, const std::set<Condition>& conditions) {
+  std::vector<std::string> items;
+  RETURN_IF_ERROR(past->Versions({kNoPackage, prefix, last}, [&](const PastVersion& one) {
+    if (prefix.ends_with('/') || one.item == prefix) items.push_back(one.item);
+    return true;
+  }));
+  bool had = false;
+  for (const std::string& item : items) {
+    const PastQuery query{kNoPackage, item, last, /*older=*/true, /*with_payload=*/true};
+    RETURN_IF_ERROR(past->Versions(query, [&](const PastVersion& one) {
+      if (one.item != item || one.time_us <= since_us) return false;
+      if (one.deleted) return true;
+      for (const Alarm& alarm : DecodeTrouble(one.payload, ""))
+        had = had || conditions.contains(alarm.condition);
+      return !had;
+    }));
+  }
+  return had;
+}
+
+}  // namespace
+
+Result<std::set<std::string>> FindUnrecordedSources(PlanPast* past, uint64_t last) {
+  ASSIGN_OR_RETURN(const auto recorded, ReadRecordedUntil(past, last));
+  ASSIGN_OR_RETURN(const IncidentBook book,
+                   restore::ReadIncidents(past->items(), restore::AtIndex(last)));
+  std::set<std::string> sources;
+  for (const auto& [source, until_us] : recorded) {
+    std::set<Condition> stopping = {Condition::kCaptureFails, Condition::kCaptureBlocked};
+    for (const Incident& one : book.All(source)) {
+      if (one.end && one.end->time_us <= until_us) continue;
+      if (StopsCapture(one.kind)) sources.insert(source);
+      // Held deletions raise that alarm too, but new files are still recorded.
+      if (one.kind == IncidentKind::kFilesLost && one.held > 0)
+        stopping.erase(Condition::kCaptureBlocked);
+    }
+    ASSIGN_OR_RETURN(const bool fails,
+                     HadAlarmSince(past, kTroublePrefix + source, last, until_us, stopping));
+    ASSIGN_OR_RETURN(const bool refused, HadAlarmSince(past, kRefusedPrefix + source + "/", last,
+                                                       until_us, {Condition::kWriterRefused}));
+    if (fails || refused) sources.insert(source);
+  }
+  return sources;
+}
+
+}  // namespace kembar::admin

@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+// left_rows.h — reads from the log what was deleted with a package, and does not come back with it.
+//
+// Thread-safety: the function uses the node and the reader that it is given.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "tools/restore/repair/repair.h"
+
+namespace kembar::admin {
+
+struct LeftRows {
+  std::set<std::string> items;     // of rows without a package, which are still deleted
+  std::set<std::string> packages;  // other packages that lost rows in the same transaction
+};
+
+// `deletions` are those of the package's rows among `wanted`.
+Result<LeftRows> FindLeftRows(client::NodeStubs* node, const std::string& log_name,
+                              restore::LogReader* log, const std::string& source,
+                              const restore::RowHistories& wanted,
+                              std::vector<restore::Version> deletions);
+
+}  // namespace kembar::admin

@@ -1,0 +1,326 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/restore/repair/lineage.h"
+
+#include <algorithm>
+#include <set>
+
+#include "replicator/log/record.h"
+#include "replicator/schema/fit.h"
+#include "tools/common/postgres/catalog.h"
+#include "tools/common/sql/sql.h"
+
+namespace kembar::restore {
+namespace {
+
+using capture::TableRecord;
+using capture::TableShape;
+
+// Cuts the way after its last stage that `fits`. False: there is none.
+template <class Fits>
+bool CutWayAfter(TableWay* way, const Fits& fits) {
+  const auto last = std::find_if(way->rbegin(), way->rend(),
+                                 [&](const TableStage& one) { return fits(one.shape); });
+  if (last == way->rend()) return false;
+  way->erase(last.base(), way->end());
+  return true;
+}
+
+// Another database may have been made from any earlier stage. So equal columns count first.
+bool CutWayByName(TableWay* way, const TableShapes& tables) {
+  const auto is_named = [&](const TableShape& one) { return tables.contains(one.name); };
+  const auto is_alike = [&](const TableShape& one) {
+    return is_named(one) && tables.at(one.name).columns == one.columns;
+  };
+  return CutWayAfter(way, is_alike) || CutWayAfter(way, is_named);
+}
+
+// Whether a row may have another item in the second shape.
+bool RenamesRows(const TableShape& was, const TableShape& now) {
+  const capture::RowFit fit(was, now);
+  if (was.key.empty() || was.key != now.key) return was.key != now.key || !fit.ChangesNothing();
+  capture::Row any{PayloadColumns(was), {}};
+  any.values.resize(any.columns.size(), "");
+  capture::FitNotes notes;
+  fit.Apply(any, &notes);
+  return std::ranges::any_of(
+      now.key, [&](const std::string& column) { return notes.unknown.contains(column); });
+}
+
+// Whether the catalog has shown all DDL before the table got its new file, as by VACUUM FULL.
+bool ShowsPlainRewrite(const TableShape& before, const TableShape& between,
+                       const TableShape& after) {
+  return between.identity.width != 0 && between.identity.file == before.identity.file &&
+         between.identity.file != after.identity.file && between.name == after.name &&
+         between.key == after.key && capture::RowFit(between, after).ChangesNothing();
+}
+
+}  // namespace
+
+Result<TableShapes> ReadTableShapes(postgres::Connection* connection) {
+  ASSIGN_OR_RETURN(const auto tables, postgres::ListTables(connection));
+  TableShapes shapes;
+  for (const postgres::TableInfo& table : tables) {
+    if (table.has_rows) shapes[table.shape.name] = table.shape;
+  }
+  return shapes;
+}
+
+Result<Lineage> Lineage::Read(LogReader* log) {
+  ASSIGN_OR_RETURN(const Boundary newest, FindBoundary(log, {}, ""));
+  Result<capture::SchemaHistory> history = ReadSchemaHistory(log, AtIndex(newest.index));
+  // An old record is damaged. The rows are then fitted by name, and the answer says so.
+  if (history.status().code() == Code::kCorrupt) return Lineage({}, {});
+  RETURN_IF_ERROR(history.status());
+  std::map<std::string, uint64_t> ends = {{"", newest.index}};  // by the database that follows
+  for (const auto& [name, records] : history->by_name()) {
+    for (const TableRecord& record : records) {
+      if (!record.shape || record.shape->identity.database.empty()) continue;
+      uint64_t& first =
+          ends.try_emplace(record.shape->identity.database, record.index).first->second;
+      first = std::min(first, record.index);
+    }
+  }
+  std::vector<TableShape> last_sql;
+  for (const auto& [database, index] : ends) {
+    const ListQuery query{.package = kNoPackage,
+                          .item_prefix = capture::kSqlTablesItem,
+                          .as_of = AtIndex(index),
+                          .with_payload = true};
+    RETURN_IF_ERROR(log->List(query, [&](const Version& version) {
+      // A restore has fitted nothing by a record that it could not read.
+      const Result<capture::SqlTables> sql = capture::DecodeSqlTables(version.payload);
+      if (sql.ok() && version.item == query.item_prefix)
+        last_sql.insert(last_sql.end(), sql->changed.begin(), sql->changed.end());
+      return Status::Ok();
+    }));
+  }
+  return Lineage(*std::move(history), std::move(last_sql));
+}
+
+TableStage Lineage::StageOf(const TableName& table, const std::vector<std::string>& columns,
+                            uint64_t index, uint64_t until) const {
+  const TableRecord* const best = history_.RecordOfRow(table, columns, index, until);
+  if (best != nullptr) return {*best->shape, best->index};
+  TableShape bare{.name = table, .root = table};
+  for (const std::string& column : columns) bare.columns.push_back({column, ""});
+  for (const TableRecord& record : history_.Of(table)) {
+    if (record.shape) bare.key = record.shape->key;
+  }
+  return {bare};
+}
+
+void Lineage::AddOwnStages(TableWay* way) const {
+  const TableShape* whole = nullptr;
+  std::vector<const TableShape*> marks;  // the table's records since `whole`
+  if (way->back().shape.identity.table == 0) return;
+  for (const TableRecord* const own : history_.RecordsOf(IdOf(way->back().shape))) {
+    const TableRecord& record = *own;
+    TableStage& last = way->back();
+    if (!record.is_copy()) {
+      marks.push_back(&*record.shape);
+      continue;
+    }
+    if (record.index > last.index) {
+      if (whole != nullptr) last.shape = capture::WithNumbers(last.shape, *whole, *record.shape);
+      const auto between = std::ranges::find_if(marks, [&](const TableShape* mark) {
+        return ShowsPlainRewrite(last.shape, *mark, *record.shape);
+      });
+      if (between != marks.end()) way->push_back({**between, record.index});
+      way->push_back({*record.shape, record.index});
+    }
+    marks.clear();
+    whole = &*record.shape;
+  }
+  for (const TableShape& shape : last_sql_) {
+    if (IsOneTable(shape, way->back().shape)) whole = &shape;
+  }
+  if (whole != nullptr && !whole->HasFormOf(way->back().shape))
+    way->push_back({*whole, way->back().index, TableStage::Kind::kRestored});
+}
+
+bool Lineage::AddSuccessor(TableWay* way) const {
+  const TableStage last = way->back();
+  const std::string& database = last.shape.identity.database;
+  TableShapes next;
+  std::map<TableName, uint64_t> indexes;
+  for (const TableStage& stage : *way) {
+    if (next.contains(stage.shape.name)) continue;
+    for (const TableRecord& record : history_.Of(stage.shape.name)) {
+      if (record.index <= last.index || !record.is_copy()) continue;
+      // In the same database, a former name belongs to another table.
+      if (record.name != last.shape.name && record.shape->identity.database == database) break;
+      next[record.name] = *record.shape;
+      indexes[record.name] = record.index;
+      break;
+    }
+  }
+  const bool stays =
+      next.contains(last.shape.name) && next.at(last.shape.name).identity.database == database;
+  if (!stays && !CutWayByName(way, next)) return false;
+  const TableName name = way->back().shape.name;
+  way->push_back({next.at(name), indexes.at(name)});
+  return true;
+}
+
+TableWay Lineage::Follow(const TableStage& first, const TableShapes& present) const {
+  TableWay way = {first};
+  for (bool goes_on = first.index != 0; goes_on; goes_on = AddSuccessor(&way)) {
+    AddOwnStages(&way);
+    for (const auto& entry : present) {
+      const TableShape& there = entry.second;
+      if (!IsOneTable(there, way.back().shape)) continue;
+      if (way.back().kind == TableStage::Kind::kRestored) way.pop_back();
+      // The server may have been set back to an old copy of its disk.
+      CutWayAfter(&way, [&](const TableShape& one) {
+        return one.HasFormOf(there) && one.identity == there.identity;
+      });
+      way.push_back({there, 0, TableStage::Kind::kPresent});
+      return way;
+    }
+  }
+  TableShapes named;
+  for (const TableStage& stage : way) {
+    const TableName& name = stage.shape.name;
+    if (!present.contains(name)) continue;
+    // A former name does not count if the log knows it as that of another table.
+    if (name == way.back().shape.name || !IsWhole(name)) named[name] = present.at(name);
+  }
+  if (!CutWayByName(&way, named)) return {};
+  way.push_back({named.at(way.back().shape.name), 0, TableStage::Kind::kPresent});
+  return way;
+}
+
+std::vector<TableWay> Lineage::FollowAll(uint64_t index, const TableShapes& present) const {
+  std::vector<TableWay> ways;
+  for (const auto& [name, records] : history_.by_name()) {
+    const auto then = history_.Current(name, index);
+    if (then.empty()) continue;
+    TableWay way = Follow({*then.back().shape, then.back().index}, present);
+    if (!way.empty()) ways.push_back(std::move(way));
+  }
+  if (!history_.by_name().empty()) return ways;
+  for (const auto& [name, shape] : present)
+    ways.push_back({TableStage{shape, 0, TableStage::Kind::kPresent}});
+  return ways;
+}
+
+uint64_t Lineage::EndOf(const TableStage& stage) const {
+  std::set<uint64_t> indexes;
+  for (const TableRecord& record : history_.Of(stage.shape.name)) indexes.insert(record.index);
+  for (const TableRecord* record : history_.RecordsOf(IdOf(stage.shape)))
+    indexes.insert(record->index);
+  const auto next = indexes.upper_bound(stage.index);
+  return next == indexes.end() ? 0 : *next;
+}
+
+bool Lineage::IsWhole(const TableName& table) const {
+  return history_.LastCopy(table) != nullptr && history_.OpenMark(table) == nullptr;
+}
+
+Result<Boundary> Lineage::BoundaryAt(LogReader* log, uint64_t index) {
+  if (boundaries_.contains(index)) return boundaries_.at(index);
+  const Result<Boundary> boundary = FindBoundary(log, AtIndex(index), "");
+  if (boundary.status().code() != Code::kNotFound) RETURN_IF_ERROR(boundary.status());
+  return boundaries_[index] = boundary.ok() ? *boundary : Boundary();
+}
+
+// A copy that was interrupted has several transactions. Its table is marked meanwhile.
+Result<bool> Lineage::IsOfCopy(LogReader* log, const TableRecord& end, uint64_t index) {
+  ASSIGN_OR_RETURN(Boundary next, BoundaryAt(log, end.index));
+  if (index > next.index) return true;
+  const TableRecord* const mark = history_.OpenMark(end.name, index);
+  if (mark == nullptr) return false;
+  // Find the first boundary after the record.
+  for (uint64_t low = mark->index; low + 1 < next.index;) {
+    const uint64_t middle = low + (next.index - low) / 2;
+    ASSIGN_OR_RETURN(const Boundary found, BoundaryAt(log, middle));
+    if (found.index > index) {
+      next = found;
+    } else {
+      low = middle;
+    }
+  }
+  return next.marker.xid == 0;
+}
+
+Result<Lineage::Cause> Lineage::CauseOf(LogReader* log, const Version& row) {
+  const ItemName name = ParseItem(row.item);
+  if (name.kind != ItemKind::kRow) return Cause::kApplication;
+  const TableRecord* const before = history_.LastCopy(name.table, row.index);
+  const TableRecord* const after = history_.NextEnd(name.table, row.index);
+  if (after == nullptr) return Cause::kApplication;
+  ASSIGN_OR_RETURN(const bool copied, IsOfCopy(log, *after, row.index));
+  if (!copied) return Cause::kApplication;
+  if (before == nullptr)
+    return after->shape && row.deleted ? Cause::kApplication : Cause::kMigration;
+  const TableRecord& was = *before;
+  const bool stays = after->shape && IsOneTable(*was.shape, *after->shape);
+  if (!stays && history_.NewName(name.table, row.index)) return Cause::kMigration;
+  if (!after->shape) return IsWhole(name.table) ? Cause::kApplication : Cause::kDrop;
+  const bool migrated =
+      RenamesRows(*was.shape, *after->shape) ||
+      (!row.deleted && !capture::RowFit(*was.shape, *after->shape).ChangesNothing());
+  return migrated ? Cause::kMigration : Cause::kApplication;
+}
+
+Status DiscountMigrations(LogReader* log, std::vector<ItemChange>* changes) {
+  std::set<std::string> living;
+  for (const ItemChange& change : *changes) {
+    if (!IsDocument(change.item)) living.insert(change.item);
+  }
+  size_t deleted = 0;
+  for (const ItemChange& change : *changes)
+    deleted += change.deleted ? living.erase(change.item) : 0;
+  if (deleted == 0) return {};
+  Result<Lineage> lineage = Lineage::Read(log);
+  if (lineage.status().code() == Code::kNotFound) return {};  // no database has written these rows
+  RETURN_IF_ERROR(lineage.status());
+  std::set<std::string> former;
+  for (ItemChange& change : *changes) {
+    ASSIGN_OR_RETURN(
+        const Lineage::Cause cause,
+        lineage->CauseOf(log,
+                         {.item = change.item, .index = change.index, .deleted = change.deleted}));
+    if (cause == Lineage::Cause::kApplication || (cause == Lineage::Cause::kDrop && living.empty()))
+      continue;
+    if (change.deleted) former.insert(change.item);
+    change.time_us = 0;  // the row lives, but it is older than any deletion
+  }
+  std::erase_if(*changes,
+                [&](const ItemChange& one) { return one.deleted && former.contains(one.item); });
+  return {};
+}
+
+std::optional<std::vector<std::string>> FormerColumns(const TableWay& way,
+                                                      std::vector<std::string> columns) {
+  for (size_t i = way.size() - 1; i > 0; --i) {
+    const capture::RowFit fit(way[i - 1].shape, way[i].shape);
+    for (std::string& column : columns) {
+      std::optional<std::string> former = fit.SourceOf(column);
+      if (!former) return std::nullopt;
+      column = *std::move(former);
+    }
+  }
+  return columns;
+}
+
+std::vector<postgres::ForeignKey> FormerKeys(const std::vector<TableWay>& ways,
+                                             std::vector<postgres::ForeignKey> keys) {
+  const auto rename = [&ways](TableName* table, std::vector<std::string>* columns) {
+    for (const TableWay& way : ways) {
+      if (way.back().shape.name != *table) continue;
+      const auto former = FormerColumns(way, *columns);
+      if (!former || (*former == *columns && way.front().shape.name == *table)) continue;
+      *table = way.front().shape.name;
+      *columns = *former;
+      return;
+    }
+  };
+  for (postgres::ForeignKey& key : keys) {
+    rename(&key.child, &key.child_columns);
+    rename(&key.parent, &key.parent_columns);
+  }
+  return keys;
+}
+
+}  // namespace kembar::restore

@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: Apache-2.0
+// lineage.h — follows a table through all migrations that a log has recorded.
+//
+// Within one database a table is known by its OID. Where that ends, as after a takeover, a dump or
+// a rebuild of the table, the line goes on by its name.
+//
+// Thread-safety: functions use the reader they are given. All others are pure.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "tools/common/postgres/foreign_keys.h"
+#include "tools/restore/repair/deletion.h"
+#include "tools/restore/rows/migration.h"
+
+namespace kembar::restore {
+
+using TableShapes = std::map<TableName, capture::TableShape>;
+// Reads the tables that can hold rows. Call it before FindNames, which changes the names of types.
+Result<TableShapes> ReadTableShapes(postgres::Connection* connection);
+
+// One shape on the way of a table.
+struct TableStage {
+  enum class Kind : uint8_t {
+    kLogged,
+    kRestored,  // a restore in the middle of a migration has created the table in this shape
+    kPresent,   // the database has it now
+  };
+  capture::TableShape shape;
+  uint64_t index = 0;  // of its record
+  Kind kind = Kind::kLogged;
+};
+using TableWay = std::vector<TableStage>;
+
+class Lineage {
+ public:
+  // `last_sql` has the changed tables of the last SQL of each database.
+  Lineage(capture::SchemaHistory history, std::vector<capture::TableShape> last_sql)
+      : history_(std::move(history)), last_sql_(std::move(last_sql)) {}
+  static Result<Lineage> Read(LogReader* log);
+
+  const capture::SchemaHistory& history() const { return history_; }
+  // The shape of a row that was recorded with these columns, and stayed so up to `until`. If no
+  // record fits, the shape has only the names and the key, and its index is 0.
+  TableStage StageOf(const TableName& table, const std::vector<std::string>& columns,
+                     uint64_t index, uint64_t until) const;
+  // The stages from `first` to one of the `present` tables. Empty: the table is gone.
+  TableWay Follow(const TableStage& first, const TableShapes& present) const;
+  // The ways of all tables that the log had at `index`, and that are not gone.
+  std::vector<TableWay> FollowAll(uint64_t index, const TableShapes& present) const;
+  // The record with which the stage began to change; 0: there is none.
+  uint64_t EndOf(const TableStage& stage) const;
+  // Whether the log has all rows of a table with this name now.
+  bool IsWhole(const TableName& table) const;
+
+  // Why a row was written or deleted.
+  enum class Cause : uint8_t {
+    kApplication,
+    kMigration,  // the agent has copied the row in another shape, or under another name
+    kDrop,       // its table was dropped, and has not come back
+  };
+  Result<Cause> CauseOf(LogReader* log, const Version& row);
+
+ private:
+  Result<Boundary> BoundaryAt(LogReader* log, uint64_t index);
+  // Whether the record `index` belongs to the copy that ends with the record `end`.
+  Result<bool> IsOfCopy(LogReader* log, const capture::TableRecord& end, uint64_t index);
+  void AddOwnStages(TableWay* way) const;
+  bool AddSuccessor(TableWay* way) const;
+
+  capture::SchemaHistory history_;
+  std::vector<capture::TableShape> last_sql_;
+  std::map<uint64_t, Boundary> boundaries_;  // the last one up to each index
+};
+
+// Takes the records by which the agent has only followed a migration out of a package's changes.
+// They are neither a deletion nor work. A dropped table counts as deleted only if no row is left.
+Status DiscountMigrations(LogReader* log, std::vector<ItemChange>* changes);
+
+// The names that these columns of the last stage had in the first. Nothing: one was not there.
+std::optional<std::vector<std::string>> FormerColumns(const TableWay& way,
+                                                      std::vector<std::string> columns);
+// Gives the database's foreign keys the names at the beginning of `ways`.
+std::vector<postgres::ForeignKey> FormerKeys(const std::vector<TableWay>& ways,
+                                             std::vector<postgres::ForeignKey> keys);
+
+}  // namespace kembar::restore

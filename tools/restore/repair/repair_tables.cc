@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+// repair_tables.cc — see repair.h: finds the rows of the named tables or packages, and repairs
+// them.
+#include <set>
+
+#include "tools/common/postgres/local_login.h"
+#include "tools/restore/repair/lineage.h"
+#include "tools/restore/repair/repair.h"
+#include "tools/restore/repair/repair_plan.h"
+
+namespace kembar::restore {
+namespace {
+
+// A table may have had another name at that moment.
+Result<std::set<TableName>> TablesAsTheyWere(const TableShapes& present, LogReader* log,
+                                             uint64_t index, const std::set<TableName>& tables) {
+  ASSIGN_OR_RETURN(const Lineage lineage, Lineage::Read(log));
+  std::set<TableName> former, others = tables;
+  for (const TableWay& way : lineage.FollowAll(index, present)) {
+    if (!tables.contains(way.back().shape.name)) continue;
+    former.insert(way.front().shape.name);
+    others.erase(way.back().shape.name);
+  }
+  former.merge(others);
+  return former;
+}
+
+}  // namespace
+
+Result<RepairReport> Repair(LogReader* log, const Captured& captured,
+                            const RepairOptions& options) {
+  ASSIGN_OR_RETURN(const auto connection, postgres::OpenForOperator(options.dsn));
+  ASSIGN_OR_RETURN(postgres::Heirs heirs, postgres::ListHeirs(connection.get()));
+  // The table also lacks the rows of a partition that was dropped since.
+  ASSIGN_OR_RETURN(const TableShapes present, ReadTableShapes(connection.get()));
+  for (const auto& [name, shape] : captured.tables) {
+    if (shape.root != name && !present.contains(name)) heirs[shape.root].insert(name);
+  }
+  RepairOptions then = options;
+  ASSIGN_OR_RETURN(then.tables,
+                   TablesAsTheyWere(present, log, captured.boundary.index, options.tables));
+  ASSIGN_OR_RETURN(const RowHistories rows,
+                   ReadHistories(log, captured.boundary.index, then, heirs));
+  return RepairRows(connection.get(), log, captured, rows,
+                    {.overwrite = options.overwrite,
+                     .dry_run = options.dry_run,
+                     .given = options.given,
+                     .named = options.tables,
+                     .on_wait = options.on_wait});
+}
+
+}  // namespace kembar::restore

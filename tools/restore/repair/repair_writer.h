@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: Apache-2.0
+// repair_writer.h — writes the rows of a repair or an undo into a database in use, in batches.
+//
+// The application's triggers do not fire. Foreign keys and all other constraints are checked. At
+// the end, each row is read again and compared with the plan.
+//
+// Thread-safety: the functions use the connection inside the caller's transaction.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "tools/restore/repair/repair_plan.h"
+
+namespace kembar::restore {
+
+// The statements that take every lock for which WritePlanned could wait. They also keep out those
+// who only lock rows, in these tables and in the tables to which the written values refer.
+Result<std::vector<std::string>> LocksToWrite(postgres::Connection* connection,
+                                              const std::vector<PlannedRow>& rows);
+
+// The caller has locked the tables against other writers.
+Status WritePlanned(postgres::Connection* connection, const std::vector<PlannedRow>& rows);
+
+// Adds the large objects that the rows refer to and that the database lacks, as of the first of
+// these records that has them. Returns the OIDs that none has.
+Result<std::vector<std::string>> AddLargeObjects(postgres::Connection* connection, LogReader* log,
+                                                 const std::vector<PlannedRow>& rows,
+                                                 const std::vector<uint64_t>& indexes);
+
+}  // namespace kembar::restore

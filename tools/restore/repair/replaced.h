@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: Apache-2.0
+// replaced.h — what a repair costs. Its target is in use, and keeps all later work that the repair
+// does not replace (docs/more/restore.md, "The plan").
+//
+// Pure, apart from what the log answers.
+#pragma once
+
+#include <vector>
+
+#include "tools/restore/plan/restore_plan.h"
+#include "tools/restore/repair/repair.h"
+
+namespace kembar::admin {
+
+struct ReplacedByRepair {
+  std::vector<restore::ReplacedRow> rows = {};
+  std::vector<const documents::PlacedDocument*> files = {};  // each in the place of another content
+};
+
+// Makes the plan's loss kLaterWork that of this repair. The repair is done, so what cannot be read
+// from the log is kUncounted, and no error.
+void CountOnlyReplaced(restore::LogReader* log, const PlanRequest& request,
+                       const ReplacedByRepair& replaced, RestorePlan* plan);
+
+}  // namespace kembar::admin

@@ -1,0 +1,561 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/restore/rows/compare.h"
+
+#include <algorithm>
+#include <cstdlib>
+#include <future>
+#include <map>
+#include <tuple>
+
+#include "replicator/base/bytes.h"
+#include "replicator/log/record.h"
+#include "replicator/schema/row.h"
+#include "tools/common/postgres/catalog.h"
+#include "tools/common/postgres/local_login.h"
+#include "tools/common/sql/scratch.h"
+#include "tools/restore/rows/float_text.h"
+#include "tools/restore/rows/migration.h"
+#include "tools/restore/rows/standby.h"
+#include "tools/restore/rows/value_sums.h"
+
+namespace kembar::restore {
+namespace {
+
+uint64_t HashOf(std::string_view item) { return std::hash<std::string_view>()(item); }
+
+// The most database rows that are held in memory for a comparison one by one.
+constexpr uint64_t kRowsAtOnce = 300'000;
+constexpr uint64_t kPiledBytes = uint64_t{16} << 20;  // more of them wait in a temporary file
+// The most rows and bytes that one statement of FloatText rewrites.
+constexpr size_t kRewrittenRows = 500;
+constexpr size_t kRewrittenBytes = size_t{4} << 20;
+// The most rows that the report lists, for one package and in all.
+constexpr size_t kRowsListed = 10'000;
+constexpr size_t kRowsListedInAll = 200'000;
+
+// The findings of one package, while they are collected.
+struct PackageTally {
+  uint64_t logged = 0;
+  uint64_t missing = 0;
+  PackageFinding differing;  // includes missing rows
+  PackageFinding extra;
+};
+
+// One table on both sides.
+struct ComparedTable {
+  const capture::TableShape* shape = nullptr;  // as the log has it
+  std::vector<std::string> columns;            // the columns that both sides have
+  bool read = false;  // the table exists with its key and holds rows itself
+  TableFinding finding;
+  std::optional<ValueSums> sums = {};  // of the missing and the extra rows
+
+  ValueSums& Sums() {
+    if (!sums) sums.emplace(shape != nullptr ? PayloadColumns(*shape) : columns);
+    return *sums;
+  }
+};
+
+TableFinding FindingOf(ComparedTable table) {
+  if (table.sums && table.finding.missing == table.finding.extra)
+    table.finding.columns_differing.merge(table.sums->Differing());
+  return std::move(table.finding);
+}
+
+class Comparer {
+ public:
+  Comparer(postgres::Connection* connection, LogReader* log, const Captured& captured,
+           const Migration& migration, const capture::Mapping& mapping,
+           const std::vector<std::string>& packages, const OnProgress& progress)
+      : connection_(connection),
+        log_(log),
+        captured_(captured),
+        migration_(migration),
+        mapping_(mapping),
+        only_(packages.begin(), packages.end()),
+        placer_(&mapping, &captured,
+                [this](const auto& table, const auto& key) { return FindRow(table, key); }),
+        progress_(progress) {}
+
+  Result<CompareReport> Run(const EachOtherRow& each_other) {
+    each_other_ = each_other;
+    report_.boundary = captured_.boundary;
+    RETURN_IF_ERROR(ReadCatalog());
+    RETURN_IF_ERROR(SumBothSides());
+    const std::optional<uint64_t> suspects = database_.Suspects(logged_);
+    const uint64_t rounds = suspects ? 1 + *suspects / kRowsAtOnce : 0;
+    ASSIGN_OR_RETURN(const FloatText floats, FloatText::Find(connection_, captured_));
+    RETURN_IF_ERROR(LookAtRows(floats, rounds));
+    for (const std::string& package : only_) {
+      // A misspelt package must not be reported as identical.
+      if (packages_.contains(package)) continue;
+      return Status(Code::kNotFound, Msg("package {} is neither in the log nor in {}",
+                                         {package, connection_->where()}));
+    }
+    if (suspects) RETURN_IF_ERROR(AddTitles());
+    Finish();
+    return std::move(report_);
+  }
+
+ private:
+  using Payloads = std::unordered_multimap<std::string, std::string>;  // by item
+
+  // ---- What is compared ----
+
+  Status ReadCatalog() {
+    ASSIGN_OR_RETURN(const auto there, postgres::ListTables(connection_));
+    for (const auto& [name, shape] : captured_.tables) {
+      if (IsOwn(name)) continue;
+      tables_[name] = {.shape = &shape, .finding = {.name = name, .absent = true}};
+    }
+    const std::set<std::string> schemas = captured_.Schemas();
+    for (const postgres::TableInfo& table : there) {
+      const TableName& name = table.shape.name;
+      if (tables_.contains(name)) {
+        FindColumns(table, &tables_[name]);
+      } else if (table.has_rows && !IsOwn(name) && schemas.contains(name.schema)) {
+        report_.tables_not_in_log.push_back(name);
+      }
+    }
+    return {};
+  }
+
+  static void FindColumns(const postgres::TableInfo& there, ComparedTable* table) {
+    const std::vector<std::string> logged = PayloadColumns(*table->shape);
+    const std::vector<std::string> found = PayloadColumns(there.shape);
+    TableFinding& finding = table->finding;
+    for (const std::string& column : logged) {
+      (Contains(found, column) ? table->columns : finding.columns_missing).push_back(column);
+    }
+    for (const std::string& column : found) {
+      if (!Contains(logged, column)) finding.columns_extra.push_back(column);
+    }
+    const auto lacks = [table](const std::string& key) { return !Contains(table->columns, key); };
+    finding.absent = std::ranges::any_of(table->shape->key, lacks);
+    // The partitions of a partitioned table are tables of their own.
+    table->read = !finding.absent && there.has_rows;
+  }
+
+  // ---- Reading ----
+
+  // Reads all rows of the database. In a table without a key, equal rows get the same name.
+  Status ReadDatabase(const std::function<Status(ComparedTable*, FoundRow)>& each) {
+    for (auto& [name, table] : tables_) {
+      if (!table.read) continue;
+      RETURN_IF_ERROR(
+          ReadRows(connection_, *table.shape, table.columns, "",
+                   [&each, of = &table](FoundRow row) { return each(of, std::move(row)); })
+              .Prepend(Msg("table {}", {name.Display()})));
+    }
+    return {};
+  }
+
+  // Reads all current rows of the log, named as in ReadDatabase. `name` is the name in the log.
+  Status ReadLog(bool with_payload,
+                 const std::function<Status(const Version&, const ItemName&)>& each) const {
+    const ListQuery query{.item_prefix = kRowPrefix,
+                          .as_of = AtIndex(captured_.boundary.index),
+                          .in_log_order = with_payload};
+    const auto take = [&](Version version) -> Status {
+      const ItemName name = ParseItem(version.item);
+      if (name.kind != ItemKind::kRow || IsOwn(name.table)) return {};
+      if (with_payload) version.sha256 = capture::StoredDigest(version.payload);
+      if (ParseKeylessKey(name.key)) {
+        version.item = KeylessRowItem(name.table, version.sha256, 1);
+      }
+      return each(version, name);
+    };
+    return ListFittedRows(log_, migration_, query, take).status();
+  }
+
+  // ---- Are there differences? ----
+
+  Status SumBothSides() {
+    ASSIGN_OR_RETURN(const postgres::Value estimate,
+                     connection_->QueryValue("SELECT sum(greatest(reltuples, 0))::bigint"
+                                             " FROM pg_class WHERE relkind = 'r'"));
+    const auto total = postgres::Number(estimate);
+    // If there are many old versions, reading in log order is faster than using the index.
+    const bool many_versions = captured_.boundary.index > 2 * total;
+    // Read the log on its own thread. Only that thread uses packages_ and logged_ meanwhile.
+    std::future<Status> log = std::async(std::launch::async, [this, many_versions] {
+      auto package = packages_.end();  // the index lists the rows of a package together
+      return ReadLog(many_versions, [&](const Version& version, const ItemName&) {
+        if (package == packages_.end() || package->first != version.package)
+          package = packages_.try_emplace(version.package).first;
+        ++package->second.logged;
+        logged_.Add(version.item, version.sha256);
+        return Status::Ok();
+      });
+    });
+    uint64_t done = 0;
+    Status read = ReadDatabase([&](ComparedTable* table, const FoundRow& row) {
+      ++table->finding.rows;
+      ++table->finding.identical;
+      if (progress_) progress_(++done, total);
+      database_.Add(row.item, row.Sha256());
+      return Status::Ok();
+    });
+    RETURN_IF_ERROR(log.get());
+    return read;
+  }
+
+  // ---- Which rows differ? ----
+
+  // Reads the rows of the log that may differ, with numbers as this server writes them.
+  Status ReadSuspects(const FloatText& floats,
+                      const std::function<Status(const Version&, const ItemName&)>& each) const {
+    std::vector<Version> waiting;
+    std::vector<ItemName> names;
+    size_t bytes = 0;
+    const auto flush = [&]() -> Status {
+      RETURN_IF_ERROR(floats.Rewrite(waiting));
+      for (size_t i = 0; i < waiting.size(); ++i) RETURN_IF_ERROR(each(waiting[i], names[i]));
+      waiting.clear();
+      names.clear();
+      bytes = 0;
+      return {};
+    };
+    RETURN_IF_ERROR(ReadLog(true, [&](const Version& version, const ItemName& name) -> Status {
+      if (!database_.Differs(logged_, version.item)) return {};
+      if (!floats.Concerns(name.table)) return each(version, name);
+      waiting.push_back(version);
+      names.push_back(name);
+      bytes += version.payload.size();
+      return waiting.size() < kRewrittenRows && bytes < kRewrittenBytes ? Status() : flush();
+    }));
+    return flush();
+  }
+
+  // Compares the rows that may differ one by one. Each of the `rounds` takes a share of them.
+  Status LookAtRows(const FloatText& floats, uint64_t rounds) {
+    if (rounds > 1) {
+      // A round has two piles: the rows of the database, and those of the log.
+      Piles piles(2 * rounds, kPiledBytes);
+      const Status piled = PileUp(floats, rounds, &piles);
+      if (piles.trouble().ok()) return piled.ok() ? LookAtPiles(rounds, &piles) : piled;
+    }
+    // Without room for the piles, each round reads both sides.
+    for (uint64_t round = 0; round < rounds; ++round) {
+      Payloads here;
+      RETURN_IF_ERROR(ReadDatabase([&](ComparedTable*, FoundRow row) {
+        if (RoundOf(row.item, rounds) == round && database_.Differs(logged_, row.item))
+          here.emplace(std::move(row.item), std::move(row.payload));
+        return Status::Ok();
+      }));
+      RETURN_IF_ERROR(ReadSuspects(floats, [&](const Version& version, const ItemName& name) {
+        return RoundOf(version.item, rounds) == round ? Match(version, name, &here) : Status::Ok();
+      }));
+      for (const auto& [item, payload] : here) RETURN_IF_ERROR(AddExtra(item, payload));
+    }
+    return {};
+  }
+
+  static uint64_t RoundOf(const std::string& item, uint64_t rounds) {
+    return (HashOf(item) >> 32) % rounds;
+  }
+
+  Status PileUp(const FloatText& floats, uint64_t rounds, Piles* piles) {
+    const auto add = [&](size_t side, const std::string& item,
+                         std::initializer_list<std::string_view> others) {
+      std::string record;
+      ByteWriter writer(&record);
+      writer.Str(item);
+      for (const std::string_view text : others) writer.Str(text);
+      piles->Add(2 * RoundOf(item, rounds) + side, record);
+      return piles->trouble();
+    };
+    RETURN_IF_ERROR(ReadSuspects(floats, [&](const Version& version, const ItemName& name) {
+      return add(1, version.item, {version.payload, version.package, name.key});
+    }));
+    RETURN_IF_ERROR(connection_->Execute("SAVEPOINT piles"));
+    const Status read = ReadDatabase([&](ComparedTable*, const FoundRow& row) {
+      return database_.Differs(logged_, row.item) ? add(0, row.item, {row.payload}) : Status::Ok();
+    });
+    // A COPY that is given up would spoil the transaction.
+    return piles->trouble().ok() ? read : connection_->Execute("ROLLBACK TO SAVEPOINT piles");
+  }
+
+  Status LookAtPiles(uint64_t rounds, Piles* piles) {
+    for (uint64_t round = 0; round < rounds; ++round) {
+      Payloads here;
+      RETURN_IF_ERROR(piles->Take(2 * round, [&here](std::string_view records) {
+        for (ByteReader reader(records); !reader.rest().empty();) {
+          const std::string_view item = reader.Str();
+          here.emplace(item, reader.Str());
+        }
+        return Status::Ok();
+      }));
+      const auto match = [&](std::string_view records) -> Status {
+        for (ByteReader reader(records); !reader.rest().empty();) {
+          Version version;
+          version.item = reader.Str();
+          version.payload = reader.Str();
+          version.package = reader.Str();
+          ItemName name = ParseItem(version.item);
+          name.key = reader.Str();
+          RETURN_IF_ERROR(Match(version, name, &here));
+        }
+        return {};
+      };
+      RETURN_IF_ERROR(piles->Take(2 * round + 1, match));
+      for (const auto& [item, payload] : here) RETURN_IF_ERROR(AddExtra(item, payload));
+    }
+    return {};
+  }
+
+  // Compares a row of the log with that of the database, and removes the latter from `here`.
+  Status Match(const Version& version, const ItemName& name, Payloads* here) {
+    const auto found = here->find(version.item);
+    if (found == here->end()) return AddMissing(version, name);
+    const std::string payload = std::move(found->second);
+    here->erase(found);
+    return payload == version.payload ? Status::Ok() : AddDiffering(version, name, payload);
+  }
+
+  Status AddMissing(const Version& version, const ItemName& name) {
+    ASSIGN_OR_RETURN(const std::vector<std::string> owners, OwnersOf(version, name));
+    if (owners.empty()) return {};
+    ComparedTable& compared = tables_[name.table];
+    ++compared.finding.missing;
+    compared.finding.packages.insert(owners.begin(), owners.end());
+    // What is no row adds nothing, so all columns differ.
+    if (const auto row = capture::DecodeRow(version.payload); row.ok())
+      compared.Sums().AddMissing(*row);
+    for (const std::string& owner : owners) {
+      Add({RowState::kMissing, name.table, name.key, {}}, &packages_[owner].differing);
+    }
+    PackageTally& package = packages_[version.package];
+    ++package.missing;
+    // A package's category is in its own row.
+    for (const capture::PackageTable& table : mapping_.packages()) {
+      if (table.category.empty() || version.package != table.prefix + name.key) continue;
+      ASSIGN_OR_RETURN(const capture::Row row, capture::DecodeRow(version.payload));
+      if (const auto category = row.Text(table.category)) package.differing.category = *category;
+    }
+    return {};
+  }
+
+  Status AddDiffering(const Version& version, const ItemName& name, const std::string& payload) {
+    ComparedTable& table = tables_[name.table];
+    ASSIGN_OR_RETURN(const capture::Row logged, capture::DecodeRow(version.payload));
+    ASSIGN_OR_RETURN(const capture::Row found, capture::DecodeRow(payload));
+    const std::vector<std::string> columns = DifferingColumns(logged, found, table.shape->columns);
+    if (columns.empty()) return {};
+    table.finding.columns_differing.insert(columns.begin(), columns.end());
+    --table.finding.identical;
+    ASSIGN_OR_RETURN(const std::vector<std::string> owners, OwnersOf(version, name));
+    if (!owners.empty()) ++table.finding.differing;
+    if (each_other_ && !owners.empty()) {
+      // The database may have used the key for a row of another package.
+      ASSIGN_OR_RETURN(const std::string package, placer_.Place(*table.shape, version.item, found));
+      each_other_({table.shape, &found, version.item, package, payload, owners[0]});
+    }
+    table.finding.packages.insert(owners.begin(), owners.end());
+    for (const std::string& owner : owners) {
+      Add({RowState::kDiffers, name.table, name.key, columns}, &packages_[owner].differing);
+    }
+    return {};
+  }
+
+  // The packages under which a row is reported: its own, and those whose numbers lead to it.
+  Result<std::vector<std::string>> OwnersOf(const Version& version, const ItemName& name) {
+    std::vector<std::string> owners;
+    const capture::TableShape* shape = tables_[name.table].shape;
+    if (shape != nullptr && mapping_.attachments().Find(mapping_.RuleTable(*shape)) != nullptr) {
+      if (!needs_) {
+        ASSIGN_OR_RETURN(
+            needs_, log_->NeedsOf(AtIndex(captured_.boundary.index), {only_.begin(), only_.end()}));
+      }
+      owners = needs_->PackagesOf(version.item);
+    }
+    if (owners.empty() || (version.package != kNoPackage && !Contains(owners, version.package))) {
+      owners.push_back(version.package);
+    }
+    std::erase_if(owners, [this](const std::string& owner) { return !Wanted(owner); });
+    return owners;
+  }
+
+  Status AddExtra(const std::string& item, const std::string& payload) {
+    const ItemName name = ParseItem(item);
+    ComparedTable& table = tables_[name.table];
+    ASSIGN_OR_RETURN(const capture::Row row, capture::DecodeRow(payload));
+    --table.finding.identical;
+    ASSIGN_OR_RETURN(const std::string package, placer_.Place(*table.shape, item, row));
+    if (!Wanted(package)) return {};
+    ++table.finding.extra;
+    if (each_other_) each_other_({table.shape, &row, item, package, payload});
+    table.finding.packages.insert(package);
+    table.Sums().AddExtra(row);
+    Add({RowState::kExtra, name.table, name.key, {}}, &packages_[package].extra);
+    return {};
+  }
+
+  Result<std::optional<capture::Row>> FindRow(const capture::TableShape& shape,
+                                              const std::string& key) {
+    const ComparedTable& table = tables_[shape.name];
+    std::optional<capture::Row> found;
+    if (!table.read) return found;
+    const RowKey keys[] = {{key}};
+    const auto take = [&](const FoundRow& row) {
+      found = capture::Row{table.columns, {row.values.begin(), row.values.end()}};
+      return Status::Ok();
+    };
+    RETURN_IF_ERROR(ForKeys(shape.name, shape.key, keys, [&](const std::string& condition) {
+      return ReadRows(connection_, shape, table.columns, condition, take);
+    }));
+    return found;
+  }
+
+  bool Wanted(const std::string& package) const { return only_.empty() || only_.contains(package); }
+
+  void Add(RowFinding finding, PackageFinding* package) {
+    ++package->rows_total;
+    if (package->rows.size() == kRowsListed || listed_ == kRowsListedInAll) return;
+    ++listed_;
+    package->rows.push_back(std::move(finding));
+  }
+
+  // ---- The verdicts ----
+
+  // Adds the titles and values of the packages, as the log has them.
+  Status AddTitles() {
+    if (packages_.empty()) return {};
+    v1::ListPackagesRequest search;
+    for (const auto& package : packages_) search.add_names(package.first);
+    ASSIGN_OR_RETURN(const auto known, log_->Packages(AtIndex(captured_.boundary.index), search));
+    for (const v1::Package& package : known) {
+      const auto state = packages_.find(package.package());
+      if (state == packages_.end()) continue;
+      for (PackageFinding* finding : {&state->second.differing, &state->second.extra}) {
+        finding->title = package.title();
+        finding->value = package.value();
+      }
+    }
+    return {};
+  }
+
+  void Finish() {
+    for (auto& [name, package] : packages_) {
+      if (!Wanted(name)) continue;
+      for (PackageFinding* finding : {&package.differing, &package.extra}) {
+        finding->package = name;
+        std::ranges::sort(finding->rows, {},
+                          [](const auto& row) { return std::tie(row.table, row.key); });
+      }
+      const bool differs = package.differing.rows_total > 0;
+      const bool extra = package.extra.rows_total > 0;
+      // Rows that belong to no package are reported one by one.
+      const bool gone =
+          name != kNoPackage && package.missing > 0 && package.missing == package.logged;
+      if (!differs && !extra && name != kNoPackage) ++report_.identical;
+      auto& list = gone ? report_.missing : report_.differing;
+      if (differs) list.push_back(std::move(package.differing));
+      if (extra) report_.extra.push_back(std::move(package.extra));
+    }
+    for (auto& [name, table] : tables_) report_.tables.push_back(FindingOf(std::move(table)));
+  }
+
+  postgres::Connection* const connection_;
+  LogReader* const log_;
+  const Captured& captured_;
+  const Migration& migration_;
+  const capture::Mapping& mapping_;
+  const std::set<std::string> only_;  // packages that are reported; empty: all
+  ExtraPlacer placer_;
+  const OnProgress& progress_;
+  EachOtherRow each_other_;
+  std::map<TableName, ComparedTable> tables_;
+  std::map<std::string, PackageTally> packages_;
+  std::optional<client::Needs> needs_;  // read when a row of a table of files differs
+  RowSums database_, logged_;
+  size_t listed_ = 0;
+  CompareReport report_;
+};
+
+}  // namespace
+
+std::vector<std::string> DifferingColumns(const capture::Row& a, const capture::Row& b,
+                                          const std::vector<capture::Column>& types) {
+  std::vector<std::string> columns;
+  for (size_t i = 0; i < a.columns.size(); ++i) {
+    const capture::Value* other = b.Find(a.columns[i]);
+    if (other == nullptr || *other != a.values[i]) columns.push_back(a.columns[i]);
+  }
+  for (const std::string& column : b.columns) {
+    if (a.Find(column) == nullptr) columns.push_back(column);
+  }
+  for (const capture::Column& column : types) {
+    const capture::Value* const one = a.Find(column.name);
+    const capture::Value* const other = b.Find(column.name);
+    if (one == nullptr || other == nullptr || !*one || !*other) continue;
+    const char *x = (*one)->c_str(), *y = (*other)->c_str();
+    const bool same =
+        (column.type == "real" && strtof(x, nullptr) == strtof(y, nullptr)) ||
+        (column.type == "double precision" && strtod(x, nullptr) == strtod(y, nullptr));
+    if (same) std::erase(columns, column.name);
+  }
+  return columns;
+}
+
+Result<std::string> ExtraPlacer::Place(const capture::TableShape& table, const std::string& item,
+                                       const capture::Row& row) {
+  index_.Learn(table);
+  const capture::MemberTable* const member = mapping_->MemberFor(mapping_->RuleTable(table), row);
+  if (const capture::Value owner = member ? member->KeyIn(row) : std::nullopt) {
+    const capture::ValueView key = *owner;
+    // The index must know the parent first. It may be in any partition of its table.
+    for (const auto& [name, shape] : captured_->tables) {
+      const bool is_parent = name == member->parent || mapping_->RuleTable(shape) == member->parent;
+      if (!is_parent || shape.key.size() != 1) continue;
+      const std::string parent_item = RowItem(name, std::span(&*key, 1));
+      if (!placed_.insert(parent_item).second) continue;
+      ASSIGN_OR_RETURN(const auto parent, find_row_(shape, std::string(*key)));
+      if (parent) RETURN_IF_ERROR(Place(shape, parent_item, *parent).status());
+    }
+  }
+  std::string package = index_.Place(table, item, row).NamedPackage();
+  index_.Set(item, package);
+  return package;
+}
+
+bool CompareReport::Identical() const {
+  return differing.empty() && missing.empty() && extra.empty() && sequences_behind.empty() &&
+         std::ranges::all_of(tables, &TableFinding::Equal);
+}
+
+Result<CompareReport> Compare(LogReader* log, const CompareOptions& options,
+                              const OnProgress& progress) {
+  ASSIGN_OR_RETURN(const Boundary boundary, FindBoundary(log, options.as_of, options.source));
+  ASSIGN_OR_RETURN(const auto connection, postgres::OpenForOperator(options.dsn));
+  RETURN_IF_ERROR(connection->BeginReading());
+  return CompareDatabase(connection.get(), log, boundary, options.packages, progress);
+}
+
+Result<CompareReport> CompareDatabase(postgres::Connection* connection, LogReader* log,
+                                      const Boundary& boundary,
+                                      const std::vector<std::string>& packages,
+                                      const OnProgress& progress) {
+  ASSIGN_OR_RETURN(Captured logged, ReadCaptured(log, boundary));
+  ASSIGN_OR_RETURN(const Migration migration, ReadMigration(log, logged));
+  return CompareDatabase(connection, log, std::move(logged), migration, packages, progress);
+}
+
+Result<CompareReport> CompareDatabase(postgres::Connection* connection, LogReader* log,
+                                      Captured logged, const Migration& migration,
+                                      const std::vector<std::string>& packages,
+                                      const OnProgress& progress, const EachOtherRow& each_other) {
+  const Captured captured = migration.Fitted(std::move(logged));
+  ASSIGN_OR_RETURN(const capture::Mapping mapping,
+                   capture::Mapping::Parse(captured.mapping, "the log's package mapping"));
+  ASSIGN_OR_RETURN(
+      CompareReport report,
+      Comparer(connection, log, captured, migration, mapping, packages, progress).Run(each_other));
+  // The sequences of a warm standby are raised when it is in sync, and when it is promoted.
+  ASSIGN_OR_RETURN(const auto standby, ReadPosition(connection, captured.boundary.source));
+  if (packages.empty() && standby.index == 0) {
+    ASSIGN_OR_RETURN(report.sequences_behind, FindLowSequences(connection, captured.sequences));
+  }
+  return report;
+}
+
+}  // namespace kembar::restore

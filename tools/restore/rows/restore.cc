@@ -1,0 +1,146 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/restore/rows/restore.h"
+
+#include "tools/restore/rows/kept_rows.h"
+#include "tools/restore/rows/migration.h"
+#include "tools/restore/rows/sequences.h"
+
+namespace kembar::restore {
+namespace {
+
+Result<Restored> WriteAllRows(postgres::Connection* connection, LogReader* log,
+                              const Captured& captured, const Migration& migration,
+                              const RestoreOptions& options, const OnProgress& progress) {
+  ASSIGN_OR_RETURN(std::vector<postgres::TableInfo> tables, postgres::ListTables(connection));
+  // Skip the sink's own tables, which stay when its database is filled again.
+  std::erase_if(tables, [&](const postgres::TableInfo& table) {
+    return IsOwn(table.shape.name) && !captured.tables.contains(table.shape.name);
+  });
+  RowWriter writer(connection, tables, migration.Fitted(captured), options.on_refused);
+  const ListQuery query{.item_prefix = kRowPrefix,
+                        .as_of = AtIndex(captured.boundary.index),
+                        .in_log_order = true,
+                        .progress = progress};
+  // Most rows belong to the same table as the previous row, so its name is not parsed again.
+  TableName current;
+  std::string prefix;
+  const auto add = [&](const Version& version) -> Status {
+    if (prefix.empty() || !version.item.starts_with(prefix)) {
+      ItemName name = ParseItem(version.item);
+      if (name.kind != ItemKind::kRow) return {};
+      current = std::move(name.table);
+      prefix = RowPrefix(current);
+    }
+    const Status added = writer.Add(current, version.payload);
+    return added.ok() ? added : added.Prepend(version.Which());
+  };
+  ValueTrial trial(connection, /*has_tables=*/true, add, [&writer] { return writer.Wait(); });
+  EachDoubtful doubtful;
+  if (!options.strict) doubtful = std::bind_front(&ValueTrial::Add, &trial);
+  ASSIGN_OR_RETURN(FitReport fitted, ListFittedRows(log, migration, query, add, doubtful));
+  RETURN_IF_ERROR(trial.Flush());
+  RETURN_IF_ERROR(writer.Flush());
+  RowCounts counts = writer.counts();
+  counts.left_out_columns.merge(fitted.dropped);
+  counts.left_out_tables.merge(fitted.left_out);
+  return Restored{.rows = std::move(counts), .values = trial.refused()};
+}
+
+}  // namespace
+
+Status CheckEmpty(postgres::Connection* connection, const Captured& captured) {
+  std::set<std::string> schemas = captured.Schemas();
+  schemas.insert("");  // matches nothing, but the list must not be empty
+  const std::string sql =
+      "SELECT concat(nspname, '.', relname) FROM pg_class c JOIN pg_namespace n ON n.oid = "
+      "relnamespace"
+      " WHERE relkind IN ('r', 'p', 'v', 'm', 'f') AND nspname IN (" +
+      CommaList(schemas, QuoteLiteral) +
+      ") AND NOT EXISTS (SELECT FROM pg_depend"
+      " WHERE classid = 'pg_class'::regclass AND objid = c.oid AND deptype = 'e') UNION ALL"
+      " SELECT concat(count(*), ' large objects') FROM pg_largeobject_metadata HAVING count(*) > 0"
+      " ORDER BY 1";
+  ASSIGN_OR_RETURN(const postgres::Rows there, connection->Query(sql));
+  std::vector<std::string> names;
+  for (const auto& row : there) names.push_back(Text(row[0]));
+  if (names.empty()) return {};
+  return Status(Code::kExists,
+                Msg("{} is not empty, it holds {}", {connection->where(), NamesText(names)}),
+                Msg("restore into a new database, or repair packages with --package"));
+}
+
+Result<Restored> FillDatabase(postgres::Connection* connection, LogReader* log,
+                              const Captured& captured, const Migration& migration,
+                              const RestoreOptions& options, const OnProgress& progress) {
+  if (captured.pre_data.empty() || captured.post_data.empty()) {
+    const std::string missing = captured.pre_data.empty() ? kPreDataItem : kPostDataItem;
+    return Status(Code::kNotFound, Msg("the log holds no {} at that moment", {missing}),
+                  Msg("it was not captured by kembar-agent, or the first copy is not finished"));
+  }
+  const auto make = [&](const std::vector<SchemaObject>& objects) {
+    return MakeObjects(connection, objects, options.on_refused);
+  };
+  const SchemaText before = SplitSchema(captured.pre_data);
+  const SchemaText after = SplitSchema(captured.post_data);
+  if (options.roles && !options.made_roles) {
+    ASSIGN_OR_RETURN(const bool there, AreRolesThere(connection, before.roles));
+    if (!there) RETURN_IF_ERROR(make(before.roles));
+  }
+  std::vector<SchemaObject> again;
+  RETURN_IF_ERROR(MakeObjects(connection, before.objects, [&again](const RefusedPart& refused) {
+    again.push_back(refused.object);
+    return Status::Ok();
+  }));
+  ASSIGN_OR_RETURN(std::vector<SchemaObject> later, TakeChecksOff(connection));
+  RETURN_IF_ERROR(FindNames(connection));
+  // Objects that refer to others without a schema name can be created now.
+  RETURN_IF_ERROR(make(again));
+
+  ASSIGN_OR_RETURN(Restored out,
+                   WriteAllRows(connection, log, captured, migration, options, progress));
+  ASSIGN_OR_RETURN(out.large_objects,
+                   WriteLargeObjects(connection, log, captured.boundary.index, ""));
+
+  std::vector<SchemaObject> event_triggers;  // they would fire for all that follows
+  for (const SchemaObject& object : after.objects) {
+    (object.type == "EVENT TRIGGER" ? event_triggers : later).push_back(object);
+  }
+  RETURN_IF_ERROR(make(later));
+  ASSIGN_OR_RETURN(out.sequences, options.standby ? SetSequences(connection, captured.sequences)
+                                                  : ContinueSequences(connection, log, captured));
+  if (options.standby) RETURN_IF_ERROR(SkipTakenNumbers(connection));
+  RETURN_IF_ERROR(make({{"STATISTICS", connection->where(), "ANALYZE;\n"}}));
+  RETURN_IF_ERROR(FillViews(connection, options.on_refused));
+  if (!options.standby) RETURN_IF_ERROR(make(before.forced));
+  if (!options.standby) RETURN_IF_ERROR(MarkKeptRows(connection, log, captured.boundary.source));
+  RETURN_IF_ERROR(make(event_triggers));
+  if (options.roles && !options.standby) {
+    RETURN_IF_ERROR(GivePrivileges(connection, captured, options.made_roles, options.on_refused));
+  }
+  return out;
+}
+
+Result<Restored> RestoreDatabase(LogReader* log, const Captured& captured,
+                                 const Migration& migration, const RestoreOptions& options,
+                                 const OnProgress& progress) {
+  ASSIGN_OR_RETURN(const auto connection, postgres::Connection::Open({.dsn = options.dsn}));
+  if (!options.trust_schema) RETURN_IF_ERROR(CheckRole(connection.get()));
+  RETURN_IF_ERROR(CheckEmpty(connection.get(), captured));
+  RETURN_IF_ERROR(connection->Execute("BEGIN"));
+  Result<Restored> filled =
+      FillDatabase(connection.get(), log, captured, migration, options, progress);
+  if (!filled.ok()) return RolledBack(filled.status());
+  RETURN_IF_ERROR(
+      connection->Execute("COMMIT")
+          .Prepend(Msg("commit"))
+          .WithHint(
+              Msg("check whether the database holds the tables: all or none of them are there")));
+  if (options.roles) {
+    RETURN_IF_ERROR(GiveLargeObjects(connection.get(), log, captured.boundary, options.made_roles,
+                                     options.on_refused)
+                        .Prepend(Msg("all is restored but the owners of the large objects")));
+  }
+  return filled;
+}
+
+}  // namespace kembar::restore

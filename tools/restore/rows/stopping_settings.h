@@ -1,0 +1,15 @@
+// SPDX-License-Identifier: Apache-2.0
+// stopping_settings.h — finds the settings of a server with which SPSE could save nothing there.
+// Kembar's own sessions do without them, so a restore would not show them.
+#pragma once
+
+#include <vector>
+
+#include "tools/common/postgres/connection.h"
+
+namespace kembar::restore {
+
+// Returns a warning for each, with the statement that ends it.
+Result<std::vector<Msg>> FindStoppingSettings(postgres::Connection* connection);
+
+}  // namespace kembar::restore

@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: Apache-2.0
+// next_filling.h — decides whether a warm database should be filled again at a moment.
+//
+// A migration reaches the log in steps: the new columns, their SQL, and the copy of the changed
+// tables. A filling that comes too early replaces whole tables by ones that lack columns or rows.
+//
+// Thread-safety: none.
+#pragma once
+
+#include <optional>
+
+#include "tools/common/past/captured.h"
+
+namespace kembar::restore {
+
+class NextFilling {
+ public:
+  // `before` is what the database holds. It must outlive this object.
+  NextFilling(LogReader* log, const Captured* before, bool sql_to_come)
+      : log_(log), before_(before), sql_to_come_(sql_to_come) {}
+
+  // True: the log has the awaited SQL at that moment, and it knows all values.
+  Result<bool> IsReady(const Captured& now);
+
+ private:
+  LogReader* const log_;
+  const Captured* const before_;
+  const bool sql_to_come_;
+  std::optional<Captured> unknown_at_;  // the last moment at which unknown values were found
+};
+
+}  // namespace kembar::restore
