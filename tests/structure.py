@@ -142,9 +142,9 @@ def check_text(path, lines):
 def check_registered(root, path):
     """Each folder of tests must be built (tests/CMakeLists.txt); a test elsewhere would not run."""
     if path.endswith("_test.cc"):
-        folder = path.split("/")[2]
+        folder = os.path.dirname(path).removeprefix("tests/unit/")
         with open(os.path.join(root, "tests/CMakeLists.txt"), encoding="utf-8") as cmake:
-            if f"kembar_unit({folder} " not in cmake.read():
+            if folder not in " ".join(re.findall(r"kembar_unit\(\w+ ([^)]*)", cmake.read())).split():
                 error(path, 1, "tests/CMakeLists.txt does not build this folder")
     if path.startswith("tests/e2e/") and path.endswith("_test.py"):
         with open(os.path.join(root, "tests/e2e/CMakeLists.txt"), encoding="utf-8") as cmake:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# Run by tests/e2e/pages/monitoring_test.py: promtool test rules alerts_test.yml
+# Run by tests/e2e/node/http/monitoring_test.py: promtool test rules alerts_test.yml
 rule_files: [alerts.yml]
 evaluation_interval: 10s
 tests:

@@ -8,7 +8,7 @@
 //
 // Open packs are always on this machine. A store may move sealed packs to a *remote* place.
 // kUnavailable from any method means "not now": it is never a sign of damage, and changes nothing.
-// tests/unit/chunks/pack_store_suite.h has the tests that every implementation must pass.
+// tests/unit/node/chunks/pack_store_suite.h has the tests that every implementation must pass.
 //
 // Thread-safety: every method from any thread. Two calls that change the same pack never overlap,
 // and DeleteLog overlaps no call that changes a pack of its log. Read may overlap everything.

@@ -3,7 +3,7 @@
 // about it in English and in Bahasa Indonesia.
 //
 // Every program and every page that shows an alarm takes its severity and its words from here.
-// Whoever adds a condition also adds a case to tests/unit/health/outlets_test.cc.
+// Whoever adds a condition also adds a case to tests/unit/replicator/health/outlets_test.cc.
 //
 // Pure.
 #pragma once

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # kembar-sim: the deterministic simulation of the replication protocol (README.md).
+set_directory_properties(PROPERTIES LABELS replicator)
 file(GLOB SIM_SOURCES CONFIGURE_DEPENDS *.cc)
 list(FILTER SIM_SOURCES EXCLUDE REGEX "main\\.cc$")
 add_library(kembar_simulator OBJECT ${SIM_SOURCES} documents_main.cc)

@@ -20,9 +20,9 @@
 #include "replicator/schema/document.h"
 #include "replicator/schema/facts.h"
 #include "replicator/schema/incident.h"
-#include "tests/unit/store/open_store.h"
-#include "tests/unit/store/rocks_test_util.h"
-#include "tests/unit/store/store_test_log.h"
+#include "tests/unit/node/store/open_store.h"
+#include "tests/unit/node/store/rocks_test_util.h"
+#include "tests/unit/node/store/store_test_log.h"
 
 namespace kembar {
 namespace {

@@ -6,7 +6,7 @@
 #include "node/migrate/format1_epochs.h"
 #include "node/migrate/format1_items.h"
 #include "replicator/core/enough.h"
-#include "tests/unit/store/store_test_log.h"
+#include "tests/unit/node/store/store_test_log.h"
 
 namespace kembar::format1 {
 namespace {

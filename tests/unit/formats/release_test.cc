@@ -6,7 +6,7 @@
 #include <gtest/gtest.h>
 
 #include "replicator/base/bytes.h"
-#include "tests/unit/tools/node_views.h"
+#include "tests/unit/common/node_views.h"
 #include "tools/common/status/log_view.h"
 #include "tools/kembarctl/status_text.h"
 

@@ -7,9 +7,9 @@
 
 #include <cstdlib>
 
-#include "tests/unit/store/crash_child.h"
-#include "tests/unit/store/rocks_test_util.h"
-#include "tests/unit/store/store_test_log.h"
+#include "tests/unit/node/store/crash_child.h"
+#include "tests/unit/node/store/rocks_test_util.h"
+#include "tests/unit/node/store/store_test_log.h"
 
 namespace kembar::migrate {
 namespace {

@@ -7,7 +7,7 @@
 
 #include "node/service/compression.h"
 #include "replicator/base/bytes.h"
-#include "tests/unit/chunks/noise.h"
+#include "tests/unit/node/chunks/noise.h"
 
 namespace kembar {
 namespace {

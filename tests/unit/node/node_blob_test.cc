@@ -18,11 +18,11 @@
 #include "proto/wire/connection.h"
 #include "proto/wire/rpc_status.h"
 #include "replicator/base/bytes.h"
-#include "tests/unit/chunks/damage.h"
-#include "tests/unit/chunks/noise.h"
+#include "tests/unit/node/chunks/damage.h"
+#include "tests/unit/node/chunks/noise.h"
 #include "tests/unit/node/engine_fixture.h"
+#include "tests/unit/node/store/rocks_test_util.h"
 #include "tests/unit/node/tcp_proxy.h"
-#include "tests/unit/store/rocks_test_util.h"
 
 namespace kembar {
 namespace {

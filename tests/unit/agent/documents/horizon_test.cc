@@ -1,0 +1,159 @@
+// SPDX-License-Identifier: Apache-2.0
+// horizon_test.cc — the moment and the deletions follow files that are moved or converted.
+#include "tools/agent/documents/horizon.h"
+
+#include <gtest/gtest.h>
+
+#include "node/service/clock.h"
+#include "tests/unit/agent/documents/source_case.h"
+#include "tools/agent/documents/lineage.h"
+
+namespace kembar::documents {
+namespace {
+
+// The file "0" waits since the first turn. The moment of a turn is its number.
+class FollowingTest : public ::testing::Test {
+ protected:
+  using Verdict = Candidates::Verdict;
+  FollowingTest() {
+    files_.Add("0");
+    Turn();
+  }
+  int64_t Turn() {
+    horizon_.Follow(MonoNs(), &files_);
+    return horizon_.Advance(++turns_, MonoNs(), files_, {});
+  }
+  void Judge(const std::string& path, Verdict verdict) {
+    files_.Touch(path);
+    files_.Judge(
+        [&](const std::string& one, Settling*) { return one == path ? verdict : Verdict::kWait; });
+  }
+  void Convert(int from) {
+    files_.Add(std::to_string(from + 1));
+    Judge(std::to_string(from), Verdict::kGone);
+  }
+  bool MayDelete() {
+    Turn();
+    return horizon_.AdvanceDeletions(0, files_, {{"recorded", 5}}) >= 5;
+  }
+
+  Candidates files_{0};
+  Horizon horizon_;
+  int64_t turns_ = 0;
+};
+
+TEST_F(FollowingTest, ARenamedFileHoldsTheMomentAndNoOtherDoes) {
+  files_.Add("0-later");
+  files_.Move("0", "0/bid");
+  for (int i = 0; i < 50; ++i) {
+    files_.Move(std::to_string(i), std::to_string(i + 1));
+    ASSERT_EQ(Turn(), 0);
+  }
+  files_.Erase("50/bid");
+  EXPECT_EQ(Turn(), 1);
+}
+
+TEST_F(FollowingTest, TheRecordOfAReplacedFileDoesNotCountForItsSuccessor) {
+  Judge("other", Verdict::kReady);
+  files_.NoteRead("other");
+  files_.Move("0", "other");
+  files_.NoteRecorded("other");
+  EXPECT_EQ(Turn(), 0);
+}
+
+TEST_F(FollowingTest, AConvertedFileHoldsTheMoment) {
+  for (int i = 0; i < 100; ++i) {
+    if (i < 50) Judge(std::to_string(i), Verdict::kReady);
+    Convert(i);
+    ASSERT_EQ(Turn(), 0);
+  }
+  files_.Add("later");
+  files_.Erase("100");
+  EXPECT_EQ(Turn(), 1);
+}
+
+TEST_F(FollowingTest, OnlyALaterLookShowsThatAFileWasDeleted) {
+  const int64_t looked_ns = MonoNs() - 1;
+  Judge("0", Verdict::kGone);
+  horizon_.Follow(looked_ns, &files_);
+  EXPECT_EQ(horizon_.Advance(++turns_, MonoNs(), files_, {}), 0);
+  EXPECT_EQ(Turn(), 3);
+}
+
+TEST_F(FollowingTest, AFileThatAScanMissedHoldsTheMoment) {
+  files_.Erase("0");
+  files_.NoteScan(MonoNs());
+  EXPECT_EQ(horizon_.Advance(++turns_, MonoNs(), files_, {}), 1);
+  files_.Add("missed");
+  EXPECT_EQ(Turn(), 1);
+}
+
+TEST_F(FollowingTest, AContentThatLeavesANewFolderDuringItsScanHoldsTheMoment) {
+  Judge("0", Verdict::kGone);
+  const int64_t turn_ns = MonoNs();
+  Lineage lineage(&files_, [](const std::string&) { return false; });
+  Hints since;
+  since.events = {{FileEvent::Kind::kMoved, "bid"}};
+  lineage.NoteMissed({}, since, turn_ns + 1);
+  horizon_.Follow(turn_ns, &files_);
+  EXPECT_EQ(horizon_.Advance(++turns_, MonoNs(), files_, {}), 0);
+  lineage.Take(since.events, true);
+  EXPECT_EQ(Turn(), 0);
+  files_.Erase("bid");
+  EXPECT_GT(Turn(), 0);
+}
+
+TEST_F(FollowingTest, ADeletionWaitsForWhatMayBeItsCopy) {
+  EXPECT_FALSE(MayDelete());
+  Convert(0);
+  EXPECT_FALSE(MayDelete());
+  files_.Add("later");
+  files_.Erase("1");
+  EXPECT_TRUE(MayDelete());
+}
+
+TEST_F(FollowingTest, ADeletionDoesNotWaitForAFileThatIsWrittenOnAndOn) {
+  files_.Judge([](const std::string&, Settling* settling) {
+    for (const uint32_t second : {1U, 11U, 21U, 31U})
+      settling->IsStable({.size = second}, second * kSecondNs, 0);
+    return Verdict::kWait;
+  });
+  EXPECT_TRUE(MayDelete());
+  Judge("0", Verdict::kReady);
+  EXPECT_TRUE(files_.HasCalmOneOfFirst(1)) << "it was only a slow conversion";
+}
+
+TEST(Horizon, TheMomentGoesBackWithTheClock) {
+  Candidates files(0);
+  Horizon horizon;
+  horizon.Follow(kSecondNs, &files);
+  ASSERT_EQ(horizon.Advance(100'000'000, kSecondNs, files, {}), 100'000'000);
+  EXPECT_EQ(horizon.Moment(41 * kSecondNs, 900'000'000), 100'000'000);
+  EXPECT_EQ(horizon.Moment(41 * kSecondNs, 110'000'000), 70'000'000);
+}
+
+using MovedInScanTest = SourceCase;
+
+TEST_F(MovedInScanTest, TheFirstMomentWaitsForRowsThatMayHaveGotAContent) {
+  Start();
+  ASSERT_TRUE(WaitUntil([&] { return source_->status().captured_us != 0; }));
+  EXPECT_GT(source_->status().departed_us, source_->status().started_us);
+}
+
+TEST_F(MovedInScanTest, ASecondLookFindsTheFile) {
+  Write("in/bid", "1");
+  // The move must change this time, however coarse the clock is.
+  std::filesystem::last_write_time(root_,
+                                   std::filesystem::last_write_time(root_) - std::chrono::hours(1));
+  const Result<Tree> tree = Tree::Open(root_.string());
+  const auto move = [&](const std::string& path, int) {
+    if (path == "in") std::filesystem::rename(root_ / "in/bid", root_ / "bid");
+  };
+  TreeScan scan = tree->Scan("", {.entered = move});
+  ASSERT_TRUE(scan.files.empty());
+  tree->ScanChanged({}, &scan);
+  EXPECT_TRUE(scan.files.contains("bid"));
+}
+
+}  // namespace
+}  // namespace kembar::documents

@@ -1,0 +1,169 @@
+// SPDX-License-Identifier: Apache-2.0
+// What the judge of a directory expects after a takeover has gone back, and what it does not.
+#include "tools/common/incidents/going_back.h"
+
+#include <gtest/gtest.h>
+
+#include <memory>
+
+#include "replicator/health/reports.h"
+#include "replicator/health/takeovers.h"
+#include "replicator/schema/document.h"
+#include "replicator/schema/items.h"
+#include "replicator/schema/takeover_note.h"
+#include "replicator/schema/writer.h"
+#include "tests/unit/common/past/fake_log.h"
+#include "tools/common/incidents/judge.h"
+#include "tools/common/mapping/office.h"
+
+namespace kembar::incidents {
+namespace {
+
+// After the good record, five files are overwritten, five are deleted, and five are added.
+class GoingBackTest : public testing::Test {
+ protected:
+  GoingBackTest() {
+    log_.source = source_;
+    for (const char* name : {"same", "changed", "deleted"}) Files(name, "good");
+    Files("excluded", "good");
+    good_ = log_.Put(
+        "-", capture::OfficeItem(source_),
+        capture::EncodeOffice(capture::DocumentsOffice{.keys = {{"exclude", R"(["excluded*"])"}}}));
+    for (const char* name : {"changed", "later"}) Files(name, "bad");
+    for (const char* name : {"deleted", "excluded"}) Files(name, "");
+    const TakeoverRecord record{.stopped_at = log_.last(), .site = "jambi", .as_of = good_};
+    log_.source = "kembarctl/siti@jambi";
+    log_.Put("-", record.Item(), record.Encode());
+    order_ = log_.Put("-", move_, WithTakeoverNote(EncodeWriterOrder({}), {"jambi"}));
+    log_.source = source_;
+  }
+  // An empty `content` deletes them.
+  void Files(const std::string& name, const std::string& content) {
+    for (const char digit : std::string("12345")) {
+      Document file{.path = name + digit, .size = 1};
+      file.sha256 = Sha256({file.path, content});
+      file.chunks = {file.sha256};
+      const std::string item = DocumentItem(file.path);
+      content.empty() ? log_.Delete("-", item) : log_.Put("-", item, EncodeDocument(file));
+    }
+  }
+  void Report() { log_.Put("-", kProgressPrefix + source_, EncodeCaptureReport({.until_us = 1})); }
+  void Compare(const std::string& of_changed, const std::string& of_deleted) {
+    Files("changed", of_changed);
+    if (!of_deleted.empty()) Files("deleted", of_deleted);
+    log_.Put("-", kIncidentAcceptPrefix + source_,
+             EncodeAcceptance({.deletions = 5, .left_out = true}));
+    Files("later", "");
+    Report();
+  }
+  static LogMoment MomentOf(uint64_t index) {
+    return {index, static_cast<int64_t>(index) * 1'000'000};
+  }
+
+  // A judge that begins at the record `from`, and has read the whole log.
+  std::unique_ptr<Judge> Read(uint64_t from = 1) {
+    IncidentRules rules;
+    rules.min = 5;
+    auto judge = std::make_unique<Judge>(
+        source_, rules, Judge::Start{.moment = MomentOf(from), .quiet_until = order_});
+    const auto know = [&judge](const restore::Version& one) {
+      v1::ItemVersion version;
+      version.set_kind(v1::RECORD_KIND_PUT);
+      version.set_package(one.package);
+      version.set_item(one.item);
+      version.set_payload(one.payload);
+      judge->Know(version);
+      return Status();
+    };
+    EXPECT_TRUE(log_.List({"", kDocumentPrefix, restore::AtIndex(from), 1, true}, know).ok());
+    const GoingBackReader reader{&log_, source_, MomentOf, [this] { return released_; }};
+    judge->Expect(*reader.Read(from, log_.last()));
+    std::map<uint64_t, v1::Record> records;
+    const auto keep = [&records](const restore::Version& one) {
+      v1::Record& record = records[one.index];
+      record.set_index(one.index);
+      record.set_time_us(one.time_us);
+      record.set_kind(one.deleted ? v1::RECORD_KIND_DELETE : v1::RECORD_KIND_PUT);
+      record.set_source(one.item.starts_with(kProgressPrefix) ? "agent/spse" : one.source);
+      record.set_package(one.package);
+      record.set_item(one.item);
+      record.set_payload(one.payload);
+      record.set_batch_end(true);
+      return Status();
+    };
+    EXPECT_TRUE(log_.List({"", "", {}, restore::kAllVersions, true, false, true}, keep).ok());
+    for (auto at = records.upper_bound(from); at != records.end(); ++at) judge->Take(at->second);
+    judge->Conclude();
+    return judge;
+  }
+  static void ExpectLoss(const Judge& judge, uint64_t lost, uint64_t last_good) {
+    ASSERT_EQ(judge.findings().size(), 1U);
+    EXPECT_EQ(judge.findings()[0].loss.lost, lost);
+    EXPECT_EQ(judge.findings()[0].incident.last_good_index, last_good);
+  }
+
+  const std::string source_ = "documents/a";
+  const std::string move_ = WriterItemName(source_, WriterItem::kMove);
+  restore::FakeLog log_;
+  ReleasedPuts released_;
+  uint64_t good_ = 0, order_ = 0;
+};
+
+TEST_F(GoingBackTest, TheFirstComparisonIsNoLossWhereverAJudgeBegins) {
+  EXPECT_EQ(Read()->LeftOut().size(), 5U);
+  Compare("good", "good");
+  for (uint64_t from = 1; from <= log_.last(); ++from) {
+    EXPECT_TRUE(Read(from)->findings().empty()) << from;
+    EXPECT_FALSE(Read(from)->goes_back()) << from;
+  }
+}
+
+TEST_F(GoingBackTest, AnotherContentIsALossSinceTheRestoredRecord) {
+  Compare("worse", "worse");
+  ExpectLoss(*Read(), 10, good_);
+}
+
+TEST_F(GoingBackTest, TheDeletionsThatAreExpectedExcuseNoOthers) {
+  Files("same", "");
+  Compare("good", "good");
+  ExpectLoss(*Read(), 5, good_);
+}
+
+TEST_F(GoingBackTest, ARestoredFileThatNeverComesIsLostUnlessItWasReleased) {
+  Compare("good", "");
+  ExpectLoss(*Read(), 5, good_);
+  for (uint64_t put = 11; put <= 15; ++put) released_[put] = "order";
+  EXPECT_TRUE(Read()->findings().empty());
+}
+
+TEST_F(GoingBackTest, AMissingDiskHidesFilesThatTheLogHasDeleted) {
+  const auto judge = Read();
+  judge->Hold({DocumentItem(kCanaryFile)}, judge->moment(), /*hidden=*/true);
+  judge->Conclude();
+  ExpectLoss(*judge, 5, good_);
+}
+
+TEST_F(GoingBackTest, ALaterFileThatARowNeedsIsNotLeftOut) {
+  for (const std::string& item : Read()->LeftOut()) log_.needs.documents[item] = {"paket/1"};
+  EXPECT_TRUE(Read()->LeftOut().empty());
+  Compare("good", "good");
+  ExpectLoss(*Read(), 5, order_ + 11);
+}
+
+TEST_F(GoingBackTest, AFileThatTheFirstComparisonHasFoundCountsAgain) {
+  for (const char* name : {"changed", "deleted"}) Files(name, "good");
+  Report();
+  const uint64_t compared = log_.last();
+  Files("later", "");
+  for (const uint64_t from : {good_, compared}) ExpectLoss(*Read(from), 5, compared);
+}
+
+TEST_F(GoingBackTest, NothingIsExpectedOfATakeoverThatWasGivenUp) {
+  log_.Delete("-", move_);
+  EXPECT_FALSE(Read()->goes_back());
+  log_.Put("-", move_, WithTakeoverNote(EncodeWriterOrder({}), {}));
+  EXPECT_FALSE(Read()->goes_back());
+}
+
+}  // namespace
+}  // namespace kembar::incidents

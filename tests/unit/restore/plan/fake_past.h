@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: Apache-2.0
+// fake_past.h — a log in memory, from which a plan can be made. Record n has the second n.
+//
+// Thread-safety: none.
+#pragma once
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "tests/unit/common/past/fake_log.h"
+#include "tools/restore/plan/plan_past.h"
+
+namespace kembar::admin {
+
+class FakePast : public PlanPast, public restore::FakeLog {
+ public:
+  // The file has the time of its record, unless it was written at an earlier second.
+  uint64_t Write(const std::string& path, uint64_t size, int64_t second = 0) {
+    Document file{.path = path, .size = size, .sha256 = Sha256({std::to_string(size)})};
+    file.chunks = {file.sha256};
+    file.ctime_ns = (second != 0 ? second : static_cast<int64_t>(last() + 1)) * 1'000'000'000;
+    return Put("paket/1", DocumentItem(path), EncodeDocument(file));
+  }
+
+  Status Versions(const PastQuery& query, const Each& each) override {
+    if (query.prefix == damaged) return {Code::kCorrupt, Msg::Plain("damage")};
+    bool more = true;
+    return List({query.package, query.prefix, restore::AtIndex(query.as_of),
+                 query.older ? restore::kAllVersions : 1, true, false, true},
+                [&](const restore::Version& one) {
+                  more = more && each({one.package, one.item, one.index, one.time_us, one.deleted,
+                                       one.payload});
+                  return Status();
+                });
+  }
+  Status Records(uint64_t after, uint64_t to, const Each& each) override {
+    std::map<uint64_t, PastVersion> all;
+    RETURN_IF_ERROR(Versions({"", "", to, true}, [&all](const PastVersion& one) {
+      return all.emplace(one.index, one).second;
+    }));
+    for (auto at = all.upper_bound(after); at != all.end() && each(at->second);) ++at;
+    return {};
+  }
+  Status FileVersions(const std::string& prefix, const Each& each) override {
+    return Versions({"", prefix, kNewestRecord, true}, each);
+  }
+  Result<std::vector<documents::PlacedDocument>> Files(const v1::AsOf& as_of,
+                                                       const std::vector<std::string>& packages,
+                                                       std::vector<documents::Trouble>*) override {
+    std::vector<documents::PlacedDocument> files;
+    RETURN_IF_ERROR(
+        List({packages.empty() ? "" : packages[0], kDocumentPrefix, as_of, 1, true},
+             [&](const restore::Version& one) {
+               files.push_back({one.package, one.index, *DecodeDocument(one.payload), one.time_us});
+               return Status();
+             }));
+    return files;
+  }
+  restore::LogReader* items() override { return this; }
+  std::map<uint64_t, std::string> Released() override { return released; }
+
+  // It has nothing of these.
+  Result<std::vector<NeededDocument>> Documents(const std::string&, uint64_t) override {
+    return std::vector<NeededDocument>();
+  }
+  Result<uint64_t> IndexAt(int64_t, uint64_t last) override { return last; }
+  Result<documents::Places> Places(const v1::AsOf&) override { return documents::Places(); }
+  Result<bool> AllRecordsPass(uint64_t, uint64_t, const client::Each<v1::Record>&) override {
+    return false;
+  }
+
+  std::map<uint64_t, std::string> released;
+  std::string damaged = "nothing";  // the prefix of items that cannot be listed
+};
+
+}  // namespace kembar::admin
