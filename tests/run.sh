@@ -5,13 +5,16 @@ set -euo pipefail
 
 usage() {
   cat <<'TEXT'
-Usage: tests/run.sh [--long | --coverage] [SUBJECT...] [-L LABEL...]
+Usage: tests/run.sh [--long | --coverage] [--list] [SUBJECT...] [-L LABEL...]
 
 The tests have two tiers. --long runs the second one only: what is slow or needs more than Debian's packages.
 The first tier uses the unoptimised programs of the quickstart, and the second one those of the release.
 Without a subject and without -L, the whole tier runs. The cheap checks report first.
 
-A subject is a folder of tests, such as postgres, documents or office, or one test with real processes, such as pg_sync.
+A subject is a folder of the code, such as takeover, restore or agent/postgres. It runs the units and the real processes
+of that folder. Further subjects are hub, power, formats, days, life, deploy and docs, and one test, such as pg_sync.
+--list only prints the names of the tests that would run.
+--long goes on after an interruption: it leaves out what has passed with exactly these programs and tests.
 --coverage runs the first tier's e2e and unit, and then lists the functions of the product that were never entered.
 
 Labels of the first tier:
@@ -44,41 +47,65 @@ long_labels=(sim e2e sanitizer fuzz alone)
 quickstart=$root/build-quickstart
 first_preset=quickstart
 long=false
+list=false
+tier=(-LE '^long$')
 subjects=()
 unit_targets=(units)
 of_subjects=()  # the arguments of ctest that choose them
 results=()  # the arguments of tests/tally.py
 
-# The labels that have tests of the subjects, unless -L has named some.
+# The tests of this tier that have one of the wanted labels.
+tests_with() {  # further arguments of ctest
+  ctest --test-dir "$root/build-$first_preset" -N "${tier[@]}" -L "$(one_of "${labels[@]}")" "$@" |
+    sed -n 's/^ *Test *#[0-9]*: //p'
+}
+
+# Only CMake knows the tests. This builds nothing.
+find_tests() {
+  local said dir=$root/build-$first_preset
+  deploy/install-deps.sh test >&2
+  said=$(in_turn "$dir" cmake --preset "$first_preset" -B "$dir" 2>&1) || { echo "$said" >&2; exit 1; }
+}
+
+# Keeps the labels and the programs of units that have tests of the subjects.
 choose_subjects() {
-  local subject found=() before
-  unit_targets=()
+  local subject label found=()
   for subject in "${subjects[@]}"; do
-    before=${#found[@]}
-    if ! $long && [ -d "tests/unit/$subject" ]; then found+=(unit); unit_targets+=("unit_$subject"); fi
-    if [ -n "$(find tests -mindepth 2 -name '*_test.py' \( -path "*/$subject/*" -o -name "${subject}_test.py" \))" ]; then
-      found+=(e2e)
-    fi
-    if [ ${#found[@]} -eq "$before" ]; then
+    if [[ ! $subject =~ ^[a-z0-9_/]+$ ]] || [ -z "$(tests_with -L "^$subject\$")" ]; then
       echo "error: unknown subject '$subject' in this tier (hint: see tests/run.sh --help)" >&2
       exit 2
     fi
   done
-  [ ${#labels[@]} -gt 0 ] || labels=("${found[@]}")
   of_subjects=(-L "$(one_of "${subjects[@]}")")
+  for label in "${labels[@]}"; do
+    if [[ $label =~ ^(unit|sim|e2e)$ ]] && [ -z "$(tests_with -L "^$label\$" "${of_subjects[@]}")" ]; then continue; fi
+    found+=("$label")
+  done
+  labels=("${found[@]}")
+  mapfile -t unit_targets < <(tests_with -R '^unit_' "${of_subjects[@]}")
+}
+
+# The other labels have builds of their own, and stand for their tests.
+list_tests() {
+  tests_with "${of_subjects[@]}"
+  printf '%s\n' "${labels[@]}" | sed -E '/^(unit|sim|e2e)$/d'
 }
 
 one_of() { (IFS='|'; echo "^($*)\$"); }
 
 parse_options() {
-  local label known
+  local label known subject
   labels=()
   while [ $# -gt 0 ]; do
     case $1 in
       --help | -h) usage; exit 0 ;;
-      --long) long=true; shift ;;
+      --long) long=true; tier=(-L '^long$'); shift ;;
+      --list) list=true; shift ;;
       --coverage) first_preset=coverage; first_labels=(unit e2e); shift ;;
-      [a-z]*) subjects+=("${1%_test}"); shift ;;
+      nodes) subjects+=(node switching); shift ;;  # these three words stand for several subjects
+      pages) subjects+=(http health notify); shift ;;
+      setup) subjects+=(site kembarctl deploy docs); shift ;;
+      [a-z]*) subject=${1%/}; subject=${subject#tools/}; subjects+=("${subject%_test}"); shift ;;
       -L)
         shift
         if [ $# -eq 0 ] || [ "${1#-}" != "$1" ]; then
@@ -96,7 +123,11 @@ parse_options() {
     echo "error: --coverage is for the first tier (hint: leave --long out)" >&2
     exit 2
   fi
-  [ ${#subjects[@]} -eq 0 ] || choose_subjects
+  if [ ${#subjects[@]} -gt 0 ] && [ ${#labels[@]} -eq 0 ]; then
+    for label in "${first_labels[@]}"; do
+      case $long-$label in *-lint | true-unit) ;; *) labels+=("$label") ;; esac
+    done
+  fi
   if $long; then
     known=("${long_labels[@]}")
     [ ${#labels[@]} -gt 0 ] || labels=("${long_labels[@]}")
@@ -191,19 +222,20 @@ build() {  # preset, directory, target...
 
 # Runs ctest and keeps its report. At most $jobs at once, unless the arguments say more.
 run_ctest() {  # directory, ctest arguments...
-  local report=$reports/${#results[@]}.xml
+  local report=$reports/${#results[@]}.xml runner=(ctest --output-on-failure)
+  if $long; then runner=(python3 -B tests/resume.py); fi
   # The report must hold all output of a test that passed, because skipped cases are named there.
-  ctest --test-dir "$1" -j "$jobs" --output-on-failure --no-label-summary --output-junit "$report" \
+  "${runner[@]}" --test-dir "$1" -j "$jobs" --no-label-summary --output-junit "$report" \
     --test-output-size-passed 10000000 --test-output-size-failed 10000000 "${@:2}" || true
   results+=(--report "$report")
 }
 
 run_programs() {
-  local wanted=() targets=() tier=(-LE '^long$') preset=$first_preset dir=$root/build-$first_preset
+  local wanted=() targets=() preset=$first_preset dir=$root/build-$first_preset
   if wants sim; then wanted+=(sim); targets+=(kembar-sim); fi
   if wants e2e; then wanted+=(e2e); targets+=(kembard kembarctl kembar-agent kembar-notify kembar-load kembar-tables); fi
   if $long; then
-    tier=(-L '^long$') preset=release dir=$root/build
+    preset=release dir=$root/build
     if wants sim; then targets+=(kembar-mutants kembar-model); fi
     # The tests of S3 run two programs of unit tests against a real server.
     if wants e2e; then targets+=(kembar-bench unit_objects unit_chunks); fi
@@ -279,6 +311,9 @@ run_coverage() {
 
 main() {
   parse_options "$@"
+  if $list || [ ${#subjects[@]} -gt 0 ]; then find_tests; fi
+  if [ ${#subjects[@]} -gt 0 ]; then choose_subjects; fi
+  if $list; then list_tests; return; fi
   reports=$(mktemp -d)
   trap 'stop_ahead; rm -rf "$reports"' EXIT
   local step steps=()

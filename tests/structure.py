@@ -15,6 +15,9 @@ FILE_LINES_MAX = 600
 FUNCTION_LINES_MAX = 70
 LINE_CHARS_MAX = 100
 
+# Subjects of tests that no folder of C++ has.
+OTHER_SUBJECTS = {"deploy", "docs", "formats", "hub", "power"}
+
 # The pure core may use these and the standard library only.
 PURE = "replicator/"
 PURE_SYSTEM = re.compile(r"^(openssl/|intel-ipsec-mb|nlohmann/|[a-z_]+>?$)")
@@ -119,7 +122,7 @@ def check_functions(path, lines):
 def check_text(path, lines):
     if len(lines) > FILE_LINES_MAX:
         error(path, 1, f"file of {len(lines)} lines (at most {FILE_LINES_MAX})")
-    head = [l for l in lines[:9] if l.strip() and not l.startswith("#!")] + ["", ""]
+    head = [l for l in lines[:9] if l.strip() and not l.startswith(("#!", "# Tier: ", "# Subjects: "))] + ["", ""]
     if not head[0].endswith(LICENCE):
         error(path, 1, f"begins without the line {LICENCE}")
     # A file that implements a header needs no comment of its own: the header says what it is for.
@@ -150,6 +153,17 @@ def check_registered(root, path):
         with open(os.path.join(root, "tests/e2e/CMakeLists.txt"), encoding="utf-8") as cmake:
             if "*_test.py" not in cmake.read():
                 error(path, 1, "no glob in tests/e2e/CMakeLists.txt covers this test")
+
+
+def check_subjects(path, lines, layers):
+    """A subject is a folder of the code, so that a change finds its tests."""
+    known = {folder.removeprefix("tools/") for folder in layers} | OTHER_SUBJECTS
+    named = [word for line in lines if line.startswith("# Subjects: ") for word in line.split()[2:]]
+    for subject in re.findall(r"^tests/(?:e2e|unit)/(.*)/", path) + named:
+        if subject not in known:
+            error(path, 1, f"the subject {subject} is no folder of deploy/layers.cmake")
+    if path.endswith("_long_test.py") and "# Tier: long" not in lines:
+        error(path, 1, "its name says long, and its tier does not")
 
 
 def check_test_imports(path, lines):
@@ -188,6 +202,8 @@ def main():
             lines.pop()
         check_text(path, lines)
         check_registered(root, path)
+        if path.endswith(("_test.py", "_test.cc")):
+            check_subjects(path, lines, layers)
         if path.endswith(".py"):
             check_test_imports(path, lines)
         if path.endswith((".h", ".cc")):

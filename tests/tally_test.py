@@ -5,12 +5,14 @@ and how they are counted."""
 import os
 import pathlib
 import shutil
+import signal
 import subprocess
 import sys
 import tempfile
 import unittest
 
 TESTS = pathlib.Path(__file__).resolve().parent
+ENVIRONMENT = {name: value for name, value in os.environ.items() if not name.startswith("KEMBAR_")}
 
 PRESETS = """{"version": 6, "configurePresets": [
   {"name": "release", "generator": "Ninja"}, {"name": "quickstart", "generator": "Ninja"},
@@ -56,12 +58,15 @@ PASSES = "    def test_passes(self): print('noise ' * 1000, flush=True)\n"
 SKIPS = "    def test_skips(self): print('noise', flush=True); self.skipTest(\"root's right is missing\")\n"
 ALL_SKIP = "    @classmethod\n    def setUpClass(cls): raise unittest.SkipTest('no server')\n" + PASSES
 ROUNDS = "    def test_rounds(self): self.skipTest('rounds ' + os.environ.get('KEMBAR_ROUNDS', 'all'))\n"
+HANGS = "    def test_hangs(self): 'HANG' in os.environ and __import__('signal').pause()\n"
+TIERS = {"e2e/kill_primary_test.py": "both, in the first with KEMBAR_ROUNDS=5", "e2e/bench_test.py": "long",
+         "office/slow_long_test.py": "long\n# Subjects: office/takeover"}
 SCRIPTS = {
-    "e2e/nodes/some_test.py": PASSES + SKIPS,
+    "e2e/office/takeover/some_test.py": PASSES + SKIPS,
     "e2e/none_test.py": ALL_SKIP,
     "e2e/kill_primary_test.py": PASSES + ROUNDS,
     "e2e/bench_test.py": PASSES,
-    "e2e/slow_long_test.py": PASSES,
+    "e2e/slow_long_test.py": PASSES + HANGS,
     "office/plain_test.py": PASSES,
     "office/slow_long_test.py": PASSES,
     "life/unlisted_long_test.py": PASSES + "    def test_skips(self): self.skipTest('no download')\n",
@@ -75,7 +80,7 @@ class Run(unittest.TestCase):
     def setUpClass(cls):
         cls.root = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
         cmake = (TESTS / "CMakeLists.txt").read_text()
-        kembar_long = "function(kembar_long)" + cmake.split("function(kembar_long)")[1].split("\n\n")[0]
+        kembar_long = "function(kembar_long)" + cmake.split("function(kembar_long)")[1].split("# Tests are optimised")[0]
         files = {
             "CMakePresets.json": PRESETS,
             "CMakeLists.txt": PROJECT % {"python": sys.executable, "kembar_long": kembar_long},
@@ -83,23 +88,26 @@ class Run(unittest.TestCase):
             "deploy/install-deps.sh": "#!/bin/sh\n",
             "tests/harness/harness.py": "",
             "docs/internals/testing.md": MANUAL,
-            **{f"tests/{name}": f"{HEAD}{cases}unittest.main()\n" for name, cases in SCRIPTS.items()},
+            ".gitignore": "build*/\n",
+            **{f"tests/{name}": f"# Tier: {TIERS.get(name, 'long' if '_long' in name else 'first')}\n"
+                                f"{HEAD}{cases}unittest.main()\n" for name, cases in SCRIPTS.items()},
         }
         for name, text in files.items():
             (cls.root / name).parent.mkdir(parents=True, exist_ok=True)
             (cls.root / name).write_text(text)
         (cls.root / "deploy/install-deps.sh").chmod(0o755)
-        for name in ("run.sh", "tally.py", "e2e/CMakeLists.txt", "../deploy/build.py"):
+        for name in ("run.sh", "tally.py", "resume.py", "e2e/CMakeLists.txt", "../deploy/build.py"):
             shutil.copy(TESTS / name, cls.root / "tests" / name)
+        subprocess.run(["git", "init", "--quiet"], cwd=cls.root, check=True)
         subprocess.run(["g++", "google.cc", "-o", "google", "-lgtest_main", "-lgtest"], cwd=cls.root, check=True)
 
     def check(self, arguments, code, last_line, *texts):
-        environment = {name: value for name, value in os.environ.items() if not name.startswith("KEMBAR_")}
         done = subprocess.run([self.root / "tests/run.sh", *arguments.split()], stdout=subprocess.PIPE,
-                              stderr=subprocess.STDOUT, text=True, env=environment, check=False)
+                              stderr=subprocess.STDOUT, text=True, env=ENVIRONMENT, check=False)
         self.assertEqual((done.returncode, done.stdout.splitlines()[-1]), (code, last_line), done.stdout)
         for text in texts:
             self.assertIn(text, done.stdout.split("=== done")[-1])
+        return done.stdout
 
     def test_skipped_cases_are_counted_with_their_reasons(self):
         self.check("-L e2e sim", 0, "5 passed, 0 failed, 4 skipped",
@@ -114,8 +122,35 @@ class Run(unittest.TestCase):
         self.check("--long life", 1, "0 passed, 1 failed, 1 skipped", "this reason for a skip: no download\n")
 
     def test_a_subject_is_a_folder_or_a_test(self):
-        self.check("nodes kill_primary", 0, "2 passed, 0 failed, 2 skipped")
-        self.check("nodes nothing", 2, "error: unknown subject 'nothing' in this tier (hint: see tests/run.sh --help)")
+        self.check("takeover kill_primary", 0, "2 passed, 0 failed, 2 skipped")
+        self.check("office nothing", 2, "error: unknown subject 'nothing' in this tier (hint: see tests/run.sh --help)")
+
+    def test_the_list_has_only_names_and_a_word_must_select_some(self):
+        self.assertEqual(self.check("--list tools/office/takeover/", 0, "e2e_some_test"), "e2e_some_test\n")
+        self.assertEqual(self.check("--long --list takeover", 0, "office_slow_long_test"), "office_slow_long_test\n")
+        for arguments in ("--long some", "some -L sim", "--list --long some"):
+            self.check(arguments, 2, "error: unknown subject 'some' in this tier (hint: see tests/run.sh --help)")
+
+    def test_the_second_tier_goes_on_until_a_program_or_a_test_changes(self):
+        def started():
+            said = self.check("--long bench slow_long", 1, "3 passed, 1 failed, 1 skipped")
+            return {line.split()[-1] for line in said.splitlines() if " Start " in line} - {"formats_slow_long_test"}
+
+        shutil.rmtree(self.root / "build/passed", ignore_errors=True)
+        quick, hanging = {"e2e_bench_test", "office_slow_long_test"}, {"e2e_slow_long_test"}
+        with subprocess.Popen([self.root / "tests/run.sh", "--long", "bench", "slow_long"], stdout=subprocess.PIPE,
+                              text=True, env={**ENVIRONMENT, "HANG": "1"}, start_new_session=True) as run:
+            passed = (line for line in run.stdout if " Passed " in line)
+            self.assertEqual({next(passed).split()[3], next(passed).split()[3]}, quick)
+            os.killpg(run.pid, signal.SIGTERM)
+        self.assertEqual(started(), hanging)
+        (self.root / "build/bin").mkdir(exist_ok=True)
+        for changed, again in (("tests/e2e/bench_test.py", {"e2e_bench_test"}), ("build/bin/kembard", quick | hanging),
+                               ("tests/harness/harness.py", quick | hanging)):
+            with open(self.root / changed, "a", encoding="utf-8") as file:
+                file.write("\n")
+            self.assertEqual(started(), again, changed)
+        self.assertIn("0 left", self.check("--long bench", 0, "1 passed, 0 failed, 0 skipped"))
 
     def test_a_missing_program_has_failed(self):
         self.check("-L sim --long", 1, "0 passed, 2 failed, 0 skipped", "FAILED: missing", "the sum is wrong")

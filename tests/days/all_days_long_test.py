@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
+# Subjects: office/takeover replicator/health
 """Each day is right, and each planted hint spoils its day."""
 import unittest
 

@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
+# Subjects: office/takeover replicator/health
 """The day of the first tier, and the rules by which every day is judged."""
 import types
 import unittest

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """Attachments between two versions: the released programs read what today's agent writes, and today's nodes judge
 what the released agent wrote."""
 from attachments_case import FILES, AttachmentsCase

@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
+# Subjects: node/migrate
 """The two formats of chunks: blob files stay readable beside packs, the frozen packs open, and `kembard --migrate-back`
 leads from packs to blob files, also when it is killed.
 

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """A primary of an earlier release takes any record from any source. Today's readers ignore what does not count, at
 that primary and at a mirror of today. A restore names it, and neither resubmit nor an import makes it count."""
 import json

@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
+# Subjects: copies/archive
 """An archive of each format is restored whole by today's programs, and goes on.
 
 archive-N.tar.xz has the objects, their key, and what the programs said that wrote them. A new format gets an example of

@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
+# Subjects: hub copies/archive
 """The packs that the hub of a release has stored in a bucket open with today's programs.
 
 COMMIT-offsite.tar.xz was made by that release's programs: frozen_bucket_long_test.py Freeze.freeze, with

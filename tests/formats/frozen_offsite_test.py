@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
+# Subjects: copies/archive
 """What a release has stored beside a log opens with today's programs: an archive, a proof and an account.
 frozen_bucket_long_test.py makes these examples, and opens the part of them that needs an S3 server."""
 import shutil

@@ -1,4 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
+# Tier: both, in the first with Of050.test_what_was_restored_stays
+# Subjects: office/takeover
 """A release has begun a takeover, and was interrupted when the database had got the office's name. Today's programs
 continue it by its journal. Rows had passed their files, so the journal has losses and commands.
 

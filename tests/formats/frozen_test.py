@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: both, in the first with KEMBAR_MOMENTS_AT_TEBO=1
+# Subjects: node/migrate
 """What each release has stored opens, whole, with today's programs. The examples were made by the releases' own
 programs (freeze.py), and are compared with what those programs said about them.
 

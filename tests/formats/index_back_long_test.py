@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
+# Subjects: node/store
 """The programs of 0.5.0 use an index that is compressed with zstd, and today's use what they add to it."""
 from pathlib import Path
 

@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: both, in the first with KEMBAR_KILL_EVERY=4
+# Subjects: node/migrate
 """`kembard --migrate` and `--check` on the frozen directories: killed at every step, damaged, without room, typed by
 root, and at one site only. No hint may lead an operator to empty the last copy.
 

@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
+# Subjects: agent/postgres
 """The verdict among two versions. An old agent names no moment, so today's nodes name an earlier one that is true. Old
 nodes take the reports of today's agent."""
 import datetime

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """What a program of the office has appended with 0.2.0 is listed, or is marked in the history of its package."""
 from cluster import main
 from proof_case import ProofCase

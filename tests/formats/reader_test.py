@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
 """The reader without Kembar reads the frozen export of each release. It notices damage, and writes nothing outside its
 directory. pg_reader_test.py gives it an export of today's programs, and pg_last_copy_test.py one with gaps."""
 import datetime

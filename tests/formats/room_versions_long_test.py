@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """Quotas, releases and handed keys beside the nodes and the tool of 0.3.0."""
 import os
 

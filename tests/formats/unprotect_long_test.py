@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
+# Subjects: office/takeover office/site
 """`unprotect` after the agent of an earlier release, on a PostgreSQL that was prepared by hand. That agent has made no
 note. tests/office/leave_long_test.py tries the same on a server with systemd."""
 import json

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """The released programs, built from the history, beside today's: upgrades while clients append and an agent captures,
 failovers between two versions, the way back, and versions that cannot work together."""
 import os

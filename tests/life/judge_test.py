@@ -1,4 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
 """The judge accepts a right outcome, and rejects each kind of wrong one. No program runs here."""
 import pathlib
 import unittest

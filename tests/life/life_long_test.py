@@ -1,4 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """Fresh lives, and the short ones in which the search has found a fault. KEMBAR_SEED draws the same ones again."""
 import os
 import pathlib

@@ -1,4 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
 """A few fixed lives. They are files and not seeds, because a new kind of step changes what each seed draws."""
 import pathlib
 

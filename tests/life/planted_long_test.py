@@ -1,4 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """Each planted fault fails its life, by the rule that is meant to find it."""
 from cluster import main
 from life_case import LifeCase

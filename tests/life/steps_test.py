@@ -1,4 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
 """The drawing of plans. No program runs here."""
 import unittest
 

@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
+# Subjects: office/takeover copies/archive
 """Both servers are lost. From the bucket and the key on paper, the office comes back by the runbook as printed."""
 import re
 import socket

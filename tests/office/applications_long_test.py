@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
+# Subjects: office/propose
 """Applications of Debian, each filled through its own code, get the mapping that is proposed for them. At most, a
 person names one tender and says yes.
 No file may be in a wrong package, nearly all must be in the right one, and a lost file makes only its package

@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
+# Subjects: deploy
 """buildah makes the image of deploy/Containerfile, and runs the demo and a trial in it. debootstrap makes its base,
 so no registry of images is needed. The image gets the programs under test, and compiles nothing."""
 import json

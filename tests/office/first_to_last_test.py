@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
+# Subjects: office/takeover office/site
 """The shortest way through the commands that need systemd: an office is protected, moves to a server whose PostgreSQL
 is as Debian installs it, leaves its old server, and removes Kembar."""
 from application import DATABASE, TENDER, UPLOADS, USER, file_sums, row_sums

@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
+# Subjects: office/takeover office/site docs
 """An office reads the whole guide, once in each language. Each output that the guide shows must be printed.
 
 The test prints all that the commands have printed, so a page can be corrected from it.

@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
+# Subjects: office/takeover hub
 """Jambi is a hub with two offices, on a thin line. Tebo is destroyed, and a new server follows the printed page.
 
 Then that server changes its address, and Redmine moves to a third one. Bungo stays Safe.

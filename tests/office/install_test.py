@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
+# Subjects: office/site deploy
 """The office installs Kembar by the guide, on Debian 12, while its application works. Then the same servers show what
 `doctor` and `support` do, and that `init` changes nothing in PostgreSQL unless a person agrees.
 

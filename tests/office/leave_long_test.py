@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
+# Subjects: office/takeover office/site
 """Leaving is as clean as coming. The office upgrades, changes and removes its packages, and no slot is left without a
 guard. After `unprotect`, PostgreSQL is as it was before `init`, also if its socket is only in /tmp, and also if an
 earlier release has protected it.

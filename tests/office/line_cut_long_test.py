@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
+# Subjects: agent/postgres
 """The office as SPSE is installed: PostgreSQL 10 in /usr/pgsql-10, here on a small disk, and the portable package.
 Jambi has Debian 12 and PostgreSQL 15.
 

@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
+# Subjects: office/takeover
 """SPSE's own server is rebuilt by page 10, after a table was dropped."""
 import re
 

@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
+# Subjects: office/drills
 """Redmine runs on a rehearsal in Jambi and takes an upload, while the office stays Safe. Then the rehearsal is killed,
 and the office is destroyed. The printed takeover works, and has nothing of the rehearsal.
 

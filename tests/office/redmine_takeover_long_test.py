@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
+# Subjects: office/takeover
 """The disaster and the way home with a real application, by the runbook as it is printed.
 
 Redmine is installed at both sites, each time with its fresh database and its empty folder. In Tebo, a second disk is

@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
+# Subjects: restore/changes
 """A wrong UPDATE and a wrong DELETE in Redmine are undone as the guide says, while people work on.
 
 Jambi has a second Redmine, which gets the same requests and no slip. In the end both have the same rows, except for

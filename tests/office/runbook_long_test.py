@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
+# Subjects: docs
 """One bad week in the office: each smaller accident of the runbook happens, and its commands are typed as printed.
 
 takeover_long_test.py follows the disaster and the way home. The servers take long to make, so this is one test.

@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
+# Subjects: notify replicator/health
 """The test of silence. An office with Redmine, a thin line and default settings has an ordinary day: no check may be
 anything but OK, and nobody may get a message. Then a known gap is accepted, and each of five real losses must send one
 message that names it.

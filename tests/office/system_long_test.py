@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
+# Subjects: office/site
 """`init` and `doctor` on servers whose system gets in the way: the large disk is /home, and firewalld runs.
 
 No list of writable folders opens anything below a hidden /home (src/core/namespace.c of

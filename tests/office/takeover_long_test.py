@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
+# Subjects: office/takeover
 """The day of the disaster and the way home, by the runbook as it is printed.
 
 Tebo is lost. After the runbook's commands, the application stores a bid in Jambi. Then a new, empty server joins in

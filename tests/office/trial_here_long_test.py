@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
+# Subjects: deploy
 """A newcomer's first hour, on a server with PostgreSQL and Postfix as Debian installs them. The uploads are larger
 than the free room. He runs the trial in both languages, follows its last line, and gets the first mail."""
 import glob

@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
+# Subjects: notify replicator/health
 """The test of truth. Accidents happen to an office, one after the other, while its application works. Whenever an
 outlet says "Safe" or names a moment, a restore of what the mirror held then must have everything up to that moment.
 And a person must get a message about each accident.

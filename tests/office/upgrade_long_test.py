@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
+# Subjects: office/takeover deploy
 """An office that an earlier release has set up is upgraded by the installers, while its application works. It has that
 release's samples, tight limits, both warm copies, an archive, and a program of its own that appends to packages.
 

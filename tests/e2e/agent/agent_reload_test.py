@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
 """An agent takes over a changed configuration while it runs. Only the sections that have changed start anew, which
 their counters show: they begin at 0 again. A wrong file changes nothing."""
 import os

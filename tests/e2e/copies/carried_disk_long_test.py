@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """What a carried disk must not bring, and `kembard --restore` at a node that has joined."""
 import os
 import re

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
 """A disk brings the files of a first copy, and those of a new site. carried_disk_long_test.py has the guards."""
 from carried_case import TRICKLE, CarriedCase
 from cluster import main, wait_for

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """How much crosses the line with a carried disk, and what comes first without one.
 
 KEMBAR_UPLOADS_MB is the size of the uploads. The times of the files have nothing to do with their paths or sizes.

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
 """`log remove` deletes a log only when its copy has all that any site has."""
 import glob
 import os

@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
+# Subjects: node/migrate
 """`kembard --restore` fills an empty node with the original frames of a copy, or changes nothing."""
 import os
 import shlex

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """The office comes back from an export with the reader and psql alone: all types and names, and all files."""
 import glob
 import json

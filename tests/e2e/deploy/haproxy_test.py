@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """An application is at each site. HAProxy, with the sample in deploy/config, sends everybody to the one whose node is primary."""
 import http.server
 import os

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
 """Types the commands of docs/reference/grpc.md, with Debian's own gRPC for Python."""
 import os
 import pathlib

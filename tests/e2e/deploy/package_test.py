@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """The packages. Two machines are installed from Debian's three and joined as the guide says, and come to
 "protected"; an upgrade, a removal and a purge keep the tender data. The three portable ones have the same content, set
 themselves up, and have units that systemd 219 can read.

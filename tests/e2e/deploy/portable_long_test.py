@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """The portable packages on other systems (systems.py): two sites are installed and joined with certificates, the
 agent records rows and private files in Tebo, and Jambi alone gives them back.
 

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """kembar-try from the installers, on a server without the source, Python, apt and jq."""
 import os
 

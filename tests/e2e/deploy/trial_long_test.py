@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """The trial with odd data, with other versions of PostgreSQL, and when it is killed beside a running Kembar."""
 import glob
 import os

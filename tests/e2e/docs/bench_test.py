@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """Runs the measurements of kembar-bench with small sizes and checks their output, not their figures."""
 import json
 import os

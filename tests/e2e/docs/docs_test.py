@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
 """The manual is of today: its links lead somewhere, also when it is installed, and it tells no history."""
 import glob
 import os

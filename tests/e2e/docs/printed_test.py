@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
 """Each command that the README and the guide print is taken by a test that types it.
 
 This test starts no program. The tests that it finds may belong to either tier.

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
 """Types the commands of the README as they are printed, in a network of its own where the README's ports are free.
 The quickstart uses the programs that are built already. tests/run.sh is what runs this test."""
 import os

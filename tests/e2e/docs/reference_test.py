@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
 """The pages of docs/reference say what the programs' own tables say. With --update, this writes them.
 
 The page of metrics needs running programs, so interfaces_test.py compares and writes it.

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
 """The runbook prints the same few commands in both languages, and kembarctl knows them.
 The test bed of the office types them."""
 import re

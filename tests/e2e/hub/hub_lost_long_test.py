@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
+# Subjects: office/site
 """The steps of docs/more/hub.md for a lost hub, with its files and without them. The test stands in for systemd."""
 import os
 import re

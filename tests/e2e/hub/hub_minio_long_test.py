@@ -1,4 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """The tests of the S3 client and of a hub, against MinIO."""
 import hub_bucket_case
 import hub_room_case

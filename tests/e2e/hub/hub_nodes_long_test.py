@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """A hub of two nodes on one S3 server. The commands are those of docs/more/hub.md."""
 import json
 import os

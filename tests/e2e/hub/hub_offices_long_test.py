@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
+# Subjects: copies/archive
 """What the offices of a hub share: its archive, its mail server, and a site that is also an ordinary mirror."""
 import json
 import os

@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
+# Subjects: notify
 """Three offices at a hub, of which one dies and one has a wrong clock: who gets which mail."""
 import glob
 import pathlib

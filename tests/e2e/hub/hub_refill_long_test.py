@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """A new hub reads the packs that it has taken over, without waiting for the usual time of the scrub."""
 import shutil
 

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """A hub with many offices is restarted, and finds the incomplete package of each. It says how long that took.
 KEMBAR_LOGS and KEMBAR_FILES set the number of offices, and of files in each."""
 import os

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
 """Mistakes of people and failures of machines. Each gives one clear line and a non-zero exit code, and
 no acknowledged record is lost."""
 import os

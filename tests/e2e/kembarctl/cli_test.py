@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
 """Interfaces that other programs rely on: JSON, exit codes, --version, --help, completion, gRPC health and
 reflection, and the HTTP pages."""
 import json

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
 """What people read: each command has help with its options and an example, and the commands of the runbook speak both
 languages within 80 columns."""
 import re

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """As interfaces_test.py, for the answers of a bad day: a deleted package, an incident, and a takeover."""
 import os
 import sys

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
 """Interfaces only grow. Finds the commands, options, configuration keys, JSON keys, routes, metrics, alarms and
 protobuf fields of the real programs. Fails if a line of tests/interfaces.txt has gone or has changed its type.
 It also fails for a new command, option, configuration key, route, alarm or field that the list lacks.

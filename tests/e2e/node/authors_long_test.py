@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """Walks tests/authors.txt at a real primary: for each kind of item and each caller, what the primary answers."""
 from authors_case import CALLERS, SOURCES, AuthorsCase, lines_of
 from cluster import main

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
 """A primary refuses what a caller may not write. The reader of exports judges as Kembar does."""
 import os
 import re

@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: both, in the first with KEMBAR_CHAOS_SECONDS=20
+# Subjects: office/switching
 """Runs the chaos program for KEMBAR_CHAOS_SECONDS (60). No acknowledged record may be lost or stored
 twice, and all divergent records must be in quarantine.
 

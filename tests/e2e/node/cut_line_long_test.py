@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """An upload of 800 MB and a row of 16 MiB, over 1 Mbit/s with 2 % loss and a cut every five minutes.
 
 That takes two hours, so the test is scaled. Its line is 20 times as fast, and its upload is 20 times smaller. The

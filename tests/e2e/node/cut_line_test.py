@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
 """A row and an upload arrive over a line that never lasts for a whole record or a whole chunk."""
 from cluster import main
 from cut_line_case import CutLineCase

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
 """A node that starts on an empty mount point says so, and takes its real disk back."""
 import os
 

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
 """kembarctl opens its connections to all sites at once. Each must get the certificates, whichever thread is slow."""
 import re
 

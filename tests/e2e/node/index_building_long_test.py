@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
+# Subjects: hub node/store
 """A hub with a large and a small log makes its index again. A library holds that work still, so nothing races."""
 import os
 import shutil

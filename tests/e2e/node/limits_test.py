@@ -1,4 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
 """What a node does when a caller meets a limit (docs/reference/configuration.md): it refuses clearly, lives on, and says
 truthfully whether it can serve."""
 import contextlib

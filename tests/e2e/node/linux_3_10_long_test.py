@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """The programs live a whole life under strace, on a kernel that refuses what Linux 3.10 lacks (old_kernel.py).
 
 Each system call, flag and socket option in the trace must be one that CentOS 7 has. That list is read from the headers

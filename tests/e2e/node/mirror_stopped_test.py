@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
 """max-protection without its mirror: nothing is acknowledged, and the error says why. After the mirror's
 return, a retry is acknowledged, and the record is stored only once."""
 from cluster import HANG_S, ClusterTest, main, say, wait_for

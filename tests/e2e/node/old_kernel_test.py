@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
 """A node on Linux 3.10, which CentOS 7 has. SO_COOKIE came with Linux 4.12 (commit 5daab9db7b65)."""
 import platform
 import socket

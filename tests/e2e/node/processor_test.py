@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
 """A node runs where the processor names AVX2, but the system has not switched it on."""
 from cluster import main
 from processor_case import ProcessorCase

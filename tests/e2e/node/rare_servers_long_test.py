@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """Nodes work without a false alarm on other processors, on a satellite line, and on XFS."""
 import os
 import re

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
 """Whoever reads contents or rows is named in the journal of the node that has sent them."""
 import os
 import re

@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
+# Subjects: hub
 """A hub takes over a changed configuration while it runs: offices join and leave, and a greedy one is
 refused alone. No other link is dropped. A wrong file changes nothing. Who leaves takes a copy of his log,
 and nothing of it stays."""

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """Nodes are killed or stopped and started again, without a failover. The log must continue by itself, with
 every acknowledged record exactly once. SIGTERM must end a node cleanly."""
 import os

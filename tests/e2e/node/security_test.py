@@ -1,4 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
 """Two institutions that do not share an authority, and what strangers and legitimate callers may do to their nodes
 (docs/auditor/security.md). The nodes are started once; each part ends as it began. What single messages of a peer can
 do is tested in tests/unit/node/link_test.cc."""

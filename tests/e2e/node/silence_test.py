@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
+# Subjects: notify replicator/health
 """No living node is called silent or left out: on a slow line, beside a slow disk, or after a restart."""
 import os
 import subprocess

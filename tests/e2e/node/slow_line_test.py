@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
 """A record arrives however long it needs on the line, and a line that dies in the middle of it is noticed."""
 import contextlib
 import os

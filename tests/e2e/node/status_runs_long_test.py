@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """Many runs of `status` with certificates, each with new connections, call no living node unreachable."""
 import concurrent.futures
 import os

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
 """People hear of an alarm by e-mail and by webhook: once, with its end, in their language, and also when one of the
 ways does not work. Only what a server has taken counts as delivered. Once a week they hear that all is well.
 """

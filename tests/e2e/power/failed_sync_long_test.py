@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
+# Subjects: agent/documents
 """A file whose sync fails is recorded all the same. The other site names it, until the disk has it."""
 import os
 

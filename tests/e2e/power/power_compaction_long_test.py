@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
+# Subjects: node/store
 """The power fails while a node compacts its tables, or replaces a pack. No record and no content is lost."""
 import shutil
 

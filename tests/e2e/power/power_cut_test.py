@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
+# Subjects: agent/documents
 """A real power cut at both sites spoils no bid from before the moment, and the capture goes on by itself."""
 from cluster import main
 from power_case import PowerCase

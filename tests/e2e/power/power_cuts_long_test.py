@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
+# Subjects: agent/documents
 """Real power cuts under steady uploads, in a first copy, and after changes that bring no new content.
 
 KEMBAR_ROUNDS is the number of cuts in each of the three offices with steady uploads (default 10).

@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
+# Subjects: office/site
 """The power fails at the second site during `init --join`, or just after it. The steps of docs/more/sites.md, "When
 joining fails", then lead to a protected log.
 

@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
+# Subjects: office/takeover
 """The power fails in Tebo for good, and then in Jambi: several times during the takeover, and just after it. The same
 command finishes the takeover, each safe bid is there, and the new agent records."""
 import itertools

@@ -24,7 +24,6 @@
 #include "tools/agent/documents/rereader.h"
 #include "tools/agent/documents/rollback.h"
 #include "tools/common/files/canary.h"
-#include "tools/common/files/copy_order.h"
 #include "tools/common/files/file_system.h"
 
 namespace kembar::documents {

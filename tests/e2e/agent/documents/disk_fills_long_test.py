@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
+# Subjects: docs
 """An operator types "When the disk fills" as it is printed. Nobody enlarges a disk or a quota: the steps alone bring
 the room back, and the office is Safe again."""
 import os

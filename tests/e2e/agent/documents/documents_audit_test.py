@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
 """The capture audit of documents. It finds a file whose bytes changed although size, mode and time are the
 same, both in the agent's audit and in `kembarctl audit --dir`. Then the file is recorded again. Documents
 that the log lost are recorded again, and extra documents are deleted there. A record that nobody can read

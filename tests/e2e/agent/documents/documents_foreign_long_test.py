@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """Uploads for which the agent must wait half a minute: one that stays open, and one that another machine writes."""
 import os
 import shutil

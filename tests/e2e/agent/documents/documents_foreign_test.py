@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
 """The agent captures files that belong to the application, in a directory where it may not write, also on an old
 kernel. It records no half of an upload, and it finds a file that was rewritten with the same size and time.
 """

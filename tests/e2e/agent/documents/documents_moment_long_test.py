@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """A moment has its files, also if they are moved or converted on a thin line, and after a clock was ahead."""
 import datetime
 import itertools

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """A bid passes what is on its way over a thin line. The wait is measured in chunks that the mirror gets meanwhile."""
 import os
 import time

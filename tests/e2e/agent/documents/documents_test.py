@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: both, in the first with KEMBAR_DOCUMENTS_KILLS=4
+# Subjects: restore/files
 """Documents end to end: kembar-agent captures a real directory while all processes are killed at random. The
 restored files must be equal in content, mode and time.
 

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """An upload that needs longer on the line than the agent waits for one call is no failure of the capture."""
 from cluster import free_port, main
 from documents_case import DocumentsCase

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """What the agent has seen and not recorded is named at the other site: a damaged upload, a link, and a file whose
 path a second directory has."""
 import mmap

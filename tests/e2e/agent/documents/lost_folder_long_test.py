@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
+# Subjects: common/incidents
 """A folder of uploads that is restored, or mounted late, is recorded again without a confirmation."""
 import os
 import pathlib

@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
+# Subjects: common/target
 """A directory has one writer: a clone and the old agent are refused and named, and `switchover` waits for the agent."""
 import os
 import shutil

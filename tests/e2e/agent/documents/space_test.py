@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
 """`space` counts stored bytes, and a file that keeps changing is named with the line that leaves it out."""
 import re
 

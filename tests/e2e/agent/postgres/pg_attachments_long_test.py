@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
+# Subjects: common/mapping
 """So many attachments that nodes and kembarctl read them all at once, instead of looking each one up."""
 import os
 import time

@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
+# Subjects: common/mapping
 """Packages whose rows hold numbers of a table of files: their states, what follows these numbers, and a mapping that
 is changed and taken back."""
 import os

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: both, in the first with Audit.test_a_repair_and_an_unlogged_table_are_told
 """An audit that only reports, one that repairs, an unlogged table, and the metrics of what the agent has written."""
 import json
 import signal

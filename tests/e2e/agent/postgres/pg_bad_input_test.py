@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """Mistakes around a captured database. Each gives one clear line and an exit code, and nothing is half done:
 settings of the server, configuration, mapping, another database under the same name, a restore over
 existing rows, and a restore that is killed."""

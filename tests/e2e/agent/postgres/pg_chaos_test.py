@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: both, in the first with KEMBAR_ROUNDS=6 KEMBAR_PACKAGES=50
 """Clients play tenders while the agent, both nodes and the server are killed at random moments. At the end,
 the database restored from the mirror must equal the source, and no transaction may be in the log twice."""
 import collections

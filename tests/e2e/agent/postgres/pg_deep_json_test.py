@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
 """Deep JSON in the application's columns is data, and comes back. As any of Kembar's own items it ends no program."""
 from authors_case import SOURCES, lines_of
 from cluster import main, wait_for

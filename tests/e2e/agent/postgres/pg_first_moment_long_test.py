@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """When the first safe moment follows the first copy, and what `status` says until then."""
 import os
 

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: both, in the first with Harm.test_dump_and_reload Harm.test_guard_while_the_agent_is_dead
 """The capture does not harm its server: the disk does not fill, statements do not fail, and the office's own dump
 and reload work. No byte of the application stops the capture."""
 import os

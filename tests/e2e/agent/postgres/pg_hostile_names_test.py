@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """Text stays text. The same hostile names go through every outlet, and the program behind the outlet reads them:
 psql reads the SQL file, and a shell reads the proposed commands."""
 import os

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """An office with default periods in which nobody works. It writes little, and is as safe as one that writes more."""
 import datetime
 import json

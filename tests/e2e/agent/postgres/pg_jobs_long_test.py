@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """An unchanged schema is not dumped, and the routine jobs of an application neither hold the moment nor raise a
 critical alarm: long locks, excluded work tables, and the rotation of partitions."""
 import re

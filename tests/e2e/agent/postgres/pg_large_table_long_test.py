@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """A table that is too large for the agent's memory is read once by an audit and by a reconciliation, and twice by a
 comparison in which all rows differ. Commits that wait for both sites return during the audit."""
 import os

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: both, in the first with LargeValues.test_rows_of_the_stream
 """PostgreSQL leaves an unchanged large value out of an update, so the agent reads it from the log. It waits for the
 mirror only if the row is in a batch that is not acknowledged, and it never records an older value."""
 import contextlib

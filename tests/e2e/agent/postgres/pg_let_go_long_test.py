@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """A copy on a thin line lets go of its table when SPSE waits for it, and goes on later."""
 import concurrent.futures
 import os

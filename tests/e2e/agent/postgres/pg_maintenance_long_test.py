@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """The office maintains its PostgreSQL. No shutdown waits for the agent or its line, and pg_repack raises no alarm.
 
 A shutdown waits until each logical reader has confirmed all that was sent: WalSndDone in PostgreSQL's walsender.c.

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """What only some versions of PostgreSQL do. SPSE runs on version 10."""
 import os
 import shutil

@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
+# Subjects: common/target
 """A database has one writer: the agent on a clone of the server is refused until the source is moved to it.
 `switchover` waits for the last row and sequence, and names an agent that does not answer."""
 from cluster import main, run, wait_for

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
 """A program of the office appends items whose names look like those of a database. They stay data of their package."""
 from cluster import main
 from pg_case import DATABASE

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
 """Behind PgBouncer, each command and the sink refuse and say why, the guard works, and the application finds its
 connection as it has left it.
 

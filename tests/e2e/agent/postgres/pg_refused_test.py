@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """What cannot be captured stops nothing else. It is named at every site with its reason, and tried again."""
 import signal
 

@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
+# Subjects: restore/rows
 """Captures databases and restores them from the mirror. The checksum of every table, sequence and definition
 must be equal: for SPSE's tables under load, for pgbench, and for all types and unusual names."""
 import os

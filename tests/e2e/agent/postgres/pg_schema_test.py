@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: both, in the first with SchemaChanges.test_rewritten_rows
+# Subjects: restore/rows
 """The schema changes while the database is captured. Soon afterwards, a restore must give the new schema with
 all rows. A restore as of an earlier moment must give the old schema."""
 import os

@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
+# Subjects: restore/rows
 """Databases of other kinds than SPSE's: four schemas after well-known ones are captured while they are in use, and
 restored. PostgreSQL's own tools say whether the copy is equal."""
 import collections

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """First copies and reconciliations while clients commit without pause. Between the snapshot and the stream, no
 transaction may be lost, undone or stored twice."""
 import collections

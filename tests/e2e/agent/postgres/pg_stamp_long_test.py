@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """The agent dumps the schema when the catalog's stamp has changed. So whatever changes a dump must change the stamp.
 The agent's own queries are taken from the server's log, because its dumps would be ten seconds apart."""
 import re

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
 """A capture that makes no progress is an alarm at every site, with its reason, although its agent runs and
 writes into the log: Tebo's backup recorded nothing for eleven days, and its lights were green."""
 import os

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: both, in the first with KEMBAR_ROUNDS=1
 """The agent is the server's synchronous standby, so a COMMIT returns when both sites hold the transaction. The
 server and the primary node are killed at a random moment, and their directories are deleted. The database
 restored from the mirror must have every transaction that a client saw committed."""

@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
+# Subjects: docs
 """Root types each command of the guide's section "Upgrade PostgreSQL", on a server with default settings."""
 import json
 import os

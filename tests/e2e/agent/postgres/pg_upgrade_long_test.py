@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """PostgreSQL is upgraded, loaded from a dump, or its WAL is reset, and SPSE works before the agent is back. The capture
 goes on by itself, and notices what the server has lost. pg_upgrade_guide_long_test.py types the guide's steps."""
 import re

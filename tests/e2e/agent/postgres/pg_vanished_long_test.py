@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
+# Subjects: common/incidents
 """Rows that a damaged database has lost stay in the log, whatever follows. Ordinary work is not taken for damage."""
 import json
 import os

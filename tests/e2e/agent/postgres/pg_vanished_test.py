@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
+# Subjects: common/incidents
 """A page of zeros deletes nothing at the mirror, and the alarm's command brings its rows back."""
 from cluster import main, wait_for
 from vanished_case import VanishedCase, flip

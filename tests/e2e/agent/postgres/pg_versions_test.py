@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
+# Subjects: restore/rows
 """Capture, live changes, changes of the schema, restore and the warm standby with each version of
 PostgreSQL that is supported. The servers come from conda-forge by micromamba and are kept in KEMBAR_PG_SERVERS.
 Without micromamba or a network only those that are there are tried.

@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
+# Subjects: office/propose
 """One tender names the packages, whose rows name folders. Later a new column and a new table lead to files, and the
 printed command mends the mapping."""
 import os

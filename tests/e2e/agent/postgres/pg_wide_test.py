@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
+# Subjects: restore/rows
 """Rows that are larger than a record may be travel in parts, and come back whole: from the first copy and from the
 stream, in a restore, a comparison and a warm standby."""
 import os

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """The application's own clean-up is one warning, which a person can accept for good. More than that is an incident."""
 import re
 import shlex

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """More kinds of incident: a database that is made anew, a dropped schema, files that are encrypted under new names or
 that keep their size and time, a mount that hides uploads, and a site that is lost before its agent could tell."""
 import os

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: both, in the first with Incidents.test_ransomware
 """An accident at the source is not copied in silence: it is an incident with a last good moment, which the warm copies
 keep and a restore gives. Ordinary work is none."""
 import os

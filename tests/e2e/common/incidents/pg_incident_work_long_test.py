@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """Incidents beside ordinary work: a job that refills a table, one loss after another, a folder that is moved, paths
 that come back without their contents, a clone that ran for a moment, and a clock that was ahead."""
 import datetime

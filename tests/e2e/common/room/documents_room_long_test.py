@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
+# Subjects: agent/documents
 """A file that cannot fit holds no bid back, and an excluded file is deleted only when it is gone."""
 import os
 

@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
+# Subjects: agent/postgres
 """A first copy that cannot fit on PostgreSQL's disk is named by --check, and is not begun. `space` says which tables
 take the room and grow.
 """

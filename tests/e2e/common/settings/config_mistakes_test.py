@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
 """A configuration that cannot mean what it says fails --check. The program still starts with it, and raises an alarm
 until the file is corrected."""
 from cluster import ClusterTest, main, program, run, wait_for

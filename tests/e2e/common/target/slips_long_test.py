@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
+# Subjects: office/takeover
 """An operator's slip destroys nothing: all rows of tests/harness/slips_table.py. It prints the table of outcomes.
 
 `-k test_prove` chooses one row, and `-k test_prove_other` one case."""

@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
+# Subjects: office/takeover
 """An operator's slip destroys nothing. Each command has a row in tests/harness/slips_table.py, or is declared read-only
 there. The judge sees each kind of harm. A few cases run here, and slips_long_test.py runs all."""
 import unittest

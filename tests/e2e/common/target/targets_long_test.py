@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """The uploads are known under any name, with and without a canary, and a copy of them is not taken for them."""
 import glob
 import os

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """Disks that take turns in one directory: each has its alarms, and the folder under them is no disk.
 
 proc(5) describes /proc/self/mountinfo, by which a disk is known."""

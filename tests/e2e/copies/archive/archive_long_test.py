@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """The archive on Ceph's radosgw, as a second opinion."""
 import archive_case
 from cluster import main

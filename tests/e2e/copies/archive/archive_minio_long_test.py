@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """The archive on MinIO: the tests of every server, an archive of format 1, a bad object, and buckets by host name."""
 import datetime
 import os

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """The archive on SeaweedFS: the way back after the loss of everything, and its locks."""
 import archive_case
 from cluster import main

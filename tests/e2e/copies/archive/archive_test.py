@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
 """The archive on a disk: its key, its part in the verdict, an interrupted run, damage, and two histories."""
 import glob
 import os

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
 """Files as offices save them, against a real log: workbooks, corrections, releases out of order, and files that are
 too large. The readers themselves are tested in tests/unit/copies/import."""
 import datetime

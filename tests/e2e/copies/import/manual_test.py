@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
 """Manual procurement during an outage: a CSV file is imported once at the site that still runs, its attachments
 become documents, and each contract is listed until it is entered in SPSE."""
 import hashlib

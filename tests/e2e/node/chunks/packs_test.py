@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """Chunks are written once, into packs. A pack is synced before anybody relies on it, and tells what it holds."""
 import glob
 import os

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
 """A package is complete only when both sites have all of it. While a mirror has the records but not yet the
 documents, the package is at risk, also at the primary.
 """

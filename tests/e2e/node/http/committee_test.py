@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """Accounts of the committee's page: who can log in, for how long, and what each person can learn."""
 import hashlib
 import json

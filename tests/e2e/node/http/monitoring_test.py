@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
 """What deploy/monitoring has for Prometheus and Grafana fits what nodes and agents really export: each
 metric and each label that a rule or a panel names is there, and promtool accepts all of it. The metrics
 that docs/ names for a node and for a source of documents are there too.

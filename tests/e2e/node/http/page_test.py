@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
 """The status page in Chromium, in each state: safe, in need of a look, critical, several logs, one package, no log.
 
 The first sentence and its colour say what is so. The page fits a phone, loads nothing else, runs no script, can be

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """A member of the committee with a phone, in Chromium: he logs in, finds a tender by its code, reads what is missing,
 and prints the statement. Then the office's server is lost, and the statement of disturbance is made at the mirror.
 

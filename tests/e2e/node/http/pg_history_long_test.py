@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """A package has one history: with each version of its files, and without Kembar's own rewrites as changes."""
 import hashlib
 import os

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """A package with 86 files and no value, in Chromium: its documents have their own names, and its page is short.
 
 KEMBAR_PICTURES names a directory that keeps the pictures."""

@@ -1,4 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
+# Subjects: hub
 """The S3 client, and packs in a bucket, against radosgw as a second opinion. The cases are in tests/unit."""
 import unittest
 

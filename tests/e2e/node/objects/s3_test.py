@@ -1,4 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
+# Subjects: hub
 """Against SeaweedFS: the S3 client, and what an operator does with the bucket of a hub."""
 import hub_bucket_case
 from cluster import main

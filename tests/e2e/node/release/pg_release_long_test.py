@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """A file that a living row names is not released. After a release, the drill passes, a warm copy follows, and the
 package comes back without the file."""
 import os

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """What each node checks by itself before it deletes released contents (docs/more/release.md), with real nodes that
 restart, fail over and are lied to. tests/unit/replicator/release has each guard alone."""
 import os

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """A release of contents needs both institutions, one person stops it, and every kind of copy honours it."""
 import os
 import re

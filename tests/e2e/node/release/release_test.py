@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
 """Two sites release a dump that was left in the uploads, and every reader knows that it is gone on purpose.
 release_long_test.py has the refusals, the certificates and the other copies."""
 import os

@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: both, in the first with KEMBAR_DAMAGES=8
+# Subjects: node/store
 """Random damage in any file of a data directory, at a node that is stopped or running: a flipped bit, a zeroed block,
 a shortened or a deleted file. It is harmless, is mended without a person, or is refused with a hint that works. It is
 never silent, and no wrong byte is served. KEMBAR_DAMAGES says how many (200), and KEMBAR_SEED which ones."""

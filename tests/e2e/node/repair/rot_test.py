@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
+# Subjects: node/store
 """A disk damages records and documents. The node finds that by itself, raises an alarm, and mends them from the other
 site. If no site has a good copy, everything else stays readable."""
 import hashlib

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """A node on a small disk warns in time: by the share that is used, by the pace of the last days, and of inodes. It
 says so whenever it refuses documents.
 """

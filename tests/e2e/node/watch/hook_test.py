@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
 """A program of the mirror's site is told its role, then that the primary site is lost, and then its new role."""
 import os
 

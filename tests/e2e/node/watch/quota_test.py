@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
 """A writer that is faster than the measurements of the disk passes the allowance by one batch at most."""
 import os
 

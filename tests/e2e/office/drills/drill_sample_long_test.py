@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """A drill with a sample of the files says so everywhere, and does not stand in for a whole one."""
 from cluster import main, program, run, wait_for
 from takeover_case import TakeoverCase

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """Restore drills: one that passes, one on a machine without PostgreSQL, one whose question gets another answer,
 one with rows that violate a constraint, and one with a document that is damaged at both sites. Both sites
 show each result. Nothing is left behind, even when a drill is killed.

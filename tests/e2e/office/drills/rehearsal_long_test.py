@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """Rehearsals that are killed, that stand beside warm copies, or whose data people have changed."""
 import itertools
 import os

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
 """A rehearsal gives SPSE the office's data, and leaves the server as it was. A takeover ends one that waits."""
 from cluster import main, say
 from pg_case import DATABASE

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """The steps of pg_propose_test.py with other applications, and with PostgreSQL 10."""
 import proposal_schemas
 from cluster import main

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
 """`mapping propose`, with a role that may only read. Its output is given to a real agent unchanged. Then each package
 must have exactly its files, and a missing, a shortened and an altered file must make exactly their packages incomplete.
 """

@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
+# Subjects: office/site
 """On a server that is set up, root types the commands without options. PostgreSQL knows its users by their names, and
 has no role for root. `protect` proposes the mapping, and the command that `package show` prints restores a package.
 """

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """Joining is always a code: a replacement server, a third site, and offices at a hub."""
 import os
 import re

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
 """No command loses a key that it has not made, or a file that only has a similar name."""
 import os
 import pathlib

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """No certificate that `init` has made ends in silence, and the runbook's one command renews them all.
 
 OpenSSL also checks the dates of the authority at the end of a chain, and prefers one that is valid today among those

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """After a slip with `init` or `invite`, both sides have the keys and the rights that they had before."""
 import os
 import pathlib

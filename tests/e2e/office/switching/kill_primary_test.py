@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: both, in the first with KEMBAR_ROUNDS=5
 """No acknowledged append is lost. In each round, the primary is killed (kill -9) at a random moment under
 load from 16 clients, its data directory is deleted, and the mirror takes over. Every acknowledged append
 must be there, in order, exactly once. The clients continue during the failover.

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
 """A node whose disk has lost its newest writes knows that, and no failover to it says that nothing was lost."""
 import glob
 import os

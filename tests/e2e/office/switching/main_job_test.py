@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """The main job: tender data is loaded, the primary's site is destroyed, and kembarctl fails over. Every
 package must be there, with exactly the bytes of the files. The test reads the files without the importer."""
 import collections

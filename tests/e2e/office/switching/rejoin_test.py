@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: both, in the first with KEMBAR_ROUNDS=2
 """Old primaries that come back after a pause or a cut line, and two operators who act at the same time.
 No primary may acknowledge after it was replaced. Records that only it held go to quarantine and can be
 appended again, once."""

@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
+# Subjects: common/incidents
 """The new agent expects what a takeover has left out, and nothing else. A repair counts only what it replaces."""
 import datetime
 import os

@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
+# Subjects: common/incidents
 """After ransomware, a takeover leads to a safe office with the good files."""
 from cluster import main
 from going_back_case import GoingBackCase

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """The gate of a takeover: what has happened to the target or to the old source since it was restored."""
 import contextlib
 import os

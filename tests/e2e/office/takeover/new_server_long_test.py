@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
+# Subjects: office/site hub
 """When `invite` may not fail over, which agents a takeover waits for, and addresses that lead nowhere."""
 import os
 import re

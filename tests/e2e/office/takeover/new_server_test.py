@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
+# Subjects: office/site hub
 """Three commands bring the office of a hub back."""
 from cluster import main
 from init_case import join_new_server

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """A takeover does what its dry run said. The office moves back and forth, each time into surroundings that a seed
 draws. While the dry run says no, the takeover changes nothing. The operator then types the hints. When the dry run
 says yes, the takeover must end with 0 and equal data. The server that the office has left ends its agent."""

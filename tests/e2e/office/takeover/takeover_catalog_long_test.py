@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """What the watch of the catalog must notice, and what must not disturb it."""
 from catalog_case import MOVE, CatalogCase
 from cluster import main, wait_for

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """A takeover as root follows no link of the application's user, and never gives the agent a superuser."""
 import os
 import shutil

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """`takeover` when it is killed at twenty random points, with an open incident, and from and to PostgreSQL 10.
 The nightly comparison of the warm standby."""
 import os

@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
+# Subjects: restore/files
 """A takeover of so many files that they share their calls and syncs."""
 import glob
 import os

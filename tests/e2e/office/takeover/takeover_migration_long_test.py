@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """The site is lost in the middle of a migration. An open transaction keeps the agent from copying the tables again."""
 import pathlib
 import re

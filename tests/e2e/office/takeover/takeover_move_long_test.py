@@ -1,4 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """In a planned move, the old node is switched off while the old agent runs on. All its jobs find the new primary."""
 from cluster import main
 from takeover_case import TakeoverCase

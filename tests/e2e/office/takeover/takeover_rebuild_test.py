@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: both, in the first with RebuildTest.test_a_rollback_names_the_later_bids
+# Subjects: common/target
 """A takeover looks at the real server, and rebuilds SPSE's own one. The first tier runs one of these days."""
 import os
 import shlex

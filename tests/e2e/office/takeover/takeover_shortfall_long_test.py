@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """What `takeover` will not bring: with warm copies, when files have passed their rows, and during the first copy."""
 import os
 

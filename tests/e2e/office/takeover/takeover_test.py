@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
 """`takeover`: readiness, the disaster with warm copies, the way home to the old disk, and a hostile log."""
 import glob
 import json

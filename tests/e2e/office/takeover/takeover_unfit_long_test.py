@@ -1,4 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """Files were emptied or cut at the office before the safe moment. A takeover names each package that `package list`
 calls incomplete. It and `package show` print the same commands, which bring the bids back."""
 import os

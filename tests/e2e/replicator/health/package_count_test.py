@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
 """The count of packages agrees with the verdict above it: in a first copy, after it, and after a catch-up."""
 import os
 

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """An upload, a file of nobody and a restart disturb nobody. A person can accept an old gap, and each new loss is told
 with its name all the same. Audits come also if the agent never runs for a whole period.
 """

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
 """A capture that stops must raise an alarm at both sites, although the nodes are in sync. (Tebo's backup had
 recorded nothing for eleven days, and nobody knew.) A retired capture becomes active again when it sends data.
 """

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
 """"Safe" is proven. The moment never passes data that is not recorded, and a standby or a notifier that has stopped is
 missed. The office sees the alarms about WAL while its line is down."""
 import datetime

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
 """The proof of a package whose rows hold numbers of a table of files, as in SPSE, also after a changed mapping."""
 from attachments_case import FILES, AttachmentsCase
 from cluster import main, wait_for

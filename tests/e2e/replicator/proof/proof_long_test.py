@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """A verifier on golang.org/x/mod/sumdb (tests/verifier) checks a log of 100,000 records, also after a rotation of keys
 and after a failover. And what `prove` does with a damaged log, with one institution, and with old nodes."""
 import base64

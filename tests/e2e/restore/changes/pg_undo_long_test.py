@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """`change undo` with odd tables, migrations and locks, and each of its refusals."""
 from cluster import main, wait_for
 from old_rows_case import MAPPING

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
 """A wrong UPDATE and a wrong DELETE are found and undone, and all later work stays."""
 from cluster import main
 from interfaces import assert_keys_kept

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
 """A file is recorded after its row. The command that `restore postgres` prints must still bring it back, also when
 the mapping does not say which column holds the paths.
 """

@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
+# Subjects: restore/files
 """Restores database and documents as of the same index. Every row must have its file, whatever was uploaded
 or deleted since, although rows and files are captured separately.
 """

@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
+# Subjects: office/takeover office/drills
 """More histories for the one plan, and what the check of the target finds."""
 import os
 import pathlib

@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
+# Subjects: office/takeover office/drills
 """For one boundary, every command that restores has the same plan and the same result."""
 from cluster import main, wait_for
 from interfaces import assert_keys_kept

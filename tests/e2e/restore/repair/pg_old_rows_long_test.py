@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """Repairs after migrations that the log cannot simply follow, and the sequences after a repair or a restore."""
 import re
 import shlex

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
 """A tender from before an upgrade of SPSE comes back, and nothing else changes."""
 from cluster import main, wait_for
 from old_rows_case import OldRowsCase

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """`restore package` beside the work that has gone on since package 1 was deleted."""
 import os
 import re

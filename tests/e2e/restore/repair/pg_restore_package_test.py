@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
 """Somebody deletes a package or a file in the running application, and the agent records that. `package show` must
 say so, and the command that it prints must bring everything back, with the plain role of the application.
 """

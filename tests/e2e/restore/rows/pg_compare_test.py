@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """Compares a half-recovered database with the log. Of 2,000 packages, 40 are missing, altered or out of date.
 `compare` must list exactly these, and `restore --package` must repair them. Rows that the log does not know
 are overwritten only with --overwrite."""

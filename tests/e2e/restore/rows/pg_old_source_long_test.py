@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """The source is PostgreSQL 10, which writes floating-point numbers with more digits than the mirror's server. The
 standby, compare, a repair and the drill must take both texts as the same number, and still see a real difference.
 """

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
 """A restore into a server that lacks what the source had, of rows that break the source's own rules: all that
 can come back does, and the rest is named, with its SQL in a file. No sequence gives out a number again."""
 import os

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
 """The log is data, never code: a forged schema runs no program at the mirror's site. Nothing leaks on a machine: no
 password is shown or stored, and only its owner can read a data directory."""
 import os

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
 """What a tired operator meets in a restore: owners, a time in the wrong zone, a repeated command, a damaged export."""
 import datetime
 import os

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: both, in the first with KEMBAR_KILLS=10
 """A warm directory at the mirror's site, while files come, change, move and go at the source. Its agent is killed at
 random moments. At the end it must equal the source in content, mode and time; then an application takes it over.
 

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """A warm standby at the mirror's site, while clients play tenders at the source. The sink, the standby's server
 and the nodes are killed at random, the schema changes, and the primary's site is lost. After each kill, the
 standby must be exactly at a transaction of the log. At the end it must equal the source, and SPSE works on it."""

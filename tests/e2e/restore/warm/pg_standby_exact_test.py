@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: first
 """A warm standby stays equal to its source when rows without a key are deleted."""
 from cluster import main
 from standby_case import STANDBY, StandbyCase

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
 """A warm standby stays equal to its source when it must delete more large objects than its server has locks."""
 from cluster import main, wait_for
 from pg_case import DATABASE

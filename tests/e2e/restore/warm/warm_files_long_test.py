@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# Tier: long
+# Subjects: office/takeover
 """A warm directory on a disk that rots. A takeover trusts only what was read in the last week, and repairs the rest."""
 import os
 import shutil
