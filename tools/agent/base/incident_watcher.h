@@ -10,6 +10,7 @@
 #include <string>
 
 #include "tools/agent/base/component.h"
+#include "tools/agent/base/deletions.h"
 
 namespace kembar::agent {
 

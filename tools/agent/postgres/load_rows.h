@@ -8,6 +8,7 @@
 #include <stop_token>
 
 #include "tools/agent/base/log_client.h"
+#include "tools/agent/postgres/capturer.h"
 
 namespace kembar::agent {
 
