@@ -251,7 +251,7 @@ def settled_gap(diary, seen, fault):
         and (one.about in seen.log.closed or not seen.log.first) for one in diary.causes)
 
 
-@exception("A release of contents waits while an incident is open, and its alarm names that incident.",
+@exception("An erasure of contents waits while an incident is open, and its alarm names that incident.",
            "alarm-without-cause")
 def waiting_release(diary, seen, fault):
     """That incident's own alarm needs a cause, too."""
