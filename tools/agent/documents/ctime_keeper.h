@@ -2,8 +2,14 @@
 // ctime_keeper.h — knows which new ctimes have brought no new content, so that the Rereader need
 // not read these files (docs/more/documents.md, "Files with a new ctime").
 //
-// It has three proofs: the notes of a takeover or a warm agent, events that tell of no writing, and
-// what an earlier process has left in the item office/SOURCE/checked.
+// `cp -p` can give a file another content under the same size and mtime. But chown and a restore
+// give a new ctime too. The keeper has three proofs that the content is the same:
+//   - A takeover or a warm agent has written the file or given it away, and has noted that in
+//     .kembar-checked.
+//   - No event tells of a write. That proves nothing for a file that has several names or is open
+//     for writing, during a scan, or on a network file system.
+//   - An earlier process has left its progress in the item office/SOURCE/checked. A long reading
+//     writes that item each half minute.
 //
 // Thread-safety: none; used by the thread of its source.
 #pragma once

@@ -2,6 +2,13 @@
 // expiry.h — tells the application's own clean-up from a disaster (docs/more/incidents.md,
 // "Expiry"). In doubt, a loss is no expiry.
 //
+// Each table must have lost its oldest rows, by one column of dates, of timestamps, or of recent
+// seconds or milliseconds since 1970. Nothing may refer to it (references.h). Unless a person has
+// accepted its clean-ups, the log must also have all tables completely.
+//
+// Ordinary work goes on during a clean-up. So one deletion in 50, and at most 20, may be of newer
+// rows. As many may be in other tables, or outside the accepted folders.
+//
 // It reads the log as of the last good moment, so an incident never becomes an expiry
 // later. It reads all rows of the database, but only if nothing else has spoken against an expiry.
 //

@@ -1,6 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 // references.h — whether anything refers to a table: a foreign key, a rule of the mapping, or the
-// values of another table (docs/more/incidents.md, "Expiry").
+// values of another table. The loss of such a table's rows is no expiry (expiry.h).
+//
+// The foreign keys are those of the recorded schema. In all other rows, it looks for the table's
+// key, and for the values of each other column that has none twice. One hit is certain if its
+// column is named after the table, or if the key has 12 bytes or more.
+//
+// The answer is kPerhaps if half of the values of an unexplained column fit. It is the same if the
+// table has a foreign key to a package or a member, or a column with the name of a member's column.
 //
 // Pure. Thread-safety: none.
 #pragma once

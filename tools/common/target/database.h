@@ -41,7 +41,7 @@ Status DatabaseRefusal(const TargetLook& look);
 Status CheckDatabaseToRepair(restore::LogReader* log, postgres::Connection* connection);
 Status CheckDatabaseToRepair(restore::LogReader* log, const std::string& dsn);
 
-// Where a warm database stands.
+// Where a warm database stands. It also names its log, in the comment of kembar.sink_position.
 struct WarmStanding {
   std::string source;
   uint64_t index = 0;

@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 // folder.h — the look at a folder into which a command would write. It changes nothing.
 //
+// It reads the marks and a sample of 48 files. A copy has the canary too, but with another ctime.
+// So the canary shows the folder in use only if its ctime, or the folder's inode, is the recorded
+// one. The other ctimes show uploads without a canary. A snapshot of a disk keeps all ctimes.
+//
 // Thread-safety: the functions use the reader that they are given.
 #pragma once
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// signs.h — decides whose a folder or a database is, from the signs that a look has found in it
-// (docs/more/targets.md).
+// signs.h — decides whose a folder or a database is, from the signs that a look has found in it.
+// docs/more/targets.md says what each command does then.
 //
 // Pure.
 #pragma once
@@ -46,6 +46,13 @@ struct FolderSigns {
   // ctime of their record, which no copy has. Of `contrary`, the log has only other contents.
   uint32_t sampled = 0, known = 0, originals = 0, contrary = 0;
 };
+// A folder is this office's if the log has had its canary, if an agent of the log has read it, or
+// if it has more `originals` than `contrary` files. Without a canary, it is enough that a quarter
+// of the sample is known, and that fewer files are contrary.
+//
+// An unknown canary, the mark of another log and an unknown agent point to another office. None is
+// a proof, because the last canary of a lost site may never have arrived. The folder is still this
+// office's if half of the sample is known, and that is more than twice the contrary files.
 TargetLook JudgeFolderSigns(const FolderSigns& signs);
 
 struct DatabaseSigns {
@@ -59,6 +66,13 @@ struct DatabaseSigns {
   bool known_place = false;  // the log knows its name and system identifier, which a clone has too
   bool known_run = false;    // an agent of this log has read it since its server was started
 };
+// A database is this office's if the log has had its canary, or knows its server and its name.
+// Servers from one image have the same identifier. So while an agent reads the database, the log
+// must also know when its server was started. A warm copy is this office's if it stands at a
+// transaction of this log.
+//
+// Any other database is another office's if it has an agent's slot, if it is a warm copy, or if its
+// canary is kStrange.
 TargetLook JudgeDatabaseSigns(const DatabaseSigns& signs);
 
 }  // namespace kembar::admin

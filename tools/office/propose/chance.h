@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 // chance.h — drops the new rules that the data refutes. A real loss contradicts a rule too. So a
-// rule goes only if it rests on numbers alone, fails for each of its packages, and adds fewer files
-// than the other rules assign.
+// rule goes only if all of this holds:
+//   - It rests on numbers alone. No size or hash proves it, and no file is missing whose name
+//     stands in a row.
+//   - It fails for each of its packages, and these are at least three.
+//   - The other rules assign more files than it would add.
 //
 // Thread-safety: the function uses the Survey it is given.
 #pragma once

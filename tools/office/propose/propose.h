@@ -5,6 +5,12 @@
 // The steps are in this order: links.h, file_tables.h, holders.h, example.h, packages.h,
 // row_folders.h. draft.h writes the rules, and preview.h tries them on all rows.
 //
+// A new rule with evidence (links.h) is still doubtful in these cases:
+//   - It would make more than a tenth of its packages incomplete, alone or with the other rules,
+//     and at least three.
+//   - Three hashes are wrong. They are tried for 12 files only.
+//   - Only some rows have files, and two conditions fit these rows equally well.
+//
 // Thread-safety: the functions use the Survey they are given.
 #pragma once
 

@@ -4,7 +4,7 @@
 // A clock is a column of times, the transaction that has written a row, or the time of a file. A
 // row agrees if the row that it names is the nearest of its whole table by such a clock. Tables
 // that merely grow at the same pace drift apart, and a bulk load gives all rows one time. Neither
-// agrees.
+// agrees. It is evidence only if at least 8 values agree, and at least 85 % of those tried.
 //
 // Thread-safety: a Times belongs to one thread.
 #pragma once

@@ -2,6 +2,10 @@
 // old_sources.h — whether the sources that a takeover has stopped are still as it has restored them
 // (docs/more/takeover.md, "The gate").
 //
+// The agent of this server is not asked, because its places are replaced. Another agent may reach
+// only the former primary site. That site then leads the log for a moment, unless the target has
+// new work.
+//
 // Thread-safety: none.
 #pragma once
 

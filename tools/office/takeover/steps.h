@@ -35,6 +35,7 @@ class TakeoverSteps {
 
   // steps_gate.cc
   Status ExamineOld();
+  // A run that continues compares all rows again, but files only by their size, time and mode.
   Status RecheckRows(Acted* acted);
   Status RecheckFiles(Acted* acted);
   Status ChooseAside();

@@ -2,6 +2,13 @@
 // warm_files.h — which files a takeover need not read before SPSE starts, and their reading
 // afterwards (docs/more/takeover.md, "Warm files").
 //
+// A file is trusted if all of this holds:
+//   - The warm agent has written or read it in the last seven days.
+//   - Its size, mtime, ctime and inode are as they were then.
+//   - It is the newest version in the log, so the new agent will not record it again.
+//   - It could be repaired while SPSE runs. For that, its file system must be local, give leases,
+//     and exchange two files in one step. FileTrust tries that.
+//
 // Thread-safety: none.
 #pragma once
 
