@@ -20,27 +20,30 @@ target_link_libraries(kembar_migrate PUBLIC RocksDB::rocksdb-shared)
 target_link_libraries(kembar_migrate PRIVATE nlohmann_json::nlohmann_json tomlplusplus::tomlplusplus)
 pkg_check_modules(PAGES REQUIRED IMPORTED_TARGET libmicrohttpd md4c-html)
 target_link_libraries(kembar_http PRIVATE PkgConfig::PAGES OpenSSL::Crypto)
-# The page `/runbook` shows the pages for a bad day and a move, wherever the node runs. Each title becomes a section.
-set(english "# Runbook\n")
-set(indonesian "# Panduan operasi\n")
-foreach(page guide/08-take-over.md guide/09-go-home.md guide/10-get-something-back.md guide/11-answer-an-alarm.md
-             more/move.md)
-  set(docs ${PROJECT_SOURCE_DIR}/docs)
+# `/guide` and `/runbook` show these pages wherever the node runs (http/manual.h).
+file(GLOB numbered CONFIGURE_DEPENDS RELATIVE ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/docs/guide/[0-9]*.md)
+set(manual "")
+foreach(page docs/guide/README.md ${numbered} docs/more/move.md)
   string(REPLACE "guide/" "guide/id/" translated ${page})
-  string(REGEX REPLACE "^(more/.*)md$" "\\1id.md" translated ${translated})
-  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${docs}/${page} ${docs}/${translated})
-  file(READ ${docs}/${page} text)
-  string(APPEND english "\n#${text}")
-  file(READ ${docs}/${translated} text)
-  string(APPEND indonesian "\n#${text}")
+  string(REGEX REPLACE "^(docs/more/.*)md$" "\\1id.md" translated ${translated})
+  cmake_path(GET page STEM stem)
+  string(REGEX MATCH "[1-9][0-9]*|^[a-z]+" name ${stem})
+  string(APPEND manual "{\"${name}\",\n")
+  foreach(path ${page} ${translated})
+    set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/${path})
+    file(READ ${PROJECT_SOURCE_DIR}/${path} text)
+    string(APPEND manual "{\"${path}\", R\"md(${text})md\"},\n")
+  endforeach()
+  string(APPEND manual "},\n")
 endforeach()
-file(GENERATE OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/runbook_text.cc CONTENT
-"namespace kembar {
-extern const char* const kRunbookEnglish = R\"md(${english})md\";
-extern const char* const kRunbookIndonesian = R\"md(${indonesian})md\";
-}  // namespace kembar
+file(GENERATE OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/manual_text.cc CONTENT
+"#include \"node/http/manual.h\"
+std::span<const kembar::ManualPage> kembar::ManualPages() {
+  static const ManualPage kAllManualPages[] = {${manual}};
+  return kAllManualPages;
+}
 ")
-target_sources(kembar_http PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/runbook_text.cc)
+target_sources(kembar_http PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/manual_text.cc)
 
 # From here on with gRPC.
 if(NOT KEMBAR_GRPC)

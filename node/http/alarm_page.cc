@@ -2,6 +2,7 @@
 // The page of one kind of alarm: its entry of the reference.
 #include "node/http/pages.h"
 
+#include "node/http/manual.h"
 #include "replicator/health/meanings.h"
 
 namespace kembar {
@@ -13,17 +14,17 @@ HttpAnswer RenderAlarm(const HttpQuery& query) {
     return RenderFailure(query, {Code::kNotFound, Msg("There is no alarm with this id.")});
   }
   const std::string title = TextIn(page.language, Msg("Alarm {}", {std::string(info->id)}));
-  page.Head(title);
-  page.Html("<main class=runbook><nav>");
-  page.Link("./", {{"log", page.Asked("log")}}, page.Say(Words("Back to the state")));
-  page.Html("</nav>\n<h1>{}</h1>\n", {title});
+  ManualWriter writer(ManualWriter::Book::kGuide, &page);
+  writer.Begin(title);
+  writer.Title(title);
   page.Paragraph(TextIn(page.language, SentenceWithoutValues(*info)));
   page.Html("<h2>{}</h2>\n", {page.Say(Words("What it means"))});
   page.Paragraph(page.Say(MeaningOf(info->condition)));
   page.Html("<h2>{}</h2>\n", {page.Say(Words("What to do"))});
   page.Paragraph(TextIn(page.language, info->WholeAdvice()));
   LinkToRunbook(RunbookOf({.condition = info->condition}), &page);
-  return page.End();
+  writer.LinkToMentioned(TextIn(Language::kEnglish, info->WholeAdvice()));
+  return writer.End();
 }
 
 void LinkToAlarm(const Alarm& alarm, HtmlPage* page) {

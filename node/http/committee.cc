@@ -16,7 +16,7 @@ constexpr char kCookieRules[] = "; Path=/; Secure; HttpOnly; SameSite=Lax";
 
 bool IsCommitteePath(const std::string& path) {
   return path == "/" || path == "/package" || path == "/report" || path == "/runbook" ||
-         path == "/alarm";
+         path == "/guide" || path == "/alarm";
 }
 
 // The form of the login is sent to the page that was asked for, so the browser returns there.
@@ -176,6 +176,7 @@ WebAnswer CommitteePages::ShowTo(const std::string& log, const Account& account,
   HttpQuery query = request.query;
   query.erase("log");
   query.emplace("log", log);
+  if (request.path == "/guide") return {RenderGuide(query)};
   if (request.path == "/runbook") return {RenderRunbook(query)};
   if (request.path == "/alarm") return {RenderAlarm(query)};
   NodeSnapshot snapshot = snapshot_();

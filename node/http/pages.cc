@@ -105,6 +105,7 @@ HttpPages NodePages(const std::function<NodeSnapshot()>& snapshot, const Package
        [=](const HttpQuery& query) { return RenderPackage(snapshot(), query, packages); }},
       {"/report",
        [=](const HttpQuery& query) { return RenderReport(snapshot(), query, packages); }},
+      {"/guide", RenderGuide},
       {"/runbook", RenderRunbook},
       {"/alarm", RenderAlarm},
       {"/healthz", [=](const HttpQuery&) { return Health(snapshot()); }},

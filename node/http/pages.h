@@ -78,6 +78,8 @@ HttpAnswer RenderReport(const NodeSnapshot& snapshot, const HttpQuery& query,
 Words FailureWords(const Status& failure);
 HttpAnswer RenderFailure(const HttpQuery& query, const Status& failure);
 
+// One page of docs/guide/. `query`: lang; page, its number or "move" (default: the index).
+HttpAnswer RenderGuide(const HttpQuery& query);
 // The runbook (pages 8 to 11 of docs/guide/), so that nobody has to look for it on the day
 // of a disaster. It is compiled into the program. `query`: lang; section, a number (default: all).
 HttpAnswer RenderRunbook(const HttpQuery& query);

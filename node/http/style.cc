@@ -99,6 +99,13 @@ footer form{margin:0 0 0 auto}footer button{background:var(--bg);color:var(--lin
 .runbook{max-width:50rem}.runbook h2{margin-top:2rem}
 .runbook pre,.runbook blockquote{margin:.75rem 0;padding:.25rem 0 .25rem 1rem;
 border-left:3px solid var(--rule)}
+.runbook h1{font-size:1.5rem}.runbook td{overflow-wrap:break-word}
+.runbook pre:has(.language-sh){border-color:var(--link);font-weight:600}
+.runbook pre:has(.language-diagram){border:0;padding-left:0;break-inside:avoid}
+.language-diagram{display:block;white-space:pre;overflow:auto hidden;line-height:1.2}
+@media screen{.columns{display:block;white-space:pre;overflow-x:auto}}
+.file{color:inherit;text-decoration-style:dotted}sup{color:var(--link);line-height:0}
+li:target{background:var(--pale-warn)}
 .example{padding:.5rem 1rem;margin:1rem 0;background:var(--pale-warn)}
 
 .old+main{animation:old 0s 300s forwards}@keyframes old{to{filter:grayscale(1)}}
@@ -112,7 +119,9 @@ table,tbody{display:block}tr{display:flex;flex-wrap:wrap;justify-content:space-b
 border-bottom:1px solid var(--rule);padding:.5rem 0}td,th{border:0;padding:0}
 td:first-child{flex:1 0 100%}thead,.wide,td:empty{display:none}
 td:not(:first-child){overflow-wrap:anywhere}td[data-name]::before{content:attr(data-name) " "}
-.runbook thead{display:block}.runbook td:first-child{font-weight:600}
+.runbook thead{display:block}.runbook tr>:first-child{font-weight:600}
+.runbook tr>*{flex:1 0 100%;min-width:0}
+.runbook tr>:nth-child(3){margin-top:.25rem;padding-left:.75rem;border-left:2px solid var(--rule)}
 .pairs tr,.evidence tr{flex-wrap:nowrap}.pairs td:first-child,.evidence td:first-child{flex:1}
 .pairs td{overflow-wrap:normal}}
 @media print{form,nav,.old,.button{display:none}
