@@ -170,6 +170,9 @@ class CommitteeTest(ClusterTest):
         self.assertRegex(siti.headers["Set-Cookie"], r"^__Host-[^=]+=[0-9a-f]{64}; .*Secure; HttpOnly; SameSite=")
         self.assertTrue(siti.is_in())
         self.assertIn("frame-ancestors 'none'", siti.headers["Content-Security-Policy"])
+        for path in ("/guide?page=8", "/runbook"):
+            self.assertIn("8. Mengambil alih", siti.ask(path)[1])
+            self.assertEqual(Visitor(self.tebo).ask(path)[0], 403)
         self.assertEqual(siti.ask("/logout", {"x": "1"}, Origin="https://lain.example")[0], 403)
         self.assertEqual(siti.ask("/", method="PUT")[0], 405)
         self.assertTrue(siti.is_in())

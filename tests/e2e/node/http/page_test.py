@@ -6,16 +6,21 @@
 The first sentence and its colour say what is so. The page fits a phone, loads nothing else, runs no script, can be
 read in light and dark, and says when it is old. KEMBAR_PICTURES names a directory that keeps the pictures.
 """
+import html
 import json
 import os
+import re
 import time
 import unittest
 import urllib.parse
 
 import browser
-from cluster import ClusterTest, main, say, wait_for
+from cluster import SOURCE, ClusterTest, main, say, wait_for
+from printed import PAGES, text_of
 
 SIZES = [("phone", 390, 844, False), ("phone-dark", 390, 844, True), ("desk", 1280, 900, False)]
+GUIDE = [f"/guide?{page}lang={language}" for language in ("en", "id")
+         for page in ("", *(f"page={name}&" for name in (*PAGES, "move")))]
 COLOURS = {"ok": "rgb(238, 246, 241)", "warn": "rgb(253, 244, 227)", "bad": "rgb(165, 29, 24)"}
 
 # The lowest contrast of a text with what lies behind it (WCAG 2), and that text.
@@ -36,6 +41,29 @@ CONTRAST = """(() => {
   }
   return lowest;
 })()"""
+
+
+class GuideTest(ClusterTest):
+    def test_each_link_of_the_guide_leads_somewhere(self):
+        node, _ = self.start_cluster("tebo", "jambi")
+        alarms = re.findall(r"(?m)^## ([a-z-]+)$", text_of("docs/reference/alarms.md"))
+        self.assertIn("no-primary", alarms)
+        waiting, pages = [("", "/"), *(("", f"/alarm?id={alarm}&lang=id") for alarm in alarms)], {}
+        while waiting:
+            source, link = waiting.pop()
+            path, anchor = urllib.parse.urldefrag(urllib.parse.urljoin(source, link))
+            if path not in pages:
+                status, pages[path] = node.get(path)
+                self.assertEqual(status, 200, f"{source} links to {link}")
+                links = map(html.unescape, re.findall(r'(?:href|src)="(.*?)"', pages[path]))
+                of_manual = path.startswith(("/guide", "/runbook", "/alarm"))
+                waiting += [(path, each) for each in links if of_manual or each.startswith("guide")]
+            if anchor:
+                self.assertEqual(pages[path].count(f' id="{anchor}"'), 1, f"{source} links to {link}")
+        self.assertEqual([path for path in GUIDE if path not in pages], [], "no link leads to these")
+        files = set(re.findall(r'id="file-\d+"><code>/usr/share/doc/kembar-tools/(.*?)<', "".join(pages.values())))
+        self.assertIn("docs/more/archive.md", files)
+        self.assertEqual([file for file in files if not os.path.isfile(os.path.join(SOURCE, file))], [])
 
 
 @unittest.skipUnless(browser.CHROMIUM, "Chromium is not installed (deploy/install-deps.sh test)")
@@ -101,6 +129,18 @@ class PageTest(ClusterTest):
 
     def package_page(self, cluster, package):
         return f"/package?log={cluster.log}&package={urllib.parse.quote(package, safe='')}"
+
+    def test_the_guide_and_its_drawings_fit_a_phone(self):
+        node, _ = self.start_cluster("tebo", "jambi")
+        self.browser.size(390, 844)
+        hidden = []  # of each drawing, in pixels
+        for path in GUIDE:
+            self.browser.open(node.http + path)
+            self.assertEqual(self.browser.troubles, [], path)
+            self.assertLessEqual(self.browser.ask("document.documentElement.scrollWidth"), 390, path)
+            hidden += self.browser.ask(
+                "[...document.querySelectorAll('.language-diagram')].map(e => e.scrollWidth - e.clientWidth)")
+        self.assertEqual(set(hidden), {0})
 
     def test_every_state(self):
         cluster = self.start_cluster("tebo", "jambi")

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-// runbook_page_test.cc — each alarm leads to its section of the runbook, in both languages.
+// runbook_page_test.cc — the guide, the runbook, and the links to them, in both languages.
 #include "node/http/pages.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+
+#include "node/http/manual.h"
 
 namespace kembar {
 namespace {
@@ -87,6 +89,74 @@ TEST(RunbookPage, ShowsOneSectionOrAll) {
     EXPECT_THAT(all, Not(HasSubstr("**")));
     EXPECT_THAT(all, Not(HasSubstr("](")));
   }
+}
+
+std::string GuideHtmlOf(std::string_view markdown,
+                        ManualWriter::Book book = ManualWriter::Book::kGuide) {
+  HtmlPage page({{"lang", "en"}, {"log", "tebo"}}, 0);
+  ManualWriter writer(book, &page);
+  writer.Text({"docs/guide/08-take-over.md", markdown});
+  return writer.End().body;
+}
+
+TEST(GuidePage, ANumberNamesTheSamePageInBothLanguages) {
+  EXPECT_THAT(RenderGuide({{"lang", "en"}}).body, HasSubstr(">The guide</h1>"));
+  EXPECT_THAT(RenderGuide({{"page", "3"}, {"lang", "en"}}).body, HasSubstr(">3. Install</h1>"));
+  EXPECT_THAT(RenderGuide({{"page", "3"}}).body, HasSubstr(">3. Memasang</h1>"));
+  EXPECT_THAT(RenderGuide({{"page", "10"}}).body, HasSubstr(">10. Mengembalikan data</h1>"));
+  EXPECT_THAT(RenderRunbook({}).body, Not(HasSubstr(">3. Memasang</h")));
+}
+
+TEST(GuidePage, AnUnknownPageGivesTheIndex) {
+  for (const char* name : {"0", "99", "3x", "../more/hub.md", "<b>"}) {
+    const HttpAnswer answer = RenderGuide({{"page", name}, {"lang", "en"}});
+    EXPECT_EQ(answer.status, 404);
+    EXPECT_THAT(answer.body, HasSubstr("The guide has no such page."));
+    EXPECT_THAT(answer.body, HasSubstr(">3. Install</a>"));
+    EXPECT_THAT(answer.body, Not(HasSubstr("<b>")));
+  }
+}
+
+TEST(GuidePage, ALinkKeepsTheLogAndHasTheLanguageOfItsTarget) {
+  EXPECT_THAT(GuideHtmlOf("[*a*](03-install.md#b) c"),
+              HasSubstr("\"guide?log=tebo&amp;page=3&amp;lang=en#b\"><em>a</em></a> c"));
+  EXPECT_THAT(GuideHtmlOf("[a](#b)"), HasSubstr("page=8&amp;lang=en#b\""));
+  EXPECT_THAT(GuideHtmlOf("[a](../more/move.id.md)"), HasSubstr("page=move&amp;lang=id\""));
+}
+
+TEST(GuidePage, OnlyALinkToAnEarlierPageLeavesTheRunbook) {
+  const std::string html =
+      GuideHtmlOf("[a](09-go-home.md) [b](03-install.md)", ManualWriter::Book::kRunbook);
+  EXPECT_THAT(html, HasSubstr("\"runbook?log=tebo&amp;lang=en#9-go-home\">a<"));
+  EXPECT_THAT(html, HasSubstr("\"guide?log=tebo&amp;page=3&amp;lang=en\">b<"));
+  EXPECT_THAT(html, Not(HasSubstr("installed")));
+}
+
+TEST(GuidePage, AFootnoteSaysWhereAnyOtherFileIsInstalled) {
+  const std::string html =
+      GuideHtmlOf("[a](../more/hub.md#x) ![b > \"c\"](../images/d.png) [e](../more/hub.md#x)");
+  EXPECT_THAT(html, HasSubstr("\"#file-1\">a<"));
+  EXPECT_THAT(html, HasSubstr("\"#file-2\">b &gt; &quot;c&quot;<"));
+  EXPECT_THAT(html, HasSubstr("\"#file-1\">e<"));
+  EXPECT_THAT(html, HasSubstr("\"file-1\"><code>/usr/share/doc/kembar-tools/docs/more/hub.md<"));
+  EXPECT_THAT(html, Not(HasSubstr("<img")));
+}
+
+TEST(GuidePage, NoLineEndsWithinAnOptionOrAPrintedTable) {
+  EXPECT_THAT(GuideHtmlOf("`a --as-of <b` --c"),
+              HasSubstr("<code>a <span class=w>--as-of</span> &lt;b</code> --c"));
+  EXPECT_THAT(GuideHtmlOf("```text\nSITE  ROWS\n```"), HasSubstr("class=columns>SITE  ROWS\n<"));
+  EXPECT_THAT(GuideHtmlOf("```text\nType:\n   this\n```"), Not(HasSubstr("class=columns")));
+}
+
+TEST(GuidePage, ThePagesThatAnAdviceNamesCanBeFound) {
+  HtmlPage page({}, 0);
+  ManualWriter writer(ManualWriter::Book::kGuide, &page);
+  writer.LinkToMentioned("do as docs/more/upgrade.md says, or see page 10 of the guide");
+  const std::string html = writer.End().body;
+  EXPECT_THAT(html, HasSubstr("\"guide?page=10&amp;lang=id\">10. Mengembalikan data<"));
+  EXPECT_THAT(html, Not(HasSubstr("page=1&")));
+  EXPECT_THAT(html, HasSubstr("/kembar-tools/docs/more/upgrade.md<"));
 }
 
 }  // namespace
